@@ -267,7 +267,7 @@ func (m *Machine) returned(node string, incarnation uint64) {
 
 // signal marks a key as ready if commands wait for it and it may have something for them. serveReady serves these commands.
 func (st *state) signal(key blocked.Key) {
-	if st.blocked.Next(key, nil) == nil {
+	if !st.blocked.Awaited(key) {
 		return
 	}
 	ref, found := st.databases[key.DB].Find([]byte(key.Name))
@@ -306,9 +306,6 @@ func (m *Machine) serveReady() {
 func (m *Machine) serveKey(key blocked.Key) {
 	st := m.state
 	for c := st.blocked.Next(key, nil); c != nil; c = st.blocked.Next(key, c) {
-		if c.Away() {
-			continue
-		}
 		ref, found := st.databases[key.DB].Find([]byte(key.Name))
 		found = found && !st.hasExpired(ref)
 		if !found && !st.blocked.Needed(key) {

@@ -56,9 +56,10 @@ type Commands struct {
 	bytes      int         // of all items
 }
 
-// A wait is a command at one of its keys.
+// A wait is a command at one of its keys. Waits are sorted by key, process and arrival.
 type wait struct {
 	Key
+	process uint64 // its id
 	arrival uint64
 	command *Command
 }
@@ -74,7 +75,7 @@ func New() *Commands {
 			return cmp.Or(cmp.Compare(a.Deadline, b.Deadline), cmp.Compare(a.arrival, b.arrival)) < 0
 		}, o),
 		byKey: btree.NewBTreeGOptions(func(a, b wait) bool {
-			return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Name, b.Name), cmp.Compare(a.arrival, b.arrival)) < 0
+			return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Name, b.Name), cmp.Compare(a.process, b.process), cmp.Compare(a.arrival, b.arrival)) < 0
 		}, o),
 	}
 }
@@ -96,7 +97,7 @@ func (l *Commands) Add(c *Command) {
 		l.byDeadline.Set(c)
 	}
 	for _, k := range c.Keys {
-		if _, twice := l.byKey.Set(wait{k, c.arrival, c}); c.NeedsKey && !twice {
+		if _, twice := l.byKey.Set(wait{k, c.process.id, c.arrival, c}); c.NeedsKey && !twice {
 			l.needed[k]++
 		}
 	}
@@ -110,7 +111,7 @@ func (l *Commands) Remove(c *Command) {
 	delete(l.byOrigin, c.Origin)
 	l.byDeadline.Delete(c)
 	for _, k := range c.Keys {
-		if _, there := l.byKey.Delete(wait{k, c.arrival, c}); !there || !c.NeedsKey {
+		if _, there := l.byKey.Delete(wait{k, c.process.id, c.arrival, c}); !there || !c.NeedsKey {
 			continue
 		}
 		if l.needed[k]--; l.needed[k] == 0 {
@@ -128,16 +129,32 @@ func (l *Commands) Waits() int { return l.byKey.Len() }
 // Of returns the command of an origin, nil if that does not wait.
 func (l *Commands) Of(o logitem.Origin) *Command { return l.byOrigin[o] }
 
+// Awaited reports whether a command waits for a key, even one whose process is away.
+func (l *Commands) Awaited(key Key) bool { return l.firstFrom(wait{Key: key}) != nil }
+
 // Next returns the command that waits for a key and came next after another, or the first one if that is nil; nil if there is
-// none. The other may have been removed.
-func (l *Commands) Next(key Key, after *Command) *Command {
+// none. The other may have been removed. Commands whose process is away are left out, and cost no time.
+func (l *Commands) Next(key Key, after *Command) (next *Command) {
 	from := wait{Key: key}
 	if after != nil {
 		from.arrival = after.arrival + 1
 	}
-	var found *Command
+	for _, p := range l.processes {
+		if p.away {
+			continue
+		}
+		from.process = p.id
+		if c := l.firstFrom(from); c != nil && c.process == p && (next == nil || c.arrival < next.arrival) {
+			next = c
+		}
+	}
+	return next
+}
+
+// firstFrom returns the first command in byKey that is not before from and has the same key; nil if there is none.
+func (l *Commands) firstFrom(from wait) (found *Command) {
 	l.byKey.Ascend(from, func(w wait) bool {
-		if w.Key == key {
+		if w.Key == from.Key {
 			found = w.command
 		}
 		return false

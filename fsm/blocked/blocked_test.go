@@ -18,12 +18,19 @@ func TestModel(t *testing.T) {
 	l := New()
 	var list []*Command
 	for n := range uint64(3000) {
+		node := fmt.Sprint("n", rnd.IntN(3))
+		switch rnd.IntN(20) {
+		case 0:
+			l.MarkAway(node)
+		case 1, 2:
+			l.Return(node, 0)
+		}
 		if len(list) > 0 && rnd.IntN(5) < 2 {
 			i := rnd.IntN(len(list))
 			l.Remove(list[i])
 			list = slices.Delete(list, i, i+1)
 		} else {
-			c := &Command{Origin: logitem.Origin{Node: "n", Request: n}, Deadline: int64(rnd.IntN(5)), NeedsKey: rnd.IntN(2) == 0}
+			c := &Command{Origin: logitem.Origin{Node: node, Request: n}, Deadline: int64(rnd.IntN(5)), NeedsKey: rnd.IntN(2) == 0}
 			for range 1 + rnd.IntN(4) { // may contain a key twice
 				c.Keys = append(c.Keys, Key{rnd.IntN(2), fmt.Sprint(rnd.IntN(5))})
 			}
@@ -55,7 +62,11 @@ func compare(t *testing.T, l *Commands, list []*Command) {
 					needed = needed || c.NeedsKey
 				}
 			}
-			if waits += len(want); !slices.Equal(got, want) || l.Needed(key) != needed {
+			if waits += len(want); l.Awaited(key) != (len(want) > 0) {
+				t.Fatalf("%v: Awaited returns %v with %d commands", key, l.Awaited(key), len(want))
+			}
+			want = slices.DeleteFunc(want, func(c *Command) bool { return c.process.away })
+			if !slices.Equal(got, want) || l.Needed(key) != needed {
 				t.Fatalf("%v: got %d commands, want %d; Needed returns %v", key, len(got), len(want), l.Needed(key))
 			}
 		}
@@ -89,7 +100,7 @@ func TestEncoding(t *testing.T) {
 	l.Add(c)
 	l.MarkAway("node")
 	l.Gone(5)
-	if got, err := Read(c.Append(nil), 4); err != nil || !got.Away() || got.process.since != 5 || !reflect.DeepEqual(got.Keys, c.Keys) {
+	if got, err := Read(c.Append(nil), 4); err != nil || !got.process.away || got.process.since != 5 || !reflect.DeepEqual(got.Keys, c.Keys) {
 		t.Errorf("of a node that is away: got %v, error %v", got, err)
 	}
 	if _, err := Read(b, 3); err == nil {

@@ -13,16 +13,14 @@ import (
 type process struct {
 	node        string
 	incarnation uint64
-	commands    int // that wait
+	id          uint64 // in the index by key: the arrival of its first command, so not 0
+	commands    int    // that wait
 	away        bool
 	since       int64 // the timestamp of the first entry after it was marked as away, in ms; 0 if there was none
 }
 
 // AwayMost is how long the commands of a process that is away go on waiting, in ms.
 const AwayMost = 10_000
-
-// Away reports whether the client's process is away. Then the command must not be served.
-func (c *Command) Away() bool { return c.process.away }
 
 // join makes a command one of its process.
 func (l *Commands) join(c *Command) {
@@ -31,6 +29,7 @@ func (l *Commands) join(c *Command) {
 		if p = c.process; p == nil { // otherwise the command comes from a snapshot
 			p = &process{node: c.Origin.Node, incarnation: c.Origin.Incarnation}
 		}
+		p.id = c.arrival
 		l.processes = append(l.processes, p)
 	}
 	c.process = p
