@@ -30,7 +30,7 @@ type applier struct {
 	// loadError is the error of the first snapshot that could not be restored.
 	loadError error
 	items     [][]byte // reused by each entry
-	room      []any    // reused for the sinks of entries that other nodes have proposed
+	sinkBuf   []any    // reused for the sinks of entries that other nodes have proposed
 
 	lastClock       atomic.Pointer[proposal.Reading] // the timestamp of the last entry, and when it was applied
 	sinceSnapshot   replayCost
@@ -94,8 +94,8 @@ func (a *applier) Apply(l *raft.Log) any {
 	}
 	a.items = items
 	if outdated := head.Term != 0 && head.Term != l.Term; outdated {
-		// Raft has put it into the log after its proposer had lost the leadership, and won another one. Its items may have been
-		// proposed again by then. So all nodes apply it without them.
+		// The proposer lost the leadership and was elected again before Raft appended the entry. The items may have been proposed again
+		// meanwhile, so all nodes apply the entry without them.
 		items, head.Sources = nil, nil
 		if b != nil {
 			a.group.proposer.Fail(b, a.group.notLeader())
@@ -138,10 +138,10 @@ func (a *applier) sinks(b *proposal.Batch, head *entry.Head, n int) []any {
 	if b != nil {
 		return b.Sinks()
 	}
-	a.room = slices.Grow(a.room[:0], n)[:n]
-	clear(a.room)
-	a.group.proposer.Requests().Sinks(head.Sources, a.room)
-	return a.room
+	a.sinkBuf = slices.Grow(a.sinkBuf[:0], n)[:n]
+	clear(a.sinkBuf)
+	a.group.proposer.Requests().Sinks(head.Sources, a.sinkBuf)
+	return a.sinkBuf
 }
 
 // fail ends this node after a panic, because its state may no longer be that of the other nodes. name is empty if the entry

@@ -37,7 +37,7 @@ const unknownCall = "unknown kind of call"
 const (
 	replyOK        byte = 0 // the result follows
 	replyNotLeader byte = 1 // the leader follows, as JSON of join.Leader; to callLease it means that the lease is refused
-	replyInLog     byte = 3 // to callRequest: the log will tell
+	replyInLog     byte = 3 // to callRequest: the caller has to learn the outcome from its own log
 )
 
 var errMalformed = errors.New("a message that cannot be read")
@@ -47,7 +47,7 @@ type caller interface {
 	Call(ctx context.Context, addr string, kind byte, group int, body []byte) ([]byte, error)
 }
 
-// call makes a call to this group on the node at addr.
+// call makes a call to this group on the node at addr, which is an address or a result of link.To.
 func (g *group) call(ctx context.Context, addr string, kind byte, body []byte) ([]byte, error) {
 	return g.node.calls.Call(ctx, addr, kind, g.number, body)
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// callLeader makes a call to the node that is taken for the leader, of a kind whose answer ends with the newest commit. It learns from it
-// which entries are committed: then this node can apply them without waiting for the leader's next message.
+// callLeader calls the presumed leader. kind must be a call whose answer ends with a transport.Commit. callLeader removes the
+// Commit from the answer and passes it to the transport, so this node can apply the entries without waiting for the leader's next
+// message.
 func (g *group) callLeader(ctx context.Context, id, addr string, kind byte, body []byte) ([]byte, error) {
 	b, err := g.call(ctx, link.To(id, addr), kind, body)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 // Forward sends a frame with a number of items to the leader of a group. sinks has one sink for each item, or is nil if nobody needs the
 // replies.
 //
-// Normally Forward returns what Options.HandleForward has returned at the leader. If the answer is lost, this node may find out by
-// itself that the items were applied (cluster/proposal/request.go). Then the answer is nil, index is that of the entry with the last
-// item, and the sinks have the replies.
+// Normally Forward returns what Options.HandleForward has returned at the leader. If the answer is lost or late, this node may
+// learn from its own log that the items were applied (cluster/proposal/request.go). Then the answer is nil, index is that of the
+// entry with the last item, and the sinks have the replies.
 //
 // An error with NotLeader() means that the items were not applied and never will be, so they may be sent again. An error with Unknown()
 // means that nobody can tell. No sink is used after Forward has returned.
@@ -67,10 +67,10 @@ var errNoAnswer = errors.New("the leader's answer was lost, and this node's log 
 func (g *group) forwardRequest(ctx context.Context, r *proposal.Request, s sender) (answer []byte, index uint64, err error) {
 	calling, cancel := context.WithCancel(g.ctx)
 	defer cancel()
-	answers := make(chan sent, 1)
+	answers := make(chan sendResult, 1)
 	send := func(first bool) {
 		if !g.spawn(func() { answers <- s.send(calling, first) }) { // the group stops
-			answers <- sent{final: first, err: g.notLeader()}
+			answers <- sendResult{final: first, err: g.notLeader()}
 		}
 	}
 	send(true)
@@ -111,26 +111,26 @@ type sender struct {
 	frame    []byte
 }
 
-// sent is what one attempt to send a request has brought. If it is not final, the outcome is still open.
-type sent struct {
+// sendResult is the result of one attempt to send a request. If it is not final, the outcome is still open.
+type sendResult struct {
 	final  bool
 	answer []byte
 	err    error
 }
 
-// send sends the request once. If it does not reach the leader of the term, that is final only for the first attempt: after a later one, an
-// earlier one may still be on its way.
-func (s sender) send(ctx context.Context, first bool) sent {
+// send sends the request once. A failure to reach the leader of the term is final only on the first attempt. On a later attempt, an
+// earlier copy may have been taken, or may still arrive.
+func (s sender) send(ctx context.Context, first bool) sendResult {
 	b, err := s.group.callLeader(ctx, s.id, s.addr, callRequest, s.body())
 	switch {
 	case err == nil && len(b) > 0 && b[0] == replyOK:
-		return sent{final: true, answer: b[1:]}
+		return sendResult{final: true, answer: b[1:]}
 	case errors.Is(err, link.ErrNotSent):
-		return sent{final: first, err: &notLeader{id: s.id, addr: s.addr}}
+		return sendResult{final: first, err: &notLeader{id: s.id, addr: s.addr}}
 	case err == nil && len(b) > 0 && b[0] == replyNotLeader:
-		return sent{final: first, err: decodeNotLeader(b)}
+		return sendResult{final: first, err: decodeNotLeader(b)}
 	}
-	return sent{} // the leader may have taken the request
+	return sendResult{} // the leader may have taken the request
 }
 
 // body returns the body of callRequest.
@@ -167,7 +167,7 @@ func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]
 		return g.notLeaderReply(), nil
 	}
 	taken := false
-	// Not ctx: when the connection ends, the sender still waits for its log to tell.
+	// Use g.ctx, not ctx: if the connection breaks, the sender still waits for the items to appear in its log.
 	answer := g.node.options.HandleForward(proposal.WithRequest(g.ctx, id, &taken), g.number, from, body[requestHead:])
 	if answer != nil && (taken || g.proposer.Refuse(id)) {
 		return append([]byte{replyOK}, answer...), nil

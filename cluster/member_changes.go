@@ -118,7 +118,7 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 	}
 	if other, taken := g.members.at(addr); taken {
 		now := g.node.moved.address(string(other.ID), addr)
-		free := movedAway(other)
+		free := placeholderAddr(other)
 		g.node.moved.found(raft.Server{ID: other.ID, Address: raft.ServerAddress(free)}, now)
 		if err := c.setAddress(ctx, other, free); err != nil {
 			return err
@@ -127,8 +127,9 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 	return c.setAddress(ctx, member, addr)
 }
 
-// movedAway returns the address in the membership of a member whose address another member has now. It tells its new one itself.
-func movedAway(s raft.Server) string { return "moved-" + string(s.ID) + ":0" }
+// placeholderAddr returns a placeholder for a member whose address now belongs to another member. The membership has the placeholder
+// until the member announces its new address.
+func placeholderAddr(s raft.Server) string { return "moved-" + string(s.ID) + ":0" }
 
 func (c *memberChanges) setAddress(ctx context.Context, s raft.Server, addr string) error {
 	return c.change(ctx, func() raft.Future {
@@ -275,8 +276,8 @@ func (c *memberChanges) target(id string) (raft.Server, error) {
 	return s, nil
 }
 
-// answerRetry is how long checkMajority waits before it asks a voter again.
-const answerRetry = 50 * time.Millisecond
+// askAgainPause is how long checkMajority waits before it asks a voter again.
+const askAgainPause = 50 * time.Millisecond
 
 // checkMajority returns an error unless a majority of voters answers. They are the voters after a change of the membership that
 // is about to be made. A change takes effect before it is committed, so without a majority it could be neither committed nor
@@ -296,7 +297,7 @@ func (c *memberChanges) checkMajority(ctx context.Context, voters []raft.Server)
 			for err != nil && ctx.Err() == nil { // a connection may just have broken
 				select {
 				case <-ctx.Done():
-				case <-time.After(answerRetry):
+				case <-time.After(askAgainPause):
 					_, err = g.peers.request(ctx, v)
 				}
 			}

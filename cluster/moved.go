@@ -32,7 +32,8 @@ type movedNodes struct {
 	at map[string]movedNode // by id
 }
 
-// movedNode is where a node was found, and its address in the membership then. When that changes, the leader has heard of the node.
+// movedNode has the address at which a node was found (now), and its address in the membership at that time (before). It applies
+// only while the membership has that old address.
 type movedNode struct{ now, before string }
 
 // found records that a member was found at an address.

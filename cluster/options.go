@@ -63,14 +63,15 @@ type Options struct {
 	// LeaseTimeout is the duration of the leases that this node requests and grants, see package lease. 0 means 300 ms. It is
 	// never more than HeartbeatTimeout. A leader whose LeaseTimeout is longer than a voter's gets no lease from that voter.
 	LeaseTimeout time.Duration
-	// CommitTimeout is how long after a commit an idle leader tells its followers. 0 means 4 ms.
+	// CommitTimeout is how long after a commit the leader tells the followers that have not learned of it with later entries. 0 means
+	// 4 ms.
 	CommitTimeout time.Duration
 	// Join returns the cluster address of a member of the cluster to join. Without Join, a node with an empty Dir creates a
 	// cluster of its own. If Dir belongs to a cluster already, Join is used to check that it is the same one. If it is not, and
 	// this node is the only member of its cluster and holds nothing, the node gives that cluster up, and joins.
 	//
-	// Join is called by one goroutine at a time, also later: while the node knows no leader, it looks for members that have moved. Join
-	// may call ask to find out which node listens at a cluster address.
+	// One goroutine at a time calls Join. The node also calls it after Open, to find members that have moved while it knows no leader.
+	// Join may call ask to find out which node listens at a cluster address.
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Contents says in a few words what the Machine holds that would be missed, such as "keys", or returns "" if there is
 	// nothing. nil: the Machine always holds something.

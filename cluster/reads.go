@@ -223,8 +223,8 @@ func (r *reads) setUnanswered(id raft.ServerID, questions int) {
 // readStrict is the body of callReadIndex for a strict read. For other reads the body is empty.
 var readStrict = []byte{1}
 
-// answerExpected is how long queryLeader waits for the leader before it looks whether there is another one.
-const answerExpected = 10 * time.Millisecond
+// leaderCheckDelay is how long queryLeader waits for the leader before it looks whether there is another one.
+const leaderCheckDelay = 10 * time.Millisecond
 
 // queryLeader asks the leader for the read index. If that node does not answer, it gives up when there is another leader.
 func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
@@ -234,7 +234,7 @@ func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*r.group.node.options.ElectionTimeout)
 	defer cancel()
-	defer time.AfterFunc(answerExpected, func() { r.cancelWhenDeposed(ctx, cancel, id) }).Stop()
+	defer time.AfterFunc(leaderCheckDelay, func() { r.cancelWhenDeposed(ctx, cancel, id) }).Stop()
 	b, err := r.group.callLeader(ctx, id, addr, callReadIndexCommit, body)
 	if isUnknownCall(err) {
 		b, err = r.group.call(ctx, link.To(id, addr), callReadIndex, body)

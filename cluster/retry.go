@@ -79,9 +79,9 @@ func (n *Node) AwaitRetry(ctx context.Context, number, attempts int) error {
 	return ctx.Err()
 }
 
-// untilLeader makes a request for a read, and repeats it while there is no leader that answers. If ctx ends meanwhile, it returns
+// retryRead makes a request for a read, and repeats it while there is no leader that answers. If ctx ends meanwhile, it returns
 // the last error.
-func (n *Node) untilLeader(ctx context.Context, number int, request func(*group) error) error {
+func (n *Node) retryRead(ctx context.Context, number int, request func(*group) error) error {
 	g, err := n.group(number)
 	if err != nil {
 		return err

@@ -113,7 +113,7 @@ func (n *Node) Removed(number int) bool {
 	return err == nil && g.members.removed.Load()
 }
 
-// AskMembers makes the fields of Status.Peers new on a node that does not lead, which does not request them regularly. It returns when
+// AskMembers updates Status.Peers on a node that does not lead. The leader does that every second by itself. AskMembers returns when
 // all members have answered, or ctx ends.
 func (n *Node) AskMembers(ctx context.Context, number int) {
 	if g, err := n.group(number); err == nil && g.leadership.Load() == nil {

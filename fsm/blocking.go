@@ -90,7 +90,7 @@ func (m *Machine) NeedsReturn(node string, incarnation uint64) bool {
 	return m.state.level >= levelFailover && (b.IsAway(node, incarnation) || b.HasNode(node, incarnation))
 }
 
-// Served returns the nodes whose clients have waiting commands that are served. NodeAway is for them.
+// Served returns the nodes that have waiting commands and are not marked as away.
 func (m *Machine) Served() []string {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

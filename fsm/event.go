@@ -22,9 +22,9 @@ const (
 // goroutines may call it at the same time, because reads report the keys that they do not find (EventMiss).
 type Observer func(class EventClass, event string, db int, key []byte)
 
-// Observe sets the function that returns the observer for a value of notify-keyspace-events, or nil for no events. ok is false if
-// the cluster has no value, and each node uses its own. The function is called under the machine's lock: now, and whenever the
-// cluster's value may have changed. The next event is reported to the new observer.
+// Observe sets the function that chooses the observer. choose gets the cluster's value of notify-keyspace-events, and returns nil
+// if no events are wanted. ok is false if the cluster has no value, and each node uses its own. The function is called under the
+// machine's lock: now, and whenever the cluster's value may have changed. The next event is reported to the new observer.
 func (m *Machine) Observe(choose func(value string, ok bool) Observer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -17,7 +17,8 @@ type Waiter struct {
 	// Lost is set if there will be no answer, because the log has ended the waiting, or because this node cannot know the answer. It
 	// may be read after Leave.
 	Lost bool
-	// TimedOut is the command's timeout in ms, if the answer is that it has passed by the clock of the log. It may be read after Leave.
+	// TimedOut is the command's timeout in ms if the command has timed out by the clock of the log, and 0 otherwise. It may be read
+	// after Leave.
 	TimedOut int64
 
 	timeout  int64  // of the command, in ms; 0 for none

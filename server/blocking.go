@@ -80,7 +80,7 @@ func (s *session) block(args [][]byte) {
 	}
 	answered := m.Leave(w)
 	if early := time.Duration(w.TimedOut)*time.Millisecond - time.Since(began); early > 0 {
-		// The clock of a new leader is ahead of that of the old one.
+		// The command has timed out early, because a new leader's clock is ahead. Wait for the rest of the timeout.
 		s.wait(&blockedState{end: make(chan ending, 1)}, early, nil, nil)
 	}
 	switch {
@@ -262,8 +262,8 @@ func (s *Server) endInLog(o logitem.Origin) {
 	})
 }
 
-// endIfOwn ends a blocked command for which no session of this node waits, if it is of this node: it came late. The machine calls endIfOwn
-// under its lock.
+// endIfOwn ends a blocked command that has no waiter, if it comes from this incarnation of this node. Such a command was applied
+// after its session had stopped waiting. The machine calls endIfOwn under its lock.
 func (s *Server) endIfOwn(o logitem.Origin) {
 	if s.ready.Load() && o.Node == s.nodeID && o.Incarnation == s.incarnation {
 		s.endInLog(o)
@@ -291,8 +291,8 @@ func (s *Server) proposeOnce(timeout time.Duration, items ...[]byte) bool {
 	return err == nil && (b == nil || a.Decode(b) == nil && a.Outcome == forward.Applied)
 }
 
-// silentLimit is how long a member may be silent before the blocked commands of its clients are dropped, as long as the machine does
-// not know which nodes are away (fsm.LevelFailover).
+// silentLimit is how long a member may be silent before the blocked commands of its clients are dropped. It applies only below
+// fsm.LevelFailover.
 const silentLimit = 5 * time.Second
 
 // lookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called every
@@ -307,14 +307,14 @@ func (s *Server) lookAfterWaiters() {
 	}
 	if c.Leads(group) && s.machine.HasLevel(fsm.LevelFailover) {
 		if served := s.machine.Served(); len(served) > 0 {
-			s.findAway(served, c.Members(group))
+			s.markSilentNodes(served, c.Members(group))
 		}
 	}
 }
 
-// findAway marks the nodes in served that do not answer this leader as away. It ends the waiting commands of those that are no members any
-// more.
-func (s *Server) findAway(served []string, members []Member) {
+// markSilentNodes checks the nodes in served. It marks those as away that do not answer this leader, and drops the waiting commands of
+// those that are no longer members.
+func (s *Server) markSilentNodes(served []string, members []Member) {
 	for _, id := range served {
 		i := slices.IndexFunc(members, func(m Member) bool { return m.ID == id })
 		switch {
@@ -329,8 +329,9 @@ func (s *Server) findAway(served []string, members []Member) {
 	}
 }
 
-// announceReturn says in the log that this node is there, until its waiting clients are served. The machine calls it under its lock when
-// that is not certain. The same entry ends the commands of clients that have left meanwhile. Otherwise they could be given something.
+// announceReturn proposes fsm.NodeReturned in the background, until this node's waiting clients are served again. The machine calls
+// it under its lock when this node is marked as away. The same entry ends the commands of clients that have left meanwhile.
+// Otherwise they could be given something.
 func (s *Server) announceReturn() {
 	s.startTask(&s.returning, func() {
 		for s.machine.NeedsReturn(s.nodeID, s.incarnation) {

@@ -35,9 +35,9 @@ type Cluster interface {
 	WaitApplied(ctx context.Context, group int, index uint64) error
 	// WaitFresh returns when the state of this node is at most d old.
 	WaitFresh(ctx context.Context, group int, d time.Duration) error
-	// Forward sends a frame with a number of items to HandleForward of the leader's server, and returns its answer. If that is nil,
-	// and there is no error, this node has applied the items, the last of them in the entry at index, and written the replies to
-	// local, which has a sink for each item or nothing. No sink is used after Forward has returned.
+	// Forward sends a frame with a number of items to HandleForward of the leader's server, and returns its answer. local is empty, or
+	// has a sink for each item. A nil answer without an error means that this node has applied the items and written the replies to
+	// local. index is then that of the entry with the last item. No sink is used after Forward has returned.
 	Forward(ctx context.Context, group int, frame []byte, items int, local []any) (answer []byte, index uint64, err error)
 	// AwaitRetry returns when it makes sense to repeat a request that was refused because there was no leader, or because the
 	// leader took nothing at that moment. attempts is how often the request was refused before. It returns an error if ctx ends

@@ -9,8 +9,8 @@ import (
 // drainTimes are the times of drain. They differ only in tests.
 type drainTimes struct {
 	quiet  time.Duration // a session ends this long after its last reply
-	hurry  time.Duration // after which a session ends with its next reply
-	finish time.Duration // after which drain does not wait for replies any more
+	hurry  time.Duration // this long after drain began, a session ends with its next reply
+	finish time.Duration // this long after it began, drain stops waiting for replies
 }
 
 func defaultDrainTimes() drainTimes {
@@ -18,7 +18,7 @@ func defaultDrainTimes() drainTimes {
 }
 
 // drain ends the sessions before the server closes, each at a moment when its client waits for no reply. Client libraries then connect
-// again, and the application does not notice. While a client waits for a reply, it would get an error.
+// again, and the application does not notice. A client that is disconnected while it waits for a reply reports an error.
 //
 //  1. A session ends a moment after its last reply, unless its client has sent something. Until then it executes commands as always.
 //  2. Clients that never pause are given half a second. Then a session ends as soon as it has sent its replies.

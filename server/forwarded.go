@@ -42,8 +42,8 @@ func (p *forwardedPool) put(f *frameBuffers) {
 // HandleForward serves a frame that another node has sent because it believes that this node leads. It
 // proposes the items to the group number and returns the encoded answer. It never forwards them again. from is
 // the ID of the sending node, which the connection has authenticated. b belongs to the call, and if the
-// outcome is unknown, to the log entry. HandleForward returns nil if the outcome is unknown, or the replies are too long: then the
-// sender gets them from its own log.
+// outcome is unknown, to the log entry. HandleForward returns nil if the outcome is unknown, or the replies are too long. From
+// fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
 func (s *Server) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	f := s.forwards.get()
 	a := forward.Answer{Outcome: forward.NotApplied}

@@ -41,8 +41,8 @@ func (m *membership) leads() bool {
 const ticksToLeave = 10
 
 // noteRemoval notices that this node was removed from the cluster, and disconnects all clients a little later. What they wait for,
-// subscribe to or cache would never change again, and a client that connects anew can find another node. tick calls noteRemoval; since
-// counts the calls since the removal.
+// subscribe to or cache would never change again, and a client that connects anew can find another node. tick calls noteRemoval.
+// The number of calls after the removal is kept in *since.
 func (s *Server) noteRemoval(since *int) {
 	c := s.cluster()
 	removed := c != nil && c.Removed(group)

@@ -94,15 +94,15 @@ func (a *authorization) update(now *fsm.Access) {
 	}
 }
 
-// accessChanges reports whether the cluster has newer ACL users than those by which the session's command was refused. It is called
-// before the client learns that, since the user may just have got the right through another node.
-func (s *session) accessChanges() bool {
+// awaitNewerAccess calls awaitState, and reports whether the ACL users have changed since the command was refused. It is called
+// before the client gets the error, since the user may just have got the right through another node.
+func (s *session) awaitNewerAccess() bool {
 	s.awaitState()
 	return s.srv.machine.Access() != s.access
 }
 
 func authGate(s *session, e *commandInfo, _ [][]byte) string {
-	if s.isAuthenticated() || e.spec.Is(command.NoAuth) || s.accessChanges() && s.isAuthenticated() {
+	if s.isAuthenticated() || e.spec.Is(command.NoAuth) || s.awaitNewerAccess() && s.isAuthenticated() {
 		return ""
 	}
 	s.closing = s.closing || s.rules == nil
@@ -116,7 +116,7 @@ func aclGate(s *session, e *commandInfo, args [][]byte) string {
 		return ""
 	}
 	v := u.Check(e.spec, args)
-	if v.Reason != acl.Allowed && s.accessChanges() {
+	if v.Reason != acl.Allowed && s.awaitNewerAccess() {
 		if u = s.currentUser(); u == nil { // the session ends
 			return errNoAuth
 		}
@@ -166,8 +166,8 @@ func (s *session) recheckACL() string {
 	return ""
 }
 
-// recheckReads checks, after a wait for newer state, that the user may still run the reads from index from on, if ACL users have
-// changed meanwhile. Those up to index to may run if refusal is empty. Otherwise it is the error for them.
+// recheckReads authorizes the reads in r.calls[from:] again if ACL users have changed during the wait for newer state. If refusal
+// is empty, r.calls[from:to] may run. Otherwise refusal is the reply to each of them.
 func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) {
 	now := s.srv.machine.Access()
 	if s.access == nil || now == s.access {

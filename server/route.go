@@ -157,7 +157,7 @@ func (s *session) forwardOnce(items [][]byte) (a forward.Answer) {
 	switch {
 	case err != nil:
 		return forward.Answer{Outcome: outcomeOf(err)}
-	case answer == nil: // the leader's answer was lost, and this node has the replies
+	case answer == nil: // this node has applied the items before an answer came, and has the replies
 		a = forward.Answer{Outcome: forward.Applied, Index: index, Times: out.times}
 		if replies, text := s.completeReplies(out); text == "" {
 			a.Replies = replies

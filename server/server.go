@@ -5,15 +5,15 @@
 //	  read                   waits as the consistency level demands, then Machine.Read            → reply
 //	  write                  Cluster.Propose on the leader; on a follower what replica-writes says → reply
 //
-// Each connection has one goroutine. It owns the session and executes the commands in order. Commands that arrive together are
-// executed together: consecutive writes are one proposal, consecutive reads are one call of Machine.Read, and the replies are
-// sent at once.
+// The workers of an event loop serve the connections in turns (package eventloop). During a turn, the worker owns the session and
+// executes its commands in order. Commands that arrive together are executed together: consecutive writes are one proposal,
+// consecutive reads are one call of Machine.Read, and the replies are sent at once.
 //
 // The server needs the Machine from the start, and the Cluster later. So a start has three stages (startGate):
 //
 //  1. Until Attach, commands get -LOADING, as in Redis.
-//  2. Then the Machine has the data of this node's disk, which may be old. Stale reads are served. Other commands wait for Ready, or
-//     get an error while there is no leader.
+//  2. Then the Machine has the data of this node's disk, which may be old. Stale reads are served. Other commands wait for Ready,
+//     or get an error after request-timeout.
 //  3. From Ready on, the node has everything that the cluster had acknowledged when the node started. All commands are served.
 package server
 
@@ -122,7 +122,7 @@ type messaging struct {
 	monitors monitors
 }
 
-// background controls the goroutines of the server. Each flag is set while its goroutine runs.
+// background controls the goroutines of the server. Each flag for startTask is set while its goroutine runs.
 type background struct {
 	ctx        context.Context // ends with Close
 	cancel     context.CancelFunc
@@ -130,7 +130,7 @@ type background struct {
 	done       sync.WaitGroup
 	stopping   atomic.Bool // Close was called; no command begins to wait any more
 	hurrying   atomic.Bool // sessions end after their next replies, see drain
-	dropping   atomic.Bool // dropWaiting, findAway or drain is proposing an item
+	dropping   atomic.Bool // dropWaiting, markSilentNodes or drain is proposing an item
 	returning  atomic.Bool // announceReturn is proposing an item
 	announcing atomic.Bool // announcePort is proposing an item
 	saving     atomic.Bool // a snapshot that a client asked for is being taken

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// handler runs a command on the session, in its goroutine. It writes exactly one reply to out (CLIENT REPLY may write none).
+// handler runs a command on the session, during its turn. It writes exactly one reply to out (CLIENT REPLY may write none).
 type handler func(s *session, args [][]byte, out reply.Sink)
 
 // route says where a command runs.

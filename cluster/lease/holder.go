@@ -57,7 +57,7 @@ type Holder struct {
 	wake    chan struct{} // wakes Run; it has room for one
 	asleep  atomic.Bool   // Run waits for wake
 	used    atomic.Bool   // a lease was needed since the last renewal
-	lastUse time.Duration // Run's time of the last renewal before which a lease was needed
+	lastUse time.Duration // when needsRenewal last found used set; only Run uses it
 
 	current    atomic.Pointer[held]
 	generation atomic.Uint64 // grows with each Pause and Resume; a lease counts only in its own
@@ -71,7 +71,8 @@ func NewHolder(group Group, id string, duration time.Duration) *Holder {
 	return &Holder{group: group, id: id, duration: duration, now: BootTime, wake: make(chan struct{}, 1)}
 }
 
-// idleAfter is how long after its last use a lease is not renewed any more. The next read asks the voters, and makes Run request a new one.
+// idleAfter is how long Run goes on renewing a lease that no read uses. The next read asks the voters, and makes Run request a new
+// one.
 const idleAfter = 5 * time.Second
 
 // Run requests and renews the lease whenever this node leads and answers reads, until ctx ends.

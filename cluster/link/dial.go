@@ -31,7 +31,8 @@ func (l *Link) Identify(ctx context.Context, addr string) (id string, err error)
 	return id, nil
 }
 
-// dial opens a connection to a node, authenticates it, and returns its id. It gives up when ctx ends or the Link is closed.
+// dial opens a connection to a node, authenticates the node, and returns the connection and the node's id. It gives up when ctx
+// ends or the Link is closed.
 func (l *Link) dial(ctx context.Context, to string, purpose purpose, group int) (net.Conn, string, error) {
 	expected, addr, named := splitTo(to)
 	if !named {

@@ -89,8 +89,8 @@ func (p *Proposer) leadershipLost(b *Batch, index uint64) {
 
 // Expire ends batches and queued proposals that have waited too long. It is to be called often.
 //
-// The first entry of a term never expires. No session waits for it, but the leadership would never be ready without it, and
-// after a start it may take long: the whole log is applied before it.
+// The first entry of a term expires only if it is in doubt. No session waits for it, but the leadership would never be ready
+// without it, and after a start it may take long: the whole log is applied before it.
 func (p *Proposer) Expire(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

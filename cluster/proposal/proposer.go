@@ -13,7 +13,8 @@
 // # What a session may rely on
 //
 // If Propose returns no error, the items were applied on this node exactly once. An UnknownError means that nobody can tell.
-// Every other error means that the items were not applied and never will be. Nothing that was sent is ever sent again.
+// Every other error means that the items were not applied and never will be. Items are proposed again only if it is certain that
+// they were not applied (remainder.go, request.go).
 package proposal
 
 import (
@@ -301,8 +302,8 @@ func (p *Proposer) queuedProposalsLocked() int {
 	return n
 }
 
-// refuseEarlierLocked refuses the proposals in the queue that were made in another leadership than now. They may have gone to another
-// leader meanwhile.
+// refuseEarlierLocked refuses the proposals in the queue that were made in a leadership other than the given one; nil refuses all.
+// They may have gone to another leader meanwhile.
 func (p *Proposer) refuseEarlierLocked(now *Leadership) {
 	for len(p.queue) > 0 && (now == nil || p.queue[0].leadership != now) {
 		p.queuedBytes -= p.queue[0].size

@@ -44,7 +44,7 @@ func requestOf(ctx context.Context) *incoming {
 	return r
 }
 
-// errRepeated refuses a request that this leader has taken already, or that is too old to tell.
+// errRepeated is the error for a request that this leader has already taken or refused, or that is too old to tell.
 var errRepeated error = &UnknownError{errors.New("the request was received before")}
 
 // received remembers which requests of one incarnation of a node a leader has taken or refused.
@@ -105,7 +105,7 @@ func (r *received) find(number uint64) (word int, bit uint64, ok bool) {
 // this node wins two elections in a short time, two Leaderships may have the same term.
 type receivedInTerm struct {
 	term uint64
-	from []*received // the one that has sent the last request is the first, and so on
+	from []*received // the most recent sender first
 }
 
 // of returns what is remembered of an incarnation in a term, or nil if the term is over.
@@ -243,7 +243,7 @@ func (l *Requests) of(s entry.Source) *Request {
 	return nil
 }
 
-// Applied records that an entry was applied: as many of its first items as applied says.
+// Applied records that this node has applied an entry. applied is the number of its items that were applied, counted from the first.
 func (l *Requests) Applied(sources []entry.Source, index, term uint64, applied int) {
 	if len(sources) == 0 && term == l.term.Load() {
 		return

@@ -118,7 +118,7 @@ func (l *commits) announce(a *raft.AppendEntriesRequest) {
 	}
 }
 
-// lastOf returns the index up to which a message tells the leader's log.
+// lastOf returns the index of the last entry of a message, or PrevLogEntry if it has none.
 func lastOf(a *raft.AppendEntriesRequest) uint64 {
 	if n := len(a.Entries); n > 0 {
 		return a.Entries[n-1].Index

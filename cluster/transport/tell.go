@@ -51,7 +51,8 @@ func (t *Transport) tellCommitsNow() {
 	}
 }
 
-// tellBehind sends the commit index to the followers that do not know due. It reports whether others do not know the newest one yet.
+// tellBehind sends the commit index to the followers that do not know due. It reports whether a follower knows due but not the
+// newest commit index, and so has to be told later.
 func (t *Transport) tellBehind(due uint64) (later bool) {
 	t.pipelines.mu.Lock() // Close locks it as well before it waits for the goroutines
 	defer t.pipelines.mu.Unlock()

@@ -349,8 +349,8 @@ const idleAfter = time.Second
 // every 100 ms, and answers it at once, because it does not write to its disk. So both know that the other is there. Heartbeats are for
 // the time in which such messages wait for a disk. Some are sent nevertheless, in case that the replication has to start anew.
 //
-// It returns false if this node has stopped leading in term meanwhile. Then the heartbeat must not be sent: the others would wait for a
-// leader that is none.
+// It returns false if this node has stopped leading in term meanwhile. Then the heartbeat must not be sent: the followers would go
+// on waiting for a node that no longer leads.
 func (t *Transport) spaceHeartbeats(term uint64) bool {
 	if t.Sending() || time.Since(t.began)-time.Duration(t.busyAt.Load()) < idleAfter {
 		return true
@@ -375,9 +375,9 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
 }
 
-// waitForPeer waits until a node can be reached to which something could not be sent, and returns true then. It gives up when this
-// node does not lead any more, or the other is no longer a member at that address. After each failure raft doubles its pause, up to
-// ten seconds, in which a node that has returned gets nothing. With this wait, an outage is only one failure.
+// waitForPeer is called after a message could not be sent to a node. It returns true as soon as the node can be reached. It gives
+// up when this node does not lead any more, or the other is no longer a member at that address. After each failure raft doubles its
+// pause, up to ten seconds, in which a node that has returned gets nothing. With this wait, an outage is only one failure.
 func (t *Transport) waitForPeer(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
 	r := t.raft()
 	for r.State() == raft.Leader && r.CurrentTerm() == term && !t.Silenced() {

@@ -18,7 +18,7 @@ import (
 // joinTimeout is how long one member has to answer.
 const joinTimeout = 3 * time.Second
 
-// joinError is a failure to join that an operator has to end.
+// joinError is a failure to join that lasts until an operator acts.
 type joinError struct {
 	target string
 	err    error
@@ -49,11 +49,12 @@ func newJoiner(o *options, secure func() *tls.Config) *joiner {
 	return &joiner{targets: o.config.Get("join"), raftPort: o.config.Int("raft-port"), password: o.config.Get("masterauth"), secure: secure}
 }
 
-// refusalTimeout is for how long a member may refuse this node as a client until that is final. Its cluster port may not be open yet.
+// refusalTimeout is how long the joiner keeps trying while all members refuse it as a client. Their cluster ports may not be open
+// yet.
 const refusalTimeout = 3 * time.Second
 
 // join returns the function for cluster.Options.Join, or nil if there are no members to ask. The cluster package calls the
-// function until the node has joined. After a permanent failure it calls giveUp.
+// function until the node has joined, and later to find members that have moved. After a permanent failure the function calls giveUp.
 func (j *joiner) join(giveUp context.CancelCauseFunc) func(context.Context, cluster.AskFunc) (string, error) {
 	if j.targets == "" {
 		return nil

@@ -16,7 +16,7 @@ import (
 )
 
 // recoverCluster makes a node a cluster of its own when a majority of the voters is lost for good. args are the flags with which the
-// node runs. First it shows what is left of the cluster. Only if --force-new-cluster names the cluster, it changes anything.
+// node runs. First it shows what is left of the cluster. It changes nothing unless --force-new-cluster names the cluster.
 func recoverCluster(args []string) error {
 	o, err := parseArgs(args, os.Getenv)
 	if err != nil {

@@ -2,7 +2,7 @@
 //
 // Which commands wait, and in which order, is replicated state. So when an entry of the log pushes an element to a list, every
 // node gives it to the same command. Only entries add and remove commands. There are four indexes: by order of arrival, by
-// origin, by deadline and by key. The commands of nodes that may be gone are not served (process).
+// origin, by deadline and by key. The commands of nodes that may be gone are not served; see the type process.
 package blocked
 
 import (

@@ -22,7 +22,7 @@ type process struct {
 // AwayMost is how long the commands of a process that is away go on waiting, in ms.
 const AwayMost = 10_000
 
-// join makes a command one of its process.
+// join adds a command to its process, and adds the process if it is new.
 func (l *Commands) join(c *Command) {
 	p := l.process(c.Origin.Node, c.Origin.Incarnation)
 	if p == nil {

@@ -23,7 +23,7 @@ const (
 	Default            Kind = iota // none was chosen: the node's default applies
 	Stale                          // whatever the node has
 	Bounded                        // nothing older than MaxAge
-	Session                        // the session's own writes, and never older data than an earlier read
+	Session                        // every write acknowledged through this node, and never older data than an earlier read
 	Linearizable                   // every write that was acknowledged before the read arrived
 	LinearizableStrict             // the same without trust in clocks
 )

@@ -25,8 +25,8 @@ type Context struct {
 	canceled bool
 }
 
-// New returns a Context without a request. Each call of Done calls beforeWait first, because its caller is about to wait. Any goroutine may
-// do that.
+// New returns a Context without a request. Each call of Done calls beforeWait first, because its caller is about to wait. So
+// beforeWait may run on any goroutine.
 func New(beforeWait func()) *Context {
 	c := &Context{beforeWait: beforeWait, done: make(chan struct{}), idle: true}
 	c.timer = time.AfterFunc(time.Hour, c.expire)

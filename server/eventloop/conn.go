@@ -74,8 +74,8 @@ func (c *Conn) Remove() {
 	delete(c.loop.conns, c.id)
 }
 
-// Arrivals returns a channel that gets a value when something arrives during the present turn, or the client disconnects. There is one at
-// once, for what has arrived before.
+// Arrivals returns a channel that gets a value when something arrives during the present turn, or the client disconnects. The
+// channel starts with a value, because data may have arrived before the call.
 func (c *Conn) Arrivals() <-chan struct{} {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()

@@ -21,8 +21,8 @@ import (
 
 const (
 	watchEvery   = time.Millisecond
-	parallelFrom = 4   // connections that are ready at once, from which on several workers serve them
-	helpFrom     = 2   // connections in the queue for which another worker is woken then
+	parallelFrom = 4   // with this many connections ready at once, several workers serve them
+	helpFrom     = 2   // with this many left in the queue, a worker wakes another one if the limit allows it
 	maxIdle      = 256 // workers without work that are kept
 )
 
@@ -116,7 +116,7 @@ type Worker struct {
 
 	// The mutex of the loop protects these.
 	turn uint64 // counts the turns that this worker has served
-	seen uint64 // is turn when watch last looked
+	seen uint64 // the value of turn at the last call of watch
 }
 
 // HandOff lets another worker go on with the loop, because this one is about to wait for something. It may be called again. A nil Worker

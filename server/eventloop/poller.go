@@ -45,13 +45,13 @@ func (p *poller) add(socket net.Conn, id uint64) error {
 		return err
 	}
 	e := syscall.EpollEvent{Events: syscall.EPOLLIN | syscall.EPOLLRDHUP | edgeTriggered, Fd: int32(id), Pad: int32(id >> 32)}
-	var added, valid error
+	var ctlErr, socketErr error
 	err = p.raw.Control(func(epoll uintptr) {
-		valid = raw.Control(func(fd uintptr) {
-			added = os.NewSyscallError("epoll_ctl", syscall.EpollCtl(int(epoll), syscall.EPOLL_CTL_ADD, int(fd), &e))
+		socketErr = raw.Control(func(fd uintptr) {
+			ctlErr = os.NewSyscallError("epoll_ctl", syscall.EpollCtl(int(epoll), syscall.EPOLL_CTL_ADD, int(fd), &e))
 		})
 	})
-	return cmp.Or(err, valid, added)
+	return cmp.Or(err, socketErr, ctlErr)
 }
 
 // get returns the next events, which are valid until the next call. If there are none, it waits if wait is true. After close there are none.

@@ -115,9 +115,9 @@ func (c *Conn) SetAuthenticated(yes bool) { c.authenticated.Store(yes) }
 // QueryBuffer returns two sizes of the query buffer: bytes received and not executed yet, and free bytes.
 func (c *Conn) QueryBuffer() (used, free int64) { return c.used.Load(), c.free.Load() }
 
-// Commands returns the complete commands that Receive has read, one after the other, for ParseCommand. There may be more after that:
-// only if it returns none, Receive is to be called. The caller may use and change the bytes until the next call of one of the two. The
-// error is a *CloseError if the input is invalid.
+// Commands returns the complete commands that Receive has read, one after the other, for ParseCommand. It may not return all of
+// them at once: call it until it returns none, and only then call Receive. The caller may use and change the bytes until the next
+// call of Commands, Release or Receive. The error is a *CloseError if the input is invalid.
 func (c *Conn) Commands() ([]byte, error) {
 	batch, event := c.scan()
 	switch {

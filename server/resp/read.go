@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// Receive reads once what the client has sent, and reports whether more may have arrived. If nothing has arrived, it does not wait, unless
-// the connection does: that is for tests.
+// Receive reads once what the client has sent, and reports whether more may have arrived. It does not wait for data, unless the
+// underlying connection has only blocking reads, as in tests.
 func (c *Conn) Receive() (more bool, err error) {
 	n, full, err := c.receive()
 	return n > 0 && (full || c.direct == nil), err // with TLS, the rest of a record may have been read from the socket

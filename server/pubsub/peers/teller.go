@@ -12,7 +12,7 @@ import (
 const (
 	openTime    = 10 * time.Second // for which a request is open if nothing changes
 	answerBytes = 32 << 10         // of topics in an answer; the last topic may exceed it
-	changedMost = 100_000          // changed topics that are kept for a node; with more, it is told all topics
+	maxChanged  = 100_000          // changed topics that are kept for a node; with more, it is told all topics
 	longestName = 64 << 10         // longer names are not told, and not counted at other nodes
 )
 
@@ -148,7 +148,7 @@ func (t *teller) begin(q request, hub *pubsub.Hub) (replaced chan struct{}) {
 		t.advance()
 		return replaced
 	}
-	t.topics, t.most, t.first = map[topic]struct{}{}, changedMost, true
+	t.topics, t.most, t.first = map[topic]struct{}{}, maxChanged, true
 	t.last, t.told, t.known = 0, 0, 0
 	for kind := range pubsub.Kinds {
 		t.mu.Unlock() // the Hub may be locked only before this mutex; changes meanwhile are added to topics
@@ -186,7 +186,7 @@ func (t *teller) hasNews() bool {
 	return t.first || t.topics == nil || len(t.topics) > 0
 }
 
-// take removes topics for the next answer.
+// take moves pending topics into the next answer. The caller fills in their numbers of subscribers.
 func (t *teller) take(replaced chan struct{}) (*answer, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
