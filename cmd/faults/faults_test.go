@@ -145,11 +145,13 @@ func build(t *testing.T, bug string) string {
 		args = append(args, "-tags", "seededbug")
 		ldflags += " -X github.com/redraftdb/redraft/cluster.bug=" + bug
 	}
+	cgo := "CGO_ENABLED=0" // as make build does
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		args = append(args, "-race")
+		args, cgo = append(args, "-race"), "CGO_ENABLED=1"
 	}
-	out, err := exec.Command("go", append(args, "-ldflags", ldflags, "../redraft")...).CombinedOutput()
-	if err != nil {
+	cmd := exec.Command("go", append(args, "-ldflags", ldflags, "../redraft")...)
+	cmd.Env = append(os.Environ(), cgo)
+	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return bin

@@ -34,6 +34,8 @@ func TestMain(m *testing.M) {
 	build := exec.Command("go", "build", "-o", program, "-ldflags", "-X main.version=test")
 	if raceDetector {
 		build.Args = append(build.Args, "-race")
+	} else {
+		build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build does
 	}
 	build.Args = append(build.Args, ".")
 	build.Stdout, build.Stderr = os.Stderr, os.Stderr
@@ -49,6 +51,9 @@ func TestMain(m *testing.M) {
 
 // testTimeout is the timeout of eventually, and of connections.
 const testTimeout = 30 * time.Second
+
+// nightly reports whether tests are to run their long forms.
+func nightly() bool { return os.Getenv("REDRAFT_NIGHTLY") == "1" }
 
 // requirePrograms skips the test if a program is missing. In CI, the test fails instead.
 func requirePrograms(t *testing.T, programs ...string) {

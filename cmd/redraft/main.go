@@ -8,7 +8,7 @@
 //
 // Function run is the life of a node, from top to bottom:
 //
-//  1. The server listens, and answers -LOADING.
+//  1. The server listens. Clients wait, and get -LOADING if the start takes long.
 //  2. The cluster package opens the stores and joins the cluster. From then on clients get stale reads.
 //  3. When the node has caught up with the cluster, clients get everything.
 //
@@ -95,6 +95,7 @@ func serve(args []string) error {
 	case o.config.Bool("daemonize") && !detached():
 		return detach()
 	}
+	raiseTimerSlack()
 	started := time.Now()
 	return restart(run(o), time.Since(started), syscall.Exec)
 }

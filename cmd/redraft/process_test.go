@@ -138,6 +138,30 @@ func TestMaxClients(t *testing.T) {
 	}
 }
 
+// TestTimerSlack: with two processors, all threads of a node must have the timer slack. With four, none may have it.
+func TestTimerSlack(t *testing.T) {
+	if raceDetector {
+		t.Skip("skipped with the race detector, which needs cgo")
+	}
+	for processors, want := range map[string]bool{"2": true, "4": false} {
+		p := newNode(t, "node")
+		p.env = []string{"GOMAXPROCS=" + processors}
+		threads, err := os.ReadDir("/proc/" + strconv.Itoa(p.start().ready().cmd.Process.Pid) + "/task")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, thread := range threads {
+			b, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
+			if os.IsPermission(err) {
+				t.Skip("skipped without the capability CAP_SYS_NICE, which is needed to read the timer slack of another process")
+			}
+			if has := string(b) == fmt.Sprintln(timerSlack.Nanoseconds()); err != nil || has != want {
+				t.Errorf("with %s processors, a thread has a timer slack of %q ns (error %v)", processors, b, err)
+			}
+		}
+	}
+}
+
 // TestPprof: profiles must be available at the address of --pprof.
 func TestPprof(t *testing.T) {
 	addr := "127.0.0.1:" + strconv.Itoa(freePorts(t, 1)[0])

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"runtime"
+	"syscall"
+	"time"
+)
+
+// timerSlack is how much later than requested the kernel may wake a sleeping thread (prctl(2), PR_SET_TIMERSLACK). The kernel's default is
+// 50 µs. A thread that is woken by data, or by another thread, is not delayed.
+const timerSlack = 500 * time.Microsecond
+
+// raiseTimerSlack sets the timer slack of all threads, if the process has two processors. Later threads inherit it.
+//
+// While a node writes its log, threads of Go's runtime sleep for 3 or 20 µs again and again, and waking them costs a fifth of the node's
+// CPU time. docs/decisions/timer-slack.md has the figures, and says why other numbers of processors are left alone.
+func raiseTimerSlack() {
+	if runtime.GOMAXPROCS(0) == 2 {
+		// This fails in a program that is linked with cgo. Such a node is only slower.
+		_, _, _ = syscall.AllThreadsSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, uintptr(timerSlack.Nanoseconds()), 0)
+	}
+}
