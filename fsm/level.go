@@ -25,7 +25,7 @@ const (
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 	//
-	// Level 3 is not final: no release has it yet.
+	// Level 3 is final: versions with it are in use. A further change needs level 4.
 	NewestLevel = levelFailover
 )
 

@@ -30,6 +30,7 @@ var (
 		"redraft-evict", "redraft-starved", "redraft-user", "redraft-deluser", "redraft-users", "redraft-blocking",
 		"redraft-unblock", "redraft-drop", "redraft-script", "redraft-keep-script"}
 	loggedSinceLevel1 = []string{"redraft-level", "redraft-nospace"}
+	loggedSinceLevel3 = []string{"redraft-away", "redraft-return"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
@@ -37,8 +38,8 @@ var (
 	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
 )
 
-// firstVersion is the last version without feature levels.
-const firstVersion = "c8b68ba"
+// versionLevels has the newest feature level of each version that has written directories.
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -52,8 +53,8 @@ func asText(answer any) string { return strings.ToValidUTF8(fmt.Sprint(answer), 
 // TestOldDirectories opens each of the old data directories with this version. The replies must be those of the old version.
 func TestOldDirectories(t *testing.T) {
 	archives, err := filepath.Glob(filepath.Join(directories, "*.tar.bz2"))
-	if err != nil || len(archives) < 8 {
-		t.Fatalf("found %d archives, want at least 8: 2 versions with 2 stores and 2 contents (error %v)", len(archives), err)
+	if err != nil || len(archives) != 4*len(versionLevels) {
+		t.Fatalf("found %d archives, want those of %d versions with 2 stores and 2 contents (error %v)", len(archives), len(versionLevels), err)
 	}
 	for _, archive := range archives {
 		name := strings.TrimSuffix(filepath.Base(archive), ".tar.bz2")
@@ -110,8 +111,11 @@ func checkNames(t *testing.T, dir, version, content string) {
 	if content == "snapshot" {
 		names, since = snapshotNames, snapshotSinceLevel1
 	}
-	if version != firstVersion {
+	if versionLevels[version] >= 1 {
 		names = slices.Concat(names, since)
+	}
+	if versionLevels[version] >= 3 && content == "log" {
+		names = slices.Concat(names, loggedSinceLevel3)
 	}
 	for _, name := range names {
 		if !bytes.Contains(files, []byte(name)) {

@@ -19,7 +19,7 @@ var (
 )
 
 // TestWriteDirectories writes the data directories that TestOldDirectories reads. Run it as root, once for each version that
-// changes what nodes write:
+// changes what nodes write. Add the version to versionLevels first.
 //
 //	go test ./cmd/redraft -run TestWriteDirectories -directories.version NAME -directories.binary /path/to/redraft
 func TestWriteDirectories(t *testing.T) {
@@ -28,7 +28,7 @@ func TestWriteDirectories(t *testing.T) {
 	}
 	for _, store := range []string{"wal", "boltdb"} {
 		t.Run(store, func(t *testing.T) {
-			w := &directoryWriter{t: t, name: *writeVersion + "-" + store, levels: *writeVersion != firstVersion}
+			w := &directoryWriter{t: t, name: *writeVersion + "-" + store, level: versionLevels[*writeVersion]}
 			w.write(store)
 		})
 	}
@@ -36,11 +36,11 @@ func TestWriteDirectories(t *testing.T) {
 
 // directoryWriter makes a node write every internal command to its log, and every field to its snapshots.
 type directoryWriter struct {
-	t      *testing.T
-	name   string // the version and store in the names of the archives
-	levels bool   // whether the version has feature levels
-	node   *process
-	c      *client
+	t     *testing.T
+	name  string // the version and store in the names of the archives
+	level int    // the newest feature level of the version
+	node  *process
+	c     *client
 }
 
 func (w *directoryWriter) write(store string) {
@@ -53,7 +53,7 @@ func (w *directoryWriter) write(store string) {
 	smallDisk(w.t, w.node, 300)
 	w.node.start().ready()
 	w.connect()
-	if w.levels {
+	if w.level >= 1 {
 		w.fillDisk()
 	}
 	w.memory()
@@ -62,7 +62,7 @@ func (w *directoryWriter) write(store string) {
 	w.scripts()
 	w.otherNode()
 	w.c.close()
-	if w.levels {
+	if w.level >= 1 {
 		w.skip()
 	}
 	questions := w.questions()
@@ -200,8 +200,12 @@ func (w *directoryWriter) otherNode() {
 	}
 	w.wait(other)
 	other.kill()
+	if w.level >= 3 {
+		time.Sleep(2 * time.Second) // by then, the leader has marked the node as away
+	}
 	other.start().ready()
 	time.Sleep(10 * time.Second) // by then, the leader has removed the blocked commands of the node's first run
+	w.wait(other)
 	other.stop()
 	w.do("RAFT", "REMOVE", id)
 

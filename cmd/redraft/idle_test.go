@@ -27,7 +27,7 @@ func TestIdleConnections(t *testing.T) {
 	}
 	// With few connections, the 32 MB of the garbage collector would falsify the result.
 	many := map[string]int{"plain": 10000, "TLS": 5000}
-	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
+	if nightly() {
 		many["TLS"] = 10000
 	}
 	ca := authority.New(t)

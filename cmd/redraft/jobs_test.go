@@ -215,12 +215,12 @@ func TestClientsJobs(t *testing.T) {
 	}
 	requireJobQueues(t)
 	jobs := 80
-	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
+	if nightly() {
 		jobs = 500
 	}
 	kills := 0
 	t.Run("redraft", func(t *testing.T) { kills = jobsOnCluster(t, jobs) })
-	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
+	if nightly() {
 		t.Run("redis-server", func(t *testing.T) { jobsOnRedis(t, jobs, kills) })
 	}
 }

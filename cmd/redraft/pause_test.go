@@ -17,11 +17,16 @@ import (
 // a follower, does not apply to them.
 func TestNoStaleReadAfterPause(t *testing.T) {
 	nodes := startCluster(t, 3, "--read-consistency", "session")
-	for round := range 3 {
+	rounds, reads := 3, 50
+	if nightly() {
+		rounds, reads = 20, 400
+	}
+	t.Logf("%d pauses with %d reads each", rounds, reads)
+	for round := range rounds {
 		lead := leader(t, nodes)
 		former, others := nodes[lead], slices.Delete(slices.Clone(nodes), lead, lead+1)
 		former.must("SET", "key", fmt.Sprintf("old %d", round))
-		conns := make([]net.Conn, 50)
+		conns := make([]net.Conn, reads)
 		for i := range conns {
 			conn, err := net.Dial("tcp", former.addr)
 			if err != nil {

@@ -44,7 +44,7 @@ func TestUpgrade(t *testing.T) {
 			t.Fatalf("lastOfLevel lacks the last commit that does not support level %d", level+1)
 		}
 		t.Run(fmt.Sprint("from level ", level), func(t *testing.T) {
-			if level < len(lastOfLevel)-1 && os.Getenv("REDRAFT_NIGHTLY") != "1" {
+			if level < len(lastOfLevel)-1 && !nightly() {
 				t.Skip("skipped without REDRAFT_NIGHTLY=1: it takes a minute, and is not the previous version")
 			}
 			upgrade(t, fmt.Sprint(level), buildOld(t, commit))
