@@ -116,6 +116,8 @@ type ScriptHooks struct {
 	// command was refused before it ran. failed is the error with which it was answered, or empty. If a script starts as a read
 	// and is repeated as an item because it writes (Call.Abandoned), the commands of the first run are reported as well.
 	Called func(spec *command.Spec, db int, args [][]byte, rejected bool, failed string)
+	// Executed is called for each command that a script has executed, whichever node its client is connected to.
+	Executed func(spec *command.Spec, db int, args [][]byte)
 	// Denied is called when a script calls a command that the ACL rules of its user do not allow.
 	Denied func(user string, v acl.Decision, spec *command.Spec, args [][]byte)
 	// Repeated is called when a script answers with an error that Called has reported.

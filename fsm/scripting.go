@@ -119,9 +119,11 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 	return true
 }
 
-// reportCall calls the hook ScriptHooks.Called for a command that the script has called, if the script runs for a client of this
-// node.
+// reportCall calls the hooks ScriptHooks.Executed and ScriptHooks.Called for a command that the script has called.
 func (h *scripting) reportCall(spec *command.Spec, db int, args [][]byte, rejected bool, failed string) {
+	if hook := h.ctx.machine.scripts.Executed; hook != nil && !rejected {
+		hook(spec, db, args)
+	}
 	if hook := h.ctx.machine.scripts.Called; hook != nil && h.ctx.out != reply.Discard {
 		hook(spec, db, args, rejected, failed)
 	}

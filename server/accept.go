@@ -140,8 +140,14 @@ func (s *session) end() {
 
 // protectedMode returns the error for a client that protected mode refuses, or "".
 func (s *Server) protectedMode(c *clientConn) string {
-	if s.config.Bool("protected-mode") && s.machine.Access().Users.Named(acl.Default).NoPass() && !c.local() {
+	ready := s.ready.Load()
+	switch {
+	case !s.config.Bool("protected-mode") || !s.access().Users.Named(acl.Default).NoPass() || c.local():
+		return ""
+	case ready:
 		return errDenied
+	case s.cluster() == nil: // here and below, the cluster may have a password that this node does not know yet
+		return errLoading
 	}
-	return ""
+	return errCatchingUp
 }

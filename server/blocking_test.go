@@ -369,3 +369,16 @@ func TestBlockingXread(t *testing.T) {
 		})
 	}
 }
+
+// TestClientLeavesBeforeRetry: a blocking command must not be sent to the next leader if its client has left meanwhile.
+func TestClientLeavesBeforeRetry(t *testing.T) {
+	n := start(t, "request-timeout", "600000")
+	n.dial().expect("rpush jobs one", ":1")
+	n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })
+	c := n.dial()
+	c.send("blpop jobs 0")
+	_ = c.conn.(*net.TCPConn).CloseWrite()
+	c.expectClosed()
+	n.cluster.set(func(f *fakeCluster) { f.propose = nil })
+	n.dial().expect("llen jobs", ":1")
+}

@@ -28,19 +28,19 @@ func authCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errSyntax)
 		return
 	}
-	s.awaitState()
-	switch {
-	case len(args) == 3:
+	if len(args) == 3 {
 		user, password = args[1], args[2]
-	case s.srv.machine.Access().Users.Named(acl.Default).NoPass():
+	}
+	switch text := s.awaitPassword(user, password); {
+	case text != "":
+		out.Error(text)
+	case len(args) == 2 && s.srv.access().Users.Named(acl.Default).NoPass():
 		out.Error(errNoPassword)
-		return
-	}
-	if !s.login(user, password, args[0]) {
+	case !s.login(user, password, args[0]):
 		out.Error(errWrongPass)
-		return
+	default:
+		out.Status("OK")
 	}
-	out.Status("OK")
 }
 
 // greeting holds the arguments of HELLO.
@@ -89,7 +89,12 @@ func helloCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	s.awaitState()
+	if g.user == nil {
+		s.awaitState()
+	} else if text := s.awaitPassword(g.user, g.password); text != "" {
+		out.Error(text)
+		return
+	}
 	if g.user != nil && !s.login(g.user, g.password, args[0]) {
 		out.Error(errWrongPass)
 		return

@@ -17,7 +17,8 @@ func monitorCommands() []*command.Spec {
 		{Name: "monitor", Summary: "Show all commands that the clients of this node send", Since: "1.0.0", Group: "server",
 			Flags:   command.Admin | command.NoScript | command.Loading | command.Stale,
 			Handler: handler(monitorCommand),
-			Differs: "Each node shows the commands of its own clients."},
+			Hooks:   hooks{startsMessages: true},
+			Differs: "Each node shows the commands of its own clients, and what the scripts in the log call."},
 	}
 }
 

@@ -21,15 +21,16 @@ func pubsubCommands() []*command.Spec {
 	channels := func(f command.ChannelFlags) command.ChannelSpec {
 		return command.ChannelSpec{Flags: f, First: 1, Last: -1}
 	}
+	starts := hooks{startsMessages: true}
 	return []*command.Spec{
 		{Name: "subscribe", Usage: "channel [channel ...]", Summary: "Subscribe to channels", Since: "2.0.0", Group: "pubsub",
-			Complexity: joins, Flags: own, Channels: channels(command.ChannelSubscribe), Handler: subscribeTo(pubsub.Channel), Differs: late},
+			Complexity: joins, Flags: own, Channels: channels(command.ChannelSubscribe), Handler: subscribeTo(pubsub.Channel), Hooks: starts, Differs: late},
 		{Name: "psubscribe", Usage: "pattern [pattern ...]", Summary: "Subscribe to channels that match patterns", Since: "2.0.0", Group: "pubsub",
 			Complexity: "O(N) where N is the number of patterns to subscribe to.", Flags: own,
-			Channels: channels(command.ChannelSubscribe | command.ChannelPattern), Handler: subscribeTo(pubsub.Pattern), Differs: late},
+			Channels: channels(command.ChannelSubscribe | command.ChannelPattern), Handler: subscribeTo(pubsub.Pattern), Hooks: starts, Differs: late},
 		{Name: "ssubscribe", Usage: "shardchannel [shardchannel ...]", Summary: "Subscribe to shard channels", Since: "7.0.0", Group: "pubsub",
 			Complexity: joins, Flags: own, Keys: command.AllKeys(command.NotKey), Channels: channels(command.ChannelSubscribe),
-			Handler: subscribeTo(pubsub.ShardChannel), Differs: late},
+			Handler: subscribeTo(pubsub.ShardChannel), Hooks: starts, Differs: late},
 		{Name: "unsubscribe", Usage: "[channel [channel ...]]", Summary: "Unsubscribe from some channels, or from all", Since: "2.0.0", Group: "pubsub",
 			Complexity: leaves, Flags: own, Channels: channels(command.ChannelUnsubscribe), Handler: unsubscribeFrom(pubsub.Channel)},
 		{Name: "punsubscribe", Usage: "[pattern [pattern ...]]", Summary: "Unsubscribe from some patterns, or from all", Since: "2.0.0", Group: "pubsub",
@@ -65,12 +66,8 @@ var (
 // suppress them.
 func subscribeTo(kind pubsub.Kind) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
-		switch {
-		case kind == pubsub.ShardChannel && s.inMulti:
+		if kind == pubsub.ShardChannel && s.inMulti {
 			out.Error(errDenyBlocking("SSUBSCRIBE"))
-			return
-		case s.srv.cluster() == nil:
-			out.Error(errLoading)
 			return
 		}
 		s.awaitPublished()

@@ -178,13 +178,14 @@ func (s *Server) serveScripts() {
 		Ended: func() { s.scripts.End(logged) },
 
 		Called:   s.countCall,
+		Executed: s.calledByScript,
 		Denied:   s.deniedScript,
 		Repeated: s.stats.errors.Undo,
 	})
 }
 
-// countCall counts a command that a script has called, and sends it to the monitors.
-func (s *Server) countCall(spec *command.Spec, db int, args [][]byte, rejected bool, failed string) {
+// countCall counts a command that a script has called.
+func (s *Server) countCall(spec *command.Spec, _ int, _ [][]byte, rejected bool, failed string) {
 	if failed != "" {
 		s.stats.errors.Add(failed)
 	}
@@ -194,7 +195,6 @@ func (s *Server) countCall(spec *command.Spec, db int, args [][]byte, rejected b
 	case rejected:
 		e.stats.Rejected.Add(1)
 	default:
-		s.calledByScript(spec, db, args)
 		e.stats.Calls.Add(1)
 		if failed != "" {
 			e.stats.Failed.Add(1)

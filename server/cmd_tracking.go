@@ -21,7 +21,7 @@ func trackingCommands() []*command.Spec {
 		{Name: "tracking", Usage: "status=<ON | OFF> [REDIRECT client-id:integer] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
 			Summary: "Turn invalidation messages for client-side caching on or off", Since: "6.0.0",
 			Complexity: "O(1). Some options may introduce additional complexity.", Flags: flags, Handler: handler(clientTracking),
-			Hooks:   hooks{switchesTracking: true},
+			Hooks:   hooks{switchesTracking: true, startsMessages: true},
 			Differs: "The node that the client is connected to sends a message when it applies a change. SWAPDB invalidates all keys, as FLUSHALL does."},
 		{Name: "trackinginfo", Summary: "Return the options of client-side caching for the current connection", Since: "6.2.0",
 			Complexity: "O(1)", Flags: flags, Handler: handler(clientTrackinginfo)},

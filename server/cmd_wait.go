@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"math"
 	"time"
 
@@ -25,7 +26,7 @@ func waitCommands() []*command.Spec {
 const waitPoll = 5 * time.Millisecond // interval at which a waiting session checks its condition
 
 // waitCommand returns the number of replicas that have the connection's last write on disk. An acknowledged write is already on a
-// majority. For more replicas, the leader relies on the progress that they report.
+// majority. For more replicas, the node relies on the progress that they report.
 func waitCommand(s *session, args [][]byte, out reply.Sink) {
 	want, ok := fsm.ParseInt(args[1])
 	if !ok {
@@ -85,5 +86,17 @@ func (s *session) awaitReplicas(limit time.Duration, enough func() bool) ending 
 	if enough() || s.inMulti {
 		return endDone
 	}
-	return s.wait(&blockedState{end: make(chan ending, 1)}, limit, nil, enough)
+	return s.wait(&blockedState{end: make(chan ending, 1)}, limit, nil, func() bool {
+		s.srv.askMembers()
+		return enough()
+	})
+}
+
+// askMembers makes a follower ask the other nodes how far they are. It does not wait for the answers.
+func (s *Server) askMembers() {
+	s.startTask(&s.asking, func() {
+		ctx, cancel := context.WithTimeout(s.ctx, stateTimeout)
+		defer cancel()
+		s.cluster().AskMembers(ctx, group)
+	})
 }

@@ -1,7 +1,10 @@
 package server
 
 import (
+	"io"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -32,7 +35,7 @@ func TestGoneBehindData(t *testing.T) {
 	gone, c := n.dial(), n.dial()
 	c.expect("ping", "+PONG")
 	gone.expect("ping", "+PONG") // both sessions have begun
-	gone.send("blpop list 0", "echo "+strings.Repeat("x", 900<<10))
+	gone.send("blpop list 0", "echo "+strings.Repeat("x", 2<<20))
 	_ = gone.conn.Close()
 	eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 && !n.cluster.m.Waits("n1", 0) })
 	c.expect("rpush list a", ":1")
@@ -52,4 +55,54 @@ func TestDeafSubscriber(t *testing.T) {
 		c.do("publish channel " + strings.Repeat("x", 1<<20))
 	}
 	eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+}
+
+// TestLongPipeline: a client sends a pipeline that is longer than the buffers of the sockets before it reads a reply, as redis-py does.
+func TestLongPipeline(t *testing.T) {
+	const commands = 20_000
+	value := strings.Repeat("x", 1000)
+	c := start(t).dial()
+	if _, err := io.WriteString(c.conn, strings.Repeat(request("echo", value), commands)); err != nil {
+		t.Fatal(err)
+	}
+	for range commands {
+		c.expectReplies(value)
+	}
+	c.expect("ping", "+PONG")
+}
+
+// TestSlowUploadIsNotIdle: the parameter timeout must not disconnect a client that is still sending its command.
+func TestSlowUploadIsNotIdle(t *testing.T) {
+	c := start(t, "timeout", "2").dial()
+	for _, b := range []byte(request("set", "key", "value")) {
+		if _, err := c.conn.Write([]byte{b}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(80 * time.Millisecond)
+	}
+	c.expectReplies("+OK")
+}
+
+// TestEndedSessionIsFreed: nothing may keep a session that has waited without a time limit.
+func TestEndedSessionIsFreed(t *testing.T) {
+	n := start(t)
+	const clients = 100
+	var conns []*client
+	for range clients {
+		c := n.dial()
+		c.send("wait 5 0")
+		conns = append(conns, c)
+	}
+	n.waitBlocked(clients)
+	var freed atomic.Int64
+	for _, s := range n.srv.sessions.all() {
+		runtime.AddCleanup(s, func(count *atomic.Int64) { count.Add(1) }, &freed)
+	}
+	for _, c := range conns {
+		_ = c.conn.Close()
+	}
+	eventually(t, "most sessions to be freed", func() bool { // the runtime keeps some stopped timers for a while
+		runtime.GC()
+		return freed.Load() > clients/2
+	})
 }

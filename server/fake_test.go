@@ -277,6 +277,7 @@ func startAtLevel(t testing.TB, c *config.Config, level uint64) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
+	srv.startWait.Store(0)
 	srv.Serve(l)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/server/consistency"
 )
 
 // A gate is a check that a command must pass before it runs. It returns the error text for the client, or an empty
@@ -142,30 +141,6 @@ func removedGate(s *session, e *commandInfo, _ [][]byte) string {
 		return errRemoved
 	}
 	return ""
-}
-
-// startGate returns LOADING before Attach, to commands that Redis refuses while it loads. From then until Ready, commands that
-// need more than the data of this node's disk have to wait.
-func startGate(s *session, e *commandInfo, args [][]byte) string {
-	if s.srv.ready.Load() || e.spec.Is(command.Loading) && !e.writes() {
-		return ""
-	}
-	c := s.srv.cluster()
-	switch {
-	case c == nil:
-		return errLoading
-	case e.route == onSession && !e.spec.Is(command.Admin) && !e.writes():
-		return ""
-	case e.reads() && s.readLevel(c.Leads(group)).Kind == consistency.Stale:
-		return ""
-	}
-	if text := s.awaitStart(); text != "" {
-		return text
-	}
-	if text := authGate(s, e, args); text != "" { // the ACL users may have changed meanwhile
-		return text
-	}
-	return aclGate(s, e, args)
 }
 
 // isLocal reports whether a connection comes from this machine.

@@ -192,34 +192,18 @@ func TestStartWithALeader(t *testing.T) {
 func TestStartWithoutAPassword(t *testing.T) {
 	n := startBehind(t)
 	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
-	password := func(word string) {
-		item := fsm.SetParameters(fsm.Setting{Name: fsm.ParamRequirePass, Value: word})
-		n.cluster.set(func(f *fakeCluster) {
-			f.index++
-			f.m.Apply(f.index, 1, 1, 1, [][]byte{item}, nil)
-		})
-	}
 	early, waits, sets := n.dial(), n.dial(), n.dial()
 	early.expect("ping", "+PONG")
 	waits.send("set a 1")
 	sets.send("config set requirepass mine")
-	eventually(t, "two sessions to wait", func() bool {
-		busy := 0
-		for _, s := range n.srv.sessions.all() {
-			if s.turnLock.busy() {
-				busy++
-			}
-		}
-		return busy == 2
-	})
-	password("former")
+	n.waitBusy(2)
+	n.replayPassword("former")
 	former, right := n.dial(), n.dial()
 	early.expect("ping", "-"+errNoAuth)
 	former.expect("auth former", "+OK")
 	right.expect("auth former", "+OK")
-	right.expect("auth sesame", "-"+errWrongPass)
 	former.expect("ping", "+PONG")
-	password("sesame")
+	n.replayPassword("sesame")
 	former.expect("ping", "-"+errNoAuth)
 	right.expect("auth sesame", "+OK")
 	n.srv.Ready()
@@ -231,7 +215,7 @@ func TestStartWithoutAPassword(t *testing.T) {
 	early.expect("ping", "-"+errNoAuth)
 	former.expect("ping", "-"+errNoAuth)
 	right.expect("ping", "+PONG")
-	password("later")
+	n.replayPassword("later")
 	right.expect("ping", "+PONG") // after that, authenticated clients remain so, as in Redis
 }
 

@@ -225,7 +225,7 @@ func (s *session) readMulti(t *transaction) (replies []byte, text string, same b
 		}
 	}
 	elapsed := int64(0)
-	if len(calls) > 0 {
+	if len(calls) > 0 || s.watching && s.srv.cluster() != nil {
 		if text := s.untimed(s.awaitLevel); text != "" {
 			return nil, text, true
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/socket"
 )
 
 const (
@@ -55,6 +56,9 @@ func (m *replyMode) set(mode string) (replies, ok bool) {
 
 // run prepares the connection, and adds it to the event loop. From then on, turn serves it.
 func (s *session) run() {
+	if c, ok := s.conn.socket().(*socket.Conn); ok {
+		c.OnWriteWait(s.writeWaits)
+	}
 	if s.accept() {
 		err := s.events.Start(s.conn.socket())
 		if err == nil {
@@ -69,6 +73,9 @@ func (s *session) run() {
 
 // turn executes the commands that have arrived. It reads from the connection once, so that other clients get their turns.
 func (s *session) turn(w *eventloop.Worker) {
+	if s.slow.waits() { // the last turn still has the lock
+		w.HandOff()
+	}
 	s.turnLock.lock()
 	defer s.turnLock.unlock()
 	s.worker.Store(w)
@@ -91,6 +98,7 @@ func (s *session) turn(w *eventloop.Worker) {
 				return
 			}
 		case received:
+			s.active.Store(s.srv.now.Load()) // a part of a command may have arrived
 			s.events.Rearm(more)
 			return
 		default:
@@ -322,7 +330,7 @@ func (s *session) flush() {
 		s.closing = true
 		s.cutOff()
 	default:
-		if err := s.outbox.WriteReplies(s.out.Buf); err != nil {
+		if err := s.writeReplies(); err != nil {
 			s.closing = true
 		}
 		s.srv.stats.writes.Add(1)

@@ -17,7 +17,8 @@ type replyState struct {
 	pushesInserted bool        // messages that precede the current part of a read batch are already in front of its replies
 	shouldFlush    func() bool // reports whether replies must be sent before more reads are executed
 	turnLock       turnLock    // held during a turn
-	softLimitSince time.Time   // since when the waiting output has been at the soft limit; only Server.tick uses it
+	slow           slowReader
+	softLimitSince time.Time // since when the waiting output has been at the soft limit; only Server.tick uses it
 }
 
 // receiver is a session as the packages push, pubsub and tracking see it: a client that gets messages without asking for them.

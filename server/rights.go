@@ -27,7 +27,7 @@ type authorization struct {
 // forgetUser makes the session that of the default user, as before AUTH. It then counts as authenticated as long
 // as that user needs no password.
 func (s *session) forgetUser() {
-	u := s.srv.machine.Access().Users.Named(acl.Default)
+	u := s.srv.access().Users.Named(acl.Default)
 	s.setUser(u, u.NeedsNoAuth())
 }
 
@@ -48,7 +48,7 @@ func (s *session) setUser(u *acl.User, authenticated bool) {
 // before the password is checked.
 func (s *session) login(user, password, verb []byte) bool {
 	early := !s.srv.ready.Load()
-	u := s.srv.machine.Access().Users.Named(string(user))
+	u := s.srv.access().Users.Named(string(user))
 	if u == nil {
 		u = acl.NewUser(string(user), 0, false) // so that refusing an unknown user takes as long as refusing a wrong password
 	}
@@ -79,7 +79,7 @@ func (s *session) isAuthenticated() bool {
 // currentUser returns the session's user as this node knows it now, or nil if it was deleted. When users have changed, it first
 // executes the pending batch, which was authorized by the old ones.
 func (s *session) currentUser() *acl.User {
-	if now := s.srv.machine.Access(); now != s.access {
+	if now := s.srv.access(); now != s.access {
 		s.flushPending()
 		s.authorization.update(now)
 	}
@@ -98,7 +98,7 @@ func (a *authorization) update(now *fsm.Access) {
 // before the client gets the error, since the user may just have got the right through another node.
 func (s *session) awaitNewerAccess() bool {
 	s.awaitState()
-	return s.srv.machine.Access() != s.access
+	return s.srv.access() != s.access
 }
 
 func authGate(s *session, e *commandInfo, _ [][]byte) string {
@@ -160,7 +160,7 @@ func (a *authorization) aclIndex() uint64 {
 // authorized. They may have while the command waited, and this node may have become the leader meanwhile. If the user's rights
 // have changed, it returns the error text for the client.
 func (s *session) recheckACL() string {
-	if now := s.srv.machine.Access(); s.access != nil && now != s.access {
+	if now := s.srv.access(); s.access != nil && now != s.access {
 		return s.reauthorizeAfter(now.Index)
 	}
 	return ""
@@ -169,7 +169,7 @@ func (s *session) recheckACL() string {
 // recheckReads authorizes the reads in r.calls[from:] again if ACL users have changed during the wait for newer state. If refusal
 // is empty, r.calls[from:to] may run. Otherwise refusal is the reply to each of them.
 func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) {
-	now := s.srv.machine.Access()
+	now := s.srv.access()
 	if s.access == nil || now == s.access {
 		return len(r.calls), ""
 	}
@@ -197,7 +197,7 @@ func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) 
 func (s *session) reauthorizeAfter(index uint64) string {
 	err := s.srv.cluster().WaitApplied(s.beginRequest(), group, index)
 	s.deadline.End()
-	if err != nil || !s.authorization.renew(s.srv.machine.Access(), index) {
+	if err != nil || !s.authorization.renew(s.srv.access(), index) {
 		return errRights
 	}
 	return ""
@@ -207,7 +207,7 @@ func (s *session) reauthorizeAfter(index uint64) string {
 // returns false if the rights of the user are not the same any more.
 func (a *authorization) renew(now *fsm.Access, index uint64) bool {
 	u := now.Users.Named(a.user)
-	if a.rules == nil || u != a.rules && (u == nil || u.Generation() != a.generation || !slices.Equal(u.Words(), a.rules.Words())) {
+	if a.rules == nil || u != a.rules && (u == nil || u.Generation() != a.generation || !u.SameRights(a.rules)) {
 		return false
 	}
 	a.access, a.rules, a.upTo = now, u, index
@@ -264,7 +264,7 @@ func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
 // reviewSubscriptions closes the session if its user changed while it subscribed, and does not allow the subscriptions any more.
 // accessChanged may have run before they existed.
 func (s *session) reviewSubscriptions() {
-	now := s.srv.machine.Access()
+	now := s.srv.access()
 	if now == s.access {
 		return
 	}

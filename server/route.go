@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/resp"
@@ -85,6 +86,10 @@ func (s *session) awaitRetry(t *retries) bool {
 	err := s.srv.cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), group, t.refused)
 	s.deadline.End()
 	t.refused++
+	if e := s.command.Load(); e != nil && e.spec.Is(command.Blocking) && s.conn.ReadAhead() {
+		s.hangUp() // the command would take an element for a client that has left
+		return false
+	}
 	return err == nil
 }
 
@@ -171,6 +176,9 @@ func (s *session) forwardOnce(items [][]byte) (a forward.Answer) {
 		s.wroteAt, s.behind = a.Index, a.Index
 		s.srv.acknowledged.add(a.Index)
 		s.execTimes = append(s.execTimes[:0], a.Times...)
+		if s.srv.monitors.count.Load() > 0 { // they must see what a script calls before the client's next command
+			_ = s.awaitOwnWrites() // the write was applied in any case
+		}
 	}
 	return a
 }
@@ -244,25 +252,6 @@ func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, t
 // s.deadline.End after the request.
 func (s *session) beginRequest() context.Context {
 	return s.deadline.Begin(s.srv.settings.requestTimeout())
-}
-
-// awaitStart waits until the node has caught up with its cluster. It returns an error text if that takes longer than
-// request-timeout.
-func (s *session) awaitStart() string {
-	if s.srv.ready.Load() {
-		return ""
-	}
-	ctx := s.beginRequest()
-	defer s.deadline.End()
-	select {
-	case <-s.srv.caughtUp:
-		return ""
-	case <-ctx.Done():
-		if s.srv.cluster().Status(group).LeaderID == "" {
-			return errNoLeader
-		}
-		return errCatchingUp
-	}
 }
 
 // noteLeadership records whether this node leads. It is called when the connection is made, and for each batch of commands.

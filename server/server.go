@@ -15,6 +15,8 @@
 //  2. Then the Machine has the data of this node's disk, which may be old. Stale reads are served. Other commands wait for Ready,
 //     or get an error after request-timeout.
 //  3. From Ready on, the node has everything that the cluster had acknowledged when the node started. All commands are served.
+//
+// Clients see the first two stages only if they last for longer than startWait.
 package server
 
 import (
@@ -100,6 +102,8 @@ type acceptor struct {
 	connLimits       atomic.Pointer[resp.Limits]
 	tls              atomic.Pointer[config.TLS] // nil without TLS
 	handshakeTimeout atomic.Int64               // ns for the whole of a client's TLS handshake; tests shorten it
+	startWait        atomic.Int64               // ns; the constant of that name, except in tests
+	configuredAccess *fsm.Access                // the users of the configuration; see access
 }
 
 // clients holds the sessions, and figures about all of them.
@@ -133,6 +137,7 @@ type background struct {
 	dropping   atomic.Bool // dropWaiting, markSilentNodes or drain is proposing an item
 	returning  atomic.Bool // announceReturn is proposing an item
 	announcing atomic.Bool // announcePort is proposing an item
+	asking     atomic.Bool // askMembers waits for answers
 	saving     atomic.Bool // a snapshot that a client asked for is being taken
 
 	drainTimes drainTimes
@@ -171,6 +176,7 @@ func New(o Options) (*Server, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.listeners = listen.NewSet(s.acceptFrom)
 	s.handshakeTimeout.Store(int64(handshakeTimeout))
+	s.startWait.Store(int64(startWait))
 	s.drainTimes = defaultDrainTimes()
 	s.stats.started = time.Now()
 	s.now.Store(s.stats.started.UnixMilli())
@@ -192,7 +198,7 @@ func New(o Options) (*Server, error) {
 	s.serveScripts()
 	s.machine.Time(func() int64 { return int64(time.Since(s.stats.started)) },
 		func(event string, ns int64) { s.Took(event, time.Duration(ns)) })
-	if _, err := s.ConfiguredUsers(); err != nil {
+	if err := s.loadConfiguredAccess(); err != nil {
 		return nil, err
 	}
 	s.updateLimits()

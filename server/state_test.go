@@ -64,6 +64,8 @@ func TestSessionLevelCoversNode(t *testing.T) {
 	n.delay(f)
 	writes, reads := f.dial(), f.dial()
 	reads.expect("raft consistency session", "+OK")
+	writes.expect("ping", "+PONG")
+	f.cluster.set(func(c *fakeCluster) { c.read = nil }) // the new connections have waited
 	for _, value := range []string{"1", "2"} {
 		writes.expect("set a "+value, "+OK")
 		reads.expect("get a", value)
@@ -115,4 +117,54 @@ func TestLevelDoesNotWeaken(t *testing.T) {
 	after.expect("raft consistency", "linearizable")
 	after.expect("raft consistency session", "+OK")
 	after.expect("raft consistency", "session")
+}
+
+// TestNewConnectionNeedsNewPassword: a client that connects to a follower after a password was set must not get in without it.
+func TestNewConnectionNeedsNewPassword(t *testing.T) {
+	n := start(t)
+	f := n.follower()
+	n.delay(f)
+	n.dial().expect("config set requirepass secret", "+OK")
+	f.dial().expect("get a", "-"+errNoAuth)
+}
+
+// TestNewPasswordDoesNotDisturb: a client that has authenticated must not notice that the passwords of its user change.
+func TestNewPasswordDoesNotDisturb(t *testing.T) {
+	n := start(t)
+	f := n.follower()
+	n.delay(f)
+	c, admin := f.dial(), n.dial()
+	c.expect("ping", "+PONG")
+	for _, rule := range []string{">first", ">second", "<first"} {
+		admin.expect("acl setuser default "+rule, "+OK")
+		c.expect("set a 1", "+OK")
+	}
+}
+
+// TestEmptyTransactionSeesChange: EXEC at a follower must notice the change of a watched key, even if it reads nothing.
+func TestEmptyTransactionSeesChange(t *testing.T) {
+	n := start(t)
+	f := n.follower()
+	n.delay(f)
+	c := f.dial()
+	c.expect("watch a", "+OK")
+	n.dial().expect("incr a", ":1")
+	c.expect("multi", "+OK")
+	c.expect("exec", "(nil)")
+}
+
+// TestMonitorShowsForwardedScript: MONITOR at a follower must show what a script calls, before the client's next command.
+func TestMonitorShowsForwardedScript(t *testing.T) {
+	n := start(t)
+	f := n.follower()
+	n.delay(f)
+	monitor, c := f.dial(), f.dial()
+	monitor.expect("monitor", "+OK")
+	c.expect(`eval 'return redis.call("incr", "a")' 0`, ":1")
+	c.expect("ping", "+PONG")
+	for _, want := range []string{`"eval"`, `lua] "incr" "a"`, `"ping"`} {
+		if got := monitor.read(); !strings.Contains(got, want) {
+			t.Fatalf("MONITOR shows %s, want %s", got, want)
+		}
+	}
 }

@@ -46,6 +46,8 @@ type hooks struct {
 	caches func(t *tracking.Client, args [][]byte) bool
 	// switchesTracking is set for the command that switches client-side caching on and off.
 	switchesTracking bool
+	// startsMessages is set for commands after which the client gets messages without asking. They wait until the node is ready.
+	startsMessages bool
 }
 
 // commands is the table of all commands that clients can send: those of the machine and those of the server.

@@ -108,6 +108,7 @@ func (s *session) accept() bool {
 		s.srv.log.Log(s.srv.ctx, slog.LevelInfo-1, "a client's TLS handshake failed", "addr", s.conn.remote, "error", err)
 		return false
 	}
+	s.awaitUsers()
 	if text := s.srv.protectedMode(s.conn); text != "" {
 		s.srv.stats.countRejected(text)
 		_, _ = s.conn.Write(resp.AppendError(nil, text)) // the connection ends either way

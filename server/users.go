@@ -29,8 +29,7 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 	case lines == "":
 		return nil, nil
 	}
-	users := acl.New()
-	users = users.With(users.Named(acl.Default).WithPassword(s.config.Get(fsm.ParamRequirePass)))
+	users := s.onlyDefaultUser()
 	seen := map[string]bool{}
 	for _, line := range strings.Split(lines, "\n") {
 		words := strings.Fields(line)
@@ -46,6 +45,12 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 		users = users.With(u)
 	}
 	return users, nil
+}
+
+// onlyDefaultUser returns the default user alone, with the configuration's requirepass as its password.
+func (s *Server) onlyDefaultUser() *acl.Users {
+	users := acl.New()
+	return users.With(users.Named(acl.Default).WithPassword(s.config.Get(fsm.ParamRequirePass)))
 }
 
 // UsersDiffer reports whether the users of the cluster differ from those that the configuration has for a new cluster. It returns

@@ -18,12 +18,12 @@ import (
 )
 
 // ping succeeds if a node runs: it answers and belongs to a cluster, with or without a leader. A node that asks for a password
-// runs too. With --ready, the node must also be able to serve clients.
+// or is in protected mode runs too. With --ready, the node must also be able to serve clients.
 func ping(args []string) error {
 	flags := subFlags("ping")
 	host := flags.String("host", "127.0.0.1", "host of the node")
 	port := flags.Int("port", 6379, "client port of the node")
-	timeout := flags.Duration("timeout", 2*time.Second, "limit for connecting and the reply")
+	timeout := flags.Duration("timeout", 5*time.Second, "limit for connecting and the reply")
 	ready := flags.Bool("ready", false, "fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
 	tlsFlags := newTLSFlags(flags)
 	if done, err := parseSub(flags, args, 0); done || err != nil {
@@ -50,7 +50,7 @@ func ping(args []string) error {
 	answer, err := c.do("PING")
 	var refusal replyError
 	switch {
-	case errors.As(err, &refusal) && strings.HasPrefix(err.Error(), "NOAUTH"):
+	case errors.As(err, &refusal) && refusesClient(refusal):
 	case errors.Is(err, io.EOF):
 		return errors.New("the node closed the connection")
 	case err != nil:
@@ -60,6 +60,13 @@ func ping(args []string) error {
 	}
 	fmt.Println("PONG")
 	return nil
+}
+
+// refusesClient reports whether an error reply to PING means that the node runs, and does not admit this client. In protected mode, a node
+// that has not caught up answers CLUSTERDOWN instead of DENIED.
+func refusesClient(refusal replyError) bool {
+	code, _, _ := strings.Cut(string(refusal), " ")
+	return code == "NOAUTH" || code == "DENIED" || code == "CLUSTERDOWN"
 }
 
 const snapshotFiles = "the snapshots of a data directory are group-0/snapshots/*/state.bin"

@@ -50,12 +50,12 @@ type period struct {
 
 func (p period) overlaps(e poolEvent) bool { return !e.to.Before(p.from) && !e.from.After(p.to) }
 
-// likeRedis reports whether an error is one that clients also get when a single redis-server is down or starts: a connection that is refused
-// or closed, or LOADING.
+// likeRedis reports whether an error is one that clients also get when a single redis-server is down: a connection that is refused
+// or closed.
 func (e poolEvent) likeRedis() bool {
 	return slices.ContainsFunc([]string{
-		"EOF", "connection refused", "connection reset", "broken pipe", "LOADING", // go-redis
-		"Connection refused", "Connection reset", "Broken pipe", "Connection closed by server", "BusyLoadingError", // redis-py
+		"EOF", "connection refused", "connection reset", "broken pipe", // go-redis
+		"Connection refused", "Connection reset", "Broken pipe", "Connection closed by server", // redis-py
 	}, func(text string) bool { return strings.Contains(e.err, text) })
 }
 
@@ -67,7 +67,7 @@ func TestClientsPools(t *testing.T) {
 	}
 	python := pythonWithRedis(t)
 	handovers, restarts := 5, 1
-	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
+	if nightly() {
 		handovers, restarts = 20, 10
 	}
 	nodes := startCluster(t, 3)

@@ -2,6 +2,7 @@ package acl
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/wire"
 )
@@ -12,7 +13,17 @@ func (u *User) Words() []string {
 	for _, p := range u.passwords {
 		words = append(words, "#"+p)
 	}
-	words = append(words, u.selectors[0].words()...)
+	return append(words, u.rightsWords()...)
+}
+
+// SameRights reports whether two users have the same rules about commands, keys and channels. Passwords and flags may differ.
+func (u *User) SameRights(other *User) bool {
+	return slices.Equal(u.rightsWords(), other.rightsWords())
+}
+
+// rightsWords returns the user's rules about commands, keys and channels.
+func (u *User) rightsWords() []string {
+	words := u.selectors[0].words()
 	for i := range u.selectors[1:] {
 		words = append(append(append(words, "("), u.selectors[i+1].words()...), ")")
 	}

@@ -45,7 +45,7 @@ func (c *Context) Begin(timeout time.Duration) context.Context {
 		c.done, c.err = make(chan struct{}), nil
 	}
 	c.idle, c.deadline = false, time.Now().Add(timeout)
-	if c.fires.IsZero() || c.fires.After(c.deadline) {
+	if !c.canceled && (c.fires.IsZero() || c.fires.After(c.deadline)) {
 		c.fires = c.deadline
 		c.timer.Reset(timeout)
 	}
@@ -83,6 +83,7 @@ func (c *Context) Cancel() {
 		close(c.done)
 	}
 	c.err, c.canceled = context.Canceled, true
+	c.timer.Stop() // it keeps beforeWait, and with that the session, in memory
 }
 
 // Deadline implements context.Context.

@@ -74,7 +74,7 @@ func (c *Conn) Remove() {
 	delete(c.loop.conns, c.id)
 }
 
-// Arrivals returns a channel that gets a value when something arrives during the present turn, or the client disconnects. The
+// Arrivals returns a channel that gets a value when something arrives, or the client disconnects. The
 // channel starts with a value, because data may have arrived before the call.
 func (c *Conn) Arrivals() <-chan struct{} {
 	c.loop.mu.Lock()
@@ -90,10 +90,10 @@ func (c *Conn) Arrivals() <-chan struct{} {
 // locked.
 func (c *Conn) event(disconnected bool) {
 	c.disconnected = c.disconnected || disconnected
+	c.signal()
 	switch c.state {
 	case served, servedNotified:
 		c.state = servedNotified
-		c.signal()
 	case resting:
 		c.loop.ready.push(c)
 	}

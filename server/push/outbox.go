@@ -208,9 +208,12 @@ func (o *Outbox) send() {
 	}
 }
 
-// WriteReplies sends replies. No messages are sent meanwhile.
-func (o *Outbox) WriteReplies(b []byte) error {
-	o.writing.Lock()
+// WriteReplies sends replies. No messages are sent meanwhile. If messages are being sent, it calls beforeWait and waits for them.
+func (o *Outbox) WriteReplies(b []byte, beforeWait func()) error {
+	if !o.writing.TryLock() {
+		beforeWait()
+		o.writing.Lock()
+	}
 	defer o.writing.Unlock()
 	_, err := o.client.Write(b)
 	return err

@@ -51,7 +51,7 @@ func TestOutboxOrder(t *testing.T) {
 		if got := c.take(); got != "" {
 			t.Errorf("%q was sent while the session held the messages", got)
 		}
-		if err := o.WriteReplies(append(o.Take(), "reply"...)); err != nil {
+		if err := o.WriteReplies(append(o.Take(), "reply"...), func() {}); err != nil {
 			t.Fatal(err)
 		}
 		o.PushBytes([]byte("2"))

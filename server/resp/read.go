@@ -13,11 +13,16 @@ func (c *Conn) Receive() (more bool, err error) {
 }
 
 // ReadAhead reads what has arrived while the commands that Commands has returned are still in use. It reports whether the client has
-// disconnected. After 1 MiB it stops reading, and no longer notices that.
+// disconnected. At 64 MiB or Limits.MaxQuery it stops reading, and no longer notices that. For a client that has not authenticated, it stops
+// at 4 KiB.
 func (c *Conn) ReadAhead() (gone bool) {
 	c.lent = true
 	defer func() { c.lent = false }()
-	for len(c.buf)-c.framer.start < maxReadAhead {
+	limit := min(maxReadAhead, c.options.Limits.Load().MaxQuery)
+	if !c.authenticated.Load() {
+		limit = minBuffer
+	}
+	for int64(len(c.buf)-c.framer.start) < limit {
 		if n, _, err := c.receive(); n == 0 || err != nil {
 			return err != nil
 		}

@@ -105,7 +105,7 @@ func TestReadAhead(t *testing.T) {
 // TestReadAheadLimit: a client that goes on sending must not fill the memory while its session waits.
 func TestReadAheadLimit(t *testing.T) {
 	client, conn := newSocketConn(t)
-	go func() { _, _ = io.WriteString(client, strings.Repeat(ping, 16<<20/len(ping))) }() // ends when the client is closed
+	go func() { _, _ = io.WriteString(client, strings.Repeat(ping, 3*maxReadAhead/len(ping))) }() // ends when the client is closed
 	for began := time.Now(); len(conn.buf) < maxReadAhead; {
 		if conn.ReadAhead() || time.Since(began) > 20*time.Second {
 			t.Fatalf("ReadAhead ended after %d bytes", len(conn.buf))

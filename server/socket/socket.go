@@ -29,6 +29,8 @@ type transfer struct {
 	p    []byte // what is left of it
 	now  bool   // without waiting
 	err  error
+
+	beforeWait func() // see OnWriteWait; nil for none
 }
 
 // Of is a connection's Conn, or the connection itself if it has no socket of its own.
@@ -63,6 +65,13 @@ func (c *Conn) ReadNow(p []byte) (int, error) { return c.in.run(c.raw.Read, p, t
 
 // Write implements net.Conn.
 func (c *Conn) Write(p []byte) (int, error) { return c.out.run(c.raw.Write, p, false) }
+
+// OnWriteWait makes Write call f each time before it waits for room in the socket. f must not write to the connection.
+func (c *Conn) OnWriteWait(f func()) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	c.out.beforeWait = f
+}
 
 // WriteNow writes what the socket takes without waiting, and returns how much that is. It says nothing of errors:
 // the next Write meets them.
@@ -109,6 +118,9 @@ func (t *transfer) write(fd uintptr) (done bool) {
 	for len(t.p) > 0 {
 		switch _, err := t.call(writeSocket, fd); {
 		case err == syscall.EAGAIN:
+			if !t.now && t.beforeWait != nil {
+				t.beforeWait()
+			}
 			return t.now
 		case err != nil:
 			t.err = os.NewSyscallError("write", err)

@@ -1,0 +1,96 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// replayPassword applies an entry that sets requirepass, as a node does that catches up.
+func (n *node) replayPassword(word string) {
+	item := fsm.SetParameters(fsm.Setting{Name: fsm.ParamRequirePass, Value: word})
+	n.cluster.set(func(f *fakeCluster) {
+		f.index++
+		f.m.Apply(f.index, 1, 1, 1, [][]byte{item}, nil)
+	})
+}
+
+// waitBusy waits until so many sessions are executing a command.
+func (n *node) waitBusy(want int) {
+	n.t.Helper()
+	eventually(n.t, "sessions to wait", func() bool {
+		busy := 0
+		for _, s := range n.srv.sessions.all() {
+			if s.turnLock.busy() {
+				busy++
+			}
+		}
+		return busy == want
+	})
+}
+
+// TestShortStart: clients that connect during a short start must get the replies of a node that is ready.
+func TestShortStart(t *testing.T) {
+	n := startLoading(t)
+	n.srv.startWait.Store(int64(time.Minute))
+	known, stranger := n.dial(), n.dial()
+	known.send("auth sesame", "set a 1")
+	stranger.send("config get masterauth")
+	eventually(t, "two sessions", func() bool { return n.srv.sessions.count() == 2 })
+	_ = known.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+	if early, err := known.in.Peek(1); err == nil {
+		t.Fatalf("a reply before the node is ready begins with %q", early)
+	}
+	_ = known.conn.SetReadDeadline(time.Now().Add(time.Minute))
+	n.replayPassword("sesame")
+	n.srv.Attach(n.cluster)
+	n.srv.Ready()
+	known.expectReplies("+OK", "+OK")
+	stranger.expectReplies("-" + errNoAuth)
+}
+
+// TestConfiguredUsersDuringStart: a node that does not know the users of its cluster yet must use those of its configuration.
+func TestConfiguredUsersDuringStart(t *testing.T) {
+	remote := &clientConn{Conn: &resp.Conn{Conn: remoteConn{}}}
+	for name, value := range map[string]string{"requirepass": "sesame", "user": "default on >sesame +@all"} {
+		n := startBehind(t, name, value)
+		c := n.dial()
+		c.expect("config set protected-mode no", "-"+errNoAuth)
+		c.expect("auth wrong", "-"+errWrongPass)
+		c.expect("auth sesame", "+OK")
+		c.expect("ping", "+PONG")
+		if text := n.srv.protectedMode(remote); text != "" {
+			t.Errorf("with %s, a remote client got %q, want no error", name, text)
+		}
+		n.replayPassword("newer")
+		c.expect("ping", "-"+errNoAuth)
+	}
+	if text := startLoading(t).srv.protectedMode(remote); text != errLoading {
+		t.Errorf("a node that cannot know yet whether there is a password answers %q, want errLoading", text)
+	}
+}
+
+// TestPasswordDuringLongStart: a password that the node is about to learn must not be called wrong.
+func TestPasswordDuringLongStart(t *testing.T) {
+	startLoading(t).dial().expect("auth sesame", "-"+errLoading)
+	n := startBehind(t)
+	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
+	right, wrong := n.dial(), n.dial()
+	right.send("auth sesame")
+	wrong.send("hello 2 auth nobody x")
+	n.waitBusy(2)
+	n.replayPassword("sesame")
+	n.srv.Ready()
+	right.expectReplies("+OK")
+	wrong.expectReplies("-" + errWrongPass)
+}
+
+// TestNoMessagesWithoutPassword: a client must not begin to get messages before the node knows whether it needs a password.
+func TestNoMessagesWithoutPassword(t *testing.T) {
+	for _, line := range []string{"monitor", "subscribe c", "psubscribe *", "ssubscribe c", "client tracking on bcast"} {
+		n := startBehind(t, "request-timeout", "10")
+		n.dial().expect(line, "-"+errNoLeader)
+	}
+}
