@@ -112,6 +112,29 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
+// TestLostRefusal: the leader refuses a request, and the answer is lost. It must refuse each later copy too, although the reason is gone.
+func TestLostRefusal(t *testing.T) {
+	var refused atomic.Bool
+	c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
+		if !refused.Swap(true) {
+			return proposal.ErrDisksFull
+		}
+		return propose()
+	})
+	leader, g := c.leader(), c.followers()[0].groups()[0]
+	r, id := g.proposer.Requests().Begin(g.currentTerm(), 1, nil)
+	defer r.End()
+	s := sender{g, leader.ID(), leader.Addr(), id, []byte("a=1")}
+	for i := range 3 {
+		if got := s.send(testContext(t), i == 0); !got.final || string(got.answer) != "refused" {
+			t.Errorf("copy %d has the result %+v, want a refusal", i+1, got)
+		}
+	}
+	if err := c.followers()[0].write(testContext(t), "a=1"); err != nil || leader.times("a=1") != 1 {
+		t.Errorf("a new request returned %v, and the item was applied %d times", err, leader.times("a=1"))
+	}
+}
+
 // TestLostRequest: the leader receives a request and does nothing. After that it ends. The sender must find out that the item was not
 // applied, so that it can be sent to the next leader.
 func TestLostRequest(t *testing.T) {

@@ -51,7 +51,8 @@ func (*disksFullError) DisksFull() bool { return true }
 var (
 	// ErrTransferring means that the leadership is being transferred. The proposal may be tried again at once.
 	ErrTransferring error = &queueFullError{"leadership is being transferred"}
-	// ErrBusy means that Raft takes no entries at the moment. The proposal may be tried again at once.
+	// ErrBusy means that Raft takes no entries at the moment, or that an earlier copy of the request was refused. The proposal may
+	// be tried again at once.
 	ErrBusy error = &queueFullError{"the log does not take entries at the moment"}
 	// ErrDisksFull means that too few nodes have space on their disks.
 	ErrDisksFull error = &disksFullError{}

@@ -171,8 +171,8 @@ func (p *Proposer) enqueue(l *Leadership, r *incoming, items [][]byte, sinks []a
 		if l.Term() != r.id.Term {
 			return nil, 0, p.group.NotLeader()
 		}
-		if known := p.received.of(r.id); known == nil || !known.add(r.id.Number) {
-			return nil, 0, errRepeated
+		if err := p.received.take(r.id); err != nil {
+			return nil, 0, err
 		}
 		*r.taken = true
 	}

@@ -44,7 +44,7 @@ func requestOf(ctx context.Context) *incoming {
 	return r
 }
 
-// errRepeated is the error for a request that this leader has already taken or refused, or that is too old to tell.
+// errRepeated is the error for a request that this leader has already taken, or that is too old to tell.
 var errRepeated error = &UnknownError{errors.New("the request was received before")}
 
 // received remembers which requests of one incarnation of a node a leader has taken or refused.
@@ -81,6 +81,12 @@ func (r *received) refuse(number uint64) bool {
 	}
 	r.refused[word] |= bit
 	return true
+}
+
+// wasRefused reports whether a request is known to be refused.
+func (r *received) wasRefused(number uint64) bool {
+	word, bit, ok := r.find(number)
+	return ok && r.refused[word]&bit != 0
 }
 
 // find returns where the bits of a number are. ok is false if it is too old.
@@ -125,6 +131,21 @@ func (t *receivedInTerm) of(id RequestID) *received {
 	copy(t.from[1:i+1], t.from[:i])
 	t.from[0] = r
 	return r
+}
+
+// take records that a request is taken. It returns ErrBusy if the request was refused before: no copy of it is ever taken, so the sender
+// may send the items as a new request. It returns errRepeated if the request was taken before, or that is unknown.
+func (t *receivedInTerm) take(id RequestID) error {
+	switch r := t.of(id); {
+	case r == nil:
+		return errRepeated
+	case r.add(id.Number):
+		return nil
+	case r.wasRefused(id.Number):
+		return ErrBusy
+	default:
+		return errRepeated
+	}
 }
 
 // Refuse makes sure that no copy of a request is taken any more. It returns false if one was taken already, or that is unknown.

@@ -174,7 +174,7 @@ func TestRepeatedRequest(t *testing.T) {
 	if p.Refuse(RequestID{3, 9, 1}) || !p.Refuse(RequestID{3, 9, 2}) || !p.Refuse(RequestID{3, 9, 2}) || p.Refuse(RequestID{2, 9, 3}) {
 		t.Error("Refuse must return true only if the request was not taken, however often it is called")
 	}
-	if err := propose(RequestID{3, 9, 2}); !errors.Is(err, errRepeated) || taken {
+	if err := propose(RequestID{3, 9, 2}); !errors.Is(err, ErrBusy) || taken {
 		t.Errorf("a request that was refused before: %v", err)
 	}
 	if b := p.queue[0]; len(b.items) != 2 || len(b.sources) != 2 || b.sources[1] != (entry.Source{Incarnation: 8, Request: 1, First: 1, Count: 1}) {
