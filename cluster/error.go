@@ -30,10 +30,8 @@ type restartNeeded struct {
 	immediately bool // the error cannot come back
 }
 
-// Error includes the cause.
-func (e *restartNeeded) Error() string {
-	return e.cause.Error() + ": this node has to be started again"
-}
+// Error returns the text of the cause. The caller says who restarts the node.
+func (e *restartNeeded) Error() string { return e.cause.Error() }
 
 // Unwrap returns the cause.
 func (e *restartNeeded) Unwrap() error { return e.cause }

@@ -49,7 +49,8 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 	if request.Kind == join.KindCheck {
 		g.checkAddress(ctx, request.ID, request.Addr)
 		response.Members = g.located()
-		response.LastIndex, response.LastTerm = g.lastEntry()
+		index, term := g.lastEntry()
+		response.LastIndex, response.LastTerm = &index, term
 		return response
 	}
 	if g.leadership.Load() == nil {

@@ -31,8 +31,9 @@ func (n *Node) giveUpCluster(refusal error) error {
 	switch {
 	case id.Loss != nil:
 		return refusal
-	case len(id.Members) != 1 || id.Members[0].ID != n.id:
-		return fmt.Errorf("%w: leave out --join, or choose another --dir", refusal)
+	case !id.IsOnlyMember():
+		return fmt.Errorf("%w. If that cluster has replaced this node's (redraft recover), start with an empty directory. "+
+			"Otherwise give --join a member of this node's cluster. Do not leave out --join: a replaced cluster could go on beside the new one", refusal)
 	}
 	held, err := n.contents()
 	if err != nil {

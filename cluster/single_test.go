@@ -19,7 +19,7 @@ func TestGiveUpCluster(t *testing.T) {
 		"nothing":        {func(*testCluster) {}, ""},
 		"deleted":        {func(alone *testCluster) { alone.leader().put("b=1"); alone.leader().put("b=") }, ""},
 		"a key":          {func(alone *testCluster) { alone.leader().put("b=1") }, "holds 1 keys"},
-		"another member": {func(alone *testCluster) { alone.add(nil) }, "leave out --join"},
+		"another member": {func(alone *testCluster) { alone.add(nil) }, "Do not leave out --join"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			alone := newTestCluster(t, 1, nil)
@@ -49,6 +49,9 @@ func TestGiveUpCluster(t *testing.T) {
 			var again *restartNeeded
 			if !errors.As(err, &again) || !again.AtOnce() {
 				t.Fatalf("the node returned %v, want a restart", err)
+			}
+			if strings.Contains(err.Error(), "started again") {
+				t.Errorf("%q asks for a restart, which is automatic", err)
 			}
 			joined, err := start()
 			if err != nil {

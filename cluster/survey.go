@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -30,7 +31,7 @@ type Survey struct {
 type Survivor struct {
 	Member
 	// Intact says that the node answers, and has lost nothing as far as it knows. Otherwise Problem says what is wrong. Undecided says
-	// that the node runs, and that it is not known how much it has.
+	// that the node runs, and that it is not known how much it has. A node of an older version is both, and Problem says so.
 	Intact, Undecided bool
 	Problem           string
 	// LastTerm and Last are the term and the index of the last entry that can be read. They are 0 if they are not known. Of two
@@ -87,6 +88,11 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 	found := map[string]*Survivor{n.id: own}
 	n.surveyContact(ctx, found)
 	n.surveyOthers(ctx, found)
+	return newSurvey(id.ClusterID, own, found), nil
+}
+
+// newSurvey selects the members among the nodes that were found. own is this node.
+func newSurvey(clusterID string, own *Survivor, found map[string]*Survivor) *Survey {
 	best := own
 	for _, other := range found {
 		if other.Compare(best) > 0 {
@@ -94,9 +100,9 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 		}
 	}
 	// Only the node with the most data knows the newest members.
-	s := &Survey{ClusterID: id.ClusterID, Members: []Survivor{*own}}
+	s := &Survey{ClusterID: clusterID, Members: []Survivor{*own}}
 	for _, m := range best.members {
-		if m.ID == n.id {
+		if m.ID == own.ID {
 			s.Members[0].Voter = m.Voter
 			continue
 		}
@@ -104,7 +110,13 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 		other.Voter = m.Voter
 		s.Members = append(s.Members, other)
 	}
-	return s, nil
+	// A node of an older version may have more than best, so it may be a member that best does not know.
+	for id, other := range found {
+		if other.Intact && other.Undecided && !slices.ContainsFunc(s.Members, func(m Survivor) bool { return m.ID == id }) {
+			s.Members = append(s.Members, *other)
+		}
+	}
+	return s
 }
 
 // surveyContact asks the member that Options.Join finds. It knows the members that have moved.
@@ -212,5 +224,10 @@ func (n *Node) survey(ctx context.Context, s *Survivor) {
 		s.Problem, s.Undecided = err.Error(), mayBeIntact(err)
 		return
 	}
-	s.Intact, s.LastTerm, s.Last, s.members = true, response.LastTerm, response.LastIndex, response.Members
+	s.Intact, s.members = true, response.Members
+	if response.LastIndex == nil {
+		s.Problem, s.Undecided = "runs an older version, which does not say how much it has", true
+		return
+	}
+	s.LastTerm, s.Last = response.LastTerm, *response.LastIndex
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -54,6 +55,40 @@ func TestSurvey(t *testing.T) {
 	losses()["term and vote"](t, old)
 	if s := survey(); s.Members[0].Intact || s.Members[0].Last == 0 {
 		t.Errorf("the survey of damaged files is %+v, want what can be read", s.Members[0])
+	}
+}
+
+// TestSurveyOfOlderVersion: a node of an older version does not say how much it has. It counts for a majority, but must not be taken
+// for a node with an empty log.
+func TestSurveyOfOlderVersion(t *testing.T) {
+	o := testOptions(t)
+	o.Listen, o.Machine = "127.0.0.1:0", newTestMachine()
+	n, err := newNode(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = n.stop() }()
+	for answer, undecided := range map[string]bool{
+		`{"cluster_id":"c"}`:                              true,
+		`{"cluster_id":"c","last_index":0}`:               false,
+		`{"cluster_id":"c","last_term":2,"last_index":7}`: false,
+	} {
+		n.joiner.Call = func(context.Context, string, []byte) ([]byte, error) { return []byte(answer), nil }
+		m := Survivor{Member: Member{ID: "other", Voter: true}}
+		n.survey(testContext(t), &m)
+		if s := (Survey{Members: []Survivor{m}}); m.Undecided != undecided || !s.HasMajority() {
+			t.Errorf("the answer %s gives %+v, want an intact voter with Undecided %v", answer, m, undecided)
+		}
+	}
+}
+
+// TestSurveyOfUnknownMember: Options.Join names a node of an older version that has joined after this node stopped. The survey must
+// list it, because it may have the most data.
+func TestSurveyOfUnknownMember(t *testing.T) {
+	own := &Survivor{Member: Member{ID: "own"}, Intact: true, LastTerm: 2, Last: 7}
+	other := &Survivor{Member: Member{ID: "other"}, Intact: true, Undecided: true}
+	if s := newSurvey("c", own, map[string]*Survivor{own.ID: own, other.ID: other}); len(s.Members) != 2 || !s.Members[1].Undecided {
+		t.Errorf("the survey is %+v, want both nodes", s)
 	}
 }
 

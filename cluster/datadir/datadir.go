@@ -54,6 +54,8 @@ var (
 	ErrDamaged = errors.New("has a damaged node.json: start with the --node-id that the node had and with --join, to fetch " +
 		"the data from the other nodes, or put a copy of that file back")
 
+	errOwnCluster = errors.New("belongs to another node, which is a cluster of its own: if a start without --join has created that " +
+		"by mistake, empty the directory first; to keep its data, choose another --dir")
 	errNoIdentity = errors.New("it names no node")
 )
 
@@ -150,6 +152,8 @@ func (d *Dir) load(o *Options) error {
 		return fmt.Errorf("%w (its format is %d, this program knows %d)", ErrNewer, d.id.Format, identityFormatLoss)
 	case o.NodeID != "" && o.NodeID != d.id.NodeID && d.id.ClusterID == "":
 		d.id.NodeID = o.NodeID // the node has not joined yet, and is started with another id now
+	case o.NodeID != "" && o.NodeID != d.id.NodeID && o.CanRejoin && d.id.IsOnlyMember():
+		return fmt.Errorf("%w (it is of node %s, not %s)", errOwnCluster, d.id.NodeID, o.NodeID)
 	case o.NodeID != "" && o.NodeID != d.id.NodeID:
 		return fmt.Errorf("%w (it is of node %s, not %s)", ErrNode, d.id.NodeID, o.NodeID)
 	case o.LogStore != "" && o.LogStore != d.id.LogStore:

@@ -39,6 +39,11 @@ type Identity struct {
 	Loss *Loss `json:"loss,omitempty"`
 }
 
+// IsOnlyMember reports whether the node is the only member of its cluster.
+func (id *Identity) IsOnlyMember() bool {
+	return len(id.Members) == 1 && id.Members[0].ID == id.NodeID
+}
+
 // MarkNewStores sets StoresCreated to now.
 func (id *Identity) MarkNewStores() {
 	id.StoresCreated = max(time.Now().UnixNano(), id.StoresCreated+1)

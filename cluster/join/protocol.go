@@ -71,9 +71,10 @@ type Response struct {
 	Candidate string `json:"candidate,omitempty"`
 	// Members are the members, with the addresses at which the answering node has found them. LastTerm and LastIndex are those of the
 	// last entry in its log. They are set for check.
-	Members   []datadir.Member `json:"members,omitempty"`
-	LastTerm  uint64           `json:"last_term,omitempty"`
-	LastIndex uint64           `json:"last_index,omitempty"`
+	Members  []datadir.Member `json:"members,omitempty"`
+	LastTerm uint64           `json:"last_term,omitempty"`
+	// LastIndex is nil in the answer of an older version, and 0 for an empty log.
+	LastIndex *uint64 `json:"last_index,omitempty"`
 	// Recovering is the id of the answering node if it cannot help, because it has lost data itself.
 	Recovering string `json:"recovering,omitempty"`
 }

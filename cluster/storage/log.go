@@ -244,7 +244,7 @@ type unreadableEntry struct {
 }
 
 func (e *unreadableEntry) Error() string {
-	return fmt.Sprintf("entry %d cannot be read from this disk: %v: this node has to be started again", e.index, e.why)
+	return fmt.Sprintf("entry %d cannot be read from this disk: %v", e.index, e.why)
 }
 
 func (e *unreadableEntry) Unwrap() error { return e.why }

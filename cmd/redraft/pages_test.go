@@ -115,6 +115,9 @@ func TestRecoverPage(t *testing.T) {
 	if out, errs, status = run(1, best); status != 0 || strings.Contains(out, "is cluster "+id) {
 		t.Fatalf("status %d, %s%s", status, out, errs)
 	}
+	if !strings.Contains(out, "put --join back") {
+		t.Errorf("the output does not say to put --join back:\n%s", out)
+	}
 	if want := "redraft --port 7001 --dir node1"; commands[2] != want {
 		t.Fatalf("the third command is %q, want %q", commands[2], want)
 	}
@@ -124,6 +127,9 @@ func TestRecoverPage(t *testing.T) {
 	}
 	next := newNode(t, "next", strings.Fields(strings.Replace(commands[3], "127.0.0.1:7001", best.addr, 1))[5:]...).start().ready()
 	awaitVoters(t, next, 2)
+	best.stop()
+	best.args = append(best.args, "--join", next.addr)
+	best.start().ready()
 	behind.stop()
-	refused(t, exec.Command(program, append(behind.args, "--join", best.addr)...), "another cluster")
+	refused(t, exec.Command(program, append(behind.args, "--join", best.addr)...), "another cluster", "empty directory", "Do not leave out --join")
 }

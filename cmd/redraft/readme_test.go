@@ -41,7 +41,7 @@ func TestReadme(t *testing.T) {
 				continue
 			}
 			for _, m := range regexp.MustCompile(`[ "]--([a-z-]+)`).FindAllStringSubmatch(line, -1) {
-				if flags.Lookup(m[1]) == nil && m[1] != "nodes" && !strings.Contains(line, "docker") && !strings.Contains(line, "COPY") && !strings.Contains(line, "HEALTHCHECK") {
+				if flags.Lookup(m[1]) == nil && m[1] != "nodes" && m[1] != "host" && !strings.Contains(line, "docker") && !strings.Contains(line, "COPY") && !strings.Contains(line, "HEALTHCHECK") {
 					t.Errorf("%s uses --%s, which is not a flag: %s", name, m[1], line)
 				}
 			}

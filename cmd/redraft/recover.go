@@ -56,8 +56,10 @@ func recoverCluster(args []string) error {
 	if err != nil {
 		return fmt.Errorf("recover: %w", openError(ctx, ctx, err))
 	}
-	fmt.Printf("\nThis node is cluster %s now. Start it as always, without --join.\n"+
-		"Then start the other nodes with empty directories and with --join.\n", node.ClusterID())
+	fmt.Printf("\nThis node is cluster %s now. Start it without --join this time.\n"+
+		"Then start the other nodes with empty directories and with --join.\n"+
+		"When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.\n",
+		node.ClusterID())
 	return node.Close(ctx)
 }
 
@@ -108,6 +110,10 @@ func refuseRecovery(s *cluster.Survey) error {
 		return errors.New("this node has no data that can be read: choose another one")
 	}
 	for _, m := range s.Members[1:] {
+		if m.Undecided && m.Intact {
+			return fmt.Errorf("node %s at %s runs an older version, and may have more data than this one: "+
+				"restart it with this version and its directory, and try again", m.ID, m.Addr)
+		}
 		if m.Undecided {
 			return fmt.Errorf("node %s at %s runs, and may have more data than this one: try again when it answers, or see that nothing runs there",
 				m.ID, m.Addr)

@@ -5,7 +5,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/cluster"
 )
 
 // TestLostData: nodes that have lost files must recover their data if they are started as docs/recovery.md describes.
@@ -60,6 +63,40 @@ func TestEmptyDirectoryWithoutJoin(t *testing.T) {
 		return nil
 	})
 	awaitVoters(t, first, 3)
+}
+
+// TestEmptyDirectoryWithoutID: a member has lost its directory, and is started with neither --join nor --node-id. So it has a new id.
+// A start with the old id must say what to do, and that must help.
+func TestEmptyDirectoryWithoutID(t *testing.T) {
+	nodes := startCluster(t, 3)
+	p := nodes[0]
+	p.must("SET", "a", "1")
+	id, err := p.status("node_id")
+	if err != nil {
+		t.Fatal(err)
+	}
+	empty := func() {
+		if err := os.RemoveAll(p.dir()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.kill()
+	empty()
+	p.start().ready().stop()
+	p.args = append(p.args, "--node-id", id, "--join", nodes[1].addr)
+	refused(t, exec.Command(program, p.args...), "empty the directory first")
+	empty()
+	if got := p.start().ready().must("GET", "a"); got != "1" {
+		t.Errorf("a = %v, want 1", got)
+	}
+}
+
+// TestRecoverWithOlderVersion: if a node of an older version is left, recover must refuse to go on, and say what to do.
+func TestRecoverWithOlderVersion(t *testing.T) {
+	err := refuseRecovery(&cluster.Survey{Members: []cluster.Survivor{{Last: 7}, {Intact: true, Undecided: true}}})
+	if err == nil || !strings.Contains(err.Error(), "restart it with this version") {
+		t.Errorf("refuseRecovery returned %v, want the advice to upgrade the other node", err)
+	}
 }
 
 // TestForceNewCluster: a single node that has lost data must refuse to start, and name the option that helps. With this option,

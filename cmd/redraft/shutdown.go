@@ -56,15 +56,16 @@ func restart(err error, ran time.Duration, exec func(program string, args, envir
 	if !errors.As(err, &start) {
 		return err
 	}
+	manual := fmt.Errorf("%w: start this node again", err)
 	if once, ok := start.(interface{ AtOnce() bool }); ran < restartAfter && (!ok || !once.AtOnce()) {
-		return err
+		return manual
 	}
 	program, failed := os.Executable()
 	if failed == nil {
-		fmt.Fprintln(os.Stderr, "redraft: "+oneLine(err.Error())+"; starting again")
+		fmt.Fprintln(os.Stderr, "redraft: "+oneLine(err.Error())+"; this node restarts by itself")
 		failed = exec(program, os.Args, os.Environ())
 	}
-	return errors.Join(err, failed)
+	return errors.Join(manual, failed)
 }
 
 // openError returns the reason for err, the error of cluster.Open: a shutdown, a permanent failure to join, or err itself with

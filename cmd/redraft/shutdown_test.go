@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -42,6 +43,9 @@ func TestRestart(t *testing.T) {
 			}
 			return errors.New("no exec in a test")
 		})
+		if asks := strings.Contains(fmt.Sprint(left), "start this node again"); asks != errors.As(c.err, new(interface{ StartAgain() bool })) {
+			t.Errorf("%s: the node ends with %q, want a request for a restart exactly if that helps", name, left)
+		}
 		if started != c.starts || !errors.Is(left, c.err) {
 			t.Errorf("%s: started %v and returned %v, want %v and the original error", name, started, left, c.starts)
 		}
