@@ -31,7 +31,7 @@ type Survey struct {
 type Survivor struct {
 	Member
 	// Intact says that the node answers, and has lost nothing as far as it knows. Otherwise Problem says what is wrong. Undecided says
-	// that the node runs, and that it is not known how much it has. A node of an older version is both, and Problem says so.
+	// that the node runs, and that it is not known how much it has. For a node of an older version, both are true.
 	Intact, Undecided bool
 	Problem           string
 	// LastTerm and Last are the term and the index of the last entry that can be read. They are 0 if they are not known. Of two

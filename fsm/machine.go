@@ -112,10 +112,11 @@ type ScriptHooks struct {
 	// library.
 	Began func(function bool, args [][]byte)
 	Ended func() // is called when that script has ended
-	// Called is called after a script has called a command. spec is nil if there is no such command. rejected is set if the
+	// Called is called after a script whose reply this node makes has called a command.
+	// spec is nil if there is no such command. rejected is set if the
 	// command was refused before it ran. failed is the error with which it was answered, or empty. If a script starts as a read
 	// and is repeated as an item because it writes (Call.Abandoned), the commands of the first run are reported as well.
-	Called func(spec *command.Spec, db int, args [][]byte, rejected bool, failed string)
+	Called func(spec *command.Spec, rejected bool, failed string)
 	// Executed is called for each command that a script has executed, whichever node its client is connected to.
 	Executed func(spec *command.Spec, db int, args [][]byte)
 	// Denied is called when a script calls a command that the ACL rules of its user do not allow.

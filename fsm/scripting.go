@@ -125,7 +125,7 @@ func (h *scripting) reportCall(spec *command.Spec, db int, args [][]byte, reject
 		hook(spec, db, args)
 	}
 	if hook := h.ctx.machine.scripts.Called; hook != nil && h.ctx.out != reply.Discard {
-		hook(spec, db, args, rejected, failed)
+		hook(spec, rejected, failed)
 	}
 }
 

@@ -31,6 +31,7 @@ type profile struct {
 	name, libName, libVersion string
 	user                      string
 	userGeneration            uint64 // generation of the user; a later user of the same name has another one
+	configuredUser            bool   // the user is that of the configuration, so changes of the cluster's users do not end the session
 	db                        int
 	resp                      int
 	noEvict                   bool

@@ -185,7 +185,7 @@ func (s *Server) serveScripts() {
 }
 
 // countCall counts a command that a script has called.
-func (s *Server) countCall(spec *command.Spec, _ int, _ [][]byte, rejected bool, failed string) {
+func (s *Server) countCall(spec *command.Spec, rejected bool, failed string) {
 	if failed != "" {
 		s.stats.errors.Add(failed)
 	}

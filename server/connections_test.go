@@ -106,3 +106,18 @@ func TestEndedSessionIsFreed(t *testing.T) {
 		return freed.Load() > clients/2
 	})
 }
+
+// TestErrorsAreSentEarly: the errors for a long batch of refused commands must not pile up in memory.
+func TestErrorsAreSentEarly(t *testing.T) {
+	n := start(t)
+	c := n.dial()
+	c.expect("ping", "+PONG")
+	go func() { _, _ = io.Copy(io.Discard, c.conn) }()
+	s := n.srv.sessions.all()[0]
+	s.turnLock.lock()
+	defer s.turnLock.unlock()
+	s.executeBatch([]byte(strings.Repeat(request("unknown"), 100_000)))
+	if len(s.out.Buf) > flushBytes {
+		t.Errorf("%d bytes of replies wait, want at most %d", len(s.out.Buf), flushBytes)
+	}
+}

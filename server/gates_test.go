@@ -196,7 +196,7 @@ func TestStartWithoutAPassword(t *testing.T) {
 	early.expect("ping", "+PONG")
 	waits.send("set a 1")
 	sets.send("config set requirepass mine")
-	n.waitBusy(2)
+	n.waitStarting(2)
 	n.replayPassword("former")
 	former, right := n.dial(), n.dial()
 	early.expect("ping", "-"+errNoAuth)

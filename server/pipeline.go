@@ -57,7 +57,7 @@ func (m *replyMode) set(mode string) (replies, ok bool) {
 // run prepares the connection, and adds it to the event loop. From then on, turn serves it.
 func (s *session) run() {
 	if c, ok := s.conn.socket().(*socket.Conn); ok {
-		c.OnWriteWait(s.writeWaits)
+		c.OnWriteWait(s.beforeWriteWait)
 	}
 	if s.accept() {
 		err := s.events.Start(s.conn.socket())
@@ -73,7 +73,7 @@ func (s *session) run() {
 
 // turn executes the commands that have arrived. It reads from the connection once, so that other clients get their turns.
 func (s *session) turn(w *eventloop.Worker) {
-	if s.slow.waits() { // the last turn still has the lock
+	if s.slow.isReadingAhead() { // the last turn still has the lock
 		w.HandOff()
 	}
 	s.turnLock.lock()
@@ -185,6 +185,7 @@ func (s *session) execute(args [][]byte) {
 	if text != "" {
 		s.flushPending()
 		s.refuse(e, text)
+		s.flushLarge()
 		return
 	}
 	if s.waitPause(e, args) {

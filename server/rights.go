@@ -27,14 +27,16 @@ type authorization struct {
 // forgetUser makes the session that of the default user, as before AUTH. It then counts as authenticated as long
 // as that user needs no password.
 func (s *session) forgetUser() {
+	early := !s.srv.ready.Load() // first, as in login
 	u := s.srv.access().Users.Named(acl.Default)
 	s.setUser(u, u.NeedsNoAuth())
+	s.provisional = early
 }
 
 // setUser sets the user of the session.
 func (s *session) setUser(u *acl.User, authenticated bool) {
-	s.authorization = authorization{user: u.Name(), generation: u.Generation(), authenticated: authenticated, provisional: !s.srv.ready.Load()}
-	s.show(func(p *profile) { p.user, p.userGeneration = u.Name(), u.Generation() })
+	s.authorization = authorization{user: u.Name(), generation: u.Generation(), authenticated: authenticated}
+	s.show(func(p *profile) { p.user, p.userGeneration, p.configuredUser = u.Name(), u.Generation(), false })
 	if s.conn != nil {
 		s.conn.SetAuthenticated(authenticated)
 	}
@@ -59,6 +61,7 @@ func (s *session) login(user, password, verb []byte) bool {
 	s.setUser(u, true)
 	if early {
 		s.provisional, s.password = true, slices.Clone(password)
+		s.show(func(p *profile) { p.configuredUser = u == s.srv.configuredAccess.Users.Named(s.user) })
 	}
 	return true
 }
@@ -68,12 +71,23 @@ func (s *session) isAuthenticated() bool {
 	if s.provisional {
 		s.provisional = !s.srv.ready.Load()
 		s.access = nil
+		s.adoptClusterUser()
 		u := s.currentUser()
 		s.authenticated = u != nil && (s.password == nil && u.NeedsNoAuth() || s.password != nil && u.CheckPassword(s.password))
 		s.conn.SetAuthenticated(s.authenticated)
 	}
 	u := s.currentUser()
 	return u != nil && (s.authenticated || u.NeedsNoAuth())
+}
+
+// adoptClusterUser replaces a user of the configuration by the cluster's user of the same name, once the node knows that one. The caller
+// checks the password again.
+func (s *session) adoptClusterUser() {
+	now := s.srv.access()
+	if u := now.Users.Named(s.user); u != nil && now != s.srv.configuredAccess && s.shown.Load().configuredUser {
+		s.generation = u.Generation()
+		s.show(func(p *profile) { p.userGeneration, p.configuredUser = u.Generation(), false })
+	}
 }
 
 // currentUser returns the session's user as this node knows it now, or nil if it was deleted. When users have changed, it first
@@ -236,7 +250,7 @@ func (s *Server) accessChanged(earlier, now *fsm.Access) {
 			was := earlier.Users.Named(p.user)
 			gone = was != u && !keepsChannels(u, was) && listensBeyond(ss.subscriber, u, &left)
 		}
-		if gone && !ss.changesUsers.Load() {
+		if gone && !p.configuredUser && !ss.changesUsers.Load() {
 			ss.ended.Store(true)
 			go ss.kill() // in the background, since a log entry is waiting
 		}

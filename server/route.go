@@ -86,6 +86,7 @@ func (s *session) awaitRetry(t *retries) bool {
 	err := s.srv.cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), group, t.refused)
 	s.deadline.End()
 	t.refused++
+	s.delayed = true
 	if e := s.command.Load(); e != nil && e.spec.Is(command.Blocking) && s.conn.ReadAhead() {
 		s.hangUp() // the command would take an element for a client that has left
 		return false

@@ -15,7 +15,7 @@ type slowReader struct {
 // writeReplies sends the replies, and waits until the socket has accepted all of them.
 func (s *session) writeReplies() error {
 	s.slow.setWriting(true)
-	err := s.outbox.WriteReplies(s.out.Buf, s.writeWaits)
+	err := s.outbox.WriteReplies(s.out.Buf, s.beforeWriteWait)
 	if stop := s.slow.setWriting(false); stop != nil {
 		stop <- struct{}{}
 		s.events.Wake() // there may be no event for what the goroutine has read
@@ -31,15 +31,15 @@ func (r *slowReader) setWriting(writing bool) (stop chan struct{}) {
 	return stop
 }
 
-// waits reports whether the session waits for the client to read.
-func (r *slowReader) waits() bool {
+// isReadingAhead reports whether the session waits for the client to read.
+func (r *slowReader) isReadingAhead() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.stop != nil
 }
 
-// writeWaits is called, on any goroutine, before a write to the client has to wait.
-func (s *session) writeWaits() {
+// beforeWriteWait is called, on any goroutine, before a write to the client has to wait.
+func (s *session) beforeWriteWait() {
 	s.slow.mu.Lock()
 	defer s.slow.mu.Unlock()
 	if s.slow.writing && s.slow.stop == nil {

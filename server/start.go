@@ -20,6 +20,7 @@ const startWait = 3 * time.Second
 func (s *session) awaitUsers() {
 	left := time.Duration(s.srv.startWait.Load()) - time.Since(s.srv.stats.started)
 	if left > 0 && !s.srv.ready.Load() {
+		s.delayed = true
 		select {
 		case <-s.srv.caughtUp:
 		case <-s.deadline.Begin(left).Done():
@@ -33,15 +34,18 @@ func (s *session) awaitUsers() {
 	}
 }
 
-// access returns the ACL users by which clients are checked: those of the machine. Until the machine has got any from a snapshot or the
-// log, they are those of the configuration. Otherwise a node that starts would ask nobody for a password.
+// access returns the ACL users by which clients are checked. Normally they are those of the machine. Before Ready they are those of the
+// configuration, if the machine has got no users from a snapshot or the log yet, or if only the configuration demands a password.
 func (s *Server) access() *fsm.Access {
 	ready := s.ready.Load() // first: if it is true, the machine has the cluster's users
-	if a := s.machine.Access(); ready || a.Index > 0 {
-		return a
+	a := s.machine.Access()
+	if !ready && (a.Index == 0 || needsNoAuth(a) && !needsNoAuth(s.configuredAccess)) {
+		return s.configuredAccess
 	}
-	return s.configuredAccess
+	return a
 }
+
+func needsNoAuth(a *fsm.Access) bool { return a.Users.Named(acl.Default).NeedsNoAuth() }
 
 // loadConfiguredAccess sets configuredAccess.
 func (s *Server) loadConfiguredAccess() error {
@@ -55,8 +59,8 @@ func (s *Server) loadConfiguredAccess() error {
 
 // awaitPassword waits until the node can check a password. It returns an error text if that is not possible yet.
 //
-// A node that is not ready may still have an old password. So if the client's is another one, the node first catches up. Without a
-// leader that may take long, and it uses the password that it has.
+// A node that is not ready may have an old password. If the client's password does not match, the node first catches up. Without a leader
+// it does not wait, and checks against the password that it has.
 func (s *session) awaitPassword(user, password []byte) string {
 	if s.srv.ready.Load() {
 		s.awaitState()
@@ -105,6 +109,7 @@ func (s *session) awaitStart() string {
 	if s.srv.ready.Load() {
 		return ""
 	}
+	s.delayed = true
 	ctx := s.beginRequest()
 	defer s.deadline.End()
 	select {

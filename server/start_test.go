@@ -1,33 +1,41 @@
 package server
 
 import (
+	"bytes"
+	"net"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// replayPassword applies an entry that sets requirepass, as a node does that catches up.
+// replayPassword applies an entry that sets requirepass.
 func (n *node) replayPassword(word string) {
-	item := fsm.SetParameters(fsm.Setting{Name: fsm.ParamRequirePass, Value: word})
+	n.replay(fsm.SetParameters(fsm.Setting{Name: fsm.ParamRequirePass, Value: word}))
+}
+
+// replay applies an entry with one item, as a node does that catches up.
+func (n *node) replay(item []byte) {
 	n.cluster.set(func(f *fakeCluster) {
 		f.index++
 		f.m.Apply(f.index, 1, 1, 1, [][]byte{item}, nil)
 	})
 }
 
-// waitBusy waits until so many sessions are executing a command.
-func (n *node) waitBusy(want int) {
+// waitStarting waits until so many sessions have begun a request, which before Ready is to wait for it.
+func (n *node) waitStarting(want int) {
 	n.t.Helper()
 	eventually(n.t, "sessions to wait", func() bool {
-		busy := 0
+		waiting := 0
 		for _, s := range n.srv.sessions.all() {
-			if s.turnLock.busy() {
-				busy++
+			if until, _ := s.deadline.Deadline(); !until.IsZero() {
+				waiting++
 			}
 		}
-		return busy == want
+		return waiting == want
 	})
 }
 
@@ -80,7 +88,7 @@ func TestPasswordDuringLongStart(t *testing.T) {
 	right, wrong := n.dial(), n.dial()
 	right.send("auth sesame")
 	wrong.send("hello 2 auth nobody x")
-	n.waitBusy(2)
+	n.waitStarting(2)
 	n.replayPassword("sesame")
 	n.srv.Ready()
 	right.expectReplies("+OK")
@@ -93,4 +101,42 @@ func TestNoMessagesWithoutPassword(t *testing.T) {
 		n := startBehind(t, "request-timeout", "10")
 		n.dial().expect(line, "-"+errNoLeader)
 	}
+}
+
+// TestOldUsersDoNotOpenTheNode: the configured password must stay in force while the node replays a time in which there was none.
+func TestOldUsersDoNotOpenTheNode(t *testing.T) {
+	n := startBehind(t, "requirepass", "sesame")
+	n.replay(fsm.SetUser("other", []string{"on"}))
+	n.dial().expect("config set protected-mode no", "-"+errNoAuth)
+	n.dial().expect("auth sesame", "+OK")
+}
+
+// TestConfiguredUserStaysConnected: a client that has logged in as a user of the configuration must go on as the cluster's user of that
+// name, if its password is right for that one too.
+func TestConfiguredUserStaysConnected(t *testing.T) {
+	n := startBehind(t, "user", "app on >right >revoked +@all")
+	right, revoked := n.dial(), n.dial()
+	right.expect("auth app right", "+OK")
+	revoked.expect("auth app revoked", "+OK")
+	n.replay(fsm.SetUser("app", []string{"on", "#" + acl.Hash([]byte("right")), "+@all"}))
+	n.srv.Ready()
+	right.expect("acl whoami", "app")
+	revoked.expect("acl whoami", "-"+errNoAuth)
+	n.replay(fsm.DeleteUsers("app"))
+	right.expectClosed()
+}
+
+// TestClientLeavesDuringStart: a blocking command must take nothing if its client has left while the node was starting.
+func TestClientLeavesDuringStart(t *testing.T) {
+	n := startLoading(t)
+	n.replay(logitem.Append(nil, 0, bytes.Fields([]byte("rpush jobs one"))))
+	n.srv.Attach(n.cluster)
+	c := n.dial()
+	c.send("set heartbeat 1", "blpop jobs 0")
+	_ = c.conn.(*net.TCPConn).CloseWrite()
+	n.waitStarting(1)
+	n.srv.Ready()
+	c.expectReplies("+OK")
+	c.expectClosed()
+	n.dial().expect("llen jobs", ":1")
 }

@@ -33,6 +33,9 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 	seen := map[string]bool{}
 	for _, line := range strings.Split(lines, "\n") {
 		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
 		name := words[0]
 		if seen[name] {
 			return nil, fmt.Errorf("user %s: %w", name, errDuplicateUser)

@@ -57,7 +57,7 @@ type Holder struct {
 	wake    chan struct{} // wakes Run; it has room for one
 	asleep  atomic.Bool   // Run waits for wake
 	used    atomic.Bool   // a lease was needed since the last renewal
-	lastUse time.Duration // when needsRenewal last found used set; only Run uses it
+	lastUse time.Duration // when needsRenewal last saw that a read had needed the lease; only Run accesses it
 
 	current    atomic.Pointer[held]
 	generation atomic.Uint64 // grows with each Pause and Resume; a lease counts only in its own

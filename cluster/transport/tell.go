@@ -51,8 +51,8 @@ func (t *Transport) tellCommitsNow() {
 	}
 }
 
-// tellBehind sends the commit index to the followers that do not know due. It reports whether a follower knows due but not the
-// newest commit index, and so has to be told later.
+// tellBehind sends the commit index to each follower whose commit index is below due. It reports whether another follower still lacks
+// the newest commit index, and has to be told later.
 func (t *Transport) tellBehind(due uint64) (later bool) {
 	t.pipelines.mu.Lock() // Close locks it as well before it waits for the goroutines
 	defer t.pipelines.mu.Unlock()

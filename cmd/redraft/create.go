@@ -56,7 +56,7 @@ func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) error
 			continue
 		}
 		if s.Name == fsm.ParamRequirePass {
-			return fmt.Errorf("%s differs from the password of the cluster: remove it or set it to the present one; "+
+			return fmt.Errorf("%s differs from the password of the cluster: set it to the present one; "+
 				"CONFIG SET %s changes it for all nodes", s.Name, s.Name)
 		}
 		log.Warn("a parameter has a different value in the cluster, which is in force; CONFIG SET "+s.Name+" changes it",

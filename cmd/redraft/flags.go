@@ -50,12 +50,18 @@ func (f *parameterFlag) Set(value string) error {
 	if _, err := f.Normalize(value); err != nil {
 		return err
 	}
+	if f.Line != nil {
+		value = f.Line(strings.Fields(value))
+	}
 	f.given = append(f.given, value)
 	return nil
 }
 
 // value returns the last value that was given, or all of them for a list.
 func (f *parameterFlag) value() string {
+	if f.Line != nil {
+		return strings.Join(f.given, "\n")
+	}
 	if f.Is(parameter.MultiArg) {
 		return strings.TrimSpace(strings.Join(f.given, " "))
 	}
@@ -194,7 +200,7 @@ func joinWords(args []string, c *config.Config) []string {
 // valueWords returns the words after a flag that are its value.
 func valueWords(p *parameter.Spec, name string, rest []string) []string {
 	most := 1
-	if p.Is(parameter.MultiArg) || p.Is(parameter.AliasMultiArg) && slices.Contains(p.Aliases, strings.ToLower(name)) {
+	if p.Line != nil || p.Is(parameter.MultiArg) || p.Is(parameter.AliasMultiArg) && slices.Contains(p.Aliases, strings.ToLower(name)) {
 		most = len(rest)
 	}
 	n := 0

@@ -198,3 +198,14 @@ func TestCollectorPercent(t *testing.T) {
 		}
 	}
 }
+
+// TestRepeatedUser: each --user must define a user, with or without quotes around its words.
+func TestRepeatedUser(t *testing.T) {
+	o, err := parseArgs([]string{"--user", "default off", "--user", "app", "on", "-get", "--port", "1"}, noEnvironment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := o.config.Get("user"), "default off\napp on -get"; got != want {
+		t.Errorf("user is %q, want %q", got, want)
+	}
+}

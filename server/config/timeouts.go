@@ -29,7 +29,7 @@ func timeouts() []timeout {
 		{"lease-timeout", "300", "1000", 20, 60000,
 			"how long voters that acknowledged a leader do not vote for another node, at most heartbeat-timeout; the same on all nodes"},
 		{"commit-timeout", "4", "20", 1, 1000,
-			"time after a commit at which the leader tells it to followers that do not know it yet"},
+			"how long the leader waits after a commit before it sends the commit index to followers that lack it"},
 	}
 }
 
