@@ -66,6 +66,7 @@ func newTestCluster(t testing.TB, n int, tune func(*Options)) *testCluster {
 	}
 	for _, node := range c.nodes {
 		eventually(t, "every node to be a voter", func() bool { return node.Status(0).Voter })
+		c.awaitMembersSaved(node) // otherwise a node that loses its log now would not know whom to ask
 	}
 	return c
 }

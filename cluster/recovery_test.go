@@ -95,7 +95,6 @@ func TestLossWithLaggingVoter(t *testing.T) {
 				c := newTestCluster(t, 3, func(o *Options) { o.LogStore = store })
 				leader, f := c.leader(), c.followers()
 				follower, third := f[0], f[1]
-				c.awaitMembersSaved(follower)
 				c.net.cut(third.Addr())
 				leader.put("a=1")
 				follower.kill()
@@ -292,7 +291,6 @@ func TestJoinCrashes(t *testing.T) {
 func TestRecoveredVote(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	leader, f := c.leader(), c.followers()[0]
-	c.awaitMembersSaved(f)
 	f.kill()
 	losses()["term and vote"](t, f)
 	term := leader.Status(0).Term
@@ -376,7 +374,6 @@ func TestLossOfTheMajority(t *testing.T) {
 	old := last.ClusterID()
 	var lost []*testNode
 	for _, f := range c.followers() {
-		c.awaitMembersSaved(f)
 		f.kill()
 		losses()["log"](t, f)
 		lost = append(lost, f)
