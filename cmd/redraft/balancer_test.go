@@ -14,7 +14,8 @@ import (
 // balancer passes each connection on to the node that has the fewest, as a load balancer does. It leaves out nodes that do not answer PING
 // with PONG, because they are down or starting.
 type balancer struct {
-	nodes []*process
+	nodes  []*process
+	waited sync.Map // the names of the programs that have waited for data
 
 	mu         sync.Mutex
 	open       map[*process]int    // how many connections lead to each node
@@ -64,6 +65,9 @@ func (b *balancer) serve(name string, client *net.TCPConn) {
 		pass(node, client, func(data []byte) {
 			command := commandName(data)
 			asked.Store(&command)
+			if waitsForData(command) {
+				b.waited.Store(name, true)
+			}
 		})
 		left.Store(true)
 		_ = node.Close()
@@ -85,13 +89,26 @@ func (b *balancer) serve(name string, client *net.TCPConn) {
 	}
 }
 
+func waitsForData(command string) bool { return command == "BLPOP" || command == "BRPOP" }
+
+// awaitWorker waits until a worker has asked for a job. Celery may end if it loses a connection while it starts.
+func (b *balancer) awaitWorker(t *testing.T, name string) {
+	t.Helper()
+	eventually(t, name+" to ask for a job", func() error {
+		if _, ok := b.waited.Load(name); !ok {
+			return errAnswer
+		}
+		return nil
+	})
+}
+
 // interrupted returns how many commands of a program have got no reply because the node had ended. Those that wait for data do not count.
 func (b *balancer) interrupted(name string) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := 0
 	for _, command := range b.unanswered[name] {
-		if command != "BLPOP" && command != "BRPOP" {
+		if !waitsForData(command) {
 			n++
 		}
 	}

@@ -94,6 +94,8 @@ func (r *jobRun) run(p *process) {
 func (r *jobRun) supervise() {
 	for _, p := range r.workers {
 		if exited(p) {
+			output := p.logText()
+			r.t.Logf("%s has ended:\n%s", p.name, output[max(0, len(output)-3000):])
 			r.ended[p]++
 			r.run(p)
 		}
@@ -207,8 +209,10 @@ func (r *jobRun) summarize(server *process, wrong func(what string, j *job, all 
 }
 
 // TestClientsJobs runs the workers of Celery, RQ and Sidekiq behind a load balancer, while the leadership is handed over, and the leader is
-// killed or restarted, every few seconds. Workers must not end, and jobs must not be lost or repeated, unless a node was killed at the moment
-// at which it executed one of their commands. The long form compares that with a single redis-server. make test-clients runs it.
+// killed or restarted, every few seconds. Workers must not end, and jobs must not be lost or repeated, unless a node has ended at that
+// moment. An orderly stop counts too: when one connection is closed, Celery drops its others, even with a job on its way.
+//
+// The long form compares that with a single redis-server. make test-clients runs it.
 func TestClientsJobs(t *testing.T) {
 	if os.Getenv("REDRAFT_CLIENTS") != "1" {
 		t.Skip("skipped without REDRAFT_CLIENTS=1; make test-clients sets it")
@@ -234,6 +238,11 @@ func jobsOnCluster(t *testing.T, jobs int) int {
 		runs = append(runs, startJobs(t, q, jobs, func(name string) string { return b.listen(t, name) }))
 	}
 	awaitFirstJobs(t, runs)
+	for _, r := range runs {
+		for _, p := range r.workers {
+			b.awaitWorker(t, p.name)
+		}
+	}
 	var ends []time.Time
 	for i := 0; slices.ContainsFunc(runs, (*jobRun).producing); i++ {
 		lead := nodes[leader(t, nodes)]

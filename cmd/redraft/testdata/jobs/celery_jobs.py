@@ -3,6 +3,7 @@
 The producer prints a line for each job, with what went wrong, if anything did.
 """
 
+import gc
 import os
 import sys
 import time
@@ -21,6 +22,7 @@ def work(number):
 if __name__ == "__main__":
     from celery_jobs import work  # under the name that the workers know
 
+    gc.disable()  # redis-py 4.3 can deadlock when the collector frees a PubSub: its __del__ takes the lock of the pool
     first, step, end = map(int, sys.argv[1:4])
     for number in range(first, end, step):
         began = time.time()
