@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/consistency"
 )
 
 func aclCommands() []*command.Spec {
@@ -58,6 +59,11 @@ func aclWhoami(s *session, _ [][]byte, out reply.Sink) { out.Text(s.user) }
 
 // currentUsers returns the ACL users, as recent as the session's reads are, or an error text.
 func (s *session) currentUsers() (*acl.Users, string) {
+	if c := s.srv.cluster(); c != nil && s.readLevel(c.Leads(group)).Kind != consistency.Stale {
+		if text := s.awaitCluster(); text != "" {
+			return nil, text
+		}
+	}
 	if text := s.awaitWatch(); text != "" {
 		return nil, text
 	}
@@ -273,11 +279,10 @@ func aclSetuser(s *session, args [][]byte, out reply.Sink) {
 // awaitReadIndex waits until this node has applied everything that the leader had applied at the time of the call. Otherwise a
 // command could be rejected because of a state that has already changed elsewhere.
 func (s *session) awaitReadIndex() string {
-	c := s.srv.cluster()
-	if c == nil {
-		return errNotJoined
+	if text := s.awaitCluster(); text != "" {
+		return text
 	}
-	err := c.WaitLinearizable(s.beginRequest(), group, false)
+	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), group, false)
 	s.deadline.End()
 	return readError(err)
 }

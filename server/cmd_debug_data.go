@@ -15,11 +15,10 @@ import (
 // awaitLinearizable waits until this node's data are as recent as a linearizable read requires. If that fails, it returns
 // the error text.
 func (s *session) awaitLinearizable() string {
-	c := s.srv.cluster()
-	if c == nil {
-		return errNotJoined
+	if text := s.awaitCluster(); text != "" {
+		return text
 	}
-	err := c.WaitLinearizable(s.beginRequest(), group, false)
+	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), group, false)
 	s.deadline.End()
 	if err != nil {
 		return errReadWait

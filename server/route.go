@@ -201,14 +201,8 @@ func (s *session) proposeItems(items [][]byte) ([]byte, string) {
 }
 
 func (s *session) proposeOrForward(items [][]byte) ([]byte, string) {
-	if s.srv.cluster() == nil {
-		return nil, errNotJoined
-	}
-	if text := s.awaitStart(); text != "" {
+	if text := s.awaitCluster(); text != "" {
 		return nil, text
-	}
-	if s.provisional && !s.isAuthenticated() {
-		return nil, errNoAuth
 	}
 	for t := (retries{}); ; {
 		if text := s.recheckACL(); text != "" {

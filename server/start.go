@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -81,14 +82,17 @@ func (s *session) awaitPassword(user, password []byte) string {
 // startGate returns LOADING before Attach, to commands that Redis refuses while it loads. From then until Ready, commands that
 // need more than the data of this node's disk have to wait.
 func startGate(s *session, e *commandInfo, args [][]byte) string {
-	if s.srv.ready.Load() || e.spec.Is(command.Loading) && !e.writes() && !e.hooks.startsMessages {
+	ready := s.srv.ready.Load()
+	if ready && !s.provisional {
 		return ""
 	}
-	c := s.srv.cluster()
-	switch {
+	switch c, outlasts := s.srv.cluster(), s.mayOutlastStart(e, args); {
+	case ready: // only since authGate has run
+	case e.spec.Is(command.Loading) && !e.writes() && !outlasts:
+		return ""
 	case c == nil:
 		return errLoading
-	case e.hooks.startsMessages: // they would go on even if the client turned out to need a password
+	case outlasts:
 	case e.route == onSession && !e.spec.Is(command.Admin) && !e.writes():
 		return ""
 	case e.reads() && s.readLevel(c.Leads(group)).Kind == consistency.Stale:
@@ -101,6 +105,32 @@ func startGate(s *session, e *commandInfo, args [][]byte) string {
 		return text
 	}
 	return aclGate(s, e, args)
+}
+
+// mayOutlastStart reports whether a command could go on after Ready, even if its client turned out to need a password: messages
+// follow it, it waits for data, or it runs queued commands of which one may wait.
+func (s *session) mayOutlastStart(e *commandInfo, args [][]byte) bool {
+	return e.hooks.startsMessages || e.route == asBlockingRead && wantsToWait(args) ||
+		e.spec.Is(command.RunQueue) && slices.ContainsFunc(s.multi.queue, func(q queued) bool { return q.route == onSession })
+}
+
+// awaitCluster is for handlers that may run before Ready, and are about to wait for the cluster. It waits for Ready, and checks the client
+// against the cluster's users. It returns an error text if the command must not go on.
+func (s *session) awaitCluster() string {
+	if s.srv.cluster() == nil {
+		return errNotJoined
+	}
+	if text := s.awaitStart(); text != "" || !s.provisional {
+		return text
+	}
+	before := s.rules
+	switch {
+	case !s.isAuthenticated():
+		return errNoAuth
+	case before != nil && !before.SameRights(s.rules):
+		return errRights
+	}
+	return ""
 }
 
 // awaitStart waits until the node has caught up with its cluster. It returns an error text if that takes longer than

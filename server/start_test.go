@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -139,4 +140,27 @@ func TestClientLeavesDuringStart(t *testing.T) {
 	c.expectReplies("+OK")
 	c.expectClosed()
 	n.dial().expect("llen jobs", ":1")
+}
+
+// TestNothingOutlastsTheStart: a command that was accepted without a password, and waits until the node is ready, must be refused if the
+// cluster turns out to have one.
+func TestNothingOutlastsTheStart(t *testing.T) {
+	for _, lines := range [][]string{
+		{"multi", "acl setuser first on", "config get requirepass", "exec"},
+		{"raft consistency stale", "xread block 5000 streams s 0"},
+		{"acl list"},
+	} {
+		n := startBehind(t)
+		c, last := n.dial(), len(lines)-1
+		for _, line := range lines[:last] {
+			c.do(line)
+		}
+		c.send(lines[last])
+		n.waitStarting(1)
+		n.replayPassword("sesame")
+		n.srv.Ready()
+		if got := c.read(); !strings.HasPrefix(got, "-") || !strings.Contains(got, "NOAUTH") {
+			t.Errorf("%q: got %s, want NOAUTH", lines, got)
+		}
+	}
 }
