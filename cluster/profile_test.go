@@ -42,11 +42,13 @@ func TestStartupDelayAfterLongerLeases(t *testing.T) {
 // It must query them for each read. A leader with shorter timeouts gets a lease.
 func TestMixedTimeouts(t *testing.T) {
 	c := newTestCluster(t, 3, slowTimeouts)
-	leader := c.leader()
+	leader := c.leaderWithLease()
 	for _, f := range c.followers() {
 		f.kill()
 		c.restart(f, func(o *Options) { o.HeartbeatTimeout, o.ElectionTimeout, o.LeaseTimeout = 0, 0, 0 })
 	}
+	// What the voters granted before their restarts is still valid (TestStartupDelayAfterLongerLeases), until this much time has passed.
+	time.Sleep(leader.Node.options.LeaseTimeout)
 	isSlow := func() bool { leader = c.leader(); return leader.Node.options.LeaseTimeout > leaseDefault }
 	if !isSlow() {
 		t.Skip("skipped: another node was elected during the restarts")
