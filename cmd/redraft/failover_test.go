@@ -215,6 +215,19 @@ func (w *workers) work(node int) {
 	}
 }
 
+// await waits until the workers have received n jobs.
+func (w *workers) await(t *testing.T, n int) {
+	t.Helper()
+	eventually(t, "all jobs", func() error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if len(w.jobs) < n {
+			return fmt.Errorf("%d of %d have been received", len(w.jobs), n)
+		}
+		return nil
+	})
+}
+
 // stop ends the workers when they have received n jobs, without those that may be missing. The test fails if a job is missing that may not
 // be, or was received twice, or if a worker got an error.
 func (w *workers) stop(t *testing.T, n, mayMiss int) {
@@ -226,17 +239,7 @@ func (w *workers) stop(t *testing.T, n, mayMiss int) {
 			}
 		}
 	}()
-	received := func() int {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return len(w.jobs)
-	}
-	eventually(t, "all jobs", func() error {
-		if have := received(); have < n-mayMiss {
-			return fmt.Errorf("%d of %d have been received", have, n)
-		}
-		return nil
-	})
+	w.await(t, n-mayMiss)
 	w.end.Store(true)
 	w.running.Wait()
 	for job, times := range w.jobs {
@@ -249,7 +252,7 @@ func (w *workers) stop(t *testing.T, n, mayMiss int) {
 			t.Errorf("a worker got an error: %v", err)
 		}
 	}
-	t.Logf("%d of %d jobs were received, %d connections were closed", received(), n, w.lost)
+	t.Logf("%d of %d jobs were received, %d connections were closed", len(w.jobs), n, w.lost)
 }
 
 // TestWorkers hands the leadership over, and restarts and kills nodes, while workers wait at all of them.
@@ -281,6 +284,7 @@ func TestWorkers(t *testing.T) {
 		p.ready()
 	}
 	for i, p := range nodes {
+		w.await(t, jobs) // a job that is on its way to a worker would be lost with the node
 		p.kill()
 		time.Sleep(500 * time.Millisecond) // longer than the others need to notice it
 		others := slices.Delete(slices.Clone(nodes), i, i+1)

@@ -104,6 +104,7 @@ func fill(t *testing.T, nodes []*process, p *process, prefix string) (int, error
 	defer c.close()
 	var since time.Time // when the current key was refused for the first time
 	for i := 0; i < 400; {
+		_ = c.conn.SetDeadline(time.Now().Add(testTimeout)) // for each write: on a busy machine all together take longer
 		_, err := c.do("SET", prefix+strconv.Itoa(i), megabyte(i))
 		switch {
 		case err == nil:
