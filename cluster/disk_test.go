@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft-wal/types"
 
@@ -42,10 +43,16 @@ func newDiskCluster(t *testing.T, n int, tune func(*Options)) (*testCluster, map
 }
 
 // TestSlowFollowerDoesNotDeposeTheLeader: a follower's main loop hangs in a disk write. The follower must still answer
-// heartbeats, or the leader would lose its majority.
+// heartbeats, or the leader would lose its majority. A leader that was idle must begin to send them in time.
 func TestSlowFollowerDoesNotDeposeTheLeader(t *testing.T) {
+	t.Run("busy", func(t *testing.T) { testSlowFollower(t, 0) })
+	t.Run("idle", func(t *testing.T) { testSlowFollower(t, 1500*time.Millisecond) })
+}
+
+func testSlowFollower(t *testing.T, idleFor time.Duration) {
 	c, disks := newDiskCluster(t, 3, avoidElections)
 	leader, f := c.leader(), c.followers()
+	time.Sleep(idleFor)
 	c.net.cut(f[0].Addr())
 	slow := disks[f[1]]
 	slow.Hang()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/periodic"
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
@@ -60,7 +61,7 @@ func (e *electionTimer) jitter() time.Duration { return rand.N(e.timeout / jitte
 // delay returns how long to wait before this node may stand for election; 0 or less means that it may stand now.
 func (e *electionTimer) delay(jitter time.Duration) time.Duration {
 	if e.raft.State() != raft.Follower {
-		return untilNext(e.timeout / jitterShare) // a candidate has Raft's own timer
+		return periodic.UntilNext(e.timeout / jitterShare) // a candidate has Raft's own timer
 	}
 	return e.transport.CampaignDelay(e.timeout + jitter)
 }

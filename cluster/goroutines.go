@@ -53,9 +53,3 @@ func (r *goroutines) wait(d time.Duration) {
 	case <-time.After(d):
 	}
 }
-
-// untilNext returns how long it is until the wall clock is next at a multiple of interval, but at least half an interval. What has to be
-// done regularly is done then, so that an idle process wakes up less often than with a ticker for each task.
-func untilNext(interval time.Duration) time.Duration {
-	return time.Until(time.Now().Round(interval).Add(interval))
-}

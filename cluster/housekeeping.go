@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/periodic"
 )
 
 const (
@@ -28,13 +30,13 @@ func newHousekeeping(g *group) *housekeeping {
 // run returns when the group stops.
 func (h *housekeeping) run() {
 	g := h.group
-	timer := time.NewTimer(untilNext(housekeepingInterval))
+	timer := time.NewTimer(periodic.UntilNext(housekeepingInterval))
 	defer timer.Stop()
 	var lastStatus time.Time
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(untilNext(housekeepingInterval))
+			timer.Reset(periodic.UntilNext(housekeepingInterval))
 		case <-g.ctx.Done():
 			return
 		}

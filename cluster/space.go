@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/periodic"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
@@ -146,7 +147,7 @@ func (s *spaceMonitor) run() {
 		case s.usage.Load().Spare() <= 0:
 			pause = spaceInterval / 10
 		}
-		timer.Reset(untilNext(pause))
+		timer.Reset(periodic.UntilNext(pause))
 	}
 }
 

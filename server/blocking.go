@@ -58,6 +58,7 @@ func blockingWrite(e *commandInfo) handler {
 // waiting ends without a reply, block closes the connection: client libraries connect again and go on, while an error would end
 // many applications.
 func (s *session) block(args [][]byte) {
+	// A client may have given up during a delay. Its commands may still fill many batches, so delayed is never cleared.
 	if s.srv.stopping.Load() || s.delayed && s.conn.ReadAhead() {
 		s.hangUp()
 		return

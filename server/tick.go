@@ -11,7 +11,7 @@ const tickEvery = 100 * time.Millisecond
 
 // tick does the periodic work of the server: it updates the coarse clock, takes samples for INFO, disconnects clients that are
 // idle or do not read, frees memory, starts snapshots at save points, looks after blocked clients, announces a changed
-// port, and notices that this node was removed from the cluster.
+// port, and notices new members and the removal of this node from the cluster.
 func (s *Server) tick() {
 	defer s.done.Done()
 	timer := time.NewTimer(tickEvery)
@@ -21,9 +21,10 @@ func (s *Server) tick() {
 		select {
 		case <-s.ctx.Done():
 			return
-		case now := <-timer.C:
+		case <-timer.C:
+			now := time.Now()
 			// At the same moments as the regular work of package cluster, so that an idle process wakes up less often.
-			timer.Reset(time.Until(time.Now().Round(tickEvery).Add(tickEvery)))
+			timer.Reset(now.Round(tickEvery).Add(tickEvery).Sub(now))
 			s.now.Store(now.UnixMilli())
 			if s.cronPaused.Load() {
 				continue
@@ -41,6 +42,7 @@ func (s *Server) tick() {
 				s.saveIfDue(now)
 				s.dropOrphanedWaiters(&leaderless)
 				s.announcePort()
+				s.peers.RefreshMembers()
 			}
 		}
 	}

@@ -46,6 +46,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/periodic"
 )
 
 // Link is a node's listener for other nodes and its connections to them. All methods may be called from any goroutine.
@@ -151,17 +153,13 @@ type aliveChecker interface{ checkAlive() }
 
 // keepalive regularly has every connection for calls check whether its peer is alive.
 func (l *Link) keepalive() {
-	untilNext := func() time.Duration { // at the same moments as other regular work, so that an idle process wakes up less often
-		interval := l.options.timeouts.check
-		return time.Until(time.Now().Round(interval).Add(interval))
-	}
-	timer := time.NewTimer(untilNext())
+	timer := time.NewTimer(periodic.UntilNext(l.options.timeouts.check))
 	defer timer.Stop()
 	var conns []aliveChecker
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(untilNext())
+			timer.Reset(periodic.UntilNext(l.options.timeouts.check))
 		case <-l.ctx.Done():
 			return
 		}

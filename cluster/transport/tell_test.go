@@ -83,22 +83,3 @@ func TestTellCommits(t *testing.T) {
 		}
 	}
 }
-
-// TestSpaceHeartbeats: an idle leader must wait before each heartbeat, and send none if it was deposed meanwhile. A leader that has just
-// sent entries must not wait.
-func TestSpaceHeartbeats(t *testing.T) {
-	leader, _ := startRafts(t)
-	tr := &Transport{raft: func() *raft.Raft { return leader }, began: time.Now().Add(-time.Hour), heartbeat: 20 * time.Millisecond}
-	began := time.Now()
-	if !tr.spaceHeartbeats(leader.CurrentTerm()) || time.Since(began) < tr.heartbeat/2 {
-		t.Errorf("an idle leader sends no heartbeat, or after %v, want %v", time.Since(began), tr.heartbeat/2)
-	}
-	if tr.spaceHeartbeats(leader.CurrentTerm() - 1) {
-		t.Error("a leader sends a heartbeat of an earlier term")
-	}
-	tr.heartbeat = time.Hour // the test would take long
-	tr.noteEntries(&raft.AppendEntriesRequest{Entries: []*raft.Log{{}}})
-	if !tr.spaceHeartbeats(leader.CurrentTerm()) {
-		t.Error("a leader that has just sent entries sends no heartbeat")
-	}
-}

@@ -11,7 +11,7 @@
 //     entry of its log), and would commit whatever else its log ends with. Nor does it announce the commit of entries that are
 //     not on this node's disk.
 //   - Followers are told soon that an entry is committed, and an idle leader sends few messages (TellCommits).
-//   - An idle leader sends fewer heartbeats (spaceHeartbeats).
+//   - An idle leader sends fewer heartbeats (delayHeartbeat).
 //   - A node that could not be reached gets entries again as soon as it can be reached (waitForPeer).
 //   - When a follower's log differs, the leader finds the point where it does in few messages (backtrack).
 //   - TimeoutNow has no term in the library, so a late one could depose a leader that has nothing to do with it. It is sent as a
@@ -313,7 +313,7 @@ func (t *Transport) header() raft.RPCHeader {
 // AppendEntries sends entries or a heartbeat.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
-	if isHeartbeat(args) && !t.spaceHeartbeats(args.Term) {
+	if isHeartbeat(args) && !t.delayHeartbeat(id, args.Term) {
 		return nil // the library ignores the answer
 	}
 	if t.Silenced() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
@@ -340,34 +340,6 @@ func (t *Transport) LastAnswer(id raft.ServerID) time.Time {
 	at, _ := t.answered.Load(id)
 	last, _ := at.(time.Time)
 	return last
-}
-
-// idleAfter is how long after the last entry a leader is idle.
-const idleAfter = time.Second
-
-// spaceHeartbeats waits before a heartbeat is sent, if this leader is idle. Then each follower gets a message without entries at least
-// every 100 ms, and answers it at once, because it does not write to its disk. So both know that the other is there. Heartbeats are for
-// the time in which such messages wait for a disk. Some are sent nevertheless, in case that the replication has to start anew.
-//
-// It returns false if this node has stopped leading in term meanwhile. Then the heartbeat must not be sent: the followers would go
-// on waiting for a node that no longer leads.
-func (t *Transport) spaceHeartbeats(term uint64) bool {
-	if t.Sending() || time.Since(t.began)-time.Duration(t.busyAt.Load()) < idleAfter {
-		return true
-	}
-	select {
-	case <-time.After(t.heartbeat / 2):
-	case <-t.stop:
-	}
-	r := t.raft()
-	return r.State() == raft.Leader && r.CurrentTerm() == term
-}
-
-// noteEntries notes that a message is sent, if it has entries.
-func (t *Transport) noteEntries(a *raft.AppendEntriesRequest) {
-	if len(a.Entries) > 0 {
-		t.busyAt.Store(int64(time.Since(t.began)))
-	}
 }
 
 // isHeartbeat reports whether a message is a heartbeat that raft sends beside its replication.

@@ -30,9 +30,6 @@ import (
 	"github.com/redraftdb/redraft/server/push"
 )
 
-// membersInterval is the time after which Run looks for new members.
-const membersInterval = time.Second
-
 // Cluster is what an Exchange needs of the cluster.
 type Cluster interface {
 	// Others returns the ids of the other members.
@@ -77,8 +74,6 @@ func New(hub *pubsub.Hub, budget *push.Budget, log *slog.Logger) *Exchange {
 func (e *Exchange) Run(ctx context.Context, c Cluster) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	ticker := time.NewTicker(membersInterval)
-	defer ticker.Stop()
 	for first := true; ; first = false {
 		for _, p := range e.list(c.Others()) {
 			own, end := context.WithCancel(ctx)
@@ -89,13 +84,15 @@ func (e *Exchange) Run(ctx context.Context, c Cluster) {
 			close(e.listed)
 		}
 		select {
-		case <-ticker.C:
 		case <-e.refresh:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
+
+// RefreshMembers makes Run look for members that were added or removed. It does not wait. It is to be called about once a second.
+func (e *Exchange) RefreshMembers() { signal(e.refresh) }
 
 // list updates the list of the other nodes, and returns those that are new.
 func (e *Exchange) list(ids []string) (added []*peer) {
@@ -133,7 +130,7 @@ func (e *Exchange) awaitPeer(ctx context.Context, id string) (*peer, error) {
 		if p := e.peer(id); p != nil {
 			return p, nil
 		}
-		signal(e.refresh)
+		e.RefreshMembers()
 		select {
 		case <-time.After(pauseStarting):
 		case <-ctx.Done():
