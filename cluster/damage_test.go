@@ -70,19 +70,16 @@ func TestDamagedEntryIsNotSent(t *testing.T) {
 	}
 }
 
-// TestDamagedMessageIsRefused: an entry is damaged in the leader's memory, or while it is sent. The follower refuses the message
+// TestDamagedMessageIsRefused: an entry is damaged while it is sent. The follower refuses the message
 // and keeps running. It accepts the entry when the leader sends it again undamaged.
 func TestDamagedMessageIsRefused(t *testing.T) {
 	c := newTestCluster(t, 3, avoidElections)
 	leader, away := c.leader(), c.followers()[0]
 	c.net.cut(away.Addr())
-	index := leader.put("a=1")
+	const damaged = "a=a value that is damaged on its way"
+	index := leader.put(damaged)
 	last := leader.put("b=1")
-	var l raft.Log
-	if err := leader.groups()[0].logs.GetLog(index, &l); err != nil {
-		t.Fatal(err)
-	}
-	storagetest.Flip(len(l.Data) - 10)(l.Data) // the leader's cache holds the same bytes, so it sends the damaged entry
+	c.net.damage(damaged) // the other follower has the entry already
 	refused := away.groups()[0].committed.Refused
 	before := refused()
 	c.net.heal(away.Addr())
@@ -90,7 +87,7 @@ func TestDamagedMessageIsRefused(t *testing.T) {
 	if _, err := away.groups()[0].logs.LastIndex(); err != nil || away.Status(0).Last >= index {
 		t.Errorf("the follower's log ends at %d (error %v), want an end before the damaged entry %d", away.Status(0).Last, err, index)
 	}
-	leader.dropCachedEntries()
+	c.net.damage("")
 	eventually(t, "the follower to apply all entries", func() bool { return away.Status(0).Applied >= last })
 	c.checkEqual()
 	if got := away.fatalErrors(); len(got) > 0 {

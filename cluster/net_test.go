@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// testNet is the network between the nodes of a test. It can disconnect a node, hold back its traffic, and limit its bandwidth.
+// testNet is the network between the nodes of a test. It can disconnect a node, hold back its traffic, limit its bandwidth,
+// and damage messages.
 type testNet struct {
 	mu           sync.Mutex
 	change       sync.Cond
@@ -17,6 +18,7 @@ type testNet struct {
 	heldBack     map[string]hold          // by cluster address
 	slow         map[string]time.Duration // by cluster address: how long 64 KiB take
 	conns        map[*testConn]struct{}
+	damaged      []byte // see damage
 
 	joinWhileRunning bool // Options.Join may be called after the start; see onlyAtStart
 }
@@ -123,6 +125,7 @@ func (c *testConn) Read(b []byte) (int, error) {
 }
 
 func (c *testConn) Write(b []byte) (int, error) {
+	b = c.net.withDamage(b)
 	for done := 0; ; {
 		pause := c.wait(false)
 		piece := b[done:min(len(b), done+64<<10)]
@@ -137,6 +140,24 @@ func (c *testConn) Write(b []byte) (int, error) {
 		}
 		time.Sleep(pause)
 	}
+}
+
+// damage flips a bit of text whenever a node sends it. An empty text ends that.
+func (n *testNet) damage(text string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.damaged = []byte(text)
+}
+
+// withDamage returns the bytes that arrive when b is sent. It does not change b, which other goroutines may be reading.
+func (n *testNet) withDamage(b []byte) []byte {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if at := bytes.Index(b, n.damaged); at >= 0 && len(n.damaged) > 0 {
+		b = bytes.Clone(b)
+		b[at] ^= 1
+	}
+	return b
 }
 
 // holdBack sets which traffic of the node at addr is held back from now on.
