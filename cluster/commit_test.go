@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/periodic"
 )
 
 // applyForwarded makes the leader apply forwarded frames as proposals.
@@ -61,5 +63,21 @@ func TestFollowersLearnOfCommits(t *testing.T) {
 	}
 	if shortest >= idlePause/2 {
 		t.Errorf("a follower has learned of a commit after %v at the earliest", shortest)
+	}
+}
+
+// TestIdleLeaderWakes: an idle leader must send a new entry at once, and not with its next message 100 ms later.
+func TestIdleLeaderWakes(t *testing.T) {
+	c := newTestCluster(t, 3, avoidElections)
+	leader := c.leader()
+	shortest := time.Hour
+	for i := 0; i < 20 && shortest >= idlePause; i++ { // a busy machine needs several tries
+		time.Sleep(1300*time.Millisecond + periodic.UntilMultiple(100*time.Millisecond)) // until just after a message of the idle leader
+		began := time.Now()
+		leader.put("a=1")
+		shortest = min(shortest, time.Since(began))
+	}
+	if shortest >= idlePause {
+		t.Errorf("the first write to an idle leader has taken %v at least", shortest)
 	}
 }

@@ -17,8 +17,7 @@ import (
 )
 
 // idlePause is how long the library waits at least before it sends a follower a message without entries. It waits at most twice as long.
-// Without these messages, a follower that restarts could learn the commit index only with the next write. Package transport tells
-// followers of new commits.
+// Package transport tells followers of new commits sooner, and sends these messages itself once the leader is idle.
 const idlePause = 50 * time.Millisecond
 
 // maxAppendEntries is the number of entries in one AppendEntries message.
@@ -100,9 +99,10 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 			err = fmt.Errorf("the log does not continue the newest snapshot that can be read: %v", cause)
 		}
 	}()
-	r, err = raft.NewRaft(config, g.applier, g.logs, g.stable, g.snapshots, g.transport)
+	logs := wakingLog{Log: g.logs, transport: g.transport}
+	r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)
 	if err != nil && g.snapshotsNotNeeded() {
-		r, err = raft.NewRaft(config, g.applier, g.logs, g.stable, g.snapshots, g.transport)
+		r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)
 	}
 	if cause := g.applier.loadError; err != nil && cause != nil {
 		err = fmt.Errorf("%w: %w; if another version of this program can load the snapshot, start that one", err, cause)

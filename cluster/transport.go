@@ -9,8 +9,21 @@ import (
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/transport"
 )
+
+// wakingLog is the log as Raft uses it. New entries wake the transport of an idle leader.
+type wakingLog struct {
+	*storage.Log
+	transport *transport.Transport
+}
+
+// StoreLogs implements raft.LogStore.
+func (l wakingLog) StoreLogs(entries []*raft.Log) error {
+	defer l.transport.EntriesAppended()
+	return l.Log.StoreLogs(entries)
+}
 
 // openTransport starts the transport of a group whose stores are open.
 func (g *group) openTransport(lines hclog.Logger) {

@@ -12,3 +12,9 @@ func UntilNext(interval time.Duration) time.Duration {
 	now := time.Now() // read once, because the clock may be set between two readings
 	return now.Round(interval).Add(interval).Sub(now)
 }
+
+// UntilMultiple is like UntilNext, but the result is at most interval. It is for tasks that must not be late, and may run twice.
+func UntilMultiple(interval time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(interval).Add(interval).Sub(now)
+}

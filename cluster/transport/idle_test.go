@@ -1,12 +1,74 @@
 package transport
 
 import (
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
+
+// TestSleepWhileIdle: the library's sender must sleep only while it has nothing to do, and the follower must get a message every 100 ms
+// meanwhile.
+func TestSleepWhileIdle(t *testing.T) {
+	const ms = time.Millisecond
+	leader, follower := startRafts(t)
+	eventually(t, "both nodes to have the first entry of the term", func() bool {
+		return leader.CommitIndex() > 1 && follower.LastIndex() == leader.LastIndex()
+	})
+	term, last := leader.CurrentTerm(), leader.LastIndex()
+	answer := func(a answered) func(*pipeline) {
+		return func(p *pipeline) {
+			inner := p.AppendPipeline.(*recordingPipeline)
+			inner.mu.Lock()
+			defer inner.mu.Unlock()
+			inner.answer = a
+		}
+	}
+	wake := func(p *pipeline) { p.transport.EntriesAppended() }
+	for _, c := range []struct {
+		name       string
+		raft       *raft.Raft
+		term, last uint64          // of the library's message, which is sent at 30 ms
+		event      func(*pipeline) // happens at 250 ms
+		wantEnd    time.Duration
+		wantSent   int
+	}{
+		{"entries are appended", leader, term, last, wake, 250 * ms, 3},
+		{"the transport is closed", leader, term, last, func(p *pipeline) { close(p.transport.stop) }, 250 * ms, 3},
+		{"a snapshot is sent", leader, term, last, func(p *pipeline) { p.transport.sending.Add(1) }, 300 * ms, 4},
+		{"the node is silenced", leader, term, last, func(p *pipeline) { p.transport.Silence() }, 300 * ms, 3},
+		{"the follower refuses", leader, term, last, answer(answered{refused: true}), 400 * ms, 4},
+		{"the connection breaks", leader, term, last, answer(answered{err: io.EOF}), 400 * ms, 4},
+		{"an entry was not sent yet", leader, term, last - 1, wake, 30 * ms, 1},
+		{"the term is over", leader, term - 1, last, wake, 100 * ms, 1},
+		{"this node follows", follower, term, last, wake, 100 * ms, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) { // its clock starts at midnight
+			began, inner := time.Now(), &recordingPipeline{}
+			tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: began.Add(-time.Hour),
+				stop: make(chan struct{})}
+			p := &pipeline{AppendPipeline: inner, transport: tr, appended: make(chan struct{}, 1)}
+			tr.pipelines.add(p)
+			time.AfterFunc(250*ms, func() { c.event(p) })
+			time.AfterFunc(time.Minute, func() { tr.sending.Add(1) }) // ends a sleep that nothing else has ended
+			time.Sleep(30 * ms)
+			if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: c.term, PrevLogEntry: c.last}, nil); err != nil {
+				t.Fatal(err)
+			}
+			sent := inner.messages()
+			if end := time.Since(began); end != c.wantEnd || len(sent) != c.wantSent {
+				t.Errorf("%s: returned at %v after %d messages, want %v and %d", c.name, end, len(sent), c.wantEnd, c.wantSent)
+			}
+			for _, a := range sent[1:] {
+				if a.Term != term || a.PrevLogEntry != last || a.LeaderCommitIndex != last || len(a.Entries) > 0 {
+					t.Errorf("%s: a message is %+v, want one without entries that follows and commits entry %d", c.name, a, last)
+				}
+			}
+		})
+	}
+}
 
 // TestDelayHeartbeat: a heartbeat must wait only while the leader is idle and the follower answers. It must not be sent if the
 // leadership has ended meanwhile.

@@ -68,6 +68,9 @@ type pipeline struct {
 	transport *Transport
 	id        raft.ServerID // of the follower
 
+	appended   chan struct{} // ends sleepWhileIdle; it has room for one
+	unanswered atomic.Int32  // messages without entries that the follower has not accepted yet
+
 	telling atomic.Bool               // tellCommit runs
 	told    atomic.Uint64             // the commit index in the last message
 	sending sync.Mutex                // held while a message is sent
@@ -86,7 +89,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	p := &pipeline{AppendPipeline: inner, transport: t, id: id}
+	p := &pipeline{AppendPipeline: inner, transport: t, id: id, appended: make(chan struct{}, 1)}
 	t.pipelines.add(p)
 	select {
 	case <-t.stop: // Close may have missed it
@@ -97,11 +100,30 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	}
 }
 
-// AppendEntries sends entries, or a message without entries.
+// AppendEntries sends entries, or a message without entries. After the latter, it does not return as long as the leader is idle
+// (sleepWhileIdle).
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	p.sending.Lock()
-	defer p.sending.Unlock()
-	return p.send(args, resp)
+	future, err := p.send(args, resp)
+	p.sending.Unlock()
+	if err == nil && len(args.Entries) == 0 {
+		p.sleepWhileIdle(args.PrevLogEntry)
+	}
+	return future, err
+}
+
+// emptyMessage returns a message without entries that follows the last one and has the current commit index. It returns nil if nothing
+// was sent yet, or this node no longer leads in the term of the last message. The caller holds sending.
+func (p *pipeline) emptyMessage() *raft.AppendEntriesRequest {
+	t, a := p.transport, p.next
+	a.LeaderCommitIndex = t.raft().CommitIndex()
+	// If this node still leads in that term, the commit index is one that it knew as the leader. A later leader may have committed
+	// other entries, which the follower does not have.
+	if a.Term == 0 || !t.leadsIn(a.Term) {
+		return nil
+	}
+	limit(&a, t.storage.DurableIndex())
+	return &a
 }
 
 // send sends a message. The caller holds sending.
@@ -117,6 +139,7 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 	defer p.setWaiting(time.Time{})
 	future, err := p.AppendPipeline.AppendEntries(args, resp)
 	if err == nil && len(args.Entries) == 0 {
+		p.unanswered.Add(1)
 		go p.noteAnswer(future)
 	}
 	return future, err
@@ -124,8 +147,12 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 
 // noteAnswer waits for the answer to a message without entries, for LastAnswer. It returns at the latest when the pipeline is closed.
 func (p *pipeline) noteAnswer(future raft.AppendFuture) {
-	if future.Error() == nil {
-		p.transport.answered.Store(p.id, time.Now())
+	if future.Error() != nil {
+		return
+	}
+	p.transport.answered.Store(p.id, time.Now())
+	if future.Response().Success {
+		p.unanswered.Add(-1)
 	}
 }
 

@@ -77,16 +77,8 @@ func (p *pipeline) tellCommit() {
 	defer p.telling.Store(false)
 	p.sending.Lock()
 	defer p.sending.Unlock()
-	t, r := p.transport, p.transport.raft()
-	a := p.next
-	a.LeaderCommitIndex = r.CommitIndex()
-	// If this node still leads in that term, the commit index is one that it knew as the leader. A later leader may have committed
-	// other entries, which the follower does not have.
-	if a.Term == 0 || r.State() != raft.Leader || r.CurrentTerm() != a.Term {
-		return
-	}
-	if limit(&a, t.storage.DurableIndex()); a.LeaderCommitIndex > p.told.Load() {
-		_, _ = p.send(&a, new(raft.AppendEntriesResponse)) // after an error, the library's next message fails as well
+	if a := p.emptyMessage(); a != nil && a.LeaderCommitIndex > p.told.Load() {
+		_, _ = p.send(a, new(raft.AppendEntriesResponse)) // after an error, the library's next message fails as well
 	}
 }
 

@@ -11,21 +11,30 @@ import (
 // recordingPipeline keeps the messages that are sent.
 type recordingPipeline struct {
 	raft.AppendPipeline
-	mu   sync.Mutex
-	sent []raft.AppendEntriesRequest
+	mu     sync.Mutex
+	sent   []raft.AppendEntriesRequest
+	answer answered // to each message
 }
 
 func (p *recordingPipeline) AppendEntries(a *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sent = append(p.sent, *a)
-	return answered{}, nil
+	return p.answer, nil
 }
 
 // answered is the future of a message that was answered.
-type answered struct{ raft.AppendFuture }
+type answered struct {
+	raft.AppendFuture
+	refused bool
+	err     error
+}
 
-func (answered) Error() error { return nil }
+func (a answered) Error() error { return a.err }
+
+func (a answered) Response() *raft.AppendEntriesResponse {
+	return &raft.AppendEntriesResponse{Success: !a.refused}
+}
 
 func (p *recordingPipeline) messages() []raft.AppendEntriesRequest {
 	p.mu.Lock()

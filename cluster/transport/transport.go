@@ -10,8 +10,8 @@
 //   - AppendEntries does not announce a commit beyond its own entries. The receiver in the library takes min(commit index, last
 //     entry of its log), and would commit whatever else its log ends with. Nor does it announce the commit of entries that are
 //     not on this node's disk.
-//   - Followers are told soon that an entry is committed, and an idle leader sends few messages (TellCommits).
-//   - An idle leader sends fewer heartbeats (delayHeartbeat).
+//   - Followers are told soon that an entry is committed (TellCommits).
+//   - An idle leader sends each follower one message every 100 ms (sleepWhileIdle), and few heartbeats (delayHeartbeat).
 //   - A node that could not be reached gets entries again as soon as it can be reached (waitForPeer).
 //   - When a follower's log differs, the leader finds the point where it does in few messages (backtrack).
 //   - TimeoutNow has no term in the library, so a late one could depose a leader that has nothing to do with it. It is sent as a
@@ -342,6 +342,12 @@ func (t *Transport) LastAnswer(id raft.ServerID) time.Time {
 	return last
 }
 
+// leadsIn reports whether this node is the leader of a term.
+func (t *Transport) leadsIn(term uint64) bool {
+	r := t.raft()
+	return r.State() == raft.Leader && r.CurrentTerm() == term
+}
+
 // isHeartbeat reports whether a message is a heartbeat that raft sends beside its replication.
 func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
@@ -352,7 +358,7 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 // pause, up to ten seconds, in which a node that has returned gets nothing. With this wait, an outage is only one failure.
 func (t *Transport) waitForPeer(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
 	r := t.raft()
-	for r.State() == raft.Leader && r.CurrentTerm() == term && !t.Silenced() {
+	for t.leadsIn(term) && !t.Silenced() {
 		member := slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
 			return s.ID == id && s.Address == target
 		})
