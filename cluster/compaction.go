@@ -38,8 +38,11 @@ func (s *snapshotter) trailingTarget() int64 {
 // trailingBytes returns how many bytes of the log stay behind a snapshot. When space is short it is less than trailingTarget: a
 // quarter of what would be free beyond the reserve without any log.
 func (s *snapshotter) trailingBytes() int64 {
-	g := s.group
-	return min(s.trailingTarget(), max(0, (2*g.space.usage.Load().Spare()+g.logs.Size())/4))
+	target, spare := s.trailingTarget(), s.group.space.usage.Load().Spare()
+	if spare/2 >= target {
+		return target // the size of the log does not matter then, and an idle node need not read its directory every second
+	}
+	return min(target, max(0, (2*spare+s.group.logs.Size())/4))
 }
 
 // maxLog returns about how large the log gets.

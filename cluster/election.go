@@ -60,10 +60,15 @@ func (e *electionTimer) jitter() time.Duration { return rand.N(e.timeout / jitte
 
 // delay returns how long to wait before this node may stand for election; 0 or less means that it may stand now.
 func (e *electionTimer) delay(jitter time.Duration) time.Duration {
-	if e.raft.State() != raft.Follower {
+	switch e.raft.State() {
+	case raft.Follower:
+		return e.transport.CampaignDelay(e.timeout + jitter)
+	case raft.Leader:
+		// Soon enough: if another node takes over, this one waits for it for a whole timeout.
+		return periodic.UntilNext(e.timeout * 2 / 3)
+	default:
 		return periodic.UntilNext(e.timeout / jitterShare) // a candidate has Raft's own timer
 	}
-	return e.transport.CampaignDelay(e.timeout + jitter)
 }
 
 // checkLeaderNow makes Raft check now for how long the leader has been silent. Raft does that whenever its heartbeat timeout

@@ -296,21 +296,25 @@ func (s *Server) proposeOnce(timeout time.Duration, items ...[]byte) bool {
 // fsm.LevelFailover.
 const silentLimit = 5 * time.Second
 
-// lookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called every
-// 100 ms.
-func (s *Server) lookAfterWaiters() {
+// lookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called with
+// each tick. It reports whether this node leads and clients of other nodes wait, so that it has to notice soon if such a node is silent.
+func (s *Server) lookAfterWaiters() (watchesNodes bool) {
 	c := s.cluster()
 	if c == nil || !s.ready.Load() {
-		return
+		return false
 	}
 	if s.machine.NeedsReturn(s.nodeID, s.incarnation) {
 		s.announceReturn() // its last call had no effect if an earlier one was just ending
 	}
-	if c.Leads(group) && s.machine.HasLevel(fsm.LevelFailover) {
-		if served := s.machine.Served(); len(served) > 0 {
-			s.markSilentNodes(served, c.Members(group))
-		}
+	if !c.Leads(group) || !s.machine.HasLevel(fsm.LevelFailover) {
+		return false
 	}
+	served := s.machine.Served()
+	if !slices.ContainsFunc(served, func(id string) bool { return id != s.nodeID }) {
+		return false
+	}
+	s.markSilentNodes(served, c.Members(group))
+	return true
 }
 
 // markSilentNodes checks the nodes in served. It marks those as away that do not answer this leader, and drops the waiting commands of

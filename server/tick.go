@@ -7,53 +7,79 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-const tickEvery = 100 * time.Millisecond
+const (
+	// tickEvery is the interval of the periodic work, as with the default hz of Redis.
+	tickEvery = 100 * time.Millisecond
+	// idleTickEvery is the interval while the server is idle. Waking up is most of what an idle node costs.
+	idleTickEvery = 200 * time.Millisecond
+)
 
-// tick does the periodic work of the server: it updates the coarse clock, takes samples for INFO, disconnects clients that are
-// idle or do not read, frees memory, starts snapshots at save points, looks after blocked clients, announces a changed
-// port, and notices new members and the removal of this node from the cluster.
+// tickState is what one run of the periodic work keeps for the next one.
+type tickState struct {
+	second     int64 // the Unix time of the last run of the work that is done once a second
+	leaderless int   // see dropOrphanedWaiters
+	removed    int   // see noteRemoval
+}
+
+// tick updates the coarse clock and does the periodic work, until the server closes.
 func (s *Server) tick() {
 	defer s.done.Done()
 	timer := time.NewTimer(tickEvery)
 	defer timer.Stop()
-	leaderless, removed := 0, 0
-	for n := 0; ; n++ {
+	var state tickState
+	for {
 		select {
 		case <-s.ctx.Done():
 			return
 		case <-timer.C:
-			now := time.Now()
-			// At the same moments as the regular work of package cluster, so that an idle process wakes up less often.
-			timer.Reset(now.Round(tickEvery).Add(tickEvery).Sub(now))
-			s.now.Store(now.UnixMilli())
-			if s.cronPaused.Load() {
-				continue
-			}
-			s.stats.throughput.Sample(now, stats.Totals{Commands: s.stats.commands.Load(), Received: s.stats.netIn.Load(), Written: s.stats.netOut.Load()})
-			s.updateLimits()
-			s.disconnect(now)
-			s.tracking.Trim()
-			s.eviction.Check(now)
-			s.tidy(now)
-			s.lookAfterWaiters()
-			s.noteRemoval(&removed)
-			if n%10 == 0 {
-				s.stats.raisePeak(s.usedMemory())
-				s.saveIfDue(now)
-				s.dropOrphanedWaiters(&leaderless)
-				s.announcePort()
-				s.peers.RefreshMembers()
-			}
 		}
+		now := time.Now()
+		s.now.Store(now.UnixMilli())
+		interval := idleTickEvery
+		if !s.cronPaused.Load() && s.doPeriodicWork(now, &state) {
+			interval = tickEvery
+		}
+		// At the same moments as the periodic tasks of package cluster, so that an idle process wakes up less often.
+		now = time.Now()
+		timer.Reset(now.Truncate(interval).Add(interval).Sub(now))
 	}
 }
 
-// tidy frees memory of deleted values that later entries have not freed, for at most a quarter of the time until the next tick. An
-// entry that waits for the machine's lock gets it before the next step: otherwise, entries take eight times as long meanwhile.
-func (s *Server) tidy(now time.Time) {
-	for s.machine.Tidy(tidyAtOnce) && time.Since(now) < tickEvery/4 {
+// doPeriodicWork takes samples for INFO, disconnects clients that are idle or do not read, frees memory, starts snapshots at save points,
+// looks after blocked clients, announces a changed port, and notices new members and the removal of this node from the cluster.
+//
+// It reports whether the server is busy: clients have been active lately, or some of this work has to go on soon.
+func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
+	s.stats.throughput.Sample(now, stats.Totals{Commands: s.stats.commands.Load(), Received: s.stats.netIn.Load(), Written: s.stats.netOut.Load()})
+	s.updateLimits()
+	s.disconnect(now)
+	s.tracking.Trim()
+	s.eviction.Check(now)
+	moreToFree := s.tidy(now)
+	watchesNodes := s.lookAfterWaiters()
+	s.noteRemoval(&state.removed)
+	if now.Unix() != state.second {
+		state.second = now.Unix()
+		s.stats.raisePeak(s.usedMemory())
+		s.saveIfDue(now)
+		s.dropOrphanedWaiters(&state.leaderless)
+		s.announcePort()
+		s.peers.RefreshMembers()
+	}
+	return s.stats.throughput.Rates() != stats.Rates{} || moreToFree || watchesNodes || s.removed.Load()
+}
+
+// tidy frees memory of deleted values that later entries have not freed, for at most a quarter of the time until the next tick. It
+// reports whether there is more to free. An entry that waits for the machine's lock gets it before the next step: otherwise, entries
+// take eight times as long meanwhile.
+func (s *Server) tidy(now time.Time) (more bool) {
+	for s.machine.Tidy(tidyAtOnce) {
+		if time.Since(now) >= tickEvery/4 {
+			return true
+		}
 		runtime.Gosched()
 	}
+	return false
 }
 
 // tidyAtOnce is how many cells of deleted values are freed under one lock while there are no writes.
