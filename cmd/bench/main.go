@@ -2,7 +2,7 @@
 //
 //	bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
 //	bench [flags] memory SYSTEM,SYSTEM[,…]
-//	bench [flags] restart|failover|join SYSTEM
+//	bench [flags] restart|failover|join|idle SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Since load and servers share the processors, only
 // ratios of the same run mean anything, and only if nothing else runs on the machine. docs/performance.md has results.
@@ -41,7 +41,7 @@ func run(args []string) error {
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 1000000 otherwise")
 	flags.Usage = func() {
-		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join SYSTEM\n\nflags:\n")
+		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
 		flags.PrintDefaults()
 		fmt.Fprintf(os.Stderr, "\nsystems, of which redraft's can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
 	}
@@ -76,6 +76,8 @@ func run(args []string) error {
 		return onOneSystem(&o, systems[0], measureFailover)
 	case "join":
 		return onOneSystem(&o, systems[0], measureJoin)
+	case "idle":
+		return onOneSystem(&o, systems[0], measureIdle)
 	}
 	return fmt.Errorf("%q is nothing to measure; bench -help lists what is", what)
 }
