@@ -72,7 +72,12 @@ func TestIdleLeaderWakes(t *testing.T) {
 	leader := c.leader()
 	shortest := time.Hour
 	for i := 0; i < 20 && shortest >= idlePause; i++ { // a busy machine needs several tries
-		time.Sleep(1300*time.Millisecond + periodic.UntilMultiple(100*time.Millisecond)) // until just after a message of the idle leader
+		last := leader.Status(0).Last
+		time.Sleep(1300 * time.Millisecond)
+		time.Sleep(periodic.UntilMultiple(100*time.Millisecond) + 10*time.Millisecond) // until just after a message of the idle leader
+		if leader.Status(0).Last != last {
+			continue // a new cluster writes some entries by itself
+		}
 		began := time.Now()
 		leader.put("a=1")
 		shortest = min(shortest, time.Since(began))
