@@ -86,7 +86,8 @@ func (c *Client) Join(ctx context.Context) error {
 			return fmt.Errorf("joining: %w", permanent)
 		}
 		c.Log.Warn("this node could not join the cluster yet, trying again: check that the node given with --join "+
-			"is running, can be reached from here, and knows a leader", "error", err, "next", pause)
+			"is running, can be reached from here, and knows a leader. If a majority of the voters is lost for good, "+
+			"stop this node and see docs/recovery.md", "error", err, "next", pause)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():

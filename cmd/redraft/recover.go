@@ -115,8 +115,8 @@ func refuseRecovery(s *cluster.Survey) error {
 				"restart it with this version and its directory, and try again", m.ID, m.Addr)
 		}
 		if m.Undecided {
-			return fmt.Errorf("node %s at %s runs, and may have more data than this one: try again when it answers, or see that nothing runs there",
-				m.ID, m.Addr)
+			return fmt.Errorf("node %s at %s runs, and may have more data than this one: try again when it says how much it has. "+
+				"If it waits to join with an empty directory, stop it; otherwise see its log", m.ID, m.Addr)
 		}
 		if m.Compare(own) > 0 {
 			return fmt.Errorf("node %s at %s has more data than this one: stop it, and run this command there", m.ID, m.Addr)
