@@ -74,7 +74,7 @@ func TestIdleLeaderWakes(t *testing.T) {
 	for i := 0; i < 20 && shortest >= idlePause; i++ { // a busy machine needs several tries
 		last := leader.Status(0).Last
 		time.Sleep(1300 * time.Millisecond)
-		time.Sleep(periodic.UntilMultiple(100*time.Millisecond) + 10*time.Millisecond) // until just after a message of the idle leader
+		time.Sleep(periodic.UntilNextMultiple(100*time.Millisecond) + 10*time.Millisecond) // until just after a message of the idle leader
 		if leader.Status(0).Last != last {
 			continue // a new cluster writes some entries by itself
 		}
@@ -83,6 +83,6 @@ func TestIdleLeaderWakes(t *testing.T) {
 		shortest = min(shortest, time.Since(began))
 	}
 	if shortest >= idlePause {
-		t.Errorf("the first write to an idle leader has taken %v at least", shortest)
+		t.Errorf("the fastest write to an idle leader took %v", shortest)
 	}
 }

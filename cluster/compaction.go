@@ -40,7 +40,7 @@ func (s *snapshotter) trailingTarget() int64 {
 func (s *snapshotter) trailingBytes() int64 {
 	target, spare := s.trailingTarget(), s.group.space.usage.Load().Spare()
 	if spare/2 >= target {
-		return target // the size of the log does not matter then, and an idle node need not read its directory every second
+		return target // there is plenty of space: avoid Size, which reads the log's directory
 	}
 	return min(target, max(0, (2*spare+s.group.logs.Size())/4))
 }

@@ -64,10 +64,10 @@ func (e *electionTimer) delay(jitter time.Duration) time.Duration {
 	case raft.Follower:
 		return e.transport.CampaignDelay(e.timeout + jitter)
 	case raft.Leader:
-		// Soon enough: if another node takes over, this one waits for it for a whole timeout.
-		return periodic.UntilNext(e.timeout * 2 / 3)
+		// This is at most one timeout. If another node takes over meanwhile, this one waits that long for its messages anyway.
+		return periodic.UntilNextRun(e.timeout * 2 / 3)
 	default:
-		return periodic.UntilNext(e.timeout / jitterShare) // a candidate has Raft's own timer
+		return periodic.UntilNextRun(e.timeout / jitterShare) // a candidate has Raft's own timer
 	}
 }
 

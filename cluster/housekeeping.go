@@ -30,13 +30,13 @@ func newHousekeeping(g *group) *housekeeping {
 // run returns when the group stops.
 func (h *housekeeping) run() {
 	g := h.group
-	timer := time.NewTimer(periodic.UntilNext(housekeepingInterval))
+	timer := time.NewTimer(periodic.UntilNextRun(housekeepingInterval))
 	defer timer.Stop()
 	var lastStatus time.Time
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(periodic.UntilNext(housekeepingInterval))
+			timer.Reset(periodic.UntilNextRun(housekeepingInterval))
 		case <-g.ctx.Done():
 			return
 		}

@@ -142,7 +142,7 @@ func (c *testConn) Write(b []byte) (int, error) {
 	}
 }
 
-// damage flips a bit of text whenever a node sends it. An empty text ends that.
+// damage flips one bit in each write that contains text. damage("") stops that.
 func (n *testNet) damage(text string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -147,7 +147,7 @@ func (s *spaceMonitor) run() {
 		case s.usage.Load().Spare() <= 0:
 			pause = spaceInterval / 10
 		}
-		timer.Reset(periodic.UntilNext(pause))
+		timer.Reset(periodic.UntilNextRun(pause))
 	}
 }
 

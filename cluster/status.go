@@ -61,7 +61,7 @@ type Peer struct {
 	// Known says whether there is a status, and Age how long ago it was requested.
 	Known bool
 	Age   time.Duration
-	// Silent is set if this node leads, and the member has answered no heartbeat for Options.HeartbeatTimeout.
+	// Silent is set if this node leads, and the member has not answered for Options.HeartbeatTimeout.
 	Silent bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64

@@ -13,14 +13,14 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// wakingLog is the log as Raft uses it. New entries wake the transport of an idle leader.
-type wakingLog struct {
+// notifyingLog is the log as Raft uses it. New entries wake the transport of an idle leader.
+type notifyingLog struct {
 	*storage.Log
 	transport *transport.Transport
 }
 
 // StoreLogs implements raft.LogStore.
-func (l wakingLog) StoreLogs(entries []*raft.Log) error {
+func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
 	defer l.transport.EntriesAppended()
 	return l.Log.StoreLogs(entries)
 }

@@ -58,7 +58,7 @@ func blockingWrite(e *commandInfo) handler {
 // waiting ends without a reply, block closes the connection: client libraries connect again and go on, while an error would end
 // many applications.
 func (s *session) block(args [][]byte) {
-	// A client may have given up during a delay. Its commands may still fill many batches, so delayed is never cleared.
+	// A client that had to wait may have disconnected. Its buffered commands can span many batches, so delayed stays set.
 	if s.srv.stopping.Load() || s.delayed && s.conn.ReadAhead() {
 		s.hangUp()
 		return
@@ -297,8 +297,8 @@ func (s *Server) proposeOnce(timeout time.Duration, items ...[]byte) bool {
 const silentLimit = 5 * time.Second
 
 // lookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called with
-// each tick. It reports whether this node leads and clients of other nodes wait, so that it has to notice soon if such a node is silent.
-func (s *Server) lookAfterWaiters() (watchesNodes bool) {
+// each tick. It reports whether this node leads and other nodes have blocked clients. It must then notice a silent node quickly.
+func (s *Server) lookAfterWaiters() (hasRemoteWaiters bool) {
 	c := s.cluster()
 	if c == nil || !s.ready.Load() {
 		return false

@@ -20,7 +20,7 @@ import (
 // records the sizes of their buffers and the memory of all clients.
 func (s *Server) disconnect(now time.Time) {
 	idle := s.config.Int("timeout") * 1000
-	clockError := idleTickEvery.Milliseconds() // session.active is read from the coarse clock
+	maxClockAge := idleTickEvery.Milliseconds() // session.active comes from the coarse clock, so it may be this much too early
 	var largest stats.BufferSizes
 	all, limit := int64(0), s.config.ClientMemory(s.machine.MaxMemory())
 	var sizes []clientSize
@@ -31,7 +31,7 @@ func (s *Server) disconnect(now time.Time) {
 		switch {
 		case ss.overdue(now):
 			ss.cutOff()
-		case idle > 0 && !ss.turnLock.busy() && !ss.quiet() && now.UnixMilli()-ss.active.Load() > idle+clockError:
+		case idle > 0 && !ss.turnLock.busy() && !ss.quiet() && now.UnixMilli()-ss.active.Load() > idle+maxClockAge:
 			ss.killSoon()
 		}
 		if ss.killed.Load() {

@@ -124,6 +124,6 @@ type Member struct {
 	Applied uint64        // last entry that it has reported as applied
 	Last    uint64        // last entry that it has reported as on disk
 	Contact time.Duration // time since its last response
-	// Silent is set if this node leads, and the member has answered no heartbeat for the heartbeat timeout.
+	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.
 	Silent bool
 }

@@ -49,7 +49,7 @@ type session struct {
 // lifecycle says whether a session is being ended, and by whom.
 type lifecycle struct {
 	closing  bool        // close the connection after the replies have been sent; only the session uses it
-	delayed  bool        // the session has ever had to wait for the node's start or for a leader
+	delayed  bool        // the session has waited at least once for the node's start or for a leader
 	ended    atomic.Bool // execute no further command: the client that changed the user may have its reply already
 	killed   atomic.Bool // kill was called; the session no longer counts as connected
 	killOnce sync.Once

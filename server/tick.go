@@ -10,15 +10,16 @@ import (
 const (
 	// tickEvery is the interval of the periodic work, as with the default hz of Redis.
 	tickEvery = 100 * time.Millisecond
-	// idleTickEvery is the interval while the server is idle. Waking up is most of what an idle node costs.
+	// idleTickEvery is the interval while doPeriodicWork reports that the server is not busy, or the work is paused. Waking up is
+	// most of what an idle node costs.
 	idleTickEvery = 200 * time.Millisecond
 )
 
 // tickState is what one run of the periodic work keeps for the next one.
 type tickState struct {
-	second     int64 // the Unix time of the last run of the work that is done once a second
-	leaderless int   // see dropOrphanedWaiters
-	removed    int   // see noteRemoval
+	lastSecond        int64 // the Unix time of the last run of the work that is done once a second
+	leaderlessSeconds int   // see dropOrphanedWaiters
+	ticksSinceRemoval int   // see noteRemoval
 }
 
 // tick updates the coarse clock and does the periodic work, until the server closes.
@@ -48,7 +49,8 @@ func (s *Server) tick() {
 // doPeriodicWork takes samples for INFO, disconnects clients that are idle or do not read, frees memory, starts snapshots at save points,
 // looks after blocked clients, announces a changed port, and notices new members and the removal of this node from the cluster.
 //
-// It reports whether the server is busy: clients have been active lately, or some of this work has to go on soon.
+// It reports whether the server is busy: clients have been active lately, memory remains to be freed, this node leads and other nodes have
+// blocked clients, or this node was removed.
 func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.stats.throughput.Sample(now, stats.Totals{Commands: s.stats.commands.Load(), Received: s.stats.netIn.Load(), Written: s.stats.netOut.Load()})
 	s.updateLimits()
@@ -56,17 +58,17 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.tracking.Trim()
 	s.eviction.Check(now)
 	moreToFree := s.tidy(now)
-	watchesNodes := s.lookAfterWaiters()
-	s.noteRemoval(&state.removed)
-	if now.Unix() != state.second {
-		state.second = now.Unix()
+	hasRemoteWaiters := s.lookAfterWaiters()
+	s.noteRemoval(&state.ticksSinceRemoval)
+	if now.Unix() != state.lastSecond {
+		state.lastSecond = now.Unix()
 		s.stats.raisePeak(s.usedMemory())
 		s.saveIfDue(now)
-		s.dropOrphanedWaiters(&state.leaderless)
+		s.dropOrphanedWaiters(&state.leaderlessSeconds)
 		s.announcePort()
 		s.peers.RefreshMembers()
 	}
-	return s.stats.throughput.Rates() != stats.Rates{} || moreToFree || watchesNodes || s.removed.Load()
+	return s.stats.throughput.Rates() != stats.Rates{} || moreToFree || hasRemoteWaiters || s.removed.Load()
 }
 
 // tidy frees memory of deleted values that later entries have not freed, for at most a quarter of the time until the next tick. It

@@ -153,13 +153,13 @@ type aliveChecker interface{ checkAlive() }
 
 // keepalive regularly has every connection for calls check whether its peer is alive.
 func (l *Link) keepalive() {
-	timer := time.NewTimer(periodic.UntilNext(l.options.timeouts.check))
+	timer := time.NewTimer(periodic.UntilNextRun(l.options.timeouts.check))
 	defer timer.Stop()
 	var conns []aliveChecker
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(periodic.UntilNext(l.options.timeouts.check))
+			timer.Reset(periodic.UntilNextRun(l.options.timeouts.check))
 		case <-l.ctx.Done():
 			return
 		}

@@ -6,15 +6,15 @@ package periodic
 
 import "time"
 
-// UntilNext returns the time until the wall clock is at a multiple of interval. The result is between half an interval and one and a
-// half, so a task whose timer has fired a little early does not run twice.
-func UntilNext(interval time.Duration) time.Duration {
+// UntilNextRun returns the time until the wall clock is at a multiple of interval. The result is between 0.5 and 1.5
+// intervals, so a task whose timer has fired a little early does not run twice.
+func UntilNextRun(interval time.Duration) time.Duration {
 	now := time.Now() // read once, because the clock may be set between two readings
 	return now.Round(interval).Add(interval).Sub(now)
 }
 
-// UntilMultiple is like UntilNext, but the result is at most interval. It is for tasks that must not be late, and may run twice.
-func UntilMultiple(interval time.Duration) time.Duration {
+// UntilNextMultiple is like UntilNextRun, but the result is at most interval. It is for tasks that must not be late, and may run twice.
+func UntilNextMultiple(interval time.Duration) time.Duration {
 	now := time.Now()
 	return now.Truncate(interval).Add(interval).Sub(now)
 }

@@ -12,10 +12,10 @@ import (
 //
 // The library has two goroutines for each follower. One sends entries, or a message without entries if there are none. The other one
 // sends heartbeats. Each has a timer that fires at random times, and each message wakes up both nodes. While the leader is idle, the
-// transport lets both goroutines wait, and sends its messages at the moments at which the nodes wake up anyway (package periodic).
+// transport blocks both goroutines. It sends messages itself, when the nodes wake up for their periodic tasks (package periodic).
 
 const (
-	// idleAfter is how long after the last entry a leader is idle.
+	// idleAfter is the time for which a leader must have sent no entries to be idle.
 	idleAfter = time.Second
 	// idleInterval is the time between two messages of an idle leader to a follower. They tell both nodes that the other is there,
 	// and a follower that has restarted learns the commit index although nobody writes.
@@ -29,22 +29,24 @@ const (
 // lastSent is the index of the last entry that was sent to the follower. It returns when the library may have something to do:
 //
 //   - At once, if entries are appended to the log, or the transport is closed. A change of the membership is an entry, too.
-//   - Instead of the next message, if this node no longer leads, or the follower has not accepted the last message. After an error or
-//     a refusal the library stops reading answers, and has to open another pipeline.
+//   - At once, if a message fails or is refused. The library stops reading answers then, and has to open another pipeline.
+//   - When the next message is due, if the follower has not accepted the last one, or this node no longer leads, is no longer idle, or
+//     cannot send.
 //
-// A transfer of the leadership needs the goroutine only to send entries that the follower lacks. Commits are told by tellCommit.
+// A transfer of the leadership need not wake the goroutine, because the follower has been sent all entries. Nor does a commit: tellCommit
+// sends the new commit index.
 func (p *pipeline) sleepWhileIdle(lastSent uint64) {
 	t := p.transport
-	// The library updates its last index after EntriesAppended. So the signal may have been taken while there was nothing to send yet.
+	// Check LastIndex as well: the library updates it after EntriesAppended, so an earlier call may have consumed the signal too soon.
 	for t.isIdle() && t.raft().LastIndex() <= lastSent {
 		select {
-		case <-time.After(periodic.UntilMultiple(idleInterval)):
-		case <-p.appended:
+		case <-time.After(periodic.UntilNextMultiple(idleInterval)):
+		case <-p.wakeUp:
 			return
 		case <-t.stop:
 			return
 		}
-		if p.unanswered.Load() > 0 || !p.sendEmpty() {
+		if p.unaccepted.Load() > 0 || !p.sendEmpty() {
 			return
 		}
 	}
@@ -62,31 +64,37 @@ func (p *pipeline) sendEmpty() bool {
 	return err == nil
 }
 
-// EntriesAppended has to be called when raft has appended entries to the log. An idle leader sends them at once then. It does not wait.
+// EntriesAppended wakes the goroutines in sleepWhileIdle. It has to be called after each append to the log. It does not block.
 func (t *Transport) EntriesAppended() {
 	t.pipelines.mu.Lock()
 	defer t.pipelines.mu.Unlock()
 	for p := range t.pipelines.open {
-		select {
-		case p.appended <- struct{}{}:
-		default: // the last signal has not been taken yet
-		}
+		p.wake()
 	}
 }
 
-// delayHeartbeat waits until a follower needs a heartbeat. Heartbeats tell two nodes that the other is there while entries wait for a disk.
-// An idle leader rarely needs them, because a follower answers messages without entries at once.
+// wake ends sleepWhileIdle, or its next call. It does not block.
+func (p *pipeline) wake() {
+	select {
+	case p.wakeUp <- struct{}{}:
+	default: // the last signal has not been taken yet
+	}
+}
+
+// delayHeartbeat waits until a follower needs a heartbeat. A follower answers heartbeats even while a write to its disk blocks its other
+// answers. An idle leader rarely needs that, because a follower answers messages without entries at once.
 //
-// If this leader is not idle, delayHeartbeat returns at once. Otherwise it checks three times in each heartbeat timeout. It returns when
-// the leader is no longer idle, or the follower has not answered for two fifths of the timeout, which by default is a little more than
-// idleInterval. So a follower that stops answering gets a heartbeat after three quarters of the timeout at the latest.
+// If this leader is not idle, delayHeartbeat returns at once. Otherwise it checks every H/3, where H is the heartbeat timeout. It returns
+// at the first check at which the leader is no longer idle or the follower has been silent for 2H/5, and after maxHeartbeatChecks at the
+// latest. So a follower that stops answering gets a heartbeat within 3H/4 of its last answer. By default, 2H/5 is a little more than
+// idleInterval.
 //
-// It returns false if this node has stopped leading in term meanwhile. Then the heartbeat must not be sent: the follower would go
-// on waiting for a node that no longer leads.
+// It returns false if this node has stopped leading in term meanwhile, or the transport is closed. Then the heartbeat must not be sent:
+// the follower would go on waiting for a node that no longer leads.
 func (t *Transport) delayHeartbeat(follower raft.ServerID, term uint64) bool {
 	for checks := 0; checks < maxHeartbeatChecks && t.isIdle(); checks++ {
 		select {
-		case <-time.After(periodic.UntilMultiple(t.heartbeat / 3)):
+		case <-time.After(periodic.UntilNextMultiple(t.heartbeat / 3)):
 		case <-t.stop:
 			return false
 		}
@@ -105,7 +113,7 @@ func (t *Transport) isIdle() bool {
 	return !t.Sending() && time.Since(t.began)-time.Duration(t.busyAt.Load()) >= idleAfter
 }
 
-// noteEntries notes that a message is sent, if it has entries.
+// noteEntries records the time if a has entries.
 func (t *Transport) noteEntries(a *raft.AppendEntriesRequest) {
 	if len(a.Entries) > 0 {
 		t.busyAt.Store(int64(time.Since(t.began)))

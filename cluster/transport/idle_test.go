@@ -18,7 +18,7 @@ func TestSleepWhileIdle(t *testing.T) {
 		return leader.CommitIndex() > 1 && follower.LastIndex() == leader.LastIndex()
 	})
 	term, last := leader.CurrentTerm(), leader.LastIndex()
-	answer := func(a answered) func(*pipeline) {
+	answer := func(a fakeFuture) func(*pipeline) {
 		return func(p *pipeline) {
 			inner := p.AppendPipeline.(*recordingPipeline)
 			inner.mu.Lock()
@@ -39,8 +39,9 @@ func TestSleepWhileIdle(t *testing.T) {
 		{"the transport is closed", leader, term, last, func(p *pipeline) { close(p.transport.stop) }, 250 * ms, 3},
 		{"a snapshot is sent", leader, term, last, func(p *pipeline) { p.transport.sending.Add(1) }, 300 * ms, 4},
 		{"the node is silenced", leader, term, last, func(p *pipeline) { p.transport.Silence() }, 300 * ms, 3},
-		{"the follower refuses", leader, term, last, answer(answered{refused: true}), 400 * ms, 4},
-		{"the connection breaks", leader, term, last, answer(answered{err: io.EOF}), 400 * ms, 4},
+		{"the follower refuses", leader, term, last, answer(fakeFuture{refused: true}), 300 * ms, 4},
+		{"the connection breaks", leader, term, last, answer(fakeFuture{err: io.EOF}), 300 * ms, 4},
+		{"the answer is late", leader, term, last, answer(fakeFuture{delay: 150 * ms}), 400 * ms, 4},
 		{"an entry was not sent yet", leader, term, last - 1, wake, 30 * ms, 1},
 		{"the term is over", leader, term - 1, last, wake, 100 * ms, 1},
 		{"this node follows", follower, term, last, wake, 100 * ms, 1},
@@ -49,7 +50,7 @@ func TestSleepWhileIdle(t *testing.T) {
 			began, inner := time.Now(), &recordingPipeline{}
 			tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: began.Add(-time.Hour),
 				stop: make(chan struct{})}
-			p := &pipeline{AppendPipeline: inner, transport: tr, appended: make(chan struct{}, 1)}
+			p := &pipeline{AppendPipeline: inner, transport: tr, wakeUp: make(chan struct{}, 1)}
 			tr.pipelines.add(p)
 			time.AfterFunc(250*ms, func() { c.event(p) })
 			time.AfterFunc(time.Minute, func() { tr.sending.Add(1) }) // ends a sleep that nothing else has ended
@@ -61,6 +62,7 @@ func TestSleepWhileIdle(t *testing.T) {
 			if end := time.Since(began); end != c.wantEnd || len(sent) != c.wantSent {
 				t.Errorf("%s: returned at %v after %d messages, want %v and %d", c.name, end, len(sent), c.wantEnd, c.wantSent)
 			}
+			time.Sleep(time.Second) // until all answers have arrived
 			for _, a := range sent[1:] {
 				if a.Term != term || a.PrevLogEntry != last || a.LeaderCommitIndex != last || len(a.Entries) > 0 {
 					t.Errorf("%s: a message is %+v, want one without entries that follows and commits entry %d", c.name, a, last)

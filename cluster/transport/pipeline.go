@@ -68,8 +68,8 @@ type pipeline struct {
 	transport *Transport
 	id        raft.ServerID // of the follower
 
-	appended   chan struct{} // ends sleepWhileIdle; it has room for one
-	unanswered atomic.Int32  // messages without entries that the follower has not accepted yet
+	wakeUp     chan struct{} // ends sleepWhileIdle; it has room for one
+	unaccepted atomic.Int32  // messages without entries that the follower has not accepted yet
 
 	telling atomic.Bool               // tellCommit runs
 	told    atomic.Uint64             // the commit index in the last message
@@ -89,7 +89,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	p := &pipeline{AppendPipeline: inner, transport: t, id: id, appended: make(chan struct{}, 1)}
+	p := &pipeline{AppendPipeline: inner, transport: t, id: id, wakeUp: make(chan struct{}, 1)}
 	t.pipelines.add(p)
 	select {
 	case <-t.stop: // Close may have missed it
@@ -100,8 +100,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	}
 }
 
-// AppendEntries sends entries, or a message without entries. After the latter, it does not return as long as the leader is idle
-// (sleepWhileIdle).
+// AppendEntries sends entries, or a message without entries. After a message without entries, it may block in sleepWhileIdle.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	p.sending.Lock()
 	future, err := p.send(args, resp)
@@ -139,20 +138,23 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 	defer p.setWaiting(time.Time{})
 	future, err := p.AppendPipeline.AppendEntries(args, resp)
 	if err == nil && len(args.Entries) == 0 {
-		p.unanswered.Add(1)
+		p.unaccepted.Add(1)
 		go p.noteAnswer(future)
 	}
 	return future, err
 }
 
-// noteAnswer waits for the answer to a message without entries, for LastAnswer. It returns at the latest when the pipeline is closed.
+// noteAnswer waits for the answer to a message without entries, and updates LastAnswer and unaccepted. It returns at the latest when
+// the pipeline is closed.
 func (p *pipeline) noteAnswer(future raft.AppendFuture) {
-	if future.Error() != nil {
-		return
+	answered := future.Error() == nil
+	if answered {
+		p.transport.answered.Store(p.id, time.Now())
 	}
-	p.transport.answered.Store(p.id, time.Now())
-	if future.Response().Success {
-		p.unanswered.Add(-1)
+	if answered && future.Response().Success {
+		p.unaccepted.Add(-1)
+	} else {
+		p.wake()
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // The library tells followers the commit index with the next entries, or with a message without entries after CommitTimeout. If that time
-// were short, an idle leader would send hundreds of messages a second that tell nothing new. So it is long here, and a commitTeller sends
-// a message soon after a commit, unless the next entries have told it by then.
+// were short, a leader would send hundreds of messages a second between writes that tell nothing new. So it is long here, and a
+// commitTeller sends a message soon after a commit, unless the next entries have told it by then.
 
 // commitTeller tells followers of commits.
 type commitTeller struct {

@@ -13,7 +13,7 @@ type recordingPipeline struct {
 	raft.AppendPipeline
 	mu     sync.Mutex
 	sent   []raft.AppendEntriesRequest
-	answer answered // to each message
+	answer fakeFuture // to each message
 }
 
 func (p *recordingPipeline) AppendEntries(a *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
@@ -23,16 +23,20 @@ func (p *recordingPipeline) AppendEntries(a *raft.AppendEntriesRequest, _ *raft.
 	return p.answer, nil
 }
 
-// answered is the future of a message that was answered.
-type answered struct {
+// fakeFuture is the future of a message whose outcome is known.
+type fakeFuture struct {
 	raft.AppendFuture
 	refused bool
 	err     error
+	delay   time.Duration // of the answer
 }
 
-func (a answered) Error() error { return a.err }
+func (a fakeFuture) Error() error {
+	time.Sleep(a.delay)
+	return a.err
+}
 
-func (a answered) Response() *raft.AppendEntriesResponse {
+func (a fakeFuture) Response() *raft.AppendEntriesResponse {
 	return &raft.AppendEntriesResponse{Success: !a.refused}
 }
 
