@@ -64,7 +64,8 @@ func (e *electionTimer) delay(jitter time.Duration) time.Duration {
 	case raft.Follower:
 		return e.transport.CampaignDelay(e.timeout + jitter)
 	case raft.Leader:
-		// This is at most one timeout. If another node takes over meanwhile, this one waits that long for its messages anyway.
+		// UntilNextRun returns at most 1.5 intervals, which is one timeout here. If another node takes over meanwhile, this one
+		// waits that long for its messages anyway.
 		return periodic.UntilNextRun(e.timeout * 2 / 3)
 	default:
 		return periodic.UntilNextRun(e.timeout / jitterShare) // a candidate has Raft's own timer

@@ -58,7 +58,7 @@ func blockingWrite(e *commandInfo) handler {
 // waiting ends without a reply, block closes the connection: client libraries connect again and go on, while an error would end
 // many applications.
 func (s *session) block(args [][]byte) {
-	// A client that had to wait may have disconnected. Its buffered commands can span many batches, so delayed stays set.
+	// A client that had to wait may have disconnected. Its buffered commands can span many batches, so nothing ever clears delayed.
 	if s.srv.stopping.Load() || s.delayed && s.conn.ReadAhead() {
 		s.hangUp()
 		return

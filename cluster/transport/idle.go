@@ -30,14 +30,14 @@ const (
 //
 //   - At once, if entries are appended to the log, or the transport is closed. A change of the membership is an entry, too.
 //   - At once, if a message fails or is refused. The library stops reading answers then, and has to open another pipeline.
-//   - When the next message is due, if the follower has not accepted the last one, or this node no longer leads, is no longer idle, or
-//     cannot send.
+//   - When the next message is due, if the follower has not accepted the last two. If the first of them has failed, a third one would
+//     wait for ever. Likewise if this node no longer leads, is no longer idle, or cannot send.
 //
 // A transfer of the leadership need not wake the goroutine, because the follower has been sent all entries. Nor does a commit: tellCommit
 // sends the new commit index.
 func (p *pipeline) sleepWhileIdle(lastSent uint64) {
 	t := p.transport
-	// Check LastIndex as well: the library updates it after EntriesAppended, so an earlier call may have consumed the signal too soon.
+	// Check LastIndex as well: the library updates it after EntriesAppended, so the last sleep may have ended too soon.
 	for t.isIdle() && t.raft().LastIndex() <= lastSent {
 		select {
 		case <-time.After(periodic.UntilNextMultiple(idleInterval)):
@@ -46,7 +46,7 @@ func (p *pipeline) sleepWhileIdle(lastSent uint64) {
 		case <-t.stop:
 			return
 		}
-		if p.unaccepted.Load() > 0 || !p.sendEmpty() {
+		if p.unaccepted.Load() > 1 || !p.sendEmpty() {
 			return
 		}
 	}
@@ -86,12 +86,12 @@ func (p *pipeline) wake() {
 //
 // If this leader is not idle, delayHeartbeat returns at once. Otherwise it checks every H/3, where H is the heartbeat timeout. It returns
 // at the first check at which the leader is no longer idle or the follower has been silent for 2H/5, and after maxHeartbeatChecks at the
-// latest. So a follower that stops answering gets a heartbeat within 3H/4 of its last answer. By default, 2H/5 is a little more than
-// idleInterval.
+// latest. So a follower that stops answering gets a heartbeat within 3H/4 of its last answer. With the default H, 2H/5 is a little
+// more than idleInterval, so a follower that answers each message never counts as silent.
 //
 // It returns false if this node has stopped leading in term meanwhile, or the transport is closed. Then the heartbeat must not be sent:
 // the follower would go on waiting for a node that no longer leads.
-func (t *Transport) delayHeartbeat(follower raft.ServerID, term uint64) bool {
+func (t *Transport) delayHeartbeat(follower raft.ServerID, term uint64) (send bool) {
 	for checks := 0; checks < maxHeartbeatChecks && t.isIdle(); checks++ {
 		select {
 		case <-time.After(periodic.UntilNextMultiple(t.heartbeat / 3)):

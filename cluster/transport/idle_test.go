@@ -41,7 +41,7 @@ func TestSleepWhileIdle(t *testing.T) {
 		{"the node is silenced", leader, term, last, func(p *pipeline) { p.transport.Silence() }, 300 * ms, 3},
 		{"the follower refuses", leader, term, last, answer(fakeFuture{refused: true}), 300 * ms, 4},
 		{"the connection breaks", leader, term, last, answer(fakeFuture{err: io.EOF}), 300 * ms, 4},
-		{"the answer is late", leader, term, last, answer(fakeFuture{delay: 150 * ms}), 400 * ms, 4},
+		{"two answers are late", leader, term, last, answer(fakeFuture{delay: 250 * ms}), 500 * ms, 5},
 		{"an entry was not sent yet", leader, term, last - 1, wake, 30 * ms, 1},
 		{"the term is over", leader, term - 1, last, wake, 100 * ms, 1},
 		{"this node follows", follower, term, last, wake, 100 * ms, 1},

@@ -16,7 +16,7 @@ func constants() []*parameter.Spec {
 		constant("lazyfree-lazy-user-del", parameter.Bool, "yes", lazyFree),
 		constant("lazyfree-lazy-user-flush", parameter.Bool, "yes", lazyFree),
 		constant("activedefrag", parameter.Bool, "no", "there is no defragmentation to enable"),
-		constant("hz", parameter.Int, "10", "periodic work is done ten times a second, or five times a second while the node is idle"),
+		constant("hz", parameter.Int, "10", "periodic work is done ten times a second; a node without active clients may skip every other run"),
 		constant("io-threads", parameter.Int, "1", goroutines),
 		constant("io-threads-do-reads", parameter.Bool, "no", goroutines),
 		constant("cluster-enabled", parameter.Bool, "no", "one group of nodes holds all keys"),

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-const throughputSamples = 16 // taken every 100 ms as in Redis, or every 200 ms while the server is idle
+const throughputSamples = 16 // taken every 100 ms as in Redis, or every 200 ms while no client is active
 
 // Totals are counters since the start of the server.
 type Totals struct {
