@@ -73,7 +73,7 @@ func TestIdleLeaderWakes(t *testing.T) {
 	shortest := time.Hour
 	for i := 0; i < 20 && shortest >= idlePause; i++ { // a busy machine needs several tries
 		last := leader.Status(0).Last
-		time.Sleep(1300 * time.Millisecond)
+		time.Sleep(1400 * time.Millisecond)
 		time.Sleep(periodic.UntilNextMultiple(100*time.Millisecond) + 10*time.Millisecond) // until just after a message of the idle leader
 		if leader.Status(0).Last != last {
 			continue // a new cluster writes some entries by itself

@@ -76,6 +76,21 @@ func testSlowFollower(t *testing.T, idleFor time.Duration) {
 	}
 }
 
+// TestTransferToSlowFollower: a follower acknowledges the last entry more than a second after it was sent. A transfer of the leadership
+// that has waited for this must succeed then. It would not if the leader had become idle meanwhile.
+func TestTransferToSlowFollower(t *testing.T) {
+	c, disks := newDiskCluster(t, 3, func(o *Options) { avoidElections(o); o.ElectionTimeout = 5 * time.Second })
+	leader, f := c.leader(), c.followers()[0]
+	time.Sleep(2 * longHeartbeatTimeout) // a new cluster writes some entries by itself
+	disks[f].Hang()
+	leader.put("a=1")
+	time.Sleep(1300 * time.Millisecond)
+	time.AfterFunc(100*time.Millisecond, disks[f].GoOn)
+	if err := leader.TransferLeadership(testContext(t), 0, f.ID()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestBrokenDiskIsFatal(t *testing.T) {
 	c, disks := newDiskCluster(t, 3, nil)
 	leader := c.leader()

@@ -15,7 +15,7 @@ import (
 // transport blocks both goroutines. It sends messages itself, when the nodes wake up for their periodic tasks (package periodic).
 
 const (
-	// idleAfter is the time for which a leader must have sent no entries to be idle.
+	// idleAfter is how long after the last call of noteBusy a leader is idle.
 	idleAfter = time.Second
 	// idleInterval is the time between two messages of an idle leader to a follower. They tell both nodes that the other is there,
 	// and a follower that has restarted learns the commit index although nobody writes.
@@ -29,12 +29,12 @@ const (
 // lastSent is the index of the last entry that was sent to the follower. It returns when the library may have something to do:
 //
 //   - At once, if entries are appended to the log, or the transport is closed. A change of the membership is an entry, too.
-//   - At once, if a message fails or is refused. The library stops reading answers then, and has to open another pipeline.
+//   - At once, if one of these messages fails or is refused. The library stops reading answers then, and has to open another pipeline.
 //   - When the next message is due, if the follower has not accepted the last two. If the first of them has failed, a third one would
 //     wait for ever. Likewise if this node no longer leads, is no longer idle, or cannot send.
 //
-// A transfer of the leadership need not wake the goroutine, because the follower has been sent all entries. Nor does a commit: tellCommit
-// sends the new commit index.
+// A transfer of the leadership need not wake the goroutine, because the follower has acknowledged all entries (see noteBusy). Nor does a
+// commit: tellCommit sends the new commit index.
 func (p *pipeline) sleepWhileIdle(lastSent uint64) {
 	t := p.transport
 	// Check LastIndex as well: the library updates it after EntriesAppended, so the last sleep may have ended too soon.
@@ -108,14 +108,21 @@ func (t *Transport) delayHeartbeat(follower raft.ServerID, term uint64) (send bo
 	return true
 }
 
-// isIdle reports whether this node sends no snapshot, and has sent no entries for idleAfter.
+// isIdle reports whether this node sends no snapshot, and has neither sent entries nor got an answer to them for idleAfter.
 func (t *Transport) isIdle() bool {
 	return !t.Sending() && time.Since(t.began)-time.Duration(t.busyAt.Load()) >= idleAfter
 }
 
-// noteEntries records the time if a has entries.
+// noteEntries calls noteBusy if a has entries.
 func (t *Transport) noteEntries(a *raft.AppendEntriesRequest) {
 	if len(a.Entries) > 0 {
-		t.busyAt.Store(int64(time.Since(t.began)))
+		t.noteBusy()
 	}
 }
+
+// noteBusy records that this leader is not idle. It is called when entries are sent, when a follower has answered them in a pipeline, and
+// when a pipeline is opened, which follows the answer to entries or a snapshot outside of one.
+//
+// So the library's goroutine does not sleep right after a late answer. The library may need it then: to end a transfer of the leadership
+// that has waited for the answer, or to close the pipeline after a refusal.
+func (t *Transport) noteBusy() { t.busyAt.Store(int64(time.Since(t.began))) }

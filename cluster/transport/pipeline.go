@@ -71,10 +71,11 @@ type pipeline struct {
 	wakeUp     chan struct{} // ends sleepWhileIdle; it has room for one
 	unaccepted atomic.Int32  // messages without entries that the follower has not accepted yet
 
-	telling atomic.Bool               // tellCommit runs
-	told    atomic.Uint64             // the commit index in the last message
-	sending sync.Mutex                // held while a message is sent
-	next    raft.AppendEntriesRequest // see following; zero before the first message; guarded by sending
+	telling    atomic.Bool               // tellCommit runs
+	told       atomic.Uint64             // the commit index in the last message
+	sending    sync.Mutex                // held while a message is sent
+	next       raft.AppendEntriesRequest // see following; zero before the first message; guarded by sending
+	hadEntries bool                      // the last message had entries; guarded by sending
 
 	mu      sync.Mutex
 	waiting time.Time // since when a message has been waiting; zero if there is none
@@ -90,6 +91,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		return nil, err
 	}
 	p := &pipeline{AppendPipeline: inner, transport: t, id: id, wakeUp: make(chan struct{}, 1)}
+	t.noteBusy()
 	t.pipelines.add(p)
 	select {
 	case <-t.stop: // Close may have missed it
@@ -136,7 +138,11 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 	p.told.Store(args.LeaderCommitIndex)
 	p.setWaiting(time.Now())
 	defer p.setWaiting(time.Time{})
-	future, err := p.AppendPipeline.AppendEntries(args, resp)
+	future, err := p.AppendPipeline.AppendEntries(args, resp) // returns when the previous message has been answered
+	if p.hadEntries {
+		p.transport.noteBusy()
+	}
+	p.hadEntries = len(args.Entries) > 0
 	if err == nil && len(args.Entries) == 0 {
 		p.unaccepted.Add(1)
 		go p.noteAnswer(future)

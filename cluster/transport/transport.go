@@ -144,7 +144,7 @@ type Transport struct {
 	pipelines pipelines
 	teller    commitTeller
 	commits   commits
-	busyAt    atomic.Int64 // when entries were last sent, in ns since began
+	busyAt    atomic.Int64 // when noteBusy was last called, in ns since began
 	silenced  atomic.Bool
 	sending   atomic.Int32 // snapshots that are being sent
 
