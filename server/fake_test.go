@@ -25,6 +25,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fakeCluster is a Cluster with a single node. It applies a proposal at once, unless a test has set other behaviour.
 type fakeCluster struct {
+	snapshots sync.Mutex // a test locks it to delay TakeSnapshot
+
 	m       *fsm.Machine
 	follows atomic.Bool
 	kept    atomic.Int64   // the last argument of KeepLog
@@ -206,7 +208,12 @@ func (f *fakeCluster) Demote(_ context.Context, _ int, id string) error {
 func (f *fakeCluster) TransferLeadership(_ context.Context, _ int, id string) error {
 	return f.administer("transfer " + id)
 }
-func (f *fakeCluster) TakeSnapshot(context.Context, int) error { return f.administer("snapshot") }
+
+func (f *fakeCluster) TakeSnapshot(context.Context, int) error {
+	f.snapshots.Lock()
+	defer f.snapshots.Unlock()
+	return f.administer("snapshot")
+}
 
 // fakeError is an error of the cluster. If no field is set, it says that the node is not the leader.
 type fakeError struct{ unknown, queueFull, tooLarge bool }

@@ -25,7 +25,7 @@ func persistenceFields() []infoField {
 		return "-1"
 	}
 	failed := func(v *view) string { return okErr(status(v).SnapshotFailed) }
-	running := func(v *view) string { return yesNo(!status(v).SnapshotBegan.IsZero()) }
+	running := func(v *view) string { return yesNo(v.saving || !status(v).SnapshotBegan.IsZero()) }
 	return []infoField{
 		{"loading", func(v *view) string { return yesNo(!v.attached) }},
 		{"async_loading", func(*view) string { return "0" }},

@@ -251,3 +251,19 @@ func TestReady(t *testing.T) {
 	n.srv.ready.Store(false)
 	c.expect("raft ready", "-"+errCatchingUp)
 }
+
+// TestSnapshotInProgress: INFO must report a snapshot as soon as BGSAVE has replied, also if the cluster has not begun it yet. Backup
+// scripts take the first 0 for its end.
+func TestSnapshotInProgress(t *testing.T) {
+	n := start(t)
+	c := n.dial()
+	n.cluster.snapshots.Lock()
+	c.expect("bgsave", "+Background saving started")
+	info := c.info("persistence")
+	n.cluster.snapshots.Unlock()
+	if rdb, aof := info["rdb_bgsave_in_progress"], info["aof_rewrite_in_progress"]; rdb != "1" || aof != "1" {
+		t.Errorf("rdb_bgsave_in_progress is %s and aof_rewrite_in_progress is %s, want 1 and 1", rdb, aof)
+	}
+	eventually(t, "the snapshot to end", func() bool { return c.info("persistence")["rdb_bgsave_in_progress"] == "0" })
+	c.expect("bgsave", "+Background saving started")
+}

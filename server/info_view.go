@@ -16,6 +16,7 @@ type view struct {
 	now         time.Time
 	replication replication
 	attached    bool  // Attach was called, so the node has the data of its disk
+	saving      bool  // Server.saving; the cluster may not have begun the snapshot yet
 	logBytes    int64 // size of the log on disk
 	disk        DiskStatus
 	disksFull   bool
@@ -33,7 +34,8 @@ type view struct {
 }
 
 func (s *Server) view() *view {
-	v := &view{srv: s, now: time.Now(), replication: s.replication(), machine: s.machine.Stats(),
+	saving := s.saving.Load() // first: if a snapshot has ended, the status has to show its result
+	v := &view{srv: s, now: time.Now(), saving: saving, replication: s.replication(), machine: s.machine.Stats(),
 		rates: s.stats.throughput.Rates(), buffers: s.stats.buffers.Largest(time.Now()), tracking: s.tracking.Stats()}
 	v.libraries, v.functions = s.machine.FunctionCounts()
 	if c := s.cluster(); c != nil {
