@@ -62,6 +62,9 @@ func (n *Node) contents() (string, error) {
 	if n.options.Contents == nil {
 		return unknown, nil
 	}
+	if found, err := storage.FindDamage(n.dir.Group(0), n.storageOptions()); err != nil || found != nil {
+		return "damaged data", err // nobody can tell what was in the part that cannot be read
+	}
 	held := unknown
 	err := n.examine(n.dir.Group(0), func(dir string, left *storage.Salvaged) error {
 		store, err := snapshots.Open(dir, snapshots.Options{Log: n.log})

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,12 +15,18 @@ import (
 func TestGiveUpCluster(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare func(alone *testCluster)
+		damage  string // text in the log that is damaged after the node has stopped
 		want    string // in the error; empty: the node joins
 	}{
-		"nothing":        {func(*testCluster) {}, ""},
-		"deleted":        {func(alone *testCluster) { alone.leader().put("b=1"); alone.leader().put("b=") }, ""},
-		"a key":          {func(alone *testCluster) { alone.leader().put("b=1") }, "holds 1 keys"},
-		"another member": {func(alone *testCluster) { alone.add(nil) }, "Do not leave out --join"},
+		"nothing":        {prepare: func(*testCluster) {}},
+		"deleted":        {prepare: func(alone *testCluster) { alone.leader().put("b=1"); alone.leader().put("b=") }},
+		"a key":          {prepare: func(alone *testCluster) { alone.leader().put("b=1") }, want: "holds 1 keys"},
+		"another member": {prepare: func(alone *testCluster) { alone.add(nil) }, want: "Do not leave out --join"},
+		"a key that cannot be read": {
+			prepare: func(alone *testCluster) { alone.leader().put("b=the only value") },
+			damage:  "the only value",
+			want:    "holds damaged data",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			alone := newTestCluster(t, 1, nil)
@@ -30,6 +37,9 @@ func TestGiveUpCluster(t *testing.T) {
 			}
 			for _, n := range alone.nodes {
 				n.kill()
+			}
+			if test.damage != "" {
+				corrupt(t, filepath.Join(n.options.Dir, "group-0", "log"), test.damage)
 			}
 			c := newTestCluster(t, 1, nil)
 			c.leader().put("a=1")
