@@ -410,7 +410,8 @@ func TestLossOfTheMajority(t *testing.T) {
 }
 
 // TestLossOfTheOnlyNode: the only node of a cluster must refuse to start with a damaged log. With --force-new-cluster it must
-// keep the entries before the damage, even if it crashes during this recovery.
+// keep the entries before the damage, even if it crashes during this recovery. Damage to an entry that the snapshot covers must
+// cost nothing.
 func TestLossOfTheOnlyNode(t *testing.T) {
 	for _, store := range []string{storage.WAL, storage.BoltDB} {
 		t.Run(store, func(t *testing.T) {
@@ -425,7 +426,8 @@ func TestLossOfTheOnlyNode(t *testing.T) {
 				}
 			}
 			n.kill()
-			corrupt(t, filepath.Join(n.options.Dir, "group-0", "log"), "value-30")
+			corrupt(t, filepath.Join(n.options.Dir, "group-0", "log"), "k10=value-10")
+			corrupt(t, filepath.Join(n.options.Dir, "group-0", "log"), "k30=value-30")
 			old := n.ClusterID()
 			r := <-c.reopen(n, nil)
 			if r.err == nil || !strings.Contains(r.err.Error(), "--force-new-cluster "+old) {
@@ -525,7 +527,8 @@ func (n *testNode) awaitPut(leader *testNode, item string) {
 	}
 }
 
-// corrupt overwrites the first byte of a text wherever it occurs in the files in dir.
+// corrupt overwrites the first byte of a text wherever it occurs in the files in dir. The text must not be another entry's text plus
+// a byte or two: that entry is followed by its checksum, which may happen to be these bytes.
 func corrupt(t *testing.T, dir, text string) {
 	t.Helper()
 	done := false

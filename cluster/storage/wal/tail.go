@@ -8,12 +8,15 @@ import (
 	"io"
 )
 
-const sectorSize = 512 // what a disk writes as a whole
+const (
+	sectorSize   = 512 // what a disk writes as a whole
+	searchBudget = 64  // a search for batches reads at most this many times the size of the tail
+)
 
-// tail is what follows the last whole batch of the last segment, up to the last byte that is not zero.
+// tail is what follows the whole batches at the start of a segment, up to the last byte that is not zero.
 //
 // Each batch is written into zeros, and synced before the next is written. So a crash leaves at most one batch that is not
-// whole: some of its sectors are there, and the others are still zeros. Everything else is damage; see damage.
+// whole, in the last segment: some of its sectors are there, and the others are still zeros. Everything else is damage; see damage.
 type tail struct {
 	marks  commitMarks
 	offset int64 // of the first byte in the segment
@@ -104,7 +107,7 @@ func (t *tail) search(gap int64) string {
 	at := gap
 	for ; at < t.size() && binary.LittleEndian.Uint64(t.bytes[at:]) == 0; at += frameHeader {
 	}
-	budget := 64 * t.size()
+	budget := searchBudget * t.size()
 	if (t.offset+at)%sectorSize == 0 && t.hasBatch(at, &budget) {
 		return t.missing(gap, at)
 	}
@@ -125,23 +128,46 @@ func (t *tail) hasCommit(at int64) bool {
 	return t.bytes[at] == commitFrame && [3]byte(t.bytes[at+1:at+4]) == t.marks.at(t.offset+at)
 }
 
-// hasBatch reports whether a whole batch begins at an offset. Without marks each call computes a checksum, and a client may have
-// written what looks like many batches. So budget bounds how many more bytes are read.
+// batches yields the offsets in the segment at which each whole batch that follows a commit begins and ends. The segment must have
+// marks.
+func (t *tail) batches(yield func(from, to int64) bool) {
+	budget := searchBudget * t.size()
+	for at := int64(0); at < t.size(); at += frameHeader {
+		if !t.hasCommit(at) {
+			continue
+		}
+		if commit, whole := t.findBatch(at+frameHeader, &budget); whole {
+			if !yield(t.offset+at+frameHeader, t.offset+commit+frameHeader) {
+				return
+			}
+			at = commit - frameHeader // go on with this commit
+		}
+	}
+}
+
+// hasBatch reports whether a whole batch begins at an offset; see findBatch.
 func (t *tail) hasBatch(from int64, budget *int64) bool {
+	_, whole := t.findBatch(from, budget)
+	return whole
+}
+
+// findBatch reports whether a whole batch begins at an offset, and returns the offset of its commit. Without marks each call
+// computes a checksum, and a client may have written what looks like many batches. So budget bounds how many more bytes are read.
+func (t *tail) findBatch(from int64, budget *int64) (commit int64, whole bool) {
 	for at := from; at < t.size() && *budget > 0; {
 		frame, ok := parseFrame(t.bytes[at:])
 		if !ok || frame.kind == 0 {
-			return false
+			return 0, false
 		}
 		if frame.kind == commitFrame {
 			if at == from || !t.hasCommit(at) {
-				return false
+				return 0, false
 			}
 			*budget -= at - from
-			return crc32.Checksum(t.bytes[from:at], castagnoli()) == frame.sum
+			return at, crc32.Checksum(t.bytes[from:at], castagnoli()) == frame.sum
 		}
 		at += frameHeader + frame.padded
 		*budget -= frameHeader
 	}
-	return false
+	return 0, false
 }

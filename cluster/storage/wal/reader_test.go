@@ -1,0 +1,94 @@
+package wal
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/storage/storagetest"
+)
+
+// writeSegment writes a log of one segment, with a batch for each of the values. It returns the segment's bytes and marks.
+func writeSegment(t *testing.T, values ...[]byte) ([]byte, commitMarks) {
+	t.Helper()
+	dir := t.TempDir()
+	log := openCrashed(t, dir, nil)
+	for i, value := range values {
+		if err := log.StoreLog(&raft.Log{Index: uint64(i + 1), Term: 1, Data: storagetest.Entry(value)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	files, err := filepath.Glob(filepath.Join(dir, "*.wal"))
+	if err != nil || len(files) != 1 {
+		t.Fatal(files, err)
+	}
+	segment, readErr := os.ReadFile(files[0])
+	list, listErr := readList(dir)
+	if err := errors.Join(readErr, listErr); err != nil {
+		t.Fatal(err)
+	}
+	return segment, newCommitMarks(list.marksKey, filepath.Base(files[0]))
+}
+
+// indexes returns the indexes of the entries that were found.
+func (s *readerSegment) indexes() (found []uint64) {
+	for i, offset := range s.offsets {
+		if offset != 0 {
+			found = append(found, s.base+uint64(i))
+		}
+	}
+	return found
+}
+
+// TestReaderIgnoresForgedBatches: the value of entry 2 looks like batches with entry 2, and the real batch is damaged. The reader
+// must not take the value for the entry, with or without marks.
+func TestReaderIgnoresForgedBatches(t *testing.T) {
+	frame := []byte{entryFrame, 0, 0, 0, 8, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0} // index 2, term 1
+	batch := slices.Concat([]byte{commitFrame, 0, 0, 0, 0, 0, 0, 0}, frame, []byte{commitFrame, 0, 0, 0})
+	batch = binary.LittleEndian.AppendUint32(batch, crc32.Checksum(frame, castagnoli()))
+	needle := []byte("damage this")
+	forged := slices.Concat(needle, bytes.Repeat(append(batch, 0xFF), frameHeader), make([]byte, 8)) // at every alignment
+	segment, marks := writeSegment(t, make([]byte, 60), forged, make([]byte, 60))
+	segment[bytes.Index(segment, needle)] ^= 1
+	for marks, want := range map[commitMarks][]uint64{marks: {1, 3}, 0: {1}} {
+		s := &readerSegment{base: 1}
+		if err := s.findEntries(bytes.NewReader(segment), marks); err != nil || !slices.Equal(s.indexes(), want) {
+			t.Errorf("with marks %x: found the entries %v, %v, want %v", marks, s.indexes(), err, want)
+		}
+	}
+}
+
+// badSector is a file of which one sector cannot be read.
+type badSector struct {
+	*bytes.Reader
+	offset int64
+}
+
+func (b badSector) ReadAt(p []byte, offset int64) (int, error) {
+	if offset >= b.offset+sectorSize || offset+int64(len(p)) <= b.offset {
+		return b.Reader.ReadAt(p, offset)
+	}
+	n, _ := b.Reader.ReadAt(p[:max(0, b.offset-offset)], offset)
+	return n, syscall.EIO
+}
+
+// TestReaderPassesBadSector: a sector in the middle of entry 2 cannot be read. The reader must find the other entries.
+func TestReaderPassesBadSector(t *testing.T) {
+	segment, marks := writeSegment(t, storagetest.Pattern(1, 60), storagetest.Pattern(2, 3*sectorSize), storagetest.Pattern(3, 60))
+	s := &readerSegment{base: 1}
+	err := s.findEntries(badSectorsAsZeros{badSector{bytes.NewReader(segment), sectorSize}}, marks)
+	if want := []uint64{1, 3}; err != nil || !slices.Equal(s.indexes(), want) {
+		t.Errorf("found the entries %v, %v, want %v", s.indexes(), err, want)
+	}
+}
