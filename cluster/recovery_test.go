@@ -410,8 +410,8 @@ func TestLossOfTheMajority(t *testing.T) {
 }
 
 // TestLossOfTheOnlyNode: the only node of a cluster must refuse to start with a damaged log. With --force-new-cluster it must
-// keep the entries before the damage, even if it crashes during this recovery. Damage to an entry that the snapshot covers must
-// cost nothing.
+// keep the entries before the damage, even if it crashes during this recovery. The damage to k10 must not
+// matter, since the snapshot covers it.
 func TestLossOfTheOnlyNode(t *testing.T) {
 	for _, store := range []string{storage.WAL, storage.BoltDB} {
 		t.Run(store, func(t *testing.T) {
@@ -527,8 +527,8 @@ func (n *testNode) awaitPut(leader *testNode, item string) {
 	}
 }
 
-// corrupt overwrites the first byte of a text wherever it occurs in the files in dir. The text must not be another entry's text plus
-// a byte or two: that entry is followed by its checksum, which may happen to be these bytes.
+// corrupt overwrites the first byte of a text wherever it occurs in the files in dir. Choose a text that cannot occur by chance:
+// "value-3" and the first byte of its checksum are "value-30" in one run of 256.
 func corrupt(t *testing.T, dir, text string) {
 	t.Helper()
 	done := false

@@ -15,8 +15,8 @@ import (
 // This file creates a new cluster from the data of one node. That is the only way on when a majority of the voters is gone for
 // good, or has lost what it had acknowledged.
 //
-// Nobody can tell then what was acknowledged. The new cluster has this node's newest undamaged snapshot, and the entries behind it,
-// in order, up to the first one that cannot be read. It lacks acknowledged writes that were behind that entry, or only on the lost
+// Nobody can tell then what was acknowledged. The new cluster has this node's newest undamaged snapshot, and the entries after it,
+// in order, up to the first one that cannot be read. It lacks acknowledged writes that came after that entry, or only on the lost
 // nodes. It may have writes that were never acknowledged. So it is created only if an operator asks for it. It has a new id, so that
 // the nodes of the old cluster do not talk to it.
 

@@ -35,6 +35,14 @@ func (n *Node) giveUpCluster(refusal error) error {
 		return fmt.Errorf("%w. If that cluster has replaced this node's (redraft recover), start with an empty directory. "+
 			"Otherwise give --join a member of this node's cluster. Do not leave out --join: a replaced cluster could go on beside the new one", refusal)
 	}
+	damage, err := storage.FindDamage(n.dir.Group(0), n.storageOptions())
+	if err != nil {
+		return errors.Join(refusal, err)
+	}
+	if damage != nil { // the part that cannot be read may have had keys
+		return fmt.Errorf("%w: it is the only node of a cluster whose files are damaged (%v). To keep what is left, "+
+			"run redraft recover without --join; to give it up, and join, start with an empty directory", refusal, damage)
+	}
 	held, err := n.contents()
 	if err != nil {
 		return errors.Join(refusal, err)
@@ -61,9 +69,6 @@ func (n *Node) contents() (string, error) {
 	const unknown = "data"
 	if n.options.Contents == nil {
 		return unknown, nil
-	}
-	if found, err := storage.FindDamage(n.dir.Group(0), n.storageOptions()); err != nil || found != nil {
-		return "damaged data", err // nobody can tell what was in the part that cannot be read
 	}
 	held := unknown
 	err := n.examine(n.dir.Group(0), func(dir string, left *storage.Salvaged) error {

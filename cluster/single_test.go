@@ -25,7 +25,7 @@ func TestGiveUpCluster(t *testing.T) {
 		"a key that cannot be read": {
 			prepare: func(alone *testCluster) { alone.leader().put("b=the only value") },
 			damage:  "the only value",
-			want:    "holds damaged data",
+			want:    "files are damaged",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

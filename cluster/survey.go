@@ -25,6 +25,8 @@ type Survey struct {
 	ClusterID string
 	// Members begins with this node.
 	Members []Survivor
+	// Unreadable is the number of entries that this node is known to have had after the last one that it can read.
+	Unreadable uint64
 }
 
 // Survivor is a member in a Survey.
@@ -82,13 +84,16 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 		return nil, err
 	}
 	own := &Survivor{Member: Member{ID: n.id, Addr: n.addr}}
-	if err := n.surveyOwn(id, own); err != nil {
+	unreadable, err := n.surveyOwn(id, own)
+	if err != nil {
 		return nil, err
 	}
 	found := map[string]*Survivor{n.id: own}
 	n.surveyContact(ctx, found)
 	n.surveyOthers(ctx, found)
-	return newSurvey(id.ClusterID, own, found), nil
+	survey := newSurvey(id.ClusterID, own, found)
+	survey.Unreadable = unreadable
+	return survey, nil
 }
 
 // newSurvey selects the members among the nodes that were found. own is this node.
@@ -166,27 +171,28 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 	}
 }
 
-// surveyOwn reads how much this node has.
-func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) error {
+// surveyOwn reads how much this node has. It returns Survey.Unreadable.
+func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (unreadable uint64, err error) {
 	from := n.dir.Group(0)
 	if id.Loss != nil {
 		s.Problem = id.Loss.What
 		if moved, err := fileutil.Exists(n.dir.KeptPath(id.Loss)); err != nil {
-			return err
+			return 0, err
 		} else if moved {
 			from = n.dir.KeptPath(id.Loss)
 		}
 	} else if damage, err := storage.FindDamage(from, n.storageOptions()); err != nil {
-		return err
+		return 0, err
 	} else if damage != nil {
 		s.Problem = damage.Error()
 	}
 	s.Intact = s.Problem == ""
-	return n.examine(from, func(_ string, left *storage.Salvaged) error {
-		s.LastTerm, s.Last = left.Term, left.Last
+	err = n.examine(from, func(_ string, left *storage.Salvaged) error {
+		s.LastTerm, s.Last, unreadable = left.Term, left.Last, left.Reached-left.Last
 		s.members = newestMembers(from, left)
 		return nil
 	})
+	return unreadable, err
 }
 
 // newestMembers returns the members according to the last entry that changes them, or to the newest snapshot.

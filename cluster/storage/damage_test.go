@@ -107,20 +107,26 @@ func (s *testStores) write(change func(*Log)) {
 // snapshot writes a snapshot of the state at an index, and then removes the entries up to cut from the log.
 func (s *testStores) snapshot(index, cut uint64) {
 	s.t.Helper()
+	s.snapshotOfTerm(index, s.entries(index, index)[0].Term)
+	if cut > 0 {
+		s.write(func(log *Log) { _ = log.DeleteRange(1, cut) })
+	}
+}
+
+// snapshotOfTerm writes a snapshot whose last entry has an index and a term.
+func (s *testStores) snapshotOfTerm(index, term uint64) {
+	s.t.Helper()
 	store, err := snapshots.Open(s.dir, snapshots.Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	sink, err := store.Create(1, index, 1, raft.Configuration{}, 1, nil)
+	sink, err := store.Create(1, index, term, raft.Configuration{}, 1, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	_, _ = fmt.Fprint(sink, strings.Repeat("state ", 1000))
 	if err := sink.Close(); err != nil {
 		s.t.Fatal(err)
-	}
-	if cut > 0 {
-		s.write(func(log *Log) { _ = log.DeleteRange(1, cut) })
 	}
 }
 
@@ -259,7 +265,7 @@ func commonLosses() []loss {
 		return func(s *testStores) {
 			s.snapshot(100, first)
 			s.snapshot(150, second)
-			storagetest.Change(s.t, s.file(snapshots.Dir, "1-150-*", file), how)
+			storagetest.Change(s.t, s.file(snapshots.Dir, "2-150-*", file), how)
 		}
 	}
 	return []loss{

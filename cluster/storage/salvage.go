@@ -15,13 +15,14 @@ import (
 
 var errReadOnly = errors.New("this log is read-only")
 
-// Salvaged is what can be read of damaged stores: a snapshot, and the entries behind it up to the first that is missing or
+// Salvaged is what can be read of damaged stores: a snapshot, and the entries after it up to the first that is missing or
 // has a wrong checksum. It implements raft.LogStore with these entries.
 type Salvaged struct {
 	Snapshot uint64 // index of the snapshot; 0: there is none
 	Last     uint64 // index of the last entry, in the log or in the snapshot; 0: nothing can be read
 	Term     uint64 // not below that of any entry
-	Why      string // what is wrong with the next entry; empty: there is none
+	Reached  uint64 // the highest index that the stores are known to have had; the entries after Last up to here are lost
+	Why      string // what is wrong with the entry after Last; empty: none is known to be missing
 
 	options     Options
 	log         entry.Reader // nil: there is none
@@ -43,19 +44,43 @@ func Salvage(from, to string, o Options) (*Salvaged, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i := s.Snapshot + 1; i <= end; i++ {
-		var e raft.Log
-		if err := readEntry(s.log, i, &e, o.BugIgnoreLogDamage); err != nil {
-			s.Why = fmt.Sprintf("entry %d: %v", i, err)
-			break
-		}
-		if s.first == 0 {
-			s.first = i
-		}
-		s.last, s.Term = i, max(s.Term, e.Term)
+	reached, err := readReached(filepath.Join(from, logDir))
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
+	s.Reached = s.Snapshot
+	if !s.logConflicts() {
+		s.Reached = max(s.Snapshot, end, reached)
+	}
+	s.readEntries()
 	s.Last = max(s.Snapshot, s.last)
 	return s, nil
+}
+
+// logConflicts reports whether the log has another entry at the index of the snapshot. The entries after that one were never
+// committed; see Log.matchSnapshot.
+func (s *Salvaged) logConflicts() bool {
+	var e raft.Log
+	return s.log != nil && s.Snapshot > 0 && entry.Read(s.log, s.Snapshot, &e) == nil && e.Term != s.Term
+}
+
+// readEntries finds out which entries after the snapshot can be used, and why the next one cannot.
+func (s *Salvaged) readEntries() {
+	if s.log == nil {
+		return
+	}
+	for i := s.Snapshot + 1; i <= s.Reached; i++ {
+		var e raft.Log
+		err := readEntry(s.log, i, &e, s.options.BugIgnoreLogDamage)
+		if err == nil && e.Term < s.Term {
+			err = fmt.Errorf("its term is %d, and that of the entry before it %d", e.Term, s.Term)
+		}
+		if err != nil {
+			s.Why = fmt.Sprintf("entry %d: %v", i, err)
+			return
+		}
+		s.first, s.last, s.Term = s.Snapshot+1, i, e.Term
+	}
 }
 
 // open opens the log in dir, and returns the last index that it may have.

@@ -30,29 +30,76 @@ func (s *testStores) salvage() *Salvaged {
 	return left
 }
 
-// TestSalvage damages the last segment, which has the entries from 179 to 197. Damage to entries that the snapshot covers must not
-// cost the entries behind the snapshot. Other damage ends the log, and Why must say so.
+// TestSalvage damages the last segment. Damage to entries that the snapshot covers must not cost the entries after the snapshot.
+// Other damage ends the log, and Reached and Why must say so.
 func TestSalvage(t *testing.T) {
 	const snapshot, last = 192, 197
+	commitOfSnapshot := func(b []byte) []byte {
+		const frameHeader = 8
+		b[bytes.Index(b, (&testStores{}).entries(snapshot+1, snapshot+1)[0].Data)/frameHeader*frameHeader-2*frameHeader] ^= 4
+		return b
+	}
 	for name, test := range map[string]struct {
 		damage   func([]byte) []byte
 		wantLast uint64
 	}{
-		"nothing":                       {func(b []byte) []byte { return b }, last},
-		"a bit before the snapshot":     {inEntry(185, storagetest.Flip), last},
-		"a sector before the snapshot":  {storagetest.Zero(512, 1024), last},
-		"the first sector":              {storagetest.Zero(0, 512), last},
-		"the length of the first entry": {storagetest.Flip(segmentHeader + 6), last},
-		"a bit behind the snapshot":     {inEntry(195, storagetest.Flip), 194},
+		"nothing":                            {func(b []byte) []byte { return b }, last},
+		"a bit before the snapshot":          {inEntry(185, storagetest.Flip), last},
+		"a sector before the snapshot":       {storagetest.Zero(512, 1024), last},
+		"the first sector":                   {storagetest.Zero(0, 512), last},
+		"the length of the first entry":      {storagetest.Flip(segmentHeader + 6), last},
+		"the commit of the snapshot's entry": {commitOfSnapshot, last},
+		"a bit after the snapshot":           {inEntry(195, storagetest.Flip), 194},
+		"a bit of the last entry":            {inEntry(last, storagetest.Flip), last - 1},
+		"the whole segment":                  {storagetest.Remove, snapshot},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newTestStores(t, WAL, last)
 			s.snapshot(snapshot, 0)
 			storagetest.Change(t, s.file(logDir, "*.wal"), test.damage)
-			if left := s.salvage(); left.Last != test.wantLast || (left.Why == "") != (test.wantLast == last) {
-				t.Errorf("the last entry is %d (%q), want %d", left.Last, left.Why, test.wantLast)
+			left := s.salvage()
+			if left.Last != test.wantLast || left.Reached != last || (left.Why == "") != (test.wantLast == last) {
+				t.Errorf("the last entry is %d of %d (%q), want %d of %d", left.Last, left.Reached, left.Why, test.wantLast, last)
 			}
 		})
+	}
+}
+
+// TestSalvageAfterInstalledSnapshot: a node has crashed after it received a snapshot, and before it emptied its log. The log has
+// entries of another term that were never committed. Salvage must not return them.
+func TestSalvageAfterInstalledSnapshot(t *testing.T) {
+	for _, kind := range []string{WAL, BoltDB} {
+		for name, test := range map[string]struct {
+			index, term uint64 // of the snapshot
+			damaged     bool   // the log's entry at that index
+		}{
+			"lower term":          {35, 2, false},
+			"lower term, damaged": {35, 2, true},
+			"higher term":         {105, 1, false},
+		} {
+			t.Run(kind+" "+name, func(t *testing.T) {
+				s := newTestStores(t, kind, test.index+2)
+				s.snapshotOfTerm(test.index, test.term)
+				if test.damaged {
+					files := map[string]string{WAL: "*.wal", BoltDB: boltLogFile}
+					storagetest.Change(t, s.file(logDir, files[kind]), inEntry(test.index, storagetest.Flip))
+				}
+				if left := s.salvage(); left.Last != test.index || left.Term != test.term {
+					t.Errorf("the last entry is %d of term %d, want that of the snapshot", left.Last, left.Term)
+				}
+			})
+		}
+	}
+}
+
+// TestSalvageWithoutNewestSegment: entries were removed from the end of the log, and then the segment after them was lost. They are
+// still in the file of their segment, and must not come back.
+func TestSalvageWithoutNewestSegment(t *testing.T) {
+	s := newTestStores(t, WAL, 20)
+	s.write(func(log *Log) { _ = log.DeleteRange(18, 20) })
+	storagetest.Change(t, s.file(logDir, "*.wal"), storagetest.Remove)
+	if left := s.salvage(); left.Last != 17 {
+		t.Errorf("the last entry is %d, want 17", left.Last)
 	}
 }
 

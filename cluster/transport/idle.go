@@ -121,7 +121,7 @@ func (t *Transport) noteEntries(a *raft.AppendEntriesRequest) {
 }
 
 // noteBusy records that this leader is not idle. It is called when entries are sent, when a follower has answered them in a pipeline, and
-// when a pipeline is opened, which follows the answer to entries or a snapshot outside of one.
+// when a pipeline is opened. The library opens one after a follower has answered entries or a snapshot that were sent without a pipeline.
 //
 // So the library's goroutine does not sleep right after a late answer. The library may need it then: to end a transfer of the leadership
 // that has waited for the answer, or to close the pipeline after a refusal.

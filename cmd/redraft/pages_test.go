@@ -1,10 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 )
 
 // pageCommands returns the commands in a section of a page: the indented lines that begin with "redraft" or "redis-cli".
@@ -132,4 +136,38 @@ func TestRecoverPage(t *testing.T) {
 	best.start().ready()
 	behind.stop()
 	refused(t, exec.Command(program, append(behind.args, "--join", best.addr)...), "another cluster", "empty directory", "Do not leave out --join")
+}
+
+// TestOnlyNodePage follows docs/recovery.md for a single node whose log is damaged in two places: before its snapshot, and after it.
+func TestOnlyNodePage(t *testing.T) {
+	commands := pageCommands(t, "docs/recovery.md", "## The only node has damaged files")
+	if len(commands) != 1 {
+		t.Fatalf("the section has the commands %q, want 1", commands)
+	}
+	p := newNode(t, "node").start().ready()
+	p.must("SET", "covered", "damaged before the snapshot")
+	p.must("SAVE")
+	p.must("SET", "kept", "1")
+	p.must("SET", "lost", "damaged after the snapshot")
+	p.must("SET", "later", "1")
+	p.kill()
+	segments, err := filepath.Glob(filepath.Join(p.dir(), "group-0", "log", "*.wal"))
+	if err != nil || len(segments) != 1 {
+		t.Fatal(segments, err)
+	}
+	storagetest.Change(t, segments[0], func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("damaged "), []byte("DAMAGED ")) })
+
+	args := strings.Fields(strings.Replace(commands[0], "--port 7001 --dir node1", strings.Join(p.args, " "), 1))[1:]
+	out, errs, status := execute(t, nil, program, args...)
+	if status != 0 || !strings.Contains(out, "has lost the entries from") {
+		t.Fatalf("status %d, %s%s\nwant the entries that are lost", status, out, errs)
+	}
+	words := strings.Fields(out)
+	if out, errs, status = execute(t, nil, program, append(args, words[len(words)-2:]...)...); status != 0 {
+		t.Fatalf("with the flag: status %d, %s%s", status, out, errs)
+	}
+	p.start().ready()
+	if got, want := fmt.Sprint(p.must("MGET", "covered", "kept", "lost", "later")), "[damaged before the snapshot 1 <nil> <nil>]"; got != want {
+		t.Errorf("the keys are %s, want %s", got, want)
+	}
 }

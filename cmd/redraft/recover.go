@@ -125,7 +125,7 @@ func refuseRecovery(s *cluster.Survey) error {
 	return nil
 }
 
-// surveyText returns a table of the members.
+// surveyText returns a table of the members, and says which entries this node has lost.
 func surveyText(s *cluster.Survey) string {
 	rows := new(strings.Builder)
 	fmt.Fprintln(rows, "node\taddress\tlast term\tlast index\t")
@@ -151,5 +151,9 @@ func surveyText(s *cluster.Survey) string {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	_, err := w.Write([]byte(rows.String()))
 	_ = errors.Join(err, w.Flush()) // out returns no errors
+	if own := s.Members[0]; s.Unreadable > 0 {
+		fmt.Fprintf(out, "\nThis node has lost the entries from %d to at least %d. A new cluster from its data lacks their writes.\n",
+			own.Last+1, own.Last+s.Unreadable)
+	}
 	return out.String()
 }

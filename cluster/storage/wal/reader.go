@@ -14,14 +14,16 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftwal "github.com/hashicorp/raft-wal"
+	"github.com/hashicorp/raft-wal/segment"
 )
 
-// Reader reads the entries of a log that may be damaged. It has the entries of whole batches, also of those that follow a damaged
-// place: the damage may be to entries that a snapshot covers.
+// Reader reads the entries of a log that may be damaged. An entry can be read if its batch is whole. That includes batches after a
+// damaged one, which matters when a snapshot covers the damaged entries.
 //
-// It finds the segments without their list, since a segment's name has the index of its first entry, and an id that grows.
-// Entries that were removed from the end of the log may still be in an older segment. The segment after it begins where they
-// began, so the newer segment counts.
+// A segment's name has the index of its first entry, and an id that grows. Entries that were removed from the end of the log may
+// still be in an older segment. The segment after it begins where they began, so the newer segment counts.
+//
+// The list of segments may be lost, too. Then each segment is read only up to its first damaged batch.
 type Reader struct {
 	Last     uint64           // index of the last entry that was found in the newest segment
 	segments []*readerSegment // the newest first
@@ -29,8 +31,9 @@ type Reader struct {
 
 // readerSegment is a segment with the places of its entries.
 type readerSegment struct {
-	file    *os.File
-	base    uint64 // index of the first entry
+	name    string
+	file    *os.File // nil: it is missing
+	base    uint64   // index of the first entry
 	id      uint64
 	offsets []int64 // of the frame of each entry from base on; 0: the entry is not in a whole batch
 }
@@ -41,23 +44,21 @@ func OpenReader(dir string) (*Reader, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	list, _ := readList(dir) // only for its marksKey; without that, each segment is read up to its first damage
+	list, _ := readList(dir) // whatever part of it can be read
 	r := &Reader{}
 	for _, f := range files {
 		base, id, ok := parseName(f.Name())
 		if !ok {
 			continue
 		}
-		s := &readerSegment{base: base, id: id}
-		if s.file, err = os.Open(filepath.Join(dir, f.Name())); err == nil {
-			r.segments = append(r.segments, s)
-			err = s.load(newCommitMarks(list.marksKey, f.Name()))
-		}
-		if err != nil {
+		s := &readerSegment{name: f.Name(), base: base, id: id}
+		r.segments = append(r.segments, s)
+		if err := s.open(dir, newCommitMarks(list.marksKey, s.name)); err != nil {
 			_ = r.Close()
 			return nil, err
 		}
 	}
+	r.addMissingSegments(list)
 	slices.SortFunc(r.segments, func(a, b *readerSegment) int { return cmp.Compare(b.id, a.id) })
 	if len(r.segments) > 0 {
 		r.Last = r.segments[0].base + uint64(len(r.segments[0].offsets)) - 1
@@ -65,10 +66,22 @@ func OpenReader(dir string) (*Reader, error) {
 	return r, nil
 }
 
+// addMissingSegments adds a segment without entries for each one in the list that has no file. Otherwise the removed entries of an
+// older segment would take the place of its entries. One of id and base is enough to recognise a file, since the list may be damaged.
+func (r *Reader) addMissingSegments(list segmentList) {
+	for _, info := range list.Segments {
+		if !slices.ContainsFunc(r.segments, func(s *readerSegment) bool { return s.id == info.ID || s.base == info.BaseIndex }) {
+			r.segments = append(r.segments, &readerSegment{name: segment.FileName(info), base: info.BaseIndex, id: info.ID})
+		}
+	}
+}
+
 // Close closes the files.
 func (r *Reader) Close() error {
 	for _, s := range r.segments {
-		_ = s.file.Close() // it was only read
+		if s.file != nil {
+			_ = s.file.Close() // it was only read
+		}
 	}
 	return nil
 }
@@ -81,15 +94,18 @@ func (r *Reader) GetLog(index uint64, e *raft.Log) error {
 		}
 		content, err := s.content(index - s.base)
 		if err != nil {
-			return fmt.Errorf("%s: %w", filepath.Base(s.file.Name()), err)
+			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		return (&raftwal.BinaryCodec{}).Decode(content, e)
 	}
 	return raft.ErrLogNotFound
 }
 
-// load finds the entries in the segment's file.
-func (s *readerSegment) load(marks commitMarks) error {
+// open opens the segment's file in dir, and finds its entries.
+func (s *readerSegment) open(dir string, marks commitMarks) (err error) {
+	if s.file, err = os.Open(filepath.Join(dir, s.name)); err != nil {
+		return err
+	}
 	info, err := s.file.Stat()
 	if err != nil {
 		return err
@@ -97,46 +113,56 @@ func (s *readerSegment) load(marks commitMarks) error {
 	return s.findEntries(io.NewSectionReader(badSectorsAsZeros{s.file}, 0, info.Size()), marks)
 }
 
-// findEntries sets offsets from f, which has the bytes of the segment. It goes on after a damaged place only if the segment has
-// marks. Without them, a batch cannot be told from a value that a client has made to look like one.
+// findEntries sets offsets from f, which has the bytes of the segment.
 func (s *readerSegment) findEntries(f io.ReaderAt, marks commitMarks) error {
 	end, err := readEnd(f)
 	if err != nil {
 		return err
 	}
-	if err := s.addEntries(f, segmentHeader, end.offset); err != nil || marks == 0 || end.table != 0 {
+	if err := s.addBatches(f, segmentHeader, end.offset); err != nil {
 		return err
+	}
+	if marks == 0 {
+		return nil // a batch after damage could be a value that a client has made to look like one
 	}
 	rest, err := readTail(f, marks, end)
 	if err != nil {
 		return err
 	}
 	for from, to := range rest.batches {
-		if err := s.addEntries(f, from, to); err != nil {
+		if err := s.addBatches(f, from, to); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// addEntries adds to offsets the entries between two offsets in f. The bytes between them must be whole batches.
-func (s *readerSegment) addEntries(f io.ReaderAt, from, to int64) error {
+// addBatches adds the entries of the whole batches between two offsets in f.
+func (s *readerSegment) addBatches(f io.ReaderAt, from, to int64) error {
 	head := make([]byte, frameHeader+binary.MaxVarintLen64) // the content of an entry begins with its index
 	for at := from; at < to; {
-		if n, err := f.ReadAt(head, at); n < frameHeader {
+		if _, err := f.ReadAt(head, at); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
 		frame, _ := parseFrame(head)
 		if frame.kind == entryFrame {
 			index, _ := binary.Uvarint(head[frameHeader:])
-			// An index that is out of order, or too high for this place, is of a batch that the disk has put in the wrong place.
-			if i, next := index-s.base, uint64(len(s.offsets)); i >= next && i <= uint64(at/frameHeader) {
-				s.offsets = append(append(s.offsets, make([]int64, i-next)...), at)
-			}
+			s.addEntry(index, at)
 		}
 		at += frameHeader + frame.padded
 	}
 	return nil
+}
+
+// addEntry records the offset of an entry. It ignores an index that cannot be at that offset: the disk has put a batch in the wrong
+// place.
+func (s *readerSegment) addEntry(index uint64, offset int64) {
+	lowest := s.base + uint64(len(s.offsets))
+	highest := s.base + uint64(offset/frameHeader) // each entry before it takes at least a header
+	if index >= lowest && index <= highest {
+		s.offsets = append(s.offsets, make([]int64, index-lowest)...)
+		s.offsets = append(s.offsets, offset)
+	}
 }
 
 // content reads the content of entry i of the segment.

@@ -16,7 +16,7 @@ const (
 // tail is what follows the whole batches at the start of a segment, up to the last byte that is not zero.
 //
 // Each batch is written into zeros, and synced before the next is written. So a crash leaves at most one batch that is not
-// whole, in the last segment: some of its sectors are there, and the others are still zeros. Everything else is damage; see damage.
+// whole, in the last segment: some of its sectors are there, and the others are still zeros. Everything else is damage.
 type tail struct {
 	marks  commitMarks
 	offset int64 // of the first byte in the segment
@@ -128,20 +128,20 @@ func (t *tail) hasCommit(at int64) bool {
 	return t.bytes[at] == commitFrame && [3]byte(t.bytes[at+1:at+4]) == t.marks.at(t.offset+at)
 }
 
-// batches yields the offsets in the segment at which each whole batch that follows a commit begins and ends. The segment must have
-// marks.
+// batches yields where each whole batch in the tail begins and ends, as offsets in the segment. It tries every place at which a frame
+// can begin, so the segment must have marks.
 func (t *tail) batches(yield func(from, to int64) bool) {
 	budget := searchBudget * t.size()
-	for at := int64(0); at < t.size(); at += frameHeader {
-		if !t.hasCommit(at) {
+	for at := int64(0); at < t.size(); {
+		end, whole := t.findBatch(at, &budget)
+		if !whole {
+			at += frameHeader
 			continue
 		}
-		if commit, whole := t.findBatch(at+frameHeader, &budget); whole {
-			if !yield(t.offset+at+frameHeader, t.offset+commit+frameHeader) {
-				return
-			}
-			at = commit - frameHeader // go on with this commit
+		if !yield(t.offset+at, t.offset+end) {
+			return
 		}
+		at = end
 	}
 }
 
@@ -151,9 +151,9 @@ func (t *tail) hasBatch(from int64, budget *int64) bool {
 	return whole
 }
 
-// findBatch reports whether a whole batch begins at an offset, and returns the offset of its commit. Without marks each call
+// findBatch reports whether a whole batch begins at an offset in the tail, and returns where it ends. Without marks each call
 // computes a checksum, and a client may have written what looks like many batches. So budget bounds how many more bytes are read.
-func (t *tail) findBatch(from int64, budget *int64) (commit int64, whole bool) {
+func (t *tail) findBatch(from int64, budget *int64) (end int64, whole bool) {
 	for at := from; at < t.size() && *budget > 0; {
 		frame, ok := parseFrame(t.bytes[at:])
 		if !ok || frame.kind == 0 {
@@ -164,7 +164,7 @@ func (t *tail) findBatch(from int64, budget *int64) (commit int64, whole bool) {
 				return 0, false
 			}
 			*budget -= at - from
-			return at, crc32.Checksum(t.bytes[from:at], castagnoli()) == frame.sum
+			return at + frameHeader, crc32.Checksum(t.bytes[from:at], castagnoli()) == frame.sum
 		}
 		at += frameHeader + frame.padded
 		*budget -= frameHeader
