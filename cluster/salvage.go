@@ -16,9 +16,9 @@ import (
 // good, or has lost what it had acknowledged.
 //
 // Nobody can tell then what was acknowledged. The new cluster has this node's newest undamaged snapshot, and the entries after it,
-// in order, up to the first one that cannot be read. It lacks acknowledged writes that came after that entry, or only on the lost
-// nodes. It may have writes that were never acknowledged. So it is created only if an operator asks for it. It has a new id, so that
-// the nodes of the old cluster do not talk to it.
+// in order, up to the first one that cannot be read. It lacks acknowledged writes that came after that entry, and those that only
+// the lost nodes had. It may have writes that were never acknowledged. So it is created only if an operator asks for it. It has a
+// new id, so that the nodes of the old cluster do not talk to it.
 
 // forceNewCluster creates a new cluster if Options.ForceNewCluster names this node's cluster. A crash may interrupt its steps
 // anywhere:

@@ -25,8 +25,8 @@ type Survey struct {
 	ClusterID string
 	// Members begins with this node.
 	Members []Survivor
-	// Unreadable is the number of entries that this node is known to have had after the last one that it can read.
-	Unreadable uint64
+	// Reached is the highest index that this node is known to have had. If it is above Members[0].Last, the node has lost entries.
+	Reached uint64
 }
 
 // Survivor is a member in a Survey.
@@ -84,7 +84,7 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 		return nil, err
 	}
 	own := &Survivor{Member: Member{ID: n.id, Addr: n.addr}}
-	unreadable, err := n.surveyOwn(id, own)
+	reached, err := n.surveyOwn(id, own)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 	n.surveyContact(ctx, found)
 	n.surveyOthers(ctx, found)
 	survey := newSurvey(id.ClusterID, own, found)
-	survey.Unreadable = unreadable
+	survey.Reached = reached
 	return survey, nil
 }
 
@@ -171,8 +171,8 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 	}
 }
 
-// surveyOwn reads how much this node has. It returns Survey.Unreadable.
-func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (unreadable uint64, err error) {
+// surveyOwn reads how much this node has. It returns Survey.Reached.
+func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (reached uint64, err error) {
 	from := n.dir.Group(0)
 	if id.Loss != nil {
 		s.Problem = id.Loss.What
@@ -188,11 +188,14 @@ func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (unreadable uint64, e
 	}
 	s.Intact = s.Problem == ""
 	err = n.examine(from, func(_ string, left *storage.Salvaged) error {
-		s.LastTerm, s.Last, unreadable = left.Term, left.Last, left.Reached-left.Last
+		s.LastTerm, s.Last, reached = left.Term, left.Last, left.Reached
+		if s.Intact {
+			reached = left.Last // any further entries were never committed, and a received snapshot has replaced them
+		}
 		s.members = newestMembers(from, left)
 		return nil
 	})
-	return unreadable, err
+	return reached, err
 }
 
 // newestMembers returns the members according to the last entry that changes them, or to the newest snapshot.

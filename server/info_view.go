@@ -34,7 +34,7 @@ type view struct {
 }
 
 func (s *Server) view() *view {
-	saving := s.saving.Load() // read before the status, so that a snapshot that is shown as ended is shown with its result
+	saving := s.saving.Load() // read before the status, which then has the result of a snapshot that has ended
 	v := &view{srv: s, now: time.Now(), saving: saving, replication: s.replication(), machine: s.machine.Stats(),
 		rates: s.stats.throughput.Rates(), buffers: s.stats.buffers.Largest(time.Now()), tracking: s.tracking.Stats()}
 	v.libraries, v.functions = s.machine.FunctionCounts()

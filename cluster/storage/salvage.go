@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -44,42 +45,51 @@ func Salvage(from, to string, o Options) (*Salvaged, error) {
 	if err != nil {
 		return nil, err
 	}
-	reached, err := readReached(filepath.Join(from, logDir))
+	mark, err := readReached(filepath.Join(from, logDir))
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.Reached = s.Snapshot
 	if !s.logConflicts() {
-		s.Reached = max(s.Snapshot, end, reached)
+		s.Reached = max(s.Snapshot, end, mark)
 	}
-	s.readEntries()
+	s.findUsable()
 	s.Last = max(s.Snapshot, s.last)
 	return s, nil
 }
 
-// logConflicts reports whether the log has another entry at the index of the snapshot. The entries after that one were never
-// committed; see Log.matchSnapshot.
+// logConflicts reports whether the log has an entry of another term at the index of the snapshot. The entries after that one were
+// never committed; see Log.matchSnapshot. The next entry has to have that other term, too. One entry is no proof: its term may be
+// damaged, or it may be left over in the file of a removed segment.
 func (s *Salvaged) logConflicts() bool {
-	var e raft.Log
-	return s.log != nil && s.Snapshot > 0 && entry.Read(s.log, s.Snapshot, &e) == nil && e.Term != s.Term
+	if s.log == nil || s.Snapshot == 0 {
+		return false
+	}
+	var at, next raft.Log
+	if entry.Read(s.log, s.Snapshot, &at) != nil || entry.Read(s.log, s.Snapshot+1, &next) != nil {
+		return false
+	}
+	return at.Term != s.Term && next.Term == at.Term
 }
 
-// readEntries finds out which entries after the snapshot can be used, and why the next one cannot.
-func (s *Salvaged) readEntries() {
-	if s.log == nil {
-		return
-	}
+// findUsable finds out which entries after the snapshot can be used, and why the next one cannot.
+func (s *Salvaged) findUsable() {
+	snapshotTerm := s.Term
 	for i := s.Snapshot + 1; i <= s.Reached; i++ {
+		if s.log == nil {
+			s.Why = cmp.Or(s.Why, "the log is missing")
+			return
+		}
 		var e raft.Log
 		err := readEntry(s.log, i, &e, s.options.BugIgnoreLogDamage)
-		if err == nil && e.Term < s.Term {
-			err = fmt.Errorf("its term is %d, and that of the entry before it %d", e.Term, s.Term)
+		if err == nil && e.Term < snapshotTerm {
+			err = fmt.Errorf("its term %d is lower than the snapshot's term %d", e.Term, snapshotTerm)
 		}
 		if err != nil {
 			s.Why = fmt.Sprintf("entry %d: %v", i, err)
 			return
 		}
-		s.first, s.last, s.Term = s.Snapshot+1, i, e.Term
+		s.first, s.last, s.Term = s.Snapshot+1, i, max(s.Term, e.Term)
 	}
 }
 

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -35,9 +36,10 @@ func (s *testStores) salvage() *Salvaged {
 func TestSalvage(t *testing.T) {
 	const snapshot, last = 192, 197
 	commitOfSnapshot := func(b []byte) []byte {
-		const frameHeader = 8
-		b[bytes.Index(b, (&testStores{}).entries(snapshot+1, snapshot+1)[0].Data)/frameHeader*frameHeader-2*frameHeader] ^= 4
-		return b
+		const header = 8 // the size of a frame's header, and of a commit
+		data := bytes.Index(b, (&testStores{}).entries(snapshot+1, snapshot+1)[0].Data)
+		frame := data - data%header - header // of the entry after the snapshot; the commit is right in front of it
+		return storagetest.Flip(frame - header)(b)
 	}
 	for name, test := range map[string]struct {
 		damage   func([]byte) []byte
@@ -88,6 +90,32 @@ func TestSalvageAfterInstalledSnapshot(t *testing.T) {
 					t.Errorf("the last entry is %d of term %d, want that of the snapshot", left.Last, left.Term)
 				}
 			})
+		}
+	}
+}
+
+// TestSalvageWithDamagedTerm: in a boltdb log no checksum covers the terms. One wrong term must not cost the entries after it.
+func TestSalvageWithDamagedTerm(t *testing.T) {
+	const snapshot, last = 5, 10
+	for _, damaged := range []uint64{snapshot, snapshot + 2} {
+		s := newTestStores(t, BoltDB, last)
+		s.snapshot(snapshot, 0)
+		store, err := openBoltLog(s.file(logDir, boltLogFile))
+		if err != nil {
+			t.Fatal(err)
+		}
+		e := s.entries(damaged, damaged)[0]
+		e.Term ^= 4
+		if err := errors.Join(store.StoreLog(e), store.Close()); err != nil {
+			t.Fatal(err)
+		}
+		left, err := Salvage(s.dir, t.TempDir(), s.options())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = left.Close()
+		if left.Last != last {
+			t.Errorf("with a wrong term in entry %d, the last entry is %d (%q), want %d", damaged, left.Last, left.Why, last)
 		}
 	}
 }

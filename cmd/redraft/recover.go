@@ -43,9 +43,13 @@ func recoverCluster(args []string) error {
 	if err := refuseRecovery(survey); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
+	advice, nextSteps := recoveryAdvice, stepsAfterRecovery
+	if len(survey.Members) == 1 {
+		advice, nextSteps = onlyNodeAdvice, "Start it as always.\n"
+	}
 	switch confirmed {
 	case "":
-		fmt.Printf(recoveryAdvice, survey.ClusterID)
+		fmt.Printf(advice, survey.ClusterID)
 		return nil
 	case survey.ClusterID:
 	default:
@@ -56,10 +60,7 @@ func recoverCluster(args []string) error {
 	if err != nil {
 		return fmt.Errorf("recover: %w", openError(ctx, ctx, err))
 	}
-	fmt.Printf("\nThis node is cluster %s now. Start it without --join this time.\n"+
-		"Then start the other nodes with empty directories and with --join.\n"+
-		"When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.\n",
-		node.ClusterID())
+	fmt.Printf("\nThis node is cluster %s now. %s", node.ClusterID(), nextSteps)
 	return node.Close(ctx)
 }
 
@@ -71,6 +72,18 @@ Nothing has been changed. You can make this node a new cluster of its own.
 - The other nodes cannot take part again with their old directories. Make sure that no lost node is started with one: a majority
   of them would go on as the old cluster beside the new one.
 To do it, repeat this command with --force-new-cluster %s
+`
+
+// onlyNodeAdvice is recoveryAdvice for a cluster of one node.
+const onlyNodeAdvice = `
+Nothing has been changed. This node can go on with the data that it can read. Acknowledged writes may be missing then.
+To do it, repeat this command with --force-new-cluster %s
+`
+
+// stepsAfterRecovery is the last output of the recovery of a cluster that had several nodes.
+const stepsAfterRecovery = `Start it without --join this time.
+Then start the other nodes with empty directories and with --join.
+When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
 `
 
 // recoveryOptions returns the options for a node that serves no clients. The server is needed because scripts in the log ask it which
@@ -151,9 +164,9 @@ func surveyText(s *cluster.Survey) string {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	_, err := w.Write([]byte(rows.String()))
 	_ = errors.Join(err, w.Flush()) // out returns no errors
-	if own := s.Members[0]; s.Unreadable > 0 {
+	if own := s.Members[0]; s.Reached > own.Last {
 		fmt.Fprintf(out, "\nThis node has lost the entries from %d to at least %d. A new cluster from its data lacks their writes.\n",
-			own.Last+1, own.Last+s.Unreadable)
+			own.Last+1, s.Reached)
 	}
 	return out.String()
 }

@@ -23,7 +23,8 @@ import (
 // A segment's name has the index of its first entry, and an id that grows. Entries that were removed from the end of the log may
 // still be in an older segment. The segment after it begins where they began, so the newer segment counts.
 //
-// The list of segments may be lost, too. Then each segment is read only up to its first damaged batch.
+// Batches after a damaged one are recognised by their marks, whose key is in the list of segments. If that is lost too, or a segment
+// has no marks, the segment is read only up to its first damaged batch.
 type Reader struct {
 	Last     uint64           // index of the last entry that was found in the newest segment
 	segments []*readerSegment // the newest first
@@ -67,7 +68,7 @@ func OpenReader(dir string) (*Reader, error) {
 }
 
 // addMissingSegments adds a segment without entries for each one in the list that has no file. Otherwise the removed entries of an
-// older segment would take the place of its entries. One of id and base is enough to recognise a file, since the list may be damaged.
+// older segment would take the place of its entries. A file counts if its id or its base is right: the list may be damaged.
 func (r *Reader) addMissingSegments(list segmentList) {
 	for _, info := range list.Segments {
 		if !slices.ContainsFunc(r.segments, func(s *readerSegment) bool { return s.id == info.ID || s.base == info.BaseIndex }) {
@@ -158,7 +159,7 @@ func (s *readerSegment) addBatches(f io.ReaderAt, from, to int64) error {
 // place.
 func (s *readerSegment) addEntry(index uint64, offset int64) {
 	lowest := s.base + uint64(len(s.offsets))
-	highest := s.base + uint64(offset/frameHeader) // each entry before it takes at least a header
+	highest := s.base + uint64(offset/frameHeader) // no more entries fit in front of offset
 	if index >= lowest && index <= highest {
 		s.offsets = append(s.offsets, make([]int64, index-lowest)...)
 		s.offsets = append(s.offsets, offset)

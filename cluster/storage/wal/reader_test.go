@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,7 +21,12 @@ import (
 func writeSegment(t *testing.T, values ...[]byte) ([]byte, commitMarks) {
 	t.Helper()
 	dir := t.TempDir()
-	log := openCrashed(t, dir, nil)
+	options := testOptions(t, nil)
+	options.SegmentBytes = func() int64 { return 1 << 20 }
+	log, err := Open(dir, options)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i, value := range values {
 		if err := log.StoreLog(&raft.Log{Index: uint64(i + 1), Term: 1, Data: storagetest.Entry(value)}); err != nil {
 			t.Fatal(err)
@@ -41,14 +47,20 @@ func writeSegment(t *testing.T, values ...[]byte) ([]byte, commitMarks) {
 	return segment, newCommitMarks(list.marksKey, filepath.Base(files[0]))
 }
 
-// indexes returns the indexes of the entries that were found.
-func (s *readerSegment) indexes() (found []uint64) {
+// expectEntries checks the indexes of the entries that are found in the first segment of a log.
+func expectEntries(t *testing.T, segment io.ReaderAt, marks commitMarks, want ...uint64) {
+	t.Helper()
+	s := &readerSegment{base: 1}
+	err := s.findEntries(segment, marks)
+	var found []uint64
 	for i, offset := range s.offsets {
 		if offset != 0 {
 			found = append(found, s.base+uint64(i))
 		}
 	}
-	return found
+	if err != nil || !slices.Equal(found, want) {
+		t.Errorf("with marks %x: found the entries %v, %v, want %v", marks, found, err, want)
+	}
 }
 
 // TestReaderIgnoresForgedBatches: the value of entry 2 looks like batches with entry 2, and the real batch is damaged. The reader
@@ -61,12 +73,18 @@ func TestReaderIgnoresForgedBatches(t *testing.T) {
 	forged := slices.Concat(needle, bytes.Repeat(append(batch, 0xFF), frameHeader), make([]byte, 8)) // at every alignment
 	segment, marks := writeSegment(t, make([]byte, 60), forged, make([]byte, 60))
 	segment[bytes.Index(segment, needle)] ^= 1
-	for marks, want := range map[commitMarks][]uint64{marks: {1, 3}, 0: {1}} {
-		s := &readerSegment{base: 1}
-		if err := s.findEntries(bytes.NewReader(segment), marks); err != nil || !slices.Equal(s.indexes(), want) {
-			t.Errorf("with marks %x: found the entries %v, %v, want %v", marks, s.indexes(), err, want)
-		}
-	}
+	expectEntries(t, bytes.NewReader(segment), marks, 1, 3)
+	expectEntries(t, bytes.NewReader(segment), 0, 1)
+}
+
+// TestReaderPassesManyFrames: the value of the damaged entry 2 looks like a long row of frames. The work of trying them must not make
+// the reader give up before entry 3.
+func TestReaderPassesManyFrames(t *testing.T) {
+	frames := append(bytes.Repeat([]byte{entryFrame, 0, 0, 0, 0, 0, 0, 0}, 4000), 0xFF)
+	needle := []byte("damage this")
+	segment, marks := writeSegment(t, make([]byte, 60), slices.Concat(needle, bytes.Repeat(frames, frameHeader)), make([]byte, 60))
+	segment[bytes.Index(segment, needle)] ^= 1
+	expectEntries(t, bytes.NewReader(segment), marks, 1, 3)
 }
 
 // badSector is a file of which one sector cannot be read.
@@ -86,9 +104,5 @@ func (b badSector) ReadAt(p []byte, offset int64) (int, error) {
 // TestReaderPassesBadSector: a sector in the middle of entry 2 cannot be read. The reader must find the other entries.
 func TestReaderPassesBadSector(t *testing.T) {
 	segment, marks := writeSegment(t, storagetest.Pattern(1, 60), storagetest.Pattern(2, 3*sectorSize), storagetest.Pattern(3, 60))
-	s := &readerSegment{base: 1}
-	err := s.findEntries(badSectorsAsZeros{badSector{bytes.NewReader(segment), sectorSize}}, marks)
-	if want := []uint64{1, 3}; err != nil || !slices.Equal(s.indexes(), want) {
-		t.Errorf("found the entries %v, %v, want %v", s.indexes(), err, want)
-	}
+	expectEntries(t, badSectorsAsZeros{badSector{bytes.NewReader(segment), sectorSize}}, marks, 1, 3)
 }

@@ -8,10 +8,7 @@ import (
 	"io"
 )
 
-const (
-	sectorSize   = 512 // what a disk writes as a whole
-	searchBudget = 64  // a search for batches reads at most this many times the size of the tail
-)
+const sectorSize = 512 // what a disk writes as a whole
 
 // tail is what follows the whole batches at the start of a segment, up to the last byte that is not zero.
 //
@@ -107,7 +104,7 @@ func (t *tail) search(gap int64) string {
 	at := gap
 	for ; at < t.size() && binary.LittleEndian.Uint64(t.bytes[at:]) == 0; at += frameHeader {
 	}
-	budget := searchBudget * t.size()
+	budget := 64 * t.size()
 	if (t.offset+at)%sectorSize == 0 && t.hasBatch(at, &budget) {
 		return t.missing(gap, at)
 	}
@@ -130,30 +127,35 @@ func (t *tail) hasCommit(at int64) bool {
 
 // batches yields where each whole batch in the tail begins and ends, as offsets in the segment. It tries every place at which a frame
 // can begin, so the segment must have marks.
+//
+// In a damaged batch, many places may look like the beginning of another. A budget bounds the work spent on them. It is renewed at
+// each commit, so that a damaged batch cannot hide the batches after it.
 func (t *tail) batches(yield func(from, to int64) bool) {
-	budget := searchBudget * t.size()
+	const budgetPerBatch = 16 << 20 // bytes
+	budget := int64(budgetPerBatch)
 	for at := int64(0); at < t.size(); {
-		end, whole := t.findBatch(at, &budget)
+		next, whole := t.batchEnd(at, &budget)
 		if !whole {
-			at += frameHeader
-			continue
-		}
-		if !yield(t.offset+at, t.offset+end) {
+			next = at + frameHeader
+		} else if !yield(t.offset+at, t.offset+next) {
 			return
 		}
-		at = end
+		if t.hasCommit(next - frameHeader) {
+			budget = budgetPerBatch
+		}
+		at = next
 	}
 }
 
-// hasBatch reports whether a whole batch begins at an offset; see findBatch.
+// hasBatch reports whether a whole batch begins at an offset; see batchEnd.
 func (t *tail) hasBatch(from int64, budget *int64) bool {
-	_, whole := t.findBatch(from, budget)
+	_, whole := t.batchEnd(from, budget)
 	return whole
 }
 
-// findBatch reports whether a whole batch begins at an offset in the tail, and returns where it ends. Without marks each call
-// computes a checksum, and a client may have written what looks like many batches. So budget bounds how many more bytes are read.
-func (t *tail) findBatch(from int64, budget *int64) (end int64, whole bool) {
+// batchEnd reports whether a whole batch begins at an offset in the tail, and returns where it ends. A client may have
+// written what looks like many batches, so budget bounds how many more bytes are read.
+func (t *tail) batchEnd(from int64, budget *int64) (end int64, whole bool) {
 	for at := from; at < t.size() && *budget > 0; {
 		frame, ok := parseFrame(t.bytes[at:])
 		if !ok || frame.kind == 0 {
