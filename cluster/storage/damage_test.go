@@ -198,6 +198,9 @@ func walLosses() []loss {
 	meta := func(how func([]byte) []byte) func(*testStores) {
 		return func(s *testStores) { storagetest.Change(s.t, s.file(logDir, wal.ListFile), how) }
 	}
+	replace := func(old, damaged string) func([]byte) []byte {
+		return func(b []byte) []byte { return bytes.ReplaceAll(b, []byte(old), []byte(damaged)) }
+	}
 	return []loss{
 		{name: "nothing", lose: func(*testStores) {}},
 		{
@@ -235,6 +238,8 @@ func walLosses() []loss {
 		{name: "a closed segment", lose: first(storagetest.Remove), want: "missing"},
 		{name: "the list of segments", lose: meta(storagetest.Remove), want: "there are segments"},
 		{name: "a page of the list of segments", lose: meta(storagetest.Zero(0, 512)), want: "wrong checksum"},
+		{name: "a bit of a bucket's name", lose: meta(replace("stable", "stabme")), want: `bucket "stable" is missing`},
+		{name: "a segment's first index", lose: meta(replace(`"MinIndex":27,`, `"MinIndex":29,`)), want: "segment of entry 27 is wrong"},
 		{name: "the mark of the last index", lose: func(s *testStores) { storagetest.Change(s.t, s.file(logDir, reachedFile), storagetest.Remove) }},
 	}
 }

@@ -37,19 +37,20 @@ type reader struct {
 	tx       uint64          // number of the last transaction
 	pages    uint64          // how many pages the file says it has, in use or free
 	seen     map[uint64]bool // pages in use that were read
+	buckets  map[string]bool // the names of those that were found
 	visit    func(bucket string, key, value []byte) error
 }
 
 // Read calls visit for every key in every bucket of the file at path, in order, and returns the number of the last
 // transaction. key and value are valid during the call. An error of visit ends Read, which returns it. If the file is
-// damaged, the error is a *damage.Error without the file's name.
-func Read(path string, visit func(bucket string, key, value []byte) error) (tx uint64, err error) {
+// damaged, or lacks one of the required buckets, the error is a *damage.Error without the file's name.
+func Read(path string, visit func(bucket string, key, value []byte) error, required ...string) (tx uint64, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	r := &reader{file: f, seen: map[uint64]bool{}, visit: visit}
+	r := &reader{file: f, seen: map[uint64]bool{}, buckets: map[string]bool{}, visit: visit}
 	root, free, err := r.readMeta()
 	if err != nil {
 		return 0, err
@@ -63,6 +64,11 @@ func Read(path string, visit func(bucket string, key, value []byte) error) (tx u
 	}
 	if err := r.walk("", root, 0); err != nil {
 		return 0, err
+	}
+	for _, name := range required {
+		if !r.buckets[name] {
+			return 0, damage.Errorf("bucket %q is missing", name)
+		}
 	}
 	return r.tx, r.checkFree(free)
 }
@@ -184,6 +190,7 @@ func (r *reader) leaf(bucket string, flags uint32, key, value []byte, depth int)
 	case flags != bucketFlag || bucket != "" || len(value) < pageHeader:
 		return damage.Errorf("key %q has flags %#x", key, flags)
 	}
+	r.buckets[string(key)] = true
 	if root := binary.LittleEndian.Uint64(value); root != 0 {
 		return r.walk(string(key), root, depth+1)
 	}

@@ -47,7 +47,7 @@ func readList(dir string) (list segmentList, err error) {
 			list.created = string(value)
 		}
 		return nil
-	})
+	}, metadb.MetaBucket, metadb.StableBucket) // raft-wal panics without them
 	if errors.Is(err, fs.ErrNotExist) {
 		return list, err
 	}
