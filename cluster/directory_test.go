@@ -72,7 +72,7 @@ func TestJoinRefusals(t *testing.T) {
 	if err := join(func(o *Options) { o.NodeID = "twin" }); err != nil {
 		t.Fatal(err)
 	}
-	if err := join(func(o *Options) { o.NodeID = "twin" }); err == nil || !strings.Contains(err.Error(), errMemberID.Error()) {
+	if err := join(func(o *Options) { o.NodeID, o.Listen = "twin", "127.0.0.2:0" }); err == nil || !strings.Contains(err.Error(), errMemberID.Error()) {
 		t.Errorf("joining with the id of another member: %v", err)
 	}
 	leads := c.nodes[0].ID()

@@ -145,7 +145,7 @@ func TestLateMemberCalls(t *testing.T) {
 		t.Error("a late promotion request made a demoted node a voter again")
 	}
 	n.kill()
-	c.restart(n, func(o *Options) { o.Listen = "127.0.0.1:0" })
+	c.restart(n, func(o *Options) { o.Listen = "127.0.0.2:0" })
 	at := func() string {
 		if s, ok := g.members.find(n.ID()); ok {
 			return string(s.Address)

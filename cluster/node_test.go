@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/storage"
+	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 )
 
 func TestSingleNode(t *testing.T) {
@@ -212,6 +213,7 @@ func TestSnapshotStatus(t *testing.T) {
 		t.Errorf("the status before the first snapshot: %+v", s)
 	}
 	began := time.Now()
+	time.Sleep(storagetest.FileTimeStep)
 	for i := range 60 {
 		n.put(fmt.Sprintf("k%d=%d", i, i))
 	}
@@ -229,6 +231,7 @@ func TestSnapshotStatus(t *testing.T) {
 	}
 	n.machine.setFailSnapshots(false)
 	n.put("a=1")
+	time.Sleep(storagetest.FileTimeStep)
 	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
 		t.Error(err)
 	}

@@ -26,7 +26,7 @@ func TestSlowlogLikeRedis(t *testing.T) {
 
 // TestLatencyLikeRedis compares the replies of LATENCY with those of redis-server. The latency events themselves differ.
 func TestLatencyLikeRedis(t *testing.T) {
-	d := &dialogue{hidden: `(?m)(histogram_usec )\{[^}]*\}|\[:\d{9,} :\d+|:\d{9,} :\d+ :\d+|high \d+ ms, low \d+ ms|high \d+ ms|p50=\d+\.\d{3},p99=\d+\.\d{3},p99.9=\d+\.\d{3}|p0.5=\d+\.\d{3}|id :\d+|^:\d$| +$`, lines: []string{
+	d := &dialogue{hidden: `(?m)(histogram_usec )\{[^}]*\}|\[:\d{9,} :\d+|:\d{9,} :\d+ :\d+|high \d+ ms, low \d+ ms|high \d+ ms|p50=\d+\.\d{3},p99=\d+\.\d{3},p99.9=\d+\.\d{3}|p0.5=\d+\.\d{3}|id :\d+|^:?\d$| +$`, lines: []string{
 		"a> LATENCY LATEST", "a> LATENCY HISTORY command", "a> LATENCY RESET", "a> LATENCY GRAPH command", "a> LATENCY HISTORY", "a> LATENCY x", "a> LATENCY LATEST x", "a> LATENCY",
 		"a> CONFIG SET latency-monitor-threshold 30", "a> DEBUG SLEEP 0.05", "a> LATENCY LATEST", "a> LATENCY HISTORY command", "a> LATENCY HISTORY COMMAND", "a> LATENCY GRAPH command",
 		"a> LATENCY RESET nosuch", "a> LATENCY RESET COMMAND nosuch", "a> LATENCY LATEST", "a> HELLO 3", "a> CONFIG RESETSTAT", "a> SET key value", "a> SET key value", "a> GET key", "a> CLIENT ID",

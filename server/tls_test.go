@@ -334,8 +334,8 @@ func TestTLSSwitchPorts(t *testing.T) {
 	if err := n.srv.Listen(); err == nil {
 		t.Fatal("Listen succeeded although the port is in use")
 	}
-	_ = free.Close()
 	n = start(t, "port", port, "bind", "127.0.0.1 -203.0.113.9", "tls-auth-clients", "no", "tls-cert-file", cert, "tls-key-file", key)
+	_ = free.Close() // only now, or start could get the port
 	if err := n.srv.Listen(); err != nil {
 		t.Fatal(err)
 	}

@@ -325,11 +325,11 @@ func TestReconnects(t *testing.T) {
 		t.Fatal(err)
 	}
 	addr := hold.Addr().String()
-	_ = hold.Close()
 	long := testTimeouts()
 	long.minBackoff, long.maxBackoff = time.Hour, time.Hour
 	slow := startLink(t, "slow", func(o *Options) { o.timeouts = long })
 	client := startLink(t, "client")
+	_ = hold.Close() // only now, or one of the two could get its port
 	ctx := testContext(t)
 	for _, want := range []bool{false, true, true} {
 		_, err := slow.Call(ctx, addr, 0, 0, nil)

@@ -15,12 +15,7 @@ func consecutivePorts(t *testing.T, n int) int {
 	for range 100 {
 		first, free := freePorts(t, 1)[0], true
 		for i := range n {
-			for _, port := range []int{first + i, first + i + clusterPortOffset} {
-				l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-				if free = free && err == nil; err == nil {
-					_ = l.Close()
-				}
-			}
+			free = free && (i == 0 || claimPort(first+i)) && claimPort(first+i+clusterPortOffset)
 		}
 		if free {
 			return first

@@ -86,34 +86,39 @@ func eventually(t *testing.T, what string, f func() error) {
 	}
 }
 
-// usedPorts holds the ports that freePorts has returned.
-var usedPorts sync.Map
-
-// freePorts returns free TCP ports, each of them only once. They are below the range from which the system chooses ports for outgoing connections.
+// The range of ports that tests listen at. It is below the range from which the system chooses ports for outgoing connections.
 // Otherwise such a connection could occupy a port before the test uses it.
+const firstTestPort, lastTestPort = 10000, 29999
+
+// claimedPorts holds the ports that claimPort has given to tests.
+var claimedPorts sync.Map
+
+// claimPort reports whether a test may use a TCP port: it is in the range, free, and has not been claimed before.
+func claimPort(port int) bool {
+	if port > lastTestPort {
+		return false
+	}
+	if _, claimed := claimedPorts.LoadOrStore(port, true); claimed {
+		return false
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
+	return err == nil && l.Close() == nil
+}
+
+// freePorts returns free TCP ports, each of them only once.
 func freePorts(t *testing.T, n int) []int {
 	t.Helper()
 	var ports []int
-	var held []net.Listener
 	for range 1000 {
+		if port := firstTestPort + rand.IntN(lastTestPort-firstTestPort+1); claimPort(port) {
+			ports = append(ports, port)
+		}
 		if len(ports) == n {
-			break
-		}
-		port := 10000 + rand.IntN(20000)
-		if l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)); err == nil {
-			held = append(held, l)
-			if _, used := usedPorts.LoadOrStore(port, true); !used {
-				ports = append(ports, port)
-			}
+			return ports
 		}
 	}
-	for _, l := range held {
-		_ = l.Close()
-	}
-	if len(ports) < n {
-		t.Fatal("found too few free ports")
-	}
-	return ports
+	t.Fatal("found too few free ports")
+	return nil
 }
 
 // process is a server that a test runs. Only the goroutine of the test may use it.

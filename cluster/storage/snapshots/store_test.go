@@ -72,6 +72,7 @@ func TestSnapshotsNeverGoBack(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, Dir, "9-9-9.tmp")); !errors.Is(err, os.ErrNotExist) {
 		t.Error("Open did not remove an unfinished snapshot")
 	}
+	time.Sleep(storagetest.FileTimeStep)
 	old := begin(t, s, 10)
 	if err := begin(t, s, 20).Close(); err != nil {
 		t.Fatal(err)

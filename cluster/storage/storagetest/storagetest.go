@@ -7,11 +7,15 @@ import (
 	"encoding/binary"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
 )
+
+// FileTimeStep is more than the step of the clock from which files get their times. That clock is behind time.Now by up to a step.
+const FileTimeStep = 50 * time.Millisecond
 
 // Change replaces the bytes of the file at path by what how returns. If that is nil, Change removes the file.
 func Change(t testing.TB, path string, how func([]byte) []byte) {
