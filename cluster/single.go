@@ -41,7 +41,7 @@ func (n *Node) giveUpCluster(refusal error) error {
 	}
 	if damage != nil { // the part that cannot be read may have had keys
 		return fmt.Errorf("%w: it is the only node of a cluster whose files are damaged (%v). To keep what is left, "+
-			"run redraft recover without --join; to give it up, and join, start with an empty directory", refusal, damage)
+			"run redraft recover without --join. To discard it and join, start with an empty directory", refusal, damage)
 	}
 	held, err := n.contents()
 	if err != nil {

@@ -189,13 +189,26 @@ func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (reached uint64, err 
 	s.Intact = s.Problem == ""
 	err = n.examine(from, func(_ string, left *storage.Salvaged) error {
 		s.LastTerm, s.Last, reached = left.Term, left.Last, left.Reached
+		s.members = newestMembers(from, left)
 		if s.Intact {
 			reached = left.Last // any further entries were never committed, and a received snapshot has replaced them
+		} else {
+			s.members = mergeMembers(id.Members, s.members) // the entries that added members may be among the lost ones
 		}
-		s.members = newestMembers(from, left)
 		return nil
 	})
 	return reached, err
+}
+
+// mergeMembers returns the members in first, and those in second whose id is not in first.
+func mergeMembers(first, second []datadir.Member) []datadir.Member {
+	all := slices.Clone(first)
+	for _, m := range second {
+		if !slices.ContainsFunc(first, func(known datadir.Member) bool { return known.ID == m.ID }) {
+			all = append(all, m)
+		}
+	}
+	return all
 }
 
 // newestMembers returns the members according to the last entry that changes them, or to the newest snapshot.

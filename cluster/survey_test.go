@@ -58,6 +58,27 @@ func TestSurvey(t *testing.T) {
 	}
 }
 
+// TestSurveyOfDamagedNode: a node's log is damaged before the entries that added the other members. The survey must find them all the
+// same. Otherwise the node could become a second cluster beside them.
+func TestSurveyOfDamagedNode(t *testing.T) {
+	c := newTestCluster(t, 1, nil)
+	first := c.leader()
+	first.put("a=written by the only member")
+	c.add(nil)
+	c.add(nil)
+	for _, n := range c.nodes {
+		c.awaitMembersSaved(n)
+	}
+	first.kill()
+	corrupt(t, filepath.Join(first.options.Dir, "group-0", "log"), "written by the only member")
+	o := first.options
+	o.Listen, o.Machine = first.Addr(), newTestMachine()
+	s, err := TakeSurvey(testContext(t), o)
+	if err != nil || len(s.Members) != 3 || !s.HasMajority() || s.Reached <= s.Members[0].Last {
+		t.Errorf("the survey is %+v, %v, want three members, a majority, and lost entries", s, err)
+	}
+}
+
 // TestSurveyOfOlderVersion: a node of an older version does not say how much it has. It counts for a majority, but must not be taken
 // for a node with an empty log.
 func TestSurveyOfOlderVersion(t *testing.T) {

@@ -53,14 +53,14 @@ func Salvage(from, to string, o Options) (*Salvaged, error) {
 	if !s.logConflicts() {
 		s.Reached = max(s.Snapshot, end, mark)
 	}
-	s.findUsable()
+	s.findLastEntry()
 	s.Last = max(s.Snapshot, s.last)
 	return s, nil
 }
 
-// logConflicts reports whether the log has an entry of another term at the index of the snapshot. The entries after that one were
-// never committed; see Log.matchSnapshot. The next entry has to have that other term, too. One entry is no proof: its term may be
-// damaged, or it may be left over in the file of a removed segment.
+// logConflicts reports whether the entries at the snapshot's index and at the next one share a term that is not the snapshot's. Then
+// they and all later ones were never committed; see Log.matchSnapshot. One entry alone is no proof: its term may be damaged, or it
+// may be left over in the file of a removed segment.
 func (s *Salvaged) logConflicts() bool {
 	if s.log == nil || s.Snapshot == 0 {
 		return false
@@ -72,9 +72,8 @@ func (s *Salvaged) logConflicts() bool {
 	return at.Term != s.Term && next.Term == at.Term
 }
 
-// findUsable finds out which entries after the snapshot can be used, and why the next one cannot.
-func (s *Salvaged) findUsable() {
-	snapshotTerm := s.Term
+// findLastEntry finds out which entries after the snapshot can be used, and why the next one cannot.
+func (s *Salvaged) findLastEntry() {
 	for i := s.Snapshot + 1; i <= s.Reached; i++ {
 		if s.log == nil {
 			s.Why = cmp.Or(s.Why, "the log is missing")
@@ -82,8 +81,8 @@ func (s *Salvaged) findUsable() {
 		}
 		var e raft.Log
 		err := readEntry(s.log, i, &e, s.options.BugIgnoreLogDamage)
-		if err == nil && e.Term < snapshotTerm {
-			err = fmt.Errorf("its term %d is lower than the snapshot's term %d", e.Term, snapshotTerm)
+		if err == nil && i == s.Snapshot+1 && e.Term < s.Term {
+			err = fmt.Errorf("its term %d is lower than the snapshot's term %d", e.Term, s.Term)
 		}
 		if err != nil {
 			s.Why = fmt.Sprintf("entry %d: %v", i, err)

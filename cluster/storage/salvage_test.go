@@ -97,7 +97,7 @@ func TestSalvageAfterInstalledSnapshot(t *testing.T) {
 // TestSalvageWithDamagedTerm: in a boltdb log no checksum covers the terms. One wrong term must not cost the entries after it.
 func TestSalvageWithDamagedTerm(t *testing.T) {
 	const snapshot, last = 5, 10
-	for _, damaged := range []uint64{snapshot, snapshot + 2} {
+	for damaged, wrongTerm := range map[uint64]uint64{snapshot: 5, snapshot + 2: 5, snapshot + 3: 0} {
 		s := newTestStores(t, BoltDB, last)
 		s.snapshot(snapshot, 0)
 		store, err := openBoltLog(s.file(logDir, boltLogFile))
@@ -105,7 +105,7 @@ func TestSalvageWithDamagedTerm(t *testing.T) {
 			t.Fatal(err)
 		}
 		e := s.entries(damaged, damaged)[0]
-		e.Term ^= 4
+		e.Term = wrongTerm
 		if err := errors.Join(store.StoreLog(e), store.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -117,6 +117,16 @@ func TestSalvageWithDamagedTerm(t *testing.T) {
 		if left.Last != last {
 			t.Errorf("with a wrong term in entry %d, the last entry is %d (%q), want %d", damaged, left.Last, left.Why, last)
 		}
+	}
+}
+
+// TestSalvageOfEmptiedLog: the entries that a received snapshot has replaced must not count as lost.
+func TestSalvageOfEmptiedLog(t *testing.T) {
+	s := newTestStores(t, WAL, 20)
+	s.snapshotOfTerm(15, 2)
+	s.write(func(log *Log) { _ = log.DeleteRange(1, 20) })
+	if left := s.salvage(); left.Last != 15 || left.Reached != 15 {
+		t.Errorf("the last entry is %d of %d, want 15 of 15", left.Last, left.Reached)
 	}
 }
 

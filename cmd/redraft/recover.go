@@ -45,7 +45,7 @@ func recoverCluster(args []string) error {
 	}
 	advice, nextSteps := recoveryAdvice, stepsAfterRecovery
 	if len(survey.Members) == 1 {
-		advice, nextSteps = onlyNodeAdvice, "Start it as always.\n"
+		advice, nextSteps = onlyNodeAdvice, "Start it with its usual flags.\n"
 	}
 	switch confirmed {
 	case "":
@@ -120,7 +120,7 @@ func refuseRecovery(s *cluster.Survey) error {
 	}
 	own := &s.Members[0]
 	if own.Last == 0 {
-		return errors.New("this node has no data that can be read: choose another one")
+		return errors.New("this node has no data that can be read: choose another one. If there is none, start with an empty directory")
 	}
 	for _, m := range s.Members[1:] {
 		if m.Undecided && m.Intact {
@@ -165,7 +165,7 @@ func surveyText(s *cluster.Survey) string {
 	_, err := w.Write([]byte(rows.String()))
 	_ = errors.Join(err, w.Flush()) // out returns no errors
 	if own := s.Members[0]; s.Reached > own.Last {
-		fmt.Fprintf(out, "\nThis node has lost the entries from %d to at least %d. A new cluster from its data lacks their writes.\n",
+		fmt.Fprintf(out, "\nThis node has lost the entries from %d to at least %d. Their writes are missing if you go on with this node.\n",
 			own.Last+1, s.Reached)
 	}
 	return out.String()

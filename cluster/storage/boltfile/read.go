@@ -37,7 +37,7 @@ type reader struct {
 	tx       uint64          // number of the last transaction
 	pages    uint64          // how many pages the file says it has, in use or free
 	seen     map[uint64]bool // pages in use that were read
-	buckets  map[string]bool // the names of those that were found
+	buckets  map[string]bool // names of the buckets found so far
 	visit    func(bucket string, key, value []byte) error
 }
 

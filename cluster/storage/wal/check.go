@@ -43,8 +43,8 @@ func Check(dir string, options Options) (log Extent, err error) {
 	next := uint64(0)
 	for i, info := range list.Segments {
 		last := i == len(list.Segments)-1
-		continues := info.BaseIndex == next && info.MinIndex == next // only the first segment can have lost entries to compaction
-		if i > 0 && !continues || info.MinIndex < max(info.BaseIndex, 1) || !last && info.SealTime.IsZero() {
+		follows := info.BaseIndex == next && info.MinIndex == next // only the first segment can have lost entries to compaction
+		if (i > 0 && !follows) || info.MinIndex < max(info.BaseIndex, 1) || (!last && info.SealTime.IsZero()) {
 			return log, damage.New(filepath.Join(dir, ListFile), "the segment of entry %d is wrong", info.BaseIndex)
 		}
 		next = info.MaxIndex + 1

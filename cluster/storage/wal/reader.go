@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +27,7 @@ import (
 // Batches after a damaged one are recognised by their marks, whose key is in the list of segments. If that is lost too, or a segment
 // has no marks, the segment is read only up to its first damaged batch.
 type Reader struct {
-	Last     uint64           // index of the last entry that was found in the newest segment
+	Last     uint64           // index of the last entry that was found; 0: none
 	segments []*readerSegment // the newest first
 }
 
@@ -61,14 +62,24 @@ func OpenReader(dir string) (*Reader, error) {
 	}
 	r.addMissingSegments(list)
 	slices.SortFunc(r.segments, func(a, b *readerSegment) int { return cmp.Compare(b.id, a.id) })
-	if len(r.segments) > 0 {
-		r.Last = r.segments[0].base + uint64(len(r.segments[0].offsets)) - 1
-	}
+	r.Last = r.lastIndex()
 	return r, nil
 }
 
+// lastIndex returns the index of the last entry that was found, and that no newer segment has replaced.
+func (r *Reader) lastIndex() uint64 {
+	replaced := uint64(math.MaxUint64) // the first index that belongs to a newer segment
+	for _, s := range r.segments {
+		if len(s.offsets) > 0 && s.base < replaced {
+			return min(s.base+uint64(len(s.offsets)), replaced) - 1
+		}
+		replaced = min(replaced, s.base)
+	}
+	return 0
+}
+
 // addMissingSegments adds a segment without entries for each one in the list that has no file. Otherwise the removed entries of an
-// older segment would take the place of its entries. A file counts if its id or its base is right: the list may be damaged.
+// older segment would take the place of its entries. A file matches by id or by base, since either may be damaged in the list.
 func (r *Reader) addMissingSegments(list segmentList) {
 	for _, info := range list.Segments {
 		if !slices.ContainsFunc(r.segments, func(s *readerSegment) bool { return s.id == info.ID || s.base == info.BaseIndex }) {
@@ -120,7 +131,9 @@ func (s *readerSegment) findEntries(f io.ReaderAt, marks commitMarks) error {
 	if err != nil {
 		return err
 	}
-	if err := s.addBatches(f, segmentHeader, end.offset); err != nil {
+	// Up to the first damage, entries are counted. After it, their indexes have to tell how many are missing.
+	count := func(_ uint64, offset int64) { s.offsets = append(s.offsets, offset) }
+	if err := visitEntries(f, segmentHeader, end.offset, count); err != nil {
 		return err
 	}
 	if marks == 0 {
@@ -131,15 +144,15 @@ func (s *readerSegment) findEntries(f io.ReaderAt, marks commitMarks) error {
 		return err
 	}
 	for from, to := range rest.batches {
-		if err := s.addBatches(f, from, to); err != nil {
+		if err := visitEntries(f, from, to, s.addEntry); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// addBatches adds the entries of the whole batches between two offsets in f.
-func (s *readerSegment) addBatches(f io.ReaderAt, from, to int64) error {
+// visitEntries calls visit for each entry of the whole batches between two offsets in f.
+func visitEntries(f io.ReaderAt, from, to int64, visit func(index uint64, offset int64)) error {
 	head := make([]byte, frameHeader+binary.MaxVarintLen64) // the content of an entry begins with its index
 	for at := from; at < to; {
 		if _, err := f.ReadAt(head, at); err != nil && !errors.Is(err, io.EOF) {
@@ -148,15 +161,14 @@ func (s *readerSegment) addBatches(f io.ReaderAt, from, to int64) error {
 		frame, _ := parseFrame(head)
 		if frame.kind == entryFrame {
 			index, _ := binary.Uvarint(head[frameHeader:])
-			s.addEntry(index, at)
+			visit(index, at)
 		}
 		at += frameHeader + frame.padded
 	}
 	return nil
 }
 
-// addEntry records the offset of an entry. It ignores an index that cannot be at that offset: the disk has put a batch in the wrong
-// place.
+// addEntry records the offset of an entry, unless no entry of that index can be at that offset.
 func (s *readerSegment) addEntry(index uint64, offset int64) {
 	lowest := s.base + uint64(len(s.offsets))
 	highest := s.base + uint64(offset/frameHeader) // no more entries fit in front of offset

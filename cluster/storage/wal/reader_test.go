@@ -87,6 +87,15 @@ func TestReaderPassesManyFrames(t *testing.T) {
 	expectEntries(t, bytes.NewReader(segment), marks, 1, 3)
 }
 
+// TestReaderPassesMisplacedBatch: the disk has written batch 4 over batch 2 as well. The reader must still find entry 3. Its caller
+// notices that what is in the place of entry 2 has another index.
+func TestReaderPassesMisplacedBatch(t *testing.T) {
+	segment, marks := writeSegment(t, make([]byte, 60), make([]byte, 60), make([]byte, 60), make([]byte, 60))
+	end, _ := readEnd(bytes.NewReader(segment))
+	copy(segment[end.lastBatch-2*(end.offset-end.lastBatch):], segment[end.lastBatch:end.offset])
+	expectEntries(t, bytes.NewReader(segment), marks, 1, 2, 3, 4)
+}
+
 // badSector is a file of which one sector cannot be read.
 type badSector struct {
 	*bytes.Reader

@@ -126,10 +126,11 @@ func (t *tail) hasCommit(at int64) bool {
 }
 
 // batches yields where each whole batch in the tail begins and ends, as offsets in the segment. It tries every place at which a frame
-// can begin, so the segment must have marks.
+// can begin, so the segment must have marks. A mark proves only where a batch ends. To pass off the end of a damaged batch as a whole
+// one, a client would have to know all bytes in front of its value in that batch.
 //
-// In a damaged batch, many places may look like the beginning of another. A budget bounds the work spent on them. It is renewed at
-// each commit, so that a damaged batch cannot hide the batches after it.
+// In a damaged batch, many places may look like the beginning of another. After 16 MiB of such tries, the search goes on at the next
+// commit.
 func (t *tail) batches(yield func(from, to int64) bool) {
 	const budgetPerBatch = 16 << 20 // bytes
 	budget := int64(budgetPerBatch)
