@@ -116,9 +116,11 @@ func TestScriptBusy(t *testing.T) {
 func TestScriptExceedsLimit(t *testing.T) {
 	n := start(t, "busy-reply-threshold", "10")
 	slow, other := n.dial(), n.dial()
-	other.expect("config set lua-max-steps 20000000", "+OK")
+	other.expect("config set lua-max-steps 60000000", "+OK")
 	slow.send(`eval "redis.call('set','x',1) while true do end" 0`)
-	eventually(t, "other clients to get -BUSY", func() bool { return strings.HasPrefix(other.do("ping"), "-BUSY") })
+	// Until its first write, the script runs outside of the log and can be killed. On a busy machine that may exceed the threshold.
+	eventually(t, "the script to run in the log", func() bool { s := n.srv.overdue(); return s != nil && s.Logged })
+	other.expect("ping", "-"+errBusyScript)
 	other.expect("script kill", "-"+errUnkillable)
 	if got := slow.read(); !strings.Contains(got, "lua-max-steps") {
 		t.Errorf("got %q, want a reply that contains %q", got, "lua-max-steps")
