@@ -17,8 +17,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 )
 
-// writeSegment writes a log of one segment, with a batch for each of the values. It returns the segment's bytes and marks.
-func writeSegment(t *testing.T, values ...[]byte) ([]byte, commitMarks) {
+// writeLog writes a log of one segment, with a batch for each of the values. It returns the path of the segment.
+func writeLog(t *testing.T, values ...[]byte) string {
 	t.Helper()
 	dir := t.TempDir()
 	options := testOptions(t, nil)
@@ -39,12 +39,19 @@ func writeSegment(t *testing.T, values ...[]byte) ([]byte, commitMarks) {
 	if err != nil || len(files) != 1 {
 		t.Fatal(files, err)
 	}
-	segment, readErr := os.ReadFile(files[0])
-	list, listErr := readList(dir)
+	return files[0]
+}
+
+// writeSegment is writeLog that returns the segment's bytes and marks.
+func writeSegment(t *testing.T, values ...[]byte) ([]byte, commitMarks) {
+	t.Helper()
+	path := writeLog(t, values...)
+	segment, readErr := os.ReadFile(path)
+	list, listErr := readList(filepath.Dir(path))
 	if err := errors.Join(readErr, listErr); err != nil {
 		t.Fatal(err)
 	}
-	return segment, newCommitMarks(list.marksKey, filepath.Base(files[0]))
+	return segment, newCommitMarks(list.marksKey, filepath.Base(path))
 }
 
 // expectEntries checks the indexes of the entries that are found in the first segment of a log.

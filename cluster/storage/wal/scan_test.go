@@ -29,34 +29,21 @@ func forgedBatches() []byte {
 // TestForgedBatch: the last batch was written incompletely, and one of its entries contains forged batches. Check must use the
 // marks in the log to recognise that these are data, and report no damage.
 func TestForgedBatch(t *testing.T) {
-	dir := t.TempDir()
-	log := openCrashed(t, dir, nil)
 	needle := bytes.Repeat([]byte{0xEE}, 1000)
-	for i, data := range [][]byte{make([]byte, 60), make([]byte, 60), make([]byte, 60), append(needle, forgedBatches()...)} {
-		if err := log.StoreLog(&raft.Log{Index: uint64(i + 1), Term: 1, Data: storagetest.Entry(data)}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := log.Close(); err != nil {
-		t.Fatal(err)
-	}
-	files, err := filepath.Glob(filepath.Join(dir, "*.wal"))
-	if err != nil || len(files) != 1 {
-		t.Fatal(files, err)
-	}
+	path := writeLog(t, make([]byte, 60), make([]byte, 60), make([]byte, 60), append(needle, forgedBatches()...))
 	// Zeros replace the beginning of the batch, up to the end of its first sector.
-	storagetest.Change(t, files[0], func(b []byte) []byte {
+	storagetest.Change(t, path, func(b []byte) []byte {
 		at := bytes.Index(b, needle) - 13 // this skips the frame header, index, term, type and length
 		end := endOf(t, b[:at])
 		clear(b[end:sectorSize])
 		return b
 	})
-	found, err := Check(dir, testOptions(t, nil))
+	found, err := Check(filepath.Dir(path), testOptions(t, nil))
 	if err != nil || found.Last != 3 {
 		t.Errorf("Check found the last entry %d, %v, want 3 and no damage", found.Last, err)
 	}
 	// Without marks, as in segments of older versions, forged batches cannot be distinguished from real ones.
-	storagetest.Change(t, files[0], func(b []byte) []byte {
+	storagetest.Change(t, path, func(b []byte) []byte {
 		end, _ := readEnd(bytes.NewReader(b))
 		tail, err := readTail(bytes.NewReader(b), 0, end)
 		if err != nil || tail.damage() == "" {
