@@ -54,7 +54,7 @@ test: ## the tests, as a user would run them
 	$(GO) test -timeout 15m ./...
 
 .PHONY: check
-check: lint test test-clients test-poison race determinism fuzz-short faults-short ## what CI runs
+check: lint test test-clients test-interop test-poison race determinism fuzz-short faults-short ## what CI runs
 
 .PHONY: lint
 lint: ## gofmt, vet and the linters
@@ -67,6 +67,10 @@ lint: ## gofmt, vet and the linters
 .PHONY: test-clients
 test-clients: ## client libraries and job queues against three nodes (Debian: python3-celery, python3-rq, ruby-sidekiq)
 	REDRAFT_CLIENTS=1 $(GO) test -count 1 -run TestClients -v -timeout 20m ./cmd/redraft
+
+.PHONY: test-interop
+test-interop: ## data to and from redis-server: files, replicas, migration, backups
+	REDRAFT_INTEROP=1 $(GO) test -count 1 -run TestInterop -v -timeout 20m ./cmd/redraft
 
 .PHONY: test-poison
 test-poison: ## the keyspace's tests with freed memory overwritten

@@ -22,15 +22,21 @@ const (
 	// levelFailover lets applications go on while the leader changes: their blocking commands go on waiting (markAway), and
 	// notify-keyspace-events is a replicated parameter.
 	levelFailover = LevelFailover
+	// levelMigration lets data come from other servers and go to them: RESTORE takes the payloads of all versions, and values that
+	// are larger than an entry. The cluster can follow a Redis server, and Redis servers can follow the cluster.
+	levelMigration = LevelMigration
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 	//
-	// Level 3 is final: versions with it are in use. A further change needs level 4.
-	NewestLevel = levelFailover
+	// Level 4 is not final: no release has it yet.
+	NewestLevel = levelMigration
 )
 
-// LevelFailover is levelFailover, for package server.
-const LevelFailover = 3
+// The levels that package server needs.
+const (
+	LevelFailover  = 3 // levelFailover
+	LevelMigration = 4 // levelMigration
+)
 
 const nameLevel = "redraft-level"
 
