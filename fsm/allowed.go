@@ -13,6 +13,9 @@ import (
 // Because a user may have many rules, the check counts as work. If work is greater than most, the check was stopped without a
 // decision.
 func (ctx *commandContext) allowed(spec *command.Spec, args [][]byte, most int64) (v acl.Decision, problem string, work int64) {
+	if ctx.state.foreign {
+		return v, "", 0
+	}
 	if !ctx.countsAll() {
 		left := acl.Unlimited
 		v, problem = ctx.state.users.CheckScript(ctx.user, spec, args, &left)

@@ -138,7 +138,7 @@ func (ctx *commandContext) restore(key []byte, scratch *keyspace.Database, ref k
 		ctx.db.Delete(old)
 	}
 	event := "restore"
-	switch past := at != 0 && at <= ctx.now; {
+	switch past := at != 0 && ctx.hasPassed(at); {
 	case past && !found:
 		return
 	case past:

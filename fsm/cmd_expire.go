@@ -98,7 +98,7 @@ func (ctx *commandContext) expireAt(unit, base int64) {
 		return
 	}
 	event := "expire"
-	if at <= ctx.now {
+	if ctx.hasPassed(at) {
 		event = "del"
 		ctx.db.Delete(ref)
 	} else {

@@ -336,7 +336,7 @@ func (ctx *commandContext) hash(key []byte) (h value.Hash, ref keyspace.Ref, ok 
 	case found:
 		h = ctx.db.HashAt(ref)
 		ctx.spendLookups(h.Small())
-		h.HideExpired(ctx.now)
+		h.HideExpired(ctx.hidesUntil())
 	case ctx.writing:
 		h = value.NewHash(ctx.db.Memory())
 	}

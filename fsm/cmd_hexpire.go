@@ -158,7 +158,7 @@ func (ctx *commandContext) expireField(h *value.Hash, field []byte, at int64, o 
 		return fieldMissing
 	case !o.allow(old, at):
 		return fieldRefused
-	case at <= ctx.now:
+	case ctx.hasPassed(at):
 		h.Delete(field)
 		return fieldDeleted
 	}
@@ -168,7 +168,7 @@ func (ctx *commandContext) expireField(h *value.Hash, field []byte, at int64, o 
 
 // expireEvent returns the event of fields whose deadline was set.
 func (ctx *commandContext) expireEvent(at int64) string {
-	if at <= ctx.now {
+	if ctx.hasPassed(at) {
 		return "hdel"
 	}
 	return "hexpire"

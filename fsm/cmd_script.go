@@ -133,6 +133,9 @@ func evalCommand(ctx *commandContext) {
 			ctx.unfinished = true
 		}
 	}
+	if ctx.state.foreign { // the server will send EVALSHA, so the script must stay in the cache
+		ctx.state.scripts.AddLoaded(s, true)
+	}
 	ctx.evaluate(s, numkeys)
 }
 

@@ -330,7 +330,7 @@ func (ctx *commandContext) resolvePattern(p *sortPattern, element []byte) (text 
 		if ctx.countsAll() {
 			ctx.spendBytes(len(h.Small()))
 		}
-		h.HideExpired(ctx.now)
+		h.HideExpired(ctx.hidesUntil())
 		v, ok := h.Get(p.field)
 		if !ok {
 			return nil, false

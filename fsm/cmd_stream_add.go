@@ -183,6 +183,9 @@ func (ctx *commandContext) finishTrim(o *addOptions, add bool) bool {
 		ctx.out.Error(errTrimLimitAlone)
 	case !add && !o.trims:
 		ctx.out.Error(errTrimNothing)
+	case ctx.state.foreign && !o.trim.Approx: // a server replaces ~ by = and the exact threshold, but leaves LIMIT there
+		o.trim.Limit = 0
+		return true
 	case o.limited && !o.trim.Approx:
 		ctx.out.Error(errTrimLimitExact)
 	default:

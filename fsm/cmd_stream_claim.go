@@ -185,7 +185,7 @@ func (ctx *commandContext) parseClaim(c *claim, args [][]byte) (last stream.ID, 
 			return last, false
 		}
 	}
-	if c.delivered < 0 || c.delivered > ctx.now {
+	if c.delivered < 0 || c.delivered > ctx.now && !ctx.state.foreign { // the clock of another server may be ahead
 		c.delivered = ctx.now
 	}
 	return last, true

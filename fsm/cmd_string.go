@@ -248,7 +248,7 @@ func getexCommand(ctx *commandContext) {
 	ctx.bulkOrNull(ref, found)
 	event := "expire"
 	switch {
-	case at != 0 && at <= ctx.now:
+	case at != 0 && ctx.hasPassed(at):
 		event = "del"
 		ctx.db.Delete(ref)
 	case at != 0:

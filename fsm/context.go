@@ -177,7 +177,7 @@ func (ctx *commandContext) hasExpired(ref keyspace.Ref) bool { return ctx.state.
 
 func (st *state) hasExpired(ref keyspace.Ref) bool {
 	at := ref.Deadline()
-	return at != 0 && at <= st.clock
+	return at != 0 && at <= st.clock && !st.foreign
 }
 
 // lookupTyped finds a key for reading or writing, depending on the command. If the key has another type, lookupTyped answers with

@@ -44,6 +44,7 @@ type Machine struct {
 	worked   int64           // its work so far, in units
 	writer   commandContext  // for its items; reused because of its buffers
 	inner    commandContext  // for items that are arguments of other items, and for blocking commands that are served
+	foreign  commandContext  // for commands of another server
 	shortage shortage        // what the leader was short of when it proposed the present item
 	author   *logitem.Origin // the client whose command runs, nil if the tracker need not know
 

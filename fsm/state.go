@@ -29,6 +29,8 @@ type state struct {
 	scripts     scripts.Cache
 	functions   *scripts.Libraries
 
+	foreign bool // a command of another server is running (foreign.go); not replicated
+
 	// These are used only while a snapshot is read.
 	librarySteps map[string]int64 // lua.Library.Steps by the name of the library
 	format       uint64           // the version of the redraft-* fields; 0 for an RDB file of another server

@@ -1,0 +1,126 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// A ForeignStream turns the commands of another server into items. The commands come from its replication stream or from its
+// append-only file. The zero value is at the beginning of such a stream.
+type ForeignStream struct {
+	DB int // the database that the stream has selected
+
+	inMulti bool
+	queued  [][]byte // the items since MULTI
+}
+
+// InMulti reports whether the stream is between MULTI and EXEC. If it ends there, the commands since MULTI have no effect.
+func (f *ForeignStream) InMulti() bool { return f.inMulti }
+
+// Translate takes the next command of a stream, and returns the items that must now run together. There are none for a command that
+// changes no data, and none between MULTI and EXEC. The items do not refer to args. The error names a command that this version
+// cannot run. Translate does not lock the machine.
+func (m *Machine) Translate(f *ForeignStream, args [][]byte) (items [][]byte, err error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	switch name := args[0]; {
+	case command.IsWord(name, "PING"), command.IsWord(name, "REPLCONF"):
+		return nil, nil
+	case command.IsWord(name, "SELECT"):
+		return nil, f.selectDB(args, m.Databases())
+	case command.IsWord(name, "MULTI"):
+		if f.inMulti {
+			return nil, errors.New("MULTI inside of MULTI")
+		}
+		f.inMulti = true
+		return nil, nil
+	case command.IsWord(name, "EXEC"), command.IsWord(name, "DISCARD"):
+		if command.IsWord(name, "EXEC") {
+			items = f.queued
+		}
+		f.inMulti, f.queued = false, nil
+		return items, nil
+	}
+	item, err := m.foreignItem(f.DB, args)
+	switch {
+	case item == nil:
+		return nil, err
+	case f.inMulti:
+		f.queued = append(f.queued, item)
+		return nil, nil
+	}
+	return [][]byte{item}, nil
+}
+
+func (f *ForeignStream) selectDB(args [][]byte, databases int) error {
+	if len(args) != 2 {
+		return errors.New("SELECT with a wrong number of arguments")
+	}
+	n, ok := number.ParseInt(args[1])
+	if !ok || n < 0 {
+		return fmt.Errorf("SELECT %.20q: that is not the number of a database", args[1])
+	}
+	if n >= int64(databases) {
+		return fmt.Errorf("SELECT %d: there are only %d databases; create the cluster with a larger value of databases", n, databases)
+	}
+	f.DB = int(n)
+	return nil
+}
+
+// foreignItem returns the item for a command on the data. It is nil if the command changes nothing, or if there is an error.
+func (m *Machine) foreignItem(db int, args [][]byte) ([]byte, error) {
+	spec, found := m.table.Lookup(args)
+	switch {
+	case found == command.UnknownSub:
+		return nil, fmt.Errorf("unknown command %.64q %.64q", args[0], args[1])
+	case found != command.Found || spec.Is(command.Internal):
+		return nil, fmt.Errorf("unknown command %.64q", args[0])
+	}
+	args = withoutNewOptions(spec, args)
+	switch {
+	case !spec.Accepts(len(args)):
+		return nil, fmt.Errorf("command %q with %d arguments, which is not a form that is known here", spec.FullName(), len(args)-1)
+	case !mayChange(spec):
+		return nil, nil
+	}
+	return logitem.Append(make([]byte, 0, logitem.Size(args)), db, args), nil
+}
+
+// mayChange reports whether a server can have a reason to send a command to its replicas.
+func mayChange(spec *command.Spec) bool { return spec.Flags&(command.Write|command.MayReplicate) != 0 }
+
+// withoutNewOptions removes options of later servers that make no difference on a replica. It does not change args.
+func withoutNewOptions(spec *command.Spec, args [][]byte) [][]byte {
+	switch spec.Name {
+	case "set": // a server sends a conditional SET only if its condition was met
+		for i := 3; i+1 < len(args); i++ {
+			if isOneOf(args[i], "IFEQ", "IFNE", "IFDEQ", "IFDNE") {
+				return slices.Concat(args[:i], args[i+2:])
+			}
+		}
+	case "xadd", "xtrim": // KEEPREF is the name for what these commands have always done
+		for i := 2; i < len(args); i++ {
+			if command.IsWord(args[i], "KEEPREF") {
+				return slices.Concat(args[:i], args[i+1:])
+			}
+			if isOneOf(args[i], "MAXLEN", "MINID", "LIMIT") {
+				if i++; i < len(args) && isOneOf(args[i], "=", "~") {
+					i++
+				}
+			} else if !command.IsWord(args[i], "NOMKSTREAM") {
+				break // the id; fields follow
+			}
+		}
+	}
+	return args
+}
+
+func isOneOf(arg []byte, words ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return command.IsWord(arg, word) })
+}

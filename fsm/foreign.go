@@ -1,0 +1,98 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// A command of another server has run there already, and must have the same effect here. So it runs as on a Redis replica, while
+// state.foreign is set:
+//
+//   - No key or field has expired, and a deadline in the past is stored. The other server sends DEL or HDEL when its own clock says so.
+//   - ACL rules, maxmemory and max-command-work do not apply.
+//   - A script still has the limits lua-max-steps and lua-max-memory, because one that never ends would stop every node.
+
+// RunForeign runs the next command of a stream on a machine that has not applied entries of a cluster yet, at the newest feature
+// level. now is the time from which relative deadlines count, in ms since the epoch. The commands after MULTI run at EXEC.
+//
+// The error names a command that is unknown or has failed. A transaction or a script may then have run in part.
+func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {
+	items, err := m.Translate(f, args)
+	if len(items) == 0 {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	st, level := m.state, m.state.level
+	st.clock, st.level = max(st.clock, now), NewestLevel
+	st.updateAccessTime()
+	err = m.applyForeign(items, uint64(now))
+	st.level = level
+	for _, db := range st.databases {
+		db.FreeSome(freePerEntry)
+	}
+	m.publish()
+	return err
+}
+
+// applyForeign runs items that Translate has returned, until one fails. Their work counts for the entry, but is not limited.
+func (m *Machine) applyForeign(items [][]byte, seed uint64) error {
+	ctx, out := &m.foreign, &failure{Sink: reply.Discard}
+	m.state.foreign = true
+	defer func() {
+		m.state.foreign = false
+		ctx.end()
+	}()
+	for i, item := range items {
+		ctx.budget, out.nested = unboundedWork, false
+		m.apply(ctx, item, itemSeed(seed, i), out)
+		m.worked += unboundedWork - ctx.budget
+		if out.text == "" {
+			continue
+		}
+		if len(ctx.args) < 2 {
+			return fmt.Errorf("command %q has failed: %.300s", ctx.name(), out.text)
+		}
+		return fmt.Errorf("command %q with the first argument %.64q has failed: %.300s", ctx.name(), ctx.args[1], out.text)
+	}
+	return nil
+}
+
+// A failure is a reply.Sink that keeps the reply only if it is an error. An error inside of an aggregate, which a script may return, does
+// not count.
+type failure struct {
+	reply.Sink
+	text   string
+	nested bool
+}
+
+// Error keeps the text, unless an aggregate has begun.
+func (f *failure) Error(text string) {
+	if !f.nested {
+		f.text = text
+	}
+}
+
+// Array notes that an aggregate begins.
+func (f *failure) Array(int) { f.nested = true }
+
+// Map notes that an aggregate begins.
+func (f *failure) Map(int) { f.nested = true }
+
+// Set notes that an aggregate begins.
+func (f *failure) Set(int) { f.nested = true }
+
+// hasPassed reports whether a deadline that a command sets has passed, so that the key or the field is deleted instead. A deadline
+// before 1970 cannot be stored.
+func (ctx *commandContext) hasPassed(at int64) bool {
+	return at <= ctx.now && !(ctx.state.foreign && at > 0)
+}
+
+// hidesUntil returns the time up to which the deadlines of fields count as passed; see value.Hash.HideExpired.
+func (ctx *commandContext) hidesUntil() int64 {
+	if ctx.state.foreign {
+		return 0
+	}
+	return ctx.now
+}
