@@ -11,7 +11,7 @@ func dumpCommands() []*command.Spec {
 	const (
 		usage = "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]"
 		cost  = "O(N) for a value of N bytes"
-		flags = command.Write | command.DenyOOM
+		flags = command.Write | command.DenyOOM | command.Large
 	)
 	keys := command.OneKey(command.OW | command.Update)
 	return []*command.Spec{

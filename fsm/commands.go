@@ -52,6 +52,7 @@ func Commands() []*command.Spec {
 		userCommands(),
 		evictCommands(),
 		transactionCommands(),
+		partCommands(),
 		blockingCommands(),
 	)
 }

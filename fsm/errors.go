@@ -115,6 +115,14 @@ const (
 	errGeoAny     = "ERR the ANY argument requires COUNT argument"
 )
 
+// Errors of items that come in parts. Redis does not have them.
+const (
+	errPartsMissing = "TRYAGAIN the parts of this long command took too long to reach the log; the command was not applied"
+	errPartsInvalid = "ERR the parts of this long command do not fit together; the command was not applied"
+	errUploadLength = "TOOLARGE the command is longer than max-upload-bytes; it was not applied"
+	errUploadsFull  = "TRYAGAIN other long commands use all of max-upload-bytes at the moment; the command was not applied"
+)
+
 // Errors of blocking commands. Redis does not have errManyWait.
 const (
 	errTimeout    = "ERR timeout is not a float or out of range"

@@ -8,9 +8,11 @@ import (
 // expirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
 const expirePerEntry = 1000
 
-// expire ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that have expired.
+// expire drops abandoned uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
+// have expired.
 func (m *Machine) expire() {
 	now := m.state.clock
+	m.state.uploads.Expire(now)
 	for c := m.state.blocked.Expired(now); c != nil; c = m.state.blocked.Expired(now) {
 		if w := m.waiters.byOrigin[c.Origin]; w != nil {
 			w.TimedOut = w.timeout

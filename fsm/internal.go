@@ -21,7 +21,8 @@ const (
 // internalHooks are properties that only internal commands have (command.Spec.Hooks).
 type internalHooks struct {
 	// check returns an error if the arguments are invalid. It is called before the item is proposed. If it is nil,
-	// command.Spec.Check is called instead.
+	// command.Spec.Check is called instead. For an item that comes in parts it is called by Apply (mayRunWhole). So it must not lock
+	// the machine, and must return the same on all nodes.
 	check func(m *Machine, args [][]byte) error
 	// items returns the items among the arguments; nil if there are none.
 	items func(args [][]byte) [][]byte
@@ -29,6 +30,10 @@ type internalHooks struct {
 	script bool
 	// carriesShortage is set if the item may be proposed although the leader is short of memory or disk space; see AdmitShort.
 	carriesShortage bool
+	// countsAs are the flags that HasFlag reports for the item.
+	countsAs command.Flags
+	// neverInParts is set if the item is refused when it is the content of an upload.
+	neverInParts bool
 }
 
 // hooksOf returns the hooks of a command. Commands that are not internal have none.

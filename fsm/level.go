@@ -54,7 +54,8 @@ func (e newerVersion) NeedsUpgrade() bool { return true }
 func levelCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: nameLevel, Usage: "level", Group: "server", Summary: "Raise the cluster's feature level",
-			Flags: command.Write | command.Internal, Check: checker(checkLevel), Handler: handler(levelCommand)},
+			Flags: command.Write | command.Internal, Check: checker(checkLevel), Handler: handler(levelCommand),
+			Hooks: internalHooks{neverInParts: true}},
 	}
 }
 

@@ -282,6 +282,9 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 	defer m.readers.Put(ctx)
 	ctx.state = &state{parameters: *m.parameters.Load(), level: m.level.Load()}
 	ctx.spec, ctx.args, ctx.machine, ctx.budget = spec, args, m, ctx.state.itemWork()
+	if spec.Is(command.Large) && ctx.state.level >= levelMigration {
+		ctx.budget = ctx.state.workOfLarge(logitem.Size(args))
+	}
 	problem = ctx.runCheck(check)
 	ctx.state, ctx.args = nil, nil
 	return problem
@@ -360,5 +363,5 @@ func (m *Machine) Applying() (index uint64) {
 // Clock returns the machine's clock: the timestamp of the last entry, in ms since the epoch.
 func (m *Machine) Clock() int64 { return m.clock.Load() }
 
-// Due returns the earliest deadline of a key, a field or a blocking command, in ms since the epoch; 0 if there is none.
+// Due returns the earliest deadline of a key, a field, a blocking command or an upload, in ms since the epoch; 0 if there is none.
 func (m *Machine) Due() int64 { return m.due.Load() }

@@ -5,9 +5,9 @@ import "github.com/redraftdb/redraft/fsm/keyspace"
 // MemoryUse contains how much memory the data take, in bytes, and for what.
 type MemoryUse = keyspace.MemoryUse
 
-// memory returns how much memory the databases take.
+// memory returns how much memory the databases take. Uploads count as data.
 func (st *state) memory() MemoryUse {
-	var u MemoryUse
+	u := MemoryUse{Data: st.uploads.Bytes()}
 	for _, db := range st.databases {
 		u.Add(db.MemoryUse())
 	}

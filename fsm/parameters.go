@@ -44,6 +44,7 @@ const (
 	paramZSetEntries   = "zset-max-listpack-entries"
 	paramZSetValue     = "zset-max-listpack-value"
 	paramWork          = "max-command-work"
+	paramUpload        = "max-upload-bytes"
 	paramLuaSteps      = "lua-max-steps"
 	paramLuaMemory     = "lua-max-memory"
 	paramStreamBytes   = "stream-node-max-bytes"
@@ -112,6 +113,8 @@ func Parameters() []*parameter.Spec {
 			Help: "entries of a stream's listpack; 0 for no limit"},
 		{Name: paramWork, Kind: parameter.Int, Default: "100000000", Min: 1000, Max: 1 << 60, Level: levelBoundedWork,
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},
+		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: levelMigration,
+			Help: "bytes of all values together that are on their way into the cluster in parts, because they are longer than max-item-bytes"},
 		{Name: paramLuaSteps, Kind: parameter.Int, Default: "100000000", Min: 1000, Max: 1 << 60,
 			Help: "instructions that a script may execute as part of an entry"},
 		{Name: paramLuaMemory, Kind: parameter.Memory, Default: "268435456", Min: 1 << 20, Max: 1 << 40,
@@ -139,6 +142,7 @@ type parameters struct {
 	requirePass  string
 	allowScripts bool
 	commandWork  int64 // units; see work.go
+	maxUpload    int64 // bytes of all uploads
 	luaSteps     int64
 	luaMemory    int64
 	allChannels  bool // new users may use all channels
@@ -241,6 +245,8 @@ func (p *parameters) derive() {
 			p.streamNode.Entries = n
 		case ParamAllowScripts:
 			p.allowScripts = n == 1
+		case paramUpload:
+			p.maxUpload = n
 		case paramWork:
 			p.commandWork = n
 		case paramLuaSteps:

@@ -49,6 +49,8 @@ const (
 	auxRecent    = "redraft-recent"
 	auxScript    = "redraft-script"
 	auxLibrary   = "redraft-library"
+	auxUpload    = "redraft-upload"
+	auxPart      = "redraft-part"
 )
 
 // Restore replaces the state by that of a snapshot. If it returns an error nothing has changed.
@@ -170,6 +172,10 @@ func (st *state) readAux(name, text string) (err error) {
 		return st.readWaiting(text)
 	case auxRecent:
 		return st.recent.Read([]byte(text))
+	case auxUpload:
+		return st.uploads.DecodeHead(text)
+	case auxPart:
+		return st.uploads.DecodePart(text)
 	case auxScript:
 		return st.scripts.Decode(text)
 	case auxLibrary:

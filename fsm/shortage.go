@@ -118,7 +118,7 @@ func (m *Machine) NeedsSpace(item []byte) bool {
 }
 
 // HasFlag reports whether the command of an item has a flag, or the command of an item among its arguments. The flags of internal
-// commands are ignored. A script counts as a command with only the flag Write.
+// commands are ignored, but for internalHooks.countsAs. A script counts as a command with only the flag Write.
 func (m *Machine) HasFlag(item []byte, flag command.Flags) bool {
 	spec, args, _, err := m.readItem(item, nil)
 	if err != nil {
@@ -128,6 +128,8 @@ func (m *Machine) HasFlag(item []byte, flag command.Flags) bool {
 	switch {
 	case h.script:
 		return flag == command.Write
+	case h.countsAs != 0:
+		return h.countsAs&flag == flag
 	case h.items != nil:
 		return slices.ContainsFunc(h.items(args), func(item []byte) bool { return m.HasFlag(item, flag) })
 	}

@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/scripts"
+	"github.com/redraftdb/redraft/fsm/upload"
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
@@ -28,6 +29,7 @@ type state struct {
 	blocked     *blocked.Commands
 	scripts     scripts.Cache
 	functions   *scripts.Libraries
+	uploads     upload.Set // items that come in parts; see parts.go
 
 	foreign bool // a command of another server is running (foreign.go); not replicated
 
@@ -87,8 +89,8 @@ func (st *state) reseed(seed uint64) {
 	}
 }
 
-// nextDue returns the earliest deadline of a key, a field or a blocking command, in ms since the epoch; 0 if there is none. If
-// active expiry is off, it ignores keys that have already expired, because entries do not delete them.
+// nextDue returns the earliest deadline of a key, a field, a blocking command or an upload, in ms since the epoch; 0 if there is none.
+// If active expiry is off, it ignores keys that have already expired, because entries do not delete them.
 func (st *state) nextDue() int64 {
 	var at int64
 	from := int64(0)
@@ -100,8 +102,10 @@ func (st *state) nextDue() int64 {
 			at = d
 		}
 	}
-	if d := st.blocked.NextDeadline(); d != 0 && (at == 0 || d < at) {
-		at = d
+	for _, d := range [...]int64{st.blocked.NextDeadline(), st.uploads.NextDeadline()} {
+		if d != 0 && (at == 0 || d < at) {
+			at = d
+		}
 	}
 	return at
 }

@@ -59,10 +59,7 @@ var errNested = errors.New("an item contains one that it must not contain")
 // checkTransaction is CheckItem for the arguments of a transaction. It does not call Check for the commands, because the error of
 // a command is a part of the transaction's answer.
 func (m *Machine) checkTransaction(args [][]byte) error {
-	m.mu.RLock()
-	_, ok := m.state.readWatched(args[1])
-	m.mu.RUnlock()
-	if !ok {
+	if _, ok := watch.ReadKeys(args[1], m.Databases(), 0); !ok {
 		return fmt.Errorf("the watched keys of a transaction: %w", logitem.ErrFormat)
 	}
 	for _, item := range args[2:] {

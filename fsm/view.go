@@ -90,6 +90,8 @@ func (st *state) aux() [][2]string {
 	for _, field := range st.scripts.Encode() {
 		out = append(out, [2]string{auxScript, field})
 	}
+	st.uploads.Encode(func(head string) { out = append(out, [2]string{auxUpload, head}) },
+		func(part string) { out = append(out, [2]string{auxPart, part}) })
 	return out
 }
 

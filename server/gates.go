@@ -110,7 +110,7 @@ func multiGate(s *session, e *commandInfo, _ [][]byte) string {
 }
 
 func sizeGate(s *session, e *commandInfo, args [][]byte) string {
-	if e.writes() && logitem.Size(args) > s.srv.settings.maxItem {
+	if e.writes() && logitem.Size(args) > s.srv.settings.maxItem && !s.srv.takesParts(e) {
 		return errItemLength
 	}
 	return ""

@@ -28,6 +28,9 @@ type readState struct {
 // proposeBatch proposes a write batch. It returns an empty string after the replies have been written to the session's output;
 // otherwise an error text, which is the reply to every write of the batch.
 func (s *session) proposeBatch(r *writeBatch) string {
+	if s.srv.needsParts(r) {
+		return s.proposeInParts(r)
+	}
 	s.execTimes = s.execTimes[:0]
 	started := s.srv.latencies.Start()
 	defer s.srv.latencies.Since(stats.EventCommit, started)
@@ -246,7 +249,7 @@ func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, t
 // beginRequest starts a request to the cluster and returns its context, which expires after request-timeout. The caller calls
 // s.deadline.End after the request.
 func (s *session) beginRequest() context.Context {
-	return s.deadline.Begin(s.srv.settings.requestTimeout())
+	return s.deadline.Begin(s.srv.settings.requestTimeout() + s.extraWait)
 }
 
 // noteLeadership records whether this node leads. It is called when the connection is made, and for each batch of commands.

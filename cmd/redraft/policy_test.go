@@ -73,6 +73,7 @@ func allowedImports() map[string][]string {
 		"fsm/wire":                  nil,
 		"fsm/logitem":               {"fsm/wire"},
 		"fsm/blocked":               {"fsm/logitem", "fsm/wire"},
+		"fsm/upload":                {"fsm/wire"},
 		"fsm/watch":                 {"fsm/wire"},
 		"fsm/acl":                   {"fsm/command", "fsm/glob", "fsm/wire"},
 		"fsm/parameter":             nil,

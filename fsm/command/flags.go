@@ -64,6 +64,8 @@ const (
 	AlwaysTouch
 	// KeepCaching: does not end the effect of CLIENT CACHING on the next command (the subcommands of CLIENT).
 	KeepCaching
+	// Large: may be longer than an entry of the log, outside of transactions and scripts; it goes through the log in parts (RESTORE).
+	Large
 )
 
 // flagWords are the words of COMMAND INFO in its order. Flags without a word are not shown. movablekeys is derived

@@ -1,0 +1,189 @@
+// Package upload collects the parts of items that are too large for one entry of the log.
+//
+// An upload has an id and a size, and grows by parts that say where they belong. Whoever sends the parts cannot always know whether one
+// was applied. So a part that comes twice changes nothing, and one that would leave a gap is refused. An upload that gets no part for
+// Patience is abandoned, and is dropped.
+//
+// Uploads are replicated state. All times are those of the machine's clock, in ms since the epoch.
+package upload
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+const (
+	// Patience is how long an upload waits for its next part, in ms.
+	Patience = 60_000
+	// MaxCount is the largest number of uploads at a time.
+	MaxCount = 1024
+	// MaxID is the length of the longest id, in bytes.
+	MaxID = 256
+)
+
+// The errors of a Set. After any of them the Set is unchanged.
+var (
+	ErrInvalid  = errors.New("a part does not fit its upload")
+	ErrMissing  = errors.New("earlier parts of an upload are missing")
+	ErrTooLarge = errors.New("an upload is larger than the limit")
+	ErrFull     = errors.New("other uploads leave no room for one more")
+)
+
+// A Part is a piece of an upload.
+type Part struct {
+	ID     string
+	Size   int64 // of the whole upload, in bytes
+	Offset int64 // of Data in the upload
+	Data   []byte
+}
+
+// valid reports whether the part has data, and lies within its upload.
+func (p Part) valid() bool {
+	return len(p.ID) <= MaxID && len(p.Data) > 0 && p.Offset >= 0 && p.Offset < p.Size && int64(len(p.Data)) <= p.Size-p.Offset
+}
+
+type upload struct {
+	id       string
+	size     int64    // when it is complete
+	received int64    // the length of all parts
+	deadline int64    // when it is dropped
+	parts    []string // strings do not change, so a snapshot can use them without a copy
+}
+
+// A Set holds the uploads that have begun. The zero value is empty.
+type Set struct {
+	uploads []*upload // the oldest first
+}
+
+func (s *Set) index(id string) int {
+	return slices.IndexFunc(s.uploads, func(u *upload) bool { return u.id == id })
+}
+
+// Add copies a part to its upload. The part at offset 0 begins the upload. limit is the most bytes that all uploads may have
+// when they are complete. So an upload that has begun is never short of room.
+func (s *Set) Add(p Part, now, limit int64) error {
+	if !p.valid() {
+		return ErrInvalid
+	}
+	i := s.index(p.ID)
+	if i < 0 {
+		if err := s.admit(p, limit); err != nil {
+			return err
+		}
+		i, s.uploads = len(s.uploads), append(s.uploads, &upload{id: p.ID, size: p.Size})
+	}
+	u := s.uploads[i]
+	switch end := p.Offset + int64(len(p.Data)); {
+	case p.Size != u.size || p.Offset < u.received && end > u.received:
+		return ErrInvalid
+	case p.Offset > u.received:
+		return ErrMissing
+	case p.Offset == u.received:
+		u.parts, u.received = append(u.parts, string(p.Data)), end
+	}
+	u.deadline = now + Patience
+	return nil
+}
+
+// admit returns an error unless a part can begin an upload.
+func (s *Set) admit(p Part, limit int64) error {
+	left := limit
+	for _, u := range s.uploads {
+		left -= u.size
+	}
+	switch {
+	case p.Offset > 0:
+		return ErrMissing
+	case p.Size > limit:
+		return ErrTooLarge
+	case p.Size > left || len(s.uploads) >= MaxCount:
+		return ErrFull
+	}
+	return nil
+}
+
+// Take removes an upload, and returns its bytes. It returns nil if there is no such upload, or if it is not complete.
+func (s *Set) Take(id string) []byte {
+	i := s.index(id)
+	if i < 0 {
+		return nil
+	}
+	u := s.uploads[i]
+	s.Drop(id)
+	if u.received < u.size {
+		return nil
+	}
+	whole := make([]byte, 0, u.size)
+	for _, part := range u.parts {
+		whole = append(whole, part...)
+	}
+	return whole
+}
+
+// Drop removes an upload, if it is there.
+func (s *Set) Drop(id string) {
+	s.uploads = slices.DeleteFunc(s.uploads, func(u *upload) bool { return u.id == id })
+}
+
+// Expire removes the uploads that are abandoned at a time.
+func (s *Set) Expire(now int64) {
+	s.uploads = slices.DeleteFunc(s.uploads, func(u *upload) bool { return u.deadline <= now })
+}
+
+// NextDeadline returns the earliest time at which an upload counts as abandoned; 0 if there is no upload.
+func (s *Set) NextDeadline() (at int64) {
+	for _, u := range s.uploads {
+		if at == 0 || u.deadline < at {
+			at = u.deadline
+		}
+	}
+	return at
+}
+
+// Bytes returns the length of all parts.
+func (s *Set) Bytes() (n int64) {
+	for _, u := range s.uploads {
+		n += u.received
+	}
+	return n
+}
+
+// Encode calls head for each upload, and then part for each of its parts. The parts are not copied. DecodeHead and DecodePart
+// rebuild the Set from the same sequence.
+func (s *Set) Encode(head, part func(text string)) {
+	for _, u := range s.uploads {
+		b := wire.AppendBytes(nil, u.id)
+		b = binary.AppendUvarint(b, uint64(u.size))
+		head(string(binary.AppendUvarint(b, uint64(u.deadline))))
+		for _, p := range u.parts {
+			part(p)
+		}
+	}
+}
+
+// DecodeHead adds an upload without parts.
+func (s *Set) DecodeHead(text string) error {
+	r := wire.NewReader([]byte(text))
+	u := &upload{id: string(r.Bytes()), size: int64(r.Uvarint()), deadline: int64(r.Uvarint())}
+	if !r.Done() || u.size <= 0 || u.deadline <= 0 || len(s.uploads) >= MaxCount || s.index(u.id) >= 0 {
+		return errors.New("an upload is damaged, or comes twice")
+	}
+	s.uploads = append(s.uploads, u)
+	return nil
+}
+
+// DecodePart adds a part to the upload that DecodeHead has added last.
+func (s *Set) DecodePart(text string) error {
+	if len(s.uploads) == 0 {
+		return ErrInvalid
+	}
+	u := s.uploads[len(s.uploads)-1]
+	if int64(len(text)) > u.size-u.received {
+		return ErrInvalid
+	}
+	u.parts, u.received = append(u.parts, text), u.received+int64(len(text))
+	return nil
+}
