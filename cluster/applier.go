@@ -241,12 +241,18 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 	if err := a.machine.Restore(source); err != nil {
 		return err
 	}
-	index, term := a.machine.Applied()
 	if !a.group.runs() && a.loadError != nil {
 		if err := a.group.stores.checkOlderSnapshot(); err != nil {
 			return err
 		}
 	}
+	a.restored()
+	return nil
+}
+
+// restored publishes that the Machine has the state of a snapshot.
+func (a *applier) restored() {
+	index, term := a.machine.Applied()
 	a.sinceSnapshot.entries.Store(0)
 	a.sinceSnapshot.bytes.Store(0)
 	a.sinceSnapshot.nanos.Store(0)
@@ -255,7 +261,6 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 	a.group.proposer.SnapshotRestored(index)
 	a.group.proposer.Requests().Restored(term)
 	a.group.progress.advance(index)
-	return nil
 }
 
 // machineSnapshot is a snapshot of the Machine. It can be written while entries are applied.

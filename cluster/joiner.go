@@ -83,13 +83,18 @@ func (n *Node) createCluster() error {
 		return fmt.Errorf("directory %s %w", n.dir.Path(), errIdentityMissing)
 	}
 	return n.dir.Save(func(id *datadir.Identity) {
-		id.ClusterID = datadir.RandomID()
+		n.becomeFirstMember(id)
 		id.Bootstrapping = true
-		id.MarkNewStores()
-		id.ClusterAddr = n.addr
-		id.ClientAddr = n.options.ClientAddr
-		id.Members = []datadir.Member{{ID: n.id, Addr: n.addr, Voter: true}}
 	})
+}
+
+// becomeFirstMember changes this node's identity to that of the only member of a new cluster.
+func (n *Node) becomeFirstMember(id *datadir.Identity) {
+	id.ClusterID = datadir.RandomID()
+	id.MarkNewStores()
+	id.ClusterAddr = n.addr
+	id.ClientAddr = n.options.ClientAddr
+	id.Members = []datadir.Member{{ID: n.id, Addr: n.addr, Voter: true}}
 }
 
 // initialItems returns the first items in the log of a new cluster.

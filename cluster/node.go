@@ -30,6 +30,7 @@ type Node struct {
 	failed  sync.Once
 	joiner  *join.Client
 	moved   movedNodes
+	founded bool // this start has created the cluster from FirstData, so the Machine has the state of the snapshot already
 
 	trailing atomic.Int64 // set by KeepLog
 	maxLog   atomic.Int64 // set by LimitLog
@@ -79,6 +80,10 @@ func newNode(o Options) (*Node, error) {
 // start opens the cluster port, makes sure that this node is a member, recovers from a loss of data if there was one, and starts
 // the group.
 func (n *Node) start(ctx context.Context) error {
+	data, err := n.chooseFirstData()
+	if err != nil {
+		return err
+	}
 	if err := n.bind(); err != nil {
 		return err
 	}
@@ -88,10 +93,12 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.forceNewCluster(); err != nil {
 		return err
 	}
-	if err := n.ensureMembership(ctx); err != nil {
-		return err
+	if data != nil {
+		err = n.found(ctx, data)
+	} else if err = n.ensureMembership(ctx); err == nil {
+		err = n.joiner.Recover(ctx)
 	}
-	if err := n.joiner.Recover(ctx); err != nil {
+	if err != nil {
 		return err
 	}
 	if err := n.saveLeaseDuration(); err != nil {

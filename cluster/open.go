@@ -55,6 +55,10 @@ func (g *group) open() error {
 		return err
 	}
 	g.openTransport(lines)
+	if g.node.founded {
+		config.NoSnapshotRestoreOnStart = true
+		g.applier.restored()
+	}
 	r, err := g.newRaft(config)
 	if err != nil {
 		_ = g.transport.Close()

@@ -62,6 +62,12 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err != nil {
 		return err
 	}
+	m.replaceState(st)
+	return nil
+}
+
+// replaceState makes st the state, and informs everything that depends on the old one.
+func (m *Machine) replaceState(st *state) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	st.parameters.version = m.state.parameters.version + 1
@@ -82,7 +88,6 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.serveTails()
 	m.changes.Store(0)
 	m.publish()
-	return nil
 }
 
 // readState reads a snapshot. It keeps keys that have expired, because only entries of the log delete them.

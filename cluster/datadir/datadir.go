@@ -41,8 +41,10 @@ const (
 	// identityFormat is the version of the directory that this program writes.
 	identityFormat = 1
 	// identityFormatLoss is the version that it writes while the node is in recovery, so that an older program does not start
-	// with the directory. It is the newest version that this program reads.
+	// with the directory.
 	identityFormatLoss = 2
+	// identityFormatLoading is the same while the node creates a cluster from data. It is the newest version that this program reads.
+	identityFormatLoading = 3
 )
 
 // Reasons why a directory is refused. They follow "directory PATH".
@@ -148,8 +150,8 @@ func (d *Dir) load(o *Options) error {
 		return fileutil.WriteFile(kept, raw)
 	}
 	switch {
-	case d.id.Format > identityFormatLoss:
-		return fmt.Errorf("%w (its format is %d, this program knows %d)", ErrNewer, d.id.Format, identityFormatLoss)
+	case d.id.Format > identityFormatLoading:
+		return fmt.Errorf("%w (its format is %d, this program knows %d)", ErrNewer, d.id.Format, identityFormatLoading)
 	case o.NodeID != "" && o.NodeID != d.id.NodeID && d.id.ClusterID == "":
 		d.id.NodeID = o.NodeID // the node has not joined yet, and is started with another id now
 	case o.NodeID != "" && o.NodeID != d.id.NodeID && o.CanRejoin && d.id.IsOnlyMember():
@@ -182,6 +184,9 @@ func (d *Dir) Save(change func(*Identity)) error {
 	if id.Loss != nil {
 		id.Format = identityFormatLoss
 	}
+	if id.Loading != nil {
+		id.Format = identityFormatLoading
+	}
 	raw, err := json.MarshalIndent(&id, "", "  ")
 	if err != nil {
 		return err
@@ -193,6 +198,22 @@ func (d *Dir) Save(change func(*Identity)) error {
 	defer d.mu.Unlock()
 	d.id = id
 	return nil
+}
+
+// SaveWithUndo is Save. undo puts back what node.json had before, or removes the file if there was none.
+func (d *Dir) SaveWithUndo(change func(*Identity)) (undo func() error, err error) {
+	before, path := d.Identity(), filepath.Join(d.path, identityFile)
+	existed, err := fileutil.Exists(path)
+	if err != nil {
+		return nil, err
+	}
+	undo = func() error {
+		if err := d.Save(func(id *Identity) { *id = before }); err != nil || existed {
+			return err
+		}
+		return errors.Join(os.Remove(path), fileutil.SyncDir(d.path))
+	}
+	return undo, d.Save(change)
 }
 
 // TrySave is Save for a change that the next start makes again after an error, which is only logged.

@@ -37,6 +37,18 @@ type Identity struct {
 	Members []Member `json:"members,omitempty"`
 	// Loss is set while the node is in recovery. It is never changed, only replaced.
 	Loss *Loss `json:"loss,omitempty"`
+	// Loading is set while the node creates a cluster from data, and Origin when it has done so. They are never changed, only
+	// replaced.
+	Loading *Origin `json:"loading,omitempty"`
+	Origin  *Origin `json:"origin,omitempty"`
+}
+
+// Origin says where the first data of a cluster came from.
+type Origin struct {
+	// Name is for the operator, for example a path.
+	Name string `json:"name"`
+	// Digest tells these data from others with the same name.
+	Digest string `json:"digest"`
 }
 
 // IsOnlyMember reports whether the node is the only member of its cluster.

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -74,6 +75,11 @@ func (d *Dir) KeptPath(loss *Loss) string { return filepath.Join(d.path, loss.Ke
 func (d *Dir) Kept(number int) []string {
 	paths, _ := filepath.Glob(d.Group(number) + keptMark + "*") // a wrong pattern finds nothing
 	return paths
+}
+
+// RemoveGroup removes the stores of a group, if there are any. It is for stores that no running node has ever used.
+func (d *Dir) RemoveGroup(number int) error {
+	return errors.Join(os.RemoveAll(d.Group(number)), fileutil.SyncDir(d.path))
 }
 
 // ReplaceGroup calls create to create stores in a new directory, and then puts that directory in the place of the group's. After

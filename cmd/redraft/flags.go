@@ -29,6 +29,9 @@ type options struct {
 	skip      []string // names of log entries to skip
 	addresses addresses
 
+	restore         string // absolute path of the files from which a new cluster is created; empty for none
+	skipUnsupported bool   // in those files, or in dbfilename
+
 	help, version, check bool
 }
 
@@ -79,6 +82,10 @@ func newFlags(o *options) (flags *pflag.FlagSet, parameters []*parameterFlag, se
 	flags.StringVar(&o.pprof, "pprof", "", "serve net/http/pprof at this `address`")
 	flags.StringSliceVar(&o.skip, "skip-entry", nil,
 		"skip an `entry` of the log that stops every node, if a majority of the nodes has this flag; the log message names the entry")
+	flags.StringVar(&o.restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file, the AOF directory of "+
+		"Redis 7 or later, or a single AOF; only for the first node, and never beside existing data")
+	flags.BoolVar(&o.skipUnsupported, "restore-skip-unsupported", false,
+		"when a cluster is created from a file, leave out and count what redraft has no type for, such as the values of modules")
 	secretFile = flags.String("cluster-secret-file", "",
 		"`file` with the cluster secret; without it and --cluster-secret, "+secretVariable+" is read")
 	for _, p := range o.config.Parameters() {
@@ -120,14 +127,22 @@ func parseArgs(args []string, getenv func(string) string) (*options, error) {
 	if err := o.config.AdjustTimeouts(); err != nil {
 		return nil, err
 	}
-	dir, err := filepath.Abs(o.config.Get("dir"))
-	if err != nil {
-		return nil, err
-	}
-	if err := o.config.Set("dir", dir); err != nil {
+	if err := o.makePathsAbsolute(); err != nil {
 		return nil, err
 	}
 	return o, o.readSecret(*secretFile, getenv)
+}
+
+// makePathsAbsolute makes the paths of the data directory and of --restore absolute.
+func (o *options) makePathsAbsolute() error {
+	dir, err := filepath.Abs(o.config.Get("dir"))
+	if err == nil && o.restore != "" {
+		o.restore, err = filepath.Abs(o.restore)
+	}
+	if err != nil {
+		return err
+	}
+	return o.config.Set("dir", dir)
 }
 
 // load reads the configuration file.

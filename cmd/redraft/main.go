@@ -148,6 +148,7 @@ func run(o *options) (err error) {
 	defer giveUp(nil)
 	c := clusterOptions(o, machine, srv, log)
 	c.Join = newJoiner(o, srv.JoinTLS).join(giveUp)
+	c.Found = (&founder{o, machine, srv, log}).choose
 	c.Fatal = func(err error) { end(err) }
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
 	node, err = cluster.Open(joining, c)

@@ -123,7 +123,8 @@ func allowedImports() map[string][]string {
 		"server/maxmemory":          {"fsm"},
 		"server/running":            {"server/stats"},
 		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "server/*"},
-		"cmd/redraft":               {"fsm", "fsm/*", "snapshot", "cluster", "cluster/link", "server", "server/*"},
+		"cmd/redraft":               {"fsm", "fsm/*", "snapshot", "cluster", "cluster/link", "server", "server/*", "cmd/redraft/*"},
+		"cmd/redraft/datafile":      {"fsm", "snapshot", "snapshot/aof"},
 		"cmd/bench":                 {"cmd/bench/load", "cmd/faults/node"},
 		"cmd/bench/load":            {"server/stats"},
 		"cmd/faults":                {"cmd/faults/*"}, // it uses the program only from outside

@@ -30,7 +30,7 @@ func recoverCluster(args []string) error {
 		return fmt.Errorf("recover: %w", err)
 	}
 	confirmed := o.config.Get("force-new-cluster")
-	options, err := recoveryOptions(o)
+	options, _, err := offlineOptions(o)
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
@@ -86,19 +86,19 @@ Then start the other nodes with empty directories and with --join.
 When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
 `
 
-// recoveryOptions returns the options for a node that serves no clients. The server is needed because scripts in the log ask it which
-// commands there are.
-func recoveryOptions(o *options) (cluster.Options, error) {
+// offlineOptions returns the options for a node that serves no clients, and what loads files into its machine. The server is needed
+// because scripts in the log ask it which commands there are.
+func offlineOptions(o *options) (cluster.Options, *founder, error) {
 	machine := fsm.New()
 	log, level := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})), new(slog.LevelVar)
 	srv, err := server.New(server.Options{Machine: machine, Config: o.config, Log: log, LogLevel: level, Version: version,
 		RunID: randomHex(20), Shutdown: func(bool, bool) error { return nil }})
 	if err != nil {
-		return cluster.Options{}, err
+		return cluster.Options{}, nil, err
 	}
 	secure, err := o.config.TLS()
 	if err != nil {
-		return cluster.Options{}, err
+		return cluster.Options{}, nil, err
 	}
 	options := clusterOptions(o, machine, srv, log)
 	options.ForceNewCluster = ""
@@ -110,7 +110,7 @@ func recoveryOptions(o *options) (cluster.Options, error) {
 		j.secure = func() *tls.Config { return secure.Connector }
 	}
 	options.Join = j.join(func(error) {})
-	return options, nil
+	return options, &founder{o, machine, srv, log}, nil
 }
 
 // refuseRecovery returns an error if no new cluster is needed, or if another node has more data than this one.

@@ -1,0 +1,166 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/storage"
+	"github.com/redraftdb/redraft/cluster/storage/snapshots"
+)
+
+// This file creates a cluster that has data from its beginning. The data are its first snapshot, and its log begins after that.
+// So a node that joins gets them like any snapshot.
+
+// Origin says where the first data of a cluster came from. The node that has created the cluster keeps it in node.json.
+type Origin = datadir.Origin
+
+// Start describes how a node starts. If neither Member nor Joins is set, the node creates a cluster.
+type Start struct {
+	// Member says that the directory belongs to a cluster already.
+	Member bool
+	// Joins says that the node is no member yet, and joins a cluster.
+	Joins bool
+	// Origin is set if the node is a member, and has created its cluster from FirstData.
+	Origin *Origin
+}
+
+// FirstData are the data with which a cluster begins.
+type FirstData struct {
+	Origin Origin
+	// Load fills the Machine, which is empty. Options.InitialItems are not applied, so Load has to do what they do. The log goes
+	// on after the index and the term that the Machine has then. Load should return soon after ctx has ended.
+	Load func(ctx context.Context) error
+}
+
+// errLoadUnfinished follows "directory PATH".
+var errLoadUnfinished = errors.New("repeat the command that has begun it; to start without these data, empty the directory")
+
+// chooseFirstData asks Options.Found. It returns nil unless this node has to create a cluster with data.
+func (n *Node) chooseFirstData() (*FirstData, error) {
+	id := n.dir.Identity()
+	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.Join != nil, Origin: id.Origin}
+	data, err := n.options.Found(s)
+	switch {
+	case err != nil || s.Member:
+		return nil, err
+	case s.Joins && id.Loading != nil:
+		return nil, n.abandonLoad()
+	case s.Joins:
+		return nil, nil
+	case data == nil && id.Loading != nil:
+		return nil, fmt.Errorf("directory %s has a cluster whose creation from %s was not finished: %w",
+			n.dir.Path(), id.Loading.Name, errLoadUnfinished)
+	}
+	return data, nil
+}
+
+// abandonLoad removes what an unfinished call of found has left.
+func (n *Node) abandonLoad() error {
+	if err := n.dir.RemoveGroup(0); err != nil {
+		return err
+	}
+	return n.dir.Save(func(id *datadir.Identity) { id.Loading = nil })
+}
+
+// found makes this node, which belongs to no cluster, the first member of a new one with data. A crash may interrupt its steps
+// anywhere:
+//
+//  1. It records in node.json that data are being loaded. From now on the node refuses to create an empty cluster.
+//  2. It loads the data into the Machine. If they cannot be loaded, it takes step 1 back.
+//  3. It creates the stores: a snapshot of the Machine with this node as the only member, an empty log, and a term.
+//  4. It writes the id of the new cluster to node.json, and removes the record of step 1.
+//
+// Before step 4, no client and no other node has seen the data. So a start after a crash begins with step 1 again.
+func (n *Node) found(ctx context.Context, data *FirstData) error {
+	if there, err := fileutil.Exists(n.dir.Group(0)); err != nil {
+		return err
+	} else if there && n.dir.Identity().Loading == nil {
+		return fmt.Errorf("directory %s %w", n.dir.Path(), errIdentityMissing)
+	}
+	if err := n.loadFirstData(ctx, data); err != nil {
+		return err
+	}
+	if err := n.dir.RemoveGroup(0); err != nil {
+		return err
+	}
+	if err := n.dir.ReplaceGroup(0, n.log, n.createFirstStores); err != nil {
+		return fmt.Errorf("writing the first snapshot of the cluster: %w", err)
+	}
+	err := n.dir.Save(func(id *datadir.Identity) {
+		n.becomeFirstMember(id)
+		id.Origin, id.Loading, id.Joining = &data.Origin, nil, false
+	})
+	if err != nil {
+		return err
+	}
+	n.founded = true
+	return n.options.onRecoveryStep("done")
+}
+
+// loadFirstData takes steps 1 and 2 of found.
+func (n *Node) loadFirstData(ctx context.Context, data *FirstData) error {
+	undo, err := n.dir.SaveWithUndo(func(id *datadir.Identity) { id.Loading = &data.Origin })
+	if err != nil {
+		return err
+	}
+	if err := n.options.onRecoveryStep("recorded"); err != nil {
+		return err
+	}
+	if err := data.Load(ctx); err != nil {
+		if ctx.Err() != nil { // the node was stopped, and nothing is wrong with the data
+			return err
+		}
+		return errors.Join(err, undo())
+	}
+	return n.options.onRecoveryStep("loaded")
+}
+
+// createFirstStores takes step 3 of found, in dir. First it applies an entry that tells the Machine this node's address.
+func (n *Node) createFirstStores(dir string) error {
+	m := n.options.Machine
+	index, term := m.Applied()
+	index, term = index+1, max(term, 1)
+	var items [][]byte
+	if item := n.options.NodeItem(n.id, n.options.ClientAddr); item != nil {
+		items = append(items, item)
+	}
+	m.Apply(index, term, max(m.Clock(), n.options.WallClock().UnixMilli()), rand.Uint64(), items, make([]any, len(items)))
+
+	if err := storage.Create(dir, n.storageOptions(), term, ""); err != nil {
+		return err
+	}
+	if err := n.writeFirstSnapshot(dir, index, term); err != nil {
+		return errors.Join(err, os.RemoveAll(dir)) // the disk may be full
+	}
+	return fileutil.SyncDir(dir)
+}
+
+// writeFirstSnapshot writes a snapshot of the Machine to the stores in dir, with this node as the only member.
+func (n *Node) writeFirstSnapshot(dir string, index, term uint64) error {
+	store, err := snapshots.Open(dir, snapshots.Options{Log: n.log})
+	if err != nil {
+		return err
+	}
+	write, release, err := n.options.Machine.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer release()
+	members := raft.Configuration{Servers: []raft.Server{{ID: n.raftID(), Address: raft.ServerAddress(n.addr)}}}
+	sink, err := store.Create(raft.SnapshotVersionMax, index, term, members, index, nil)
+	if err != nil {
+		return err
+	}
+	n.log.Info("writing the first snapshot of the cluster")
+	if err := write(sink); err != nil {
+		return errors.Join(err, sink.Cancel())
+	}
+	return sink.Close()
+}

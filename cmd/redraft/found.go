@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/datafile"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server"
+)
+
+// founder decides whether a node creates its cluster from files, and loads them. The files are those that --restore names, or
+// dbfilename in the data directory. docs/migration.md has the rules.
+type founder struct {
+	options *options
+	machine *fsm.Machine
+	server  *server.Server
+	log     *slog.Logger
+}
+
+// choose implements cluster.Options.Found.
+func (f *founder) choose(s cluster.Start) (*cluster.FirstData, error) {
+	path := f.options.restore
+	switch {
+	case path == "":
+		return f.chooseDump(s)
+	case s.Member:
+		return nil, f.checkRestored(s.Origin)
+	case s.Joins:
+		return nil, errors.New("--restore creates a new cluster, and --join makes this node a member of an existing one: " +
+			"start the first node with --restore alone, and the others with --join alone. They get the data from the first")
+	}
+	return f.firstData(path)
+}
+
+// checkRestored is called if a member of a cluster is started with --restore. It returns an error unless this node has created
+// the cluster from those files. They may have been removed since.
+func (f *founder) checkRestored(origin *cluster.Origin) error {
+	path := f.options.restore
+	now, err := originOf(path)
+	if origin != nil && (err == nil && now.Digest == origin.Digest || errors.Is(err, fs.ErrNotExist) && path == origin.Name) {
+		f.log.Warn("--restore has no effect, because the cluster was created from these data already: leave it out. "+
+			"If the directory is ever lost, it would create another cluster with old data", "restore", path)
+		return nil
+	}
+	return fmt.Errorf("directory %s belongs to a cluster that was not created from what %s has now, and --restore never replaces data: "+
+		"leave out --restore to go on with that cluster, or choose an empty --dir for a new one", f.options.config.Get("dir"), path)
+}
+
+// chooseDump returns dbfilename in the data directory, if the file is there and this node creates a cluster.
+func (f *founder) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
+	dir := f.options.config.Get("dir")
+	path, aof := filepath.Join(dir, "dump.rdb"), findAOF(dir)
+	_, err := os.Lstat(path)
+	switch missing := errors.Is(err, fs.ErrNotExist); {
+	case missing && aof != "" && !s.Member && !s.Joins:
+		f.log.Warn("the directory has an AOF of Redis, which is not loaded: to load it, start with --restore and an empty --dir", "aof", aof)
+	case missing:
+	case s.Member:
+		f.log.Info("the RDB file in the directory is not loaded, because this node has data of its cluster already", "file", path)
+	case s.Joins:
+		f.log.Warn("the RDB file in the directory is not loaded, because this node joins a cluster and gets its data", "file", path)
+	case aof != "":
+		return nil, fmt.Errorf("directory %s has both %s and %s, which may be newer: name the one to load with --restore",
+			dir, filepath.Base(path), filepath.Base(aof))
+	default:
+		f.log.Warn("this node creates a new cluster from the RDB file in its directory. If it should be a member of an existing cluster, "+
+			"stop it, empty the directory, and start it with --join", "file", path)
+		return f.firstData(path)
+	}
+	return nil, nil
+}
+
+// findAOF returns the path of an AOF in dir that has one of Redis' default names, or "".
+func findAOF(dir string) string {
+	for _, name := range []string{"appendonlydir", "appendonly.aof"} {
+		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
+			return filepath.Join(dir, name)
+		}
+	}
+	return ""
+}
+
+// originOf identifies the files at path.
+func originOf(path string) (cluster.Origin, error) {
+	source, err := datafile.Open(path)
+	if err != nil {
+		return cluster.Origin{}, err
+	}
+	defer source.Close()
+	digest, err := source.Digest()
+	return cluster.Origin{Name: path, Digest: digest}, err
+}
+
+// firstData returns the files at path as the data of a new cluster.
+func (f *founder) firstData(path string) (*cluster.FirstData, error) {
+	origin, err := originOf(path)
+	if err != nil {
+		return nil, loadError(err)
+	}
+	return &cluster.FirstData{Origin: origin, Load: func(ctx context.Context) error { return loadError(f.load(ctx, path)) }}, nil
+}
+
+// loadError says what an error of loading means, and what to do. It returns nil for nil. It does not wrap err, which would get
+// advice about the data directory.
+func loadError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("no cluster was created, because its data cannot be loaded: %v%s", err, advice(err, "--restore"))
+}
+
+// load fills the machine from the files at path.
+func (f *founder) load(ctx context.Context, path string) error {
+	began := time.Now()
+	source, err := datafile.Open(path)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	o, err := f.loadOptions()
+	if err != nil {
+		return err
+	}
+	loader, err := f.machine.NewLoader(o)
+	if err != nil {
+		return err
+	}
+	f.log.Info("loading the data of a new cluster", "from", path)
+	if err := source.Load(ctx, loader, f.log); err != nil {
+		return err
+	}
+	s, err := loader.Finish()
+	if err != nil {
+		return err
+	}
+	f.log.Info("the data are loaded", "keys", s.Keys, "libraries", s.Libraries, "commands", s.Commands, "expired_keys", s.ExpiredKeys,
+		"expired_fields", s.ExpiredFields, "skipped", s.Skipped, "took", time.Since(began).Round(time.Millisecond))
+	if s.Own {
+		f.log.Info("redraft has written the file: its users and replicated parameters are in force, unless the configuration sets them")
+	}
+	return nil
+}
+
+// loadOptions returns what the configuration says about the first state. It is what firstItems does for an empty cluster.
+func (f *founder) loadOptions() (o fsm.LoadOptions, err error) {
+	c := f.options.config
+	o = fsm.LoadOptions{Now: wallClock(os.Getenv(clockVariable), time.Now)().UnixMilli(), Seed: rand.Uint64(),
+		Settings: c.InitialSettings(), SkipUnsupported: f.options.skipUnsupported}
+	for _, s := range o.Settings {
+		if c.Given(s.Name) {
+			o.Fixed = append(o.Fixed, s.Name)
+		}
+	}
+	o.Users, err = f.server.ConfiguredUsers()
+	return o, err
+}
+
+// foundCluster creates a cluster in the data directory from the RDB file or AOF at path, as --restore does, and returns its id.
+// It serves no clients, and stops the node again. o has the flags with which the node runs later, and its addresses. The
+// directory must not belong to a cluster.
+func foundCluster(ctx context.Context, o *options, path string, log *slog.Logger) (clusterID string, err error) {
+	options, f, err := offlineOptions(o)
+	if err != nil {
+		return "", err
+	}
+	f.log, options.Join = log, nil
+	options.Found = func(s cluster.Start) (*cluster.FirstData, error) {
+		if s.Member {
+			return nil, fmt.Errorf("directory %s belongs to a cluster already: choose an empty --dir", options.Dir)
+		}
+		return f.firstData(path)
+	}
+	node, err := cluster.Open(ctx, options)
+	if err != nil {
+		return "", openError(context.Background(), ctx, err)
+	}
+	return node.ClusterID(), node.Close(ctx)
+}

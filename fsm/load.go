@@ -1,0 +1,210 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/value/listpack"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// LoadOptions say how a Loader makes the first state of a cluster.
+type LoadOptions struct {
+	// Now is the clock of the new cluster, in ms since the epoch. The clock in a file is not used: it may be ahead.
+	Now int64
+	// Seed is a random number, from which the seed of all hashes is made.
+	Seed uint64
+	// Settings are the values of the replicated parameters. A file that redraft has written replaces them by its own, except for
+	// those whose names are in Fixed.
+	Settings []Setting
+	Fixed    []string
+	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
+	Users *acl.Users
+	// SkipUnsupported makes the Loader leave out what has no place in redraft's data types, such as the values of modules.
+	// Otherwise that is an error.
+	SkipUnsupported bool
+}
+
+// LoadSummary says what a Loader has loaded.
+type LoadSummary struct {
+	Keys, Libraries int
+	// ExpiredKeys and ExpiredFields were left out, because their deadlines had passed.
+	ExpiredKeys, ExpiredFields int
+	// Skipped counts the keys and other parts that were left out because of LoadOptions.SkipUnsupported.
+	Skipped int
+	// Commands counts the commands that were run.
+	Commands int
+	// Own says that the file was a snapshot of redraft, with users and parameters.
+	Own bool
+}
+
+// A Loader makes the first state of a new cluster from files: one RDB file at most, and then any number of commands. The Machine
+// changes only when Finish is called. After an error the Loader must not be used. Only one goroutine may use it.
+type Loader struct {
+	target  *Machine
+	scratch *Machine // has the state until Finish; it has no hooks, and nobody else knows it
+	options LoadOptions
+	summary LoadSummary
+
+	db     int    // the database that the RDB file has selected
+	last   []byte // the key that was read last
+	engine *lua.Engine
+}
+
+// NewLoader returns a Loader for a machine to which nothing has been applied. It returns an error if a setting is invalid.
+func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
+	l := &Loader{target: m, scratch: New(), options: o, engine: lua.NewEngine()}
+	l.scratch.callable = m.callable
+	st := l.scratch.state
+	st.level, st.term = NewestLevel, 1
+	st.begin(1, o.Now, o.Seed)
+	for _, s := range o.Settings {
+		if err := st.readNamed(auxParameter+s.Name, s.Value); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.Name, err)
+		}
+	}
+	l.scratch.publish()
+	return l, nil
+}
+
+// ReadRDB reads an RDB file of any server, and returns its length in bytes. It may read more than that from r. Errors name the
+// offset in the file.
+//
+// Of a snapshot of redraft it keeps the users, the parameters and the scripts. It drops what belongs to the old cluster, such as
+// its position in the log, its nodes, and the commands that were waiting.
+func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
+	rd := snapshot.NewReader(r, snapshot.Limits{String: 2 * listpack.MaxSize})
+	defer l.scratch.publish()
+	for {
+		at := rd.Offset()
+		e, err := rd.Next()
+		if err != nil {
+			return 0, err
+		}
+		if e.Op == snapshot.OpEOF {
+			return rd.Offset(), nil
+		}
+		if err := l.readEntry(rd, e); err != nil {
+			return 0, fmt.Errorf("the entry at byte %d: %w", at, err)
+		}
+	}
+}
+
+func (l *Loader) readEntry(rd *snapshot.Reader, e snapshot.Entry) (err error) {
+	st := l.scratch.state
+	switch e.Op {
+	case snapshot.OpKey:
+		return l.readKey(rd, e)
+	case snapshot.OpSelectDB:
+		l.db = e.DB
+	case snapshot.OpFunction2:
+		if st.functions, err = st.functions.Reload(l.engine, e.Value, st.librarySteps); err != nil {
+			return fmt.Errorf("a library of functions: %w", err)
+		}
+	case snapshot.OpAux:
+		if err := l.readAux(string(e.Key), e.Value); err != nil {
+			return fmt.Errorf("field %.64q: %w", e.Key, err)
+		}
+	}
+	return nil
+}
+
+// database returns the database with a number, or an error that says how to get it.
+func (l *Loader) database(number int) (*keyspace.Database, error) {
+	all := l.scratch.state.databases
+	if number >= len(all) {
+		return nil, fmt.Errorf("it is in database %d, and the parameter %s is %d: start with --%[2]s %[4]d or more",
+			number, ParamDatabases, len(all), number+1)
+	}
+	return all[number], nil
+}
+
+// readKey reads a key, whether it has expired or not: a command may still change its deadline.
+func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
+	l.last = append(l.last[:0], e.Key...)
+	if e.ExpireMS != snapshot.NoExpiry {
+		e.ExpireMS = max(e.ExpireMS, 1) // for a database, 0 means no deadline
+	}
+	db, err := l.database(l.db)
+	if err == nil {
+		err = db.ReadKey(rd, e, l.scratch.state.readOptions())
+	}
+	if err != nil {
+		return fmt.Errorf("key %.64q: %w", l.last, err)
+	}
+	return nil
+}
+
+// readAux reads the auxiliary fields that a new cluster takes over, and ignores all others.
+func (l *Loader) readAux(name string, value []byte) error {
+	st := l.scratch.state
+	switch parameter, isParameter := strings.CutPrefix(name, auxParameter); {
+	case name == keyspace.AuxFields:
+		db, err := l.database(l.db)
+		if err != nil {
+			return err
+		}
+		return db.ReadFieldDeadlines(l.last, value)
+	case isParameter:
+		return l.readParameter(parameter, string(value))
+	case name == auxFormat, name == auxScript, name == auxLibrary, strings.HasPrefix(name, auxUser):
+		return st.readAux(name, string(value))
+	}
+	return nil
+}
+
+// readParameter takes a parameter of the file over, unless it is fixed. The file's password is always read, because its users
+// belong to it; see setUsers.
+func (l *Loader) readParameter(name, value string) error {
+	st := l.scratch.state
+	if st.keys() > 0 {
+		return errors.New("it comes after a key")
+	}
+	l.summary.Own = true
+	if name != ParamRequirePass && slices.Contains(l.options.Fixed, name) {
+		return nil
+	}
+	return st.readNamed(auxParameter+name, value)
+}
+
+// setUsers lets the password and the users of the options replace those of the file.
+func (l *Loader) setUsers() error {
+	st := l.scratch.state
+	for _, s := range l.options.Settings {
+		if s.Name == ParamRequirePass && s.Value != st.parameters.requirePass && slices.Contains(l.options.Fixed, s.Name) {
+			if err := st.readNamed(auxParameter+s.Name, s.Value); err != nil {
+				return err
+			}
+		}
+	}
+	if l.options.Users != nil {
+		st.users = l.options.Users
+	}
+	return nil
+}
+
+// Finish leaves out what has expired, and makes the result the state of the Machine.
+func (l *Loader) Finish() (LoadSummary, error) {
+	if err := l.setUsers(); err != nil {
+		return LoadSummary{}, err
+	}
+	st, s := l.scratch.state, &l.summary
+	for _, db := range st.databases {
+		s.ExpiredKeys += db.Expire(st.clock, math.MaxInt, func([]byte) {})
+		s.ExpiredFields += db.ExpireFields(st.clock, math.MaxInt, func(_ []byte, deleted bool) {
+			if deleted {
+				s.ExpiredKeys++
+			}
+		})
+	}
+	s.Keys, s.Libraries = int(st.keys()), len(st.functions.All())
+	l.target.replaceState(st)
+	return *s, nil
+}
