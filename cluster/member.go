@@ -74,6 +74,21 @@ func (n *Node) TransferLeadership(ctx context.Context, number int, id string) er
 	return g.changes.transfer(ctx, id)
 }
 
+// BetweenSnapshots calls f while no snapshot is being taken or installed, and returns its error. Snapshots wait for f, so it must not
+// wait for a client or for another node. If ctx ends before f can begin, BetweenSnapshots returns that error.
+func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func() error) error {
+	g, err := n.group(number)
+	if err != nil {
+		return err
+	}
+	g.snapshotter.inProgress.Lock()
+	defer g.snapshotter.inProgress.Unlock()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return f()
+}
+
 // TakeSnapshot takes a snapshot of this node's state now.
 func (n *Node) TakeSnapshot(ctx context.Context, number int) error {
 	g, err := n.group(number)

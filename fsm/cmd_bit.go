@@ -18,7 +18,8 @@ func bitCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "setbit", Usage: "key offset value:integer", Group: "bitmap", Since: "2.2.0", Complexity: "O(1)",
 			Summary: "Set a bit of a string, and return its old value", Flags: w,
-			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: handler(setbitCommand)},
+			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: handler(setbitCommand),
+			Replicate: replicator(asIs)},
 		{Name: "getbit", Usage: "key offset", Group: "bitmap", Since: "2.2.0", Complexity: "O(1)",
 			Summary: "Return a bit of a string", Flags: r | command.Fast, Keys: read, Handler: handler(getbitCommand)},
 		{Name: "bitcount", Usage: "key index=[start end [BYTE | BIT]]", Group: "bitmap", Since: "2.6.0", Complexity: "O(N) for N bytes",
@@ -29,7 +30,7 @@ func bitCommands() []*command.Spec {
 		{Name: "bitop", Usage: "operation destkey key [key ...]", Group: "bitmap", Since: "2.6.0", Complexity: "O(N) for N bytes",
 			Summary: "Combine strings bit by bit with AND, OR, XOR or NOT, and store the result", Flags: w,
 			Keys:    command.Keys(command.KeyAt(2, command.OW|command.Update), command.KeyRange(3, -1, 1, command.RO|command.Access)),
-			Handler: handler(bitopCommand)},
+			Handler: handler(bitopCommand), Replicate: replicator(asIs)},
 	}
 }
 

@@ -14,7 +14,7 @@ func bitfieldCommands() []*command.Spec {
 				" | INCRBY encoding offset increment> [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>]" +
 				" <SET encoding offset value | INCRBY encoding offset increment> ...]]",
 			Summary: "Get, set or increment integers of any width in a string",
-			Keys:    command.BitfieldKey(), Handler: handler(bitfieldCommand)},
+			Keys:    command.BitfieldKey(), Handler: handler(bitfieldCommand), Replicate: replicator(asIs)},
 		{Name: "bitfield_ro", Usage: "key [GET encoding offset [GET encoding offset ...]]", Group: "bitmap", Since: "6.0.0",
 			Complexity: complexity, Summary: "Return integers of any width in a string", Flags: command.ReadOnly | command.Fast,
 			Keys: command.OneKey(command.RO | command.Access), Handler: handler(bitfieldroCommand)},

@@ -13,16 +13,20 @@ func counterCommands() []*command.Spec {
 	keys := command.OneKey(command.RW | command.Access | command.Update)
 	return []*command.Spec{
 		{Name: "incr", Usage: "key", Group: "string", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Increment an integer by 1; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(incrCommand)},
+			Summary: "Increment an integer by 1; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(incrCommand),
+			Replicate: replicator(asIs)},
 		{Name: "decr", Usage: "key", Group: "string", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Decrement an integer by 1; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(decrCommand)},
+			Summary: "Decrement an integer by 1; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(decrCommand),
+			Replicate: replicator(asIs)},
 		{Name: "incrby", Usage: "key increment", Group: "string", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Add to an integer; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(incrbyCommand)},
+			Summary: "Add to an integer; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(incrbyCommand),
+			Replicate: replicator(asIs)},
 		{Name: "decrby", Usage: "key decrement", Group: "string", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Subtract from an integer; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(decrbyCommand)},
+			Summary: "Subtract from an integer; a missing key counts as 0", Flags: flags, Keys: keys, Handler: handler(decrbyCommand),
+			Replicate: replicator(asIs)},
 		{Name: "incrbyfloat", Usage: "key increment:double", Group: "string", Since: "2.6.0", Complexity: "O(1)",
 			Summary: "Add to a floating-point number; a missing key counts as 0", Flags: flags, Keys: keys,
-			Handler: handler(incrbyfloatCommand)},
+			Handler: handler(incrbyfloatCommand), Replicate: replicator(asSet)},
 	}
 }
 

@@ -18,13 +18,15 @@ func databaseCommands() []*command.Spec {
 			Handler: handler(dbsizeCommand)},
 		{Name: "flushdb", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
 			Summary: "Delete all keys of the database", Flags: command.Write,
-			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushdbCommand)},
+			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushdbCommand),
+			Replicate: replicator(asIs)},
 		{Name: "flushall", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
 			Summary: "Delete all keys of all databases", Flags: command.Write,
-			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushallCommand)},
+			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushallCommand),
+			Replicate: replicator(asIs)},
 		{Name: "swapdb", Usage: "index1 index2", Group: "server", Since: "4.0.0", Complexity: "O(1)",
 			Summary: "Swap two databases", Flags: command.Write | command.Fast,
-			Categories: command.CatKeyspace | command.CatDangerous, Handler: handler(swapdbCommand)},
+			Categories: command.CatKeyspace | command.CatDangerous, Handler: handler(swapdbCommand), Replicate: replicator(asIs)},
 	}
 }
 
@@ -48,6 +50,9 @@ func (ctx *commandContext) flush(from, to int) {
 		ctx.flushOne(i)
 	}
 	ctx.flushed()
+	if ctx.changes == 0 {
+		asIs(ctx) // as Redis does: somebody may have written to a replica
+	}
 	ctx.out.Status("OK")
 }
 
@@ -67,6 +72,9 @@ func (ctx *commandContext) flushOne(number int) {
 	ctx.changes += uint64(keys)
 	ctx.machine.databaseReplaced(number, nil)
 	st.recent.DatabaseFlushed(st.index, number)
+	if st.replicating() {
+		ctx.machine.unsent.flushed = append(ctx.machine.unsent.flushed, number)
+	}
 	ctx.machine.lazyFreed += uint64(keys)
 	st.databases[number] = st.newDatabase()
 	ctx.machine.reportAdded()

@@ -30,7 +30,7 @@ func geoCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "geoadd", Usage: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]", Group: g, Since: since,
 			Complexity: "O(log N) for each member, of N", Summary: "Add members with a longitude and latitude",
-			Flags: w, Keys: command.OneKey(command.RW | command.Update), Handler: handler(geoaddCommand)},
+			Flags: w, Keys: command.OneKey(command.RW | command.Update), Handler: handler(geoaddCommand), Replicate: replicator(asIs)},
 		{Name: "geodist", Usage: "key member1 member2 [M | KM | FT | MI]", Group: g, Since: since, Complexity: "O(1)",
 			Summary: "Return the distance between two members", Flags: r, Keys: read, Handler: handler(geodistCommand)},
 		{Name: "geohash", Usage: "key [member [member ...]]", Group: g, Since: since, Complexity: "O(N) for N members asked for",

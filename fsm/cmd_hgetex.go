@@ -21,14 +21,16 @@ func hgetexCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "hgetdel", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
 			Summary: "Return the values of fields, and delete the fields", Flags: w,
-			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: handler(hgetdelCommand)},
+			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: handler(hgetdelCommand),
+			Replicate: replicator(asFieldDeadlines)},
 		{Name: "hgetex", Usage: "key expiration=[" + times + " | PERSIST]" + namedFields, Group: family, Since: since, Complexity: cost,
 			Summary: "Return the values of fields, and set or remove their expiration times", Flags: w,
-			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: handler(hgetexCommand)},
+			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: handler(hgetexCommand),
+			Replicate: replicator(asFieldDeadlines)},
 		{Name: "hsetex", Usage: "key condition=[FNX | FXX] expiration=[" + times + " | KEEPTTL] fields=FIELDS numfields field value [field value ...]",
 			Group: family, Since: since, Complexity: cost,
 			Summary: "Set fields of a hash with an expiration time, optionally only if all of them exist, or none", Flags: w | command.DenyOOM,
-			Keys: command.OneKey(command.RW | command.Update), Handler: handler(hsetexCommand)},
+			Keys: command.OneKey(command.RW | command.Update), Handler: handler(hsetexCommand), Replicate: replicator(asFields)},
 	}
 }
 

@@ -11,14 +11,14 @@ func hllCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "pfadd", Usage: "key [element [element ...]]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1) for each element",
 			Summary: "Add elements to a HyperLogLog", Flags: w | command.Fast,
-			Keys: command.OneKey(command.RW | command.Insert), Handler: handler(pfaddCommand)},
+			Keys: command.OneKey(command.RW | command.Insert), Handler: handler(pfaddCommand), Replicate: replicator(asIs)},
 		{Name: "pfcount", Usage: "key [key ...]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1) for a key, O(N) for N of them",
 			Summary: "Return the approximate number of distinct elements in one or several HyperLogLogs", Flags: command.ReadOnly | command.MayReplicate,
 			Keys:    withNote(command.KeyRange(1, -1, 1, command.RW|command.Access), "RW because the count of a single key is kept in its value"),
-			Handler: handler(pfcountCommand),
+			Handler: handler(pfcountCommand), Replicate: replicator(asIs),
 			Differs: "Only the leader caches the count in the value of the key, as Redis does."},
 		{Name: "pfmerge", Usage: "destkey [sourcekey [sourcekey ...]]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(N) for N keys",
-			Summary: "Merge HyperLogLogs into one", Flags: w, Handler: handler(pfmergeCommand),
+			Summary: "Merge HyperLogLogs into one", Flags: w, Handler: handler(pfmergeCommand), Replicate: replicator(asIs),
 			Keys: command.Keys(command.OneKey(command.RW|command.Access|command.Insert),
 				command.KeyRange(2, -1, 1, command.RO|command.Access))},
 		{Name: "pfdebug", Usage: "subcommand key", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1)",
@@ -108,6 +108,7 @@ func pfaddCommand(ctx *commandContext) {
 		var err error
 		if b, changed, err = hll.Add(b, element, ctx.state.parameters.hllSparse); err != nil {
 			ctx.putSketch(key, ref, b)
+			ctx.machine.changedForReplicas(ctx.number, key)
 			ctx.out.Error(errSketch)
 			return
 		}

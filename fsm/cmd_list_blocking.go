@@ -18,21 +18,21 @@ func listBlockingCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "blpop", Usage: "key [key ...] timeout", Group: "list", Since: "2.0.0", Complexity: each,
 			Summary: "Remove and return the first element of the first list that exists; wait if there is none", Flags: own,
-			Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(blpopCommand)},
+			Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(blpopCommand), Replicate: asPop("LPOP")},
 		{Name: "brpop", Usage: "key [key ...] timeout", Group: "list", Since: "2.0.0", Complexity: each,
 			Summary: "Remove and return the last element of the first list that exists; wait if there is none", Flags: own,
-			Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(brpopCommand)},
+			Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(brpopCommand), Replicate: asPop("RPOP")},
 		{Name: "blmove", Usage: "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT> timeout", Group: "list",
 			Since: "6.2.0", Complexity: "O(1)", Summary: "Move an element from one end of a list to one end of another, and return it; wait if there is none",
-			Flags: adds, Keys: move, Handler: handler(blmoveCommand)},
+			Flags: adds, Keys: move, Handler: handler(blmoveCommand), Replicate: withoutTimeout("LMOVE")},
 		{Name: "brpoplpush", Usage: "source destination timeout", Group: "list", Since: "2.2.0", Complexity: "O(1)",
 			Deprecated: "6.2.0", ReplacedBy: "`BLMOVE` with the `RIGHT` and `LEFT` arguments",
 			Summary: "Move the last element of a list to the head of another, and return it; wait if there is none", Flags: adds,
-			Keys: move, Handler: handler(brpoplpushCommand)},
+			Keys: move, Handler: handler(brpoplpushCommand), Replicate: withoutTimeout("RPOPLPUSH")},
 		{Name: "blmpop", Usage: "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", Group: "list", Since: "7.0.0",
 			Complexity: "O(N+M) where N is the number of provided keys and M is the number of elements returned.",
 			Summary:    "Remove and return elements of the first list that exists; wait if there is none", Flags: w,
-			Keys: command.KeyNum(2, pop), Handler: handler(blmpopCommand)},
+			Keys: command.KeyNum(2, pop), Handler: handler(blmpopCommand), Replicate: replicator(asMultiPop)},
 	}
 }
 

@@ -31,9 +31,15 @@ func pubsubCommands() []*command.Spec {
 // same everywhere.
 const publicationsPerEntry = 500
 
-func publishCommand(ctx *commandContext) { ctx.publish(false) }
+func publishCommand(ctx *commandContext) {
+	ctx.publish(false)
+	asIs(ctx)
+}
 
-func spublishCommand(ctx *commandContext) { ctx.publish(true) }
+func spublishCommand(ctx *commandContext) {
+	ctx.publish(true)
+	onlySince70(ctx)
+}
 
 // publish answers with the number of subscribers that receive the message. In a script it answers with 0, because a script must have
 // the same result on all nodes, and each node knows only approximately how many subscribers the others have.

@@ -24,18 +24,20 @@ func setAlgebraCommands() []*command.Spec {
 			Summary: "Return the intersection of sets", Flags: r, Keys: all, Handler: handler(sinterCommand)},
 		{Name: "sinterstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: product,
 			Summary: "Store the intersection of sets", Flags: w,
-			Keys: command.Keys(command.OneKey(command.RW|command.Update), rest), Handler: handler(sinterstoreCommand)},
+			Keys: command.Keys(command.OneKey(command.RW|command.Update), rest), Handler: handler(sinterstoreCommand),
+			Replicate: replicator(asIs)},
 		{Name: "sintercard", Usage: "numkeys key [key ...] [LIMIT limit]", Group: "set", Since: "7.0.0", Complexity: product,
 			Summary: "Return the size of the intersection of sets, up to a limit", Flags: r,
 			Keys: command.KeyNum(1, command.RO|command.Access), Handler: handler(sintercardCommand)},
 		{Name: "sunion", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum, Tips: order,
 			Summary: "Return the union of sets", Flags: r, Keys: all, Handler: handler(sunionCommand)},
 		{Name: "sunionstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum,
-			Summary: "Store the union of sets", Flags: w, Keys: store, Handler: handler(sunionstoreCommand)},
+			Summary: "Store the union of sets", Flags: w, Keys: store, Handler: handler(sunionstoreCommand), Replicate: replicator(asIs)},
 		{Name: "sdiff", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum, Tips: order,
 			Summary: "Return the members of a set that are in none of the others", Flags: r, Keys: all, Handler: handler(sdiffCommand)},
 		{Name: "sdiffstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum,
-			Summary: "Store the members of a set that are in none of the others", Flags: w, Keys: store, Handler: handler(sdiffstoreCommand)},
+			Summary: "Store the members of a set that are in none of the others", Flags: w, Keys: store, Handler: handler(sdiffstoreCommand),
+			Replicate: replicator(asIs)},
 	}
 }
 

@@ -32,6 +32,7 @@ func (ctx *commandContext) popMember() {
 	ctx.spend(workNth(s.Len()))
 	v := s.Nth(ctx.random.IntN(s.Len()))
 	ctx.out.Bulk(ctx.long(v.Bytes(ctx.digits[:])))
+	ctx.sendRemoved(key, v)
 	s.Remove(v)
 	ctx.popped(key, s, ref, 1)
 }
@@ -78,6 +79,7 @@ func (ctx *commandContext) popMembers() {
 	for _, v := range picked {
 		s.Remove(v)
 	}
+	ctx.sendRemoved(key, picked...)
 	at := ref.Deadline()
 	ctx.popped(key, s, ref, n)
 	if s.Large() != nil && s.Len() > 0 && s.Len()*spopRebuildRatio <= n {

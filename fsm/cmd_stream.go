@@ -23,9 +23,10 @@ func streamCommands() []*command.Spec {
 			Usage: "key [NOMKSTREAM] trim=[<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> " +
 				"field value [field value ...]",
 			Summary: "Add an entry to a stream", Flags: w | command.DenyOOM | f, Keys: update,
-			Tips: []string{"nondeterministic_output"}, Handler: handler(xaddCommand)},
+			Tips: []string{"nondeterministic_output"}, Handler: handler(xaddCommand), Replicate: replicator(byHandler)},
 		{Name: "xdel", Usage: "key id [id ...]", Group: "stream", Since: "5.0.0", Complexity: "O(1) for each entry",
-			Summary: "Remove entries from a stream", Flags: w | f, Keys: remove, Handler: handler(xdelCommand)},
+			Summary: "Remove entries from a stream", Flags: w | f, Keys: remove, Handler: handler(xdelCommand),
+			Replicate: replicator(asIs)},
 		{Name: "xlen", Usage: "key", Group: "stream", Since: "5.0.0", Complexity: "O(1)",
 			Summary: "Return the number of entries of a stream", Flags: r | f, Keys: command.OneKey(command.RO),
 			Handler: handler(xlenCommand)},
@@ -37,12 +38,13 @@ func streamCommands() []*command.Spec {
 			Flags: r, Keys: read, Handler: handler(xrevrangeCommand)},
 		{Name: "xsetid", Usage: "key last-id [ENTRIESADDED entries_added] [MAXDELETEDID max_deleted_entry_id]", Group: "stream",
 			Since: "5.0.0", Complexity: "O(1)", Summary: "Set the last ID of a stream, and its counters",
-			Flags: w | command.DenyOOM | f, Keys: update, Handler: handler(xsetidCommand),
+			Flags: w | command.DenyOOM | f, Keys: update, Handler: handler(xsetidCommand), Replicate: replicator(asLastID),
 			Differs: "Of a stream without entries it drops what is left of trimmed ones behind the id. Redis keeps that: " +
 				"what is added next may come out of order there, and some of it to no reader of a group."},
 		{Name: "xtrim", Usage: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", Group: "stream", Since: "5.0.0",
 			Complexity: "O(N) for N entries that are removed", Summary: "Remove entries from the beginning of a stream",
-			Flags: w, Keys: remove, Tips: []string{"nondeterministic_output"}, Handler: handler(xtrimCommand)},
+			Flags: w, Keys: remove, Tips: []string{"nondeterministic_output"}, Handler: handler(xtrimCommand),
+			Replicate: replicator(asTrim)},
 	}
 }
 

@@ -84,9 +84,11 @@ func (ctx *commandContext) addEntry(key []byte, old *stream.Stream, o *addOption
 	}
 	ctx.touched(key)
 	ctx.event(EventStream, "xadd", key)
-	if o.trims && s.Trim(ctx.db.Memory(), o.trim) > 0 {
+	trimmed := o.trims && s.Trim(ctx.db.Memory(), o.trim) > 0
+	if trimmed {
 		ctx.event(EventStream, "xtrim", key)
 	}
+	ctx.sendAdded(key, s, pairs, trimmed)
 	ctx.streamID(id)
 }
 

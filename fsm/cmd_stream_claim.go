@@ -16,11 +16,11 @@ func streamClaimCommands() []*command.Spec {
 			Usage: "key group consumer min-idle-time:string id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] " +
 				"[FORCE] [JUSTID] [LASTID id]",
 			Summary: "Change the owner of pending entries", Flags: flags, Tips: tips,
-			Keys: command.OneKey(command.RW | command.Update), Handler: handler(xclaimCommand)},
+			Keys: command.OneKey(command.RW | command.Update), Handler: handler(xclaimCommand), Replicate: replicator(byHandler)},
 		{Name: "xautoclaim", Usage: "key group consumer min-idle-time:string start:string [COUNT count] [JUSTID]", Group: "stream",
 			Since: "6.2.0", Complexity: "O(log(N)) for each entry looked at of N that are pending",
 			Summary: "Change the owner of entries that have been pending for some time", Flags: flags, Tips: tips,
-			Keys: command.OneKey(command.RW | command.Delete), Handler: handler(xautoclaimCommand),
+			Keys: command.OneKey(command.RW | command.Delete), Handler: handler(xautoclaimCommand), Replicate: replicator(byHandler),
 			Differs: "A large count needs no memory. Redis allocates memory for it, and can reply `ERR Insufficient memory, …`."},
 	}
 }
@@ -66,6 +66,7 @@ func (ctx *commandContext) claimOne(c *claim, id stream.ID) (gone bool) {
 	switch {
 	case !there && pending:
 		c.group.Ack(ctx.db.Memory(), id)
+		ctx.send("XACK", c.key, ctx.args[2], stream.AppendID(ctx.digits[:0], id))
 		ctx.countChange()
 		return true
 	case !there || !pending && !c.force:
@@ -86,6 +87,7 @@ func (ctx *commandContext) claimOne(c *claim, id stream.ID) (gone bool) {
 		p.DeliveryCount++
 	}
 	c.group.Assign(ctx.db.Memory(), c.member, p)
+	ctx.sendPending(c.key, ctx.args[2], c.name, p)
 	c.claimed = append(c.claimed, e)
 	ctx.countChange()
 	return false
@@ -144,6 +146,7 @@ func xclaimCommand(ctx *commandContext) {
 	moved, before := last.Compare(c.group.LastID) > 0, ctx.changes
 	if moved {
 		c.group.LastID = last
+		ctx.sendGroupPosition(c.key, ctx.args[2], c.group)
 	}
 	for _, id := range ids {
 		ctx.claimOne(&c, id)

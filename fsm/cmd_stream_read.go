@@ -20,7 +20,7 @@ func streamReadCommands() []*command.Spec {
 			Usage: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
 			Flags: command.Write | command.Blocking, Keys: command.StreamKeys(4, command.RO|command.Access),
 			Summary: "Return entries of streams to a consumer of a group: new ones, or those that are pending for it",
-			Handler: handler(xreadgroupCommand)},
+			Handler: handler(xreadgroupCommand), Replicate: replicator(byHandler)},
 	}
 }
 
@@ -148,6 +148,7 @@ func (ctx *commandContext) groupConsumer(key []byte, s *stream.Stream, group, co
 	c, created := g.EnsureConsumer(ctx.db.Memory(), consumer, ctx.now)
 	if created {
 		ctx.countChange()
+		ctx.send("XGROUP", []byte("CREATECONSUMER"), key, group, consumer)
 		ctx.event(EventStream, "xgroup-createconsumer", key)
 	}
 	return g, c
@@ -161,11 +162,14 @@ func (ctx *commandContext) deliver(q *streamReader, key []byte, s *stream.Stream
 	s.Range(from, stream.MaxID(), false, func(e *stream.Entry) bool {
 		s.Advance(g, e.ID)
 		if !q.noack {
-			g.Assign(ctx.db.Memory(), c, stream.Pending{ID: e.ID, DeliveryTime: ctx.now, DeliveryCount: 1})
+			p := stream.Pending{ID: e.ID, DeliveryTime: ctx.now, DeliveryCount: 1}
+			g.Assign(ctx.db.Memory(), c, p)
+			ctx.sendPending(key, q.group, q.consumer, p)
 		}
 		items = append(items, delivery{Entry: *e})
 		return q.count == 0 || int64(len(items)) < q.count
 	})
+	ctx.sendGroupPosition(key, q.group, g)
 	return items
 }
 
@@ -187,6 +191,7 @@ func (ctx *commandContext) deliverAgain(q *streamReader, key []byte, s *stream.S
 			p.DeliveryTime = ctx.now
 			p.DeliveryCount++
 			g.Assign(ctx.db.Memory(), c, p)
+			ctx.sendPending(key, q.group, q.consumer, p)
 		}
 	}
 	return items

@@ -15,14 +15,14 @@ func zpopCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "zpopmin", Usage: "key [count]", Group: "sorted-set", Since: "5.0.0", Complexity: "O(M log N) for M members of N",
 			Summary: "Remove and return the members with the lowest scores", Flags: w | command.Fast,
-			Keys: command.OneKey(pop), Handler: handler(zpopminCommand)},
+			Keys: command.OneKey(pop), Handler: handler(zpopminCommand), Replicate: replicator(asIs)},
 		{Name: "zpopmax", Usage: "key [count]", Group: "sorted-set", Since: "5.0.0", Complexity: "O(M log N) for M members of N",
 			Summary: "Remove and return the members with the highest scores", Flags: w | command.Fast,
-			Keys: command.OneKey(pop), Handler: handler(zpopmaxCommand)},
+			Keys: command.OneKey(pop), Handler: handler(zpopmaxCommand), Replicate: replicator(asIs)},
 		{Name: "zmpop", Usage: "numkeys key [key ...] <MIN | MAX> [COUNT count]", Group: "sorted-set", Since: "7.0.0",
 			Complexity: "O(K + M log N) for K keys and M members of N",
 			Summary:    "Remove and return the members with the lowest or highest scores of the first sorted set that exists", Flags: w,
-			Keys: command.KeyNum(1, pop), Handler: handler(zmpopCommand)},
+			Keys: command.KeyNum(1, pop), Handler: handler(zmpopCommand), Replicate: replicator(asMultiPop)},
 	}
 }
 

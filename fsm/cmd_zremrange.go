@@ -17,13 +17,14 @@ func zremrangeCommands() []*command.Spec {
 			Summary: "Count the members in a lexicographic range, if all scores are equal", Flags: f, Keys: read,
 			Differs: unequalScores, Handler: handler(zlexcountCommand)},
 		{Name: "zremrangebyrank", Usage: "key start stop", Group: g, Since: "2.0.0", Complexity: some,
-			Summary: "Remove a range of members by rank", Flags: command.Write, Keys: remove, Handler: handler(zremrangebyrankCommand)},
+			Summary: "Remove a range of members by rank", Flags: command.Write, Keys: remove, Handler: handler(zremrangebyrankCommand),
+			Replicate: replicator(byHandler)},
 		{Name: "zremrangebyscore", Usage: "key min:double max:double", Group: g, Since: "1.2.0", Complexity: some,
 			Summary: "Remove the members with scores in a range", Flags: command.Write, Keys: remove,
-			Handler: handler(zremrangebyscoreCommand)},
+			Handler: handler(zremrangebyscoreCommand), Replicate: replicator(byHandler)},
 		{Name: "zremrangebylex", Usage: "key min max", Group: g, Since: "2.8.9", Complexity: some, Flags: command.Write, Keys: remove,
 			Summary: "Remove the members in a lexicographic range, if all scores are equal",
-			Differs: unequalScores, Handler: handler(zremrangebylexCommand)},
+			Differs: unequalScores, Handler: handler(zremrangebylexCommand), Replicate: replicator(byHandler)},
 	}
 }
 
@@ -69,5 +70,6 @@ func (ctx *commandContext) zremrange(q zrange, event string) {
 	}
 	ctx.spendElements(ref, to-from, z.Len(), workFind)
 	z.DeleteRange(from, to)
+	ctx.sendRemovedRanks(key, from, to)
 	ctx.zremoved(key, z, ref, to-from, event)
 }

@@ -12,15 +12,17 @@ func zsetBlockingCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "bzpopmin", Usage: "key [key ...] timeout", Group: "sorted-set", Since: "5.0.0", Complexity: one,
 			Summary: "Remove and return the member with the lowest score of the first sorted set that exists; wait if there is none",
-			Flags:   w | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(bzpopminCommand)},
+			Flags:   w | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(bzpopminCommand),
+			Replicate: asPop("ZPOPMIN")},
 		{Name: "bzpopmax", Usage: "key [key ...] timeout", Group: "sorted-set", Since: "5.0.0", Complexity: one,
 			Summary: "Remove and return the member with the highest score of the first sorted set that exists; wait if there is none",
-			Flags:   w | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(bzpopmaxCommand)},
+			Flags:   w | command.NoScript | command.Fast, Keys: command.KeyRange(1, -2, 1, pop), Handler: handler(bzpopmaxCommand),
+			Replicate: asPop("ZPOPMAX")},
 		{Name: "bzmpop", Usage: "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]", Group: "sorted-set", Since: "7.0.0",
 			Complexity: "O(K) + O(N*log(M)) where K is the number of provided keys, N being the number of elements in the sorted set, " +
 				"and M being the number of elements popped.",
 			Summary: "Remove and return members of the first sorted set that exists; wait if there is none", Flags: w,
-			Keys: command.KeyNum(2, pop), Handler: handler(bzmpopCommand)},
+			Keys: command.KeyNum(2, pop), Handler: handler(bzmpopCommand), Replicate: replicator(asMultiPop)},
 	}
 }
 

@@ -48,6 +48,7 @@ func Commands() []*command.Spec {
 		pubsubCommands(),
 		internalCommands(),
 		levelCommands(),
+		replicationCommands(),
 		refusalCommands(),
 		userCommands(),
 		evictCommands(),

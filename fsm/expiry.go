@@ -24,7 +24,10 @@ func (m *Machine) expire() {
 	}
 	left := expirePerEntry
 	for i, db := range m.state.databases {
-		left -= db.Expire(now, left, func(key []byte) { m.expiring(i, key) })
+		left -= db.Expire(now, left, func(key []byte) {
+			m.expiring(i, key)
+			m.state.replication.EndItem()
+		})
 	}
 	if left <= 0 {
 		m.capped.Add(1)
@@ -36,6 +39,7 @@ func (m *Machine) expire() {
 // on it.
 func (m *Machine) expiring(db int, key []byte) {
 	m.state.expired++
+	m.state.replication.Command(db, "DEL", key)
 	m.state.recent.KeyExpired(m.state.index, m.state.seed, db, key)
 	if m.tracker != nil {
 		m.tracker.Changed(nil, key)
@@ -52,8 +56,9 @@ func (m *Machine) expiring(db int, key []byte) {
 // expireFields deletes fields of hashes that have expired, at most limit of them. The next entry continues.
 func (m *Machine) expireFields(limit int) {
 	for i, db := range m.state.databases {
-		limit -= db.ExpireFields(m.state.clock, limit, func(key []byte, deleted bool) {
+		limit -= db.ExpireFields(m.state.clock, limit, func(key []byte, fields [][]byte, deleted bool) {
 			m.changed(i, key)
+			m.sendExpiredFields(i, key, fields)
 			m.event(EventHash, "hexpired", i, key)
 			if deleted {
 				m.event(EventGeneric, "del", i, key)

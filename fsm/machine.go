@@ -46,6 +46,7 @@ type Machine struct {
 	inner    commandContext  // for items that are arguments of other items, and for blocking commands that are served
 	foreign  commandContext  // for commands of another server
 	shortage shortage        // what the leader was short of when it proposed the present item
+	unsent   unsent          // what the present command has changed, for replicas
 	author   *logitem.Origin // the client whose command runs, nil if the tracker need not know
 
 	// Hooks and clients of this node. They are not replicated.
@@ -62,6 +63,7 @@ type Machine struct {
 	watchers       watch.Watchers
 	waiters        waiters
 	tails          tails
+	replicas       replicas
 
 	// Copies of the state, which are read without the lock. See publish.
 	clock      atomic.Int64
@@ -176,6 +178,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		m.worked += m.writer.budget
 		m.apply(&m.writer, item, itemSeed(seed, i), out)
 		m.worked -= m.writer.budget
+		m.state.replication.EndItem()
 		m.timing.lap(out)
 		m.serveReady()
 	}
@@ -207,7 +210,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	ctx.begin(m.state, Call{Spec: spec, DB: h.DB, Args: args, Out: out}, seed)
 	ctx.writing, ctx.machine, ctx.item = true, m, item
 	m.reportAdded()
-	ended = ctx.handle(spec.Handler.(handler), len(item))
+	ended = ctx.handleAndReplicate(spec.Handler.(handler), len(item))
 	ctx.updateStreamSizes()
 	m.changes.Add(ctx.changes)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
@@ -231,6 +234,7 @@ func (ctx *commandContext) applyInner(item []byte, seed uint64, out reply.Sink, 
 func (m *Machine) applyReady(item []byte, out reply.Sink, key []byte) bool {
 	m.inner.origin, m.inner.ready, m.inner.served = nil, key, false
 	ended := m.apply(&m.inner, item, itemSeed(m.state.seed, int(m.state.index)), out)
+	m.state.replication.EndItem()
 	return m.inner.served || !ended
 }
 
@@ -294,6 +298,7 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 // commands, and clients of this node.
 func (m *Machine) changed(db int, key []byte) {
 	m.state.recent.KeyChanged(m.state.index, m.state.seed, db, key)
+	m.changedForReplicas(db, key)
 	if m.tracker != nil {
 		m.tracker.Changed(m.author, key)
 	}
@@ -317,8 +322,9 @@ func (m *Machine) Advance(index, term uint64) {
 	m.publish()
 }
 
-// publish updates the atomic copies of the state, which are read without the lock.
+// publish updates the atomic copies of the state, which are read without the lock, and passes on the replication stream.
 func (m *Machine) publish() {
+	m.sendReplication()
 	m.clock.Store(m.state.clock)
 	m.due.Store(m.state.nextDue())
 	m.level.Store(m.state.level)

@@ -49,6 +49,9 @@ const (
 	paramLuaMemory     = "lua-max-memory"
 	paramStreamBytes   = "stream-node-max-bytes"
 	paramStreamEntries = "stream-node-max-entries"
+	paramPingPeriod    = "repl-ping-replica-period"
+	paramBacklogTTL    = "repl-backlog-ttl"
+	paramReplVersion   = "repl-redis-version"
 )
 
 // notSet is in the place of a value that the cluster does not have; see parameter.OwnFirst. No such parameter accepts this text.
@@ -87,6 +90,12 @@ func Parameters() []*parameter.Spec {
 			Help: "followers that the leader needs contact with, or it refuses writes; 0 for none. A majority of the voters has every write in any case"},
 		{Name: ParamMaxLag, Aliases: []string{"min-slaves-max-lag"}, Kind: parameter.Int, Default: "10", Max: most32,
 			Help: "seconds since its last contact within which a follower counts for min-replicas-to-write; 0 to disable min-replicas-to-write"},
+		{Name: paramPingPeriod, Aliases: []string{"repl-ping-slave-period"}, Kind: parameter.Int, Default: "10", Min: 1, Max: most32,
+			Level: levelMigration, Help: "seconds between two PINGs to replicas that are Redis servers"},
+		{Name: paramBacklogTTL, Kind: parameter.Int, Default: "3600", Max: most32, Level: levelMigration,
+			Help: "seconds for which a replica that is a Redis server can come back without a full sync, if it was the last; 0 for no limit"},
+		{Name: paramReplVersion, Kind: parameter.Enum, Default: "7.0", Values: []string{"6.2", "7.0", "7.4"}, Level: levelMigration,
+			Help: "oldest version of the replicas that are Redis servers; they get only commands that it has"},
 		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: levelFailover, Usage: "letters",
 			Help: "keyspace events that are published to subscribers, in Redis' letters: K and E for the channels, and classes such as A for nearly all; empty for none"},
 		{Name: paramHashEntries, Aliases: []string{"hash-max-ziplist-entries"}, Kind: parameter.Int, Default: "512", Max: most,
@@ -151,7 +160,14 @@ type parameters struct {
 	tenacity     int
 	minReplicas  int
 	maxLag       int64 // seconds
+
+	// For replicas that are Redis servers.
+	pingPeriod, backlogTTL int64 // seconds
+	replicaVersion         int   // such as redis70
 }
+
+// replicasKnowFieldDeadlines reports whether the deadlines of hash fields are sent to replicas.
+func (p *parameters) replicasKnowFieldDeadlines() bool { return p.replicaVersion >= redis74 }
 
 // Setting is the name and the value of a parameter.
 type Setting struct{ Name, Value string }
@@ -221,6 +237,12 @@ func (p *parameters) derive() {
 			p.minReplicas = int(n)
 		case ParamMaxLag:
 			p.maxLag = n
+		case paramPingPeriod:
+			p.pingPeriod = n
+		case paramBacklogTTL:
+			p.backlogTTL = n
+		case paramReplVersion:
+			p.replicaVersion = parseRedisVersion(p.values[i])
 		case paramIntset:
 			p.limits.Intset = int(n)
 		case paramListFill:

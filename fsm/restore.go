@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/replication"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -51,6 +52,8 @@ const (
 	auxLibrary   = "redraft-library"
 	auxUpload    = "redraft-upload"
 	auxPart      = "redraft-part"
+
+	auxReplication = "redraft-replication"
 )
 
 // Restore replaces the state by that of a snapshot. If it returns an error nothing has changed.
@@ -173,6 +176,8 @@ func (st *state) readAux(name, text string) (err error) {
 		index, st.digest.hex, _ = strings.Cut(text, " ")
 		text = index
 		st.digest.index = number()
+	case auxReplication:
+		st.replication, err = replication.Decode(text)
 	case auxWaiting:
 		return st.readWaiting(text)
 	case auxRecent:

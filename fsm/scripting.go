@@ -162,7 +162,7 @@ func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandRe
 	ctx.budget, ctx.retries, ctx.again = h.callWork(out), h.ctx.retries, false
 	before := ctx.budget
 	if do, ok := spec.Handler.(handler); ok {
-		ctx.handle(do, 0)
+		ctx.handleAndReplicate(do, 0)
 	} else if do, ok := spec.InScript.(func(*scripting, *commandContext)); ok {
 		do(h, ctx)
 	} else {

@@ -4,6 +4,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/replication"
 	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/fsm/upload"
 	"github.com/redraftdb/redraft/fsm/watch"
@@ -29,7 +30,8 @@ type state struct {
 	blocked     *blocked.Commands
 	scripts     scripts.Cache
 	functions   *scripts.Libraries
-	uploads     upload.Set // items that come in parts; see parts.go
+	uploads     upload.Set         // items that come in parts; see parts.go
+	replication replication.Stream // for replicas that are Redis servers
 
 	foreign bool // a command of another server is running (foreign.go); not replicated
 
@@ -73,6 +75,7 @@ func (st *state) begin(index uint64, stamp int64, seed uint64) {
 	st.index = index
 	st.clock = max(st.clock, stamp)
 	st.updateAccessTime()
+	st.stopUnusedReplication()
 	if st.seed == 0 {
 		st.reseed(seed | 1)
 	}
@@ -120,7 +123,14 @@ func (st *state) keys() (n uint64) {
 
 // freeze returns a view of the whole state.
 func (st *state) freeze() *view {
-	v := &view{aux: st.aux(), recent: st.recent.Clone(), functions: st.functions}
+	v := st.freezeData()
+	v.aux, v.recent = st.aux(), st.recent.Clone()
+	return v
+}
+
+// freezeData returns a view of the keys and the functions.
+func (st *state) freezeData() *view {
+	v := &view{functions: st.functions}
 	for i, db := range st.databases {
 		if db.Len() > 0 {
 			v.databases = append(v.databases, numberedView{i, db.Freeze()})

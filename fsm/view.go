@@ -38,14 +38,22 @@ func (v *view) write(w io.Writer) error {
 		out.Aux(kv[0], []byte(kv[1]))
 	}
 	out.Aux(auxRecent, v.recent.Append(nil))
+	v.writeFunctions(out)
+	v.writeKeys(out)
+	return out.Close()
+}
+
+func (v *view) writeFunctions(out *snapshot.Writer) {
 	for _, source := range v.functions.Sources() {
 		out.Function([]byte(source))
 	}
+}
+
+func (v *view) writeKeys(out *snapshot.Writer) {
 	for _, db := range v.databases {
 		out.SelectDB(db.number)
 		db.Write(out)
 	}
-	return out.Close()
 }
 
 // aux returns the parts of the state that are not part of the RDB format, as auxiliary fields, which Redis ignores.
@@ -65,6 +73,9 @@ func (st *state) aux() [][2]string {
 	}
 	if st.level > 0 {
 		out = append(out, [2]string{auxLevel, num(st.level)})
+	}
+	if text := st.replication.Encode(); text != "" {
+		out = append(out, [2]string{auxReplication, text})
 	}
 	for _, name := range st.skipped {
 		out = append(out, [2]string{auxSkipped, name})

@@ -64,6 +64,9 @@ type Cluster interface {
 	// AskMembers updates what a follower knows of the other nodes. It returns when all have answered, or ctx ends. The leader asks
 	// them all the time, so there it does nothing.
 	AskMembers(ctx context.Context, group int)
+	// BetweenSnapshots calls f while no snapshot is being taken or installed, so that f can take a view of the machine. Snapshots
+	// wait for f.
+	BetweenSnapshots(ctx context.Context, group int, f func() error) error
 	// The following methods administer a group. Only its leader can, except for TakeSnapshot.
 	AddMember(ctx context.Context, group int, id, addr string) error
 	RemoveMember(ctx context.Context, group int, id string) error

@@ -215,6 +215,12 @@ func (f *fakeCluster) TakeSnapshot(context.Context, int) error {
 	return f.administer("snapshot")
 }
 
+func (f *fakeCluster) BetweenSnapshots(_ context.Context, _ int, do func() error) error {
+	f.snapshots.Lock()
+	defer f.snapshots.Unlock()
+	return do()
+}
+
 // fakeError is an error of the cluster. If no field is set, it says that the node is not the leader.
 type fakeError struct{ unknown, queueFull, tooLarge bool }
 

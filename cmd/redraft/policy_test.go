@@ -87,6 +87,7 @@ func allowedImports() map[string][]string {
 		"fsm/value/stream":          {"fsm/value", "fsm/value/listpack", "fsm/value/number", "snapshot"},
 		"fsm/keyspace":              {"fsm/value", "fsm/value/*", "fsm/table", "fsm/arena", "fsm/command", "snapshot"},
 		"fsm/eviction":              {"fsm/keyspace", "fsm/random"},
+		"fsm/replication":           nil,
 		"fsm/random":                nil,
 		"fsm/lua":                   {"fsm/lua/clib", "fsm/reply", "fsm/elementary"},
 		"fsm/lua/clib":              nil,

@@ -101,6 +101,10 @@ type Spec struct {
 	// Handler runs the command. It is a function type of the declaring package, and only that package uses it.
 	Handler any
 
+	// Replicate sends the command to replicas that are Redis servers, after it has changed something. If it is nil,
+	// they get the new values of the keys that it has changed. It is a function type of the declaring package.
+	Replicate any
+
 	// InScript runs the command when a script calls it, if Handler does not belong to the package that runs
 	// scripts. It is a function type of that package, or nil if scripts cannot call the command.
 	InScript any

@@ -99,7 +99,7 @@ func TestMove(t *testing.T) {
 		t.Errorf("got digest %x after the move, want %x", after, before)
 	}
 	for db.Len() > 0 {
-		if n := db.ExpireFields(10_000, 1000, func([]byte, bool) {}); n == 0 {
+		if n := db.ExpireFields(10_000, 1000, func([]byte, [][]byte, bool) {}); n == 0 {
 			t.Fatalf("no field expires, but there are still %d keys", db.Len())
 		}
 		check(t, db)

@@ -87,9 +87,9 @@ func (db *Database) fieldDueAfter(now int64) (at int64) {
 }
 
 // ExpireFields deletes fields of hashes that have expired at the time now, at most limit of them, hash by hash. It calls
-// changed with the key of each hash, and whether that is deleted because no field is left. It returns the number of
-// fields.
-func (db *Database) ExpireFields(now int64, limit int, changed func(key []byte, deleted bool)) int {
+// changed with the key of each hash, its deleted fields, and whether the key is deleted because no field is left. It returns the
+// number of fields.
+func (db *Database) ExpireFields(now int64, limit int, changed func(key []byte, fields [][]byte, deleted bool)) int {
 	n := 0
 	for n < limit {
 		d, ok := db.fields.order.Min()
@@ -99,9 +99,10 @@ func (db *Database) ExpireFields(now int64, limit int, changed func(key []byte, 
 		r := db.recordAt(d.cell)
 		key := append([]byte(nil), db.objects.keyOf(r)...)
 		h := db.hashOf(db.objects.load(r))
-		n += h.RemoveExpired(now, limit-n)
+		fields := h.RemoveExpired(now, limit-n)
+		n += len(fields)
 		db.PutHash(key, h, r.Deadline())
-		changed(key, h.Len() == 0)
+		changed(key, fields, h.Len() == 0)
 	}
 	return n
 }

@@ -105,15 +105,15 @@ func (t *ExpiringDict) countExpired(now int64) int {
 	return t.deadlines.ranks.seek(func(e rankEntry) bool { return e.score <= float64(now) })
 }
 
-// removeExpired removes up to limit expired fields, the earliest first, and returns their number.
-func (t *ExpiringDict) removeExpired(m *Memory, now int64, limit int) (removed int) {
-	n := min(limit, t.countExpired(now))
-	for range n {
+// removeExpired removes up to limit expired fields, the earliest first, and returns copies of them.
+func (t *ExpiringDict) removeExpired(m *Memory, now int64, limit int) (removed [][]byte) {
+	for range min(limit, t.countExpired(now)) {
 		field, _ := t.deadlines.Nth(m, 0)
+		removed = append(removed, append([]byte(nil), field...))
 		t.dict.Delete(m, field)
 		t.deadlines.DeleteRange(m, 0, 1)
 	}
-	return n
+	return removed
 }
 
 // EachDeadline calls visit for the fields with deadlines, the earliest first, until it returns false. It may be

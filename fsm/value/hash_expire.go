@@ -169,9 +169,9 @@ func (h *Hash) widenPack(all []FieldDeadline) {
 	h.expiringPack = true
 }
 
-// RemoveExpired removes up to limit fields whose deadline is not later than now and returns their number. The
-// caller deletes the key when no field is left.
-func (h *Hash) RemoveExpired(now int64, limit int) (removed int) {
+// RemoveExpired removes up to limit fields whose deadline is not later than now and returns copies of them.
+// The caller deletes the key when no field is left.
+func (h *Hash) RemoveExpired(now int64, limit int) (removed [][]byte) {
 	if h.expiring != nil {
 		h.makeWritable()
 		return h.expiring.removeExpired(h.m, now, limit)
@@ -180,13 +180,14 @@ func (h *Hash) RemoveExpired(now int64, limit int) (removed int) {
 	eachTriple(h.pack, func(field, v, d listpack.Element) bool {
 		if deadlineIn(d) != 0 && deadlineIn(d) <= now {
 			gone = append(gone, field, v, d)
+			removed = append(removed, field.Value.AppendValue(nil))
 		}
 		return len(gone) < tripleElements*limit
 	})
 	if len(gone) > 0 {
 		h.setPack(listpack.Listpack(append(h.m.nextScratch(h.pack, len(h.pack)), h.pack...)).RemoveInPlace(gone))
 	}
-	return len(gone) / tripleElements
+	return removed
 }
 
 // eachTriple calls visit for the fields of a listpack with deadlines until it returns false.

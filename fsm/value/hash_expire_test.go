@@ -202,7 +202,7 @@ func removeDue(t *testing.T, h *Hash, model map[string]expiringField, now int64,
 			expired++
 		}
 	}
-	if n := h.RemoveExpired(now, limit); n != min(expired, limit) {
+	if n := len(h.RemoveExpired(now, limit)); n != min(expired, limit) {
 		t.Fatalf("RemoveExpired removed %d fields, want all %d expired ones, but at most %d", n, expired, limit)
 	}
 	h.now = 0

@@ -74,7 +74,6 @@ func replicationConstants() []*parameter.Spec {
 		constant("repl-diskless-sync", parameter.Bool, "yes", "the leader sends a snapshot as it is on its disk"),
 		constant("repl-diskless-load", parameter.String, "disabled", "a follower writes a snapshot to its disk before it loads it"),
 		constant("repl-disable-tcp-nodelay", parameter.Bool, "no", logEntries+" at once"),
-		constant("repl-backlog-ttl", parameter.Int, "0", logEntries+", which are kept even if no follower asks for them"),
 	}
 }
 

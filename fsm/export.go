@@ -1,0 +1,68 @@
+package fsm
+
+import (
+	"io"
+	"strconv"
+
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// An Export is the data of the machine as they were at one entry, for another server. Unlike a snapshot, it contains only keys and
+// functions: no users, passwords, parameters or waiting commands.
+type Export struct {
+	// Position is the place in the replication stream at which a replica goes on after it has loaded the export.
+	Position ReplicationPosition
+
+	machine  *Machine
+	view     *view
+	clock    int64 // ms since the epoch
+	used     int64 // bytes of memory
+	selected int   // the database that the stream has selected at Position
+}
+
+// ExportOptions say what Export.Write writes.
+type ExportOptions struct {
+	// ReplicationID is the id under which replicas know the stream. If it is empty, the file does not name a position.
+	ReplicationID string
+	// NoKeys and NoFunctions leave out the keys, and the libraries of functions.
+	NoKeys, NoFunctions bool
+}
+
+// Export takes a view of the data as they are now. The machine has one view at a time: until Release is called, Snapshot and Export
+// return ErrSnapshotRunning.
+func (m *Machine) Export() (*Export, error) {
+	m.lock()
+	defer m.mu.Unlock()
+	if m.frozen != nil {
+		return nil, ErrSnapshotRunning
+	}
+	st := m.state
+	m.frozen = st.freezeData()
+	return &Export{Position: st.replication.Position(), machine: m, view: m.frozen, clock: st.clock, used: m.Used(),
+		selected: st.replication.Selected()}, nil
+}
+
+// Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release.
+func (e *Export) Write(w io.Writer, o ExportOptions) error {
+	out := snapshot.NewWriter(w)
+	out.Header()
+	out.Aux("redis-ver", []byte(redisVersion))
+	out.Aux("redis-bits", []byte("64"))
+	out.Aux("ctime", decimal(e.clock/1000))
+	out.Aux("used-mem", decimal(e.used))
+	if o.ReplicationID != "" {
+		out.Aux("repl-stream-db", []byte(strconv.Itoa(e.selected)))
+		out.Aux("repl-id", []byte(o.ReplicationID))
+		out.Aux("repl-offset", decimal(e.Position.Offset))
+	}
+	if !o.NoFunctions {
+		e.view.writeFunctions(out)
+	}
+	if !o.NoKeys {
+		e.view.writeKeys(out)
+	}
+	return out.Close()
+}
+
+// Release ends the view. It must be called once.
+func (e *Export) Release() { e.machine.release(e.view) }
