@@ -23,7 +23,7 @@ var (
 )
 
 // TestDeterminism applies the same random entries to two machines. From time to time, one of them is replaced by a
-// machine that is restored from its snapshot. Replies, digests and snapshots must be the same.
+// machine that is restored from its snapshot. Replies, replication streams, digests and snapshots must be the same.
 func TestDeterminism(t *testing.T) {
 	seed := *determinismSeed
 	if seed == 0 {
@@ -37,6 +37,9 @@ func TestDeterminism(t *testing.T) {
 		l.apply(nil, SetLevel(NewestLevel))
 		l.apply(nil, SetParameters(Setting{paramLuaSteps, work}, Setting{paramWork, work}, Setting{paramLuaMemory, "1048576"}))
 	}
+	streamA, streamB := &streamLog{testLog: a}, &streamLog{testLog: b}
+	streamA.listen()
+	streamB.listen()
 	specs := growStreams(writes(a.m.table), 1)
 	wrapped := wrapper{rnd: rnd, l: a}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
@@ -61,8 +64,13 @@ func TestDeterminism(t *testing.T) {
 		if gotA != gotB {
 			t.Fatalf("entry %d: one machine replied\n%s\nthe other\n%s", a.index, gotA, gotB)
 		}
+		if streamA.at != streamB.at || !bytes.Equal(streamA.data, streamB.data) {
+			t.Fatalf("entry %d: one machine sends its replicas\n%s\nthe other\n%s", a.index, streamA.sent(), streamB.sent())
+		}
+		streamA.data, streamB.data = nil, nil
 		if rnd.IntN(100) == 0 {
 			b.restart()
+			streamB.listen()
 			compare(t, a, b)
 		}
 	}
@@ -123,6 +131,8 @@ func (w *wrapper) wrap(items [][]byte) [][]byte {
 		out = append(out, NodeAway(fmt.Sprintf("n%d", w.rnd.IntN(3))))
 	case 5:
 		out = append(out, NodeReturned(fmt.Sprintf("n%d", w.rnd.IntN(3)), uint64(w.rnd.IntN(2))))
+	case 6:
+		out = append(out, [][]byte{StartReplication(), PingReplicas()}[w.rnd.IntN(2)])
 	case 1:
 		out = append(out, Unblock(logitem.Origin{Node: "n1", Session: 1, Request: w.requests}, UnblockTimeout))
 	case 2:
