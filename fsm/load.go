@@ -198,7 +198,7 @@ func (l *Loader) Finish() (LoadSummary, error) {
 	st, s := l.scratch.state, &l.summary
 	for _, db := range st.databases {
 		s.ExpiredKeys += db.Expire(st.clock, math.MaxInt, func([]byte) {})
-		s.ExpiredFields += db.ExpireFields(st.clock, math.MaxInt, func(_ []byte, deleted bool) {
+		s.ExpiredFields += db.ExpireFields(st.clock, math.MaxInt, func(_ []byte, _ [][]byte, deleted bool) {
 			if deleted {
 				s.ExpiredKeys++
 			}
