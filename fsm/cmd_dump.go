@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"errors"
+
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value/number"
@@ -18,7 +20,7 @@ func dumpCommands() []*command.Spec {
 		{Name: "dump", Usage: "key", Group: "generic", Since: "2.6.0", Complexity: cost,
 			Summary: "Return the serialized value of a key, for RESTORE here or in Redis", Flags: command.ReadOnly,
 			Tips: []string{"nondeterministic_output"}, Keys: command.OneKey(command.RO | command.Access), Handler: handler(dumpCommand),
-			Differs: "Strings are not compressed."},
+			Differs: "Strings are not compressed. The parameter `rdb-version` chooses the version of the payload."},
 		{Name: "restore", Usage: usage, Group: "generic", Since: "2.6.0", Complexity: cost,
 			Summary: "Create a key from a serialized value that DUMP returned, here or in Redis", Flags: flags, Categories: command.CatDangerous,
 			Keys: keys, Check: checker(checkRestore), Handler: handler(restoreCommand),
@@ -38,7 +40,12 @@ func dumpCommand(ctx *commandContext) {
 	const factor = 5 // more expensive than a copy, because of the checksum
 	ctx.spendCopy(ref)
 	ctx.spend(factor * ctx.db.Size(ref) / bytesPerUnit)
-	ctx.scratch = ctx.db.AppendPayload(ctx.scratch[:0], ref)
+	version := ctx.state.parameters.rdbVersion
+	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && ctx.db.FieldDeadlines(ref) > 0 {
+		const bytesConverted = 8 // bytes in a unit of work, if each element gets another form
+		ctx.spend(ctx.db.Size(ref) / bytesConverted)
+	}
+	ctx.scratch = ctx.db.AppendPayload(ctx.scratch[:0], ref, version)
 	ctx.out.Bulk(ctx.scratch)
 }
 
@@ -181,7 +188,7 @@ func (ctx *commandContext) readPayload(payload []byte, use func(scratch *keyspac
 	const bytesSummed = 16 // bytes of the checksum in a unit of work
 	ctx.spend(int64(len(payload) / bytesSummed))
 	in, t, ok := snapshot.OpenPayload(payload)
-	if !ok {
+	if !ok || !ctx.acceptsVersion(payload) {
 		return errPayload
 	}
 	const bytesParsed = 8 // bytes in a unit of work
@@ -192,8 +199,8 @@ func (ctx *commandContext) readPayload(payload []byte, use func(scratch *keyspac
 	scratch := ctx.scratchDB
 	ctx.scratchDB = nil // a database with a partly read value is not used again
 	e := snapshot.Entry{Op: snapshot.OpKey, Type: t}
-	if scratch.ReadKey(in, e, keyspace.ReadOptions{Limits: ctx.state.parameters.limits, Foreign: true}) != nil {
-		return errBadData
+	if err := scratch.ReadKey(in, e, keyspace.ReadOptions{Limits: ctx.state.parameters.limits, Foreign: true}); err != nil {
+		return ctx.payloadProblem(err)
 	}
 	ref, ok := scratch.Find(e.Key)
 	if !ok {
@@ -208,4 +215,19 @@ func (ctx *commandContext) readPayload(payload []byte, use func(scratch *keyspac
 		ctx.scratchDB = scratch
 	}
 	return ""
+}
+
+// acceptsVersion reports whether the feature level allows the version of a payload of DUMP or FUNCTION DUMP.
+func (ctx *commandContext) acceptsVersion(payload []byte) bool {
+	return ctx.state.level >= levelMigration || snapshot.PayloadVersion(payload) <= snapshot.Version
+}
+
+// payloadProblem returns the error to answer with for a payload whose value cannot be read. For a damaged one it is Redis' text.
+// For a type that redraft does not have, it also says which.
+func (ctx *commandContext) payloadProblem(err error) string {
+	var unsupported *snapshot.UnsupportedError
+	if ctx.state.level < levelMigration || !errors.As(err, &unsupported) {
+		return errBadData
+	}
+	return errBadData + ": redraft has no place for " + unsupported.What
 }

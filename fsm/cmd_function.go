@@ -233,10 +233,13 @@ func functionRestoreCommand(ctx *commandContext) {
 // loadPayload returns the libraries of a payload of FUNCTION DUMP.
 func (ctx *commandContext) loadPayload(e *lua.Engine, payload []byte) (*scripts.Libraries, error) {
 	libraries := new(scripts.Libraries)
-	err := snapshot.EachFunction(payload, func(source []byte) (err error) {
-		libraries, _, err = ctx.loadLibrary(e, libraries, source, false, nil)
-		return err
-	})
+	err := snapshot.ErrPayload
+	if ctx.acceptsVersion(payload) {
+		err = snapshot.EachFunction(payload, func(source []byte) (err error) {
+			libraries, _, err = ctx.loadLibrary(e, libraries, source, false, nil)
+			return err
+		})
+	}
 	switch {
 	case err == nil:
 		return libraries, nil

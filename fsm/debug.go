@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/snapshot"
 )
 
 // This file contains the parts of the DEBUG command that need the data.
@@ -33,7 +34,7 @@ func (m *Machine) DebugDigestValue(db int, key []byte) string {
 func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, found bool) {
 	found = m.look(db, key, func(ctx *commandContext, ref keyspace.Ref) {
 		const tail = 2 + 8 // bytes at the end of a payload that Redis does not count
-		size := len(ctx.db.AppendPayload(nil, ref)) - tail - 1
+		size := len(ctx.db.AppendPayload(nil, ref, snapshot.Version)) - tail - 1
 		now := ctx.now + elapsed
 		idle := ref.Access().Idle(now)
 		lru := uint64(now-idle) / 1000 & (1<<24 - 1)

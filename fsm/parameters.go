@@ -22,6 +22,7 @@ const (
 	ParamMaxMemory    = "maxmemory"
 	ParamPolicy       = "maxmemory-policy"
 	ParamEvents       = "notify-keyspace-events"
+	ParamRDBVersion   = "rdb-version"
 
 	// ParamActiveExpire is what DEBUG SET-ACTIVE-EXPIRE sets.
 	ParamActiveExpire = "active-expire"
@@ -98,6 +99,9 @@ func Parameters() []*parameter.Spec {
 			Help: "oldest version of the replicas that are Redis servers; they get only commands that it has"},
 		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: levelFailover, Usage: "letters",
 			Help: "keyspace events that are published to subscribers, in Redis' letters: K and E for the channels, and classes such as A for nearly all; empty for none"},
+		{Name: ParamRDBVersion, Kind: parameter.Enum, Default: "10", Values: []string{"9", "10", "11", "12", "80"}, Level: levelMigration,
+			Help: "version of RDB for DUMP, MIGRATE, exports and replicas: 9 for Redis 5 and 6, 10 for 7.0, 11 for 7.2 and Valkey 8, " +
+				"12 for Redis 7.4, 80 for Valkey 9. Only 12 and 80 keep the deadlines of hash fields"},
 		{Name: paramHashEntries, Aliases: []string{"hash-max-ziplist-entries"}, Kind: parameter.Int, Default: "512", Max: most,
 			Help: "fields up to which a hash is a listpack"},
 		{Name: paramHashValue, Aliases: []string{"hash-max-ziplist-value"}, Kind: parameter.Memory, Default: "64", Max: most,
@@ -158,6 +162,7 @@ type parameters struct {
 	maxMemory    int64
 	eviction     eviction.Config
 	tenacity     int
+	rdbVersion   int
 	minReplicas  int
 	maxLag       int64 // seconds
 
@@ -235,6 +240,8 @@ func (p *parameters) derive() {
 			p.eviction.LFU.DecayMinutes = n
 		case ParamMinReplicas:
 			p.minReplicas = int(n)
+		case ParamRDBVersion:
+			p.rdbVersion = int(n)
 		case ParamMaxLag:
 			p.maxLag = n
 		case paramPingPeriod:
@@ -322,6 +329,9 @@ func (m *Machine) ProtoMaxBulk() int64 { return m.parameters.Load().protoMaxBulk
 
 // AllChannels reports whether new users may use all channels.
 func (m *Machine) AllChannels() bool { return m.parameters.Load().allChannels }
+
+// RDBVersion returns the version of RDB that DUMP, exports and replicas get.
+func (m *Machine) RDBVersion() int { return m.parameters.Load().rdbVersion }
 
 // Databases returns the number of databases.
 func (m *Machine) Databases() int { return m.parameters.Load().databases }

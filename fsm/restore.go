@@ -133,8 +133,10 @@ func readState(in io.Reader) (*state, error) {
 		case snapshot.OpKey:
 			last = append(last[:0], e.Key...)
 			if err := st.databases[db].ReadKey(rd, e, st.readOptions()); err != nil {
-				return nil, fmt.Errorf("reading a snapshot: key %.64q: %w", last, err)
+				return nil, fmt.Errorf("reading a snapshot: %w", err)
 			}
+		case snapshot.OpCommand:
+			return nil, fmt.Errorf("reading a snapshot: it has a command before byte %d", rd.Offset())
 		}
 	}
 }

@@ -1,12 +1,18 @@
 // Package snapshot reads and writes the RDB format: the dump files of Redis. The snapshots of redraft are such files.
 //
-// A file consists of a header, entries and an end. The header is "REDIS" and a version of four digits. An entry is an
-// opcode with its operands, or a key: a type byte, the key as a string, and the value in the form of that type. The end is
-// an opcode and, since version 5, a CRC-64 of all bytes before it. Numbers are little-endian. Lengths are not: their first
-// two bits tell their size.
+// A file consists of a header, entries and an end. The header is "REDIS" and a version of four digits, or "VALKEY" and one of
+// three. An entry is an opcode with its operands, or a key: a type byte, the key as a string, and the value in the form of that
+// type. The end is an opcode and, since version 5, a CRC-64 of all bytes before it. Numbers are little-endian. Lengths are not:
+// their first two bits tell their size.
 //
-// Writer writes files of version 10, which Redis 7.0 and later can load. Reader reads versions 1 to 10. So it also knows the
-// forms that values had in older servers. Neither has more than one value of a file in memory.
+// # Versions
+//
+// Reader reads the versions 1 to 17 of Redis and 80 to 82 of Valkey, and Valkey's compressed files. The two servers give
+// different meanings to some types and opcodes. The version says which one applies. Content that redraft has no place for, such as
+// the values of modules, is an [UnsupportedError], or is skipped: see [Reader.SkipUnsupported].
+//
+// NewWriter writes Raft's snapshots, which have version 10. NewWriterFor writes files for other servers, in the versions 9 to 12
+// and 80. Neither a Reader nor a Writer has more than one value of a file in memory.
 //
 // # Forms of strings
 //
@@ -31,15 +37,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 )
 
-// Version is the RDB version that Writer writes, and the newest that Reader takes.
-const Version = 10
-
 const (
-	magic     = "REDIS"
-	headerLen = len(magic) + 4
+	magic       = "REDIS"
+	valkeyMagic = "VALKEY"
+	headerLen   = len(magic) + 4
 	// checksumSince is the first version whose files end with a checksum.
 	checksumSince = 5
 	// chunk is the size of the buffers, and the most that is allocated before the bytes have arrived.
@@ -53,10 +56,9 @@ var (
 	// ErrChecksum means that the file does not contain what was written, although its format is valid.
 	ErrChecksum = errors.New("wrong RDB checksum")
 
-	// ErrVersion means that the file has a version newer than Version, or version 0.
+	// ErrVersion means that the file has a version that this package does not know.
 	ErrVersion = errors.New("can't handle RDB format version")
-	// ErrUnsupported means that the file is valid, but contains something that this package cannot read: data of a module, or
-	// functions in the format of the release candidates of Redis 7.0.
+	// ErrUnsupported means that the file is valid, but contains something that redraft has no place for. See UnsupportedError.
 	ErrUnsupported = errors.New("unsupported RDB content")
 	// ErrLimit means that a length exceeds the Limits.
 	ErrLimit = errors.New("RDB length over the limit")
@@ -71,9 +73,9 @@ func readError(offset int64, err error) error {
 	return fmt.Errorf("reading RDB at byte %d: %w", offset, err)
 }
 
-// checksumError returns the error for a file that contains the checksum want, and whose bytes have the checksum got.
-func checksumError(want, got uint64) error {
-	return fmt.Errorf("%w: the file says %016x, its bytes give %016x", ErrChecksum, want, got)
+// checksumError returns the error for a file that contains the checksum want at an offset, and whose bytes have the checksum got.
+func checksumError(offset int64, want, got uint64) error {
+	return fmt.Errorf("%w at byte %d: the file says %016x, its bytes give %016x", ErrChecksum, offset, want, got)
 }
 
 // Op is an opcode, or OpKey, which stands for all type bytes.
@@ -84,6 +86,7 @@ type Op byte
 const (
 	// OpKey is not an opcode. It means that the entry is a key and its value.
 	OpKey           Op = 0
+	OpCommand       Op = 242 // Valkey: a command that ran while the file was written, in RESP
 	OpFunction2     Op = 245 // a library of functions: its source
 	OpFunctionPreGA Op = 246 // the same in the format of the release candidates of 7.0
 	OpModuleAux     Op = 247 // a module's data outside the keyspace
@@ -97,59 +100,14 @@ const (
 	OpEOF           Op = 255 // the end; the checksum follows
 )
 
-// Type is the type byte of a key: its data type and the form of its value.
-type Type byte
-
-// The types, with their numbers in the file. 8 was never used.
+// Opcodes that Reader.Next deals with itself.
 const (
-	TypeString           Type = 0
-	TypeList             Type = 1 // strings
-	TypeSet              Type = 2 // strings
-	TypeZSet             Type = 3 // strings and scores as text
-	TypeHash             Type = 4 // pairs of strings
-	TypeZSet2            Type = 5 // strings and scores as binary doubles
-	TypeModulePreGA      Type = 6
-	TypeModule2          Type = 7
-	TypeHashZipmap       Type = 9
-	TypeListZiplist      Type = 10
-	TypeSetIntset        Type = 11
-	TypeZSetZiplist      Type = 12
-	TypeHashZiplist      Type = 13
-	TypeListQuicklist    Type = 14 // ziplists
-	TypeStreamListpacks  Type = 15
-	TypeHashListpack     Type = 16
-	TypeZSetListpack     Type = 17
-	TypeListQuicklist2   Type = 18 // listpacks and plain elements
-	TypeStreamListpacks2 Type = 19 // with the fields that 7.0 added
-	lastType             Type = TypeStreamListpacks2
+	opNoEvict    Op = 241 // Redis: the next key is not to be evicted
+	opTemplate   Op = 242 // Redis: the names of fields that several hashes share
+	opKeyMeta    Op = 243 // Redis: data that modules have attached to the next key
+	opSlotImport Op = 243 // Valkey: hash slots that the server is importing
+	opSlotInfo   Op = 244 // a hash slot, and its numbers of keys and deadlines
 )
-
-// known reports whether Redis 7.0 has a type with this number.
-func (t Type) known() bool {
-	return t <= TypeModule2 || TypeHashZipmap <= t && t <= lastType
-}
-
-// String returns the name of the data type in Redis, and the number.
-func (t Type) String() string {
-	name := "unknown"
-	switch t {
-	case TypeString:
-		name = "string"
-	case TypeList, TypeListZiplist, TypeListQuicklist, TypeListQuicklist2:
-		name = "list"
-	case TypeSet, TypeSetIntset:
-		name = "set"
-	case TypeZSet, TypeZSet2, TypeZSetZiplist, TypeZSetListpack:
-		name = "zset"
-	case TypeHash, TypeHashZipmap, TypeHashZiplist, TypeHashListpack:
-		name = "hash"
-	case TypeModulePreGA, TypeModule2:
-		name = "module"
-	case TypeStreamListpacks, TypeStreamListpacks2:
-		name = "stream"
-	}
-	return name + " (type " + strconv.Itoa(int(t)) + ")"
-}
 
 // The two highest bits of a length's first byte, and the two values of this byte that are followed by a big-endian number of
 // four or eight bytes.

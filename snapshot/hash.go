@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Hash reads the value of a hash of any of its types and calls visit for its pairs, in the order of the file. The
+// Hash reads the value of a hash of any type up to version 10 and calls visit for its pairs, in the order of the file. The
 // slices are valid only until visit returns. If visit returns an error, reading stops, and the Reader keeps
 // returning that error, wrapped.
 //

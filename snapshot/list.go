@@ -21,12 +21,20 @@ const (
 // ListNode writes a node of a list of type TypeListQuicklist2, whose number of nodes has been written
 // with Length: a plain element, or a listpack.
 func (w *Writer) ListNode(plain bool, b []byte) {
-	if plain {
+	switch {
+	case w.version < Version && plain:
+		z := newZiplist(w.ziplist)
+		_ = z.add(Element{Text: b})
+		w.writeZiplist(&z)
+	case w.version < Version:
+		w.Listpack(b)
+	case plain:
 		w.Length(listNodePlain)
-	} else {
+		w.String(b)
+	default:
 		w.Length(listNodePacked)
+		w.String(b)
 	}
-	w.String(b)
 }
 
 // ListNodes reads the value of a list of type TypeListQuicklist2 and calls visit for its nodes, except for empty

@@ -11,44 +11,65 @@ import (
 const payloadTail = 2 + 8
 
 // AppendPayload appends a payload of DUMP: the type byte and the parts of a value, the version of the format, and a checksum.
-// write must write a key and its value as in a file. The key is left out.
-func AppendPayload(dst []byte, write func(*Writer)) []byte {
-	out := bytes.NewBuffer(dst)
-	w := NewWriter(out)
-	w.keyless = true
-	write(w)
-	_ = w.Flush() // writing to a buffer does not fail
-	begin := len(dst)
-	dst = binary.LittleEndian.AppendUint16(out.Bytes(), Version)
-	return binary.LittleEndian.AppendUint64(dst, Checksum(0, dst[begin:]))
+// write must write a key and its value as in a file. The key is left out. The version is one that NewWriterFor takes.
+func AppendPayload(dst []byte, version int, write func(*Writer)) []byte {
+	w := Writer{buf: dst, version: version, payload: true}
+	write(&w)
+	b := binary.LittleEndian.AppendUint16(w.buf, uint16(version))
+	return binary.LittleEndian.AppendUint64(b, Checksum(0, b[len(dst):]))
 }
 
-// OpenPayload opens a payload of DUMP, from this server or from Redis. It returns the type of the value and a
-// Reader that is positioned at its parts. ok is false if the payload has a newer version or was damaged. It does
-// not check the parts; reading them does.
-func OpenPayload(b []byte) (r *Reader, t Type, ok bool) {
+// PayloadVersion returns the version that a payload of DUMP claims to have, or 0 if it is too short to have one.
+func PayloadVersion(b []byte) int {
 	if len(b) < payloadTail {
+		return 0
+	}
+	return int(binary.LittleEndian.Uint16(b[len(b)-payloadTail:]))
+}
+
+// OpenPayload opens a payload of DUMP, from this server or from another. It returns the type of the value and a
+// Reader that is positioned at its parts. ok is false if the payload has an unknown version or was damaged. It does
+// not check the type and the parts: Reader.CheckType and reading them do.
+func OpenPayload(b []byte) (r *Reader, t Type, ok bool) {
+	if r, ok = openPayload(b); !ok {
 		return nil, 0, false
 	}
-	sum := len(b) - 8
-	version := binary.LittleEndian.Uint16(b[sum-2:])
-	if version > Version || binary.LittleEndian.Uint64(b[sum:]) != Checksum(0, b[:sum]) {
-		return nil, 0, false
+	first, err := r.byte()
+	for err == nil && r.isAttribute(Op(first)) {
+		if err = r.skipAttribute(Op(first)); err == nil {
+			first, err = r.byte()
+		}
+	}
+	if t, ok = typeIn(r.version, first); !ok || err != nil {
+		_ = r.corrupt("no type has the number %d in version %d", first, r.version) // CheckType returns the error
+		t = noType
+	}
+	return r, t, true
+}
+
+// openPayload checks the end of a payload, and returns a Reader of what is before it.
+func openPayload(b []byte) (r *Reader, ok bool) {
+	version := PayloadVersion(b)
+	if len(b) < payloadTail || version != 0 && !readable(version) {
+		return nil, false
+	}
+	// Since it has templates, Redis sends payloads without a checksum to its replicas.
+	sum := binary.LittleEndian.Uint64(b[len(b)-8:])
+	omitted := sum == 0 && version >= versionTemplates && version < VersionValkey
+	if !omitted && sum != Checksum(0, b[:len(b)-8]) {
+		return nil, false
 	}
 	// The buffer of the source is the value, and nothing follows.
-	value := b[:sum-2]
+	value := b[:len(b)-payloadTail]
 	r = newReader(source{r: bytes.NewReader(nil), buf: value, end: len(value)}, Limits{})
-	first, err := r.byte()
-	if err != nil {
-		return r, Type(OpEOF), true // not the type of a value
-	}
-	return r, Type(first), true
+	r.version = version
+	return r, true
 }
 
 // AppendFunctions appends the payload of FUNCTION DUMP: libraries by their sources, the version of the format and a
-// checksum.
+// checksum. The version is 10, which every server with functions accepts.
 func AppendFunctions(dst []byte, sources []string) []byte {
-	return AppendPayload(dst, func(w *Writer) {
+	return AppendPayload(dst, Version, func(w *Writer) {
 		for _, source := range sources {
 			w.op(OpFunction2)
 			w.Text(source)
@@ -58,7 +79,7 @@ func AppendFunctions(dst []byte, sources []string) []byte {
 
 // Errors of EachFunction.
 var (
-	// ErrPayload means that a payload has a newer version or was damaged.
+	// ErrPayload means that a payload has an unknown version or was damaged.
 	ErrPayload = errors.New("payload of another version, or with a wrong checksum")
 	// ErrNoFunction means that a payload contains something other than libraries.
 	ErrNoFunction = errors.New("payload holds no function")
@@ -68,28 +89,21 @@ var (
 // is valid during the call. An error of use ends EachFunction and is returned. Other errors are ErrPayload, ErrNoFunction and
 // those of a Reader.
 func EachFunction(b []byte, use func(source []byte) error) error {
-	r, t, ok := OpenPayload(b)
-	switch {
-	case !ok:
+	r, ok := openPayload(b)
+	if !ok {
 		return ErrPayload
-	case len(b) == payloadTail:
-		return nil
 	}
-	for op := Op(t); ; {
-		if op != OpFunction2 {
+	for r.pos < r.source.end {
+		if op, _ := r.byte(); Op(op) != OpFunction2 {
 			return ErrNoFunction
 		}
 		source, _, err := r.scratch(&r.value)
 		if err == nil {
 			err = use(source)
 		}
-		if err != nil || r.pos == r.source.end {
-			return err
-		}
-		next, err := r.byte()
 		if err != nil {
 			return err
 		}
-		op = Op(next)
 	}
+	return nil
 }

@@ -2,11 +2,9 @@ package snapshot
 
 import (
 	"encoding/binary"
-	"fmt"
 	"hash/maphash"
 	"io"
 	"math"
-	"strconv"
 )
 
 // NoExpiry is the value of Entry.ExpireMS for a key without a deadline. As in Redis, a deadline of -1 in a file means the same.
@@ -26,12 +24,15 @@ type Limits struct {
 
 // Entry is one entry of a file. Its slices are valid until the next call of Reader.Next.
 type Entry struct {
-	// Op is the kind of the entry: OpAux, OpSelectDB, OpResizeDB, OpFunction2, OpKey or OpEOF.
+	// Op is the kind of the entry: OpAux, OpSelectDB, OpResizeDB, OpFunction2, OpCommand, OpKey or OpEOF.
 	Op Op
 	// Key is the key of OpKey and the name of OpAux.
 	Key []byte
 	// Value is the value of OpAux and the source of OpFunction2.
 	Value []byte
+	// Args are the name and the arguments of OpCommand. The caller has to run the command in the selected database, on the keys
+	// that it has read so far.
+	Args [][]byte
 
 	// Type is the type of OpKey. The caller has to read the value next.
 	Type Type
@@ -48,7 +49,7 @@ type Entry struct {
 	Keys, Expires uint64
 }
 
-// Reader reads a file of any version from 1 to Version. Next returns the next entry. If that is an OpKey, the caller must read
+// Reader reads a file of any version. Next returns the next entry. If that is an OpKey, the caller must read
 // the complete value, with the methods for its type, before it calls Next again.
 //
 // After an error, all methods return the same error. A Reader may read more from the underlying reader than the file contains.
@@ -64,11 +65,25 @@ type Reader struct {
 	pairs                     pairCheck
 
 	progress func(bytes int) // see Progress
+
+	templates  map[uint64]fieldNames // by id; never iterated
+	compressed bool
+	skips      bool                    // see SkipUnsupported
+	onSkip     func(*UnsupportedError) // may be nil
+	skipped    Skipped
 }
 
 // Progress sets a function that is called for each string that is read, and for each id of a pending entry of a stream, with the
-// length in bytes. The function may panic to stop reading. The Reader must not be used after that.
+// length in bytes. In the types that came after version 10, it is also called with 0 for each member or field in a listpack. The
+// function may panic to stop reading. The Reader must not be used after that.
 func (r *Reader) Progress(read func(bytes int)) { r.progress = read }
+
+// countElement reports an element whose bytes have been reported already, or are not kept.
+func (r *Reader) countElement() {
+	if r.progress != nil {
+		r.progress(0)
+	}
+}
 
 // NewReader returns a Reader for the file at the beginning of r.
 func NewReader(r io.Reader, limits Limits) *Reader { return newReader(newSource(r), limits) }
@@ -83,43 +98,74 @@ func newReader(s source, limits Limits) *Reader {
 	return &Reader{source: s, limits: limits, pairs: pairCheck{seed: maphash.MakeSeed()}}
 }
 
-// Offset returns how many bytes of the file have been consumed.
+// Offset returns how many bytes of the file have been consumed. In a compressed file it counts the bytes after decompression, as
+// the offsets in errors do.
 func (r *Reader) Offset() int64 {
 	return r.offset()
 }
 
+// Version returns the version of the file or payload. For a file it is 0 until Next has read the header.
+func (r *Reader) Version() int { return r.version }
+
 // Next reads the next entry. At the end of the file it checks the checksum and returns OpEOF, and after that io.EOF. A checksum
 // of 0 means that the file has none.
+//
+// Next returns only keys whose values can be read. For others the error is an *UnsupportedError, unless SkipUnsupported was called.
 func (r *Reader) Next() (Entry, error) {
 	if r.version == 0 {
 		if err := r.header(); err != nil {
 			return Entry{}, err
 		}
 	}
-	e := Entry{ExpireMS: NoExpiry, Idle: -1, Freq: -1}
+	for {
+		e := Entry{ExpireMS: NoExpiry, Idle: -1, Freq: -1}
+		switch wanted, err := r.entry(&e); {
+		case err != nil:
+			return Entry{}, err
+		case wanted:
+			return e, nil
+		}
+	}
+}
+
+// entry reads an entry into e. wanted is false if the Reader has dealt with the entry itself.
+func (r *Reader) entry(e *Entry) (wanted bool, err error) {
 	for qualified := false; ; qualified = true {
 		b, err := r.byte()
 		if err != nil {
-			return Entry{}, err
+			return false, err
 		}
-		op := Op(b)
-		switch {
+		if t, ok := typeIn(r.version, b); ok {
+			return r.keyEntry(t, e)
+		}
+		switch op := Op(b); {
 		case op == OpExpireTimeMS || op == OpExpireTime || op == OpIdle || op == OpFreq:
-			err = r.qualifier(op, &e)
-		case Type(b).known():
-			e.Op, e.Type = OpKey, Type(b)
-			e.Key, _, err = r.scratch(&r.key)
-			return e, err
+			err = r.qualifier(op, e)
+		case r.isAttribute(op):
+			err = r.skipAttribute(op)
 		case qualified:
-			return Entry{}, r.corrupt("opcode %d between a key and what qualifies it", op)
+			return false, r.corrupt("opcode %d between a key and what qualifies it", op)
 		default:
 			e.Op = op
-			return e, r.operands(&e)
+			return r.operands(e)
 		}
 		if err != nil {
-			return Entry{}, err
+			return false, err
 		}
 	}
+}
+
+// keyEntry reads the name of a key whose type byte has just been read.
+func (r *Reader) keyEntry(t Type, e *Entry) (wanted bool, err error) {
+	at := r.offset() - 1
+	e.Op, e.Type = OpKey, t
+	if e.Key, _, err = r.scratch(&r.key); err != nil {
+		return false, err
+	}
+	if t.Kind() != KindUnsupported {
+		return true, nil
+	}
+	return false, r.unsupportedKey(at, t, e.Key)
 }
 
 func (r *Reader) header() error {
@@ -127,27 +173,20 @@ func (r *Reader) header() error {
 	if err := r.full(h[:]); err != nil {
 		return err
 	}
+	if isCompressed(h[:]) {
+		if err := r.decompress(h[:]); err != nil {
+			return r.fail(err)
+		}
+		if err := r.full(h[:]); err != nil {
+			return err
+		}
+	}
 	version, err := parseHeader(h[:])
 	if err != nil {
 		return r.fail(err)
 	}
 	r.version = version
 	return nil
-}
-
-// parseHeader returns the version in the first headerLen bytes of a file. It fails for versions that cannot be read.
-func parseHeader(h []byte) (int, error) {
-	if string(h[:len(magic)]) != magic {
-		return 0, fmt.Errorf("%w: wrong signature", ErrFormat)
-	}
-	version, err := strconv.ParseUint(string(h[len(magic):]), 10, 16)
-	if err != nil {
-		return 0, fmt.Errorf("%w: no version behind the signature", ErrFormat)
-	}
-	if version < 1 || version > Version {
-		return 0, fmt.Errorf("%w %d", ErrVersion, version)
-	}
-	return int(version), nil
 }
 
 // qualifier reads the operand of an opcode that belongs to the next key.
@@ -181,8 +220,8 @@ func (r *Reader) qualifier(op Op, e *Entry) error {
 	return nil
 }
 
-// operands reads the operands of the opcode e.Op.
-func (r *Reader) operands(e *Entry) (err error) {
+// operands reads the operands of the opcode e.Op. wanted is as for entry.
+func (r *Reader) operands(e *Entry) (wanted bool, err error) {
 	switch e.Op {
 	case OpAux:
 		if e.Key, _, err = r.scratch(&r.key); err == nil {
@@ -190,44 +229,44 @@ func (r *Reader) operands(e *Entry) (err error) {
 		}
 	case OpFunction2:
 		e.Value, _, err = r.scratch(&r.value)
+	case OpFunctionPreGA:
+		e.Op = OpFunction2
+		e.Value, err = r.earlyFunction()
 	case OpSelectDB:
 		var n uint64
 		n, err = r.number(math.MaxInt32)
 		e.DB = int(n)
 	case OpResizeDB:
-		if e.Keys, err = r.number(math.MaxUint64); err == nil {
-			e.Expires, err = r.number(math.MaxUint64)
-		}
+		err = r.numbers(&e.Keys, &e.Expires)
 	case OpEOF:
 		err = r.end()
-	case OpFunctionPreGA:
-		err = r.unsupported("a pre-release form of functions")
 	case OpModuleAux:
-		err = r.unsupported("data of a module")
+		return false, r.moduleAux()
 	default:
-		err = r.corrupt("neither a type nor an opcode: %d", e.Op)
+		return r.laterOperands(e)
 	}
-	return err
+	return true, err
 }
 
 // end reads and checks the checksum, if the version has one.
 func (r *Reader) end() error {
 	if r.version >= checksumSince {
-		sum := r.checksum()
+		sum, at := r.checksum(), r.offset()
 		b, err := r.take(8)
 		if err != nil {
 			return err
 		}
 		if want := binary.LittleEndian.Uint64(b); want != 0 && want != sum {
-			return r.fail(checksumError(want, sum))
+			return r.fail(checksumError(at, want, sum))
+		}
+	}
+	if r.compressed {
+		if err := r.endCompressed(); err != nil {
+			return err
 		}
 	}
 	r.err = io.EOF
 	return nil
-}
-
-func (r *Reader) unsupported(what string) error {
-	return r.fail(fmt.Errorf("%w at byte %d: %s", ErrUnsupported, r.offset(), what))
 }
 
 // take consumes n bytes, at most 8. They are valid until the next call.

@@ -21,6 +21,23 @@ func (r *Reader) Set(visit func(member []byte) error) error {
 	return nil
 }
 
+// ListpackSet is Set for a set of type TypeSetListpack.
+func (r *Reader) ListpackSet(visit func(member []byte) error) error {
+	lp, _, err := r.scratch(&r.value)
+	if err != nil {
+		return err
+	}
+	var digits [maxDigits]byte
+	err = WalkListpack(lp, func(e Element) error {
+		r.countElement()
+		return visit(e.view(&digits))
+	})
+	if err != nil {
+		return r.badValue(err)
+	}
+	return nil
+}
+
 // Intset reads the value of a set of type TypeSetIntset, and returns it in its compact form. It contains at least one integer,
 // and the integers are in ascending order. It is valid until the next call of any method of the Reader.
 func (r *Reader) Intset() ([]byte, error) {

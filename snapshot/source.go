@@ -104,6 +104,19 @@ func (s *source) full(p []byte) error {
 	return nil
 }
 
+// discard consumes n bytes without keeping them.
+func (s *source) discard(n uint64) error {
+	for n > 0 && s.err == nil {
+		if s.pos == s.end && s.fill() != nil {
+			break
+		}
+		step := min(n, uint64(s.end-s.pos))
+		s.pos += int(step)
+		n -= step
+	}
+	return s.err
+}
+
 // direct consumes len(p) bytes without the buffer, which must have been consumed completely.
 func (s *source) direct(p []byte) error {
 	s.checksum()

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"cmp"
 	"encoding/binary"
-	"fmt"
 )
 
 // StreamID identifies an entry of a stream. MS is the time at which the entry was added, in ms since the epoch. Seq distinguishes
@@ -47,7 +46,7 @@ type StreamTotals struct {
 //
 //	Node …
 //	Totals
-//	for each group:  Group, Pending …, for each consumer: Consumer, Owned …, EndGroup
+//	for each group:  Group, Pending …, for each consumer: Consumer, Owned …, then Released …, EndGroup
 //
 // Slices are valid during the call. If a method returns an error, reading stops.
 type StreamParts interface {
@@ -60,24 +59,27 @@ type StreamParts interface {
 	// Pending is called with a pending entry of the group: the time of its last delivery, in ms since the epoch, and the number
 	// of deliveries. Ids are in ascending order.
 	Pending(id StreamID, delivered int64, count uint64) error
-	// Consumer begins a consumer of the group. seen is the time at which it was last active, in ms since the epoch.
+	// Consumer begins a consumer of the group. seen is the time at which it last asked for entries, in ms since the epoch.
 	Consumer(name []byte, seen int64) error
 	// Owned is called with the id of an entry that is pending for the consumer. Ids are in ascending order.
 	Owned(id StreamID) error
+	// Released is called with the id of a pending entry that has no consumer, because that has given it back with XNACK.
+	Released(id StreamID) error
 	// EndGroup ends the group.
 	EndGroup() error
 }
 
-// Stream reads the value of a stream of either type, and passes its parts to the methods of to. It has checked that
+// Stream reads the value of a stream of any of its types, and passes its parts to the methods of to. It has checked that
 //
 //   - each node is a valid listpack, and all numbers in it are correct
 //   - the ids of nodes are in ascending order
 //   - the ids of entries that are not deleted are in ascending order, from the id of their node up to that of the next node
 //   - the length and the last id of the totals agree with the nodes
 //
-// It does not check whether the parts of a group agree.
+// It does not check whether the parts of a group agree. It leaves out what streams of Redis 7.0 do not have: the time at which a
+// consumer last got an entry, and what the stream remembers of idempotent producers.
 func (r *Reader) Stream(t Type, to StreamParts) error {
-	if t != TypeStreamListpacks && t != TypeStreamListpacks2 {
+	if t.Kind() != KindStream {
 		return r.corrupt("a %s where a stream is wanted", t)
 	}
 	totals := StreamTotals{Old: t == TypeStreamListpacks}
@@ -86,9 +88,36 @@ func (r *Reader) Stream(t Type, to StreamParts) error {
 	}
 	groups, err := r.Length()
 	for ; err == nil && groups > 0; groups-- {
-		err = r.streamGroup(totals.Old, to)
+		err = r.streamGroup(t, to)
+	}
+	if err == nil && t >= TypeStreamListpacks4 {
+		err = r.skipProducers()
 	}
 	return err
+}
+
+// skipProducers skips what a stream remembers of idempotent producers:
+//
+//	duration | maximum | number of producers | producer … | entries added | duplicates
+//	producer:  name | number of entries | for each: the producer's id of the entry as a string, ms, seq
+func (r *Reader) skipProducers() error {
+	var unused, producers uint64
+	if err := r.numbers(&unused, &unused, &producers); err != nil {
+		return err
+	}
+	if producers > 0 {
+		r.skipped.Attributes++
+	}
+	entry := func() error { return r.skipLayout("sll") }
+	for ; producers > 0; producers-- {
+		if err := r.skipString(); err != nil {
+			return err
+		}
+		if err := r.repeat(entry); err != nil {
+			return err
+		}
+	}
+	return r.skipLayout("ll")
 }
 
 // streamNodes reads the nodes and the totals.
@@ -158,7 +187,7 @@ func (r *Reader) time() (int64, error) {
 	return int64(binary.LittleEndian.Uint64(b)), nil
 }
 
-func (r *Reader) streamGroup(old bool, to StreamParts) error {
+func (r *Reader) streamGroup(t Type, to StreamParts) error {
 	name, _, err := r.scratch(&r.value)
 	if err != nil {
 		return err
@@ -166,7 +195,7 @@ func (r *Reader) streamGroup(old bool, to StreamParts) error {
 	var last StreamID
 	read := ^uint64(0)
 	parts := []*uint64{&last.MS, &last.Seq, &read}
-	if old {
+	if t == TypeStreamListpacks {
 		parts = parts[:2]
 	}
 	if err := r.numbers(parts...); err != nil {
@@ -175,23 +204,12 @@ func (r *Reader) streamGroup(old bool, to StreamParts) error {
 	if err := to.Group(name, last, int64(read)); err != nil {
 		return r.badValue(err)
 	}
-	err = r.ids(func(id StreamID) error {
-		var count uint64
-		at, err := r.time()
-		if err == nil {
-			err = r.numbers(&count)
-		}
-		if err != nil {
-			return err
-		}
-		return to.Pending(id, at, count)
-	})
-	if err != nil {
-		return err
+	err = r.streamPending(to)
+	if err == nil {
+		err = r.repeat(func() error { return r.streamConsumer(t, to) })
 	}
-	consumers, err := r.Length()
-	for ; err == nil && consumers > 0; consumers-- {
-		err = r.streamConsumer(to)
+	if err == nil && t >= TypeStreamListpacks5 {
+		err = r.repeat(func() error { return r.streamReleased(to) })
 	}
 	if err != nil {
 		return err
@@ -202,12 +220,42 @@ func (r *Reader) streamGroup(old bool, to StreamParts) error {
 	return nil
 }
 
-func (r *Reader) streamConsumer(to StreamParts) error {
+func (r *Reader) streamPending(to StreamParts) error {
+	return r.ids(func(id StreamID) error {
+		var count uint64
+		at, err := r.time()
+		if err == nil {
+			err = r.numbers(&count)
+		}
+		if err != nil {
+			return err
+		}
+		return to.Pending(id, at, count)
+	})
+}
+
+// streamReleased reads the id of a pending entry without a consumer. These ids are in the order in which they were released.
+func (r *Reader) streamReleased(to StreamParts) error {
+	var b [streamIDLen]byte
+	if err := r.full(b[:]); err != nil {
+		return err
+	}
+	r.countElement()
+	if err := to.Released(streamIDOf(b[:])); err != nil {
+		return r.badValue(err)
+	}
+	return nil
+}
+
+func (r *Reader) streamConsumer(t Type, to StreamParts) error {
 	name, _, err := r.scratch(&r.value)
 	if err != nil {
 		return err
 	}
 	seen, err := r.time()
+	if err == nil && t >= TypeStreamListpacks3 {
+		_, err = r.time() // the active time
+	}
 	if err != nil {
 		return err
 	}
@@ -267,121 +315,4 @@ func (w *Writer) PendingID(id StreamID) {
 func (w *Writer) Time(ms int64) {
 	w.room(8)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(ms))
-}
-
-// The flags of an entry in a stream's node.
-const (
-	streamDeleted = 1 << 0
-	streamSame    = 1 << 1 // the entry has the same fields as the head of the node, so it contains only values
-)
-
-// streamCheck checks the nodes of a stream, one after another. A node is a listpack with these elements:
-//
-//	head:   number of entries | number of deleted entries | number of fields | field … | 0
-//	entry:  flags | ms | seq | number of fields | field | value | … | n
-//	entry:  flags with streamSame | ms | seq | value … | n
-//
-// The number of entries is without the deleted ones. The fields of the head are those of the first entry. ms and seq are
-// differences to the id of the node. n is the number of the entry's elements before n.
-type streamCheck struct {
-	any  bool     // there was a node
-	key  StreamID // of the last node
-	last StreamID // of the last entry that is not deleted
-	live uint64   // the number of entries that are not deleted
-}
-
-func (c *streamCheck) node(key StreamID, lp []byte) error {
-	if _, err := ValidateListpack(lp); err != nil {
-		return err
-	}
-	if c.any && (key.Compare(c.key) <= 0 || c.live > 0 && key.Compare(c.last) <= 0) {
-		return streamError("its nodes are out of order")
-	}
-	c.any, c.key = true, key
-	p := listpackCursor{lp: lp, at: listpackHeader}
-	live, deleted, names := p.integer(), p.integer(), p.integer()
-	p.skip(names)
-	if p.integer() != 0 || p.bad {
-		return streamError("a node without a head")
-	}
-	for !p.end() {
-		gone, err := c.entry(&p, key, names)
-		if err != nil {
-			return err
-		}
-		if gone {
-			deleted--
-		} else {
-			live--
-		}
-	}
-	if live != 0 || deleted != 0 {
-		return streamError("a node that counts its entries wrong")
-	}
-	return nil
-}
-
-// entry checks the entry at p, and reports whether it is deleted. The flags must be one byte, because a deletion overwrites this
-// byte.
-func (c *streamCheck) entry(p *listpackCursor, key StreamID, names int64) (gone bool, err error) {
-	at := p.at
-	flags := p.integer()
-	id := StreamID{key.MS + uint64(p.integer()), key.Seq + uint64(p.integer())}
-	size, fields := int64(3), names
-	if flags&streamSame == 0 {
-		fields = p.integer()
-		p.skip(fields)
-		size += 1 + fields
-	}
-	p.skip(fields)
-	if p.integer() != size+fields || p.bad || flags&^(streamDeleted|streamSame) != 0 || p.lp[at] != byte(flags) {
-		return false, streamError("an entry that is none")
-	}
-	if flags&streamDeleted != 0 {
-		return true, nil
-	}
-	if id.Compare(key) < 0 || c.live > 0 && id.Compare(c.last) <= 0 {
-		return false, streamError("its entries are out of order")
-	}
-	c.last = id
-	c.live++
-	return false, nil
-}
-
-func streamError(what string) error { return fmt.Errorf("%w: a stream: %s", ErrFormat, what) }
-
-// listpackCursor reads the elements of a valid listpack one after another. It sets bad if an element does not exist or has the
-// wrong type.
-type listpackCursor struct {
-	lp  []byte
-	at  int
-	bad bool
-}
-
-func (c *listpackCursor) end() bool { return c.bad || c.at == len(c.lp)-1 }
-
-func (c *listpackCursor) next() (e Element) {
-	if c.end() {
-		c.bad = true
-		return Element{}
-	}
-	rest := c.lp[c.at : len(c.lp)-1]
-	e, size := listpackElement(rest)
-	c.at += size + backLength(rest[size:], size)
-	return e
-}
-
-// integer reads an element that is an integer.
-func (c *listpackCursor) integer() int64 {
-	e := c.next()
-	c.bad = c.bad || !e.IsInt
-	return e.Int
-}
-
-// skip skips n elements. If there are fewer, it stops at the end of the listpack.
-func (c *listpackCursor) skip(n int64) {
-	c.bad = c.bad || n < 0
-	for ; n > 0 && !c.bad; n-- {
-		c.next()
-	}
 }

@@ -7,33 +7,54 @@ import (
 	"io"
 )
 
-// Verify reads a whole file and checks that its version can be read, that its checksum is right, and that nothing follows the
-// end. It does not look at the entries, so it takes only the time of calculating the checksum. Files of version 4 or less, and
-// those with a checksum of 0, have no checksum. Of these, Verify only checks that they end with the right opcode.
+// Verify reads a whole snapshot and checks that its version is at most Version, that its checksum is right, and that nothing
+// follows the end. It does not look at the entries, so it takes only the time of calculating the checksum. Files of version 4 or
+// less, and those with a checksum of 0, have no checksum. Of these, Verify only checks that they end with the right opcode.
 //
 // An error wraps ErrFormat, ErrVersion, ErrChecksum or the error of r.
-func Verify(r io.Reader) error {
+func Verify(r io.Reader) error { return verify(r, false) }
+
+// VerifyAny is Verify for a file of any version that a Reader reads. The file may be compressed.
+func VerifyAny(r io.Reader) error { return verify(r, true) }
+
+func verify(r io.Reader, anyVersion bool) error {
 	buf := make([]byte, chunk)
 	n, err := io.ReadFull(r, buf[:headerLen])
 	if err != nil {
 		return readError(int64(n), err)
 	}
+	if anyVersion && isCompressed(buf) {
+		if r, err = newDecompressor(buf[:n], r); err != nil {
+			return err
+		}
+		if n, err = io.ReadFull(r, buf[:headerLen]); err != nil {
+			return readError(int64(n), err)
+		}
+	}
 	version, err := parseHeader(buf[:n])
 	if err != nil {
 		return err
 	}
-	sum, tail, err := sumAllBut(r, buf, n, trailerLen(version))
+	if version > Version && !anyVersion {
+		return versionError(version)
+	}
+	return verifyEnd(r, buf, version)
+}
+
+// verifyEnd reads the rest of a file whose header is in buf, and checks its end.
+func verifyEnd(r io.Reader, buf []byte, version int) error {
+	sum, tail, size, err := sumAllBut(r, buf, headerLen, trailerLen(version))
 	switch {
 	case err != nil:
 		return err
 	case Op(tail[0]) != OpEOF:
-		return fmt.Errorf("%w: the file does not end where it stops", ErrFormat)
+		return fmt.Errorf("%w at byte %d: the file does not end where it stops", ErrFormat, size)
 	case len(tail) == 1:
 		return nil
 	}
 	want := binary.LittleEndian.Uint64(tail[1:])
 	if sum = Checksum(sum, tail[:1]); want != 0 && want != sum {
-		return checksumError(want, sum)
+		return checksumError(size-8, want, sum)
 	}
 	return nil
 }
@@ -46,11 +67,11 @@ func trailerLen(version int) int {
 	return 1 + 8
 }
 
-// sumAllBut reads r to its end. It returns the last keep bytes, and the checksum of everything before them. buf must contain the
-// header, which is held bytes long.
-func sumAllBut(r io.Reader, buf []byte, held, keep int) (sum uint64, tail []byte, err error) {
+// sumAllBut reads r to its end. It returns the last keep bytes, the checksum of everything before them, and the size of the file.
+// buf must contain the header, which is held bytes long.
+func sumAllBut(r io.Reader, buf []byte, held, keep int) (sum uint64, tail []byte, total int64, err error) {
 	sum = Checksum(0, buf[:held])
-	total := int64(held)
+	total = int64(held)
 	held = 0
 	for err == nil {
 		var n int
@@ -62,11 +83,11 @@ func sumAllBut(r io.Reader, buf []byte, held, keep int) (sum uint64, tail []byte
 			held = copy(buf, buf[done:held])
 		}
 	}
-	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return 0, nil, readError(total, err)
+	if errors.Is(err, ErrFormat) || !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return 0, nil, 0, readError(total, err)
 	}
 	if held < keep {
-		return 0, nil, readError(total, io.ErrUnexpectedEOF)
+		return 0, nil, 0, readError(total, io.ErrUnexpectedEOF)
 	}
-	return sum, buf[:keep], nil
+	return sum, buf[:keep], total, nil
 }

@@ -8,11 +8,13 @@ import (
 	"strconv"
 )
 
-// Writer writes a file of RDB version 10. Call Header first, then write the entries, and end with Close.
+// Writer writes an RDB file. Call Header first, then write the entries, and end with Close.
 //
 // For each key, call ExpireMS if it has a deadline, then Key, and then write the parts of the value that its type needs. For
 // TypeString and TypeHashListpack this is one string. For TypeHash it is the number of fields (Length), and two strings for each
 // field. The Writer does not check that the parts are complete.
+//
+// The caller uses the types of version 10. For version 9, Key, Listpack and ListNode write the older forms in their place.
 //
 // After an error of the underlying writer, a Writer discards what is written, and Flush and Close return the error. Only one
 // goroutine may use it at a time.
@@ -21,19 +23,56 @@ type Writer struct {
 	buf     []byte // not written to w yet, and not included in crc
 	crc     uint64
 	written int64 // bytes written to w
-	keyless bool  // Key writes only the type
 	err     error
+
+	version  int
+	snapshot bool // see IsSnapshot
+	payload  bool // Key writes only the type. There is no w: buf grows instead
+	leftOut  LeftOut
+	ziplist  []byte // a buffer that is reused
 }
 
-// NewWriter returns a Writer to w. It buffers what it writes.
-func NewWriter(w io.Writer) *Writer {
-	return &Writer{w: w, buf: make([]byte, 0, chunk)}
+// LeftOut counts what a Writer has left out because its version has no place for it.
+type LeftOut struct {
+	FieldDeadlines int64 // deadlines of hash fields; the fields themselves are written
+	Functions      int64 // libraries of functions
 }
+
+// NewWriter returns a Writer of one of Raft's snapshots to w. It buffers what it writes.
+func NewWriter(w io.Writer) *Writer {
+	out := NewWriterFor(w, Version)
+	out.snapshot = true
+	return out
+}
+
+// NewWriterFor returns a Writer of a file for other servers to w. It buffers what it writes. The version must be 9, 10, 11, 12 or
+// 80; with any other one, Flush and Close fail with ErrVersion.
+func NewWriterFor(w io.Writer, version int) *Writer {
+	out := &Writer{w: w, buf: make([]byte, 0, chunk), version: version}
+	if !writable(version) {
+		out.err = fmt.Errorf("%w %d for writing", ErrVersion, version)
+	}
+	return out
+}
+
+// Version returns the version that the Writer writes.
+func (w *Writer) Version() int { return w.version }
+
+// IsSnapshot reports whether the Writer writes one of Raft's snapshots. These have auxiliary fields for what their version has no
+// place for.
+func (w *Writer) IsSnapshot() bool { return w.snapshot }
+
+// LeftOut returns what has been left out so far. The caller should warn if that is not the zero value.
+func (w *Writer) LeftOut() LeftOut { return w.leftOut }
 
 // Header writes the header of the file.
 func (w *Writer) Header() {
 	w.room(headerLen)
-	w.buf = fmt.Appendf(w.buf, "%s%04d", magic, Version)
+	if w.version >= VersionValkey {
+		w.buf = fmt.Appendf(w.buf, "%s%03d", valkeyMagic, w.version)
+		return
+	}
+	w.buf = fmt.Appendf(w.buf, "%s%04d", magic, w.version)
 }
 
 // Aux writes an auxiliary field: a name and a value that are not part of the keyspace. Readers ignore names that they do not
@@ -44,8 +83,12 @@ func (w *Writer) Aux(name string, value []byte) {
 	w.String(value)
 }
 
-// Function writes a library of functions. source includes the first line, "#!lua name=…".
+// Function writes a library of functions. source includes the first line, "#!lua name=…". Version 9 leaves it out.
 func (w *Writer) Function(source []byte) {
+	if w.version < Version {
+		w.leftOut.Functions++
+		return
+	}
 	w.op(OpFunction2)
 	w.String(source)
 }
@@ -73,9 +116,31 @@ func (w *Writer) ExpireMS(ms int64) {
 
 // Key writes the type and the name of a key. The parts of the value must follow.
 func (w *Writer) Key(t Type, key []byte) {
+	if w.version < Version {
+		t = t.inVersion9()
+	}
 	w.op(Op(t))
-	if !w.keyless {
+	if !w.payload {
 		w.String(key)
+	}
+}
+
+// Listpack writes a valid listpack as the value of a key of type TypeHashListpack or TypeZSetListpack.
+func (w *Writer) Listpack(lp []byte) {
+	if w.version >= Version {
+		w.String(lp)
+		return
+	}
+	z := newZiplist(w.ziplist)
+	_ = WalkListpack(lp, z.add) // the listpack is valid
+	w.writeZiplist(&z)
+}
+
+func (w *Writer) writeZiplist(z *ziplistBuilder) {
+	b := z.finish()
+	w.String(b)
+	if cap(b) <= chunk {
+		w.ziplist = b
 	}
 }
 
@@ -187,7 +252,7 @@ func (w *Writer) length32(n uint32) {
 
 // bytes writes b. If b is long, it is not copied to the buffer.
 func (w *Writer) bytes(b []byte) {
-	if len(b) <= chunk/2 {
+	if len(b) <= chunk/2 || w.payload {
 		w.room(len(b))
 		w.buf = append(w.buf, b...)
 		return
@@ -200,7 +265,7 @@ func (w *Writer) bytes(b []byte) {
 
 // room flushes the buffer if n more bytes do not fit. n is at most chunk.
 func (w *Writer) room(n int) {
-	if cap(w.buf)-len(w.buf) < n || w.err != nil {
+	if !w.payload && (cap(w.buf)-len(w.buf) < n || w.err != nil) {
 		_ = w.Flush() // the error stays in w.err
 	}
 }

@@ -1,6 +1,9 @@
 package snapshot
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // A ziplist is the predecessor of the listpack, in which Redis stored small values before version 7.0. It consists of
 //
@@ -95,4 +98,69 @@ func ziplistElement(b []byte) (e Element, size int) {
 		return Element{Int: int64(head&0x0f) - 1, IsInt: true}, 1
 	}
 	return Element{}, 0
+}
+
+// ziplistBuilder builds a ziplist from its elements.
+type ziplistBuilder struct {
+	b     []byte
+	tail  int // the offset of the last element
+	count int
+}
+
+// newZiplist begins a ziplist. It overwrites buf.
+func newZiplist(buf []byte) ziplistBuilder {
+	var header [ziplistHeader]byte
+	return ziplistBuilder{b: append(buf[:0], header[:]...), tail: ziplistHeader}
+}
+
+// add appends an element. The error is always nil; it makes add a visitor for WalkListpack.
+func (z *ziplistBuilder) add(e Element) error {
+	before := len(z.b) - z.tail
+	z.tail = len(z.b)
+	z.count++
+	if before < fourBytes {
+		z.b = append(z.b, byte(before))
+	} else {
+		z.b = binary.LittleEndian.AppendUint32(append(z.b, fourBytes), uint32(before))
+	}
+	if e.IsInt {
+		z.b = appendZiplistInt(z.b, e.Int)
+		return nil
+	}
+	switch n := len(e.Text); {
+	case n < 1<<6:
+		z.b = append(z.b, byte(n))
+	case n < 1<<14:
+		z.b = append(z.b, 0x40|byte(n>>8), byte(n))
+	default:
+		z.b = binary.BigEndian.AppendUint32(append(z.b, 0x80), uint32(n))
+	}
+	z.b = append(z.b, e.Text...)
+	return nil
+}
+
+// appendZiplistInt appends the head and the data of an element that is an integer, in the shortest form.
+func appendZiplistInt(dst []byte, n int64) []byte {
+	switch {
+	case n >= 0 && n <= 12:
+		return append(dst, 0xf1+byte(n))
+	case n >= math.MinInt8 && n <= math.MaxInt8:
+		return append(dst, 0xfe, byte(n))
+	case n >= math.MinInt16 && n <= math.MaxInt16:
+		return append(dst, 0xc0, byte(n), byte(n>>8))
+	case n >= -1<<23 && n < 1<<23:
+		return append(dst, 0xf0, byte(n), byte(n>>8), byte(n>>16))
+	case n >= math.MinInt32 && n <= math.MaxInt32:
+		return binary.LittleEndian.AppendUint32(append(dst, 0xd0), uint32(n))
+	}
+	return binary.LittleEndian.AppendUint64(append(dst, 0xe0), uint64(n))
+}
+
+// finish completes the ziplist and returns it.
+func (z *ziplistBuilder) finish() []byte {
+	z.b = append(z.b, compactEnd)
+	binary.LittleEndian.PutUint32(z.b, uint32(len(z.b)))
+	binary.LittleEndian.PutUint32(z.b[4:], uint32(z.tail))
+	binary.LittleEndian.PutUint16(z.b[8:], uint16(min(z.count, uncounted)))
+	return z.b
 }

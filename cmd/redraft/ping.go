@@ -83,7 +83,7 @@ func check(args []string) error {
 	for _, path := range flags.Args() {
 		f, err := os.Open(path)
 		if err == nil {
-			err = snapshot.Verify(f)
+			err = snapshot.VerifyAny(f)
 			_ = f.Close()
 		}
 		if errors.Is(err, syscall.EISDIR) {

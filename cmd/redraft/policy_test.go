@@ -153,6 +153,7 @@ func libraryUsers() map[string][]string {
 		"github.com/hashicorp/raft-boltdb/v2": {"cluster", "cluster/*"},
 		"go.etcd.io/bbolt":                    {"cluster", "cluster/*"},
 		"github.com/spf13/pflag":              {"cmd/redraft"},
+		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/yuin/gopher-lua":          {"fsm/lua"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
 	}

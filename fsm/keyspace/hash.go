@@ -48,13 +48,16 @@ func readHash(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions
 }
 
 func writeHash(out *snapshot.Writer, key []byte, v content, cells value.Cells) {
+	if v.encoding.expiring() && !out.IsSnapshot() && writeExpiringHash(out, key, v, cells) {
+		return
+	}
 	switch v.encoding {
 	case encodingHashPack:
 		out.Key(snapshot.TypeHashListpack, key)
-		out.String(v.bytes)
+		out.Listpack(v.bytes)
 	case encodingExpiringPack:
 		out.Key(snapshot.TypeHashListpack, key)
-		out.String(value.PackPairs(v.bytes))
+		out.Listpack(value.PackPairs(v.bytes))
 	case encodingExpiringHash:
 		out.Key(snapshot.TypeHash, key)
 		v.large.(*value.ExpiringDict).Dict().Encode(out, cells)
@@ -62,6 +65,15 @@ func writeHash(out *snapshot.Writer, key []byte, v content, cells value.Cells) {
 		out.Key(snapshot.TypeHash, key)
 		v.large.(*value.Dict).Encode(out, cells)
 	}
+}
+
+// writeExpiringHash writes a hash with the deadlines of its fields. It writes nothing and returns false if no field has one, or if
+// the version has no place for them.
+func writeExpiringHash(out *snapshot.Writer, key []byte, v content, cells value.Cells) bool {
+	if v.large != nil {
+		return v.large.(*value.ExpiringDict).EncodeKey(out, key, cells)
+	}
+	return value.EncodeExpiringPack(out, key, v.bytes)
 }
 
 func digestHash(db *Database, v content, into *Digest) {

@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm/value"
@@ -36,23 +35,21 @@ func codecOf(t Type) codec {
 	}
 }
 
-// typeInFile returns the data type of a key in a snapshot.
-func typeInFile(t snapshot.Type) (typ Type, ok bool) {
-	switch t {
-	case snapshot.TypeString:
-		return TypeString, true
-	case snapshot.TypeList, snapshot.TypeListZiplist, snapshot.TypeListQuicklist, snapshot.TypeListQuicklist2:
-		return TypeList, true
-	case snapshot.TypeSet, snapshot.TypeSetIntset:
-		return TypeSet, true
-	case snapshot.TypeHash, snapshot.TypeHashListpack, snapshot.TypeHashZiplist, snapshot.TypeHashZipmap:
-		return TypeHash, true
-	case snapshot.TypeZSet, snapshot.TypeZSet2, snapshot.TypeZSetListpack, snapshot.TypeZSetZiplist:
-		return TypeZSet, true
-	case snapshot.TypeStreamListpacks, snapshot.TypeStreamListpacks2:
-		return TypeStream, true
+// typeInFile returns the data type of a key whose type snapshot.Reader.CheckType accepts.
+func typeInFile(t snapshot.Type) Type {
+	switch t.Kind() {
+	case snapshot.KindList:
+		return TypeList
+	case snapshot.KindSet:
+		return TypeSet
+	case snapshot.KindHash:
+		return TypeHash
+	case snapshot.KindZSet:
+		return TypeZSet
+	case snapshot.KindStream:
+		return TypeStream
 	default:
-		return 0, false
+		return TypeString
 	}
 }
 
@@ -72,23 +69,40 @@ type ReadOptions struct {
 	Foreign bool
 }
 
-// ReadKey reads the value of a key from a snapshot and adds the key. It must not be there. The deadline of e may be
-// snapshot.NoExpiry.
+// ReadKey reads the value of a key from a file or a payload of any version, and adds the key. It must not be there. The deadline
+// of e may be snapshot.NoExpiry. Fields of a hash that have expired are kept, like keys. An error names the key, its type and the
+// offset.
 func (db *Database) ReadKey(rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
+	if err := rd.CheckType(e.Type, e.Key); err != nil {
+		return err
+	}
+	at := rd.Offset()
+	var err error
 	if _, found := db.Find(e.Key); found {
-		return errors.New("it comes twice")
+		err = fmt.Errorf("%w: the key comes twice", snapshot.ErrFormat)
+	} else {
+		e.ExpireMS = max(0, e.ExpireMS)
+		err = codecOf(typeInFile(e.Type)).read(db, rd, e, o)
 	}
-	e.ExpireMS = max(0, e.ExpireMS)
-	t, ok := typeInFile(e.Type)
-	if !ok {
-		return fmt.Errorf("its value is a %v, which this version does not have", e.Type)
+	if err != nil {
+		return fmt.Errorf("key %.64q, a %v at byte %d: %w", e.Key, e.Type, at, err)
 	}
-	return codecOf(t).read(db, rd, e, o)
+	return nil
 }
 
-// AppendPayload appends the payload of DUMP for the value at ref.
-func (db *Database) AppendPayload(dst []byte, ref Ref) []byte {
-	return snapshot.AppendPayload(dst, func(out *snapshot.Writer) {
+// AppendPayload appends the payload of DUMP for the value at ref, in a version that snapshot.NewWriterFor takes. Below
+// snapshot.VersionFieldDeadlines it leaves out the deadlines of fields; FieldDeadlines says how many.
+func (db *Database) AppendPayload(dst []byte, ref Ref, version int) []byte {
+	return snapshot.AppendPayload(dst, version, func(out *snapshot.Writer) {
 		codecOf(ref.Type()).write(out, nil, db.objects.load(ref.record), db.mem.Arena)
 	})
+}
+
+// FieldDeadlines returns the number of fields with a deadline in the value at ref. It is 0 for other types than hashes.
+func (db *Database) FieldDeadlines(ref Ref) int {
+	if !ref.Encoding().expiring() {
+		return 0
+	}
+	h := db.HashAt(ref)
+	return h.Deadlines()
 }

@@ -38,7 +38,7 @@ func (v *View) Release(limit int) (more bool) {
 	return v.db.mem.Release(limit)
 }
 
-// Write writes the keys to a snapshot in canonical order.
+// Write writes the keys in canonical order, in the version of out.
 func (v *View) Write(out *snapshot.Writer) {
 	out.ResizeDB(uint64(v.keys), uint64(v.expires))
 	for i := range v.slots {
@@ -55,7 +55,7 @@ func (v *View) writeKey(out *snapshot.Writer, r record) {
 	}
 	c := v.objects.load(r)
 	codecOf(r.Type()).write(out, v.objects.keyOf(r), c, v.cells)
-	if c.encoding.expiring() {
+	if c.encoding.expiring() && out.IsSnapshot() {
 		writeFieldDeadlines(out, c, v.cells)
 	}
 }

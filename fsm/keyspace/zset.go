@@ -33,7 +33,7 @@ func readZSet(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions
 func writeZSet(out *snapshot.Writer, key []byte, v content, cells value.Cells) {
 	if v.large == nil {
 		out.Key(snapshot.TypeZSetListpack, key)
-		out.String(v.bytes)
+		out.Listpack(v.bytes)
 		return
 	}
 	out.Key(snapshot.TypeZSet2, key)

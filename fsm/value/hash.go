@@ -2,7 +2,6 @@ package value
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
@@ -293,7 +292,7 @@ func (h *Hash) ConvertForm(limits HashLimits) {
 	switch {
 	case h.dict == nil && h.Len() > limits.Entries:
 		h.convertToLarge()
-	case h.dict != nil && h.Len() <= limits.Entries:
+	case h.dict != nil && h.expiring == nil && h.Len() <= limits.Entries:
 		h.convertToSmall(limits)
 	}
 }
@@ -334,9 +333,9 @@ func (h *Hash) Encode(w *snapshot.Writer) {
 	case h.dict != nil:
 		h.dict.Encode(w, h.m.Arena)
 	case h.expiringPack:
-		w.String(PackPairs(h.pack))
+		w.Listpack(PackPairs(h.pack))
 	default:
-		w.String(h.pack)
+		w.Listpack(h.pack)
 	}
 }
 
@@ -352,7 +351,7 @@ func (d *Dict) Encode(w *snapshot.Writer, cells Cells) {
 }
 
 // DecodeHash reads the value of a key of one of the hash types. The type determines the form: snapshot.TypeHash
-// gives a Dict, however few fields it has, and snapshot.TypeHashListpack a listpack. The types of older servers
+// gives a Dict, however few fields it has, and snapshot.TypeHashListpack a listpack. The other types
 // give the form that the limits allow.
 //
 // A listpack refers to the reader's buffer or to the Memory's scratch and is valid until either is used again.
@@ -362,13 +361,16 @@ func DecodeHash(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimit
 		pack, err := r.PairListpack()
 		return SmallHash(m, pack), err
 	}
+	if t > snapshot.TypeHashListpack {
+		return decodeFields(r, t, m, limits)
+	}
 	h := LargeHash(m, NewDict(m))
 	if t != snapshot.TypeHash {
 		h = NewHash(m)
 	}
 	err := r.Hash(t, func(field, v []byte) error {
 		if !h.Set(field, v, limits) {
-			return fmt.Errorf("%w: a hash with a duplicate field", snapshot.ErrFormat)
+			return duplicateField()
 		}
 		return nil
 	})

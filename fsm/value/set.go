@@ -181,16 +181,20 @@ func (d *Dict) EncodeSet(w *snapshot.Writer, cells Cells) {
 	})
 }
 
-// DecodeSet reads the value of a key of one of the set types. The type determines the form: snapshot.TypeSet gives
-// a Dict, whatever the members are, and snapshot.TypeSetIntset an Intset, which is valid until the reader is used
-// again. Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate member.
+// DecodeSet reads the value of a key of one of the set types. The type determines the form: snapshot.TypeSetIntset
+// gives an Intset, which is valid until the reader is used again, and the others a Dict, whatever the members are.
+// Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate member.
 func DecodeSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int) (Set, error) {
 	if t == snapshot.TypeSetIntset {
 		ints, err := r.Intset()
 		return SmallSet(m, ints, limit), err
 	}
 	d := NewDict(m)
-	err := r.Set(func(member []byte) error {
+	read := r.Set
+	if t == snapshot.TypeSetListpack {
+		read = r.ListpackSet
+	}
+	err := read(func(member []byte) error {
 		if !d.Set(m, member, nil) {
 			return fmt.Errorf("%w: a set with a duplicate member", snapshot.ErrFormat)
 		}

@@ -23,7 +23,7 @@ func (z *ZSet) Encode(w *snapshot.Writer) {
 		z.sorted.Encode(w, z.m.Arena)
 		return
 	}
-	w.String(z.pack)
+	w.Listpack(z.pack)
 }
 
 // DecodeZSet reads the value of a key of one of the types of sorted sets. The type determines the form:

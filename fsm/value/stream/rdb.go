@@ -10,7 +10,7 @@ import (
 )
 
 // Encode writes the stream as the value of a key of type snapshot.TypeStreamListpacks2. It may be called on a
-// view.
+// view. Version 9 has no place for the numbers of entries added and read, and for the first and the newest deleted id.
 func (s *Stream) Encode(w *snapshot.Writer) {
 	w.Length(uint64(s.nodes.Len()))
 	s.nodes.Scan(func(n *node) bool {
@@ -19,9 +19,11 @@ func (s *Stream) Encode(w *snapshot.Writer) {
 	})
 	w.Length(s.length)
 	w.StreamID(s.LastID)
-	w.StreamID(s.FirstID)
-	w.StreamID(s.MaxDeletedID)
-	w.Length(s.EntriesAdded)
+	if w.Version() >= snapshot.Version {
+		w.StreamID(s.FirstID)
+		w.StreamID(s.MaxDeletedID)
+		w.Length(s.EntriesAdded)
+	}
 	w.Length(uint64(s.groups.Len()))
 	s.EachGroup(func(g *Group) { g.encode(w) })
 }
@@ -29,7 +31,9 @@ func (s *Stream) Encode(w *snapshot.Writer) {
 func (g *Group) encode(w *snapshot.Writer) {
 	w.Text(g.name)
 	w.StreamID(g.LastID)
-	w.Length(uint64(g.EntriesRead))
+	if w.Version() >= snapshot.Version {
+		w.Length(uint64(g.EntriesRead))
+	}
 	w.Length(uint64(g.pending.len))
 	g.pending.ascend(Pending{}, func(p Pending) bool {
 		w.PendingID(p.ID)
@@ -121,6 +125,15 @@ func (b *builder) Owned(id ID) error {
 	b.last.pending.set(b.m, id)
 	b.owned++
 	return nil
+}
+
+// Released gives a pending entry without a consumer to the consumer with the empty name, because here every pending entry has one.
+// XCLAIM and XAUTOCLAIM find it there.
+func (b *builder) Released(id ID) error {
+	if b.last = b.group.Consumer(nil); b.last == nil {
+		b.last, _ = b.group.EnsureConsumer(b.m, nil, 0)
+	}
+	return b.Owned(id)
 }
 
 func (b *builder) EndGroup() error {

@@ -1,0 +1,263 @@
+package snapshot
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// UnsupportedError describes content that is valid, but that redraft has no place for. It wraps ErrUnsupported.
+type UnsupportedError struct {
+	// Offset is the position of the type byte or opcode in the file.
+	Offset int64
+	// IsKey is set for a key, whose name is Key. Otherwise the content is a module's data outside of keys.
+	IsKey bool
+	Key   []byte
+	// What describes the content, for example "a value of the module type ReJSON-RL (type 7)".
+	What string
+	// Skippable is set if SkipUnsupported lets a Reader go on after the content. It is false if the layout is unknown.
+	Skippable bool
+}
+
+// Error names the key, the type and the offset.
+func (e *UnsupportedError) Error() string {
+	text := fmt.Sprintf("%v at byte %d: ", ErrUnsupported, e.Offset)
+	if e.IsKey {
+		text += fmt.Sprintf("key %.64q holds ", e.Key)
+	}
+	text += e.What + ", which redraft has no place for"
+	if !e.Skippable {
+		text += "; it cannot be skipped, because its layout is unknown: delete the key on the server that wrote it"
+	}
+	return text
+}
+
+// Unwrap returns ErrUnsupported.
+func (e *UnsupportedError) Unwrap() error { return ErrUnsupported }
+
+// Skipped counts what a Reader has passed over.
+type Skipped struct {
+	// Keys is the number of keys of unsupported types, and ModuleData that of entries with a module's data outside of keys. They
+	// are 0 unless SkipUnsupported was called.
+	Keys, ModuleData int64
+	// Attributes is the number of properties that were dropped from keys which were read: a mark against eviction, data that
+	// modules have attached to the key, or the idempotent producers of a stream.
+	Attributes int64
+}
+
+// SkipUnsupported makes Next pass over keys of unsupported types and over data of modules, instead of failing. Next calls report,
+// which may be nil, for each of them. It still fails for a type whose layout is unknown, because it cannot find the value's end.
+func (r *Reader) SkipUnsupported(report func(*UnsupportedError)) { r.skips, r.onSkip = true, report }
+
+// Skipped returns what the Reader has passed over so far.
+func (r *Reader) Skipped() Skipped { return r.skipped }
+
+// CheckType returns an error unless a value of a type that OpenPayload or Next has returned can be read. For a type that redraft
+// does not have, it is an *UnsupportedError with the given key.
+func (r *Reader) CheckType(t Type, key []byte) error {
+	if r.err != nil || t.Kind() != KindUnsupported {
+		return r.err
+	}
+	problem, err := r.describeKey(r.offset()-1, t, key)
+	if err != nil {
+		return err
+	}
+	return r.fail(problem)
+}
+
+// describeKey returns the error for a key of an unsupported type. For a module's value it reads the module's id.
+func (r *Reader) describeKey(at int64, t Type, key []byte) (*UnsupportedError, error) {
+	problem := &UnsupportedError{Offset: at, IsKey: true, Key: bytes.Clone(key), Skippable: r.skipper(t) != nil}
+	switch t {
+	case TypeModulePreGA, TypeModule2:
+		name, err := r.moduleName()
+		problem.What = fmt.Sprintf("a value of the module type %s (type %d)", name, t)
+		return problem, err
+	case TypeArray:
+		problem.What = "an " + t.String()
+	default:
+		problem.What = "a " + t.String()
+	}
+	return problem, nil
+}
+
+// unsupportedKey skips the value of a key of an unsupported type, or fails. at is the offset of the type byte.
+func (r *Reader) unsupportedKey(at int64, t Type, key []byte) error {
+	problem, err := r.describeKey(at, t, key)
+	if err != nil {
+		return err
+	}
+	return r.skipOrFail(problem, r.skipper(t), &r.skipped.Keys)
+}
+
+// moduleAux skips a module's data outside of keys, or fails. After the module's id they have the form of a module's value.
+func (r *Reader) moduleAux() error {
+	at := r.offset() - 1
+	name, err := r.moduleName()
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf("data of the module type %s outside of keys (opcode %d)", name, OpModuleAux)
+	return r.skipOrFail(&UnsupportedError{Offset: at, What: what, Skippable: true}, r.skipModuleParts, &r.skipped.ModuleData)
+}
+
+func (r *Reader) skipOrFail(problem *UnsupportedError, skip func() error, count *int64) error {
+	if !r.skips || !problem.Skippable {
+		return r.fail(problem)
+	}
+	if err := skip(); err != nil {
+		return err
+	}
+	*count++
+	if r.onSkip != nil {
+		r.onSkip(problem)
+	}
+	return nil
+}
+
+// skipper returns the function that skips a value of an unsupported type, or nil if its layout is unknown.
+func (r *Reader) skipper(t Type) func() error {
+	fixed := func(layout string) func() error { return func() error { return r.skipLayout(layout) } }
+	list := func(head string, element func() error) func() error {
+		return func() error {
+			if err := r.skipLayout(head); err != nil {
+				return err
+			}
+			return r.repeat(element)
+		}
+	}
+	switch {
+	case t == TypeModule2:
+		return r.skipModuleParts
+	case t == TypeArray:
+		return r.skipArray
+	case t == TypeValkeyPathHash: // paths, each with fields and values
+		return list("", list("s", fixed("ss")))
+	case r.version < newestRedis: // earlier versions gave the following numbers to other types
+		return nil
+	case t == TypeBitmap:
+		return fixed("ls")
+	case t == TypeSetListpackEx:
+		return fixed("8s")
+	case t == TypeSetMetadata:
+		return list("8", fixed("ls"))
+	case t == TypeRateLimiter:
+		return fixed("l")
+	}
+	return nil
+}
+
+// skipLayout skips one part for each letter: l is a length, s a string, and a digit that many bytes.
+func (r *Reader) skipLayout(layout string) (err error) {
+	var unused uint64
+	for i := 0; i < len(layout) && err == nil; i++ {
+		switch layout[i] {
+		case 'l':
+			err = r.numbers(&unused)
+		case 's':
+			err = r.skipString()
+		default:
+			err = r.discard(uint64(layout[i] - '0'))
+		}
+	}
+	return err
+}
+
+// repeat reads a number of elements, and calls element that often. element must consume at least one byte.
+func (r *Reader) repeat(element func() error) error {
+	n, err := r.Length()
+	for ; err == nil && n > 0; n-- {
+		err = element()
+	}
+	return err
+}
+
+// skipString skips a string of any length without keeping it in memory.
+func (r *Reader) skipString() error {
+	r.countElement()
+	n, kind, err := r.length()
+	switch {
+	case err != nil:
+		return err
+	case kind != lengthSpecial:
+	case n <= specialInt32:
+		n = 1 << n
+	case n == specialLZF:
+		var expanded uint64
+		if err := r.numbers(&n, &expanded); err != nil {
+			return err
+		}
+	default:
+		return r.corrupt("no string has form %d", n)
+	}
+	return r.discard(n)
+}
+
+// moduleName reads the id of a module's type, and returns its name: 9 characters of 6 bits each, before a version of 10 bits.
+func (r *Reader) moduleName() (string, error) {
+	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+	var id uint64
+	err := r.numbers(&id)
+	var name [9]byte
+	for i := range name {
+		name[i] = alphabet[id>>(64-6*(i+1))&63]
+	}
+	return string(name[:]), err
+}
+
+// skipModuleParts skips what a module has written. Each part begins with its kind: 1 and 2 are integers, 3 is a float, 4 a double
+// and 5 a string. 0 is the end.
+func (r *Reader) skipModuleParts() error {
+	for {
+		var kind uint64
+		if err := r.numbers(&kind); err != nil || kind == 0 {
+			return err
+		}
+		if err := r.skipTagged("ll48s", kind-1); err != nil {
+			return err
+		}
+	}
+}
+
+// skipTagged skips one part, whose layout is the letter at index tag.
+func (r *Reader) skipTagged(layouts string, tag uint64) error {
+	if tag >= uint64(len(layouts)) {
+		return r.corrupt("a part of an unknown kind")
+	}
+	return r.skipLayout(layouts[tag : tag+1])
+}
+
+// skipArray skips a value of TypeArray: the number of elements, whether a position for inserting follows, and that position. Each
+// element is an index, a tag and a value: a string for the tags 0 and 3, and a number of 8 bytes for 1 and 2.
+func (r *Reader) skipArray() error {
+	var elements, hasPosition, unused, tag uint64
+	err := r.numbers(&elements, &hasPosition)
+	if err == nil && hasPosition != 0 {
+		err = r.numbers(&unused)
+	}
+	for ; err == nil && elements > 0; elements-- {
+		if err = r.numbers(&unused, &tag); err == nil {
+			err = r.skipTagged("s88s", tag)
+		}
+	}
+	return err
+}
+
+// isAttribute reports whether an opcode is a property of the next key that redraft has no place for.
+func (r *Reader) isAttribute(op Op) bool {
+	return (op == opNoEvict || op == opKeyMeta) && r.version >= versionRedis86 && r.version < VersionValkey
+}
+
+// skipAttribute skips the operands of such an opcode. Those of opKeyMeta are a list of classes, each with 4 bytes that name it and
+// the parts that its module has written.
+func (r *Reader) skipAttribute(op Op) error {
+	r.skipped.Attributes++
+	if op == opNoEvict {
+		return nil
+	}
+	return r.repeat(func() error {
+		if err := r.discard(4); err != nil {
+			return err
+		}
+		return r.skipModuleParts()
+	})
+}

@@ -1,0 +1,120 @@
+package snapshot
+
+import "fmt"
+
+// The flags of an entry in a stream's node.
+const (
+	streamDeleted = 1 << 0
+	streamSame    = 1 << 1 // the entry has the same fields as the head of the node, so it contains only values
+)
+
+// streamCheck checks the nodes of a stream, one after another. A node is a listpack with these elements:
+//
+//	head:   number of entries | number of deleted entries | number of fields | field … | 0
+//	entry:  flags | ms | seq | number of fields | field | value | … | n
+//	entry:  flags with streamSame | ms | seq | value … | n
+//
+// The number of entries is without the deleted ones. The fields of the head are those of the first entry. ms and seq are
+// differences to the id of the node. n is the number of the entry's elements before n.
+type streamCheck struct {
+	any  bool     // there was a node
+	key  StreamID // of the last node
+	last StreamID // of the last entry that is not deleted
+	live uint64   // the number of entries that are not deleted
+}
+
+func (c *streamCheck) node(key StreamID, lp []byte) error {
+	if _, err := ValidateListpack(lp); err != nil {
+		return err
+	}
+	if c.any && (key.Compare(c.key) <= 0 || c.live > 0 && key.Compare(c.last) <= 0) {
+		return streamError("its nodes are out of order")
+	}
+	c.any, c.key = true, key
+	p := listpackCursor{lp: lp, at: listpackHeader}
+	live, deleted, names := p.integer(), p.integer(), p.integer()
+	p.skip(names)
+	if p.integer() != 0 || p.bad {
+		return streamError("a node without a head")
+	}
+	for !p.end() {
+		gone, err := c.entry(&p, key, names)
+		if err != nil {
+			return err
+		}
+		if gone {
+			deleted--
+		} else {
+			live--
+		}
+	}
+	if live != 0 || deleted != 0 {
+		return streamError("a node that counts its entries wrong")
+	}
+	return nil
+}
+
+// entry checks the entry at p, and reports whether it is deleted. The flags must be one byte, because a deletion overwrites this
+// byte.
+func (c *streamCheck) entry(p *listpackCursor, key StreamID, names int64) (gone bool, err error) {
+	at := p.at
+	flags := p.integer()
+	id := StreamID{key.MS + uint64(p.integer()), key.Seq + uint64(p.integer())}
+	size, fields := int64(3), names
+	if flags&streamSame == 0 {
+		fields = p.integer()
+		p.skip(fields)
+		size += 1 + fields
+	}
+	p.skip(fields)
+	if p.integer() != size+fields || p.bad || flags&^(streamDeleted|streamSame) != 0 || p.lp[at] != byte(flags) {
+		return false, streamError("an entry that is none")
+	}
+	if flags&streamDeleted != 0 {
+		return true, nil
+	}
+	if id.Compare(key) < 0 || c.live > 0 && id.Compare(c.last) <= 0 {
+		return false, streamError("its entries are out of order")
+	}
+	c.last = id
+	c.live++
+	return false, nil
+}
+
+func streamError(what string) error { return fmt.Errorf("%w: a stream: %s", ErrFormat, what) }
+
+// listpackCursor reads the elements of a valid listpack one after another. It sets bad if an element does not exist or has the
+// wrong type.
+type listpackCursor struct {
+	lp  []byte
+	at  int
+	bad bool
+}
+
+func (c *listpackCursor) end() bool { return c.bad || c.at == len(c.lp)-1 }
+
+func (c *listpackCursor) next() (e Element) {
+	if c.end() {
+		c.bad = true
+		return Element{}
+	}
+	rest := c.lp[c.at : len(c.lp)-1]
+	e, size := listpackElement(rest)
+	c.at += size + backLength(rest[size:], size)
+	return e
+}
+
+// integer reads an element that is an integer.
+func (c *listpackCursor) integer() int64 {
+	e := c.next()
+	c.bad = c.bad || !e.IsInt
+	return e.Int
+}
+
+// skip skips n elements. If there are fewer, it stops at the end of the listpack.
+func (c *listpackCursor) skip(n int64) {
+	c.bad = c.bad || n < 0
+	for ; n > 0 && !c.bad; n-- {
+		c.next()
+	}
+}

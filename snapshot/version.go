@@ -1,0 +1,63 @@
+package snapshot
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+)
+
+// Versions of the format. Up to 11, Redis and Valkey have the same ones. Then Redis went on with 12, and Valkey with 80.
+const (
+	// Version is the version of Raft's snapshots, and that of Redis 7.0.
+	Version = 10
+	// VersionFieldDeadlines is the first version with deadlines of hash fields, that of Redis 7.4. All higher ones have them.
+	VersionFieldDeadlines = 12
+	// VersionValkey is the first version that only Valkey has, that of Valkey 9.0.
+	VersionValkey = 80
+
+	oldestWritten    = 9  // Redis 5 and 6
+	versionRedis72   = 11 // also Valkey 7.2 and 8
+	versionRedis86   = 13
+	versionTemplates = 15 // Redis 8.10
+	newestRedis      = 17 // Redis 8.12
+	newestValkey     = 82 // Valkey 10
+)
+
+// readable reports whether a Reader knows a version.
+func readable(version int) bool {
+	return 1 <= version && version <= newestRedis || VersionValkey <= version && version <= newestValkey
+}
+
+// writable reports whether a Writer can write a version.
+func writable(version int) bool {
+	return oldestWritten <= version && version <= VersionFieldDeadlines || version == VersionValkey
+}
+
+// HasSignature reports whether b begins like an RDB file of Redis or Valkey, compressed or not. It looks at up to 6 bytes.
+func HasSignature(b []byte) bool {
+	return bytes.HasPrefix(b, []byte(magic)) || bytes.HasPrefix(b, []byte(valkeyMagic)) || isCompressed(b)
+}
+
+// parseHeader returns the version in the first headerLen bytes of a file. It fails for versions that cannot be read.
+func parseHeader(h []byte) (int, error) {
+	digits, redis := bytes.CutPrefix(h, []byte(magic))
+	if !redis {
+		var valkey bool
+		if digits, valkey = bytes.CutPrefix(h, []byte(valkeyMagic)); !valkey {
+			return 0, fmt.Errorf("%w at byte 0: wrong signature", ErrFormat)
+		}
+	}
+	n, err := strconv.ParseUint(string(digits), 10, 16)
+	if err != nil {
+		return 0, fmt.Errorf("%w at byte %d: no version behind the signature", ErrFormat, len(h)-len(digits))
+	}
+	version := int(n)
+	if !readable(version) || redis != (version < VersionValkey) {
+		return 0, versionError(version)
+	}
+	return version, nil
+}
+
+func versionError(version int) error {
+	return fmt.Errorf("%w %d in the header at byte 0", ErrVersion, version)
+}
