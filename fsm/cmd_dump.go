@@ -40,12 +40,15 @@ func dumpCommand(ctx *commandContext) {
 	const factor = 5 // more expensive than a copy, because of the checksum
 	ctx.spendCopy(ref)
 	ctx.spend(factor * ctx.db.Size(ref) / bytesPerUnit)
-	version := ctx.state.parameters.rdbVersion
-	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && ctx.db.FieldDeadlines(ref) > 0 {
+	version, deadlines := ctx.state.parameters.rdbVersion, ctx.db.FieldDeadlines(ref)
+	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && deadlines > 0 {
 		const bytesConverted = 8 // bytes in a unit of work, if each element gets another form
 		ctx.spend(ctx.db.Size(ref) / bytesConverted)
 	}
 	ctx.scratch = ctx.db.AppendPayload(ctx.scratch[:0], ref, version)
+	if version < snapshot.VersionFieldDeadlines {
+		ctx.machine.reportLeftOut(version, LeftOut{FieldDeadlines: int64(deadlines)})
+	}
 	ctx.out.Bulk(ctx.scratch)
 }
 

@@ -12,6 +12,9 @@ import (
 type Export struct {
 	// Position is the place in the replication stream at which a replica goes on after it has loaded the export.
 	Position ReplicationPosition
+	// Version is the version of RDB that Write writes. It is that of the parameter rdb-version at Position. The caller may set
+	// another value that the parameter can have.
+	Version int
 
 	machine  *Machine
 	view     *view
@@ -39,12 +42,13 @@ func (m *Machine) Export() (*Export, error) {
 	st := m.state
 	m.frozen = st.freezeData()
 	return &Export{Position: st.replication.Position(), machine: m, view: m.frozen, clock: st.clock, used: m.Used(),
-		selected: st.replication.Selected()}, nil
+		selected: st.replication.Selected(), Version: st.parameters.rdbVersion}, nil
 }
 
-// Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release.
+// Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the
+// version has no place for is left out, and reported to the function of Machine.OnLeftOut.
 func (e *Export) Write(w io.Writer, o ExportOptions) error {
-	out := snapshot.NewWriter(w)
+	out := snapshot.NewWriterFor(w, e.Version)
 	out.Header()
 	out.Aux("redis-ver", []byte(redisVersion))
 	out.Aux("redis-bits", []byte("64"))
@@ -61,8 +65,22 @@ func (e *Export) Write(w io.Writer, o ExportOptions) error {
 	if !o.NoKeys {
 		e.view.writeKeys(out)
 	}
+	e.machine.reportLeftOut(e.Version, out.LeftOut())
 	return out.Close()
 }
 
 // Release ends the view. It must be called once.
 func (e *Export) Release() { e.machine.release(e.view) }
+
+// LeftOut counts what a version of RDB had no place for.
+type LeftOut = snapshot.LeftOut
+
+// OnLeftOut sets a function that is called when an export or a payload of DUMP lacks something, because its version of RDB has no
+// place for it. The function is called from any goroutine, perhaps under the machine's lock. It must not call the machine.
+func (m *Machine) OnLeftOut(warn func(version int, what LeftOut)) { m.onLeftOut.Store(&warn) }
+
+func (m *Machine) reportLeftOut(version int, what LeftOut) {
+	if warn := m.onLeftOut.Load(); warn != nil && what != (LeftOut{}) {
+		(*warn)(version, what)
+	}
+}

@@ -64,6 +64,7 @@ type Machine struct {
 	waiters        waiters
 	tails          tails
 	replicas       replicas
+	onLeftOut      atomic.Pointer[func(version int, what LeftOut)]
 
 	// Copies of the state, which are read without the lock. See publish.
 	clock      atomic.Int64

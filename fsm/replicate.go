@@ -125,7 +125,8 @@ func (st *state) sendKey(number int, key []byte) {
 	case !found:
 		s.Command(number, "DEL", key)
 	case s.Fits(db.Size(ref)):
-		s.Command(number, "RESTORE", key, decimal(ref.Deadline()), db.AppendPayload(nil, ref), []byte("REPLACE"), []byte("ABSTTL"))
+		payload := db.AppendPayload(nil, ref, st.parameters.rdbVersion)
+		s.Command(number, "RESTORE", key, decimal(ref.Deadline()), payload, []byte("REPLACE"), []byte("ABSTTL"))
 	}
 }
 

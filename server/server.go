@@ -210,6 +210,7 @@ func New(o Options) (*Server, error) {
 	s.machine.ObserveAccess(s.accessChanged)
 	s.machine.OnAway(s.announceReturn)
 	s.machine.OnUnawaited(s.endIfOwn)
+	s.machine.OnLeftOut(warnLeftOut(s.log))
 	go s.tick()
 	s.done.Go(func() { s.eviction.Run(s.ctx) })
 	return s, nil

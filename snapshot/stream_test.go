@@ -28,6 +28,8 @@ func (s *streamText) Consumer(name []byte, seen int64) error {
 	return s.line("consumer %s %d", name, seen)
 }
 func (s *streamText) Owned(id StreamID) error { return s.line("owned %d", id) }
+
+func (s *streamText) Released(id StreamID) error { return s.line("released %d", id) }
 func (s *streamText) EndGroup() error         { return s.line("end") }
 
 // streamSample describes a stream with two nodes, a deleted entry, and a group.

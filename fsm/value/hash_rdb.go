@@ -23,8 +23,11 @@ func decodeFields(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLim
 	if err == nil && b.h.Len() == 0 {
 		err = ErrEmpty
 	}
-	if l := b.h.Large(); err != nil && l != nil {
-		l.FreeSome(m, l.Len()+1)
+	if err != nil && b.h.dict != nil {
+		b.h.dict.Free(m)
+	}
+	if err != nil && b.h.expiring != nil {
+		b.h.expiring.deadlines.Free(m)
 	}
 	return b.h, err
 }
