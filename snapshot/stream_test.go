@@ -30,7 +30,7 @@ func (s *streamText) Consumer(name []byte, seen int64) error {
 func (s *streamText) Owned(id StreamID) error { return s.line("owned %d", id) }
 
 func (s *streamText) Released(id StreamID) error { return s.line("released %d", id) }
-func (s *streamText) EndGroup() error         { return s.line("end") }
+func (s *streamText) EndGroup() error            { return s.line("end") }
 
 // streamSample describes a stream with two nodes, a deleted entry, and a group.
 type streamSample struct {

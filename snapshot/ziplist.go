@@ -124,7 +124,7 @@ func (z *ziplistBuilder) add(e Element) error {
 		z.b = binary.LittleEndian.AppendUint32(append(z.b, fourBytes), uint32(before))
 	}
 	if e.IsInt {
-		z.b = appendZiplistInt(z.b, e.Int)
+		z.b = appendZiplistNumber(z.b, e.Int)
 		return nil
 	}
 	switch n := len(e.Text); {
@@ -139,8 +139,8 @@ func (z *ziplistBuilder) add(e Element) error {
 	return nil
 }
 
-// appendZiplistInt appends the head and the data of an element that is an integer, in the shortest form.
-func appendZiplistInt(dst []byte, n int64) []byte {
+// appendZiplistNumber appends the head and the data of an element that is an integer, in the shortest form.
+func appendZiplistNumber(dst []byte, n int64) []byte {
 	switch {
 	case n >= 0 && n <= 12:
 		return append(dst, 0xf1+byte(n))
