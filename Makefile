@@ -129,11 +129,13 @@ conformance: build ## Redis' own test suite; REDIS_SRC is its source, else apt-g
 	./cmd/redraft/testdata/conformance.sh $(BIN)
 
 .PHONY: bench
-bench: build ## what docs/performance.md reports, beside redis-server: about twelve minutes on an idle machine
+bench: build ## what docs/performance.md reports, beside redis-server: about a quarter of an hour on an idle machine
 	$(GO) run ./cmd/bench throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
 	$(GO) run ./cmd/bench throughput redis-none,redraft R1 R2 M1
 	$(GO) run ./cmd/bench throughput redis-always,redraft-one W2 W4
 	$(GO) run ./cmd/bench memory redis-none,redraft-one
+	$(GO) run ./cmd/bench -rounds 5 files redis-none,redraft-one
+	$(GO) run ./cmd/bench -rounds 5 latency redis-none,redis-always,redraft-one
 	$(GO) run ./cmd/bench failover redraft
 	$(GO) run ./cmd/bench restart redraft
 	$(GO) run ./cmd/bench -rounds 1 join redraft

@@ -84,12 +84,7 @@ func resident(n *node.Node) (float64, error) {
 		return 0, err
 	}
 	time.Sleep(time.Second)
-	info, err := n.Ask(time.Second, "INFO", "memory")
-	_, rest, _ := strings.Cut(fmt.Sprint(info), "used_memory_rss:")
-	text, _, found := strings.Cut(rest, "\r\n")
-	if err == nil && !found {
-		err = fmt.Errorf("INFO memory has no used_memory_rss")
-	}
+	text, err := infoField(n, "memory", "used_memory_rss")
 	if err != nil {
 		return 0, err
 	}

@@ -52,8 +52,8 @@ type cluster struct {
 	nodes  []*node.Node // the first one leads when it starts
 }
 
-// start starts a system, named as on the command line, waits until it serves clients, and writes options.keys keys to it.
-func start(o *options, label string) (*cluster, error) {
+// newCluster returns a system, named as on the command line, with a directory and no nodes.
+func newCluster(o *options, label string) (*cluster, error) {
 	name, binary, other := strings.Cut(label, "=")
 	c := &cluster{label: label, binary: binary}
 	for _, s := range systems() {
@@ -70,10 +70,16 @@ func start(o *options, label string) (*cluster, error) {
 		c.binary = o.binary
 	}
 	dir, err := os.MkdirTemp(o.dir, c.name)
+	c.dir = dir
+	return c, err
+}
+
+// start starts a system, named as on the command line, waits until it serves clients, and writes options.keys keys to it.
+func start(o *options, label string) (*cluster, error) {
+	c, err := newCluster(o, label)
 	if err != nil {
 		return nil, err
 	}
-	c.dir = dir
 	for range c.system.nodes {
 		if _, err := c.add(); err != nil {
 			c.stop()
@@ -94,6 +100,27 @@ func start(o *options, label string) (*cluster, error) {
 
 // add starts one more node and waits until it has the others' data.
 func (c *cluster) add() (*node.Node, error) {
+	n, err := c.prepare()
+	if err == nil {
+		err = c.launch(n)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return n, await(time.Minute, func() error { return serves(n) })
+}
+
+// launch starts a node that prepare has returned.
+func (c *cluster) launch(n *node.Node) error {
+	if err := n.Start(); err != nil {
+		return err
+	}
+	c.nodes = append(c.nodes, n)
+	return nil
+}
+
+// prepare returns the next node, with its directory and its flags.
+func (c *cluster) prepare() (*node.Node, error) {
 	ports, err := node.FreePorts(2)
 	if err != nil {
 		return nil, err
@@ -114,11 +141,7 @@ func (c *cluster) add() (*node.Node, error) {
 		host, port, _ := net.SplitHostPort(c.nodes[0].Addr)
 		n.Args = append(n.Args, "--replicaof", host+" "+port)
 	}
-	c.nodes = append(c.nodes, n)
-	if err := n.Start(); err != nil {
-		return nil, err
-	}
-	return n, await(time.Minute, func() error { return serves(n) })
+	return n, nil
 }
 
 func dialTCP(ctx context.Context, addr string) (net.Conn, error) {

@@ -130,22 +130,14 @@ func labelWidth(names []string) int {
 
 // printSamples prints medians, and the median ratio to the runs of the first system in the same rounds.
 func printSamples(workload string, width int, label string, own, first []sample) {
-	median := func(f func(i int) float64) float64 {
-		list := make([]float64, len(own))
-		for i := range own {
-			list[i] = f(i)
-		}
-		slices.Sort(list)
-		return (list[(len(list)-1)/2] + list[len(list)/2]) / 2
-	}
 	errors := 0
 	for _, s := range own {
 		errors += s.errors
 	}
 	fmt.Printf("%-4s%-*s%12.0f%10.2f%10.2f%12.1f%8d%8.2f\n", workload, width, label,
-		median(func(i int) float64 { return own[i].rate }),
-		median(func(i int) float64 { return own[i].p50.Seconds() * 1000 }),
-		median(func(i int) float64 { return own[i].p99.Seconds() * 1000 }),
-		median(func(i int) float64 { return own[i].cpu }), errors,
-		median(func(i int) float64 { return own[i].rate / max(1, first[i].rate) }))
+		median(len(own), func(i int) float64 { return own[i].rate }),
+		median(len(own), func(i int) float64 { return own[i].p50.Seconds() * 1000 }),
+		median(len(own), func(i int) float64 { return own[i].p99.Seconds() * 1000 }),
+		median(len(own), func(i int) float64 { return own[i].cpu }), errors,
+		median(len(own), func(i int) float64 { return own[i].rate / max(1, first[i].rate) }))
 }

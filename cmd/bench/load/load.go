@@ -25,6 +25,7 @@ type Options struct {
 	Fill        bool          // write each key once, in order, and stop; Duration is not used
 	Duration    time.Duration // how long to measure, after a warm-up of 0.3 s
 	Replicas    int           // if not 0, each batch with a write ends with WAIT for so many replicas
+	While       func() error  // if not nil, it is called after the warm-up, and the run lasts until it returns; Duration is not used
 }
 
 // Share is a command and how often it is sent, relative to the others.
@@ -68,10 +69,20 @@ func Run(o Options) (*Result, error) {
 	if o.Fill {
 		l.measureFrom, l.end = started, started.Add(time.Hour)
 	}
-	if err := l.run(); err != nil {
+	finished := make(chan error, 1)
+	if o.While == nil {
+		finished <- nil
+	} else {
+		l.end = started.Add(time.Hour)
+		time.AfterFunc(WarmUp, func() {
+			finished <- o.While()
+			l.stop.Store(true)
+		})
+	}
+	if err := errors.Join(l.run(), <-finished); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
-	r := &Result{Commands: l.succeeded, Duration: o.Duration, Latency: l.latency.Snapshot(), Errors: l.errors}
+	r := &Result{Commands: l.succeeded, Duration: l.end.Sub(l.measureFrom), Latency: l.latency.Snapshot(), Errors: l.errors}
 	if o.Fill {
 		r.Duration = time.Since(started)
 	}

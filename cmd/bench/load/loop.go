@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -22,6 +23,7 @@ type loop struct {
 	left        int                   // keys to write, if o.Fill
 
 	measureFrom, end time.Time
+	stop             atomic.Bool // Options.While has returned
 	succeeded        int
 	latency          stats.Histogram
 	errors           map[string]int
@@ -134,7 +136,10 @@ func (l *loop) handle(c *connection, events uint32) error {
 			l.latency.Add(int64(now.Sub(c.sent)))
 		}
 	}
-	if now.After(l.end) {
+	if l.stop.Load() && now.Before(l.end) {
+		l.end = now
+	}
+	if !now.Before(l.end) {
 		l.disconnect(c)
 		return nil
 	}
