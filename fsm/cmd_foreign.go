@@ -58,6 +58,9 @@ func (m *Machine) Translate(f *ForeignStream, args [][]byte) (items [][]byte, er
 	return [][]byte{item}, nil
 }
 
+// selectsDatabase reports whether a command of a stream is SELECT.
+func selectsDatabase(args [][]byte) bool { return len(args) > 0 && command.IsWord(args[0], "SELECT") }
+
 func (f *ForeignStream) selectDB(args [][]byte, databases int) error {
 	if len(args) != 2 {
 		return errors.New("SELECT with a wrong number of arguments")

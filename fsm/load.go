@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
+	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -27,9 +28,10 @@ type LoadOptions struct {
 	Fixed    []string
 	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
 	Users *acl.Users
-	// SkipUnsupported makes the Loader leave out what has no place in redraft's data types, such as the values of modules.
-	// Otherwise that is an error.
-	SkipUnsupported bool
+	// Unsupported is called for each thing that cannot be loaded, although the file goes on after it: a key that has no place in
+	// redraft's data types, other data of a module, or a command that is unknown or fails. If it returns nil, the thing is left
+	// out. Otherwise the loading ends with its error. nil: it ends with the reason.
+	Unsupported func(reason error) error
 }
 
 // LoadSummary says what a Loader has loaded.
@@ -37,7 +39,7 @@ type LoadSummary struct {
 	Keys, Libraries int
 	// ExpiredKeys and ExpiredFields were left out, because their deadlines had passed.
 	ExpiredKeys, ExpiredFields int
-	// Skipped counts the keys and other parts that were left out because of LoadOptions.SkipUnsupported.
+	// Skipped counts what LoadOptions.Unsupported has left out.
 	Skipped int
 	// Commands counts the commands that were run.
 	Commands int
@@ -174,6 +176,27 @@ func (l *Loader) readParameter(name, value string) error {
 	return st.readNamed(auxParameter+name, value)
 }
 
+// Run runs the next command of an append-only file, as RunForeign does. Nothing expires meanwhile.
+func (l *Loader) Run(f *ForeignStream, args [][]byte) error {
+	err := l.scratch.RunForeign(f, l.options.Now, args)
+	switch {
+	case err == nil:
+		l.summary.Commands++
+	case !selectsDatabase(args): // otherwise the commands after it would change another database
+		return l.skip(err)
+	}
+	return err
+}
+
+// skip returns nil if something that cannot be loaded is to be left out, and counts it.
+func (l *Loader) skip(reason error) error {
+	if l.options.Unsupported == nil {
+		return reason
+	}
+	l.summary.Skipped++
+	return l.options.Unsupported(reason)
+}
+
 // setUsers lets the password and the users of the options replace those of the file.
 func (l *Loader) setUsers() error {
 	st := l.scratch.state
@@ -204,6 +227,7 @@ func (l *Loader) Finish() (LoadSummary, error) {
 			}
 		})
 	}
+	st.recent = watch.Changes{} // nobody has watched a key yet
 	s.Keys, s.Libraries = int(st.keys()), len(st.functions.All())
 	l.target.replaceState(st)
 	return *s, nil

@@ -40,6 +40,7 @@ func dev(args []string) error {
 	port := flags.Int("port", 7001, "client port of the first node; the others have the next ones")
 	tlsPort := flags.Int("tls-port", 0, "TLS port of the first node; the others have the next ones; 0 for none")
 	dir := flags.String("dir", "redraft-dev", "directory for the data directories of the nodes")
+	restore := flags.String("restore", "", "create the cluster from this RDB file or AOF")
 	if done, err := parseSub(flags, args, -1); done || err != nil {
 		return err
 	}
@@ -62,6 +63,9 @@ func dev(args []string) error {
 	var children []*child
 	for i := range *nodes {
 		words := devFlags(i, *port, *tlsPort, *dir, flags.Args())
+		if i == 0 && *restore != "" {
+			words = append(words, "--restore", *restore)
+		}
 		c, err := startChild("node"+strconv.Itoa(i+1), program, words, out)
 		if err != nil {
 			stopChildren(children)

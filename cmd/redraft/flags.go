@@ -85,7 +85,7 @@ func newFlags(o *options) (flags *pflag.FlagSet, parameters []*parameterFlag, se
 	flags.StringVar(&o.restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file, the AOF directory of "+
 		"Redis 7 or later, or a single AOF; only for the first node, and never beside existing data")
 	flags.BoolVar(&o.skipUnsupported, "restore-skip-unsupported", false,
-		"when a cluster is created from a file, leave out and count what redraft has no type for, such as the values of modules")
+		"when a cluster is created from a file, leave out and count what cannot be loaded: keys of modules, and commands of an AOF that fail")
 	secretFile = flags.String("cluster-secret-file", "",
 		"`file` with the cluster secret; without it and --cluster-secret, "+secretVariable+" is read")
 	for _, p := range o.config.Parameters() {

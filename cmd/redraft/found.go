@@ -154,7 +154,7 @@ func (f *founder) load(ctx context.Context, path string) error {
 func (f *founder) loadOptions() (o fsm.LoadOptions, err error) {
 	c := f.options.config
 	o = fsm.LoadOptions{Now: wallClock(os.Getenv(clockVariable), time.Now)().UnixMilli(), Seed: rand.Uint64(),
-		Settings: c.InitialSettings(), SkipUnsupported: f.options.skipUnsupported}
+		Settings: c.InitialSettings(), Unsupported: f.unsupported()}
 	for _, s := range o.Settings {
 		if c.Given(s.Name) {
 			o.Fixed = append(o.Fixed, s.Name)
@@ -162,6 +162,23 @@ func (f *founder) loadOptions() (o fsm.LoadOptions, err error) {
 	}
 	o.Users, err = f.server.ConfiguredUsers()
 	return o, err
+}
+
+// skipsLogged is how many of the things that are left out are named in the log.
+const skipsLogged = 20
+
+// unsupported returns the function for fsm.LoadOptions.Unsupported.
+func (f *founder) unsupported() func(reason error) error {
+	skipped := 0
+	return func(reason error) error {
+		if !f.options.skipUnsupported {
+			return fmt.Errorf("%w; --restore-skip-unsupported leaves such things out, and counts them", reason)
+		}
+		if skipped++; skipped <= skipsLogged {
+			f.log.Warn("something in the file is left out", "reason", reason)
+		}
+		return nil
+	}
 }
 
 // foundCluster creates a cluster in the data directory from the RDB file or AOF at path, as --restore does, and returns its id.

@@ -81,6 +81,7 @@ func allowedImports() map[string][]string {
 		"fsm/redistest":             nil,
 		"fsm/table":                 {"fsm/arena"},
 		"snapshot":                  nil,
+		"snapshot/aof":              nil,
 		"fsm/value":                 {"fsm/table", "fsm/arena", "fsm/value/listpack", "fsm/value/number", "snapshot"},
 		"fsm/value/number":          nil,
 		"fsm/value/listpack":        {"fsm/value/number"},
@@ -125,7 +126,7 @@ func allowedImports() map[string][]string {
 		"server/running":            {"server/stats"},
 		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "server/*"},
 		"cmd/redraft":               {"fsm", "fsm/*", "snapshot", "cluster", "cluster/link", "server", "server/*", "cmd/redraft/*"},
-		"cmd/redraft/datafile":      {"fsm", "snapshot", "snapshot/aof"},
+		"cmd/redraft/datafile":      {"fsm", "snapshot/aof"},
 		"cmd/bench":                 {"cmd/bench/load", "cmd/faults/node"},
 		"cmd/bench/load":            {"server/stats"},
 		"cmd/faults":                {"cmd/faults/*"}, // it uses the program only from outside

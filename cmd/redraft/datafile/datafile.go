@@ -6,16 +6,15 @@
 package datafile
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
-	"time"
+	"path/filepath"
+	"strings"
 
-	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/snapshot/aof"
 )
 
 // Source is a list of open files. Only one goroutine may use it.
@@ -30,22 +29,80 @@ type file struct {
 	size int64
 }
 
-// Open opens the file at path. The caller has to call Close.
+// Open opens the files at path, which is a single file, the manifest of an AOF, or the directory of such a manifest. The caller has
+// to call Close.
 func Open(path string) (*Source, error) {
-	s := new(Source)
-	if err := s.add(path); err != nil {
-		s.Close()
+	paths, err := list(path)
+	if err != nil {
 		return nil, err
+	}
+	s := new(Source)
+	for _, path := range paths {
+		if err := s.add(path); err != nil {
+			s.Close()
+			return nil, err
+		}
 	}
 	return s, nil
 }
 
+// list returns the paths of the files to load, in order.
+func list(path string) ([]string, error) {
+	info, err := os.Stat(path)
+	if err == nil && info.IsDir() {
+		path, err = findManifest(path)
+	}
+	if err != nil || !strings.HasSuffix(path, aof.ManifestSuffix) {
+		return []string{path}, err
+	}
+	manifest, err := openRegular(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = manifest.Close() }() // it was only read
+	names, err := aof.ParseManifest(manifest)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	for i, name := range names {
+		names[i] = filepath.Join(filepath.Dir(path), name)
+	}
+	return names, nil
+}
+
+// findManifest returns the path of the only manifest in dir.
+func findManifest(dir string) (string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return "", err
+	}
+	var names []string
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), aof.ManifestSuffix) && !strings.HasPrefix(e.Name(), "temp-") { // that is one being written
+			names = append(names, e.Name())
+		}
+	}
+	switch len(names) {
+	case 0:
+		return "", fmt.Errorf("directory %s has no manifest of an AOF: name an RDB file, a single AOF, or the directory that "+
+			"appenddirname names in Redis, usually appendonlydir", dir)
+	case 1:
+		return filepath.Join(dir, names[0]), nil
+	}
+	return "", fmt.Errorf("directory %s has the manifests %s: name the one to load", dir, strings.Join(names, ", "))
+}
+
+// openRegular opens a file. It refuses a pipe or a device, which could block, and has no length.
+func openRegular(path string) (*os.File, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a regular file: copy the data to one", path)
+	}
+	return os.Open(path)
+}
+
 // add opens one more file.
 func (s *Source) add(path string) error {
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe could block
-		return fmt.Errorf("%s is not a regular file", path)
-	}
-	f, err := os.Open(path)
+	f, err := openRegular(path)
 	if err != nil {
 		return err
 	}
@@ -76,17 +133,4 @@ func (s *Source) Digest() (string, error) {
 		}
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:16]), nil
-}
-
-// Load reads all files into a Loader, and logs its progress. It does not call Finish. Errors name the file and the offset.
-func (s *Source) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) error {
-	now := time.Now()
-	p := &progress{ctx: ctx, log: log, total: s.size, began: now, logged: now}
-	for _, f := range s.files {
-		if _, err := into.ReadRDB(p.reader(f, 0)); err != nil {
-			return fmt.Errorf("%s: %w", f.Name(), err)
-		}
-		p.done += f.size
-	}
-	return nil
 }

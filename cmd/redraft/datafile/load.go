@@ -1,0 +1,77 @@
+package datafile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/snapshot/aof"
+)
+
+// Load reads all files into a Loader, and logs its progress. It does not call Finish. Errors name the file and the offset.
+//
+// If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that has crashed
+// leaves such a file, and loads it in the same way.
+func (s *Source) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) error {
+	now := time.Now()
+	p := &progress{ctx: ctx, log: log, total: s.size, began: now, logged: now}
+	for i, f := range s.files {
+		end, err := int64(0), error(nil)
+		if i == 0 {
+			end, err = loadRDB(into, f, p)
+		}
+		if err == nil {
+			end, err = loadCommands(into, aof.NewReader(p.reader(f, end), end))
+		}
+		if errors.Is(err, aof.ErrTruncated) && i == len(s.files)-1 {
+			log.Warn("the AOF ends in the middle of a command or transaction, which is left out", "file", f.Name(),
+				"offset", end, "bytes_left_out", f.size-end)
+		} else if err != nil {
+			return fmt.Errorf("%s: %w", f.Name(), err)
+		}
+		p.done += f.size
+	}
+	return nil
+}
+
+// loadRDB loads the RDB with which a file begins, and returns the offset of what follows. That is 0 if the file has only commands.
+func loadRDB(into *fsm.Loader, f file, p *progress) (end int64, err error) {
+	var buf [3]byte
+	n, err := f.ReadAt(buf[:], 0)
+	switch head := string(buf[:n]); {
+	case err != nil && !errors.Is(err, io.EOF):
+		return 0, err
+	case head == "" && !strings.HasSuffix(f.Name(), ".aof"): // only an AOF can be empty
+		return 0, errors.New("the file ends at byte 0")
+	case head == "" || head[0] == '*' || head[0] == '#':
+		return 0, nil
+	case head == "VCS": // Valkey has compressed the whole file, and offsets are those of its content
+		_, err := into.ReadRDB(p.reader(f, 0))
+		return f.size, err
+	}
+	return into.ReadRDB(p.reader(f, 0))
+}
+
+// loadCommands runs the commands of a file. It returns the offset up to which they were whole.
+func loadCommands(into *fsm.Loader, r *aof.Reader) (end int64, err error) {
+	var stream fsm.ForeignStream // each file begins in database 0
+	for {
+		commands, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return r.Complete(), nil
+		}
+		if err != nil {
+			return r.Complete(), err
+		}
+		for _, c := range commands {
+			if err := into.Run(&stream, c.Args); err != nil {
+				return c.Offset, fmt.Errorf("at byte %d: %w", c.Offset, err)
+			}
+		}
+	}
+}
