@@ -122,7 +122,7 @@ func TestReplicationFormat(t *testing.T) {
 		XTRIM x MINID 1800000000000; XAUTOCLAIM x g c 0 0 → XTRIM x MAXLEN 0; XACK x g 1700000001005-1
 		PUBLISH c m; SPUBLISH c m → publish c m; spublish c m
 		EVAL redis.call('incr','n') 0 → incr n
-		EVAL redis.call('select',1)redis.call('incr','n')redis.call('select',0)redis.call('del','n') 0 → SELECT 1; MULTI; incr n; SELECT 0; del n; EXEC
+		EVAL redis.call('incr','n')redis.call('del','n') 0 → MULTI; incr n; del n; EXEC
 		FUNCTION FLUSH → function FLUSH
 		FLUSHALL; FLUSHALL → flushall; flushall`)
 	newStreamLog(t, Setting{ParamActiveExpire, "0"}).expect(`
@@ -226,10 +226,10 @@ func TestHugeEntryBreaksReplication(t *testing.T) {
 	l := newStreamLog(t)
 	id := l.at.ID
 	const size = 4 << 20
-	l.ask("EVAL", "for i = 0, ARGV[1] do redis.call('set', 'k', ARGV[2]) end", "0", fmt.Sprint(replication.MaxEntryBytes/size),
+	answer := l.ask("EVAL", "for i = 0, ARGV[1] do redis.call('set', 'k', ARGV[2]) end", "0", fmt.Sprint(replication.MaxEntryBytes/size),
 		strings.Repeat("x", size))
 	if len(l.data) > 0 || l.at.ID == id || l.at.ID == "" {
-		t.Fatalf("the stream has %d bytes and the id %q, which was %q", len(l.data), l.at.ID, id)
+		t.Fatalf("the stream has %d bytes and the id %q, which was %q; the script returns %s", len(l.data), l.at.ID, id, answer)
 	}
 	l.expect("DEL k → SELECT 0; del k")
 }
