@@ -143,3 +143,23 @@ func TestContainerLevel(t *testing.T) {
 		l.apply(nil, SetLevel(NewestLevel))
 	}
 }
+
+// TestLoopOverArguments runs a numeric for loop whose bounds are strings, as the arguments of scripts are.
+func TestLoopOverArguments(t *testing.T) {
+	const script = "local sum = 0 for i = ARGV[1], ARGV[2], ARGV[3] do sum = sum + i end return sum"
+	for _, c := range []struct {
+		level       uint64
+		limit, want string
+	}{
+		{levelMigration, "7", ":16"},
+		{levelMigration, " 0x7 ", ":16"},
+		{levelMigration, "seven", "'for' limit must be a number"},
+		{levelFailover, "7", "'for' initial value must be a number"},
+	} {
+		l := newLog(t)
+		l.apply(nil, SetLevel(c.level))
+		if got := l.ask("EVAL", script, "0", "1", c.limit, "2"); !strings.Contains(got, c.want) {
+			t.Errorf("level %d, limit %q: got %s, want %s", c.level, c.limit, got, c.want)
+		}
+	}
+}

@@ -21,6 +21,9 @@ type Limits struct {
 	// CountRest also counts what CountAll omits, from feature level 2 on: copies for errors, long patterns, and
 	// others. It requires CountAll.
 	CountRest bool
+
+	// LoopStrings lets a numeric for loop take strings that contain numbers, as Lua does, from feature level 4 on.
+	LoopStrings bool
 }
 
 // Sizes in bytes, about what the interpreter allocates.

@@ -65,6 +65,7 @@ const (
 	opTailCall    = uint32(lua.OP_TAILCALL)
 	opReturn      = uint32(lua.OP_RETURN)
 	opVararg      = uint32(lua.OP_VARARG)
+	opForPrep     = uint32(lua.OP_FORPREP)
 )
 
 // Done is called before each instruction. It raises an error if the script must not continue. Otherwise it returns
@@ -113,6 +114,8 @@ func (t *thread) Done() <-chan struct{} {
 		t.beforeModulo(f, inst)
 	case opPower:
 		t.beforePower(f, inst)
+	case opForPrep:
+		t.beforeLoop(f, inst)
 	case opLength:
 		t.beforeLength(f, inst)
 	case opSetGlobal:
@@ -156,6 +159,19 @@ func (t *thread) registryGrown(size int) {
 	t.countedRegisters = size
 	t.engine.countMemory(t.L, more*valueSize)
 	t.engine.countStepsLevel2(t.L, size*valueSize/bytesPerStep) // all values are copied
+}
+
+// beforeLoop converts the initial value, the limit and the step of a numeric for loop if they are strings that contain numbers.
+// gopher-lua refuses all strings there.
+func (t *thread) beforeLoop(f *frameLayout, inst uint32) {
+	first := f.localBase + int(operandA(inst))
+	for i := first; i < first+3 && t.engine.limits.LoopStrings; i++ {
+		if s, ok := t.inside.registry.array[i].(lua.LString); ok {
+			if n, ok := t.engine.numberOf(t.L, s); ok {
+				t.inside.registry.array[i] = lua.LNumber(n)
+			}
+		}
+	}
 }
 
 // beforeLength counts the steps of #t.
