@@ -132,6 +132,9 @@ func (s *session) end() {
 	s.events.Remove()
 	s.unwatch()
 	s.endMonitor()
+	if r := s.replica.Load(); r != nil {
+		r.Close()
+	}
 	s.srv.hub.UnsubscribeAll(s.subscriber)
 	s.untrack()
 	s.outbox.Close()

@@ -16,12 +16,13 @@ type clientFilter struct {
 	user        string
 	typed       bool // only clients of a class
 	class       config.ClientClass
+	master      bool // only connections to a master; no session is one
 	skipMe      bool
 }
 
 func (f *clientFilter) selects(s *session) bool {
 	switch {
-	case f.typed && f.class != s.class(),
+	case f.master, f.typed && f.class != s.class(),
 		f.id != 0 && f.id != s.id,
 		f.addr != "" && f.addr != s.conn.remote,
 		f.bound != "" && f.bound != s.conn.bound,
@@ -31,13 +32,10 @@ func (f *clientFilter) selects(s *session) bool {
 	return true
 }
 
-// byType sets the class from the option TYPE, or returns an error text. No session is a replica's or a master's.
+// byType sets the class from the option TYPE, or returns an error text.
 func (f *clientFilter) byType(word []byte) string {
 	class, ok := config.ParseClientClass(string(word))
-	if strings.EqualFold(string(word), "master") {
-		class, ok = config.ReplicaClient, true
-	}
-	if !ok {
+	if f.master = strings.EqualFold(string(word), "master"); !ok && !f.master {
 		return "ERR Unknown client type '" + string(word) + "'"
 	}
 	f.typed, f.class = true, class

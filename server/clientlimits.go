@@ -26,6 +26,9 @@ func (s *Server) disconnect(now time.Time) {
 	var sizes []clientSize
 	for _, ss := range s.sessions.all() {
 		ss.trimBuffers(now)
+		if ss.isReplica() { // package replicas has its limits, and its memory is shared
+			continue
+		}
 		f := ss.figures()
 		largest = largest.Max(stats.BufferSizes{Query: f.queued + f.spare, Reply: f.room + f.waiting})
 		switch {
@@ -109,7 +112,10 @@ func (s *session) overLimit(n int64) bool {
 
 // class returns the class of the client, for its output limit. Any goroutine may call it.
 func (s *session) class() config.ClientClass {
-	if s.subscriber.Subscribed() {
+	switch {
+	case s.isReplica():
+		return config.ReplicaClient
+	case s.subscriber.Subscribed():
 		return config.PubSubClient
 	}
 	return config.NormalClient

@@ -69,7 +69,7 @@ type clientFigures struct {
 func (s *session) figures() clientFigures {
 	f := clientFigures{
 		args: s.argBytes.Load(), multi: s.multiBytes.Load(),
-		room: s.replyRoom.Load(), peak: s.replyPeak.Load(), waiting: s.conn.waiting.Load(),
+		room: s.replyRoom.Load(), peak: s.replyPeak.Load(), waiting: s.conn.waiting.Load() + s.unsent(),
 		chosen: s.subscriber.Size(),
 	}
 	f.queued, f.spare = s.conn.QueryBuffer()
@@ -150,6 +150,7 @@ func (s *session) flags(p *profile, tracking string) string {
 		set    bool
 	}{
 		{"O", p.monitor},
+		{"S", s.isReplica()},
 		{"P", s.class() == config.PubSubClient},
 		{"x", s.queued.Load() >= 0},
 		{"b", s.blocked.Load() != nil},

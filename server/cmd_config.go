@@ -52,6 +52,7 @@ func configGet(s *session, args [][]byte, out reply.Sink) {
 
 func configResetstat(s *session, _ [][]byte, out reply.Sink) {
 	s.srv.stats.reset(s.srv.commands.all, s.srv.machine.Stats())
+	s.srv.feed.ResetCounters()
 	out.Status("OK")
 }
 
@@ -79,6 +80,7 @@ func configSet(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	srv.updateLimits()
+	srv.configureFeed()
 	out.Status("OK")
 }
 

@@ -127,7 +127,7 @@ func monitorCommand(s *session, _ [][]byte, out reply.Sink) {
 	switch {
 	case s.inMulti:
 		out.Error("ERR MONITOR isn't allowed for DENY BLOCKING client")
-	case !s.monitoring:
+	case !s.monitoring && !s.isReplica():
 		s.monitoring = true
 		s.show(func(p *profile) { p.monitor = true })
 		out.Status("OK")
@@ -145,9 +145,9 @@ func (s *session) endMonitor() {
 	}
 }
 
-// monitorGate refuses commands on data from monitors, because pauses do not apply to them.
+// monitorGate refuses commands on data from monitors and replicas, because pauses do not apply to them.
 func monitorGate(s *session, e *commandInfo, _ [][]byte) string {
-	if s.monitoring && (e.reads() || e.writes() || e.spec.Flags&(command.Write|command.MayReplicate) != 0) {
+	if (s.monitoring || s.isReplica()) && (e.reads() || e.writes() || e.spec.Flags&(command.Write|command.MayReplicate) != 0) {
 		return errReplicaData
 	}
 	return ""

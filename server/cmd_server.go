@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/replicas"
 )
 
 func serverCommands() []*command.Spec {
@@ -61,13 +63,19 @@ func roleCommand(s *session, _ [][]byte, out reply.Sink) {
 	if r.leads {
 		out.Array(3)
 		out.Text("master")
-		out.Int(int64(r.status.Applied))
-		out.Array(len(r.replicas))
-		for _, p := range r.replicas {
+		out.Int(r.offset)
+		listed := slices.Clone(r.members)
+		for _, p := range r.feed.Replicas {
+			if p.State == replicas.Online {
+				listed = append(listed, p)
+			}
+		}
+		out.Array(len(listed))
+		for _, p := range listed {
 			out.Array(3)
-			out.Text(p.host)
-			out.Text(p.port)
-			out.Text(strconv.FormatUint(p.Applied, 10))
+			out.Text(p.Host)
+			out.Text(p.Port)
+			out.Text(strconv.FormatInt(p.Offset, 10))
 		}
 		return
 	}
@@ -77,34 +85,41 @@ func roleCommand(s *session, _ [][]byte, out reply.Sink) {
 	port, _ := strconv.ParseInt(r.leaderPort, 10, 64)
 	out.Int(port)
 	out.Text(r.link())
-	out.Int(int64(r.status.Applied))
+	out.Int(r.offset)
 }
 
 // replication holds what ROLE and INFO replication return. They use Redis' terms: the leader is the master, every other
 // node is a replica.
+//
+// While the replication stream is on, all offsets are its offsets, so that they can be compared with those of Redis servers that
+// replicate a node. Otherwise they are indexes of entries.
 type replication struct {
 	status                 Status
 	leads                  bool
 	known                  bool // there is a cluster, and this node belongs to it
 	leaderHost, leaderPort string
-	replicas               []replicaOf // that are connected; only the leader knows them
+	offset                 int64           // of this node
+	members                []replicas.Info // the other nodes that are connected; only the leader knows them
+	feed                   replicas.Status // the stream, and the Redis servers that replicate this node
 }
 
-type replicaOf struct {
-	Member
-	host, port string
-}
+// streaming reports whether the replication stream is on.
+func (r *replication) streaming() bool { return r.feed.End.ID != "" }
 
 // replicaTimeout is how long after its last response a member counts as connected. The leader asks each member every second.
 const replicaTimeout = 3 * time.Second
 
-// state returns the replication state in the words of Redis. first is the first index of the leader's log: a replica that lacks
-// what is before it gets a snapshot.
-func (p *replicaOf) state(first uint64) string {
-	if p.Last+1 < first {
-		return "send_bulk"
+// describeMember describes another node as a replica of this one, which leads.
+func (s *Server) describeMember(m Member, r *replication) replicas.Info {
+	p := replicas.Info{State: replicas.Online, Offset: int64(m.Applied), Lag: m.Contact}
+	p.Host, p.Port = splitAddr(s.clientAddr(m.ID))
+	if m.Last+1 < r.status.FirstIndex { // it gets a snapshot
+		p.State = replicas.Fetching
 	}
-	return "online"
+	if r.streaming() {
+		p.Offset = min(s.feed.OffsetAfter(m.Applied), r.offset)
+	}
+	return p
 }
 
 func (s *Server) replication() replication {
@@ -113,6 +128,10 @@ func (s *Server) replication() replication {
 		return replication{leaderHost: unknownHost, leaderPort: unknownPort}
 	}
 	r := replication{status: c.Status(group), leads: c.Leads(group)}
+	r.feed, r.offset = s.feed.Status(time.Now()), int64(r.status.Applied)
+	if r.streaming() {
+		r.offset = r.feed.End.Offset
+	}
 	r.known = r.status.Joined
 	r.leads = r.leads && r.known
 	r.leaderHost, r.leaderPort = splitAddr(s.clientAddr(r.status.LeaderID))
@@ -121,8 +140,7 @@ func (s *Server) replication() replication {
 	}
 	for _, m := range c.Members(group) {
 		if m.ID != r.status.NodeID && m.Known && m.Contact <= replicaTimeout {
-			host, port := splitAddr(s.clientAddr(m.ID))
-			r.replicas = append(r.replicas, replicaOf{m, host, port})
+			r.members = append(r.members, s.describeMember(m, &r))
 		}
 	}
 	return r

@@ -49,7 +49,7 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 	here, ok := fsm.ParseInt(args[1])
 	if !ok || here < 0 || here > 1 {
-		out.Error("ERR value is out of range, value must between 0 and 1")
+		out.Error(errZeroOrOne)
 		return
 	}
 	there, ok := fsm.ParseInt(args[2])

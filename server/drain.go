@@ -24,6 +24,7 @@ func defaultDrainTimes() drainTimes {
 //  2. Clients that never pause are given half a second. Then a session ends as soon as it has sent its replies.
 //  3. Commands that wait in the replicated state are dropped there first. Otherwise their clients could be given something that they do
 //     not receive.
+//  4. A replica is sent the rest of the stream first.
 //
 // After a second drain returns, although there may be sessions left.
 func (s *Server) drain() {
@@ -56,6 +57,9 @@ func (s *session) endIfQuiet(began time.Time) bool {
 	if b := s.blocked.Load(); b != nil && b.origin == nil { // it waits on this node only
 		s.kill()
 		return true
+	}
+	if s.unsent() > 0 {
+		return false
 	}
 	answered := s.srv.stats.started.Add(time.Duration(s.answered.Load()))
 	if min(time.Since(began), time.Since(answered)) < s.srv.drainTimes.quiet && !s.srv.hurrying.Load() {

@@ -41,6 +41,9 @@ func (s *session) checkCommand(args [][]byte) (*commandInfo, string) {
 	}
 	for _, g := range s.srv.gates {
 		if text := g(s, e, args); text != "" {
+			if e.hooks.refusal != nil {
+				text = e.hooks.refusal(text)
+			}
 			return e, text
 		}
 	}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -15,24 +16,34 @@ func replicationLines(v *view, line func(name, value string)) {
 	} else {
 		followerLines(r, line)
 	}
-	line("connected_slaves", decimalOf(len(r.replicas)))
+	line("connected_slaves", decimalOf(len(r.members)+len(r.feed.Replicas)))
 	if least, seconds := v.srv.machine.MinReplicas(); least > 0 && r.leads {
 		line("min_slaves_good_slaves", decimalOf(v.srv.goodReplicas(seconds)))
 	}
-	for i, p := range r.replicas {
+	for i, p := range slices.Concat(r.members, r.feed.Replicas) {
 		line(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%s,state=%s,offset=%d,lag=%d",
-			p.host, p.port, p.state(r.status.FirstIndex), p.Applied, p.Contact/time.Second))
+			p.Host, p.Port, p.State, p.Offset, p.Lag/time.Second))
 	}
 	line("master_failover_state", "no-failover")
-	line("master_replid", replID(v.srv.clusterID()))
+	backlogLines(v, line)
+}
+
+// backlogLines describes the replication stream, or the log while that is off.
+func backlogLines(v *view, line func(name, value string)) {
+	r := &v.replication
+	id, first := replID(v.srv.clusterID()), int64(r.status.FirstIndex)
+	length := max(first, int64(r.status.LastIndex)+1) - first
+	if r.streaming() {
+		id, first, length = r.feed.End.ID, r.offset-r.feed.Backlog+1, r.feed.Backlog
+	}
+	line("master_replid", id)
 	line("master_replid2", replID(""))
-	line("master_repl_offset", decimalOf(r.status.Applied))
+	line("master_repl_offset", decimalOf(r.offset))
 	line("second_repl_offset", "-1")
-	first, last := r.status.FirstIndex, r.status.LastIndex
 	line("repl_backlog_active", yesNo(r.known))
 	line("repl_backlog_size", v.srv.config.Get("repl-backlog-size"))
-	line("repl_backlog_first_byte_offset", decimalOf(first)) // offsets are indexes of entries
-	line("repl_backlog_histlen", decimalOf(max(first, last+1)-first))
+	line("repl_backlog_first_byte_offset", decimalOf(first))
+	line("repl_backlog_histlen", decimalOf(length))
 }
 
 func followerLines(r *replication, line func(name, value string)) {
@@ -52,8 +63,8 @@ func followerLines(r *replication, line func(name, value string)) {
 	if status == "down" {
 		line("master_link_down_since_seconds", decimalOf(silent))
 	}
-	line("slave_read_repl_offset", decimalOf(r.status.Applied))
-	line("slave_repl_offset", decimalOf(r.status.Applied))
+	line("slave_read_repl_offset", decimalOf(r.offset))
+	line("slave_repl_offset", decimalOf(r.offset))
 	line("slave_priority", "100")
 	line("slave_read_only", "0")
 	line("replica_announced", "1")

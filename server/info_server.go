@@ -45,7 +45,9 @@ func kernel() string {
 
 func clientFields() []infoField {
 	return []infoField{
-		{"connected_clients", func(v *view) string { return decimalOf(v.srv.sessions.count()) }},
+		{"connected_clients", func(v *view) string {
+			return decimalOf(max(0, v.srv.sessions.count()-len(v.replication.feed.Replicas)))
+		}},
 		{"cluster_connections", func(*view) string { return "0" }},
 		{"maxclients", func(v *view) string { return v.srv.config.Get("maxclients") }},
 		{"client_recent_max_input_buffer", func(v *view) string { return decimalOf(v.buffers.Query) }},

@@ -98,8 +98,7 @@ func TestLimitsByClass(t *testing.T) {
 	p.expect("config get client-output-buffer-limit", "[client-output-buffer-limit normal 51200 0 0 slave 268435456 67108864 60 pubsub 51200 0 0]")
 	p.expect("publish c "+big, ":1")
 	c.expectClosed()
-	p.expect("config set client-output-buffer-limit 'replica 1 1 1'",
-		"-ERR CONFIG SET failed (possibly related to argument 'client-output-buffer-limit') - replicas are nodes of the cluster here, and their limit is always 268435456 67108864 60")
+	p.expect("config set client-output-buffer-limit 'replica 1 1 1'", "+OK")
 	p.expect("config set client-output-buffer-limit ''", "+OK")
 }
 

@@ -327,6 +327,8 @@ func (s *session) flush() {
 	switch {
 	case s.killed.Load(): // the client might take these replies for earlier ones that are missing
 		s.closing = true
+	case s.isReplica():
+		s.dropReplica()
 	case s.out.overflowed || s.overLimit(int64(len(s.out.Buf))+s.waiting()):
 		s.closing = true
 		s.cutOff()

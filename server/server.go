@@ -92,6 +92,7 @@ type Server struct {
 	clients    // the sessions
 	messaging  // messages that clients get without a request
 	monitoring // what INFO, LATENCY and SLOWLOG show (counters.go)
+	feeding    // Redis servers that replicate this node (feed.go)
 	pauses     // CLIENT PAUSE and its like (pause.go)
 	background // goroutines of the server
 }
@@ -202,6 +203,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s.updateLimits()
+	s.startFeed()
 	s.eviction, s.memoryAtStart = s.newEvictor(), heapBytes()
 	if s.loop, err = eventloop.New(); err != nil {
 		return nil, err
@@ -223,6 +225,7 @@ func (s *Server) Attach(c Cluster) {
 	s.machine.TellAfter(st.LastIndex)
 	s.attached.Store(&attachment{c})
 	s.done.Go(func() { s.peers.Run(s.ctx, others{c, st.NodeID}) })
+	s.done.Go(func() { s.feed.Run(s.ctx) })
 	c.KeepLog(s.config.Int("repl-backlog-size"))
 }
 
@@ -278,6 +281,7 @@ func (s *Server) Close(ctx context.Context) error {
 		s.listeners.Wait()
 		s.sessions.wait.Wait()
 		s.loop.Close()
+		s.feed.Wait()
 		s.done.Wait()
 		close(ended)
 	}()

@@ -42,6 +42,7 @@ type session struct {
 	transactionState // MULTI and WATCH (multi.go)
 	readState        // the consistency of reads (route.go)
 	cachingState     // CLIENT TRACKING (caching.go)
+	replicaState     // SYNC and PSYNC (feed.go)
 	clientStatus     // what other goroutines may read (clientstatus.go)
 	lifecycle        // how the session ends
 }

@@ -48,6 +48,8 @@ type hooks struct {
 	switchesTracking bool
 	// startsMessages is set for commands after which the client gets messages without asking. They wait until the node is ready.
 	startsMessages bool
+	// refusal returns the error for the client, if a gate has refused the command with text.
+	refusal func(text string) string
 }
 
 // commands is the table of all commands that clients can send: those of the machine and those of the server.

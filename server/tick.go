@@ -47,7 +47,7 @@ func (s *Server) tick() {
 }
 
 // doPeriodicWork takes samples for INFO, disconnects clients that are idle or do not read, frees memory, starts snapshots at save points,
-// looks after blocked clients, announces a changed port, and notices new members and the removal of this node from the cluster.
+// looks after blocked clients and replicas, announces a changed port, and notices new members and the removal of this node.
 //
 // It reports whether the server is busy: clients have been active lately, memory remains to be freed, this node leads and other nodes have
 // blocked clients, or this node was removed.
@@ -55,6 +55,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.stats.throughput.Sample(now, stats.Totals{Commands: s.stats.commands.Load(), Received: s.stats.netIn.Load(), Written: s.stats.netOut.Load()})
 	s.updateLimits()
 	s.disconnect(now)
+	s.feed.Check(now)
 	s.tracking.Trim()
 	s.eviction.Check(now)
 	moreToFree := s.tidy(now)
@@ -66,6 +67,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.saveIfDue(now)
 		s.dropOrphanedWaiters(&state.leaderlessSeconds)
 		s.announcePort()
+		s.lookAfterReplicas(now)
 		s.peers.RefreshMembers()
 	}
 	return s.stats.throughput.Rates() != stats.Rates{} || moreToFree || hasRemoteWaiters || s.removed.Load()

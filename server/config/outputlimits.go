@@ -50,7 +50,6 @@ var (
 	errLimitClass  = errors.New("Invalid client class specified in buffer limit configuration.")
 	errLimitWords  = errors.New("Wrong number of arguments in buffer limit configuration.")
 	errLimitNumber = errors.New("Error in hard, soft or soft_seconds setting in buffer limit configuration.")
-	errLimitOther  = errors.New("replicas are nodes of the cluster here, and their limit is always 268435456 67108864 60")
 )
 
 // ParseOutputLimits reads client-output-buffer-limit: classes with their limits. The last limit of a class counts.
@@ -79,9 +78,6 @@ func checkOutputLimits(value string) (string, error) {
 	l, err := ParseOutputLimits(value)
 	if err != nil {
 		return "", err
-	}
-	if standard, _ := ParseOutputLimits(defaultOutputLimits); l[ReplicaClient] != standard[ReplicaClient] {
-		return "", errLimitOther
 	}
 	return l.String(), nil
 }

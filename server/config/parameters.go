@@ -23,6 +23,7 @@ func Parameters() []*parameter.Spec {
 		{"Consistency", consistencyParameters()},
 		{"Monitoring", monitoringParameters()},
 		{"Persistence", persistenceParameters()},
+		{"Redis servers as replicas", replicaParameters()},
 		{"Replicated: CONFIG SET changes them on all nodes; file and flags count for a new cluster only", replicatedParameters()},
 		{"Constants: parameters of Redis with one possible value, so that existing files work", constants()},
 	} {
@@ -174,13 +175,24 @@ func persistenceParameters() []*parameter.Spec {
 		{Name: "max-log-bytes", Kind: parameter.Memory, Default: "0", Check: checkMaxLog, Max: max64, Usage: "bytes",
 			Help: "approximate limit of the log's size on disk, at least 8 MB; 0 for the size that follows from snapshot-bytes and repl-backlog-size"},
 		{Name: "repl-backlog-size", Kind: parameter.Memory, Default: "67108864", Min: 1, Max: max64, Usage: "bytes",
-			Help: "approximate size of the log that is kept behind a snapshot, for followers that reconnect; twice the size of the snapshot if that is more"},
+			Help: "approximate size of the log that is kept behind a snapshot, for followers that reconnect; twice the size of the snapshot if that is more; also the memory for the replication stream, for Redis replicas that reconnect"},
 		{Name: "appendonly", Kind: parameter.Bool, Default: "yes", Accepted: []string{"yes"},
 			Reason: "every write is an entry of the log", Help: "whether writes are logged: always"},
 		{Name: "appendfsync", Kind: parameter.Enum, Default: "always", Values: []string{"always", "everysec", "no"}, Accepted: []string{"always"},
 			Reason: "a reply means that a majority has the write on disk", Help: "when the log is synced: before the reply"},
 		{Name: "aof-use-rdb-preamble", Kind: parameter.Bool, Default: "yes",
 			Help: "format of Redis' append-only file; no effect, since there is none: the log begins where a snapshot ends"},
+	}
+}
+
+func replicaParameters() []*parameter.Spec {
+	return []*parameter.Spec{
+		{Name: "repl-timeout", Kind: parameter.Int, Default: "60", Min: 1, Max: max32, Usage: "seconds",
+			Help: "silence of a Redis server at the other end of a replication link, after which the link is closed"},
+		{Name: "repl-diskless-sync-delay", Kind: parameter.Int, Default: "1", Max: max32, Usage: "seconds",
+			Help: "how long a Redis replica that needs a snapshot waits for others, which then share it"},
+		{Name: "repl-diskless-sync-max-replicas", Kind: parameter.Int, Default: "0", Max: max32, Usage: "number",
+			Help: "so many waiting replicas end repl-diskless-sync-delay early; 0 for no such number"},
 	}
 }
 

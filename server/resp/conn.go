@@ -96,6 +96,7 @@ type Conn struct {
 
 	writeMu sync.Mutex   // held during a write
 	timed   bool         // the socket has a write deadline
+	taken   bool         // TakeWrites was called
 	direct  *socket.Conn // the same as Conn if that is a socket; nil with TLS
 }
 

@@ -2,9 +2,32 @@ package resp
 
 import (
 	"errors"
+	"io"
 	"os"
 	"time"
 )
+
+var errTaken = errors.New("another writer has taken the connection")
+
+// TakeWrites returns the only way to write to the connection from now on. Write fails afterwards, and invalid input gets no reply.
+// The writer has no deadline, and counts for Options.Sent. One goroutine at a time may use it.
+func (c *Conn) TakeWrites() io.Writer {
+	c.writeMu.Lock()
+	defer c.writeMu.Unlock()
+	c.taken = true
+	return takenWriter{c}
+}
+
+type takenWriter struct{ conn *Conn }
+
+// Write implements io.Writer.
+func (w takenWriter) Write(p []byte) (int, error) {
+	n, err := w.conn.Conn.Write(p)
+	if sent := w.conn.options.Sent; sent != nil {
+		sent.Add(int64(n))
+	}
+	return n, err
+}
 
 // Write implements net.Conn. The client must accept every writeChunk bytes within Limits.WriteTimeout: it may take its time for a
 // long reply, but if it stops reading, the connection is closed and the error is a *CloseError. After invalid input from the
@@ -26,6 +49,9 @@ func (c *Conn) Write(p []byte) (int, error) {
 func (c *Conn) write(p []byte) (int, error) {
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
+	if c.taken {
+		return 0, errTaken
+	}
 	timeout := c.options.Limits.Load().WriteTimeout
 	total := 0
 	if c.direct != nil { // this nearly always writes everything; with a deadline it would take half as long again (BenchmarkConnWrite)

@@ -1,0 +1,179 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/replicas"
+)
+
+const maxReplicaHost = 255 // bytes of REPLCONF ip-address
+
+func syncCommands() []*command.Spec {
+	const flags = command.Admin | command.NoScript | command.NoAsyncLoading | command.NoMulti
+	hooks := hooks{startsMessages: true, refusal: syncRefusal}
+	return []*command.Spec{
+		{Name: "sync", Summary: "Get a snapshot, and then all writes", Since: "1.0.0", Group: "server", Flags: flags,
+			Level: fsm.LevelMigration, Handler: handler(syncCommand), Hooks: hooks},
+		{Name: "psync", Usage: "replicationid offset [arg [arg ...]]", Summary: "Get all writes from an offset on, or else a snapshot first",
+			Since: "2.8.0", Group: "server", Flags: flags, Level: fsm.LevelMigration, Handler: handler(psyncCommand), Hooks: hooks,
+			Differs: "Every node accepts it, with the same id and the same offsets."},
+		{Name: "replconf", Usage: "[option value [option value ...]]", Summary: "Describe a replica, or acknowledge its offset",
+			Since: "3.0.0", Group: "server", Complexity: "O(1)", Level: fsm.LevelMigration, Handler: handler(replconfCommand),
+			Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.AllowBusy},
+	}
+}
+
+// syncRefusal turns an error that will pass, or that another node does not have, into NOMASTERLINK. A Redis server then asks again.
+// After any other error but LOADING it forgets its offset, and sends SYNC.
+func syncRefusal(text string) string {
+	switch kind, reason, _ := strings.Cut(text, " "); kind {
+	case "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN", "BUSY":
+		return errNoSync + reason
+	}
+	return text
+}
+
+func syncCommand(s *session, _ [][]byte, out reply.Sink) { s.synchronize(s.handshake, out) }
+
+func psyncCommand(s *session, args [][]byte, out reply.Sink) {
+	next, ok := fsm.ParseInt(args[2]) // counts from 1
+	if !ok {
+		out.Error(errNotInteger)
+		return
+	}
+	if len(args) > 3 && command.IsWord(args[3], "failover") {
+		out.Error(errFailoverToMaster)
+		return
+	}
+	q := s.handshake
+	q.PSYNC, q.From = true, replicas.Position{ID: string(args[1][:min(len(args[1]), 64)]), Offset: max(next, 0) - 1}
+	s.synchronize(q, out)
+}
+
+// synchronize makes the client a replica, or replies with an error. As in Redis, replicas and monitors get no reply.
+func (s *session) synchronize(q replicas.Request, out reply.Sink) {
+	if s.isReplica() || s.monitoring {
+		return
+	}
+	if text := s.untimed(func() string { return s.prepareSync(q) }); text != "" {
+		out.Error(syncRefusal(text))
+		return
+	}
+	host, _, _ := net.SplitHostPort(s.conn.remote)
+	q.Host, q.Port = cmp.Or(q.Host, host), cmp.Or(q.Port, "0")
+	s.becomeReplica(q)
+}
+
+// prepareSync waits until this node can answer a request of a replica. It returns an error text if it cannot.
+//
+// The node catches up first: the replica may come from a node that is further. A client that only wants a snapshot is a reader
+// like any other, and gets its level of consistency.
+func (s *session) prepareSync(q replicas.Request) string {
+	if s.srv.removed.Load() {
+		return errRemoved
+	}
+	if text := s.awaitLevelOf(!q.OnlySnapshot); text != "" {
+		return text
+	}
+	switch {
+	case !s.srv.machine.HasLevel(fsm.LevelMigration):
+		return errSyncLevel
+	case q.OnlySnapshot || s.srv.feed.CanContinue(q):
+		return ""
+	}
+	if _, text := s.proposeItem(fsm.StartReplication()); text != "" {
+		return text
+	}
+	return s.awaitOwnWrites()
+}
+
+// replconfCommand implements REPLCONF. ACK and GETACK get no reply, except in a transaction, whose reply needs an element.
+func replconfCommand(s *session, args [][]byte, out reply.Sink) {
+	if len(args)%2 == 0 {
+		out.Error(errSyntax)
+		return
+	}
+	for args = args[1:]; len(args) > 0; args = args[2:] {
+		ack := command.IsWord(args[0], "ack")
+		if ack || command.IsWord(args[0], "getack") {
+			if offset, ok := fsm.ParseInt(args[1]); ack && ok && s.isReplica() {
+				s.replica.Load().Acknowledge(offset)
+			}
+			if !s.inMulti {
+				return
+			}
+			break
+		}
+		if text := setReplicaOption(&s.handshake, args[0], args[1]); text != "" {
+			out.Error(text)
+			return
+		}
+	}
+	out.Status("OK")
+}
+
+// setReplicaOption applies an option of REPLCONF, or returns an error text.
+func setReplicaOption(q *replicas.Request, option, value []byte) string {
+	n, isNumber := fsm.ParseInt(value)
+	switch strings.ToLower(string(option)) {
+	case "listening-port":
+		if !isNumber {
+			return errNotInteger
+		}
+		q.Port = strconv.FormatInt(n, 10)
+	case "ip-address":
+		return setReplicaHost(q, string(value))
+	case "capa": // the others allow what is never done here, such as a snapshot of unknown length, or one on a second connection
+		q.TakesID = q.TakesID || command.IsWord(value, "psync2")
+	case "rdb-only":
+		if !isNumber {
+			return errNotInteger
+		}
+		if n != 0 && n != 1 {
+			return errZeroOrOne
+		}
+		q.OnlySnapshot = n == 1
+	case "rdb-filter-only":
+		return setSnapshotFilter(q, value)
+	case "version", "rdb-no-compress", "rdb-no-checksum": // of Valkey and Redis 8; rdb-version alone decides on the format
+	default:
+		return "ERR Unrecognized REPLCONF option: " + cText(option, quotedArgs)
+	}
+	return ""
+}
+
+// setReplicaHost applies REPLCONF ip-address, or returns an error text.
+func setReplicaHost(q *replicas.Request, host string) string {
+	switch {
+	case len(host) > maxReplicaHost:
+		return fmt.Sprintf("ERR REPLCONF ip-address provided by replica instance is too long: %d bytes", len(host))
+	case strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }): // it could add fields and lines to INFO
+		return errSyntax
+	}
+	q.Host = host
+	return ""
+}
+
+// setSnapshotFilter applies REPLCONF rdb-filter-only, or returns an error text.
+func setSnapshotFilter(q *replicas.Request, list []byte) string {
+	words, ok := command.SplitLine(list)
+	if !ok {
+		return errFilterValues
+	}
+	content := replicas.Nothing
+	for _, word := range words {
+		if !command.IsWord(word, "functions") {
+			return "ERR Unsupported rdb-filter-only option: " + cText(word, quotedArgs)
+		}
+		content = replicas.OnlyFunctions
+	}
+	q.Content = content
+	return ""
+}

@@ -1,0 +1,172 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/replicas"
+)
+
+// This file connects package replicas to the sessions, the machine and the cluster.
+
+var errNoContact = errors.New("this node has lost contact with its cluster, or cannot keep up with it")
+
+// feeding is the server's part in feeding Redis servers that replicate this node.
+type feeding struct {
+	feed     *replicas.Hub
+	pinging  atomic.Bool  // pingReplicas is proposing an item
+	checking atomic.Bool  // checkContact waits for the cluster
+	pinged   atomic.Int64 // Unix time of the last item of pingReplicas that was applied, or of the start
+}
+
+// replicaState is what a session has for SYNC and PSYNC.
+type replicaState struct {
+	handshake replicas.Request                 // what the client has said with REPLCONF
+	replica   atomic.Pointer[replicas.Replica] // nil unless the client is one
+}
+
+// isReplica reports whether the client has sent SYNC or PSYNC with success. Any goroutine may call it.
+func (r *replicaState) isReplica() bool { return r.replica.Load() != nil }
+
+// unsent returns how many bytes of the replication stream wait for the client. Any goroutine may call it.
+func (r *replicaState) unsent() int64 {
+	if replica := r.replica.Load(); replica != nil {
+		return replica.Pending()
+	}
+	return 0
+}
+
+// becomeReplica sends the replies so far, and leaves the writing side of the connection to package replicas. The session goes on
+// executing the client's commands, but a reply or a message would damage the stream: messages end here, and see dropReplica.
+func (s *session) becomeReplica(q replicas.Request) {
+	s.srv.hub.UnsubscribeAll(s.subscriber)
+	s.untrack()
+	s.flush()
+	if s.closing {
+		return
+	}
+	s.worker.Load().HandOff() // the outbox may be waiting for the client
+	s.outbox.Close()
+	s.active.Store(s.srv.now.Load())
+	s.replica.Store(s.srv.feed.Attach(replicaConn{s.conn.TakeWrites(), s}, q))
+}
+
+// dropReplica ends the session of a replica whose command has a reply, as Redis does.
+func (s *session) dropReplica() {
+	s.closing = true
+	s.srv.log.Warn("a replica was disconnected: it has sent a command that has a reply", "addr", s.conn.remote,
+		"reply", string(s.out.Buf[:min(len(s.out.Buf), quotedArgs)]))
+}
+
+// replicaConn is a session as package replicas sees it.
+type replicaConn struct {
+	io.Writer
+	session *session
+}
+
+// Disconnect implements replicas.Conn.
+func (c replicaConn) Disconnect() { receiver{c.session}.Disconnect() }
+
+// LastReceived implements replicas.Conn.
+func (c replicaConn) LastReceived() time.Time { return time.UnixMilli(c.session.active.Load()) }
+
+// feedSource is the server as package replicas sees it. It is used only after Attach, except for Namer.
+type feedSource struct{ *Server }
+
+// Namer implements replicas.Source. The id depends on that of the cluster: a cluster that was recovered or restored has the
+// machine's id of the old one, but may lack writes that replicas of the old one have.
+func (s feedSource) Namer() func(string) string {
+	cluster := s.clusterID()
+	return func(id string) string {
+		sum := sha256.Sum256([]byte(cluster + "/" + id))
+		return hex.EncodeToString(sum[:20])
+	}
+}
+
+// ReservedBytes implements replicas.Source.
+func (s feedSource) ReservedBytes() int64 { return s.cluster().Disk(group).Reserved }
+
+// Export implements replicas.Source.
+func (s feedSource) Export(ctx context.Context, content replicas.Content, before func(), use func(replicas.Snapshot) error) error {
+	name := s.Namer()
+	return s.cluster().BetweenSnapshots(ctx, group, func() error {
+		before()
+		e, err := s.machine.Export()
+		if err != nil {
+			return err
+		}
+		defer e.Release()
+		o := fsm.ExportOptions{NoKeys: content != replicas.Everything, NoFunctions: content == replicas.Nothing}
+		if e.Position.ID != "" && content == replicas.Everything {
+			o.ReplicationID = name(e.Position.ID)
+		}
+		return use(replicas.Snapshot{Position: replicas.Position(e.Position), DB: e.Selected, Write: func(w io.Writer) error {
+			return e.Write(w, o)
+		}})
+	})
+}
+
+// startFeed makes the node keep the replication stream in its backlog, including that of the entries which it applies at its start.
+func (s *Server) startFeed() {
+	s.feed = replicas.NewHub(feedSource{s}, s.config.Get("dir"), s.log)
+	s.configureFeed()
+	s.pinged.Store(s.stats.started.Unix())
+	s.machine.OnReplication(func(from fsm.ReplicationPosition, data []byte) {
+		s.feed.Append(s.machine.Applying(), replicas.Position(from), data)
+	})
+}
+
+// configureFeed puts the parameters of package replicas into force, at the start and after CONFIG SET.
+func (s *Server) configureFeed() {
+	limit := s.settings.outputLimits.Load()[config.ReplicaClient]
+	s.feed.Configure(replicas.Settings{
+		BacklogBytes: s.config.Int("repl-backlog-size"),
+		Timeout:      time.Duration(s.config.Int("repl-timeout")) * time.Second,
+		Limit:        replicas.Limit{Hard: limit.Hard, Soft: limit.Soft, SoftFor: time.Duration(limit.Seconds) * time.Second},
+		Delay:        time.Duration(s.config.Int("repl-diskless-sync-delay")) * time.Second,
+		Enough:       int(s.config.Int("repl-diskless-sync-max-replicas")),
+	})
+}
+
+// lookAfterReplicas keeps the stream alive while this node has replicas. tick calls it once a second.
+func (s *Server) lookAfterReplicas(now time.Time) {
+	if s.feed.HasFollowers() {
+		s.startTask(&s.checking, s.checkContact)
+		s.pingReplicas(now.Unix())
+	}
+}
+
+// pingReplicas proposes PING for the stream, if repl-ping-replica-period has passed since this node did. now is the Unix time.
+func (s *Server) pingReplicas(now int64) {
+	if last := s.pinged.Load(); now >= last && now < last+s.machine.ReplicaPingPeriod() { // the clock may have been set back
+		return
+	}
+	s.startTask(&s.pinging, func() {
+		if s.tryItem(fsm.PingReplicas()) {
+			s.pinged.Store(now)
+		}
+	})
+}
+
+// checkContact disconnects the replicas if this node has no contact with a leader for request-timeout. They would otherwise report
+// a working link, and miss writes. They can continue at another node, or here when the contact is back.
+func (s *Server) checkContact() {
+	ctx, cancel := context.WithTimeout(s.ctx, s.settings.requestTimeout())
+	defer cancel()
+	c := s.cluster()
+	for attempts := 0; c.WaitFresh(ctx, group, time.Second) != nil; attempts++ {
+		if ctx.Err() != nil || c.AwaitRetry(ctx, group, attempts) != nil {
+			if s.ctx.Err() == nil {
+				s.feed.Disconnect(errNoContact)
+			}
+			return
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package replicas
+
+// blockBytes is the size of a block of the stream. A replica gets at most one block with one write.
+const blockBytes = 32 << 10
+
+// Position is a place in a replication stream.
+type Position struct {
+	ID     string // of the stream; empty while it is off
+	Offset int64  // number of bytes before this place
+}
+
+// A block is a part of the stream. Bytes are only appended to it, so a slice of data may be read without a lock.
+//
+// The blocks form a list from old to new. The garbage collector frees a block when neither the backlog nor a cursor reaches it.
+type block struct {
+	offset int64  // of the first byte
+	index  uint64 // no byte before the block comes from a later entry than this
+	data   []byte
+	next   *block
+}
+
+func (b *block) end() int64 { return b.offset + int64(len(b.data)) }
+
+// A cursor is a place in the list of blocks. It keeps the stream from there on in memory. The zero value is no place.
+type cursor struct {
+	block  *block
+	offset int64
+}
+
+func (c *cursor) valid() bool { return c.block != nil }
+
+// moveTo moves the cursor forward. The offset must not be behind the end of the stream.
+func (c *cursor) moveTo(offset int64) {
+	for c.block.next != nil && offset >= c.block.end() {
+		c.block = c.block.next
+	}
+	c.offset = offset
+}
+
+// bytes returns what follows the cursor in one block. It is empty at the end of the stream.
+func (c *cursor) bytes() []byte {
+	c.moveTo(c.offset) // a block may have been added
+	return c.block.data[c.offset-c.block.offset:]
+}
+
+// backlog holds the newest bytes of the stream. The zero value is a stream that is off.
+type backlog struct {
+	id          string
+	size        int64 // bytes to keep
+	first, last *block
+	index       uint64 // of the last entry that has added bytes
+}
+
+func (l *backlog) on() bool { return l.id != "" }
+
+// position returns the end of the stream.
+func (l *backlog) position() Position {
+	if !l.on() {
+		return Position{}
+	}
+	return Position{l.id, l.last.end()}
+}
+
+// start returns the offset of the oldest byte that a replica may ask for. The stream must be on.
+func (l *backlog) start() int64 { return max(l.first.offset, l.last.end()-l.size) }
+
+// restart discards all bytes, and continues at another position.
+func (l *backlog) restart(at Position) {
+	*l = backlog{id: at.ID, size: l.size}
+	if l.on() {
+		l.first = &block{offset: at.Offset, data: make([]byte, 0, blockBytes)}
+		l.last = l.first
+	}
+}
+
+// append copies the bytes of the entry at index to the end. The stream must be on.
+func (l *backlog) append(index uint64, data []byte) {
+	for len(data) > 0 {
+		if len(l.last.data) == blockBytes {
+			l.last.next = &block{offset: l.last.end(), index: index, data: make([]byte, 0, blockBytes)}
+			l.last = l.last.next
+		}
+		n := min(len(data), blockBytes-len(l.last.data))
+		l.last.data, data = append(l.last.data, data[:n]...), data[n:]
+	}
+	l.index = index
+	l.trim()
+}
+
+// trim gives up the blocks that are no longer needed.
+func (l *backlog) trim() {
+	for l.on() && l.first.next != nil && l.first.end() <= l.start() {
+		l.first = l.first.next
+	}
+}
+
+// find returns a cursor at an offset. It is not valid if the backlog does not have all bytes from there on.
+func (l *backlog) find(offset int64) cursor {
+	if !l.on() || offset < l.start() || offset > l.last.end() {
+		return cursor{}
+	}
+	c := cursor{block: l.first}
+	c.moveTo(offset)
+	return c
+}
+
+// offsetAfter returns the offset of the stream after the entry at index. The result is exact if no later entry has added bytes.
+// Otherwise it is the start of a block. The stream must be on.
+func (l *backlog) offsetAfter(index uint64) int64 {
+	if index >= l.index {
+		return l.last.end()
+	}
+	b := l.first
+	for b.next != nil && b.next.index <= index {
+		b = b.next
+	}
+	return b.offset
+}

@@ -1,0 +1,204 @@
+package replicas
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// failurePause is the time between an export that has failed and the next one. Replicas ask again every second, and each attempt
+// may fill the disk up to its reserve.
+const failurePause = 5 * time.Second
+
+// errAbandoned ends an export that nobody waits for any more.
+var errAbandoned = errors.New("all its replicas have left")
+
+// Content says what a snapshot contains.
+type Content byte
+
+// The contents that REPLCONF rdb-filter-only can ask for.
+const (
+	Everything Content = iota
+	OnlyFunctions
+	Nothing
+)
+
+// Source is the node whose data the replicas get.
+type Source interface {
+	// Export waits until the data can be frozen, or ctx ends. Then it calls before, freezes the data, calls use, and releases them.
+	// It returns the error of use, or why it has not called it.
+	Export(ctx context.Context, content Content, before func(), use func(Snapshot) error) error
+	// Namer returns a function that turns the id of a stream into the 40 hexadecimal digits that replicas see. The Hub may call
+	// that function with its mutex locked.
+	Namer() func(id string) string
+	// ReservedBytes returns how much space an export has to leave free on the disk.
+	ReservedBytes() int64
+}
+
+// Snapshot is the frozen data of a Source.
+type Snapshot struct {
+	Position Position                // of the stream; Hub.Append has been called for all bytes before it
+	DB       int                     // the database that the stream has selected there; negative if it will select one
+	Write    func(w io.Writer) error // writes the data as an RDB file
+}
+
+// An export is a snapshot in a temporary file, which the replicas that asked at the same time share.
+type export struct {
+	content Content
+	users   atomic.Int32 // the replicas that have it, and Run while it writes. The last one closes the file
+
+	frozen   chan struct{} // closed when the next three fields are final
+	taken    bool          // the data were frozen
+	position Position
+	db       int
+
+	written chan struct{} // closed when the next three fields are final
+	file    *os.File
+	size    int64
+	err     error
+}
+
+// release ends one use of the export.
+func (e *export) release() {
+	if e.users.Add(-1) == 0 && e.file != nil {
+		_ = e.file.Close() // that deletes it
+	}
+}
+
+// Run writes the exports that replicas wait for, one after the other, until ctx ends.
+func (h *Hub) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		content, wait, found := h.nextExport(time.Now())
+		wake := h.wake
+		if found && wait <= 0 {
+			err := h.export(ctx, content)
+			if err == nil || errors.Is(err, errAbandoned) || ctx.Err() != nil {
+				continue
+			}
+			h.log.Warn("no snapshot could be written for replicas", "error", err)
+			wait, wake = failurePause, nil
+		}
+		var due <-chan time.Time
+		if found {
+			due = time.After(wait)
+		}
+		select {
+		case <-wake:
+		case <-due:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// needsExport reports whether the replica waits for an export that has not begun. The mutex is locked.
+func (r *Replica) needsExport() bool { return r.state == Waiting && r.export == nil }
+
+// nextExport returns what the next export contains, and how long it is until then. found is false if no replica needs one.
+//
+// Only replicas that sent PSYNC wait for others. Whoever sends SYNC is a tool, and usually alone.
+func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, found bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	count := 0
+	for _, r := range h.replicas {
+		if !r.needsExport() {
+			continue
+		}
+		count++
+		left := h.settings.Delay - now.Sub(r.asked)
+		if !r.request.PSYNC || r.request.Urgent || left <= 0 || count == h.settings.Enough {
+			return r.request.Content, 0, true
+		}
+		if !found {
+			content, wait, found = r.request.Content, left, true
+		}
+	}
+	return content, wait, found
+}
+
+// joinExport lets a new replica share the export that is being written, or else wakes Run. The mutex is locked.
+//
+// Such an export is older than the request. So only a replica that gets the stream, and knows its offsets, can use it. It takes its
+// place in the stream from another replica of the export.
+func (h *Hub) joinExport(r *Replica) {
+	e := h.writing
+	i := slices.IndexFunc(h.replicas, func(other *Replica) bool { return e != nil && other.export == e && other.cursor.valid() })
+	if i < 0 || !r.request.PSYNC || !r.follows() || r.request.Content != e.content {
+		signal(h.wake)
+		return
+	}
+	r.cursor = h.replicas[i].cursor
+	r.use(e)
+}
+
+// use gives the replica its export. The mutex is locked.
+func (r *Replica) use(e *export) {
+	r.export = e
+	e.users.Add(1)
+	signal(r.wake)
+}
+
+// export writes one export, for all replicas that wait for this content when the data are frozen.
+func (h *Hub) export(ctx context.Context, content Content) error {
+	e := &export{content: content, frozen: make(chan struct{}), written: make(chan struct{})}
+	e.users.Store(1)
+	defer e.release()
+	e.err = h.source.Export(ctx, content, func() { h.gather(e) }, func(s Snapshot) error {
+		h.begin(e, s)
+		return h.writeFile(ctx, e, s)
+	})
+	if !e.taken {
+		h.gather(e) // they get the error
+		close(e.frozen)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.writing = nil; e.err == nil {
+		h.counters.Exports++
+	}
+	close(e.written)
+	return e.err
+}
+
+// gather gives an export to the replicas that wait for its content, just before the data are frozen. Their cursors keep the stream
+// from here on, however small the backlog is.
+func (h *Hub) gather(e *export) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, r := range h.replicas {
+		if r.needsExport() && r.request.Content == e.content {
+			r.use(e)
+			if r.follows() && h.backlog.on() {
+				r.cursor = cursor{h.backlog.last, h.backlog.last.end()}
+			}
+		}
+	}
+}
+
+// begin moves the cursors of an export's replicas to where the data were frozen.
+func (h *Hub) begin(e *export, s Snapshot) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	end := h.backlog.position()
+	h.dropIf(errRestarted, func(r *Replica) bool {
+		return r.export == e && r.follows() &&
+			(!r.cursor.valid() || s.Position.ID != end.ID || s.Position.Offset < r.cursor.offset || s.Position.Offset > end.Offset)
+	})
+	for _, r := range h.replicas {
+		if r.export == e && r.follows() {
+			r.cursor.moveTo(s.Position.Offset)
+		}
+	}
+	e.taken, e.position, e.db, h.writing = true, s.Position, s.DB, e
+	close(e.frozen)
+}
+
+// errorReply returns the reply to a replica whose export has failed. After NOMASTERLINK a Redis server tries again later.
+func errorReply(err error) string {
+	return "-NOMASTERLINK no snapshot could be written: " + strings.Join(strings.Fields(err.Error()), " ") + "\r\n"
+}

@@ -1,0 +1,181 @@
+package replicas
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Settings are the parameters of a Hub that may change.
+type Settings struct {
+	BacklogBytes int64         // repl-backlog-size
+	Timeout      time.Duration // repl-timeout
+	Limit        Limit         // client-output-buffer-limit of the class replica
+	Delay        time.Duration // repl-diskless-sync-delay
+	Enough       int           // repl-diskless-sync-max-replicas: so many waiting replicas end the delay; 0 for no such number
+}
+
+// Limit limits the bytes of the stream that a replica has not been sent. It is disconnected at Hard bytes, or after Soft bytes for
+// the time SoftFor. 0 bytes mean no limit. A hard limit below the size of the backlog counts as that size.
+type Limit struct {
+	Hard, Soft int64
+	SoftFor    time.Duration
+}
+
+// Why replicas are disconnected.
+var (
+	errLimit     = errors.New("the stream that waits for it exceeds client-output-buffer-limit")
+	errTimeout   = errors.New("it was silent, or did not read, for longer than repl-timeout")
+	errRestarted = errors.New("the stream does not continue on this node: it has a new id, or the node was sent a snapshot")
+)
+
+// Hub holds the backlog and the replicas of a node. Its methods may be called from any goroutine. It never calls its Source with its
+// mutex locked, so Append may be called under a lock that the Source needs.
+type Hub struct {
+	source Source
+	dir    string
+	log    *slog.Logger
+	wake   chan struct{}  // tells Run that a replica waits
+	done   sync.WaitGroup // the goroutines of the replicas
+	sent   atomic.Int64   // Counters.SentBytes
+
+	mu       sync.Mutex // also guards the state of all replicas and exports
+	settings Settings
+	backlog  backlog
+	replicas []*Replica // oldest first
+	writing  *export    // the export that is being written, or nil
+	counters Counters
+}
+
+// NewHub returns a Hub whose stream is off. Its temporary files are in the directory dir. Call Configure before any other method.
+func NewHub(source Source, dir string, log *slog.Logger) *Hub {
+	return &Hub{source: source, dir: dir, log: log, wake: make(chan struct{}, 1)}
+}
+
+// Configure puts settings into force.
+func (h *Hub) Configure(s Settings) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.settings, h.backlog.size = s, s.BacklogBytes
+	h.backlog.trim()
+	signal(h.wake)
+}
+
+// Append copies the bytes that the entry at index has added to the stream; they begin at from. It does not wait for replicas.
+//
+// If from is not the end of the backlog, the backlog begins anew there, and the replicas that were reading it are disconnected. So
+// a call without data announces a new position. One without an id switches the backlog off.
+func (h *Hub) Append(index uint64, from Position, data []byte) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if from != h.backlog.position() {
+		h.dropIf(errRestarted, func(r *Replica) bool { return r.cursor.valid() })
+		h.backlog.restart(from)
+	}
+	if !h.backlog.on() || len(data) == 0 {
+		return
+	}
+	h.backlog.append(index, data)
+	if hard := h.settings.Limit.Hard; hard > 0 {
+		h.dropIf(errLimit, func(r *Replica) bool { return r.pending() > max(hard, h.backlog.size) })
+	}
+	for _, r := range h.replicas {
+		if r.state == Online {
+			signal(r.wake)
+		}
+	}
+}
+
+// Attach makes a client a replica, and starts the goroutine that writes to it. Nobody else may write to conn afterwards. The caller
+// must call Replica.Close when the connection ends. If the request is for the stream, that must be on.
+func (h *Hub) Attach(conn Conn, q Request) *Replica {
+	now := time.Now()
+	r := &Replica{hub: h, conn: conn, request: q, wake: make(chan struct{}, 1), gone: make(chan struct{}), asked: now, heard: now}
+	name := h.source.Namer()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r.cursor = h.find(q, name)
+	h.replicas = append(h.replicas, r)
+	if r.cursor.valid() {
+		r.state = Online
+		h.counters.Partial++
+		id := name(h.backlog.id)
+		h.done.Go(func() { r.end(r.resume(id)) })
+		return r
+	}
+	h.counters.Full++
+	if q.PSYNC && q.From.ID != "?" {
+		h.counters.PartialRefused++
+	}
+	h.joinExport(r)
+	h.done.Go(func() { r.end(r.synchronize(name)) })
+	return r
+}
+
+// CanContinue reports whether the backlog has what a request asks for, so that it needs no snapshot.
+func (h *Hub) CanContinue(q Request) bool {
+	name := h.source.Namer()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := h.find(q, name)
+	return c.valid()
+}
+
+// find returns the place in the backlog at which a request continues. It is not valid if there is none. The mutex is locked.
+func (h *Hub) find(q Request, name func(id string) string) cursor {
+	if !q.PSYNC || q.OnlySnapshot || !strings.EqualFold(q.From.ID, name(h.backlog.id)) {
+		return cursor{}
+	}
+	return h.backlog.find(q.From.Offset)
+}
+
+// Check disconnects the replicas that exceed the soft limit or the timeout. It is to be called several times a second.
+func (h *Hub) Check(now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dropIf(errLimit, func(r *Replica) bool { return r.exceedsSoft(h.settings.Limit, now) })
+	h.dropIf(errTimeout, func(r *Replica) bool { return r.silence(now) > h.settings.Timeout })
+}
+
+// Disconnect disconnects all replicas that want the stream. why is for the log.
+func (h *Hub) Disconnect(why error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dropIf(why, (*Replica).follows)
+}
+
+// HasFollowers reports whether there is a replica that wants the stream.
+func (h *Hub) HasFollowers() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.replicas, (*Replica).follows)
+}
+
+// Wait waits until the goroutines of the replicas have ended. All replicas must have been closed.
+func (h *Hub) Wait() { h.done.Wait() }
+
+// dropIf removes the replicas that meet a condition, and disconnects them. why is for the log; nil if nothing went wrong. The mutex
+// is locked.
+func (h *Hub) dropIf(why error, condition func(r *Replica) bool) {
+	h.replicas = slices.DeleteFunc(h.replicas, func(r *Replica) bool {
+		if !condition(r) {
+			return false
+		}
+		r.why, r.cursor = why, cursor{}
+		close(r.gone)
+		r.conn.Disconnect()
+		return true
+	})
+}
+
+// signal sends a value to a channel with room for one, unless it has one already.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

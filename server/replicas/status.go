@@ -1,0 +1,82 @@
+package replicas
+
+import "time"
+
+// State says how far a replica is.
+type State byte
+
+// The states of a replica, in their order.
+const (
+	Waiting  State = iota // for an export to be written
+	Fetching              // the export is being sent
+	Online                // the stream is being sent
+)
+
+// String returns the name of the state in INFO.
+func (s State) String() string { return [...]string{"wait_bgsave", "send_bulk", "online"}[s] }
+
+// Counters count what has happened since the start, or since ResetCounters.
+type Counters struct {
+	Full           int64 // requests that needed a snapshot
+	Partial        int64 // requests that were served from the backlog
+	PartialRefused int64 // requests for an offset that needed a snapshot
+	Exports        int64 // snapshots that were written for them
+	SentBytes      int64
+}
+
+// Status describes a Hub at one moment.
+type Status struct {
+	Counters
+	End      Position // of the stream, with the id that replicas see
+	Backlog  int64    // bytes before End from which a replica can continue
+	Memory   int64    // bytes of the stream in memory: the backlog, and older ones that replicas still need
+	Replicas []Info   // oldest first
+}
+
+// Info describes a replica.
+type Info struct {
+	Host, Port string // where it says that it listens
+	State      State
+	Offset     int64         // the highest that it has acknowledged
+	Lag        time.Duration // since it was last heard; 0 unless it is online
+}
+
+// Status returns the present state.
+func (h *Hub) Status(now time.Time) Status {
+	name := h.source.Namer()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	st := Status{Counters: h.counters, End: h.backlog.position()}
+	st.SentBytes = h.sent.Load()
+	if h.backlog.on() {
+		st.End.ID, st.Backlog = name(st.End.ID), st.End.Offset-h.backlog.start()
+	}
+	st.Memory = st.Backlog
+	for _, r := range h.replicas {
+		info := Info{Host: r.request.Host, Port: r.request.Port, State: r.state, Offset: r.acknowledged}
+		if r.state == Online {
+			info.Lag = max(0, now.Sub(r.lastHeard()))
+		}
+		st.Replicas, st.Memory = append(st.Replicas, info), max(st.Memory, r.pending())
+	}
+	return st
+}
+
+// OffsetAfter returns the offset of a node that has applied the entry at index, or 0 while the stream is off. If later entries have
+// added bytes, the result is rounded down to a block of 32 KiB, and is not lower than the start of the oldest block.
+func (h *Hub) OffsetAfter(index uint64) int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.backlog.on() {
+		return 0
+	}
+	return h.backlog.offsetAfter(index)
+}
+
+// ResetCounters sets the Counters to 0.
+func (h *Hub) ResetCounters() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.counters = Counters{}
+	h.sent.Store(0)
+}
