@@ -78,7 +78,7 @@ func TestSync(t *testing.T) {
 	c.expect("set before 1", "+OK")
 	for range 2 {
 		r := n.dial()
-		r.expect("hello 3", r.do("hello 3"))
+		r.do("hello 3")
 		r.expect("subscribe channel", ">[subscribe channel :1]")
 		r.send("sync")
 		if !strings.Contains(r.readRDB(), "before") {
@@ -106,7 +106,7 @@ func TestPsyncAtAnotherNode(t *testing.T) {
 	r.expect("replconf capa eof capa psync2", "+OK")
 	r.expect(fmt.Sprintf("psync %s %d", id, offset+1), "+CONTINUE "+id)
 	other.cluster.set(func(f *fakeCluster) {
-		if len(f.read) == 0 || !strings.Contains(strings.Join(f.read, ","), "WaitLinearizable") {
+		if !strings.Contains(strings.Join(f.read, ","), "WaitLinearizable") {
 			t.Errorf("the node has answered PSYNC after %q", f.read)
 		}
 	})
@@ -252,7 +252,9 @@ func TestReplicaAfterSnapshot(t *testing.T) {
 	r.expect(psync, "+CONTINUE")
 	n.cluster.set(func(f *fakeCluster) { f.others = nil })
 	c.expect("set missed 1", "+OK")
-	installSnapshot(t, n.srv.machine, other.srv.machine)
+	if err := other.srv.machine.Restore(strings.NewReader(n.image())); err != nil {
+		t.Fatal(err)
+	}
 	r.expectClosed()
 	if f := other.dial().info("replication"); f["master_repl_offset"] != c.info("replication")["master_repl_offset"] ||
 		f["repl_backlog_histlen"] != "0" {
