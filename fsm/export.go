@@ -12,15 +12,16 @@ import (
 type Export struct {
 	// Position is the place in the replication stream at which a replica goes on after it has loaded the export.
 	Position ReplicationPosition
+	// Selected is the database that the stream has selected at Position. It is negative if the stream is going to select one.
+	Selected int
 	// Version is the version of RDB that Write writes. It is that of the parameter rdb-version at Position. The caller may set
 	// another value that the parameter can have.
 	Version int
 
-	machine  *Machine
-	view     *view
-	clock    int64 // ms since the epoch
-	used     int64 // bytes of memory
-	selected int   // the database that the stream has selected at Position
+	machine *Machine
+	view    *view
+	clock   int64 // ms since the epoch
+	used    int64 // bytes of memory
 }
 
 // ExportOptions say what Export.Write writes.
@@ -42,7 +43,7 @@ func (m *Machine) Export() (*Export, error) {
 	st := m.state
 	m.frozen = st.freezeData()
 	return &Export{Position: st.replication.Position(), machine: m, view: m.frozen, clock: st.clock, used: m.Used(),
-		selected: st.replication.Selected(), Version: st.parameters.rdbVersion}, nil
+		Selected: st.replication.Selected(), Version: st.parameters.rdbVersion}, nil
 }
 
 // Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the
@@ -55,7 +56,7 @@ func (e *Export) Write(w io.Writer, o ExportOptions) error {
 	out.Aux("ctime", decimal(e.clock/1000))
 	out.Aux("used-mem", decimal(e.used))
 	if o.ReplicationID != "" {
-		out.Aux("repl-stream-db", []byte(strconv.Itoa(e.selected)))
+		out.Aux("repl-stream-db", []byte(strconv.Itoa(max(0, e.Selected))))
 		out.Aux("repl-id", []byte(o.ReplicationID))
 		out.Aux("repl-offset", decimal(e.Position.Offset))
 	}

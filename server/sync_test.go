@@ -274,3 +274,15 @@ func TestPingAndLimitsOfReplicas(t *testing.T) {
 		t.Errorf("above the limit the replica got %.50q, and error %v", rest, err)
 	}
 }
+
+func TestSyncOverTLS(t *testing.T) {
+	n := startTLS(t, "tls-auth-clients", "no", "dir", t.TempDir(), "repl-diskless-sync-delay", "0")
+	c, r := n.dialTLS(n.config()), n.dialTLS(n.config())
+	c.expect("config set repl-ping-replica-period 3600", "+OK")
+	r.fullResync()
+	large := strings.Repeat("x", 4<<20) // more than the socket takes at once
+	c.expect("set k "+large, "+OK")
+	r.send("replconf ack 7")
+	eventually(t, "the acknowledgement", func() bool { return strings.Contains(c.info("replication")["slave0"], "offset=7,") })
+	r.expectStream("select 0", "set k "+large)
+}

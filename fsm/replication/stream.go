@@ -63,8 +63,8 @@ func (s *Stream) Open() bool { return s.On() && !s.overflown }
 // Position returns the end of the stream as of the last call of Take.
 func (s *Stream) Position() Position { return s.at }
 
-// Selected returns the database that a replica has selected at Position.
-func (s *Stream) Selected() int { return max(0, s.selected) }
+// Selected returns the database that a replica has selected at Position, or AnyDB if SELECT precedes the next command on a key.
+func (s *Stream) Selected() int { return s.selected }
 
 // Start switches the stream on if it is off, with an id that depends only on seed. In any case the next command is preceded by
 // SELECT, as it is in Redis after a replica has come.
