@@ -48,7 +48,7 @@ func psyncCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errNotInteger)
 		return
 	}
-	if len(args) > 3 && command.IsWord(args[3], "failover") {
+	if len(args) > 3 && command.IsWord(args[3], "FAILOVER") {
 		out.Error(errFailoverToMaster)
 		return
 	}
@@ -101,8 +101,8 @@ func replconfCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	for args = args[1:]; len(args) > 0; args = args[2:] {
-		ack := command.IsWord(args[0], "ack")
-		if ack || command.IsWord(args[0], "getack") {
+		ack := command.IsWord(args[0], "ACK")
+		if ack || command.IsWord(args[0], "GETACK") {
 			if offset, ok := fsm.ParseInt(args[1]); ack && ok && s.isReplica() {
 				s.replica.Load().Acknowledge(offset)
 			}
@@ -131,7 +131,7 @@ func setReplicaOption(q *replicas.Request, option, value []byte) string {
 	case "ip-address":
 		return setReplicaHost(q, string(value))
 	case "capa": // the others allow what is never done here, such as a snapshot of unknown length, or one on a second connection
-		q.TakesID = q.TakesID || command.IsWord(value, "psync2")
+		q.TakesID = q.TakesID || command.IsWord(value, "PSYNC2")
 	case "rdb-only":
 		if !isNumber {
 			return errNotInteger
@@ -169,7 +169,7 @@ func setSnapshotFilter(q *replicas.Request, list []byte) string {
 	}
 	content := replicas.Nothing
 	for _, word := range words {
-		if !command.IsWord(word, "functions") {
+		if !command.IsWord(word, "FUNCTIONS") {
 			return "ERR Unsupported rdb-filter-only option: " + cText(word, quotedArgs)
 		}
 		content = replicas.OnlyFunctions
