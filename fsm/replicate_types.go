@@ -123,7 +123,7 @@ func (ctx *commandContext) sendFieldDeadlines(h *value.Hash, fields [][]byte, pe
 		case at != 0:
 			ctx.send("HPEXPIREAT", key, decimal(at), []byte("FIELDS"), []byte("1"), field)
 		case found && persist:
-			ctx.send("HPERSIST", key, []byte("FIELDS"), []byte("1"), field)
+			ctx.sendFieldValues(h, [][]byte{field}) // a replica ignores HPERSIST if the old deadline has passed by its clock
 		}
 	}
 }

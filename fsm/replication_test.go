@@ -131,7 +131,7 @@ func TestReplicationFormat(t *testing.T) {
 	newStreamLog(t, Setting{paramReplVersion, "7.4"}).expect(`
 		HSETEX h PX 10 FIELDS 1 f 1 → SELECT 0; MULTI; HSET h f 1; HPEXPIREAT h 1700000000010 FIELDS 1 f; EXEC
 		HINCRBY h f 1 → MULTI; HSET h f 2; HPEXPIREAT h 1700000000010 FIELDS 1 f; EXEC
-		HPERSIST h FIELDS 1 f → HPERSIST h FIELDS 1 f
+		HPERSIST h FIELDS 1 f → HSET h f 2
 		HEXPIRE h 0 FIELDS 1 f → HDEL h f`)
 	newStreamLog(t, Setting{paramReplVersion, "6.2"}).expect(`
 		FUNCTION FLUSH; SPUBLISH c m →
