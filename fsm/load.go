@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/snapshot"
@@ -29,8 +30,8 @@ type LoadOptions struct {
 	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
 	Users *acl.Users
 	// Unsupported is called for each thing that cannot be loaded, although the file goes on after it: a key that has no place in
-	// redraft's data types, other data of a module, or a command that is unknown or fails. If it returns nil, the thing is left
-	// out. Otherwise the loading ends with its error. nil: it ends with the reason.
+	// redraft's data types, other data of a module, a library that cannot be loaded, or a command that is unknown or fails.
+	// If it returns nil, the thing is left out. Otherwise the loading ends with its error. nil: it ends with the reason.
 	Unsupported func(reason error) error
 }
 
@@ -41,6 +42,8 @@ type LoadSummary struct {
 	ExpiredKeys, ExpiredFields int
 	// Skipped counts what LoadOptions.Unsupported has left out.
 	Skipped int
+	// Attributes counts the properties of keys that redraft does not have, and that were dropped; see snapshot.Skipped.
+	Attributes int
 	// Commands counts the commands that were run.
 	Commands int
 	// Own says that the file was a snapshot of redraft, with users and parameters.
@@ -76,72 +79,100 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 	return l, nil
 }
 
-// ReadRDB reads an RDB file of any server, and returns its length in bytes. It may read more than that from r. Errors name the
-// offset in the file.
+// ReadRDB reads an RDB file of any server. It may read more from r than that. It returns the length of the file in bytes, or -1
+// if the file is compressed: then nothing can follow it. Errors name the offset in the file.
 //
 // Of a snapshot of redraft it keeps the users, the parameters and the scripts. It drops what belongs to the old cluster, such as
 // its position in the log, its nodes, and the commands that were waiting.
 func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 	rd := snapshot.NewReader(r, snapshot.Limits{String: 2 * listpack.MaxSize})
-	defer l.scratch.publish()
-	for {
-		at := rd.Offset()
-		e, err := rd.Next()
+	var refused error
+	rd.SkipUnsupported(func(reason *snapshot.UnsupportedError) {
+		if refused == nil {
+			refused = l.skip(reason)
+		}
+	})
+	for e := (snapshot.Entry{}); e.Op != snapshot.OpEOF; {
+		if e, err = rd.Next(); refused != nil {
+			return 0, refused
+		}
+		if err == nil {
+			err = l.readEntry(rd, e)
+		}
 		if err != nil {
 			return 0, err
 		}
-		if e.Op == snapshot.OpEOF {
-			return rd.Offset(), nil
-		}
-		if err := l.readEntry(rd, e); err != nil {
-			return 0, fmt.Errorf("the entry at byte %d: %w", at, err)
-		}
 	}
+	l.summary.Attributes = int(rd.Skipped().Attributes)
+	if rd.Compressed() {
+		return -1, nil
+	}
+	return rd.Offset(), nil
 }
 
 func (l *Loader) readEntry(rd *snapshot.Reader, e snapshot.Entry) (err error) {
-	st := l.scratch.state
 	switch e.Op {
 	case snapshot.OpKey:
 		return l.readKey(rd, e)
 	case snapshot.OpSelectDB:
 		l.db = e.DB
 	case snapshot.OpFunction2:
-		if st.functions, err = st.functions.Reload(l.engine, e.Value, st.librarySteps); err != nil {
-			return fmt.Errorf("a library of functions: %w", err)
+		if err := l.readLibrary(e.Value); err != nil {
+			return l.skip(fmt.Errorf("the library of functions that ends at byte %d: %w", rd.Offset(), err))
+		}
+	case snapshot.OpCommand:
+		if _, err = l.database(); err == nil {
+			err = l.Run(&ForeignStream{DB: l.db}, e.Args)
+		}
+		if err != nil {
+			return fmt.Errorf("the command that ends at byte %d: %w", rd.Offset(), err)
 		}
 	case snapshot.OpAux:
 		if err := l.readAux(string(e.Key), e.Value); err != nil {
-			return fmt.Errorf("field %.64q: %w", e.Key, err)
+			return fmt.Errorf("field %.64q, which ends at byte %d: %w", e.Key, rd.Offset(), err)
 		}
 	}
 	return nil
 }
 
-// database returns the database with a number, or an error that says how to get it.
-func (l *Loader) database(number int) (*keyspace.Database, error) {
+// database returns the selected database, or an error that says how to get it.
+func (l *Loader) database() (*keyspace.Database, error) {
 	all := l.scratch.state.databases
-	if number >= len(all) {
+	if l.db >= len(all) {
 		return nil, fmt.Errorf("it is in database %d, and the parameter %s is %d: start with --%[2]s %[4]d or more",
-			number, ParamDatabases, len(all), number+1)
+			l.db, ParamDatabases, len(all), l.db+1)
 	}
-	return all[number], nil
+	return all[l.db], nil
 }
 
 // readKey reads a key, whether it has expired or not: a command may still change its deadline.
 func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
+	db, err := l.database()
+	if err != nil {
+		return fmt.Errorf("key %.64q at byte %d: %w", e.Key, rd.Offset(), err)
+	}
 	l.last = append(l.last[:0], e.Key...)
 	if e.ExpireMS != snapshot.NoExpiry {
 		e.ExpireMS = max(e.ExpireMS, 1) // for a database, 0 means no deadline
 	}
-	db, err := l.database(l.db)
+	return db.ReadKey(rd, e, l.scratch.state.readOptions())
+}
+
+// readLibrary adds a library of functions. One of another server is loaded by the rules of the newest feature level, like
+// one that a client sends. One of a snapshot keeps the rules that it had.
+func (l *Loader) readLibrary(source []byte) (err error) {
+	st := l.scratch.state
+	var with *scripts.Libraries
+	if st.format == 0 {
+		l.engine.SetLoadLimits(lua.Limits{CountAll: true, CountRest: true, Portable: true})
+		with, _, err = st.functions.Load(l.engine, source, false, true, nil)
+	} else {
+		with, err = st.functions.Reload(l.engine, source, st.librarySteps)
+	}
 	if err == nil {
-		err = db.ReadKey(rd, e, l.scratch.state.readOptions())
+		st.functions = with
 	}
-	if err != nil {
-		return fmt.Errorf("key %.64q: %w", l.last, err)
-	}
-	return nil
+	return err
 }
 
 // readAux reads the auxiliary fields that a new cluster takes over, and ignores all others.
@@ -149,7 +180,7 @@ func (l *Loader) readAux(name string, value []byte) error {
 	st := l.scratch.state
 	switch parameter, isParameter := strings.CutPrefix(name, auxParameter); {
 	case name == keyspace.AuxFields:
-		db, err := l.database(l.db)
+		db, err := l.database()
 		if err != nil {
 			return err
 		}
@@ -173,6 +204,7 @@ func (l *Loader) readParameter(name, value string) error {
 	if name != ParamRequirePass && slices.Contains(l.options.Fixed, name) {
 		return nil
 	}
+	defer l.scratch.publish() // for Run
 	return st.readNamed(auxParameter+name, value)
 }
 

@@ -143,7 +143,8 @@ func (f *founder) load(ctx context.Context, path string) error {
 		return err
 	}
 	f.log.Info("the data are loaded", "keys", s.Keys, "libraries", s.Libraries, "commands", s.Commands, "expired_keys", s.ExpiredKeys,
-		"expired_fields", s.ExpiredFields, "skipped", s.Skipped, "took", time.Since(began).Round(time.Millisecond))
+		"expired_fields", s.ExpiredFields, "skipped", s.Skipped, "dropped_attributes", s.Attributes,
+		"took", time.Since(began).Round(time.Millisecond))
 	if s.Own {
 		f.log.Info("redraft has written the file: its users and replicated parameters are in force, unless the configuration sets them")
 	}

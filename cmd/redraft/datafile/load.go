@@ -41,20 +41,20 @@ func (s *Source) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) e
 
 // loadRDB loads the RDB with which a file begins, and returns the offset of what follows. That is 0 if the file has only commands.
 func loadRDB(into *fsm.Loader, f file, p *progress) (end int64, err error) {
-	var buf [3]byte
+	var buf [1]byte
 	n, err := f.ReadAt(buf[:], 0)
 	switch head := string(buf[:n]); {
 	case err != nil && !errors.Is(err, io.EOF):
 		return 0, err
 	case head == "" && !strings.HasSuffix(f.Name(), ".aof"): // only an AOF can be empty
 		return 0, errors.New("the file ends at byte 0")
-	case head == "" || head[0] == '*' || head[0] == '#':
+	case head == "", head == "*", head == "#":
 		return 0, nil
-	case head == "VCS": // Valkey has compressed the whole file, and offsets are those of its content
-		_, err := into.ReadRDB(p.reader(f, 0))
-		return f.size, err
 	}
-	return into.ReadRDB(p.reader(f, 0))
+	if end, err = into.ReadRDB(p.reader(f, 0)); end < 0 {
+		end = f.size
+	}
+	return end, err
 }
 
 // loadCommands runs the commands of a file. It returns the offset up to which they were whole.
