@@ -21,8 +21,9 @@ func syncCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "sync", Summary: "Get a snapshot, and then all writes", Since: "1.0.0", Group: "server", Flags: flags,
 			Level: fsm.LevelMigration, Handler: handler(syncCommand), Hooks: hooks},
-		{Name: "psync", Usage: "replicationid offset [arg [arg ...]]", Summary: "Get all writes from an offset on, or else a snapshot first",
-			Since: "2.8.0", Group: "server", Flags: flags, Level: fsm.LevelMigration, Handler: handler(psyncCommand), Hooks: hooks,
+		{Name: "psync", Usage: "replicationid offset [arg [arg ...]]", Since: "2.8.0", Group: "server", Flags: flags,
+			Summary: "Get all writes from an offset on, or else a snapshot first",
+			Level:   fsm.LevelMigration, Handler: handler(psyncCommand), Hooks: hooks,
 			Differs: "Every node accepts it, with the same id and the same offsets."},
 		{Name: "replconf", Usage: "[option value [option value ...]]", Summary: "Describe a replica, or acknowledge its offset",
 			Since: "3.0.0", Group: "server", Complexity: "O(1)", Level: fsm.LevelMigration, Handler: handler(replconfCommand),

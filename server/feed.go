@@ -126,11 +126,15 @@ func (s *Server) startFeed() {
 // configureFeed puts the parameters of package replicas into force, at the start and after CONFIG SET.
 func (s *Server) configureFeed() {
 	limit := s.settings.outputLimits.Load()[config.ReplicaClient]
+	var delay time.Duration
+	if s.config.Bool("repl-diskless-sync") {
+		delay = time.Duration(s.config.Int("repl-diskless-sync-delay")) * time.Second
+	}
 	s.feed.Configure(replicas.Settings{
 		BacklogBytes: s.config.Int("repl-backlog-size"),
 		Timeout:      time.Duration(s.config.Int("repl-timeout")) * time.Second,
 		Limit:        replicas.Limit{Hard: limit.Hard, Soft: limit.Soft, SoftFor: time.Duration(limit.Seconds) * time.Second},
-		Delay:        time.Duration(s.config.Int("repl-diskless-sync-delay")) * time.Second,
+		Delay:        delay,
 		Enough:       int(s.config.Int("repl-diskless-sync-max-replicas")),
 	})
 }

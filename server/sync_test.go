@@ -114,7 +114,7 @@ func TestPsyncAtAnotherNode(t *testing.T) {
 	r.expectStream("set b 2", "set c 3")
 
 	other.cluster.set(func(f *fakeCluster) { f.status.ClusterID = "recovered" })
-	other.dial().expect("config set repl-diskless-sync-delay 0", "+OK")
+	other.dial().expect("config set repl-diskless-sync no repl-diskless-sync-delay 3600", "+OK")
 	r = other.dial()
 	r.send(fmt.Sprintf("psync %s %d", id, offset+1))
 	if line := r.syncLine(); !strings.HasPrefix(line, "+FULLRESYNC") || strings.Contains(line, id) {

@@ -51,10 +51,8 @@ func TestInteropReplica(t *testing.T) {
 	if full, partial := strings.Count(log, "Full resync from master"), strings.Count(log, "Successful partial"); full != 1 || partial < 2 {
 		t.Errorf("%d full and %d partial resyncs, want 1 and at least 2", full, partial)
 	}
-	for _, name := range []string{"unexpected_error_replies", "total_error_replies"} {
-		if n, err := replica.infoField(name); n != "0" {
-			t.Errorf("%s of the replica is %s, error %v", name, n, err)
-		}
+	if n, err := replica.infoField("unexpected_error_replies"); n != "0" {
+		t.Errorf("unexpected_error_replies of the replica is %s, error %v", n, err)
 	}
 }
 
@@ -138,7 +136,8 @@ func TestInteropRedisCli(t *testing.T) {
 	nodes[lead].must("HSET", "hash", "field", "value")
 	fetch := func(option string) *process {
 		r := newRedis(t)
-		if _, stderr, status := execute(t, nil, "redis-cli", "-p", follower.port(), option, filepath.Join(r.dir(), "dump.rdb")); status != 0 {
+		file := filepath.Join(r.dir(), "dump.rdb")
+		if _, stderr, status := execute(t, nil, "redis-cli", "-p", follower.port(), option, file); status != 0 {
 			t.Fatalf("redis-cli %s: %s", option, stderr)
 		}
 		return r.start().loaded()

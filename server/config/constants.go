@@ -71,7 +71,6 @@ func replicationConstants() []*parameter.Spec {
 		constant("replica-serve-stale-data", parameter.Bool, "yes", "read-consistency says what reads on a follower return", "slave-serve-stale-data"),
 		constant("replica-priority", parameter.Int, "100", "all voters are equal; a node that joins with replica yes never leads", "slave-priority"),
 		constant("replica-announced", parameter.Bool, "yes", "all members of the cluster are known"),
-		constant("repl-diskless-sync", parameter.Bool, "yes", "followers get the snapshot that is on the disk, and Redis replicas one that is not kept"),
 		constant("repl-diskless-load", parameter.String, "disabled", "a follower writes a snapshot to its disk before it loads it"),
 		constant("repl-disable-tcp-nodelay", parameter.Bool, "no", logEntries+" at once"),
 	}

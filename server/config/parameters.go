@@ -189,6 +189,8 @@ func replicaParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "repl-timeout", Kind: parameter.Int, Default: "60", Min: 1, Max: max32, Usage: "seconds",
 			Help: "silence of a Redis server at the other end of a replication link, after which the link is closed"},
+		{Name: "repl-diskless-sync", Kind: parameter.Bool, Default: "yes",
+			Help: "whether repl-diskless-sync-delay applies, as in Redis; the snapshot for replicas is a temporary file in either case"},
 		{Name: "repl-diskless-sync-delay", Kind: parameter.Int, Default: "1", Max: max32, Usage: "seconds",
 			Help: "how long a Redis replica that needs a snapshot waits for others, which then share it"},
 		{Name: "repl-diskless-sync-max-replicas", Kind: parameter.Int, Default: "0", Max: max32, Usage: "number",

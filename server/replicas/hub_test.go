@@ -26,9 +26,7 @@ func TestFullResync(t *testing.T) {
 	if r := st.Replicas[0]; r.State != Online || r.Offset != 7 || st.Full != 1 || st.PartialRefused != 0 || st.End.ID != "named-a" {
 		t.Errorf("status: %+v", st)
 	}
-	if files := n.openFiles(); files != 0 {
-		t.Errorf("%d files are open although the snapshot has been sent", files)
-	}
+	eventually(t, "the file to be closed", func() bool { return n.openFiles() == 0 })
 }
 
 func TestPartialResync(t *testing.T) {
