@@ -126,7 +126,7 @@ func readState(in io.Reader) (*state, error) {
 				engine = lua.NewEngine()
 			}
 			if st.functions, err = st.functions.Reload(engine, e.Value, st.librarySteps); err != nil {
-				return nil, fmt.Errorf("reading a snapshot: a library of functions: %w", err)
+				return nil, fmt.Errorf("reading a snapshot: a library of functions that ends at byte %d: %w", rd.Offset(), err)
 			}
 		case snapshot.OpSelectDB:
 			db = e.DB
