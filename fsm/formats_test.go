@@ -30,10 +30,10 @@ type realServer struct {
 
 func realServers() []realServer {
 	return []realServer{
-		{"redis-6.2", 9, "376089655f8de93ec9065bc74a27b6c314569acb"},
-		{"redis-7.2", 11, "6f9115bc07c0fc903d488065e1f89dcf96629a23"},
-		{"valkey-8.0", 11, "6f9115bc07c0fc903d488065e1f89dcf96629a23"},
-		{"redis-7.4", 12, "c790179bcf1e6207fc608727a395c8ed14c053fd"},
+		{"redis-6.2", 9, "6ece3188cdbc6a599caec005b515c79516f72e11"},
+		{"redis-7.2", 11, "6ece3188cdbc6a599caec005b515c79516f72e11"},
+		{"valkey-8.0", 11, "6ece3188cdbc6a599caec005b515c79516f72e11"},
+		{"redis-7.4", 12, "df585a2ac4f32e29b15bbb7b4683fae9c8838269"},
 	}
 }
 
