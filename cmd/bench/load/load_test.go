@@ -2,6 +2,7 @@ package load
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
 	"strings"
@@ -103,5 +104,20 @@ func TestErrorsDoNotCount(t *testing.T) {
 	o.Addrs = []string{addr}
 	if r, err = Run(o); err != nil || r.Commands != 0 || r.Errors["WAIT: too few replicas"] == 0 {
 		t.Errorf("the result is %+v, %v, want only errors about too few replicas", r, err)
+	}
+}
+
+// TestWhile: the run ends when the function returns, whatever the Duration is, and has its error.
+func TestWhile(t *testing.T) {
+	addr, seen := listen(t, map[string]string{"SET": "+OK\r\n"})
+	failure := errors.New("the function has failed")
+	o := Options{Addrs: []string{addr}, Connections: 2, Pipeline: 1, Mix: []Share{{Set, 1}}, Keys: 10, ValueSize: 3, Duration: time.Hour,
+		While: func() error { <-seen; return nil }}
+	if r, err := Run(o); err != nil || r.Duration <= 0 || r.Duration >= time.Hour {
+		t.Errorf("got %+v, error %v", r, err)
+	}
+	o.While = func() error { return failure }
+	if _, err := Run(o); !errors.Is(err, failure) {
+		t.Errorf("error %v, want that of the function", err)
 	}
 }
