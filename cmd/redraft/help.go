@@ -26,6 +26,10 @@ func subcommands() []subcommand {
 			"when a majority of the nodes is lost for good: show what is left, and make a stopped node a cluster of its own; " +
 				"takes the flags with which the node runs", recoverCluster},
 		{"check", "FILE…", "check that snapshot files are complete and undamaged", check},
+		{"import", "--from redis://host:port [--to redis://127.0.0.1:6379] [--follow] [--overwrite]",
+			"copy all keys and function libraries of a running server, a managed service or a Redis Cluster into a cluster", importData},
+		{"compare", "--with redis://host:port [--to redis://127.0.0.1:6379]",
+			"exit with status 0 if a cluster has the same data as another server; otherwise name the keys that differ", compareData},
 		{"help", "", "print this help", func([]string) error { fmt.Print(helpText()); return nil }},
 	}
 }

@@ -5,6 +5,8 @@
 //	redraft ping              check that a node runs
 //	redraft recover           create a new cluster from a node's data when a majority is lost
 //	redraft check             check snapshot files
+//	redraft import            copy the data of a running server into a cluster
+//	redraft compare           compare the data of a cluster with those of another server
 //
 // Function run is the life of a node, from top to bottom:
 //

@@ -128,6 +128,7 @@ func allowedImports() map[string][]string {
 		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "server/*"},
 		"cmd/redraft":               {"fsm", "fsm/*", "snapshot", "cluster", "cluster/link", "server", "server/*", "cmd/redraft/*"},
 		"cmd/redraft/datafile":      {"fsm", "snapshot/aof"},
+		"cmd/redraft/transfer":      {"fsm/command"},
 		"cmd/bench":                 {"cmd/bench/load", "cmd/faults/node"},
 		"cmd/bench/load":            {"server/stats"},
 		"cmd/faults":                {"cmd/faults/*"}, // it uses the program only from outside
@@ -156,6 +157,7 @@ func libraryUsers() map[string][]string {
 		"go.etcd.io/bbolt":                    {"cluster", "cluster/*"},
 		"github.com/spf13/pflag":              {"cmd/redraft"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
+		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/yuin/gopher-lua":          {"fsm/lua"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
 	}

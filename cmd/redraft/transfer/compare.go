@@ -1,0 +1,256 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+const (
+	// clockSlack is by how many ms the clocks of two servers, or a deadline that was calculated from PTTL, may be off.
+	clockSlack = 1000
+	// looks is how often Compare reads a key before it reports a difference. A write may be on its way from one side to the other.
+	looks = 3
+)
+
+// A Comparison is the result of Compare.
+type Comparison struct {
+	Keys        int64 // of the source; SCAN may count a key twice
+	Libraries   int   // of the source
+	Differences int   // keys and libraries that differ, or that only one side has
+	Skipped     int   // keys of types that redraft does not have, with SkipUnsupported
+}
+
+// Compare compares all keys and function libraries of both sides. It calls report with a sentence for each difference, from one
+// goroutine at a time. Keys that are being written may be reported although both sides get the same writes.
+func Compare(ctx context.Context, o Options, report func(difference string)) (Comparison, error) {
+	s, err := open(ctx, o)
+	if err != nil {
+		return Comparison{}, err
+	}
+	defer s.close()
+	defer s.progress.start()()
+	c := &comparer{sides: s, report: report}
+	var result Comparison
+	if result.Keys, err = s.scanBoth(ctx, c.visit, nil); err != nil {
+		return result, err
+	}
+	from, to, err := s.libraries(ctx)
+	if err != nil {
+		return result, err
+	}
+	differing := from.differing(to)
+	for _, name := range differing {
+		_, atSource := from[name]
+		_, atTarget := to[name]
+		report(fmt.Sprintf("function library %q: %s", name, whereOrElse(atSource, atTarget, "the code differs")))
+	}
+	result.Libraries, result.Differences, result.Skipped = len(from), c.differing.len()+len(differing), c.skipped.len()
+	return result, s.checkOwners(ctx)
+}
+
+// scanBoth visits all keys of the source, and then those that only the target has. It returns the number of the former. afterPage is
+// that of scanSource.
+func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(context.Context, *server) error) (int64, error) {
+	c, total, err := s.takeCensus(ctx)
+	if err != nil {
+		return 0, err
+	}
+	s.progress.begin("comparing", total)
+	if err := s.scanSource(ctx, c, visit, afterPage); err != nil {
+		return 0, err
+	}
+	keys := s.progress.keys.Load()
+	counts, err := s.target.keyCounts(ctx)
+	if err != nil {
+		return 0, err
+	}
+	s.progress.begin("looking for keys that only redraft has", sumOf(counts))
+	defer s.progress.begin("", 0)
+	return keys, s.scanTarget(ctx, c, counts, visit)
+}
+
+func sumOf(counts map[int]int64) (sum int64) {
+	for _, n := range counts {
+		sum += n
+	}
+	return sum
+}
+
+// A comparer is the state of Compare.
+type comparer struct {
+	*sides
+	differing, skipped keyCounter
+
+	mu     sync.Mutex // for report
+	report func(difference string)
+}
+
+func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
+	var found []difference
+	for range looks {
+		var err error
+		if found, _, err = c.differences(ctx, p, keys); err != nil {
+			return err
+		}
+		keys = keysOf(found)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range found {
+		if d.unsupported && c.SkipUnsupported {
+			c.skipped.add(p.to.number, d.key)
+		} else if c.differing.add(p.to.number, d.key) {
+			c.report(describe(p.to.number, d.key) + ": " + d.what)
+		}
+	}
+	return nil
+}
+
+// A difference says how a key differs between the sides.
+type difference struct {
+	key, what   string
+	unsupported bool // the key has a type that redraft does not have
+}
+
+func keysOf(differences []difference) (keys []string) {
+	for _, d := range differences {
+		keys = append(keys, d.key)
+	}
+	return keys
+}
+
+// A head is what is known of a key without its value.
+type head struct {
+	typ      string // empty if there is no such key
+	deadline int64  // ms since the epoch; 0 for none
+}
+
+func readHead(r *reader) head {
+	typ, deadline := r.askWithDeadline("TYPE", r.key)
+	if typ == "none" || deadline < 0 {
+		return head{}
+	}
+	return head{asText(typ), deadline}
+}
+
+// differences compares keys. It also returns those that are streams at the source.
+func (s *sides) differences(ctx context.Context, p pair, keys []string) (found []difference, streams []string, err error) {
+	from := make([]head, len(keys))
+	if !p.empty {
+		if from, err = readEach(ctx, p.from, keys, readHead); err != nil {
+			return nil, nil, err
+		}
+	}
+	to, err := readEach(ctx, p.to, keys, readHead)
+	if err != nil {
+		return nil, nil, err
+	}
+	types := map[string]string{} // of the keys whose values must be compared
+	for i, key := range keys {
+		if from[i].typ == "stream" {
+			streams = append(streams, key)
+		}
+		switch what := compareHeads(from[i], to[i], p.from.absolute, time.Now().UnixMilli()); {
+		case from[i].typ != "" && contentReader(from[i].typ) == nil:
+			found = append(found, difference{key, "redraft does not have the type " + strconv.Quote(from[i].typ), true})
+		case what != "":
+			found = append(found, difference{key: key, what: what})
+		case from[i].typ != "" && to[i].typ != "":
+			types[key] = from[i].typ
+		}
+	}
+	err = s.inBatches(ctx, p, slices.Sorted(maps.Keys(types)), func(keys []string) error {
+		more, err := p.compareContents(ctx, keys, types)
+		found = append(found, more...)
+		return err
+	})
+	return found, streams, err
+}
+
+// compareHeads says how a key differs, or returns an empty string. exact is false if the source's deadline was calculated.
+func compareHeads(from, to head, exact bool, now int64) string {
+	switch deadline := max(from.deadline, to.deadline); {
+	case from == to:
+		return ""
+	case (from.typ == "" || to.typ == "") && deadline != 0 && deadline <= now+clockSlack: // it has expired on one side first
+		return ""
+	case from.typ != to.typ:
+		return whereOrElse(from.typ != "", to.typ != "", "the type is "+to.typ+" in redraft, and "+from.typ+" at the other server")
+	case !exact && deadline-min(from.deadline, to.deadline) <= clockSlack:
+		return ""
+	}
+	return "the deadline is " + deadlineText(to.deadline) + " in redraft, and " + deadlineText(from.deadline) + " at the other server"
+}
+
+// whereOrElse says which side lacks something, or returns both if they both have it.
+func whereOrElse(atSource, atTarget bool, both string) string {
+	switch {
+	case !atTarget:
+		return "missing in redraft"
+	case !atSource:
+		return "only in redraft"
+	}
+	return both
+}
+
+func deadlineText(deadline int64) string {
+	if deadline == 0 {
+		return "none"
+	}
+	return time.UnixMilli(deadline).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// compareContents compares the values of keys, which have the same type on both sides.
+func (p pair) compareContents(ctx context.Context, keys []string, types map[string]string) (found []difference, err error) {
+	read := func(r *reader) content { return contentReader(types[r.key])(r) }
+	from, err := readEach(ctx, p.from, keys, read)
+	if err != nil {
+		return nil, err
+	}
+	to, err := readEach(ctx, p.to, keys, read)
+	if err != nil {
+		return nil, err
+	}
+	for i, key := range keys {
+		switch a, b := from[i], to[i]; {
+		case !a.read || !b.read:
+			found = append(found, difference{key: key, what: "it changes while it is read"})
+		case a.value != b.value:
+			found = append(found, difference{key: key, what: "the value differs"})
+		case a.fieldDeadlines != b.fieldDeadlines:
+			found = append(found, difference{key: key, what: "the deadlines of fields differ"})
+		case a.groups != b.groups:
+			found = append(found, difference{key: key, what: "the consumer groups differ"})
+		}
+	}
+	return found, nil
+}
+
+// A keyCounter counts distinct keys. It keeps only their digests. Any goroutine may use it.
+type keyCounter struct {
+	mu   sync.Mutex
+	seen map[uint64]bool
+}
+
+// add counts a key, and reports whether it is new.
+func (c *keyCounter) add(db int, key string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.seen == nil {
+		c.seen = map[uint64]bool{}
+	}
+	before := len(c.seen)
+	c.seen[digestOf(strconv.Itoa(db), key)] = true
+	return len(c.seen) > before
+}
+
+func (c *keyCounter) len() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.seen)
+}

@@ -1,0 +1,264 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+const (
+	eventsParameter = "notify-keyspace-events"
+	pongTimeout     = 30 * time.Second // after which a subscription counts as lost
+	keySetBytes     = 64 << 20         // that a keySet may use
+	keyOverhead     = 48               // bytes that a key takes in a keySet, beside its name
+)
+
+// A keySet holds names of keys by database, up to keySetBytes. Any goroutine may use it.
+type keySet struct {
+	mu         sync.Mutex
+	keys       map[int]map[string]bool
+	bytes      int
+	overflowed bool // a key was left out
+}
+
+func (s *keySet) add(db int, key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.keys[db][key] {
+		return
+	}
+	if s.bytes+len(key)+keyOverhead > keySetBytes {
+		s.overflowed = true
+		return
+	}
+	if s.keys == nil {
+		s.keys = map[int]map[string]bool{}
+	}
+	if s.keys[db] == nil {
+		s.keys[db] = map[string]bool{}
+	}
+	s.keys[db][key], s.bytes = true, s.bytes+len(key)+keyOverhead
+}
+
+// take removes all keys, and returns them.
+func (s *keySet) take() map[int]map[string]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	keys := s.keys
+	s.keys, s.bytes = nil, 0
+	return keys
+}
+
+// filling reports whether the keys should be taken soon.
+func (s *keySet) filling() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.bytes > keySetBytes/4
+}
+
+// takeOverflow reports whether a key was left out since its last call.
+func (s *keySet) takeOverflow() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	overflowed := s.overflowed
+	s.overflowed = false
+	return overflowed
+}
+
+// A watcher collects the keys that change on one master, by keyspace events. Its methods are called by one goroutine at a time.
+type watcher struct {
+	master  *server
+	changed keySet
+	streams keySet // all streams that were seen; see importer.noteStream
+
+	switched      bool   // CONFIG SET was sent, and not refused
+	original, own string // the value of eventsParameter before and after that; own is empty if it is unknown
+	trusted       bool   // the parameter cannot be read, and the user says that events are on
+	marks         string // the result of readMarks at the last call of missed
+
+	subscription *redis.PubSub
+	heard        atomic.Bool   // an event has arrived
+	pongs        chan struct{} // gets the reply to PING
+	ended        chan struct{} // is closed when the subscription has failed or was closed
+}
+
+// hasAllEvents reports whether a value of eventsParameter lets every change be published.
+func hasAllEvents(value string) bool {
+	return strings.Contains(value, "A") && strings.ContainsAny(value, "KE")
+}
+
+// setting returns the value of eventsParameter.
+func (w *watcher) setting(ctx context.Context) (string, error) {
+	reply, err := w.master.database(0).do(ctx, "CONFIG", "GET", eventsParameter)
+	if err == nil && len(asList(reply)) != 2 {
+		err = fmt.Errorf("%s does not show %s", w.master.addr, eventsParameter)
+	}
+	return asText(element(reply, 1)), err
+}
+
+// start switches events on if they are not, and subscribes. With trust, a setting that cannot be read counts as on. The caller calls
+// close, even after an error.
+func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error) {
+	switch w.original, err = w.setting(ctx); {
+	case err != nil && !trust:
+		return err
+	case err != nil:
+		w.trusted = true
+	case !hasAllEvents(w.original):
+		_, err := w.master.database(0).do(ctx, "CONFIG", "SET", eventsParameter, w.original+"EA")
+		if w.switched = !isReply(err); err != nil {
+			return err
+		}
+		p.say("%s: keyspace events are switched on; at the end %s is set to %q again", w.master.addr, eventsParameter, w.original)
+		if w.own, err = w.setting(ctx); err != nil { // the server has its own order of the letters
+			return err
+		}
+	}
+	if w.marks, err = w.readMarks(ctx); err != nil {
+		return err
+	}
+	return w.subscribe(ctx)
+}
+
+// subscribe returns when the master has confirmed the subscription. The library would reconnect without a word, so the first error
+// ends it.
+func (w *watcher) subscribe(ctx context.Context) error {
+	subscription := w.master.database(0).client().PSubscribe(ctx, "__key*@*__:*")
+	if _, err := subscription.ReceiveTimeout(ctx, pongTimeout); err != nil {
+		_ = subscription.Close()
+		return fmt.Errorf("%s: PSUBSCRIBE: %w", w.master.addr, err)
+	}
+	w.subscription, w.pongs, w.ended = subscription, make(chan struct{}, 1), make(chan struct{})
+	go w.receive(context.WithoutCancel(ctx))
+	return nil
+}
+
+// receive reads from the subscription until it ends.
+func (w *watcher) receive(ctx context.Context) {
+	defer close(w.ended)
+	for {
+		message, _ := w.subscription.Receive(ctx)
+		switch m := message.(type) {
+		case *redis.Message:
+			if db, key, ok := parseEvent(m.Channel, m.Payload); ok {
+				w.changed.add(db, key)
+				w.heard.Store(true)
+			}
+		case *redis.Pong:
+			select {
+			case w.pongs <- struct{}{}:
+			default:
+			}
+		default: // an error, or the confirmation of a new subscription after one
+			return
+		}
+	}
+}
+
+// parseEvent returns the key that a message on __keyspace@db__:key or __keyevent@db__:event is about.
+func parseEvent(channel, payload string) (db int, key string, ok bool) {
+	kind, rest, _ := strings.Cut(channel, "@")
+	number, key, _ := strings.Cut(rest, "__:")
+	if kind == "__keyevent" {
+		key = payload
+	}
+	db, err := strconv.Atoi(number)
+	return db, key, err == nil && db >= 0 && (kind == "__keyevent" || kind == "__keyspace")
+}
+
+func (w *watcher) unsubscribe() {
+	if w.subscription != nil {
+		_ = w.subscription.Close()
+		<-w.ended
+		w.subscription = nil
+	}
+}
+
+// readMarks returns a text that changes when keys may have changed without events: by FLUSHDB, FLUSHALL or SWAPDB, because the
+// master has loaded the data of another server, or because its configuration was changed.
+func (w *watcher) readMarks(ctx context.Context) (string, error) {
+	stats, err := w.master.info(ctx, "commandstats")
+	if err != nil {
+		return "", err
+	}
+	if len(stats) == 0 {
+		return "", fmt.Errorf("%s hides INFO commandstats, so FLUSHDB would go unnoticed", w.master.addr)
+	}
+	replication, err := w.master.info(ctx, "replication")
+	if err != nil {
+		return "", err
+	}
+	marks := replication["master_replid"]
+	for _, name := range []string{"flushdb", "flushall", "swapdb", "config|set", "config|resetstat"} {
+		marks += " " + stats["cmdstat_"+name]
+	}
+	if w.trusted {
+		return marks, nil
+	}
+	setting, err := w.setting(ctx)
+	if err == nil && !hasAllEvents(setting) {
+		err = errEventsOff
+	}
+	return marks, err
+}
+
+var errEventsOff = errors.New("keyspace events were switched off")
+
+// missed waits until the events of all earlier writes have arrived. If a change since its last call may not be in w.changed, it
+// returns the reason. After an error the watcher is of no use any more.
+func (w *watcher) missed(ctx context.Context) (reason string, err error) {
+	if !w.answersPing(ctx) {
+		reason = "the subscription to keyspace events was lost"
+		w.unsubscribe()
+		if err := w.subscribe(ctx); err != nil {
+			return "", err
+		}
+	}
+	marks, err := w.readMarks(ctx)
+	if marks != w.marks {
+		reason, w.marks = "a database was flushed or swapped, or the configuration has changed", marks
+	}
+	if w.changed.takeOverflow() {
+		reason = "too many keys have changed"
+	}
+	return reason, err
+}
+
+// answersPing reports whether the subscription still works. The reply to PING comes after all events that were published before.
+func (w *watcher) answersPing(ctx context.Context) bool {
+	if w.subscription.Ping(ctx) != nil {
+		return false
+	}
+	select {
+	case <-w.pongs:
+		return true
+	case <-w.ended:
+	case <-time.After(pongTimeout):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// close ends the subscription, and puts the setting back unless somebody else has changed it since.
+func (w *watcher) close(ctx context.Context, p *progress) {
+	w.unsubscribe()
+	if !w.switched {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialTimeout)
+	defer cancel()
+	now, err := w.setting(ctx)
+	if err == nil && (now == w.own || w.own == "") {
+		_, err = w.master.database(0).do(ctx, "CONFIG", "SET", eventsParameter, w.original)
+	}
+	if err != nil {
+		p.say("warning: send CONFIG SET %s %q to %s yourself: %v", eventsParameter, w.original, w.master.addr, err)
+	}
+}

@@ -1,0 +1,81 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// librarySet has the code of function libraries by their names.
+type librarySet map[string]string
+
+// readLibraries returns the libraries of a server. A server without FUNCTION has none.
+func readLibraries(ctx context.Context, s *server) (librarySet, error) {
+	reply, err := s.database(0).do(ctx, "FUNCTION", "LIST", "WITHCODE")
+	if err != nil && !isUnknown(err) {
+		return nil, err
+	}
+	set := librarySet{}
+	for _, library := range asList(reply) {
+		set[asText(named(library, "library_name"))] = asText(named(library, "library_code"))
+	}
+	return set, nil
+}
+
+// libraries returns the libraries of all masters together, and those of the target. If the source does not allow FUNCTION LIST, it
+// warns, and returns none for both.
+func (s *sides) libraries(ctx context.Context) (from, to librarySet, err error) {
+	from = librarySet{}
+	for _, m := range s.masters {
+		set, err := readLibraries(ctx, m)
+		if hasCode(err, "NOPERM") {
+			s.progress.say("warning: function libraries are left out: %v", err)
+			return nil, nil, nil
+		} else if err != nil {
+			return nil, nil, err
+		}
+		for name, code := range set {
+			if other, ok := from[name]; ok && other != code {
+				return nil, nil, fmt.Errorf("the masters have different code for the function library %q; load the same on all of them", name)
+			}
+			from[name] = code
+		}
+	}
+	to, err = readLibraries(ctx, s.target)
+	return from, to, err
+}
+
+// differing returns the names of the libraries that are not the same in both sets, in order.
+func (a librarySet) differing(b librarySet) []string {
+	names := slices.Concat(slices.Collect(maps.Keys(a)), slices.Collect(maps.Keys(b)))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return a[name] == b[name] })
+}
+
+// copyLibraries gives the target the libraries of the source, and no others. It returns how many the target has then.
+func (s *sides) copyLibraries(ctx context.Context) (int, error) {
+	from, to, err := s.libraries(ctx)
+	if err != nil {
+		return 0, err
+	}
+	differing, target := from.differing(to), s.target.database(0)
+	for _, name := range differing { // first, because a function may have moved to another library
+		if _, err := target.do(ctx, "FUNCTION", "DELETE", name); err != nil && !hasCode(err, "ERR") { // ERR: it is not there
+			return 0, err
+		}
+	}
+	for _, name := range differing {
+		code, ok := from[name]
+		if !ok {
+			continue
+		}
+		if _, err := target.do(ctx, "FUNCTION", "LOAD", "REPLACE", code); hasCode(err, "ERR") && s.SkipUnsupported {
+			s.progress.say("skipped the function library %q: %v", name, err)
+			delete(from, name)
+		} else if err != nil {
+			return 0, fmt.Errorf("function library %q: %w", name, err)
+		}
+	}
+	return len(from), nil
+}

@@ -1,0 +1,270 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// The values of ImportOptions.Changes.
+const (
+	ByAuto      = "auto"    // by events if they are on or can be switched on, else by comparing
+	ByEvents    = "events"  // the same, but a setting that cannot be read counts as on, and it is an error if there are no events
+	ByComparing = "compare" // by comparing; the source's configuration is not changed
+)
+
+// followPause is the time between two passes while the import follows the source.
+const followPause = 250 * time.Millisecond
+
+// ImportOptions are the options of Import.
+type ImportOptions struct {
+	Options
+	// Overwrite allows a target that holds keys or libraries. Those that the source does not have are deleted.
+	Overwrite bool
+	// Changes says how keys are found that change during the import.
+	Changes string
+	// Follow, if not nil, is called after the first pass. The import goes on copying changes until the channel that it returns is closed.
+	Follow func() <-chan struct{}
+}
+
+// A Summary is the result of Import.
+type Summary struct {
+	Keys      int64 // that the target has at the end
+	Libraries int   // likewise
+	Copied    int64 // keys that were copied; one that has changed counts again
+	Deleted   int64 // keys that were deleted at the target
+	Skipped   int   // keys that the target has refused, with SkipUnsupported
+	Bytes     int64 // of all payloads
+	LastPass  time.Duration
+}
+
+// An importer is the state of Import.
+type importer struct {
+	*sides
+	watchers map[*server]*watcher // for each master; nil if changes are found by comparing
+	behind   bool                 // a pass by comparing is needed, or has not ended
+
+	copied, deleted atomic.Int64
+	skipped         keyCounter
+}
+
+// Import copies all keys and function libraries. If it returns no error, the target has every write that the source took before the
+// last pass began. After an error the target keeps what was copied, and an import with Overwrite goes on from there.
+func Import(ctx context.Context, o ImportOptions) (Summary, error) {
+	s, err := open(ctx, o.Options)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer s.close()
+	defer s.progress.start()()
+	im := &importer{sides: s}
+	used, err := im.checkTarget(ctx, o.Overwrite)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer im.stopWatching(ctx)
+	if err := im.startWatching(ctx, o.Changes); err != nil {
+		return Summary{}, err
+	}
+	if err := im.firstPass(ctx, used); err != nil {
+		return Summary{}, err
+	}
+	if o.Follow != nil {
+		if err := im.follow(ctx, o.Follow()); err != nil {
+			return Summary{}, err
+		}
+	}
+	return im.lastPass(ctx)
+}
+
+// checkTarget reports whether the target holds keys. That, or a library, is an error unless overwrite is set.
+func (im *importer) checkTarget(ctx context.Context, overwrite bool) (used bool, err error) {
+	counts, err := im.target.keyCounts(ctx)
+	if err != nil {
+		return false, err
+	}
+	libraries, err := readLibraries(ctx, im.target)
+	if err != nil {
+		return false, err
+	}
+	keys := sumOf(counts)
+	if !overwrite && (keys > 0 || len(libraries) > 0) {
+		return false, fmt.Errorf("%s holds %d keys and %d function libraries; with --overwrite they are replaced, "+
+			"and those that the source does not have are deleted", im.target.addr, keys, len(libraries))
+	}
+	return keys > 0, nil
+}
+
+// startWatching subscribes to the events of all masters, if changes allows that and all of them can.
+func (im *importer) startWatching(ctx context.Context, changes string) error {
+	if changes == ByComparing {
+		return nil
+	}
+	im.watchers = map[*server]*watcher{}
+	for _, m := range im.masters {
+		im.watchers[m] = &watcher{master: m}
+		if err := im.watchers[m].start(ctx, changes == ByEvents, im.progress); err != nil {
+			if changes == ByEvents {
+				return fmt.Errorf("keyspace events cannot be used: %w; leave out --changes", err)
+			}
+			return im.giveUpEvents(ctx, err)
+		}
+	}
+	return nil
+}
+
+// giveUpEvents lets all further passes compare. It returns an error only if ctx has ended.
+func (im *importer) giveUpEvents(ctx context.Context, reason error) error {
+	if ctx.Err() == nil {
+		im.progress.say("changes are found by comparing all keys, because keyspace events cannot be used: %.200v", reason)
+	}
+	im.stopWatching(ctx)
+	return context.Cause(ctx)
+}
+
+func (im *importer) stopWatching(ctx context.Context) {
+	for _, w := range im.watchers {
+		w.close(ctx, im.progress)
+	}
+	im.watchers = nil
+}
+
+// firstPass copies the libraries and all keys. If the target is used, it copies only the keys that differ.
+func (im *importer) firstPass(ctx context.Context, used bool) error {
+	if _, err := im.copyLibraries(ctx); err != nil { // now, so that an error does not come after hours
+		return err
+	}
+	if used {
+		_, err := im.scanBoth(ctx, im.repairKeys, im.relieve)
+		return err
+	}
+	c, total, err := im.takeCensus(ctx)
+	if err != nil {
+		return err
+	}
+	im.progress.say("copying about %d keys from %d server(s) to %s", total, len(im.masters), im.target.addr)
+	im.progress.begin("copying", total)
+	defer im.progress.begin("", 0)
+	return im.scanSource(ctx, c, im.copyKeys, im.relieve)
+}
+
+// relieve copies the changed keys of a master in the middle of a pass, if their names would soon take too much memory.
+func (im *importer) relieve(ctx context.Context, master *server) error {
+	if w := im.watchers[master]; w != nil && w.changed.filling() {
+		return im.copyAll(ctx, master, w.changed.take())
+	}
+	return nil
+}
+
+// copyAll copies keys of a master, by database.
+func (im *importer) copyAll(ctx context.Context, master *server, keys map[int]map[string]bool) error {
+	for db, names := range keys {
+		if err := visitChunks(ctx, im.pair(master, db), slices.Collect(maps.Keys(names)), im.copyKeys); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// errStop ends a pass by comparing early, because the last pass is due.
+var errStop = errors.New("the last pass is due")
+
+// follow makes passes until stop is closed.
+func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
+	afterPage := func(ctx context.Context, master *server) error {
+		select {
+		case <-stop:
+			return errStop
+		default:
+			return im.relieve(ctx, master)
+		}
+	}
+	var reported time.Time
+	for {
+		began, before := time.Now(), im.copied.Load()+im.deleted.Load()
+		if err := im.catchUp(ctx, afterPage); errors.Is(err, errStop) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if time.Since(reported) >= progressEvery {
+			reported = time.Now()
+			im.progress.say("following: the latest pass found %d changed keys, and took %v",
+				im.copied.Load()+im.deleted.Load()-before, time.Since(began).Round(time.Millisecond))
+		}
+		select {
+		case <-time.After(followPause):
+		case <-stop:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// catchUp makes a pass by events if no change can have been missed, and otherwise one by comparing. afterPage is that of scanSource.
+func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context, *server) error) (err error) {
+	if err := im.checkWatchers(ctx); err != nil {
+		return err
+	}
+	if im.watchers == nil || im.behind {
+		_, err = im.scanBoth(ctx, im.repairKeys, afterPage)
+		im.behind = err != nil
+	}
+	if err == nil && im.watchers != nil {
+		err = inParallel(ctx, im.masters, len(im.masters), func(ctx context.Context, m *server) error {
+			return im.copyAll(ctx, m, im.watchers[m].changed.take())
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return im.checkOwners(ctx)
+}
+
+// checkWatchers waits for the events of all earlier writes, and sets behind if some may be missing.
+func (im *importer) checkWatchers(ctx context.Context) error {
+	for m, w := range im.watchers {
+		reason, err := w.missed(ctx)
+		if err != nil {
+			return im.giveUpEvents(ctx, err)
+		}
+		if reason != "" {
+			im.progress.say("%s: %s, so all keys are compared", m.addr, reason)
+			im.behind = true
+		}
+	}
+	return nil
+}
+
+// lastPass is catchUp, and also copies what changes without events: the consumer groups of streams, and libraries.
+func (im *importer) lastPass(ctx context.Context) (Summary, error) {
+	began := time.Now()
+	im.progress.say("last pass")
+	for m, w := range im.watchers {
+		for db, keys := range w.streams.take() {
+			for key := range keys {
+				w.changed.add(db, key)
+			}
+		}
+		im.behind = w.streams.takeOverflow() || im.behind
+		if w.trusted && !w.heard.Load() {
+			im.progress.say("%s has sent no keyspace event; in case they are off, all keys are compared", m.addr)
+			im.behind = true
+		}
+	}
+	if err := im.catchUp(ctx, im.relieve); err != nil {
+		return Summary{}, err
+	}
+	libraries, err := im.copyLibraries(ctx)
+	if err != nil {
+		return Summary{}, err
+	}
+	counts, err := im.target.keyCounts(ctx)
+	return Summary{Keys: sumOf(counts), Libraries: libraries, Copied: im.copied.Load(), Deleted: im.deleted.Load(),
+		Skipped: im.skipped.len(), Bytes: im.progress.bytes.Load(), LastPass: time.Since(began)}, err
+}

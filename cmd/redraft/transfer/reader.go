@@ -1,0 +1,124 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+)
+
+// A reader reads one key with as many commands as that takes. Each reader is a coroutine, so its code is a straight line, and yet the
+// commands of many keys share a pipeline.
+//
+// After the first error reply, or when the caller has given up, all further replies are nil.
+type reader struct {
+	*server
+	key string
+
+	yield   func([]command) bool
+	results []result // of the commands that were yielded last
+	failed  error    // the first error reply
+	stopped bool
+}
+
+// askAll sends commands one right after the other, and returns their replies.
+func (r *reader) askAll(commands ...command) []any {
+	values := make([]any, len(commands))
+	if r.stopped = r.stopped || r.failed != nil || !r.yield(commands); r.stopped {
+		return values
+	}
+	for i, result := range r.results {
+		if values[i] = result.value; result.err != nil && r.failed == nil {
+			r.failed = fmt.Errorf("%s: %w", commands[i][0], result.err)
+		}
+	}
+	return values
+}
+
+// ask sends a command, and returns its reply.
+func (r *reader) ask(args ...any) any { return r.askAll(args)[0] }
+
+// askWithDeadline is ask, and also returns the key's deadline in ms since the epoch: 0 for none, and -1 if there is no such key.
+func (r *reader) askWithDeadline(args ...any) (value any, deadline int64) {
+	var replies []any
+	var now int64
+	if r.absolute {
+		replies = r.askAll(args, command{"PEXPIRETIME", r.key})
+	} else {
+		replies = r.askAll(args, command{"PTTL", r.key}, command{"TIME"})
+		now = asInt(element(replies[2], 0))*1000 + asInt(element(replies[2], 1))/1000
+	}
+	switch n := asInt(replies[1]); n {
+	case -1:
+		return replies[0], 0
+	case -2:
+		return replies[0], -1
+	default:
+		return replies[0], now + n
+	}
+}
+
+// changed reports whether the reader has failed because the key was deleted or replaced between two commands.
+func (r *reader) changed() bool {
+	return hasCode(r.failed, "WRONGTYPE", "NOGROUP") || strings.Contains(replyText(r.failed), "no such key")
+}
+
+// readEach calls read for each key, and returns the results. The result is the zero value for a key that changes meanwhile, so that a
+// command fails.
+func readEach[T any](ctx context.Context, d database, keys []string, read func(r *reader) T) ([]T, error) {
+	values, readers := make([]T, len(keys)), make([]*reader, len(keys))
+	var running []coroutine
+	for i, key := range keys {
+		r := &reader{server: d.server, key: key}
+		next, stop := iter.Pull(func(yield func([]command) bool) {
+			r.yield = yield
+			if value := read(r); r.failed == nil {
+				values[i] = value
+			}
+		})
+		defer stop()
+		readers[i], running = r, append(running, coroutine{reader: r, next: next})
+	}
+	if err := resumeAll(ctx, d, running); err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(readers, func(r *reader) bool { return r.failed != nil && !r.changed() }); i >= 0 {
+		return nil, fmt.Errorf("%s: %s: %w", d.addr, describe(d.number, keys[i]), readers[i].failed)
+	}
+	return values, nil
+}
+
+// A coroutine is a reader that has not ended.
+type coroutine struct {
+	reader *reader
+	next   func() ([]command, bool)
+	asked  int // commands in the present pipeline
+}
+
+// resumeAll runs readers to their ends. Each pipeline has the next commands of all that have not ended.
+func resumeAll(ctx context.Context, d database, running []coroutine) error {
+	for {
+		var commands []command
+		waiting := running[:0]
+		for _, c := range running {
+			if asked, more := c.next(); more {
+				c.asked = len(asked)
+				commands, waiting = append(commands, asked...), append(waiting, c)
+			}
+		}
+		if running = waiting; len(running) == 0 {
+			return nil
+		}
+		results, err := d.pipeline(ctx, commands)
+		if err != nil {
+			return err
+		}
+		for _, c := range running {
+			c.reader.results, results = results[:c.asked], results[c.asked:]
+		}
+	}
+}
+
+// describe names a key in a message.
+func describe(db int, key string) string { return fmt.Sprintf("database %d, key %.200q", db, key) }

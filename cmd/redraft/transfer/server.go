@@ -1,0 +1,309 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// An Endpoint says how to reach a server.
+type Endpoint struct {
+	Host, Port     string
+	User, Password string // empty for the default user, and for no password
+	Secure         bool   // use TLS
+}
+
+// ParseURL parses redis://[[user]:password@]host[:port], or the same with rediss:// for TLS. Errors do not contain the password.
+func ParseURL(text string) (Endpoint, error) {
+	u, err := url.Parse(text)
+	switch {
+	case err != nil || u.Scheme != "redis" && u.Scheme != "rediss" || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
+		return Endpoint{}, errors.New("write the address as redis://user:password@host:port, or with rediss:// for TLS; " +
+			"user, password and port may be left out, and special characters are written as %XX")
+	case u.Path != "" && u.Path != "/" && u.Path != "/0":
+		return Endpoint{}, errors.New("leave out what follows the port: all databases are used")
+	}
+	password, _ := u.User.Password()
+	return Endpoint{Host: u.Hostname(), Port: cmp.Or(u.Port(), "6379"), User: u.User.Username(), Password: password,
+		Secure: u.Scheme == "rediss"}, nil
+}
+
+const (
+	dialTimeout  = 10 * time.Second
+	replyTimeout = 10 * time.Minute // for a pipeline, which may carry a value of hundreds of megabytes
+	retryFor     = time.Minute      // for how long a pipeline is repeated after a failure that may pass
+	retryPause   = 200 * time.Millisecond
+)
+
+// A command is the name and the arguments of a command.
+type command []any
+
+// A result is the reply to a command: a string, an int64, nil, or a []any of such values. err is set for an error reply.
+type result struct {
+	value any
+	err   error
+}
+
+// A server is a pool of connections to one process. Any goroutine may use it.
+type server struct {
+	addr    string
+	options redis.Options
+
+	// connect sets these, and they do not change afterwards.
+	connected      bool   // a failure is worth another attempt
+	runID          string // of the process; empty if it does not tell
+	clusterID      string // empty unless it is a node of redraft
+	absolute       bool   // it has PEXPIRETIME
+	fieldDeadlines bool   // it has HPEXPIRETIME
+
+	mu      sync.Mutex
+	clients map[int]*redis.Client // by database
+}
+
+var errRestarted = errors.New("the server has restarted or was replaced, and may have lost data; " +
+	"look at it, and run the command again (an import with --overwrite)")
+
+// connect connects to a server, and finds out what it can do. secure is nil without TLS.
+func connect(ctx context.Context, e Endpoint, secure *tls.Config) (*server, error) {
+	s := &server{addr: net.JoinHostPort(e.Host, e.Port), clients: map[int]*redis.Client{}}
+	s.options = redis.Options{Addr: s.addr, Username: e.User, Password: e.Password, TLSConfig: secure, Protocol: 2,
+		DisableIdentity: true, MaxRetries: -1, DialerRetries: 1, DialTimeout: dialTimeout, ReadTimeout: replyTimeout,
+		WriteTimeout: replyTimeout, PoolSize: 2 * parallelChunks, PoolTimeout: replyTimeout, OnConnect: s.prepare}
+	info, err := s.info(ctx, "default")
+	var probes []result
+	if err == nil {
+		probes, err = s.database(0).pipeline(ctx, []command{{"PEXPIRETIME", "k"}, {"HPEXPIRETIME", "k", "FIELDS", 1, "f"}})
+	}
+	s.close() // these connections were not prepared
+	if err != nil {
+		return nil, err
+	}
+	s.connected, s.runID, s.clusterID = true, info["run_id"], info["raft_cluster_id"]
+	s.absolute, s.fieldDeadlines = !isUnknown(probes[0].err), !isUnknown(probes[1].err)
+	return s, nil
+}
+
+// prepare is called for each new connection. The cursors of SCAN are valid for all nodes of redraft, but only for one process of Redis.
+func (s *server) prepare(ctx context.Context, c *redis.Conn) error {
+	switch {
+	case s.clusterID != "": // a follower must not answer with old data
+		if err := c.Do(ctx, "RAFT", "CONSISTENCY", "linearizable").Err(); !hasCode(err, "NOPERM") {
+			return err
+		}
+	case s.runID != "":
+		text, err := c.Info(ctx, "server").Result()
+		if err == nil && parseInfo(text)["run_id"] != s.runID {
+			return errRestarted
+		}
+		return err
+	}
+	return nil
+}
+
+// close closes all connections. The next command opens new ones.
+func (s *server) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.clients {
+		_ = c.Close()
+	}
+	clear(s.clients)
+}
+
+// info returns the fields of a section of INFO.
+func (s *server) info(ctx context.Context, section string) (map[string]string, error) {
+	value, err := s.database(0).do(ctx, "INFO", section)
+	return parseInfo(asText(value)), err
+}
+
+func parseInfo(text string) map[string]string {
+	fields := map[string]string{}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields
+}
+
+// keyCounts returns the number of keys by database. It has database 0, and all others that have keys.
+func (s *server) keyCounts(ctx context.Context) (map[int]int64, error) {
+	info, err := s.info(ctx, "keyspace")
+	counts := map[int]int64{0: 0}
+	for name, value := range info {
+		var db int
+		var keys int64
+		if _, err := fmt.Sscanf(name+" "+value, "db%d keys=%d", &db, &keys); err == nil {
+			counts[db] = keys
+		}
+	}
+	return counts, err
+}
+
+// A database is one database of a server.
+type database struct {
+	*server
+	number int
+}
+
+func (s *server) database(number int) database { return database{s, number} }
+
+func (d database) client() *redis.Client {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.clients[d.number] == nil {
+		options := d.options
+		options.DB = d.number
+		d.clients[d.number] = redis.NewClient(&options)
+	}
+	return d.clients[d.number]
+}
+
+// do sends one command. An error reply is returned as an error.
+func (d database) do(ctx context.Context, args ...any) (any, error) {
+	results, err := d.pipeline(ctx, []command{args})
+	if err != nil {
+		return nil, err
+	}
+	if err := results[0].err; err != nil {
+		return nil, fmt.Errorf("%s: %s: %w", d.addr, args[0], err)
+	}
+	return results[0].value, nil
+}
+
+// pipeline sends commands together, and returns a result for each. It repeats all of them after a failure that may pass, such as a
+// change of the leader. So it must not matter if they run twice.
+func (d database) pipeline(ctx context.Context, commands []command) ([]result, error) {
+	var giveUp time.Time
+	for {
+		results, err := d.try(ctx, commands)
+		if err == nil {
+			return results, nil
+		}
+		if giveUp.IsZero() {
+			giveUp = time.Now().Add(retryFor)
+		}
+		if !d.connected || !mayPass(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
+			return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, err))
+		}
+	}
+}
+
+// try sends commands once. Error replies that concern more than one command are returned as its error.
+func (d database) try(ctx context.Context, commands []command) ([]result, error) {
+	pipe := d.client().Pipeline()
+	sent := make([]*redis.Cmd, len(commands))
+	for i, c := range commands {
+		sent[i] = pipe.Do(ctx, c...)
+	}
+	_, first := pipe.Exec(ctx)
+	results := make([]result, len(sent))
+	for i, c := range sent {
+		value, err := c.Result()
+		switch {
+		case errors.Is(err, redis.Nil):
+		case err == nil && value == nil && first != nil: // the connection was refused, so the command was not sent
+			return nil, first
+		case err != nil && mayPass(err), errors.Is(err, errRestarted), hasCode(err, "NOAUTH", "WRONGPASS"):
+			return nil, err
+		case hasCode(err, "MOVED", "ASK") && d.connected:
+			return nil, fmt.Errorf("%w: %w", errMoved, err)
+		default:
+			results[i] = result{value, err}
+		}
+	}
+	return results, nil
+}
+
+var errMoved = errors.New("the key is at another node. For redraft, name the leader or set replica-writes to forward. " +
+	"For a Redis Cluster, wait until no slots move, and run the command again (an import with --overwrite)")
+
+// mayPass reports whether an error of a command may be gone at the next attempt.
+func mayPass(err error) bool {
+	if isReply(err) {
+		return hasCode(err, "LOADING", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BUSY", "MASTERDOWN", "NOREPLICAS")
+	}
+	return !errors.Is(err, errRestarted)
+}
+
+// replyText returns the text of an error reply, or an empty string if err is something else.
+func replyText(err error) string {
+	if reply, ok := errors.AsType[redis.Error](err); ok {
+		return reply.Error()
+	}
+	return ""
+}
+
+func isReply(err error) bool { return replyText(err) != "" }
+
+// hasCode reports whether err is an error reply whose first word is one of codes.
+func hasCode(err error, codes ...string) bool {
+	code, _, _ := strings.Cut(replyText(err), " ")
+	return slices.Contains(codes, code)
+}
+
+// isUnknown reports whether err says that the server does not have a command.
+func isUnknown(err error) bool {
+	text := strings.ToLower(replyText(err))
+	return strings.Contains(text, "unknown command") || strings.Contains(text, "unknown subcommand") ||
+		strings.Contains(text, "unsupported command") || strings.Contains(text, "not supported")
+}
+
+// sleep waits, and returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// asList, asText and asInt return a value of a reply, or the zero value if it has another type.
+
+func asList(value any) []any {
+	list, _ := value.([]any)
+	return list
+}
+
+func asText(value any) string {
+	if n, ok := value.(int64); ok {
+		return strconv.FormatInt(n, 10)
+	}
+	text, _ := value.(string)
+	return text
+}
+
+func asInt(value any) int64 {
+	n, _ := strconv.ParseInt(asText(value), 10, 64)
+	return n
+}
+
+// element returns the i-th element of an array, or nil if there is none.
+func element(array any, i int) any {
+	if list := asList(array); i < len(list) {
+		return list[i]
+	}
+	return nil
+}
+
+// named returns the value that follows a name in an array of names and values, or nil.
+func named(array any, name string) any {
+	for pair := range slices.Chunk(asList(array), 2) {
+		if asText(pair[0]) == name {
+			return element(pair, 1)
+		}
+	}
+	return nil
+}

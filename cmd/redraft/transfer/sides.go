@@ -1,0 +1,338 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/redis/go-redis/v9/logging"
+
+	redisspec "github.com/redraftdb/redraft/fsm/command"
+)
+
+// Options are what Import and Compare have in common.
+type Options struct {
+	Source Endpoint // a server, or any node of a Redis Cluster
+	Target Endpoint // any node of redraft
+	// TLS returns the configuration for connections to a host. It is called only for endpoints that are Secure.
+	TLS func(host string) (*tls.Config, error)
+	// SkipUnsupported makes keys that have no place in redraft's data types count as skipped, and not as errors or differences.
+	SkipUnsupported bool
+	// Log gets lines about the progress. It is written to by one goroutine at a time.
+	Log io.Writer
+}
+
+const (
+	slotCount      = 16384
+	pageKeys       = 1024 // keys that SCAN is asked for
+	chunkKeys      = 256  // keys that one goroutine works on
+	parallelChunks = 4    // such goroutines for each master
+)
+
+// sides are the two sides of an import or a comparison.
+type sides struct {
+	Options
+	masters  []*server // of the source
+	owners   []string  // the address of the master for each slot; nil unless the source is a Redis Cluster
+	target   *server
+	progress *progress
+	large    sync.Mutex // locked for work on a value above batchBytes, so that only one of them is in memory
+}
+
+// open connects to both sides. The caller calls close, unless there is an error.
+func open(ctx context.Context, o Options) (*sides, error) {
+	logging.Disable() // the library would print what it also returns as errors
+	s := &sides{Options: o, progress: &progress{out: o.Log}}
+	var err error
+	if s.target, err = s.connect(ctx, o.Target, o.Target.Host); err != nil {
+		return nil, fmt.Errorf("connecting to redraft: %w", err)
+	}
+	if s.target.clusterID == "" {
+		return nil, fmt.Errorf("%s is not a node of redraft; name one with --to", s.target.addr)
+	}
+	if err := s.findMasters(ctx); err != nil {
+		s.close()
+		return nil, fmt.Errorf("connecting to the other server: %w", err)
+	}
+	return s, nil
+}
+
+// connect connects to a server. With TLS, its certificate must be valid for name.
+func (s *sides) connect(ctx context.Context, e Endpoint, name string) (*server, error) {
+	if !e.Secure {
+		return connect(ctx, e, nil)
+	}
+	secure, err := s.TLS(name)
+	if err != nil {
+		return nil, err
+	}
+	return connect(ctx, e, secure)
+}
+
+func (s *sides) close() {
+	s.target.close()
+	for _, m := range s.masters {
+		m.close()
+	}
+}
+
+// findMasters sets masters and owners.
+func (s *sides) findMasters(ctx context.Context) error {
+	seed, err := s.connect(ctx, s.Source, s.Source.Host)
+	if err != nil {
+		return err
+	}
+	s.masters = []*server{seed}
+	if seed.clusterID == s.target.clusterID {
+		return fmt.Errorf("%s and %s belong to the same cluster", seed.addr, s.target.addr)
+	}
+	info, err := seed.info(ctx, "cluster")
+	if err != nil || info["cluster_enabled"] != "1" {
+		return err
+	}
+	if s.owners, err = s.readOwners(ctx, seed); err != nil {
+		return err
+	}
+	seed.close()
+	s.masters = nil
+	for _, addr := range slices.Compact(slices.Sorted(slices.Values(s.owners))) {
+		e := s.Source
+		e.Host, e.Port, _ = net.SplitHostPort(addr)
+		name := e.Host
+		if net.ParseIP(name) != nil && net.ParseIP(s.Source.Host) == nil { // the nodes of a service share the certificate for its name
+			name = s.Source.Host
+		}
+		m, err := s.connect(ctx, e, name)
+		if err != nil {
+			return err
+		}
+		s.masters = append(s.masters, m)
+	}
+	return nil
+}
+
+// readOwners asks a node of a Redis Cluster for the address of the master of each slot.
+func (s *sides) readOwners(ctx context.Context, node *server) ([]string, error) {
+	ranges, err := node.database(0).do(ctx, "CLUSTER", "SLOTS")
+	if err != nil {
+		return nil, err
+	}
+	owners := make([]string, slotCount)
+	for _, r := range asList(ranges) {
+		master := element(r, 2)
+		addr := net.JoinHostPort(cmp.Or(asText(element(master, 0)), s.Source.Host), asText(element(master, 1)))
+		for slot := max(0, asInt(element(r, 0))); slot <= min(asInt(element(r, 1)), slotCount-1); slot++ {
+			owners[slot] = addr
+		}
+	}
+	if slot := slices.Index(owners, ""); slot >= 0 {
+		return nil, fmt.Errorf("no master of the Redis Cluster has slot %d; repair it with redis-cli --cluster fix", slot)
+	}
+	return owners, nil
+}
+
+// checkOwners returns an error if a slot has another master than at the start. Keys may have been missed then.
+func (s *sides) checkOwners(ctx context.Context) error {
+	if s.owners == nil {
+		return nil
+	}
+	now, err := s.readOwners(ctx, s.masters[0])
+	if err == nil && !slices.Equal(now, s.owners) {
+		return errors.New("slots of the Redis Cluster have got another master; run the command again (an import with --overwrite)")
+	}
+	return err
+}
+
+// owns reports whether a key belongs to a master of the source.
+func (s *sides) owns(master *server, key string) bool {
+	return s.owners == nil || s.owners[redisspec.Slot([]byte(key))] == master.addr
+}
+
+// A pair is a database of a master, and the same database of the target.
+type pair struct {
+	from, to database
+	// empty is set if the master had no keys in the database when the pass began. It is not asked then: it may not even have the database.
+	empty bool
+}
+
+func (s *sides) pair(master *server, db int) pair {
+	return pair{from: master.database(db), to: s.target.database(db)}
+}
+
+// A visitor works on some keys. It is called from several goroutines at a time.
+type visitor func(ctx context.Context, p pair, keys []string) error
+
+// A census has the result of keyCounts for each master.
+type census map[*server]map[int]int64
+
+// takeCensus counts the keys of the source, and checks that the target has their databases.
+func (s *sides) takeCensus(ctx context.Context) (c census, keys int64, err error) {
+	c = census{}
+	for _, m := range s.masters {
+		if c[m], err = m.keyCounts(ctx); err != nil {
+			return nil, 0, err
+		}
+		for db, n := range c[m] {
+			keys += n
+			if _, err := s.target.database(db).do(ctx, "DBSIZE"); hasCode(err, "ERR") {
+				return nil, 0, fmt.Errorf("%w; the source has keys in database %d: create the cluster with a larger value of databases", err, db)
+			} else if err != nil {
+				return nil, 0, err
+			}
+		}
+	}
+	return c, keys, nil
+}
+
+// scanSource visits all keys of all masters. afterPage, if not nil, is called by the goroutine of a master between its pages.
+func (s *sides) scanSource(ctx context.Context, c census, visit visitor, afterPage func(context.Context, *server) error) error {
+	return inParallel(ctx, s.masters, len(s.masters), func(ctx context.Context, m *server) error {
+		for _, db := range slices.Sorted(maps.Keys(c[m])) {
+			err := scan(ctx, m.database(db), func(keys []string) error {
+				err := visitChunks(ctx, s.pair(m, db), keys, visit)
+				s.progress.keys.Add(int64(len(keys)))
+				if err != nil || afterPage == nil {
+					return err
+				}
+				return afterPage(ctx, m)
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// scanTarget visits the keys of the target that the source does not have. counts is the result of keyCounts for the target.
+func (s *sides) scanTarget(ctx context.Context, c census, counts map[int]int64, visit visitor) error {
+	for _, db := range slices.Sorted(maps.Keys(counts)) {
+		err := scan(ctx, s.target.database(db), func(keys []string) error {
+			defer s.progress.keys.Add(int64(len(keys)))
+			return inParallel(ctx, s.masters, len(s.masters), func(ctx context.Context, m *server) error {
+				p := s.pair(m, db)
+				_, has := c[m][db]
+				p.empty = !has
+				missing, err := p.missingAtSource(ctx, slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !s.owns(m, key) }))
+				if err != nil {
+					return err
+				}
+				return visitChunks(ctx, p, missing, visit)
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// missingAtSource returns those of the keys that the source does not have.
+func (p pair) missingAtSource(ctx context.Context, keys []string) (missing []string, err error) {
+	if p.empty {
+		return keys, nil
+	}
+	results, err := p.from.pipeline(ctx, forEach(keys, "EXISTS"))
+	for i, r := range results {
+		if asInt(r.value) == 0 { // after an error reply, the visitor finds out more
+			missing = append(missing, keys[i])
+		}
+	}
+	return missing, err
+}
+
+// forEach returns a command for each key: the words, and then the key.
+func forEach(keys []string, words ...any) []command {
+	commands := make([]command, len(keys))
+	for i, key := range keys {
+		commands[i] = append(slices.Clip(words), key)
+	}
+	return commands
+}
+
+// scan calls page for each page of SCAN. A key may come more than once.
+func scan(ctx context.Context, d database, page func(keys []string) error) error {
+	for cursor := "0"; ; {
+		reply, err := d.do(ctx, "SCAN", cursor, "COUNT", pageKeys)
+		if err != nil {
+			return err
+		}
+		if cursor = asText(element(reply, 0)); cursor == "" {
+			return fmt.Errorf("%s: the reply to SCAN has no cursor", d.addr)
+		}
+		var keys []string
+		for _, key := range asList(element(reply, 1)) {
+			keys = append(keys, asText(key))
+		}
+		if err := page(keys); err != nil || cursor == "0" {
+			return err
+		}
+	}
+}
+
+// visitChunks visits keys in chunks, several at a time.
+func visitChunks(ctx context.Context, p pair, keys []string, visit visitor) error {
+	chunks := slices.Collect(slices.Chunk(keys, chunkKeys))
+	return inParallel(ctx, chunks, parallelChunks, func(ctx context.Context, chunk []string) error { return visit(ctx, p, chunk) })
+}
+
+// inParallel calls do for each item, in at most limit goroutines at a time, and waits for them. The first error cancels the others,
+// and is returned.
+func inParallel[T any](ctx context.Context, items []T, limit int, do func(context.Context, T) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	running := make(chan struct{}, limit)
+	var all sync.WaitGroup
+	for _, item := range items {
+		if running <- struct{}{}; ctx.Err() != nil {
+			break
+		}
+		all.Go(func() {
+			if err := do(ctx, item); err != nil {
+				cancel(err)
+			}
+			<-running
+		})
+	}
+	all.Wait()
+	return context.Cause(ctx)
+}
+
+const (
+	batchBytes  = 4 << 20         // of the values that one pipeline carries, unless it is a single one
+	unknownSize = batchBytes / 16 // is assumed of a value if the source hides MEMORY USAGE
+)
+
+// inBatches calls do for batches of the keys, one after the other. The values of a batch take about batchBytes at the source. That
+// limits the memory of this process, and the buffers of the servers.
+func (s *sides) inBatches(ctx context.Context, p pair, keys []string, do func(keys []string) error) error {
+	sizes, err := p.from.pipeline(ctx, forEach(keys, "MEMORY", "USAGE"))
+	for i := 0; i < len(keys) && err == nil; {
+		first, bytes := i, int64(0)
+		for ; i < len(keys); i++ {
+			size := asInt(sizes[i].value)
+			if sizes[i].err != nil {
+				size = unknownSize
+			}
+			if i > first && bytes+size > batchBytes {
+				break
+			}
+			bytes += size
+		}
+		if bytes > batchBytes {
+			s.large.Lock()
+			err = do(keys[first:i])
+			s.large.Unlock()
+		} else {
+			err = do(keys[first:i])
+		}
+	}
+	return err
+}
