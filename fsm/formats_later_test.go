@@ -244,6 +244,20 @@ func TestFormatsCommand(t *testing.T) {
 	}
 }
 
+// TestFormatsEmptyValues: keys without elements in an old file are passed over.
+func TestFormatsEmptyValues(t *testing.T) {
+	loader, err := New().NewLoader(LoadOptions{Now: 1, Seed: 1})
+	if err == nil {
+		_, err = loader.ReadRDB(bytes.NewReader(rdbFile(9, "\x0e\x01l\x00"+"\x05\x01z\x00"+"\x00\x01k\x01v")))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if summary, err := loader.Finish(); err != nil || summary.Keys != 1 {
+		t.Errorf("got %+v, error %v, want one key", summary, err)
+	}
+}
+
 func TestFormatsEarlyFunctions(t *testing.T) {
 	_, source, _ := strings.Cut(rdbLibrary, "\n")
 	l := logOfFile(t, rdbFile(10, "\xf6"+rdbStrings("lib", "LUA")+"\x01"+rdbStrings("about it", source)))

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/scripts"
+	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/snapshot"
@@ -155,7 +156,10 @@ func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	if e.ExpireMS != snapshot.NoExpiry {
 		e.ExpireMS = max(e.ExpireMS, 1) // for a database, 0 means no deadline
 	}
-	return db.ReadKey(rd, e, l.scratch.state.readOptions())
+	if err = db.ReadKey(rd, e, l.scratch.state.readOptions()); errors.Is(err, value.ErrEmpty) {
+		return nil // some releases of Redis have left such keys behind, and Redis passes over them, too
+	}
+	return err
 }
 
 // readLibrary adds a library of functions. One of another server is loaded by the rules of the newest feature level, like
