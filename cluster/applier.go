@@ -36,6 +36,7 @@ type applier struct {
 	sinceSnapshot   replayCost
 	slow            slowEntry
 	membershipIndex atomic.Uint64 // of the newest change of the membership since the start
+	installed       atomic.Uint64 // the index of the last snapshot from a leader since the start
 }
 
 // replayCost is what was applied since the last snapshot: a node that starts has to apply it again.
@@ -93,17 +94,11 @@ func (a *applier) Apply(l *raft.Log) any {
 		return nil
 	}
 	a.items = items
-	if outdated := head.Term != 0 && head.Term != l.Term; outdated {
-		// The proposer lost the leadership and was elected again before Raft appended the entry. The items may have been proposed again
-		// meanwhile, so all nodes apply the entry without them.
-		items, head.Sources = nil, nil
-		if b != nil {
-			a.group.proposer.Fail(b, a.group.notLeader())
-			b = nil
-		}
+	items, outdated := prepareEntry(a.machine, &head, l.Term, items)
+	if outdated && b != nil {
+		a.group.proposer.Fail(b, a.group.notLeader())
+		b = nil
 	}
-	// The timestamp is too old if the proposer was delayed before it handed the entry to Raft, and other nodes led meanwhile.
-	head.Timestamp = max(head.Timestamp, a.machine.Clock())
 	began := time.Now()
 	a.slow.begin(l.Index, began)
 	applied := a.machine.Apply(l.Index, l.Term, head.Timestamp, head.Seed, items, a.sinks(b, &head, len(items)))
@@ -118,6 +113,28 @@ func (a *applier) Apply(l *raft.Log) any {
 		a.group.proposer.Finish(b, l.Index, l.Term, applied)
 	}
 	return nil
+}
+
+// prepareEntry corrects the head of a command that is in the log with a term, and returns the items that are to be applied.
+//
+// An entry is outdated if its proposer lost the leadership and was elected again before Raft appended the entry. The items may have
+// been proposed again meanwhile, so all nodes apply the entry without them.
+func prepareEntry(m Machine, head *entry.Head, term uint64, items [][]byte) (_ [][]byte, outdated bool) {
+	// The timestamp is too old if the proposer was delayed before it handed the entry to Raft, and other nodes led meanwhile.
+	head.Timestamp = max(head.Timestamp, m.Clock())
+	if head.Term != 0 && head.Term != term {
+		head.Sources = nil
+		return nil, true
+	}
+	return items, false
+}
+
+// advanceMachine moves the Machine to a change of the membership. It returns the Machine's term, which never goes back.
+func advanceMachine(m Machine, index, term uint64) uint64 {
+	_, last := m.Applied()
+	term = max(term, last)
+	m.Advance(index, term)
+	return term
 }
 
 // skip leaves an entry out for good.
@@ -185,11 +202,7 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 			a.fail(index, "", cause, nil)
 		}
 	}()
-	term := a.group.logs.Term(index)
-	if _, last := a.machine.Applied(); term < last {
-		term = last
-	}
-	a.machine.Advance(index, term)
+	term := advanceMachine(a.machine, index, a.group.logs.Term(index))
 	a.membershipIndex.Store(index)
 	a.group.proposer.LogAdvanced(index)
 	a.group.proposer.Requests().Applied(nil, index, term, 0)
@@ -253,6 +266,9 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 // restored publishes that the Machine has the state of a snapshot.
 func (a *applier) restored() {
 	index, term := a.machine.Applied()
+	if a.group.runs() {
+		a.installed.Store(index)
+	}
 	a.sinceSnapshot.entries.Store(0)
 	a.sinceSnapshot.bytes.Store(0)
 	a.sinceSnapshot.nanos.Store(0)

@@ -99,6 +99,9 @@ func (s *snapshotter) compact() {
 		return
 	}
 	from, err := s.firstToKeep(snapshot)
+	if err == nil {
+		from, err = s.keepForArchive(from, snapshot)
+	}
 	if err != nil || from <= first {
 		return
 	}

@@ -88,6 +88,7 @@ func (g *group) snapshotOptions() snapshots.Options {
 	return snapshots.Options{
 		Log:           g.log,
 		Verify:        g.node.options.VerifySnapshot,
+		OnNewest:      g.node.options.OnSnapshot,
 		Replace:       g.snapshotter.request,
 		HasSpace:      g.space.allowsSnapshot,
 		SpaceShort:    g.space.isShort,

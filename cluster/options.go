@@ -111,6 +111,12 @@ type Options struct {
 	// OnLogWrite is called with the duration of each write of entries to the log on this node's disk, sync included. It may be
 	// nil.
 	OnLogWrite func(time.Duration)
+	// OnSnapshot is called with the path of the newest snapshot's file: at the start, and when a snapshot is complete, before Status
+	// shows it and before older ones are removed. It must not change the content. Calls come one at a time. It may be nil.
+	OnSnapshot func(path string)
+	// Archived returns the index up to which the entries are in an archive; see Node.AppliedLog. Later entries stay in the log for
+	// longer than usual, while the disk has space. It must not wait. nil: there is no archive.
+	Archived func() uint64
 	// WallClock returns the time of the wall clock, which the timestamps of a leader approach. nil means time.Now.
 	WallClock func() time.Time
 	// Log is the log for the operator. nil: nothing is logged.

@@ -137,6 +137,7 @@ func (s *session) end() {
 	}
 	s.srv.hub.UnsubscribeAll(s.subscriber)
 	s.untrack()
+	s.download.close()
 	s.outbox.Close()
 	s.srv.sessions.remove(s)
 }

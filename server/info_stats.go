@@ -26,7 +26,7 @@ func persistenceFields() []infoField {
 	}
 	failed := func(v *view) string { return okErr(status(v).SnapshotFailed) }
 	running := func(v *view) string { return yesNo(v.saving || !status(v).SnapshotBegan.IsZero()) }
-	return []infoField{
+	return append([]infoField{
 		{"loading", func(v *view) string { return yesNo(!v.attached) }},
 		{"async_loading", func(*view) string { return "0" }},
 		{"current_cow_peak", func(*view) string { return "0" }},
@@ -65,7 +65,7 @@ func persistenceFields() []infoField {
 		{"disk_writes_refused", func(v *view) string { return yesNo(v.disksFull) }},
 		{"disk_short_nodes", func(v *view) string { return strings.Join(v.disk.Short, ",") }},
 		{"max_log_bytes", func(v *view) string { return decimalOf(v.disk.MaxLog) }},
-	}
+	}, backupFields()...)
 }
 
 func statsFields() []infoField {

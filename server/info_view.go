@@ -20,6 +20,7 @@ type view struct {
 	logBytes    int64 // size of the log on disk
 	disk        DiskStatus
 	disksFull   bool
+	backups     BackupStatus
 	machine     fsm.Stats
 	libraries   int
 	functions   int
@@ -42,6 +43,7 @@ func (s *Server) view() *view {
 		v.attached, v.logBytes = true, c.LogBytes(group)
 		v.disk, v.disksFull = c.Disk(group), c.DisksFull(group)
 	}
+	v.backups = s.backupStatus()
 	v.since = s.stats.sinceReset(v.machine)
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &v.usage)
 	v.memory = s.readMemory(v.machine)

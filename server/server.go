@@ -62,6 +62,8 @@ type Options struct {
 	// Shutdown is called for the command SHUTDOWN. save asks for a snapshot first, and now to stop without waiting for another
 	// leader. It makes the process exit, but returns at once. An error is the reply to the client.
 	Shutdown func(save bool, now bool) error
+	// Backups are the backups of the node; nil means that RAFT BACKUP is refused.
+	Backups Backups
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port may use. They are not
 	// available for clients.
 	PeerFiles int

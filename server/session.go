@@ -30,6 +30,7 @@ type session struct {
 	request    uint64 // number of the last forwarded frame or blocking command
 	monitoring bool   // MONITOR was called
 	subscriber *pubsub.Subscriber
+	download   download                         // RAFT BACKUP
 	deadline   *deadline.Context                // context of requests to the cluster
 	events     *eventloop.Conn                  // the connection in the event loop
 	worker     atomic.Pointer[eventloop.Worker] // that serves the present turn
@@ -81,6 +82,7 @@ func (s *session) reset() {
 	s.subscriptionsChanged = s.subscriptionsChanged || s.subscriber.Subscribed()
 	s.srv.hub.UnsubscribeAll(s.subscriber)
 	s.untrack()
+	s.download.close()
 	s.db, s.level, s.led = 0, consistency.Level{}, false
 	s.noteLeadership()
 	s.silent, s.skip = false, 0

@@ -18,6 +18,18 @@ func readEntry(log entry.Reader, index uint64, e *raft.Log, ignoreDamage bool) e
 	return entry.Check(e)
 }
 
+// ReadCommitted reads an entry that is committed and on disk. Unlike GetLog, it returns an error for a damaged entry, and does not
+// end the node: an entry that a snapshot covers may be damaged without harm. The entry's bytes are shared and must not be changed.
+func (l *Log) ReadCommitted(index uint64, e *raft.Log) error {
+	if l.cache.get(index, e) {
+		return nil
+	}
+	if index <= l.compacted.Load() {
+		return raft.ErrLogNotFound
+	}
+	return readEntry(l.backend, index, e, false)
+}
+
 // WaitDurable waits until the entry at index, which was stored, is on disk, and reports whether it is: not if the write failed.
 func (l *Log) WaitDurable(index uint64) bool {
 	if l.async.durable.Load() < index {

@@ -57,10 +57,10 @@ func (f *founder) checkRestored(origin *cluster.Origin) error {
 
 // chooseDump returns dbfilename in the data directory, if the file is there and this node creates a cluster.
 func (f *founder) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
-	dir := f.options.config.Get("dir")
-	path, aof := filepath.Join(dir, "dump.rdb"), findAOF(dir)
+	dir, name := f.options.config.Get("dir"), f.options.config.Get("dbfilename")
+	path, aof := filepath.Join(dir, name), findAOF(dir)
 	_, err := os.Lstat(path)
-	switch missing := errors.Is(err, fs.ErrNotExist); {
+	switch missing := name == "" || errors.Is(err, fs.ErrNotExist); {
 	case missing && aof != "" && !s.Member && !s.Joins:
 		f.log.Warn("the directory has an AOF of Redis, which is not loaded: to load it, start with --restore and an empty --dir", "aof", aof)
 	case missing:
@@ -182,10 +182,12 @@ func (f *founder) unsupported() func(reason error) error {
 	}
 }
 
-// foundCluster creates a cluster in the data directory from the RDB file or AOF at path, as --restore does, and returns its id.
-// It serves no clients, and stops the node again. o has the flags with which the node runs later, and its addresses. The
-// directory must not belong to a cluster.
-func foundCluster(ctx context.Context, o *options, path string, log *slog.Logger) (clusterID string, err error) {
+// foundCluster creates a cluster in the data directory, as --restore does, and returns its id. It serves no clients, and stops the
+// node again. o has the flags with which the node runs later, and its addresses. The directory must not belong to a cluster.
+//
+// fill is called when the directory is locked. It has to call load once, with the path of an RDB file or an AOF.
+func foundCluster(ctx context.Context, o *options, origin cluster.Origin, log *slog.Logger,
+	fill func(ctx context.Context, load func(path string) error) error) (clusterID string, err error) {
 	options, f, err := offlineOptions(o)
 	if err != nil {
 		return "", err
@@ -195,7 +197,9 @@ func foundCluster(ctx context.Context, o *options, path string, log *slog.Logger
 		if s.Member {
 			return nil, fmt.Errorf("directory %s belongs to a cluster already: choose an empty --dir", options.Dir)
 		}
-		return f.firstData(path)
+		return &cluster.FirstData{Origin: origin, Load: func(ctx context.Context) error {
+			return fill(ctx, func(path string) error { return loadError(f.load(ctx, path)) })
+		}}, nil
 	}
 	node, err := cluster.Open(ctx, options)
 	if err != nil {

@@ -25,6 +25,11 @@ func subcommands() []subcommand {
 		{"recover", "[file] [flags]",
 			"when a majority of the nodes is lost for good: show what is left, and make a stopped node a cluster of its own; " +
 				"takes the flags with which the node runs", recoverCluster},
+		{"backup", "[--from 127.0.0.1:6379] [--user name] [--pass password] [--tls] FILE",
+			"write a backup with all that the cluster has acknowledged to an RDB file, and check it", takeBackup},
+		{"restore", "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]",
+			"create a new cluster from backups and archives, with the state at a point in time; takes the flags with which the node runs",
+			restoreCluster},
 		{"check", "FILE…", "check that snapshot files are complete and undamaged", check},
 		{"import", "--from redis://host:port [--to redis://127.0.0.1:6379] [--follow] [--overwrite]",
 			"copy all keys and function libraries of a running server, a managed service or a Redis Cluster into a cluster", importData},

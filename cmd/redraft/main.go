@@ -4,6 +4,8 @@
 //	redraft dev               run a cluster on this machine, to try things out
 //	redraft ping              check that a node runs
 //	redraft recover           create a new cluster from a node's data when a majority is lost
+//	redraft backup            fetch a backup from a node
+//	redraft restore           create a new cluster with the state at a point in time
 //	redraft check             check snapshot files
 //	redraft import            copy the data of a running server into a cluster
 //	redraft compare           compare the data of a cluster with those of another server
@@ -114,7 +116,7 @@ func run(o *options) (err error) {
 	go watchSignals(end)
 	go tuneCollector(ctx)
 
-	machine := fsm.New()
+	machine, backups := fsm.New(), newNodeBackups(o.config, log)
 	srv, err := server.New(server.Options{
 		Machine:    machine,
 		Config:     o.config,
@@ -124,6 +126,7 @@ func run(o *options) (err error) {
 		RunID:      randomHex(20),
 		ConfigFile: o.file,
 		Shutdown:   func(save, now bool) error { end(&shutdownRequest{"a client sent SHUTDOWN", save, now}); return nil },
+		Backups:    backups,
 		PeerFiles:  link.MaxHandshakes(),
 	})
 	if err != nil {
@@ -131,6 +134,7 @@ func run(o *options) (err error) {
 	}
 	var node *cluster.Node
 	defer func() { closeNode(log, node, context.Cause(ctx), o.config.Int("shutdown-timeout")) }() // after closeServer
+	defer backups.close(log)
 	defer func() { closeServer(log, srv) }()
 	if err := srv.Listen(); err != nil {
 		return listenError(err)
@@ -151,11 +155,15 @@ func run(o *options) (err error) {
 	c := clusterOptions(o, machine, srv, log)
 	c.Join = newJoiner(o, srv.JoinTLS).join(giveUp)
 	c.Found = (&founder{o, machine, srv, log}).choose
+	backups.addTo(&c, o.config)
 	c.Fatal = func(err error) { end(err) }
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
 	node, err = cluster.Open(joining, c)
 	if err != nil {
 		return openError(ctx, joining, err)
+	}
+	if err := backups.Start(node); err != nil {
+		return err
 	}
 	member := newMember(node)
 	srv.Attach(member)

@@ -104,6 +104,7 @@ func allowedImports() map[string][]string {
 		"cluster/join":              {"cluster/datadir", "cluster/link", "cluster/proposal", "cluster/storage", "cluster/storage/snapshots"},
 		"cluster/committed":         {"cluster/entry", "cluster/storage", "cluster/storage/snapshots"},
 		"cluster/proposal":          {"cluster/entry"},
+		"cluster/archive":           {"cluster/fileutil", "cluster/periodic"},
 		"cluster/periodic":          nil,
 		"cluster/link":              {"cluster/periodic"},
 		"cluster/transport":         {"cluster/entry", "cluster/lease", "cluster/periodic"},
@@ -129,6 +130,7 @@ func allowedImports() map[string][]string {
 		"cmd/redraft":               {"fsm", "fsm/*", "snapshot", "cluster", "cluster/link", "server", "server/*", "cmd/redraft/*"},
 		"cmd/redraft/datafile":      {"fsm", "snapshot/aof"},
 		"cmd/redraft/transfer":      {"fsm/command"},
+		"cmd/redraft/backup":        {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot"},
 		"cmd/bench":                 {"cmd/bench/load", "cmd/faults/node"},
 		"cmd/bench/load":            {"server/stats"},
 		"cmd/faults":                {"cmd/faults/*"}, // it uses the program only from outside

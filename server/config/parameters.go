@@ -24,6 +24,7 @@ func Parameters() []*parameter.Spec {
 		{"Monitoring", monitoringParameters()},
 		{"Persistence", persistenceParameters()},
 		{"Redis servers as replicas", replicaParameters()},
+		{"Backups", backupParameters()},
 		{"Replicated: CONFIG SET changes them on all nodes; file and flags count for a new cluster only", replicatedParameters()},
 		{"Constants: parameters of Redis with one possible value, so that existing files work", constants()},
 	} {

@@ -66,6 +66,25 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return nil, nil, err
 }
 
+// OpenNewest opens the newest snapshot as Open does, and returns its size in bytes. It fails if that does not reach up to index.
+func (s *Store) OpenNewest(index uint64) (io.ReadCloser, int64, error) {
+	for {
+		usable, err := s.List()
+		if err != nil {
+			return nil, 0, err
+		}
+		if len(usable) == 0 || usable[0].Index < index {
+			return nil, 0, fmt.Errorf("no undamaged snapshot reaches up to entry %d: try again", index)
+		}
+		// After an error the snapshot is no longer listed. It may just have been replaced by a newer one.
+		if about, r, err := s.Open(usable[0].ID); err == nil {
+			return r, about.Size, nil
+		} else if s.options.BugUseDamaged {
+			return nil, 0, err
+		}
+	}
+}
+
 func newChecksum() hash.Hash64 { return crc64.New(crc64.MakeTable(crc64.ECMA)) }
 
 // List lists the snapshots that can be used, the newest first.

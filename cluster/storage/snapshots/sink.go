@@ -90,6 +90,7 @@ func (s *Sink) Close() error {
 	}
 	s.done = true
 	s.store.written.Store(0)
+	s.store.options.OnNewest(filepath.Join(s.dir, stateFile))
 	info := s.store.infoOf(&s.about.SnapshotMeta)
 	s.store.newest.Store(&info)
 	s.completed()

@@ -51,6 +51,9 @@ type Options struct {
 	Log *slog.Logger
 	// Verify reads a snapshot that a leader has sent to its end, and reports what is wrong with it. nil: nothing is verified.
 	Verify func(io.Reader) error
+	// OnNewest is called with the path of the state of the newest snapshot: by Open, and when a snapshot is complete, before Newest
+	// returns it.
+	OnNewest func(path string)
 	// Replace is called when a snapshot turns out to be damaged: a new one has to be made.
 	Replace func()
 	// HasSpace reports whether more of a snapshot may be written. It is asked after every CheckBytes. nil: always.
@@ -64,6 +67,9 @@ type Options struct {
 
 // fill sets the defaults.
 func (o *Options) fill() {
+	if o.OnNewest == nil {
+		o.OnNewest = func(string) {}
+	}
 	if o.Replace == nil {
 		o.Replace = func() {}
 	}
@@ -119,6 +125,9 @@ func Open(dir string, o Options) (*Store, error) {
 	s := &Store{options: o, files: files, dir: filepath.Join(dir, Dir), damaged: map[string]bool{}}
 	if err := fileutil.SyncDir(s.dir); err != nil { // the last process may have ended before it did that
 		return nil, err
+	}
+	if usable, err := s.List(); err == nil && len(usable) > 0 { // findNewest reports the error
+		o.OnNewest(filepath.Join(s.dir, usable[0].ID, stateFile))
 	}
 	return s, s.findNewest()
 }

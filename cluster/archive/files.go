@@ -1,0 +1,121 @@
+package archive
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	completeSuffix = ".entries"
+	partialSuffix  = ".partial"
+)
+
+// File is a file of an archive, as its name describes it.
+type File struct {
+	Path  string
+	First uint64
+	Last  uint64 // 0 for a partial file, whose name does not say where it ends
+}
+
+func completeName(first, last uint64) string {
+	return fmt.Sprintf("%020d-%020d%s", first, last, completeSuffix)
+}
+
+func partialName(first uint64, node string) string {
+	return fmt.Sprintf("%020d-%s%s", first, url.PathEscape(node), partialSuffix)
+}
+
+// ParseName describes the file at path. ok is false if its name is not that of a file of an archive.
+func ParseName(path string) (f File, ok bool) {
+	first, rest, _ := strings.Cut(filepath.Base(path), "-")
+	f.Path = path
+	var err error
+	if f.First, err = strconv.ParseUint(first, 10, 64); err != nil || f.First == 0 {
+		return f, false
+	}
+	last, complete := strings.CutSuffix(rest, completeSuffix)
+	if !complete {
+		return f, strings.HasSuffix(rest, partialSuffix)
+	}
+	f.Last, err = strconv.ParseUint(last, 10, 64)
+	return f, err == nil && f.Last >= f.First
+}
+
+// List returns the files in some directories, ordered by their first index. It does not read them.
+func List(dirs ...string) ([]File, error) {
+	var files []File
+	for _, dir := range dirs {
+		names, err := os.ReadDir(dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			if f, ok := ParseName(filepath.Join(dir, name.Name())); ok && !name.IsDir() {
+				files = append(files, f)
+			}
+		}
+	}
+	slices.SortStableFunc(files, func(a, b File) int { return cmp.Compare(a.First, b.First) })
+	return files, nil
+}
+
+// Header reads the header of the file. It returns an error if that is damaged, or contradicts the name.
+func (f File) Header() (Header, error) {
+	file, d, err := f.open()
+	if err != nil {
+		return Header{}, err
+	}
+	return d.Header, file.Close()
+}
+
+// open opens the file and reads its header.
+func (f File) open() (*os.File, *decoder, error) {
+	file, err := os.Open(f.Path)
+	if err != nil {
+		return nil, nil, err
+	}
+	d, err := newDecoder(file)
+	if err == nil && d.First != f.First {
+		err = fmt.Errorf("it begins with entry %d, and its name says otherwise", d.First)
+	}
+	if err != nil {
+		_ = file.Close() // it was only read
+		return nil, nil, fmt.Errorf("%s: %w", f.Path, err)
+	}
+	return file, d, nil
+}
+
+// Prune removes the files of a cluster in dir that have no entry after index. A partial file is removed only if it was last
+// changed before the time before: the caller knows that no later entry had been applied by then. Prune returns the number of
+// files that it has removed.
+func Prune(dir, cluster string, index uint64, before time.Time) (removed int, err error) {
+	files, err := List(dir)
+	if err != nil {
+		return 0, err
+	}
+	for _, f := range files {
+		if f.First > index || f.Last > index {
+			continue
+		}
+		if info, err := os.Stat(f.Path); err != nil || f.Last == 0 && !info.ModTime().Before(before) {
+			continue
+		}
+		if h, err := f.Header(); err != nil || h.Cluster != cluster {
+			continue // nothing proves that it belongs to this cluster
+		}
+		if err := os.Remove(f.Path); err != nil && !errors.Is(err, fs.ErrNotExist) { // another node may have been faster
+			return removed, err
+		}
+		removed++
+	}
+	return removed, nil
+}

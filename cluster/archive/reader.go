@@ -1,0 +1,153 @@
+package archive
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"sort"
+)
+
+// Reader reads the entries of a cluster in order, from the files in some directories. If a file is damaged, it goes on with
+// another one that has the entry. Nodes may write to the directories meanwhile. Only one goroutine may use a Reader.
+type Reader struct {
+	cluster string
+	dirs    []string
+	warn    func(error)
+
+	files  []File          // ordered by their first index
+	used   map[string]bool // the paths of files that were read to their end or their damage, or belong to another cluster
+	next   uint64
+	damage error // of a complete file that should have had the entry at next
+
+	current File
+	file    *os.File // nil between two files
+	decoder *decoder
+}
+
+// NewReader returns a Reader that begins with the entry at from. It ignores the files of other clusters. warn is called for each
+// file that is damaged. The caller has to call Close.
+func NewReader(cluster string, dirs []string, from uint64, warn func(error)) (*Reader, error) {
+	files, err := List(dirs...)
+	if err != nil {
+		return nil, err
+	}
+	return &Reader{cluster: cluster, dirs: dirs, warn: warn, files: files, used: map[string]bool{}, next: from}, nil
+}
+
+// Skipped returns the names of the entries that the cluster has skipped. The file that reaches furthest decides: a node that has
+// treated an entry differently from the majority does not get far.
+func (r *Reader) Skipped() []string {
+	var skipped []string
+	var reach uint64
+	for _, f := range slices.Backward(r.files) {
+		end := max(f.First, f.Last)
+		if end < reach {
+			continue
+		}
+		if h, err := f.Header(); err == nil && h.Cluster == r.cluster && (end > reach || len(h.Skipped) > len(skipped)) {
+			skipped, reach = h.Skipped, end
+		}
+	}
+	return skipped
+}
+
+// Next returns the next entry. It returns io.EOF at the end of the archive, and another error if the entry is damaged in all
+// files, or is missing while there are later ones.
+func (r *Reader) Next() (Entry, error) {
+	for {
+		if r.file == nil {
+			if err := r.openNext(); err != nil {
+				return Entry{}, err
+			}
+		}
+		e, err := r.decoder.entry()
+		switch {
+		case err != nil:
+			r.leave(err)
+		case e.Index == r.next:
+			r.next, r.damage = r.next+1, nil
+			return e, nil
+		}
+	}
+}
+
+// leave closes the current file after its decoder has returned err.
+func (r *Reader) leave(err error) {
+	r.Close()
+	if errors.Is(err, io.EOF) {
+		if r.decoder.next > r.current.Last {
+			return
+		}
+		err = r.decoder.fail(errCut)
+	}
+	r.noteDamage(r.current, fmt.Errorf("%s: %w", r.current.Path, err))
+}
+
+// noteDamage reports what is wrong with a file. It is normal that a partial file is cut short: its node is writing, or has crashed.
+func (r *Reader) noteDamage(f File, err error) {
+	if f.Last == 0 && errors.Is(err, errCut) {
+		return
+	}
+	r.warn(err)
+	if f.Last >= r.next {
+		r.damage = err
+	}
+}
+
+// openNext opens a file that may have the entry at next. Before it gives up, it lists the files again: a node may have completed
+// its partial file, which changes the name.
+func (r *Reader) openNext() (err error) {
+	if r.openListed() {
+		return nil
+	}
+	if r.files, err = List(r.dirs...); err != nil || r.openListed() {
+		return err
+	}
+	if r.damage != nil {
+		return fmt.Errorf("no file has an undamaged copy of entry %d: %w", r.next, r.damage)
+	}
+	for _, f := range r.files[r.firstAfterNext():] {
+		if h, err := f.Header(); err == nil && h.Cluster == r.cluster || err != nil && f.Last != 0 {
+			return fmt.Errorf("the archive has a gap: no file has the entries from %d to %d", r.next, f.First-1)
+		}
+	}
+	return io.EOF
+}
+
+// firstAfterNext returns the position in files of the first one that begins after next.
+func (r *Reader) firstAfterNext() int {
+	return sort.Search(len(r.files), func(i int) bool { return r.files[i].First > r.next })
+}
+
+// openListed opens the unused file that begins closest to next and may have that entry. It reports whether there is one.
+func (r *Reader) openListed() bool {
+	for _, f := range slices.Backward(r.files[:r.firstAfterNext()]) {
+		if f.Last != 0 && f.Last < r.next || r.used[f.Path] {
+			continue
+		}
+		r.used[f.Path] = true
+		file, d, err := f.open()
+		switch {
+		case f.Last == 0 && errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			r.noteDamage(f, err)
+		case d.Cluster != r.cluster:
+			_ = file.Close() // it was only read
+		default:
+			r.current, r.file, r.decoder = f, file, d
+			return true
+		}
+	}
+	return false
+}
+
+// Close closes the file that is being read.
+func (r *Reader) Close() {
+	if r.file != nil {
+		_ = r.file.Close() // it was only read
+		r.file = nil
+	}
+}

@@ -1,0 +1,250 @@
+package archive
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/periodic"
+)
+
+const (
+	// interval is how often a Writer copies and syncs the entries that were applied meanwhile.
+	interval = time.Second
+	// A partial file is completed when it has maxFileBytes, or is maxFileAge old.
+	maxFileBytes = 64 << 20
+	maxFileAge   = 10 * time.Minute
+)
+
+// Log has the entries that a node has applied. Its methods may be called from any goroutine.
+type Log interface {
+	// Range returns the indexes of the first entry that can be read, and of the last one that was applied. If there is none to
+	// read, first is greater than last.
+	Range() (first, last uint64)
+	// Read returns an entry that Range has covered. An error means that the entry has been removed since, or is damaged.
+	Read(index uint64) (Entry, error)
+	// Skipped returns the names of the entries that were skipped.
+	Skipped() []string
+}
+
+// Status describes the state of a Writer. The zero value is that of a Writer that has not looked at the archive yet.
+type Status struct {
+	// The archive has all entries from First to Last on disk. Last is First - 1 if it has none since a gap.
+	First, Last uint64
+	// Gaps is how often entries were missing in the log since the Writer was created.
+	Gaps uint64
+	// Err is the error of the last attempt to write, or nil.
+	Err error
+}
+
+// Writer copies the entries that a node has applied from its log to the archive. Nothing waits for it, so a slow or full disk
+// delays only the archive. If the log has lost an entry before it was copied, the archive has a gap, and goes on after it.
+type Writer struct {
+	dir, cluster, node string
+	source             Log
+	log                *slog.Logger
+	status             atomic.Pointer[Status]
+
+	// Only Run uses these:
+	first uint64   // the archive has all entries from first to next - 1
+	next  uint64   // 0 until resume has looked at the archive
+	gaps  uint64   // see Status
+	open  *partial // nil if there is none
+}
+
+// NewWriter returns a Writer for the node with an id. dir is the directory of the cluster's archive. Run creates it if necessary.
+func NewWriter(dir, cluster, node string, source Log, log *slog.Logger) *Writer {
+	w := &Writer{dir: dir, cluster: cluster, node: node, source: source, log: log}
+	w.status.Store(new(Status))
+	return w
+}
+
+// Status returns the present state. Any goroutine may call it.
+func (w *Writer) Status() Status { return *w.status.Load() }
+
+// Run copies entries until ctx ends. Then it copies the rest, and completes its file. After an error it tries again.
+func (w *Writer) Run(ctx context.Context) {
+	for {
+		w.step(time.Now(), false)
+		select {
+		case <-time.After(periodic.UntilNextMultiple(interval)):
+		case <-ctx.Done():
+			w.step(time.Now(), true)
+			return
+		}
+	}
+}
+
+// step copies what was applied, and reports the outcome. With final, it leaves no partial file.
+func (w *Writer) step(now time.Time, final bool) {
+	err := w.copyApplied(now)
+	if err == nil && w.open != nil && (final || now.Sub(w.open.created) >= maxFileAge) {
+		err = w.completeFile()
+	}
+	before := w.Status()
+	if err == nil {
+		w.publish()
+		if before.Err != nil {
+			w.log.Info("the archive is written again", "dir", w.dir, "index", w.next-1)
+		}
+		return
+	}
+	if w.open != nil {
+		w.open.abandon()
+	}
+	w.open, w.next = nil, 0
+	if before.Err == nil {
+		w.log.Error("the archive cannot be written, and this node keeps trying: check the space and the permissions of archive-dir",
+			"error", err)
+	}
+	w.status.Store(&Status{First: before.First, Last: before.Last, Gaps: w.gaps, Err: err})
+}
+
+// publish updates the status. All entries before next have to be on disk.
+func (w *Writer) publish() {
+	w.status.Store(&Status{First: w.first, Last: w.next - 1, Gaps: w.gaps})
+}
+
+// copyApplied copies the entries up to the last one that is applied now, and syncs them.
+func (w *Writer) copyApplied(now time.Time) error {
+	first, last := w.source.Range()
+	skipped := w.source.Skipped() // after Range, so that it covers these entries
+	if w.next == 0 {
+		if err := w.resume(first); err != nil {
+			return err
+		}
+	}
+	for w.next <= last {
+		var e Entry
+		var missing, err error
+		if w.next >= first {
+			e, missing = w.source.Read(w.next)
+		}
+		if w.next < first || missing != nil {
+			err = w.leaveGap(w.nextReadable(last), missing)
+		} else {
+			err = w.add(e, skipped, now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if w.open == nil {
+		return nil
+	}
+	return w.open.sync()
+}
+
+// add appends the entry at next. A file is completed when it is full, and when its header no longer lists all skipped entries.
+func (w *Writer) add(e Entry, skipped []string, now time.Time) (err error) {
+	if w.open != nil && (w.open.size >= maxFileBytes || !slices.Equal(w.open.Skipped, skipped)) {
+		if err := w.completeFile(); err != nil {
+			return err
+		}
+		w.publish()
+	}
+	if w.open == nil {
+		if w.open, err = createPartial(w.dir, w.node, Header{Cluster: w.cluster, First: e.Index, Skipped: skipped}, now); err != nil {
+			return err
+		}
+	}
+	w.next++
+	return w.open.add(e)
+}
+
+// completeFile completes the partial file, if there is one.
+func (w *Writer) completeFile() error {
+	if w.open == nil {
+		return nil
+	}
+	if err := w.open.complete(); err != nil {
+		return err
+	}
+	w.open = nil
+	return nil
+}
+
+// nextReadable returns the first entry after next that the log has, or one after last.
+func (w *Writer) nextReadable(last uint64) uint64 {
+	first, _ := w.source.Range()
+	index := max(first, w.next+1)
+	for ; index <= last; index++ {
+		if _, err := w.source.Read(index); err == nil {
+			break
+		}
+	}
+	return index
+}
+
+// leaveGap goes on with the entry at next, because the log does not have those before it. cause may be nil.
+func (w *Writer) leaveGap(next uint64, cause error) error {
+	if err := w.completeFile(); err != nil {
+		return err
+	}
+	details := []any{"from", w.next, "to", next - 1}
+	if cause != nil {
+		details = append(details, "error", cause)
+	}
+	w.log.Warn("this node cannot archive some entries, because its log does not have them. Other nodes may archive them; "+
+		"the archive gets a new base", details...)
+	w.first, w.next = next, next
+	w.gaps++
+	return nil
+}
+
+// resume finds out where to go on, at the start and after an error. oldest is the first entry of the log.
+//
+// It is the first entry that the complete files lack and the log has. Entries in front of all files are left out: they may have
+// been pruned. If the files end before the log begins, copyApplied finds the gap.
+func (w *Writer) resume(oldest uint64) error {
+	files, err := w.tidy()
+	if err != nil {
+		return err
+	}
+	var first, next uint64
+	for _, f := range files {
+		if f.Last == 0 {
+			continue // another node writes it
+		}
+		if f.First > next {
+			if next != 0 && f.First > max(next, oldest) {
+				break
+			}
+			first = f.First
+		}
+		next = max(next, f.Last+1)
+	}
+	if next == 0 {
+		first, next = oldest, oldest
+	}
+	w.first, w.next = first, next
+	return nil
+}
+
+// tidy creates the directory, and completes the partial files of this node. It returns the files.
+func (w *Writer) tidy() ([]File, error) {
+	if err := os.MkdirAll(w.dir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := fileutil.SyncDir(filepath.Dir(w.dir)); err != nil {
+		return nil, err
+	}
+	files, err := List(w.dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range files {
+		if filepath.Base(f.Path) != partialName(f.First, w.node) {
+			continue
+		}
+		if err := completeLeftover(f); err != nil {
+			return nil, err
+		}
+	}
+	return List(w.dir)
+}

@@ -1,0 +1,159 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+)
+
+// dumpRecord is the file in the data directory that lists the fingerprints of the dump.rdb that the node has written.
+const dumpRecord = "dump.written"
+
+// The states of dump.rdb, as INFO shows them.
+const (
+	dumpOK      = "ok"
+	dumpOff     = "off"
+	dumpForeign = "foreign"
+	dumpFailed  = "err"
+)
+
+var errForeignDump = errors.New("this node has not written the file")
+
+// Dump keeps dump.rdb in the data directory as a hard link to the newest snapshot. So it takes no space and no time.
+//
+// It replaces only a file that it has put there itself. Even a snapshot or a backup of redraft may be somebody's only copy. It
+// knows its own file by a fingerprint, which it records before the file gets its name:
+//
+//  1. It records the fingerprints of the present file and the new one. After a crash, either is recognized.
+//  2. It links the snapshot under a temporary name, and renames that.
+type Dump struct {
+	path  string // empty if there is to be no such file
+	log   *slog.Logger
+	state atomic.Pointer[string]
+}
+
+// NewDump returns the Dump for the file with a name in the data directory dir. With an empty name it does nothing.
+func NewDump(dir, name string, log *slog.Logger) *Dump {
+	d, state := &Dump{log: log}, dumpOff
+	if name != "" {
+		d.path, state = filepath.Join(dir, name), dumpOK
+	}
+	d.state.Store(&state)
+	return d
+}
+
+// State returns "ok", "off", "foreign" if another file is in the way, or "err" if the last Update has failed.
+func (d *Dump) State() string { return *d.state.Load() }
+
+// Update makes the snapshot at path the dump.rdb. It logs a problem once, until that has ended. Calls must come one at a time.
+func (d *Dump) Update(snapshot string) {
+	if d.path == "" {
+		return
+	}
+	err, state := d.update(snapshot), dumpOK
+	if errors.Is(err, errForeignDump) {
+		state = dumpForeign
+	} else if err != nil {
+		state = dumpFailed
+	}
+	switch before := d.state.Swap(&state); {
+	case *before == state:
+	case state == dumpForeign:
+		d.log.Warn("a file that this node has not written has the name in dbfilename. It stays as it is, and does not get the "+
+			"newest snapshot: move it away, or choose another dbfilename", "file", d.path)
+	case state == dumpFailed:
+		d.log.Error("the newest snapshot cannot be linked to the name in dbfilename: take backups with `redraft backup` meanwhile",
+			"file", d.path, "error", err)
+	}
+}
+
+func (d *Dump) update(snapshot string) error {
+	present, err := d.ownFingerprint()
+	if err != nil {
+		return err
+	}
+	err = d.replace(present, snapshot)
+	if err != nil && present != "" {
+		// A script would take the old file for the new one. It would also hold the space of a snapshot that is removed.
+		err = errors.Join(err, os.Remove(d.path))
+	}
+	return err
+}
+
+// ownFingerprint returns the fingerprint of the present file, or "" if there is none. It returns errForeignDump if that is not
+// recorded.
+func (d *Dump) ownFingerprint() (string, error) {
+	about, err := os.Lstat(d.path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return "", nil
+	case err != nil:
+		return "", err
+	case !about.Mode().IsRegular() || about.Size() < checksumBytes:
+		return "", errForeignDump
+	}
+	present, err := fingerprint(d.path)
+	if err != nil {
+		return "", err
+	}
+	record, err := os.ReadFile(d.recordPath())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	if !slices.Contains(strings.Fields(string(record)), present) {
+		return "", errForeignDump
+	}
+	return present, nil
+}
+
+func (d *Dump) recordPath() string { return filepath.Join(filepath.Dir(d.path), dumpRecord) }
+
+// replace takes the steps that Dump describes.
+func (d *Dump) replace(present, snapshot string) error {
+	next, err := fingerprint(snapshot)
+	if err != nil {
+		return err
+	}
+	if err := fileutil.WriteFile(d.recordPath(), []byte(present+"\n"+next+"\n")); err != nil {
+		return err
+	}
+	temporary := d.recordPath() + ".link"
+	_ = os.Remove(temporary)                    // a crash may have left it
+	defer func() { _ = os.Remove(temporary) }() // a rename leaves it if both names are links to one file
+	if err := os.Chmod(snapshot, 0o600); err != nil {
+		return err
+	}
+	if err := os.Link(snapshot, temporary); err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, d.path); err != nil {
+		return err
+	}
+	return fileutil.SyncDir(filepath.Dir(d.path))
+}
+
+// fingerprint returns the size and the checksum of an RDB file, as one word.
+func fingerprint(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	about, err := f.Stat()
+	if err != nil {
+		return "", err
+	}
+	var sum [checksumBytes]byte
+	if _, err := f.ReadAt(sum[:], about.Size()-checksumBytes); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%d:%x", about.Size(), sum), nil
+}

@@ -1,0 +1,183 @@
+// Package backup writes backups, and finds the state of a cluster at a point in time. docs/backups.md describes their use.
+//
+// A backup is a snapshot with one more auxiliary field, which names the cluster. So it is an RDB file that Redis loads, it has
+// everything that a node has, and the entries of the cluster's archive (package archive) can be applied to it.
+//
+//	file.go     a backup as a file: how it is labeled, recognized, and written safely
+//	dump.go     dump.rdb in the data directory
+//	service.go  what a node does by itself: it runs the archive, and reports how that and the backups go
+//	series.go   backups on a schedule, and the bases of the archive; which of them are deleted
+//	restore.go  point-in-time recovery
+package backup
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// The auxiliary fields that describe a backup; see docs/formats/snapshot.md.
+const (
+	auxCluster = "redraft-cluster"
+	auxIndex   = "redraft-index"
+	auxClock   = "redraft-clock"
+)
+
+// Sizes of the parts of an RDB file, in bytes.
+const (
+	headerBytes   = 9
+	checksumBytes = 8
+	// infoBytes is how much of a backup's beginning is read for its Info.
+	infoBytes = 4 << 10
+)
+
+var errNoBackup = errors.New("it is not a backup that redraft has written")
+
+// Info describes a backup.
+type Info struct {
+	Path    string
+	Cluster string    // the id of the cluster
+	Index   uint64    // of the last entry that it includes
+	Time    time.Time // the timestamp of that entry
+}
+
+// ReadInfo reads the beginning of a backup. It does not verify the rest. It returns an error for all other files.
+func ReadInfo(path string) (Info, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return Info{}, err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	r := snapshot.NewReader(io.LimitReader(f, infoBytes), snapshot.Limits{String: infoBytes})
+	fields := map[string]string{}
+	for fields[auxClock] == "" { // it is the last of the three
+		e, err := r.Next()
+		if unreadable := (*fs.PathError)(nil); errors.As(err, &unreadable) {
+			return Info{}, err
+		}
+		if err != nil || e.Op != snapshot.OpAux {
+			break
+		}
+		fields[string(e.Key)] = string(e.Value)
+	}
+	index, badIndex := strconv.ParseUint(fields[auxIndex], 10, 64)
+	clock, badClock := strconv.ParseInt(fields[auxClock], 10, 64)
+	if fields[auxCluster] == "" || badIndex != nil || badClock != nil {
+		return Info{}, fmt.Errorf("%s: %w", path, errNoBackup)
+	}
+	return Info{Path: path, Cluster: fields[auxCluster], Index: index, Time: time.UnixMilli(clock).UTC()}, nil
+}
+
+// labeled reads a snapshot as a backup: with the field auxCluster after the header, and with a new checksum.
+type labeled struct {
+	source io.ReadCloser
+	body   io.Reader     // all but the checksum
+	left   int64         // bytes of body
+	sum    uint64        // of what was read of body
+	end    *bytes.Reader // the new checksum; nil until body has been read
+}
+
+// label turns a snapshot of size bytes into a backup of a cluster, and returns its size. source has to return an error instead
+// of its last bytes if it is damaged. Closing the result closes source.
+func label(source io.ReadCloser, size int64, cluster string) (io.ReadCloser, int64) {
+	field := append([]byte{byte(snapshot.OpAux), byte(len(auxCluster))}, auxCluster...)
+	field = append(append(field, byte(len(cluster))), cluster...) // a length below 64 takes one byte
+	body := io.MultiReader(io.LimitReader(source, headerBytes), bytes.NewReader(field), io.LimitReader(source, size-headerBytes-checksumBytes))
+	size += int64(len(field))
+	return &labeled{source: source, body: body, left: size - checksumBytes}, size
+}
+
+func (l *labeled) Read(p []byte) (int, error) {
+	if l.left > 0 {
+		n, err := l.body.Read(p)
+		l.sum, l.left = snapshot.Checksum(l.sum, p[:n]), l.left-int64(n)
+		if errors.Is(err, io.EOF) {
+			err = io.ErrUnexpectedEOF
+		}
+		return n, err
+	}
+	if l.end == nil {
+		// Only the end of the snapshot tells whether it is damaged. Then the backup must not get a right checksum.
+		if _, err := io.CopyN(io.Discard, l.source, checksumBytes); err != nil {
+			return 0, fmt.Errorf("reading the end of the snapshot: %v", err)
+		}
+		l.end = bytes.NewReader(binary.LittleEndian.AppendUint64(nil, l.sum))
+	}
+	return l.end.Read(p)
+}
+
+func (l *labeled) Close() error { return l.source.Close() }
+
+// CheckTarget returns an error unless a backup may be written to path: nothing is there, or a backup.
+func CheckTarget(path string) error {
+	about, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case about.Mode().IsRegular():
+		if _, err := ReadInfo(path); !errors.Is(err, errNoBackup) {
+			return err
+		}
+	}
+	return fmt.Errorf("%s exists, and %w: choose another name, or move it away", path, errNoBackup)
+}
+
+// Write writes a backup to path, with mode 0600. The file gets that name only when it is on disk, and has been read back and
+// checked. It may replace another backup, but no other file. After an error nothing has changed.
+func Write(path string, from io.Reader) (Info, error) {
+	temporary, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return Info{}, err
+	}
+	return writeVia(temporary, from, func(Info) string { return path })
+}
+
+// writeVia is Write with a temporary file of the caller, which it closes, and renames or removes. name returns the final path.
+func writeVia(temporary *os.File, from io.Reader, name func(Info) string) (info Info, err error) {
+	defer func() {
+		if err != nil {
+			_ = os.Remove(temporary.Name()) // the first error is the cause
+		}
+	}()
+	if _, err = io.Copy(temporary, from); err == nil {
+		err = temporary.Sync()
+	}
+	if err = errors.Join(err, temporary.Close()); err != nil {
+		return Info{}, err
+	}
+	if err := verify(temporary.Name()); err != nil {
+		return Info{}, fmt.Errorf("checking what was written: %w", err)
+	}
+	if info, err = ReadInfo(temporary.Name()); err != nil {
+		return Info{}, err
+	}
+	info.Path = name(info)
+	if err := CheckTarget(info.Path); err != nil {
+		return Info{}, err
+	}
+	if err := os.Rename(temporary.Name(), info.Path); err != nil {
+		return Info{}, err
+	}
+	return info, fileutil.SyncDir(filepath.Dir(info.Path))
+}
+
+// verify reads a file, and checks that it is complete and has the right checksum.
+func verify(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(snapshot.Verify(f), f.Close())
+}

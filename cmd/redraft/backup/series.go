@@ -1,0 +1,243 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/fileutil"
+)
+
+const (
+	// nameTime is the layout of the time in the name of a backup.
+	nameTime = "20060102T150405Z"
+	// After a failure, a node waits for firstRetry. It doubles that each time, up to lastRetry: an attempt costs a snapshot.
+	firstRetry = 2 * time.Second
+	lastRetry  = 10 * time.Minute
+	// baseInterval is how old the newest base of an archive gets before there is a new one.
+	baseInterval = 24 * time.Hour
+	// pruneInterval is how often the archive is pruned.
+	pruneInterval = time.Hour
+	// clockSlack is by how much the clocks of nodes and of a shared disk may differ.
+	clockSlack = time.Hour
+)
+
+// SeriesStatus is the state of a node's scheduled backups, or of the bases of its archive.
+type SeriesStatus struct {
+	Running bool      // one is being written
+	Newest  time.Time // when the newest one was begun; zero if none is known
+	Err     error     // of the last attempt, or nil
+}
+
+// dated is a backup in a series.
+type dated struct {
+	Info
+	began time.Time // from its name
+}
+
+// series is the backups of one kind in a directory. They are named KIND-TIME-INDEX-NODE.rdb. One goroutine works on a series;
+// others may call status.
+type series struct {
+	service       *Service
+	kind, dir     string
+	cluster, node string // node is escaped, for names of files
+
+	newest  dated // the zero value if none is known
+	retryAt time.Time
+	pause   time.Duration // after the last failure; 0 after a success
+	pruneAt time.Time     // of the archive
+
+	mu    sync.Mutex
+	state SeriesStatus
+}
+
+func (r *series) init(s *Service, kind, dir string, n Node) {
+	r.service, r.kind, r.dir, r.cluster, r.node = s, kind, dir, n.ClusterID(), url.PathEscape(n.ID())
+}
+
+func (r *series) status() SeriesStatus {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state
+}
+
+func (r *series) change(f func(*SeriesStatus)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f(&r.state)
+}
+
+// attempt calls work and reports its outcome, unless the last failure is too recent.
+func (r *series) attempt(now time.Time, work func() error) {
+	if now.Before(r.retryAt) {
+		return
+	}
+	err := work()
+	r.change(func(s *SeriesStatus) { *s = SeriesStatus{Newest: r.newest.began, Err: err} })
+	if err == nil || r.service.ctx.Err() != nil {
+		r.pause = 0
+		return
+	}
+	r.pause = min(max(firstRetry, 2*r.pause), lastRetry)
+	r.retryAt = now.Add(r.pause)
+	r.service.options.Log.Error("a "+r.kind+" cannot be written, or old files cannot be deleted; this node tries again",
+		"dir", r.dir, "pause", r.pause, "error", err)
+}
+
+// list returns the backups of the series, the oldest first, and updates newest. With own, it returns only those of this node. A file
+// counts only if both its name and its content fit.
+func (r *series) list(own bool) ([]dated, error) {
+	names, err := os.ReadDir(r.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	var all []dated
+	for _, name := range names {
+		rest, isRDB := strings.CutSuffix(name.Name(), ".rdb")
+		words := strings.SplitN(rest, "-", 4)
+		if !isRDB || len(words) < 4 || words[0] != r.kind || own && words[3] != r.node || !name.Type().IsRegular() {
+			continue
+		}
+		began, badTime := time.Parse(nameTime, words[1])
+		if info, err := ReadInfo(filepath.Join(r.dir, name.Name())); err == nil && badTime == nil && info.Cluster == r.cluster {
+			all = append(all, dated{info, began})
+		}
+	}
+	slices.SortFunc(all, func(a, b dated) int { return cmp.Or(cmp.Compare(a.Index, b.Index), a.began.Compare(b.began)) })
+	r.newest = dated{}
+	if len(all) > 0 {
+		r.newest = all[len(all)-1]
+	}
+	return all, nil
+}
+
+// write adds a backup to the series.
+func (r *series) write(now time.Time) error {
+	r.change(func(s *SeriesStatus) { s.Running = true })
+	if err := os.MkdirAll(r.dir, 0o700); err != nil {
+		return err
+	}
+	if err := fileutil.SyncDir(filepath.Dir(r.dir)); err != nil {
+		return err
+	}
+	// The temporary name is always the same, so that crashes leave one such file at most.
+	temporary, err := os.OpenFile(filepath.Join(r.dir, r.kind+"-"+r.node+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	source, size, err := r.service.Open(r.service.ctx)
+	if err != nil {
+		return errors.Join(err, temporary.Close(), os.Remove(temporary.Name()))
+	}
+	defer func() { _ = source.Close() }() // it was only read
+	info, err := writeVia(temporary, source, func(info Info) string {
+		return filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d-%s.rdb", r.kind, now.UTC().Format(nameTime), info.Index, r.node))
+	})
+	if err != nil {
+		return err
+	}
+	r.newest = dated{info, now.Truncate(time.Second)}
+	r.service.options.Log.Info("a "+r.kind+" was written", "file", info.Path, "bytes", size, "took", time.Since(now).Round(time.Millisecond))
+	return nil
+}
+
+// remove deletes backups. Another node may have deleted some of them already.
+func remove(backups []dated) error {
+	for _, b := range backups {
+		if err := os.Remove(b.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// backUpIfDue writes a backup if there is none since the last scheduled time, and then deletes old ones. So a node makes up for
+// a backup that it has missed. A backup from the future does not count: the clock was wrong.
+func (s *Service) backUpIfDue(now time.Time) {
+	r, due := &s.backups, s.options.LastDue(now)
+	isDone := func() bool { return !r.newest.began.Before(due) && r.newest.began.Before(now.Add(clockSlack)) }
+	if due.IsZero() || isDone() {
+		return
+	}
+	r.attempt(now, func() error {
+		if _, err := r.list(true); err != nil || isDone() {
+			return err
+		}
+		if err := r.write(now); err != nil {
+			return err
+		}
+		written := r.newest
+		all, err := r.list(true)
+		r.newest = written
+		others := slices.DeleteFunc(all, func(b dated) bool { return b.Path == written.Path })
+		if keep := s.options.KeepBackups(); err == nil && keep > 0 && len(others) >= keep {
+			err = remove(others[:len(others)-keep+1])
+		}
+		return err
+	})
+}
+
+// tendArchive writes a base if the archive needs one, and prunes the archive. It needs one if the entries since its last gap follow
+// no base, or if the newest base is old. A base of another node in the same directory counts.
+func (s *Service) tendArchive(now time.Time, entries archive.Status, applied archive.Log) {
+	r := &s.bases
+	_, last := applied.Range()
+	needsBase := func() bool {
+		unconnected := r.newest.Path == "" || r.newest.Index+1 < entries.First
+		return last > r.newest.Index && (unconnected || now.Sub(r.newest.began) >= baseInterval)
+	}
+	if entries.First == 0 || !needsBase() && now.Before(r.pruneAt) {
+		return
+	}
+	r.attempt(now, func() error {
+		bases, err := r.list(false)
+		if err == nil && needsBase() {
+			err = r.write(now)
+		}
+		if !now.Before(r.pruneAt) { // also after an error, which may be a full disk
+			r.pruneAt = now.Add(pruneInterval)
+			err = errors.Join(err, s.prune(now, bases))
+		}
+		return err
+	})
+}
+
+// prune deletes what is not needed to restore any time within Options.KeepArchive: all that precedes the newest undamaged base from
+// before that period. bases are in the order of list.
+func (s *Service) prune(now time.Time, bases []dated) error {
+	keep, log := s.options.KeepArchive(), s.options.Log
+	if keep == 0 {
+		return nil
+	}
+	for i, base := range slices.Backward(bases) {
+		if now.Sub(base.began) < keep || now.Sub(base.Time) < keep {
+			continue
+		}
+		files, err := archive.List(s.bases.dir)
+		if err != nil || i == 0 && !slices.ContainsFunc(files, func(f archive.File) bool { return max(f.First, f.Last) <= base.Index }) {
+			return err // nothing precedes it, so it need not be read
+		}
+		if err := verify(base.Path); err != nil {
+			log.Warn("a base of the archive is damaged, so the files before it stay", "file", base.Path, "error", err)
+			continue
+		}
+		if err := remove(bases[:i]); err != nil {
+			return err
+		}
+		removed, err := archive.Prune(s.bases.dir, s.bases.cluster, base.Index, base.began.Add(-clockSlack))
+		if i+removed > 0 {
+			log.Info("old files of the archive were deleted", "files", i+removed, "oldest_base", base.Path)
+		}
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,225 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+)
+
+const (
+	// archiveTimeout is how long a node that shuts down waits for its archive.
+	archiveTimeout = 5 * time.Second
+	// passwordVariable is the environment variable that may hold a client's password, as for redis-cli.
+	passwordVariable = "REDISCLI_AUTH"
+	// progressPause is the time between two lines about the progress of a subcommand.
+	progressPause = 2 * time.Second
+)
+
+// nodeBackups are the backups, the archive and the dump.rdb of a node.
+type nodeBackups struct {
+	*backup.Service
+	dump *backup.Dump
+}
+
+var _ server.Backups = nodeBackups{}
+
+func newNodeBackups(c *config.Config, log *slog.Logger) nodeBackups {
+	service := backup.NewService(backup.Options{
+		BackupDir:  c.Get("backup-dir"),
+		ArchiveDir: c.Get("archive-dir"),
+		LastDue: func(now time.Time) time.Time {
+			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // its value has been checked
+			return schedule.Last(now)
+		},
+		KeepBackups: func() int { return int(c.Int("backup-keep")) },
+		KeepArchive: func() time.Duration { return time.Duration(c.Int("archive-keep")) * 24 * time.Hour },
+		Log:         log,
+	})
+	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
+}
+
+// addTo lets the cluster tell about new snapshots, and keep entries for the archive.
+func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
+	o.OnSnapshot = b.dump.Update
+	if c.Get("archive-dir") != "" {
+		o.Archived = b.Archived
+	}
+}
+
+// Status implements server.Backups.
+func (b nodeBackups) Status() server.BackupStatus {
+	s := b.Service.Status()
+	return server.BackupStatus{
+		DumpFile:      b.dump.State(),
+		BackupRunning: s.Backups.Running,
+		LastBackup:    s.Backups.Newest,
+		BackupErr:     s.Backups.Err,
+		Archived:      s.Archive.Last,
+		ArchiveGaps:   s.Archive.Gaps,
+		LastBase:      s.Bases.Newest,
+		ArchiveErr:    errors.Join(s.Archive.Err, s.Bases.Err),
+	}
+}
+
+// close archives the last entries.
+func (b nodeBackups) close(log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
+	defer cancel()
+	if err := b.Close(ctx); err != nil {
+		log.Warn("the archive or a backup did not finish in time; the node goes on with them at its next start")
+	}
+}
+
+// takeBackup fetches a backup from a node, and writes it to a file.
+func takeBackup(args []string) error {
+	flags := subFlags("backup")
+	from := flags.String("from", "127.0.0.1:6379", "client `address` of any node")
+	user := flags.String("user", "default", "`name` of an ACL user who may run RAFT BACKUP")
+	password := flags.StringP("pass", "a", "", "`password` of the user; without it, "+passwordVariable+" is read")
+	timeout := flags.Duration("timeout", 10*time.Minute, "limit for each reply; before the first, the node takes a snapshot")
+	tlsFlags := newTLSFlags(flags)
+	if done, err := parseSub(flags, args, 1); done || err != nil {
+		return err
+	}
+	if flags.NArg() == 0 {
+		return errors.New("backup: no file given; for example: redraft backup --from 127.0.0.1:6379 backup.rdb")
+	}
+	if *password == "" {
+		*password = os.Getenv(passwordVariable)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	d := &download{timeout: *timeout}
+	err := backup.CheckTarget(flags.Arg(0))
+	if err == nil {
+		err = d.connect(ctx, *from, tlsFlags)
+	}
+	if err == nil {
+		defer d.client.close()
+		context.AfterFunc(ctx, d.client.close)
+		err = d.save(*user, *password, flags.Arg(0))
+	}
+	if err != nil && ctx.Err() != nil {
+		err = errors.New("interrupted")
+	}
+	if err != nil {
+		return fmt.Errorf("backup: %w", err)
+	}
+	return nil
+}
+
+// download reads a backup from a node.
+type download struct {
+	client  *client
+	timeout time.Duration // of each reply
+	piece   string        // received and not read yet
+}
+
+func (d *download) connect(ctx context.Context, addr string, tlsFlags *tlsFlags) error {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return fmt.Errorf("--from has to be host:port: %w", err)
+	}
+	secure, err := tlsFlags.config(host)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, 10*time.Second))
+	defer cancel()
+	d.client, err = dialClient(ctx, addr, secure)
+	return err
+}
+
+// do sends a command, and waits for its reply within the timeout.
+func (d *download) do(words ...string) (any, error) {
+	if err := d.client.conn.SetDeadline(time.Now().Add(d.timeout)); err != nil {
+		return nil, err
+	}
+	answer, err := d.client.do(words...)
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // which must not look like the end of the backup
+		err = errors.New("the node closed the connection")
+	}
+	return answer, err
+}
+
+// save writes a backup to path, and prints a summary.
+func (d *download) save(user, password, path string) error {
+	if password != "" || user != "default" {
+		if _, err := d.do("AUTH", user, password); err != nil {
+			return err
+		}
+	}
+	began := time.Now()
+	fmt.Fprintln(os.Stderr, "waiting for a snapshot of the node")
+	answer, err := d.do("RAFT", "BACKUP", "BEGIN")
+	if refusal := replyError(""); errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "NOAUTH") {
+		return fmt.Errorf("%w Give the password with --pass, or in %s", err, passwordVariable)
+	} else if err != nil {
+		return err
+	}
+	size, ok := answer.(int64)
+	if !ok || size <= 0 {
+		return errAnswer
+	}
+	info, err := backup.Write(path, newProgressReader(io.LimitReader(d, size), size, "received"))
+	if err != nil {
+		return err
+	}
+	fmt.Printf("%s: %d bytes in %v, checked. It has cluster %s up to entry %d of %s.\n", path, size,
+		time.Since(began).Round(time.Millisecond), info.Cluster, info.Index, info.Time.Format(backup.TimeLayout))
+	return nil
+}
+
+// Read implements io.Reader.
+func (d *download) Read(p []byte) (int, error) {
+	if d.piece == "" {
+		answer, err := d.do("RAFT", "BACKUP", "NEXT")
+		if err != nil {
+			return 0, err
+		}
+		if d.piece, _ = answer.(string); d.piece == "" {
+			return 0, errors.New("the node has sent less than it had announced")
+		}
+	}
+	n := copy(p, d.piece)
+	d.piece = d.piece[n:]
+	return n, nil
+}
+
+// progressReader prints to the standard error how much has been read, after each progressPause.
+type progressReader struct {
+	from           io.Reader
+	verb           string
+	read, size     int64 // bytes
+	began, printed time.Time
+}
+
+func newProgressReader(from io.Reader, size int64, verb string) *progressReader {
+	now := time.Now()
+	return &progressReader{from: from, verb: verb, size: size, began: now, printed: now}
+}
+
+// Read implements io.Reader.
+func (r *progressReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.read += int64(n)
+	if now := time.Now(); now.Sub(r.printed) >= progressPause && r.read > 0 {
+		r.printed = now
+		left := time.Duration(float64(now.Sub(r.began)) * float64(r.size-r.read) / float64(r.read))
+		fmt.Fprintf(os.Stderr, "%s %d of %d MB, about %v left\n", r.verb, r.read>>20, r.size>>20, left.Round(time.Second))
+	}
+	return n, err
+}

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
+)
+
+// stepsAfterRestore is the last output of redraft restore.
+const stepsAfterRestore = `Start this node with its usual flags, without --join this time.
+Then start the other nodes with empty directories and with --join.
+When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
+`
+
+// pointInTime is the command line of redraft restore.
+type pointInTime struct {
+	from     []string
+	cluster  string
+	target   backup.Target
+	nodeArgs []string // the file and the flags with which the new node runs
+}
+
+// restoreCluster creates a new cluster with the state that another one had at a time or an index.
+func restoreCluster(args []string) error {
+	p := new(pointInTime)
+	if done, err := p.parse(args); done || err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := p.run(ctx); err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	return nil
+}
+
+// parse reads the flags of the subcommand, and keeps the others for the node. It reports whether it has printed help.
+func (p *pointInTime) parse(args []string) (done bool, err error) {
+	flags := subFlags("restore")
+	flags.StringArrayVar(&p.from, "from", nil,
+		"`path` of a backup, or of a directory with backups or archives; may be repeated; without it, backup-dir and archive-dir")
+	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if there are files of several")
+	at := flags.String("to-time", "", "restore all entries with a timestamp up to this `time`, such as 2026-12-17T10:00:00Z")
+	flags.Uint64Var(&p.target.Index, "to-index", 0, "restore all entries up to this `index`")
+	latest := flags.Bool("to-latest", false, "restore all that the backups and archives have")
+	var own []string
+	own, p.nodeArgs = splitArgs(flags, args)
+	if done, err := parseSub(flags, own, 0); done || err != nil {
+		if done {
+			fmt.Println("It also takes the file and the flags with which the new node runs; docs/backups.md describes the steps")
+		}
+		return done, err
+	}
+	if given := []bool{*at != "", p.target.Index != 0, *latest}; len(slices.DeleteFunc(given, func(b bool) bool { return !b })) != 1 {
+		return false, errors.New("restore: give one of --to-time, --to-index (1 or more) and --to-latest")
+	}
+	if *at == "" {
+		return false, nil
+	}
+	if p.target.Time, err = time.Parse(time.RFC3339, *at); err != nil || p.target.Time.Unix() <= 0 {
+		return false, fmt.Errorf("restore: --to-time %q: want a time with its zone, such as 2026-12-17T10:00:00Z or 2026-12-17T11:00:00.250+01:00", *at)
+	}
+	return false, nil
+}
+
+// splitArgs separates the arguments that belong to flags from the others.
+func splitArgs(flags *pflag.FlagSet, args []string) (own, others []string) {
+	for i := 0; i < len(args); i++ {
+		name, _, hasValue := strings.Cut(args[i], "=")
+		name, isFlag := strings.CutPrefix(name, "--")
+		f := flags.Lookup(name)
+		switch {
+		case args[i] == "--help" || args[i] == "-h":
+			own = append(own, args[i])
+		case !isFlag || f == nil:
+			others = append(others, args[i])
+		case hasValue || f.NoOptDefVal != "" || i+1 == len(args):
+			own = append(own, args[i])
+		default:
+			own = append(own, args[i], args[i+1])
+			i++
+		}
+	}
+	return own, others
+}
+
+// nodeOptions reads the file and the flags of the new node.
+func (p *pointInTime) nodeOptions() (*options, error) {
+	o, err := parseArgs(p.nodeArgs, os.Getenv)
+	if err != nil {
+		return nil, err
+	}
+	if o.restore != "" || o.version || o.check {
+		return nil, errors.New("--restore, --version and --check-config are not for this subcommand; --from names a backup")
+	}
+	o.addresses, err = findAddresses(o)
+	return o, err
+}
+
+// run writes the old state to a snapshot in the data directory, and creates the cluster from that. Meanwhile the directory is
+// locked, and marked so that no node creates an empty cluster in it.
+func (p *pointInTime) run(ctx context.Context) error {
+	o, err := p.nodeOptions()
+	if err != nil {
+		return err
+	}
+	sources, err := p.findSources(o)
+	if err != nil {
+		return err
+	}
+	var reached backup.Result
+	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+	origin := cluster.Origin{Name: "the backups of cluster " + sources.Cluster}
+	id, err := foundCluster(ctx, o, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
+		path := filepath.Join(o.config.Get("dir"), "restore.tmp")
+		defer func() { _ = os.Remove(path) }() // it may not exist
+		if reached, err = p.replay(ctx, sources, path); err != nil {
+			return fmt.Errorf("no cluster was created: %v", err) // without %w, which would get advice about the data directory
+		}
+		runtime.GC() // the memory of the old state is free for the new one
+		return load(path)
+	})
+	if err != nil {
+		return err
+	}
+	base := "the beginning of the archive"
+	if reached.Base.Path != "" {
+		base = reached.Base.Path
+	}
+	fmt.Printf("Restored cluster %s up to entry %d of %s: %s, and %d entries.\nThis node is cluster %s now. %s", sources.Cluster,
+		reached.Index, reached.Time.Format(backup.TimeLayout), base, reached.Index-reached.Base.Index, id, stepsAfterRestore)
+	return nil
+}
+
+// findSources finds the backups and archives.
+func (p *pointInTime) findSources(o *options) (*backup.Sources, error) {
+	from := p.from
+	if len(from) == 0 {
+		from = slices.DeleteFunc([]string{o.config.Get("backup-dir"), o.config.Get("archive-dir")}, func(dir string) bool { return dir == "" })
+	}
+	if len(from) == 0 {
+		return nil, errors.New("name the directories with backups and archives with --from")
+	}
+	return backup.Find(from, p.cluster)
+}
+
+// replay brings a machine of its own to the target, and writes its snapshot to path.
+func (p *pointInTime) replay(ctx context.Context, sources *backup.Sources, path string) (backup.Result, error) {
+	o, err := p.nodeOptions() // of its own: a configuration keeps its server, and so the machine, in memory
+	if err != nil {
+		return backup.Result{}, err
+	}
+	_, f, err := offlineOptions(o)
+	if err != nil {
+		return backup.Result{}, err
+	}
+	defer closeServer(f.log, f.server)
+	printed := time.Now()
+	replay := backup.Replay{Sources: sources, Target: p.target, Machine: f.machine, Skip: o.skip,
+		Reading: func(base backup.Info, r io.Reader, size int64) io.Reader {
+			fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
+			return newProgressReader(r, size, "loaded")
+		},
+		Applied: func(index uint64) {
+			if now := time.Now(); now.Sub(printed) >= progressPause {
+				printed = now
+				fmt.Fprintf(os.Stderr, "applied entry %d of %s\n", index, time.UnixMilli(f.machine.Clock()).UTC().Format(backup.TimeLayout))
+			}
+		},
+		Warn: func(err error) { fmt.Fprintln(os.Stderr, "warning: a file is damaged or cannot be read:", err) },
+	}
+	reached, err := replay.Run(ctx)
+	if err != nil {
+		return reached, err
+	}
+	return reached, writeSnapshot(f.machine, path)
+}
+
+// writeSnapshot writes a snapshot of a machine to a file. It does not sync it.
+func writeSnapshot(m cluster.Machine, path string) error {
+	write, release, err := m.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer release()
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(file), file.Close())
+}
