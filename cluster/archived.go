@@ -124,7 +124,7 @@ func ApplyArchived(m Machine, e archive.Entry, skipped []string, until int64) (l
 	case slices.Contains(skipped, name):
 		m.Skip(e.Index, e.Term, name)
 	default:
-		m.Apply(e.Index, e.Term, head.Timestamp, head.Seed, items, nil)
+		m.Apply(e.Index, e.Term, head.Timestamp, head.Seed, items, make([]any, len(items)))
 	}
 	return false, nil
 }
