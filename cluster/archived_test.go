@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"reflect"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -63,9 +64,11 @@ func TestApplyArchived(t *testing.T) {
 // TestLogWaitsForArchive: entries that are not archived stay in the log, unless its limit forbids that.
 func TestLogWaitsForArchive(t *testing.T) {
 	var archived atomic.Uint64
-	n := newTestCluster(t, 1, func(o *Options) { o.Archived = archived.Load }).leader()
+	n := newTestCluster(t, 1, func(o *Options) { o.Archived, o.MaxLogBytes = archived.Load, 8<<20 }).leader()
+	n.machine.disableHistory()
 	n.KeepLog(1)
 	firstAfterSnapshot := func() uint64 {
+		n.put("a=" + strings.Repeat("x", 10_000)) // more than is kept without an archive
 		n.put("a=1")
 		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
 			t.Fatal(err)
@@ -82,12 +85,11 @@ func TestLogWaitsForArchive(t *testing.T) {
 	if first := firstAfterSnapshot(); first != archived.Load()+1 {
 		t.Errorf("the archive ends with entry %d, and the log begins with %d", archived.Load(), first)
 	}
-	n.LimitLog(8 << 20)
-	for range 12 {
-		n.put("large=" + string(make([]byte, 1<<20)))
+	for range 8 {
+		n.put("large=" + strings.Repeat("x", 1<<20))
 		n.put("large=")
 	}
-	eventually(t, "the log to be compacted without the archive", func() bool { return n.Status(0).First > archived.Load()+1 })
+	eventually(t, "the log to be compacted without the archive", func() bool { return firstAfterSnapshot() > archived.Load()+1 })
 }
 
 // TestAppliedLogAfterInstall: between the loading of the leader's snapshot and the emptying of the log, the log's entries are not

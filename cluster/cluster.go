@@ -14,6 +14,7 @@
 //	entry      the bytes of an entry
 //	storage    the log, term and vote, and snapshots on disk; and package datadir, the directory around them
 //	transport  the messages of Raft between nodes, and package link, their connections
+//	archive    the applied entries in files; archived.go has what it needs of a node
 //	diskspace  what happens before the disks are full
 //
 // # What a caller may rely on

@@ -35,7 +35,7 @@ func raftCommands() []*command.Spec {
 				Complexity: "O(1)", Flags: change, Handler: handler(raftTransfer)},
 			{Name: "snapshot", Summary: "Take a snapshot on this node and wait for it",
 				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change, Handler: handler(saveCommand)},
-			{Name: "backup", Usage: "BEGIN | NEXT", Summary: "Begin a backup and return its size, or return its next bytes",
+			{Name: "backup", Usage: "<BEGIN | NEXT>", Summary: "Begin a backup and return its size, or return its next bytes",
 				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change | command.NoMulti,
 				Level: fsm.LevelMigration, Handler: handler(raftBackup)},
 			{Name: "digest", Summary: "Record a digest of the data on all nodes, at the same index, and return that of this node",

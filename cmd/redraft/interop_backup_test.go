@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -51,6 +52,15 @@ func TestInteropBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	sameData(t, nodes[lead].addr, fromDump.start().loaded().addr)
+}
+
+// insist repeats a command until it succeeds: there may be an election.
+func (p *process) insist(words ...string) {
+	p.t.Helper()
+	eventually(p.t, words[0]+" to succeed", func() error {
+		_, err := p.ask(words...)
+		return err
+	})
 }
 
 // countedWrite is a write that was acknowledged. Its times are in ms since the epoch.
@@ -141,24 +151,20 @@ func TestInteropPointInTime(t *testing.T) {
 
 	// The second node begins its archive with a short log.
 	second.must("CONFIG", "SET", "repl-backlog-size", "1")
-	eventually(t, "the log to be compacted", func() error {
-		second.must("SAVE")
-		if index, err := second.status("first_log_index"); err != nil || index == "1" {
-			return fmt.Errorf("it begins with entry %s: %v", index, err)
-		}
-		return nil
-	})
+	for _, words := range [][]string{{"SET", "pad", strings.Repeat("x", 1<<20)}, {"DEL", "pad"}, {"GET", "pad"}, {"SAVE"}} {
+		second.insist(words...)
+	}
 	second.stop()
 	second.args = slices.Concat(second.args, archiveFlags("second"))
 	second.start().ready()
-	first.must("GET", "any") // now it has applied all that the second has lost
+	first.insist("GET", "any") // now it has applied all that the second has lost
 	first.awaitArchived()
 	first.kill()
 	late, lateNext := w.await(t)
 	w.await(t)
 	w.stop()
 	stopMixed()
-	second.must("GET", "any")
+	second.insist("GET", "any")
 	second.awaitArchived()
 	bases, _ := filepath.Glob(filepath.Join(archives, "second", "*", "base-*"))
 	for _, base := range bases { // so that both archives are needed
@@ -167,6 +173,7 @@ func TestInteropPointInTime(t *testing.T) {
 		}
 	}
 
+	mustRefuse(t, "no undamaged backup is old enough", newNode(t, "refused").restoreArgs("--to-index", "5", "--from", archives+"/second")...)
 	for _, pair := range [][2]countedWrite{{early, earlyNext}, {late, lateNext}} {
 		at := time.UnixMilli(pair[1].sent - 1).Format(time.RFC3339Nano)
 		p := newNode(t, "restored")
