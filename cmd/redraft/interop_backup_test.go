@@ -79,7 +79,8 @@ type countedWriter struct {
 	done   sync.WaitGroup
 }
 
-const countingScript = "redis.call('zadd', KEYS[1], ARGV[1], ARGV[1]) local t = redis.call('time') return t[1] * 1000 + math.floor(t[2] / 1000)"
+const countingScript = "redis.call('zadd', KEYS[1], ARGV[1], ARGV[1]) " +
+	"local t = redis.call('time') return t[1] * 1000 + math.floor(t[2] / 1000)"
 
 // startCountedWriter starts a countedWriter that sends to a node. It repeats a write until that is acknowledged.
 func startCountedWriter(t *testing.T, p *process) *countedWriter {

@@ -73,7 +73,7 @@ func (p *pointInTime) parse(args []string) (done bool, err error) {
 		return false, nil
 	}
 	if p.target.Time, err = time.Parse(time.RFC3339, *at); err != nil || p.target.Time.Unix() <= 0 {
-		return false, fmt.Errorf("restore: --to-time %q: want a time with its zone, such as 2026-12-17T10:00:00Z or 2026-12-17T11:00:00.250+01:00", *at)
+		return false, fmt.Errorf("restore: --to-time %q: want a time with its zone, such as 2026-12-17T10:00:00Z", *at)
 	}
 	return false, nil
 }
