@@ -10,6 +10,7 @@ import (
 	"go/token"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -61,7 +62,7 @@ func listPackages(t *testing.T) []*goPackage {
 
 // allowedImports returns, for each package, the packages of the module that it may import. "fsm/*" means all packages below fsm.
 func allowedImports() map[string][]string {
-	return map[string][]string{
+	all := map[string][]string{
 		"fsm/command":               {"fsm/command/usage"},
 		"fsm/command/usage":         nil,
 		"fsm/reply":                 nil,
@@ -94,20 +95,6 @@ func allowedImports() map[string][]string {
 		"fsm/lua/clib":              nil,
 		"fsm/scripts":               {"fsm/lua"},
 		"fsm":                       {"fsm/*", "snapshot"},
-		"cluster":                   {"cluster/*"},
-		"cluster/liblog":            nil,
-		"cluster/entry":             nil,
-		"cluster/lease":             nil,
-		"cluster/diskspace":         nil,
-		"cluster/datadir":           {"cluster/fileutil", "cluster/storage"},
-		"cluster/rollback":          nil,
-		"cluster/join":              {"cluster/datadir", "cluster/link", "cluster/proposal", "cluster/storage", "cluster/storage/snapshots"},
-		"cluster/committed":         {"cluster/entry", "cluster/storage", "cluster/storage/snapshots"},
-		"cluster/proposal":          {"cluster/entry"},
-		"cluster/archive":           {"cluster/fileutil", "cluster/periodic"},
-		"cluster/periodic":          nil,
-		"cluster/link":              {"cluster/periodic"},
-		"cluster/transport":         {"cluster/entry", "cluster/lease", "cluster/periodic"},
 		"server/identity/authority": nil,
 		"server/identity":           nil,
 		"server/socket":             nil,
@@ -137,7 +124,28 @@ func allowedImports() map[string][]string {
 		"cmd/faults/history":        nil,
 		"cmd/faults/network":        nil,
 		"cmd/faults/node":           nil,
+	}
+	maps.Copy(all, clusterImports())
+	return all
+}
 
+// clusterImports is allowedImports for cluster and the packages below it.
+func clusterImports() map[string][]string {
+	return map[string][]string{
+		"cluster":                     {"cluster/*"},
+		"cluster/liblog":              nil,
+		"cluster/entry":               nil,
+		"cluster/lease":               nil,
+		"cluster/diskspace":           nil,
+		"cluster/datadir":             {"cluster/fileutil", "cluster/storage"},
+		"cluster/rollback":            nil,
+		"cluster/join":                {"cluster/datadir", "cluster/link", "cluster/proposal", "cluster/storage", "cluster/storage/snapshots"},
+		"cluster/committed":           {"cluster/entry", "cluster/storage", "cluster/storage/snapshots"},
+		"cluster/proposal":            {"cluster/entry"},
+		"cluster/archive":             {"cluster/fileutil", "cluster/periodic"},
+		"cluster/periodic":            nil,
+		"cluster/link":                {"cluster/periodic"},
+		"cluster/transport":           {"cluster/entry", "cluster/lease", "cluster/periodic"},
 		"cluster/fileutil":            nil,
 		"cluster/storage/damage":      nil,
 		"cluster/storage/boltfile":    {"cluster/fileutil", "cluster/storage/damage"},
