@@ -89,13 +89,7 @@ func (t *thread) Done() <-chan struct{} {
 	inst := f.function.Proto.Code[f.pc-1]
 	switch inst >> 26 {
 	case opSetTable, opSetTableKS:
-		if table, ok := t.register(f, inst>>18&0xff).(*lua.LTable); ok {
-			key := t.operand(f, inst&0x1ff)
-			if isLong(key) || e.metatables > uncountedMetatables {
-				e.countLookup(t.L, table, key, "__newindex")
-			}
-			e.beforeAssignment(t.L, table, key, t.operand(f, inst>>9&0x1ff))
-		}
+		t.beforeSetTable(f, inst)
 	case opGetTable, opGetTableKS, opSelf:
 		if key := t.operand(f, inst>>9&0x1ff); isLong(key) || e.metatables > uncountedMetatables {
 			if table, ok := t.register(f, inst&0x1ff).(*lua.LTable); ok {
@@ -159,6 +153,17 @@ func (t *thread) registryGrown(size int) {
 	t.countedRegisters = size
 	t.engine.countMemory(t.L, more*valueSize)
 	t.engine.countStepsLevel2(t.L, size*valueSize/bytesPerStep) // all values are copied
+}
+
+// beforeSetTable counts the steps and the memory of an assignment to a field.
+func (t *thread) beforeSetTable(f *frameLayout, inst uint32) {
+	if table, ok := t.register(f, inst>>18&0xff).(*lua.LTable); ok {
+		e, key := t.engine, t.operand(f, inst&0x1ff)
+		if isLong(key) || e.metatables > uncountedMetatables {
+			e.countLookup(t.L, table, key, "__newindex")
+		}
+		e.beforeAssignment(t.L, table, key, t.operand(f, inst>>9&0x1ff))
+	}
 }
 
 // beforeLoop converts the initial value, the limit and the step of a numeric for loop if they are strings that contain numbers.
