@@ -12,7 +12,7 @@ import (
 
 // appliedPerSecond is how many bytes of a large write a slow node applies in a second. The session waits so much longer than
 // request-timeout for the reply.
-const appliedPerSecond = 4 << 20
+const appliedPerSecond = 2 << 20
 
 // takesParts reports whether a command may be longer than max-item-bytes, because it can go through the log in parts.
 func (s *Server) takesParts(e *commandInfo) bool {

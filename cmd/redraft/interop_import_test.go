@@ -64,6 +64,7 @@ func TestInteropImportByEvents(t *testing.T) {
 
 	redis.mustAll("MULTI", "SELECT 3", "FLUSHDB", "SWAPDB 4 5", "EXEC")
 	importing.awaitOutput("flushed or swapped", 1)
+	target.awaitInfo("db5", "keys=2,expires=0,avg_ttl=0")
 	redis.mustAll("CLIENT KILL TYPE pubsub", "DEL key:1")
 	importing.awaitOutput("was lost", 1)
 	for _, key := range []string{"first", "second"} { // after the second one, no pass by comparing is left
