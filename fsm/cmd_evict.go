@@ -27,6 +27,10 @@ func Evict(db int, keys [][]byte) []byte {
 }
 
 func evictCommand(ctx *commandContext) {
+	if ctx.state.heldBySource() {
+		ctx.out.Int(0)
+		return
+	}
 	n := 0
 	for _, key := range ctx.args[1:] {
 		ref, found := ctx.lookupWrite(key)
@@ -49,9 +53,12 @@ type Victim = eviction.Victim
 type Eviction = eviction.Chooser
 
 // Choose returns keys whose deletion frees at least need bytes, or as many as one call may return. It returns none if the policy
-// protects all keys. elapsed is that of Read; random choices depend on seed.
+// protects all keys, and in a migration. elapsed is that of Read; random choices depend on seed.
 func (m *Machine) Choose(ev *Eviction, elapsed int64, seed uint64, need int64) (victims []Victim) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
+	if m.state.source.Following() {
+		return nil
+	}
 	return ev.Choose(m.state.databases, m.state.parameters.eviction, m.state.clock+elapsed, seed, need)
 }

@@ -155,7 +155,7 @@ func pfcountCommand(ctx *commandContext) {
 		}
 	}
 	ctx.out.Int(int64(n))
-	if cached && ref.IsRaw() {
+	if cached && ref.IsRaw() || ctx.state.heldBySource() {
 		return
 	}
 	if !ctx.writing {

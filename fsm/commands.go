@@ -52,6 +52,7 @@ func Commands() []*command.Spec {
 		refusalCommands(),
 		userCommands(),
 		evictCommands(),
+		sourceCommands(),
 		transactionCommands(),
 		partCommands(),
 		blockingCommands(),

@@ -19,7 +19,7 @@ func (m *Machine) expire() {
 		}
 		m.timeOut(c)
 	}
-	if !m.state.parameters.activeExpire {
+	if !m.state.expiresActively() {
 		return
 	}
 	left := expirePerEntry

@@ -189,6 +189,13 @@ func (l *Loader) readAux(name string, value []byte) error {
 			return err
 		}
 		return db.ReadFieldDeadlines(l.last, value)
+	case name == auxSource:
+		err := st.readSource(string(value))
+		if err == nil && st.source.Stage == SourceLoading {
+			err = errors.New("the snapshot was taken while a migration was loading, and has only a part of the data")
+		}
+		st.source = Source{}
+		return err
 	case isParameter:
 		return l.readParameter(parameter, string(value))
 	case name == auxFormat, name == auxScript, name == auxLibrary, strings.HasPrefix(name, auxUser):

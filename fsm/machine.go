@@ -74,6 +74,7 @@ type Machine struct {
 	parameters atomic.Pointer[parameters]
 	users      atomic.Pointer[Access]
 	functions  atomic.Pointer[scripts.Libraries]
+	source     atomic.Pointer[Source]
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
 
@@ -211,7 +212,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	ctx.begin(m.state, Call{Spec: spec, DB: h.DB, Args: args, Out: out}, seed)
 	ctx.writing, ctx.machine, ctx.item = true, m, item
 	m.reportAdded()
-	ended = ctx.handleAndReplicate(spec.Handler.(handler), len(item))
+	ended = ctx.handleAndReplicate(m.state.handlerOf(spec), len(item))
 	ctx.updateStreamSizes()
 	m.changes.Add(ctx.changes)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
@@ -335,6 +336,7 @@ func (m *Machine) publish() {
 	}
 	m.measure()
 	m.functions.Store(m.state.functions)
+	m.publishSource()
 	if p := m.parameters.Load(); p == nil || p.version != m.state.parameters.version {
 		now := m.state.parameters
 		m.parameters.Store(&now)

@@ -66,7 +66,7 @@ const notSet = "\n"
 // snapshots with a parameter that it does not know, so every new parameter needs a feature level (Spec.Level).
 func Parameters() []*parameter.Spec {
 	const most, most32 = 1<<63 - 1, 1<<31 - 1
-	return []*parameter.Spec{
+	return append([]*parameter.Spec{
 		{Name: ParamDatabases, Kind: parameter.Int, Default: "16", Min: 1, Max: 1 << 16, Flags: parameter.Immutable,
 			Help: "number of databases, chosen when the cluster is created"},
 		{Name: ParamRequirePass, Kind: parameter.String, Flags: parameter.Sensitive,
@@ -136,7 +136,7 @@ func Parameters() []*parameter.Spec {
 			Help: "whether scripts may call commands that are denied to them otherwise"},
 		{Name: ParamActiveExpire, Kind: parameter.Int, Default: "1", Max: 1, Flags: parameter.Internal,
 			Help: "whether entries remove expired keys; with 0, only a command that meets one does"},
-	}
+	}, sourceParameters()...)
 }
 
 // ParseInt reads a 64-bit integer as commands take it: an optional minus sign and digits without a leading zero.

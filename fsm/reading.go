@@ -146,10 +146,10 @@ func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []
 func (m *Machine) readCall(ctx *commandContext, c *Call) bool {
 	hits, misses := ctx.hits, ctx.misses
 	if !m.timing.measures(c.Spec) {
-		ctx.handle(c.Spec.Handler.(handler), 0)
+		ctx.handle(m.state.handlerOf(c.Spec), 0)
 	} else {
 		from := m.timing.now()
-		ctx.handle(c.Spec.Handler.(handler), 0)
+		ctx.handle(m.state.handlerOf(c.Spec), 0)
 		c.Took = m.timing.now() - from
 	}
 	if ctx.again {

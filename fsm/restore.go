@@ -182,6 +182,8 @@ func (st *state) readAux(name, text string) (err error) {
 		st.replication, err = replication.Decode(text)
 	case auxWaiting:
 		return st.readWaiting(text)
+	case auxSource:
+		return st.readSource(text)
 	case auxRecent:
 		return st.recent.Read([]byte(text))
 	case auxUpload:

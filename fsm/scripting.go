@@ -99,6 +99,9 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 	if text == "" && writes && h.readOnly {
 		text = errReadOnlyScript
 	}
+	if text == "" {
+		text = h.ctx.state.refuses(spec)
+	}
 	if text == "" && h.shortage != noShortage && !h.wrote && spec.Is(command.DenyOOM) {
 		text = h.shortage.text()
 	}

@@ -26,6 +26,7 @@ type state struct {
 	users       *acl.Users // always includes the default user
 	nodes       []NodeAddr
 	digest      digest
+	source      Source        // the server that the cluster follows
 	recent      watch.Changes // the latest changes of keys, for transactions with watched keys
 	blocked     *blocked.Commands
 	scripts     scripts.Cache
@@ -97,7 +98,7 @@ func (st *state) reseed(seed uint64) {
 func (st *state) nextDue() int64 {
 	var at int64
 	from := int64(0)
-	if !st.parameters.activeExpire {
+	if !st.expiresActively() {
 		from = st.clock
 	}
 	for _, db := range st.databases {

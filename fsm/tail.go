@@ -93,7 +93,7 @@ func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again
 	if large {
 		ctx.budget = m.state.readWork()
 	}
-	ctx.handle(t.Call.Spec.Handler.(handler), 0)
+	ctx.handle(m.state.handlerOf(t.Call.Spec), 0)
 	if again, ctx.again = ctx.again, false; !again {
 		ctx.then(&t.Call)
 	}

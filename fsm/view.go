@@ -89,6 +89,9 @@ func (st *state) aux() [][2]string {
 	for _, n := range st.nodes {
 		out = append(out, [2]string{auxNode + n.ID, n.Addr})
 	}
+	if st.source != (Source{}) {
+		out = append(out, [2]string{auxSource, st.source.encode()})
+	}
 	st.blocked.Each(func(c *blocked.Command) bool {
 		out = append(out, [2]string{auxWaiting, string(c.Append(nil))})
 		return true

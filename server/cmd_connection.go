@@ -29,6 +29,7 @@ func sessionCommands() []*command.Spec {
 		memoryCommands(),
 		saveCommands(),
 		serverCommands(),
+		replicaofCommands(),
 		syncCommands(),
 		moduleCommands(),
 		waitCommands(),

@@ -48,6 +48,7 @@ func infoSections() []infoSection {
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
 		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(*view) string { return "0" }}}},
 		{title: "Keyspace", lines: keyspaceLines},
+		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields()},
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -16,39 +15,14 @@ import (
 )
 
 func serverCommands() []*command.Spec {
-	const (
-		dangerous = command.CatAdmin | command.CatDangerous
-		own       = "The cluster follows no other server, so NO ONE changes nothing. A host and port are refused."
-	)
-	replicaof := func(name, since string) *command.Spec {
-		return &command.Spec{Name: name, Usage: "args=<host port | NO ONE>", Summary: "Make the server a replica of another one, or a master",
-			Since: since, Group: "server", Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale | command.NoAsyncLoading,
-			Level: fsm.LevelFailover, Handler: handler(replicaofCommand), Differs: own}
-	}
-	slaveof := replicaof("slaveof", "1.0.0")
-	slaveof.Deprecated, slaveof.ReplacedBy = "5.0.0", "`REPLICAOF`"
+	const dangerous = command.CatAdmin | command.CatDangerous
 	return []*command.Spec{
 		{Name: "time", Summary: "Return the current server time", Since: "2.6.0", Group: "server", Complexity: "O(1)",
 			Flags: command.Loading | command.Stale | command.Fast, Tips: []string{"nondeterministic_output"}, Handler: handler(timeCommand), InScript: fsm.TimeInScript},
 		{Name: "role", Summary: "Return whether this node is the leader or a follower, and its replication state", Since: "2.8.12",
 			Group: "server", Complexity: "O(1)", Flags: command.NoScript | command.Loading | command.Stale | command.Fast,
 			Categories: dangerous, Handler: handler(roleCommand)},
-		replicaof("replicaof", "5.0.0"),
-		slaveof,
 	}
-}
-
-// replicaofCommand answers like a Redis master: it follows nobody already.
-func replicaofCommand(_ *session, args [][]byte, out reply.Sink) {
-	if strings.EqualFold(string(args[1]), "no") && strings.EqualFold(string(args[2]), "one") {
-		out.Status("OK")
-		return
-	}
-	if port, err := strconv.Atoi(string(args[2])); err != nil || port < 0 || port > 65535 {
-		out.Error(errMasterPort)
-		return
-	}
-	out.Error(errReplicaof)
 }
 
 func timeCommand(_ *session, _ [][]byte, out reply.Sink) {

@@ -49,13 +49,15 @@ func psyncCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errNotInteger)
 		return
 	}
-	if len(args) > 3 && command.IsWord(args[3], "FAILOVER") {
-		out.Error(errFailoverToMaster)
-		return
-	}
 	q := s.handshake
-	q.PSYNC, q.From = true, replicas.Position{ID: string(args[1][:min(len(args[1]), 64)]), Offset: max(next, 0) - 1}
-	s.synchronize(q, out)
+	q.PSYNC = true
+	from := replicas.Position{ID: string(args[1][:min(len(args[1]), 64)]), Offset: max(next, 0) - 1}
+	if len(args) == 3 || !command.IsWord(args[3], "FAILOVER") {
+		q.From = from
+		s.synchronize(q, out)
+	} else if s.cutOver(from, q, out) { // from is in the stream of the client, so it gets a snapshot
+		s.attachReplica(q)
+	}
 }
 
 // synchronize makes the client a replica, or replies with an error. As in Redis, replicas and monitors get no reply.
@@ -67,6 +69,11 @@ func (s *session) synchronize(q replicas.Request, out reply.Sink) {
 		out.Error(syncRefusal(text))
 		return
 	}
+	s.attachReplica(q)
+}
+
+// attachReplica makes the client a replica, after prepareSync.
+func (s *session) attachReplica(q replicas.Request) {
 	host, _, _ := net.SplitHostPort(s.conn.remote)
 	q.Host, q.Port = cmp.Or(q.Host, host), cmp.Or(q.Port, "0")
 	s.becomeReplica(q)
@@ -86,6 +93,8 @@ func (s *session) prepareSync(q replicas.Request) string {
 	switch {
 	case !s.srv.machine.HasLevel(fsm.LevelMigration):
 		return errSyncLevel
+	case s.srv.machine.Source().Incomplete():
+		return errLoading
 	case q.OnlySnapshot || s.srv.feed.CanContinue(q):
 		return ""
 	}

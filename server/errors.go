@@ -27,7 +27,9 @@ const (
 	errDebug            = "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server."
 	errModule           = "ERR MODULE command not allowed. If the enable-module-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server."
 	errMasterPort       = "ERR Invalid master port"
-	errReplicaof        = "ERR a node replicates only its own cluster; start it with --join to make it a member of another one"
+	errMasterHost       = "ERR Invalid master host"
+	errReplicaofLevel   = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
+	errReplicaofJoin    = "ERR that is a node of another cluster, and only a single node that holds nothing can join it"
 	errSyncLevel        = "ERR replicas need feature level 4: upgrade all nodes of the cluster first"
 	errNoSync           = "NOMASTERLINK Can't SYNC now: " // followed by the reason
 	errFailoverToMaster = "ERR PSYNC FAILOVER can't be sent to a master."

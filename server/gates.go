@@ -26,6 +26,7 @@ func gates() []gate {
 		removedGate,
 		startGate,
 		monitorGate,
+		sourceGate,
 		memoryGate,
 		diskGate,
 		replicasGate,

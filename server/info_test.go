@@ -26,8 +26,8 @@ func TestInfoSections(t *testing.T) {
 	titles := func(line string) string {
 		return strings.Join(regexp.MustCompile(`(?m)^# (\w+)`).FindAllString(c.do(line), -1), " ")
 	}
-	const usual = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Errorstats # Cluster # Keyspace # Raft"
-	const all = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Commandstats # Errorstats # Latencystats # Cluster # Keyspace # Raft"
+	const usual = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Errorstats # Cluster # Keyspace # Migration # Raft"
+	const all = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Commandstats # Errorstats # Latencystats # Cluster # Keyspace # Migration # Raft"
 	for line, want := range map[string]string{
 		"info":                             usual,
 		"info default":                     usual,

@@ -59,14 +59,3 @@ func TestMinReplicas(t *testing.T) {
 		t.Errorf("INFO replication has min_slaves_good_slaves although the limit is off:\n%s", info)
 	}
 }
-
-// TestReplicaof: every node must accept REPLICAOF NO ONE, because it follows no other server, and refuse to follow one.
-func TestReplicaof(t *testing.T) {
-	n := start(t)
-	for _, node := range []*node{n, n.follower()} {
-		c := node.dial()
-		c.expect("replicaof no one", "+OK")
-		c.expect("slaveof NO ONE", "+OK")
-		c.expect("replicaof 10.0.0.1 6379", "-"+errReplicaof)
-	}
-}

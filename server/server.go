@@ -33,6 +33,7 @@ import (
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/maxmemory"
+	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
 	"github.com/redraftdb/redraft/server/push"
@@ -64,6 +65,9 @@ type Options struct {
 	Shutdown func(save bool, now bool) error
 	// Backups are the backups of the node; nil means that RAFT BACKUP is refused.
 	Backups Backups
+	// Join is called for REPLICAOF with the address of a node of another cluster, if this node is the only member of its own. It makes the
+	// process start again to join, but returns at once. An error says why the node cannot. If Join is nil, the command is refused.
+	Join func(addr string) error
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port may use. They are not
 	// available for clients.
 	PeerFiles int
@@ -80,6 +84,7 @@ type Server struct {
 	gates    []gate
 	settings settings
 	eviction *maxmemory.Evictor
+	migrator *migrator.Migrator
 
 	memoryAtStart int64 // bytes of the heap in use when the server was created
 
@@ -207,6 +212,7 @@ func New(o Options) (*Server, error) {
 	s.updateLimits()
 	s.startFeed()
 	s.eviction, s.memoryAtStart = s.newEvictor(), heapBytes()
+	s.migrator = s.newMigrator()
 	if s.loop, err = eventloop.New(); err != nil {
 		return nil, err
 	}
@@ -217,6 +223,7 @@ func New(o Options) (*Server, error) {
 	s.machine.OnLeftOut(warnLeftOut(s.log))
 	go s.tick()
 	s.done.Go(func() { s.eviction.Run(s.ctx) })
+	s.done.Go(func() { s.migrator.Run(s.ctx) })
 	return s, nil
 }
 

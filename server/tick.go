@@ -58,6 +58,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.feed.Check(now)
 	s.tracking.Trim()
 	s.eviction.Check(now)
+	s.migrator.Check()
 	moreToFree := s.tidy(now)
 	hasRemoteWaiters := s.lookAfterWaiters()
 	s.noteRemoval(&state.ticksSinceRemoval)

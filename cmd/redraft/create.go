@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -39,6 +41,17 @@ func contents(m *fsm.Machine) string {
 	return strings.Join(parts, ", ")
 }
 
+// joinInstead returns the function for server.Options.Join. It ends the node with end, so that it starts again with --join.
+func joinInstead(m *fsm.Machine, end context.CancelCauseFunc) func(addr string) error {
+	return func(addr string) error {
+		if held := contents(m); held != "" {
+			return errors.New("this one holds " + held)
+		}
+		end(&shutdownRequest{why: "a client sent REPLICAOF", now: true, join: addr})
+		return nil
+	}
+}
+
 // compareUsers warns if the users of the cluster differ from those in the configuration.
 func compareUsers(srv *server.Server, log *slog.Logger) {
 	if srv.UsersDiffer() {
@@ -52,7 +65,7 @@ func compareUsers(srv *server.Server, log *slog.Logger) {
 // file.
 func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) error {
 	for _, s := range m.Settings() {
-		if !c.Given(s.Name) || c.Get(s.Name) == s.Value {
+		if !c.Given(s.Name) || c.Get(s.Name) == s.Value || s.Name == fsm.ParamSourcePassword { // this node needs its own to join
 			continue
 		}
 		if s.Name == fsm.ParamRequirePass {

@@ -125,9 +125,13 @@ func run(o *options) (err error) {
 		Version:    version,
 		RunID:      randomHex(20),
 		ConfigFile: o.file,
-		Shutdown:   func(save, now bool) error { end(&shutdownRequest{"a client sent SHUTDOWN", save, now}); return nil },
-		Backups:    backups,
-		PeerFiles:  link.MaxHandshakes(),
+		Shutdown: func(save, now bool) error {
+			end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
+			return nil
+		},
+		Backups:   backups,
+		Join:      joinInstead(machine, end),
+		PeerFiles: link.MaxHandshakes(),
 	})
 	if err != nil {
 		return err

@@ -112,6 +112,7 @@ func allowedImports() map[string][]string {
 		"server/listen":             {"server/config"},
 		"server/maxmemory":          {"fsm"},
 		"server/replicas":           nil,
+		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot"},
 		"server/running":            {"server/stats"},
 		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "server/*"},
 		"cmd/redraft":               {"fsm", "fsm/*", "snapshot", "cluster", "cluster/link", "server", "server/*", "cmd/redraft/*"},

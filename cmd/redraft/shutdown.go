@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -18,8 +19,9 @@ import (
 // shutdownRequest is the cause of a context that ends because of a signal or SHUTDOWN.
 type shutdownRequest struct {
 	why  string
-	save bool // take a snapshot first
-	now  bool // do not wait until another node leads
+	save bool   // take a snapshot first
+	now  bool   // do not wait until another node leads
+	join string // start again, and join the cluster of the node with this client address; empty for an ordinary shutdown
 }
 
 func (r *shutdownRequest) Error() string { return r.why }
@@ -35,15 +37,29 @@ func watchSignals(end context.CancelCauseFunc) {
 	os.Exit(1)
 }
 
-// stopError returns the error that ended ctx, or nil after a shutdownRequest.
+// stopError returns the error that ended ctx, or nil after a shutdownRequest that asks for no restart.
 func stopError(ctx context.Context) error {
 	cause := context.Cause(ctx)
 	var wanted *shutdownRequest
-	if errors.As(cause, &wanted) {
-		return nil
+	switch {
+	case !errors.As(cause, &wanted):
+		return cause
+	case wanted.join != "":
+		return joinRestart(wanted.join)
 	}
-	return cause
+	return nil
 }
+
+// joinRestart is the error with which a node ends to start again with --join and this address.
+type joinRestart string
+
+func (j joinRestart) Error() string { return "after REPLICAOF this node needs --join " + string(j) }
+
+// StartAgain returns true; see restart.
+func (joinRestart) StartAgain() bool { return true }
+
+// AtOnce returns true; see restart.
+func (joinRestart) AtOnce() bool { return true }
 
 // restartAfter is how long a node must have run before it restarts itself after an error. An error that comes back sooner needs
 // an operator, unless the error says that it cannot come back (AtOnce).
@@ -63,7 +79,11 @@ func restart(err error, ran time.Duration, exec func(program string, args, envir
 	program, failed := os.Executable()
 	if failed == nil {
 		fmt.Fprintln(os.Stderr, "redraft: "+oneLine(err.Error())+"; this node restarts by itself")
-		failed = exec(program, os.Args, os.Environ())
+		args := slices.Clone(os.Args)
+		if join := joinRestart(""); errors.As(err, &join) {
+			args = append(args, "--join", string(join))
+		}
+		failed = exec(program, args, os.Environ())
 	}
 	return errors.Join(manual, failed)
 }

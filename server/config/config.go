@@ -129,11 +129,12 @@ func (c *Config) Given(name string) bool {
 	return c.given[name]
 }
 
-// InitialSettings returns the values of the replicated parameters for a new cluster.
+// InitialSettings returns the values of the replicated parameters for a new cluster. It leaves out credentials that this node does not have
+// and other nodes may have (masterauth).
 func (c *Config) InitialSettings() []fsm.Setting {
 	var seeds []fsm.Setting
 	for _, p := range c.table {
-		if p.Is(parameter.Replicated) {
+		if p.Is(parameter.Replicated) && !(p.Is(parameter.OwnFirst|parameter.Sensitive) && c.Get(p.Name) == "") {
 			seeds = append(seeds, fsm.Setting{Name: p.Name, Value: c.Get(p.Name)})
 		}
 	}

@@ -101,8 +101,6 @@ func generalParameters() []*parameter.Spec {
 			Help: "file for the process id; empty for none"},
 		{Name: "enable-debug-command", Kind: parameter.Enum, Default: "no", Values: []string{"no", "local", "yes"}, Flags: parameter.Immutable,
 			Help: "who may use DEBUG: nobody, clients on this machine, everybody"},
-		{Name: "masterauth", Flags: parameter.Sensitive, Usage: "password",
-			Help: "password with which a new node asks the members in join as a client, if it does not find their cluster port; empty for none"},
 	}
 }
 

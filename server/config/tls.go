@@ -34,7 +34,7 @@ func tlsParameters() []*parameter.Spec {
 		{Name: "tls-cluster", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
 			Help: "use TLS between nodes, with certificates on both sides; the same on all nodes"},
 		{Name: "tls-replication", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
-			Help: "join through the TLS port of a member, and announce this node's tls-port to other nodes; needs tls-cluster"},
+			Help: "use TLS to join through a member and after REPLICAOF, and announce this node's tls-port to other nodes; needs tls-cluster"},
 		{Name: "tls-protocols", Usage: "version…", Check: checkedBy(identity.ParseProtocols),
 			Help: "supported versions of TLS, without a gap: TLSv1, TLSv1.1, TLSv1.2, TLSv1.3; empty for the last two"},
 		{Name: "tls-ciphers", Usage: "suite:…", Check: checkedBy(identity.ParseCiphers),

@@ -1,0 +1,208 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// A steadyWriter sends 5,000 writes a second to a server, until one is refused. Every fifth one increments the key "count".
+type steadyWriter struct {
+	began  time.Time
+	writes atomic.Int64 // that the server has acknowledged
+	counts atomic.Int64 // the last value of "count" that it has acknowledged
+	last   atomic.Int64 // ns from began to the last acknowledgement
+	ended  chan error
+}
+
+func writeSteadily(t *testing.T, p *process) *steadyWriter {
+	c, err := p.connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.close)
+	_ = c.conn.SetDeadline(time.Time{})
+	w := &steadyWriter{began: time.Now(), ended: make(chan error, 1)}
+	go func() {
+		var err error
+		for err == nil {
+			time.Sleep(2 * time.Millisecond)
+			err = w.send(c, int64(time.Since(w.began)/(time.Second/5000)))
+		}
+		w.ended <- err
+	}()
+	return w
+}
+
+// send sends the writes up to number end in a pipeline.
+func (w *steadyWriter) send(c *client, end int64) error {
+	forms := []string{"INCR count", "SET string:%d %d EX 100000", "RPUSH list:%d %d", "HINCRBY hash:%d f %d", "XADD stream:%d * f %d"}
+	var pipeline strings.Builder
+	first := w.writes.Load()
+	for n := first; n < end; n++ {
+		line := forms[n%5]
+		if n%5 != 0 {
+			line = fmt.Sprintf(line, n%101, n)
+		}
+		pipeline.WriteString(line + "\r\n")
+	}
+	if _, err := io.WriteString(c.conn, pipeline.String()); err != nil {
+		return err
+	}
+	for n := first; n < end; n++ {
+		answer, err := c.read(0)
+		if err != nil {
+			return err
+		}
+		if n%5 == 0 {
+			w.counts.Store(answer.(int64))
+		}
+		w.last.Store(int64(time.Since(w.began)))
+		w.writes.Add(1)
+	}
+	return nil
+}
+
+// awaitMore waits until the old server has taken n more writes, and a node has got them.
+func (w *steadyWriter) awaitMore(t *testing.T, n int64, node *process) {
+	t.Helper()
+	want := w.counts.Load() + n/5
+	eventually(t, fmt.Sprintf("the count %d at %s", want, node.name), func() error {
+		answer, err := node.ask("GET", "count")
+		if got, _ := strconv.ParseInt(fmt.Sprint(answer), 10, 64); err == nil && (got < want || got < w.counts.Load()-200) {
+			err = fmt.Errorf("it has %d, and the old server %d", got, w.counts.Load())
+		}
+		return err
+	})
+}
+
+// firstWrite sends a write to a node again and again, and returns when it was accepted.
+func firstWrite(t *testing.T, c *client) time.Time {
+	t.Helper()
+	for end := time.Now().Add(testTimeout); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		_, err := c.do("SET", "first", "write")
+		if err == nil {
+			return time.Now()
+		}
+		if !strings.HasPrefix(err.Error(), "READONLY") {
+			t.Fatalf("a write during the cut-over: %v", err)
+		}
+	}
+	t.Fatal("the cluster does not accept writes after the FAILOVER")
+	return time.Time{}
+}
+
+// TestInteropMigration migrates from a redis-server under 5,000 writes a second. The cluster's leader is killed in the middle.
+func TestInteropMigration(t *testing.T) {
+	requireInterop(t)
+	old := startRedis(t, "--repl-backlog-size", "64mb")
+	old.must("DEBUG", "POPULATE", "1000", "old", "1000")
+	old.must("FUNCTION", "LOAD", mixedLibrary)
+	// The old server gets no snapshot before the test has compared its own data with the cluster's.
+	nodes := startCluster(t, 3, "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "1000")
+	w := writeSteadily(t, old)
+	first := leader(t, nodes)
+	other := nodes[(first+1)%3]
+	other.must("REPLICAOF", "127.0.0.1", old.port())
+	w.awaitMore(t, 10_000, other)
+
+	fullSyncs, err := old.infoField("sync_full")
+	if err != nil {
+		t.Fatal(err)
+	}
+	first = leader(t, nodes)
+	other = nodes[(first+1)%3]
+	nodes[first].kill()
+	w.awaitMore(t, 10_000, other)
+	nodes[first].start().ready()
+	w.awaitMore(t, 5000, nodes[first])
+	old.awaitInfo("sync_full", fullSyncs)
+
+	c, err := other.connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.close()
+	target := awaitLinkAt(t, old, nodes)
+	old.must("FAILOVER", "TO", "127.0.0.1", target.port())
+	accepted := firstWrite(t, c)
+	other.must("DEL", "first")
+	sameData(t, old.addr, target.addr)
+
+	target.must("CONFIG", "SET", "repl-diskless-sync-delay", "0")
+	if err := <-w.ended; !strings.HasPrefix(err.Error(), "READONLY") {
+		t.Errorf("the old server has answered a write with %v", err)
+	}
+	last := time.Duration(w.last.Load())
+	gap := accepted.Sub(w.began) - last
+	t.Logf("%d writes in %v, %.0f a second; %v from the old server's last write to the cluster's first",
+		w.writes.Load(), last.Round(time.Millisecond), float64(w.writes.Load())/last.Seconds(), gap.Round(100*time.Microsecond))
+	if got := other.must("GET", "count"); got != fmt.Sprint(w.counts.Load()) || gap >= time.Second {
+		t.Errorf("the count is %v after a pause of %v, want %d after less than a second", got, gap, w.counts.Load())
+	}
+
+	old.awaitInfo("master_link_status", "up")
+	other.must("SET", "the way", "back")
+	sameData(t, old.addr, target.addr)
+	agree(t, nodes)
+}
+
+// awaitLinkAt returns the node that is the replica of the old server, when there is only one.
+func awaitLinkAt(t *testing.T, old *process, nodes []*process) (node *process) {
+	t.Helper()
+	eventually(t, "one replica at the old server", func() error {
+		info, err := old.ask("INFO", "replication")
+		for _, node = range nodes {
+			if strings.Contains(fmt.Sprint(info), "connected_slaves:1\r\nslave0:ip=127.0.0.1,port="+node.port()+",state=online") {
+				return nil
+			}
+		}
+		return errors.Join(err, fmt.Errorf("it reports %v", info))
+	})
+	return node
+}
+
+// TestInteropMigrationOfAllCommands: the cluster must make the same of a stream as a Redis replica. The source writes its snapshot to
+// disk, and demands a user that may do nothing else.
+func TestInteropMigrationOfAllCommands(t *testing.T) {
+	requireInterop(t)
+	old := startRedis(t, "--repl-diskless-sync", "no")
+	old.must("ACL", "SETUSER", "mover", "on", ">secret", "+psync", "+replconf", "+ping")
+	old.must("SET", "large", strings.Repeat("x", 100_000))
+	witness := startRedis(t, "--replicaof", "127.0.0.1", old.port())
+	node := startCluster(t, 1, "--enable-debug-command", "yes")[0]
+	node.must("CONFIG", "SET", "masteruser", "mover", "masterauth", "wrong")
+	node.must("REPLICAOF", "127.0.0.1", old.port())
+	eventually(t, "INFO to show the refusal", func() error {
+		if text, err := node.infoField("migration_error"); !strings.Contains(text, "WRONGPASS") {
+			return errors.Join(err, errors.New("it shows "+text))
+		}
+		return nil
+	})
+	node.kill()
+	node.start().ready()
+	if _, err := node.ask("GET", "large"); err == nil || !strings.HasPrefix(err.Error(), "LOADING") {
+		t.Errorf("a read before the load: %v", err)
+	}
+	node.must("CONFIG", "SET", "masterauth", "secret")
+	node.awaitInfo("migration_stage", "streaming")
+	witness.awaitInfo("master_link_status", "up")
+
+	stop := mixedLoad(t, old.addr, old.addr, old.addr)
+	eventually(t, "5,000 commands", func() error {
+		text, err := old.infoField("total_commands_processed")
+		if n, _ := strconv.Atoi(text); err == nil && n < 5000 {
+			err = errors.New("there are " + text)
+		}
+		return err
+	})
+	stop()
+	old.must("SET", "last", "write")
+	node.awaitInfo("migration_error", "")
+	sameData(t, witness.addr, node.addr)
+}

@@ -1,0 +1,188 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/migrator"
+	"github.com/redraftdb/redraft/server/replicas"
+)
+
+// identifyTimeout is how long REPLICAOF tries to find out what kind of server has an address. After that it assumes a Redis server.
+const identifyTimeout = 2 * time.Second
+
+func replicaofCommands() []*command.Spec {
+	const own = "The whole cluster follows a Redis or Valkey server, and only if it holds no keys ([migration](migration.md)). " +
+		"With the address of a member nothing changes. With that of another redraft node it means `--join`."
+	replicaof := func(name, since string) *command.Spec {
+		return &command.Spec{Name: name, Usage: "args=<host port | NO ONE>", Summary: "Make the server a replica of another one, or a master",
+			Since: since, Group: "server", Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale | command.NoAsyncLoading,
+			Level: fsm.LevelFailover, Handler: handler(replicaofCommand), Differs: own}
+	}
+	slaveof := replicaof("slaveof", "1.0.0")
+	slaveof.Deprecated, slaveof.ReplacedBy = "5.0.0", "`REPLICAOF`"
+	return []*command.Spec{replicaof("replicaof", "5.0.0"), slaveof}
+}
+
+func replicaofCommand(s *session, args [][]byte, out reply.Sink) {
+	if command.IsWord(args[1], "NO") && command.IsWord(args[2], "ONE") {
+		s.leaveSource(out)
+		return
+	}
+	port, ok := fsm.ParseInt(args[2])
+	if !ok || port < 0 || port > 65535 {
+		out.Error(errMasterPort)
+		return
+	}
+	const longest = 255 // bytes of a host name
+	host := strings.ToLower(string(args[1]))
+	if host == "" || len(host) > longest || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }) {
+		out.Error(errMasterHost)
+		return
+	}
+	if text := s.awaitCluster(); text != "" {
+		out.Error(text)
+		return
+	}
+	s.replicate(net.JoinHostPort(host, strconv.FormatInt(port, 10)), out)
+}
+
+// leaveSource implements REPLICAOF NO ONE.
+func (s *session) leaveSource(out reply.Sink) {
+	if !s.srv.machine.HasLevel(fsm.LevelMigration) {
+		out.Status("OK")
+		return
+	}
+	addr := s.srv.machine.Source().Addr
+	if s.changeSource(fsm.LeaveSource(), out) && addr != "" {
+		s.srv.log.Info("the migration has ended: a client has sent REPLICAOF NO ONE", "source", addr, "client", s.conn.remote)
+	}
+}
+
+// replicate implements REPLICAOF with an address.
+func (s *session) replicate(addr string, out reply.Sink) {
+	var cluster string
+	var err error
+	s.untimed(func() string {
+		s.worker.Load().HandOff() // others get their turns meanwhile, and the address may be this node's
+		cluster, err = s.srv.clusterAt(addr)
+		return ""
+	})
+	switch {
+	case errors.Is(err, migrator.ErrStarting):
+		out.Error("TRYAGAIN " + err.Error())
+	case cluster != "" && cluster == s.srv.clusterID():
+		out.Status("OK")
+	case cluster != "":
+		s.joinOther(addr, out)
+	case !s.srv.machine.HasLevel(fsm.LevelMigration):
+		out.Error(errReplicaofLevel)
+	case s.changeSource(fsm.FollowSource(addr), out):
+		s.srv.log.Info("the cluster follows another server: a client has sent REPLICAOF", "source", addr, "client", s.conn.remote)
+		s.srv.migrator.Check()
+	}
+}
+
+// changeSource proposes an item that answers with a status or an error, and passes that on. It reports whether it was a status.
+func (s *session) changeSource(item []byte, out reply.Sink) bool {
+	answer, text := s.proposeItem(item)
+	if text == "" && answer[0] == '-' {
+		text = firstLine(answer)
+	}
+	if text != "" {
+		out.Error(text)
+		return false
+	}
+	status := firstLine(answer)
+	_ = s.untimed(s.awaitOwnWrites) // so that this node's gates know; the item was applied in any case
+	out.Status(status)
+	return true
+}
+
+// firstLine returns the text of a status or an error in RESP.
+func firstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1:]), "\r\n") }
+
+// joinOther makes this node a member of the cluster that the node at addr belongs to.
+func (s *session) joinOther(addr string, out reply.Sink) {
+	if s.srv.options.Join == nil || len(s.srv.cluster().Members(group)) > 1 || s.srv.machine.Source().Following() {
+		out.Error(errReplicaofJoin)
+		return
+	}
+	if err := s.srv.options.Join(addr); err != nil {
+		out.Error(errReplicaofJoin + "; " + err.Error())
+		return
+	}
+	out.Status("OK")
+}
+
+// clusterAt returns the id of the cluster that the server at addr belongs to. It is empty if that is not a redraft node, and
+// after an error. Members are recognised by their addresses, because they may be down or need a password.
+func (s *Server) clusterAt(addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, identifyTimeout)
+	defer cancel()
+	wanted := resolve(ctx, addr)
+	for _, n := range s.machine.Nodes() {
+		if slices.ContainsFunc(resolve(ctx, n.Addr), func(a string) bool { return slices.Contains(wanted, a) }) {
+			return s.clusterID(), nil
+		}
+	}
+	return migrator.Identify(ctx, addr, s.sourceSettings())
+}
+
+// resolve returns host:port, and the same with each address that the host has.
+func resolve(ctx context.Context, addr string) []string {
+	host, port := splitAddr(addr)
+	found, _ := net.DefaultResolver.LookupHost(ctx, host) // then the name must do
+	all := []string{addr}
+	for _, ip := range found {
+		all = append(all, net.JoinHostPort(ip, port))
+	}
+	return all
+}
+
+// cutOver implements PSYNC … FAILOVER. The source sends it after it has paused its writes, to become a replica of the cluster.
+// The cluster ends the migration if it has everything up to the position at. cutOver reports whether it has, and this node can serve q.
+//
+// The source takes any error as a refusal, and accepts writes again. So it gets one only if the cluster has refused. Otherwise both might
+// accept writes. After any other failure cutOver tries again, for as long as the source waits.
+func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Sink) bool {
+	if !s.srv.machine.HasLevel(fsm.LevelMigration) || s.isReplica() || s.monitoring {
+		out.Error(errFailoverToMaster)
+		return false
+	}
+	var answer []byte
+	if !s.insist(func() (text string) { answer, text = s.proposeItem(fsm.CutOver(at.ID, at.Offset)); return text }) {
+		return false
+	}
+	if answer[0] == '-' {
+		s.srv.log.Warn("migration: a FAILOVER was refused", "client", s.conn.remote, "reason", firstLine(answer))
+		out.Error(firstLine(answer))
+		return false
+	}
+	s.srv.log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
+	return s.insist(func() string { return s.untimed(func() string { return s.prepareSync(q) }) })
+}
+
+// insist calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and returns false.
+func (s *session) insist(try func() string) bool {
+	const pause = 100 * time.Millisecond
+	for try() != "" {
+		ctx := s.deadline.Begin(pause)
+		<-ctx.Done()
+		ended := errors.Is(ctx.Err(), context.Canceled)
+		s.deadline.End()
+		if ended || s.srv.stopping.Load() || s.conn.ReadAhead() {
+			s.hangUp()
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,201 @@
+package migrator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+const (
+	batchBytes   = 256 << 10              // of commands or keys in an item, or one of them more; reads wait while it is applied
+	watchEvery   = 100 * time.Millisecond // how often an attempt looks whether it is still wanted
+	signEvery    = time.Second            // how often the source hears from this node, at least
+	proposeAgain = 50 * time.Millisecond  // the pause after a proposal has failed
+)
+
+// errSuperseded ends an attempt because this node no longer leads, or the migration has ended or changed.
+var errSuperseded = errors.New("the migration has changed")
+
+// A lastingError would come back at the next attempt. It stops the migration.
+type lastingError struct{ error }
+
+func lasting(format string, args ...any) error { return lastingError{fmt.Errorf(format, args...)} }
+
+// An attempt follows the source over one connection. The goroutine of Migrator.Run owns it, and shares the fields below mu with watch.
+type attempt struct {
+	*Migrator
+	addr     string
+	settings Settings
+	link     *link
+	helpers  sync.WaitGroup // watch, and the reader of the stream
+
+	mu   sync.Mutex
+	at   fsm.SourcePosition // the machine's position after the last step
+	next uint64             // the generation that the step in flight leads to
+	sign func() error       // tells the source that this node is alive; nil during the handshake
+}
+
+func newAttempt(m *Migrator) *attempt { return &attempt{Migrator: m, settings: m.c.Settings()} }
+
+// run returns when the attempt has ended, always with an error.
+func (a *attempt) run(ctx context.Context) error {
+	if err := a.c.CatchUp(ctx); err != nil {
+		return err
+	}
+	from := a.c.Machine.Source()
+	if !from.Following() {
+		return errSuperseded
+	}
+	a.addr, a.at, a.next = from.Addr, from.SourcePosition, from.Generation
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer a.helpers.Wait()
+	defer cancel(nil)
+	a.helpers.Go(func() { cancel(a.watch(ctx)) })
+
+	err := a.follow(ctx, from)
+	var stop lastingError
+	if errors.As(err, &stop) {
+		_ = a.step(ctx, a.at.Stop(stop.Error()), a.at) // if that fails, the next attempt finds the same cause
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// follow connects, loads a snapshot if the source sends one, and applies the stream.
+func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
+	if a.link, err = dial(ctx, a.addr, a.settings); err != nil {
+		return err
+	}
+	offer, err := a.link.handshake(a.settings, from.ID, from.Offset)
+	if err != nil {
+		return err
+	}
+	if offer.id == a.c.Machine.Replication().ID {
+		return lasting("the server at %s is a replica of this cluster; send it REPLICAOF NO ONE first", a.addr)
+	}
+	a.setLink(true, "")
+	to := fsm.Source{ID: offer.id, DB: from.DB, Skipped: from.Skipped}
+	if offer.full {
+		a.setSign(a.link.sendNewline)
+		if to.DB, to.Skipped, err = a.load(ctx, offer.id == from.ID); err != nil {
+			return err
+		}
+	}
+	to.SourcePosition = fsm.SourcePosition{Generation: newGeneration(), Offset: offer.offset}
+	if err := a.step(ctx, a.at.Stream(to), to.SourcePosition); err != nil {
+		return err
+	}
+	a.c.Log.Info("migration: applying the stream of the source", "source", a.addr, "id", to.ID, "offset", to.Offset, "resumed", !offer.full)
+	a.setSign(a.acknowledge)
+	return a.stream(ctx, to.DB)
+}
+
+// newGeneration returns a number that no other attempt uses. It is larger than the index of any entry, which REPLICAOF uses.
+func newGeneration() uint64 { return rand.Uint64() | 1<<63 }
+
+func (a *attempt) setSign(sign func() error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.sign = sign
+}
+
+// acknowledge tells the source up to where its stream has been applied.
+func (a *attempt) acknowledge() error {
+	a.mu.Lock()
+	offset := a.at.Offset
+	a.mu.Unlock()
+	return a.link.send("REPLCONF", "ACK", fmt.Sprint(offset))
+}
+
+// watch keeps the source from closing the connection while the attempt is busy or idle. It returns when the attempt must end.
+func (a *attempt) watch(ctx context.Context) error {
+	ticker := time.NewTicker(watchEvery)
+	defer ticker.Stop()
+	for signed := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+		a.mu.Lock()
+		s, sign := a.c.Machine.Source(), a.sign
+		wanted := s.Generation == a.at.Generation || s.Generation == a.next
+		a.mu.Unlock()
+		if !wanted || !a.isDue() {
+			return errSuperseded
+		}
+		if sign != nil && time.Since(signed) >= signEvery {
+			signed = time.Now()
+			_ = sign() // the reader notices a broken connection, after it has got everything that has arrived
+		}
+	}
+}
+
+// apply applies items of the source, which end at an offset at which db is selected.
+func (a *attempt) apply(ctx context.Context, end int64, db int, items [][]byte) error {
+	return a.step(ctx, a.at.Apply(end, db, items), fsm.SourcePosition{Generation: a.at.Generation, Offset: end})
+}
+
+// step proposes an item, in parts if it is too large. It returns an error unless the machine is at the position to afterwards.
+func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) error {
+	a.mu.Lock()
+	a.next = to.Generation
+	a.mu.Unlock()
+	parts, last := fsm.Split(fmt.Sprintf("migration-%x", rand.Uint64()), item, a.c.MaxItem)
+	for part := range parts {
+		if err := a.propose(ctx, part); err != nil {
+			return err
+		}
+	}
+	err := a.propose(ctx, last) // a repeated one fails if the first has used up the parts, so the position decides
+	if s := a.c.Machine.Source(); s.SourcePosition != to || !s.Following() || s.Stopped != "" {
+		if err == nil {
+			err = errSuperseded
+		}
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.at = to
+	return nil
+}
+
+// propose proposes an item until it has been applied, or ctx ends. If the item answers with an error, propose returns that.
+func (a *attempt) propose(ctx context.Context, item []byte) error {
+	for failures := 0; ctx.Err() == nil; failures++ {
+		out := &refusal{Sink: reply.Discard}
+		err := a.c.Propose(ctx, item, out)
+		switch {
+		case err != nil:
+			if failures == int(time.Second/proposeAgain) {
+				a.c.Log.Warn("migration: the cluster does not take the writes of the source; trying again", "error", err)
+			}
+			pause(ctx, proposeAgain)
+		case out.text == "":
+			return nil
+		case strings.HasPrefix(out.text, "TRYAGAIN"):
+			return errors.New(out.text)
+		default:
+			return lasting("a large value or transaction was refused: %s", out.text)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// A refusal is a reply.Sink that keeps only an error.
+type refusal struct {
+	reply.Sink
+	text string
+}
+
+// Error keeps the text.
+func (r *refusal) Error(text string) { r.text = text }

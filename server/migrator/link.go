@@ -1,0 +1,222 @@
+package migrator
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	bufferBytes  = 64 << 10 // of what has arrived; also the longest line, and the longest reply in the handshake
+	idLength     = 40       // of a replication id, and of the mark at the end of a snapshot
+	offsetsBelow = 1 << 62  // an offset of the source must be smaller, so that adding to it does not overflow
+)
+
+// A link is a connection to a source. One goroutine may read, and any may send.
+type link struct {
+	conn    net.Conn
+	timeout time.Duration
+	in      *bufio.Reader
+	broken  error // the first error of reading from conn
+
+	sending sync.Mutex
+}
+
+// dial connects to a server. The connection is closed when ctx ends.
+func dial(ctx context.Context, addr string, s Settings) (*link, error) {
+	dialer := &net.Dialer{Timeout: s.Timeout}
+	connect := dialer.DialContext
+	if s.TLS != nil {
+		connect = (&tls.Dialer{NetDialer: dialer, Config: s.TLS}).DialContext
+	}
+	conn, err := connect(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	l := &link{conn: conn, timeout: s.Timeout}
+	l.in = bufio.NewReaderSize(l, bufferBytes)
+	return l, nil
+}
+
+// Read reads from the connection, for l.in. The end of the connection is never io.EOF, because nothing ends that way.
+func (l *link) Read(p []byte) (int, error) {
+	if l.broken != nil {
+		return 0, l.broken
+	}
+	_ = l.conn.SetReadDeadline(time.Now().Add(l.timeout)) // if the connection is closed, Read says so
+	n, err := l.conn.Read(p)
+	switch {
+	case errors.Is(err, io.EOF):
+		err = errors.New("the source has closed the connection")
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		err = fmt.Errorf("the source has sent nothing for %v (repl-timeout)", l.timeout)
+	}
+	l.broken = err
+	return n, err
+}
+
+func (l *link) write(b []byte) error {
+	l.sending.Lock()
+	defer l.sending.Unlock()
+	_ = l.conn.SetWriteDeadline(time.Now().Add(l.timeout)) // as in Read
+	_, err := l.conn.Write(b)
+	return err
+}
+
+// send sends a command.
+func (l *link) send(words ...string) error {
+	b := fmt.Appendf(nil, "*%d\r\n", len(words))
+	for _, w := range words {
+		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(w), w)
+	}
+	return l.write(b)
+}
+
+// sendNewline sends the sign of life of a replica that has no offset yet.
+func (l *link) sendNewline() error { return l.write([]byte("\n")) }
+
+// nextLine returns the next line that is not empty, without its end. A source sends empty lines while it prepares a snapshot.
+func (l *link) nextLine() (string, error) {
+	for {
+		b, err := l.in.ReadSlice('\n')
+		if err != nil {
+			return "", err
+		}
+		if line := strings.TrimRight(string(b), "\r\n"); line != "" {
+			return line, nil
+		}
+	}
+}
+
+// ask sends a command, and returns the first line of the reply, with its type. For a string it returns $ and the string.
+func (l *link) ask(words ...string) (string, error) {
+	if err := l.send(words...); err != nil {
+		return "", err
+	}
+	line, err := l.nextLine()
+	switch {
+	case err != nil:
+		return "", err
+	case line[0] == '+' || line[0] == '-':
+		return line, nil
+	}
+	n, err := strconv.ParseUint(line[1:], 10, 64)
+	if line[0] != '$' || err != nil || n > bufferBytes {
+		return "", fmt.Errorf("the answer to %s is not that of a Redis server: %.60q", words[0], line)
+	}
+	b := make([]byte, n+2)
+	_, err = io.ReadFull(l.in, b)
+	return "$" + string(b[:n]), err
+}
+
+// logIn authenticates the connection if there is a password, and returns the id of the server's cluster if it is a redraft node.
+func (l *link) logIn(s Settings) (clusterID string, err error) {
+	if s.Password != "" {
+		words := []string{"AUTH", s.Password}
+		if s.User != "" {
+			words = []string{"AUTH", s.User, s.Password}
+		}
+		answer, err := l.ask(words...)
+		if err != nil {
+			return "", err
+		}
+		needsNone := strings.Contains(answer, "without any password") || strings.Contains(answer, "no password is set")
+		if answer[0] == '-' && !needsNone {
+			return "", fmt.Errorf("the source refuses masteruser and masterauth: %.200s", strings.ReplaceAll(answer[1:], s.Password, "…"))
+		}
+	}
+	answer, err := l.ask("INFO", "raft") // other servers answer with nothing, or with an error if the user may not ask
+	switch {
+	case err != nil:
+		return "", err
+	case strings.HasPrefix(answer, "-NOAUTH"):
+		return "", errors.New("the source needs a password; set it with CONFIG SET masterauth")
+	case strings.HasPrefix(answer, "-DENIED"):
+		return "", fmt.Errorf("the source refuses the connection: %.200s", answer[1:])
+	}
+	_, rest, isNode := strings.Cut(answer, "\nraft_cluster_id:")
+	if clusterID, _, _ = strings.Cut(rest, "\r"); isNode && clusterID == "" {
+		return "", ErrStarting
+	}
+	return clusterID, nil
+}
+
+// ErrStarting is the error for a redraft node that belongs to no cluster yet.
+var ErrStarting = errors.New("that is a redraft node that is still starting")
+
+// Identify returns the id of the cluster to which the redraft node at host:port belongs. It is empty for any other server.
+func Identify(ctx context.Context, addr string, s Settings) (clusterID string, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	l, err := dial(ctx, addr, s)
+	if err != nil {
+		return "", err
+	}
+	return l.logIn(s)
+}
+
+// An offer is a source's answer to PSYNC.
+type offer struct {
+	full   bool   // a snapshot comes before the stream
+	id     string // of the stream
+	offset int64  // the bytes of the stream that come before what is sent
+}
+
+// handshake makes the connection that of a replica which has a stream up to an offset. id is empty if it has none.
+func (l *link) handshake(s Settings, id string, offset int64) (offer, error) {
+	cluster, err := l.logIn(s)
+	if err != nil {
+		return offer{}, err
+	}
+	if cluster != "" {
+		return offer{}, lasting("the source is a redraft node; send REPLICAOF NO ONE, and use --join to become a member of its cluster")
+	}
+	for _, option := range [][]string{
+		{"REPLCONF", "listening-port", s.Port},
+		{"REPLCONF", "ip-address", s.Host},
+		{"REPLCONF", "capa", "eof", "capa", "psync2"},
+		{"REPLCONF", "version", "9.0.0"}, // otherwise Valkey sends an older format, which has no deadlines of fields
+	} {
+		if _, err := l.ask(option...); err != nil { // an error reply means that the server is too old for the option
+			return offer{}, err
+		}
+	}
+	request := []string{"PSYNC", "?", "-1"}
+	if id != "" {
+		request = []string{"PSYNC", id, strconv.FormatInt(offset+1, 10)}
+	}
+	answer, err := l.ask(request...)
+	if err != nil {
+		return offer{}, err
+	}
+	return parseOffer(answer, id, offset)
+}
+
+// parseOffer parses the answer to a PSYNC for the stream id after an offset.
+func parseOffer(answer, id string, offset int64) (offer, error) {
+	switch w := strings.Fields(answer); {
+	case strings.HasPrefix(answer, "-ERR unknown command"):
+		return offer{}, lasting("the source has no PSYNC; use redraft import instead")
+	case answer[0] == '-':
+		return offer{}, fmt.Errorf("the source refuses PSYNC: %.200s", answer[1:])
+	case w[0] == "+CONTINUE" && id != "" && len(w) == 1:
+		return offer{id: id, offset: offset}, nil
+	case w[0] == "+CONTINUE" && id != "" && len(w[1]) == idLength: // the stream has a new id, after a failover at the source
+		return offer{id: w[1], offset: offset}, nil
+	case w[0] == "+FULLRESYNC" && len(w) >= 3 && len(w[1]) == idLength:
+		if n, err := strconv.ParseInt(w[2], 10, 64); err == nil && n >= 0 && n < offsetsBelow {
+			return offer{full: true, id: w[1], offset: n}, nil
+		}
+	}
+	return offer{}, fmt.Errorf("the answer to PSYNC is not that of a Redis server: %.100q", answer)
+}

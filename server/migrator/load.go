@@ -1,0 +1,199 @@
+package migrator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+const (
+	reportEvery  = 5 * time.Second // the progress of a load, in the log
+	scratchBytes = 4 << 20         // the scratch database is replaced when it has mapped more
+	skipsLogged  = 10              // so many keys that are left out are named in the log
+)
+
+// A loader proposes the contents of a snapshot. The cluster's data stay as they are until the first batch is ready.
+type loader struct {
+	*attempt
+	from     *transfer
+	rd       *snapshot.Reader
+	commands fsm.ForeignStream  // has the database that the snapshot has selected
+	streamDB int                // the one that the stream has selected, behind the snapshot
+	scratch  *keyspace.Database // has one key at a time
+	payload  []byte
+
+	pending  batch
+	begun    bool // the cluster's data were deleted
+	keys     int
+	reported time.Time
+}
+
+// load replaces the cluster's data by the snapshot that the source sends. sameHistory says that the source still has the stream from which
+// the present data are. load returns the database that the stream has selected, and the number of keys that were left out.
+func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped int64, err error) {
+	a.c.Log.Info("migration: the source sends a snapshot", "source", a.addr)
+	began := time.Now()
+	l := &loader{attempt: a, scratch: keyspace.New(rand.Uint64()), reported: began}
+	if l.from, err = a.link.beginTransfer(); err != nil {
+		return 0, 0, err
+	}
+	l.rd = snapshot.NewReader(l.from, snapshot.Limits{String: uint64(a.c.Machine.MaxUpload())})
+	if a.settings.SkipUnsupported {
+		l.rd.SkipUnsupported(l.reportSkipped)
+	}
+	if err := l.readAll(ctx); err != nil {
+		return 0, 0, err
+	}
+	if held := l.held(); !sameHistory && 2*l.keys < held { // it has lost its data, and the cluster may have the only copy
+		return 0, 0, lasting("the source has come back with %d keys and a new replication id, and the cluster keeps its %d keys; "+
+			"REPLICAOF NO ONE makes them writable", l.keys, held)
+	}
+	if err := l.flush(ctx); err != nil {
+		return 0, 0, err
+	}
+	skipped = l.rd.Skipped().Keys
+	a.c.Log.Info("migration: the snapshot is loaded", "keys", l.keys, "skipped", skipped, "bytes", l.from.read,
+		"took", time.Since(began).Round(time.Millisecond))
+	return l.streamDB, skipped, nil
+}
+
+// held returns the number of keys that the cluster has from a complete load. It is 0 if another load has begun since.
+func (l *loader) held() (keys int) {
+	if l.c.Machine.Source().Incomplete() {
+		return 0
+	}
+	for _, db := range l.c.Machine.Stats().Databases {
+		keys += db.Keys
+	}
+	return keys
+}
+
+func (l *loader) reportSkipped(what *snapshot.UnsupportedError) {
+	if s := l.rd.Skipped(); s.Keys+s.ModuleData <= skipsLogged {
+		l.c.Log.Warn("migration: left out because of migration-skip-unsupported", "what", what)
+	}
+}
+
+// readAll reads the snapshot to its end, and proposes all but the last batch.
+func (l *loader) readAll(ctx context.Context) error {
+	for {
+		e, err := l.rd.Next()
+		if err == nil {
+			err = l.readEntry(e)
+		}
+		switch {
+		case err != nil:
+			return l.explain(err)
+		case e.Op == snapshot.OpEOF:
+			_, err = io.Copy(io.Discard, l.from) // the mark
+			return err
+		case l.pending.bytes >= batchBytes:
+			if err := l.flush(ctx); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// explain returns the error for a snapshot that cannot be read. Unless the connection is the cause, the next one would be no better, and
+// each snapshot is a burden for the source.
+func (l *loader) explain(err error) error {
+	switch {
+	case l.link.broken != nil:
+		return fmt.Errorf("after %d bytes of the snapshot: %w", l.from.read, l.link.broken)
+	case errors.Is(err, snapshot.ErrUnsupported) && !l.settings.SkipUnsupported:
+		return lasting("the snapshot of the source: %w; CONFIG SET migration-skip-unsupported yes leaves that out", err)
+	}
+	return lasting("the snapshot of the source: %w", err)
+}
+
+func (l *loader) readEntry(e snapshot.Entry) error {
+	switch e.Op {
+	case snapshot.OpKey:
+		return l.readKey(e)
+	case snapshot.OpSelectDB:
+		l.commands.DB = e.DB
+	case snapshot.OpFunction2:
+		l.add(fsm.LoadedLibrary(e.Value))
+	case snapshot.OpCommand:
+		if err := l.checkDB(int64(l.commands.DB)); err != nil {
+			return err
+		}
+		items, err := l.c.Machine.Translate(&l.commands, e.Args)
+		l.add(items...)
+		return err
+	case snapshot.OpAux:
+		return l.readAux(string(e.Key), e.Value)
+	}
+	return nil
+}
+
+func (l *loader) readAux(name string, value []byte) error {
+	switch name {
+	case "lua": // a script that the stream may call by its digest
+		l.add(fsm.LoadedScript(value))
+	case "repl-stream-db":
+		if n, ok := fsm.ParseInt(value); ok && n >= 0 {
+			l.streamDB = int(n)
+			return l.checkDB(n)
+		}
+	}
+	return nil
+}
+
+func (l *loader) checkDB(n int64) error {
+	if have := l.c.Machine.Databases(); n >= int64(have) {
+		return fmt.Errorf("it uses database %d, and there are only %d; create the cluster with a larger value of databases", n, have)
+	}
+	return nil
+}
+
+// readKey reads a key into the scratch database, which checks it, and writes it again in the version that loses nothing.
+func (l *loader) readKey(e snapshot.Entry) error {
+	if err := l.checkDB(int64(l.commands.DB)); err != nil {
+		return err
+	}
+	if err := l.scratch.ReadKey(l.rd, e, l.c.Machine.ForeignReadOptions()); err != nil {
+		return err
+	}
+	ref, found := l.scratch.Find(e.Key)
+	if !found { // its value is empty, and Redis leaves it out too
+		return nil
+	}
+	l.payload = l.scratch.AppendPayload(l.payload[:0], ref, snapshot.VersionFieldDeadlines)
+	l.add(fsm.LoadedKey(l.commands.DB, e.Key, l.payload, e.ExpireMS, e.Idle, e.Freq))
+	l.keys++
+	l.scratch.Delete(ref)
+	l.scratch.FreeAll()
+	if len(l.payload) > scratchBytes || l.scratch.Memory().Arena.Stats().Mapped > scratchBytes {
+		l.scratch, l.payload = keyspace.New(rand.Uint64()), nil
+	}
+	return nil
+}
+
+func (l *loader) add(items ...[]byte) { l.pending.add(newBatch(items, 0, 0)) }
+
+// flush proposes the pending batch. Before the first one it deletes the cluster's data.
+func (l *loader) flush(ctx context.Context) error {
+	if !l.begun {
+		start := fsm.SourcePosition{Generation: newGeneration()}
+		if err := l.step(ctx, l.at.Load(start.Generation, l.from.total), start); err != nil {
+			return err
+		}
+		l.begun = true
+	}
+	items := l.pending.items
+	l.pending = batch{}
+	if time.Since(l.reported) >= reportEvery {
+		l.reported = time.Now()
+		l.c.Log.Info("migration: loading the snapshot", "keys", l.keys, "bytes", l.from.read, "of", l.from.total)
+	}
+	return l.apply(ctx, max(l.at.Offset+1, l.from.read), 0, items) // the reader reads ahead, and the offset must grow
+}

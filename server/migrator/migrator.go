@@ -1,0 +1,138 @@
+// Package migrator makes the cluster a replica of a Redis or Valkey server, its source. The state of the migration is in the machine
+// (fsm.Source). Whichever node leads connects to the source and goes on from there:
+//
+//  1. It makes the handshake of a replica, and sends PSYNC with the id and the offset that the machine has (link.go).
+//  2. If the source answers with a snapshot, it reads each key into a scratch database, and proposes the keys in batches. The data count
+//     as complete only after the snapshot's checksum (load.go).
+//  3. It proposes the commands of the stream in batches, each with the offset at its end. A transaction is never divided. It
+//     acknowledges an offset only after the batch has been applied, so a majority has it on disk (stream.go).
+//
+// Every item names the position that it expects, and does nothing in another one. So an item whose outcome is unknown is simply proposed
+// again, and a node that no longer leads does no harm.
+//
+// After a failure of the connection the leader tries again. A failure that would come back, such as an unknown command, stops the
+// migration until an operator acts.
+package migrator
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// retryAfter is the time between two attempts to connect, as in Redis.
+const retryAfter = time.Second
+
+// Settings are the parameters for a connection to a source.
+type Settings struct {
+	User, Password  string        // an empty password for none; an empty user for the default one
+	TLS             *tls.Config   // nil for plain TCP
+	Timeout         time.Duration // of connecting, and of each read and write
+	Host, Port      string        // where clients reach this node; the source shows them, and connects there at a FAILOVER
+	SkipUnsupported bool          // leave out keys that have no data type here, instead of stopping
+}
+
+// Config connects a Migrator to its server. Any goroutine may call the functions.
+type Config struct {
+	Machine  *fsm.Machine
+	Log      *slog.Logger
+	MaxItem  int             // bytes of an item, at least 1024
+	Settings func() Settings // is called for each connection
+	Leads    func() bool     // reports whether this node leads
+	// CatchUp returns when this node has applied all entries that earlier leaders have committed.
+	CatchUp func(ctx context.Context) error
+	// Propose proposes an item, and waits until this node has applied it and written its reply to out. After an error, the item may be
+	// applied or not.
+	Propose func(ctx context.Context, item []byte, out reply.Sink) error
+}
+
+// A Migrator does the leader's work in a migration. Its methods may be called from any goroutine.
+type Migrator struct {
+	c          Config
+	wake       chan struct{} // has a capacity of 1
+	retryAfter time.Duration // the constant of that name, except in tests
+
+	mu      sync.Mutex
+	up      bool
+	problem string
+}
+
+// New returns a Migrator. It does nothing before Run is called.
+func New(c Config) *Migrator {
+	return &Migrator{c: c, wake: make(chan struct{}, 1), retryAfter: retryAfter}
+}
+
+// Check makes Run connect to the source if that is this node's task now. It must be called periodically, and is cheap.
+func (m *Migrator) Check() {
+	if m.isDue() {
+		signal(m.wake)
+	}
+}
+
+func (m *Migrator) isDue() bool {
+	s := m.c.Machine.Source()
+	return s.Following() && s.Stopped == "" && m.c.Leads()
+}
+
+// Link reports whether this node gets a snapshot or the stream from the source. If not, problem is why its last attempt has failed, or is
+// empty.
+func (m *Migrator) Link() (up bool, problem string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.up, m.problem
+}
+
+// setLink sets what Link returns, and reports whether the problem is a new one.
+func (m *Migrator) setLink(up bool, problem string) (changed bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	changed = problem != m.problem
+	m.up, m.problem = up, problem
+	return changed
+}
+
+// Run follows the source whenever there is one and this node leads, until ctx ends.
+func (m *Migrator) Run(ctx context.Context) {
+	for await(ctx, m.wake) == nil {
+		for ctx.Err() == nil && m.isDue() {
+			m.tryOnce(ctx)
+		}
+		m.setLink(false, "")
+	}
+}
+
+// tryOnce follows the source over one connection, and reports why that has ended. If it has failed, tryOnce waits before it returns.
+func (m *Migrator) tryOnce(ctx context.Context) {
+	a := newAttempt(m)
+	err := a.run(ctx)
+	log := m.c.Log.With("source", a.addr)
+	switch s := m.c.Machine.Source(); {
+	case ctx.Err() != nil:
+	case s.Stopped != "":
+		log.Error("the migration has stopped; remove the cause and send REPLICAOF again, or end it with REPLICAOF NO ONE", "reason", s.Stopped)
+	case errors.Is(err, errSuperseded) || !m.isDue():
+		m.setLink(false, "")
+		log.Info("migration: this node has closed its link to the source")
+	default:
+		if m.setLink(false, err.Error()) {
+			log.Warn("migration: the link to the source is down; trying again", "error", err)
+		}
+		pause(ctx, m.retryAfter)
+	}
+}
+
+// pause waits for a time, or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+}

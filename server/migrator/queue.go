@@ -1,0 +1,84 @@
+package migrator
+
+import (
+	"context"
+	"sync"
+)
+
+// A queue collects the next batch of the stream. One goroutine puts, and another takes.
+type queue struct {
+	filled, emptied chan struct{} // signals with a capacity of 1
+
+	mu      sync.Mutex
+	pending batch // its end is 0 if there is none
+	err     error // why nothing more comes
+}
+
+func newQueue() *queue {
+	return &queue{filled: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}
+}
+
+// put adds to the next batch. Then it waits for as long as that is full.
+func (q *queue) put(ctx context.Context, b batch) error {
+	q.mu.Lock()
+	q.pending.add(b)
+	q.mu.Unlock()
+	signal(q.filled)
+	for q.isFull() {
+		if err := await(ctx, q.emptied); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (q *queue) isFull() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.pending.bytes >= batchBytes
+}
+
+// fail makes take return err, after everything that was put.
+func (q *queue) fail(err error) {
+	q.mu.Lock()
+	q.err = err
+	q.mu.Unlock()
+	signal(q.filled)
+}
+
+// take waits for the next batch.
+func (q *queue) take(ctx context.Context) (batch, error) {
+	for {
+		q.mu.Lock()
+		b, err := q.pending, q.err
+		q.pending = batch{}
+		q.mu.Unlock()
+		if b.end != 0 {
+			signal(q.emptied)
+			return b, nil
+		}
+		if err == nil {
+			err = await(ctx, q.filled)
+		}
+		if err != nil {
+			return batch{}, err
+		}
+	}
+}
+
+// signal wakes the goroutine that waits for c, or the next one that does.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func await(ctx context.Context, c <-chan struct{}) error {
+	select {
+	case <-c:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

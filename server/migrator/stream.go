@@ -1,0 +1,154 @@
+package migrator
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// A batch is a part of the stream that is applied as one item. It does not end inside of a transaction.
+type batch struct {
+	items [][]byte
+	bytes int   // of the items
+	end   int64 // the offset behind it
+	db    int   // the database that is selected there
+}
+
+func newBatch(items [][]byte, end int64, db int) batch {
+	b := batch{items: items, end: end, db: db}
+	for _, item := range items {
+		b.bytes += len(item)
+	}
+	return b
+}
+
+// add appends the batch that follows b.
+func (b *batch) add(next batch) {
+	b.items = append(b.items, next.items...)
+	b.bytes, b.end, b.db = b.bytes+next.bytes, next.end, next.db
+}
+
+// stream applies the stream until that fails. One goroutine reads while this one waits for the log, so a batch has what has arrived
+// during the proposal before it.
+func (a *attempt) stream(ctx context.Context, db int) error {
+	q, r := newQueue(), &commandReader{in: a.link.in, offset: a.at.Offset}
+	a.helpers.Go(func() { q.fail(a.readStream(ctx, r, db, q)) })
+	for {
+		_ = a.acknowledge() // as in watch
+		b, err := q.take(ctx)
+		if err == nil {
+			err = a.apply(ctx, b.end, b.db, b.items)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// readStream puts the commands of the stream into a queue, until that fails.
+func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *queue) error {
+	commands := fsm.ForeignStream{DB: db}
+	for {
+		if !commands.InMulti() {
+			r.limit = r.offset + min(a.c.Machine.MaxUpload(), offsetsBelow/2)
+		}
+		args, err := r.next()
+		if err != nil {
+			return err
+		}
+		items, err := a.c.Machine.Translate(&commands, args)
+		if err != nil {
+			return lasting("the stream of the source, before offset %d: %w", r.offset, err)
+		}
+		if commands.InMulti() {
+			continue
+		}
+		if err := q.put(ctx, newBatch(items, r.offset, commands.DB)); err != nil {
+			return err
+		}
+	}
+}
+
+// A commandReader reads the commands of a stream, and counts its bytes.
+type commandReader struct {
+	in     *bufio.Reader
+	offset int64 // behind what was read
+	limit  int64 // the offset at which the present command or transaction must end, at the latest
+	args   [][]byte
+	buf    []byte // has the arguments
+}
+
+var errTooLong = lastingError{errors.New("a command or a transaction of the source is longer than max-upload-bytes; raise that")}
+
+// next returns the arguments of the next command, which are valid until the next call. There are none for an empty line.
+func (r *commandReader) next() ([][]byte, error) {
+	if clear(r.args); cap(r.buf) > batchBytes || cap(r.args) > batchBytes {
+		r.args, r.buf = nil, nil
+	}
+	r.args, r.buf = r.args[:0], r.buf[:0]
+	line, err := r.line()
+	if err != nil || len(line) == 0 {
+		return nil, err
+	}
+	count, err := r.length(line, '*')
+	for ; err == nil && count > 0; count-- {
+		err = r.argument()
+	}
+	return r.args, err
+}
+
+// line reads a line, and returns it without its end.
+func (r *commandReader) line() ([]byte, error) {
+	line, err := r.in.ReadSlice('\n')
+	if r.offset += int64(len(line)); r.offset > r.limit {
+		return nil, errTooLong
+	}
+	return bytes.TrimRight(line, "\r\n"), err
+}
+
+// length returns the number in a line that must begin with kind.
+func (r *commandReader) length(line []byte, kind byte) (int64, error) {
+	if len(line) > 0 && line[0] == kind {
+		if n, ok := fsm.ParseInt(line[1:]); ok && n >= 0 {
+			return n, nil
+		}
+	}
+	return 0, fmt.Errorf("the stream of the source has %.40q instead of a length, before offset %d", line, r.offset)
+}
+
+// argument reads an argument. It allocates memory only as the bytes arrive.
+func (r *commandReader) argument() error {
+	line, err := r.line()
+	if err != nil {
+		return err
+	}
+	n, err := r.length(line, '$')
+	if err != nil {
+		return err
+	}
+	if n > r.limit-r.offset {
+		return errTooLong
+	}
+	begin := len(r.buf)
+	for left := int(n) + 2; left > 0; {
+		have, step := len(r.buf), min(left, max(bufferBytes, len(r.buf)))
+		r.buf = slices.Grow(r.buf, step)[:have+step]
+		if _, err := io.ReadFull(r.in, r.buf[have:]); err != nil {
+			return err
+		}
+		left -= step
+	}
+	r.offset += n + 2
+	arg, ok := bytes.CutSuffix(r.buf[begin:], []byte("\r\n"))
+	if !ok {
+		return fmt.Errorf("the stream of the source has an argument that is longer than announced, before offset %d", r.offset)
+	}
+	r.args = append(r.args, arg)
+	return nil
+}

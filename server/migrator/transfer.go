@@ -1,0 +1,67 @@
+package migrator
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+)
+
+// A transfer reads the snapshot that a source sends, and nothing of the stream behind it. A source that has written the snapshot to its
+// disk tells the length first. One that has not tells a random mark first, and sends it again at the end.
+type transfer struct {
+	in    *bufio.Reader
+	total int64  // bytes; 0 if there is a mark
+	mark  []byte // nil if the length is known
+	read  int64  // bytes so far
+	ended bool   // the mark was read
+}
+
+// beginTransfer reads what comes before a snapshot.
+func (l *link) beginTransfer() (*transfer, error) {
+	line, err := l.nextLine()
+	if err != nil {
+		return nil, err
+	}
+	if mark, ok := strings.CutPrefix(line, "$EOF:"); ok && len(mark) == idLength {
+		return &transfer{in: l.in, mark: []byte(mark)}, nil
+	}
+	total, err := strconv.ParseInt(line[1:], 10, 64)
+	if line[0] != '$' || err != nil || total <= 0 {
+		return nil, fmt.Errorf("the source has sent %.200q instead of a snapshot", line)
+	}
+	return &transfer{in: l.in, total: total}, nil
+}
+
+// Read implements io.Reader.
+func (t *transfer) Read(p []byte) (n int, err error) {
+	switch {
+	case t.ended || t.mark == nil && t.read == t.total:
+		return 0, io.EOF
+	case t.mark == nil:
+		n, err = t.in.Read(p[:min(int64(len(p)), t.total-t.read)])
+	default:
+		n, err = t.readBeforeMark(p)
+	}
+	t.read += int64(n)
+	return n, err
+}
+
+func (t *transfer) readBeforeMark(p []byte) (int, error) {
+	if _, err := t.in.Peek(len(t.mark)); err != nil {
+		return 0, err
+	}
+	b, _ := t.in.Peek(min(t.in.Buffered(), len(p)+len(t.mark))) // these bytes are there
+	n := bytes.Index(b, t.mark)
+	switch {
+	case n == 0:
+		t.ended = true
+		_, _ = t.in.Discard(len(t.mark))
+		return 0, io.EOF
+	case n < 0:
+		n = len(b) - len(t.mark) + 1 // the rest may be the beginning of the mark
+	}
+	return t.in.Read(p[:min(n, len(p))])
+}

@@ -1,0 +1,114 @@
+package server
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/migrator"
+)
+
+// This file connects the server to a live migration, in which the cluster follows a Redis server, its source (package migrator).
+
+// newMigrator returns what follows the source while this node leads.
+func (s *Server) newMigrator() *migrator.Migrator {
+	return migrator.New(migrator.Config{
+		Machine:  s.machine,
+		Log:      s.log,
+		MaxItem:  s.settings.maxItem,
+		Settings: s.sourceSettings,
+		Leads:    func() bool { return s.ready.Load() && s.leads() },
+		CatchUp: func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+			defer cancel()
+			return s.cluster().WaitLinearizable(ctx, group, false)
+		},
+		Propose: func(ctx context.Context, item []byte, out reply.Sink) error {
+			_, err := s.cluster().Propose(ctx, group, [][]byte{item}, []any{out})
+			return err
+		},
+	})
+}
+
+// sourceSettings returns the present parameters for a connection to a source.
+func (s *Server) sourceSettings() migrator.Settings {
+	current := func(name string) string {
+		if value, ok := s.machine.Setting(name); ok {
+			return value
+		}
+		return s.config.Get(name)
+	}
+	host, port := splitAddr(s.clientAddr(s.nodeID))
+	return migrator.Settings{User: current(fsm.ParamSourceUser), Password: current(fsm.ParamSourcePassword), TLS: s.JoinTLS(),
+		Timeout: time.Duration(s.config.Int("repl-timeout")) * time.Second, Host: host, Port: port,
+		SkipUnsupported: current(fsm.ParamSourceSkips) == "yes"}
+}
+
+// sourceGate refuses writes while the cluster follows a source, and reads while it has only a part of the data. The machine refuses them
+// too. The gate keeps writes out of the log, and makes a transaction fail as a whole.
+//
+// A follower may not have applied the end of the migration yet. It catches up first, so that every node takes writes after a cut-over.
+func sourceGate(s *session, e *commandInfo, _ [][]byte) string {
+	if source := s.srv.machine.Source(); !source.Following() || s.refusedBy(source, e) == "" {
+		return ""
+	}
+	if c := s.srv.cluster(); c != nil && !c.Leads(group) && s.srv.ready.Load() {
+		s.untimed(func() string {
+			defer s.deadline.End()
+			return readError(c.WaitLinearizable(s.deadline.Begin(stateTimeout), group, false))
+		})
+	}
+	return s.refusedBy(s.srv.machine.Source(), e)
+}
+
+// refusedBy returns the error for a command in a state of the migration, or an empty string.
+func (s *session) refusedBy(source *fsm.Source, e *commandInfo) string {
+	if source.Following() && e.spec.Is(command.RunQueue) {
+		for _, q := range s.multi.queue {
+			if text := source.Refuses(q.spec); text != "" {
+				return text
+			}
+		}
+	}
+	return source.Refuses(e.spec)
+}
+
+// migrationLines writes the section of INFO about the source.
+func migrationLines(v *view, line func(name, value string)) {
+	s := v.srv.machine.Source()
+	stage := s.Stage.String()
+	if s.Stopped != "" {
+		stage = "stopped"
+	}
+	if line("migration_stage", stage); !s.Following() {
+		return
+	}
+	offset, loaded := s.Offset, s.Total
+	if s.Incomplete() {
+		offset, loaded = 0, s.Offset
+	}
+	link := "down"
+	up, problem := v.srv.migrator.Link()
+	switch {
+	case s.Stopped != "":
+		problem = s.Stopped
+	case !v.replication.leads:
+		link, problem = "elsewhere", ""
+	case up:
+		link = "up"
+	}
+	line("migration_source", s.Addr)
+	line("migration_link", link)
+	line("migration_replid", replID(oneLine(s.ID)))
+	line("migration_offset", decimalOf(offset))
+	line("migration_loaded_bytes", decimalOf(loaded))
+	line("migration_total_bytes", decimalOf(s.Total))
+	line("migration_skipped_keys", decimalOf(s.Skipped))
+	line("migration_error", oneLine(problem))
+}
+
+// oneLine replaces line breaks and other runs of white space by one space.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -1,0 +1,98 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+)
+
+const sourceID = "0123456789012345678901234567890123456789"
+
+// deadAddress returns a host and a port, as two words, at which each connection is closed at once.
+func deadAddress(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			_ = conn.Close()
+		}
+	}()
+	return strings.Replace(l.Addr().String(), ":", " ", 1)
+}
+
+// finishLoad applies the steps of an empty snapshot, after which the source's stream is at offset 100.
+func (n *node) finishLoad() {
+	n.t.Helper()
+	items := [][]byte{n.srv.machine.Source().Load(1001, 0),
+		fsm.SourcePosition{Generation: 1001}.Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: sourceID})}
+	if _, err := n.cluster.Propose(context.Background(), group, items, nil); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func TestReplicaof(t *testing.T) {
+	const readOnly, loading = "-" + errReadOnly, "-" + errLoading
+	n, source := start(t), deadAddress(t)
+	f := n.follower().dial()
+	c, queued := n.dial(), n.dial()
+	c.expect("set k v", "+OK")
+	if got := f.do("replicaof " + source); !strings.Contains(got, "holds keys") {
+		t.Fatalf("REPLICAOF with a key: %s", got)
+	}
+	c.expect("replicaof a,b 1", "-"+errMasterHost)
+	c.expect("replicaof "+strings.Replace(n.addr, ":", " ", 1), "+OK") // itself
+	c.expect("del k", ":1")
+	queued.send("multi", "set k v")
+	queued.expectReplies("+OK", "+QUEUED")
+
+	f.expect("replicaof "+source, "+OK")
+	f.expect("slaveof "+source, "+OK Already connected to specified master")
+	queued.expect("exec", "-EXECABORT Transaction discarded because of: "+errReadOnly)
+	for _, c := range []*client{c, f} {
+		c.send("set k v", "get k", "psync ? -1", "ping")
+		c.expectReplies(readOnly, loading, loading, "+PONG")
+	}
+	eventually(t, "INFO to say why the link is down", func() bool { return c.info("migration")["migration_error"] != "" })
+	got := c.info("all")
+	if got["migration_stage"] != "waiting" || got["migration_link"] != "down" || got["loading"] != "1" || got["role"] != "master" {
+		t.Errorf("INFO: %v", got)
+	}
+	n.finishLoad()
+	got = f.info("migration")
+	if got["migration_stage"] != "streaming" || got["migration_link"] != "elsewhere" || got["migration_offset"] != "100" {
+		t.Errorf("INFO on a follower: %v", got)
+	}
+	f.send("dbsize", "incr n", "replicaof no one", "incr n", "slaveof NO ONE")
+	f.expectReplies(":0", readOnly, "+OK", ":1", "+OK")
+}
+
+// TestFailoverAtFollower: the source gets an error only if the cluster has refused, because it then accepts writes again.
+func TestFailoverAtFollower(t *testing.T) {
+	n := start(t)
+	f := n.follower()
+	c, source := n.dial(), f.dial()
+	f.dial().expect("config set repl-diskless-sync-delay 0", "+OK")
+	c.expect("replicaof "+deadAddress(t), "+OK")
+	n.finishLoad()
+	if got := source.do("psync " + sourceID + " 102 failover"); !strings.Contains(got, "would lose writes") {
+		t.Fatalf("PSYNC FAILOVER with a write that the cluster lacks: %s", got)
+	}
+	c.expect("set k v", "-"+errReadOnly)
+
+	n.cluster.set(func(c *fakeCluster) { c.propose, c.applyAnyway = &fakeError{unknown: true}, true })
+	source.send(fmt.Sprintf("psync %s 101 failover", sourceID))
+	eventually(t, "the cut-over", func() bool { return !n.srv.machine.Source().Following() })
+	n.cluster.set(func(c *fakeCluster) { c.propose = nil })
+	if got := source.syncLine(); !strings.HasPrefix(got, "+FULLRESYNC") {
+		t.Fatalf("PSYNC FAILOVER: %s", got)
+	}
+	source.readRDB()
+	c.expect("set k v", "+OK")
+}
