@@ -55,7 +55,7 @@ func TestInteropImportByEvents(t *testing.T) {
 	requireInterop(t)
 	redis, nodes := startRedis(t, "--notify-keyspace-events", "Kx"), startCluster(t, 3, "--enable-debug-command", "yes")
 	redis.mustAll("DEBUG POPULATE 3000", "SELECT 3", "SET flushed v", "SELECT 4", "SET swapped v",
-		"XADD stream 1-1 f v", "XGROUP CREATE stream g 0")
+		"XADD stream 1-1 f v", "XGROUP CREATE stream g 0", "XGROUP CREATECONSUMER stream g c")
 	setting, first := redis.eventsSetting(), leader(t, nodes)
 	target := nodes[(first+1)%3]
 	stop := mixedLoad(t, redis.addr)
