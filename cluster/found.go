@@ -46,6 +46,11 @@ var errLoadUnfinished = errors.New("repeat the command that has begun it; to sta
 func (n *Node) chooseFirstData() (*FirstData, error) {
 	id := n.dir.Identity()
 	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.Join != nil, Origin: id.Origin}
+	if !s.Member && !s.Joins && id.Loading == nil {
+		if there, err := fileutil.Exists(n.dir.Group(0)); there || err != nil {
+			return nil, err // the stores have lost their node.json, and createCluster refuses them
+		}
+	}
 	data, err := n.options.Found(s)
 	switch {
 	case err != nil || s.Member:
@@ -79,11 +84,6 @@ func (n *Node) abandonLoad() error {
 //
 // Before step 4, no client and no other node has seen the data. So a start after a crash begins with step 1 again.
 func (n *Node) found(ctx context.Context, data *FirstData) error {
-	if there, err := fileutil.Exists(n.dir.Group(0)); err != nil {
-		return err
-	} else if there && n.dir.Identity().Loading == nil {
-		return fmt.Errorf("directory %s %w", n.dir.Path(), errIdentityMissing)
-	}
 	if err := n.loadFirstData(ctx, data); err != nil {
 		return err
 	}

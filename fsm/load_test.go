@@ -57,11 +57,11 @@ func writeStringKey(out *snapshot.Writer, key string) {
 	out.String([]byte("v"))
 }
 
-// wantReplies checks that the reply to each command ends with a line of RESP.
+// wantReplies checks that the reply to each command ends with a line.
 func wantReplies(l *testLog, pairs ...string) {
 	l.t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
-		if got := l.ask(strings.Fields(pairs[i])...); !strings.HasSuffix(got, pairs[i+1]+"\r\n") {
+		if got := l.ask(strings.Fields(pairs[i])...); !strings.HasSuffix(got, pairs[i+1]+"\n") {
 			l.t.Errorf("%s: %s, want %s", pairs[i], got, pairs[i+1])
 		}
 	}
@@ -100,7 +100,7 @@ func TestLoadDatabases(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.db = 20
-	wantReplies(l, "GET k", "vw")
+	wantReplies(l, "GET k", `"vw"`)
 }
 
 // TestLoadUnsupported has files without a checksum. Each has one thing that cannot be loaded, and then the key k.
@@ -126,7 +126,7 @@ func TestLoadUnsupported(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.db = 2
-	wantReplies(l, "GET k", "vw")
+	wantReplies(l, "GET k", `"vw"`)
 }
 
 // TestLoadEqualsItsSnapshot: the first node goes on with what it has loaded, and the others with its snapshot.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/datafile"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
@@ -42,11 +43,12 @@ func (f *founder) choose(s cluster.Start) (*cluster.FirstData, error) {
 }
 
 // checkRestored is called if a member of a cluster is started with --restore. It returns an error unless this node has created
-// the cluster from those files. They may have been removed since.
+// the cluster from those files. They may have been removed since, or replaced by this node's newest snapshot.
 func (f *founder) checkRestored(origin *cluster.Origin) error {
 	path := f.options.restore
 	now, err := originOf(path)
-	if origin != nil && (err == nil && now.Digest == origin.Digest || errors.Is(err, fs.ErrNotExist) && path == origin.Name) {
+	gone := errors.Is(err, fs.ErrNotExist) || f.isOwnDump(path)
+	if origin != nil && (err == nil && now.Digest == origin.Digest || gone && path == origin.Name) {
 		f.log.Warn("--restore has no effect, because the cluster was created from these data already: leave it out. "+
 			"If the directory is ever lost, it would create another cluster with old data", "restore", path)
 		return nil
@@ -68,6 +70,9 @@ func (f *founder) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 		f.log.Info("the RDB file in the directory is not loaded, because this node has data of its cluster already", "file", path)
 	case s.Joins:
 		f.log.Warn("the RDB file in the directory is not loaded, because this node joins a cluster and gets its data", "file", path)
+	case f.isOwnDump(path):
+		return nil, fmt.Errorf("directory %s has lost the log of a member, and still has its last snapshot, %s: start with --join to get "+
+			"the data of the cluster. To create a new cluster, name that file with --restore, or remove it for an empty one", dir, name)
 	case aof != "":
 		return nil, fmt.Errorf("directory %s has both %s and %s, which may be newer: name the one to load with --restore",
 			dir, filepath.Base(path), filepath.Base(aof))
@@ -77,6 +82,12 @@ func (f *founder) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 		return f.firstData(path)
 	}
 	return nil, nil
+}
+
+// isOwnDump reports whether path is dbfilename in the data directory, and a node with this directory has written that file.
+func (f *founder) isOwnDump(path string) bool {
+	dir, name := f.options.config.Get("dir"), f.options.config.Get("dbfilename")
+	return path == filepath.Join(dir, name) && backup.NewDump(dir, name, f.log).IsOwn()
 }
 
 // findAOF returns the path of an AOF in dir that has one of Redis' default names, or "".

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -105,4 +106,44 @@ func TestDumpInDirectory(t *testing.T) {
 	second.putFile("dump.rdb", rdbWith("second"))
 	second.wantStart("newer", "is not loaded, because this node joins").kill()
 	second.refusedWith([]string{"--restore", dump}, "never replaces data")
+}
+
+// TestOwnDump: a node that has lost everything but its own dump.rdb does not become a new cluster unless it is told to.
+func TestOwnDump(t *testing.T) {
+	t.Parallel()
+	p := newNode(t, "node1", "--requirepass", "secret").start().ready()
+	run := func(words ...string) any {
+		c, err := p.connect()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.close()
+		if _, err := c.do(words...); err == nil || !strings.HasPrefix(err.Error(), "NOAUTH") {
+			t.Fatalf("%q without the password: error %v", words, err)
+		}
+		_, _ = c.do("AUTH", "secret")
+		answer, err := c.do(words...)
+		if err != nil {
+			t.Fatalf("%q: %v", words, err)
+		}
+		return answer
+	}
+	run("INCR", "n")
+	run("SAVE")
+	p.kill()
+	p.args = p.args[:len(p.args)-2] // from now on the password comes from the file
+	if err := errors.Join(os.RemoveAll(filepath.Join(p.dir(), "group-0")), os.Remove(filepath.Join(p.dir(), "node.json"))); err != nil {
+		t.Fatal(err)
+	}
+	p.refusedWith(nil, "has lost the log", "--join", "--restore")
+
+	p.args = append(p.args, "--restore", filepath.Join(p.dir(), "dump.rdb"))
+	for _, want := range []int64{2, 3} { // before the second start, SAVE has replaced the file
+		p.start().ready()
+		if got := run("INCR", "n"); got != want {
+			t.Errorf("n is %v, want %d", got, want)
+		}
+		run("SAVE")
+		p.kill()
+	}
 }

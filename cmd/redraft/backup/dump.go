@@ -53,6 +53,12 @@ func NewDump(dir, name string, log *slog.Logger) *Dump {
 // State returns "ok", "off", "foreign" if another file is in the way, or "err" if the last Update has failed.
 func (d *Dump) State() string { return *d.state.Load() }
 
+// IsOwn reports whether the file is there, and a node with this directory has written it.
+func (d *Dump) IsOwn() bool {
+	present, _ := d.ownFingerprint() // it is empty after an error
+	return present != ""
+}
+
 // Update makes the snapshot at path the dump.rdb. It logs a problem once, until that has ended. Calls must come one at a time.
 func (d *Dump) Update(snapshot string) {
 	if d.path == "" {
