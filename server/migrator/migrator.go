@@ -107,7 +107,7 @@ func (m *Migrator) Run(ctx context.Context) {
 	}
 }
 
-// tryOnce follows the source over one connection, and reports why that has ended. If it has failed, tryOnce waits before it returns.
+// tryOnce follows the source over one connection, and reports why that has ended. It pauses if another attempt may follow.
 func (m *Migrator) tryOnce(ctx context.Context) {
 	a := newAttempt(m)
 	err := a.run(ctx)
@@ -119,6 +119,7 @@ func (m *Migrator) tryOnce(ctx context.Context) {
 	case errors.Is(err, errSuperseded) || !m.isDue():
 		m.setLink(false, "")
 		log.Info("migration: this node has closed its link to the source")
+		pause(ctx, watchEvery)
 	default:
 		if m.setLink(false, err.Error()) {
 			log.Warn("migration: the link to the source is down; trying again", "error", err)
