@@ -102,6 +102,7 @@ func TestSourceStepsApplyOnce(t *testing.T) {
 	l.answer(SourcePosition{1002, 102}.Load(1004, 0), ":0")
 	l.answer(SourcePosition{1002, 102}.Stop("late"), ":0")
 	l.answer(l.position().Apply(102, 2, nil), ":0")
+	l.answer(SourcePosition{1003, 103}.Apply(104, 2, nil), ":0") // the step before it is missing
 	l.answer(l.position().Apply(103, 16, nil), ":0")
 	if s := l.m.Source(); s.Offset != 102 || s.DB != 2 || s.ID != sourceID {
 		t.Errorf("the source is %+v", s)
