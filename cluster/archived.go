@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -74,17 +75,40 @@ func (l appliedLog) Read(index uint64) (archive.Entry, error) {
 
 func (l appliedLog) Skipped() []string { return l.group.machine.Skipped() }
 
-// maxArchiveBacklog is by how many bytes the log may grow for an archive that lags.
-const maxArchiveBacklog = 1 << 30
+// Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
+type Archive interface {
+	// Archived returns the index up to which the archive needs nothing more from the log. It must not wait.
+	Archived() uint64
+	// Flush has the applied entries copied now. It returns when they are in the archive, when that has failed, or when ctx ends.
+	Flush(ctx context.Context)
+}
+
+const (
+	// maxArchiveBacklog is by how many bytes the log may grow for an archive that lags.
+	maxArchiveBacklog = 1 << 30
+	// archiveWait is how long the compaction after a snapshot waits for the archive.
+	archiveWait = time.Second
+)
+
+// awaitArchive lets the archive copy the entries that a new snapshot covers. Otherwise a log with a small limit could lose entries
+// between two runs of a healthy archive. The caller holds inProgress, and compacts the log next.
+func (s *snapshotter) awaitArchive() {
+	g := s.group
+	if a := g.node.options.Archive; a != nil && a.Archived() < g.snapshots.Newest().Index {
+		ctx, cancel := context.WithTimeout(g.ctx, archiveWait)
+		defer cancel()
+		a.Flush(ctx)
+	}
+}
 
 // keepForArchive returns the first entry that stays in the log, if from would be the first without an archive. Entries that are
 // not archived yet stay, within maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
 func (s *snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
 	g := s.group
-	if g.node.options.Archived == nil {
+	if g.node.options.Archive == nil {
 		return from, nil
 	}
-	needed := g.node.options.Archived() + 1
+	needed := g.node.options.Archive.Archived() + 1
 	if needed >= from || g.space.isShort() {
 		return from, nil
 	}

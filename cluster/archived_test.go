@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"io"
 	"math"
@@ -61,10 +62,19 @@ func TestApplyArchived(t *testing.T) {
 	}
 }
 
+// testArchive is an Archive whose index the test sets.
+type testArchive struct {
+	atomic.Uint64
+	flushes atomic.Int64
+}
+
+func (a *testArchive) Archived() uint64      { return a.Load() }
+func (a *testArchive) Flush(context.Context) { a.flushes.Add(1) }
+
 // TestLogWaitsForArchive: entries that are not archived stay in the log, unless its limit forbids that.
 func TestLogWaitsForArchive(t *testing.T) {
-	var archived atomic.Uint64
-	n := newTestCluster(t, 1, func(o *Options) { o.Archived, o.MaxLogBytes = archived.Load, 8<<20 }).leader()
+	archived := new(testArchive)
+	n := newTestCluster(t, 1, func(o *Options) { o.Archive, o.MaxLogBytes = archived, 8<<20 }).leader()
 	n.machine.disableHistory()
 	n.KeepLog(1)
 	firstAfterSnapshot := func() uint64 {
@@ -78,8 +88,8 @@ func TestLogWaitsForArchive(t *testing.T) {
 	if n.groups()[0].space.isShort() {
 		t.Skip("skipped: the disk is nearly full")
 	}
-	if first := firstAfterSnapshot(); first != 1 {
-		t.Errorf("nothing is archived, and the log begins with entry %d", first)
+	if first := firstAfterSnapshot(); first != 1 || archived.flushes.Load() == 0 {
+		t.Errorf("nothing is archived after %d requests, and the log begins with entry %d", archived.flushes.Load(), first)
 	}
 	archived.Store(n.put("a=2"))
 	if first := firstAfterSnapshot(); first != archived.Load()+1 {

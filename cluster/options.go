@@ -114,9 +114,9 @@ type Options struct {
 	// OnSnapshot is called with the path of the newest snapshot's file: at the start, and when a snapshot is complete, before Status
 	// shows it and before older ones are removed. It must not change the content. Calls come one at a time. It may be nil.
 	OnSnapshot func(path string)
-	// Archived returns the index up to which the entries are in an archive; see Node.AppliedLog. Later entries stay in the log for
-	// longer than usual, while the disk has space. It must not wait. nil: there is no archive.
-	Archived func() uint64
+	// Archive copies entries from the log; see Node.AppliedLog. Those that it has not copied yet stay in the log for longer than
+	// usual, while the disk has space. nil: there is no archive.
+	Archive Archive
 	// WallClock returns the time of the wall clock, which the timestamps of a leader approach. nil means time.Now.
 	WallClock func() time.Time
 	// Log is the log for the operator. nil: nothing is logged.

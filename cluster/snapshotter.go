@@ -190,6 +190,7 @@ func (s *snapshotter) takeOnce() error {
 	if err := s.group.raft.Snapshot().Error(); err != nil {
 		return err
 	}
+	s.awaitArchive()
 	s.compact()
 	s.group.space.notify()
 	return nil

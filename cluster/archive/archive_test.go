@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -215,6 +217,24 @@ func TestWriterAfterErrors(t *testing.T) {
 	w.step(time.Now(), false)
 	wantEntries(t, 1, 7, dir)
 	must(t, w.Status().Err)
+}
+
+func TestFlush(t *testing.T) {
+	w := newTestWriter(t.TempDir(), "a", &testLog{first: 1, last: 3})
+	ended, end := context.WithCancel(t.Context())
+	end()
+	w.Flush(ended)
+	w.Flush(t.Context()) // it must not wait for a Writer that hangs
+	<-w.flushes
+
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { w.Run(ctx) })
+	if w.Flush(t.Context()); w.Status().Last != 3 {
+		t.Errorf("the status is %+v", w.Status())
+	}
+	stop()
+	running.Wait()
 }
 
 func TestReaderCombinesNodes(t *testing.T) {

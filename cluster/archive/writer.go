@@ -42,13 +42,14 @@ type Status struct {
 	Err error
 }
 
-// Writer copies the entries that a node has applied from its log to the archive. Nothing waits for it, so a slow or full disk
-// delays only the archive. If the log has lost an entry before it was copied, the archive has a gap, and goes on after it.
+// Writer copies the entries that a node has applied from its log to the archive. No write waits for it, so a slow or full
+// disk stops only the archive. If the log has lost an entry before it was copied, the archive has a gap, and goes on after it.
 type Writer struct {
 	dir, cluster, node string
 	source             Log
 	log                *slog.Logger
 	status             atomic.Pointer[Status]
+	flushes            chan chan struct{} // Run closes what it gets here after its next step
 
 	// Only Run uses these:
 	first uint64   // the archive has all entries from first to next - 1
@@ -59,7 +60,7 @@ type Writer struct {
 
 // NewWriter returns a Writer for the node with an id. dir is the directory of the cluster's archive. Run creates it if necessary.
 func NewWriter(dir, cluster, node string, source Log, log *slog.Logger) *Writer {
-	w := &Writer{dir: dir, cluster: cluster, node: node, source: source, log: log}
+	w := &Writer{dir: dir, cluster: cluster, node: node, source: source, log: log, flushes: make(chan chan struct{}, 1)}
 	w.status.Store(new(Status))
 	return w
 }
@@ -69,14 +70,33 @@ func (w *Writer) Status() Status { return *w.status.Load() }
 
 // Run copies entries until ctx ends. Then it copies the rest, and completes its file. After an error it tries again.
 func (w *Writer) Run(ctx context.Context) {
+	w.step(time.Now(), false)
 	for {
-		w.step(time.Now(), false)
 		select {
+		case done := <-w.flushes:
+			w.step(time.Now(), false)
+			close(done)
 		case <-time.After(periodic.UntilNextMultiple(interval)):
+			w.step(time.Now(), false)
 		case <-ctx.Done():
 			w.step(time.Now(), true)
 			return
 		}
+	}
+}
+
+// Flush makes Run copy the applied entries now. It returns when that is done or has failed, or when ctx ends. If Run has not even
+// begun with the previous request, its disk hangs, and Flush returns at once. Any goroutine may call it.
+func (w *Writer) Flush(ctx context.Context) {
+	done := make(chan struct{})
+	select {
+	case w.flushes <- done:
+	default:
+		return
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
 	}
 }
 

@@ -55,7 +55,7 @@ func newNodeBackups(c *config.Config, log *slog.Logger) nodeBackups {
 func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
 	o.OnSnapshot = b.dump.Update
 	if c.Get("archive-dir") != "" {
-		o.Archived = b.Archived
+		o.Archive = b.Service
 	}
 }
 

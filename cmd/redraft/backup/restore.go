@@ -37,6 +37,9 @@ func Find(paths []string, id string) (*Sources, error) {
 		path, err := filepath.EvalSymlinks(path)
 		if err == nil {
 			err = filepath.WalkDir(path, func(file string, d fs.DirEntry, err error) error {
+				if err == nil && d.IsDir() && d.Name() == "lost+found" { // at the top of a file system; only root can read it
+					return fs.SkipDir
+				}
 				if err != nil || d.IsDir() {
 					return err
 				}

@@ -159,6 +159,13 @@ func (c cancelable) Read(p []byte) (int, error) {
 // Archived returns the index up to which the archive needs nothing more from the node's log.
 func (s *Service) Archived() uint64 { return s.Status().Archive.Last }
 
+// Flush has the applied entries archived now. It returns when that is done or has failed, or when ctx ends.
+func (s *Service) Flush(ctx context.Context) {
+	if w := s.writer.Load(); w != nil {
+		w.Flush(ctx)
+	}
+}
+
 // Status returns the present state. It never waits for a disk.
 func (s *Service) Status() Status {
 	status := Status{Backups: s.backups.status(), Bases: s.bases.status()}
