@@ -63,7 +63,7 @@ func TestBackupAndRestore(t *testing.T) {
 	files := t.TempDir()
 	file, archive := filepath.Join(files, "backup.rdb"), filepath.Join(files, "archive")
 	p := newNode(t, "old", "--archive-dir", archive).start().ready()
-	p.must("ACL", "SETUSER", "saver", "on", ">secret", "+@admin")
+	p.must("ACL", "SETUSER", "saver", "on", ">secret", "+raft|backup")
 	p.must("ACL", "SETUSER", "reader", "on", ">secret", "+@all", "-@admin", "~*")
 	p.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")
 	p.must("HSET", "hash", "field", "v")
