@@ -53,7 +53,7 @@ func TestRefusals(t *testing.T) {
 		nodeID, log string // in Options
 		want        error
 	}{
-		"newer":           {identityFormatLoss + 1, "", "", ErrNewer},
+		"newer":           {identityFormatLoading + 1, "", "", ErrNewer},
 		"another node id": {identityFormat, "n2", "", ErrNode},
 		"another store":   {identityFormat, "", storage.BoltDB, ErrStore},
 		"no node id":      {0, "", "", ErrDamaged},

@@ -41,7 +41,8 @@ func files(o *options, names []string) error {
 		}
 	}
 	width := labelWidth(names)
-	fmt.Printf("%-*s%12s%8s%12s%8s%12s%8s\n", width, fmt.Sprint(o.keys, " keys"), "loads in s", "ratio", "serves in s", "ratio", "writes in s", "ratio")
+	fmt.Printf("%-*s%12s%8s%12s%8s%12s%8s\n", width, fmt.Sprint(o.keys, " keys"),
+		"loads in s", "ratio", "serves in s", "ratio", "writes in s", "ratio")
 	for i, name := range names {
 		own, first := samples[i], samples[0]
 		column := func(of func(fileSample) float64) string {
