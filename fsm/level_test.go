@@ -163,3 +163,19 @@ func TestLoopOverArguments(t *testing.T) {
 		}
 	}
 }
+
+// TestLibraryOfValkey loads a library that only level 4 accepts. It must also be loaded from a snapshot.
+func TestLibraryOfValkey(t *testing.T) {
+	const source = "#!lua name=l\nfor i = '1', '2' do server.register_function('f' .. i, function() return server.call('incr', 'n') end) end"
+	l := newLog(t)
+	l.apply(nil, SetLevel(levelFailover))
+	if got := l.ask("EVAL", "return server", "0"); !strings.Contains(got, "nonexistent global variable 'server'") {
+		t.Errorf("at level 3: got %s", got)
+	}
+	l.apply(nil, SetLevel(levelMigration))
+	l.ask("FUNCTION", "LOAD", source)
+	l.restart()
+	if got := l.ask("FCALL", "f2", "0") + l.ask("EVAL", "return server.call('incr', 'n')", "0"); got != ":1\n:2\n" {
+		t.Errorf("got %s", got)
+	}
+}

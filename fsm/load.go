@@ -168,7 +168,7 @@ func (l *Loader) readLibrary(source []byte) (err error) {
 	st := l.scratch.state
 	var with *scripts.Libraries
 	if st.format == 0 {
-		l.engine.SetLoadLimits(lua.Limits{CountAll: true, CountRest: true, Portable: true})
+		l.engine.SetLoadLimits(lua.Limits{CountAll: true, CountRest: true, Portable: true, Lenient: true})
 		with, _, err = st.functions.Load(l.engine, source, false, true, nil)
 	} else {
 		with, err = st.functions.Reload(l.engine, source, st.librarySteps)

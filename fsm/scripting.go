@@ -83,7 +83,7 @@ func (ctx *commandContext) scriptLimits() lua.Limits {
 // scriptRules returns limits whose fields are set according to the feature level, except for Steps and Memory.
 func (ctx *commandContext) scriptRules() lua.Limits {
 	return lua.Limits{CountAll: ctx.bounded(), CountRest: ctx.countsAll(), Portable: ctx.state.level >= levelAllWork,
-		LoopStrings: ctx.state.level >= levelMigration}
+		Lenient: ctx.state.level >= levelMigration}
 }
 
 // Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must

@@ -31,11 +31,14 @@ var (
 		"redraft-unblock", "redraft-drop", "redraft-script", "redraft-keep-script"}
 	loggedSinceLevel1 = []string{"redraft-level", "redraft-nospace"}
 	loggedSinceLevel3 = []string{"redraft-away", "redraft-return"}
+	loggedSinceLevel4 = []string{"redraft-part", "redraft-run-parts", "redraft-start-replication", "redraft-ping-replicas", "redraft-follow",
+		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
 		"redraft-waiting", "redraft-recent", "redraft-script", "redraft-fields"}
 	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
+	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories.
@@ -107,17 +110,11 @@ func checkNames(t *testing.T, dir, version, content string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names, since := loggedNames, loggedSinceLevel1
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4}
 	if content == "snapshot" {
-		names, since = snapshotNames, snapshotSinceLevel1
+		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4}
 	}
-	if versionLevels[version] >= 1 {
-		names = slices.Concat(names, since)
-	}
-	if versionLevels[version] >= 3 && content == "log" {
-		names = slices.Concat(names, loggedSinceLevel3)
-	}
-	for _, name := range names {
+	for _, name := range slices.Concat(byLevel[:versionLevels[version]+1]...) {
 		if !bytes.Contains(files, []byte(name)) {
 			t.Errorf("the %s does not contain the name %s", content, name)
 		}

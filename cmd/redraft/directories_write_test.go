@@ -50,9 +50,16 @@ func (w *directoryWriter) write(store string) {
 	}
 	w.node = newNode(w.t, "node1", "--log-store", store, "--aclfile", acl)
 	w.node.bin = *writeBinary
+	if w.level >= 4 {
+		w.node.args = append(w.node.args, "--dbfilename", "", "--max-item-bytes", "1mb")
+	}
 	smallDisk(w.t, w.node, 300)
 	w.node.start().ready()
 	w.connect()
+	if w.level >= 4 {
+		w.migration()
+		w.parts()
+	}
 	if w.level >= 1 {
 		w.fillDisk()
 	}
@@ -92,6 +99,37 @@ func (w *directoryWriter) do(words ...string) any {
 		w.t.Fatalf("%q: %v", words, err)
 	}
 	return answer
+}
+
+// migration makes the node follow a redis-server twice. The first migration stops, because the server has too many databases. The second
+// one ends with a cut-over, after which the server is a replica for a while.
+func (w *directoryWriter) migration() {
+	old := startRedis(w.t, "--databases", "17")
+	w.do("REPLICAOF", "127.0.0.1", old.port())
+	w.node.awaitInfo("migration_stage", "streaming")
+	old.must("EVAL", "redis.call('select', 16) redis.call('set', 'k', 'v') redis.call('del', 'k')", "0")
+	w.node.awaitInfo("migration_stage", "stopped")
+	w.do("REPLICAOF", "NO", "ONE")
+
+	old.must("SET", "migrated", "a")
+	w.do("REPLICAOF", "127.0.0.1", old.port())
+	w.node.awaitInfo("migration_stage", "streaming")
+	old.must("APPEND", "migrated", "b")
+	w.do("CONFIG", "SET", "repl-ping-replica-period", "1", "repl-backlog-ttl", "0")
+	eventually(w.t, "the cut-over to begin", func() error {
+		_, err := old.ask("FAILOVER", "TO", "127.0.0.1", w.node.port())
+		return err
+	})
+	old.awaitInfo("master_link_status", "up")
+	time.Sleep(3 * time.Second) // by then, the node has sent PING
+	old.kill()
+}
+
+// parts restores a value that is larger than an entry.
+func (w *directoryWriter) parts() {
+	old := startRedis(w.t, "--rdbcompression", "no")
+	old.must("SETRANGE", "large", "1100000", "x")
+	old.must("MIGRATE", "127.0.0.1", w.node.port(), "large", "0", "60000")
 }
 
 // fillDisk fills the disk until the node refuses writes. Then it runs a script, whose item in the log records that space is
@@ -278,6 +316,10 @@ func (w *directoryWriter) questions() (list []question) {
 		ask("GET", key)
 		ask("PEXPIRETIME", key)
 		ask("OBJECT", "ENCODING", key)
+	}
+	if w.level >= 4 {
+		ask("GET", "migrated")
+		ask("STRLEN", "large")
 	}
 	ask("PFCOUNT", "hyperloglog")
 	ask("GEOPOS", "places", "Palermo")

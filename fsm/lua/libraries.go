@@ -46,9 +46,15 @@ func (e *Engine) openLibraries() {
 	e.openFunctions()
 }
 
-// missingGlobal raises the error of reading a global that does not exist.
+// missingGlobal raises the error of reading a global that does not exist. With Limits.Lenient, server stands for redis.
 func missingGlobal(e *Engine, L *lua.LState) int {
 	name, _ := textOf(L.Get(2))
+	if globals, ok := L.Get(1).(*lua.LTable); ok && name == "server" && e.limits.Lenient {
+		if api := globals.RawGetString("redis"); api != lua.LNil {
+			L.Push(api)
+			return 1
+		}
+	}
 	e.countScanning(L, name)
 	e.fail(L, "Script attempted to access nonexistent global variable '%s'", name)
 	return 0

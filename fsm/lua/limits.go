@@ -22,8 +22,9 @@ type Limits struct {
 	// others. It requires CountAll.
 	CountRest bool
 
-	// LoopStrings lets a numeric for loop take strings that contain numbers, as Lua does, from feature level 4 on.
-	LoopStrings bool
+	// Lenient accepts two things that are errors without it, from feature level 4 on: strings that contain numbers in a numeric for
+	// loop, as Lua does, and the name server for the table redis, as Valkey does.
+	Lenient bool
 }
 
 // Sizes in bytes, about what the interpreter allocates.

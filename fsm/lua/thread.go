@@ -170,7 +170,7 @@ func (t *thread) beforeSetTable(f *frameLayout, inst uint32) {
 // gopher-lua refuses all strings there.
 func (t *thread) beforeLoop(f *frameLayout, inst uint32) {
 	first := f.localBase + int(operandA(inst))
-	for i := first; i < first+3 && t.engine.limits.LoopStrings; i++ {
+	for i := first; i < first+3 && t.engine.limits.Lenient; i++ {
 		if s, ok := t.inside.registry.array[i].(lua.LString); ok {
 			if n, ok := t.engine.numberOf(t.L, s); ok {
 				t.inside.registry.array[i] = lua.LNumber(n)

@@ -151,6 +151,7 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 	}
 	defer e.SetLoadLimits(lua.Limits{})
 	for _, limits := range rules {
+		limits.Lenient = true // makes no difference to a library that could be loaded without it
 		e.SetLoadLimits(limits)
 		var with *Libraries
 		var l *lua.Library
