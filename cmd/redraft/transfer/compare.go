@@ -65,6 +65,9 @@ func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(cont
 		return 0, err
 	}
 	keys := s.progress.keys.Load()
+	if c, _, err = s.takeCensus(ctx); err != nil { // afterPage may have copied keys of a database that was empty
+		return 0, err
+	}
 	counts, err := s.target.keyCounts(ctx)
 	if err != nil {
 		return 0, err

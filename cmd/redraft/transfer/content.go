@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // Values are read with the commands that applications use, and not with DUMP. So the encoding does not matter, and a comparison also
@@ -72,7 +71,9 @@ func (s *digestSet) sum() (sum uint64) {
 
 func readString(r *reader) content {
 	text := asText(r.ask("GET", r.key))
-	if len(text) >= 16 && strings.HasPrefix(text, "HYLL") { // PFCOUNT keeps its result in bytes 8 to 15, on the server that was asked
+	const dense, sparse = "HYLL\x00\x00\x00\x00", "HYLL\x01\x00\x00\x00" // how a HyperLogLog begins
+	// PFCOUNT keeps its result in bytes 8 to 15, on the server that was asked.
+	if len(text) >= 16 && (text[:8] == dense || text[:8] == sparse) {
 		return content{read: true, value: digestOf(text[:8], text[16:])}
 	}
 	return content{read: true, value: digestOf(text)}

@@ -25,7 +25,7 @@ func readDump(r *reader) dump {
 
 // mayBeStream reports whether the payload begins with the type of a stream, or with metadata in front of its type.
 func (d dump) mayBeStream() bool {
-	return d.payload != "" && strings.IndexByte("\x0f\x13\x15\x1a\x1b\xf3", d.payload[0]) >= 0
+	return d.payload != "" && strings.IndexByte("\x0f\x13\x15\x1a\x1b\xf1\xf3", d.payload[0]) >= 0
 }
 
 // copyKeys gives keys at the target the state that they have at the source. It is a visitor.
@@ -81,11 +81,9 @@ func (im *importer) write(ctx context.Context, p pair, keys []string, dumps []du
 	return err
 }
 
-// isUnsupported reports whether RESTORE has failed because of the payload, and not because of a limit that the user can raise.
-func isUnsupported(err error) bool {
-	text := replyText(err)
-	return hasCode(err, "ERR") && !strings.Contains(text, "max-command-work") && !strings.Contains(text, "Protocol error")
-}
+// isUnsupported reports whether RESTORE has failed because of the value. Other errors, such as a limit or a version of payloads that
+// the cluster does not read, concern keys that have a place in redraft.
+func isUnsupported(err error) bool { return strings.HasPrefix(replyText(err), "ERR Bad data format") }
 
 // skip counts a key that the target has refused, or returns an error if the user does not allow that.
 func (im *importer) skip(ctx context.Context, p pair, key string, refusal error) error {

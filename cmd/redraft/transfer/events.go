@@ -195,6 +195,9 @@ func (w *watcher) readMarks(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if replication["role"] == "slave" {
+		return "", fmt.Errorf("%s is a replica, so a full resynchronization would go unnoticed", w.master.addr)
+	}
 	marks := replication["master_replid"]
 	for _, name := range []string{"flushdb", "flushall", "swapdb", "config|set", "config|resetstat"} {
 		marks += " " + stats["cmdstat_"+name]

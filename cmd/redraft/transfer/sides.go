@@ -158,7 +158,7 @@ func (s *sides) owns(master *server, key string) bool {
 // A pair is a database of a master, and the same database of the target.
 type pair struct {
 	from, to database
-	// empty is set if the master had no keys in the database when the pass began. It is not asked then: it may not even have the database.
+	// empty is set if the master had no keys in the database at the latest census. It is not asked then: it may not even have the database.
 	empty bool
 }
 
