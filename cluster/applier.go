@@ -115,7 +115,7 @@ func (a *applier) Apply(l *raft.Log) any {
 	return nil
 }
 
-// prepareEntry corrects the head of a command that is in the log with a term, and returns the items that are to be applied.
+// prepareEntry corrects the head of an entry, and returns the items to apply. term is the entry's term in the log.
 //
 // An entry is outdated if its proposer lost the leadership and was elected again before Raft appended the entry. The items may have
 // been proposed again meanwhile, so all nodes apply the entry without them.

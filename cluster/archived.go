@@ -101,8 +101,8 @@ func (s *snapshotter) awaitArchive() {
 	}
 }
 
-// keepForArchive returns the first entry that stays in the log, if from would be the first without an archive. Entries that are
-// not archived yet stay, within maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
+// keepForArchive returns the first entry that stays in the log. Without an archive, that would be from. Entries that are
+// not archived yet stay too, within maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
 func (s *snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
 	g := s.group
 	if g.node.options.Archive == nil {
@@ -120,7 +120,7 @@ func (s *snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
 	return min(from, max(needed, oldest)), err
 }
 
-// ApplyArchived applies an entry of an archive to a Machine that belongs to no node, in the same way as the nodes have. skipped
+// ApplyArchived applies an entry of an archive to a Machine that belongs to no node, in the same way as the nodes did. skipped
 // names the entries that they have skipped. If the entry is a command with a timestamp after until, in ms since the epoch, nothing
 // is applied, and late is set. After an error the Machine must not be used.
 func ApplyArchived(m Machine, e archive.Entry, skipped []string, until int64) (late bool, err error) {

@@ -25,7 +25,7 @@ type Origin = datadir.Origin
 type Start struct {
 	// Member says that the directory belongs to a cluster already.
 	Member bool
-	// Joins says that the node is no member yet, and joins a cluster.
+	// Joins says that the node is not a member yet, and joins a cluster.
 	Joins bool
 	// Origin is set if the node is a member, and has created its cluster from FirstData.
 	Origin *Origin
@@ -39,7 +39,7 @@ type FirstData struct {
 	Load func(ctx context.Context) error
 }
 
-// errLoadUnfinished follows "directory PATH".
+// errLoadUnfinished is the advice for a directory in which the creation of a cluster from data was interrupted.
 var errLoadUnfinished = errors.New("repeat the command that has begun it; to start without these data, empty the directory")
 
 // chooseFirstData asks Options.Found. It returns nil unless this node has to create a cluster with data.
@@ -78,7 +78,7 @@ func (n *Node) abandonLoad() error {
 // anywhere:
 //
 //  1. It records in node.json that data are being loaded. From now on the node refuses to create an empty cluster.
-//  2. It loads the data into the Machine. If they cannot be loaded, it takes step 1 back.
+//  2. It loads the data into the Machine. If they cannot be loaded, it undoes step 1.
 //  3. It creates the stores: a snapshot of the Machine with this node as the only member, an empty log, and a term.
 //  4. It writes the id of the new cluster to node.json, and removes the record of step 1.
 //

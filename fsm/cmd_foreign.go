@@ -95,7 +95,7 @@ func (m *Machine) foreignItem(db int, args [][]byte) ([]byte, error) {
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), db, args), nil
 }
 
-// mayChange reports whether a server can have a reason to send a command to its replicas.
+// mayChange reports whether a command can have an effect that a server sends to its replicas.
 func mayChange(spec *command.Spec) bool { return spec.Flags&(command.Write|command.MayReplicate) != 0 }
 
 // withoutNewOptions removes options of later servers that make no difference on a replica. It does not change args.

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// The items of a live migration (source.go). The first three are proposed for clients. The others are steps, which the leader proposes.
-// A step begins with the SourcePosition that it expects. It answers 1 if that was the machine's, and otherwise 0.
+// The items of a live migration (source.go). The first three are proposed for a client's command. The others are steps, which the leader proposes.
+// A step begins with the SourcePosition that it expects. It answers 1 if the machine was there and the step is valid, and otherwise 0.
 const (
 	nameFollow       = "redraft-follow"
 	nameUnfollow     = "redraft-unfollow"

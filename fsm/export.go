@@ -32,7 +32,7 @@ type ExportOptions struct {
 	NoKeys, NoFunctions bool
 }
 
-// Export takes a view of the data as they are now. The machine has one view at a time: until Release is called, Snapshot and Export
+// Export freezes a view of the data as they are now. The machine has one view at a time: until Release is called, Snapshot and Export
 // return ErrSnapshotRunning.
 func (m *Machine) Export() (*Export, error) {
 	m.lock()

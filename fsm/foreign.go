@@ -13,8 +13,8 @@ import (
 //   - ACL rules, maxmemory and max-command-work do not apply.
 //   - A script still has the limits lua-max-steps and lua-max-memory, because one that never ends would stop every node.
 
-// RunForeign runs the next command of a stream on a machine that has not applied entries of a cluster yet, at the newest feature
-// level. now is the time from which relative deadlines count, in ms since the epoch. The commands after MULTI run at EXEC.
+// RunForeign runs the next command of a stream at the newest feature level. The machine must not have applied entries of a cluster
+// yet. now is the time from which relative deadlines count, in ms since the epoch. The commands after MULTI run at EXEC.
 //
 // The error names a command that is unknown or has failed. A transaction or a script may then have run in part.
 func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {

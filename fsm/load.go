@@ -179,7 +179,7 @@ func (l *Loader) readLibrary(source []byte) (err error) {
 	return err
 }
 
-// readAux reads the auxiliary fields that a new cluster takes over, and ignores all others.
+// readAux reads the auxiliary fields that a new cluster keeps, and ignores all others.
 func (l *Loader) readAux(name string, value []byte) error {
 	st := l.scratch.state
 	switch parameter, isParameter := strings.CutPrefix(name, auxParameter); {
@@ -204,7 +204,7 @@ func (l *Loader) readAux(name string, value []byte) error {
 	return nil
 }
 
-// readParameter takes a parameter of the file over, unless it is fixed. The file's password is always read, because its users
+// readParameter sets a parameter of the file, unless it is fixed. The file's password is always read, because its users
 // belong to it; see setUsers.
 func (l *Loader) readParameter(name, value string) error {
 	st := l.scratch.state

@@ -25,7 +25,7 @@ const (
 	partBytes = 1 << 20
 	// partOverhead is more than the bytes that the item of a part has beside its data.
 	partOverhead = upload.MaxID + 128
-	// bytesPerLimit is the default of max-item-bytes. An item in parts may do as much work as the items of this size that it fills.
+	// bytesPerLimit is the default of max-item-bytes. An item in parts gets the work limit of one item for each bytesPerLimit.
 	bytesPerLimit = 16 << 20
 )
 
@@ -129,7 +129,7 @@ func dropPartsCommand(ctx *commandContext) {
 	ctx.out.Status("OK")
 }
 
-// workOfLarge returns the limit for an item of size bytes that comes in parts: that of an item, for each bytesPerLimit or a part of it.
+// workOfLarge returns the work limit for an item of size bytes that comes in parts: that of one item for each bytesPerLimit, rounded up.
 func (st *state) workOfLarge(size int) int64 {
 	times := int64(max(1, (size+bytesPerLimit-1)/bytesPerLimit))
 	return min(st.itemWork(), unboundedWork/times) * times

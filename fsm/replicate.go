@@ -40,7 +40,7 @@ func parseRedisVersion(text string) int {
 	return 100*a + b
 }
 
-// unsent is what the present command has changed, as far as replicas have not been told. It is empty while the stream is off.
+// unsent holds the changes of the present command that replicas have not been sent yet. It is empty while the stream is off.
 type unsent struct {
 	keys      []changedKey
 	names     []byte // the storage of the keys
@@ -143,7 +143,7 @@ func (st *state) sendFunctions() {
 
 func decimal[T int | int64](n T) []byte { return strconv.AppendInt(nil, int64(n), 10) }
 
-// send sends a command for the selected database to the replicas, if there are any.
+// send sends a command for the selected database to the replicas, if the stream is on.
 func (ctx *commandContext) send(name string, args ...[]byte) {
 	ctx.state.replication.Command(ctx.number, name, args...)
 }

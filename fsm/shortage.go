@@ -118,7 +118,7 @@ func (m *Machine) NeedsSpace(item []byte) bool {
 }
 
 // HasFlag reports whether the command of an item has a flag, or the command of an item among its arguments. The flags of internal
-// commands are ignored, but for internalHooks.countsAs. A script counts as a command with only the flag Write.
+// commands are ignored, except for internalHooks.countsAs. A script counts as a command with only the flag Write.
 func (m *Machine) HasFlag(item []byte, flag command.Flags) bool {
 	spec, args, _, err := m.readItem(item, nil)
 	if err != nil {

@@ -58,7 +58,7 @@ func (s SourceStage) String() string {
 // A SourcePosition is the state that an item of a migration expects. In any other state the item does nothing. So it does no harm if it
 // comes twice, late, from an earlier leader, or after REPLICAOF NO ONE.
 type SourcePosition struct {
-	// Generation changes whenever the meaning of Offset or the connection changes.
+	// Generation changes with each new connection to the source, and whenever the meaning of Offset changes.
 	Generation uint64
 	// Offset is the number of bytes that were applied: of the snapshot while one is loaded, otherwise of the source's stream.
 	Offset int64
@@ -76,7 +76,7 @@ type Source struct {
 	Stopped string // why the migration does not go on; empty if it does
 }
 
-// Following reports whether the cluster has a source, and so refuses writes. It does also if the migration has stopped.
+// Following reports whether the cluster has a source, and so refuses writes. That includes a migration that has stopped.
 func (s *Source) Following() bool { return s.Stage != SourceNone }
 
 // Incomplete reports whether the cluster refuses reads, because it does not have all of the source's snapshot.
@@ -123,7 +123,7 @@ func (st *state) handlerOf(spec *command.Spec) handler {
 
 func refusedByMigration(ctx *commandContext) { ctx.out.Error(ctx.state.refuses(ctx.spec)) }
 
-// heldBySource reports whether the data must stay as they are, because the running command is not one of the cluster's source.
+// heldBySource reports whether the running command must not change the data: the cluster has a source, and the command is not from it.
 func (st *state) heldBySource() bool { return st.source.Following() && !st.foreign }
 
 // expiresActively reports whether entries delete the keys and fields that have expired.

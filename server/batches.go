@@ -21,7 +21,7 @@ type pendingCommands struct {
 	published            bool       // awaitPublished has waited in the batch
 	subscriptionsChanged bool       // subscriptions have begun or ended; see awaitSubscriptions
 
-	extraWait time.Duration // by which requests may exceed request-timeout, because a large write is applied
+	extraWait time.Duration // added to request-timeout while a large write is applied
 
 	last      *command.Spec // the result of the last lookup, with its entry in the command table
 	lastEntry *commandInfo

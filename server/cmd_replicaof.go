@@ -102,7 +102,7 @@ func (s *session) changeSource(item []byte, out reply.Sink) bool {
 		return false
 	}
 	status := firstLine(answer)
-	_ = s.untimed(s.awaitOwnWrites) // so that this node's gates know; the item was applied in any case
+	_ = s.untimed(s.awaitOwnWrites) // so that sourceGate sees the change on this node; an error does not undo it
 	out.Status(status)
 	return true
 }
@@ -140,7 +140,7 @@ func (s *Server) clusterAt(addr string) (string, error) {
 // resolve returns host:port, and the same with each address that the host has.
 func resolve(ctx context.Context, addr string) []string {
 	host, port := splitAddr(addr)
-	found, _ := net.DefaultResolver.LookupHost(ctx, host) // then the name must do
+	found, _ := net.DefaultResolver.LookupHost(ctx, host) // after an error, only the name is compared
 	all := []string{addr}
 	for _, ip := range found {
 		all = append(all, net.JoinHostPort(ip, port))

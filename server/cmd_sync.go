@@ -31,7 +31,7 @@ func syncCommands() []*command.Spec {
 	}
 }
 
-// syncRefusal turns an error that will pass, or that another node does not have, into NOMASTERLINK. A Redis server then asks again.
+// syncRefusal turns an error that is temporary, or specific to this node, into NOMASTERLINK. A Redis server then asks again.
 // After any other error but LOADING it forgets its offset, and sends SYNC.
 func syncRefusal(text string) string {
 	switch kind, reason, _ := strings.Cut(text, " "); kind {
@@ -55,7 +55,7 @@ func psyncCommand(s *session, args [][]byte, out reply.Sink) {
 	if len(args) == 3 || !command.IsWord(args[3], "FAILOVER") {
 		q.From = from
 		s.synchronize(q, out)
-	} else if s.cutOver(from, q, out) { // from is in the stream of the client, so it gets a snapshot
+	} else if s.cutOver(from, q, out) { // from is a position in the old master's own stream, so q.From stays empty: a full sync
 		s.attachReplica(q)
 	}
 }
@@ -81,7 +81,7 @@ func (s *session) attachReplica(q replicas.Request) {
 
 // prepareSync waits until this node can answer a request of a replica. It returns an error text if it cannot.
 //
-// The node catches up first: the replica may come from a node that is further. A client that only wants a snapshot is a reader
+// The node catches up first: the replica may come from a node that is ahead. A client that only wants a snapshot is a reader
 // like any other, and gets its level of consistency.
 func (s *session) prepareSync(q replicas.Request) string {
 	if s.srv.removed.Load() {

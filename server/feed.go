@@ -44,7 +44,8 @@ func (r *replicaState) unsent() int64 {
 }
 
 // becomeReplica sends the replies so far, and leaves the writing side of the connection to package replicas. The session goes on
-// executing the client's commands, but a reply or a message would damage the stream: messages end here, and see dropReplica.
+// executing the client's commands, but a reply or a message would damage the stream. So subscriptions and tracking end here, and a
+// command with a reply ends the session (dropReplica).
 func (s *session) becomeReplica(q replicas.Request) {
 	s.srv.hub.UnsubscribeAll(s.subscriber)
 	s.untrack()

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// leftOutPause is the time for which a warning about rdb-version is not repeated. A migration may call DUMP for millions of keys.
+// leftOutPause is the time for which a warning about rdb-version is not repeated. A tool may call DUMP for millions of keys.
 const leftOutPause = time.Minute
 
 // warnLeftOut returns the function for fsm.Machine.OnLeftOut. It may be called from several goroutines.

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/forward"
 )
 
-// appliedPerSecond is how many bytes of a large write a slow node applies in a second. The session waits so much longer than
-// request-timeout for the reply.
+// appliedPerSecond is how many bytes of a large write a slow node applies in a second. The session adds the resulting time to
+// request-timeout when it waits for the reply.
 const appliedPerSecond = 2 << 20
 
 // takesParts reports whether a command may be longer than max-item-bytes, because it can go through the log in parts.
@@ -70,8 +70,8 @@ func (s *session) proposePart(r *writeBatch, part []byte) string {
 	}
 }
 
-// dropParts frees the memory of an upload whose write has failed with an error text. It does not try if the cluster has just taken too
-// long. Whenever it fails, the machine drops the upload a minute later.
+// dropParts frees the memory of an upload whose write has failed with an error text. It does not try if the cluster has just failed to
+// answer in time. In that case, and if the attempt fails, the machine drops the upload a minute later.
 func (s *session) dropParts(id, text string) {
 	if text != errNoLeader && text != errMovingOn && text != errUncertain {
 		_, _, _ = s.tryItems([][]byte{fsm.DropParts(id)})

@@ -63,7 +63,7 @@ type StreamParts interface {
 	Consumer(name []byte, seen int64) error
 	// Owned is called with the id of an entry that is pending for the consumer. Ids are in ascending order.
 	Owned(id StreamID) error
-	// Released is called with the id of a pending entry that has no consumer, because that has given it back with XNACK.
+	// Released is called with the id of a pending entry that has no consumer, because the consumer has released it with XNACK.
 	Released(id StreamID) error
 	// EndGroup ends the group.
 	EndGroup() error

@@ -38,14 +38,14 @@ type LeftOut struct {
 	Functions      int64 // libraries of functions
 }
 
-// NewWriter returns a Writer of one of Raft's snapshots to w. It buffers what it writes.
+// NewWriter returns a Writer that writes one of Raft's snapshots to w. It buffers what it writes.
 func NewWriter(w io.Writer) *Writer {
 	out := NewWriterFor(w, Version)
 	out.snapshot = true
 	return out
 }
 
-// NewWriterFor returns a Writer of a file for other servers to w. It buffers what it writes. The version must be 9, 10, 11, 12 or
+// NewWriterFor returns a Writer that writes a file for other servers to w. It buffers what it writes. The version must be 9 to 12, or
 // 80; with any other one, Flush and Close fail with ErrVersion.
 func NewWriterFor(w io.Writer, version int) *Writer {
 	out := &Writer{w: w, buf: make([]byte, 0, chunk), version: version}

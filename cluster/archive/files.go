@@ -95,8 +95,8 @@ func (f File) open() (*os.File, *decoder, error) {
 }
 
 // Prune removes the files of a cluster in dir that have no entry after index. A partial file is removed only if it was last
-// changed before the time before: the caller knows that no later entry had been applied by then. Prune returns the number of
-// files that it has removed.
+// changed earlier than before, a time at which no entry after index had been applied. Prune returns the number of files that it
+// has removed.
 func Prune(dir, cluster string, index uint64, before time.Time) (removed int, err error) {
 	files, err := List(dir)
 	if err != nil {

@@ -86,7 +86,7 @@ func (w *Writer) Run(ctx context.Context) {
 }
 
 // Flush makes Run copy the applied entries now. It returns when that is done or has failed, or when ctx ends. If Run has not even
-// begun with the previous request, its disk hangs, and Flush returns at once. Any goroutine may call it.
+// begun with the previous request, Flush returns at once: the disk may hang. Any goroutine may call it.
 func (w *Writer) Flush(ctx context.Context) {
 	done := make(chan struct{})
 	select {
@@ -219,7 +219,7 @@ func (w *Writer) leaveGap(next uint64, cause error) error {
 
 // resume finds out where to go on, at the start and after an error. oldest is the first entry of the log.
 //
-// It is the first entry that the complete files lack and the log has. Entries in front of all files are left out: they may have
+// It goes on with the first entry that the complete files lack and the log has. It ignores entries before the first file: they may have
 // been pruned. If the files end before the log begins, copyApplied finds the gap.
 func (w *Writer) resume(oldest uint64) error {
 	files, err := w.tidy()

@@ -43,7 +43,8 @@ const (
 	// identityFormatLoss is the version that it writes while the node is in recovery, so that an older program does not start
 	// with the directory.
 	identityFormatLoss = 2
-	// identityFormatLoading is the same while the node creates a cluster from data. It is the newest version that this program reads.
+	// identityFormatLoading is the version that it writes while the node creates a cluster from data, for the same reason. It is the
+	// newest version that this program reads.
 	identityFormatLoading = 3
 )
 

@@ -100,7 +100,7 @@ func writeSnapshot(_ *options, c *cluster) error {
 	})
 }
 
-// pollPause keeps the questions for the end of a disturbance from being a load themselves.
+// pollPause is the time between two checks for the end of a disturbance, so that the checks add little load.
 const pollPause = 10 * time.Millisecond
 
 // syncReplica starts a redis-server as a replica of the first node, and stops it when it has all keys.

@@ -51,7 +51,7 @@ func newNodeBackups(c *config.Config, log *slog.Logger) nodeBackups {
 	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
 }
 
-// addTo lets the cluster tell about new snapshots, and keep entries for the archive.
+// addTo sets the options with which the cluster reports new snapshots, and keeps entries for the archive.
 func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
 	o.OnSnapshot = b.dump.Update
 	if c.Get("archive-dir") != "" {

@@ -120,8 +120,8 @@ func (f *founder) firstData(path string) (*cluster.FirstData, error) {
 	return &cluster.FirstData{Origin: origin, Load: func(ctx context.Context) error { return loadError(f.load(ctx, path)) }}, nil
 }
 
-// loadError says what an error of loading means, and what to do. It returns nil for nil. It does not wrap err, which would get
-// advice about the data directory.
+// loadError says what an error of loading means, and what to do. It returns nil for nil. It does not wrap err: otherwise openError
+// would add advice about the data directory.
 func loadError(err error) error {
 	if err == nil {
 		return nil

@@ -78,7 +78,7 @@ func (p *pointInTime) parse(args []string) (done bool, err error) {
 	return false, nil
 }
 
-// splitArgs separates the arguments that belong to flags from the others.
+// splitArgs separates the flags that are defined in flags, with their values, from all other arguments.
 func splitArgs(flags *pflag.FlagSet, args []string) (own, others []string) {
 	for i := 0; i < len(args); i++ {
 		name, _, hasValue := strings.Cut(args[i], "=")
@@ -161,7 +161,7 @@ func (p *pointInTime) findSources(o *options) (*backup.Sources, error) {
 
 // replay brings a machine of its own to the target, and writes its snapshot to path.
 func (p *pointInTime) replay(ctx context.Context, sources *backup.Sources, path string) (backup.Result, error) {
-	o, err := p.nodeOptions() // of its own: a configuration keeps its server, and so the machine, in memory
+	o, err := p.nodeOptions() // not those of run: their configuration would keep this server and its machine in memory
 	if err != nil {
 		return backup.Result{}, err
 	}

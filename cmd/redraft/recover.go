@@ -86,7 +86,7 @@ Then start the other nodes with empty directories and with --join.
 When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
 `
 
-// offlineOptions returns the options for a node that serves no clients, and what loads files into its machine. The server is needed
+// offlineOptions returns the options for a node that serves no clients, and a founder for its machine. The server is needed
 // because scripts in the log ask it which commands there are.
 func offlineOptions(o *options) (cluster.Options, *founder, error) {
 	machine := fsm.New()

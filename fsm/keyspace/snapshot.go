@@ -64,7 +64,7 @@ type Limits struct {
 // ReadOptions say how the values of a snapshot are encoded.
 type ReadOptions struct {
 	Limits Limits
-	// foreign is set for a snapshot of another server: values get the encodings that Redis gives them. Those of our own
+	// Foreign is set for a snapshot of another server: values get the encodings that Redis gives them. Those of our own
 	// snapshots keep theirs.
 	Foreign bool
 }

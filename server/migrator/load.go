@@ -25,7 +25,7 @@ type loader struct {
 	from     *transfer
 	rd       *snapshot.Reader
 	commands fsm.ForeignStream  // has the database that the snapshot has selected
-	streamDB int                // the one that the stream has selected, behind the snapshot
+	streamDB int                // the database that the stream has selected after the snapshot
 	scratch  *keyspace.Database // has one key at a time
 	payload  []byte
 

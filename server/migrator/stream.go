@@ -16,7 +16,7 @@ import (
 type batch struct {
 	items [][]byte
 	bytes int   // of the items
-	end   int64 // the offset behind it
+	end   int64 // the offset at its end
 	db    int   // the database that is selected there
 }
 
@@ -78,7 +78,7 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 // A commandReader reads the commands of a stream, and counts its bytes.
 type commandReader struct {
 	in     *bufio.Reader
-	offset int64 // behind what was read
+	offset int64 // of the next byte
 	limit  int64 // the offset at which the present command or transaction must end, at the latest
 	args   [][]byte
 	buf    []byte // has the arguments

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// A transfer reads the snapshot that a source sends, and nothing of the stream behind it. A source that has written the snapshot to its
+// A transfer reads the snapshot that a source sends, and nothing of the stream after it. A source that has written the snapshot to its
 // disk tells the length first. One that has not tells a random mark first, and sends it again at the end.
 type transfer struct {
 	in    *bufio.Reader

@@ -29,7 +29,7 @@ type cursor struct {
 
 func (c *cursor) valid() bool { return c.block != nil }
 
-// moveTo moves the cursor forward. The offset must not be behind the end of the stream.
+// moveTo moves the cursor forward. The offset must not be past the end of the stream.
 func (c *cursor) moveTo(offset int64) {
 	for c.block.next != nil && offset >= c.block.end() {
 		c.block = c.block.next

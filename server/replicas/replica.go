@@ -32,7 +32,7 @@ type Request struct {
 	Host, Port   string  // where the replica listens
 	Content      Content // of its snapshot
 	OnlySnapshot bool    // it does not want the stream: REPLCONF rdb-only
-	TakesID      bool    // it understands an id behind +CONTINUE: REPLCONF capa psync2
+	TakesID      bool    // it understands an id after +CONTINUE: REPLCONF capa psync2
 	Urgent       bool    // its export begins without Settings.Delay
 
 	// PSYNC is false for SYNC. Such a client knows no offsets, and acknowledges nothing.
@@ -57,7 +57,7 @@ type Replica struct {
 	acknowledged int64     // offset
 	heard        time.Time // when it last accepted a part of its export, or acknowledged an offset
 	overSoft     time.Time // since when it is at the soft limit; zero if it is not
-	why          error     // it was removed
+	why          error     // the reason for which it was removed; nil if nothing went wrong
 }
 
 // Acknowledge records REPLCONF ACK.

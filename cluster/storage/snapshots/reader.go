@@ -66,7 +66,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return nil, nil, err
 }
 
-// OpenNewest opens the newest snapshot as Open does, and returns its size in bytes. It fails if that does not reach up to index.
+// OpenNewest opens the newest snapshot as Open does, and returns its size in bytes. It fails if the snapshot ends before index.
 func (s *Store) OpenNewest(index uint64) (io.ReadCloser, int64, error) {
 	for {
 		usable, err := s.List()

@@ -1,7 +1,8 @@
 // Package backup writes backups, and finds the state of a cluster at a point in time. docs/backups.md describes their use.
 //
 // A backup is a snapshot with one more auxiliary field, which names the cluster. So it is an RDB file that Redis loads, it has
-// everything that a node has, and the entries of the cluster's archive (package archive) can be applied to it.
+// everything that a node has, and the entries of the cluster's archive (package archive) can be applied to it. A base is a backup
+// in the archive's directory, from which point-in-time recovery starts.
 //
 //	file.go     a backup as a file: how it is labeled, recognized, and written safely
 //	dump.go     dump.rdb in the data directory

@@ -38,7 +38,7 @@ type SeriesStatus struct {
 	Err     error     // of the last attempt, or nil
 }
 
-// dated is a backup in a series.
+// dated is a backup in a series, with the time at which it was begun.
 type dated struct {
 	Info
 	began time.Time // from its name
@@ -186,8 +186,8 @@ func (s *Service) backUpIfDue(now time.Time) {
 	})
 }
 
-// tendArchive writes a base if the archive needs one, and prunes the archive. It needs one if the entries since its last gap follow
-// no base, or if the newest base is old. A base of another node in the same directory counts.
+// tendArchive writes a base if the archive needs one, and prunes the archive. It needs one if no base reaches up to the entries
+// after its last gap, or if the newest base is old. A base of another node in the same directory counts.
 func (s *Service) tendArchive(now time.Time, entries archive.Status, applied archive.Log) {
 	r := &s.bases
 	_, last := applied.Range()
