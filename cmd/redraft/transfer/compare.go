@@ -13,8 +13,8 @@ import (
 const (
 	// clockSlack is by how many ms the clocks of two servers, or a deadline that was calculated from PTTL, may be off.
 	clockSlack = 1000
-	// looks is how often Compare reads a key before it reports a difference. A write may be on its way from one side to the other.
-	looks = 3
+	// maxReads is how often Compare reads a key before it reports a difference. A write may be on its way from one side to the other.
+	maxReads = 3
 )
 
 // A Comparison is the result of Compare.
@@ -47,7 +47,7 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 	for _, name := range differing {
 		_, atSource := from[name]
 		_, atTarget := to[name]
-		report(fmt.Sprintf("function library %q: %s", name, whereOrElse(atSource, atTarget, "the code differs")))
+		report(fmt.Sprintf("function library %q: %s", name, missingOr(atSource, atTarget, "the code differs")))
 	}
 	result.Libraries, result.Differences, result.Skipped = len(from), c.differing.len()+len(differing), c.skipped.len()
 	return result, s.checkOwners(ctx)
@@ -95,7 +95,7 @@ type comparer struct {
 
 func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 	var found []difference
-	for range looks {
+	for range maxReads {
 		var err error
 		if found, _, err = c.differences(ctx, p, keys); err != nil {
 			return err
@@ -183,15 +183,15 @@ func compareHeads(from, to head, exact bool, now int64) string {
 	case (from.typ == "" || to.typ == "") && deadline != 0 && deadline <= now+clockSlack: // it has expired on one side first
 		return ""
 	case from.typ != to.typ:
-		return whereOrElse(from.typ != "", to.typ != "", "the type is "+to.typ+" in redraft, and "+from.typ+" at the other server")
+		return missingOr(from.typ != "", to.typ != "", "the type is "+to.typ+" in redraft, and "+from.typ+" at the other server")
 	case !exact && deadline-min(from.deadline, to.deadline) <= clockSlack:
 		return ""
 	}
 	return "the deadline is " + deadlineText(to.deadline) + " in redraft, and " + deadlineText(from.deadline) + " at the other server"
 }
 
-// whereOrElse says which side lacks something, or returns both if they both have it.
-func whereOrElse(atSource, atTarget bool, both string) string {
+// missingOr says which side lacks something. If both sides have it, it returns the text both.
+func missingOr(atSource, atTarget bool, both string) string {
 	switch {
 	case !atTarget:
 		return "missing in redraft"

@@ -44,7 +44,7 @@ func (im *importer) copyKeys(ctx context.Context, p pair, keys []string) error {
 
 // write restores or deletes keys at the target.
 func (im *importer) write(ctx context.Context, p pair, keys []string, dumps []dump) error {
-	commands := forEach(keys, "DEL")
+	commands := commandPerKey(keys, "DEL")
 	for i, d := range dumps {
 		if d.payload != "" {
 			commands[i] = command{"RESTORE", keys[i], d.deadline, d.payload, "REPLACE", "ABSTTL"}

@@ -15,8 +15,8 @@ import (
 
 const (
 	eventsParameter = "notify-keyspace-events"
-	pongTimeout     = 30 * time.Second // after which a subscription counts as lost
-	keySetBytes     = 64 << 20         // that a keySet may use
+	pongTimeout     = 30 * time.Second // a subscription that does not answer within this time counts as lost
+	keySetBytes     = 64 << 20         // the most memory that a keySet may use
 	keyOverhead     = 48               // bytes that a key takes in a keySet, beside its name
 )
 
@@ -81,7 +81,7 @@ type watcher struct {
 	switched      bool   // CONFIG SET was sent, and not refused
 	original, own string // the value of eventsParameter before and after that; own is empty if it is unknown
 	trusted       bool   // the parameter cannot be read, and the user says that events are on
-	marks         string // the result of readMarks at the last call of missed
+	fingerprint   string // the result of readFingerprint at the last call of missed
 
 	subscription *redis.PubSub
 	heard        atomic.Bool   // an event has arrived
@@ -121,7 +121,7 @@ func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error
 			return err
 		}
 	}
-	if w.marks, err = w.readMarks(ctx); err != nil {
+	if w.fingerprint, err = w.readFingerprint(ctx); err != nil {
 		return err
 	}
 	return w.subscribe(ctx)
@@ -181,9 +181,9 @@ func (w *watcher) unsubscribe() {
 	}
 }
 
-// readMarks returns a text that changes when keys may have changed without events: by FLUSHDB, FLUSHALL or SWAPDB, because the
+// readFingerprint returns a text that changes when keys may have changed without events: by FLUSHDB, FLUSHALL or SWAPDB, because the
 // master has loaded the data of another server, or because its configuration was changed.
-func (w *watcher) readMarks(ctx context.Context) (string, error) {
+func (w *watcher) readFingerprint(ctx context.Context) (string, error) {
 	stats, err := w.master.info(ctx, "commandstats")
 	if err != nil {
 		return "", err
@@ -198,18 +198,18 @@ func (w *watcher) readMarks(ctx context.Context) (string, error) {
 	if replication["role"] == "slave" {
 		return "", fmt.Errorf("%s is a replica, so a full resynchronization would go unnoticed", w.master.addr)
 	}
-	marks := replication["master_replid"]
+	fingerprint := replication["master_replid"]
 	for _, name := range []string{"flushdb", "flushall", "swapdb", "config|set", "config|resetstat"} {
-		marks += " " + stats["cmdstat_"+name]
+		fingerprint += " " + stats["cmdstat_"+name]
 	}
 	if w.trusted {
-		return marks, nil
+		return fingerprint, nil
 	}
 	setting, err := w.setting(ctx)
 	if err == nil && !hasAllEvents(setting) {
 		err = errEventsOff
 	}
-	return marks, err
+	return fingerprint, err
 }
 
 var errEventsOff = errors.New("keyspace events were switched off")
@@ -224,9 +224,9 @@ func (w *watcher) missed(ctx context.Context) (reason string, err error) {
 			return "", err
 		}
 	}
-	marks, err := w.readMarks(ctx)
-	if marks != w.marks {
-		reason, w.marks = "a database was flushed or swapped, or the configuration has changed", marks
+	fingerprint, err := w.readFingerprint(ctx)
+	if fingerprint != w.fingerprint {
+		reason, w.fingerprint = "a database was flushed or swapped, or the configuration has changed", fingerprint
 	}
 	if w.changed.takeOverflow() {
 		reason = "too many keys have changed"

@@ -45,8 +45,8 @@ type Summary struct {
 // An importer is the state of Import.
 type importer struct {
 	*sides
-	watchers map[*server]*watcher // for each master; nil if changes are found by comparing
-	behind   bool                 // a pass by comparing is needed, or has not ended
+	watchers    map[*server]*watcher // for each master; nil if changes are found by comparing
+	mustCompare bool                 // a pass by comparing is needed, or has not ended
 
 	copied, deleted atomic.Int64
 	skipped         keyCounter
@@ -62,7 +62,7 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	defer s.close()
 	defer s.progress.start()()
 	im := &importer{sides: s}
-	used, err := im.checkTarget(ctx, o.Overwrite)
+	hasKeys, err := im.checkTarget(ctx, o.Overwrite)
 	if err != nil {
 		return Summary{}, err
 	}
@@ -70,7 +70,7 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	if err := im.startWatching(ctx, o.Changes); err != nil {
 		return Summary{}, err
 	}
-	if err := im.firstPass(ctx, used); err != nil {
+	if err := im.firstPass(ctx, hasKeys); err != nil {
 		return Summary{}, err
 	}
 	if o.Follow != nil {
@@ -82,7 +82,7 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 }
 
 // checkTarget reports whether the target holds keys. That, or a library, is an error unless overwrite is set.
-func (im *importer) checkTarget(ctx context.Context, overwrite bool) (used bool, err error) {
+func (im *importer) checkTarget(ctx context.Context, overwrite bool) (hasKeys bool, err error) {
 	counts, err := im.target.keyCounts(ctx)
 	if err != nil {
 		return false, err
@@ -133,13 +133,13 @@ func (im *importer) stopWatching(ctx context.Context) {
 	im.watchers = nil
 }
 
-// firstPass copies the libraries and all keys. If the target is used, it copies only the keys that differ.
-func (im *importer) firstPass(ctx context.Context, used bool) error {
+// firstPass copies the libraries and all keys. If the target has keys, it copies only the keys that differ.
+func (im *importer) firstPass(ctx context.Context, hasKeys bool) error {
 	if _, err := im.copyLibraries(ctx); err != nil { // now, so that an error does not come after hours
 		return err
 	}
-	if used {
-		_, err := im.scanBoth(ctx, im.repairKeys, im.relieve)
+	if hasKeys {
+		_, err := im.scanBoth(ctx, im.repairKeys, im.copyChangedIfMany)
 		return err
 	}
 	c, total, err := im.takeCensus(ctx)
@@ -149,11 +149,11 @@ func (im *importer) firstPass(ctx context.Context, used bool) error {
 	im.progress.say("copying about %d keys from %d server(s) to %s", total, len(im.masters), im.target.addr)
 	im.progress.begin("copying", total)
 	defer im.progress.begin("", 0)
-	return im.scanSource(ctx, c, im.copyKeys, im.relieve)
+	return im.scanSource(ctx, c, im.copyKeys, im.copyChangedIfMany)
 }
 
-// relieve copies the changed keys of a master in the middle of a pass, if their names would soon take too much memory.
-func (im *importer) relieve(ctx context.Context, master *server) error {
+// copyChangedIfMany copies the changed keys of a master in the middle of a pass, if their names would soon fill their keySet.
+func (im *importer) copyChangedIfMany(ctx context.Context, master *server) error {
 	if w := im.watchers[master]; w != nil && w.changed.filling() {
 		return im.copyAll(ctx, master, w.changed.take())
 	}
@@ -180,7 +180,7 @@ func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
 		case <-stop:
 			return errStop
 		default:
-			return im.relieve(ctx, master)
+			return im.copyChangedIfMany(ctx, master)
 		}
 	}
 	var reported time.Time
@@ -211,9 +211,9 @@ func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context,
 	if err := im.checkWatchers(ctx); err != nil {
 		return err
 	}
-	if im.watchers == nil || im.behind {
+	if im.watchers == nil || im.mustCompare {
 		_, err = im.scanBoth(ctx, im.repairKeys, afterPage)
-		im.behind = err != nil
+		im.mustCompare = err != nil
 	}
 	if err == nil && im.watchers != nil {
 		err = inParallel(ctx, im.masters, len(im.masters), func(ctx context.Context, m *server) error {
@@ -226,7 +226,7 @@ func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context,
 	return im.checkOwners(ctx)
 }
 
-// checkWatchers waits for the events of all earlier writes, and sets behind if some may be missing.
+// checkWatchers waits for the events of all earlier writes, and sets mustCompare if some may be missing.
 func (im *importer) checkWatchers(ctx context.Context) error {
 	for m, w := range im.watchers {
 		reason, err := w.missed(ctx)
@@ -235,7 +235,7 @@ func (im *importer) checkWatchers(ctx context.Context) error {
 		}
 		if reason != "" {
 			im.progress.say("%s: %s, so all keys are compared", m.addr, reason)
-			im.behind = true
+			im.mustCompare = true
 		}
 	}
 	return nil
@@ -251,13 +251,13 @@ func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 				w.changed.add(db, key)
 			}
 		}
-		im.behind = w.streams.takeOverflow() || im.behind
+		im.mustCompare = w.streams.takeOverflow() || im.mustCompare
 		if w.trusted && !w.heard.Load() {
 			im.progress.say("%s has sent no keyspace event; in case they are off, all keys are compared", m.addr)
-			im.behind = true
+			im.mustCompare = true
 		}
 	}
-	if err := im.catchUp(ctx, im.relieve); err != nil {
+	if err := im.catchUp(ctx, im.copyChangedIfMany); err != nil {
 		return Summary{}, err
 	}
 	libraries, err := im.copyLibraries(ctx)

@@ -42,7 +42,7 @@ func ParseURL(text string) (Endpoint, error) {
 const (
 	dialTimeout  = 10 * time.Second
 	replyTimeout = 10 * time.Minute // for a pipeline, which may carry a value of hundreds of megabytes
-	retryFor     = time.Minute      // for how long a pipeline is repeated after a failure that may pass
+	retryFor     = time.Minute      // for how long a pipeline is repeated after a temporary failure
 	retryPause   = 200 * time.Millisecond
 )
 
@@ -61,7 +61,7 @@ type server struct {
 	options redis.Options
 
 	// connect sets these, and they do not change afterwards.
-	connected      bool   // a failure is worth another attempt
+	connected      bool   // the first connection has worked, so pipeline repeats commands after a failure
 	runID          string // of the process; empty if it does not tell
 	clusterID      string // empty unless it is a node of redraft
 	absolute       bool   // it has PEXPIRETIME
@@ -182,7 +182,7 @@ func (d database) do(ctx context.Context, args ...any) (any, error) {
 	return results[0].value, nil
 }
 
-// pipeline sends commands together, and returns a result for each. It repeats all of them after a failure that may pass, such as a
+// pipeline sends commands together, and returns a result for each. It repeats all of them after a temporary failure, such as a
 // change of the leader. So it must not matter if they run twice.
 func (d database) pipeline(ctx context.Context, commands []command) ([]result, error) {
 	var giveUp time.Time
@@ -194,7 +194,7 @@ func (d database) pipeline(ctx context.Context, commands []command) ([]result, e
 		if giveUp.IsZero() {
 			giveUp = time.Now().Add(retryFor)
 		}
-		if !d.connected || !mayPass(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
+		if !d.connected || !isTemporary(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
 			return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, err))
 		}
 	}
@@ -215,7 +215,7 @@ func (d database) try(ctx context.Context, commands []command) ([]result, error)
 		case errors.Is(err, redis.Nil):
 		case err == nil && value == nil && first != nil: // the connection was refused, so the command was not sent
 			return nil, first
-		case err != nil && mayPass(err), errors.Is(err, errRestarted), hasCode(err, "NOAUTH", "WRONGPASS"):
+		case err != nil && isTemporary(err), errors.Is(err, errRestarted), hasCode(err, "NOAUTH", "WRONGPASS"):
 			return nil, err
 		case hasCode(err, "MOVED", "ASK") && d.connected:
 			return nil, fmt.Errorf("%w: %w", errMoved, err)
@@ -229,8 +229,8 @@ func (d database) try(ctx context.Context, commands []command) ([]result, error)
 var errMoved = errors.New("the key is at another node. For redraft, name the leader or set replica-writes to forward. " +
 	"For a Redis Cluster, wait until no slots move, and run the command again (an import with --overwrite)")
 
-// mayPass reports whether an error of a command may be gone at the next attempt.
-func mayPass(err error) bool {
+// isTemporary reports whether an error of a command may be gone at the next attempt.
+func isTemporary(err error) bool {
 	if isReply(err) {
 		return hasCode(err, "LOADING", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BUSY", "MASTERDOWN", "NOREPLICAS")
 	}

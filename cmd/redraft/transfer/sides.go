@@ -239,7 +239,7 @@ func (p pair) missingAtSource(ctx context.Context, keys []string) (missing []str
 	if p.empty {
 		return keys, nil
 	}
-	results, err := p.from.pipeline(ctx, forEach(keys, "EXISTS"))
+	results, err := p.from.pipeline(ctx, commandPerKey(keys, "EXISTS"))
 	for i, r := range results {
 		if asInt(r.value) == 0 { // after an error reply, the visitor finds out more
 			missing = append(missing, keys[i])
@@ -248,8 +248,8 @@ func (p pair) missingAtSource(ctx context.Context, keys []string) (missing []str
 	return missing, err
 }
 
-// forEach returns a command for each key: the words, and then the key.
-func forEach(keys []string, words ...any) []command {
+// commandPerKey returns a command for each key: the words, and then the key.
+func commandPerKey(keys []string, words ...any) []command {
 	commands := make([]command, len(keys))
 	for i, key := range keys {
 		commands[i] = append(slices.Clip(words), key)
@@ -313,7 +313,7 @@ const (
 // inBatches calls do for batches of the keys, one after the other. The values of a batch take about batchBytes at the source. That
 // limits the memory of this process, and the buffers of the servers.
 func (s *sides) inBatches(ctx context.Context, p pair, keys []string, do func(keys []string) error) error {
-	sizes, err := p.from.pipeline(ctx, forEach(keys, "MEMORY", "USAGE"))
+	sizes, err := p.from.pipeline(ctx, commandPerKey(keys, "MEMORY", "USAGE"))
 	for i := 0; i < len(keys) && err == nil; {
 		first, bytes := i, int64(0)
 		for ; i < len(keys); i++ {
