@@ -52,7 +52,7 @@ func replicaofCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	s.replicate(net.JoinHostPort(host, strconv.FormatInt(port, 10)), out)
+	s.followServer(net.JoinHostPort(host, strconv.FormatInt(port, 10)), out)
 }
 
 // leaveSource implements REPLICAOF NO ONE.
@@ -67,8 +67,8 @@ func (s *session) leaveSource(out reply.Sink) {
 	}
 }
 
-// replicate implements REPLICAOF with an address.
-func (s *session) replicate(addr string, out reply.Sink) {
+// followServer implements REPLICAOF with an address.
+func (s *session) followServer(addr string, out reply.Sink) {
 	var cluster string
 	var err error
 	s.untimed(func() string {
@@ -159,7 +159,7 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 		return false
 	}
 	var answer []byte
-	if !s.insist(func() (text string) { answer, text = s.proposeItem(fsm.CutOver(at.ID, at.Offset)); return text }) {
+	if !s.keepTrying(func() (text string) { answer, text = s.proposeItem(fsm.CutOver(at.ID, at.Offset)); return text }) {
 		return false
 	}
 	if answer[0] == '-' {
@@ -168,11 +168,11 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 		return false
 	}
 	s.srv.log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
-	return s.insist(func() string { return s.untimed(func() string { return s.prepareSync(q) }) })
+	return s.keepTrying(func() string { return s.untimed(func() string { return s.prepareSync(q) }) })
 }
 
-// insist calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and returns false.
-func (s *session) insist(try func() string) bool {
+// keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and returns false.
+func (s *session) keepTrying(try func() string) bool {
 	const pause = 100 * time.Millisecond
 	for try() != "" {
 		ctx := s.deadline.Begin(pause)

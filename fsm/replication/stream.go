@@ -48,17 +48,17 @@ type Stream struct {
 	at       Position // of the first byte of pending
 	selected int      // the database that the replicas have selected; AnyDB if they must be told
 
-	pending   []byte
-	itemStart int  // where the first command of the present item begins in pending
-	effects   int  // commands of the present item
-	overflown bool // the entry has exceeded MaxEntryBytes
+	pending    []byte
+	itemStart  int  // where the first command of the present item begins in pending
+	effects    int  // commands of the present item
+	overflowed bool // the entry has exceeded MaxEntryBytes
 }
 
 // On reports whether the stream is switched on.
 func (s *Stream) On() bool { return s.at.ID != "" }
 
 // Open reports whether commands are added to the stream. If it is false, the caller need not prepare any.
-func (s *Stream) Open() bool { return s.On() && !s.overflown }
+func (s *Stream) Open() bool { return s.On() && !s.overflowed }
 
 // Position returns the end of the stream as of the last call of Take.
 func (s *Stream) Position() Position { return s.at }
@@ -126,7 +126,7 @@ func (s *Stream) Argument(b []byte) {
 func (s *Stream) Fits(n int64) bool {
 	if s.Open() && int64(len(s.pending))+n > MaxEntryBytes {
 		s.Break("overflow")
-		s.overflown = true
+		s.overflowed = true
 	}
 	return s.Open()
 }
@@ -145,7 +145,7 @@ func (s *Stream) Take() (from Position, data []byte) {
 	s.EndItem()
 	from, data = s.at, s.pending
 	s.at.Offset += int64(len(data))
-	s.pending, s.overflown = data[:0], false
+	s.pending, s.overflowed = data[:0], false
 	if cap(data) > keptBytes {
 		s.pending = nil
 	}

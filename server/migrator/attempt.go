@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	batchBytes   = 256 << 10              // of commands or keys in an item, or one of them more; reads wait while it is applied
-	watchEvery   = 100 * time.Millisecond // how often an attempt looks whether it is still wanted
-	signEvery    = time.Second            // how often the source hears from this node, at least
-	proposeAgain = 50 * time.Millisecond  // the pause after a proposal has failed
+	batchBytes     = 256 << 10              // of commands or keys in an item, or one of them more; reads wait while it is applied
+	watchEvery     = 100 * time.Millisecond // how often an attempt looks whether it is still wanted
+	keepAliveEvery = time.Second            // how often the source hears from this node, at least
+	proposeAgain   = 50 * time.Millisecond  // the pause after a proposal has failed
 )
 
 // errSuperseded ends an attempt because this node no longer leads, or the migration has ended or changed.
@@ -36,10 +36,10 @@ type attempt struct {
 	link     *link
 	helpers  sync.WaitGroup // watch, and the reader of the stream
 
-	mu   sync.Mutex
-	at   fsm.SourcePosition // the machine's position after the last step
-	next uint64             // the generation that the step in flight leads to
-	sign func() error       // tells the source that this node is alive; nil during the handshake
+	mu        sync.Mutex
+	at        fsm.SourcePosition // the machine's position after the last step
+	next      uint64             // the generation that the step in flight leads to
+	keepAlive func() error       // tells the source that this node is alive; nil during the handshake
 }
 
 func newAttempt(m *Migrator) *attempt { return &attempt{Migrator: m, settings: m.c.Settings()} }
@@ -85,7 +85,7 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 	a.setLink(true, "")
 	to := fsm.Source{ID: offer.id, DB: from.DB, Skipped: from.Skipped}
 	if offer.full {
-		a.setSign(a.link.sendNewline)
+		a.setKeepAlive(a.link.sendNewline)
 		if to.DB, to.Skipped, err = a.load(ctx, offer.id == from.ID); err != nil {
 			return err
 		}
@@ -95,17 +95,17 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 		return err
 	}
 	a.c.Log.Info("migration: applying the stream of the source", "source", a.addr, "id", to.ID, "offset", to.Offset, "resumed", !offer.full)
-	a.setSign(a.acknowledge)
+	a.setKeepAlive(a.acknowledge)
 	return a.stream(ctx, to.DB)
 }
 
 // newGeneration returns a number that no other attempt uses. It is larger than the index of any entry, which REPLICAOF uses.
 func newGeneration() uint64 { return rand.Uint64() | 1<<63 }
 
-func (a *attempt) setSign(sign func() error) {
+func (a *attempt) setKeepAlive(keepAlive func() error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.sign = sign
+	a.keepAlive = keepAlive
 }
 
 // acknowledge tells the source up to where its stream has been applied.
@@ -120,22 +120,22 @@ func (a *attempt) acknowledge() error {
 func (a *attempt) watch(ctx context.Context) error {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
-	for signed := time.Now(); ; {
+	for sent := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
 		}
 		a.mu.Lock()
-		s, sign := a.c.Machine.Source(), a.sign
+		s, keepAlive := a.c.Machine.Source(), a.keepAlive
 		wanted := s.Generation == a.at.Generation || s.Generation == a.next
 		a.mu.Unlock()
 		if !wanted || !a.isDue() {
 			return errSuperseded
 		}
-		if sign != nil && time.Since(signed) >= signEvery {
-			signed = time.Now()
-			_ = sign() // the reader notices a broken connection, after it has got everything that has arrived
+		if keepAlive != nil && time.Since(sent) >= keepAliveEvery {
+			sent = time.Now()
+			_ = keepAlive() // the reader notices a broken connection, after it has got everything that has arrived
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (l *link) send(words ...string) error {
 	return l.write(b)
 }
 
-// sendNewline sends the sign of life of a replica that has no offset yet.
+// sendNewline sends the keepalive of a replica that has no offset yet.
 func (l *link) sendNewline() error { return l.write([]byte("\n")) }
 
 // nextLine returns the next line that is not empty, without its end. A source sends empty lines while it prepares a snapshot.

@@ -128,7 +128,7 @@ func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, fo
 func (h *Hub) joinExport(r *Replica) {
 	e := h.writing
 	i := slices.IndexFunc(h.replicas, func(other *Replica) bool { return e != nil && other.export == e && other.cursor.valid() })
-	if i < 0 || !r.request.PSYNC || !r.follows() || r.request.Content != e.content {
+	if i < 0 || !r.request.PSYNC || !r.wantsStream() || r.request.Content != e.content {
 		signal(h.wake)
 		return
 	}
@@ -173,7 +173,7 @@ func (h *Hub) gather(e *export) {
 	for _, r := range h.replicas {
 		if r.needsExport() && r.request.Content == e.content {
 			r.use(e)
-			if r.follows() && h.backlog.on() {
+			if r.wantsStream() && h.backlog.on() {
 				r.cursor = cursor{h.backlog.last, h.backlog.last.end()}
 			}
 		}
@@ -186,11 +186,11 @@ func (h *Hub) begin(e *export, s Snapshot) {
 	defer h.mu.Unlock()
 	end := h.backlog.position()
 	h.dropIf(errRestarted, func(r *Replica) bool {
-		return r.export == e && r.follows() &&
+		return r.export == e && r.wantsStream() &&
 			(!r.cursor.valid() || s.Position.ID != end.ID || s.Position.Offset < r.cursor.offset || s.Position.Offset > end.Offset)
 	})
 	for _, r := range h.replicas {
-		if r.export == e && r.follows() {
+		if r.export == e && r.wantsStream() {
 			r.cursor.moveTo(s.Position.Offset)
 		}
 	}

@@ -145,14 +145,14 @@ func (h *Hub) Check(now time.Time) {
 func (h *Hub) Disconnect(why error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.dropIf(why, (*Replica).follows)
+	h.dropIf(why, (*Replica).wantsStream)
 }
 
 // HasFollowers reports whether there is a replica that wants the stream.
 func (h *Hub) HasFollowers() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.ContainsFunc(h.replicas, (*Replica).follows)
+	return slices.ContainsFunc(h.replicas, (*Replica).wantsStream)
 }
 
 // Wait waits until the goroutines of the replicas have ended. All replicas must have been closed.

@@ -81,7 +81,7 @@ func (r *Replica) Close() {
 	r.hub.dropIf(nil, func(other *Replica) bool { return other == r })
 }
 
-func (r *Replica) follows() bool { return !r.request.OnlySnapshot }
+func (r *Replica) wantsStream() bool { return !r.request.OnlySnapshot }
 
 func (r *Replica) addr() string { return net.JoinHostPort(r.request.Host, r.request.Port) }
 
@@ -139,7 +139,7 @@ func (r *Replica) resume(id string) error {
 // synchronize sends a snapshot, and then the stream. name turns the id of a stream into the one that replicas see.
 func (r *Replica) synchronize(name func(id string) string) error {
 	log := r.hub.log.With("replica", r.addr())
-	log.Info("a replica needs a snapshot", "stream", r.follows(), "has_id", r.request.From.ID, "has_offset", r.request.From.Offset)
+	log.Info("a replica needs a snapshot", "stream", r.wantsStream(), "has_id", r.request.From.ID, "has_offset", r.request.From.Offset)
 	e, err := r.awaitExport(name)
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (r *Replica) synchronize(name func(id string) string) error {
 		return err
 	}
 	log.Info("a replica has got its snapshot", "bytes", e.size, "took", time.Since(r.asked).Round(time.Millisecond))
-	if !r.follows() {
+	if !r.wantsStream() {
 		return nil
 	}
 	r.releaseExport()

@@ -20,9 +20,9 @@ import (
 const (
 	// nameTime is the layout of the time in the name of a backup.
 	nameTime = "20060102T150405Z"
-	// After a failure, a node waits for firstRetry. It doubles that each time, up to lastRetry: an attempt costs a snapshot.
-	firstRetry = 2 * time.Second
-	lastRetry  = 10 * time.Minute
+	// After a failure, a node waits for minRetryPause. It doubles that each time, up to maxRetryPause: an attempt costs a snapshot.
+	minRetryPause = 2 * time.Second
+	maxRetryPause = 10 * time.Minute
 	// baseInterval is how old the newest base of an archive gets before there is a new one.
 	baseInterval = 24 * time.Hour
 	// pruneInterval is how often the archive is pruned.
@@ -87,7 +87,7 @@ func (r *series) attempt(now time.Time, work func() error) {
 		r.pause = 0
 		return
 	}
-	r.pause = min(max(firstRetry, 2*r.pause), lastRetry)
+	r.pause = min(max(minRetryPause, 2*r.pause), maxRetryPause)
 	r.retryAt = now.Add(r.pause)
 	r.service.options.Log.Error("a "+r.kind+" cannot be written, or old files cannot be deleted; this node tries again",
 		"dir", r.dir, "pause", r.pause, "error", err)
