@@ -155,7 +155,7 @@ func backupFields() []infoField {
 		if err == nil {
 			return ""
 		}
-		return strings.Join(strings.Fields(err.Error()), " ")
+		return oneLine(err.Error())
 	}
 	return []infoField{
 		{"rdb_file_status", func(v *view) string { return v.backups.DumpFile }},

@@ -63,7 +63,7 @@ func (s *session) proposePart(r *writeBatch, part []byte) string {
 		}
 		switch {
 		case text == "" && answer[0] == '-':
-			return string(answer[1 : len(answer)-2])
+			return firstLine(answer)
 		case !repeatable(o) || !s.awaitRetry(&t):
 			return text
 		}
