@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// The items of a live migration (source.go). The first three are proposed for a client's command. The others are steps, which the leader proposes.
+// The items of a live migration (source.go). Clients cause the first three. The others are steps, which the leader proposes.
 // A step begins with the SourcePosition that it expects. It answers 1 if the machine was there and the step is valid, and otherwise 0.
 const (
 	nameFollow       = "redraft-follow"

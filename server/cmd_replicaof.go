@@ -171,7 +171,8 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 	return s.keepTrying(func() string { return s.untimed(func() string { return s.prepareSync(q) }) })
 }
 
-// keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and returns false.
+// keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and
+// returns false.
 func (s *session) keepTrying(try func() string) bool {
 	const pause = 100 * time.Millisecond
 	for try() != "" {
