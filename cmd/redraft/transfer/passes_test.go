@@ -86,7 +86,7 @@ func TestOnlyRefusedValuesAreSkipped(t *testing.T) {
 func TestEventsOfReplicaAreNotUsed(t *testing.T) {
 	for role, usable := range map[string]bool{"master": true, "slave": false} {
 		w := watcher{trusted: true, master: scripted(t, func(string) any { return "cmdstat_get:calls=1\nrole:" + role })}
-		if _, err := w.readMarks(t.Context()); (err == nil) != usable {
+		if _, err := w.readFingerprint(t.Context()); (err == nil) != usable {
 			t.Errorf("role %s: %v", role, err)
 		}
 	}
