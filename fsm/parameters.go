@@ -171,12 +171,6 @@ type parameters struct {
 	replicaVersion         int   // such as redis70
 }
 
-// replicasKnowFieldDeadlines reports whether the deadlines of hash fields are sent to replicas.
-func (p *parameters) replicasKnowFieldDeadlines() bool {
-	const firstWithDeadlines = 12 // a replica that gets them in its full sync must learn of their changes
-	return p.replicaVersion >= redis74 || p.rdbVersion >= firstWithDeadlines
-}
-
 // Setting is the name and the value of a parameter.
 type Setting struct{ Name, Value string }
 

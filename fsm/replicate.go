@@ -40,6 +40,18 @@ func parseRedisVersion(text string) int {
 	return 100*a + b
 }
 
+// streamRDBVersion returns the version of the payloads in the stream: rdb-version, or a lower one if repl-redis-version cannot read that.
+func (p *parameters) streamRDBVersion() int {
+	const ofRedis62, ofRedis70 = 9, 10
+	switch {
+	case p.replicaVersion < redis70:
+		return ofRedis62
+	case p.replicaVersion < redis74:
+		return min(p.rdbVersion, ofRedis70)
+	}
+	return p.rdbVersion
+}
+
 // unsent holds the changes of the present command that replicas have not been sent yet. It is empty while the stream is off.
 type unsent struct {
 	keys      []changedKey
@@ -125,7 +137,7 @@ func (st *state) sendKey(number int, key []byte) {
 	case !found:
 		s.Command(number, "DEL", key)
 	case s.Fits(db.Size(ref)):
-		payload := db.AppendPayload(nil, ref, st.parameters.rdbVersion)
+		payload := db.AppendPayload(nil, ref, st.parameters.streamRDBVersion())
 		s.Command(number, "RESTORE", key, decimal(ref.Deadline()), payload, []byte("REPLACE"), []byte("ABSTTL"))
 	}
 }

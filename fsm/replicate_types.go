@@ -111,10 +111,15 @@ func (ctx *commandContext) sendMissingFields(h *value.Hash, fields [][]byte) {
 	}
 }
 
-// sendFieldDeadlines sends the deadlines of those of the fields that exist, if the replicas know such deadlines. With persist, it also
-// sends that a field has none. Other replicas only learn that a field is deleted when it has expired.
+// sendFieldDeadlines sends the deadlines of those of the fields that exist. With persist, it also sends that a field has none.
+//
+// Below Redis 7.4 the stream has no deadlines of fields, only HDEL when a field has expired. But a newer replica may have an earlier
+// deadline from its full sync, so persist removes that.
 func (ctx *commandContext) sendFieldDeadlines(h *value.Hash, fields [][]byte, persist bool) {
-	if !ctx.state.parameters.replicasKnowFieldDeadlines() {
+	if ctx.state.parameters.replicaVersion < redis74 {
+		if persist {
+			ctx.sendFieldValues(h, fields)
+		}
 		return
 	}
 	key := ctx.args[1]

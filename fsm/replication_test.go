@@ -110,7 +110,7 @@ func TestReplicationFormat(t *testing.T) {
 		ZADD z 0 a 0 b 0 c 0 d; ZREMRANGEBYLEX z [b [c → zadd z 0 a 0 b 0 c 0 d; ZREMRANGEBYRANK z 1 2
 		BZMPOP 0 1 z MAX COUNT 5 → ZPOPMAX z 2
 		HINCRBYFLOAT h f 1.5 → HSET h f 1.5
-		HPEXPIRE h 5 FIELDS 1 f →
+		HPEXPIRE h 5 FIELDS 1 f → HSET h f 1.5
 		HSETEX h PX 10 FIELDS 1 g 1 → HSET h g 1
 		+5 → HDEL h f
 		HGETDEL h FIELDS 1 g → HDEL h g
@@ -135,8 +135,18 @@ func TestReplicationFormat(t *testing.T) {
 		HEXPIRE h 0 FIELDS 1 f → HDEL h f`)
 	newStreamLog(t, Setting{paramReplVersion, "6.2"}).expect(`
 		FUNCTION FLUSH; SPUBLISH c m →
-		XADD x 1 a 1; XGROUP CREATE x g 0 → SELECT 0; XADD x 1-0 a 1; RESTORE x 0 v10 REPLACE ABSTTL
+		XADD x 1 a 1; XGROUP CREATE x g 0 → SELECT 0; XADD x 1-0 a 1; RESTORE x 0 v9 REPLACE ABSTTL
 		XREADGROUP GROUP g c NOACK STREAMS x > → MULTI; XGROUP CREATECONSUMER x g c; XGROUP SETID x g 1-0; EXEC`)
+}
+
+// Somebody may raise rdb-version for a backup or for MIGRATE. A replica that is attached would skip what it cannot read, and say nothing.
+func TestStreamKeepsToItsVersion(t *testing.T) {
+	newStreamLog(t, Setting{ParamRDBVersion, "12"}).expect(`
+		ZADD z 1 a; ZUNIONSTORE u 1 z → SELECT 0; zadd z 1 a; RESTORE u 0 v10 REPLACE ABSTTL
+		HSETEX h PX 10 FIELDS 1 f 1 → HSET h f 1
+		HPERSIST h FIELDS 1 f → HSET h f 1`)
+	newStreamLog(t, Setting{ParamRDBVersion, "12"}, Setting{paramReplVersion, "7.4"}).expect(`
+		ZADD z 1 a; ZUNIONSTORE u 1 z → SELECT 0; zadd z 1 a; RESTORE u 0 v12 REPLACE ABSTTL`)
 }
 
 // TestCommandsSentAsKeys lists the commands that do not declare how they are sent. A new command belongs here only if it costs about as
