@@ -111,7 +111,7 @@ func readState(in io.Reader) (*state, error) {
 		}
 		switch e.Op {
 		case snapshot.OpEOF:
-			return st, nil
+			return st, readRest(in)
 		case snapshot.OpAux:
 			if string(e.Key) == keyspace.AuxFields {
 				err = st.databases[db].ReadFieldDeadlines(last, e.Value)
@@ -139,6 +139,15 @@ func readState(in io.Reader) (*state, error) {
 			return nil, fmt.Errorf("reading a snapshot: it has a command before byte %d", rd.Offset())
 		}
 	}
+}
+
+// readRest reads to the end of in. A stored snapshot reports only there that it is damaged, for example by another RDB file that
+// was written over its beginning.
+func readRest(in io.Reader) error {
+	if _, err := io.Copy(io.Discard, in); err != nil {
+		return fmt.Errorf("reading a snapshot: %w", err)
+	}
+	return nil
 }
 
 // readAux reads an auxiliary field. It ignores unknown fields, because other servers have fields of their own.

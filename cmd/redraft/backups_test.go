@@ -158,3 +158,14 @@ func TestDumpFile(t *testing.T) {
 	}
 	p.awaitInfo("rdb_file_status", "foreign")
 }
+
+// TestCopyOverDump: a file that is copied over dump.rdb lands in the newest snapshot. The node must not take it for that.
+func TestCopyOverDump(t *testing.T) {
+	t.Parallel()
+	p := newNode(t, "node").start().ready()
+	p.must("SET", "k", "own")
+	p.must("SAVE")
+	p.kill()
+	p.putFile("dump.rdb", rdbWith("copied"))
+	p.wantStart("own", "start with --restore and an empty --dir")
+}

@@ -66,8 +66,10 @@ func (f *founder) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 	case missing && aof != "" && !s.Member && !s.Joins:
 		f.log.Warn("the directory has an AOF of Redis, which is not loaded: to load it, start with --restore and an empty --dir", "aof", aof)
 	case missing:
+	case s.Member && f.isOwnDump(path):
 	case s.Member:
-		f.log.Info("the RDB file in the directory is not loaded, because this node has data of its cluster already", "file", path)
+		f.log.Warn("the RDB file in the directory is not loaded, because this node has data of its cluster already. "+
+			"To create a new cluster from the file, start with --restore and an empty --dir", "file", path)
 	case s.Joins:
 		f.log.Warn("the RDB file in the directory is not loaded, because this node joins a cluster and gets its data", "file", path)
 	case f.isOwnDump(path):

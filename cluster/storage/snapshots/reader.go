@@ -51,7 +51,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	about, err := readMeta(path)
 	if err == nil {
 		var file *os.File
-		if file, err = os.Open(filepath.Join(path, stateFile)); err == nil {
+		if file, err = openState(path, about.Size); err == nil {
 			return &about.SnapshotMeta, &reader{
 				buffer:  bufio.NewReaderSize(file, 1<<18),
 				file:    file,
@@ -64,6 +64,15 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	}
 	s.discard(id, err)
 	return nil, nil, err
+}
+
+// openState opens the state of the snapshot at path. It fails unless that has size bytes.
+func openState(path string, size int64) (*os.File, error) {
+	path = filepath.Join(path, stateFile)
+	if about, err := os.Stat(path); err == nil && about.Size() != size {
+		return nil, fmt.Errorf("%s is damaged: it has %d bytes instead of %d", path, about.Size(), size)
+	}
+	return os.Open(path)
 }
 
 // OpenNewest opens the newest snapshot as Open does, and returns its size in bytes. It fails if the snapshot ends before index.

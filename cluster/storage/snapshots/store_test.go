@@ -173,3 +173,19 @@ func TestSnapshotsOfOneIndex(t *testing.T) {
 		t.Errorf("%v remain of the snapshots %v, %v, want the first", left, all, err)
 	}
 }
+
+// TestSnapshotOfAnotherSize: another file in the place of the state must be noticed even by a caller that does not read to its end.
+func TestSnapshotOfAnotherSize(t *testing.T) {
+	dir, replaced := testSnapshots(t, 10), 0
+	store := openTest(t, dir, func() { replaced++ })
+	list, err := store.List()
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, Dir, list[0].ID, stateFile), []byte("other"), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := store.Open(list[0].ID); err == nil || replaced != 1 {
+		t.Errorf("the error is %v, and %d new snapshots were asked for", err, replaced)
+	}
+}
