@@ -141,6 +141,14 @@ func TestDump(t *testing.T) {
 	must(t, os.Remove(path))
 	update(5, dumpOK, testSnapshot(5))
 
+	next := filepath.Join(t.TempDir(), "state.bin")
+	must(t, os.WriteFile(next, testSnapshot(6), 0o600))
+	d.Update(next)
+	must(t, errors.Join(os.Remove(path), os.WriteFile(path, testSnapshot(5), 0o600))) // the user moves a copy of the previous one back
+	update(7, dumpForeign, testSnapshot(5))
+	must(t, os.Remove(path))
+	update(8, dumpOK, testSnapshot(8))
+
 	d.Update(filepath.Join(dir, "missing"))
 	if _, err := os.Stat(path); err == nil || d.State() != dumpFailed {
 		t.Errorf("after a failure the state is %s, and the old file is there: %v", d.State(), err == nil)
@@ -253,4 +261,26 @@ func TestBases(t *testing.T) {
 	must(t, err)
 	must(t, os.Truncate(all[1].Path, int64(len(testBackup(t, "c1", 50))-1)))
 	at(80, 25, 50, 30, 50) // a damaged base replaces nothing
+}
+
+// TestPruneBeforeFirstWrite: a node that starts with a full disk has archived nothing yet, and only pruning makes room.
+func TestPruneBeforeFirstWrite(t *testing.T) {
+	dir, n, start := t.TempDir(), &testNode{id: "a"}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
+	s := newTestService(t, dir, n)
+	for n.index = 1; n.index <= 2; n.index++ {
+		must(t, s.bases.write(start))
+	}
+	s.tendArchive(start.Add(100*time.Hour), archive.Status{Err: errors.New("the disk is full")}, n)
+	wantIndexes(t, &s.bases, 2)
+}
+
+// TestBaseAfterLostArchive: an archive that begins again, because its files are gone, needs a base at once.
+func TestBaseAfterLostArchive(t *testing.T) {
+	dir, n, start := t.TempDir(), &testNode{id: "a", index: 10}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
+	s := newTestService(t, dir, n)
+	s.tendArchive(start, archive.Status{First: 5, Last: 10}, n)
+	must(t, os.RemoveAll(dir))
+	n.index = 20
+	s.tendArchive(start.Add(time.Second), archive.Status{First: 5, Last: 20}, n)
+	wantIndexes(t, &s.bases, 20)
 }

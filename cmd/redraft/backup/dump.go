@@ -34,6 +34,7 @@ var errForeignDump = errors.New("this node has not written the file")
 //
 //  1. It records the fingerprints of the present file and the new one. After a crash, either is recognized.
 //  2. It links the snapshot under a temporary name, and renames that.
+//  3. It records only the new fingerprint. A copy of the previous file may come back, and is the user's then.
 type Dump struct {
 	path  string // empty if there is to be no such file
 	log   *slog.Logger
@@ -143,7 +144,11 @@ func (d *Dump) replace(present, snapshot string) error {
 	if err := os.Rename(temporary, d.path); err != nil {
 		return err
 	}
-	return fileutil.SyncDir(filepath.Dir(d.path))
+	if err := fileutil.SyncDir(filepath.Dir(d.path)); err != nil {
+		return err
+	}
+	_ = fileutil.WriteFile(d.recordPath(), []byte(next+"\n")) // the record of step 1 has the new file too
+	return nil
 }
 
 // fingerprint returns the size and the checksum of an RDB file, as one word.

@@ -191,11 +191,14 @@ func (s *Service) backUpIfDue(now time.Time) {
 func (s *Service) tendArchive(now time.Time, entries archive.Status, applied archive.Log) {
 	r := &s.bases
 	_, last := applied.Range()
+	if _, err := os.Stat(r.newest.Path); errors.Is(err, fs.ErrNotExist) { // the disk may have been emptied or replaced
+		r.newest = dated{}
+	}
 	needsBase := func() bool {
 		unconnected := r.newest.Path == "" || r.newest.Index+1 < entries.First
-		return last > r.newest.Index && (unconnected || now.Sub(r.newest.began) >= baseInterval)
+		return entries.First != 0 && last > r.newest.Index && (unconnected || now.Sub(r.newest.began) >= baseInterval)
 	}
-	if entries.First == 0 || !needsBase() && now.Before(r.pruneAt) {
+	if entries == (archive.Status{}) || !needsBase() && now.Before(r.pruneAt) { // a Writer that only fails may need the space
 		return
 	}
 	r.attempt(now, func() error {
