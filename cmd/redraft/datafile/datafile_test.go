@@ -193,3 +193,14 @@ func TestProgress(t *testing.T) {
 		t.Errorf("the log has %q", got)
 	}
 }
+
+// TestEndMark: `redis-cli --rdb -` leaves the mark that ends a transfer behind the RDB, and redis-server loads such a file.
+func TestEndMark(t *testing.T) {
+	mark := strings.Repeat("0123456789abcdef", 3)[:40]
+	for rest, loads := range map[string]bool{mark: true, mark[1:]: false, mark + "0": false, "x" + mark[1:]: false} {
+		keys, _, err := load(t.Context(), write(t, t.TempDir(), "dump.rdb", rdb()+rest))
+		if loads != (err == nil && len(keys) == 1) {
+			t.Errorf("with %q behind the RDB: keys %v, error %v", rest, keys, err)
+		}
+	}
+}

@@ -51,10 +51,21 @@ func loadRDB(into *fsm.Loader, f file, p *progress) (end int64, err error) {
 	case head == "", head == "*", head == "#":
 		return 0, nil
 	}
-	if end, err = into.ReadRDB(p.reader(f, 0)); end < 0 {
+	if end, err = into.ReadRDB(p.reader(f, 0)); end < 0 || err == nil && isEndMark(f, end) {
 		end = f.size
 	}
 	return end, err
+}
+
+// isEndMark reports whether the rest of a file, from offset on, is the mark with which a server ends a transfer: 40 hexadecimal
+// digits. `redis-cli --rdb -` cannot cut it off.
+func isEndMark(f file, offset int64) bool {
+	var mark [40]byte
+	if f.size-offset != int64(len(mark)) {
+		return false
+	}
+	_, err := f.ReadAt(mark[:], offset)
+	return err == nil && strings.Trim(string(mark[:]), "0123456789abcdef") == ""
 }
 
 // loadCommands runs the commands of a file. It returns the offset up to which they were whole.
