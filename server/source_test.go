@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -13,7 +15,10 @@ import (
 const sourceID = "0123456789012345678901234567890123456789"
 
 // deadAddress returns a host and a port, as two words, at which each connection is closed at once.
-func deadAddress(t *testing.T) string {
+func deadAddress(t *testing.T) string { return fakeAddress(t, func(net.Conn) {}) }
+
+// fakeAddress returns a host and a port, as two words, at which one connection after the other is served, and then closed.
+func fakeAddress(t *testing.T, serve func(net.Conn)) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -21,6 +26,7 @@ func deadAddress(t *testing.T) string {
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			serve(conn)
 			_ = conn.Close()
 		}
 	}()
@@ -71,6 +77,27 @@ func TestReplicaof(t *testing.T) {
 	}
 	f.send("dbsize", "incr n", "replicaof no one", "incr n", "slaveof NO ONE")
 	f.expectReplies(":0", readOnly, "+OK", ":1", "+OK")
+}
+
+// TestSourceThatReplicatesTheCluster: if each followed the other, the first step of the load would delete the data of both.
+func TestSourceThatReplicatesTheCluster(t *testing.T) {
+	n, c := startMaster(t)
+	id, _ := n.dial().fullResync()
+	source := fakeAddress(t, func(conn net.Conn) {
+		for lines := bufio.NewScanner(conn); lines.Scan(); {
+			switch lines.Text() {
+			case "INFO", "REPLCONF":
+				_, _ = io.WriteString(conn, "+OK\r\n")
+			case "PSYNC":
+				_, _ = io.WriteString(conn, "+FULLRESYNC "+id+" 0\r\n$1\r\nx")
+			}
+		}
+	})
+	c.expect("replicaof "+source, "+OK")
+	eventually(t, "the migration to stop", func() bool { return n.srv.machine.Source().Stopped != "" })
+	if got := c.info("migration")["migration_error"]; !strings.Contains(got, "is a replica of this cluster") {
+		t.Errorf("the migration has stopped because of %q", got)
+	}
 }
 
 // TestFailoverAtFollower: the source gets an error only if the cluster has refused, because it then accepts writes again.

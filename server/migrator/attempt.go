@@ -79,8 +79,8 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 	if err != nil {
 		return err
 	}
-	if offer.id == a.c.Machine.Replication().ID {
-		return lasting("the server at %s is a replica of this cluster; send it REPLICAOF NO ONE first", a.addr)
+	if offer.id == a.c.OwnID() { // each would replicate the other, beginning with the deletion of all data
+		return lasting("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes", a.addr)
 	}
 	a.setLink(true, "")
 	to := fsm.Source{ID: offer.id, DB: from.DB, Skipped: from.Skipped}

@@ -29,6 +29,7 @@ const (
 	testTimeout = time.Minute
 	firstID     = "1111111111111111111111111111111111111111"
 	secondID    = "2222222222222222222222222222222222222222"
+	ownID       = "3333333333333333333333333333333333333333"
 )
 
 // A rig is a machine that follows a fake source. Every second proposal is applied, but reported as failed.
@@ -54,7 +55,7 @@ func newRig(t *testing.T, s Settings) *rig {
 	r.configure(s)
 	r.migrator = New(Config{Machine: r.machine, Log: slog.New(slog.DiscardHandler), MaxItem: 2 * batchBytes, Propose: r.propose,
 		Settings: func() Settings { return *r.settings.Load() }, Leads: func() bool { return !r.deposed.Load() },
-		CatchUp: func(context.Context) error { return nil }})
+		OwnID: func() string { return ownID }, CatchUp: func(context.Context) error { return nil }})
 	r.migrator.retryAfter = time.Millisecond
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup

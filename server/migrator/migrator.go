@@ -45,6 +45,7 @@ type Config struct {
 	MaxItem  int             // bytes of an item, at least 1024
 	Settings func() Settings // is called for each connection
 	Leads    func() bool     // reports whether this node leads
+	OwnID    func() string   // returns the replication id that the cluster's own replicas have
 	// CatchUp returns when this node has applied all entries that earlier leaders have committed.
 	CatchUp func(ctx context.Context) error
 	// Propose proposes an item, and waits until this node has applied it and written its reply to out. After an error, the item may be

@@ -186,8 +186,7 @@ func TestSilentSource(t *testing.T) {
 
 func TestSourceThatIsTheClusterItself(t *testing.T) {
 	r := newRig(t, Settings{})
-	r.apply(fsm.StartReplication(), nil)
-	r.accept("? -1").say(fullResync(r.machine.Replication().ID, rdbOf(0, 0)))
+	r.accept("? -1").say(fullResync(ownID, rdbOf(0, 0)))
 	r.expectStop("is a replica of this cluster")
 
 	r = newRig(t, Settings{})
