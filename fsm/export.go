@@ -33,7 +33,7 @@ type ExportOptions struct {
 }
 
 // Export freezes a view of the data as they are now. The machine has one view at a time: until Release is called, Snapshot and Export
-// return ErrSnapshotRunning.
+// return ErrSnapshotRunning. It also returns the error of Source.CheckWhole.
 func (m *Machine) Export() (*Export, error) {
 	m.lock()
 	defer m.mu.Unlock()
@@ -41,6 +41,9 @@ func (m *Machine) Export() (*Export, error) {
 		return nil, ErrSnapshotRunning
 	}
 	st := m.state
+	if err := st.source.CheckWhole(); err != nil {
+		return nil, err
+	}
 	m.frozen = st.freezeData()
 	return &Export{Position: st.replication.Position(), machine: m, view: m.frozen, clock: st.clock, used: m.Used(),
 		Selected: st.replication.Selected(), Version: st.parameters.rdbVersion}, nil

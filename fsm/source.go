@@ -82,6 +82,16 @@ func (s *Source) Following() bool { return s.Stage != SourceNone }
 // Incomplete reports whether the cluster refuses reads, because it does not have all of the source's snapshot.
 func (s *Source) Incomplete() bool { return s.Stage == SourceWaiting || s.Stage == SourceLoading }
 
+var errPartLoaded = errors.New("a migration is loading a snapshot, so the cluster has only a part of the data; try again after that")
+
+// CheckWhole returns an error if the data are a part of the source's snapshot. A copy of them would look complete.
+func (s *Source) CheckWhole() error {
+	if s.Stage == SourceLoading {
+		return errPartLoaded
+	}
+	return nil
+}
+
 // Source returns the state of the migration, which the caller must not change. It does not lock the machine.
 func (m *Machine) Source() *Source { return m.source.Load() }
 

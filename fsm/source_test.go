@@ -175,6 +175,9 @@ func TestLeavingDuringLoadDeletesThePart(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "only a part") {
 		t.Errorf("creating a cluster from the part: %v", err)
 	}
+	if _, err := l.m.Export(); err == nil {
+		t.Error("the part can be exported")
+	}
 	l.answer(CutOver("", 1), "-"+errCutOverID)
 	l.answer(LeaveSource(), "+OK")
 	l.client("DBSIZE", ":0")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
 )
@@ -36,7 +37,7 @@ type nodeBackups struct {
 
 var _ server.Backups = nodeBackups{}
 
-func newNodeBackups(c *config.Config, log *slog.Logger) nodeBackups {
+func newNodeBackups(c *config.Config, machine *fsm.Machine, log *slog.Logger) nodeBackups {
 	service := backup.NewService(backup.Options{
 		BackupDir:  c.Get("backup-dir"),
 		ArchiveDir: c.Get("archive-dir"),
@@ -46,6 +47,7 @@ func newNodeBackups(c *config.Config, log *slog.Logger) nodeBackups {
 		},
 		KeepBackups: func() int { return int(c.Int("backup-keep")) },
 		KeepArchive: func() time.Duration { return time.Duration(c.Int("archive-keep")) * 24 * time.Hour },
+		CheckWhole:  func() error { return machine.Source().CheckWhole() },
 		Log:         log,
 	})
 	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}

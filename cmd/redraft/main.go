@@ -116,7 +116,8 @@ func run(o *options) (err error) {
 	go watchSignals(end)
 	go tuneCollector(ctx)
 
-	machine, backups := fsm.New(), newNodeBackups(o.config, log)
+	machine := fsm.New()
+	backups := newNodeBackups(o.config, machine, log)
 	srv, err := server.New(server.Options{
 		Machine:    machine,
 		Config:     o.config,

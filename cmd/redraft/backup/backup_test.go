@@ -161,6 +161,7 @@ type testNode struct {
 	id    string
 	index uint64
 	err   error // of WaitLinearizable
+	part  error // of Options.CheckWhole
 }
 
 func (n *testNode) ID() string                                        { return n.id }
@@ -177,6 +178,7 @@ func (n *testNode) OpenSnapshot(context.Context, int) (io.ReadCloser, int64, err
 // newTestService returns a Service without goroutines. It keeps two hourly backups, and two days of the archive, all in dir.
 func newTestService(t *testing.T, dir string, n *testNode) *Service {
 	s := NewService(Options{Log: slog.New(slog.DiscardHandler), KeepBackups: func() int { return 2 },
+		CheckWhole:  func() error { return n.part },
 		LastDue:     func(now time.Time) time.Time { return now.Truncate(time.Hour) },
 		KeepArchive: func() time.Duration { return 48 * time.Hour }})
 	must(t, s.Start(n))
@@ -197,6 +199,18 @@ func wantIndexes(t *testing.T, r *series, want ...uint64) {
 	if !slices.Equal(got, want) {
 		t.Fatalf("the indexes are %v, want %v; status %+v", got, want, r.status())
 	}
+}
+
+// TestNoBackupOfAPart: a backup that cannot be restored must not take the place of one that can. The archive needs its base nevertheless.
+func TestNoBackupOfAPart(t *testing.T) {
+	n, now := &testNode{id: "a", index: 5, part: errors.New("only a part")}, time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
+	s := newTestService(t, t.TempDir(), n)
+	s.backUpIfDue(now)
+	if wantIndexes(t, &s.backups); !errors.Is(s.Status().Backups.Err, n.part) {
+		t.Errorf("the status is %+v", s.Status())
+	}
+	s.tendArchive(now, archive.Status{First: 1}, n)
+	wantIndexes(t, &s.bases, 5)
 }
 
 func TestSchedule(t *testing.T) {

@@ -2,8 +2,10 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/url"
 	"os"
@@ -120,8 +122,8 @@ func (r *series) list(own bool) ([]dated, error) {
 	return all, nil
 }
 
-// write adds a backup to the series.
-func (r *series) write(now time.Time) error {
+// write adds a backup to the series. It gets that from open.
+func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser, int64, error)) error {
 	r.change(func(s *SeriesStatus) { s.Running = true })
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
 		return err
@@ -134,7 +136,7 @@ func (r *series) write(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	source, size, err := r.service.Open(r.service.ctx)
+	source, size, err := open(r.service.ctx)
 	if err != nil {
 		return errors.Join(err, temporary.Close(), os.Remove(temporary.Name()))
 	}
@@ -172,7 +174,7 @@ func (s *Service) backUpIfDue(now time.Time) {
 		if _, err := r.list(true); err != nil || isDone() {
 			return err
 		}
-		if err := r.write(now); err != nil {
+		if err := r.write(now, s.Open); err != nil {
 			return err
 		}
 		written := r.newest
@@ -204,7 +206,7 @@ func (s *Service) tendArchive(now time.Time, entries archive.Status, applied arc
 	r.attempt(now, func() error {
 		bases, err := r.list(false)
 		if err == nil && needsBase() {
-			err = r.write(now)
+			err = r.write(now, s.openBase)
 		}
 		if !now.Before(r.pruneAt) { // also after an error, which may be a full disk
 			r.pruneAt = now.Add(pruneInterval)

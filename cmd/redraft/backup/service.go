@@ -41,7 +41,9 @@ type Options struct {
 	KeepBackups func() int
 	// KeepArchive returns how far back the archive has to reach. 0 means that nothing is deleted.
 	KeepArchive func() time.Duration
-	Log         *slog.Logger
+	// CheckWhole returns an error while the node has only a part of the data, so that a backup could not be restored.
+	CheckWhole func() error
+	Log        *slog.Logger
 }
 
 // Status is the state of a Service.
@@ -125,6 +127,16 @@ func (s *Service) Close(ctx context.Context) error {
 // Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader
 // holds only a file, and fails when ctx ends. The caller has to close it.
 func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
+	return s.open(ctx, s.options.CheckWhole)
+}
+
+// openBase is Open for a base of the archive. That may have a part of the data, because the entries after it have the rest.
+func (s *Service) openBase(ctx context.Context) (io.ReadCloser, int64, error) {
+	return s.open(ctx, func() error { return nil })
+}
+
+// open implements Open. It calls check before and after the snapshot is taken.
+func (s *Service) open(ctx context.Context, check func() error) (io.ReadCloser, int64, error) {
 	started := s.node.Load()
 	if started == nil {
 		return nil, 0, errors.New("this node has not joined a cluster yet")
@@ -135,9 +147,15 @@ func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
 	if err := n.WaitLinearizable(soon, 0, false); err != nil {
 		return nil, 0, fmt.Errorf("this node may lack acknowledged writes; check that it reaches a majority of the voters: %w", err)
 	}
+	if err := check(); err != nil {
+		return nil, 0, err
+	}
 	source, size, err := n.OpenSnapshot(ctx, 0)
 	if err != nil {
 		return nil, 0, err
+	}
+	if err := check(); err != nil {
+		return nil, 0, errors.Join(err, source.Close())
 	}
 	r, size := label(cancelable{source, ctx}, size, n.ClusterID())
 	return r, size, nil
