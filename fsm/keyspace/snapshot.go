@@ -69,6 +69,9 @@ type ReadOptions struct {
 	Foreign bool
 }
 
+// ErrEmpty is the error of ReadKey for a value without elements. The key is not added, and the file can be read on.
+var ErrEmpty = value.ErrEmpty
+
 // ReadKey reads the value of a key from a file or a payload of any version, and adds the key. It must not be there. The deadline
 // of e may be snapshot.NoExpiry. Fields of a hash that have expired are kept, like keys. An error names the key, its type and the
 // offset.

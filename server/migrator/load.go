@@ -160,7 +160,7 @@ func (l *loader) readKey(e snapshot.Entry) error {
 	if err := l.checkDB(int64(l.commands.DB)); err != nil {
 		return err
 	}
-	if err := l.scratch.ReadKey(l.rd, e, l.c.Machine.ForeignReadOptions()); err != nil {
+	if err := l.scratch.ReadKey(l.rd, e, l.c.Machine.ForeignReadOptions()); err != nil && !errors.Is(err, keyspace.ErrEmpty) {
 		return err
 	}
 	ref, found := l.scratch.Find(e.Key)

@@ -135,6 +135,22 @@ func TestUnsupportedKeysAreCounted(t *testing.T) {
 	}
 }
 
+// Some releases of Redis have left keys without elements behind. A replica passes over them.
+func TestEmptyValuesAreLeftOut(t *testing.T) {
+	r := newRig(t, Settings{})
+	s := r.accept("? -1")
+	s.say(fullResync(firstID, rdbWith(func(w *snapshot.Writer) {
+		for _, typ := range []snapshot.Type{snapshot.TypeListQuicklist, snapshot.TypeSet, snapshot.TypeZSet2, snapshot.TypeHash} {
+			w.Key(typ, []byte("empty"))
+			w.Length(0)
+		}
+		w.Key(snapshot.TypeString, []byte("k"))
+		w.Text("v")
+	})))
+	s.awaitAck(100)
+	r.expect(0, "DBSIZE", ":1")
+}
+
 func TestUnknownCommandStopsTheMigration(t *testing.T) {
 	r := newRig(t, Settings{})
 	r.streaming(0).say(resp("INCR n", "MULTI", "INCR n", "JSON.SET k $ 1", "EXEC", "INCR n"))

@@ -19,7 +19,7 @@ func TestParseURL(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "host:6379", "http://host", "redis://:secret@host/3", "redis://:secret@host:x", "redis://:secret#@host"} {
+	for _, text := range []string{"", "host:6379", "http://host", "redis://:secret@host/3", "redis://:secret@host:x", "redis://:secret#@h"} {
 		if _, err := ParseURL(text); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", text, err)
 		}
