@@ -77,17 +77,20 @@ func TestWholeLogCompacted(t *testing.T) {
 	}
 	leader, f := c.leader(), c.followers()[0]
 	leader.KeepLog(1)
-	last, err := leader.Propose(testContext(t), 0, [][]byte{[]byte("a=" + strings.Repeat("x", 10000)), []byte("a=1")}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the follower to apply the write", func() bool { return f.Status(0).Applied >= last })
-	if err := leader.TakeSnapshot(testContext(t), 0); err != nil {
-		t.Fatal(err)
-	}
-	if end, err := leader.groups()[0].logs.LastIndex(); end != 0 || err != nil {
-		t.Fatalf("the leader's log ends at %d (error %v), want an empty log", end, err)
-	}
+	var last uint64
+	// A node that has just joined may still add an entry of its own. That one would stay in the log, so the steps are repeated.
+	eventually(t, "the leader's log to be empty", func() bool {
+		var err error
+		if last, err = leader.Propose(testContext(t), 0, [][]byte{[]byte("a=" + strings.Repeat("x", 10000)), []byte("a=1")}, nil); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the follower to apply the write", func() bool { return f.Status(0).Applied >= last })
+		if err := leader.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Fatal(err)
+		}
+		end, err := leader.groups()[0].logs.LastIndex()
+		return end == 0 && err == nil
+	})
 	f.kill()
 	c.restart(f, nil)
 	eventually(t, "the follower to apply what is committed", func() bool { return f.Status(0).Applied >= last })
