@@ -171,12 +171,13 @@ func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) 
 
 // propose proposes an item until it has been applied, or ctx ends. If the item answers with an error, propose returns that.
 func (a *attempt) propose(ctx context.Context, item []byte) error {
-	for failures := 0; ctx.Err() == nil; failures++ {
+	defer a.setLink(true, "")
+	for began := time.Now(); ctx.Err() == nil; {
 		out := &refusal{Sink: reply.Discard}
 		err := a.c.Propose(ctx, item, out)
 		switch {
 		case err != nil:
-			if failures == int(time.Second/proposeAgain) {
+			if time.Since(began) >= a.retryAfter && a.setLink(true, "the cluster does not take the writes of the source: "+err.Error()) {
 				a.c.Log.Warn("migration: the cluster does not take the writes of the source; trying again", "error", err)
 			}
 			pause(ctx, proposeAgain)

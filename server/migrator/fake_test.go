@@ -39,6 +39,7 @@ type rig struct {
 	migrator *Migrator
 	listener *net.TCPListener
 	deposed  atomic.Bool
+	full     atomic.Bool // proposals are refused
 	settings atomic.Pointer[Settings]
 
 	log       sync.Mutex // held while an entry is applied; a test holds it to delay entries
@@ -93,6 +94,9 @@ func (r *rig) apply(item []byte, out any) {
 func (r *rig) propose(_ context.Context, item []byte, out reply.Sink) error {
 	if err := r.machine.CheckItem(item); err != nil || len(item) > r.migrator.c.MaxItem {
 		r.t.Errorf("an item of %d bytes: %v", len(item), err)
+	}
+	if r.full.Load() {
+		return errors.New("the disks are full")
 	}
 	r.apply(item, out)
 	if r.proposals++; r.proposals%2 == 1 {

@@ -82,7 +82,7 @@ func (m *Migrator) isDue() bool {
 }
 
 // Link reports whether this node gets a snapshot or the stream from the source. If not, problem is why its last attempt has failed, or is
-// empty.
+// empty. If so, problem is why the cluster does not take what arrives, or is empty.
 func (m *Migrator) Link() (up bool, problem string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -85,6 +85,19 @@ func TestOnlyAppliedOffsetsAreAcknowledged(t *testing.T) {
 	s.awaitAck(100)
 }
 
+func TestRefusedProposalsAreReported(t *testing.T) {
+	r := newRig(t, Settings{})
+	s := r.streaming(0)
+	r.full.Store(true)
+	s.say(resp("INCR n"))
+	r.eventually("a problem", func() bool { _, problem := r.migrator.Link(); return strings.Contains(problem, "the disks are full") })
+	r.full.Store(false)
+	s.awaitAck(100 + len(resp("INCR n")))
+	if up, problem := r.migrator.Link(); !up || problem != "" {
+		t.Errorf("the link is up: %v, with the problem %q", up, problem)
+	}
+}
+
 func TestCutSnapshotIsNotServed(t *testing.T) {
 	r := newRig(t, Settings{})
 	answer := fullResync(firstID, rdbOf(3, batchBytes))
