@@ -38,7 +38,7 @@ func streamCommands() []*command.Spec {
 			Flags: r, Keys: read, Handler: handler(xrevrangeCommand)},
 		{Name: "xsetid", Usage: "key last-id [ENTRIESADDED entries_added] [MAXDELETEDID max_deleted_entry_id]", Group: "stream",
 			Since: "5.0.0", Complexity: "O(1)", Summary: "Set the last ID of a stream, and its counters",
-			Flags: w | command.DenyOOM | f, Keys: update, Handler: handler(xsetidCommand), Replicate: replicator(asLastID),
+			Flags: w | command.DenyOOM | f, Keys: update, Handler: handler(xsetidCommand), Replicate: replicator(byHandler),
 			Differs: "Of a stream without entries it drops what is left of trimmed ones behind the id. Redis keeps that: " +
 				"what is added next may come out of order there, and some of it to no reader of a group."},
 		{Name: "xtrim", Usage: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", Group: "stream", Since: "5.0.0",
@@ -149,6 +149,7 @@ func xsetidCommand(ctx *commandContext) {
 		}
 	}
 	s = ctx.writableStream(key, s)
+	belowDeleted := o.id.Compare(s.MaxDeletedID) < 0
 	s.SetLastID(o.id)
 	if o.added != -1 {
 		s.EntriesAdded = uint64(o.added)
@@ -157,6 +158,7 @@ func xsetidCommand(ctx *commandContext) {
 		s.MaxDeletedID = o.deleted
 	}
 	ctx.countChange()
+	ctx.sendLastID(s, belowDeleted)
 	ctx.event(EventStream, "xsetid", key)
 	ctx.out.Status("OK")
 }

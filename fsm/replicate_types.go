@@ -204,13 +204,16 @@ func asTrim(ctx *commandContext) {
 	ctx.send("XTRIM", ctx.args[1], []byte("MAXLEN"), decimal(ctx.db.StreamAt(ref).Len()))
 }
 
-// asLastID sends XSETID. A stream without entries is sent as a whole, because Redis keeps what is left of its trimmed entries.
-func asLastID(ctx *commandContext) {
-	if ref, _ := ctx.db.Find(ctx.args[1]); ctx.db.StreamAt(ref).Len() == 0 {
+// sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps what is left of its
+// trimmed ones. That is also done if the id is below the newest one that was deleted before, because Redis refuses that since 7.2.
+func (ctx *commandContext) sendLastID(s *stream.Stream, belowDeleted bool) {
+	switch {
+	case !ctx.state.replicating():
+	case s.Len() == 0 || belowDeleted:
 		ctx.sendOwnKey()
-		return
+	default:
+		asIsSince70(ctx)
 	}
-	asIsSince70(ctx)
 }
 
 // sendPending sends that an entry is pending for a consumer, with the time and the number of its deliveries.

@@ -149,6 +149,14 @@ func TestStreamKeepsToItsVersion(t *testing.T) {
 		ZADD z 1 a; ZUNIONSTORE u 1 z → SELECT 0; zadd z 1 a; RESTORE u 0 v12 REPLACE ABSTTL`)
 }
 
+// Since 7.2, Redis refuses XSETID below the newest deleted id. It would then also refuse the entries that follow.
+func TestReplicationOfLowerLastID(t *testing.T) {
+	newStreamLog(t).expect(`
+		XADD x 1 a 1; XADD x 5 a 1; XDEL x 5 → SELECT 0; XADD x 1-0 a 1; XADD x 5-0 a 1; xdel x 5
+		XSETID x 5 → xsetid x 5
+		XSETID x 3 MAXDELETEDID 2 → RESTORE x 0 v10 REPLACE ABSTTL`)
+}
+
 // TestCommandsSentAsKeys lists the commands that do not declare how they are sent. A new command belongs here only if it costs about as
 // much as sending the keys that it changes.
 func TestCommandsSentAsKeys(t *testing.T) {
