@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/redraftdb/redraft/snapshot/aof"
@@ -29,8 +30,8 @@ type file struct {
 	size int64
 }
 
-// Open opens the files at path, which is a single file, the manifest of an AOF, or the directory of such a manifest. The caller has
-// to call Close.
+// Open opens the files at path, which is a single file, the manifest of an AOF, or the directory of such a manifest. It refuses a
+// single file that is only a part of an AOF. The caller has to call Close.
 func Open(path string) (*Source, error) {
 	paths, err := list(path)
 	if err != nil {
@@ -52,9 +53,33 @@ func list(path string) ([]string, error) {
 	if err == nil && info.IsDir() {
 		path, err = findManifest(path)
 	}
-	if err != nil || !strings.HasSuffix(path, aof.ManifestSuffix) {
-		return []string{path}, err
+	switch {
+	case err != nil:
+		return nil, err
+	case strings.HasSuffix(path, aof.ManifestSuffix):
+		return readManifest(path)
 	}
+	return []string{path}, checkWhole(path)
+}
+
+// checkWhole returns an error if a manifest beside a file lists it among several. What cannot be read is ignored.
+func checkWhole(path string) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	dir := filepath.Dir(path)
+	names, _ := manifestsIn(dir)
+	for _, name := range names {
+		if paths, _ := readManifest(filepath.Join(dir, name)); len(paths) > 1 && slices.Contains(paths, path) {
+			return fmt.Errorf("%s has only a part of the data: it is one of the %d files that %s lists; name the directory %s instead",
+				path, len(paths), name, dir)
+		}
+	}
+	return nil
+}
+
+// readManifest returns the paths of the files that a manifest lists, in order.
+func readManifest(path string) ([]string, error) {
 	manifest, err := openRegular(path)
 	if err != nil {
 		return nil, err
@@ -70,17 +95,22 @@ func list(path string) ([]string, error) {
 	return names, nil
 }
 
-// findManifest returns the path of the only manifest in dir.
-func findManifest(dir string) (string, error) {
+// manifestsIn returns the names of the manifests in dir.
+func manifestsIn(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return "", err
-	}
-	var names []string
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), aof.ManifestSuffix) && !strings.HasPrefix(e.Name(), "temp-") { // that is one being written
 			names = append(names, e.Name())
 		}
+	}
+	return names, err
+}
+
+// findManifest returns the path of the only manifest in dir.
+func findManifest(dir string) (string, error) {
+	names, err := manifestsIn(dir)
+	if err != nil {
+		return "", err
 	}
 	switch len(names) {
 	case 0:

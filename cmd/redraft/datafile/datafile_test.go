@@ -204,3 +204,25 @@ func TestEndMark(t *testing.T) {
 		}
 	}
 }
+
+func TestPartOfDirectoryIsRefused(t *testing.T) {
+	dir, alone := t.TempDir(), t.TempDir()
+	write(t, dir, "a.manifest", manifest, "base", rdb(), "two.aof", commands("SET a 1"), "dump.rdb", rdb(), "damaged.manifest", "file")
+	for _, name := range []string{"base", "two.aof"} {
+		if _, _, err := load(t.Context(), dir+"/./"+name); err == nil || !strings.Contains(err.Error(), "name the directory") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	for _, path := range []string{dir + "/dump.rdb", write(t, alone, "base", rdb(), "a.manifest", "file base seq 1 type b\n")} {
+		if _, _, err := load(t.Context(), path); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestGzipIsNamed(t *testing.T) {
+	_, _, err := load(t.Context(), write(t, t.TempDir(), "dump.rdb.gz", "\x1f\x8b\x08\x00 and more"))
+	if err == nil || !strings.Contains(err.Error(), "unpack it") {
+		t.Error(err)
+	}
+}

@@ -13,6 +13,9 @@ import (
 	"github.com/redraftdb/redraft/snapshot/aof"
 )
 
+// gzipMagic is how a file of gzip begins.
+const gzipMagic = "\x1f\x8b"
+
 // Load reads all files into a Loader, and logs its progress. It does not call Finish. Errors name the file and the offset.
 //
 // If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that has crashed
@@ -41,15 +44,17 @@ func (s *Source) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) e
 
 // loadRDB loads the RDB with which a file begins, and returns the offset of what follows. That is 0 if the file has only commands.
 func loadRDB(into *fsm.Loader, f file, p *progress) (end int64, err error) {
-	var buf [1]byte
+	var buf [len(gzipMagic)]byte
 	n, err := f.ReadAt(buf[:], 0)
 	switch head := string(buf[:n]); {
 	case err != nil && !errors.Is(err, io.EOF):
 		return 0, err
 	case head == "" && !strings.HasSuffix(f.Name(), ".aof"): // only an AOF can be empty
 		return 0, errors.New("the file ends at byte 0")
-	case head == "", head == "*", head == "#":
+	case head == "", head[0] == '*', head[0] == '#':
 		return 0, nil
+	case head == gzipMagic:
+		return 0, errors.New("it is compressed with gzip: unpack it first")
 	}
 	if end, err = into.ReadRDB(p.reader(f, 0)); end < 0 || err == nil && isEndMark(f, end) {
 		end = f.size
