@@ -96,4 +96,6 @@ func TestCopyBetweenClusters(t *testing.T) {
 	expectRun(t, 0, "compare --with"+source+target, "equal: 2 keys")
 	to.mustAll("HPERSIST h FIELDS 1 a")
 	expectRun(t, 1, "compare --with"+source+target, `database 0, key "h": the deadlines of fields differ`, "1 difference")
+	to.mustAll("CONFIG SET requirepass other")
+	expectRun(t, 1, "compare --with"+source+target, "connecting to redraft", "NOAUTH", targetPasswordVariable)
 }

@@ -10,10 +10,10 @@ import (
 // librarySet has the code of function libraries by their names.
 type librarySet map[string]string
 
-// readLibraries returns the libraries of a server. A server without FUNCTION has none.
+// readLibraries returns the libraries of a server. A server before version 7.0 has none.
 func readLibraries(ctx context.Context, s *server) (librarySet, error) {
 	reply, err := s.database(0).do(ctx, "FUNCTION", "LIST", "WITHCODE")
-	if err != nil && !isUnknown(err) {
+	if err != nil && (s.functions || !isUnknown(err)) {
 		return nil, err
 	}
 	set := librarySet{}
@@ -29,7 +29,7 @@ func (s *sides) libraries(ctx context.Context) (from, to librarySet, err error) 
 	from = librarySet{}
 	for _, m := range s.masters {
 		set, err := readLibraries(ctx, m)
-		if hasCode(err, "NOPERM") {
+		if hasCode(err, "NOPERM") || isUnknown(err) {
 			s.progress.say("warning: function libraries are left out: %v", err)
 			return nil, nil, nil
 		} else if err != nil {

@@ -47,6 +47,7 @@ type importer struct {
 	*sides
 	watchers    map[*server]*watcher // for each master; nil if changes are found by comparing
 	mustCompare bool                 // a pass by comparing is needed, or has not ended
+	evicted     int64                // evicted_keys of the target before the import
 
 	copied, deleted atomic.Int64
 	skipped         keyCounter
@@ -64,6 +65,9 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	im := &importer{sides: s}
 	hasKeys, err := im.checkTarget(ctx, o.Overwrite)
 	if err != nil {
+		return Summary{}, err
+	}
+	if im.evicted, err = im.target.evictedKeys(ctx); err != nil {
 		return Summary{}, err
 	}
 	defer im.stopWatching(ctx)
@@ -223,7 +227,20 @@ func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context,
 	if err != nil {
 		return err
 	}
+	if err := im.checkEvictions(ctx); err != nil {
+		return err
+	}
 	return im.checkOwners(ctx)
+}
+
+// checkEvictions returns an error if the target has evicted keys during the import. Its counter may have been reset meanwhile.
+func (im *importer) checkEvictions(ctx context.Context) error {
+	now, err := im.target.evictedKeys(ctx)
+	if err == nil && now != im.evicted && now > 0 {
+		return errors.New("redraft has evicted keys during the import, so they are missing; raise its maxmemory, " +
+			"and run the command again with --overwrite")
+	}
+	return err
 }
 
 // checkWatchers waits for the events of all earlier writes, and sets mustCompare if some may be missing.

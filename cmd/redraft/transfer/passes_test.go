@@ -101,3 +101,34 @@ func TestOnlyHyperLogLogsHaveCachedCount(t *testing.T) {
 		}
 	}
 }
+
+func TestEvictionsEndImport(t *testing.T) {
+	for now, fails := range map[string]bool{"5": false, "6": true, "0": false, "2": true} { // the last two after CONFIG RESETSTAT
+		target := scripted(t, func(command string) any { return map[string]any{"INFO stats": "evicted_keys:" + now}[command] })
+		im := importer{sides: &sides{target: target}, watchers: map[*server]*watcher{}, evicted: 5}
+		if err := im.catchUp(t.Context(), nil); (err != nil) != fails {
+			t.Errorf("evicted_keys %s: %v", now, err)
+		}
+	}
+}
+
+func TestHiddenFunctionsCauseWarning(t *testing.T) {
+	for _, functions := range []bool{false, true} {
+		var log strings.Builder
+		source := scripted(t, func(string) any { return errorReply("ERR unknown command 'FUNCTION'") })
+		source.functions = functions
+		s := &sides{masters: []*server{source}, target: scripted(t, func(string) any { return []any{} }), progress: &progress{out: &log}}
+		if _, _, err := s.libraries(t.Context()); err != nil || strings.Contains(log.String(), "warning") != functions {
+			t.Errorf("a version with functions: %v; got %q, %v", functions, log.String(), err)
+		}
+	}
+}
+
+func TestTimeoutWithTLS(t *testing.T) {
+	for _, secure := range []bool{false, true} {
+		err := Endpoint{Secure: secure}.advise(fmt.Errorf("host: %w", context.DeadlineExceeded))
+		if strings.Contains(err.Error(), "write redis://") != secure {
+			t.Errorf("TLS: %v; got %v", secure, err)
+		}
+	}
+}

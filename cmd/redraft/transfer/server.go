@@ -22,6 +22,19 @@ type Endpoint struct {
 	Host, Port     string
 	User, Password string // empty for the default user, and for no password
 	Secure         bool   // use TLS
+	Variable       string // the environment variable that may hold the password; only for errors
+}
+
+// advise adds to an error of connect what the user can do about it.
+func (e Endpoint) advise(err error) error {
+	failure, isNet := errors.AsType[net.Error](err)
+	switch {
+	case hasCode(err, "NOAUTH"):
+		return fmt.Errorf("%w Give its password in %s, or in the URL after a colon: redis://:PASSWORD@host:port", err, e.Variable)
+	case e.Secure && isNet && failure.Timeout():
+		return fmt.Errorf("%w; if that port has no TLS, write redis:// and not rediss://", err)
+	}
+	return err
 }
 
 // ParseURL parses redis://[[user]:password@]host[:port], or the same with rediss:// for TLS. Errors do not contain the password.
@@ -66,6 +79,7 @@ type server struct {
 	clusterID      string // empty unless it is a node of redraft
 	absolute       bool   // it has PEXPIRETIME
 	fieldDeadlines bool   // it has HPEXPIRETIME
+	functions      bool   // its version has functions, even if it hides FUNCTION
 
 	mu      sync.Mutex
 	clients map[int]*redis.Client // by database
@@ -91,6 +105,8 @@ func connect(ctx context.Context, e Endpoint, secure *tls.Config) (*server, erro
 	}
 	s.connected, s.runID, s.clusterID = true, info["run_id"], info["raft_cluster_id"]
 	s.absolute, s.fieldDeadlines = !isUnknown(probes[0].err), !isUnknown(probes[1].err)
+	major, _, _ := strings.Cut(info["redis_version"], ".")
+	s.functions = asInt(major) >= 7
 	return s, nil
 }
 
@@ -149,6 +165,15 @@ func (s *server) keyCounts(ctx context.Context) (map[int]int64, error) {
 		}
 	}
 	return counts, err
+}
+
+// evictedKeys returns evicted_keys of INFO. A read comes first, for which a follower of redraft catches up.
+func (s *server) evictedKeys(ctx context.Context) (int64, error) {
+	if _, err := s.database(0).pipeline(ctx, []command{{"DBSIZE"}}); err != nil {
+		return 0, err
+	}
+	info, err := s.info(ctx, "stats")
+	return asInt(info["evicted_keys"]), err
 }
 
 // A database is one database of a server.

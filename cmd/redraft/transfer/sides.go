@@ -52,14 +52,14 @@ func open(ctx context.Context, o Options) (*sides, error) {
 	s := &sides{Options: o, progress: &progress{out: o.Log}}
 	var err error
 	if s.target, err = s.connect(ctx, o.Target, o.Target.Host); err != nil {
-		return nil, fmt.Errorf("connecting to redraft: %w", err)
+		return nil, fmt.Errorf("connecting to redraft: %w", o.Target.advise(err))
 	}
 	if s.target.clusterID == "" {
 		return nil, fmt.Errorf("%s is not a node of redraft; name one with --to", s.target.addr)
 	}
 	if err := s.findMasters(ctx); err != nil {
 		s.close()
-		return nil, fmt.Errorf("connecting to the other server: %w", err)
+		return nil, fmt.Errorf("connecting to the other server: %w", o.Source.advise(err))
 	}
 	return s, nil
 }
