@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/cmd/redraft/transfer"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
@@ -38,6 +40,7 @@ type nodeBackups struct {
 var _ server.Backups = nodeBackups{}
 
 func newNodeBackups(c *config.Config, machine *fsm.Machine, log *slog.Logger) nodeBackups {
+	warnOfSchedule(c, log.Warn)
 	service := backup.NewService(backup.Options{
 		BackupDir:  c.Get("backup-dir"),
 		ArchiveDir: c.Get("archive-dir"),
@@ -51,6 +54,13 @@ func newNodeBackups(c *config.Config, machine *fsm.Machine, log *slog.Logger) no
 		Log:         log,
 	})
 	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
+}
+
+// warnOfSchedule warns if the configuration sets a schedule for backups, but no directory.
+func warnOfSchedule(c *config.Config, warn func(text string, _ ...any)) {
+	if c.Given("backup-schedule") && c.Get("backup-schedule") != "" && c.Get("backup-dir") == "" {
+		warn("backup-schedule is set, but no backups are written: set backup-dir too")
+	}
 }
 
 // addTo sets the options with which the cluster reports new snapshots, and keeps entries for the archive.
@@ -88,7 +98,7 @@ func (b nodeBackups) close(log *slog.Logger) {
 // takeBackup fetches a backup from a node, and writes it to a file.
 func takeBackup(args []string) error {
 	flags := subFlags("backup")
-	from := flags.String("from", "127.0.0.1:6379", "client `address` of any node")
+	from := flags.String("from", "127.0.0.1:6379", "client `address` of any node: host:port, or a URL as for import")
 	user := flags.String("user", "default", "`name` of an ACL user who may run RAFT BACKUP")
 	password := flags.StringP("pass", "a", "", "`password` of the user; without it, "+passwordVariable+" is read")
 	timeout := flags.Duration("timeout", 10*time.Minute, "limit for each reply; before the first, the node takes a snapshot")
@@ -99,25 +109,16 @@ func takeBackup(args []string) error {
 	if flags.NArg() == 0 {
 		return errors.New("backup: no file given; for example: redraft backup --from 127.0.0.1:6379 backup.rdb")
 	}
-	if *password == "" {
-		*password = os.Getenv(passwordVariable)
+	if strings.ContainsAny(*from, "/@") {
+		e, err := transfer.ParseURL(*from)
+		if err != nil {
+			return fmt.Errorf("backup: --from: %w", err)
+		}
+		*from, *user, *password = net.JoinHostPort(e.Host, e.Port), cmp.Or(e.User, *user), cmp.Or(e.Password, *password)
+		tlsFlags.on = tlsFlags.on || e.Secure
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	d := &download{timeout: *timeout}
-	err := backup.CheckTarget(flags.Arg(0))
-	if err == nil {
-		err = d.connect(ctx, *from, tlsFlags)
-	}
-	if err == nil {
-		defer d.client.close()
-		context.AfterFunc(ctx, d.client.close)
-		err = d.save(*user, *password, flags.Arg(0))
-	}
-	if err != nil && ctx.Err() != nil {
-		err = errors.New("interrupted")
-	}
-	if err != nil {
+	d := &download{user: *user, password: cmp.Or(*password, os.Getenv(passwordVariable)), timeout: *timeout}
+	if err := d.run(*from, tlsFlags, flags.Arg(0)); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
 	return nil
@@ -125,15 +126,35 @@ func takeBackup(args []string) error {
 
 // download reads a backup from a node.
 type download struct {
+	user, password string
 	client  *client
 	timeout time.Duration // of each reply
 	piece   string        // received and not read yet
 }
 
+// run writes a backup of the node at addr to path. A signal interrupts it.
+func (d *download) run(addr string, tlsFlags *tlsFlags, path string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	err := backup.CheckTarget(path)
+	if err == nil {
+		err = d.connect(ctx, addr, tlsFlags)
+	}
+	if err == nil {
+		defer d.client.close()
+		context.AfterFunc(ctx, d.client.close)
+		err = d.save(path)
+	}
+	if err != nil && ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	return err
+}
+
 func (d *download) connect(ctx context.Context, addr string, tlsFlags *tlsFlags) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
-		return fmt.Errorf("--from has to be host:port: %w", err)
+		return errors.New("--from has to be host:port, or a URL that begins with redis:// or rediss://")
 	}
 	secure, err := tlsFlags.config(host)
 	if err != nil {
@@ -158,18 +179,21 @@ func (d *download) do(words ...string) (any, error) {
 }
 
 // save writes a backup to path, and prints a summary.
-func (d *download) save(user, password, path string) error {
-	if password != "" || user != "default" {
-		if _, err := d.do("AUTH", user, password); err != nil {
+func (d *download) save(path string) error {
+	if d.password != "" || d.user != "default" {
+		if _, err := d.do("AUTH", d.user, d.password); err != nil {
 			return err
 		}
 	}
 	began := time.Now()
 	fmt.Fprintln(os.Stderr, "waiting for a snapshot of the node")
 	answer, err := d.do("RAFT", "BACKUP", "BEGIN")
-	if refusal := replyError(""); errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "NOAUTH") {
+	switch refusal, _ := errors.AsType[replyError](err); {
+	case strings.HasPrefix(string(refusal), "NOAUTH"):
 		return fmt.Errorf("%w Give the password with --pass, or in %s", err, passwordVariable)
-	} else if err != nil {
+	case strings.HasPrefix(string(refusal), "ERR unknown command"):
+		return errors.New("the server is not a node of redraft; for a backup of Redis or Valkey, use redis-cli --rdb FILE")
+	case err != nil:
 		return err
 	}
 	size, ok := answer.(int64)

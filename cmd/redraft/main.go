@@ -94,6 +94,7 @@ func serve(args []string) error {
 	}
 	switch {
 	case o.check:
+		warnOfSchedule(o.config, func(text string, _ ...any) { fmt.Fprintln(os.Stderr, "warning: "+text) })
 		fmt.Println("the configuration is OK")
 		return nil
 	case o.config.Bool("daemonize") && !detached():

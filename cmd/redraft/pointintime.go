@@ -67,7 +67,8 @@ func (p *pointInTime) parse(args []string) (done bool, err error) {
 		return done, err
 	}
 	if given := []bool{*at != "", p.target.Index != 0, *latest}; len(slices.DeleteFunc(given, func(b bool) bool { return !b })) != 1 {
-		return false, errors.New("restore: give one of --to-time, --to-index (1 or more) and --to-latest")
+		return false, errors.New("restore: give one of --to-time, --to-index (1 or more) and --to-latest; " +
+			"to load one RDB file or AOF, run `redraft --restore FILE` instead")
 	}
 	if *at == "" {
 		return false, nil

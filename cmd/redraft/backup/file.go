@@ -124,6 +124,9 @@ func CheckTarget(path string) error {
 	about, err := os.Lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		if _, err := os.Stat(filepath.Dir(path)); errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("the directory %s does not exist: create it first", filepath.Dir(path))
+		}
 		return nil
 	case err != nil:
 		return err

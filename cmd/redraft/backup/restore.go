@@ -64,7 +64,7 @@ func Find(paths []string, id string) (*Sources, error) {
 	for i, id := range ids {
 		ids[i] = found[id].describe()
 	}
-	return nil, fmt.Errorf("choose one of these clusters with --cluster: %s", strings.Join(ids, "; "))
+	return nil, fmt.Errorf("choose one of these clusters with --cluster, which needs the full id: %s", strings.Join(ids, "; "))
 }
 
 // finder has the sources of each cluster, by its id.

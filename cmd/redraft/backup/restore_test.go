@@ -120,6 +120,7 @@ func TestReplay(t *testing.T) {
 		{Target{}, "c2", []string{root}, "22 to 40."},
 		{Target{}, "", []string{root}, "choose one of these clusters"},
 		{Target{}, "c3", []string{a}, "choose one of these clusters"},
+		{Target{}, "c", []string{a}, "needs the full id"},
 		{Target{}, "", []string{t.TempDir()}, "there is no backup and no archive"},
 	} {
 		got := restore(t, test.target, test.id, test.paths...)
