@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -104,8 +105,14 @@ func (s *session) proposeWrites() {
 	s.command.Store(r.entries[len(r.entries)-1])
 	mark := len(s.out.Buf)
 	s.out.errors = 0
-	if text := s.proposeBatch(r); text != "" {
+	text := s.proposeBatch(r)
+	if text != "" {
 		s.failBatch(r, text)
+	}
+	for _, e := range r.entries {
+		if e.spec.Is(command.Sweeping) {
+			s.logSweeping(e, text)
+		}
 	}
 	s.execTimes = s.execTimes.padded(len(r.entries))
 	s.countCalls(r.entries, func(i int) [][]byte { return r.args[i] }, s.execTimes)
@@ -114,6 +121,17 @@ func (s *session) proposeWrites() {
 		s.out.truncate(mark)
 	}
 	r.clear()
+}
+
+// logSweeping logs a command with the flag Sweeping right after its proposal, so that a restore can stop before its entry. text is the
+// error of the proposal, if there was one.
+func (s *session) logSweeping(e *commandInfo, text string) {
+	outcome := slog.Uint64("index", s.wroteAt)
+	if text != "" {
+		outcome = slog.String("error", text)
+	}
+	s.srv.log.Info("a client has sent a command that deletes or swaps databases", "command", e.spec.Name, "client", s.conn.remote,
+		"user", s.user, outcome)
 }
 
 // failBatch answers every write of a batch with the same error, or with MOVED and the address of the leader.

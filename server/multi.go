@@ -172,7 +172,13 @@ func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
 	if t.writes() {
 		watched, same := m.Vouch(&s.watch)
 		if same {
-			return s.proposeMulti(t, watched)
+			replies, text = s.proposeMulti(t, watched)
+			for _, q := range t.queue {
+				if q.spec.Is(command.Sweeping) && q.refused == "" {
+					s.logSweeping(q.commandInfo, text)
+				}
+			}
+			return replies, text
 		}
 	} else if replies, text, same := s.readMulti(t); same {
 		return replies, text

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -40,5 +41,15 @@ func TestAdviceAboutBackups(t *testing.T) {
 		if out := expectRun(t, 0, "--check-config "+flags); strings.Contains(out, "set backup-dir") != warns {
 			t.Errorf("%q: %s", flags, out)
 		}
+	}
+}
+
+func TestFlushIsLogged(t *testing.T) {
+	n := newNode(t, "node").start()
+	n.ready().mustAll("SET k v", "FLUSHALL", "MULTI", "SET k v", "SWAPDB 0 1", "EXEC", "FLUSHDB")
+	n.awaitOutput("command=flushdb", 1)
+	found := regexp.MustCompile(`databases" command=(\w+) client=127\S+ user=default index=(\d+)`).FindAllStringSubmatch(n.logText(), -1)
+	if len(found) != 3 || found[0][1] != "flushall" || found[1][1] != "swapdb" || found[0][2] == found[1][2] || found[1][2] == found[2][2] {
+		t.Errorf("got %q in the log:\n%s", found, n.logText())
 	}
 }
