@@ -103,6 +103,7 @@ func migrationLines(v *view, line func(name, value string)) {
 	}
 	line("migration_source", s.Addr)
 	line("migration_link", link)
+	line("migration_leader", v.srv.leaderAddr())
 	line("migration_replid", replID(oneLine(s.ID)))
 	line("migration_offset", decimalOf(offset))
 	line("migration_loaded_bytes", decimalOf(loaded))

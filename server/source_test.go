@@ -72,6 +72,9 @@ func TestReplicaof(t *testing.T) {
 	}
 	n.finishLoad()
 	got = f.info("migration")
+	if addr, ok := got["migration_leader"]; !ok || addr != n.srv.leaderAddr() {
+		t.Errorf("INFO on a follower does not name the leader: %v", got)
+	}
 	if got["migration_stage"] != "streaming" || got["migration_link"] != "elsewhere" || got["migration_offset"] != "100" {
 		t.Errorf("INFO on a follower: %v", got)
 	}
