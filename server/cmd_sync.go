@@ -56,6 +56,7 @@ func psyncCommand(s *session, args [][]byte, out reply.Sink) {
 		q.From = from
 		s.synchronize(q, out)
 	} else if s.cutOver(from, q, out) { // from is a position in the old master's own stream, so q.From stays empty: a full sync
+		q.Urgent = true // the old master waits for the answer, and its clients with it
 		s.attachReplica(q)
 	}
 }

@@ -142,7 +142,7 @@ func (s *Server) configureFeed() {
 
 // lookAfterReplicas keeps the stream alive while this node has replicas. tick calls it once a second.
 func (s *Server) lookAfterReplicas(now time.Time) {
-	if s.feed.HasFollowers() {
+	if s.feed.HasStreamReplicas() {
 		s.startTask(&s.checking, s.checkContact)
 		s.pingReplicas(now.Unix())
 	}

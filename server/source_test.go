@@ -108,7 +108,7 @@ func TestFailoverAtFollower(t *testing.T) {
 	n := start(t)
 	f := n.follower()
 	c, source := n.dial(), f.dial()
-	f.dial().expect("config set repl-diskless-sync-delay 0", "+OK")
+	f.dial().expect("config set repl-diskless-sync-delay 3600", "+OK") // a cut-over does not wait for other replicas
 	c.expect("replicaof "+deadAddress(t), "+OK")
 	n.finishLoad()
 	if got := source.do("psync " + sourceID + " 102 failover"); !strings.Contains(got, "would lose writes") {

@@ -33,11 +33,6 @@ func writable(version int) bool {
 	return oldestWritten <= version && version <= VersionFieldDeadlines || version == VersionValkey
 }
 
-// HasSignature reports whether b begins like an RDB file of Redis or Valkey, compressed or not. It looks at up to 6 bytes.
-func HasSignature(b []byte) bool {
-	return bytes.HasPrefix(b, []byte(magic)) || bytes.HasPrefix(b, []byte(valkeyMagic)) || isCompressed(b)
-}
-
 // parseHeader returns the version in the first headerLen bytes of a file. It fails for versions that cannot be read.
 func parseHeader(h []byte) (int, error) {
 	digits, redis := bytes.CutPrefix(h, []byte(magic))

@@ -127,9 +127,9 @@ func takeBackup(args []string) error {
 // download reads a backup from a node.
 type download struct {
 	user, password string
-	client  *client
-	timeout time.Duration // of each reply
-	piece   string        // received and not read yet
+	client         *client
+	timeout        time.Duration // of each reply
+	piece          string        // received and not read yet
 }
 
 // run writes a backup of the node at addr to path. A signal interrupts it.

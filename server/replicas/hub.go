@@ -148,8 +148,8 @@ func (h *Hub) Disconnect(why error) {
 	h.dropIf(why, (*Replica).wantsStream)
 }
 
-// HasFollowers reports whether there is a replica that wants the stream.
-func (h *Hub) HasFollowers() bool {
+// HasStreamReplicas reports whether there is a replica that wants the stream.
+func (h *Hub) HasStreamReplicas() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.ContainsFunc(h.replicas, (*Replica).wantsStream)

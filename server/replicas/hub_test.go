@@ -196,12 +196,12 @@ func TestTimeout(t *testing.T) {
 func TestDisconnect(t *testing.T) {
 	n := startNode(t, defaults())
 	replica, backup := n.attach(psync("named-a", 0)), n.attach(Request{OnlySnapshot: true})
-	if !n.hub.HasFollowers() {
+	if !n.hub.HasStreamReplicas() {
 		t.Error("no followers")
 	}
 	n.hub.Disconnect(errors.New("cut off"))
 	replica.expectConnected(false, "a replica")
-	if n.hub.HasFollowers() {
+	if n.hub.HasStreamReplicas() {
 		t.Error("a client that wants only a snapshot counts as a follower")
 	}
 	backup.expectSnapshot("")
