@@ -282,7 +282,7 @@ func TestPruneBeforeFirstWrite(t *testing.T) {
 	dir, n, start := t.TempDir(), &testNode{id: "a"}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
 	s := newTestService(t, dir, n)
 	for n.index = 1; n.index <= 2; n.index++ {
-		must(t, s.bases.write(start))
+		must(t, s.bases.write(start, s.openBase))
 	}
 	s.tendArchive(start.Add(100*time.Hour), archive.Status{Err: errors.New("the disk is full")}, n)
 	wantIndexes(t, &s.bases, 2)
