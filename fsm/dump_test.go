@@ -133,3 +133,21 @@ func FuzzPayload(f *testing.F) {
 		}
 	})
 }
+
+// TestRestoreSinceLevel4 has the payloads for which the reply is no longer that of Redis 7.0: values of modules, and version 11.
+func TestRestoreSinceLevel4(t *testing.T) {
+	const module = errBadData + ": redraft has no place for a value of the module type AAAAAAAAA"
+	for _, c := range []struct{ payload, before, since string }{
+		{"\x06\x01x\n\x00fNP\x06\x84\xb5Rn", "-" + errBadData, "-" + module + " (type 6)"},
+		{"\a\x01x\n\x00x\x93\xf6\x9d\x0fPV[", "-" + errBadData, "-" + module + " (type 7)"},
+		{"\x00\x01x\v\x00K_;,@w\xa1Y", "-" + errPayload, "+OK"},
+	} {
+		l := newLog(t)
+		for i, want := range []string{c.before, c.since} {
+			l.apply(nil, SetLevel(levelFailover+uint64(i)))
+			if got := l.ask("RESTORE", "k", "0", c.payload); got != want+"\n" {
+				t.Errorf("level %d, payload %q: got %s, want %s", levelFailover+i, c.payload, got, want)
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,7 +42,8 @@ func TestReadme(t *testing.T) {
 				continue
 			}
 			for _, m := range regexp.MustCompile(`[ "]--([a-z-]+)`).FindAllStringSubmatch(line, -1) {
-				if flags.Lookup(m[1]) == nil && m[1] != "nodes" && m[1] != "host" && !strings.Contains(line, "docker") && !strings.Contains(line, "COPY") && !strings.Contains(line, "HEALTHCHECK") {
+				if flags.Lookup(m[1]) == nil && !slices.Contains([]string{"nodes", "host", "from"}, m[1]) && // of subcommands
+					!strings.Contains(line, "docker") && !strings.Contains(line, "COPY") && !strings.Contains(line, "HEALTHCHECK") {
 					t.Errorf("%s uses --%s, which is not a flag: %s", name, m[1], line)
 				}
 			}
