@@ -117,7 +117,7 @@ endef
 
 .PHONY: nightly
 nightly: fuzz ## the long versions; results are in docs/testing.md
-	REDRAFT_NIGHTLY=1 REDRAFT_CLIENTS=1 $(GO) test -timeout 60m ./...
+	REDRAFT_NIGHTLY=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 $(GO) test -timeout 60m ./...
 	$(GO) test -run Determinism -timeout 60m ./fsm -determinism.commands 2000000
 
 .PHONY: test-compose

@@ -15,6 +15,7 @@ const payloadTail = 2 + 8
 func AppendPayload(dst []byte, version int, write func(*Writer)) []byte {
 	w := Writer{buf: dst, version: version, payload: true}
 	write(&w)
+	w.room(payloadTail)
 	b := binary.LittleEndian.AppendUint16(w.buf, uint16(version))
 	return binary.LittleEndian.AppendUint64(b, Checksum(0, b[len(dst):]))
 }

@@ -3,7 +3,8 @@ package snapshot
 import (
 	"fmt"
 	"io"
-	"slices"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // source reads a file through a buffer, and calculates the checksum of the bytes that were consumed. After an error, all methods
@@ -97,7 +98,7 @@ func (s *source) full(p []byte) error {
 				return err
 			}
 		}
-		n := copy(p, s.buf[s.pos:s.end])
+		n := copy(p, s.buf[s.pos:min(s.end, s.pos+chunk)]) // the buffer of a payload is large; see package bigcopy
 		s.pos += n
 		p = p[n:]
 	}
@@ -137,7 +138,7 @@ func (s *source) append(dst []byte, n uint64) ([]byte, error) {
 	for n > 0 {
 		have := len(dst)
 		step := int(min(n, uint64(max(chunk, have-begin))))
-		dst = slices.Grow(dst, step)[:have+step]
+		dst = bigcopy.Grow(dst, step)[:have+step]
 		if err := s.full(dst[have:]); err != nil {
 			return dst[:begin], err
 		}

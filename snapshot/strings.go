@@ -3,8 +3,9 @@ package snapshot
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"strconv"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // maxDigits is the length of the longest decimal number that is an int64.
@@ -172,5 +173,5 @@ func (r *Reader) appendLZF(dst []byte) ([]byte, error) {
 	if got, ok := lzfSize(src); !ok || uint64(got) != size {
 		return dst, r.corrupt("a compressed string that does not expand to its length, %d", size)
 	}
-	return lzfExpand(slices.Grow(dst, int(size)), src), nil
+	return lzfExpand(bigcopy.Grow(dst, int(size)), src), nil
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"math"
 	"strconv"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Writer writes an RDB file. Call Header first, then write the entries, and end with Close.
@@ -254,7 +256,7 @@ func (w *Writer) length32(n uint32) {
 func (w *Writer) bytes(b []byte) {
 	if len(b) <= chunk/2 || w.payload {
 		w.room(len(b))
-		w.buf = append(w.buf, b...)
+		w.buf = bigcopy.Append(w.buf, b)
 		return
 	}
 	if w.Flush() == nil {
@@ -265,7 +267,11 @@ func (w *Writer) bytes(b []byte) {
 
 // room flushes the buffer if n more bytes do not fit. n is at most chunk.
 func (w *Writer) room(n int) {
-	if !w.payload && (cap(w.buf)-len(w.buf) < n || w.err != nil) {
+	switch {
+	case cap(w.buf)-len(w.buf) >= n && w.err == nil:
+	case w.payload:
+		w.buf = bigcopy.Grow(w.buf, n)
+	default:
 		_ = w.Flush() // the error stays in w.err
 	}
 }

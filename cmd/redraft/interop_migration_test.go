@@ -206,3 +206,20 @@ func TestInteropMigrationOfAllCommands(t *testing.T) {
 	node.awaitInfo("migration_error", "")
 	sameData(t, witness.addr, node.addr)
 }
+
+// TestInteropMigrationOfHugeValue: a value of 200 MB must not cost the leader its leadership, because the load would begin again and again.
+func TestInteropMigrationOfHugeValue(t *testing.T) {
+	requireInterop(t)
+	if !nightly() {
+		t.Skip("skipped without REDRAFT_NIGHTLY=1: it needs gigabytes of memory, and an idle machine")
+	}
+	old := startRedis(t, "--rdbcompression", "no")
+	old.must("SETRANGE", "huge", "200000000", "x")
+	nodes := startCluster(t, 3)
+	nodes[0].must("REPLICAOF", "127.0.0.1", old.port())
+	nodes[0].awaitInfo("migration_stage", "streaming")
+	if got := nodes[0].must("STRLEN", "huge"); got != int64(200000001) {
+		t.Errorf("the value has %v bytes", got)
+	}
+	old.awaitInfo("sync_full", "1")
+}

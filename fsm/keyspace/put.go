@@ -2,17 +2,17 @@ package keyspace
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/redraftdb/redraft/fsm/arena"
 	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // put makes a copy of v, in encoding k, the value of key. v may be part of the value that it replaces.
 func (db *Database) put(key []byte, k Encoding, v []byte, deadline int64) {
 	ref, found := db.Find(key)
 	if !fits(key, len(v)) {
-		db.putAt(ref, found, key, k, object{value: slices.Clone(v)}, deadline)
+		db.putAt(ref, found, key, k, object{value: bigcopy.Append(v[:0:0], v)}, deadline)
 		return
 	}
 	if found && db.overwrite(ref, k, v, deadline) {
@@ -144,7 +144,7 @@ func (db *Database) takeObject(ref Ref) any {
 	}
 	switch v := v.(type) {
 	case []byte:
-		return slices.Clone(v)
+		return bigcopy.Append(v[:0:0], v)
 	case value.Large:
 		return v.Fork(&db.mem)
 	default:

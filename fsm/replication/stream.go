@@ -20,6 +20,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // MaxEntryBytes is the most that one entry adds to the stream. A short script can write gigabytes, and every node would have to
@@ -157,7 +159,7 @@ func appendHeader(dst []byte, kind byte, n int) []byte {
 }
 
 func appendBulk[T string | []byte](dst []byte, b T) []byte {
-	return append(append(appendHeader(dst, '$', len(b)), b...), '\r', '\n')
+	return append(bigcopy.Append(appendHeader(dst, '$', len(b)), b), '\r', '\n')
 }
 
 // Encode returns the state between two entries as text, for a snapshot. It is empty if the stream has never had a byte, and is off.

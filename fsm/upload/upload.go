@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 const (
@@ -118,7 +119,7 @@ func (s *Set) Take(id string) []byte {
 	}
 	whole := make([]byte, 0, u.size)
 	for _, part := range u.parts {
-		whole = append(whole, part...)
+		whole = bigcopy.Append(whole, part)
 	}
 	return whole
 }

@@ -2,12 +2,16 @@
 // A number is a uvarint as in encoding/binary. A byte string is its length, as a number, and the bytes.
 package wire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
 
 // AppendBytes appends a byte string to dst.
 func AppendBytes[T string | []byte](dst []byte, s T) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(s)))
-	return append(dst, s...)
+	return bigcopy.Append(dst, s)
 }
 
 // A Reader reads one part after the other. When a part is missing or incomplete the Reader has failed: from then on nothing is

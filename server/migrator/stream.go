@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // A batch is a part of the stream that is applied as one item. It does not end inside of a transaction.
@@ -138,7 +138,7 @@ func (r *commandReader) argument() error {
 	begin := len(r.buf)
 	for left := int(n) + 2; left > 0; {
 		have, step := len(r.buf), min(left, max(bufferBytes, len(r.buf)))
-		r.buf = slices.Grow(r.buf, step)[:have+step]
+		r.buf = bigcopy.Grow(r.buf, step)[:have+step]
 		if _, err := io.ReadFull(r.in, r.buf[have:]); err != nil {
 			return err
 		}

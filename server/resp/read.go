@@ -3,6 +3,8 @@ package resp
 import (
 	"errors"
 	"syscall"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Receive reads once what the client has sent, and reports whether more may have arrived. It does not wait for data, unless the
@@ -111,10 +113,10 @@ func (c *Conn) makeRoom(size int) {
 	if live == 0 {
 		most = size
 	}
-	to := c.buf[:0]
 	if c.lent || cap(c.buf) < size || cap(c.buf) > most {
-		to, c.lent = make([]byte, 0, size), false
+		c.buf, c.lent = bigcopy.Append(make([]byte, 0, size), c.buf[c.framer.start:]), false
+	} else {
+		c.buf = append(c.buf[:0], c.buf[c.framer.start:]...)
 	}
-	c.buf = append(to, c.buf[c.framer.start:]...)
 	c.framer.shift()
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // maxKeptBuffer is the largest buffer that Reset keeps.
@@ -83,7 +84,7 @@ func (w *Writer) Int(n int64) {
 // Bulk implements reply.Sink.
 func (w *Writer) Bulk(b []byte) {
 	w.writeHeader('$', len(b))
-	w.Buf = append(w.Buf, b...)
+	w.Buf = bigcopy.Append(w.Buf, b)
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 

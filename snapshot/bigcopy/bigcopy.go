@@ -1,0 +1,43 @@
+// Package bigcopy copies byte strings of hundreds of megabytes without stopping the process.
+//
+// Go cannot preempt a goroutine in the middle of copy or append. If the garbage collector needs that goroutine meanwhile, all others
+// wait too. A copy of 200 MB to new pages takes longer than the heartbeat timeout, so the leader would lose its leadership. The functions
+// of this package copy in pieces instead. For small slices they are the built-in ones.
+package bigcopy
+
+import "slices"
+
+const (
+	piece = 1 << 20 // bytes that are copied at a time
+	spare = 4 << 10 // bytes of room after a large slice, so that a short append does not copy it again
+)
+
+// Append is append(dst, src...). src must not overlap the spare capacity of dst.
+func Append[T string | []byte](dst []byte, src T) []byte {
+	if len(dst)+len(src) <= piece {
+		return append(dst, src...)
+	}
+	return appendPieces(Grow(dst, len(src)), src)
+}
+
+// Grow is slices.Grow: it returns b with room for n more bytes.
+func Grow(b []byte, n int) []byte {
+	if n <= cap(b)-len(b) || len(b)+n <= piece {
+		return slices.Grow(b, n)
+	}
+	return appendPieces(make([]byte, 0, len(b)+max(n, len(b)/2)+spare), b)
+}
+
+// appendPieces appends to a slice that has enough room.
+func appendPieces[T string | []byte](dst []byte, src T) []byte {
+	for len(src) > 0 {
+		n := min(len(src), piece)
+		dst, src = appendPiece(dst, src[:n]), src[n:]
+	}
+	return dst
+}
+
+// appendPiece is not inlined, because the goroutine can be preempted at the beginning of a call.
+//
+//go:noinline
+func appendPiece[T string | []byte](dst []byte, src T) []byte { return append(dst, src...) }

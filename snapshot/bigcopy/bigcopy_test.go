@@ -1,0 +1,28 @@
+package bigcopy
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+)
+
+func TestAppendAndGrow(t *testing.T) {
+	data := make([]byte, 6*piece)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+	sizes := []int{0, 1, piece - 1, piece, piece + 1, 2*piece + 7}
+	for _, have := range sizes {
+		for _, more := range sizes {
+			head, want := data[:have:have], data[:have+more]
+			if !bytes.Equal(Append(head, want[have:]), want) || !bytes.Equal(Append(head, string(want[have:])), want) {
+				t.Errorf("Append of %d bytes to %d returns other bytes", more, have)
+			}
+			grown := Grow(head, more)
+			if !bytes.Equal(grown, head) || cap(grown) < have+more {
+				t.Errorf("Grow of %d bytes by %d returns other bytes, or the capacity %d", have, more, cap(grown))
+			}
+			if n := testing.AllocsPerRun(1, func() { Append(grown, want[have:]) }); n > 0 {
+				t.Errorf("Append of %d bytes to %d does not use the room that there is", more, have)
+			}
+		}
+	}
+}
