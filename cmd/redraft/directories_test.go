@@ -42,7 +42,7 @@ var (
 )
 
 // versionLevels has the newest feature level of each version that has written directories.
-var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3}
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
