@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -37,8 +38,9 @@ func TestAppliedLogReplays(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if m.get("outdated") != "" || m.get("old") != "1" || !reflect.DeepEqual(m.history(), n.machine.history()) {
-		t.Errorf("the history is %v, want %v", m.history(), n.machine.history())
+	want := slices.DeleteFunc(n.machine.history(), func(e testEvent) bool { return e.Index > end }) // of the node that has joined
+	if m.get("outdated") != "" || m.get("old") != "1" || !reflect.DeepEqual(m.history(), want) {
+		t.Errorf("the history is %v, want %v", m.history(), want)
 	}
 }
 

@@ -27,7 +27,7 @@ import (
 
 var (
 	replicaCommands = flag.Int("replica.commands", 20000, "number of random commands in TestRedisAsReplica")
-	replicaSeed     = flag.Uint64("replica.seed", 0, "seed of TestRedisAsReplica; 0 means a random one")
+	replicaSeed     = flag.Uint64("replica.seed", 1, "seed of TestRedisAsReplica; it is random if this is 0, and with REDRAFT_NIGHTLY=1")
 )
 
 // TestRedisAsReplica applies random entries to a machine, and sends its replication stream to a redis-server. Both must have the same
@@ -35,7 +35,7 @@ var (
 // passed for the replica.
 func TestRedisAsReplica(t *testing.T) {
 	seed := *replicaSeed
-	if seed == 0 {
+	if seed == 0 || os.Getenv("REDRAFT_NIGHTLY") == "1" {
 		seed = rand.Uint64()
 	}
 	t.Logf("repeat with -replica.seed %d", seed)

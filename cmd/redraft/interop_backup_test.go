@@ -16,7 +16,7 @@ import (
 // TestInteropBackup: redis-server must load a backup from a follower, and a dump.rdb that a script has copied.
 func TestInteropBackup(t *testing.T) {
 	requireInterop(t)
-	nodes := startCluster(t, 3, "--enable-debug-command", "yes")
+	nodes := startPatientCluster(t)
 	lead := leader(t, nodes)
 	follower := nodes[(lead+1)%3]
 	stop := mixedLoad(t, nodes[0].addr, nodes[1].addr, nodes[2].addr)
@@ -137,7 +137,7 @@ func TestInteropPointInTime(t *testing.T) {
 	requireInterop(t)
 	archives := t.TempDir()
 	archiveFlags := func(name string) []string { return []string{"--archive-dir", filepath.Join(archives, name)} }
-	nodes := startCluster(t, 3, "--enable-debug-command", "yes")
+	nodes := startPatientCluster(t)
 	first, second, third := nodes[0], nodes[1], nodes[2]
 	first.stop()
 	first.args = slices.Concat(first.args, archiveFlags("first"))
@@ -167,7 +167,7 @@ func TestInteropPointInTime(t *testing.T) {
 	stopMixed()
 	second.insist("GET", "any")
 	second.awaitArchived()
-	bases, _ := filepath.Glob(filepath.Join(archives, "second", "*", "base-*"))
+	bases, _ := filepath.Glob(filepath.Join(archives, "second", "*", "base-*.rdb"))
 	for _, base := range bases { // so that both archives are needed
 		if err := os.Rename(base, base+".hidden"); err != nil {
 			t.Fatal(err)

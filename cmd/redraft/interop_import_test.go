@@ -15,7 +15,7 @@ import (
 // TestInteropLargeValue moves a list that is larger than an entry from redis-server to a follower, and back.
 func TestInteropLargeValue(t *testing.T) {
 	requireInterop(t)
-	redis, nodes := startRedis(t), startCluster(t, 3, "--enable-debug-command", "yes")
+	redis, nodes := startRedis(t), startPatientCluster(t)
 	elements := "180000"
 	if nightly() {
 		elements = "2000000"
@@ -53,7 +53,7 @@ func countAll(servers ...*process) {
 // TestInteropImportByEvents imports under a mixed load while the leader changes. Then come the changes that have no events.
 func TestInteropImportByEvents(t *testing.T) {
 	requireInterop(t)
-	redis, nodes := startRedis(t, "--notify-keyspace-events", "Kx"), startCluster(t, 3, "--enable-debug-command", "yes")
+	redis, nodes := startRedis(t, "--notify-keyspace-events", "Kx"), startPatientCluster(t)
 	redis.mustAll("DEBUG POPULATE 3000", "SELECT 3", "SET flushed v", "SELECT 4", "SET swapped v",
 		"XADD stream 1-1 f v", "XGROUP CREATE stream g 0", "XGROUP CREATECONSUMER stream g c")
 	setting, first := redis.eventsSetting(), leader(t, nodes)

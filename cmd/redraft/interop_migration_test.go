@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -100,11 +101,14 @@ func firstWrite(t *testing.T, c *client) time.Time {
 // TestInteropMigration migrates from a redis-server under 5,000 writes a second. The cluster's leader is killed in the middle.
 func TestInteropMigration(t *testing.T) {
 	requireInterop(t)
-	old := startRedis(t, "--repl-backlog-size", "64mb")
+	old := startRedis(t, "--repl-backlog-size", "64mb", "--enable-protected-configs", "yes")
 	old.must("DEBUG", "POPULATE", "1000", "old", "1000")
 	old.must("FUNCTION", "LOAD", mixedLibrary)
-	// The old server gets no snapshot before the test has compared its own data with the cluster's.
-	nodes := startCluster(t, 3, "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "1000")
+	// Without its directory the old server cannot receive a snapshot. So it keeps its own data until the test has compared them.
+	if err := os.Remove(old.dir()); err != nil {
+		t.Fatal(err)
+	}
+	nodes := startPatientCluster(t)
 	w := writeSteadily(t, old)
 	first := leader(t, nodes)
 	other := nodes[(first+1)%3]
@@ -134,7 +138,8 @@ func TestInteropMigration(t *testing.T) {
 	other.must("DEL", "first")
 	sameData(t, old.addr, target.addr)
 
-	target.must("CONFIG", "SET", "repl-diskless-sync-delay", "0")
+	old.awaitInfo("master_link_status", "down")
+	old.must("CONFIG", "SET", "dir", t.TempDir())
 	if err := <-w.ended; !strings.HasPrefix(err.Error(), "READONLY") {
 		t.Errorf("the old server has answered a write with %v", err)
 	}

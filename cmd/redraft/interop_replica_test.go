@@ -129,7 +129,7 @@ func TestInteropSharedSnapshot(t *testing.T) {
 // TestInteropRedisCli: redis-cli must get snapshots and the stream from a follower.
 func TestInteropRedisCli(t *testing.T) {
 	requireInterop(t)
-	nodes := startCluster(t, 3, "--enable-debug-command", "yes")
+	nodes := startPatientCluster(t)
 	lead := leader(t, nodes)
 	follower := nodes[(lead+1)%3]
 	nodes[lead].must("FUNCTION", "LOAD", mixedLibrary)

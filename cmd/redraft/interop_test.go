@@ -26,6 +26,12 @@ func requireInterop(t *testing.T) {
 	requirePrograms(t, "redis-server", "redis-cli")
 }
 
+// startPatientCluster starts three nodes that allow DEBUG, and whose leader does not change because the machine is busy.
+func startPatientCluster(t *testing.T) []*process {
+	t.Helper()
+	return startCluster(t, 3, append([]string{"--enable-debug-command", "yes"}, patientFlags...)...)
+}
+
 // newRedis returns a redis-server with its own directory, which exists, and a free port. The server is not started.
 func newRedis(t *testing.T, args ...string) *process {
 	t.Helper()

@@ -20,7 +20,7 @@ func TestAppendAndGrow(t *testing.T) {
 			if !bytes.Equal(grown, head) || cap(grown) < have+more {
 				t.Errorf("Grow of %d bytes by %d returns other bytes, or the capacity %d", have, more, cap(grown))
 			}
-			if n := testing.AllocsPerRun(1, func() { Append(grown, want[have:]) }); n > 0 {
+			if got := Append(grown, want[have:]); len(got) > 0 && &got[0] != &grown[:1][0] {
 				t.Errorf("Append of %d bytes to %d does not use the room that there is", more, have)
 			}
 		}
