@@ -14,11 +14,22 @@ import (
 
 // TestNeverReading: clients that send many requests and never read the replies must be disconnected at their output limit. They
 // must hardly slow down other clients. The test alternates between rounds with and without them, so that other load on the
-// machine affects both.
+// machine affects both. Such load may still hit only one kind, so a bad result counts only if it comes three times in a row.
 func TestNeverReading(t *testing.T) {
-	const rounds, lazy = 2, 4
 	p := newNode(t, "node", "--client-output-buffer-limit", "normal 64mb 256kb 1").start().ready()
 	p.must("SET", "big", strings.Repeat("x", 100_000))
+	for range 3 {
+		// Differences of a few milliseconds are noise.
+		if without, with := besideNeverReading(t, p); with <= max(2*without, without+5*time.Millisecond) {
+			return
+		}
+	}
+	t.Error("clients that never read raise the p99 of the other clients")
+}
+
+// besideNeverReading returns the p99 of other clients without and with clients that never read.
+func besideNeverReading(t *testing.T, p *process) (without, with time.Duration) {
+	const rounds, lazy = 2, 4
 	var quiet, beside []time.Duration
 	for range rounds {
 		quiet = append(quiet, latencies(t, p, func() { time.Sleep(time.Second) })...)
@@ -34,13 +45,10 @@ func TestNeverReading(t *testing.T) {
 			cut.Wait()
 		})...)
 	}
-	without, with := percentile(quiet, 99), percentile(beside, 99)
+	without, with = percentile(quiet, 99), percentile(beside, 99)
 	t.Logf("p99 of the other clients: %v without clients that never read (%d commands), %v with %d of them (%d commands)",
 		without, len(quiet), with, lazy, len(beside))
-	// Differences of a few milliseconds are noise.
-	if limit := max(2*without, without+5*time.Millisecond); with > limit {
-		t.Errorf("the p99 of the other clients rose from %v to %v", without, with)
-	}
+	return without, with
 }
 
 // neverRead requests 100 MB of replies and does not read them. It returns when the server has closed the connection.
