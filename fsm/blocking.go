@@ -305,6 +305,7 @@ func (m *Machine) serveReady() {
 
 func (m *Machine) serveKey(key blocked.Key) {
 	st := m.state
+	m.deleteIfExpired(key)
 	for c := st.blocked.Next(key, nil); c != nil; c = st.blocked.Next(key, c) {
 		ref, found := st.databases[key.DB].Find([]byte(key.Name))
 		found = found && !st.hasExpired(ref)
@@ -314,6 +315,17 @@ func (m *Machine) serveKey(key blocked.Key) {
 		if found || c.NeedsKey {
 			m.serve(c, key)
 		}
+	}
+}
+
+// deleteIfExpired deletes a ready key that has expired, as Redis does. Before levelMigration it was left to active expiry.
+func (m *Machine) deleteIfExpired(key blocked.Key) {
+	st, name := m.state, []byte(key.Name)
+	db := st.databases[key.DB]
+	if ref, found := db.Find(name); found && st.hasExpired(ref) && st.level >= levelMigration && !st.heldBySource() {
+		m.expiring(key.DB, name)
+		db.Delete(ref)
+		st.replication.EndItem()
 	}
 }
 

@@ -182,6 +182,16 @@ func TestReplicationOfServedCommands(t *testing.T) {
 	l.expect("RPUSH l a → SELECT 0; rpush l a; RPOP l")
 }
 
+func TestReadyKeyThatHasExpiredIsDeleted(t *testing.T) {
+	l := newStreamLog(t, Setting{ParamActiveExpire, "0"})
+	l.apply(nil, Blocking(logitem.Origin{Node: "n", Session: 1, Request: 1}, 1, bytes.Fields([]byte("BRPOP l 0"))))
+	l.expect(`RPUSH l a; PEXPIRE l 1; +1 → SELECT 0; rpush l a; PEXPIREAT l 1700000000001
+		SWAPDB 0 1 → swapdb 0 1; SELECT 1; DEL l`)
+	if n := l.m.state.blocked.Len(); n != 1 {
+		t.Errorf("%d commands wait, want 1", n)
+	}
+}
+
 func TestReplicationOfRestoredFunctions(t *testing.T) {
 	const source = "#!lua name=a\nredis.register_function('f', function() end)"
 	l := newStreamLog(t)
