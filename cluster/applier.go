@@ -224,7 +224,7 @@ func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
 	return &machineSnapshot{
 		write:         write,
 		release:       release,
-		busy:          a.yieldsToWrites,
+		paced:         a.paced,
 		sinceSnapshot: &a.sinceSnapshot,
 		entries:       a.sinceSnapshot.entries.Load(),
 		bytes:         a.sinceSnapshot.bytes.Load(),
@@ -284,7 +284,7 @@ func (a *applier) restored() {
 type machineSnapshot struct {
 	write   func(io.Writer) error
 	release func()
-	busy    func() bool // see pacedWriter
+	paced   func(io.Writer) io.Writer
 
 	sinceSnapshot *replayCost
 	// What was applied between the last snapshot and this one, and the size of the data in this one.
@@ -295,7 +295,7 @@ type machineSnapshot struct {
 
 // Persist writes the snapshot. The library closes the sink.
 func (s *machineSnapshot) Persist(sink raft.SnapshotSink) error {
-	if err := s.write(&pacedWriter{Writer: sink, busy: s.busy, pause: time.Sleep}); err != nil {
+	if err := s.write(s.paced(sink)); err != nil {
 		return err
 	}
 	if sink, ok := sink.(*snapshots.Sink); ok {

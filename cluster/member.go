@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"io"
 )
 
 // Member is a node in the membership of a group.
@@ -76,7 +77,9 @@ func (n *Node) TransferLeadership(ctx context.Context, number int, id string) er
 
 // BetweenSnapshots calls f while no snapshot is being taken or installed, and returns its error. Snapshots wait for f, so it must not
 // wait for a client or for another node. If ctx ends before f can begin, BetweenSnapshots returns that error.
-func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func() error) error {
+//
+// f gets a function that wraps a writer, so that it pauses while clients write, like the writer of a snapshot.
+func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced func(io.Writer) io.Writer) error) error {
 	g, err := n.group(number)
 	if err != nil {
 		return err
@@ -86,7 +89,7 @@ func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func() error)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return f()
+	return f(g.applier.paced)
 }
 
 // TakeSnapshot takes a snapshot of this node's state now.

@@ -32,6 +32,11 @@ func (w *pacedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// paced returns a writer that writes to w, and pauses while clients write.
+func (a *applier) paced(w io.Writer) io.Writer {
+	return &pacedWriter{Writer: w, busy: a.yieldsToWrites, pause: time.Sleep}
+}
+
 // yieldsToWrites reports whether a snapshot is to be written with pauses: entries are being applied, and the disk does not need the
 // snapshot urgently.
 func (a *applier) yieldsToWrites() bool {

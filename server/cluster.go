@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"io"
 	"time"
 )
 
@@ -65,8 +66,8 @@ type Cluster interface {
 	// them all the time, so there it does nothing.
 	AskMembers(ctx context.Context, group int)
 	// BetweenSnapshots calls f while no snapshot is being taken or installed, so that f can take a view of the machine. Snapshots
-	// wait for f.
-	BetweenSnapshots(ctx context.Context, group int, f func() error) error
+	// wait for f. paced wraps a writer, so that it pauses while clients write.
+	BetweenSnapshots(ctx context.Context, group int, f func(paced func(io.Writer) io.Writer) error) error
 	// The following methods administer a group. Only its leader can, except for TakeSnapshot.
 	AddMember(ctx context.Context, group int, id, addr string) error
 	RemoveMember(ctx context.Context, group int, id string) error

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fakeCluster is a Cluster with a single node. It applies a proposal at once, unless a test has set other behaviour.
 type fakeCluster struct {
-	snapshots sync.Mutex // a test locks it to delay TakeSnapshot
+	snapshots sync.Mutex   // a test locks it to delay TakeSnapshot
+	paced     bytes.Buffer // what was written to the paced writers of BetweenSnapshots; guarded by snapshots
 
 	m       *fsm.Machine
 	follows atomic.Bool
@@ -215,10 +217,10 @@ func (f *fakeCluster) TakeSnapshot(context.Context, int) error {
 	return f.administer("snapshot")
 }
 
-func (f *fakeCluster) BetweenSnapshots(_ context.Context, _ int, do func() error) error {
+func (f *fakeCluster) BetweenSnapshots(_ context.Context, _ int, do func(func(io.Writer) io.Writer) error) error {
 	f.snapshots.Lock()
 	defer f.snapshots.Unlock()
-	return do()
+	return do(func(w io.Writer) io.Writer { return io.MultiWriter(w, &f.paced) })
 }
 
 // fakeError is an error of the cluster. If no field is set, it says that the node is not the leader.

@@ -97,7 +97,7 @@ func (s feedSource) ReservedBytes() int64 { return s.cluster().Disk(group).Reser
 // Export implements replicas.Source.
 func (s feedSource) Export(ctx context.Context, content replicas.Content, before func(), use func(replicas.Snapshot) error) error {
 	name := s.Namer()
-	return s.cluster().BetweenSnapshots(ctx, group, func() error {
+	return s.cluster().BetweenSnapshots(ctx, group, func(paced func(io.Writer) io.Writer) error {
 		before()
 		e, err := s.machine.Export()
 		if err != nil {
@@ -109,7 +109,7 @@ func (s feedSource) Export(ctx context.Context, content replicas.Content, before
 			o.ReplicationID = name(e.Position.ID)
 		}
 		return use(replicas.Snapshot{Position: replicas.Position(e.Position), DB: e.Selected, Write: func(w io.Writer) error {
-			return e.Write(w, o)
+			return e.Write(paced(w), o)
 		}})
 	})
 }

@@ -92,6 +92,19 @@ func TestSync(t *testing.T) {
 	}
 }
 
+// TestExportIsPaced: the snapshot for a replica must go through the cluster's writer, which pauses while clients write.
+func TestExportIsPaced(t *testing.T) {
+	n, _ := startMaster(t)
+	r := n.dial()
+	r.send("sync")
+	rdb := r.readRDB()
+	n.cluster.snapshots.Lock()
+	defer n.cluster.snapshots.Unlock()
+	if paced := n.cluster.paced.String(); paced != rdb {
+		t.Errorf("%d of the snapshot's %d bytes were paced", len(paced), len(rdb))
+	}
+}
+
 // TestPsyncAtAnotherNode: a replica must be able to continue at a node that has never had a replica. That node catches up first.
 func TestPsyncAtAnotherNode(t *testing.T) {
 	n, c := startMaster(t)
