@@ -28,7 +28,7 @@ const (
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 	//
-	// Level 4 is not final: no release has it yet.
+	// Level 4 is final: versions with it are in use. A further change needs level 5.
 	NewestLevel = levelMigration
 )
 
