@@ -50,7 +50,7 @@ const (
 // download is the backup that a client is fetching. Its timer closes it on another goroutine.
 type download struct {
 	mu     sync.Mutex
-	source io.ReadCloser // nil if there is none
+	backup io.ReadCloser // nil if there is none
 	idle   *time.Timer
 }
 
@@ -75,24 +75,24 @@ func (s *session) beginBackup(out reply.Sink) {
 	}
 	s.download.close()
 	s.worker.Load().HandOff() // a snapshot takes long
-	source, size, err := s.srv.options.Backups.Open(s.srv.ctx)
+	backup, size, err := s.srv.options.Backups.Open(s.srv.ctx)
 	if err != nil {
 		out.Error("ERR " + err.Error())
 		return
 	}
-	s.download.begin(source, backupIdle)
+	s.download.begin(backup, backupIdle)
 	out.Int(size)
 }
 
-// begin makes source the backup that is fetched. It is closed when next has not been called for idle.
-func (d *download) begin(source io.ReadCloser, idle time.Duration) {
+// begin makes backup the one that is fetched. It is closed when next has not been called for idle.
+func (d *download) begin(backup io.ReadCloser, idle time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.source = source
+	d.backup = backup
 	d.idle = time.AfterFunc(idle, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if d.source == source {
+		if d.backup == backup {
 			d.closeLocked()
 		}
 	})
@@ -102,7 +102,7 @@ func (d *download) begin(source io.ReadCloser, idle time.Duration) {
 func (d *download) next(out reply.Sink) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.source == nil {
+	if d.backup == nil {
 		out.Error(errNoBackup)
 		return
 	}
@@ -111,7 +111,7 @@ func (d *download) next(out reply.Sink) {
 	n, err := 0, error(nil)
 	for n < len(piece) && err == nil {
 		var more int
-		more, err = d.source.Read(piece[n:])
+		more, err = d.backup.Read(piece[n:])
 		n += more
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -133,10 +133,10 @@ func (d *download) close() {
 }
 
 func (d *download) closeLocked() {
-	if d.source != nil {
+	if d.backup != nil {
 		d.idle.Stop()
-		_ = d.source.Close() // it was only read
-		d.source = nil
+		_ = d.backup.Close() // it was only read
+		d.backup = nil
 	}
 }
 

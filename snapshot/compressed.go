@@ -23,16 +23,16 @@ func (r *Reader) Compressed() bool { return r.compressed }
 
 // decompress makes the Reader read the content of a compressed file, of which it has consumed the first bytes, h.
 func (r *Reader) decompress(h []byte) error {
-	content, err := newDecompressor(h, io.MultiReader(bytes.NewReader(r.buf[r.pos:r.source.end]), r.r))
+	content, err := newDecompressor(h, io.MultiReader(bytes.NewReader(r.buf[r.pos:r.input.end]), r.r))
 	if err == nil {
-		r.source, r.compressed = newSource(content), true
+		r.input, r.compressed = newInput(content), true
 	}
 	return err
 }
 
 // endCompressed reads the end of the frame. That has a checksum of its own, which may be the only one.
 func (r *Reader) endCompressed() error {
-	if r.pos == r.source.end {
+	if r.pos == r.input.end {
 		switch _, err := io.ReadFull(r.r, r.small[:1]); {
 		case errors.Is(err, io.EOF):
 			return nil

@@ -60,9 +60,9 @@ func openPayload(b []byte) (r *Reader, ok bool) {
 	if !omitted && sum != Checksum(0, b[:len(b)-8]) {
 		return nil, false
 	}
-	// The buffer of the source is the value, and nothing follows.
+	// The buffer of the input is the value, and nothing follows.
 	value := b[:len(b)-payloadTail]
-	r = newReader(source{r: bytes.NewReader(nil), buf: value, end: len(value)}, Limits{})
+	r = newReader(input{r: bytes.NewReader(nil), buf: value, end: len(value)}, Limits{})
 	r.version = version
 	return r, true
 }
@@ -94,7 +94,7 @@ func EachFunction(b []byte, use func(source []byte) error) error {
 	if !ok {
 		return ErrPayload
 	}
-	for r.pos < r.source.end {
+	for r.pos < r.input.end {
 		if op, _ := r.byte(); Op(op) != OpFunction2 {
 			return ErrNoFunction
 		}

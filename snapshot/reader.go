@@ -55,7 +55,7 @@ type Entry struct {
 // After an error, all methods return the same error. A Reader may read more from the underlying reader than the file contains.
 // Only one goroutine may use it at a time.
 type Reader struct {
-	source
+	input
 	limits  Limits
 	version int // 0 before the header has been read
 	small   [8]byte
@@ -86,16 +86,16 @@ func (r *Reader) countElement() {
 }
 
 // NewReader returns a Reader for the file at the beginning of r.
-func NewReader(r io.Reader, limits Limits) *Reader { return newReader(newSource(r), limits) }
+func NewReader(r io.Reader, limits Limits) *Reader { return newReader(newInput(r), limits) }
 
-func newReader(s source, limits Limits) *Reader {
+func newReader(in input, limits Limits) *Reader {
 	if limits.String == 0 {
 		limits.String = 512 << 20
 	}
 	if limits.Elements == 0 {
 		limits.Elements = math.MaxUint32
 	}
-	return &Reader{source: s, limits: limits, pairs: pairCheck{seed: maphash.MakeSeed()}}
+	return &Reader{input: in, limits: limits, pairs: pairCheck{seed: maphash.MakeSeed()}}
 }
 
 // Offset returns how many bytes of the file have been consumed. In a compressed file it counts the bytes after decompression, as

@@ -46,7 +46,7 @@ type Status struct {
 // disk stops only the archive. If the log has lost an entry before it was copied, the archive has a gap, and goes on after it.
 type Writer struct {
 	dir, cluster, node string
-	source             Log
+	applied            Log
 	log                *slog.Logger
 	status             atomic.Pointer[Status]
 	flushes            chan chan struct{} // Run closes what it gets here after its next step
@@ -59,8 +59,8 @@ type Writer struct {
 }
 
 // NewWriter returns a Writer for the node with an id. dir is the directory of the cluster's archive. Run creates it if necessary.
-func NewWriter(dir, cluster, node string, source Log, log *slog.Logger) *Writer {
-	w := &Writer{dir: dir, cluster: cluster, node: node, source: source, log: log, flushes: make(chan chan struct{}, 1)}
+func NewWriter(dir, cluster, node string, applied Log, log *slog.Logger) *Writer {
+	w := &Writer{dir: dir, cluster: cluster, node: node, applied: applied, log: log, flushes: make(chan chan struct{}, 1)}
 	w.status.Store(new(Status))
 	return w
 }
@@ -132,8 +132,8 @@ func (w *Writer) publish() {
 
 // copyApplied copies the entries up to the last one that is applied now, and syncs them.
 func (w *Writer) copyApplied(now time.Time) error {
-	first, last := w.source.Range()
-	skipped := w.source.Skipped() // after Range, so that it covers these entries
+	first, last := w.applied.Range()
+	skipped := w.applied.Skipped() // after Range, so that it covers these entries
 	if w.next == 0 {
 		if err := w.resume(first); err != nil {
 			return err
@@ -143,7 +143,7 @@ func (w *Writer) copyApplied(now time.Time) error {
 		var e Entry
 		var missing, err error
 		if w.next >= first {
-			e, missing = w.source.Read(w.next)
+			e, missing = w.applied.Read(w.next)
 		}
 		if w.next < first || missing != nil {
 			err = w.leaveGap(w.nextReadable(last), missing)
@@ -191,10 +191,10 @@ func (w *Writer) completeFile() error {
 
 // nextReadable returns the first entry after next that the log has, or one after last.
 func (w *Writer) nextReadable(last uint64) uint64 {
-	first, _ := w.source.Range()
+	first, _ := w.applied.Range()
 	index := max(first, w.next+1)
 	for ; index <= last; index++ {
-		if _, err := w.source.Read(index); err == nil {
+		if _, err := w.applied.Read(index); err == nil {
 			break
 		}
 	}

@@ -104,12 +104,12 @@ func findAOF(dir string) string {
 
 // originOf identifies the files at path.
 func originOf(path string) (cluster.Origin, error) {
-	source, err := datafile.Open(path)
+	files, err := datafile.Open(path)
 	if err != nil {
 		return cluster.Origin{}, err
 	}
-	defer source.Close()
-	digest, err := source.Digest()
+	defer files.Close()
+	digest, err := files.Digest()
 	return cluster.Origin{Name: path, Digest: digest}, err
 }
 
@@ -134,11 +134,11 @@ func loadError(err error) error {
 // load fills the machine from the files at path.
 func (f *founder) load(ctx context.Context, path string) error {
 	began := time.Now()
-	source, err := datafile.Open(path)
+	files, err := datafile.Open(path)
 	if err != nil {
 		return err
 	}
-	defer source.Close()
+	defer files.Close()
 	o, err := f.loadOptions()
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (f *founder) load(ctx context.Context, path string) error {
 		return err
 	}
 	f.log.Info("loading the data of a new cluster", "from", path)
-	if err := source.Load(ctx, loader, f.log); err != nil {
+	if err := files.Load(ctx, loader, f.log); err != nil {
 		return err
 	}
 	s, err := loader.Finish()

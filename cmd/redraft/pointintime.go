@@ -120,17 +120,17 @@ func (p *pointInTime) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sources, err := p.findSources(o)
+	catalog, err := p.findCatalog(o)
 	if err != nil {
 		return err
 	}
 	var reached backup.Result
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
-	origin := cluster.Origin{Name: "the backups of cluster " + sources.Cluster}
+	origin := cluster.Origin{Name: "the backups of cluster " + catalog.Cluster}
 	id, err := foundCluster(ctx, o, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
 		path := filepath.Join(o.config.Get("dir"), "restore.tmp")
 		defer func() { _ = os.Remove(path) }() // it may not exist
-		if reached, err = p.replay(ctx, sources, path); err != nil {
+		if reached, err = p.replay(ctx, catalog, path); err != nil {
 			return fmt.Errorf("no cluster was created: %v", err) // without %w, which would get advice about the data directory
 		}
 		runtime.GC() // the memory of the old state is free for the new one
@@ -143,13 +143,13 @@ func (p *pointInTime) run(ctx context.Context) error {
 	if reached.Base.Path != "" {
 		base = reached.Base.Path
 	}
-	fmt.Printf("Restored cluster %s up to entry %d of %s: %s, and %d entries.\nThis node is cluster %s now. %s", sources.Cluster,
+	fmt.Printf("Restored cluster %s up to entry %d of %s: %s, and %d entries.\nThis node is cluster %s now. %s", catalog.Cluster,
 		reached.Index, reached.Time.Format(backup.TimeLayout), base, reached.Index-reached.Base.Index, id, stepsAfterRestore)
 	return nil
 }
 
-// findSources finds the backups and archives.
-func (p *pointInTime) findSources(o *options) (*backup.Sources, error) {
+// findCatalog finds the backups and archives.
+func (p *pointInTime) findCatalog(o *options) (*backup.Catalog, error) {
 	from := p.from
 	if len(from) == 0 {
 		from = slices.DeleteFunc([]string{o.config.Get("backup-dir"), o.config.Get("archive-dir")}, func(dir string) bool { return dir == "" })
@@ -161,7 +161,7 @@ func (p *pointInTime) findSources(o *options) (*backup.Sources, error) {
 }
 
 // replay brings a machine of its own to the target, and writes its snapshot to path.
-func (p *pointInTime) replay(ctx context.Context, sources *backup.Sources, path string) (backup.Result, error) {
+func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path string) (backup.Result, error) {
 	o, err := p.nodeOptions() // not those of run: their configuration would keep this server and its machine in memory
 	if err != nil {
 		return backup.Result{}, err
@@ -172,7 +172,7 @@ func (p *pointInTime) replay(ctx context.Context, sources *backup.Sources, path 
 	}
 	defer closeServer(f.log, f.server)
 	printed := time.Now()
-	replay := backup.Replay{Sources: sources, Target: p.target, Machine: f.machine, Skip: o.skip,
+	replay := backup.Replay{Catalog: catalog, Target: p.target, Machine: f.machine, Skip: o.skip,
 		Reading: func(base backup.Info, r io.Reader, size int64) io.Reader {
 			fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
 			return newProgressReader(r, size, "loaded")

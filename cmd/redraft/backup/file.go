@@ -81,21 +81,21 @@ func ReadInfo(path string) (Info, error) {
 
 // labeled reads a snapshot as a backup: with the field auxCluster after the header, and with a new checksum.
 type labeled struct {
-	source io.ReadCloser
-	body   io.Reader     // all but the checksum
-	left   int64         // bytes of body
-	sum    uint64        // of what was read of body
-	end    *bytes.Reader // the new checksum; nil until body has been read
+	snap io.ReadCloser
+	body io.Reader     // all but the checksum
+	left int64         // bytes of body
+	sum  uint64        // of what was read of body
+	end  *bytes.Reader // the new checksum; nil until body has been read
 }
 
-// label turns a snapshot of size bytes into a backup of a cluster, and returns its size. source has to return an error instead
-// of its last bytes if it is damaged. Closing the result closes source.
-func label(source io.ReadCloser, size int64, cluster string) (io.ReadCloser, int64) {
+// label turns a snapshot of size bytes into a backup of a cluster, and returns its size. snap has to return an error instead
+// of its last bytes if it is damaged. Closing the result closes snap.
+func label(snap io.ReadCloser, size int64, cluster string) (io.ReadCloser, int64) {
 	field := append([]byte{byte(snapshot.OpAux), byte(len(auxCluster))}, auxCluster...)
 	field = append(append(field, byte(len(cluster))), cluster...) // a length below 64 takes one byte
-	body := io.MultiReader(io.LimitReader(source, headerBytes), bytes.NewReader(field), io.LimitReader(source, size-headerBytes-checksumBytes))
+	body := io.MultiReader(io.LimitReader(snap, headerBytes), bytes.NewReader(field), io.LimitReader(snap, size-headerBytes-checksumBytes))
 	size += int64(len(field))
-	return &labeled{source: source, body: body, left: size - checksumBytes}, size
+	return &labeled{snap: snap, body: body, left: size - checksumBytes}, size
 }
 
 func (l *labeled) Read(p []byte) (int, error) {
@@ -109,7 +109,7 @@ func (l *labeled) Read(p []byte) (int, error) {
 	}
 	if l.end == nil {
 		// Only the end of the snapshot tells whether it is damaged. Then the backup must not get a right checksum.
-		if _, err := io.CopyN(io.Discard, l.source, checksumBytes); err != nil {
+		if _, err := io.CopyN(io.Discard, l.snap, checksumBytes); err != nil {
 			return 0, fmt.Errorf("reading the end of the snapshot: %v", err)
 		}
 		l.end = bytes.NewReader(binary.LittleEndian.AppendUint64(nil, l.sum))
@@ -117,7 +117,7 @@ func (l *labeled) Read(p []byte) (int, error) {
 	return l.end.Read(p)
 }
 
-func (l *labeled) Close() error { return l.source.Close() }
+func (l *labeled) Close() error { return l.snap.Close() }
 
 // CheckTarget returns an error unless a backup may be written to path: nothing is there, or a backup.
 func CheckTarget(path string) error {

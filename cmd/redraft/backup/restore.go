@@ -22,8 +22,8 @@ import (
 // TimeLayout is how the time of an entry is shown. time.RFC3339 parses it.
 const TimeLayout = "2006-01-02T15:04:05.000Z07:00"
 
-// Sources are the backups and the archives of one cluster.
-type Sources struct {
+// A Catalog lists the backups and the archives of one cluster.
+type Catalog struct {
 	Cluster string
 	bases   []Info   // the newest first
 	dirs    []string // that have files of the archive
@@ -31,7 +31,7 @@ type Sources struct {
 
 // Find looks for backups and archives. Each path is a backup, or a directory that is searched with all that is below it. If the files
 // are of several clusters, id has to name one; otherwise it may be empty.
-func Find(paths []string, id string) (*Sources, error) {
+func Find(paths []string, id string) (*Catalog, error) {
 	found := finder{}
 	for _, path := range paths {
 		path, err := filepath.EvalSymlinks(path)
@@ -54,10 +54,10 @@ func Find(paths []string, id string) (*Sources, error) {
 	if id == "" && len(ids) == 1 {
 		id = ids[0]
 	}
-	switch s := found[id]; {
-	case s != nil:
-		slices.SortStableFunc(s.bases, func(a, b Info) int { return cmp.Compare(b.Index, a.Index) })
-		return s, nil
+	switch c := found[id]; {
+	case c != nil:
+		slices.SortStableFunc(c.bases, func(a, b Info) int { return cmp.Compare(b.Index, a.Index) })
+		return c, nil
 	case len(ids) == 0:
 		return nil, fmt.Errorf("there is no backup and no archive in %s", strings.Join(paths, ", "))
 	}
@@ -67,12 +67,12 @@ func Find(paths []string, id string) (*Sources, error) {
 	return nil, fmt.Errorf("choose one of these clusters with --cluster, which needs the full id: %s", strings.Join(ids, "; "))
 }
 
-// finder has the sources of each cluster, by its id.
-type finder map[string]*Sources
+// finder has the catalog of each cluster, by its id.
+type finder map[string]*Catalog
 
-func (f finder) of(id string) *Sources {
+func (f finder) of(id string) *Catalog {
 	if f[id] == nil {
-		f[id] = &Sources{Cluster: id}
+		f[id] = &Catalog{Cluster: id}
 	}
 	return f[id]
 }
@@ -94,8 +94,8 @@ func (f finder) add(path string, named bool) error {
 	}
 	info, err := ReadInfo(path)
 	if err == nil {
-		s := f.of(info.Cluster)
-		s.bases = append(s.bases, info)
+		c := f.of(info.Cluster)
+		c.bases = append(c.bases, info)
 	} else if named || errors.Is(err, fs.ErrPermission) {
 		return err
 	}
@@ -103,16 +103,16 @@ func (f finder) add(path string, named bool) error {
 }
 
 // describe returns the id, and what helps to tell the cluster from others.
-func (s *Sources) describe() string {
-	if len(s.bases) == 0 {
-		return s.Cluster + " (no backups)"
+func (c *Catalog) describe() string {
+	if len(c.bases) == 0 {
+		return c.Cluster + " (no backups)"
 	}
 	byTime := func(a, b Info) int { return a.Time.Compare(b.Time) }
-	return fmt.Sprintf("%s (backups from %s to %s)", s.Cluster,
-		slices.MinFunc(s.bases, byTime).Time.Format(TimeLayout), slices.MaxFunc(s.bases, byTime).Time.Format(TimeLayout))
+	return fmt.Sprintf("%s (backups from %s to %s)", c.Cluster,
+		slices.MinFunc(c.bases, byTime).Time.Format(TimeLayout), slices.MaxFunc(c.bases, byTime).Time.Format(TimeLayout))
 }
 
-// Target says which state is wanted. At most one field is set. The zero value is the latest state that the sources have.
+// Target says which state is wanted. At most one field is set. The zero value is the latest state that the catalog has.
 type Target struct {
 	Index uint64    // all entries up to this one
 	Time  time.Time // all entries with a timestamp up to this one
@@ -128,7 +128,7 @@ func (t Target) limits() (index uint64, timestamp int64) {
 
 // Replay brings a Machine to the state of a target.
 type Replay struct {
-	Sources *Sources
+	Catalog *Catalog
 	Target  Target
 	// Machine has to be empty. It must not be used after an error.
 	Machine cluster.Machine
@@ -156,7 +156,7 @@ func (r *Replay) Run(ctx context.Context) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return result, err
 	}
-	entries, err := archive.NewReader(r.Sources.Cluster, r.Sources.dirs, base.Index+1, r.Warn)
+	entries, err := archive.NewReader(r.Catalog.Cluster, r.Catalog.dirs, base.Index+1, r.Warn)
 	if err != nil {
 		return result, err
 	}
@@ -169,7 +169,7 @@ func (r *Replay) Run(ctx context.Context) (Result, error) {
 // loadBase loads a base. It returns the zero value if there is none that fits.
 func (r *Replay) loadBase(ctx context.Context) Info {
 	index, timestamp := r.Target.limits()
-	for _, base := range r.Sources.bases {
+	for _, base := range r.Catalog.bases {
 		if base.Index > index || base.Time.UnixMilli() > timestamp {
 			continue
 		}
@@ -227,7 +227,7 @@ func (r *Replay) explain(reached Result, err error) error {
 			err = errors.New("there are no entries")
 		}
 		return fmt.Errorf("no undamaged backup is old enough for the target, and the archive does not begin with the cluster: %w. "+
-			"The files are of cluster %s", err, r.Sources.describe())
+			"The files are of cluster %s", err, r.Catalog.describe())
 	case err == nil || ended && r.Target == Target{}:
 		return nil
 	case ended:

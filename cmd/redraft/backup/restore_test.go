@@ -71,12 +71,12 @@ func writeArchive(t *testing.T, dir, cluster string, first, last uint64, bases .
 
 // restore returns "BASE to INDEX", or the error.
 func restore(t *testing.T, target Target, id string, paths ...string) string {
-	sources, err := Find(paths, id)
+	catalog, err := Find(paths, id)
 	if err != nil {
 		return err.Error()
 	}
 	m, warnings := new(counter), ""
-	r := Replay{Sources: sources, Target: target, Machine: m, Applied: func(uint64) {}, Warn: func(error) { warnings += "warning; " },
+	r := Replay{Catalog: catalog, Target: target, Machine: m, Applied: func(uint64) {}, Warn: func(error) { warnings += "warning; " },
 		Reading: func(_ Info, r io.Reader, _ int64) io.Reader { return r }}
 	reached, err := r.Run(t.Context())
 	if err != nil {

@@ -136,12 +136,12 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 	if err != nil {
 		return err
 	}
-	source, size, err := open(r.service.ctx)
+	from, size, err := open(r.service.ctx)
 	if err != nil {
 		return errors.Join(err, temporary.Close(), os.Remove(temporary.Name()))
 	}
-	defer func() { _ = source.Close() }() // it was only read
-	info, err := writeVia(temporary, source, func(info Info) string {
+	defer func() { _ = from.Close() }() // it was only read
+	info, err := writeVia(temporary, from, func(info Info) string {
 		return filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d-%s.rdb", r.kind, now.UTC().Format(nameTime), info.Index, r.node))
 	})
 	if err != nil {

@@ -150,14 +150,14 @@ func (s *Service) open(ctx context.Context, check func() error) (io.ReadCloser, 
 	if err := check(); err != nil {
 		return nil, 0, err
 	}
-	source, size, err := n.OpenSnapshot(ctx, 0)
+	from, size, err := n.OpenSnapshot(ctx, 0)
 	if err != nil {
 		return nil, 0, err
 	}
 	if err := check(); err != nil {
-		return nil, 0, errors.Join(err, source.Close())
+		return nil, 0, errors.Join(err, from.Close())
 	}
-	r, size := label(cancelable{source, ctx}, size, n.ClusterID())
+	r, size := label(cancelable{from, ctx}, size, n.ClusterID())
 	return r, size, nil
 }
 

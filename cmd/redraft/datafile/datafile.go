@@ -18,8 +18,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/aof"
 )
 
-// Source is a list of open files. Only one goroutine may use it.
-type Source struct {
+// Files is a list of open files. Only one goroutine may use it.
+type Files struct {
 	files []file
 	size  int64 // of all files, in bytes
 }
@@ -32,19 +32,19 @@ type file struct {
 
 // Open opens the files at path, which is a single file, the manifest of an AOF, or the directory of such a manifest. It refuses a
 // single file that is only a part of an AOF. The caller has to call Close.
-func Open(path string) (*Source, error) {
+func Open(path string) (*Files, error) {
 	paths, err := list(path)
 	if err != nil {
 		return nil, err
 	}
-	s := new(Source)
+	fs := new(Files)
 	for _, path := range paths {
-		if err := s.add(path); err != nil {
-			s.Close()
+		if err := fs.add(path); err != nil {
+			fs.Close()
 			return nil, err
 		}
 	}
-	return s, nil
+	return fs, nil
 }
 
 // list returns the paths of the files to load, in order.
@@ -131,19 +131,19 @@ func openRegular(path string) (*os.File, error) {
 }
 
 // add opens one more file.
-func (s *Source) add(path string) error {
+func (fs *Files) add(path string) error {
 	f, err := openRegular(path)
 	if err != nil {
 		return err
 	}
 	size, err := f.Seek(0, io.SeekEnd)
-	s.files, s.size = append(s.files, file{f, size}), s.size+size
+	fs.files, fs.size = append(fs.files, file{f, size}), fs.size+size
 	return err
 }
 
 // Close closes the files.
-func (s *Source) Close() {
-	for _, f := range s.files {
+func (fs *Files) Close() {
+	for _, f := range fs.files {
 		_ = f.Close() // it was only read
 	}
 }
@@ -153,9 +153,9 @@ const digestBytes = 64 << 10
 
 // Digest returns a short text that tells these files from others, wherever they are stored. It is made of the length and the end
 // of each file. The end of an RDB file is a checksum of all its bytes.
-func (s *Source) Digest() (string, error) {
+func (fs *Files) Digest() (string, error) {
 	sum := sha256.New()
-	for _, f := range s.files {
+	for _, f := range fs.files {
 		_, _ = fmt.Fprintln(sum, f.size) // a hash returns no errors
 		n := min(f.size, digestBytes)
 		if _, err := io.Copy(sum, io.NewSectionReader(f, f.size-n, n)); err != nil {

@@ -20,10 +20,10 @@ const gzipMagic = "\x1f\x8b"
 //
 // If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that has crashed
 // leaves such a file, and loads it in the same way.
-func (s *Source) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) error {
+func (fs *Files) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) error {
 	now := time.Now()
-	p := &progress{ctx: ctx, log: log, total: s.size, began: now, logged: now}
-	for i, f := range s.files {
+	p := &progress{ctx: ctx, log: log, total: fs.size, began: now, logged: now}
+	for i, f := range fs.files {
 		end, err := int64(0), error(nil)
 		if i == 0 {
 			end, err = loadRDB(into, f, p)
@@ -31,7 +31,7 @@ func (s *Source) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) e
 		if err == nil {
 			end, err = loadCommands(into, aof.NewReader(p.reader(f, end), end))
 		}
-		if errors.Is(err, aof.ErrTruncated) && i == len(s.files)-1 {
+		if errors.Is(err, aof.ErrTruncated) && i == len(fs.files)-1 {
 			log.Warn("the AOF ends in the middle of a command or transaction, which is left out", "file", f.Name(),
 				"offset", end, "bytes_left_out", f.size-end)
 		} else if err != nil {

@@ -10,7 +10,7 @@ import (
 // progressInterval is the time between two messages about the progress.
 const progressInterval = 2 * time.Second
 
-// progress logs how much of a Source has been read. It also ends the reading when ctx ends.
+// progress logs how much of the Files has been read. It also ends the reading when ctx ends.
 type progress struct {
 	ctx           context.Context
 	log           *slog.Logger
