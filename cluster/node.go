@@ -20,17 +20,17 @@ import (
 // Node is the part of this process in a cluster: one directory, one port, and its groups. There is one group at present, with the
 // number 0. The methods may be called from any goroutine until Close.
 type Node struct {
-	options Options
-	id      string
-	addr    string // of the cluster port, for other nodes
-	dir     *datadir.Dir
-	link    *link.Link
-	calls   caller
-	log     *slog.Logger
-	failed  sync.Once
-	joiner  *join.Client
-	moved   movedNodes
-	founded bool // this start has created the cluster from FirstData, so the Machine has the state of the snapshot already
+	options         Options
+	id              string
+	addr            string // of the cluster port, for other nodes
+	dir             *datadir.Dir
+	link            *link.Link
+	calls           caller
+	log             *slog.Logger
+	failed          sync.Once
+	joiner          *join.Client
+	moved           movedNodes
+	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
 
 	trailing atomic.Int64 // set by KeepLog
 	maxLog   atomic.Int64 // set by LimitLog
@@ -94,7 +94,7 @@ func (n *Node) start(ctx context.Context) error {
 		return err
 	}
 	if data != nil {
-		err = n.found(ctx, data)
+		err = n.createFromData(ctx, data)
 	} else if err = n.ensureMembership(ctx); err == nil {
 		err = n.joiner.Recover(ctx)
 	}

@@ -55,7 +55,7 @@ func (g *group) open() error {
 		return err
 	}
 	g.openTransport(lines)
-	if g.node.founded {
+	if g.node.createdFromData {
 		config.NoSnapshotRestoreOnStart = true
 		g.applier.restored()
 	}

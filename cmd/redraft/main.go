@@ -160,7 +160,7 @@ func run(o *options) (err error) {
 	defer giveUp(nil)
 	c := clusterOptions(o, machine, srv, log)
 	c.Join = newJoiner(o, srv.JoinTLS).join(giveUp)
-	c.Found = (&founder{o, machine, srv, log}).choose
+	c.ChooseFirstData = (&firstDataLoader{o, machine, srv, log}).choose
 	backups.addTo(&c, o.config)
 	c.Fatal = func(err error) { end(err) }
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)

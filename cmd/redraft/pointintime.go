@@ -127,7 +127,7 @@ func (p *pointInTime) run(ctx context.Context) error {
 	var reached backup.Result
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	origin := cluster.Origin{Name: "the backups of cluster " + catalog.Cluster}
-	id, err := foundCluster(ctx, o, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
+	id, err := createOffline(ctx, o, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
 		path := filepath.Join(o.config.Get("dir"), "restore.tmp")
 		defer func() { _ = os.Remove(path) }() // it may not exist
 		if reached, err = p.replay(ctx, catalog, path); err != nil {

@@ -86,9 +86,9 @@ Then start the other nodes with empty directories and with --join.
 When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
 `
 
-// offlineOptions returns the options for a node that serves no clients, and a founder for its machine. The server is needed
+// offlineOptions returns the options for a node that serves no clients, and a firstDataLoader for its machine. The server is needed
 // because scripts in the log ask it which commands there are.
-func offlineOptions(o *options) (cluster.Options, *founder, error) {
+func offlineOptions(o *options) (cluster.Options, *firstDataLoader, error) {
 	machine := fsm.New()
 	log, level := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})), new(slog.LevelVar)
 	srv, err := server.New(server.Options{Machine: machine, Config: o.config, Log: log, LogLevel: level, Version: version,
@@ -110,7 +110,7 @@ func offlineOptions(o *options) (cluster.Options, *founder, error) {
 		j.secure = func() *tls.Config { return secure.Connector }
 	}
 	options.Join = j.join(func(error) {})
-	return options, &founder{o, machine, srv, log}, nil
+	return options, &firstDataLoader{o, machine, srv, log}, nil
 }
 
 // refuseRecovery returns an error if no new cluster is needed, or if another node has more data than this one.

@@ -18,17 +18,17 @@ import (
 	"github.com/redraftdb/redraft/server"
 )
 
-// founder decides whether a node creates its cluster from files, and loads them. The files are those that --restore names, or
+// firstDataLoader decides whether a node creates its cluster from files, and loads them. The files are those that --restore names, or
 // dbfilename in the data directory. docs/migration.md has the rules.
-type founder struct {
+type firstDataLoader struct {
 	options *options
 	machine *fsm.Machine
 	server  *server.Server
 	log     *slog.Logger
 }
 
-// choose implements cluster.Options.Found.
-func (f *founder) choose(s cluster.Start) (*cluster.FirstData, error) {
+// choose implements cluster.Options.ChooseFirstData.
+func (f *firstDataLoader) choose(s cluster.Start) (*cluster.FirstData, error) {
 	path := f.options.restore
 	switch {
 	case path == "":
@@ -44,7 +44,7 @@ func (f *founder) choose(s cluster.Start) (*cluster.FirstData, error) {
 
 // checkRestored is called if a member of a cluster is started with --restore. It returns an error unless this node has created
 // the cluster from those files. They may have been removed since, or replaced by this node's newest snapshot.
-func (f *founder) checkRestored(origin *cluster.Origin) error {
+func (f *firstDataLoader) checkRestored(origin *cluster.Origin) error {
 	path := f.options.restore
 	now, err := originOf(path)
 	gone := errors.Is(err, fs.ErrNotExist) || f.isOwnDump(path)
@@ -58,7 +58,7 @@ func (f *founder) checkRestored(origin *cluster.Origin) error {
 }
 
 // chooseDump returns dbfilename in the data directory, if the file is there and this node creates a cluster.
-func (f *founder) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
+func (f *firstDataLoader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 	dir, name := f.options.config.Get("dir"), f.options.config.Get("dbfilename")
 	path, aof := filepath.Join(dir, name), findAOF(dir)
 	_, err := os.Lstat(path)
@@ -87,7 +87,7 @@ func (f *founder) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 }
 
 // isOwnDump reports whether path is dbfilename in the data directory, and a node with this directory has written that file.
-func (f *founder) isOwnDump(path string) bool {
+func (f *firstDataLoader) isOwnDump(path string) bool {
 	dir, name := f.options.config.Get("dir"), f.options.config.Get("dbfilename")
 	return path == filepath.Join(dir, name) && backup.NewDump(dir, name, f.log).IsOwn()
 }
@@ -114,7 +114,7 @@ func originOf(path string) (cluster.Origin, error) {
 }
 
 // firstData returns the files at path as the data of a new cluster.
-func (f *founder) firstData(path string) (*cluster.FirstData, error) {
+func (f *firstDataLoader) firstData(path string) (*cluster.FirstData, error) {
 	origin, err := originOf(path)
 	if err != nil {
 		return nil, loadError(err)
@@ -132,7 +132,7 @@ func loadError(err error) error {
 }
 
 // load fills the machine from the files at path.
-func (f *founder) load(ctx context.Context, path string) error {
+func (f *firstDataLoader) load(ctx context.Context, path string) error {
 	began := time.Now()
 	files, err := datafile.Open(path)
 	if err != nil {
@@ -165,7 +165,7 @@ func (f *founder) load(ctx context.Context, path string) error {
 }
 
 // loadOptions returns what the configuration says about the first state. It is what firstItems does for an empty cluster.
-func (f *founder) loadOptions() (o fsm.LoadOptions, err error) {
+func (f *firstDataLoader) loadOptions() (o fsm.LoadOptions, err error) {
 	c := f.options.config
 	o = fsm.LoadOptions{Now: wallClock(os.Getenv(clockVariable), time.Now)().UnixMilli(), Seed: rand.Uint64(),
 		Settings: c.InitialSettings(), Unsupported: f.unsupported()}
@@ -182,7 +182,7 @@ func (f *founder) loadOptions() (o fsm.LoadOptions, err error) {
 const skipsLogged = 20
 
 // unsupported returns the function for fsm.LoadOptions.Unsupported.
-func (f *founder) unsupported() func(reason error) error {
+func (f *firstDataLoader) unsupported() func(reason error) error {
 	skipped := 0
 	return func(reason error) error {
 		if !f.options.skipUnsupported {
@@ -195,18 +195,18 @@ func (f *founder) unsupported() func(reason error) error {
 	}
 }
 
-// foundCluster creates a cluster in the data directory, as --restore does, and returns its id. It serves no clients, and stops the
+// createOffline creates a cluster in the data directory, as --restore does, and returns its id. It serves no clients, and stops the
 // node again. o has the flags with which the node runs later, and its addresses. The directory must not belong to a cluster.
 //
 // fill is called when the directory is locked. It has to call load once, with the path of an RDB file or an AOF.
-func foundCluster(ctx context.Context, o *options, origin cluster.Origin, log *slog.Logger,
+func createOffline(ctx context.Context, o *options, origin cluster.Origin, log *slog.Logger,
 	fill func(ctx context.Context, load func(path string) error) error) (clusterID string, err error) {
 	options, f, err := offlineOptions(o)
 	if err != nil {
 		return "", err
 	}
 	f.log, options.Join = log, nil
-	options.Found = func(s cluster.Start) (*cluster.FirstData, error) {
+	options.ChooseFirstData = func(s cluster.Start) (*cluster.FirstData, error) {
 		if s.Member {
 			return nil, fmt.Errorf("directory %s belongs to a cluster already: choose an empty --dir", options.Dir)
 		}

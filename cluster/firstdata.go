@@ -42,7 +42,7 @@ type FirstData struct {
 // errLoadUnfinished is the advice for a directory in which the creation of a cluster from data was interrupted.
 var errLoadUnfinished = errors.New("repeat the command that has begun it; to start without these data, empty the directory")
 
-// chooseFirstData asks Options.Found. It returns nil unless this node has to create a cluster with data.
+// chooseFirstData asks Options.ChooseFirstData. It returns nil unless this node has to create a cluster with data.
 func (n *Node) chooseFirstData() (*FirstData, error) {
 	id := n.dir.Identity()
 	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.Join != nil, Origin: id.Origin}
@@ -51,7 +51,7 @@ func (n *Node) chooseFirstData() (*FirstData, error) {
 			return nil, err // the stores have lost their node.json, and createCluster refuses them
 		}
 	}
-	data, err := n.options.Found(s)
+	data, err := n.options.ChooseFirstData(s)
 	switch {
 	case err != nil || s.Member:
 		return nil, err
@@ -66,7 +66,7 @@ func (n *Node) chooseFirstData() (*FirstData, error) {
 	return data, nil
 }
 
-// abandonLoad removes what an unfinished call of found has left.
+// abandonLoad removes what an unfinished call of createFromData has left.
 func (n *Node) abandonLoad() error {
 	if err := n.dir.RemoveGroup(0); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (n *Node) abandonLoad() error {
 	return n.dir.Save(func(id *datadir.Identity) { id.Loading = nil })
 }
 
-// found makes this node, which belongs to no cluster, the first member of a new one with data. A crash may interrupt its steps
+// createFromData makes this node, which belongs to no cluster, the first member of a new one with data. A crash may interrupt its steps
 // anywhere:
 //
 //  1. It records in node.json that data are being loaded. From now on the node refuses to create an empty cluster.
@@ -83,7 +83,7 @@ func (n *Node) abandonLoad() error {
 //  4. It writes the id of the new cluster to node.json, and removes the record of step 1.
 //
 // Before step 4, no client and no other node has seen the data. So a start after a crash begins with step 1 again.
-func (n *Node) found(ctx context.Context, data *FirstData) error {
+func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
 	if err := n.loadFirstData(ctx, data); err != nil {
 		return err
 	}
@@ -100,11 +100,11 @@ func (n *Node) found(ctx context.Context, data *FirstData) error {
 	if err != nil {
 		return err
 	}
-	n.founded = true
+	n.createdFromData = true
 	return n.options.onRecoveryStep("done")
 }
 
-// loadFirstData takes steps 1 and 2 of found.
+// loadFirstData takes steps 1 and 2 of createFromData.
 func (n *Node) loadFirstData(ctx context.Context, data *FirstData) error {
 	undo, err := n.dir.SaveWithUndo(func(id *datadir.Identity) { id.Loading = &data.Origin })
 	if err != nil {
@@ -122,7 +122,7 @@ func (n *Node) loadFirstData(ctx context.Context, data *FirstData) error {
 	return n.options.onRecoveryStep("loaded")
 }
 
-// createFirstStores takes step 3 of found, in dir. First it applies an entry that tells the Machine this node's address.
+// createFirstStores takes step 3 of createFromData, in dir. First it applies an entry that tells the Machine this node's address.
 func (n *Node) createFirstStores(dir string) error {
 	m := n.options.Machine
 	index, term := m.Applied()

@@ -15,7 +15,7 @@ func withFirstData(o Options, load func() error) Options {
 	o.Machine = m
 	o.NodeItem = func(id, addr string) []byte { return []byte("node " + id + "=" + addr) }
 	o.InitialItems = func() [][]byte { return [][]byte{[]byte("initial=applied")} }
-	o.Found = func(Start) (*FirstData, error) {
+	o.ChooseFirstData = func(Start) (*FirstData, error) {
 		return &FirstData{Origin{Name: "file", Digest: "1"}, func(context.Context) error {
 			if err := load(); err != nil {
 				return err
@@ -36,8 +36,8 @@ func valueOf(n *testNode, key string) string {
 	return n.machine.state.Values[key]
 }
 
-// TestFound: the first data reach a node that joins, and survive a restart, at which they are not loaded again.
-func TestFound(t *testing.T) {
+// TestFirstData: the first data reach a node that joins, and survive a restart, at which they are not loaded again.
+func TestFirstData(t *testing.T) {
 	c := newTestCluster(t, 0, nil)
 	first := c.add(func(o *Options) { *o = withFirstData(*o, loads) })
 	if got := valueOf(first, "node "+first.ID()); got != first.options.ClientAddr {
@@ -50,7 +50,7 @@ func TestFound(t *testing.T) {
 	first.kill()
 	var start Start
 	c.restart(first, func(o *Options) {
-		o.Found = func(s Start) (*FirstData, error) {
+		o.ChooseFirstData = func(s Start) (*FirstData, error) {
 			start = s
 			return &FirstData{Load: func(context.Context) error { return errors.New("loaded beside existing data") }}, nil
 		}
@@ -83,8 +83,8 @@ func crashedAt(t *testing.T, step string) Options {
 	return o
 }
 
-// TestFoundCrashes: after a crash at any step, the node starts with all first data, or not at all.
-func TestFoundCrashes(t *testing.T) {
+// TestFirstDataCrashes: after a crash at any step, the node starts with all first data, or not at all.
+func TestFirstDataCrashes(t *testing.T) {
 	for _, step := range []string{"recorded", "loaded", "made", "replaced", "done"} {
 		t.Run(step, func(t *testing.T) {
 			o := crashedAt(t, step)
@@ -110,8 +110,8 @@ func TestFoundCrashes(t *testing.T) {
 	}
 }
 
-// TestFoundThenJoin: a node that has not finished its own cluster may join another one, and brings no data along.
-func TestFoundThenJoin(t *testing.T) {
+// TestFirstDataThenJoin: a node that has not finished its own cluster may join another one, and brings no data along.
+func TestFirstDataThenJoin(t *testing.T) {
 	c := newTestCluster(t, 1, nil)
 	dir := crashedAt(t, "replaced").Dir
 	n := c.add(func(o *Options) { o.Dir = dir })
@@ -123,8 +123,8 @@ func TestFoundThenJoin(t *testing.T) {
 	}
 }
 
-// TestFoundChangesNothing: bad data leave no trace, and stores without a node.json are never replaced.
-func TestFoundChangesNothing(t *testing.T) {
+// TestFirstDataChangesNothing: bad data leave no trace, and stores without a node.json are never replaced.
+func TestFirstDataChangesNothing(t *testing.T) {
 	o, bad := testOptions(t), errors.New("bad file")
 	if _, err := openTestNode(t, nil, withFirstData(o, func() error { return bad })); !errors.Is(err, bad) {
 		t.Fatal(err)
