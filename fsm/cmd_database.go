@@ -17,15 +17,15 @@ func databaseCommands() []*command.Spec {
 			Categories: command.CatKeyspace, Tips: []string{"request_policy:all_shards", "response_policy:agg_sum"},
 			Handler: handler(dbsizeCommand)},
 		{Name: "flushdb", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Delete all keys of the database", Flags: command.Write | command.Sweeping,
+			Summary: "Delete all keys of the database", Flags: command.Write | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushdbCommand),
 			Replicate: replicator(asIs)},
 		{Name: "flushall", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Delete all keys of all databases", Flags: command.Write | command.Sweeping,
+			Summary: "Delete all keys of all databases", Flags: command.Write | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushallCommand),
 			Replicate: replicator(asIs)},
 		{Name: "swapdb", Usage: "index1 index2", Group: "server", Since: "4.0.0", Complexity: "O(1)",
-			Summary: "Swap two databases", Flags: command.Write | command.Fast | command.Sweeping,
+			Summary: "Swap two databases", Flags: command.Write | command.Fast | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Handler: handler(swapdbCommand), Replicate: replicator(asIs)},
 	}
 }

@@ -27,7 +27,7 @@ func Evict(db int, keys [][]byte) []byte {
 }
 
 func evictCommand(ctx *commandContext) {
-	if ctx.state.heldBySource() {
+	if ctx.state.onlySourceMayWrite() {
 		ctx.out.Int(0)
 		return
 	}

@@ -338,7 +338,7 @@ func (ctx *commandContext) hash(key []byte) (h value.Hash, ref keyspace.Ref, ok 
 	case found:
 		h = ctx.db.HashAt(ref)
 		ctx.spendLookups(h.Small())
-		h.HideExpired(ctx.hidesUntil())
+		h.HideExpired(ctx.fieldExpiryTime())
 	case ctx.writing:
 		h = value.NewHash(ctx.db.Memory())
 	}

@@ -155,7 +155,7 @@ func pfcountCommand(ctx *commandContext) {
 		}
 	}
 	ctx.out.Int(int64(n))
-	if cached && ref.IsRaw() || ctx.state.heldBySource() {
+	if cached && ref.IsRaw() || ctx.state.onlySourceMayWrite() {
 		return
 	}
 	if !ctx.writing {

@@ -330,7 +330,7 @@ func (ctx *commandContext) resolvePattern(p *sortPattern, element []byte) (text 
 		if ctx.countsAll() {
 			ctx.spendBytes(len(h.Small()))
 		}
-		h.HideExpired(ctx.hidesUntil())
+		h.HideExpired(ctx.fieldExpiryTime())
 		v, ok := h.Get(p.field)
 		if !ok {
 			return nil, false

@@ -21,8 +21,8 @@ const (
 	nameSourceStop   = "redraft-source-stop"
 )
 
-// appliedFrom is the index of the first item among the arguments of redraft-source-apply.
-const appliedFrom = 5
+// firstSourceItem is the index of the first item among the arguments of redraft-source-apply.
+const firstSourceItem = 5
 
 func sourceCommands() []*command.Spec {
 	list := []*command.Spec{
@@ -33,7 +33,7 @@ func sourceCommands() []*command.Spec {
 			Handler: stepHandler(sourceLoadCommand)},
 		{Name: nameSourceApply, Usage: "generation offset end db [item [item ...]]", Summary: "Apply commands of the source",
 			Handler: stepHandler(sourceApplyCommand),
-			Hooks:   internalHooks{check: (*Machine).checkSourceApply, items: func(args [][]byte) [][]byte { return args[appliedFrom:] }}},
+			Hooks:   internalHooks{check: (*Machine).checkSourceApply, items: func(args [][]byte) [][]byte { return args[firstSourceItem:] }}},
 		{Name: nameSourceStream, Usage: "generation offset next begin db skipped id", Summary: "Go on with the stream of the source",
 			Handler: stepHandler(sourceStreamCommand)},
 		{Name: nameSourceStop, Usage: "generation offset reason", Summary: "Stop the migration", Handler: stepHandler(sourceStopCommand)},
@@ -64,7 +64,7 @@ func (p SourcePosition) Load(next uint64, total int64) []byte {
 // Apply returns the step that runs items of Machine.Translate. They are all commands up to the offset end, where db is selected. If one
 // fails, the migration stops.
 func (p SourcePosition) Apply(end int64, db int, items [][]byte) []byte {
-	args := make([][]byte, 0, appliedFrom+len(items))
+	args := make([][]byte, 0, firstSourceItem+len(items))
 	for _, word := range p.words(nameSourceApply, decimalText(end), strconv.Itoa(db)) {
 		args = append(args, []byte(word))
 	}
@@ -115,7 +115,7 @@ func followCommand(ctx *commandContext) {
 	same := st.source.Following() && st.source.Addr == addr
 	switch {
 	case st.level < levelMigration:
-		ctx.out.Error(errFollowLevel)
+		ctx.out.Error(errReplicaofLevel)
 	case same && st.source.Stopped == "":
 		ctx.out.Status("OK Already connected to specified master")
 	case same:
@@ -162,7 +162,7 @@ func cutOverCommand(ctx *commandContext) {
 	case !ok:
 		ctx.out.Error(errNotInteger)
 	case !s.Following() && (!sameID || offset != s.Offset):
-		ctx.out.Error(errCutOverMaster)
+		ctx.out.Error(errFailoverToMaster)
 	case !sameID:
 		ctx.out.Error(errCutOverID)
 	case offset != s.Offset || s.Stopped != "":
@@ -235,7 +235,7 @@ func sourceApplyCommand(ctx *commandContext, s *Source, a *stepArguments) bool {
 
 // checkSourceApply is CheckItem for the arguments of redraft-source-apply.
 func (m *Machine) checkSourceApply(args [][]byte) error {
-	for _, item := range args[appliedFrom:] {
+	for _, item := range args[firstSourceItem:] {
 		spec, _, _, err := m.readItem(item, nil)
 		if err != nil {
 			return err

@@ -144,7 +144,7 @@ func (ctx *commandContext) peek(db *keyspace.Database, key []byte) (keyspace.Ref
 // deleteExpired deletes an expired key. A read must not do that. Instead it sets Call.Unfinished, so that an entry is proposed,
 // unless active expiry proposes one anyway. In a migration the key stays until the source deletes it.
 func (ctx *commandContext) deleteExpired(ref keyspace.Ref) {
-	if ctx.state.heldBySource() {
+	if ctx.state.onlySourceMayWrite() {
 		return
 	}
 	if ctx.writing {

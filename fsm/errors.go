@@ -269,13 +269,13 @@ const (
 
 // Errors of a live migration.
 const (
-	errFollowing     = "READONLY You can't write against a read only replica."
-	errIncomplete    = "LOADING Redis is loading the dataset in memory"
-	errBecameReplica = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
-	errFollowLevel   = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
-	errFollowKeys    = "ERR REPLICAOF is refused while the cluster holds keys, because it would delete them. " +
+	errReadOnly       = "READONLY You can't write against a read only replica."
+	errLoading        = "LOADING Redis is loading the dataset in memory"
+	errBecameReplica  = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
+	errReplicaofLevel = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
+	errFollowKeys     = "ERR REPLICAOF is refused while the cluster holds keys, because it would delete them. " +
 		"If that is what you want, send REPLICAOF NO ONE and FLUSHALL first"
-	errCutOverMaster = "ERR PSYNC FAILOVER can't be sent to a master."
-	errCutOverID     = "ERR PSYNC FAILOVER replid must match my replid."
-	errCutOverBehind = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
+	errFailoverToMaster = "ERR PSYNC FAILOVER can't be sent to a master."
+	errCutOverID        = "ERR PSYNC FAILOVER replid must match my replid."
+	errCutOverBehind    = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
 )

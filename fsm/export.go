@@ -33,7 +33,7 @@ type ExportOptions struct {
 }
 
 // Export freezes a view of the data as they are now. The machine has one view at a time: until Release is called, Snapshot and Export
-// return ErrSnapshotRunning. It also returns the error of Source.CheckWhole.
+// return ErrSnapshotRunning. It also returns the error of Source.CheckNotLoading.
 func (m *Machine) Export() (*Export, error) {
 	m.lock()
 	defer m.mu.Unlock()
@@ -41,7 +41,7 @@ func (m *Machine) Export() (*Export, error) {
 		return nil, ErrSnapshotRunning
 	}
 	st := m.state
-	if err := st.source.CheckWhole(); err != nil {
+	if err := st.source.CheckNotLoading(); err != nil {
 		return nil, err
 	}
 	m.frozen = st.freezeData()

@@ -89,8 +89,8 @@ func (ctx *commandContext) hasPassed(at int64) bool {
 	return at <= ctx.now && !(ctx.state.foreign && at > 0)
 }
 
-// hidesUntil returns the time up to which the deadlines of fields count as passed; see value.Hash.HideExpired.
-func (ctx *commandContext) hidesUntil() int64 {
+// fieldExpiryTime returns the time up to which the deadlines of fields count as passed; see value.Hash.HideExpired.
+func (ctx *commandContext) fieldExpiryTime() int64 {
 	if ctx.state.foreign {
 		return 0
 	}

@@ -21,7 +21,7 @@ const (
 // internalHooks are properties that only internal commands have (command.Spec.Hooks).
 type internalHooks struct {
 	// check returns an error if the arguments are invalid. It is called before the item is proposed. If it is nil,
-	// command.Spec.Check is called instead. For an item that comes in parts it is called by Apply (mayRunWhole). So it must not lock
+	// command.Spec.Check is called instead. For an item that comes in parts it is called by Apply (mayRunUpload). So it must not lock
 	// the machine, and must return the same on all nodes.
 	check func(m *Machine, args [][]byte) error
 	// items returns the items among the arguments; nil if there are none.

@@ -289,7 +289,7 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 	ctx.state = &state{parameters: *m.parameters.Load(), level: m.level.Load()}
 	ctx.spec, ctx.args, ctx.machine, ctx.budget = spec, args, m, ctx.state.itemWork()
 	if spec.Is(command.Large) && ctx.state.level >= levelMigration {
-		ctx.budget = ctx.state.workOfLarge(logitem.Size(args))
+		ctx.budget = ctx.state.workLimitOfUpload(logitem.Size(args))
 	}
 	problem = ctx.runCheck(check)
 	ctx.state, ctx.args = nil, nil

@@ -25,8 +25,8 @@ const (
 	partBytes = 1 << 20
 	// partOverhead is more than the bytes that the item of a part has beside its data.
 	partOverhead = upload.MaxID + 128
-	// bytesPerLimit is the default of max-item-bytes. An item in parts gets the work limit of one item for each bytesPerLimit.
-	bytesPerLimit = 16 << 20
+	// bytesPerWorkLimit is the default of max-item-bytes. An item in parts gets the work limit of one item for each bytesPerWorkLimit.
+	bytesPerWorkLimit = 16 << 20
 )
 
 func partCommands() []*command.Spec {
@@ -102,20 +102,20 @@ func runPartsCommand(ctx *commandContext) {
 	switch {
 	case whole == nil:
 		ctx.out.Error(errPartsMissing)
-	case uploadChecksum(whole) != string(ctx.args[2]) || !ctx.machine.mayRunWhole(whole):
+	case uploadChecksum(whole) != string(ctx.args[2]) || !ctx.machine.mayRunUpload(whole):
 		ctx.out.Error(errPartsInvalid)
 	default:
 		// A context of its own, because the item may contain others, which run in Machine.inner.
-		limit := ctx.state.workOfLarge(len(whole))
+		limit := ctx.state.workLimitOfUpload(len(whole))
 		own := &commandContext{meter: meter{budget: limit}}
 		ctx.machine.apply(own, whole, uint64(ctx.random), ctx.out)
 		ctx.overspend(limit - own.budget)
 	}
 }
 
-// mayRunWhole is CheckItem for the item of an upload, which no node has checked before it got into the log. All nodes get the same
+// mayRunUpload is CheckItem for the item of an upload, which no node has checked before it got into the log. All nodes get the same
 // result, even if they run different versions. It does not call Check, because handlers check the same.
-func (m *Machine) mayRunWhole(whole []byte) bool {
+func (m *Machine) mayRunUpload(whole []byte) bool {
 	spec, args, _, err := m.readItem(whole, nil)
 	if err != nil || !m.state.introduced(spec) {
 		return false
@@ -129,8 +129,8 @@ func dropPartsCommand(ctx *commandContext) {
 	ctx.out.Status("OK")
 }
 
-// workOfLarge returns the work limit for an item of size bytes that comes in parts: that of one item for each bytesPerLimit, rounded up.
-func (st *state) workOfLarge(size int) int64 {
-	times := int64(max(1, (size+bytesPerLimit-1)/bytesPerLimit))
+// workLimitOfUpload returns the work limit for an item of size bytes that comes in parts: that of one item for each bytesPerWorkLimit, rounded up.
+func (st *state) workLimitOfUpload(size int) int64 {
+	times := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))
 	return min(st.itemWork(), unboundedWork/times) * times
 }

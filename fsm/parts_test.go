@@ -178,7 +178,7 @@ func TestUploadInSnapshot(t *testing.T) {
 // TestWorkOfItemInParts: the limit of work applies, once for each 16 MiB.
 func TestWorkOfItemInParts(t *testing.T) {
 	l := newPartsLog(t)
-	l.ask("SET", "from", strings.Repeat("x", bytesPerLimit+1))
+	l.ask("SET", "from", strings.Repeat("x", bytesPerWorkLimit+1))
 	payload, _ := bulk(l.ask("DUMP", "from"))
 	args := [][]byte{[]byte("RESTORE"), []byte("to"), []byte("0"), []byte(payload)}
 	for _, c := range []struct{ limit, problem, answer string }{{"1000000", errTooMuchWork, errTooMuchWork}, {"2500000", "", "OK"}} {
@@ -186,7 +186,7 @@ func TestWorkOfItemInParts(t *testing.T) {
 		if problem := l.m.Check(l.m.table.Named("restore"), args); problem != c.problem {
 			t.Errorf("with a limit of %s, Check returns %q", c.limit, problem)
 		}
-		parts, last := Split("a", item("RESTORE", "to", "0", payload), bytesPerLimit)
+		parts, last := Split("a", item("RESTORE", "to", "0", payload), bytesPerWorkLimit)
 		l.expect("OK", slices.Collect(parts)...)
 		l.expect(c.answer, last)
 	}

@@ -22,9 +22,9 @@ import (
 
 // Names of the replicated parameters that concern the source.
 const (
-	ParamSourceUser     = "masteruser"
-	ParamSourcePassword = "masterauth"
-	ParamSourceSkips    = "migration-skip-unsupported"
+	ParamSourceUser      = "masteruser"
+	ParamSourcePassword  = "masterauth"
+	ParamSkipUnsupported = "migration-skip-unsupported"
 )
 
 func sourceParameters() []*parameter.Spec {
@@ -34,7 +34,7 @@ func sourceParameters() []*parameter.Spec {
 		{Name: ParamSourcePassword, Flags: parameter.Sensitive | parameter.OwnFirst, Level: levelMigration, Usage: "password",
 			Help: "password for the server that the cluster follows after REPLICAOF; a new node also uses its own value to ask the members in " +
 				"join as a client, if it does not find their cluster port; empty for none"},
-		{Name: ParamSourceSkips, Kind: parameter.Bool, Default: "no", Level: levelMigration,
+		{Name: ParamSkipUnsupported, Kind: parameter.Bool, Default: "no", Level: levelMigration,
 			Help: "after REPLICAOF: leave out and count the keys of the other server that have no data type here, instead of stopping"},
 	}
 }
@@ -82,12 +82,12 @@ func (s *Source) Following() bool { return s.Stage != SourceNone }
 // Incomplete reports whether the cluster refuses reads, because it does not have all of the source's snapshot.
 func (s *Source) Incomplete() bool { return s.Stage == SourceWaiting || s.Stage == SourceLoading }
 
-var errPartLoaded = errors.New("a migration is loading a snapshot, so the cluster has only a part of the data; try again after that")
+var errStillLoading = errors.New("a migration is loading a snapshot, so the cluster has only a part of the data; try again after that")
 
-// CheckWhole returns an error if the data are a part of the source's snapshot. A copy of them would look complete.
-func (s *Source) CheckWhole() error {
+// CheckNotLoading returns an error if the data are a part of the source's snapshot. A copy of them would look complete.
+func (s *Source) CheckNotLoading() error {
 	if s.Stage == SourceLoading {
-		return errPartLoaded
+		return errStillLoading
 	}
 	return nil
 }
@@ -108,9 +108,9 @@ func (s *Source) Refuses(spec *command.Spec) string {
 	case !s.Following() || spec.Is(command.Internal):
 		return ""
 	case spec.IsWrite():
-		return errFollowing
+		return errReadOnly
 	case s.Incomplete() && spec.IsRead() && !spec.Is(command.Loading):
-		return errIncomplete
+		return errLoading
 	}
 	return ""
 }
@@ -133,8 +133,8 @@ func (st *state) handlerOf(spec *command.Spec) handler {
 
 func refusedByMigration(ctx *commandContext) { ctx.out.Error(ctx.state.refuses(ctx.spec)) }
 
-// heldBySource reports whether the running command must not change the data: the cluster has a source, and the command is not from it.
-func (st *state) heldBySource() bool { return st.source.Following() && !st.foreign }
+// onlySourceMayWrite reports whether the running command must not change the data: the cluster has a source, and the command is not from it.
+func (st *state) onlySourceMayWrite() bool { return st.source.Following() && !st.foreign }
 
 // expiresActively reports whether entries delete the keys and fields that have expired.
 func (st *state) expiresActively() bool { return st.parameters.activeExpire && !st.source.Following() }

@@ -159,7 +159,7 @@ func TestSourceKeepsClientsFromWriting(t *testing.T) {
 	l.client("EVAL return(redis.call('lpop','l')) 0", "-READONLY")
 	l.answer(Transaction(nil, l.vouch(), [][]byte{l.itemOf("LPOP", "l")}), "*1\n  -READONLY")
 	l.answer(waiting.start("BLPOP", "l", "0"), "+OK")
-	waiting.want("-" + errFollowing + "\n")
+	waiting.want("-" + errReadOnly + "\n")
 	l.client("LLEN l", ":1")
 }
 
@@ -192,7 +192,7 @@ func TestCutOver(t *testing.T) {
 	l.answer(CutOver(sourceID, 100), "+OK")
 	l.client("SET k v", "+OK")
 	l.answer(CutOver(sourceID, 100), "+OK")
-	l.answer(CutOver(sourceID, 101), "-"+errCutOverMaster)
+	l.answer(CutOver(sourceID, 101), "-"+errFailoverToMaster)
 }
 
 func TestFailedCommandStopsMigration(t *testing.T) {
@@ -249,7 +249,7 @@ func TestForeignCommandsThatAreRefused(t *testing.T) {
 		t.Error("a step may contain an internal command")
 	}
 	l := newLog(t)
-	if got := replies(l, [][]byte{SetLevel(levelFailover), FollowSource("old:1")}); !strings.Contains(got, errFollowLevel) {
+	if got := replies(l, [][]byte{SetLevel(levelFailover), FollowSource("old:1")}); !strings.Contains(got, errReplicaofLevel) {
 		t.Errorf("at feature level 3: %s", got)
 	}
 }

@@ -110,8 +110,8 @@ func (s *session) proposeWrites() {
 		s.failBatch(r, text)
 	}
 	for _, e := range r.entries {
-		if e.spec.Is(command.Sweeping) {
-			s.logSweeping(e, text)
+		if e.spec.Is(command.WholeDatabase) {
+			s.logWholeDatabaseWrite(e, text)
 		}
 	}
 	s.execTimes = s.execTimes.padded(len(r.entries))
@@ -123,9 +123,9 @@ func (s *session) proposeWrites() {
 	r.clear()
 }
 
-// logSweeping logs a command with the flag Sweeping right after its proposal, so that a restore can stop before its entry. text is the
+// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal, so that a restore can stop before its entry. text is the
 // error of the proposal, if there was one.
-func (s *session) logSweeping(e *commandInfo, text string) {
+func (s *session) logWholeDatabaseWrite(e *commandInfo, text string) {
 	outcome := slog.Uint64("index", s.wroteAt)
 	if text != "" {
 		outcome = slog.String("error", text)

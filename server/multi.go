@@ -174,8 +174,8 @@ func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
 		if same {
 			replies, text = s.proposeMulti(t, watched)
 			for _, q := range t.queue {
-				if q.spec.Is(command.Sweeping) && q.refused == "" {
-					s.logSweeping(q.commandInfo, text)
+				if q.spec.Is(command.WholeDatabase) && q.refused == "" {
+					s.logWholeDatabaseWrite(q.commandInfo, text)
 				}
 			}
 			return replies, text

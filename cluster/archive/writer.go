@@ -222,7 +222,7 @@ func (w *Writer) leaveGap(next uint64, cause error) error {
 // It goes on with the first entry that the complete files lack and the log has. It ignores entries before the first file: they may have
 // been pruned. If the files end before the log begins, copyApplied finds the gap.
 func (w *Writer) resume(oldest uint64) error {
-	files, err := w.tidy()
+	files, err := w.prepareDir()
 	if err != nil {
 		return err
 	}
@@ -246,8 +246,8 @@ func (w *Writer) resume(oldest uint64) error {
 	return nil
 }
 
-// tidy creates the directory, and completes the partial files of this node. It returns the files.
-func (w *Writer) tidy() ([]File, error) {
+// prepareDir creates the directory, and completes the partial files of this node. It returns the files.
+func (w *Writer) prepareDir() ([]File, error) {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return nil, err
 	}

@@ -48,10 +48,10 @@ func newNodeBackups(c *config.Config, machine *fsm.Machine, log *slog.Logger) no
 			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // its value has been checked
 			return schedule.Last(now)
 		},
-		KeepBackups: func() int { return int(c.Int("backup-keep")) },
-		KeepArchive: func() time.Duration { return time.Duration(c.Int("archive-keep")) * 24 * time.Hour },
-		CheckWhole:  func() error { return machine.Source().CheckWhole() },
-		Log:         log,
+		KeepBackups:     func() int { return int(c.Int("backup-keep")) },
+		KeepArchive:     func() time.Duration { return time.Duration(c.Int("archive-keep")) * 24 * time.Hour },
+		CheckNotLoading: func() error { return machine.Source().CheckNotLoading() },
+		Log:             log,
 	})
 	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
 }
@@ -200,7 +200,7 @@ func (d *download) save(path string) error {
 	if !ok || size <= 0 {
 		return errAnswer
 	}
-	info, err := backup.Write(path, newProgressReader(io.LimitReader(d, size), size, "received"))
+	info, err := backup.Write(path, newProgressPrinter(io.LimitReader(d, size), size, "received"))
 	if err != nil {
 		return err
 	}
@@ -225,21 +225,21 @@ func (d *download) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// progressReader prints to the standard error how much has been read, after each progressPause.
-type progressReader struct {
+// progressPrinter prints to the standard error how much has been read, after each progressPause.
+type progressPrinter struct {
 	from           io.Reader
 	verb           string
 	read, size     int64 // bytes
 	began, printed time.Time
 }
 
-func newProgressReader(from io.Reader, size int64, verb string) *progressReader {
+func newProgressPrinter(from io.Reader, size int64, verb string) *progressPrinter {
 	now := time.Now()
-	return &progressReader{from: from, verb: verb, size: size, began: now, printed: now}
+	return &progressPrinter{from: from, verb: verb, size: size, began: now, printed: now}
 }
 
 // Read implements io.Reader.
-func (r *progressReader) Read(p []byte) (int, error) {
+func (r *progressPrinter) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	r.read += int64(n)
 	if now := time.Now(); now.Sub(r.printed) >= progressPause && r.read > 0 {

@@ -57,7 +57,7 @@ func (f *transferFlags) options() (o transfer.Options, err error) {
 	f.tls.on = true
 	o.Source.Password = cmp.Or(o.Source.Password, os.Getenv(sourcePasswordVariable))
 	o.Target.Password = cmp.Or(o.Target.Password, os.Getenv(targetPasswordVariable))
-	o.Source.Variable, o.Target.Variable = sourcePasswordVariable, targetPasswordVariable
+	o.Source.PasswordVariable, o.Target.PasswordVariable = sourcePasswordVariable, targetPasswordVariable
 	o.TLS, o.SkipUnsupported, o.Log = f.tls.config, f.skip, os.Stderr
 	return o, nil
 }

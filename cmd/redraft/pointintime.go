@@ -175,7 +175,7 @@ func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path 
 	replay := backup.Replay{Catalog: catalog, Target: p.target, Machine: f.machine, Skip: o.skip,
 		Reading: func(base backup.Info, r io.Reader, size int64) io.Reader {
 			fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
-			return newProgressReader(r, size, "loaded")
+			return newProgressPrinter(r, size, "loaded")
 		},
 		Applied: func(index uint64) {
 			if now := time.Now(); now.Sub(printed) >= progressPause {

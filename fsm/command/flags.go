@@ -66,8 +66,8 @@ const (
 	KeepCaching
 	// Large: may be longer than an entry of the log, outside of transactions and scripts; it goes through the log in parts (RESTORE).
 	Large
-	// Sweeping: a write that deletes or swaps whole databases. The node that a client sends it to notes that in its log (FLUSHALL).
-	Sweeping
+	// WholeDatabase: a write that deletes or swaps whole databases. The node that a client sends it to notes that in its log (FLUSHALL).
+	WholeDatabase
 )
 
 // flagWords are the words of COMMAND INFO in its order. Flags without a word are not shown. movablekeys is derived

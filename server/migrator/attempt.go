@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	batchBytes     = 256 << 10              // of commands or keys in an item, or one of them more; reads wait while it is applied
-	watchEvery     = 100 * time.Millisecond // how often an attempt looks whether it is still wanted
-	keepAliveEvery = time.Second            // how often the source hears from this node, at least
-	proposeAgain   = 50 * time.Millisecond  // the pause after a proposal has failed
+	batchBytes        = 256 << 10              // of commands or keys in an item, or one of them more; reads wait while it is applied
+	watchEvery        = 100 * time.Millisecond // how often an attempt looks whether it is still wanted
+	keepAliveEvery    = time.Second            // how often the source hears from this node, at least
+	proposeRetryPause = 50 * time.Millisecond  // the pause after a proposal has failed
 )
 
 // errSuperseded ends an attempt because this node no longer leads, or the migration has ended or changed.
 var errSuperseded = errors.New("the migration has changed")
 
-// A lastingError would come back at the next attempt. It stops the migration.
-type lastingError struct{ error }
+// A permanentError would come back at the next attempt. It stops the migration.
+type permanentError struct{ error }
 
-func lasting(format string, args ...any) error { return lastingError{fmt.Errorf(format, args...)} }
+func permanent(format string, args ...any) error { return permanentError{fmt.Errorf(format, args...)} }
 
 // An attempt follows the source over one connection. The goroutine of Migrator.Run owns it, and shares the fields below mu with watch.
 type attempt struct {
@@ -60,7 +60,7 @@ func (a *attempt) run(ctx context.Context) error {
 	a.helpers.Go(func() { cancel(a.watch(ctx)) })
 
 	err := a.follow(ctx, from)
-	var stop lastingError
+	var stop permanentError
 	if errors.As(err, &stop) {
 		_ = a.step(ctx, a.at.Stop(stop.Error()), a.at) // if that fails, the next attempt finds the same cause
 	}
@@ -75,26 +75,26 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 	if a.link, err = dial(ctx, a.addr, a.settings); err != nil {
 		return err
 	}
-	offer, err := a.link.handshake(a.settings, from.ID, from.Offset)
+	psync, err := a.link.handshake(a.settings, from.ID, from.Offset)
 	if err != nil {
 		return err
 	}
-	if offer.id == a.c.OwnID() { // each would replicate the other, beginning with the deletion of all data
-		return lasting("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes", a.addr)
+	if psync.id == a.c.OwnID() { // each would replicate the other, beginning with the deletion of all data
+		return permanent("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes", a.addr)
 	}
 	a.setLink(true, "")
-	to := fsm.Source{ID: offer.id, DB: from.DB, Skipped: from.Skipped}
-	if offer.full {
+	to := fsm.Source{ID: psync.id, DB: from.DB, Skipped: from.Skipped}
+	if psync.full {
 		a.setKeepAlive(a.link.sendNewline)
-		if to.DB, to.Skipped, err = a.load(ctx, offer.id == from.ID); err != nil {
+		if to.DB, to.Skipped, err = a.load(ctx, psync.id == from.ID); err != nil {
 			return err
 		}
 	}
-	to.SourcePosition = fsm.SourcePosition{Generation: newGeneration(), Offset: offer.offset}
+	to.SourcePosition = fsm.SourcePosition{Generation: newGeneration(), Offset: psync.offset}
 	if err := a.step(ctx, a.at.Stream(to), to.SourcePosition); err != nil {
 		return err
 	}
-	a.c.Log.Info("migration: applying the stream of the source", "source", a.addr, "id", to.ID, "offset", to.Offset, "resumed", !offer.full)
+	a.c.Log.Info("migration: applying the stream of the source", "source", a.addr, "id", to.ID, "offset", to.Offset, "resumed", !psync.full)
 	a.setKeepAlive(a.acknowledge)
 	return a.stream(ctx, to.DB)
 }
@@ -180,13 +180,13 @@ func (a *attempt) propose(ctx context.Context, item []byte) error {
 			if time.Since(began) >= a.retryAfter && a.setLink(true, "the cluster does not take the writes of the source: "+err.Error()) {
 				a.c.Log.Warn("migration: the cluster does not take the writes of the source; trying again", "error", err)
 			}
-			pause(ctx, proposeAgain)
+			pause(ctx, proposeRetryPause)
 		case out.text == "":
 			return nil
 		case strings.HasPrefix(out.text, "TRYAGAIN"):
 			return errors.New(out.text)
 		default:
-			return lasting("a large value or transaction was refused: %s", out.text)
+			return permanent("a large value or transaction was refused: %s", out.text)
 		}
 	}
 	return context.Cause(ctx)

@@ -173,7 +173,7 @@ func (r *rig) acceptOnly() *fakeSource {
 	}
 	r.t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(testTimeout))
-	return &fakeSource{rig: r, Conn: conn, commands: commandReader{in: bufio.NewReader(conn), limit: offsetsBelow}}
+	return &fakeSource{rig: r, Conn: conn, commands: commandReader{in: bufio.NewReader(conn), limit: offsetLimit}}
 }
 
 // streaming returns a connection over which a snapshot with so many keys was loaded. Its stream is at offset 100.

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	bufferBytes  = 64 << 10 // of what has arrived; also the longest line, and the longest reply in the handshake
-	idLength     = 40       // of a replication id, and of the mark at the end of a snapshot
-	offsetsBelow = 1 << 62  // an offset of the source must be smaller, so that adding to it does not overflow
+	bufferBytes = 64 << 10 // of what has arrived; also the longest line, and the longest reply in the handshake
+	idLength    = 40       // of a replication id, and of the mark at the end of a snapshot
+	offsetLimit = 1 << 62  // an offset of the source must be smaller, so that adding to it does not overflow
 )
 
 // A link is a connection to a source. One goroutine may read, and any may send.
@@ -165,21 +165,21 @@ func Identify(ctx context.Context, addr string, s Settings) (clusterID string, e
 	return l.logIn(s)
 }
 
-// An offer is a source's answer to PSYNC.
-type offer struct {
+// A psyncReply is the source's answer to PSYNC.
+type psyncReply struct {
 	full   bool   // a snapshot comes before the stream
 	id     string // of the stream
 	offset int64  // the bytes of the stream that come before what is sent
 }
 
 // handshake makes the connection that of a replica which has a stream up to an offset. id is empty if it has none.
-func (l *link) handshake(s Settings, id string, offset int64) (offer, error) {
+func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error) {
 	cluster, err := l.logIn(s)
 	if err != nil {
-		return offer{}, err
+		return psyncReply{}, err
 	}
 	if cluster != "" {
-		return offer{}, lasting("the source is a redraft node; send REPLICAOF NO ONE, and use --join to become a member of its cluster")
+		return psyncReply{}, permanent("the source is a redraft node; send REPLICAOF NO ONE, and use --join to become a member of its cluster")
 	}
 	for _, option := range [][]string{
 		{"REPLCONF", "listening-port", s.Port},
@@ -188,7 +188,7 @@ func (l *link) handshake(s Settings, id string, offset int64) (offer, error) {
 		{"REPLCONF", "version", "9.0.0"}, // otherwise Valkey sends an older format, which has no deadlines of fields
 	} {
 		if _, err := l.ask(option...); err != nil { // an error reply means that the server is too old for the option
-			return offer{}, err
+			return psyncReply{}, err
 		}
 	}
 	request := []string{"PSYNC", "?", "-1"}
@@ -197,26 +197,26 @@ func (l *link) handshake(s Settings, id string, offset int64) (offer, error) {
 	}
 	answer, err := l.ask(request...)
 	if err != nil {
-		return offer{}, err
+		return psyncReply{}, err
 	}
-	return parseOffer(answer, id, offset)
+	return parsePsyncReply(answer, id, offset)
 }
 
-// parseOffer parses the answer to a PSYNC for the stream id after an offset.
-func parseOffer(answer, id string, offset int64) (offer, error) {
+// parsePsyncReply parses the answer to a PSYNC for the stream id after an offset.
+func parsePsyncReply(answer, id string, offset int64) (psyncReply, error) {
 	switch w := strings.Fields(answer); {
 	case strings.HasPrefix(answer, "-ERR unknown command"):
-		return offer{}, lasting("the source has no PSYNC; use redraft import instead")
+		return psyncReply{}, permanent("the source has no PSYNC; use redraft import instead")
 	case answer[0] == '-':
-		return offer{}, fmt.Errorf("the source refuses PSYNC: %.200s", answer[1:])
+		return psyncReply{}, fmt.Errorf("the source refuses PSYNC: %.200s", answer[1:])
 	case w[0] == "+CONTINUE" && id != "" && len(w) == 1:
-		return offer{id: id, offset: offset}, nil
+		return psyncReply{id: id, offset: offset}, nil
 	case w[0] == "+CONTINUE" && id != "" && len(w[1]) == idLength: // the stream has a new id, after a failover at the source
-		return offer{id: w[1], offset: offset}, nil
+		return psyncReply{id: w[1], offset: offset}, nil
 	case w[0] == "+FULLRESYNC" && len(w) >= 3 && len(w[1]) == idLength:
-		if n, err := strconv.ParseInt(w[2], 10, 64); err == nil && n >= 0 && n < offsetsBelow {
-			return offer{full: true, id: w[1], offset: n}, nil
+		if n, err := strconv.ParseInt(w[2], 10, 64); err == nil && n >= 0 && n < offsetLimit {
+			return psyncReply{full: true, id: w[1], offset: n}, nil
 		}
 	}
-	return offer{}, fmt.Errorf("the answer to PSYNC is not that of a Redis server: %.100q", answer)
+	return psyncReply{}, fmt.Errorf("the answer to PSYNC is not that of a Redis server: %.100q", answer)
 }

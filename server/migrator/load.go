@@ -51,9 +51,9 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	if err := l.readAll(ctx); err != nil {
 		return 0, 0, err
 	}
-	if held := l.held(); !sameHistory && 2*l.keys < held { // it has lost its data, and the cluster may have the only copy
-		return 0, 0, lasting("the source has come back with %d keys and a new replication id, and the cluster keeps its %d keys; "+
-			"REPLICAOF NO ONE makes them writable", l.keys, held)
+	if have := l.clusterKeys(); !sameHistory && 2*l.keys < have { // it has lost its data, and the cluster may have the only copy
+		return 0, 0, permanent("the source has come back with %d keys and a new replication id, and the cluster keeps its %d keys; "+
+			"REPLICAOF NO ONE makes them writable", l.keys, have)
 	}
 	if err := l.flush(ctx); err != nil {
 		return 0, 0, err
@@ -64,8 +64,8 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	return l.streamDB, skipped, nil
 }
 
-// held returns the number of keys that the cluster has from a complete load. It is 0 if another load has begun since.
-func (l *loader) held() (keys int) {
+// clusterKeys returns the number of keys that the cluster has from a complete load. It is 0 if another load has begun since.
+func (l *loader) clusterKeys() (keys int) {
 	if l.c.Machine.Source().Incomplete() {
 		return 0
 	}
@@ -109,9 +109,9 @@ func (l *loader) explain(err error) error {
 	case l.link.broken != nil:
 		return fmt.Errorf("after %d bytes of the snapshot: %w", l.from.read, l.link.broken)
 	case errors.Is(err, snapshot.ErrUnsupported) && !l.settings.SkipUnsupported:
-		return lasting("the snapshot of the source: %w; CONFIG SET migration-skip-unsupported yes leaves that out", err)
+		return permanent("the snapshot of the source: %w; CONFIG SET migration-skip-unsupported yes leaves that out", err)
 	}
-	return lasting("the snapshot of the source: %w", err)
+	return permanent("the snapshot of the source: %w", err)
 }
 
 func (l *loader) readEntry(e snapshot.Entry) error {

@@ -56,7 +56,7 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 	commands := fsm.ForeignStream{DB: db}
 	for {
 		if !commands.InMulti() {
-			r.limit = r.offset + min(a.c.Machine.MaxUpload(), offsetsBelow/2)
+			r.limit = r.offset + min(a.c.Machine.MaxUpload(), offsetLimit/2)
 		}
 		args, err := r.next()
 		if err != nil {
@@ -64,7 +64,7 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 		}
 		items, err := a.c.Machine.Translate(&commands, args)
 		if err != nil {
-			return lasting("the stream of the source, before offset %d: %w", r.offset, err)
+			return permanent("the stream of the source, before offset %d: %w", r.offset, err)
 		}
 		if commands.InMulti() {
 			continue
@@ -84,7 +84,7 @@ type commandReader struct {
 	buf    []byte // has the arguments
 }
 
-var errTooLong = lastingError{errors.New("a command or a transaction of the source is longer than max-upload-bytes; raise that")}
+var errTooLong = permanentError{errors.New("a command or a transaction of the source is longer than max-upload-bytes; raise that")}
 
 // next returns the arguments of the next command, which are valid until the next call. There are none for an empty line.
 func (r *commandReader) next() ([][]byte, error) {

@@ -161,7 +161,7 @@ type testNode struct {
 	id    string
 	index uint64
 	err   error // of WaitLinearizable
-	part  error // of Options.CheckWhole
+	part  error // of Options.CheckNotLoading
 }
 
 func (n *testNode) ID() string                                        { return n.id }
@@ -178,9 +178,9 @@ func (n *testNode) OpenSnapshot(context.Context, int) (io.ReadCloser, int64, err
 // newTestService returns a Service without goroutines. It keeps two hourly backups, and two days of the archive, all in dir.
 func newTestService(t *testing.T, dir string, n *testNode) *Service {
 	s := NewService(Options{Log: slog.New(slog.DiscardHandler), KeepBackups: func() int { return 2 },
-		CheckWhole:  func() error { return n.part },
-		LastDue:     func(now time.Time) time.Time { return now.Truncate(time.Hour) },
-		KeepArchive: func() time.Duration { return 48 * time.Hour }})
+		CheckNotLoading: func() error { return n.part },
+		LastDue:         func(now time.Time) time.Time { return now.Truncate(time.Hour) },
+		KeepArchive:     func() time.Duration { return 48 * time.Hour }})
 	must(t, s.Start(n))
 	s.backups.init(s, "backup", dir, n)
 	s.bases.init(s, "base", dir, n)
@@ -209,7 +209,7 @@ func TestNoBackupOfAPart(t *testing.T) {
 	if wantIndexes(t, &s.backups); !errors.Is(s.Status().Backups.Err, n.part) {
 		t.Errorf("the status is %+v", s.Status())
 	}
-	s.tendArchive(now, archive.Status{First: 1}, n)
+	s.maintainArchive(now, archive.Status{First: 1}, n)
 	wantIndexes(t, &s.bases, 5)
 }
 
@@ -258,7 +258,7 @@ func TestBases(t *testing.T) {
 	at := func(hours time.Duration, first, last uint64, want ...uint64) {
 		t.Helper()
 		n.index = last
-		s.tendArchive(start.Add(hours*time.Hour), archive.Status{First: first, Last: last}, n)
+		s.maintainArchive(start.Add(hours*time.Hour), archive.Status{First: first, Last: last}, n)
 		wantIndexes(t, &s.bases, want...)
 	}
 	at(0, 1, 10, 10)
@@ -284,7 +284,7 @@ func TestPruneBeforeFirstWrite(t *testing.T) {
 	for n.index = 1; n.index <= 2; n.index++ {
 		must(t, s.bases.write(start, s.openBase))
 	}
-	s.tendArchive(start.Add(100*time.Hour), archive.Status{Err: errors.New("the disk is full")}, n)
+	s.maintainArchive(start.Add(100*time.Hour), archive.Status{Err: errors.New("the disk is full")}, n)
 	wantIndexes(t, &s.bases, 2)
 }
 
@@ -292,9 +292,9 @@ func TestPruneBeforeFirstWrite(t *testing.T) {
 func TestBaseAfterLostArchive(t *testing.T) {
 	dir, n, start := t.TempDir(), &testNode{id: "a", index: 10}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
 	s := newTestService(t, dir, n)
-	s.tendArchive(start, archive.Status{First: 5, Last: 10}, n)
+	s.maintainArchive(start, archive.Status{First: 5, Last: 10}, n)
 	must(t, os.RemoveAll(dir))
 	n.index = 20
-	s.tendArchive(start.Add(time.Second), archive.Status{First: 5, Last: 20}, n)
+	s.maintainArchive(start.Add(time.Second), archive.Status{First: 5, Last: 20}, n)
 	wantIndexes(t, &s.bases, 20)
 }

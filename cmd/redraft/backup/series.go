@@ -40,8 +40,8 @@ type SeriesStatus struct {
 	Err     error     // of the last attempt, or nil
 }
 
-// dated is a backup in a series, with the time at which it was begun.
-type dated struct {
+// seriesFile is a backup in a series, with the time at which it was begun.
+type seriesFile struct {
 	Info
 	began time.Time // from its name
 }
@@ -53,7 +53,7 @@ type series struct {
 	kind, dir     string
 	cluster, node string // node is escaped, for names of files
 
-	newest  dated // the zero value if none is known
+	newest  seriesFile // the zero value if none is known
 	retryAt time.Time
 	pause   time.Duration // after the last failure; 0 after a success
 	pruneAt time.Time     // of the archive
@@ -97,12 +97,12 @@ func (r *series) attempt(now time.Time, work func() error) {
 
 // list returns the backups of the series, the oldest first, and updates newest. With own, it returns only those of this node. A file
 // counts only if both its name and its content fit.
-func (r *series) list(own bool) ([]dated, error) {
+func (r *series) list(own bool) ([]seriesFile, error) {
 	names, err := os.ReadDir(r.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	var all []dated
+	var all []seriesFile
 	for _, name := range names {
 		rest, isRDB := strings.CutSuffix(name.Name(), ".rdb")
 		words := strings.SplitN(rest, "-", 4)
@@ -111,11 +111,11 @@ func (r *series) list(own bool) ([]dated, error) {
 		}
 		began, badTime := time.Parse(nameTime, words[1])
 		if info, err := ReadInfo(filepath.Join(r.dir, name.Name())); err == nil && badTime == nil && info.Cluster == r.cluster {
-			all = append(all, dated{info, began})
+			all = append(all, seriesFile{info, began})
 		}
 	}
-	slices.SortFunc(all, func(a, b dated) int { return cmp.Or(cmp.Compare(a.Index, b.Index), a.began.Compare(b.began)) })
-	r.newest = dated{}
+	slices.SortFunc(all, func(a, b seriesFile) int { return cmp.Or(cmp.Compare(a.Index, b.Index), a.began.Compare(b.began)) })
+	r.newest = seriesFile{}
 	if len(all) > 0 {
 		r.newest = all[len(all)-1]
 	}
@@ -147,13 +147,13 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 	if err != nil {
 		return err
 	}
-	r.newest = dated{info, now.Truncate(time.Second)}
+	r.newest = seriesFile{info, now.Truncate(time.Second)}
 	r.service.options.Log.Info("a "+r.kind+" was written", "file", info.Path, "bytes", size, "took", time.Since(now).Round(time.Millisecond))
 	return nil
 }
 
 // remove deletes backups. Another node may have deleted some of them already.
-func remove(backups []dated) error {
+func remove(backups []seriesFile) error {
 	for _, b := range backups {
 		if err := os.Remove(b.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -180,7 +180,7 @@ func (s *Service) backUpIfDue(now time.Time) {
 		written := r.newest
 		all, err := r.list(true)
 		r.newest = written
-		others := slices.DeleteFunc(all, func(b dated) bool { return b.Path == written.Path })
+		others := slices.DeleteFunc(all, func(b seriesFile) bool { return b.Path == written.Path })
 		if keep := s.options.KeepBackups(); err == nil && keep > 0 && len(others) >= keep {
 			err = remove(others[:len(others)-keep+1])
 		}
@@ -188,13 +188,13 @@ func (s *Service) backUpIfDue(now time.Time) {
 	})
 }
 
-// tendArchive writes a base if the archive needs one, and prunes the archive. It needs one if no base reaches up to the entries
+// maintainArchive writes a base if the archive needs one, and prunes the archive. It needs one if no base reaches up to the entries
 // after its last gap, or if the newest base is old. A base of another node in the same directory counts.
-func (s *Service) tendArchive(now time.Time, entries archive.Status, applied archive.Log) {
+func (s *Service) maintainArchive(now time.Time, entries archive.Status, applied archive.Log) {
 	r := &s.bases
 	_, last := applied.Range()
 	if _, err := os.Stat(r.newest.Path); errors.Is(err, fs.ErrNotExist) { // the disk may have been emptied or replaced
-		r.newest = dated{}
+		r.newest = seriesFile{}
 	}
 	needsBase := func() bool {
 		unconnected := r.newest.Path == "" || r.newest.Index+1 < entries.First
@@ -218,7 +218,7 @@ func (s *Service) tendArchive(now time.Time, entries archive.Status, applied arc
 
 // prune deletes what is not needed to restore any time within Options.KeepArchive: all that precedes the newest undamaged base from
 // before that period. bases are in the order of list.
-func (s *Service) prune(now time.Time, bases []dated) error {
+func (s *Service) prune(now time.Time, bases []seriesFile) error {
 	keep, log := s.options.KeepArchive(), s.options.Log
 	if keep == 0 {
 		return nil

@@ -41,9 +41,9 @@ type Options struct {
 	KeepBackups func() int
 	// KeepArchive returns how far back the archive has to reach. 0 means that nothing is deleted.
 	KeepArchive func() time.Duration
-	// CheckWhole returns an error while the node has only a part of the data, so that a backup could not be restored.
-	CheckWhole func() error
-	Log        *slog.Logger
+	// CheckNotLoading returns an error while the node has only a part of the data, so that a backup could not be restored.
+	CheckNotLoading func() error
+	Log             *slog.Logger
 }
 
 // Status is the state of a Service.
@@ -88,7 +88,7 @@ func (s *Service) Start(n Node) error {
 		w := archive.NewWriter(s.bases.dir, n.ClusterID(), n.ID(), applied, s.options.Log)
 		s.writer.Store(w)
 		s.running.Go(func() { w.Run(s.ctx) })
-		s.repeat(func(now time.Time) { s.tendArchive(now, w.Status(), applied) })
+		s.repeat(func(now time.Time) { s.maintainArchive(now, w.Status(), applied) })
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (s *Service) Close(ctx context.Context) error {
 // Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader
 // holds only a file, and fails when ctx ends. The caller has to close it.
 func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
-	return s.open(ctx, s.options.CheckWhole)
+	return s.open(ctx, s.options.CheckNotLoading)
 }
 
 // openBase is Open for a base of the archive. That may have a part of the data, because the entries after it have the rest.

@@ -59,11 +59,11 @@ func list(path string) ([]string, error) {
 	case strings.HasSuffix(path, aof.ManifestSuffix):
 		return readManifest(path)
 	}
-	return []string{path}, checkWhole(path)
+	return []string{path}, checkNotPartOfAOF(path)
 }
 
-// checkWhole returns an error if a manifest beside a file lists it among several. What cannot be read is ignored.
-func checkWhole(path string) error {
+// checkNotPartOfAOF returns an error if a manifest beside a file lists it among several. What cannot be read is ignored.
+func checkNotPartOfAOF(path string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}

@@ -56,7 +56,7 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 // scanBoth visits all keys of the source, and then those that only the target has. It returns the number of the former. afterPage is
 // that of scanSource.
 func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(context.Context, *server) error) (int64, error) {
-	c, total, err := s.takeCensus(ctx)
+	c, total, err := s.countSourceKeys(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -65,7 +65,7 @@ func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(cont
 		return 0, err
 	}
 	keys := s.progress.keys.Load()
-	if c, _, err = s.takeCensus(ctx); err != nil { // afterPage may have copied keys of a database that was empty
+	if c, _, err = s.countSourceKeys(ctx); err != nil { // afterPage may have copied keys of a database that was empty
 		return 0, err
 	}
 	counts, err := s.target.keyCounts(ctx)
@@ -127,29 +127,29 @@ func keysOf(differences []difference) (keys []string) {
 	return keys
 }
 
-// A head is what is known of a key without its value.
-type head struct {
+// A keyInfo is what is known of a key without its value.
+type keyInfo struct {
 	typ      string // empty if there is no such key
 	deadline int64  // ms since the epoch; 0 for none
 }
 
-func readHead(r *reader) head {
+func readKeyInfo(r *reader) keyInfo {
 	typ, deadline := r.askWithDeadline("TYPE", r.key)
 	if typ == "none" || deadline < 0 {
-		return head{}
+		return keyInfo{}
 	}
-	return head{asText(typ), deadline}
+	return keyInfo{asText(typ), deadline}
 }
 
 // differences compares keys. It also returns those that are streams at the source.
 func (s *sides) differences(ctx context.Context, p pair, keys []string) (found []difference, streams []string, err error) {
-	from := make([]head, len(keys))
+	from := make([]keyInfo, len(keys))
 	if !p.empty {
-		if from, err = readEach(ctx, p.from, keys, readHead); err != nil {
+		if from, err = readEach(ctx, p.from, keys, readKeyInfo); err != nil {
 			return nil, nil, err
 		}
 	}
-	to, err := readEach(ctx, p.to, keys, readHead)
+	to, err := readEach(ctx, p.to, keys, readKeyInfo)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -158,7 +158,7 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 		if from[i].typ == "stream" {
 			streams = append(streams, key)
 		}
-		switch what := compareHeads(from[i], to[i], p.from.absolute, time.Now().UnixMilli()); {
+		switch what := compareKeyInfo(from[i], to[i], p.from.hasExpireTime, time.Now().UnixMilli()); {
 		case from[i].typ != "" && contentReader(from[i].typ) == nil:
 			found = append(found, difference{key, "redraft does not have the type " + strconv.Quote(from[i].typ), true})
 		case what != "":
@@ -175,8 +175,8 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 	return found, streams, err
 }
 
-// compareHeads says how a key differs, or returns an empty string. exact is false if the source's deadline was calculated.
-func compareHeads(from, to head, exact bool, now int64) string {
+// compareKeyInfo says how a key differs, or returns an empty string. exact is false if the source's deadline was calculated.
+func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	switch deadline := max(from.deadline, to.deadline); {
 	case from == to:
 		return ""

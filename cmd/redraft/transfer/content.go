@@ -162,14 +162,14 @@ func readHash(r *reader) content {
 // readStream reads the entries, the last id, and the groups with their consumers and pending entries. It leaves out the times and
 // counters that XINFO has only for information: they differ between versions, and even between a master and its replica.
 func readStream(r *reader) content {
-	c := content{read: true, value: digestOf(asText(named(r.ask("XINFO", "STREAM", r.key), "last-generated-id")))}
+	c := content{read: true, value: digestOf(asText(mapValue(r.ask("XINFO", "STREAM", r.key), "last-generated-id")))}
 	eachByID(func(from string) any { return r.ask("XRANGE", r.key, from, "+", "COUNT", pageElements) },
 		func(entry any) { c.value += digestOf(flatten(nil, entry)...) })
 	for _, group := range asList(r.ask("XINFO", "GROUPS", r.key)) {
-		name := asText(named(group, "name"))
-		c.groups += digestOf("group", name, asText(named(group, "last-delivered-id")))
+		name := asText(mapValue(group, "name"))
+		c.groups += digestOf("group", name, asText(mapValue(group, "last-delivered-id")))
 		for _, consumer := range asList(r.ask("XINFO", "CONSUMERS", r.key, name)) {
-			c.groups += digestOf("consumer", name, asText(named(consumer, "name")))
+			c.groups += digestOf("consumer", name, asText(mapValue(consumer, "name")))
 		}
 		eachByID(func(from string) any { return r.ask("XPENDING", r.key, name, from, "+", pageElements) },
 			func(p any) { // id, consumer, idle time, deliveries

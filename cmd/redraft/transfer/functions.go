@@ -18,7 +18,7 @@ func readLibraries(ctx context.Context, s *server) (librarySet, error) {
 	}
 	set := librarySet{}
 	for _, library := range asList(reply) {
-		set[asText(named(library, "library_name"))] = asText(named(library, "library_code"))
+		set[asText(mapValue(library, "library_name"))] = asText(mapValue(library, "library_code"))
 	}
 	return set, nil
 }

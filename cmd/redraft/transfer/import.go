@@ -146,7 +146,7 @@ func (im *importer) firstPass(ctx context.Context, hasKeys bool) error {
 		_, err := im.scanBoth(ctx, im.repairKeys, im.copyChangedIfMany)
 		return err
 	}
-	c, total, err := im.takeCensus(ctx)
+	c, total, err := im.countSourceKeys(ctx)
 	if err != nil {
 		return err
 	}

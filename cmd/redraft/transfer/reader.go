@@ -43,7 +43,7 @@ func (r *reader) ask(args ...any) any { return r.askAll(args)[0] }
 func (r *reader) askWithDeadline(args ...any) (value any, deadline int64) {
 	var replies []any
 	var now int64
-	if r.absolute {
+	if r.hasExpireTime {
 		replies = r.askAll(args, command{"PEXPIRETIME", r.key})
 	} else {
 		replies = r.askAll(args, command{"PTTL", r.key}, command{"TIME"})

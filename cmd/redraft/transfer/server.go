@@ -19,10 +19,10 @@ import (
 
 // An Endpoint says how to reach a server.
 type Endpoint struct {
-	Host, Port     string
-	User, Password string // empty for the default user, and for no password
-	Secure         bool   // use TLS
-	Variable       string // the environment variable that may hold the password; only for errors
+	Host, Port       string
+	User, Password   string // empty for the default user, and for no password
+	Secure           bool   // use TLS
+	PasswordVariable string // the environment variable that may hold the password; only for errors
 }
 
 // advise adds to an error of connect what the user can do about it.
@@ -30,7 +30,7 @@ func (e Endpoint) advise(err error) error {
 	failure, isNet := errors.AsType[net.Error](err)
 	switch {
 	case hasCode(err, "NOAUTH"):
-		return fmt.Errorf("%w Give its password in %s, or in the URL after a colon: redis://:PASSWORD@host:port", err, e.Variable)
+		return fmt.Errorf("%w Give its password in %s, or in the URL after a colon: redis://:PASSWORD@host:port", err, e.PasswordVariable)
 	case e.Secure && isNet && failure.Timeout():
 		return fmt.Errorf("%w; if that port has no TLS, write redis:// and not rediss://", err)
 	}
@@ -77,7 +77,7 @@ type server struct {
 	connected      bool   // the first connection has worked, so pipeline repeats commands after a failure
 	runID          string // of the process; empty if it does not tell
 	clusterID      string // empty unless it is a node of redraft
-	absolute       bool   // it has PEXPIRETIME
+	hasExpireTime  bool   // it has PEXPIRETIME
 	fieldDeadlines bool   // it has HPEXPIRETIME
 	functions      bool   // its version has functions, even if it hides FUNCTION
 
@@ -104,7 +104,7 @@ func connect(ctx context.Context, e Endpoint, secure *tls.Config) (*server, erro
 		return nil, err
 	}
 	s.connected, s.runID, s.clusterID = true, info["run_id"], info["raft_cluster_id"]
-	s.absolute, s.fieldDeadlines = !isUnknown(probes[0].err), !isUnknown(probes[1].err)
+	s.hasExpireTime, s.fieldDeadlines = !isUnknown(probes[0].err), !isUnknown(probes[1].err)
 	major, _, _ := strings.Cut(info["redis_version"], ".")
 	s.functions = asInt(major) >= 7
 	return s, nil
@@ -323,8 +323,8 @@ func element(array any, i int) any {
 	return nil
 }
 
-// named returns the value that follows a name in an array of names and values, or nil.
-func named(array any, name string) any {
+// mapValue returns the value that follows a name in an array of names and values, or nil.
+func mapValue(array any, name string) any {
 	for pair := range slices.Chunk(asList(array), 2) {
 		if asText(pair[0]) == name {
 			return element(pair, 1)

@@ -158,7 +158,7 @@ func (s *sides) owns(master *server, key string) bool {
 // A pair is a database of a master, and the same database of the target.
 type pair struct {
 	from, to database
-	// empty is set if the master had no keys in the database at the latest census. It is not asked then: it may not even have the database.
+	// empty is set if the master had no keys in the database when they were last counted. It is not asked then: it may lack the database.
 	empty bool
 }
 
@@ -169,12 +169,12 @@ func (s *sides) pair(master *server, db int) pair {
 // A visitor works on some keys. It is called from several goroutines at a time.
 type visitor func(ctx context.Context, p pair, keys []string) error
 
-// A census has the result of keyCounts for each master.
-type census map[*server]map[int]int64
+// sourceCounts has the result of keyCounts for each master.
+type sourceCounts map[*server]map[int]int64
 
-// takeCensus counts the keys of the source, and checks that the target has their databases.
-func (s *sides) takeCensus(ctx context.Context) (c census, keys int64, err error) {
-	c = census{}
+// countSourceKeys counts the keys of the source, and checks that the target has their databases.
+func (s *sides) countSourceKeys(ctx context.Context) (c sourceCounts, keys int64, err error) {
+	c = sourceCounts{}
 	for _, m := range s.masters {
 		if c[m], err = m.keyCounts(ctx); err != nil {
 			return nil, 0, err
@@ -192,7 +192,7 @@ func (s *sides) takeCensus(ctx context.Context) (c census, keys int64, err error
 }
 
 // scanSource visits all keys of all masters. afterPage, if not nil, is called by the goroutine of a master between its pages.
-func (s *sides) scanSource(ctx context.Context, c census, visit visitor, afterPage func(context.Context, *server) error) error {
+func (s *sides) scanSource(ctx context.Context, c sourceCounts, visit visitor, afterPage func(context.Context, *server) error) error {
 	return inParallel(ctx, s.masters, len(s.masters), func(ctx context.Context, m *server) error {
 		for _, db := range slices.Sorted(maps.Keys(c[m])) {
 			err := scan(ctx, m.database(db), func(keys []string) error {
@@ -212,7 +212,7 @@ func (s *sides) scanSource(ctx context.Context, c census, visit visitor, afterPa
 }
 
 // scanTarget visits the keys of the target that the source does not have. counts is the result of keyCounts for the target.
-func (s *sides) scanTarget(ctx context.Context, c census, counts map[int]int64, visit visitor) error {
+func (s *sides) scanTarget(ctx context.Context, c sourceCounts, counts map[int]int64, visit visitor) error {
 	for _, db := range slices.Sorted(maps.Keys(counts)) {
 		err := scan(ctx, s.target.database(db), func(keys []string) error {
 			defer s.progress.keys.Add(int64(len(keys)))

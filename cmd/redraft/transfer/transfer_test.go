@@ -39,22 +39,22 @@ func TestParseEvent(t *testing.T) {
 	}
 }
 
-func TestCompareHeads(t *testing.T) {
+func TestCompareKeyInfo(t *testing.T) {
 	const now, later = 1_000_000, 2_000_000
 	for _, c := range []struct {
-		from, to     head
+		from, to     keyInfo
 		exact, equal bool
 	}{
-		{head{"set", later}, head{"set", later + 1}, true, false},
-		{head{"set", later}, head{"set", later + 1}, false, true},
-		{head{"set", later}, head{"set", later + clockSlack + 1}, false, false},
-		{head{"set", later}, head{"set", 0}, false, false},
-		{head{"set", now + 10}, head{}, true, true},
-		{head{"set", now + 10}, head{"set", 0}, true, false},
-		{head{"set", later}, head{}, true, false},
-		{head{}, head{"set", 0}, true, false},
+		{keyInfo{"set", later}, keyInfo{"set", later + 1}, true, false},
+		{keyInfo{"set", later}, keyInfo{"set", later + 1}, false, true},
+		{keyInfo{"set", later}, keyInfo{"set", later + clockSlack + 1}, false, false},
+		{keyInfo{"set", later}, keyInfo{"set", 0}, false, false},
+		{keyInfo{"set", now + 10}, keyInfo{}, true, true},
+		{keyInfo{"set", now + 10}, keyInfo{"set", 0}, true, false},
+		{keyInfo{"set", later}, keyInfo{}, true, false},
+		{keyInfo{}, keyInfo{"set", 0}, true, false},
 	} {
-		if got := compareHeads(c.from, c.to, c.exact, now); (got == "") != c.equal {
+		if got := compareKeyInfo(c.from, c.to, c.exact, now); (got == "") != c.equal {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}
