@@ -77,9 +77,9 @@ func (l appliedLog) Skipped() []string { return l.group.machine.Skipped() }
 
 // Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
 type Archive interface {
-	// Archived returns the index up to which the archive needs nothing more from the log. It must not wait.
+	// Archived returns the index of the last entry that the archive no longer needs from the log. It must not wait.
 	Archived() uint64
-	// Flush has the applied entries copied now. It returns when they are in the archive, when that has failed, or when ctx ends.
+	// Flush copies the applied entries now. It returns when they are in the archive, when that has failed, or when ctx ends.
 	Flush(ctx context.Context)
 }
 
@@ -101,8 +101,8 @@ func (s *snapshotter) awaitArchive() {
 	}
 }
 
-// keepForArchive returns the first entry that stays in the log. Without an archive, that would be from. Entries that are
-// not archived yet stay too, within maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
+// keepForArchive returns the first entry that stays in the log. from is the first one that would stay without an archive. Entries that are
+// not archived yet stay too, up to the smallest of three limits: maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
 func (s *snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
 	g := s.group
 	if g.node.options.Archive == nil {

@@ -73,9 +73,9 @@ type Options struct {
 	// One goroutine at a time calls Join. The node also calls it after Open, to find members that have moved while it knows no leader.
 	// Join may call ask to find out which node listens at a cluster address.
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
-	// ChooseFirstData chooses the data with which a cluster is founded; nil data mean an empty cluster. It is called once, when Dir is locked
-	// and before anything in it changes, unless Dir is refused. An error ends the start. If the node does not create a cluster, the
-	// data are ignored. ChooseFirstData may be nil.
+	// ChooseFirstData chooses the data with which a new cluster begins; nil data mean an empty cluster. It is called once, after Dir is
+	// locked and before anything in it changes. It is not called if the node refuses to use Dir. An error ends the start. If the node does
+	// not create a cluster, the data are ignored. ChooseFirstData may be nil.
 	ChooseFirstData func(Start) (*FirstData, error)
 	// Contents says in a few words what the Machine holds that would be missed, such as "keys", or returns "" if there is
 	// nothing. nil: the Machine always holds something.

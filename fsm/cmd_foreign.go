@@ -22,8 +22,8 @@ type ForeignStream struct {
 // InMulti reports whether the stream is between MULTI and EXEC. If it ends there, the commands since MULTI have no effect.
 func (f *ForeignStream) InMulti() bool { return f.inMulti }
 
-// Translate takes the next command of a stream, and returns the items that must now run together. There are none for a command that
-// changes no data, and none between MULTI and EXEC. The items do not refer to args. The error names a command that this version
+// Translate converts the next command of a stream to the items that must now run together. There are none for a command that
+// changes no data, and none between MULTI and EXEC. The items share no memory with args. The error names a command that this version
 // cannot run. Translate does not lock the machine.
 func (m *Machine) Translate(f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	if len(args) == 0 {

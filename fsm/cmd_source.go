@@ -10,7 +10,8 @@ import (
 )
 
 // The items of a live migration (source.go). Clients cause the first three. The others are steps, which the leader proposes.
-// A step begins with the SourcePosition that it expects. It answers 1 if the machine was there and the step is valid, and otherwise 0.
+// A step begins with the SourcePosition that it expects. It answers 1 if the machine was at that position and the arguments are valid, and
+// otherwise 0.
 const (
 	nameFollow       = "redraft-follow"
 	nameUnfollow     = "redraft-unfollow"
@@ -45,7 +46,7 @@ func sourceCommands() []*command.Spec {
 }
 
 // FollowSource returns the item that makes the server at host:port the source. It answers with an error if the cluster holds keys, unless
-// that server is the source already. Then a migration that has stopped begins again, with a snapshot.
+// that server is the source already. In that case a stopped migration begins again with a full sync.
 func FollowSource(addr string) []byte { return item(nameFollow, addr) }
 
 // LeaveSource returns the item that ends a migration, if there is one. It deletes the data if they are incomplete. It answers OK.
@@ -61,8 +62,8 @@ func (p SourcePosition) Load(next uint64, total int64) []byte {
 	return item(p.words(nameSourceLoad, strconv.FormatUint(next, 10), decimalText(total))...)
 }
 
-// Apply returns the step that runs items of Machine.Translate. They are all commands up to the offset end, where db is selected. If one
-// fails, the migration stops.
+// Apply returns the step that runs items of Machine.Translate. The items are the source's commands from p.Offset to the offset end. db is
+// the database that is selected at end. If an item fails, the migration stops.
 func (p SourcePosition) Apply(end int64, db int, items [][]byte) []byte {
 	args := make([][]byte, 0, firstSourceItem+len(items))
 	for _, word := range p.words(nameSourceApply, decimalText(end), strconv.Itoa(db)) {
@@ -72,8 +73,8 @@ func (p SourcePosition) Apply(end int64, db int, items [][]byte) []byte {
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)
 }
 
-// Stream returns the step that says that the data are complete: they are those of the source at to.Offset of the stream to.ID. It also sets
-// DB, Skipped and Generation, which must be a number that was never used.
+// Stream returns the step that marks the data as complete, and continues with the stream to.ID at to.Offset. It also copies DB, Skipped
+// and Generation from to. The generation must be a number that was never used.
 func (p SourcePosition) Stream(to Source) []byte {
 	next := strconv.FormatUint(to.Generation, 10)
 	return item(p.words(nameSourceStream, next, decimalText(to.Offset), strconv.Itoa(to.DB), decimalText(to.Skipped), to.ID)...)
@@ -88,8 +89,8 @@ func (p SourcePosition) words(name string, rest ...string) []string {
 
 func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
 
-// LoadedKey returns the item, for SourcePosition.Apply, that adds a key of a snapshot. payload is as that of DUMP. deadline is in ms since
-// the epoch, idle in seconds, and freq is the LFU counter. Each of these three is negative if the snapshot does not have it.
+// LoadedKey returns the item, for SourcePosition.Apply, that adds a key of a snapshot. payload has the format of DUMP. deadline is in ms
+// since the epoch, idle in seconds, and freq is the LFU counter. Each of these three is negative if the snapshot does not have it.
 func LoadedKey(db int, key, payload []byte, deadline, idle int64, freq int) []byte {
 	at := int64(0)
 	if deadline >= 0 {
@@ -130,7 +131,7 @@ func followCommand(ctx *commandContext) {
 	}
 }
 
-// refuseBlocked ends the waiting of all blocking commands with an error. They would take elements that the source still has.
+// refuseBlocked unblocks all blocked commands with an error. Otherwise they would pop elements that the source still has.
 func (m *Machine) refuseBlocked() {
 	for _, c := range m.state.blocked.Select(func(*logitem.Origin) bool { return true }) {
 		m.state.blocked.Remove(c)
@@ -179,7 +180,7 @@ type stepArguments struct {
 	failed bool
 }
 
-// number reads a number from 0 to the largest of so many bits.
+// number reads an unsigned number that fits into bits bits.
 func (a *stepArguments) number(bits int) uint64 {
 	n, err := strconv.ParseUint(string(a.rest[0]), 10, bits)
 	a.rest, a.failed = a.rest[1:], a.failed || err != nil

@@ -14,8 +14,8 @@ type Export struct {
 	Position ReplicationPosition
 	// Selected is the database that the stream has selected at Position. It is negative if the stream is going to select one.
 	Selected int
-	// Version is the version of RDB that Write writes. It is that of the parameter rdb-version at Position. The caller may set
-	// another value that the parameter can have.
+	// Version is the version of RDB that Write writes. It is the value of rdb-version at Position. The caller may change it to any valid
+	// value of that parameter.
 	Version int
 
 	machine *Machine

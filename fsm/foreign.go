@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A command of another server has run there already, and must have the same effect here. So it runs as on a Redis replica, while
-// state.foreign is set:
+// A foreign command comes from another server: from its replication stream, or from its append-only file. It has run there already, and
+// must have the same effect here. So it runs as on a Redis replica, while state.foreign is set:
 //
 //   - No key or field has expired, and a deadline in the past is stored. The other server sends DEL or HDEL when its own clock says so.
 //   - ACL rules, maxmemory and max-command-work do not apply.
@@ -89,7 +89,8 @@ func (ctx *commandContext) hasPassed(at int64) bool {
 	return at <= ctx.now && !(ctx.state.foreign && at > 0)
 }
 
-// fieldExpiryTime returns the time up to which the deadlines of fields count as passed; see value.Hash.HideExpired.
+// fieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 for a foreign command, so that no field has
+// expired; see value.Hash.HideExpired.
 func (ctx *commandContext) fieldExpiryTime() int64 {
 	if ctx.state.foreign {
 		return 0

@@ -24,15 +24,16 @@ type LoadOptions struct {
 	Now int64
 	// Seed is a random number, from which the seed of all hashes is made.
 	Seed uint64
-	// Settings are the values of the replicated parameters. A file that redraft has written replaces them by its own, except for
-	// those whose names are in Fixed.
+	// Settings are the values of the replicated parameters. If redraft has written the file, the file's values take precedence, except for
+	// the parameters that Fixed names.
 	Settings []Setting
 	Fixed    []string
 	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
 	Users *acl.Users
-	// Unsupported is called for each thing that cannot be loaded, although the file goes on after it: a key that has no place in
+	// Unsupported is called for each thing that cannot be loaded, but can be skipped: a key that has no place in
 	// redraft's data types, other data of a module, a library that cannot be loaded, or a command that is unknown or fails.
-	// If it returns nil, the thing is left out. Otherwise the loading ends with its error. nil: it ends with the reason.
+	// If it returns nil, the thing is left out. Otherwise loading fails with its error. If Unsupported is nil, loading fails with the
+	// reason.
 	Unsupported func(reason error) error
 }
 
@@ -80,11 +81,11 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 	return l, nil
 }
 
-// ReadRDB reads an RDB file of any server. It may read more from r than that. It returns the length of the file in bytes, or -1
+// ReadRDB reads an RDB file of any server. It may read past the end of the file in r. It returns the length of the file in bytes, or -1
 // if the file is compressed: then nothing can follow it. Errors name the offset in the file.
 //
-// Of a snapshot of redraft it keeps the users, the parameters and the scripts. It drops what belongs to the old cluster, such as
-// its position in the log, its nodes, and the commands that were waiting.
+// If the file is a snapshot of redraft, ReadRDB also keeps the users, the parameters and the scripts. It drops what belongs to the old
+// cluster, such as its position in the log, its nodes, and the commands that were waiting.
 func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 	rd := snapshot.NewReader(r, snapshot.Limits{String: 2 * listpack.MaxSize})
 	var refused error
@@ -162,8 +163,8 @@ func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	return err
 }
 
-// readLibrary adds a library of functions. One of another server is loaded by the rules of the newest feature level, like
-// one that a client sends. One of a snapshot keeps the rules that it had.
+// readLibrary adds a library of functions. A library from another server is loaded by the rules of the newest feature level, as if a
+// client had sent it. A library from a snapshot of redraft keeps its old rules.
 func (l *Loader) readLibrary(source []byte) (err error) {
 	st := l.scratch.state
 	var with *scripts.Libraries

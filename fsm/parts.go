@@ -21,9 +21,9 @@ const (
 )
 
 const (
-	// partBytes is the size of the item of a part, at most. Other writes wait for one part at a time.
+	// partBytes is the largest size of an item that carries a part. So a large write delays others by one part at most.
 	partBytes = 1 << 20
-	// partOverhead is more than the bytes that the item of a part has beside its data.
+	// partOverhead is an upper bound for the bytes of such an item that are not data.
 	partOverhead = upload.MaxID + 128
 	// bytesPerWorkLimit is the default of max-item-bytes. An item in parts gets the work limit of one item for each bytesPerWorkLimit.
 	bytesPerWorkLimit = 16 << 20
@@ -42,7 +42,7 @@ func partCommands() []*command.Spec {
 	}
 }
 
-// Split returns the items to propose instead of one that may be longer than limit bytes: first the parts, in order, and then last.
+// Split returns the items to propose instead of one that may be longer than limit bytes: first the parts, in order, and then the item last.
 // If the item fits, there are no parts, and last is the item itself. Otherwise the cluster must have LevelMigration. limit must be
 // at least 1024. id names the upload: it has at most 256 bytes, and must never be used for another item.
 //
@@ -113,8 +113,8 @@ func runPartsCommand(ctx *commandContext) {
 	}
 }
 
-// mayRunUpload is CheckItem for the item of an upload, which no node has checked before it got into the log. All nodes get the same
-// result, even if they run different versions. It does not call Check, because handlers check the same.
+// mayRunUpload is CheckItem for the item that an upload contains. No node has checked that item before it got into the log. All nodes get
+// the same result, even if they run different versions. It does not call Check, because handlers check the same.
 func (m *Machine) mayRunUpload(whole []byte) bool {
 	spec, args, _, err := m.readItem(whole, nil)
 	if err != nil || !m.state.introduced(spec) {
@@ -129,7 +129,8 @@ func dropPartsCommand(ctx *commandContext) {
 	ctx.out.Status("OK")
 }
 
-// workLimitOfUpload returns the work limit for an item of size bytes that comes in parts: that of one item for each bytesPerWorkLimit, rounded up.
+// workLimitOfUpload returns the work limit for an item of size bytes that comes in parts: the usual limit times size / bytesPerWorkLimit,
+// rounded up.
 func (st *state) workLimitOfUpload(size int) int64 {
 	times := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))
 	return min(st.itemWork(), unboundedWork/times) * times

@@ -13,10 +13,10 @@ import (
 // A replica must arrive at the same data as the cluster, although it has another clock, other random numbers, and perhaps another
 // version. So each command that writes declares how it is sent to replicas (command.Spec.Replicate):
 //
-//   - asIs, if every Redis does the same with it
+//   - asIs, if the command has the same effect on every replica
 //   - a replicator that rewrites it; EXPIRE, for example, is sent as PEXPIREAT
 //   - byHandler, if only the handler knows what to send, such as the members that SPOP has drawn
-//   - nothing: then the new values of the keys that it has changed are sent. That is always right, but expensive if a small command
+//   - nil, to send the new values of the keys that it has changed. That is always right, but expensive if a small command
 //     changes a large value.
 //
 // What is sent for a command is a format. All nodes must produce the same bytes, so a change needs a feature level. Sending costs no
@@ -92,8 +92,8 @@ func (m *Machine) changedForReplicas(db int, key []byte) {
 	}
 }
 
-// handleAndReplicate is handle for a command that may write. Afterwards it sends the command to the replicas. A command that was stopped
-// halfway, or has changed a key without counting that, is sent as the keys that it has changed.
+// handleAndReplicate is handle for a command that may write. Afterwards it sends the command to the replicas. If the command was aborted,
+// or has changed a key without raising ctx.changes, the new values of the changed keys are sent instead.
 func (ctx *commandContext) handleAndReplicate(do handler, size int) (ended bool) {
 	if !ctx.writing || !ctx.state.replicating() {
 		return ctx.handle(do, size)
@@ -171,7 +171,7 @@ func asIs(ctx *commandContext) {
 // byHandler is for a command whose handler sends its effects.
 func byHandler(*commandContext) {}
 
-// asIsSince70 is asIs for a command that has options which Redis 6.2 does not know. For that version, the command's key is sent.
+// asIsSince70 is asIs for a command with options that Redis 6.2 does not know. For that version, the value of its key is sent instead.
 func asIsSince70(ctx *commandContext) {
 	if ctx.state.parameters.replicaVersion >= redis70 {
 		asIs(ctx)
@@ -180,7 +180,7 @@ func asIsSince70(ctx *commandContext) {
 	ctx.sendOwnKey()
 }
 
-// onlySince70 is asIs for a command that is about something which Redis 6.2 does not have. For that version, nothing is sent.
+// onlySince70 is asIs for a command of a feature that Redis 6.2 does not have. For that version, nothing is sent.
 func onlySince70(ctx *commandContext) {
 	if ctx.state.parameters.replicaVersion >= redis70 {
 		asIs(ctx)

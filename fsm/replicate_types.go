@@ -55,8 +55,8 @@ func asFieldDeadlines(ctx *commandContext) {
 	ctx.sendMissingFields(&h, fields)
 }
 
-// asFields sends the fields of HSETEX. Those that exist come first: a replica would forget the deadline of a hash that is empty in
-// between.
+// asFields sends the fields of HSETEX. It sends HSET before HDEL. Otherwise the hash could become empty on the replica, which would delete
+// the key and lose its deadline.
 func asFields(ctx *commandContext) {
 	h, pairs := ctx.storedHash(), ctx.afterFieldCount()
 	fields := make([][]byte, len(pairs)/2)
@@ -113,8 +113,8 @@ func (ctx *commandContext) sendMissingFields(h *value.Hash, fields [][]byte) {
 
 // sendFieldDeadlines sends the deadlines of those of the fields that exist. With persist, it also sends that a field has none.
 //
-// Below Redis 7.4 the stream has no deadlines of fields, only HDEL when a field has expired. But a newer replica may have an earlier
-// deadline from its full sync, so persist removes that.
+// Below Redis 7.4 the stream has no deadlines of fields, only HDEL when a field has expired. But a replica of a newer version may have got
+// a deadline with its full sync. With persist, HSET is sent to remove that deadline.
 func (ctx *commandContext) sendFieldDeadlines(h *value.Hash, fields [][]byte, persist bool) {
 	if ctx.state.parameters.replicaVersion < redis74 {
 		if persist {
@@ -178,14 +178,14 @@ func (ctx *commandContext) sendRemoved(key []byte, members ...value.Value) {
 	}
 }
 
-// sendRemovedRanks sends that the members of a sorted set were removed from one rank to another, which is excluded.
+// sendRemovedRanks sends ZREMRANGEBYRANK for the ranks in [from, to).
 func (ctx *commandContext) sendRemovedRanks(key []byte, from, to int) {
 	if ctx.state.replicating() && to > from {
 		ctx.send("ZREMRANGEBYRANK", key, decimal(from), decimal(to-1))
 	}
 }
 
-// sendAdded sends XADD for the entry that was added to the stream s last. If entries were trimmed, it names the number that is left:
+// sendAdded sends XADD for the newest entry of the stream s. If entries were trimmed, it names the number that is left:
 // how many an approximate limit removes depends on the sizes of nodes.
 func (ctx *commandContext) sendAdded(key []byte, s *stream.Stream, pairs [][]byte, trimmed bool) {
 	if !ctx.state.replicating() {
@@ -205,7 +205,7 @@ func asTrim(ctx *commandContext) {
 }
 
 // sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps what is left of its
-// trimmed ones. That is also done if the id is below the newest one that was deleted before, because Redis refuses that since 7.2.
+// trimmed ones. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later refuse such an XSETID.
 func (ctx *commandContext) sendLastID(s *stream.Stream, belowDeleted bool) {
 	switch {
 	case !ctx.state.replicating():

@@ -56,7 +56,7 @@ func pingReplicasCommand(ctx *commandContext) {
 }
 
 // stopUnusedReplication switches the replication stream off if no node has had a replica for repl-backlog-ttl. It waits for at least
-// three periods of PingReplicas, so that a short time to live does not cut off replicas that are there.
+// three periods of PingReplicas, so that a short repl-backlog-ttl does not disconnect live replicas.
 func (st *state) stopUnusedReplication() {
 	p := &st.parameters
 	if s := &st.replication; s.On() && p.backlogTTL > 0 && st.clock-s.NeededAt > max(p.backlogTTL, 3*p.pingPeriod)*1000 {
@@ -76,7 +76,7 @@ func (m *Machine) Replication() ReplicationPosition {
 
 // OnReplication sets the function that gets the replication stream. It is called under the machine's lock: now, after each entry that
 // has added bytes, and whenever the position has jumped. data are the new bytes, which are valid during the call, and from is the
-// position of the first one. If from is not where the previous call has ended, earlier bytes do not lead to these: the stream was
+// position of the first one. If from is not where the previous call has ended, the stream is not continuous: the stream was
 // switched on or off, it has a new id, or a snapshot was installed.
 func (m *Machine) OnReplication(send func(from ReplicationPosition, data []byte)) {
 	m.mu.Lock()

@@ -12,7 +12,7 @@ import (
 )
 
 // In a live migration the cluster follows a Redis server, its source. The leader talks to the source (package server/migrator), and
-// proposes what it gets. How far that has come is replicated state, so that the next leader can go on. cmd_source.go has the items.
+// proposes what it gets. The progress is replicated state, so that the next leader can continue. cmd_source.go has the items.
 //
 // While there is a source, only its commands change the data:
 //
@@ -55,8 +55,8 @@ func (s SourceStage) String() string {
 	return [...]string{"none", "waiting", "loading", "streaming"}[s]
 }
 
-// A SourcePosition is the state that an item of a migration expects. In any other state the item does nothing. So it does no harm if it
-// comes twice, late, from an earlier leader, or after REPLICAOF NO ONE.
+// A SourcePosition is the progress of a migration. Each step names the position that it expects, and does nothing at any other. So a step
+// does no harm if it comes twice, late, from an earlier leader, or after REPLICAOF NO ONE.
 type SourcePosition struct {
 	// Generation changes with each new connection to the source, and whenever the meaning of Offset changes.
 	Generation uint64
@@ -64,7 +64,7 @@ type SourcePosition struct {
 	Offset int64
 }
 
-// Source is the state of a migration. After one has ended with CutOver, only ID and Offset are set.
+// Source describes the server that the cluster follows, and the progress of the migration. After CutOver, only ID and Offset are set.
 type Source struct {
 	SourcePosition
 	Stage   SourceStage
@@ -84,7 +84,8 @@ func (s *Source) Incomplete() bool { return s.Stage == SourceWaiting || s.Stage 
 
 var errStillLoading = errors.New("a migration is loading a snapshot, so the cluster has only a part of the data; try again after that")
 
-// CheckNotLoading returns an error if the data are a part of the source's snapshot. A copy of them would look complete.
+// CheckNotLoading returns an error while the source's snapshot is being loaded. A backup or an export taken then would lack keys, and
+// nothing would show it.
 func (s *Source) CheckNotLoading() error {
 	if s.Stage == SourceLoading {
 		return errStillLoading
@@ -115,7 +116,7 @@ func (s *Source) Refuses(spec *command.Spec) string {
 	return ""
 }
 
-// refuses is Source.Refuses for the command that is about to run, which may be one of the source.
+// refuses is Source.Refuses for the command that is about to run. It never refuses a command that comes from the source.
 func (st *state) refuses(spec *command.Spec) string {
 	if st.foreign {
 		return ""
@@ -139,7 +140,7 @@ func (st *state) onlySourceMayWrite() bool { return st.source.Following() && !st
 // expiresActively reports whether entries delete the keys and fields that have expired.
 func (st *state) expiresActively() bool { return st.parameters.activeExpire && !st.source.Following() }
 
-// auxSource is the auxiliary field of a snapshot that has the Source, unless that is the zero value.
+// auxSource is the auxiliary field of a snapshot that stores the Source. It is left out for the zero value.
 const auxSource = "redraft-source"
 
 func (s *Source) encode() string {

@@ -37,8 +37,8 @@ type BackupStatus struct {
 const (
 	// backupChunk is how many bytes RAFT BACKUP NEXT returns at most.
 	backupChunk = 512 << 10
-	// backupIdle is how long a backup stays open while its client asks for nothing. The open file holds the space of a snapshot that
-	// may have been removed.
+	// backupIdle is how long a backup stays open while its client asks for nothing. The open file keeps the disk space of a snapshot in
+	// use, even after the snapshot is removed.
 	backupIdle = time.Minute
 )
 

@@ -72,7 +72,7 @@ func (s *session) followServer(addr string, out reply.Sink) {
 	var cluster string
 	var err error
 	s.untimed(func() string {
-		s.worker.Load().HandOff() // others get their turns meanwhile, and the address may be this node's
+		s.worker.Load().HandOff() // the worker must serve other sessions meanwhile: the address may be this node's
 		cluster, err = s.srv.clusterAt(addr)
 		return ""
 	})
@@ -149,10 +149,11 @@ func resolve(ctx context.Context, addr string) []string {
 }
 
 // cutOver implements PSYNC … FAILOVER. The source sends it after it has paused its writes, to become a replica of the cluster.
-// The cluster ends the migration if it has everything up to the position at. cutOver reports whether it has, and this node can serve q.
+// The cluster ends the migration if it has everything up to the position at. cutOver reports whether the migration has ended and this node
+// is ready to serve q.
 //
-// The source takes any error as a refusal, and accepts writes again. So it gets one only if the cluster has refused. Otherwise both might
-// accept writes. After any other failure cutOver tries again, for as long as the source waits.
+// The source takes any error as a refusal, and accepts writes again. So cutOver replies with an error only if the cluster has refused.
+// Otherwise both might accept writes. After any other failure cutOver tries again, for as long as the source waits.
 func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Sink) bool {
 	if !s.srv.machine.HasLevel(fsm.LevelMigration) || s.isReplica() || s.monitoring {
 		out.Error(errFailoverToMaster)

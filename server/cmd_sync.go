@@ -141,7 +141,7 @@ func setReplicaOption(q *replicas.Request, option, value []byte) string {
 		q.Port = strconv.FormatInt(n, 10)
 	case "ip-address":
 		return setReplicaHost(q, string(value))
-	case "capa": // the others allow what is never done here, such as a snapshot of unknown length, or one on a second connection
+	case "capa": // other capabilities, such as eof and dual-channel, are never used
 		q.TakesID = q.TakesID || command.IsWord(value, "PSYNC2")
 	case "rdb-only":
 		if !isNumber {

@@ -13,7 +13,7 @@ import (
 
 // This file connects the server to a live migration, in which the cluster follows a Redis server, its source (package migrator).
 
-// newMigrator returns what follows the source while this node leads.
+// newMigrator returns the Migrator, which follows the source while this node leads.
 func (s *Server) newMigrator() *migrator.Migrator {
 	return migrator.New(migrator.Config{
 		Machine:  s.machine,

@@ -46,7 +46,7 @@ func (r *Reader) pair() (field, value []byte, err error) {
 	return field, value, err
 }
 
-// visited makes the Reader fail with err, the result of a visitor or a check. It returns nil for nil.
+// visited takes the result of a visitor or a check. If that is an error, the Reader fails with it.
 func (r *Reader) visited(err error) error {
 	if err != nil {
 		return r.badValue(err)

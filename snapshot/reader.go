@@ -78,7 +78,7 @@ type Reader struct {
 // function may panic to stop reading. The Reader must not be used after that.
 func (r *Reader) Progress(read func(bytes int)) { r.progress = read }
 
-// countElement reports an element whose bytes have been reported already, or are not kept.
+// countElement reports an element with a length of 0: its bytes have been reported already, or are skipped.
 func (r *Reader) countElement() {
 	if r.progress != nil {
 		r.progress(0)

@@ -94,9 +94,9 @@ func (f File) open() (*os.File, *decoder, error) {
 	return file, d, nil
 }
 
-// Prune removes the files of a cluster in dir that have no entry after index. A partial file is removed only if it was last
-// changed earlier than before, a time at which no entry after index had been applied. Prune returns the number of files that it
-// has removed.
+// Prune removes the files of a cluster in dir that have no entry after index. The name of a partial file does not say where it ends, so it
+// is removed only if its modification time precedes before. No entry after index may have been applied at that time. Prune returns the
+// number of files that it has removed.
 func Prune(dir, cluster string, index uint64, before time.Time) (removed int, err error) {
 	files, err := List(dir)
 	if err != nil {

@@ -2,7 +2,7 @@
 // docs/formats/archive.md describes the files.
 //
 // The archive of a cluster is a directory with the cluster's id as its name. Each file has consecutive entries. A node appends
-// to a partial file. When that is large or old, the node completes it: it gives it the first and the last index as its name.
+// to a partial file. When that is large or old, the node completes it: it renames the file after its first and last index.
 // All nodes apply the same entries, so the files of different nodes are interchangeable. They may overlap, and several nodes may
 // write to one directory.
 //

@@ -37,8 +37,8 @@ func NewReader(cluster string, dirs []string, from uint64, warn func(error)) (*R
 	return &Reader{cluster: cluster, dirs: dirs, warn: warn, files: files, used: map[string]bool{}, next: from}, nil
 }
 
-// Skipped returns the names of the entries that the cluster has skipped. The file that reaches furthest decides: a node that has
-// treated an entry differently from the majority does not get far.
+// Skipped returns the names of the entries that the cluster has skipped. It takes them from the file with the highest index. That file
+// agrees with the majority, because a node that treats an entry differently drops its data.
 func (r *Reader) Skipped() []string {
 	var skipped []string
 	var reach uint64

@@ -34,7 +34,7 @@ type Log interface {
 
 // Status describes the state of a Writer. The zero value is that of a Writer that has not looked at the archive yet.
 type Status struct {
-	// The archive has all entries from First to Last on disk. Last is First - 1 if it has none since a gap.
+	// The archive has all entries from First to Last on disk. Last is First - 1 if nothing was archived since the last gap.
 	First, Last uint64
 	// Gaps is how often entries were missing in the log since the Writer was created.
 	Gaps uint64
@@ -85,8 +85,8 @@ func (w *Writer) Run(ctx context.Context) {
 	}
 }
 
-// Flush makes Run copy the applied entries now. It returns when that is done or has failed, or when ctx ends. If Run has not even
-// begun with the previous request, Flush returns at once: the disk may hang. Any goroutine may call it.
+// Flush makes Run copy the applied entries now. It returns when that is done or has failed, or when ctx ends. If the previous request is
+// still queued, Flush returns at once, because the disk may hang. Any goroutine may call it.
 func (w *Writer) Flush(ctx context.Context) {
 	done := make(chan struct{})
 	select {

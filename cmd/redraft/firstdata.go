@@ -164,7 +164,7 @@ func (f *firstDataLoader) load(ctx context.Context, path string) error {
 	return nil
 }
 
-// loadOptions returns what the configuration says about the first state. It is what firstItems does for an empty cluster.
+// loadOptions returns what the configuration says about the first state. firstItems does the same for an empty cluster.
 func (f *firstDataLoader) loadOptions() (o fsm.LoadOptions, err error) {
 	c := f.options.config
 	o = fsm.LoadOptions{Now: wallClock(os.Getenv(clockVariable), time.Now)().UnixMilli(), Seed: rand.Uint64(),

@@ -99,7 +99,7 @@ func importData(args []string) error {
 }
 
 // importSignals handles signals until release is called. A signal ends ctx, so that the import can put the source's configuration back.
-// But after a call of awaitStop, the first SIGINT only closes the channel that it has returned.
+// After a call of awaitStop, the first SIGINT does not end ctx: it closes the channel that awaitStop has returned.
 func importSignals() (ctx context.Context, awaitStop func() <-chan struct{}, release func()) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals, stop := make(chan os.Signal, 1), make(chan struct{})

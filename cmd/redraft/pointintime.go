@@ -160,9 +160,9 @@ func (p *pointInTime) findCatalog(o *options) (*backup.Catalog, error) {
 	return backup.Find(from, p.cluster)
 }
 
-// replay brings a machine of its own to the target, and writes its snapshot to path.
+// replay brings a temporary machine to the target state, and writes its snapshot to path.
 func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path string) (backup.Result, error) {
-	o, err := p.nodeOptions() // not those of run: their configuration would keep this server and its machine in memory
+	o, err := p.nodeOptions() // a second copy: the options of run would keep this server and its machine in memory
 	if err != nil {
 		return backup.Result{}, err
 	}

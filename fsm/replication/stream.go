@@ -69,7 +69,7 @@ func (s *Stream) Position() Position { return s.at }
 func (s *Stream) Selected() int { return s.selected }
 
 // Start switches the stream on if it is off, with an id that depends only on seed. In any case the next command is preceded by
-// SELECT, as it is in Redis after a replica has come.
+// SELECT, as in Redis after a full sync.
 func (s *Stream) Start(seed uint64) {
 	if !s.On() {
 		s.at.ID = idOf(strconv.FormatUint(seed, 10))

@@ -63,8 +63,8 @@ func (s *Set) index(id string) int {
 	return slices.IndexFunc(s.uploads, func(u *upload) bool { return u.id == id })
 }
 
-// Add copies a part to its upload. The part at offset 0 begins the upload. limit is the most bytes that all uploads may have
-// when they are complete. So an upload that has begun is never short of room.
+// Add copies a part to its upload. The part at offset 0 begins the upload. limit bounds the sum of the final sizes of all uploads. So an
+// upload that has begun never runs out of room.
 func (s *Set) Add(p Part, now, limit int64) error {
 	if !p.valid() {
 		return ErrInvalid

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	batchBytes        = 256 << 10              // of commands or keys in an item, or one of them more; reads wait while it is applied
-	watchEvery        = 100 * time.Millisecond // how often an attempt looks whether it is still wanted
+	batchBytes        = 256 << 10              // a batch ends when it reaches this size; reads wait while it is applied
+	watchEvery        = 100 * time.Millisecond // how often an attempt checks whether it is superseded
 	keepAliveEvery    = time.Second            // how often the source hears from this node, at least
 	proposeRetryPause = 50 * time.Millisecond  // the pause after a proposal has failed
 )
@@ -23,7 +23,7 @@ const (
 // errSuperseded ends an attempt because this node no longer leads, or the migration has ended or changed.
 var errSuperseded = errors.New("the migration has changed")
 
-// A permanentError would come back at the next attempt. It stops the migration.
+// A permanentError would recur at the next attempt. It stops the migration.
 type permanentError struct{ error }
 
 func permanent(format string, args ...any) error { return permanentError{fmt.Errorf(format, args...)} }
@@ -99,7 +99,8 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 	return a.stream(ctx, to.DB)
 }
 
-// newGeneration returns a number that no other attempt uses. It is larger than the index of any entry, which REPLICAOF uses.
+// newGeneration returns a number that no other attempt uses. REPLICAOF uses the index of its entry as the generation, so the number is
+// larger than any index.
 func newGeneration() uint64 { return rand.Uint64() | 1<<63 }
 
 func (a *attempt) setKeepAlive(keepAlive func() error) {
@@ -140,12 +141,13 @@ func (a *attempt) watch(ctx context.Context) error {
 	}
 }
 
-// apply applies items of the source, which end at an offset at which db is selected.
+// apply proposes the source's commands up to the offset end. db is the database that is selected there.
 func (a *attempt) apply(ctx context.Context, end int64, db int, items [][]byte) error {
 	return a.step(ctx, a.at.Apply(end, db, items), fsm.SourcePosition{Generation: a.at.Generation, Offset: end})
 }
 
-// step proposes an item, in parts if it is too large. It returns an error unless the machine is at the position to afterwards.
+// step proposes an item, in parts if it is too large. to is the position that the item leads to. step returns an error unless the machine
+// has reached it.
 func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) error {
 	a.mu.Lock()
 	a.next = to.Generation
@@ -156,7 +158,7 @@ func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) 
 			return err
 		}
 	}
-	err := a.propose(ctx, last) // a repeated one fails if the first has used up the parts, so the position decides
+	err := a.propose(ctx, last) // a retry fails if the first try has consumed the parts; so check the position, not err
 	if s := a.c.Machine.Source(); s.SourcePosition != to || !s.Following() || s.Stopped != "" {
 		if err == nil {
 			err = errSuperseded

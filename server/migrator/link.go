@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	bufferBytes = 64 << 10 // of what has arrived; also the longest line, and the longest reply in the handshake
+	bufferBytes = 64 << 10 // size of the read buffer; also the longest line, and the longest reply in the handshake
 	idLength    = 40       // of a replication id, and of the mark at the end of a snapshot
 	offsetLimit = 1 << 62  // an offset of the source must be smaller, so that adding to it does not overflow
 )
@@ -48,7 +48,7 @@ func dial(ctx context.Context, addr string, s Settings) (*link, error) {
 	return l, nil
 }
 
-// Read reads from the connection, for l.in. The end of the connection is never io.EOF, because nothing ends that way.
+// Read reads from the connection, for l.in. It never returns io.EOF: the stream has no end, so a closed connection is an error.
 func (l *link) Read(p []byte) (int, error) {
 	if l.broken != nil {
 		return 0, l.broken
@@ -172,7 +172,7 @@ type psyncReply struct {
 	offset int64  // the bytes of the stream that come before what is sent
 }
 
-// handshake makes the connection that of a replica which has a stream up to an offset. id is empty if it has none.
+// handshake logs in as a replica, and asks for the stream id after offset. With an empty id it asks for a full sync.
 func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error) {
 	cluster, err := l.logIn(s)
 	if err != nil {

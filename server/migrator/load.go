@@ -16,7 +16,7 @@ import (
 const (
 	reportEvery  = 5 * time.Second // the progress of a load, in the log
 	scratchBytes = 4 << 20         // the scratch database is replaced when it has mapped more
-	skipsLogged  = 10              // so many keys that are left out are named in the log
+	skipsLogged  = 10              // how many skipped keys the log names
 )
 
 // A loader proposes the contents of a snapshot. The cluster's data stay as they are until the first batch is ready.
@@ -35,8 +35,8 @@ type loader struct {
 	reported time.Time
 }
 
-// load replaces the cluster's data by the snapshot that the source sends. sameHistory says that the source still has the stream from which
-// the present data are. load returns the database that the stream has selected, and the number of keys that were left out.
+// load replaces the cluster's data by the snapshot that the source sends. sameHistory says that the source's replication id has not
+// changed. load returns the database that the stream has selected, and the number of keys that were left out.
 func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped int64, err error) {
 	a.c.Log.Info("migration: the source sends a snapshot", "source", a.addr)
 	began := time.Now()
@@ -51,7 +51,7 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	if err := l.readAll(ctx); err != nil {
 		return 0, 0, err
 	}
-	if have := l.clusterKeys(); !sameHistory && 2*l.keys < have { // it has lost its data, and the cluster may have the only copy
+	if have := l.clusterKeys(); !sameHistory && 2*l.keys < have { // the source has lost its data; ours may be the only copy
 		return 0, 0, permanent("the source has come back with %d keys and a new replication id, and the cluster keeps its %d keys; "+
 			"REPLICAOF NO ONE makes them writable", l.keys, have)
 	}
@@ -102,8 +102,8 @@ func (l *loader) readAll(ctx context.Context) error {
 	}
 }
 
-// explain returns the error for a snapshot that cannot be read. Unless the connection is the cause, the next one would be no better, and
-// each snapshot is a burden for the source.
+// explain returns the error for a snapshot that cannot be read. The error is permanent unless the connection is the cause: the next
+// snapshot would fail too, and each one puts load on the source.
 func (l *loader) explain(err error) error {
 	switch {
 	case l.link.broken != nil:
@@ -155,7 +155,8 @@ func (l *loader) checkDB(n int64) error {
 	return nil
 }
 
-// readKey reads a key into the scratch database, which checks it, and writes it again in the version that loses nothing.
+// readKey reads a key into the scratch database, which validates it. Then it adds the key to the batch, as a payload of an RDB version
+// that keeps the deadlines of fields.
 func (l *loader) readKey(e snapshot.Entry) error {
 	if err := l.checkDB(int64(l.commands.DB)); err != nil {
 		return err

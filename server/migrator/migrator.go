@@ -10,7 +10,7 @@
 // Every item names the position that it expects, and does nothing in another one. So an item whose outcome is unknown is simply proposed
 // again, and a node that no longer leads does no harm.
 //
-// After a failure of the connection the leader tries again. A failure that would come back, such as an unknown command, stops the
+// After a failure of the connection the leader tries again. A permanent failure, such as an unknown command, stops the
 // migration until an operator acts.
 package migrator
 
@@ -81,8 +81,8 @@ func (m *Migrator) isDue() bool {
 	return s.Following() && s.Stopped == "" && m.c.Leads()
 }
 
-// Link reports whether this node gets a snapshot or the stream from the source. If not, problem is why its last attempt has failed, or is
-// empty. If so, problem is why the cluster does not take what arrives, or is empty.
+// Link reports whether this node's link to the source is up. While the link is down, problem is the error of the last attempt. While it is
+// up, problem says why the cluster does not accept the source's writes. problem is empty if there is none.
 func (m *Migrator) Link() (up bool, problem string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

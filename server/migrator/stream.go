@@ -34,8 +34,8 @@ func (b *batch) add(next batch) {
 	b.bytes, b.end, b.db = b.bytes+next.bytes, next.end, next.db
 }
 
-// stream applies the stream until that fails. One goroutine reads while this one waits for the log, so a batch has what has arrived
-// during the proposal before it.
+// stream applies the stream until that fails. Another goroutine reads while this one waits for a proposal. The commands that arrive
+// meanwhile form the next batch.
 func (a *attempt) stream(ctx context.Context, db int) error {
 	q, r := newQueue(), &commandReader{in: a.link.in, offset: a.at.Offset}
 	a.helpers.Go(func() { q.fail(a.readStream(ctx, r, db, q)) })

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// A transfer reads the snapshot that a source sends, and nothing of the stream after it. A source that has written the snapshot to its
-// disk tells the length first. One that has not tells a random mark first, and sends it again at the end.
+// A transfer reads the snapshot that a source sends, and nothing of the stream after it. In a disk-based sync the source sends the length
+// first. In a diskless sync it sends a random mark before and after the snapshot.
 type transfer struct {
 	in    *bufio.Reader
 	total int64  // bytes; 0 if there is a mark

@@ -29,12 +29,12 @@ var errForeignDump = errors.New("this node has not written the file")
 
 // Dump keeps dump.rdb in the data directory as a hard link to the newest snapshot. So it takes no space and no time.
 //
-// It replaces only a file that it has put there itself. Even a snapshot or a backup of redraft may be somebody's only copy. It
-// knows its own file by a fingerprint, which it records before the file gets its name:
+// It replaces only a file that it has put there itself. Any other file, even one that redraft has written, may be the only copy of
+// somebody's data. It knows its own file by a fingerprint, which it records before the file gets its name:
 //
 //  1. It records the fingerprints of the present file and the new one. After a crash, either is recognized.
 //  2. It links the snapshot under a temporary name, and renames that.
-//  3. It records only the new fingerprint. A copy of the previous file may come back, and is the user's then.
+//  3. It records only the new fingerprint. If the user puts a copy of the previous file back, that counts as foreign.
 type Dump struct {
 	path  string // empty if there is to be no such file
 	log   *slog.Logger
@@ -60,7 +60,7 @@ func (d *Dump) IsOwn() bool {
 	return present != ""
 }
 
-// Update makes the snapshot at path the dump.rdb. It logs a problem once, until that has ended. Calls must come one at a time.
+// Update makes the snapshot at path the dump.rdb. It logs a problem only when that begins. Calls must come one at a time.
 func (d *Dump) Update(snapshot string) {
 	if d.path == "" {
 		return

@@ -122,7 +122,7 @@ func (r *series) list(own bool) ([]seriesFile, error) {
 	return all, nil
 }
 
-// write adds a backup to the series. It gets that from open.
+// write adds a backup to the series. open returns its content.
 func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser, int64, error)) error {
 	r.change(func(s *SeriesStatus) { s.Running = true })
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
@@ -188,8 +188,8 @@ func (s *Service) backUpIfDue(now time.Time) {
 	})
 }
 
-// maintainArchive writes a base if the archive needs one, and prunes the archive. It needs one if no base reaches up to the entries
-// after its last gap, or if the newest base is old. A base of another node in the same directory counts.
+// maintainArchive writes a base if the archive needs one, and prunes the archive. A base is needed if there is none, if the archive has a
+// gap after the newest one, or if that is old. A base of another node in the same directory counts.
 func (s *Service) maintainArchive(now time.Time, entries archive.Status, applied archive.Log) {
 	r := &s.bases
 	_, last := applied.Range()
@@ -216,8 +216,8 @@ func (s *Service) maintainArchive(now time.Time, entries archive.Status, applied
 	})
 }
 
-// prune deletes what is not needed to restore any time within Options.KeepArchive: all that precedes the newest undamaged base from
-// before that period. bases are in the order of list.
+// prune finds the newest undamaged base that is older than Options.KeepArchive, and deletes the bases and entries before it. No restore to
+// a time within that period needs them. bases are in the order of list.
 func (s *Service) prune(now time.Time, bases []seriesFile) error {
 	keep, log := s.options.KeepArchive(), s.options.Log
 	if keep == 0 {

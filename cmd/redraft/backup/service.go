@@ -130,7 +130,8 @@ func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
 	return s.open(ctx, s.options.CheckNotLoading)
 }
 
-// openBase is Open for a base of the archive. That may have a part of the data, because the entries after it have the rest.
+// openBase is Open for a base of the archive. A base may be taken while a migration is loading, because the entries after it have the rest
+// of the data.
 func (s *Service) openBase(ctx context.Context) (io.ReadCloser, int64, error) {
 	return s.open(ctx, func() error { return nil })
 }
@@ -174,10 +175,10 @@ func (c cancelable) Read(p []byte) (int, error) {
 	return c.ReadCloser.Read(p)
 }
 
-// Archived returns the index up to which the archive needs nothing more from the node's log.
+// Archived returns the index of the last entry that the archive no longer needs from the node's log.
 func (s *Service) Archived() uint64 { return s.Status().Archive.Last }
 
-// Flush has the applied entries archived now. It returns when that is done or has failed, or when ctx ends.
+// Flush archives the applied entries now. It returns when that is done or has failed, or when ctx ends.
 func (s *Service) Flush(ctx context.Context) {
 	if w := s.writer.Load(); w != nil {
 		w.Flush(ctx)

@@ -1,7 +1,7 @@
 // Package datafile loads the files from which a new cluster is created: an RDB file, the AOF directory of Redis 7 and later, or
 // the single AOF of earlier versions.
 //
-// All of them are a list of files, each with an RDB at its beginning, commands, or an RDB and then commands. Only the first file
+// Each of these is a list of files. A file contains an RDB, commands, or an RDB followed by commands. Only the first file
 // may have an RDB. The content says what a file is, and not its name.
 package datafile
 
@@ -62,7 +62,7 @@ func list(path string) ([]string, error) {
 	return []string{path}, checkNotPartOfAOF(path)
 }
 
-// checkNotPartOfAOF returns an error if a manifest beside a file lists it among several. What cannot be read is ignored.
+// checkNotPartOfAOF returns an error if the file is one of several that a manifest in its directory lists. What cannot be read is ignored.
 func checkNotPartOfAOF(path string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

@@ -53,8 +53,8 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 	return result, s.checkOwners(ctx)
 }
 
-// scanBoth visits all keys of the source, and then those that only the target has. It returns the number of the former. afterPage is
-// that of scanSource.
+// scanBoth visits all keys of the source, and then those that only the target has. It returns the number of the source's keys. See
+// scanSource for afterPage.
 func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(context.Context, *server) error) (int64, error) {
 	c, total, err := s.countSourceKeys(ctx)
 	if err != nil {
@@ -190,7 +190,7 @@ func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	return "the deadline is " + deadlineText(to.deadline) + " in redraft, and " + deadlineText(from.deadline) + " at the other server"
 }
 
-// missingOr says which side lacks something. If both sides have it, it returns the text both.
+// missingOr says which side lacks something. If neither does, it returns the argument both.
 func missingOr(atSource, atTarget bool, both string) string {
 	switch {
 	case !atTarget:

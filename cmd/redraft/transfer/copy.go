@@ -82,7 +82,7 @@ func (im *importer) write(ctx context.Context, p pair, keys []string, dumps []du
 }
 
 // isUnsupported reports whether RESTORE has failed because of the value. Other errors, such as a limit or a version of payloads that
-// the cluster does not read, concern keys that have a place in redraft.
+// the cluster does not read, are no reason to skip a key.
 func isUnsupported(err error) bool { return strings.HasPrefix(replyText(err), "ERR Bad data format") }
 
 // skip counts a key that the target has refused, or returns an error if the user does not allow that.

@@ -127,8 +127,8 @@ func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error
 	return w.subscribe(ctx)
 }
 
-// subscribe returns when the master has confirmed the subscription. The library would reconnect without a word, so the first error
-// ends it.
+// subscribe returns when the master has confirmed the subscription. The first error ends the subscription, because go-redis would
+// reconnect silently, and events would be lost.
 func (w *watcher) subscribe(ctx context.Context) error {
 	subscription := w.master.database(0).client().PSubscribe(ctx, "__key*@*__:*")
 	if _, err := subscription.ReceiveTimeout(ctx, pongTimeout); err != nil {
@@ -214,8 +214,8 @@ func (w *watcher) readFingerprint(ctx context.Context) (string, error) {
 
 var errEventsOff = errors.New("keyspace events were switched off")
 
-// missed waits until the events of all earlier writes have arrived. If a change since its last call may not be in w.changed, it
-// returns the reason. After an error the watcher is of no use any more.
+// missed waits until the events of all earlier writes have arrived. If w.changed may lack a change that happened since the last call,
+// missed returns the reason. After an error the watcher is of no use any more.
 func (w *watcher) missed(ctx context.Context) (reason string, err error) {
 	if !w.answersPing(ctx) {
 		reason = "the subscription to keyspace events was lost"

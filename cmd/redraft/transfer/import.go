@@ -103,7 +103,8 @@ func (im *importer) checkTarget(ctx context.Context, overwrite bool) (hasKeys bo
 	return keys > 0, nil
 }
 
-// startWatching subscribes to the events of all masters, if changes allows that and all of them can.
+// startWatching subscribes to the events of all masters, unless changes is ByComparing. If a master cannot send events, ByAuto falls back
+// to comparing.
 func (im *importer) startWatching(ctx context.Context, changes string) error {
 	if changes == ByComparing {
 		return nil
@@ -210,7 +211,7 @@ func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
 	}
 }
 
-// catchUp makes a pass by events if no change can have been missed, and otherwise one by comparing. afterPage is that of scanSource.
+// catchUp makes a pass by events if no change can have been missed, and otherwise one by comparing. See scanSource for afterPage.
 func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context, *server) error) (err error) {
 	if err := im.checkWatchers(ctx); err != nil {
 		return err

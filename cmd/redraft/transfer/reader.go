@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// A reader reads one key with as many commands as that takes. Each reader is a coroutine, so its code is a straight line, and yet the
-// commands of many keys share a pipeline.
+// A reader reads one key with as many commands as that takes. Each reader is a coroutine, so its code is sequential, and yet the commands
+// of many keys share a pipeline.
 //
 // After the first error reply, or when the caller has given up, all further replies are nil.
 type reader struct {
@@ -64,8 +64,8 @@ func (r *reader) changed() bool {
 	return hasCode(r.failed, "WRONGTYPE", "NOGROUP") || strings.Contains(replyText(r.failed), "no such key")
 }
 
-// readEach calls read for each key, and returns the results. The result is the zero value for a key that changes meanwhile, so that a
-// command fails.
+// readEach calls read for each key, and returns the results. If a command fails because its key was deleted or replaced meanwhile, that
+// key's result is the zero value.
 func readEach[T any](ctx context.Context, d database, keys []string, read func(r *reader) T) ([]T, error) {
 	values, readers := make([]T, len(keys)), make([]*reader, len(keys))
 	var running []coroutine

@@ -307,7 +307,7 @@ func inParallel[T any](ctx context.Context, items []T, limit int, do func(contex
 
 const (
 	batchBytes  = 4 << 20         // of the values that one pipeline carries, unless it is a single one
-	unknownSize = batchBytes / 16 // is assumed of a value if the source hides MEMORY USAGE
+	unknownSize = batchBytes / 16 // the assumed size of a value if the source hides MEMORY USAGE
 )
 
 // inBatches calls do for batches of the keys, one after the other. The values of a batch take about batchBytes at the source. That
