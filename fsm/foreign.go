@@ -38,50 +38,26 @@ func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {
 
 // applyForeign runs items that Translate has returned, until one fails. Their work counts for the entry, but is not limited.
 func (m *Machine) applyForeign(items [][]byte, seed uint64) error {
-	ctx, out := &m.foreign, &failure{Sink: reply.Discard}
+	ctx, out := &m.foreign, new(reply.ErrorCatcher)
 	m.state.foreign = true
 	defer func() {
 		m.state.foreign = false
 		ctx.end()
 	}()
 	for i, item := range items {
-		ctx.budget, out.nested = unboundedWork, false
+		ctx.budget, *out = unboundedWork, reply.ErrorCatcher{}
 		m.apply(ctx, item, itemSeed(seed, i), out)
 		m.worked += unboundedWork - ctx.budget
-		if out.text == "" {
+		if out.Caught == "" {
 			continue
 		}
 		if len(ctx.args) < 2 {
-			return fmt.Errorf("command %q has failed: %.300s", ctx.name(), out.text)
+			return fmt.Errorf("command %q has failed: %.300s", ctx.name(), out.Caught)
 		}
-		return fmt.Errorf("command %q with the first argument %.64q has failed: %.300s", ctx.name(), ctx.args[1], out.text)
+		return fmt.Errorf("command %q with the first argument %.64q has failed: %.300s", ctx.name(), ctx.args[1], out.Caught)
 	}
 	return nil
 }
-
-// A failure is a reply.Sink that keeps the reply only if it is an error. An error inside of an aggregate, which a script may return, does
-// not count.
-type failure struct {
-	reply.Sink
-	text   string
-	nested bool
-}
-
-// Error keeps the text, unless an aggregate has begun.
-func (f *failure) Error(text string) {
-	if !f.nested {
-		f.text = text
-	}
-}
-
-// Array notes that an aggregate begins.
-func (f *failure) Array(int) { f.nested = true }
-
-// Map notes that an aggregate begins.
-func (f *failure) Map(int) { f.nested = true }
-
-// Set notes that an aggregate begins.
-func (f *failure) Set(int) { f.nested = true }
 
 // hasPassed reports whether a deadline that a command sets has passed, so that the key or the field is deleted instead. A deadline
 // before 1970 cannot be stored.

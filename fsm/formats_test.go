@@ -186,7 +186,7 @@ func TestFormatsBelowTheLevel(t *testing.T) {
 	}
 	refused(errBadData, restoreWords("module", payloadOf(snapshot.Version, "\x07"+moduleID+moduleParts))...)
 	l.apply(nil, SetParameters(Setting{ParamRDBVersion, "12"}))
-	if l.m.RDBVersion() != snapshot.Version || bytes.Contains(l.image(), []byte(ParamRDBVersion)) {
+	if l.m.parameters.Load().rdbVersion != snapshot.Version || bytes.Contains(l.image(), []byte(ParamRDBVersion)) {
 		t.Errorf("the parameter %s exists below its level", ParamRDBVersion)
 	}
 }

@@ -327,8 +327,5 @@ func (m *Machine) ProtoMaxBulk() int64 { return m.parameters.Load().protoMaxBulk
 // AllChannels reports whether new users may use all channels.
 func (m *Machine) AllChannels() bool { return m.parameters.Load().allChannels }
 
-// RDBVersion returns the version of RDB that DUMP, exports and replicas get.
-func (m *Machine) RDBVersion() int { return m.parameters.Load().rdbVersion }
-
 // Databases returns the number of databases.
 func (m *Machine) Databases() int { return m.parameters.Load().databases }

@@ -175,7 +175,7 @@ func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) 
 func (a *attempt) propose(ctx context.Context, item []byte) error {
 	defer a.setLink(true, "")
 	for began := time.Now(); ctx.Err() == nil; {
-		out := &refusal{Sink: reply.Discard}
+		out := new(reply.ErrorCatcher)
 		err := a.c.Propose(ctx, item, out)
 		switch {
 		case err != nil:
@@ -183,22 +183,13 @@ func (a *attempt) propose(ctx context.Context, item []byte) error {
 				a.c.Log.Warn("migration: the cluster does not take the writes of the source; trying again", "error", err)
 			}
 			pause(ctx, proposeRetryPause)
-		case out.text == "":
+		case out.Caught == "":
 			return nil
-		case strings.HasPrefix(out.text, "TRYAGAIN"):
-			return errors.New(out.text)
+		case strings.HasPrefix(out.Caught, "TRYAGAIN"):
+			return errors.New(out.Caught)
 		default:
-			return permanent("a large value or transaction was refused: %s", out.text)
+			return permanent("a large value or transaction was refused: %s", out.Caught)
 		}
 	}
 	return context.Cause(ctx)
 }
-
-// A refusal is a reply.Sink that keeps only an error.
-type refusal struct {
-	reply.Sink
-	text string
-}
-
-// Error keeps the text.
-func (r *refusal) Error(text string) { r.text = text }
