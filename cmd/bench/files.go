@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"time"
 
@@ -30,15 +29,10 @@ func files(o *options, names []string) error {
 	if writer.stop(); err != nil {
 		return err
 	}
-	samples := make([][]fileSample, len(names))
-	for range o.rounds {
-		for i, name := range names {
-			s, err := measureFile(o, name, filepath.Join(writer.nodes[0].Dir, rdbName))
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			samples[i] = append(samples[i], s)
-		}
+	path := filepath.Join(writer.nodes[0].Dir, rdbName)
+	samples, err := inRounds(o, names, func(i int) (fileSample, error) { return measureFile(o, names[i], path) })
+	if err != nil {
+		return err
 	}
 	width := labelWidth(names)
 	fmt.Printf("%-*s%12s%8s%12s%8s%12s%8s\n", width, fmt.Sprint(o.keys, " keys"),
@@ -112,14 +106,4 @@ func loggedLoadTime(path string) (float64, error) {
 		return took.Seconds(), err
 	}
 	return 0, fmt.Errorf("the log does not say how long the loading took:\n%s", text)
-}
-
-// median returns the median of n values, at least one.
-func median(n int, value func(i int) float64) float64 {
-	list := make([]float64, n)
-	for i := range list {
-		list[i] = value(i)
-	}
-	slices.Sort(list)
-	return (list[(n-1)/2] + list[n/2]) / 2
 }

@@ -24,27 +24,17 @@ type latencySample struct{ without, with, took float64 }
 // latency measures on each system, in turn, the p99 of SET while a snapshot is written and while a redis-server syncs as a
 // replica. It prints the ratio to the p99 just before.
 func latency(o *options, names []string) error {
-	var clusters []*cluster
-	for _, name := range names {
-		c, err := start(o, name)
-		if err != nil {
-			return fmt.Errorf("starting %s: %w", name, err)
-		}
-		defer c.stop()
-		clusters = append(clusters, c)
+	clusters, err := startAll(o, names)
+	defer stopAll(clusters)
+	if err != nil {
+		return err
 	}
 	width := labelWidth(names)
 	fmt.Printf("%-22s%-*s%16s%16s%8s%10s\n", "SET, 50 connections", width, "", "p99 ms without", "p99 ms with", "ratio", "took s")
 	for _, d := range []disturbance{{"a snapshot", writeSnapshot}, {"a replica syncs", syncReplica}} {
-		samples := make([][]latencySample, len(clusters))
-		for range o.rounds {
-			for i, c := range clusters {
-				s, err := measureLatency(o, c, d)
-				if err != nil {
-					return fmt.Errorf("%s on %s: %w", d.name, c.label, err)
-				}
-				samples[i] = append(samples[i], s)
-			}
+		samples, err := inRounds(o, names, func(i int) (latencySample, error) { return measureLatency(o, clusters[i], d) })
+		if err != nil {
+			return fmt.Errorf("%s on %w", d.name, err)
 		}
 		for i, s := range samples {
 			fmt.Printf("%-22s%-*s%16.2f%16.2f%8.2f%10.2f\n", d.name, width, clusters[i].label,

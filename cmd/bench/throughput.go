@@ -69,27 +69,17 @@ func throughput(o *options, names, chosen []string) error {
 	if len(chosen) > 0 && len(list) != len(chosen) {
 		return fmt.Errorf("unknown workload among %s; bench -help lists them", strings.Join(chosen, " "))
 	}
-	var clusters []*cluster
-	for _, name := range names {
-		c, err := start(o, name)
-		if err != nil {
-			return fmt.Errorf("starting %s: %w", name, err)
-		}
-		defer c.stop()
-		clusters = append(clusters, c)
+	clusters, err := startAll(o, names)
+	defer stopAll(clusters)
+	if err != nil {
+		return err
 	}
 	width := labelWidth(names)
 	fmt.Printf("%-4s%-*s%12s%10s%10s%12s%8s%8s\n", "", width, "", "commands/s", "p50 ms", "p99 ms", "CPU µs each", "errors", "ratio")
 	for _, w := range list {
-		samples := make([][]sample, len(clusters))
-		for range o.rounds {
-			for i, c := range clusters {
-				s, err := measure(o, w, c)
-				if err != nil {
-					return fmt.Errorf("%s on %s: %w", w.name, c.label, err)
-				}
-				samples[i] = append(samples[i], s)
-			}
+		samples, err := inRounds(o, names, func(i int) (sample, error) { return measure(o, w, clusters[i]) })
+		if err != nil {
+			return fmt.Errorf("%s on %w", w.name, err)
 		}
 		for i, c := range clusters {
 			printSamples(w.name, width, c.label, samples[i], samples[0])
