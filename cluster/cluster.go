@@ -4,18 +4,18 @@
 // A Node is the part of this process in a cluster. It has groups; each group is a Raft log with its Machine. Where to look for
 // what:
 //
-//	proposal   the way of a write: from the proposals of many sessions to one entry, and back to the outcome of each
-//	applier.go what happens when an entry comes out of the log
-//	reads.go   the rules for a read that misses nothing, and package lease, which makes it cheap
-//	join       how a node becomes a member, and how it returns after it has lost data
-//	firstdata.go  how a cluster begins with data
-//	rollback   how the others notice that a node was started with an old copy of its directory
-//	committed  why messages that arrive late destroy nothing
-//	entry      the bytes of an entry
-//	storage    the log, term and vote, and snapshots on disk; and package datadir, the directory around them
-//	transport  the messages of Raft between nodes, and package link, their connections
-//	archive    the applied entries in files; archived.go has what it needs of a node
-//	diskspace  what happens before the disks are full
+//	proposal     the way of a write: from the proposals of many sessions to one entry, and back to the outcome of each
+//	applier.go   what happens when an entry comes out of the log
+//	reads.go     the rules for a read that misses nothing, and package lease, which makes it cheap
+//	join         how a node becomes a member, and how it returns after it has lost data
+//	firstdata.go how a cluster begins with data
+//	rollback     how the others notice that a node was started with an old copy of its directory
+//	committed    why messages that arrive late destroy nothing
+//	entry        the bytes of an entry
+//	storage      the log, term and vote, and snapshots on disk; and package datadir, the directory around them
+//	transport    the messages of Raft between nodes, and package link, their connections
+//	archive      the applied entries in files; archived.go has what it needs of a node
+//	diskspace    what happens before the disks are full
 //
 // # What a caller may rely on
 //

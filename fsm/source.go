@@ -134,7 +134,7 @@ func (st *state) handlerOf(spec *command.Spec) handler {
 
 func refusedByMigration(ctx *commandContext) { ctx.out.Error(ctx.state.refuses(ctx.spec)) }
 
-// onlySourceMayWrite reports whether the running command must not change the data: the cluster has a source, and the command is not from it.
+// onlySourceMayWrite reports whether the running command must not change the data: it is not foreign, and the cluster has a source.
 func (st *state) onlySourceMayWrite() bool { return st.source.Following() && !st.foreign }
 
 // expiresActively reports whether entries delete the keys and fields that have expired.

@@ -123,8 +123,8 @@ func (s *session) proposeWrites() {
 	r.clear()
 }
 
-// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal, so that a restore can stop before its entry. text is the
-// error of the proposal, if there was one.
+// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal, so that a restore can stop before its entry.
+// text is the error of the proposal, if there was one.
 func (s *session) logWholeDatabaseWrite(e *commandInfo, text string) {
 	outcome := slog.Uint64("index", s.wroteAt)
 	if text != "" {

@@ -39,7 +39,8 @@ func latency(o *options, names []string) error {
 		for i, s := range samples {
 			fmt.Printf("%-22s%-*s%16.2f%16.2f%8.2f%10.2f\n", d.name, width, clusters[i].label,
 				median(o.rounds, func(i int) float64 { return s[i].without }), median(o.rounds, func(i int) float64 { return s[i].with }),
-				median(o.rounds, func(i int) float64 { return s[i].with / s[i].without }), median(o.rounds, func(i int) float64 { return s[i].took }))
+				median(o.rounds, func(i int) float64 { return s[i].with / s[i].without }),
+				median(o.rounds, func(i int) float64 { return s[i].took }))
 		}
 	}
 	return nil

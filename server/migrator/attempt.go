@@ -80,7 +80,8 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 		return err
 	}
 	if psync.id == a.c.OwnID() { // each would replicate the other, beginning with the deletion of all data
-		return permanent("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes", a.addr)
+		return permanent("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes",
+			a.addr)
 	}
 	a.setLink(true, "")
 	to := fsm.Source{ID: psync.id, DB: from.DB, Skipped: from.Skipped}

@@ -179,7 +179,8 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 		return psyncReply{}, err
 	}
 	if cluster != "" {
-		return psyncReply{}, permanent("the source is a redraft node; send REPLICAOF NO ONE, and use --join to become a member of its cluster")
+		return psyncReply{}, permanent("the source is a redraft node; send REPLICAOF NO ONE, " +
+			"and use --join to become a member of its cluster")
 	}
 	for _, option := range [][]string{
 		{"REPLCONF", "listening-port", s.Port},
