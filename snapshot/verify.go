@@ -48,7 +48,7 @@ func verifyEnd(r io.Reader, buf []byte, version int) error {
 	case err != nil:
 		return err
 	case Op(tail[0]) != OpEOF:
-		return fmt.Errorf("%w at byte %d: the file does not end where it stops", ErrFormat, size)
+		return fmt.Errorf("%w at byte %d: the file is cut off, or has other data after its end", ErrFormat, size)
 	case len(tail) == 1:
 		return nil
 	}

@@ -151,6 +151,8 @@ func (o *options) load(path string) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s is neither a file nor a subcommand; `redraft help` lists the subcommands", path)
+	case err != nil && (filepath.Ext(path) == ".rdb" || filepath.Ext(path) == ".aof"):
+		return fmt.Errorf("%s is not a configuration file; to create a cluster from its data, use --restore %s", path, path)
 	case errors.Is(err, config.ErrUnknownParameter):
 		return fmt.Errorf("%w; `redraft --help` lists the directives under \"Parameters\"; what is under \"Flags\" is for the command line only", err)
 	case err != nil:

@@ -30,13 +30,39 @@ func subcommands() []subcommand {
 		{"restore", "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]",
 			"create a new cluster from backups and archives, with the state at a point in time; takes the flags with which the node runs",
 			restoreCluster},
-		{"check", "FILE…", "check that snapshot files are complete and undamaged", check},
+		{"check", "FILE…", "check that backups, snapshots or other RDB files are complete and undamaged", check},
 		{"import", "--from redis://host:port [--to redis://127.0.0.1:6379] [--follow] [--overwrite]",
 			"copy all keys and function libraries of a running server, a managed service or a Redis Cluster into a cluster", importData},
 		{"compare", "--with redis://host:port [--to redis://127.0.0.1:6379]",
 			"exit with status 0 if a cluster has the same data as another server; otherwise name the keys that differ", compareData},
-		{"help", "", "print this help", func([]string) error { fmt.Print(helpText()); return nil }},
+		{"help", "[SUBCOMMAND]", "print this help, or that of a subcommand", printHelp},
 	}
+}
+
+// printHelp prints the help of the subcommand that args name, or else the whole help.
+func printHelp(args []string) error {
+	for _, s := range subcommands() {
+		if len(args) > 0 && s.name == args[0] {
+			return s.run([]string{"--help"})
+		}
+	}
+	fmt.Print(helpText())
+	return nil
+}
+
+// subcommandHelp describes the subcommand that has these flags.
+func subcommandHelp(flags *pflag.FlagSet) string {
+	w := new(strings.Builder)
+	for _, s := range subcommands() {
+		if s.name == flags.Name() {
+			fmt.Fprintf(w, "redraft %s %s\n", s.name, s.usage)
+			wrap(w, 4, s.help)
+		}
+	}
+	if flags.HasFlags() {
+		fmt.Fprintf(w, "\nFlags:\n%s", flags.FlagUsages())
+	}
+	return w.String()
 }
 
 const helpWidth = 100 // columns

@@ -177,7 +177,8 @@ func joinAdvice(err error) string {
 		return "that node is in protected mode; give its cluster a password with CONFIG SET requirepass" + port
 	case "ERR":
 		if strings.Contains(string(refusal), "unknown command") {
-			return "this is not a redraft node; --join needs the client address of one"
+			return "this is not a redraft node; --join and replicaof need the client address of one. To migrate from Redis or Valkey, " +
+				"start without them, and send the command REPLICAOF (docs/migration.md)"
 		}
 	}
 	return ""

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -81,6 +83,10 @@ func check(args []string) error {
 		return errors.New("check: no file given; " + snapshotFiles)
 	}
 	for _, path := range flags.Args() {
+		if backup.IsArchiveFile(path) {
+			return fmt.Errorf("check: %s has entries of an archive, and is no RDB file: to check an archive, "+
+				"try `redraft restore --to-latest` with an empty --dir", path)
+		}
 		f, err := os.Open(path)
 		if err == nil {
 			err = snapshot.VerifyAny(f)
@@ -110,8 +116,11 @@ func subFlags(name string) *pflag.FlagSet {
 func parseSub(flags *pflag.FlagSet, args []string, words int) (done bool, err error) {
 	err = flags.Parse(args)
 	switch {
+	case errors.Is(err, pflag.ErrHelp) && !slices.Contains(args, "--help") && args[len(args)-1] != "-h":
+		// In redis-cli, -h names the host. Help would exit with status 0, which a script takes for a backup or a healthy node.
+		return false, fmt.Errorf("%s: -h does not name a host; `redraft %s --help` lists the flags", flags.Name(), flags.Name())
 	case errors.Is(err, pflag.ErrHelp):
-		fmt.Printf("redraft %s:\n%s", flags.Name(), flags.FlagUsages())
+		fmt.Print(subcommandHelp(flags))
 		return true, nil
 	case err != nil:
 		return false, fmt.Errorf("%s: %w; `redraft %s --help` lists the flags", flags.Name(), err, flags.Name())

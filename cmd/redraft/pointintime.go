@@ -87,7 +87,7 @@ func splitArgs(flags *pflag.FlagSet, args []string) (own, others []string) {
 		f := flags.Lookup(name)
 		switch {
 		case args[i] == "--help" || args[i] == "-h":
-			own = append(own, args[i])
+			return append(own, args[i:]...), others
 		case !isFlag || f == nil:
 			others = append(others, args[i])
 		case hasValue || f.NoOptDefVal != "" || i+1 == len(args):
@@ -103,6 +103,9 @@ func splitArgs(flags *pflag.FlagSet, args []string) (own, others []string) {
 // nodeOptions reads the file and the flags of the new node.
 func (p *pointInTime) nodeOptions() (*options, error) {
 	o, err := parseArgs(p.nodeArgs, os.Getenv)
+	if errors.Is(err, syscall.EISDIR) {
+		return nil, fmt.Errorf("%w; each directory with backups or archives needs its own --from", err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -67,6 +67,12 @@ func Find(paths []string, id string) (*Catalog, error) {
 	return nil, fmt.Errorf("choose one of these clusters with --cluster, which needs the full id: %s", strings.Join(ids, "; "))
 }
 
+// IsArchiveFile reports whether path has the name of a file with entries of an archive.
+func IsArchiveFile(path string) bool {
+	_, ok := archive.ParseName(path)
+	return ok
+}
+
 // finder has the catalog of each cluster, by its id.
 type finder map[string]*Catalog
 
@@ -96,6 +102,8 @@ func (f finder) add(path string, named bool) error {
 	if err == nil {
 		c := f.of(info.Cluster)
 		c.bases = append(c.bases, info)
+	} else if named && errors.Is(err, errNoBackup) {
+		return fmt.Errorf("%w: name the directory of an archive, or load a dump.rdb with `redraft --restore FILE`", err)
 	} else if named || errors.Is(err, fs.ErrPermission) {
 		return err
 	}
@@ -221,7 +229,7 @@ func (r *Replay) explain(reached Result, err error) error {
 	case errors.Is(err, context.Canceled):
 		return err
 	case r.Machine.Clock() == 0 && err == nil:
-		return errors.New("the target is before the first write of the cluster")
+		return errors.New("the target is before the first write of the cluster: choose a later one, and check the zone of a time")
 	case reached.Index == 0:
 		if ended {
 			err = errors.New("there are no entries")

@@ -115,7 +115,7 @@ func findManifest(dir string) (string, error) {
 	switch len(names) {
 	case 0:
 		return "", fmt.Errorf("directory %s has no manifest of an AOF: name an RDB file, a single AOF, or the directory that "+
-			"appenddirname names in Redis, usually appendonlydir", dir)
+			"appenddirname names in Redis, usually appendonlydir. For a directory with backups or an archive, use `redraft restore`", dir)
 	case 1:
 		return filepath.Join(dir, names[0]), nil
 	}
