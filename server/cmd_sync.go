@@ -142,7 +142,7 @@ func setReplicaOption(q *replicas.Request, option, value []byte) string {
 	case "ip-address":
 		return setReplicaHost(q, string(value))
 	case "capa": // other capabilities, such as eof and dual-channel, are never used
-		q.TakesID = q.TakesID || command.IsWord(value, "PSYNC2")
+		q.PSYNC2 = q.PSYNC2 || command.IsWord(value, "PSYNC2")
 	case "rdb-only":
 		if !isNumber {
 			return errNotInteger

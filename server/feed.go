@@ -78,12 +78,13 @@ func (c replicaConn) Disconnect() { receiver{c.session}.Disconnect() }
 // LastReceived implements replicas.Conn.
 func (c replicaConn) LastReceived() time.Time { return time.UnixMilli(c.session.active.Load()) }
 
-// feedSource is the server as package replicas sees it. It is used only after Attach, except for Namer.
+// feedSource is the server as package replicas sees it. Its methods other than IDMapper need the cluster, so they are called only after
+// Server.Attach.
 type feedSource struct{ *Server }
 
-// Namer implements replicas.Source. The id depends on that of the cluster: a cluster that was recovered or restored has the
+// IDMapper implements replicas.Source. The id depends on that of the cluster: a cluster that was recovered or restored has the
 // machine's id of the old one, but may lack writes that replicas of the old one have.
-func (s feedSource) Namer() func(string) string {
+func (s feedSource) IDMapper() func(string) string {
 	cluster := s.clusterID()
 	return func(id string) string {
 		sum := sha256.Sum256([]byte(cluster + "/" + id))
@@ -96,7 +97,7 @@ func (s feedSource) ReservedBytes() int64 { return s.cluster().Disk(group).Reser
 
 // Export implements replicas.Source.
 func (s feedSource) Export(ctx context.Context, content replicas.Content, before func(), use func(replicas.Snapshot) error) error {
-	name := s.Namer()
+	publicID := s.IDMapper()
 	return s.cluster().BetweenSnapshots(ctx, group, func(paced func(io.Writer) io.Writer) error {
 		before()
 		e, err := s.machine.Export()
@@ -106,7 +107,7 @@ func (s feedSource) Export(ctx context.Context, content replicas.Content, before
 		defer e.Release()
 		o := fsm.ExportOptions{NoKeys: content != replicas.Everything, NoFunctions: content == replicas.Nothing}
 		if e.Position.ID != "" && content == replicas.Everything {
-			o.ReplicationID = name(e.Position.ID)
+			o.ReplicationID = publicID(e.Position.ID)
 		}
 		return use(replicas.Snapshot{Position: replicas.Position(e.Position), DB: e.Selected, Write: func(w io.Writer) error {
 			return e.Write(paced(w), o)
@@ -136,19 +137,19 @@ func (s *Server) configureFeed() {
 		Timeout:      time.Duration(s.config.Int("repl-timeout")) * time.Second,
 		Limit:        replicas.Limit{Hard: limit.Hard, Soft: limit.Soft, SoftFor: time.Duration(limit.Seconds) * time.Second},
 		Delay:        delay,
-		Enough:       int(s.config.Int("repl-diskless-sync-max-replicas")),
+		MaxWaiting:   int(s.config.Int("repl-diskless-sync-max-replicas")),
 	})
 }
 
-// lookAfterReplicas keeps the stream alive while this node has replicas. tick calls it once a second.
-func (s *Server) lookAfterReplicas(now time.Time) {
+// keepStreamAlive keeps the stream alive while this node has replicas. tick calls it once a second.
+func (s *Server) keepStreamAlive(now time.Time) {
 	if s.feed.HasStreamReplicas() {
 		s.startTask(&s.checking, s.checkContact)
 		s.pingReplicas(now.Unix())
 	}
 }
 
-// pingReplicas proposes PING for the stream, if repl-ping-replica-period has passed since this node did. now is the Unix time.
+// pingReplicas proposes PING for the stream, at most once in each repl-ping-replica-period. now is the Unix time.
 func (s *Server) pingReplicas(now int64) {
 	if last := s.pinged.Load(); now >= last && now < last+s.machine.ReplicaPingPeriod() { // the clock may have been set back
 		return

@@ -68,7 +68,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.saveIfDue(now)
 		s.dropOrphanedWaiters(&state.leaderlessSeconds)
 		s.announcePort()
-		s.lookAfterReplicas(now)
+		s.keepStreamAlive(now)
 		s.peers.RefreshMembers()
 	}
 	return s.stats.throughput.Rates() != stats.Rates{} || moreToFree || hasRemoteWaiters || s.removed.Load()

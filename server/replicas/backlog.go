@@ -14,7 +14,7 @@ type Position struct {
 // The blocks form a list from old to new. The garbage collector frees a block when neither the backlog nor a cursor reaches it.
 type block struct {
 	offset int64  // of the first byte
-	index  uint64 // no byte before the block comes from a later entry than this
+	index  uint64 // the entry that was being appended when the block was begun
 	data   []byte
 	next   *block
 }

@@ -31,11 +31,11 @@ const (
 // Source is the node whose data the replicas get.
 type Source interface {
 	// Export waits until the data can be frozen, or ctx ends. Then it calls before, freezes the data, calls use, and releases them.
-	// It returns the error of use, or why it has not called it.
+	// It returns the error of use, or the error that kept it from calling use.
 	Export(ctx context.Context, content Content, before func(), use func(Snapshot) error) error
-	// Namer returns a function that turns the id of a stream into the 40 hexadecimal digits that replicas see. The Hub may call
+	// IDMapper returns a function that turns the id of a stream into the 40 hexadecimal digits that replicas see. The Hub may call
 	// that function with its mutex locked.
-	Namer() func(id string) string
+	IDMapper() func(id string) string
 	// ReservedBytes returns how much space an export has to leave free on the disk.
 	ReservedBytes() int64
 }
@@ -100,7 +100,7 @@ func (r *Replica) needsExport() bool { return r.state == Waiting && r.export == 
 
 // nextExport returns what the next export contains, and how long it is until then. found is false if no replica needs one.
 //
-// Only replicas that sent PSYNC wait for others. Whoever sends SYNC is a tool, and usually alone.
+// Only replicas that sent PSYNC wait for others. A client that sends SYNC is a tool, and usually comes alone.
 func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, found bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -111,7 +111,7 @@ func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, fo
 		}
 		count++
 		left := h.settings.Delay - now.Sub(r.asked)
-		if !r.request.PSYNC || r.request.Urgent || left <= 0 || count == h.settings.Enough {
+		if !r.request.PSYNC || r.request.Urgent || left <= 0 || count == h.settings.MaxWaiting {
 			return r.request.Content, 0, true
 		}
 		if !found {
@@ -123,8 +123,8 @@ func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, fo
 
 // joinExport lets a new replica share the export that is being written, or else wakes Run. The mutex is locked.
 //
-// Such an export is older than the request. So only a replica that gets the stream, and knows its offsets, can use it. It takes its
-// place in the stream from another replica of the export.
+// Such an export is older than the request. So only a replica that catches up with the stream afterwards, and has sent PSYNC, can use it.
+// The new replica copies the cursor of another replica of the export.
 func (h *Hub) joinExport(r *Replica) {
 	e := h.writing
 	i := slices.IndexFunc(h.replicas, func(other *Replica) bool { return e != nil && other.export == e && other.cursor.valid() })
@@ -148,12 +148,12 @@ func (h *Hub) export(ctx context.Context, content Content) error {
 	e := &export{content: content, frozen: make(chan struct{}), written: make(chan struct{})}
 	e.users.Store(1)
 	defer e.release()
-	e.err = h.source.Export(ctx, content, func() { h.gather(e) }, func(s Snapshot) error {
+	e.err = h.source.Export(ctx, content, func() { h.assignExport(e) }, func(s Snapshot) error {
 		h.begin(e, s)
 		return h.writeFile(ctx, e, s)
 	})
 	if !e.taken {
-		h.gather(e) // they get the error
+		h.assignExport(e) // they get the error
 		close(e.frozen)
 	}
 	h.mu.Lock()
@@ -165,9 +165,9 @@ func (h *Hub) export(ctx context.Context, content Content) error {
 	return e.err
 }
 
-// gather gives an export to the replicas that wait for its content, just before the data are frozen. Their cursors keep the stream
+// assignExport gives an export to the replicas that wait for its content, just before the data are frozen. Their cursors keep the stream
 // from here on, however small the backlog is.
-func (h *Hub) gather(e *export) {
+func (h *Hub) assignExport(e *export) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, r := range h.replicas {

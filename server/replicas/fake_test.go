@@ -95,7 +95,7 @@ func (n *node) Export(_ context.Context, content Content, before func(), use fun
 	}})
 }
 
-func (n *node) Namer() func(string) string { return func(id string) string { return "named-" + id } }
+func (n *node) IDMapper() func(string) string { return func(id string) string { return "named-" + id } }
 
 func (n *node) ReservedBytes() int64 { return n.reserved.Load() }
 
@@ -135,7 +135,7 @@ func (c *pipeConn) Disconnect() {
 func (c *pipeConn) LastReceived() time.Time { return time.Unix(0, c.received.Load()) }
 
 func psync(id string, offset int64) Request {
-	return Request{PSYNC: true, TakesID: true, From: Position{id, offset}}
+	return Request{PSYNC: true, PSYNC2: true, From: Position{id, offset}}
 }
 
 func (n *node) attach(q Request) *client {

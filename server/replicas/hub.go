@@ -16,11 +16,11 @@ type Settings struct {
 	Timeout      time.Duration // repl-timeout
 	Limit        Limit         // client-output-buffer-limit of the class replica
 	Delay        time.Duration // repl-diskless-sync-delay
-	Enough       int           // repl-diskless-sync-max-replicas: so many waiting replicas end the delay; 0 for no such number
+	MaxWaiting   int           // repl-diskless-sync-max-replicas: the delay ends when this many replicas wait; 0 for no limit
 }
 
-// Limit limits the bytes of the stream that a replica has not been sent. It is disconnected at Hard bytes, or after Soft bytes for
-// the time SoftFor. 0 bytes mean no limit. A hard limit below the size of the backlog counts as that size.
+// Limit limits the bytes of the stream that wait for a replica. The replica is disconnected above Hard bytes, or if it stays at Soft bytes
+// or more for longer than SoftFor. 0 bytes mean no limit. A hard limit below the size of the backlog counts as that size.
 type Limit struct {
 	Hard, Soft int64
 	SoftFor    time.Duration
@@ -67,8 +67,8 @@ func (h *Hub) Configure(s Settings) {
 
 // Append copies the bytes that the entry at index has added to the stream; they begin at from. It does not wait for replicas.
 //
-// If from is not the end of the backlog, the backlog begins anew there, and the replicas that were reading it are disconnected. So
-// a call without data announces a new position. One without an id switches the backlog off.
+// If from is not the end of the backlog, the backlog begins anew there, and the replicas that were reading it are disconnected. So a call
+// without data announces a new position. An empty from.ID switches the backlog off.
 func (h *Hub) Append(index uint64, from Position, data []byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -95,15 +95,15 @@ func (h *Hub) Append(index uint64, from Position, data []byte) {
 func (h *Hub) Attach(conn Conn, q Request) *Replica {
 	now := time.Now()
 	r := &Replica{hub: h, conn: conn, request: q, wake: make(chan struct{}, 1), gone: make(chan struct{}), asked: now, heard: now}
-	name := h.source.Namer()
+	publicID := h.source.IDMapper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r.cursor = h.find(q, name)
+	r.cursor = h.find(q, publicID)
 	h.replicas = append(h.replicas, r)
 	if r.cursor.valid() {
 		r.state = Online
 		h.counters.Partial++
-		id := name(h.backlog.id)
+		id := publicID(h.backlog.id)
 		h.done.Go(func() { r.end(r.resume(id)) })
 		return r
 	}
@@ -112,22 +112,22 @@ func (h *Hub) Attach(conn Conn, q Request) *Replica {
 		h.counters.PartialRefused++
 	}
 	h.joinExport(r)
-	h.done.Go(func() { r.end(r.synchronize(name)) })
+	h.done.Go(func() { r.end(r.synchronize(publicID)) })
 	return r
 }
 
 // CanContinue reports whether the backlog has what a request asks for, so that it needs no snapshot.
 func (h *Hub) CanContinue(q Request) bool {
-	name := h.source.Namer()
+	publicID := h.source.IDMapper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c := h.find(q, name)
+	c := h.find(q, publicID)
 	return c.valid()
 }
 
 // find returns the place in the backlog at which a request continues. It is not valid if there is none. The mutex is locked.
-func (h *Hub) find(q Request, name func(id string) string) cursor {
-	if !q.PSYNC || q.OnlySnapshot || !strings.EqualFold(q.From.ID, name(h.backlog.id)) {
+func (h *Hub) find(q Request, publicID func(id string) string) cursor {
+	if !q.PSYNC || q.OnlySnapshot || !strings.EqualFold(q.From.ID, publicID(h.backlog.id)) {
 		return cursor{}
 	}
 	return h.backlog.find(q.From.Offset)
@@ -158,8 +158,8 @@ func (h *Hub) HasStreamReplicas() bool {
 // Wait waits until the goroutines of the replicas have ended. All replicas must have been closed.
 func (h *Hub) Wait() { h.done.Wait() }
 
-// dropIf removes the replicas that meet a condition, and disconnects them. why is for the log; nil if nothing went wrong. The mutex
-// is locked.
+// dropIf removes the replicas that meet a condition, and disconnects them. why is the reason to log, or nil if nothing went wrong. The
+// mutex is locked.
 func (h *Hub) dropIf(why error, condition func(r *Replica) bool) {
 	h.replicas = slices.DeleteFunc(h.replicas, func(r *Replica) bool {
 		if !condition(r) {

@@ -71,7 +71,7 @@ func TestWritesBeforeFreeze(t *testing.T) {
 // the snapshot alone need one that is newer than their request.
 func TestSharedExport(t *testing.T) {
 	s := defaults()
-	s.Delay, s.Enough = time.Hour, 2
+	s.Delay, s.MaxWaiting = time.Hour, 2
 	n := startNode(t, s)
 	frozen, release := n.holdExports()
 	n.add("old")

@@ -32,7 +32,7 @@ type Request struct {
 	Host, Port   string  // where the replica listens
 	Content      Content // of its snapshot
 	OnlySnapshot bool    // it does not want the stream: REPLCONF rdb-only
-	TakesID      bool    // it understands an id after +CONTINUE: REPLCONF capa psync2
+	PSYNC2       bool    // it understands an id after +CONTINUE: REPLCONF capa psync2
 	Urgent       bool    // its export begins without Settings.Delay
 
 	// PSYNC is false for SYNC. Such a client knows no offsets, and acknowledges nothing.
@@ -127,7 +127,7 @@ func (r *Replica) silence(now time.Time) time.Duration {
 func (r *Replica) resume(id string) error {
 	r.hub.log.Info("a replica continues from the backlog", "replica", r.addr(), "offset", r.request.From.Offset, "bytes", r.Pending())
 	line := "+CONTINUE\r\n"
-	if r.request.TakesID {
+	if r.request.PSYNC2 {
 		line = "+CONTINUE " + id + "\r\n"
 	}
 	if err := r.write([]byte(line)); err != nil {
@@ -136,11 +136,11 @@ func (r *Replica) resume(id string) error {
 	return r.sendStream()
 }
 
-// synchronize sends a snapshot, and then the stream. name turns the id of a stream into the one that replicas see.
-func (r *Replica) synchronize(name func(id string) string) error {
+// synchronize sends a snapshot, and then the stream. publicID turns the id of a stream into the one that replicas see.
+func (r *Replica) synchronize(publicID func(id string) string) error {
 	log := r.hub.log.With("replica", r.addr())
 	log.Info("a replica needs a snapshot", "stream", r.wantsStream(), "has_id", r.request.From.ID, "has_offset", r.request.From.Offset)
-	e, err := r.awaitExport(name)
+	e, err := r.awaitExport(publicID)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (r *Replica) synchronize(name func(id string) string) error {
 }
 
 // awaitExport waits until the replica's export is complete. PSYNC is answered as soon as the offset is known.
-func (r *Replica) awaitExport(name func(id string) string) (*export, error) {
+func (r *Replica) awaitExport(publicID func(id string) string) (*export, error) {
 	if err := r.await(r.wake); err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (r *Replica) awaitExport(name func(id string) string) (*export, error) {
 		return nil, err
 	}
 	if r.request.PSYNC && e.taken {
-		if err := r.write(fmt.Appendf(nil, "+FULLRESYNC %s %d\r\n", name(e.position.ID), e.position.Offset)); err != nil {
+		if err := r.write(fmt.Appendf(nil, "+FULLRESYNC %s %d\r\n", publicID(e.position.ID), e.position.Offset)); err != nil {
 			return nil, err
 		}
 	}

@@ -43,13 +43,13 @@ type Info struct {
 
 // Status returns the present state.
 func (h *Hub) Status(now time.Time) Status {
-	name := h.source.Namer()
+	publicID := h.source.IDMapper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	st := Status{Counters: h.counters, End: h.backlog.position()}
 	st.SentBytes = h.sent.Load()
 	if h.backlog.on() {
-		st.End.ID, st.Backlog = name(st.End.ID), st.End.Offset-h.backlog.start()
+		st.End.ID, st.Backlog = publicID(st.End.ID), st.End.Offset-h.backlog.start()
 	}
 	st.Memory = st.Backlog
 	for _, r := range h.replicas {
