@@ -219,6 +219,42 @@ func TestWriterAfterErrors(t *testing.T) {
 	must(t, w.Status().Err)
 }
 
+// otherLog is a testLog whose entries differ from an index on.
+type otherLog struct {
+	testLog
+	from uint64
+}
+
+func (l *otherLog) Read(index uint64) (Entry, error) {
+	e, err := l.testLog.Read(index)
+	if index >= l.from {
+		e.Data = []byte("other")
+	}
+	return e, err
+}
+
+// TestOtherHistory: the cluster was put back to entry 5 from a copy of its directories, and its archive reaches up to entry 10.
+func TestOtherHistory(t *testing.T) {
+	for _, last := range []uint64{7, 12} {
+		dir, now := t.TempDir(), time.Now()
+		old := writeFile(t, dir, testCluster, 1, 10)
+		l := &otherLog{testLog{first: 1, last: 5}, 6}
+		w := NewWriter(dir, testCluster, "a", l, slog.New(slog.DiscardHandler))
+		w.step(now, false)
+		must(t, w.Status().Err) // so far it is like a node that lags behind another one
+		for _, l.testLog = range []testLog{{first: 1, last: last}, {first: 11, last: 14}} {
+			if w.step(now, false); !errors.Is(w.Status().Err, errOtherHistory) {
+				t.Fatalf("with the entries %d to %d, the error is %v", l.first, l.last, w.Status().Err)
+			}
+			wantFiles(t, dir, "1-10")
+		}
+		must(t, os.Remove(old))
+		w.step(now, true)
+		must(t, w.Status().Err)
+		wantFiles(t, dir, "11-14")
+	}
+}
+
 func TestFlush(t *testing.T) {
 	w := newTestWriter(t.TempDir(), "a", &testLog{first: 1, last: 3})
 	ended, end := context.WithCancel(t.Context())

@@ -56,6 +56,7 @@ type Writer struct {
 	next  uint64   // 0 until resume has looked at the archive
 	gaps  uint64   // see Status
 	open  *partial // nil if there is none
+	past  history
 }
 
 // NewWriter returns a Writer for the node with an id. dir is the directory of the cluster's archive. Run creates it if necessary.
@@ -138,6 +139,9 @@ func (w *Writer) copyApplied(now time.Time) error {
 		if err := w.resume(first); err != nil {
 			return err
 		}
+	}
+	if err := w.checkHistory(first, last); err != nil {
+		return err
 	}
 	for w.next <= last {
 		var e Entry
@@ -242,7 +246,7 @@ func (w *Writer) resume(oldest uint64) error {
 	if next == 0 {
 		first, next = oldest, oldest
 	}
-	w.first, w.next = first, next
+	w.first, w.next, w.past.found = first, next, next-1
 	return nil
 }
 
