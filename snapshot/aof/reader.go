@@ -97,9 +97,8 @@ func (r *Reader) Next() ([]Command, error) {
 	}
 }
 
-func (c Command) is(name string) bool {
-	return len(c.Args) == 1 && bytes.EqualFold(c.Args[0], []byte(name))
-}
+// is reports whether the command has a name. Its arguments do not matter: a caller that got MULTI would wait for an EXEC forever.
+func (c Command) is(name string) bool { return bytes.EqualFold(c.Args[0], []byte(name)) }
 
 // command reads a command. For an annotation it returns one without Args. The error is io.EOF wherever the file ends.
 func (r *Reader) command() (Command, error) {

@@ -86,6 +86,7 @@ func TestDirectory(t *testing.T) {
 		"a base of commands":    {[]string{"base", commands("MSET x 1 y 2")}, "[4 1]  <nil>"},
 		"empty files":           {[]string{"one 1.aof", "", "two.aof", ""}, "[1]  <nil>"},
 		"an open transaction":   {[]string{"two.aof", commands("MULTI", "SET b 1")}, "offset=0 bytes_left_out=42\n <nil>"},
+		"MULTI with a word":     {[]string{"two.aof", commands("MULTI x", "SET b 1", "EXEC", "SET c 1")}, "[3 1]  <nil>"},
 		"a cut in the middle":   {[]string{"one 1.aof", one[:30]}, "one 1.aof: the AOF ends in the middle"},
 		"an RDB in the middle":  {[]string{"two.aof", rdb()}, "two.aof: corrupt AOF at byte 0"},
 		"an unknown command":    {[]string{"two.aof", commands("MULTI", "NOSUCH a", "EXEC")}, `two.aof: at byte 15: unknown command "NOSUCH"`},
