@@ -142,7 +142,7 @@ func TestPairCheck(t *testing.T) {
 		ok   bool
 	}{
 		{"pairs", listpackOf("a", "a", 1, "a", "b", 1), true},
-		{"none", listpackOf(), false},
+		{"none", listpackOf(), true},
 		{"odd", listpackOf("a", "b", "c"), false},
 		{"twice", listpackOf("a", "1", "b", "2", "a", "3"), false},
 		{"twice in two forms", listpackOf(17, "1", "b", "2", "17", "3"), false},

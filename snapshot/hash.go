@@ -27,7 +27,7 @@ func (r *Reader) Hash(t Type, visit func(field, value []byte) error) error {
 }
 
 // PairListpack reads the value of a hash of type TypeHashListpack, or of a sorted set of type TypeZSetListpack, and returns the
-// listpack. It is valid according to ValidateListpack, and contains at least one pair. No two pairs have the same field or
+// listpack. It is valid according to ValidateListpack, and contains pairs, or nothing. No two pairs have the same field or
 // member. PairListpack does not check scores and their order. The listpack is valid until the next call of any method of the
 // Reader.
 func (r *Reader) PairListpack() ([]byte, error) {
@@ -62,9 +62,9 @@ func (c *pairCheck) check(lp []byte) error {
 		c.sums = sums
 	}
 	switch {
-	case err != nil:
+	case err != nil || count == 0:
 		return err
-	case count == 0 || count%2 != 0:
+	case count%2 != 0:
 		return fmt.Errorf("%w: pairs of %d elements", ErrFormat, count)
 	}
 	slices.Sort(sums)

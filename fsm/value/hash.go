@@ -358,7 +358,7 @@ func (d *Dict) Encode(w *snapshot.Writer, cells Cells) {
 // Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate field.
 func DecodeHash(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimits) (Hash, error) {
 	if t == snapshot.TypeHashListpack {
-		pack, err := r.PairListpack()
+		pack, err := readPairs(r)
 		return SmallHash(m, pack), err
 	}
 	if t > snapshot.TypeHashListpack {

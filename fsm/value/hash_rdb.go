@@ -14,6 +14,18 @@ func duplicateField() error {
 	return fmt.Errorf("%w: a hash with a duplicate field", snapshot.ErrFormat)
 }
 
+// readPairs reads the listpack of a hash or a sorted set. It returns ErrEmpty if that has no elements.
+func readPairs(r *snapshot.Reader) (listpack.Listpack, error) {
+	pack, err := r.PairListpack()
+	if err != nil {
+		return nil, err
+	}
+	if _, ok := listpack.Listpack(pack).First(); !ok {
+		return nil, ErrEmpty
+	}
+	return pack, nil
+}
+
 // decodeFields is DecodeHash for the types that came after version 10. A small hash keeps the order of the file.
 // Fields that have expired are kept. A deadline after MaxDeadline, which is in the year 4199, becomes MaxDeadline.
 func decodeFields(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimits) (Hash, error) {

@@ -202,6 +202,7 @@ func TestDecodeHash(t *testing.T) {
 		{"zipmap with long values", zipmap, snapshot.TypeHashZipmap, HashLimits{8, 2}, "hashtable", nil},
 		{"pairs", "\x01\x03foo\x03bar", snapshot.TypeHash, HashLimits{8, 8}, "hashtable", nil},
 		{"no pairs", "\x00", snapshot.TypeHash, HashLimits{8, 8}, "", ErrEmpty},
+		{"an empty listpack", "\x07\x07\x00\x00\x00\x00\x00\xff", snapshot.TypeHashListpack, HashLimits{8, 8}, "", ErrEmpty},
 		{"pairs with a field twice", "\x02\x03foo\x03bar\x03foo\x01x", snapshot.TypeHash, HashLimits{8, 8}, "", snapshot.ErrFormat},
 		{"cut short", "\x02\x03foo\x03bar\x03fo", snapshot.TypeHash, HashLimits{8, 8}, "", snapshot.ErrFormat},
 		{"no listpack", "\x03foo", snapshot.TypeHashListpack, HashLimits{8, 8}, "", snapshot.ErrFormat},

@@ -35,7 +35,7 @@ func (z *ZSet) Encode(w *snapshot.Writer) {
 // out of order.
 func DecodeZSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limits ZSetLimits) (ZSet, error) {
 	if t == snapshot.TypeZSetListpack {
-		pack, err := r.PairListpack()
+		pack, err := readPairs(r)
 		if err == nil {
 			err = checkOrder(pack)
 		}

@@ -341,7 +341,7 @@ func TestDecodeZSet(t *testing.T) {
 		{"listpack with no number", pack("foo", "x"), snapshot.TypeZSetListpack, many, "", snapshot.ErrFormat},
 		{"listpack with NaN", pack("foo", "nan"), snapshot.TypeZSetListpack, many, "", snapshot.ErrFormat},
 		{"half a pair", pack("foo"), snapshot.TypeZSetListpack, many, "", snapshot.ErrFormat},
-		{"empty listpack", pack(), snapshot.TypeZSetListpack, many, "", snapshot.ErrFormat},
+		{"empty listpack", pack(), snapshot.TypeZSetListpack, many, "", ErrEmpty},
 		{"of another type", "\x03foo", snapshot.TypeList, many, "", snapshot.ErrFormat},
 	} {
 		t.Run(c.name, func(t *testing.T) {
