@@ -27,12 +27,13 @@ type Catalog struct {
 	Cluster string
 	bases   []Info   // the newest first
 	dirs    []string // that have files of the archive
+	damaged []error  // of files whose beginning cannot be read, so that they may belong to any cluster
 }
 
 // Find looks for backups and archives. Each path is a backup, or a directory that is searched with all that is below it. If the files
 // are of several clusters, id has to name one; otherwise it may be empty.
 func Find(paths []string, id string) (*Catalog, error) {
-	found := finder{}
+	found := &finder{catalogs: map[string]*Catalog{}}
 	for _, path := range paths {
 		path, err := filepath.EvalSymlinks(path)
 		if err == nil {
@@ -50,19 +51,22 @@ func Find(paths []string, id string) (*Catalog, error) {
 			return nil, err
 		}
 	}
-	ids := slices.Sorted(maps.Keys(found))
+	ids := slices.Sorted(maps.Keys(found.catalogs))
 	if id == "" && len(ids) == 1 {
 		id = ids[0]
 	}
-	switch c := found[id]; {
+	switch c := found.catalogs[id]; {
 	case c != nil:
+		c.damaged = found.damaged
 		slices.SortStableFunc(c.bases, func(a, b Info) int { return cmp.Compare(b.Index, a.Index) })
 		return c, nil
+	case len(ids) == 0 && len(found.damaged) > 0:
+		return nil, fmt.Errorf("all backups and archives are damaged, for example %w", found.damaged[0])
 	case len(ids) == 0:
 		return nil, fmt.Errorf("there is no backup and no archive in %s", strings.Join(paths, ", "))
 	}
 	for i, id := range ids {
-		ids[i] = found[id].describe()
+		ids[i] = found.catalogs[id].describe()
 	}
 	return nil, fmt.Errorf("choose one of these clusters with --cluster, which needs the full id: %s", strings.Join(ids, "; "))
 }
@@ -73,27 +77,46 @@ func IsArchiveFile(path string) bool {
 	return ok
 }
 
-// finder has the catalog of each cluster, by its id.
-type finder map[string]*Catalog
-
-func (f finder) of(id string) *Catalog {
-	if f[id] == nil {
-		f[id] = &Catalog{Cluster: id}
-	}
-	return f[id]
+// finder collects the files that Find comes across.
+type finder struct {
+	catalogs map[string]*Catalog // by the id of the cluster
+	damaged  []error             // see Catalog
 }
 
-// add records a file. If the user has named it, it has to be a backup. The archive's Reader reports damaged files when it needs them.
-func (f finder) add(path string, named bool) error {
+func (f *finder) of(id string) *Catalog {
+	if f.catalogs[id] == nil {
+		f.catalogs[id] = &Catalog{Cluster: id}
+	}
+	return f.catalogs[id]
+}
+
+// addEntries records a file of an archive.
+func (f *finder) addEntries(file archive.File) error {
+	h, err := file.Header()
+	if errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	if err == nil {
+		if c, dir := f.of(h.Cluster), filepath.Dir(file.Path); !slices.Contains(c.dirs, dir) {
+			c.dirs = append(c.dirs, dir)
+		}
+	} else if file.Last != 0 { // a partial file may be empty or renamed; the archive's Reader reports its damage
+		f.noteDamage(err)
+	}
+	return nil
+}
+
+// noteDamage records the error of a file, unless a running node has deleted that.
+func (f *finder) noteDamage(err error) {
+	if !errors.Is(err, fs.ErrNotExist) {
+		f.damaged = append(f.damaged, err)
+	}
+}
+
+// add records a file. If the user has named it, it has to be a backup.
+func (f *finder) add(path string, named bool) error {
 	if file, ok := archive.ParseName(path); ok && !named {
-		h, err := file.Header()
-		if errors.Is(err, fs.ErrPermission) {
-			return err
-		}
-		if dir := filepath.Dir(path); err == nil && !slices.Contains(f.of(h.Cluster).dirs, dir) {
-			f[h.Cluster].dirs = append(f[h.Cluster].dirs, dir)
-		}
-		return nil
+		return f.addEntries(file)
 	}
 	if !named && !strings.HasSuffix(path, ".rdb") {
 		return nil
@@ -106,6 +129,8 @@ func (f finder) add(path string, named bool) error {
 		return fmt.Errorf("%w: name the directory of an archive, or load a dump.rdb with `redraft --restore FILE`", err)
 	} else if named || errors.Is(err, fs.ErrPermission) {
 		return err
+	} else if kind, _, _ := strings.Cut(filepath.Base(path), "-"); kind == kindBackup || kind == kindBase {
+		f.noteDamage(err)
 	}
 	return nil
 }
@@ -159,6 +184,9 @@ type Result struct {
 // Run loads the newest undamaged base that is not after the target, and applies the entries from there up to the target. It returns
 // an error if one of them is missing or damaged, and if the archive ends before the target.
 func (r *Replay) Run(ctx context.Context) (Result, error) {
+	for _, err := range r.Catalog.damaged {
+		r.Warn(err)
+	}
 	base := r.loadBase(ctx)
 	result := Result{Base: base, Index: base.Index}
 	if err := ctx.Err(); err != nil {

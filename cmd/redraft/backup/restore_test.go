@@ -129,3 +129,24 @@ func TestReplay(t *testing.T) {
 		}
 	}
 }
+
+// TestDamagedBeginning: such a file does not say which cluster it belongs to. It may have had the newest state, so the user is told.
+func TestDamagedBeginning(t *testing.T) {
+	for name, want := range map[string]string{
+		"backup-20261217T060000Z-9-a.rdb": "warning; 5 to 5.",
+		"base-20261217T060000Z-9-a.rdb":   "warning; 5 to 5.",
+		"6-9.entries":                     "warning; 5 to 5.",
+		"6-a.partial":                     "5 to 5.",
+		"dump.rdb":                        "5 to 5.",
+	} {
+		dir := t.TempDir()
+		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+		if got := restore(t, Target{}, "", dir); strings.Contains(got, "damaged, for example") != strings.HasPrefix(want, "warning") {
+			t.Errorf("with only an empty %s: got %q", name, got)
+		}
+		must(t, os.WriteFile(filepath.Join(dir, "5.rdb"), testBackup(t, "c1", 5), 0o600))
+		if got := restore(t, Target{}, "", dir); got != want {
+			t.Errorf("with an empty %s: got %q, want %q", name, got, want)
+		}
+	}
+}

@@ -33,6 +33,12 @@ const (
 	clockSlack = time.Hour
 )
 
+// The kinds of series, with which the names of their files begin.
+const (
+	kindBackup = "backup"
+	kindBase   = "base"
+)
+
 // SeriesStatus is the state of a node's scheduled backups, or of the bases of its archive.
 type SeriesStatus struct {
 	Running bool      // one is being written

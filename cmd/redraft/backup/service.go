@@ -80,11 +80,11 @@ func (s *Service) Start(n Node) error {
 	}
 	s.node.Store(&n)
 	if dir := s.options.BackupDir; dir != "" {
-		s.backups.init(s, "backup", filepath.Join(dir, n.ClusterID()), n)
+		s.backups.init(s, kindBackup, filepath.Join(dir, n.ClusterID()), n)
 		s.repeat(s.backUpIfDue)
 	}
 	if dir := s.options.ArchiveDir; dir != "" {
-		s.bases.init(s, "base", filepath.Join(dir, n.ClusterID()), n)
+		s.bases.init(s, kindBase, filepath.Join(dir, n.ClusterID()), n)
 		w := archive.NewWriter(s.bases.dir, n.ClusterID(), n.ID(), applied, s.options.Log)
 		s.writer.Store(w)
 		s.running.Go(func() { w.Run(s.ctx) })
