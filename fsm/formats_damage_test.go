@@ -265,11 +265,17 @@ func FuzzForeignPayload(f *testing.F) {
 	for _, p := range smallPayloads(f) {
 		f.Add(byte(snapshot.PayloadVersion([]byte(p))), []byte(p[:len(p)-10]))
 	}
+	f.Add(byte(snapshot.Version), []byte("\xf5\x39#!lua name=l\nredis.register_function('f', function() end)"))
 	f.Fuzz(func(t *testing.T, version byte, value []byte) {
 		payload := payloadOf(int(version), string(value))
+		if len(value) > 0 && snapshot.Op(value[0]) == snapshot.OpFunction2 {
+			newestLog(t).ask(restoreWords("functions", payload)...)
+		}
+		if newDamageReader(t).payload([]byte(payload)) != nil {
+			return // most inputs end here, and a machine takes long to create
+		}
 		l := newestLog(t)
-		l.ask(restoreWords("functions", payload)...)
-		if newDamageReader(t).payload([]byte(payload)) != nil || l.ask("RESTORE", "k", "0", payload) != "+OK\n" {
+		if l.ask("RESTORE", "k", "0", payload) != "+OK\n" {
 			return
 		}
 		l.config(ParamRDBVersion, "12")
