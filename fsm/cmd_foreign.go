@@ -24,8 +24,13 @@ func (f *ForeignStream) InMulti() bool { return f.inMulti }
 
 // Translate converts the next command of a stream to the items that must now run together. There are none for a command that
 // changes no data, and none between MULTI and EXEC. The items share no memory with args. The error names a command that this version
-// cannot run. Translate does not lock the machine.
+// cannot run, or that the feature level in force does not have. Translate does not lock the machine.
 func (m *Machine) Translate(f *ForeignStream, args [][]byte) (items [][]byte, err error) {
+	return m.translateAt(m.level.Load(), f, args)
+}
+
+// translateAt is Translate for items that will run at a feature level, or at a higher one.
+func (m *Machine) translateAt(level uint64, f *ForeignStream, args [][]byte) (items [][]byte, err error) {
 	if len(args) == 0 {
 		return nil, nil
 	}
@@ -47,7 +52,7 @@ func (m *Machine) Translate(f *ForeignStream, args [][]byte) (items [][]byte, er
 		f.inMulti, f.queued = false, nil
 		return items, nil
 	}
-	item, err := m.foreignItem(f.DB, args)
+	item, err := m.foreignItem(level, f.DB, args)
 	switch {
 	case item == nil:
 		return nil, err
@@ -77,13 +82,15 @@ func (f *ForeignStream) selectDB(args [][]byte, databases int) error {
 }
 
 // foreignItem returns the item for a command on the data. It is nil if the command changes nothing, or if there is an error.
-func (m *Machine) foreignItem(db int, args [][]byte) ([]byte, error) {
+func (m *Machine) foreignItem(level uint64, db int, args [][]byte) ([]byte, error) {
 	spec, found := m.table.Lookup(args)
 	switch {
 	case found == command.UnknownSub:
 		return nil, fmt.Errorf("unknown command %.64q %.64q", args[0], args[1])
 	case found != command.Found || spec.Is(command.Internal):
 		return nil, fmt.Errorf("unknown command %.64q", args[0])
+	case spec.Level > level: // a node of an earlier version would stop at it
+		return nil, fmt.Errorf("command %q needs feature level %d, and the cluster has %d; upgrade all nodes", spec.FullName(), spec.Level, level)
 	}
 	args = withoutNewOptions(spec, args)
 	switch {

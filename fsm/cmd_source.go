@@ -242,7 +242,7 @@ func (m *Machine) checkSourceApply(args [][]byte) error {
 		if err != nil {
 			return err
 		}
-		if spec.Is(command.Internal) || !mayChange(spec) {
+		if spec.Is(command.Internal) || !mayChange(spec) || !m.Introduced(spec) {
 			return errNested
 		}
 	}

@@ -18,7 +18,7 @@ import (
 //
 // The error names a command that is unknown or has failed. A transaction or a script may then have run in part.
 func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {
-	items, err := m.Translate(f, args)
+	items, err := m.translateAt(NewestLevel, f, args)
 	if len(items) == 0 {
 		return err
 	}

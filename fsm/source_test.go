@@ -3,9 +3,11 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
 )
 
@@ -251,5 +253,30 @@ func TestForeignCommandsThatAreRefused(t *testing.T) {
 	l := newLog(t)
 	if got := replies(l, [][]byte{SetLevel(levelFailover), FollowSource("old:1")}); !strings.Contains(got, errReplicaofLevel) {
 		t.Errorf("at feature level 3: %s", got)
+	}
+}
+
+// TestForeignCommandOfLaterLevel: nodes of an earlier version do not know such a command, so no node may apply it.
+func TestForeignCommandOfLaterLevel(t *testing.T) {
+	l, args := newStreaming(t), bytesOf([]string{"INCRBY", strings.Repeat("n", 2000), "1"})
+	step := l.position().Apply(101, 0, [][]byte{logitem.Append(nil, 0, args)})
+	spec, _ := l.m.table.Lookup(args)
+	spec.Level = NewestLevel + 1
+	if _, err := l.m.Translate(&l.stream, args); err == nil || !strings.Contains(err.Error(), `"incrby" needs feature level`) {
+		t.Errorf("Translate returns %v", err)
+	}
+	if l.m.CheckItem(step) == nil {
+		t.Error("a step may contain the command")
+	}
+	parts, last := Split("id", step, 1024)
+	if got := replies(l.testLog, append(slices.Collect(parts), last)); !strings.Contains(got, errPartsInvalid) {
+		t.Errorf("a step in parts: %s", got)
+	}
+
+	m := New() // a file is loaded before there is a level
+	spec, _ = m.table.Lookup(args)
+	spec.Level = NewestLevel
+	if err := m.RunForeign(new(ForeignStream), 1, args); err != nil {
+		t.Error(err)
 	}
 }
