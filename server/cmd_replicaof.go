@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -160,7 +161,7 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 		return false
 	}
 	var answer []byte
-	if !s.keepTrying(func() (text string) { answer, text = s.proposeItem(fsm.CutOver(at.ID, at.Offset)); return text }) {
+	if !s.keepTrying(func() (text string) { answer, text = s.tryCutOver(at); return text }) {
 		return false
 	}
 	if answer[0] == '-' {
@@ -170,6 +171,18 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 	}
 	s.srv.log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
 	return s.keepTrying(func() string { return s.untimed(func() string { return s.prepareSync(q) }) })
+}
+
+// tryCutOver proposes the cut-over once, unless the source has left. It has then given up its FAILOVER, and accepts writes again.
+func (s *session) tryCutOver(at replicas.Position) (answer []byte, text string) {
+	if text := cmp.Or(s.awaitCluster(), s.recheckACL()); text != "" {
+		return nil, text
+	}
+	if s.conn.ReadAhead() {
+		return nil, errNoLeader // nobody gets it: keepTrying ends the session
+	}
+	answer, _, text = s.tryItems([][]byte{fsm.CutOver(at.ID, at.Offset)})
+	return answer, text
 }
 
 // keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and

@@ -126,3 +126,17 @@ func TestFailoverAtFollower(t *testing.T) {
 	source.readRDB()
 	c.expect("set k v", "+OK")
 }
+
+// TestSourceLeavesBeforeCutOver: a source that has given up its FAILOVER accepts writes again, so the cluster must go on following it.
+func TestSourceLeavesBeforeCutOver(t *testing.T) {
+	n := start(t, "request-timeout", "600000")
+	c, source := n.dial(), n.dial()
+	c.expect("replicaof "+deadAddress(t), "+OK")
+	n.finishLoad()
+	n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })
+	source.send(fmt.Sprintf("psync %s 101 failover", sourceID))
+	_ = source.conn.(*net.TCPConn).CloseWrite()
+	source.expectClosed()
+	n.cluster.set(func(f *fakeCluster) { f.propose = nil })
+	c.expect("set k v", "-"+errReadOnly)
+}
