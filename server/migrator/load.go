@@ -52,8 +52,8 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 		return 0, 0, err
 	}
 	if have := l.clusterKeys(); !sameHistory && 2*l.keys < have { // the source has lost its data; ours may be the only copy
-		return 0, 0, permanent("the source has come back with %d keys and a new replication id, and the cluster keeps its %d keys; "+
-			"REPLICAOF NO ONE makes them writable", l.keys, have)
+		return 0, 0, permanent("the source has only %d keys and may have lost its data, so the cluster keeps its %d keys; "+
+			"REPLICAOF NO ONE makes them writable, and FLUSHALL after that lets a migration begin anew", l.keys, have)
 	}
 	if err := l.flush(ctx); err != nil {
 		return 0, 0, err
