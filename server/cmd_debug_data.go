@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"errors"
 	"strconv"
 	"time"
@@ -180,7 +181,7 @@ func debugPopulate(s *session, args [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// populate stores the strings with the numbers from from to to, which is excluded, in one entry.
+// populate stores the strings with the numbers from from to to, which is excluded, in one entry. It returns the first error.
 func (s *session) populate(prefix string, size, from, to int64) string {
 	var items [][]byte
 	for n := from; n < to; n++ {
@@ -193,7 +194,12 @@ func (s *session) populate(prefix string, size, from, to int64) string {
 		}
 		items = append(items, logitem.Append(nil, s.db, [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value}))
 	}
-	_, text := s.proposeItems(items)
+	replies, text := s.proposeItems(items)
+	for line := range bytes.Lines(replies) { // SETNX answers with one line
+		if line[0] == '-' {
+			return string(bytes.TrimSpace(line[1:]))
+		}
+	}
 	return text
 }
 

@@ -45,7 +45,7 @@ func (n *node) finishLoad() {
 
 func TestReplicaof(t *testing.T) {
 	const readOnly, loading = "-" + errReadOnly, "-" + errLoading
-	n, source := start(t), deadAddress(t)
+	n, source := start(t, "enable-debug-command", "yes"), deadAddress(t)
 	f := n.follower().dial()
 	c, queued := n.dial(), n.dial()
 	c.expect("set k v", "+OK")
@@ -71,6 +71,7 @@ func TestReplicaof(t *testing.T) {
 		t.Errorf("INFO: %v", got)
 	}
 	n.finishLoad()
+	c.expect("debug populate 2", readOnly)
 	got = f.info("migration")
 	if addr, ok := got["migration_leader"]; !ok || addr != n.srv.leaderAddr() {
 		t.Errorf("INFO on a follower does not name the leader: %v", got)
