@@ -78,13 +78,13 @@ func (c replicaConn) Disconnect() { receiver{c.session}.Disconnect() }
 // LastReceived implements replicas.Conn.
 func (c replicaConn) LastReceived() time.Time { return time.UnixMilli(c.session.active.Load()) }
 
-// feedSource is the server as package replicas sees it. Its methods other than IDMapper need the cluster, so they are called only after
+// feedNode is the server as package replicas sees it. Its methods other than IDMapper need the cluster, so they are called only after
 // Server.Attach.
-type feedSource struct{ *Server }
+type feedNode struct{ *Server }
 
-// IDMapper implements replicas.Source. The id depends on that of the cluster: a cluster that was recovered or restored has the
+// IDMapper implements replicas.Node. The id depends on that of the cluster: a cluster that was recovered or restored has the
 // machine's id of the old one, but may lack writes that replicas of the old one have.
-func (s feedSource) IDMapper() func(string) string {
+func (s feedNode) IDMapper() func(string) string {
 	cluster := s.clusterID()
 	return func(id string) string {
 		sum := sha256.Sum256([]byte(cluster + "/" + id))
@@ -92,11 +92,11 @@ func (s feedSource) IDMapper() func(string) string {
 	}
 }
 
-// ReservedBytes implements replicas.Source.
-func (s feedSource) ReservedBytes() int64 { return s.cluster().Disk(group).Reserved }
+// ReservedBytes implements replicas.Node.
+func (s feedNode) ReservedBytes() int64 { return s.cluster().Disk(group).Reserved }
 
-// Export implements replicas.Source.
-func (s feedSource) Export(ctx context.Context, content replicas.Content, before func(), use func(replicas.Snapshot) error) error {
+// Export implements replicas.Node.
+func (s feedNode) Export(ctx context.Context, content replicas.Content, before func(), use func(replicas.Snapshot) error) error {
 	publicID := s.IDMapper()
 	return s.cluster().BetweenSnapshots(ctx, group, func(paced func(io.Writer) io.Writer) error {
 		before()
@@ -117,7 +117,7 @@ func (s feedSource) Export(ctx context.Context, content replicas.Content, before
 
 // startFeed makes the node keep the replication stream in its backlog, including that of the entries which it applies at its start.
 func (s *Server) startFeed() {
-	s.feed = replicas.NewHub(feedSource{s}, s.config.Get("dir"), s.log)
+	s.feed = replicas.NewHub(feedNode{s}, s.config.Get("dir"), s.log)
 	s.configureFeed()
 	s.pinged.Store(s.stats.started.Unix())
 	s.machine.OnReplication(func(from fsm.ReplicationPosition, data []byte) {

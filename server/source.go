@@ -21,7 +21,7 @@ func (s *Server) newMigrator() *migrator.Migrator {
 		MaxItem:  s.settings.maxItem,
 		Settings: s.sourceSettings,
 		Leads:    func() bool { return s.ready.Load() && s.leads() },
-		OwnID:    func() string { return feedSource{s}.IDMapper()(s.machine.Replication().ID) },
+		OwnID:    func() string { return feedNode{s}.IDMapper()(s.machine.Replication().ID) },
 		CatchUp: func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
 			defer cancel()

@@ -28,8 +28,8 @@ const (
 	Nothing
 )
 
-// Source is the node whose data the replicas get.
-type Source interface {
+// Node is what a Hub needs from its node: the data, and the ids that replicas see.
+type Node interface {
 	// Export waits until the data can be frozen, or ctx ends. Then it calls before, freezes the data, calls use, and releases them.
 	// It returns the error of use, or the error that kept it from calling use.
 	Export(ctx context.Context, content Content, before func(), use func(Snapshot) error) error
@@ -40,7 +40,7 @@ type Source interface {
 	ReservedBytes() int64
 }
 
-// Snapshot is the frozen data of a Source.
+// Snapshot is the frozen data of a Node.
 type Snapshot struct {
 	Position Position                // of the stream; Hub.Append has been called for all bytes before it
 	DB       int                     // the database that the stream has selected there; negative if it will select one
@@ -148,7 +148,7 @@ func (h *Hub) export(ctx context.Context, content Content) error {
 	e := &export{content: content, frozen: make(chan struct{}), written: make(chan struct{})}
 	e.users.Store(1)
 	defer e.release()
-	e.err = h.source.Export(ctx, content, func() { h.assignExport(e) }, func(s Snapshot) error {
+	e.err = h.node.Export(ctx, content, func() { h.assignExport(e) }, func(s Snapshot) error {
 		h.begin(e, s)
 		return h.writeFile(ctx, e, s)
 	})

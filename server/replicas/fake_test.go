@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// node is a Source with a Hub. Its data are the bytes of its stream so far, and so is its snapshot.
+// node is a Node with a Hub. Its data are the bytes of its stream so far, and so is its snapshot.
 type node struct {
 	t   *testing.T
 	hub *Hub

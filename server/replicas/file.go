@@ -21,7 +21,7 @@ func (h *Hub) writeFile(ctx context.Context, e *export, s Snapshot) (err error) 
 		return err
 	}
 	began := time.Now()
-	w := &fileWriter{ctx: ctx, export: e, source: h.source, log: h.log, logged: began}
+	w := &fileWriter{ctx: ctx, export: e, node: h.node, log: h.log, logged: began}
 	if err := s.Write(w); err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func createUnnamed(dir string) (*os.File, error) {
 type fileWriter struct {
 	ctx     context.Context
 	export  *export
-	source  Source
+	node    Node
 	log     *slog.Logger
 	checked int64     // size of the file at the last measurement of the free space
 	logged  time.Time // when the last line about the progress was logged
@@ -86,7 +86,7 @@ func (w *fileWriter) checkSpace(n int64) error {
 	if unix.Fstatfs(int(w.export.file.Fd()), &st) != nil || st.Blocks == 0 {
 		return nil // the file system does not say; a write fails if it is full
 	}
-	if reserved := w.source.ReservedBytes(); int64(st.Bavail)*int64(st.Bsize)-n-spaceCheckBytes < reserved {
+	if reserved := w.node.ReservedBytes(); int64(st.Bavail)*int64(st.Bsize)-n-spaceCheckBytes < reserved {
 		return fmt.Errorf("the disk is too full after %d bytes, since %d are reserved for the log and its snapshot; "+
 			"free some space, or use another node", w.export.size, reserved)
 	}

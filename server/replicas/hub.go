@@ -33,15 +33,15 @@ var (
 	errRestarted = errors.New("the stream does not continue on this node: it has a new id, or the node was sent a snapshot")
 )
 
-// Hub holds the backlog and the replicas of a node. Its methods may be called from any goroutine. It never calls its Source with its
-// mutex locked, so Append may be called under a lock that the Source needs.
+// Hub holds the backlog and the replicas of a node. Its methods may be called from any goroutine. It never calls its Node with its
+// mutex locked, so Append may be called under a lock that the Node needs.
 type Hub struct {
-	source Source
-	dir    string
-	log    *slog.Logger
-	wake   chan struct{}  // tells Run that a replica waits
-	done   sync.WaitGroup // the goroutines of the replicas
-	sent   atomic.Int64   // Counters.SentBytes
+	node Node
+	dir  string
+	log  *slog.Logger
+	wake chan struct{}  // tells Run that a replica waits
+	done sync.WaitGroup // the goroutines of the replicas
+	sent atomic.Int64   // Counters.SentBytes
 
 	mu       sync.Mutex // also guards the state of all replicas and exports
 	settings Settings
@@ -52,8 +52,8 @@ type Hub struct {
 }
 
 // NewHub returns a Hub whose stream is off. Its temporary files are in the directory dir. Call Configure before any other method.
-func NewHub(source Source, dir string, log *slog.Logger) *Hub {
-	return &Hub{source: source, dir: dir, log: log, wake: make(chan struct{}, 1)}
+func NewHub(node Node, dir string, log *slog.Logger) *Hub {
+	return &Hub{node: node, dir: dir, log: log, wake: make(chan struct{}, 1)}
 }
 
 // Configure puts settings into force.
@@ -95,7 +95,7 @@ func (h *Hub) Append(index uint64, from Position, data []byte) {
 func (h *Hub) Attach(conn Conn, q Request) *Replica {
 	now := time.Now()
 	r := &Replica{hub: h, conn: conn, request: q, wake: make(chan struct{}, 1), gone: make(chan struct{}), asked: now, heard: now}
-	publicID := h.source.IDMapper()
+	publicID := h.node.IDMapper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r.cursor = h.find(q, publicID)
@@ -118,7 +118,7 @@ func (h *Hub) Attach(conn Conn, q Request) *Replica {
 
 // CanContinue reports whether the backlog has what a request asks for, so that it needs no snapshot.
 func (h *Hub) CanContinue(q Request) bool {
-	publicID := h.source.IDMapper()
+	publicID := h.node.IDMapper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c := h.find(q, publicID)

@@ -43,7 +43,7 @@ type Info struct {
 
 // Status returns the present state.
 func (h *Hub) Status(now time.Time) Status {
-	publicID := h.source.IDMapper()
+	publicID := h.node.IDMapper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	st := Status{Counters: h.counters, End: h.backlog.position()}
