@@ -6,15 +6,17 @@ import (
 )
 
 const (
+	// pausePerWork is how many times as long as the work before it a pause takes.
+	pausePerWork = 3
 	// maxSnapshotPause is the longest pause between two writes of a snapshot.
-	maxSnapshotPause = time.Millisecond
+	maxSnapshotPause = 3 * time.Millisecond
 	// busyWithin is for how long after an entry a node counts as busy.
 	busyWithin = 20 * time.Millisecond
 )
 
-// A pacedWriter gives the writer of a snapshot about half of a processor while clients write. Without pauses it keeps a processor for
-// whole time slices of the scheduler, and writes wait behind it. On two cores, the pauses lower the p99 of SET during a snapshot from
-// 12.7 to 5.3 ms, and the snapshot takes 1.3 instead of 0.55 s (bench latency).
+// A pacedWriter gives the writer of a snapshot about a quarter of a processor while clients write. Without pauses it keeps a processor for
+// whole time slices of the scheduler, and writes wait behind it. docs/performance.md has the figures for pauses of several lengths
+// (bench latency).
 type pacedWriter struct {
 	io.Writer
 	busy    func() bool // reports whether to pause
@@ -22,11 +24,11 @@ type pacedWriter struct {
 	resumed time.Time // when the last Write returned
 }
 
-// Write writes b. If the node is busy, it then pauses for as long as the work since the last pause has taken.
+// Write writes b. If the node is busy, it then pauses in proportion to the work since the last pause.
 func (w *pacedWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	if w.busy() {
-		w.pause(min(time.Since(w.resumed), maxSnapshotPause))
+		w.pause(min(pausePerWork*time.Since(w.resumed), maxSnapshotPause))
 	}
 	w.resumed = time.Now()
 	return n, err
