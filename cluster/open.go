@@ -79,7 +79,7 @@ func (g *group) logOptions() storage.Options {
 	o.Leads = g.leadsOthers
 	o.NewestSnapshot = g.snapshots.Newest
 	o.Stored = g.node.options.OnLogWrite
-	o.SegmentBytes, o.SegmentCreated = g.space.segmentBytes, g.space.notify
+	o.SegmentBytes, o.Grown = g.space.segmentBytes, g.space.notify
 	o.WrapLog = g.node.options.wrapLog
 	return o
 }

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// spaceInterval is how often a node measures the free space on its disk, besides after each new segment of the log. Without
+	// spaceInterval is how often a node measures the free space on its disk, besides whenever the log has grown. Without
 	// spare space it does so ten times as often, and every waitInterval while a proposal waits for space.
 	spaceInterval = time.Second
 	waitInterval  = 10 * time.Millisecond

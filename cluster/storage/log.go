@@ -48,6 +48,7 @@ type Log struct {
 	closed    atomic.Bool
 	compacted atomic.Uint64 // see Compacted
 	stored    func(took time.Duration)
+	growth    growthReporter
 
 	newestSnapshot func() snapshots.Info // nil: an empty log takes any entry
 
@@ -89,6 +90,7 @@ func (l *Log) open(o *Options) error {
 	}
 	var err error
 	if l.kind == BoltDB {
+		l.growth = growthReporter{segmentBytes: o.SegmentBytes, grown: o.Grown}
 		l.backend, err = openBoltLog(filepath.Join(l.dir, boltLogFile))
 	} else {
 		l.backend, err = wal.Open(l.dir, o.wal(l.guard.fail))
@@ -186,6 +188,7 @@ func (l *Log) store(entries []*raft.Log) error {
 		return l.guard.fail(fmt.Errorf("writing entry %d to the log: %w", entries[0].Index, err))
 	}
 	l.stored(time.Since(started))
+	l.growth.add(entries)
 	if before := entries[0].Index - 1; before < l.compacted.Load() {
 		l.compacted.Store(before) // the log was emptied and begins earlier now
 	}

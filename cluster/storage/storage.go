@@ -66,9 +66,10 @@ type Options struct {
 	NewestSnapshot func() snapshots.Info
 	// Stored is told how long each write of entries took, sync included.
 	Stored func(time.Duration)
-	// SegmentBytes returns the size of a new segment of the log, and SegmentCreated is called when there is one.
-	SegmentBytes   func() int64
-	SegmentCreated func()
+	// SegmentBytes returns the size of a new segment of the log.
+	SegmentBytes func() int64
+	// Grown is called when the log has taken more of the disk: for each new segment, or as growthReporter says. It must not wait.
+	Grown func()
 
 	// For tests: they replace the file system of a log of the kind WAL, and the backend of a Log, by what they return.
 	WrapFiles func(types.VFS) types.VFS
@@ -97,7 +98,7 @@ func (o *Options) wal(fail func(error) error) wal.Options {
 		Logger:         liblog.New(o.Log, "raft.wal"),
 		Fail:           fail,
 		SegmentBytes:   o.SegmentBytes,
-		SegmentCreated: o.SegmentCreated,
+		SegmentCreated: o.Grown,
 		WrapFiles:      o.WrapFiles,
 		IgnoreDamage:   o.BugIgnoreLogDamage,
 	}
