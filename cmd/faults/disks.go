@@ -36,8 +36,12 @@ func (i *injector) fillSome() {
 func (i *injector) fillAll() {
 	leave := int64(8+i.rnd.IntN(56)) << 20
 	i.note("leave %d MiB on all disks", leave>>20)
-	for _, n := range i.nodes {
-		i.recordError(n.FillDisk(leave))
+	// The disks are filled in turns, in steps that get smaller. Filling one takes seconds on a busy machine, and a node may exit if
+	// its disk is the only full one for so long.
+	for _, extra := range []int64{64 << 20, 32 << 20, 16 << 20, 8 << 20, 4 << 20, 2 << 20, 1 << 20, 0} {
+		for _, n := range i.nodes {
+			i.recordError(n.FillDisk(leave + extra))
+		}
 	}
 	i.wait(i.between(time.Second, 8*time.Second))
 	for _, n := range i.nodes {
