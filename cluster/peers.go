@@ -15,6 +15,7 @@ type peers struct {
 	mu       sync.Mutex
 	statuses map[string]peerStatus
 	pending  map[string]bool // requestAll has a request on its way
+	failed   map[string]bool // the last request got no answer
 }
 
 // peerStatus is a status and what was true when it was requested.
@@ -25,7 +26,7 @@ type peerStatus struct {
 }
 
 func newPeers(g *group) *peers {
-	return &peers{group: g, statuses: map[string]peerStatus{}, pending: map[string]bool{}}
+	return &peers{group: g, statuses: map[string]peerStatus{}, pending: map[string]bool{}, failed: map[string]bool{}}
 }
 
 // request asks another member for its status, and records the answer.
@@ -33,6 +34,7 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	g := p.group
 	requestedAt, proposed := time.Now(), g.space.admission.ProposedBytes()
 	b, err := g.call(ctx, g.locate(peer), callStatus, nil)
+	p.setFailed(string(peer.ID), err != nil)
 	if err != nil {
 		return nodeStatus{}, err
 	}
@@ -98,6 +100,20 @@ func (p *peers) last(id string) (s peerStatus, ok bool) {
 	defer p.mu.Unlock()
 	s, ok = p.statuses[id]
 	return s, ok
+}
+
+// setFailed records whether the last request to a member has failed.
+func (p *peers) setFailed(id string, failed bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failed[id] = failed
+}
+
+// hasFailed reports whether the last request to a member has failed.
+func (p *peers) hasFailed(id string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failed[id]
 }
 
 // beginRequest reports whether requestAll may ask a member for its status. If so, endRequest has to follow.

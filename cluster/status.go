@@ -63,6 +63,8 @@ type Peer struct {
 	Age   time.Duration
 	// Silent is set if this node leads, and the member has not answered for Options.HeartbeatTimeout.
 	Silent bool
+	// Down is Silent if this node leads. Otherwise it is set if the last request for the member's status has failed.
+	Down bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64
 }
@@ -160,6 +162,7 @@ func (g *group) fillPeerStatus(s *Status) {
 		}
 		p := Peer{Member: Member{ID: string(server.ID), Addr: string(server.Address), Voter: voter}}
 		p.Silent = g.isSilent(server.ID)
+		p.Down = p.Silent || s.LeaderID != s.NodeID && g.peers.hasFailed(p.ID)
 		if last, ok := g.peers.last(p.ID); ok {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied

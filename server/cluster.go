@@ -130,4 +130,6 @@ type Member struct {
 	Contact time.Duration // time since its last response
 	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.
 	Silent bool
+	// Down is set if the member is silent. On a follower it is set if the member has not answered the last request of AskMembers.
+	Down bool
 }

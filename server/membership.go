@@ -17,6 +17,7 @@ type membership struct {
 	nodeID      string        // set by Attach, before a session uses it
 	incarnation uint64        // the same
 	replicas    replicaCount
+	lastLeader  atomic.Value // string; see lastKnownLeader
 }
 
 // attachment holds the Cluster, so that an atomic pointer can refer to it.

@@ -101,6 +101,7 @@ func allowedImports() map[string][]string {
 		"server/socket":             nil,
 		"server/eventloop":          nil,
 		"server/stats":              nil,
+		"server/topology":           nil,
 		"server/push":               {"server/resp"},
 		"server/pubsub":             {"fsm", "fsm/glob", "server/config", "server/push", "server/resp"},
 		"server/pubsub/peers":       {"fsm", "fsm/glob", "fsm/wire", "server/pubsub", "server/push"},

@@ -1,0 +1,74 @@
+// Package topology describes a cluster as one node sees it: its groups, the slots and the nodes of each group, and who leads.
+//
+// Clients that route by themselves get this description in the protocols of Sentinel and of Redis Cluster. It is a hint: a node that
+// is cut off has an old one. A client with an old description takes a detour or gets an error, but never a wrong answer.
+package topology
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Slots is the number of hash slots, as in Redis Cluster.
+const Slots = 16384
+
+// A Map lists the groups of a cluster. Each slot belongs to one of them. A Map does not change after it was made.
+type Map struct {
+	Self   string // ID of the node that has made the Map
+	Groups []Group
+}
+
+// A Group is a Raft group. Redis Cluster calls it a shard; for Sentinel it is a master with its replicas.
+type Group struct {
+	Slots []Range // in ascending order
+	Term  uint64
+	// Leader is the ID of the leader. During an election it is the last leader that was known; before the first one it is empty.
+	Leader string
+	// Electing is set while no leader is known.
+	Electing bool
+	Nodes    []Node // in the order of the membership
+}
+
+// A Range is the slots from First to Last, both included.
+type Range struct{ First, Last int }
+
+// A Node is a member of a group.
+type Node struct {
+	ID       string
+	Host     string // at which clients reach it
+	Port     int    // for clients
+	PeerPort int    // for other nodes
+	Voter    bool
+	// Down is set if the node has not answered lately.
+	Down bool
+	// Applied is the index of the last entry that the node has applied, and Age how old that figure is. Both are 0 if the node has
+	// never answered.
+	Applied uint64
+	Age     time.Duration
+}
+
+// Node returns the member with an ID.
+func (g *Group) Node(id string) (n Node, ok bool) {
+	for _, n := range g.Nodes {
+		if n.ID == id {
+			return n, true
+		}
+	}
+	return Node{}, false
+}
+
+// Addr returns the node's address for clients, host:port.
+func (n Node) Addr() string { return net.JoinHostPort(n.Host, strconv.Itoa(n.Port)) }
+
+// Name returns the node's ID in the form that Redis has, 40 hexadecimal digits. An ID of another form is hashed.
+func (n Node) Name() string {
+	if len(n.ID) == 2*sha1.Size && strings.Trim(n.ID, "0123456789abcdef") == "" {
+		return n.ID
+	}
+	sum := sha1.Sum([]byte(n.ID))
+	return hex.EncodeToString(sum[:])
+}
