@@ -54,12 +54,12 @@ test: ## the tests, as a user would run them
 	$(GO) test -timeout 15m ./...
 
 .PHONY: check
-check: lint test test-clients test-interop test-poison race determinism fuzz-short faults-short ## what CI runs
+check: lint test test-clients test-interop test-operations test-poison race determinism fuzz-short faults-short ## what CI runs
 
 .PHONY: lint
 lint: ## gofmt, vet and the linters
 	@out=$$(gofmt -l cmd fsm server snapshot cluster); test -z "$$out" || { echo "gofmt: $$out"; exit 1; }
-	$(GO) vet ./...
+	$(GO) vet -tags operations ./...
 	$(GO) run $(STATICCHECK) -checks inherit,-ST1005 ./... # error texts are Redis' own
 	$(GO) run $(ERRCHECK) -ignoretests ./...
 	$(GO) run $(INEFFASSIGN) ./...
@@ -71,6 +71,10 @@ test-clients: ## client libraries and job queues against three nodes (Debian: py
 .PHONY: test-interop
 test-interop: ## data to and from redis-server: files, replicas, migration, backups
 	REDRAFT_INTEROP=1 $(GO) test -count 1 -run TestInterop -v -timeout 20m ./cmd/redraft
+
+.PHONY: test-operations
+test-operations: ## stock clients through failovers, the tutorial, the handbook, packages, metrics and the console; needs root
+	REDRAFT_OPERATIONS=1 $(GO) test -tags operations -count 1 -run TestOperations -v -timeout 30m ./cmd/redraft
 
 .PHONY: test-poison
 test-poison: ## the keyspace's tests with freed memory overwritten
@@ -117,7 +121,7 @@ endef
 
 .PHONY: nightly
 nightly: fuzz ## the long versions; results are in docs/testing.md
-	REDRAFT_NIGHTLY=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 $(GO) test -timeout 60m ./...
+	REDRAFT_NIGHTLY=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1 $(GO) test -tags operations -timeout 90m ./...
 	$(GO) test -run Determinism -timeout 60m ./fsm -determinism.commands 2000000
 
 .PHONY: test-compose
