@@ -68,8 +68,8 @@ type Options struct {
 	// Join is called for REPLICAOF with the address of a node of another cluster, if this node is the only member of its own. It makes the
 	// process start again to join, but returns at once. An error says why the node cannot. If Join is nil, the command is refused.
 	Join func(addr string) error
-	// PeerFiles is the number of open files that unauthenticated connections to the cluster port may use. They are not
-	// available for clients.
+	// PeerFiles is the number of open files that unauthenticated connections to the cluster port and the HTTP port may use. They
+	// are not available for clients.
 	PeerFiles int
 }
 

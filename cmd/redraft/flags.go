@@ -25,7 +25,6 @@ type options struct {
 	config    *config.Config
 	file      string   // absolute path of the configuration file; empty for none
 	secret    []byte   // of the cluster
-	pprof     string   // address; empty for none
 	skip      []string // names of log entries to skip
 	addresses addresses
 
@@ -79,7 +78,6 @@ func newFlags(o *options) (flags *pflag.FlagSet, parameters []*parameterFlag, se
 	flags.BoolVarP(&o.help, "help", "h", false, "print help and exit")
 	flags.BoolVarP(&o.version, "version", "v", false, "print the version and exit")
 	flags.BoolVar(&o.check, "check-config", false, "check the file and the flags and exit")
-	flags.StringVar(&o.pprof, "pprof", "", "serve net/http/pprof at this `address`")
 	flags.StringSliceVar(&o.skip, "skip-entry", nil,
 		"skip an `entry` of the log that stops every node, if a majority of the nodes has this flag; the log message names the entry")
 	flags.StringVar(&o.restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file, the AOF directory of "+

@@ -29,7 +29,7 @@ func TestJoinWords(t *testing.T) {
 		{[]string{"--replica", "no"}, []string{"--replica=no"}},
 		{[]string{"--requirepass", "--x"}, []string{"--requirepass=--x"}},
 		{[]string{"--port"}, []string{"--port"}},
-		{[]string{"--pprof", "host:1", "--unknown", "x"}, []string{"--pprof", "host:1", "--unknown", "x"}},
+		{[]string{"--restore", "path", "--unknown", "x"}, []string{"--restore", "path", "--unknown", "x"}},
 		{[]string{"--", "--port", "1"}, []string{"--", "--port", "1"}},
 	} {
 		if got := joinWords(c.in, config.New()); !slices.Equal(got, c.want) {

@@ -81,7 +81,7 @@ func helpText() string {
 	fmt.Fprintln(w, "\nFlags:")
 	o := &options{config: config.New()}
 	flags, _, _ := newFlags(o)
-	for _, name := range []string{"help", "version", "check-config", "pprof", "cluster-secret-file", "restore", "restore-skip-unsupported"} {
+	for _, name := range []string{"help", "version", "check-config", "cluster-secret-file", "restore", "restore-skip-unsupported"} {
 		value, usage := pflag.UnquoteUsage(flags.Lookup(name))
 		fmt.Fprintln(w, strings.TrimRight("  --"+name+" "+value, " "))
 		wrap(w, 8, usage)

@@ -119,25 +119,12 @@ func run(o *options) (err error) {
 
 	machine := fsm.New()
 	backups := newNodeBackups(o.config, machine, log)
-	srv, err := server.New(server.Options{
-		Machine:    machine,
-		Config:     o.config,
-		Log:        log,
-		LogLevel:   level,
-		Version:    version,
-		RunID:      randomHex(20),
-		ConfigFile: o.file,
-		Shutdown: func(save, now bool) error {
-			end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
-			return nil
-		},
-		Backups:   backups,
-		Join:      joinInstead(machine, end),
-		PeerFiles: link.MaxHandshakes(),
-	})
+	srv, err := newServer(o, machine, backups, log, level, end)
 	if err != nil {
 		return err
 	}
+	web := newHTTPServer(ctx, o.config, srv, log)
+	defer web.close() // last, so that /readyz can say that the node shuts down
 	var node *cluster.Node
 	defer func() { closeNode(log, node, context.Cause(ctx), o.config.Int("shutdown-timeout")) }() // after closeServer
 	defer backups.close(log)
@@ -145,8 +132,8 @@ func run(o *options) (err error) {
 	if err := srv.Listen(); err != nil {
 		return listenError(err)
 	}
-	if err := startPprof(o.pprof, log); err != nil {
-		return fmt.Errorf("pprof: %w%s", err, advice(err, "--pprof"))
+	if err := web.listen(); err != nil {
+		return err
 	}
 	remove, err := writePidfile(o.config.Get("pidfile"))
 	if err != nil {
@@ -184,6 +171,27 @@ func run(o *options) (err error) {
 	log.Info("ready for clients", "node", node.ID(), "cluster", node.ClusterID())
 	<-ctx.Done()
 	return stopError(ctx)
+}
+
+// newServer returns the server for clients. It calls end to stop the node.
+func newServer(o *options, machine *fsm.Machine, backups server.Backups, log *slog.Logger, level *slog.LevelVar,
+	end context.CancelCauseFunc) (*server.Server, error) {
+	return server.New(server.Options{
+		Machine:    machine,
+		Config:     o.config,
+		Log:        log,
+		LogLevel:   level,
+		Version:    version,
+		RunID:      randomHex(20),
+		ConfigFile: o.file,
+		Shutdown: func(save, now bool) error {
+			end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
+			return nil
+		},
+		Backups:   backups,
+		Join:      joinInstead(machine, end),
+		PeerFiles: link.MaxHandshakes() + httpFiles(o.config),
+	})
 }
 
 // clusterOptions returns the options of the cluster package that follow from the configuration.

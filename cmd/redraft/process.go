@@ -2,15 +2,10 @@ package main
 
 import (
 	"fmt"
-	"log/slog"
-	"net"
-	"net/http"
-	"net/http/pprof"
 	"os"
 	"os/exec"
 	"strconv"
 	"syscall"
-	"time"
 )
 
 // detachedVariable is set in the environment of the process that detach starts.
@@ -43,29 +38,4 @@ func writePidfile(path string) (remove func(), err error) {
 		return nil, err
 	}
 	return func() { _ = os.Remove(path) }, nil
-}
-
-// startPprof serves net/http/pprof at an address until the process exits. It does nothing if addr is empty.
-func startPprof(addr string, log *slog.Logger) error {
-	if addr == "" {
-		return nil
-	}
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return err
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("/debug/pprof/", pprof.Index)
-	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
-	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
-	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	srv := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-	go func() {
-		if err := srv.Serve(l); err != nil {
-			log.Error("pprof has stopped", "error", err)
-		}
-	}()
-	log.Info("pprof is available", "url", "http://"+l.Addr().String()+"/debug/pprof/")
-	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -159,20 +158,6 @@ func TestTimerSlack(t *testing.T) {
 				t.Errorf("with %s processors, a thread has a timer slack of %q ns (error %v)", processors, b, err)
 			}
 		}
-	}
-}
-
-// TestPprof: profiles must be available at the address of --pprof.
-func TestPprof(t *testing.T) {
-	addr := "127.0.0.1:" + strconv.Itoa(freePorts(t, 1)[0])
-	newNode(t, "node", "--pprof", addr).start().ready()
-	resp, err := http.Get("http://" + addr + "/debug/pprof/goroutine?debug=1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if b, err := io.ReadAll(resp.Body); err != nil || !strings.Contains(string(b), "goroutine profile") {
-		t.Errorf("the goroutine profile is %.200s, %v", b, err)
 	}
 }
 

@@ -103,7 +103,7 @@ func TestRefusedPlaces(t *testing.T) {
 	_, taken, _ := net.SplitHostPort(l.Addr().String())
 	refused(t, nodeCommand(t, "--port", taken), "in use", "--port")
 	refused(t, nodeCommand(t, "--raft-port", taken), "in use", "--raft-port")
-	refused(t, nodeCommand(t, "--pprof", "127.0.0.1:"+taken), "in use", "--pprof")
+	refused(t, nodeCommand(t, "--http-port", taken), "in use", "--http-port")
 	refused(t, nodeCommand(t, "--cluster-secret", "s", "--bind", "192.0.2.1"), "192.0.2.1", "--bind")
 	refused(t, nodeCommand(t, "--dir", filepath.Join(writeFile(t, "file", ""), "below")), "--dir")
 	refused(t, nodeCommand(t, "--logfile", "/no/such/directory/log"), "--logfile")

@@ -22,6 +22,7 @@ func Parameters() []*parameter.Spec {
 		{"Cluster", append(clusterParameters(), timeoutParameters()...)},
 		{"Consistency", consistencyParameters()},
 		{"Monitoring", monitoringParameters()},
+		{"HTTP", httpParameters()},
 		{"Persistence", persistenceParameters()},
 		{"Redis servers as replicas", replicaParameters()},
 		{"Backups", backupParameters()},

@@ -22,30 +22,38 @@ type Endpoint struct {
 // Endpoints returns the endpoints that port, tls-port, bind and unixsocket ask for. In bind, "*" stands for every IPv4 address
 // and "::*" for every IPv6 address; a leading "-" makes an address optional. An empty bind stands for all addresses.
 func Endpoints(c *config.Config) []Endpoint {
-	var list []Endpoint
+	list := OnPort(c, "port")
+	for _, e := range OnPort(c, "tls-port") {
+		e.TLS = true
+		list = append(list, e)
+	}
+	if path := c.Get("unixsocket"); path != "" {
+		list = append(list, Endpoint{Network: "unix", Address: path})
+	}
+	return list
+}
+
+// OnPort returns an endpoint without TLS for each address of bind, at the port in the parameter name. It returns none if that port is 0.
+func OnPort(c *config.Config, name string) []Endpoint {
+	port := c.Get(name)
+	if port == "0" {
+		return nil
+	}
 	addresses := strings.Fields(c.Get("bind"))
 	if len(addresses) == 0 {
 		addresses = []string{"*", "-::*"}
 	}
-	for _, name := range []string{"port", "tls-port"} {
-		port := c.Get(name)
-		if port == "0" {
-			continue
+	var list []Endpoint
+	for _, a := range addresses {
+		host, optional := strings.CutPrefix(a, "-")
+		network := "tcp"
+		switch host {
+		case "*":
+			host, network = "0.0.0.0", "tcp4"
+		case "::*":
+			host, network = "::", "tcp6"
 		}
-		for _, a := range addresses {
-			host, optional := strings.CutPrefix(a, "-")
-			network := "tcp"
-			switch host {
-			case "*":
-				host, network = "0.0.0.0", "tcp4"
-			case "::*":
-				host, network = "::", "tcp6"
-			}
-			list = append(list, Endpoint{network, net.JoinHostPort(host, port), name == "tls-port", optional})
-		}
-	}
-	if path := c.Get("unixsocket"); path != "" {
-		list = append(list, Endpoint{Network: "unix", Address: path})
+		list = append(list, Endpoint{Network: network, Address: net.JoinHostPort(host, port), Optional: optional})
 	}
 	return list
 }

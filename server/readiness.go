@@ -1,0 +1,38 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// readyAge is how old the data of a ready node may be.
+const readyAge = 2 * time.Second
+
+// CheckReady returns nil if clients should use this node: it is a member, knows a leader, and has everything that the cluster had
+// acknowledged two seconds ago. Otherwise the error says why not, in a sentence for an operator. The sentence names no key and no address.
+//
+// CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
+func (s *Server) CheckReady(ctx context.Context) error {
+	c := s.cluster()
+	switch {
+	case s.stopping.Load():
+		return errors.New("the node is shutting down")
+	case c == nil:
+		return errors.New("the node is loading its data, or waits to join a cluster")
+	case c.Removed(group):
+		return errors.New("the node was removed from the cluster")
+	case c.Status(group).LeaderID == "":
+		return errors.New("the node knows no leader: an election is under way, or the node cannot reach a majority of the voters")
+	case !s.ready.Load():
+		return errors.New("the node has started, and is catching up with the cluster")
+	case s.machine.Source().Incomplete():
+		return errors.New("the cluster is loading the data of the Redis server that REPLICAOF named")
+	}
+	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+	defer cancel()
+	if c.WaitFresh(ctx, group, readyAge) != nil {
+		return errors.New("the node cannot confirm that its data are current: it lags behind, executes a long command, or is cut off")
+	}
+	return nil
+}
