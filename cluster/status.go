@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // Status describes a group, as one node sees it.
@@ -199,3 +201,6 @@ func roleName(s raft.RaftState) string {
 		return "shutdown"
 	}
 }
+
+// Connections returns the connections for calls between this node and the others, oldest first.
+func (n *Node) Connections() []link.Connection { return n.link.Connections() }

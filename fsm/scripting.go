@@ -206,6 +206,7 @@ type ScriptHint struct {
 	Name      string // identifies the script, or the function and its library
 	ReadsOnly bool   // the script declares that it does not write
 	Declared  bool   // the script declares its flags
+	NoCluster bool   // the script declares that it must not run in cluster mode
 }
 
 // HintScript returns the hint for a command that runs a script (command.Spec.Script).
@@ -213,18 +214,19 @@ func (m *Machine) HintScript(spec *command.Spec, args [][]byte) (h ScriptHint) {
 	switch spec.Script {
 	case command.BySource:
 		f, _, err := lua.ParseFlags(args[1])
-		h = ScriptHint{Name: lua.Digest(args[1]), ReadsOnly: err == nil && f.NoWrites, Declared: err == nil && f.Declared}
+		h = ScriptHint{Name: lua.Digest(args[1]), ReadsOnly: err == nil && f.NoWrites, Declared: err == nil && f.Declared,
+			NoCluster: err == nil && f.NoCluster}
 	case command.ByDigest:
 		m.mu.RLock()
 		defer m.mu.RUnlock()
 		h.Name = string(args[1]) // this node may not know it yet
 		if s := m.state.scripts.Find(args[1]); s != nil {
-			h.ReadsOnly, h.Declared = s.Flags.NoWrites, s.Flags.Declared
+			h.ReadsOnly, h.Declared, h.NoCluster = s.Flags.NoWrites, s.Flags.Declared, s.Flags.NoCluster
 		}
 	case command.ByFunction:
 		h = ScriptHint{Name: string(args[1]), Declared: true}
 		if f, ok := m.functions.Load().Find(args[1]); ok {
-			h.Name, h.ReadsOnly = f.Library.SHA+" "+f.Name, f.Flags.NoWrites
+			h.Name, h.ReadsOnly, h.NoCluster = f.Library.SHA+" "+f.Name, f.Flags.NoWrites, f.Flags.NoCluster
 		}
 	}
 	h.ReadsOnly = h.ReadsOnly || spec.IsRead()

@@ -22,6 +22,8 @@ type pendingCommands struct {
 	published            bool       // awaitPublished has waited in the batch
 	subscriptionsChanged bool       // subscriptions have begun or ended; see awaitSubscriptions
 
+	destination destination // in cluster mode: where the commands of the batch belong
+
 	extraWait time.Duration // added to request-timeout while a large write is applied
 
 	last      *command.Spec // the result of the last lookup, with its entry in the command table

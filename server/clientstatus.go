@@ -34,6 +34,7 @@ type profile struct {
 	configuredUser            bool   // the user is that of the configuration, so changes of the cluster's users do not end the session
 	db                        int
 	resp                      int
+	readOnly                  bool // READONLY was called in cluster mode
 	noEvict                   bool
 	noTouch                   bool
 	monitor                   bool
@@ -156,6 +157,7 @@ func (s *session) flags(p *profile, tracking string) string {
 		{"b", s.blocked.Load() != nil},
 		{"d", s.srv.machine.Marked(&s.watch)},
 		{"U", s.conn.unix()},
+		{"r", p.readOnly},
 		{"e", p.noEvict},
 		{"T", p.noTouch},
 	} {

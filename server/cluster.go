@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"time"
+
+	"github.com/redraftdb/redraft/server/topology"
 )
 
 // Cluster is the part of the replicated log that the server needs. Groups are numbered from 0. The methods of an error
@@ -65,6 +67,8 @@ type Cluster interface {
 	// AskMembers updates what a follower knows of the other nodes. It returns when all have answered, or ctx ends. The leader asks
 	// them all the time, so there it does nothing.
 	AskMembers(ctx context.Context, group int)
+	// Links returns the connections for requests between this node and the others, oldest first.
+	Links() []topology.Link
 	// BetweenSnapshots calls f while no snapshot is being taken or installed, so that f can take a view of the machine. Snapshots
 	// wait for f. paced wraps a writer, so that it pauses while clients write.
 	BetweenSnapshots(ctx context.Context, group int, f func(paced func(io.Writer) io.Writer) error) error

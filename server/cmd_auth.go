@@ -127,7 +127,7 @@ func (s *session) greet(out reply.Sink) {
 	out.Text("id")
 	out.Int(int64(s.id))
 	out.Text("mode")
-	out.Text("standalone")
+	out.Text(s.srv.mode())
 	out.Text("role")
 	out.Text(role)
 	out.Text("modules")

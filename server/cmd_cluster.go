@@ -1,12 +1,17 @@
 package server
 
 import (
+	"bytes"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/rediscluster"
+	"github.com/redraftdb/redraft/server/topology"
 )
 
-// clusterCommands returns the commands of Redis Cluster. One group of nodes holds all keys, so clients see a server without
-// cluster mode: all of these commands reply as in Redis with cluster-enabled no.
+// clusterCommands returns the commands of Redis Cluster. Without cluster-enabled, all of them reply with an error, as in Redis.
 func clusterCommands() []*command.Spec {
 	const (
 		ask    = command.Stale
@@ -16,46 +21,252 @@ func clusterCommands() []*command.Spec {
 		slots  = "O(N) where N is the number of slots that are named"
 	)
 	open := []string{"nondeterministic_output"}
-	sub := func(name, usage, since, complexity string, flags command.Flags, tips []string, summary string) *command.Spec {
+	sub := func(name, usage, since, complexity string, flags command.Flags, tips []string, summary string, run handler) *command.Spec {
 		return &command.Spec{Name: name, Usage: usage, Since: since, Complexity: complexity, Flags: flags, Tips: tips,
-			Summary: summary, Handler: handler(withoutCluster)}
+			Summary: summary, Handler: inClusterMode(run)}
 	}
-	slaves := sub("slaves", "node-id:string", "3.0.0", "O(1)", admin, open, "List the replicas of a master")
+	slaves := sub("slaves", "node-id:string", "3.0.0", "O(1)", admin, open, "List the replicas of a master", clusterReplicas)
 	slaves.Deprecated, slaves.ReplacedBy = "5.0.0", "`CLUSTER REPLICAS`"
-	table := sub("slots", "", "3.0.0", nodes, ask, open, "Return the nodes that serve each range of slots")
+	table := sub("slots", "", "3.0.0", nodes, ask, open, "Return the nodes that serve each range of slots", clusterSlots)
 	table.Deprecated, table.ReplacedBy = "7.0.0", "`CLUSTER SHARDS`"
 	return []*command.Spec{{Name: "cluster", Group: "cluster", Since: "3.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about Redis Cluster",
-		Differs: "All subcommands reply as a Redis server without cluster mode does. RAFT is the command for redraft's own cluster.",
+		Differs: "It needs [cluster mode](cluster-mode.md). Subcommands that would change slots, members or epochs are refused; RAFT changes the members.",
 		Sub: []*command.Spec{
-			sub("addslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil, "Assign slots to a node"),
-			sub("addslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil, "Assign ranges of slots to a node"),
-			sub("bumpepoch", "", "3.0.0", "O(1)", change, open, "Advance the configuration epoch"),
-			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, open, "Count the failure reports about a node"),
-			sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", ask, nil, "Count the keys of a slot"),
-			sub("delslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil, "Remove slots from a node"),
-			sub("delslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil, "Remove ranges of slots from a node"),
-			sub("failover", "options=[FORCE | TAKEOVER]", "3.0.0", "O(1)", change, nil, "Make a replica the master"),
-			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node"),
-			sub("forget", "node-id:string", "3.0.0", "O(1)", change, nil, "Remove a node from the list of nodes"),
-			sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", ask, open, "Return some keys of a slot"),
-			sub("info", "", "3.0.0", "O(1)", ask, open, "Return the state of the cluster"),
-			sub("keyslot", "key:string", "3.0.0", "O(N) where N is the length of the key", ask, nil, "Return the slot of a key"),
-			sub("links", "", "7.0.0", nodes, ask, open, "List the connections between nodes"),
-			sub("meet", "ip:string port:integer [cluster_bus_port:integer]", "3.0.0", "O(1)", change, nil, "Connect to another node"),
-			sub("myid", "", "3.0.0", "O(1)", ask, nil, "Return the ID of the node"),
-			sub("nodes", "", "3.0.0", nodes, ask, open, "List the nodes in the format of the node's configuration file"),
-			sub("replicas", "node-id:string", "5.0.0", "O(1)", admin, open, "List the replicas of a master"),
-			sub("replicate", "node-id:string", "3.0.0", "O(1)", change, nil, "Make a node the replica of a master"),
-			sub("reset", "hard_soft=[HARD | SOFT]", "3.0.0", nodes, admin|command.NoScript, nil, "Reset a node"),
-			sub("saveconfig", "", "3.0.0", "O(1)", change, nil, "Write the configuration file of the node"),
-			sub("set-config-epoch", "config-epoch:integer", "3.0.0", "O(1)", change, nil, "Set the configuration epoch of a new node"),
-			sub("setslot", "slot:integer subcommand=<IMPORTING node-id:string | MIGRATING node-id:string | NODE node-id:string | STABLE>", "3.0.0", "O(1)", change, nil, "Assign a slot to a node, or mark it as migrating"),
-			sub("shards", "", "7.0.0", nodes, ask, open, "Return the slots and nodes of each shard"),
+			sub("addslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
+				"Assign slots to a node", refuseWith(errChangeSlots)),
+			sub("addslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
+				"Assign ranges of slots to a node", refuseWith(errChangeSlots)),
+			sub("bumpepoch", "", "3.0.0", "O(1)", change, open, "Advance the configuration epoch", refuseWith(errChangeEpoch)),
+			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, open,
+				"Count the failure reports about a node", clusterFailureReports),
+			sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", ask, nil, "Count the keys of a slot", clusterCountKeys),
+			sub("delslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
+				"Remove slots from a node", refuseWith(errChangeSlots)),
+			sub("delslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
+				"Remove ranges of slots from a node", refuseWith(errChangeSlots)),
+			sub("failover", "options=[FORCE | TAKEOVER]", "3.0.0", "O(1)", change, nil, "Make a replica the master", clusterFailover),
+			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node", refuseWith(errChangeSlots)),
+			sub("forget", "node-id:string", "3.0.0", "O(1)", change, nil,
+				"Remove a node from the list of nodes", refuseWith(errChangeLeave)),
+			sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", ask, open,
+				"Return some keys of a slot", clusterGetKeys),
+			sub("info", "", "3.0.0", "O(1)", ask, open, "Return the state of the cluster", clusterInfo),
+			sub("keyslot", "key:string", "3.0.0", "O(N) where N is the length of the key", ask, nil,
+				"Return the slot of a key", clusterKeyslot),
+			sub("links", "", "7.0.0", nodes, ask, open, "List the connections between nodes", clusterLinks),
+			sub("meet", "ip:string port:integer [cluster_bus_port:integer]", "3.0.0", "O(1)", change, nil,
+				"Connect to another node", refuseWith(errChangeJoin)),
+			sub("myid", "", "3.0.0", "O(1)", ask, nil, "Return the ID of the node", clusterMyID),
+			sub("nodes", "", "3.0.0", nodes, ask, open, "List the nodes in the format of the node's configuration file", clusterNodes),
+			sub("replicas", "node-id:string", "5.0.0", "O(1)", admin, open, "List the replicas of a master", clusterReplicas),
+			sub("replicate", "node-id:string", "3.0.0", "O(1)", change, nil,
+				"Make a node the replica of a master", refuseWith(errChangeJoin)),
+			sub("reset", "hard_soft=[HARD | SOFT]", "3.0.0", nodes, admin|command.NoScript, nil,
+				"Reset a node", refuseWith(errChangeLeave)),
+			sub("saveconfig", "", "3.0.0", "O(1)", change, nil, "Write the configuration file of the node", clusterSaveConfig),
+			sub("set-config-epoch", "config-epoch:integer", "3.0.0", "O(1)", change, nil,
+				"Set the configuration epoch of a new node", refuseWith(errChangeEpoch)),
+			sub("setslot", "slot:integer subcommand=<IMPORTING node-id:string | MIGRATING node-id:string | NODE node-id:string | STABLE>", "3.0.0", "O(1)", change, nil,
+				"Assign a slot to a node, or mark it as migrating", refuseWith(errChangeSlots)),
+			sub("shards", "", "7.0.0", nodes, ask, open, "Return the slots and nodes of each shard", clusterShards),
 			slaves,
 			table,
-			command.HelpSub("5.0.0", handler(withoutCluster)),
+			command.HelpSub("5.0.0", inClusterMode(helpCommand)),
 		}}}
 }
 
-func withoutCluster(_ *session, _ [][]byte, out reply.Sink) { out.Error(errNoCluster) }
+// inClusterMode returns a handler that calls run in cluster mode, and replies with an error otherwise.
+func inClusterMode(run handler) handler {
+	return func(s *session, args [][]byte, out reply.Sink) {
+		if s.srv.clusterMode == nil {
+			out.Error(errNoCluster)
+			return
+		}
+		run(s, args, out)
+	}
+}
+
+// refuseWith returns a handler that replies with an error.
+func refuseWith(text string) handler {
+	return func(_ *session, _ [][]byte, out reply.Sink) { out.Error(text) }
+}
+
+// settledTopology returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout: a client
+// asks for the map when its master has failed, and most clients give up after a few attempts.
+func (s *session) settledTopology() topology.Map {
+	for number := range s.srv.clusterMode.slots.Groups {
+		s.untimed(func() string { return s.awaitLeader(number, min(readyTimeout, s.srv.settings.requestTimeout())) })
+	}
+	return s.srv.Topology()
+}
+
+func clusterSlots(s *session, _ [][]byte, out reply.Sink) {
+	rediscluster.WriteSlots(out, s.settledTopology())
+}
+
+func clusterShards(s *session, _ [][]byte, out reply.Sink) {
+	rediscluster.WriteShards(out, s.settledTopology())
+}
+
+func clusterNodes(s *session, _ [][]byte, out reply.Sink) {
+	out.Verbatim("txt", rediscluster.Nodes(s.settledTopology(), time.Now()))
+}
+
+func clusterInfo(s *session, _ [][]byte, out reply.Sink) {
+	m := s.srv.Topology()
+	out.Verbatim("txt", rediscluster.Info(m, s.srv.servesSlots(m)))
+}
+
+func clusterMyID(s *session, _ [][]byte, out reply.Sink) {
+	out.Text(topology.Node{ID: s.srv.nodeID}.Name())
+}
+
+func clusterKeyslot(_ *session, args [][]byte, out reply.Sink) { out.Int(int64(command.Slot(args[2]))) }
+
+func clusterLinks(s *session, _ [][]byte, out reply.Sink) {
+	rediscluster.WriteLinks(out, s.srv.clusterLinks())
+}
+
+// clusterSaveConfig has nothing left to write: a change of the members is on disk before it is acknowledged.
+func clusterSaveConfig(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
+
+func clusterReplicas(s *session, args [][]byte, out reply.Sink) {
+	m := s.settledTopology()
+	g, n, ok := rediscluster.Find(m, string(args[2]))
+	switch {
+	case !ok:
+		out.Error(errUnknownNode(args[2]))
+	case n.ID != g.Leader:
+		out.Error(errNotMaster)
+	default:
+		rediscluster.WriteReplicas(out, m, g, time.Now())
+	}
+}
+
+// clusterFailureReports counts only this node's own finding, since nodes do not report failures to each other.
+func clusterFailureReports(s *session, args [][]byte, out reply.Sink) {
+	switch _, n, ok := rediscluster.Find(s.srv.Topology(), string(args[2])); {
+	case !ok:
+		out.Error(errUnknownNode(args[2]))
+	case n.Down:
+		out.Int(1)
+	default:
+		out.Int(0)
+	}
+}
+
+func errUnknownNode(name []byte) string { return "ERR Unknown node " + cText(name, quotedArgs) }
+
+func clusterCountKeys(s *session, args [][]byte, out reply.Sink) {
+	slot, ok := fsm.ParseInt(args[2])
+	switch {
+	case !ok:
+		out.Error(errNotInteger)
+	case slot < 0 || slot >= command.Slots:
+		out.Error(errSlot)
+	case s.awaitKeys(out):
+		out.Int(int64(s.srv.machine.CountKeysInSlot(uint16(slot))))
+	}
+}
+
+func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
+	slot, slotOK := fsm.ParseInt(args[2])
+	count, countOK := fsm.ParseInt(args[3])
+	switch {
+	case !slotOK || !countOK:
+		out.Error(errNotInteger)
+	case slot < 0 || slot >= command.Slots || count < 0:
+		out.Error(errSlotOrCount)
+	case s.awaitKeys(out):
+		s.worker.Load().HandOff() // a slot may have millions of keys
+		keys := s.srv.machine.KeysInSlot(uint16(slot), int(count))
+		out.Array(len(keys))
+		for _, key := range keys {
+			out.Text(key)
+		}
+	}
+}
+
+// awaitKeys waits until the keys of this node are as new as the session's reads require. If that fails, it replies with an error and
+// returns false.
+func (s *session) awaitKeys(out reply.Sink) bool {
+	text := s.untimed(s.awaitCluster)
+	if text == "" {
+		text = s.untimed(s.awaitLevel)
+	}
+	if text != "" {
+		out.Error(text)
+	}
+	return text == ""
+}
+
+// clusterFailover makes this node the leader. FORCE and TAKEOVER change nothing: no node can lead without the votes of a majority.
+func clusterFailover(s *session, args [][]byte, out reply.Sink) {
+	switch {
+	case len(args) > 3:
+		out.Error(errSubcommandArgs("CLUSTER", args[1]))
+	case len(args) == 3 && !command.IsWord(args[2], "FORCE") && !command.IsWord(args[2], "TAKEOVER"):
+		out.Error(errSyntax)
+	case s.srv.leads():
+		out.Error(errFailoverMaster)
+	default:
+		if text := s.untimed(s.takeLeadership); text != "" {
+			out.Error(text)
+			return
+		}
+		out.Status("OK")
+	}
+}
+
+// clusterOnlyCommands returns the commands that exist only in cluster mode; see commands.unlisted.
+func clusterOnlyCommands() []*command.Spec {
+	return []*command.Spec{
+		{Name: "asking", Summary: "Allow the next command on a slot that is being imported", Since: "3.0.0", Group: "cluster",
+			Complexity: "O(1)", Flags: command.Fast, Categories: command.CatConnection, Handler: handler(askingCommand)},
+		{Name: "failover", Usage: "[arg [arg ...]]", Summary: "Refused in favour of CLUSTER FAILOVER", Since: "6.2.0", Group: "server",
+			Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale, Handler: refuseWith(errClusterFailover)},
+	}
+}
+
+// askingCommand has no effect on the next command, since no slot is ever being imported.
+func askingCommand(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
+
+// clusterRefusal returns commandInfo.clusterRefusal for a command. These commands reach beyond database 0, or beyond the keys that they name.
+func clusterRefusal(spec *command.Spec) func(s *Server, args [][]byte) string {
+	switch spec.FullName() {
+	case "move":
+		return func(*Server, [][]byte) string { return errClusterMove }
+	case "swapdb":
+		return func(*Server, [][]byte) string { return errClusterSwap }
+	case "copy":
+		return refuseCopy
+	case "sort", "sort_ro":
+		return func(_ *Server, args [][]byte) string {
+			if option := spec.DynamicKeysOption(args); option != "" {
+				return "ERR " + option + " option of SORT denied in Cluster mode."
+			}
+			return ""
+		}
+	}
+	if spec.Script == 0 {
+		return nil
+	}
+	return func(s *Server, args [][]byte) string {
+		mayHaveFlags := spec.Script != command.BySource || bytes.HasPrefix(args[1], []byte("#!"))
+		if mayHaveFlags && s.machine.HintScript(spec, args).NoCluster {
+			return errClusterScript
+		}
+		return ""
+	}
+}
+
+// refuseCopy refuses COPY to another database. If the options are invalid, the command finds that itself.
+func refuseCopy(_ *Server, args [][]byte) string {
+	for i := 3; i+1 < len(args); i++ {
+		if n, ok := fsm.ParseInt(args[i+1]); ok && n != 0 && command.IsWord(args[i], "DB") {
+			return errClusterCopy
+		}
+	}
+	return ""
+}

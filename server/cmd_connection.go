@@ -45,7 +45,7 @@ func connectionCommands() []*command.Spec {
 	const (
 		always  = command.Loading | command.Stale | command.Fast
 		leave   = always | command.NoScript | command.NoAuth | command.AllowBusy | command.RunInMulti | command.AllowSubscriber
-		anyNode = "It has no effect, because every node accepts all commands. Redis refuses it outside cluster mode."
+		anyNode = "Outside [cluster mode](cluster-mode.md) it has no effect, because every node accepts all commands; Redis refuses it there."
 	)
 	return []*command.Spec{
 		{Name: "ping", Usage: "[message]", Summary: "Ping the server", Since: "1.0.0", Group: "connection",
@@ -61,10 +61,10 @@ func connectionCommands() []*command.Spec {
 		{Name: "reset", Summary: "Reset the connection", Since: "6.2.0", Group: "connection", Complexity: "O(1)",
 			Flags: leave, Handler: handler(resetCommand)},
 		{Name: "readonly", Summary: "Enable reads on a connection to a replica", Since: "3.0.0",
-			Group: "cluster", Complexity: "O(1)", Flags: always, Categories: command.CatConnection, Handler: handler(okCommand),
+			Group: "cluster", Complexity: "O(1)", Flags: always, Categories: command.CatConnection, Handler: setReadOnly(true),
 			Differs: anyNode},
 		{Name: "readwrite", Summary: "Disable reads on a connection to a replica", Since: "3.0.0",
-			Group: "cluster", Complexity: "O(1)", Flags: always, Categories: command.CatConnection, Handler: handler(okCommand),
+			Group: "cluster", Complexity: "O(1)", Flags: always, Categories: command.CatConnection, Handler: setReadOnly(false),
 			Differs: anyNode},
 	}
 }
@@ -110,6 +110,8 @@ func (s *Server) parseDatabase(arg []byte) (n int, text string) {
 	switch {
 	case err != nil:
 		return 0, errNotInteger
+	case n != 0 && s.clusterMode != nil:
+		return 0, errClusterSelect
 	case n < 0 || n >= s.machine.Databases():
 		return 0, errDBIndex
 	}
@@ -126,6 +128,10 @@ func resetCommand(s *session, _ [][]byte, out reply.Sink) {
 	out.Status("RESET")
 }
 
-// okCommand replies OK to READONLY and READWRITE, which clients of a Redis Cluster send when they connect. Every node accepts
-// reads at all times, at the consistency level that RAFT CONSISTENCY sets.
-func okCommand(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
+// setReadOnly returns the handler of READONLY or READWRITE. Outside cluster mode every node accepts reads at all times.
+func setReadOnly(on bool) handler {
+	return func(s *session, _ [][]byte, out reply.Sink) {
+		s.show(func(p *profile) { p.readOnly = on && s.srv.clusterMode != nil })
+		out.Status("OK")
+	}
+}

@@ -46,7 +46,7 @@ func infoSections() []infoSection {
 		{title: "Commandstats", lines: commandstatsLines, extra: true},
 		{title: "Errorstats", lines: errorstatsLines},
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
-		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(*view) string { return "0" }}}},
+		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(v *view) string { return yesNo(v.srv.clusterMode != nil) }}}},
 		{title: "Keyspace", lines: keyspaceLines},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields()},

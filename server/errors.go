@@ -70,6 +70,29 @@ const (
 	errExecAbort      = "EXECABORT Transaction discarded because of previous errors."
 )
 
+// The errors of cluster mode.
+const (
+	errCrossSlot       = "CROSSSLOT Keys in request don't hash to the same slot"
+	errClusterSelect   = "ERR SELECT is not allowed in cluster mode"
+	errClusterMove     = "ERR MOVE is not allowed in cluster mode"
+	errClusterSwap     = "ERR SWAPDB is not allowed in cluster mode"
+	errClusterCopy     = "ERR Copying to another database is not allowed in cluster mode"
+	errClusterScript   = "ERR Can not run script on cluster, 'no-cluster' flag is set."
+	errClusterFailover = "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead."
+	errSlot            = "ERR Invalid slot"
+	errSlotOrCount     = "ERR Invalid slot or number of keys"
+	errNotMaster       = "ERR The specified node is not a master"
+	errFailoverMaster  = "ERR You should send CLUSTER FAILOVER to a replica"
+	errFailoverLeader  = "ERR no leader answers; the voters elect one by themselves as soon as a majority of them runs. " +
+		"If the majority is lost for good, start a node with --force-new-cluster"
+
+	errChangeSlots = "ERR slots cannot be assigned or moved: all of them belong to one group of nodes, and its leader serves them. " +
+		"To change the leader, use CLUSTER FAILOVER"
+	errChangeJoin  = "ERR nodes do not join by this command: start the new node with --join and the address of a member"
+	errChangeLeave = "ERR nodes do not leave by this command: send RAFT REMOVE to the leader, with an id from RAFT MEMBERS"
+	errChangeEpoch = "ERR the epoch cannot be set: it is the term of Raft, which each election raises. To start one, use CLUSTER FAILOVER"
+)
+
 // The errors of client-side caching.
 const (
 	errRedirectTwice    = "ERR A client can only redirect to a single other client"

@@ -20,6 +20,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/topology"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -178,6 +179,10 @@ func (f *fakeCluster) Members(int) []Member {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.members
+}
+
+func (f *fakeCluster) Links() []topology.Link {
+	return []topology.Link{{Node: "n2", Outgoing: true, Created: time.UnixMilli(1700000000000), Queued: 30}}
 }
 
 func (f *fakeCluster) Removed(int) bool { return f.removed.Load() }

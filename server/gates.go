@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -12,9 +13,9 @@ import (
 type gate func(s *session, e *commandInfo, args [][]byte) string
 
 // gates returns all checks, in the order of Redis. The order decides which error a command gets
-// that fails several of them.
-func gates() []gate {
-	return []gate{
+// that fails several of them. ofMode are the checks that only cluster mode has.
+func gates(ofMode ...gate) []gate {
+	return slices.Concat([]gate{
 		arityGate,
 		debugGate,
 		authGate,
@@ -25,12 +26,13 @@ func gates() []gate {
 		subscriberGate,
 		removedGate,
 		startGate,
+	}, ofMode, []gate{
 		monitorGate,
 		sourceGate,
 		memoryGate,
 		diskGate,
 		replicasGate,
-	}
+	})
 }
 
 // checkCommand looks a command up and applies all checks to it. It returns the error text for the client, or an empty
@@ -68,6 +70,11 @@ func (s *session) find(args [][]byte) (*commandInfo, string) {
 // result of the last lookup.
 func (p *pendingCommands) lookup(c *commands, args [][]byte) (*commandInfo, string) {
 	spec, found := c.table.Lookup(args)
+	if found != command.Found && c.unlisted != nil {
+		if other, there := c.unlisted.Lookup(args); there == command.Found {
+			spec, found = other, there
+		}
+	}
 	switch found {
 	case command.Found:
 	case command.UnknownSub:

@@ -14,7 +14,7 @@ func serverFields() []infoField {
 		{"redis_git_sha1", func(*view) string { return "00000000" }},
 		{"redis_git_dirty", func(*view) string { return "0" }},
 		{"redis_build_id", func(*view) string { return "0" }},
-		{"redis_mode", func(*view) string { return "standalone" }},
+		{"redis_mode", func(v *view) string { return v.srv.mode() }},
 		{"os", func(*view) string { return kernel() }},
 		{"arch_bits", func(*view) string { return strconv.Itoa(strconv.IntSize) }},
 		{"monotonic_clock", func(*view) string { return "POSIX clock_gettime" }},
@@ -48,7 +48,7 @@ func clientFields() []infoField {
 		{"connected_clients", func(v *view) string {
 			return decimalOf(max(0, v.srv.sessions.count()-len(v.replication.feed.Replicas)))
 		}},
-		{"cluster_connections", func(*view) string { return "0" }},
+		{"cluster_connections", func(v *view) string { return decimalOf(len(v.srv.clusterLinks())) }},
 		{"maxclients", func(v *view) string { return v.srv.config.Get("maxclients") }},
 		{"client_recent_max_input_buffer", func(v *view) string { return decimalOf(v.buffers.Query) }},
 		{"client_recent_max_output_buffer", func(v *view) string { return decimalOf(v.buffers.Reply) }},

@@ -116,7 +116,7 @@ func (s *session) turn(w *eventloop.Worker) {
 func (s *session) executeBatch(batch []byte) {
 	s.active.Store(s.srv.now.Load())
 	s.outbox.Hold()
-	s.executed, s.published = 0, false
+	s.executed, s.published, s.destination.known = 0, false, false
 	s.noteLeadership()
 	for len(batch) > 0 && !s.closing && !s.ended.Load() {
 		args, rest, ok := resp.ParseCommand(batch, s.argStorage.free())
@@ -275,7 +275,9 @@ func (s *session) refuse(e *commandInfo, text string) {
 	case e != nil && e.spec.Is(command.RunQueue):
 		s.endMulti()
 		s.unwatch()
-		text = errExecRefused(text)
+		if !isRedirection(text) {
+			text = errExecRefused(text)
+		}
 	case s.multi.open:
 		s.multi.broken, s.multi.queue = true, nil
 	}

@@ -147,16 +147,19 @@ func aclGate(s *session, e *commandInfo, args [][]byte) string {
 }
 
 // authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict, and
-// refused if the user may not.
+// refused if the user may not, or if cluster mode does not allow the command.
 func (s *session) authorizeQueued(q *queued) {
 	q.verdict, q.refused = acl.Decision{}, ""
+	if q.clusterRefusal != nil {
+		q.refused = q.clusterRefusal(s.srv, q.args)
+	}
 	u := s.currentUser()
 	if u == nil || u.Unrestricted() {
 		return
 	}
 	if q.verdict = u.Check(q.spec, q.args); q.verdict.Reason != acl.Allowed {
 		q.refused = errDeniedQueued(q.verdict.Reason)
-	} else if option := q.spec.DynamicKeysOption(q.args); option != "" && !u.CanReadAllKeys(q.spec, q.args) {
+	} else if option := q.spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeys(q.spec, q.args) {
 		q.refused = acl.DynamicKeysError(option)
 	}
 }

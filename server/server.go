@@ -92,6 +92,7 @@ type Server struct {
 	scriptWrites running.Predictor
 	forwards     forwardedPool
 	acknowledged acknowledged
+	clusterMode  *clusterMode // nil without cluster-enabled
 
 	// Each of these types holds the state of one concern.
 	membership // the cluster, once there is one (membership.go)
@@ -179,6 +180,9 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{options: o, machine: o.Machine, config: o.Config, log: o.Log, commands: table, gates: gates()}
+	if err := s.setUpClusterMode(); err != nil {
+		return nil, err
+	}
 	s.caughtUp = make(chan struct{})
 	s.settings.maxItem = int(o.Config.Int("max-item-bytes"))
 	s.ctx, s.cancel = context.WithCancel(context.Background())

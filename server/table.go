@@ -32,6 +32,8 @@ type commandInfo struct {
 	name  string  // the full name
 	hooks hooks   // only of commands that this package declares
 	stats stats.Command
+	// clusterRefusal returns the error for arguments that cluster mode does not allow, or an empty string. It is nil for most commands.
+	clusterRefusal func(s *Server, args [][]byte) string
 }
 
 // hooks are functions that a command of this package has in addition to its handler (command.Spec.Hooks). Code that serves all
@@ -57,6 +59,9 @@ type commands struct {
 	table  *command.Table
 	all    []*commandInfo // in the table's order, subcommands after their container
 	bySpec map[*command.Spec]*commandInfo
+	// unlisted has the commands that exist only in cluster mode, or is nil. Scripts, ACL rules and COMMAND do not know them: table must be
+	// the same on all nodes.
+	unlisted *command.Table
 }
 
 func newCommands(data, own []*command.Spec) (*commands, error) {

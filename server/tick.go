@@ -70,6 +70,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.announcePort()
 		s.keepStreamAlive(now)
 		s.peers.RefreshMembers()
+		s.watchClusterMode(now)
 	}
 	return s.stats.throughput.Rates() != stats.Rates{} || moreToFree || hasRemoteWaiters || s.removed.Load()
 }

@@ -17,7 +17,7 @@ func (s *Server) Topology() topology.Map {
 	}
 	s.askMembers()
 	status := c.Status(group)
-	g := topology.Group{Slots: []topology.Range{{First: 0, Last: topology.Slots - 1}}, Term: status.Term,
+	g := topology.Group{Slots: slotAssignment().Groups[group].Slots, Term: status.Term,
 		Leader: s.lastKnownLeader(status.LeaderID), Electing: status.LeaderID == ""}
 	for _, m := range c.Members(group) {
 		addr := s.clientAddr(m.ID)
@@ -30,6 +30,11 @@ func (s *Server) Topology() topology.Map {
 		g.Nodes = append(g.Nodes, n)
 	}
 	return topology.Map{Self: status.NodeID, Groups: []topology.Group{g}}
+}
+
+// slotAssignment returns a map that has only the slots of each group. The index of a group is its number.
+func slotAssignment() *topology.Map {
+	return &topology.Map{Groups: []topology.Group{group: {Slots: []topology.Range{{First: 0, Last: topology.Slots - 1}}}}}
 }
 
 // lastKnownLeader returns and remembers the ID of the leader. If that is empty, it returns the one that it remembers.

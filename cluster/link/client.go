@@ -8,6 +8,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Call sends a request to a node and returns the answer of its Options.Handle. to is the node's address, or what To has returned.
@@ -78,6 +79,8 @@ const (
 type clientConn struct {
 	link         *Link
 	addr         string
+	peer         string // node id
+	created      time.Time
 	conn         net.Conn
 	writer       frameWriter
 	active       atomic.Bool // data has arrived, or was sent, since the last check
@@ -96,9 +99,9 @@ type clientConn struct {
 }
 
 // newClientConn starts to use an authenticated connection for calls. If the Link is closed, it closes conn and returns an error.
-func (l *Link) newClientConn(to target, conn net.Conn) (*clientConn, error) {
+func (l *Link) newClientConn(to target, id string, conn net.Conn) (*clientConn, error) {
 	_, addr, _ := splitTo(to.to)
-	c := &clientConn{link: l, addr: addr, conn: conn, inFlight: map[uint64]*pendingCall{}}
+	c := &clientConn{link: l, addr: addr, peer: id, created: time.Now(), conn: conn, inFlight: map[uint64]*pendingCall{}}
 	c.writer = newFrameWriter(conn, &c.active, c.fill)
 	c.writer.immediate = to.priority
 	if !l.track(c) {

@@ -163,9 +163,9 @@ func (c *connector) dial(attempt *dialAttempt) {
 	timeouts := c.link.options.timeouts
 	ctx, cancel := context.WithTimeout(c.link.ctx, timeouts.dial)
 	defer cancel()
-	conn, _, err := c.link.dial(ctx, c.target.to, purposeCalls, 0)
+	conn, id, err := c.link.dial(ctx, c.target.to, purposeCalls, 0)
 	if err == nil {
-		attempt.conn, err = c.link.newClientConn(c.target, conn)
+		attempt.conn, err = c.link.newClientConn(c.target, id, conn)
 	}
 	attempt.err = err
 

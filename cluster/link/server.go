@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // serverConn is the accepting end of a connection for calls. It receives requests and sends the answers.
@@ -18,6 +19,7 @@ import (
 type serverConn struct {
 	link         *Link
 	from         string // node id of the peer
+	created      time.Time
 	conn         net.Conn
 	writer       frameWriter
 	ctx          context.Context // of the handlers
@@ -38,7 +40,7 @@ type serverConn struct {
 
 // serve answers the requests of an authenticated peer until the connection breaks.
 func (l *Link) serve(conn net.Conn, from string) {
-	s := &serverConn{link: l, from: from, conn: conn, slots: make(chan struct{}, maxInFlight)}
+	s := &serverConn{link: l, from: from, created: time.Now(), conn: conn, slots: make(chan struct{}, maxInFlight)}
 	s.ctx, s.cancel = context.WithCancel(l.ctx)
 	s.writer = newFrameWriter(conn, &s.active, s.fill)
 	tracked := l.track(s)

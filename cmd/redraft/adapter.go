@@ -11,6 +11,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/topology"
 )
 
 // member adapts cluster.Node to server.Cluster. Most methods have the right form already.
@@ -69,6 +70,14 @@ func (m *member) catchUp(ctx context.Context, log *slog.Logger) error {
 func (m *member) Disk(group int) server.DiskStatus {
 	d := m.Node.Disk(group)
 	return server.DiskStatus{Free: d.Free, Reserved: d.Reserved, MaxLog: d.MaxLog, Short: d.Short}
+}
+
+// Links implements server.Cluster.
+func (m *member) Links() (links []topology.Link) {
+	for _, c := range m.Connections() {
+		links = append(links, topology.Link(c))
+	}
+	return links
 }
 
 // Status implements server.Cluster.

@@ -102,6 +102,7 @@ func allowedImports() map[string][]string {
 		"server/eventloop":          nil,
 		"server/stats":              nil,
 		"server/topology":           nil,
+		"server/rediscluster":       {"fsm/reply", "server/topology"},
 		"server/push":               {"server/resp"},
 		"server/pubsub":             {"fsm", "fsm/glob", "server/config", "server/push", "server/resp"},
 		"server/pubsub/peers":       {"fsm", "fsm/glob", "fsm/wire", "server/pubsub", "server/push"},

@@ -17,6 +17,39 @@ func Slot(key []byte) uint16 {
 	return crc16(key) % Slots
 }
 
+// What SlotOf and CommonSlot return in place of a slot.
+const (
+	NoSlot       = -1 // there are no keys
+	SeveralSlots = -2 // the keys are not all in one slot
+)
+
+// SlotOf returns the hash slot of the keys and shard channels of an invocation, or NoSlot or SeveralSlots. An invocation whose arguments
+// contradict each other has no keys. The number of arguments must match the arity. SlotOf does not allocate.
+func (s *Spec) SlotOf(args [][]byte) int {
+	slot := NoSlot
+	for i := range s.Keys {
+		r := s.Keys[i].find(args)
+		if r.invalid {
+			return NoSlot
+		}
+		for at := r.first; at <= r.last; at += r.step {
+			slot = CommonSlot(slot, int(Slot(args[at])))
+		}
+	}
+	return slot
+}
+
+// CommonSlot combines two results of SlotOf into the result for the keys of both.
+func CommonSlot(a, b int) int {
+	switch {
+	case a == NoSlot:
+		return b
+	case b == NoSlot || a == b:
+		return a
+	}
+	return SeveralSlots
+}
+
 // longKey is the length in bytes from which on crc16 takes eight bytes at a time. That needs more tables in the
 // cache than a short key is worth.
 const longKey = 64

@@ -191,6 +191,26 @@ func (db *Database) Scan(cursor uint64, count int, visit func(Ref)) uint64 {
 	return 0
 }
 
+// SlotLen is Len for the keys of one hash slot.
+func (db *Database) SlotLen(slot uint16) int {
+	if db.slots == nil {
+		return 0
+	}
+	return db.slots[slot].Len()
+}
+
+// ScanSlot is Scan for the keys of one hash slot. from is 0 at first, and then next of the call before. At the end, more is false.
+func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
+	if db.SlotLen(slot) == 0 {
+		return 0, false
+	}
+	return db.slots[slot].Scan(from, func(frag, cell uint32) bool {
+		visit(db.refTo(int(slot), frag, arena.Ref(cell)))
+		count--
+		return count > 0
+	})
+}
+
 func (db *Database) refTo(slot int, frag uint32, cell arena.Ref) Ref {
 	return Ref{position{uint16(slot), frag}, cell, db.recordAt(cell)}
 }

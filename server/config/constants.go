@@ -19,7 +19,6 @@ func constants() []*parameter.Spec {
 		constant("hz", parameter.Int, "10", "periodic work is done ten times a second; a node without active clients may skip every other run"),
 		constant("io-threads", parameter.Int, "1", goroutines),
 		constant("io-threads-do-reads", parameter.Bool, "no", goroutines),
-		constant("cluster-enabled", parameter.Bool, "no", "one group of nodes holds all keys"),
 		constant("bind-source-addr", parameter.String, "", "the system chooses the source address of connections to other nodes"),
 		constant("supervised", parameter.String, "no", "the node does not report its state to a supervisor"),
 		constant("syslog-enabled", parameter.Bool, "no", "log messages go to logfile, or to standard output"),

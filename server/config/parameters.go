@@ -133,6 +133,8 @@ func clusterParameters() []*parameter.Spec {
 			Help: "join as a non-voting member, which never leads"},
 		{Name: "cluster-secret", Flags: parameter.Immutable | parameter.Secret, Usage: "secret",
 			Help: "shared secret by which nodes authenticate each other; the same on all nodes; empty for none"},
+		{Name: "cluster-enabled", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
+			Help: "speak the protocol of Redis Cluster to clients: MOVED, CROSSSLOT, database 0 only; nodes replicate with either value"},
 		{Name: "log-store", Kind: parameter.Enum, Default: "wal", Values: []string{"wal", "boltdb"}, Flags: parameter.Immutable,
 			Help: "storage engine of the log"},
 		{Name: "queue-bytes", Kind: parameter.Memory, Default: "67108864", Min: 1 << 20, Max: max64, Flags: parameter.Immutable, Usage: "bytes",

@@ -51,6 +51,26 @@ type Node struct {
 	Age     time.Duration
 }
 
+// A Link is a connection for requests between this node and another one.
+type Link struct {
+	Node     string // ID of the other node
+	Outgoing bool   // this node has opened it
+	Created  time.Time
+	Queued   int // bytes of messages that wait to be sent
+}
+
+// GroupOf returns the index in Groups of the group that a slot belongs to, or -1 if there is none.
+func (m *Map) GroupOf(slot int) int {
+	for i := range m.Groups {
+		for _, r := range m.Groups[i].Slots {
+			if r.First <= slot && slot <= r.Last {
+				return i
+			}
+		}
+	}
+	return -1
+}
+
 // Node returns the member with an ID.
 func (g *Group) Node(id string) (n Node, ok bool) {
 	for _, n := range g.Nodes {

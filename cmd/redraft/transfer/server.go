@@ -82,7 +82,14 @@ type server struct {
 	functions      bool   // its version has functions, even if it hides FUNCTION
 
 	mu      sync.Mutex
-	clients map[int]*redis.Client // by database
+	clients map[pool]*redis.Client
+	leader  string // the address to which a node of redraft has redirected; empty if commands go to addr
+}
+
+// A pool identifies the connections to one database at one address.
+type pool struct {
+	addr     string
+	database int
 }
 
 var errRestarted = errors.New("the server has restarted or was replaced, and may have lost data; " +
@@ -90,7 +97,7 @@ var errRestarted = errors.New("the server has restarted or was replaced, and may
 
 // connect connects to a server, and finds out what it can do. secure is nil without TLS.
 func connect(ctx context.Context, e Endpoint, secure *tls.Config) (*server, error) {
-	s := &server{addr: net.JoinHostPort(e.Host, e.Port), clients: map[int]*redis.Client{}}
+	s := &server{addr: net.JoinHostPort(e.Host, e.Port), clients: map[pool]*redis.Client{}}
 	s.options = redis.Options{Addr: s.addr, Username: e.User, Password: e.Password, TLSConfig: secure, Protocol: 2,
 		DisableIdentity: true, MaxRetries: -1, DialerRetries: 1, DialTimeout: dialTimeout, ReadTimeout: replyTimeout,
 		WriteTimeout: replyTimeout, PoolSize: 2 * parallelChunks, PoolTimeout: replyTimeout, OnConnect: s.prepare}
@@ -187,12 +194,28 @@ func (s *server) database(number int) database { return database{s, number} }
 func (d database) client() *redis.Client {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.clients[d.number] == nil {
+	p := pool{cmp.Or(d.leader, d.addr), d.number}
+	if d.clients[p] == nil {
 		options := d.options
-		options.DB = d.number
-		d.clients[d.number] = redis.NewClient(&options)
+		options.Addr, options.DB = p.addr, p.database
+		d.clients[p] = redis.NewClient(&options)
 	}
-	return d.clients[d.number]
+	return d.clients[p]
+}
+
+// reroute chooses the node of redraft that gets the commands after an error: the one that MOVED names. After a failure of that node it
+// is the first one again, which knows the new leader. reroute reports whether err was such a redirection.
+func (s *server) reroute(err error) (moved bool) {
+	words := strings.Fields(replyText(err))
+	moved = s.clusterID != "" && len(words) == 3 && words[0] == "MOVED"
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leader = ""
+	if moved { // an IPv6 address may come with or without brackets
+		i := max(0, strings.LastIndexByte(words[2], ':'))
+		s.leader = net.JoinHostPort(strings.Trim(words[2][:i], "[]"), words[2][i+1:])
+	}
+	return moved
 }
 
 // do sends one command. An error reply is returned as an error.
@@ -219,7 +242,7 @@ func (d database) pipeline(ctx context.Context, commands []command) ([]result, e
 		if giveUp.IsZero() {
 			giveUp = time.Now().Add(retryFor)
 		}
-		if !d.connected || !isTemporary(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
+		if moved := d.reroute(err); !d.connected || !moved && !isTemporary(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
 			return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, err))
 		}
 	}
@@ -251,7 +274,7 @@ func (d database) try(ctx context.Context, commands []command) ([]result, error)
 	return results, nil
 }
 
-var errMoved = errors.New("the key is at another node. For redraft, name the leader or set replica-writes to forward. " +
+var errMoved = errors.New("the key is at another node. " +
 	"For a Redis Cluster, wait until no slots move, and run the command again (an import with --overwrite)")
 
 // isTemporary reports whether an error of a command may be gone at the next attempt.

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -94,7 +95,7 @@ func (s *sides) findMasters(ctx context.Context) error {
 		return fmt.Errorf("%s and %s belong to the same cluster", seed.addr, s.target.addr)
 	}
 	info, err := seed.info(ctx, "cluster")
-	if err != nil || info["cluster_enabled"] != "1" {
+	if err != nil || info["cluster_enabled"] != "1" || seed.clusterID != "" { // each node of redraft has all keys
 		return err
 	}
 	if s.owners, err = s.readOwners(ctx, seed); err != nil {
@@ -181,7 +182,9 @@ func (s *sides) countSourceKeys(ctx context.Context) (c sourceCounts, keys int64
 		}
 		for db, n := range c[m] {
 			keys += n
-			if _, err := s.target.database(db).do(ctx, "DBSIZE"); hasCode(err, "ERR") {
+			if _, err := s.target.database(db).do(ctx, "DBSIZE"); strings.Contains(replyText(err), "cluster mode") {
+				return nil, 0, fmt.Errorf("%w; the source has keys in database %d: start the nodes without cluster-enabled", err, db)
+			} else if hasCode(err, "ERR") {
 				return nil, 0, fmt.Errorf("%w; the source has keys in database %d: create the cluster with a larger value of databases", err, db)
 			} else if err != nil {
 				return nil, 0, err

@@ -1,0 +1,223 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/rediscluster"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// This file routes commands as Redis Cluster does, if cluster-enabled is set: key → slot → group → leader.
+//
+// slotGate only decides whether this node takes a command. A command that it has taken runs as it does without cluster mode. If the
+// leadership changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So a wrong map costs a
+// detour, and never gives a wrong answer.
+
+// clusterMode is what the server needs in cluster mode only.
+type clusterMode struct {
+	slots      *topology.Map // only the slots of the groups; it does not change
+	electing   atomic.Int64  // since when a group has had no leader, in ms since the epoch; 0 if all have one
+	usesOthers bool          // databases other than 0 had keys at the last tick; only tick uses it
+}
+
+// setUpClusterMode adds the gate and the commands of cluster mode, if cluster-enabled is set.
+func (s *Server) setUpClusterMode() (err error) {
+	if !s.config.Bool("cluster-enabled") {
+		return nil
+	}
+	s.clusterMode, s.gates = &clusterMode{slots: slotAssignment()}, gates(slotGate)
+	for _, e := range s.commands.all {
+		e.clusterRefusal = clusterRefusal(e.spec)
+	}
+	if s.commands.unlisted, err = command.NewTable(clusterOnlyCommands()...); err != nil {
+		return err
+	}
+	for _, spec := range s.commands.unlisted.All() {
+		s.commands.bySpec[spec] = &commandInfo{spec: spec, name: spec.Name, run: spec.Handler.(handler)}
+	}
+	return nil
+}
+
+// mode returns the mode that INFO and HELLO show.
+func (s *Server) mode() string {
+	if s.clusterMode != nil {
+		return "cluster"
+	}
+	return "standalone"
+}
+
+// slotGate refuses commands whose keys are in several slots, or belong to another node, and commands that cluster mode does not allow.
+// A transaction is checked command by command, and as a whole at EXEC.
+func slotGate(s *session, e *commandInfo, args [][]byte) string {
+	slot := e.spec.SlotOf(args)
+	if e.spec.Is(command.RunQueue) {
+		for _, q := range s.multi.queue {
+			slot = command.CommonSlot(slot, q.spec.SlotOf(q.args))
+		}
+	}
+	if slot == command.SeveralSlots {
+		return errCrossSlot
+	}
+	if slot != command.NoSlot {
+		if text := s.redirection(slot, e, args); text != "" {
+			return text
+		}
+	}
+	if e.clusterRefusal != nil && !s.multi.open { // in a transaction, the error is among the replies of EXEC
+		return e.clusterRefusal(s.srv, args)
+	}
+	return ""
+}
+
+// isRedirection reports whether an error is MOVED or CROSSSLOT. EXEC returns these unchanged, so that clients can act on them.
+func isRedirection(text string) bool {
+	return text == errCrossSlot || strings.HasPrefix(text, "MOVED ")
+}
+
+// A destination says where the commands for a group belong. It holds for a whole batch. Otherwise the first write of a pipeline could be
+// redirected and the second one executed, and the client would repeat the first one after the second.
+type destination struct {
+	known   bool
+	group   int
+	here    bool          // this node takes the commands
+	leader  topology.Node // if not here
+	problem string        // the error for the client if there is no leader
+}
+
+// redirection returns MOVED if a command for a slot belongs to another node, another error if there is no leader, or an empty string.
+func (s *session) redirection(slot int, e *commandInfo, args [][]byte) string {
+	c, number := s.srv.cluster(), s.srv.clusterMode.slots.GroupOf(slot)
+	if c == nil {
+		return errLoading
+	}
+	d := &s.destination
+	decided := d.known && d.group == number
+	switch {
+	case decided && d.here:
+		return ""
+	case !c.Leads(number) && s.followerServes(e, args):
+		return ""
+	case !decided:
+		*d = s.findDestination(number)
+	}
+	switch {
+	case d.here:
+		s.led = true // the client expects the reads of a master, whatever read-consistency says
+		return ""
+	case d.problem != "":
+		return d.problem
+	}
+	return rediscluster.Moved(slot, d.leader)
+}
+
+// findDestination waits until a group has a leader that answers, for at most request-timeout. If this node does not know where clients reach
+// the leader, it takes the commands itself.
+func (s *session) findDestination(number int) destination {
+	d := destination{known: true, group: number}
+	if d.here = s.srv.cluster().Leads(number); d.here {
+		return d
+	}
+	if d.problem = s.awaitLeader(number, s.srv.settings.requestTimeout()); d.problem != "" {
+		return d
+	}
+	m := s.srv.Topology()
+	g := &m.Groups[number]
+	d.leader, _ = g.Node(g.Leader)
+	d.here = g.Leader == m.Self || g.Electing || d.leader.Port == 0
+	return d
+}
+
+// followerServes reports whether a follower takes a command with keys: one about shard channels, or a read after READONLY.
+func (s *session) followerServes(e *commandInfo, args [][]byte) bool {
+	switch {
+	case e.spec.Is(command.PubSub):
+		return true
+	case !s.profile().readOnly:
+		return false
+	case e.spec.Is(command.RunQueue):
+		return !slices.ContainsFunc(s.multi.queue, func(q queued) bool { return s.srv.declaresWrite(q.spec, q.args) })
+	}
+	return !s.srv.declaresWrite(e.spec, args)
+}
+
+// declaresWrite reports whether a command writes according to its flags, or to those of its script. As in Redis, a script without flags does not.
+func (s *Server) declaresWrite(spec *command.Spec, args [][]byte) bool {
+	if spec.Script == 0 {
+		return spec.IsWrite()
+	}
+	hint := s.machine.HintScript(spec, args)
+	return hint.Declared && !hint.ReadsOnly
+}
+
+// awaitLeader waits until this node leads a group, or hears from its leader. It returns an error text if that takes longer than limit.
+//
+// A follower believes in a dead leader for a heartbeat timeout, so it asks the leader before it sends a client there.
+func (s *session) awaitLeader(number int, limit time.Duration) string {
+	c, until := s.srv.cluster(), time.Now().Add(limit)
+	for attempts := 0; !c.Leads(number); attempts++ {
+		began := time.Now()
+		if !began.Before(until) {
+			return errNoLeader
+		}
+		s.delayed = true
+		ctx := s.deadline.Begin(min(until.Sub(began), stateTimeout))
+		err := c.WaitLinearizable(ctx, number, false) // it also fails if this node is far behind; then Contact tells
+		st := c.Status(number)
+		heard := st.LeaderID != "" && st.LeaderID != st.NodeID && (err == nil || st.Contact >= 0 && st.Contact < time.Since(began))
+		if !heard {
+			err = c.AwaitRetry(ctx, number, attempts)
+		}
+		s.deadline.End()
+		if heard {
+			break
+		}
+		if err != nil && !errors.Is(err, context.DeadlineExceeded) { // the session or the node ends
+			return errNoLeader
+		}
+	}
+	return ""
+}
+
+// watchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns of keys that
+// clients cannot reach. tick calls it every second.
+func (s *Server) watchClusterMode(now time.Time) {
+	mode := s.clusterMode
+	if mode == nil || s.cluster() == nil {
+		return
+	}
+	if isElecting(s.Topology()) {
+		mode.electing.CompareAndSwap(0, now.UnixMilli())
+	} else {
+		mode.electing.Store(0)
+	}
+	before := mode.usesOthers
+	if mode.usesOthers = s.ready.Load() && s.machine.UsesOtherDatabases(); mode.usesOthers && !before {
+		s.log.Warn("databases other than 0 have keys, which clients cannot select with cluster-enabled. " +
+			"The keys are kept; INFO keyspace counts them. To reach them, start a node without cluster-enabled")
+	}
+}
+
+func isElecting(m topology.Map) bool {
+	return slices.ContainsFunc(m.Groups, func(g topology.Group) bool { return g.Electing })
+}
+
+// servesSlots returns cluster_state. Commands wait for a leader for request-timeout, so the state is ok during an election until that has passed.
+func (s *Server) servesSlots(m topology.Map) bool {
+	since := s.clusterMode.electing.Load()
+	overdue := isElecting(m) && since != 0 && time.Since(time.UnixMilli(since)) > s.settings.requestTimeout()
+	return s.ready.Load() && !s.removed.Load() && !overdue
+}
+
+// clusterLinks returns the connections to the other nodes in cluster mode. Otherwise there are none, as in Redis.
+func (s *Server) clusterLinks() []topology.Link {
+	if c := s.cluster(); c != nil && s.clusterMode != nil {
+		return c.Links()
+	}
+	return nil
+}

@@ -1,0 +1,246 @@
+// Package rediscluster writes a topology.Map in the formats of Redis Cluster 7.0.15: the replies to CLUSTER SLOTS, SHARDS, NODES, REPLICAS,
+// INFO and LINKS, and the error MOVED.
+//
+// A group is a shard. Its leader is the master, and its other members are replicas. Its term is the configuration epoch, and the index that a
+// node has applied is its replication offset. During an election the last leader stays the master, because clients discard a map in which a
+// slot has no master.
+package rediscluster
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// Moved returns the error that sends a client to the master of a slot. As in Redis, an IPv6 address has no brackets.
+func Moved(slot int, master topology.Node) string {
+	return "MOVED " + strconv.Itoa(slot) + " " + master.Host + ":" + strconv.Itoa(master.Port)
+}
+
+// Find returns the node with a name (topology.Node.Name), and its group.
+func Find(m topology.Map, name string) (g topology.Group, n topology.Node, ok bool) {
+	for _, g := range m.Groups {
+		for _, n := range g.Nodes {
+			if n.Name() == name {
+				return g, n, true
+			}
+		}
+	}
+	return g, n, false
+}
+
+// replicas returns the members of a group without its leader.
+func replicas(g topology.Group) []topology.Node {
+	return slices.DeleteFunc(slices.Clone(g.Nodes), func(n topology.Node) bool { return n.ID == g.Leader })
+}
+
+const online = "online"
+
+// health returns the field of that name in CLUSTER SHARDS. A node is loading if it has answered, and has applied nothing yet.
+func health(n topology.Node) string {
+	switch {
+	case n.Down:
+		return "fail"
+	case n.Age > 0 && n.Applied == 0:
+		return "loading"
+	}
+	return online
+}
+
+// WriteSlots writes the reply to CLUSTER SLOTS: each range of slots with its master, and with the replicas that are online. It leaves out
+// groups whose leader was never known.
+func WriteSlots(out reply.Sink, m topology.Map) {
+	type served struct {
+		topology.Range
+		nodes []topology.Node
+	}
+	var ranges []served
+	for _, g := range m.Groups {
+		master, ok := g.Node(g.Leader)
+		if !ok {
+			continue
+		}
+		nodes := slices.Insert(slices.DeleteFunc(replicas(g), func(n topology.Node) bool { return health(n) != online }), 0, master)
+		for _, r := range g.Slots {
+			ranges = append(ranges, served{r, nodes})
+		}
+	}
+	slices.SortFunc(ranges, func(a, b served) int { return a.First - b.First })
+	out.Array(len(ranges))
+	for _, r := range ranges {
+		out.Array(2 + len(r.nodes))
+		out.Int(int64(r.First))
+		out.Int(int64(r.Last))
+		for _, n := range r.nodes {
+			out.Array(4)
+			out.Text(n.Host)
+			out.Int(int64(n.Port))
+			out.Text(n.Name())
+			out.Map(0) // further addresses
+		}
+	}
+}
+
+// WriteShards writes the reply to CLUSTER SHARDS: each group with its slots and all its nodes, the master first. It leaves out groups whose
+// leader was never known.
+func WriteShards(out reply.Sink, m topology.Map) {
+	groups := slices.DeleteFunc(slices.Clone(m.Groups), func(g topology.Group) bool { _, ok := g.Node(g.Leader); return !ok })
+	out.Array(len(groups))
+	for _, g := range groups {
+		out.Map(2)
+		out.Text("slots")
+		out.Array(2 * len(g.Slots))
+		for _, r := range g.Slots {
+			out.Int(int64(r.First))
+			out.Int(int64(r.Last))
+		}
+		out.Text("nodes")
+		out.Array(len(g.Nodes))
+		master, _ := g.Node(g.Leader)
+		writeShardNode(out, master, "master")
+		for _, n := range replicas(g) {
+			writeShardNode(out, n, "replica")
+		}
+	}
+}
+
+func writeShardNode(out reply.Sink, n topology.Node, role string) {
+	out.Map(7)
+	textField(out, "id", n.Name())
+	intField(out, "port", int64(n.Port))
+	textField(out, "ip", n.Host)
+	textField(out, "endpoint", n.Host)
+	textField(out, "role", role)
+	intField(out, "replication-offset", int64(n.Applied))
+	textField(out, "health", health(n))
+}
+
+// WriteLinks writes the reply to CLUSTER LINKS. Messages wait in a list and not in a buffer, so as much is allocated as is used.
+func WriteLinks(out reply.Sink, links []topology.Link) {
+	out.Array(len(links))
+	for _, l := range links {
+		direction, events := "from", "r"
+		if l.Outgoing {
+			direction = "to"
+		}
+		if l.Queued > 0 {
+			events = "rw"
+		}
+		out.Map(6)
+		textField(out, "direction", direction)
+		textField(out, "node", topology.Node{ID: l.Node}.Name())
+		intField(out, "create-time", l.Created.UnixMilli())
+		textField(out, "events", events)
+		intField(out, "send-buffer-allocated", int64(l.Queued))
+		intField(out, "send-buffer-used", int64(l.Queued))
+	}
+}
+
+func textField(out reply.Sink, name, value string) {
+	out.Text(name)
+	out.Text(value)
+}
+
+func intField(out reply.Sink, name string, value int64) {
+	out.Text(name)
+	out.Int(value)
+}
+
+// Nodes returns the text of CLUSTER NODES, a line for each node.
+func Nodes(m topology.Map, now time.Time) string {
+	var b strings.Builder
+	for _, g := range m.Groups {
+		for _, n := range g.Nodes {
+			b.WriteString(nodeLine(m, g, n, now) + "\n")
+		}
+	}
+	return b.String()
+}
+
+// WriteReplicas writes the reply to CLUSTER REPLICAS for the master of a group.
+func WriteReplicas(out reply.Sink, m topology.Map, g topology.Group, now time.Time) {
+	nodes := replicas(g)
+	out.Array(len(nodes))
+	for _, n := range nodes {
+		out.Text(nodeLine(m, g, n, now))
+	}
+}
+
+// nodeLine returns: name, address, flags, master, ms of the unanswered ping, ms of the last answer, epoch, state of the link, slots.
+func nodeLine(m topology.Map, g topology.Group, n topology.Node, now time.Time) string {
+	master, slots := "-", ""
+	if n.ID == g.Leader {
+		for _, r := range g.Slots {
+			if slots += " " + strconv.Itoa(r.First); r.Last > r.First {
+				slots += "-" + strconv.Itoa(r.Last)
+			}
+		}
+	} else if leader, ok := g.Node(g.Leader); ok {
+		master = leader.Name()
+	}
+	answered, link := int64(0), "connected"
+	if n.Age > 0 {
+		answered = now.Add(-n.Age).UnixMilli()
+	}
+	if n.Down {
+		link = "disconnected"
+	}
+	return fmt.Sprintf("%s %s:%d@%d %s %s 0 %d %d %s%s", n.Name(), n.Host, n.Port, n.PeerPort, flags(m, g, n), master, answered, g.Term, link, slots)
+}
+
+// flags returns the flags of a node in CLUSTER NODES. A master that is down is only suspected, "fail?": with "fail", Redis Cluster would be down.
+func flags(m topology.Map, g topology.Group, n topology.Node) string {
+	role, down := "slave", "fail"
+	if n.ID == g.Leader {
+		role, down = "master", "fail?"
+	}
+	list := []string{role}
+	if n.ID == m.Self {
+		list = []string{"myself", role}
+	}
+	if n.Down {
+		list = append(list, down)
+	}
+	if !n.Voter {
+		list = append(list, "nofailover")
+	}
+	return strings.Join(list, ",")
+}
+
+// Info returns the text of CLUSTER INFO. ok is cluster_state. The nodes send no messages of Redis' cluster bus, so those counters are 0.
+func Info(m topology.Map, ok bool) string {
+	var assigned, suspected, failed int
+	var epoch, ownEpoch uint64
+	known := map[string]bool{}
+	for _, g := range m.Groups {
+		slots := 0
+		for _, r := range g.Slots {
+			slots += r.Last - r.First + 1
+		}
+		assigned += slots
+		if master, _ := g.Node(g.Leader); !ok {
+			failed += slots
+		} else if master.Down {
+			suspected += slots
+		}
+		epoch = max(epoch, g.Term)
+		for _, n := range g.Nodes {
+			if known[n.ID] = true; n.ID == m.Self {
+				ownEpoch = g.Term
+			}
+		}
+	}
+	state := "fail"
+	if ok {
+		state = "ok"
+	}
+	return fmt.Sprintf("cluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\ncluster_slots_pfail:%d\r\n"+
+		"cluster_slots_fail:%d\r\ncluster_known_nodes:%d\r\ncluster_size:%d\r\ncluster_current_epoch:%d\r\ncluster_my_epoch:%d\r\n"+
+		"cluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\ntotal_cluster_links_buffer_limit_exceeded:0\r\n",
+		state, assigned, assigned-suspected-failed, suspected, failed, len(known), len(m.Groups), epoch, ownEpoch)
+}
