@@ -64,7 +64,7 @@ func (s *Server) registerParameters(c *config.Config) {
 func (s *Server) applyLogLevel(value string) error {
 	if s.options.LogLevel != nil {
 		s.options.LogLevel.Set(map[string]slog.Level{"debug": slog.LevelDebug, "verbose": slog.LevelInfo - 1,
-			"notice": slog.LevelInfo, "warning": slog.LevelWarn}[value])
+			"notice": slog.LevelInfo, "warning": slog.LevelWarn, "nothing": slog.LevelError + 1}[value])
 	}
 	return nil
 }

@@ -7,10 +7,12 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"github.com/redraftdb/redraft/server/config"
 )
 
 // clusterPortOffset is how far the port for nodes is from the port for clients, as in Redis Cluster.
-const clusterPortOffset = 10000
+const clusterPortOffset = config.ClusterPortOffset
 
 // addresses are the addresses of a node, host:port.
 type addresses struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/datafile"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
 )
 
 // firstDataLoader decides whether a node creates its cluster from files, and loads them. The files are those that --restore names, or
@@ -60,10 +61,15 @@ func (f *firstDataLoader) checkRestored(origin *cluster.Origin) error {
 // chooseDump returns dbfilename in the data directory, if the file is there and this node creates a cluster.
 func (f *firstDataLoader) chooseDump(s cluster.Start) (*cluster.FirstData, error) {
 	dir, name := f.options.config.Get("dir"), f.options.config.Get("dbfilename")
-	path, aof := filepath.Join(dir, name), findAOF(dir)
+	path, aof := filepath.Join(dir, name), findAOF(f.options.config)
 	_, err := os.Lstat(path)
 	switch missing := name == "" || errors.Is(err, fs.ErrNotExist); {
-	case missing && aof != "" && !s.Member && !s.Joins:
+	case missing && aof != "" && !s.Member && s.Joins:
+		f.log.Warn("the AOF of Redis in the directory is not loaded, because this node joins a cluster and gets its data", "aof", aof)
+	case missing && aof != "" && !s.Member && f.options.config.Given("appendonly"):
+		return nil, fmt.Errorf("the configuration has `appendonly yes`, so Redis would load %s, and a new cluster would not have these data: "+
+			"stop Redis, and start once with --restore %s. For an empty cluster, move it out of the directory", aof, aof)
+	case missing && aof != "" && !s.Member:
 		f.log.Warn("the directory has an AOF of Redis, which is not loaded: to load it, start with --restore and an empty --dir", "aof", aof)
 	case missing:
 	case s.Member && f.isOwnDump(path):
@@ -92,10 +98,11 @@ func (f *firstDataLoader) isOwnDump(path string) bool {
 	return path == filepath.Join(dir, name) && backup.NewDump(dir, name, f.log).IsOwn()
 }
 
-// findAOF returns the path of an AOF in dir that has one of Redis' default names, or "".
-func findAOF(dir string) string {
-	for _, name := range []string{"appendonlydir", "appendonly.aof"} {
-		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
+// findAOF returns the path of an AOF of Redis in the data directory, or "".
+func findAOF(c *config.Config) string {
+	dir := c.Get("dir")
+	for _, name := range []string{c.Get("appenddirname"), c.Get("appendfilename")} {
+		if _, err := os.Stat(filepath.Join(dir, name)); err == nil && name != "" {
 			return filepath.Join(dir, name)
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,17 +29,21 @@ type options struct {
 	skip      []string // names of log entries to skip
 	addresses addresses
 
+	flags      []config.Flag // those that are parameters, or unknown
+	directives config.Report // the lines of the file and those flags, classified
+
 	restore         string // absolute path of the files from which a new cluster is created; empty for none
 	skipUnsupported bool   // in those files, or in dbfilename
 
 	help, version, check bool
 }
 
-// parameterFlag is the flag of a parameter. It implements pflag.Value. It keeps the values until the file has been read, because
-// flags override the file.
+// parameterFlag is the flag of a parameter, under one of its names. It implements pflag.Value. It keeps the values until the file
+// has been read, because flags override the file.
 type parameterFlag struct {
 	*parameter.Spec
-	given []string
+	name  string
+	given *[]config.Flag
 }
 
 // String returns the default, for help.
@@ -47,60 +52,40 @@ func (f *parameterFlag) String() string { return f.Default }
 // Type returns the word for the value in help.
 func (f *parameterFlag) Type() string { return f.Usage }
 
-// Set checks and keeps a value. Errors have the words of CONFIG SET.
+// Set keeps a value. It is checked later, together with all others.
 func (f *parameterFlag) Set(value string) error {
-	if _, err := f.Normalize(value); err != nil {
-		return err
-	}
-	if f.Line != nil {
-		value = f.Line(strings.Fields(value))
-	}
-	f.given = append(f.given, value)
+	*f.given = append(*f.given, config.Flag{Name: f.name, Value: value})
 	return nil
 }
 
-// value returns the last value that was given, or all of them for a list.
-func (f *parameterFlag) value() string {
-	if f.Line != nil {
-		return strings.Join(f.given, "\n")
-	}
-	if f.Is(parameter.MultiArg) {
-		return strings.TrimSpace(strings.Join(f.given, " "))
-	}
-	return f.given[len(f.given)-1]
-}
-
 // newFlags returns the flags of a node: one for each name and alias of each parameter, and a few others.
-func newFlags(o *options) (flags *pflag.FlagSet, parameters []*parameterFlag, secretFile *string) {
-	flags = pflag.NewFlagSet("redraft", pflag.ContinueOnError)
+func newFlags(o *options) *pflag.FlagSet {
+	flags := pflag.NewFlagSet("redraft", pflag.ContinueOnError)
 	flags.Usage = func() {}
 	flags.SetOutput(io.Discard)
 	flags.BoolVarP(&o.help, "help", "h", false, "print help and exit")
 	flags.BoolVarP(&o.version, "version", "v", false, "print the version and exit")
-	flags.BoolVar(&o.check, "check-config", false, "check the file and the flags and exit")
+	flags.BoolVar(&o.check, "check-config", false, "say of each line of the file and each flag whether it is in force, has no effect or is refused, and exit")
 	flags.StringSliceVar(&o.skip, "skip-entry", nil,
 		"skip an `entry` of the log that stops every node, if a majority of the nodes has this flag; the log message names the entry")
 	flags.StringVar(&o.restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file, the AOF directory of "+
 		"Redis 7 or later, or a single AOF; only for the first node, and never beside existing data")
 	flags.BoolVar(&o.skipUnsupported, "restore-skip-unsupported", false,
 		"when a cluster is created from a file, leave out and count what cannot be loaded: keys of modules, and commands of an AOF that fail")
-	secretFile = flags.String("cluster-secret-file", "",
-		"`file` with the cluster secret; without it and --cluster-secret, "+secretVariable+" is read")
 	for _, p := range o.config.Parameters() {
-		f := &parameterFlag{Spec: p}
-		parameters = append(parameters, f)
-		for _, name := range slices.Concat([]string{p.Name}, p.Aliases) {
-			flags.Var(f, name, p.Help)
+		for _, name := range p.Names() {
+			flags.Var(&parameterFlag{p, name, &o.flags}, name, p.Help)
 		}
 	}
-	return flags, parameters, secretFile
+	return flags
 }
 
-// parseArgs reads the command line of a node, and the configuration file and the secret file that it names.
+// parseArgs reads the command line of a node, and the configuration file and the secret file that it names. If lines or flags
+// are refused, it returns the options too, for their field directives.
 func parseArgs(args []string, getenv func(string) string) (*options, error) {
 	o := &options{config: config.New()}
-	flags, parameters, secretFile := newFlags(o)
-	if err := flags.Parse(joinWords(args, o.config)); err != nil {
+	flags := newFlags(o)
+	if err := flags.Parse(o.withoutUnknown(joinWords(args, o.config), flags)); err != nil {
 		return nil, fmt.Errorf("%w; `redraft --help` lists the flags", err)
 	}
 	if o.help || o.version {
@@ -109,26 +94,22 @@ func parseArgs(args []string, getenv func(string) string) (*options, error) {
 	if flags.NArg() > 1 {
 		return nil, fmt.Errorf("unexpected argument %q: there can be one configuration file, before the flags", flags.Arg(1))
 	}
+	reader := o.config.NewReader()
 	if flags.NArg() == 1 {
-		if err := o.load(flags.Arg(0)); err != nil {
+		if err := o.load(reader, flags.Arg(0)); err != nil {
 			return nil, err
 		}
 	}
-	for _, f := range parameters {
-		if len(f.given) == 0 {
-			continue
-		}
-		if err := o.config.Set(f.Name, f.value()); err != nil {
-			return nil, err
-		}
-	}
-	if err := o.config.AdjustTimeouts(); err != nil {
-		return nil, err
+	reader.Flags(o.flags)
+	contradiction := o.config.AdjustTimeouts()
+	o.directives = reader.Classify()
+	if err := cmp.Or(o.directives.Err(), contradiction); err != nil {
+		return o, err
 	}
 	if err := o.makePathsAbsolute(); err != nil {
 		return nil, err
 	}
-	return o, o.readSecret(*secretFile, getenv)
+	return o, o.readSecret(o.config.Get("cluster-secret-file"), getenv)
 }
 
 // makePathsAbsolute makes the paths of the data directory and of --restore absolute.
@@ -143,16 +124,36 @@ func (o *options) makePathsAbsolute() error {
 	return o.config.Set("dir", dir)
 }
 
+// withoutUnknown moves the long flags that do not exist, and the words after them, from args to o.flags. So they are reported
+// together with all other mistakes.
+func (o *options) withoutUnknown(args []string, flags *pflag.FlagSet) []string {
+	var known []string
+	dropping := false
+	for i, arg := range args {
+		if arg == "--" {
+			return append(known, args[i:]...)
+		}
+		if long, dashed := strings.CutPrefix(arg, "--"); dashed {
+			name, _, _ := strings.Cut(long, "=")
+			if dropping = flags.Lookup(name) == nil; dropping {
+				o.flags = append(o.flags, config.Flag{Name: name})
+			}
+		}
+		if !dropping {
+			known = append(known, arg)
+		}
+	}
+	return known
+}
+
 // load reads the configuration file.
-func (o *options) load(path string) error {
-	err := o.config.Load(path)
+func (o *options) load(reader *config.Reader, path string) error {
+	err := reader.File(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s is neither a file nor a subcommand; `redraft help` lists the subcommands", path)
-	case err != nil && (filepath.Ext(path) == ".rdb" || filepath.Ext(path) == ".aof"):
+	case errors.Is(err, config.ErrNotText) || (filepath.Ext(path) == ".rdb" || filepath.Ext(path) == ".aof") && reader.Classify().Err() != nil:
 		return fmt.Errorf("%s is not a configuration file; to create a cluster from its data, use --restore %s", path, path)
-	case errors.Is(err, config.ErrUnknownParameter):
-		return fmt.Errorf("%w; `redraft --help` lists the directives under \"Parameters\"; what is under \"Flags\" is for the command line only", err)
 	case err != nil:
 		return err
 	}

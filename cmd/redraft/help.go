@@ -80,8 +80,8 @@ func helpText() string {
 	}
 	fmt.Fprintln(w, "\nFlags:")
 	o := &options{config: config.New()}
-	flags, _, _ := newFlags(o)
-	for _, name := range []string{"help", "version", "check-config", "cluster-secret-file", "restore", "restore-skip-unsupported"} {
+	flags := newFlags(o)
+	for _, name := range []string{"help", "version", "check-config", "restore", "restore-skip-unsupported"} {
 		value, usage := pflag.UnquoteUsage(flags.Lookup(name))
 		fmt.Fprintln(w, strings.TrimRight("  --"+name+" "+value, " "))
 		wrap(w, 8, usage)
@@ -100,7 +100,7 @@ func helpText() string {
 
 // printParameter writes the name, the value, the meaning and the default of a parameter.
 func printParameter(w *strings.Builder, p *parameter.Spec) {
-	if p.Accepted != nil {
+	if p.Accepted != nil && p.Derive == nil {
 		fmt.Fprintf(w, "  --%s %s\n", p.Name, strings.Join(p.Accepted, "|"))
 		wrap(w, 8, p.Help)
 		return

@@ -51,7 +51,7 @@ const (
 func main() { os.Exit(dispatch(os.Args[1:])) }
 
 // dispatch runs a subcommand, or a node if args do not start with one, and returns the exit status. It prints an error as one
-// line to the standard error.
+// line to the standard error, and each mistake in the configuration as a line of its own.
 func dispatch(args []string) int {
 	err := func() error {
 		if len(args) > 0 {
@@ -66,7 +66,9 @@ func dispatch(args []string) int {
 	if err == nil {
 		return 0
 	}
-	fmt.Fprintln(os.Stderr, "redraft: "+oneLine(err.Error()))
+	for _, line := range errorLines(err) {
+		fmt.Fprintln(os.Stderr, "redraft: "+line)
+	}
 	return 1
 }
 
@@ -76,6 +78,9 @@ func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
 // serve executes a command line without a subcommand.
 func serve(args []string) error {
 	o, err := parseArgs(args, os.Getenv)
+	if o != nil && o.check {
+		fmt.Print(o.directives)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -112,6 +117,7 @@ func run(o *options) (err error) {
 		return err
 	}
 	defer func() { logEnd(log, o.config, err) }()
+	warnOfIgnored(o.directives, log)
 	ctx, end := context.WithCancelCause(context.Background())
 	defer end(nil)
 	go watchSignals(end)
@@ -135,11 +141,11 @@ func run(o *options) (err error) {
 	if err := web.listen(); err != nil {
 		return err
 	}
-	remove, err := writePidfile(o.config.Get("pidfile"))
-	if err != nil {
-		return fmt.Errorf("%w%s", err, advice(err, "--pidfile"))
+	if remove, err := writePidfile(o.config.Get("pidfile")); err != nil { // as in Redis, whose stock file names a path for root
+		log.Warn("the node runs without a pidfile; set pidfile to a path that it can write", "error", err)
+	} else {
+		defer remove()
 	}
-	defer remove()
 
 	log.Info("redraft is starting", "version", version, "pid", os.Getpid(), "clients", o.addresses.client,
 		"nodes", o.addresses.listen, "dir", o.config.Get("dir"))

@@ -3,7 +3,6 @@ package main
 import (
 	"go/ast"
 	"go/token"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,8 +12,8 @@ import (
 )
 
 // TestParametersHaveEffect finds parameters that are accepted and then ignored. A parameter has an effect if it is replicated, or
-// if its name is an argument of a call, because code then reads it or registers a function for it. Parameters with only one
-// possible value need no effect.
+// if its name is an argument of a call, because code then reads it or registers a function for it. Parameters with a Reason
+// need no effect: the node says that they have none.
 func TestParametersHaveEffect(t *testing.T) {
 	used := map[string]bool{}
 	for _, p := range listPackages(t) {
@@ -35,9 +34,8 @@ func TestParametersHaveEffect(t *testing.T) {
 			})
 		}
 	}
-	without := []string{"aof-use-rdb-preamble"} // its help text says that it has no effect
 	for _, p := range config.Parameters() {
-		if !p.Is(parameter.Replicated) && p.Accepted == nil && !used[p.Name] && !slices.Contains(without, p.Name) {
+		if !p.Is(parameter.Replicated) && p.Reason == "" && !used[p.Name] && p.Name != "include" {
 			t.Errorf("parameter %s has no effect", p.Name)
 		}
 	}

@@ -35,7 +35,7 @@ func TestReadme(t *testing.T) {
 			t.Errorf("README.md has a broken link: %v", err)
 		}
 	}
-	flags, _, _ := newFlags(&options{config: config.New()})
+	flags := newFlags(&options{config: config.New()})
 	for _, name := range []string{"README.md", "Dockerfile", "docker-compose.yml", "Makefile"} {
 		for _, line := range strings.Split(readRepository(t, name), "\n") {
 			if !strings.Contains(line, "redraft") && !strings.Contains(line, "$(BIN)") && !strings.Contains(line, "command:") {

@@ -58,7 +58,22 @@ const (
 	OwnFirst
 	// Partial values change the parts of the parameter that they name, and keep the others.
 	Partial
+	// Replaced lists are MultiArg values that do not add up: the last line or flag counts.
+	Replaced
 )
+
+// Settings gives the values of a node's parameters, by name.
+type Settings interface {
+	Get(name string) string
+	Given(name string) bool // whether a file, a flag or CONFIG SET has set the parameter
+}
+
+// Refusal names the values of a parameter that a node must not ignore, because that would lose data or lift a restriction.
+type Refusal struct {
+	When    string                              // the values, in words for the documentation
+	Applies func(value string, s Settings) bool // nil for every value that is not true
+	Advice  string                              // why, and what to write instead
+}
 
 // Spec declares a parameter. Nothing changes it afterwards, so goroutines may share it.
 type Spec struct {
@@ -72,10 +87,16 @@ type Spec struct {
 	Max     int64  // of Int and Memory, inclusive
 	Values  []string
 
-	// Accepted, if set, lists the only values that redraft supports; any other is refused with Reason. Such a
-	// parameter exists so that files written for Redis work, and CONFIG GET reports what is true.
+	// Accepted, if set, lists the only values that redraft supports; CONFIG SET refuses any other with Reason. Such a
+	// parameter exists so that files written for Redis work, and CONFIG GET reports what is true. In a file or a flag, another
+	// value has no effect, unless Refusal applies to it. With a Reason and without Accepted, no value has an effect.
 	Accepted []string
 	Reason   string
+	Refusal  *Refusal
+
+	// Derive, if set, returns the one true value, which follows from other parameters or from the system. It replaces Accepted,
+	// which then holds the default.
+	Derive func(s Settings) string
 
 	// Level is the feature level that introduced a replicated parameter. Versions below it do not know the parameter.
 	Level uint64
@@ -112,17 +133,30 @@ func (s *Spec) Named(name string) bool {
 // Normalize returns the canonical form of a value, or an error in the words of CONFIG SET.
 func (s *Spec) Normalize(value string) (string, error) { return s.Update(s.Default, value) }
 
-// Update is Normalize for a parameter whose value is old. The two differ for Partial parameters only.
+// Update is Normalize for a parameter whose value is old. The two differ only for Partial parameters and those with Derive.
 func (s *Spec) Update(old, value string) (string, error) {
+	value, err := s.Parse(old, value)
+	if err != nil || s.Accepted == nil {
+		return value, err
+	}
+	accepted := s.Accepted
+	if s.Derive != nil {
+		accepted = []string{old}
+	}
+	if !slices.Contains(accepted, value) {
+		err = fmt.Errorf("only '%s' is true of this server: %s", strings.Join(accepted, "' or '"), s.Reason)
+	}
+	return value, err
+}
+
+// Parse is Update without the check against Accepted.
+func (s *Spec) Parse(old, value string) (string, error) {
 	if s.Is(Partial) {
 		value = old + " " + value
 	}
 	value, err := s.canonical(value)
 	if err == nil && s.Check != nil {
 		value, err = s.Check(value)
-	}
-	if err == nil && s.Accepted != nil && !slices.Contains(s.Accepted, value) {
-		err = fmt.Errorf("only '%s' is true of this server: %s", strings.Join(s.Accepted, "' or '"), s.Reason)
 	}
 	return value, err
 }

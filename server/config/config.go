@@ -3,9 +3,12 @@
 // [Parameters] is the table of all parameters, each described by a parameter.Spec. A [Config] has their values. It starts
 // with the defaults and is changed in three ways, each of which overrides the one before:
 //
-//  1. Load reads a file in the syntax of redis.conf.
-//  2. Set takes a flag of the command line.
+//  1. [Reader.File] reads a file in the syntax of redis.conf.
+//  2. [Reader.Flags] takes the flags of the command line.
 //  3. Changes and Apply execute CONFIG SET while the server runs.
+//
+// The table has every directive of Redis 5 to 7.2. [Reader.Classify] puts each line and flag into a [Class]: in force, without
+// effect, or refused.
 //
 // Most parameters belong to one node. A replicated parameter belongs to the cluster: its value in a Config only counts for a
 // new cluster (InitialSettings), and Current returns the value in force.
@@ -65,19 +68,27 @@ func (c *Config) Lookup(name string) (*parameter.Spec, bool) {
 	return p, ok
 }
 
-// Set sets a parameter as a flag or a line of a file does, immutable ones included. It calls no registered function. The error
+// Set sets a parameter, immutable ones included. It refuses a value that would have no effect. It calls no registered function. The error
 // names the parameter.
 func (c *Config) Set(name, value string) error {
 	p, ok := c.Lookup(name)
 	if !ok {
 		return fmt.Errorf("%q: %w", name, ErrUnknownParameter)
 	}
-	v, err := p.Update(c.Get(p.Name), value)
+	v, err := p.Update(c.own(p), value)
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.Name, err)
 	}
 	c.store(p, v)
 	return nil
+}
+
+// own returns this node's value of a parameter, whatever the cluster has.
+func (c *Config) own(p *parameter.Spec) string {
+	if p.Derive != nil {
+		return p.Derive(c)
+	}
+	return c.Get(p.Name)
 }
 
 func (c *Config) store(p *parameter.Spec, value string) {
@@ -158,7 +169,7 @@ func (c *Config) Current(p *parameter.Spec) string {
 			return value
 		}
 	}
-	return c.Get(p.Name)
+	return c.own(p)
 }
 
 // setByCluster reports whether CONFIG SET changes a parameter for the whole cluster.

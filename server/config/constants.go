@@ -1,13 +1,14 @@
 package config
 
-import "github.com/redraftdb/redraft/fsm/parameter"
+import (
+	"slices"
 
-// constants lists parameters of Redis whose value follows from how redraft works. Setting one to that value is accepted,
-// which is Redis' default wherever possible, so that files written for Redis work. Any other value is refused with the
-// reason.
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// constants lists parameters of Redis whose value follows from how redraft works. CONFIG GET shows that value, and CONFIG SET
+// refuses any other with the reason. In a file or a flag another value has no effect, or is refused; see Class.
 func constants() []*parameter.Spec {
-	loading := constant("key-load-delay", parameter.Int, "0", "loading is never slowed down")
-	loading.Flags |= parameter.Hidden
 	list := []*parameter.Spec{
 		constant("replica-ignore-maxmemory", parameter.Bool, "yes", "the leader evicts for all nodes, by its own memory", "slave-ignore-maxmemory"),
 		constant("lazyfree-lazy-eviction", parameter.Bool, "yes", lazyFree),
@@ -21,15 +22,15 @@ func constants() []*parameter.Spec {
 		constant("io-threads-do-reads", parameter.Bool, "no", goroutines),
 		constant("bind-source-addr", parameter.String, "", "the system chooses the source address of connections to other nodes"),
 		constant("supervised", parameter.String, "no", "the node does not report its state to a supervisor"),
-		constant("syslog-enabled", parameter.Bool, "no", "log messages go to logfile, or to standard output"),
+		constant("syslog-enabled", parameter.Bool, "no", noSyslog),
 		constant("enable-protected-configs", parameter.String, "no", "protected parameters cannot be set while the server runs"),
 		constant("enable-module-command", parameter.String, "no", "there are no modules"),
 		constant("always-show-logo", parameter.Bool, "no", "there is no logo"),
 		constant("oom-score-adj", parameter.String, "no", "the system sets the score"),
 		constant("crash-memcheck-enabled", parameter.Bool, "no", "a crash does not test the machine's memory"),
-		loading,
 	}
-	return append(append(append(list, persistenceConstants()...), replicationConstants()...), tlsConstants()...)
+	return slices.Concat(list, processConstants(), memoryConstants(), persistenceConstants(), replicationConstants(), clusterConstants(),
+		tlsConstants(), hiddenConstants())
 }
 
 // Reasons that several constants share.
@@ -38,6 +39,11 @@ const (
 	goroutines  = "each client has a goroutine of its own"
 	logTruncate = "snapshot-entries and snapshot-bytes say when the log is truncated"
 	logEntries  = "followers receive entries of the log"
+	noAOF       = "there is no append-only file: the log begins where a snapshot ends"
+	noSyslog    = "log messages go to logfile, or to standard output"
+	noDefrag    = "there is no defragmentation"
+	anyCPU      = "the system chooses the CPUs; use taskset, or CPUAffinity of systemd"
+	oneGroup    = "one group of nodes holds all slots"
 )
 
 // constant declares a parameter that has one value.
@@ -50,17 +56,39 @@ func constant(name string, kind parameter.Kind, value, reason string, aliases ..
 		Accepted: []string{value}, Reason: reason, Help: "always " + shown + ": " + reason}
 }
 
+// choice declares a constant for which Redis has a list of words. The first of values is the true one.
+func choice(name, reason string, values ...string) *parameter.Spec {
+	p := constant(name, parameter.Enum, values[0], reason)
+	p.Values = values
+	return p
+}
+
+// with adds flags to a parameter.
+func with(flags parameter.Flags, p *parameter.Spec) *parameter.Spec {
+	p.Flags |= flags
+	return p
+}
+
+// derived turns a constant into a parameter whose true value is the result of derive. help says what that is.
+func derived(p *parameter.Spec, help string, derive func(parameter.Settings) string) *parameter.Spec {
+	p.Help, p.Derive = help, derive
+	return p
+}
+
 func persistenceConstants() []*parameter.Spec {
 	return []*parameter.Spec{
 		constant("stop-writes-on-bgsave-error", parameter.Bool, "no", "the log has every write, even if a snapshot fails"),
 		constant("rdbcompression", parameter.Bool, "no", "snapshots are not compressed"),
 		constant("rdbchecksum", parameter.Bool, "yes", "snapshots have a checksum"),
 		constant("rdb-del-sync-files", parameter.Bool, "no", "a snapshot is kept until there is a newer one"),
-		constant("sanitize-dump-payload", parameter.Bool, "yes", "payloads are always checked"),
+		choice("sanitize-dump-payload", "payloads are always checked", "yes", "no", "clients"),
 		constant("no-appendfsync-on-rewrite", parameter.Bool, "no", "every write is synced, also while a snapshot is taken"),
 		constant("auto-aof-rewrite-percentage", parameter.Int, "100", logTruncate),
 		constant("auto-aof-rewrite-min-size", parameter.Memory, "67108864", logTruncate),
 		constant("aof-load-truncated", parameter.Bool, "yes", "an entry that was not completely written was never acknowledged"),
+		constant("aof-rewrite-incremental-fsync", parameter.Bool, "no", noAOF),
+		constant("aof-disable-auto-gc", parameter.Bool, "no", noAOF),
+		constant("rdb-save-incremental-fsync", parameter.Bool, "no", "the node decides when it syncs a snapshot"),
 		constant("aof-timestamp-enabled", parameter.Bool, "no", "each entry has a timestamp, in a format of its own"),
 	}
 }
@@ -68,9 +96,14 @@ func persistenceConstants() []*parameter.Spec {
 func replicationConstants() []*parameter.Spec {
 	return []*parameter.Spec{
 		constant("replica-serve-stale-data", parameter.Bool, "yes", "read-consistency says what reads on a follower return", "slave-serve-stale-data"),
-		constant("replica-priority", parameter.Int, "100", "all voters are equal; a node that joins with replica yes never leads", "slave-priority"),
+		replicaReadOnly(),
+		replicaPriority(),
+		announcedPort("replica-announce-port", "slave-announce-port"),
+		constant("replica-lazy-flush", parameter.Bool, "yes", "the garbage collector frees the data that a snapshot replaces", "slave-lazy-flush"),
+		constant("replica-ignore-disk-write-errors", parameter.Bool, "no", "a follower acknowledges only what it has on disk"),
+		choice("propagation-error-behavior", "a command that fails on one node fails on all", "ignore", "panic", "panic-on-replicas"),
 		constant("replica-announced", parameter.Bool, "yes", "all members of the cluster are known"),
-		constant("repl-diskless-load", parameter.String, "disabled", "a follower writes a snapshot to its disk before it loads it"),
+		choice("repl-diskless-load", "a follower writes a snapshot to its disk before it loads it", "disabled", "on-empty-db", "swapdb"),
 		constant("repl-disable-tcp-nodelay", parameter.Bool, "no", logEntries+" at once"),
 	}
 }
@@ -79,7 +112,7 @@ func replicationConstants() []*parameter.Spec {
 func tlsConstants() []*parameter.Spec {
 	return []*parameter.Spec{
 		constant("tls-session-cache-size", parameter.Int, "0", "clients keep the sessions, in tickets"),
-		constant("tls-ciphersuites", parameter.String, "", "TLS 1.3 always offers its three common suites"),
+		cipherSuites(),
 		constant("tls-prefer-server-ciphers", parameter.Bool, "yes", "the server chooses among the suites that both sides support"),
 		constant("tls-dh-params-file", parameter.String, "", "key exchanges use elliptic curves"),
 	}

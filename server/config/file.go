@@ -1,63 +1,174 @@
 package config
 
 import (
-	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-var errQuotes = errors.New("Unbalanced quotes in configuration line")
+// ErrNotText says that a file has a zero byte, or is too large for a configuration file.
+var ErrNotText = errors.New("it is not a configuration file")
 
-// Load reads a configuration file in the syntax of redis.conf. Each line is a parameter and its value, whose words are
-// separated by spaces and quoted if necessary; lines that start with "#" are comments. An error names the file and the line.
+var (
+	errQuotes  = errors.New("Unbalanced quotes in configuration line")
+	errUnknown = fmt.Errorf("%w; `redraft --help` lists the directives under \"Parameters\"; what is under \"Flags\" is for the command line only",
+		ErrUnknownParameter)
+	errUnknownFlag = errors.New("there is no such flag; `redraft --help` lists the flags")
+)
+
+// maxFileBytes limits the size of one configuration file.
+const maxFileBytes = 64 << 20
+
+// Reader sets the parameters of a Config from a file and from flags, and remembers each directive. It goes on after a mistake, so
+// that Classify can name all of them. One goroutine uses it, before the server runs.
+type Reader struct {
+	config     *Config
+	directives []*Directive
+	seen       map[string]bool // the parameters that the file, or else the flags, have set so far
+	open       []os.FileInfo   // the files that are being read; each includes the next
+}
+
+// NewReader returns a Reader that changes c.
+func (c *Config) NewReader() *Reader { return &Reader{config: c, seen: map[string]bool{}} }
+
+// Load reads a configuration file without flags. Its error is that of Reader.File, or else of Report.Err.
 func (c *Config) Load(path string) error {
+	r := c.NewReader()
+	if err := r.File(path); err != nil {
+		return err
+	}
+	return r.Classify().Err()
+}
+
+// File reads a configuration file in the syntax of redis.conf. Each line is a parameter and its value, whose words are
+// separated by spaces and quoted if necessary; lines that start with "#" are comments. It returns an error only if it cannot read
+// the file.
+func (r *Reader) File(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }() // only read
-	seen := map[string]bool{}
-	in := bufio.NewScanner(f)
-	in.Buffer(nil, 1<<20)
-	for n := 1; in.Scan(); n++ {
-		if err := c.loadLine(in.Text(), seen); err != nil {
-			return fmt.Errorf("%s:%d: %w", path, n, err)
-		}
+	info, err := f.Stat()
+	if err != nil {
+		return err
 	}
-	return in.Err()
+	if slices.ContainsFunc(r.open, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
+		return fmt.Errorf("%s includes itself", path)
+	}
+	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if err != nil {
+		return err
+	}
+	if len(text) > maxFileBytes || bytes.IndexByte(text, 0) >= 0 {
+		return fmt.Errorf("%s: %w", path, ErrNotText)
+	}
+	r.open = append(r.open, info)
+	r.text(path+":", string(text))
+	r.open = r.open[:len(r.open)-1]
+	return nil
 }
 
-// loadLine reads one line. seen has the names of the parameters that earlier lines of the file have set.
-func (c *Config) loadLine(line string, seen map[string]bool) error {
+// text reads the lines of a file. The source of each is prefix and its number.
+func (r *Reader) text(prefix, text string) {
+	for n, line := range strings.Split(text, "\n") {
+		r.line(prefix+strconv.Itoa(n+1), line)
+	}
+}
+
+func (r *Reader) line(source, line string) {
 	line = strings.TrimSpace(line)
 	if line == "" || line[0] == '#' {
-		return nil
+		return
 	}
+	d := &Directive{Source: source, Name: strings.Fields(line)[0]}
+	r.directives = append(r.directives, d)
 	words, ok := splitLine(line)
-	if !ok {
-		return errQuotes
+	if !ok || len(words) == 0 {
+		d.invalid(errQuotes)
+		return
 	}
-	p, ok := c.Lookup(words[0])
-	if !ok || len(words) < 2 {
-		return fmt.Errorf("%q: %w", words[0], ErrUnknownParameter)
+	if d.Parameter, ok = r.config.Lookup(words[0]); !ok || len(words) < 2 {
+		d.invalid(errUnknown)
+		return
 	}
-	value := strings.Join(words[1:], " ")
+	r.set(d, words[1:])
+}
+
+// Flag is a flag of the command line.
+type Flag struct {
+	Name  string // without the dashes
+	Value string // several words are separated by spaces
+}
+
+// Flags sets parameters from flags, which override the file. Repeated flags add up as lines do, but not with the lines of the file.
+func (r *Reader) Flags(flags []Flag) {
+	clear(r.seen)
+	for _, f := range flags {
+		d := &Directive{Source: commandLine, Name: "--" + f.Name, Parameter: r.config.byName[f.Name]}
+		r.directives = append(r.directives, d)
+		switch {
+		case d.Parameter == nil:
+			d.invalid(errUnknownFlag)
+		case d.Parameter.Line != nil:
+			r.set(d, strings.Fields(f.Value))
+		default:
+			r.set(d, []string{f.Value})
+		}
+	}
+}
+
+// set checks the value of a directive, and stores it unless the parameter is a constant. Classify deals with those.
+func (r *Reader) set(d *Directive, words []string) {
+	c, p := r.config, d.Parameter
+	d.written = strings.Join(words, " ")
+	value := d.written
 	switch {
+	case p.Name == includeDirective:
+		d.invalid(r.include(value))
+		return
 	case p.Line != nil:
-		value = p.Line(words[1:])
-		if seen[p.Name] {
+		value = p.Line(words)
+		if r.seen[p.Name] {
 			value = c.Get(p.Name) + "\n" + value
 		}
-	case p.Is(parameter.MultiArg) && seen[p.Name] && value != "":
+	case addsUp(p) && r.seen[p.Name] && value != "":
 		value = strings.TrimSpace(c.Get(p.Name) + " " + value)
+	default:
+		d.replaces = !p.Is(parameter.Partial)
 	}
-	seen[p.Name] = true
-	return c.Set(words[0], value)
+	d.replaces = d.replaces || !r.seen[p.Name] && !p.Is(parameter.Partial) && p.Accepted == nil
+	r.seen[p.Name] = true
+	var err error
+	if d.value, err = p.Parse(c.Get(p.Name), value); err != nil {
+		d.invalid(err)
+	} else if p.Accepted == nil {
+		c.store(p, d.value)
+	}
+}
+
+// addsUp reports whether the words of several lines make one list.
+func addsUp(p *parameter.Spec) bool { return p.Is(parameter.MultiArg) && !p.Is(parameter.Replaced) }
+
+// include reads a file, or all files that match a pattern, in the order of their names. A pattern need not match anything.
+func (r *Reader) include(pattern string) error {
+	if !strings.ContainsAny(pattern, "*?[") {
+		return r.File(pattern)
+	}
+	paths, err := filepath.Glob(pattern)
+	for _, path := range paths {
+		err = errors.Join(err, r.File(path))
+	}
+	return err
 }
 
 // splitLine splits a line of the file into words. Redis has the same rules for the file and for inline commands.

@@ -51,7 +51,7 @@ func TestConfigFile(t *testing.T) {
 	if err := file(`requirepass "abc"d`); !errors.Is(err, errQuotes) {
 		t.Errorf("a quote inside a word: %v", err)
 	}
-	if err := file("appendonly no"); err == nil || !strings.Contains(err.Error(), "every write is an entry") {
-		t.Errorf("appendonly no: %v", err)
+	if err := file("appendonly no", `save ""`); err == nil || !strings.Contains(err.Error(), "appendonly yes") {
+		t.Errorf("the file of a cache: %v", err)
 	}
 }

@@ -27,7 +27,8 @@ func Parameters() []*parameter.Spec {
 		{"Redis servers as replicas", replicaParameters()},
 		{"Backups", backupParameters()},
 		{"Replicated: CONFIG SET changes them on all nodes; file and flags count for a new cluster only", replicatedParameters()},
-		{"Constants: parameters of Redis with one possible value, so that existing files work", constants()},
+		{"Files of Redis", redisFileParameters()},
+		{"Constants: parameters of Redis with one true value, so that existing files work", append(constants(), unsupported()...)},
 	} {
 		for _, p := range g.parameters {
 			p.Group = g.name
@@ -49,7 +50,7 @@ func networkParameters() []*parameter.Spec {
 			Help: "TCP port for clients; 0 for none"},
 		{Name: "tls-port", Kind: parameter.Int, Default: "0", Max: 65535, Usage: "port",
 			Help: "TCP port for clients that use TLS; 0 for none"},
-		{Name: "bind", Default: "127.0.0.1 -::1", Flags: parameter.Immutable | parameter.MultiArg, Usage: "address…",
+		{Name: "bind", Default: "127.0.0.1 -::1", Flags: parameter.Immutable | parameter.MultiArg | parameter.Replaced, Usage: "address…",
 			Help: "addresses to listen on for clients; one with a leading - may be missing on this machine"},
 		{Name: "unixsocket", Flags: parameter.Immutable, Usage: "path",
 			Help: "Unix socket for clients; empty for none"},
@@ -92,7 +93,7 @@ func generalParameters() []*parameter.Spec {
 			Help: "data directory of the node"},
 		{Name: "logfile", Flags: parameter.Immutable, Usage: "path",
 			Help: "file for log messages; empty for standard output"},
-		{Name: "loglevel", Kind: parameter.Enum, Default: "notice", Values: []string{"debug", "verbose", "notice", "warning"},
+		{Name: "loglevel", Kind: parameter.Enum, Default: "notice", Values: []string{"debug", "verbose", "notice", "warning", "nothing"},
 			Help: "lowest level of messages that are logged"},
 		{Name: "shutdown-timeout", Kind: parameter.Int, Default: "10", Max: max32, Usage: "seconds",
 			Help: "how long a leader that shuts down tries to transfer its leadership; SHUTDOWN NOW does not wait"},
@@ -120,9 +121,10 @@ func clusterParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "node-id", Flags: parameter.Immutable, Usage: "id",
 			Help: "name of this node in the cluster; empty for the one in the data directory, or a random one for a new node"},
-		{Name: "raft-port", Kind: parameter.Int, Default: "0", Max: 65535, Flags: parameter.Immutable, Usage: "port",
+		{Name: "raft-port", Aliases: []string{"cluster-port"}, Kind: parameter.Int, Default: "0", Max: 65535, Flags: parameter.Immutable, Usage: "port",
 			Help: "port for the other nodes; 0 for the client port plus 10000"},
-		{Name: "announce-host", Flags: parameter.Immutable, Usage: "host",
+		{Name: "announce-host", Aliases: []string{"replica-announce-ip", "slave-announce-ip", "cluster-announce-ip"},
+			Flags: parameter.Immutable, Usage: "host",
 			Help: "host name or address at which clients and nodes reach this node; empty for the first address that it listens on"},
 		{Name: "join", Aliases: []string{"replicaof", "slaveof"}, Flags: parameter.Immutable | parameter.AliasMultiArg, Check: checkJoin,
 			Usage: "host:port[,host:port…]",
@@ -135,6 +137,8 @@ func clusterParameters() []*parameter.Spec {
 			Help: "shared secret by which nodes authenticate each other; the same on all nodes; empty for none"},
 		{Name: "cluster-enabled", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
 			Help: "speak the protocol of Redis Cluster to clients: MOVED, CROSSSLOT, database 0 only; nodes replicate with either value"},
+		{Name: "cluster-secret-file", Flags: parameter.Immutable, Usage: "path",
+			Help: "file with the cluster secret; without it and cluster-secret, the variable REDRAFT_CLUSTER_SECRET is read"},
 		{Name: "log-store", Kind: parameter.Enum, Default: "wal", Values: []string{"wal", "boltdb"}, Flags: parameter.Immutable,
 			Help: "storage engine of the log"},
 		{Name: "queue-bytes", Kind: parameter.Memory, Default: "67108864", Min: 1 << 20, Max: max64, Flags: parameter.Immutable, Usage: "bytes",
@@ -178,11 +182,11 @@ func persistenceParameters() []*parameter.Spec {
 			Help: "approximate limit of the log's size on disk, at least 8 MB; 0 for the size that follows from snapshot-bytes and repl-backlog-size"},
 		{Name: "repl-backlog-size", Kind: parameter.Memory, Default: "67108864", Min: 1, Max: max64, Usage: "bytes",
 			Help: "approximate size of the log that is kept behind a snapshot, for followers that reconnect; twice the size of the snapshot if that is more; also the memory for the replication stream, for Redis replicas that reconnect"},
-		{Name: "appendonly", Kind: parameter.Bool, Default: "yes", Accepted: []string{"yes"},
+		{Name: "appendonly", Kind: parameter.Bool, Default: "yes", Accepted: []string{"yes"}, Refusal: cacheRefusal(),
 			Reason: "every write is an entry of the log", Help: "whether writes are logged: always"},
 		{Name: "appendfsync", Kind: parameter.Enum, Default: "always", Values: []string{"always", "everysec", "no"}, Accepted: []string{"always"},
 			Reason: "a reply means that a majority has the write on disk", Help: "when the log is synced: before the reply"},
-		{Name: "aof-use-rdb-preamble", Kind: parameter.Bool, Default: "yes",
+		{Name: "aof-use-rdb-preamble", Kind: parameter.Bool, Default: "yes", Reason: noAOF,
 			Help: "format of Redis' append-only file; no effect, since there is none: the log begins where a snapshot ends"},
 	}
 }

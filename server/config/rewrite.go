@@ -3,7 +3,6 @@ package config
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -33,64 +32,87 @@ func (c *Config) Rewrite(path string) error {
 // rewritten returns the text of a file, updated to the current values:
 //
 //   - The first line of a parameter whose value has changed is replaced. Its other lines are removed.
-//   - All other lines stay as they are, comments included.
-//   - Parameters that the text does not mention, and whose value is not the default, are added at the end.
+//   - All other lines stay as they are: comments, directives without effect, and include. Included files are not changed.
+//   - Lines for the parameters that still have another value are added at the end.
 func (c *Config) rewritten(text []byte) ([]byte, error) {
-	file := New() // the values of the text
-	lines, err := file.readLines(text)
+	file, err := readText(text)
 	if err != nil {
 		return nil, err
 	}
 	var b bytes.Buffer
 	marked := false
 	replaced := map[string]bool{}
-	for _, l := range lines {
-		marked = marked || strings.TrimSpace(l.text) == rewriteMark
-		p := l.parameter
-		if p == nil || p.Is(parameter.Secret) || file.Get(p.Name) == c.Current(p) {
-			b.WriteString(l.text + "\n")
+	for line := range strings.Lines(string(text)) {
+		line = strings.TrimSuffix(line, "\n")
+		marked = marked || strings.TrimSpace(line) == rewriteMark
+		p := c.parameterOf(line)
+		if p == nil || !c.differs(file.config, p) {
+			b.WriteString(line + "\n")
 		} else if !replaced[p.Name] {
 			replaced[p.Name] = true
 			b.WriteString(formatLine(p.Name, c.Current(p)) + "\n")
 		}
 	}
+	missing, err := c.missingLines(b.Bytes())
+	if len(missing) > 0 && !marked {
+		b.WriteString(rewriteMark + "\n")
+	}
+	for _, line := range missing {
+		b.WriteString(line + "\n")
+	}
+	return b.Bytes(), err
+}
+
+// missingLines returns the lines that have to follow the text of a file, so that it sets the current values and starts a node.
+func (c *Config) missingLines(text []byte) ([]string, error) {
+	file, err := readText(text)
+	if err != nil {
+		return nil, err
+	}
+	var lines []string
 	for _, p := range c.table {
-		if file.Given(p.Name) || p.Is(parameter.Secret) || c.Current(p) == p.Default {
+		if !c.differs(file.config, p) {
 			continue
 		}
-		if !marked {
-			marked = true
-			b.WriteString(rewriteMark + "\n")
+		if addsUp(p) && file.config.Given(p.Name) && c.Current(p) != "" { // an included file has begun the list
+			lines = append(lines, formatLine(p.Name, ""))
 		}
-		b.WriteString(formatLine(p.Name, c.Current(p)) + "\n")
+		lines = append(lines, formatLine(p.Name, c.Current(p)))
 	}
-	return b.Bytes(), nil
-}
-
-// fileLine is a line of a configuration file, with the parameter that it sets, or nil.
-type fileLine struct {
-	text      string
-	parameter *parameter.Spec
-}
-
-// readLines sets the parameters of a file's text, and returns its lines.
-func (c *Config) readLines(text []byte) ([]fileLine, error) {
-	if len(text) == 0 {
-		return nil, nil
+	for _, line := range lines {
+		file.line("", line)
 	}
-	var lines []fileLine
-	seen := map[string]bool{}
-	for n, line := range strings.Split(strings.TrimSuffix(string(text), "\n"), "\n") {
-		if err := c.loadLine(line, seen); err != nil {
-			return nil, fmt.Errorf("line %d: %w", n+1, err)
-		}
-		l := fileLine{text: line}
-		if words, ok := splitLine(line); ok && len(words) > 0 && !strings.HasPrefix(words[0], "#") {
-			l.parameter, _ = c.Lookup(words[0])
-		}
-		lines = append(lines, l)
+	if d := file.Classify().last("appendonly"); d != nil && d.Class == Refused { // the file would look like that of a cache
+		lines = append(lines, "appendonly yes")
 	}
 	return lines, nil
+}
+
+// differs reports whether CONFIG REWRITE has to write a parameter, because file has another value than the current one.
+func (c *Config) differs(file *Config, p *parameter.Spec) bool {
+	return p.Accepted == nil && !p.Is(parameter.Secret) && file.Get(p.Name) != c.Current(p)
+}
+
+// readText reads the text of a file into a new Config. It returns an error for the first line that is invalid.
+func readText(text []byte) (*Reader, error) {
+	r := New().NewReader()
+	r.text("line ", string(text))
+	for _, d := range r.directives {
+		if d.Class == Invalid {
+			return nil, d.problem()
+		}
+	}
+	return r, nil
+}
+
+// parameterOf returns the parameter that a line of a file sets, or nil.
+func (c *Config) parameterOf(line string) *parameter.Spec {
+	words, ok := splitLine(line)
+	if !ok || len(words) == 0 {
+		return nil
+	}
+	p, _ := c.Lookup(words[0])
+	return p
 }
 
 // formatLine returns the line that sets a parameter. Words are quoted if they would not be read back as they are.

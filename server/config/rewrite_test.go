@@ -16,7 +16,9 @@ func TestFormatLine(t *testing.T) {
 		}
 		line := formatLine("logfile", string(value))
 		c := New()
-		if err := c.loadLine(line, map[string]bool{}); err != nil || c.Get("logfile") != string(value) {
+		r := c.NewReader()
+		r.line("", line)
+		if err := r.Classify().Err(); err != nil || c.Get("logfile") != string(value) {
 			t.Fatalf("seed %d: %q was written as %s and read as %q, %v", seed, value, line, c.Get("logfile"), err)
 		}
 	}

@@ -159,12 +159,12 @@ func TestMatch(t *testing.T) {
 	c.ReplicatedFrom(&testCluster{})
 	for patterns, want := range map[string]string{
 		"PORT port nosuch":   "port 6379",
-		"*-port":             "tls-port 0 raft-port 0",
+		"[rt][al][fs]*-port": "tls-port 0 raft-port 0",
 		"hash-max-*-entries": "hash-max-listpack-entries the cluster's hash-max-listpack-entries hash-max-ziplist-entries the cluster's hash-max-listpack-entries",
 		"key-load-*":         "",
 		"key-load-delay":     "key-load-delay 0",
 		"cluster-secret":     "",
-		"cluster-s*":         "",
+		"cluster-se*t":       "",
 	} {
 		var list [][]byte
 		for _, p := range strings.Fields(patterns) {

@@ -1,0 +1,36 @@
+package config
+
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// replicaReadOnly declares the parameter by which clients learn whether a follower takes writes. In a file it does not change
+// replica-writes, because Redis' stock file has `replica-read-only yes`.
+func replicaReadOnly() *parameter.Spec {
+	p := constant("replica-read-only", parameter.Bool, "no",
+		"replica-writes and cluster-enabled say what a follower does with a write; `replica-writes readonly` refuses it", "slave-read-only")
+	return derived(p, "no while followers forward writes, and otherwise yes; CONFIG SET changes replica-writes to readonly or forward",
+		func(s parameter.Settings) string {
+			if ForwardsWrites(s) {
+				return "no"
+			}
+			return "yes"
+		})
+}
+
+// ForwardsWrites reports whether this node, as a follower, executes the writes of its clients by sending them to the leader.
+func ForwardsWrites(s parameter.Settings) bool {
+	return s.Get("replica-writes") == "forward" && s.Get("cluster-enabled") == "no"
+}
+
+// redirectReadOnly turns a CONFIG SET that changes replica-read-only into one of replica-writes. It leaves any other change as it is.
+func (c *Config) redirectReadOnly(ch *Change) {
+	if ch.Parameter.Name != "replica-read-only" || c.Bool("cluster-enabled") || strings.EqualFold(ch.Value, ch.old) {
+		return
+	}
+	if writes, ok := map[string]string{"yes": "readonly", "no": "forward"}[strings.ToLower(ch.Value)]; ok {
+		ch.Parameter, ch.Value, ch.old = c.byName["replica-writes"], writes, c.Get("replica-writes")
+	}
+}

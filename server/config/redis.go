@@ -1,0 +1,128 @@
+package config
+
+import (
+	"os"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// includeDirective is not a parameter: the Reader executes it.
+const includeDirective = "include"
+
+// redisFileParameters lists the directives that name other files of a Redis installation.
+func redisFileParameters() []*parameter.Spec {
+	return []*parameter.Spec{
+		{Name: includeDirective, Flags: parameter.Immutable | parameter.Secret, Usage: "path",
+			Help: "another configuration file, or a pattern with *, that is read in place of this line; may be repeated"},
+		{Name: "appenddirname", Default: "appendonlydir", Flags: parameter.Immutable, Check: checkFileName, Usage: "name",
+			Help: "AOF directory of Redis 7 in dir; a node never writes it, and with appendonly yes it creates no empty cluster beside it"},
+		{Name: "appendfilename", Default: "appendonly.aof", Flags: parameter.Immutable, Check: checkFileName, Usage: "name",
+			Help: "AOF of earlier versions of Redis in dir; treated like appenddirname"},
+	}
+}
+
+// processConstants lists constants about the process and its sockets.
+func processConstants() []*parameter.Spec {
+	const signals = "a signal ends the node like SHUTDOWN without options; the log has every write"
+	const title = "the process keeps its command line as its title"
+	return []*parameter.Spec{
+		derived(constant("tcp-backlog", parameter.Int, usualBacklog, "the backlog is the system's limit, net.core.somaxconn"),
+			"the system's limit, net.core.somaxconn", systemBacklog),
+		socketMark(),
+		constant("syslog-ident", parameter.String, "", noSyslog),
+		constant("syslog-facility", parameter.String, "local0", noSyslog),
+		constant("crash-log-enabled", parameter.Bool, "yes", "a crash prints the stack to the standard error"),
+		constant("set-proc-title", parameter.Bool, "no", title),
+		constant("proc-title-template", parameter.String, "", title),
+		constant("ignore-warnings", parameter.String, "", "the node makes none of the checks that Redis can skip"),
+		constant("dynamic-hz", parameter.Bool, "no", "periodic work does not become more frequent with more clients"),
+		with(parameter.MultiArg|parameter.Replaced, constant("shutdown-on-sigint", parameter.String, "default", signals)),
+		with(parameter.MultiArg|parameter.Replaced, constant("shutdown-on-sigterm", parameter.String, "default", signals)),
+		with(parameter.MultiArg|parameter.Replaced, constant("oom-score-adj-values", parameter.String, "0 0 0", "the system sets the score")),
+		constant("server_cpulist", parameter.String, "", anyCPU),
+		constant("bio_cpulist", parameter.String, "", anyCPU),
+		constant("aof_rewrite_cpulist", parameter.String, "", anyCPU),
+		constant("bgsave_cpulist", parameter.String, "", anyCPU),
+	}
+}
+
+// usualBacklog is the default of net.core.somaxconn since Linux 5.4.
+const usualBacklog = "4096"
+
+// systemBacklog returns the backlog that package net gives to listeners.
+func systemBacklog(parameter.Settings) string {
+	text, err := os.ReadFile("/proc/sys/net/core/somaxconn")
+	if err != nil {
+		return usualBacklog
+	}
+	return strings.TrimSpace(string(text))
+}
+
+// memoryConstants lists constants about the allocator and about work in the background. The limits of defragmentation have Redis'
+// defaults, which mean nothing with activedefrag no.
+func memoryConstants() []*parameter.Spec {
+	return []*parameter.Spec{
+		constant("activerehashing", parameter.Bool, "no", "a table is resized by the commands that change it"),
+		constant("active-expire-effort", parameter.Int, "1", "an index of deadlines finds expired keys, without sampling"),
+		constant("jemalloc-bg-thread", parameter.Bool, "no", "the Go runtime manages the memory"),
+		constant("disable-thp", parameter.Bool, "no", "the node never forks, so it leaves huge pages to the system"),
+		constant("active-defrag-ignore-bytes", parameter.Memory, "104857600", noDefrag),
+		constant("active-defrag-threshold-lower", parameter.Int, "10", noDefrag),
+		constant("active-defrag-threshold-upper", parameter.Int, "100", noDefrag),
+		constant("active-defrag-cycle-min", parameter.Int, "1", noDefrag),
+		constant("active-defrag-cycle-max", parameter.Int, "25", noDefrag),
+		constant("active-defrag-max-scan-fields", parameter.Int, "1000", noDefrag),
+	}
+}
+
+// clusterConstants lists constants about Redis Cluster.
+func clusterConstants() []*parameter.Spec {
+	const announce = "a node announces announce-host"
+	return []*parameter.Spec{
+		constant("cluster-config-file", parameter.String, "", "the members are recorded in the log, in dir"),
+		derived(constant("cluster-node-timeout", parameter.Int, timeouts()[0].lan, "heartbeat-timeout says when followers give up on a leader"),
+			"the value of heartbeat-timeout", func(s parameter.Settings) string { return s.Get("heartbeat-timeout") }),
+		noFailover(),
+		constant("cluster-replica-validity-factor", parameter.Int, "0", "any voter that has all committed entries can be elected",
+			"cluster-slave-validity-factor"),
+		constant("cluster-migration-barrier", parameter.Int, "1", oneGroup),
+		constant("cluster-allow-replica-migration", parameter.Bool, "no", oneGroup),
+		constant("cluster-require-full-coverage", parameter.Bool, "yes", oneGroup),
+		derived(constant("cluster-allow-reads-when-down", parameter.Bool, "no", "read-consistency says whether reads need a leader"),
+			"yes with read-consistency stale, and otherwise no", func(s parameter.Settings) string {
+				return map[bool]string{true: "yes", false: "no"}[s.Get("read-consistency") == "stale"]
+			}),
+		constant("cluster-allow-pubsubshard-when-down", parameter.Bool, "yes", "shard channels work like other channels"),
+		constant("cluster-link-sendbuf-limit", parameter.Memory, "0", "a follower that is slow gets its entries later, from the log"),
+		constant("cluster-announce-hostname", parameter.String, "", announce),
+		choice("cluster-preferred-endpoint-type", announce, "ip", "hostname", "unknown-endpoint"),
+		announcedPort("cluster-announce-port"),
+		announcedPort("cluster-announce-tls-port"),
+		announcedPort("cluster-announce-bus-port"),
+	}
+}
+
+// hiddenConstants lists the constants that CONFIG GET * of Redis 7.0 does not show: those for its tests, and those of Redis 7.2.
+func hiddenConstants() []*parameter.Spec {
+	const forTests = "it serves the tests of Redis"
+	const sets = "a set is an intset or a hash table, as in Redis 7.0"
+	list := []*parameter.Spec{
+		constant("key-load-delay", parameter.Int, "0", "loading is never slowed down"),
+		constant("rdb-key-save-delay", parameter.Int, "0", "snapshots are never slowed down"),
+		constant("loading-process-events-interval-bytes", parameter.Memory, "2097152", goroutines),
+		constant("use-exit-on-panic", parameter.Bool, "no", forTests),
+		constant("watchdog-period", parameter.Int, "0", "there is no watchdog; pprof shows where the time goes"),
+		constant("cluster-ping-interval", parameter.Int, "0", "heartbeat-timeout says how often the leader sends heartbeats"),
+		constant("req-res-logfile", parameter.String, "", forTests),
+		constant("client-default-resp", parameter.Int, "2", "a connection uses RESP2 until HELLO 3"),
+		constant("cluster-announce-human-nodename", parameter.String, "", "logs name nodes by their addresses"),
+		constant("locale-collate", parameter.String, "C", "strings are compared byte by byte"),
+		constant("set-max-listpack-entries", parameter.Int, "0", sets),
+		constant("set-max-listpack-value", parameter.Int, "0", sets),
+	}
+	for _, p := range list {
+		p.Flags |= parameter.Hidden
+	}
+	return list
+}

@@ -1,0 +1,107 @@
+package config
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// This file has the directives of Redis that a node refuses, at least with some values.
+
+// refused adds a refusal to a constant. applies is nil for every value but the true one.
+func refused(p *parameter.Spec, when, advice string, applies func(value string, s parameter.Settings) bool) *parameter.Spec {
+	p.Refusal = &parameter.Refusal{When: when, Applies: applies, Advice: advice}
+	return p
+}
+
+// cacheRefusal refuses `appendonly no` together with `save ""`. Alone it is only the default of Redis, which writes snapshots.
+func cacheRefusal() *parameter.Refusal {
+	return &parameter.Refusal{When: "`no`, together with `save \"\"`",
+		Applies: func(_ string, s parameter.Settings) bool { return s.Given("save") && s.Get("save") == "" },
+		Advice: "with `save \"\"` this asks for a cache that writes nothing to disk and starts empty, but a node logs every write and " +
+			"has the data again after a restart. Write `appendonly yes` to accept that; if the data must not reach a disk, also put dir on a tmpfs"}
+}
+
+// unsupported lists directives that are not parameters in Redis either: CONFIG GET does not know them.
+func unsupported() []*parameter.Spec {
+	directive := func(name, reason string) *parameter.Spec {
+		p := with(parameter.Secret|parameter.Immutable, constant(name, parameter.String, "", reason))
+		p.Help = reason
+		return p
+	}
+	always := func(name, reason, advice string) *parameter.Spec {
+		p := refused(directive(name, "refused: "+reason), "always", reason+". "+advice, nil)
+		p.Line = func(words []string) string { return strings.Join(words, " ") } // each line counts
+		return p
+	}
+	const obsolete = "Redis 7 ignores it too"
+	return []*parameter.Spec{
+		always("rename-command", "commands keep their names, so every client could still call this one",
+			"Remove the line, and deny the command to the user, as in `user default on >PASSWORD ~* &* +@all -flushall`"),
+		always("loadmodule", "there are no modules, so their commands, keys and checks would be missing",
+			"Remove the line if nothing needs the module; --restore-skip-unsupported leaves its keys out of an old file"),
+		always("sentinel", "this is the file of a Sentinel, and a node would serve data at its port",
+			"Start the node with the file of the data server, and write `sentinel-port 26379` there"),
+		directive("gopher-enabled", "there is no Gopher protocol"),
+		directive("lua-replicate-commands", obsolete),
+		directive("list-max-ziplist-entries", obsolete+"; see list-max-listpack-size"),
+		directive("list-max-ziplist-value", obsolete+"; see list-max-listpack-size"),
+	}
+}
+
+const neverLeads = "this forbids the node to become the master, but every voter may be elected. " +
+	"Add `replica yes` before the node joins, so that it has no vote and never leads, or remove the line"
+
+func replicaPriority() *parameter.Spec {
+	p := constant("replica-priority", parameter.Int, "100", "all voters are equal; a node that joins with replica yes never leads", "slave-priority")
+	derived(p, "0 with replica yes, and otherwise 100: all voters are equal", func(s parameter.Settings) string {
+		if s.Get("replica") == "yes" {
+			return "0"
+		}
+		return "100"
+	})
+	return refused(p, "`0`, without `replica yes`", neverLeads, func(value string, _ parameter.Settings) bool { return value == "0" })
+}
+
+func noFailover() *parameter.Spec {
+	p := constant("cluster-replica-no-failover", parameter.Bool, "no", "only a node that joins with replica yes never leads", "cluster-slave-no-failover")
+	derived(p, "the value of replica", func(s parameter.Settings) string { return s.Get("replica") })
+	return refused(p, "`yes`, without `replica yes`", neverLeads, func(value string, _ parameter.Settings) bool { return value == "yes" })
+}
+
+// announcedPort declares a parameter with which Redis announces another port than the one that it listens on.
+func announcedPort(name string, aliases ...string) *parameter.Spec {
+	return refused(constant(name, parameter.Int, "0", "a node announces the ports that it listens on", aliases...),
+		"a port that the node does not listen on",
+		"a node announces the ports that it listens on, so clients and nodes could be sent to another server. "+
+			"Remove the line, and set port, tls-port and raft-port to the numbers that others connect to",
+		func(value string, s parameter.Settings) bool {
+			nodes := s.Get("raft-port")
+			if port, _ := strconv.Atoi(s.Get("port")); nodes == "0" {
+				nodes = strconv.Itoa(port + ClusterPortOffset)
+			}
+			return !slices.Contains([]string{s.Get("port"), s.Get("tls-port"), nodes}, value)
+		})
+}
+
+// ClusterPortOffset is how far the default port for nodes is from the port for clients, as in Redis Cluster.
+const ClusterPortOffset = 10000
+
+func socketMark() *parameter.Spec {
+	return refused(constant("socket-mark-id", parameter.Int, "0", "sockets have no mark"), "not `0`",
+		"sockets have no mark, so rules of the firewall or routes that depend on it would not apply. "+
+			"Remove the line, and let those rules match the ports or the user", nil)
+}
+
+func cipherSuites() *parameter.Spec {
+	const reason = "TLS 1.3 always offers its three common suites"
+	return refused(constant("tls-ciphersuites", parameter.String, "", reason), "a list without one of the three suites",
+		reason+", also those that this line excludes. Remove the line, or write `tls-protocols TLSv1.2` and choose suites with tls-ciphers",
+		func(value string, _ parameter.Settings) bool {
+			listed := strings.Split(value, ":")
+			return slices.ContainsFunc([]string{"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"},
+				func(suite string) bool { return !slices.Contains(listed, suite) })
+		})
+}
