@@ -62,3 +62,22 @@ func TestAsk(t *testing.T) {
 		t.Errorf("a request to a node that is not a member: %v, want errNoMember", err)
 	}
 }
+
+// TestCanceledStatusRequest: callers cancel their requests when a majority has answered. The other members must not count as down for that.
+// A member that does not answer in time must.
+func TestCanceledStatusRequest(t *testing.T) {
+	c := newTestCluster(t, 2, avoidElections)
+	g := c.followers()[0].groups()[0]
+	peer, _ := g.members.find(c.leader().ID())
+	canceled, cancel := context.WithCancel(testContext(t))
+	cancel()
+	p := newPeers(g)
+	if _, err := p.request(canceled, peer); err == nil || p.hasFailed(string(peer.ID)) {
+		t.Errorf("a canceled request returns %v, and the member has failed: %v", err, p.hasFailed(string(peer.ID)))
+	}
+	expired, cancel := context.WithTimeout(testContext(t), 0)
+	defer cancel()
+	if _, err := p.request(expired, peer); err == nil || !p.hasFailed(string(peer.ID)) {
+		t.Errorf("a request that timed out returns %v, and the member has failed: %v", err, p.hasFailed(string(peer.ID)))
+	}
+}

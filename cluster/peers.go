@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -34,7 +35,9 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	g := p.group
 	requestedAt, proposed := time.Now(), g.space.admission.ProposedBytes()
 	b, err := g.call(ctx, g.locate(peer), callStatus, nil)
-	p.setFailed(string(peer.ID), err != nil)
+	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
+		p.setFailed(string(peer.ID), err != nil)
+	}
 	if err != nil {
 		return nodeStatus{}, err
 	}
