@@ -28,6 +28,7 @@ const (
 	// The answers to these end with the newest commit; see callLeader. 10 is not used.
 	callReadIndexCommit byte = 11 // the same as callReadIndex
 	callRequest         byte = 12 // handle a frame that identifies a request; see Node.Forward
+	callTransfer        byte = 13 // transfer the leadership; see Node.RequestTransfer
 )
 
 // unknownCall begins the error for a kind that the called node does not know.
@@ -102,6 +103,8 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 			return nil, fmt.Errorf("%w: %w", errMalformed, err)
 		}
 		return answer, nil
+	case callTransfer:
+		return nil, g.handleTransfer(ctx, from, body)
 	case callAsk:
 		return g.handleAsk(ctx, from, body)
 	case callProposeEmpty:

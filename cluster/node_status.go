@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"encoding/binary"
+	"math"
 	"strings"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
@@ -20,6 +21,7 @@ type nodeStatus struct {
 	featureLevel   uint64   // the newest one that its Machine can apply; 0 from a version that has none
 	skipped        []string // see entrySkipper.list
 	space          diskspace.Report
+	sentinelPort   uint64 // Options.SentinelPort
 }
 
 const (
@@ -54,7 +56,10 @@ func (s *nodeStatus) encode() []byte {
 	b = binary.AppendUvarint(b, s.featureLevel)
 	skipped := strings.Join(s.skipped, " ")
 	b = append(binary.AppendUvarint(b, uint64(len(skipped))), skipped...)
-	return s.space.Append(b)
+	if s.sentinelPort == 0 {
+		return s.space.Append(b)
+	}
+	return binary.AppendUvarint(s.space.OrUnlimited().Append(b), s.sentinelPort)
 }
 
 // decodeStatus decodes what encode has returned. Bytes that a newer version adds are ignored, and what an older version leaves
@@ -86,7 +91,10 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	s.featureLevel = level
 	skipped, rest, _ := cutString(rest[n:])
 	s.skipped = strings.Fields(skipped)
-	s.space = diskspace.DecodeReport(rest)
+	s.space, rest = diskspace.DecodeReport(rest)
+	if port, _ := binary.Uvarint(rest); port <= math.MaxUint16 {
+		s.sentinelPort = port
+	}
 	return s, nil
 }
 
@@ -118,5 +126,6 @@ func (g *group) ownStatus(caller string) *nodeStatus {
 		featureLevel:   level,
 		skipped:        g.skipper.list(),
 		space:          g.space.measure().Report(),
+		sentinelPort:   uint64(g.node.options.SentinelPort),
 	}
 }

@@ -26,6 +26,8 @@ type Options struct {
 	Listen, Advertise string
 	// ClientAddr is this node's address for clients. The other nodes are told.
 	ClientAddr string
+	// SentinelPort is the port at which this node speaks Sentinel's protocol, or 0 for none. The other nodes are told.
+	SentinelPort int
 	// Secret is the key with which the nodes of a cluster authenticate each other.
 	Secret []byte
 	// TLS returns the configurations for connections between nodes: those that this node accepts, and those that it makes. It is

@@ -53,6 +53,16 @@ func (g *group) watchLeader() {
 	}
 }
 
+// LeaderChanged returns a channel that is closed when this node next learns of a new leader, or that there is none. It returns nil if
+// the node does not have the group.
+func (n *Node) LeaderChanged(number int) <-chan struct{} {
+	g, err := n.group(number)
+	if err != nil {
+		return nil
+	}
+	return g.notices.subscribe()
+}
+
 // The pauses of AwaitRetry. A new leader takes requests only some ms after the others have learned of it.
 const (
 	shortestRetryPause = 5 * time.Millisecond

@@ -60,6 +60,8 @@ type Peer struct {
 	Member
 	// Client is its address for clients.
 	Client string
+	// SentinelPort is its Options.SentinelPort.
+	SentinelPort int
 	// Known says whether there is a status, and Age how long ago it was requested.
 	Known bool
 	Age   time.Duration
@@ -168,6 +170,7 @@ func (g *group) fillPeerStatus(s *Status) {
 		if last, ok := g.peers.last(p.ID); ok {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied
+			p.SentinelPort = int(last.sentinelPort)
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client
 			}

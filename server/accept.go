@@ -75,7 +75,7 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 			continue // AcceptConn waits before it tries again
 		}
 		s.stats.connections.Add(1)
-		if int64(s.sessions.count()) < s.config.Int("maxclients") {
+		if s.hasRoomForClient() {
 			s.startSession(newClientConn(conn))
 			continue
 		}
@@ -85,6 +85,11 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 		}
 		_ = conn.Close()
 	}
+}
+
+// hasRoomForClient reports whether maxclients allows another connection. Those at the Sentinel port count too.
+func (s *Server) hasRoomForClient() bool {
+	return int64(s.sessions.count()+s.sentinel.clients()) < s.config.Int("maxclients")
 }
 
 // connections is a listener that prepares each connection: with keepalive probes, and with TLS if the endpoint has it. The
@@ -143,10 +148,10 @@ func (s *session) end() {
 }
 
 // protectedMode returns the error for a client that protected mode refuses, or "".
-func (s *Server) protectedMode(c *clientConn) string {
+func (s *Server) protectedMode(remote net.Addr) string {
 	ready := s.ready.Load()
 	switch {
-	case !s.config.Bool("protected-mode") || !s.access().Users.Named(acl.Default).NoPass() || c.local():
+	case !s.config.Bool("protected-mode") || !s.access().Users.Named(acl.Default).NoPass() || isLocal(remote):
 		return ""
 	case ready:
 		return errDenied

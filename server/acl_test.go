@@ -9,7 +9,6 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/forward"
-	"github.com/redraftdb/redraft/server/resp"
 )
 
 // TestRevocationReachesFollowers: a follower has not applied a change of a user yet, and accepts a write that the change forbids.
@@ -170,7 +169,7 @@ func TestPipelineChangesItsUser(t *testing.T) {
 
 func TestProtectedModeAndUsers(t *testing.T) {
 	n := start(t)
-	outside := func() string { return n.srv.protectedMode(&clientConn{Conn: &resp.Conn{Conn: remoteConn{}}}) }
+	outside := func() string { return n.srv.protectedMode(remoteConn{}.RemoteAddr()) }
 	if text := outside(); text != errDenied {
 		t.Errorf("a remote client without a password got %q, want errDenied", text)
 	}

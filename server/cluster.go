@@ -46,6 +46,10 @@ type Cluster interface {
 	// leader took nothing at that moment. attempts is how often the request was refused before. It returns an error if ctx ends
 	// first.
 	AwaitRetry(ctx context.Context, group, attempts int) error
+	// LeaderChanged returns a channel that is closed when this node next learns of a new leader, or that there is none.
+	LeaderChanged(group int) <-chan struct{}
+	// RequestTransfer asks the leader of a term, which may be another node, to transfer the leadership to the voter with an id.
+	RequestTransfer(ctx context.Context, group int, term uint64, id string) error
 	// Ask sends a request to HandleAsk of the server on the member with an id, and returns its answer.
 	Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error)
 	// ClockLag returns by how many ms the machine's clock is behind: how many have passed on this node since it last changed.
@@ -132,6 +136,8 @@ type Member struct {
 	Applied uint64        // last entry that it has reported as applied
 	Last    uint64        // last entry that it has reported as on disk
 	Contact time.Duration // time since its last response
+	// SentinelPort is the sentinel-port of another member; 0 if it has none, or has not told it.
+	SentinelPort int
 	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.
 	Silent bool
 	// Down is set if the member is silent. On a follower it is set if the member has not answered the last request of AskMembers.

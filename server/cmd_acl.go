@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/consistency"
 )
@@ -141,7 +142,7 @@ func aclCat(s *session, args [][]byte, out reply.Sink) {
 	}
 	c, ok := command.Category(string(args[2]))
 	if !ok {
-		out.Error("ERR Unknown category '" + cText(args[2], quotedArgs) + "'")
+		out.Error("ERR Unknown category '" + commandinfo.CText(args[2], commandinfo.QuotedBytes) + "'")
 		return
 	}
 	var names []string

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/rediscluster"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -156,7 +157,9 @@ func clusterFailureReports(s *session, args [][]byte, out reply.Sink) {
 	}
 }
 
-func errUnknownNode(name []byte) string { return "ERR Unknown node " + cText(name, quotedArgs) }
+func errUnknownNode(name []byte) string {
+	return "ERR Unknown node " + commandinfo.CText(name, commandinfo.QuotedBytes)
+}
 
 func clusterCountKeys(s *session, args [][]byte, out reply.Sink) {
 	slot, ok := fsm.ParseInt(args[2])

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/glob"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
 )
 
 func commandCommands() []*command.Spec {
@@ -46,7 +47,7 @@ func commandCommand(s *session, _ [][]byte, out reply.Sink) {
 	all := s.srv.commands.table.Public()
 	out.Array(len(all))
 	for _, spec := range all {
-		writeSpec(out, spec)
+		commandinfo.WriteSpec(out, spec)
 	}
 }
 
@@ -62,7 +63,7 @@ func writeCommandInfo(s *session, args [][]byte, out reply.Sink) {
 	out.Array(len(args) - 2)
 	for _, name := range args[2:] {
 		if spec := s.srv.commands.table.Named(string(name)); spec != nil {
-			writeSpec(out, spec)
+			commandinfo.WriteSpec(out, spec)
 		} else {
 			out.Null()
 		}
@@ -82,7 +83,7 @@ func commandDocs(s *session, args [][]byte, out reply.Sink) {
 	out.Map(len(specs))
 	for _, spec := range specs {
 		out.Text(spec.FullName())
-		writeDocs(out, spec)
+		commandinfo.WriteDocs(out, spec)
 	}
 }
 
@@ -106,7 +107,7 @@ func commandGetkeys(s *session, args [][]byte, out reply.Sink) {
 		}
 		out.Bulk(request[ref.Index])
 		if withFlags {
-			writeWords(out, ref.Flags.Words())
+			commandinfo.WriteWords(out, ref.Flags.Words())
 		}
 	}
 }

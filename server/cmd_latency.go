@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/stats"
 )
@@ -86,7 +87,7 @@ func latencyGraph(s *session, args [][]byte, out reply.Sink) {
 	event := string(args[2])
 	series := s.srv.latencies.Get(event)
 	if series == nil {
-		out.Error("ERR No samples available for event '" + cText(args[2], len(args[2])) + "'")
+		out.Error("ERR No samples available for event '" + commandinfo.CText(args[2], len(args[2])) + "'")
 		return
 	}
 	now := time.Now()

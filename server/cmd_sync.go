@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/replicas"
 )
 
@@ -155,7 +156,7 @@ func setReplicaOption(q *replicas.Request, option, value []byte) string {
 		return setSnapshotFilter(q, value)
 	case "version", "rdb-no-compress", "rdb-no-checksum": // of Valkey and Redis 8; rdb-version alone decides on the format
 	default:
-		return "ERR Unrecognized REPLCONF option: " + cText(option, quotedArgs)
+		return "ERR Unrecognized REPLCONF option: " + commandinfo.CText(option, commandinfo.QuotedBytes)
 	}
 	return ""
 }
@@ -181,7 +182,7 @@ func setSnapshotFilter(q *replicas.Request, list []byte) string {
 	content := replicas.Nothing
 	for _, word := range words {
 		if !command.IsWord(word, "FUNCTIONS") {
-			return "ERR Unsupported rdb-filter-only option: " + cText(word, quotedArgs)
+			return "ERR Unsupported rdb-filter-only option: " + commandinfo.CText(word, commandinfo.QuotedBytes)
 		}
 		content = replicas.OnlyFunctions
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/running"
 )
@@ -217,7 +218,7 @@ func errPrefixOverlap(prefix, other string, existing bool) string {
 	if existing {
 		kind = "an existing"
 	}
-	return "ERR Prefix '" + cText([]byte(prefix), len(prefix)) + "' overlaps with " + kind + " prefix '" + cText([]byte(other), len(other)) +
+	return "ERR Prefix '" + commandinfo.CText([]byte(prefix), len(prefix)) + "' overlaps with " + kind + " prefix '" + commandinfo.CText([]byte(other), len(other)) +
 		"'. Prefixes for a single client must not overlap."
 }
 
@@ -232,6 +233,10 @@ func busyText(r *running.Script) string {
 	}
 	return errBusyScript
 }
+
+// errReplicaofMulti protects the cluster from Redis Sentinel. That sends REPLICAOF in one transaction with CONFIG REWRITE and CLIENT KILL,
+// and the error discards all of them.
+const errReplicaofMulti = "ERR REPLICAOF is not allowed inside a transaction; if Redis Sentinel has sent it, switch that off and use sentinel-port"
 
 func errArity(name string) string {
 	return "ERR wrong number of arguments for '" + name + "' command"
@@ -266,42 +271,10 @@ func errDeniedQueued(r acl.Reason) string {
 		"This command is no longer allowed for the following reason: " + why
 }
 
-const quotedArgs = 128 // of arguments that the error for an unknown command repeats, in bytes
-
-// errUnknownCommand quotes the command and the first of its arguments.
-func errUnknownCommand(args [][]byte) string {
-	var b strings.Builder
-	b.WriteString("ERR unknown command '")
-	b.WriteString(cText(args[0], quotedArgs))
-	b.WriteString("', with args beginning with: ")
-	for used, i := 0, 1; i < len(args) && used < quotedArgs; i++ {
-		word := "'" + cText(args[i], quotedArgs-used) + "' "
-		b.WriteString(word)
-		used += len(word)
-	}
-	return b.String()
-}
-
 // errNotIntroduced is the error for a command that the feature level of the cluster does not have yet.
 func errNotIntroduced(spec *command.Spec, args [][]byte) string {
 	if parent := spec.Parent(); parent != nil {
-		return errUnknownSubcommand(parent.Name, args[1])
+		return commandinfo.UnknownSubcommand(parent.Name, args[1])
 	}
-	return errUnknownCommand(args)
-}
-
-func errUnknownSubcommand(container string, word []byte) string {
-	return "ERR unknown subcommand '" + cText(word, quotedArgs) + "'. Try " + strings.ToUpper(container) + " HELP."
-}
-
-// cText returns at most n bytes of b, and nothing from the first NUL on, like the format %.*s of C.
-func cText(b []byte, n int) string {
-	if len(b) > n {
-		b = b[:n]
-	}
-	s := string(b)
-	if i := strings.IndexByte(s, 0); i >= 0 {
-		s = s[:i]
-	}
-	return s
+	return commandinfo.UnknownCommand(args)
 }

@@ -189,6 +189,12 @@ func (f *fakeCluster) Removed(int) bool { return f.removed.Load() }
 
 func (f *fakeCluster) AskMembers(context.Context, int) {}
 
+func (f *fakeCluster) LeaderChanged(int) <-chan struct{} { return nil }
+
+func (f *fakeCluster) RequestTransfer(ctx context.Context, group int, _ uint64, id string) error {
+	return f.TransferLeadership(ctx, group, id)
+}
+
 func (f *fakeCluster) setMembers(members ...Member) {
 	f.set(func(f *fakeCluster) { f.members = members })
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/replicas"
 )
@@ -63,7 +64,7 @@ func (s *session) becomeReplica(q replicas.Request) {
 func (s *session) dropReplica() {
 	s.closing = true
 	s.srv.log.Warn("a replica was disconnected: it has sent a command that has a reply", "addr", s.conn.remote,
-		"reply", string(s.out.Buf[:min(len(s.out.Buf), quotedArgs)]))
+		"reply", string(s.out.Buf[:min(len(s.out.Buf), commandinfo.QuotedBytes)]))
 }
 
 // replicaConn is a session as package replicas sees it.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/commandinfo"
 )
 
 // A gate is a check that a command must pass before it runs. It returns the error text for the client, or an empty
@@ -78,11 +79,11 @@ func (p *pendingCommands) lookup(c *commands, args [][]byte) (*commandInfo, stri
 	switch found {
 	case command.Found:
 	case command.UnknownSub:
-		return nil, errUnknownSubcommand(spec.Name, args[1])
+		return nil, commandinfo.UnknownSubcommand(spec.Name, args[1])
 	case command.MissingSub:
 		return nil, errArity(spec.Name)
 	default:
-		return nil, errUnknownCommand(args)
+		return nil, commandinfo.UnknownCommand(args)
 	}
 	if spec != p.last {
 		p.last, p.lastEntry = spec, c.bySpec[spec]
@@ -114,10 +115,13 @@ func debugGate(s *session, e *commandInfo, _ [][]byte) string {
 }
 
 func multiGate(s *session, e *commandInfo, _ [][]byte) string {
-	if s.multi.open && e.spec.Is(command.NoMulti) {
+	switch {
+	case !s.multi.open:
+		return ""
+	case e.spec.Is(command.NoMulti):
 		return errInsideMulti
 	}
-	return ""
+	return e.hooks.inMulti
 }
 
 func sizeGate(s *session, e *commandInfo, args [][]byte) string {

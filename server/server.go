@@ -85,6 +85,7 @@ type Server struct {
 	settings settings
 	eviction *maxmemory.Evictor
 	migrator *migrator.Migrator
+	sentinel sentinelPort
 
 	memoryAtStart int64 // bytes of the heap in use when the server was created
 
@@ -217,6 +218,9 @@ func New(o Options) (*Server, error) {
 	s.startFeed()
 	s.eviction, s.memoryAtStart = s.newEvictor(), heapBytes()
 	s.migrator = s.newMigrator()
+	if err := s.prepareSentinel(); err != nil {
+		return nil, err
+	}
 	if s.loop, err = eventloop.New(); err != nil {
 		return nil, err
 	}
@@ -249,6 +253,7 @@ func (s *Server) Ready() {
 	s.stats.machineThen.Store(&machine)
 	s.ready.Store(true)
 	close(s.caughtUp)
+	s.sentinel.nodeReady()
 }
 
 // leaderAddr returns the client address of the leader, or "" if it is unknown.
@@ -283,6 +288,7 @@ func (s *Server) restored() {
 func (s *Server) Close(ctx context.Context) error {
 	s.close.Do(func() {
 		s.listeners.Close()
+		s.sentinel.close()
 		s.drain()
 		s.cancel()
 		for _, ss := range s.sessions.all() {

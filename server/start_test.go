@@ -10,7 +10,6 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/server/resp"
 )
 
 // replayPassword applies an entry that sets requirepass.
@@ -62,7 +61,7 @@ func TestShortStart(t *testing.T) {
 
 // TestConfiguredUsersDuringStart: a node that does not know the users of its cluster yet must use those of its configuration.
 func TestConfiguredUsersDuringStart(t *testing.T) {
-	remote := &clientConn{Conn: &resp.Conn{Conn: remoteConn{}}}
+	remote := remoteConn{}.RemoteAddr()
 	for name, value := range map[string]string{"requirepass": "sesame", "user": "default on >sesame +@all"} {
 		n := startBehind(t, name, value)
 		c := n.dial()

@@ -109,7 +109,7 @@ func (s *session) accept() bool {
 		return false
 	}
 	s.awaitUsers()
-	if text := s.srv.protectedMode(s.conn); text != "" {
+	if text := s.srv.protectedMode(s.conn.RemoteAddr()); text != "" {
 		s.srv.stats.countRejected(text)
 		_, _ = s.conn.Write(resp.AppendError(nil, text)) // the connection ends either way
 		return false

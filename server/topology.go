@@ -27,6 +27,9 @@ func (s *Server) Topology() topology.Map {
 		n := topology.Node{ID: m.ID, Voter: m.Voter, Down: m.Down, Applied: m.Applied, Age: m.Contact}
 		n.Host, n.Port = hostAndPort(addr)
 		_, n.PeerPort = hostAndPort(m.Addr)
+		if n.SentinelPort = m.SentinelPort; m.ID == status.NodeID {
+			n.SentinelPort = int(s.config.Int("sentinel-port"))
+		}
 		g.Nodes = append(g.Nodes, n)
 	}
 	return topology.Map{Self: status.NodeID, Groups: []topology.Group{g}}

@@ -42,7 +42,7 @@ func TestNewLimits(t *testing.T) {
 
 // TestDecodeReport: the numbers of another node must be limited, so that sums of them cannot overflow.
 func TestDecodeReport(t *testing.T) {
-	r := DecodeReport(Report{Known: true, Spare: math.MaxInt64, SpareForDeletes: math.MinInt64}.Append(nil))
+	r, _ := DecodeReport(Report{Known: true, Spare: math.MaxInt64, SpareForDeletes: math.MinInt64}.Append(nil))
 	if r.Spare != maxReported || r.SpareForDeletes != -maxReported {
 		t.Errorf("decoded %+v, want both numbers limited to ±maxReported", r)
 	}

@@ -71,16 +71,25 @@ func (r Report) Append(b []byte) []byte {
 // maxReported bounds the figures of other nodes, so that sums do not overflow.
 const maxReported = 1 << 60
 
-// DecodeReport decodes what Append has appended. If that is nothing, the report is not Known.
-func DecodeReport(b []byte) Report {
+// OrUnlimited returns r if it is Known, and otherwise a report of more space than any disk has. Append never leaves that one out, so other
+// fields can follow it.
+func (r Report) OrUnlimited() Report {
+	if r.Known {
+		return r
+	}
+	return Report{Known: true, Spare: maxReported, SpareForDeletes: maxReported}
+}
+
+// DecodeReport decodes what Append has appended, and returns the bytes after it. If it has appended nothing, the report is not Known.
+func DecodeReport(b []byte) (r Report, rest []byte) {
 	spare, n := binary.Varint(b)
 	if n <= 0 {
-		return Report{}
+		return Report{}, nil
 	}
-	deletes, n := binary.Varint(b[n:])
-	if n <= 0 {
-		return Report{}
+	deletes, m := binary.Varint(b[n:])
+	if m <= 0 {
+		return Report{}, nil
 	}
 	bounded := func(v int64) int64 { return min(max(v, -maxReported), maxReported) }
-	return Report{Known: true, Spare: bounded(spare), SpareForDeletes: bounded(deletes)}
+	return Report{Known: true, Spare: bounded(spare), SpareForDeletes: bounded(deletes)}, b[n+m:]
 }

@@ -39,6 +39,7 @@ func dev(args []string) error {
 	nodes := flags.Int("nodes", 3, "number of nodes")
 	port := flags.Int("port", 7001, "client port of the first node; the others have the next ones")
 	tlsPort := flags.Int("tls-port", 0, "TLS port of the first node; the others have the next ones; 0 for none")
+	sentinelPort := flags.Int("sentinel-port", 0, "Sentinel port of the first node; the others have the next ones; 0 for none")
 	dir := flags.String("dir", "redraft-dev", "directory for the data directories of the nodes")
 	restore := flags.String("restore", "", "create the cluster from this RDB file or AOF")
 	if done, err := parseSub(flags, args, -1); done || err != nil {
@@ -62,7 +63,7 @@ func dev(args []string) error {
 	out := &prefixed{to: os.Stdout}
 	var children []*child
 	for i := range *nodes {
-		words := devFlags(i, *port, *tlsPort, *dir, flags.Args())
+		words := devFlags(i, *port, *tlsPort, *sentinelPort, *dir, flags.Args())
 		if i == 0 && *restore != "" {
 			words = append(words, "--restore", *restore)
 		}
@@ -78,10 +79,13 @@ func dev(args []string) error {
 }
 
 // devFlags returns the flags of node number i, which starts at 0.
-func devFlags(i, port, tlsPort int, dir string, more []string) []string {
+func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []string {
 	words := []string{"--port", strconv.Itoa(port + i), "--dir", filepath.Join(dir, "node"+strconv.Itoa(i+1))}
 	if tlsPort != 0 {
 		words = append(words, "--tls-port", strconv.Itoa(tlsPort+i))
+	}
+	if sentinelPort != 0 {
+		words = append(words, "--sentinel-port", strconv.Itoa(sentinelPort+i))
 	}
 	if i > 0 {
 		words = append(words, "--join", "127.0.0.1:"+strconv.Itoa(port))

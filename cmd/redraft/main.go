@@ -138,6 +138,9 @@ func run(o *options) (err error) {
 	if err := srv.Listen(); err != nil {
 		return listenError(err)
 	}
+	if err := srv.ListenSentinel(); err != nil {
+		return fmt.Errorf("sentinel-port: %w%s", err, advice(err, "--sentinel-port"))
+	}
 	if err := web.listen(); err != nil {
 		return err
 	}
@@ -214,6 +217,7 @@ func clusterOptions(o *options, machine *fsm.Machine, srv *server.Server, log *s
 		Listen:           o.addresses.listen,
 		Advertise:        o.addresses.advertise,
 		ClientAddr:       o.addresses.client,
+		SentinelPort:     int(c.Int("sentinel-port")),
 		Secret:           o.secret,
 		TLS:              srv.ClusterTLS,
 		WrapConn:         socket.Of,

@@ -103,6 +103,8 @@ func allowedImports() map[string][]string {
 		"server/stats":              nil,
 		"server/topology":           nil,
 		"server/rediscluster":       {"fsm/reply", "server/topology"},
+		"server/commandinfo":        {"fsm/command", "fsm/command/usage", "fsm/reply"},
+		"server/sentinel":           {"fsm/command", "fsm/glob", "fsm/reply", "server/commandinfo", "server/resp", "server/topology"},
 		"server/push":               {"server/resp"},
 		"server/pubsub":             {"fsm", "fsm/glob", "server/config", "server/push", "server/resp"},
 		"server/pubsub/peers":       {"fsm", "fsm/glob", "fsm/wire", "server/pubsub", "server/push"},

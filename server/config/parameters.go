@@ -20,6 +20,7 @@ func Parameters() []*parameter.Spec {
 		{"General", generalParameters()},
 		{"Users", userParameters()},
 		{"Cluster", append(clusterParameters(), timeoutParameters()...)},
+		{"Sentinel", sentinelParameters()},
 		{"Consistency", consistencyParameters()},
 		{"Monitoring", monitoringParameters()},
 		{"HTTP", httpParameters()},

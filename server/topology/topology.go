@@ -43,6 +43,8 @@ type Node struct {
 	Port     int    // for clients
 	PeerPort int    // for other nodes
 	Voter    bool
+	// SentinelPort is the port at which the node speaks Sentinel's protocol; 0 if it has none, or has not told it.
+	SentinelPort int
 	// Down is set if the node has not answered lately.
 	Down bool
 	// Applied is the index of the last entry that the node has applied, and Age how old that figure is. Both are 0 if the node has

@@ -1,4 +1,6 @@
-package server
+// Package commandinfo describes commands to clients: in the replies to COMMAND, and in the errors for commands that do not exist. The
+// port for clients and the Sentinel port share it.
+package commandinfo
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
@@ -6,12 +8,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// writeSpec writes the reply to COMMAND INFO for one command.
-func writeSpec(out reply.Sink, spec *command.Spec) {
+// WriteSpec writes the reply to COMMAND INFO for one command.
+func WriteSpec(out reply.Sink, spec *command.Spec) {
 	out.Array(10)
 	out.Text(spec.FullName())
 	out.Int(int64(spec.Arity()))
-	writeWords(out, spec.FlagWords())
+	WriteWords(out, spec.FlagWords())
 	out.Int(int64(spec.FirstKey()))
 	out.Int(int64(spec.LastKey()))
 	out.Int(int64(spec.Step()))
@@ -34,11 +36,12 @@ func writeSpec(out reply.Sink, spec *command.Spec) {
 	}
 	out.Array(len(spec.Sub))
 	for _, sub := range spec.Sub {
-		writeSpec(out, sub)
+		WriteSpec(out, sub)
 	}
 }
 
-func writeWords(out reply.Sink, words []string) {
+// WriteWords writes words as a set of simple strings.
+func WriteWords(out reply.Sink, words []string) {
 	out.Set(len(words))
 	for _, w := range words {
 		out.Status(w)
@@ -54,7 +57,7 @@ func writeKeySpec(out reply.Sink, k *command.KeySpec) {
 		out.Map(3)
 	}
 	out.Text("flags")
-	writeWords(out, k.Flags.Words())
+	WriteWords(out, k.Flags.Words())
 	out.Text("begin_search")
 	writeBegin(out, &k.Begin)
 	out.Text("find_keys")
@@ -130,15 +133,15 @@ func textField(fields []docsField, out reply.Sink, name, text string) []docsFiel
 	return append(fields, docsField{name, func() { out.Text(text) }})
 }
 
-// writeDocs writes the reply to COMMAND DOCS for one command.
-func writeDocs(out reply.Sink, spec *command.Spec) {
+// WriteDocs writes the reply to COMMAND DOCS for one command.
+func WriteDocs(out reply.Sink, spec *command.Spec) {
 	var fields []docsField
 	fields = textField(fields, out, "summary", spec.Summary)
 	fields = textField(fields, out, "since", spec.DocSince())
 	fields = textField(fields, out, "group", spec.Group)
 	fields = textField(fields, out, "complexity", spec.Complexity)
 	if words := spec.DocFlagWords(); len(words) > 0 {
-		fields = append(fields, docsField{"doc_flags", func() { writeWords(out, words) }})
+		fields = append(fields, docsField{"doc_flags", func() { WriteWords(out, words) }})
 	}
 	fields = textField(fields, out, "deprecated_since", spec.Deprecated)
 	fields = textField(fields, out, "replaced_by", spec.ReplacedBy)
@@ -150,7 +153,7 @@ func writeDocs(out reply.Sink, spec *command.Spec) {
 			out.Map(len(spec.Sub))
 			for _, sub := range spec.Sub {
 				out.Text(sub.FullName())
-				writeDocs(out, sub)
+				WriteDocs(out, sub)
 			}
 		}})
 	}
@@ -174,7 +177,7 @@ func writeArgument(out reply.Sink, a *usage.Argument) {
 		fields = append(fields, docsField{"token", func() { out.Text(a.Token) }})
 	}
 	if words := a.FlagWords(); len(words) > 0 {
-		fields = append(fields, docsField{"flags", func() { writeWords(out, words) }})
+		fields = append(fields, docsField{"flags", func() { WriteWords(out, words) }})
 	}
 	if len(a.Args) > 0 {
 		fields = append(fields, docsField{"arguments", func() { writeArguments(out, a.Args) }})

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+)
+
+var (
+	errTermOver       = errors.New("there was an election meanwhile")
+	errLeaderTooEarly = errors.New("the leader runs an earlier version; send it RAFT TRANSFER")
+)
+
+// RequestTransfer is TransferLeadership for any member: it asks the leader of a term to transfer the leadership to the voter with an id.
+// The leader of another term refuses, so a request that arrives late or twice causes no second transfer. After an error the transfer may
+// have taken place.
+func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id string) error {
+	g, err := n.group(number)
+	if err != nil {
+		return err
+	}
+	request := append(binary.BigEndian.AppendUint64(nil, term), id...)
+	_, leaderID := g.leader()
+	if leaderID == n.id {
+		return g.handleTransfer(ctx, n.id, request)
+	}
+	leader, ok := g.members.find(leaderID)
+	if !ok {
+		return g.notLeader()
+	}
+	if _, err = g.call(ctx, g.locate(leader), callTransfer, request); isUnknownCall(err) {
+		return errLeaderTooEarly
+	}
+	return err
+}
+
+// handleTransfer executes a request of RequestTransfer.
+func (g *group) handleTransfer(ctx context.Context, from string, request []byte) error {
+	const termSize = 8
+	if len(request) < termSize {
+		return errMalformed
+	}
+	if _, member := g.members.find(from); !member {
+		return errNoMember
+	}
+	if binary.BigEndian.Uint64(request) != g.raft.CurrentTerm() {
+		return errTermOver
+	}
+	return g.changes.transfer(ctx, string(request[termSize:]))
+}

@@ -1,0 +1,170 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/listen"
+	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/sentinel"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// sentinelPort is the port at which the node speaks Sentinel's protocol. It implements sentinel.Node. The zero value is a port that is off.
+type sentinelPort struct {
+	srv       *Server
+	protocol  *sentinel.Server
+	listeners *listen.Set
+
+	mu        sync.Mutex
+	refreshed context.Context // ends when callers of Refresh need not wait any longer; nil while no refresh runs
+}
+
+// prepareSentinel prepares the Sentinel port, if the configuration has one.
+func (s *Server) prepareSentinel() (err error) {
+	if s.config.Int("sentinel-port") == 0 {
+		return nil
+	}
+	p := &s.sentinel
+	ms := func(name string) time.Duration { return time.Duration(s.config.Int(name)) * time.Millisecond }
+	p.srv, p.listeners = s, listen.NewSet(p.acceptFrom)
+	p.protocol, err = sentinel.New(p, sentinel.Options{
+		MasterName:   s.config.Get("sentinel-master-name"),
+		DownAfter:    ms("heartbeat-timeout"),
+		ElectionTime: ms("heartbeat-timeout") + 3*ms("election-timeout"), // enough for a second round of votes
+		RedisVersion: RedisVersion,
+		Version:      s.options.Version,
+		RunID:        s.options.RunID,
+		Port:         int(s.config.Int("sentinel-port")),
+		Log:          s.log,
+	})
+	return err
+}
+
+// ListenSentinel opens sentinel-port at the addresses in bind. It does nothing if that port is 0. It is called after Listen.
+func (s *Server) ListenSentinel() error {
+	if s.sentinel.protocol == nil {
+		return nil
+	}
+	return s.sentinel.listeners.Open(listen.OnPort(s.config, "sentinel-port"), 0)
+}
+
+// acceptFrom accepts clients until the listener is closed. They use TLS if the address that they get for the leader needs it.
+func (p *sentinelPort) acceptFrom(listener listen.Listener) {
+	s := p.srv
+	l := resp.NewListener(&connections{listener, s}, resp.Options{})
+	for {
+		accepted, err := l.AcceptConn()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			continue // AcceptConn waits before it tries again
+		}
+		conn, secure := accepted.Conn, s.tls.Load()
+		usesTLS := secure != nil && s.config.AnnouncedPort() == s.config.Int("tls-port")
+		switch {
+		case !s.hasRoomForClient():
+			s.stats.countRejected(errMaxClients)
+			if !usesTLS {
+				_, _ = conn.Write(resp.AppendError(nil, errMaxClients)) // does not block: it fits into the buffer of the socket
+			}
+			_ = conn.Close()
+		case usesTLS:
+			p.protocol.Serve(newTLSConn(conn, secure.Clients))
+		default:
+			p.protocol.Serve(conn)
+		}
+	}
+}
+
+// clients returns the number of connections.
+func (p *sentinelPort) clients() int {
+	if p.protocol == nil {
+		return 0
+	}
+	return p.protocol.Clients()
+}
+
+// nodeReady makes the node learn the leader and the Sentinel ports of the others, before a client asks for them.
+func (p *sentinelPort) nodeReady() {
+	if p.protocol != nil {
+		p.srv.Topology()
+	}
+}
+
+// close closes the listeners and the connections. The server's Close waits for their goroutines.
+func (p *sentinelPort) close() {
+	if p.protocol != nil {
+		p.listeners.Close()
+		p.srv.done.Go(func() {
+			p.listeners.Wait()
+			p.protocol.Close()
+		})
+	}
+}
+
+// View implements sentinel.Node.
+func (p *sentinelPort) View() sentinel.View {
+	s := p.srv
+	c := s.cluster()
+	switch {
+	case c == nil:
+		return sentinel.View{Changed: s.caughtUp}
+	case !s.ready.Load(): // the addresses in the machine may be old
+		return sentinel.View{Map: topology.Map{Self: s.nodeID}, Changed: s.caughtUp}
+	case c.Removed(group):
+		return sentinel.View{Map: topology.Map{Self: s.nodeID}}
+	}
+	changed := c.LeaderChanged(group) // first, so that no change after the map is missed
+	return sentinel.View{Map: s.Topology(), Silence: c.Status(group).Contact, Changed: changed}
+}
+
+// refreshWait is how long after the beginning of a refresh clients wait for it. Some give a Sentinel only 100 ms to answer.
+const refreshWait = 50 * time.Millisecond
+
+// Refresh implements sentinel.Node. Callers share one refresh. It goes on after refreshWait, so that a distant node does not count as down.
+func (p *sentinelPort) Refresh() {
+	s := p.srv
+	if !s.ready.Load() || s.leads() {
+		return
+	}
+	p.mu.Lock()
+	if p.refreshed == nil {
+		var finish context.CancelFunc
+		p.refreshed, finish = context.WithTimeout(s.ctx, refreshWait)
+		s.done.Go(func() {
+			defer finish()
+			ctx, cancel := context.WithTimeout(s.ctx, stateTimeout)
+			defer cancel()
+			s.cluster().AskMembers(ctx, group)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.refreshed = nil
+		})
+	}
+	refreshed := p.refreshed
+	p.mu.Unlock()
+	<-refreshed.Done()
+}
+
+// Transfer implements sentinel.Node.
+func (p *sentinelPort) Transfer(ctx context.Context, term uint64, id string) error {
+	return p.srv.cluster().RequestTransfer(ctx, group, term, id)
+}
+
+// Access implements sentinel.Node. Without a password of its own, the Sentinel port follows the port for clients: it has the same
+// protected mode, and allows a failover only if anybody may send RAFT TRANSFER there.
+func (p *sentinelPort) Access(remote net.Addr) sentinel.Access {
+	s := p.srv
+	if password := s.config.Get("sentinel-password"); password != "" {
+		return sentinel.Access{Password: password, MayFailOver: true}
+	}
+	anybody := s.access().Users.Named(acl.Default)
+	verdict := anybody.Check(s.commands.table.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")})
+	return sentinel.Access{Refusal: s.protectedMode(remote), MayFailOver: anybody.NeedsNoAuth() && verdict.Reason == acl.Allowed}
+}

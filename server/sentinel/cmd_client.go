@@ -1,0 +1,75 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// library is what CLIENT SETINFO has told about a client.
+type library struct{ name, version string }
+
+func clientCommands() []*command.Spec {
+	return inGroup("connection", "2.4.0", []*command.Spec{{Name: "client", Summary: "A container for commands about this connection",
+		Sub: []*command.Spec{
+			{Name: "getname", Summary: "Get the name of this connection", Since: "2.6.9", Handler: handler(clientGetname)},
+			{Name: "id", Summary: "Get the ID of this connection", Since: "5.0.0", Handler: handler(clientID)},
+			{Name: "info", Summary: "Describe this connection", Since: "6.2.0", Handler: handler(clientInfo)},
+			{Name: "setinfo", Usage: "attr=<LIB-NAME libname | LIB-VER libver>", Summary: "Set the name or the version of the client's library",
+				Since: "7.2.0", Handler: handler(clientSetinfo)},
+			{Name: "setname", Usage: "connection-name", Summary: "Set the name of this connection", Since: "2.6.9",
+				Handler: handler(clientSetname)},
+			command.HelpSub("5.0.0", handler(helpCommand)),
+		}}})
+}
+
+func clientGetname(c *client, _ [][]byte) {
+	if c.name == "" {
+		c.out.Null()
+		return
+	}
+	c.out.Text(c.name)
+}
+
+func clientID(c *client, _ [][]byte) { c.out.Int(c.id) }
+
+func clientInfo(c *client, _ [][]byte) {
+	c.out.Verbatim("txt", fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=0 sub=%d psub=%d user=%s resp=%d lib-name=%s lib-ver=%s\n",
+		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, len(c.subscriptions.channels), len(c.subscriptions.patterns),
+		defaultUser, c.protocol(), c.library.name, c.library.version))
+}
+
+func clientSetinfo(c *client, args [][]byte) {
+	switch {
+	case command.IsWord(args[2], "LIB-NAME"):
+		c.okUnless(setName(&c.library.name, args[3]))
+	case command.IsWord(args[2], "LIB-VER"):
+		c.okUnless(setName(&c.library.version, args[3]))
+	default:
+		c.out.Error("ERR Unrecognized option '" + string(args[2]) + "'")
+	}
+}
+
+func clientSetname(c *client, args [][]byte) { c.okUnless(setName(&c.name, args[2])) }
+
+// setName stores a name. It returns an error text if the name does not fit into the format of CLIENT INFO.
+func setName(field *string, name []byte) string {
+	switch {
+	case len(name) > maxNameBytes:
+		return errNameLength
+	case slices.ContainsFunc(name, func(b byte) bool { return b < '!' || b > '~' }):
+		return errClientName
+	}
+	*field = string(name)
+	return ""
+}
+
+// okUnless replies with an error text, or with OK if that is empty.
+func (c *client) okUnless(text string) {
+	if text != "" {
+		c.out.Error(text)
+		return
+	}
+	c.out.Status("OK")
+}

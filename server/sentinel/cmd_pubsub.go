@@ -1,0 +1,134 @@
+package sentinel
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/glob"
+)
+
+func pubsubCommands() []*command.Spec {
+	const flags = command.PubSub | command.AllowSubscriber
+	return inGroup("pubsub", "2.0.0", []*command.Spec{
+		{Name: "subscribe", Usage: "channel [channel ...]", Summary: "Listen for events with these names", Flags: flags,
+			Handler: handler(func(c *client, args [][]byte) { c.subscribe("subscribe", &c.subscriptions.channels, args[1:]) })},
+		{Name: "psubscribe", Usage: "pattern [pattern ...]", Summary: "Listen for events whose names match", Flags: flags,
+			Handler: handler(func(c *client, args [][]byte) { c.subscribe("psubscribe", &c.subscriptions.patterns, args[1:]) })},
+		{Name: "unsubscribe", Usage: "[channel [channel ...]]", Summary: "Stop listening for events", Flags: flags,
+			Handler: handler(func(c *client, args [][]byte) { c.unsubscribe("unsubscribe", &c.subscriptions.channels, args[1:]) })},
+		{Name: "punsubscribe", Usage: "[pattern [pattern ...]]", Summary: "Stop listening for patterns", Flags: flags,
+			Handler: handler(func(c *client, args [][]byte) { c.unsubscribe("punsubscribe", &c.subscriptions.patterns, args[1:]) })},
+		{Name: "publish", Usage: "channel message", Summary: "Refused: only the node publishes events", Flags: command.PubSub,
+			Handler: refuse(errPublish)},
+	})
+}
+
+// subscriptions are what a client listens for.
+type subscriptions struct {
+	channels, patterns []string
+	feed               *feed // nil while there are none
+}
+
+func (s *subscriptions) count() int { return len(s.channels) + len(s.patterns) }
+
+// onlyGetsMessages reports whether the client has subscriptions and uses RESP2, in which it cannot tell most replies from messages.
+func (c *client) onlyGetsMessages() bool { return c.subscriptions.count() > 0 && !c.out.RESP3() }
+
+// subscribe adds names to the channels or the patterns. word names the command in the replies.
+func (c *client) subscribe(word string, list *[]string, names [][]byte) {
+	var added []string
+	for _, name := range names {
+		if len(name) > maxNameBytes {
+			c.out.Error(errNameLength)
+			return
+		}
+		if !slices.Contains(*list, string(name)) {
+			added = append(added, string(name))
+		}
+	}
+	if c.subscriptions.count()+len(added) > maxSubscriptions {
+		c.out.Error(errSubscriptions)
+		return
+	}
+	if c.subscriptions.feed == nil {
+		f := c.srv.events.join(c.end)
+		c.subscriptions.feed = f
+		c.srv.running.Go(func() { c.deliver(f) })
+	}
+	for _, name := range names {
+		if !slices.Contains(*list, string(name)) {
+			*list = append(*list, string(name))
+		}
+		c.confirm(word, string(name))
+	}
+}
+
+// unsubscribe removes names from the channels or the patterns. Without names it removes all.
+func (c *client) unsubscribe(word string, list *[]string, names [][]byte) {
+	if len(names) == 0 {
+		for _, name := range *list {
+			names = append(names, []byte(name))
+		}
+	}
+	for _, name := range names {
+		*list = slices.DeleteFunc(*list, func(other string) bool { return other == string(name) })
+		c.confirm(word, string(name))
+	}
+	if len(names) == 0 {
+		c.out.Push(3)
+		c.out.Text(word)
+		c.out.Null()
+		c.out.Int(int64(c.subscriptions.count()))
+	}
+	if c.subscriptions.count() == 0 {
+		c.unsubscribeAll()
+	}
+}
+
+// unsubscribeAll ends all subscriptions, without a reply.
+func (c *client) unsubscribeAll() {
+	if f := c.subscriptions.feed; f != nil {
+		c.srv.events.leave(f)
+	}
+	c.subscriptions = subscriptions{}
+}
+
+// confirm writes the reply for one channel or pattern.
+func (c *client) confirm(word, name string) {
+	c.out.Push(3)
+	c.out.Text(word)
+	c.out.Text(name)
+	c.out.Int(int64(c.subscriptions.count()))
+}
+
+// deliver sends the events of a feed to the client, until the feed ends.
+func (c *client) deliver(f *feed) {
+	for events := range f.events {
+		c.mu.Lock()
+		if c.subscriptions.feed == f {
+			for _, e := range events {
+				c.writeEvent(e)
+				c.flush()
+			}
+		}
+		c.mu.Unlock()
+	}
+}
+
+// writeEvent writes a message for each subscription that matches an event.
+func (c *client) writeEvent(e event) {
+	message := func(words ...string) {
+		c.out.Push(len(words))
+		for _, w := range words {
+			c.out.Text(w)
+		}
+	}
+	if slices.Contains(c.subscriptions.channels, e.channel) {
+		message("message", e.channel, e.text)
+	}
+	for _, pattern := range c.subscriptions.patterns {
+		if glob.Match([]byte(pattern), []byte(e.channel)) {
+			message("pmessage", pattern, e.channel, e.text)
+		}
+	}
+}

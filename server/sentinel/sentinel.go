@@ -1,0 +1,135 @@
+// Package sentinel speaks the protocol of Redis Sentinel 7.0, so that clients that are configured for Sentinel find the leader.
+//
+// It monitors nothing and decides nothing. Raft elects the leader, and this package describes the result in Sentinel's words: the leader is
+// the master, the other members are replicas, and each member with a Sentinel port is a Sentinel. A node is in one of four states:
+//
+//  1. It knows the leader, and names it.
+//  2. It has lost the leader less than Options.ElectionTime ago. Questions for the master wait for the election.
+//  3. It has been without a leader for longer, and may be cut off. It names no master and reports all data nodes as down, so that
+//     clients ask the next Sentinel.
+//  4. It is starting or was removed, and reports no master at all.
+//
+// Each connection has a goroutine, and a second one while it has subscriptions. One more goroutine turns changes of the cluster into
+// events; it runs only while there are subscribers. Without clients the package does nothing.
+package sentinel
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// Node is the node for which a Server speaks. Its methods are called from many goroutines.
+type Node interface {
+	// View returns the cluster as the node sees it now.
+	View() View
+	// Refresh finds out which members are down, for the next View. It waits for a few milliseconds at most.
+	Refresh()
+	// Transfer asks the leader of a term to transfer the leadership to the voter with an ID, and waits for the result.
+	Transfer(ctx context.Context, term uint64, id string) error
+	// Access returns what a client at an address may do now.
+	Access(remote net.Addr) Access
+}
+
+// A View is the cluster at one moment.
+type View struct {
+	// Map has no groups while the node is starting, and after it was removed. The Server describes the first group.
+	Map topology.Map
+	// Silence is how long ago the node last heard from a leader, or was the leader; negative for never.
+	Silence time.Duration
+	// Changed is closed when the leader may have changed. It may be nil.
+	Changed <-chan struct{}
+}
+
+// Access is what a client may do.
+type Access struct {
+	Refusal     string // if not empty, a new client gets this error and is disconnected
+	Password    string // that the client has to send; empty for none
+	MayFailOver bool   // the client may send SENTINEL FAILOVER
+}
+
+// Options are the settings of a Server.
+type Options struct {
+	// MasterName is the name under which clients ask for the leader.
+	MasterName string
+	// DownAfter is the silence after which a node counts as down. It is only shown to clients.
+	DownAfter time.Duration
+	// ElectionTime is the View.Silence up to which a node without a leader expects a new one.
+	ElectionTime time.Duration
+	// RedisVersion, Version (of redraft), RunID and Port are shown by INFO.
+	RedisVersion, Version, RunID string
+	Port                         int
+	// Log is required.
+	Log *slog.Logger
+}
+
+// Limits of a connection. The commands of Sentinel are short, and by default anybody may send them.
+const (
+	maxArguments     = 64
+	maxArgumentBytes = 16 << 10
+	maxCommandBytes  = 32 << 10
+	maxNameBytes     = 256 // of a channel, a pattern, or the name of a client
+	maxSubscriptions = 128
+	maxPendingEvents = 64               // changes of the cluster that wait for a subscriber
+	flushBytes       = 16 << 10         // of replies, after which they are sent although more commands have arrived
+	networkTimeout   = 10 * time.Second // for a TLS handshake, and for a client to accept replies
+)
+
+// Server serves the connections of the Sentinel port. Its methods may be called from any goroutine.
+type Server struct {
+	node        Node
+	options     Options
+	commands    *command.Table
+	connOptions resp.Options
+	events      publisher
+	started     time.Time
+
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	clients  atomic.Int64 // open connections
+	accepted atomic.Int64 // connections since the start
+	executed atomic.Int64 // commands since the start
+}
+
+// New returns a Server without connections.
+func New(node Node, o Options) (*Server, error) {
+	table, err := command.NewTable(commands()...)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{node: node, options: o, commands: table, started: time.Now()}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.events = publisher{srv: s, feeds: map[*feed]bool{}}
+	s.connOptions.Limits = new(atomic.Pointer[resp.Limits])
+	s.connOptions.Limits.Store(&resp.Limits{MaxBulk: maxArgumentBytes, MaxArgs: maxArguments, MaxQuery: maxCommandBytes,
+		WriteTimeout: networkTimeout})
+	return s, nil
+}
+
+// Serve serves a connection in the background, and closes it in the end. If conn has the method HandshakeContext, as tls.Conn does, that
+// is called first. Serve must not be called during or after Close.
+func (s *Server) Serve(conn net.Conn) {
+	c := newClient(s, conn, s.accepted.Add(1))
+	s.clients.Add(1)
+	s.running.Go(func() {
+		defer s.clients.Add(-1)
+		c.run()
+	})
+}
+
+// Clients returns the number of open connections.
+func (s *Server) Clients() int { return int(s.clients.Load()) }
+
+// Close closes all connections, and waits for their goroutines.
+func (s *Server) Close() {
+	s.cancel()
+	s.running.Wait()
+}
