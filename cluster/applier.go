@@ -207,6 +207,7 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 	a.group.proposer.LogAdvanced(index)
 	a.group.proposer.Requests().Applied(nil, index, term, 0)
 	a.advance(index, 0)
+	a.group.reporter.membersApplied(index, members.Servers)
 	if a.group.awaitRaft(a.group.ctx) {
 		a.group.members.applied(members)
 	}
@@ -252,13 +253,17 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 			a.group.node.fatal(fmt.Errorf("restoring a snapshot: %w", err))
 		}
 	}()
-	if err := a.machine.Restore(source); err != nil {
+	about := snapshotMeta(source)
+	if err := a.group.loads.load(about, source, a.machine.Restore); err != nil {
 		return err
 	}
 	if !a.group.runs() && a.loadError != nil {
 		if err := a.group.stores.checkOlderSnapshot(); err != nil {
 			return err
 		}
+	}
+	if about != nil {
+		a.group.reporter.membersApplied(about.ConfigurationIndex, about.Configuration.Servers)
 	}
 	a.restored()
 	return nil

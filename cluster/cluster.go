@@ -15,6 +15,7 @@
 //	storage      the log, term and vote, and snapshots on disk; and package datadir, the directory around them
 //	transport    the messages of Raft between nodes, and package link, their connections
 //	archive      the applied entries in files; archived.go has what it needs of a node
+//	reporter.go  what the log says about elections and members; outages.go and loads.go, about silent nodes and long work
 //	diskspace    what happens before the disks are full
 //
 // # What a caller may rely on

@@ -15,7 +15,7 @@ func (e *notLeader) Error() string {
 	if e.id == "" {
 		return "this node is not the leader, and no leader is known"
 	}
-	return fmt.Sprintf("this node is not the leader, node %s at %s is", e.id, e.addr)
+	return fmt.Sprintf("this node is not the leader; the leader has the cluster address %s", e.addr)
 }
 
 // NotLeader returns the leader's cluster address, empty if no leader is known.

@@ -101,6 +101,7 @@ func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
 		return err
 	}
 	n.createdFromData = true
+	n.logCreation()
 	return n.options.onRecoveryStep("done")
 }
 

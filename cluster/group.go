@@ -52,6 +52,11 @@ type group struct {
 	reads    *reads
 	lease    *lease.Holder
 
+	// What the operator is told.
+	names    *names
+	reporter *reporter
+	loads    *loads
+
 	// The disk.
 	snapshotter *snapshotter
 	space       *spaceMonitor
@@ -64,7 +69,7 @@ func newGroup(n *Node, number int, machine Machine) *group {
 		node:              n,
 		number:            number,
 		machine:           machine,
-		log:               n.log.With("group", number),
+		log:               n.log,
 		progress:          newProgress(),
 		leadershipNotices: make(chan bool, 16),
 	}
@@ -73,6 +78,7 @@ func newGroup(n *Node, number int, machine Machine) *group {
 	g.members = &membership{library: &g.library, dir: n.dir, self: n.raftID(), log: g.log}
 	g.changes = &memberChanges{group: g}
 	g.peers = newPeers(g)
+	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loads{group: g}
 	g.positions = newDetector(g)
 	g.space = newSpaceMonitor(g)
 	g.proposer = newProposer(g)
@@ -87,6 +93,7 @@ func newGroup(n *Node, number int, machine Machine) *group {
 // start starts the group's goroutines.
 func (g *group) start() {
 	g.members.started()
+	g.spawn(g.reporter.run)
 	g.spawn(g.watchLeadership)
 	g.spawn(g.watchLeader)
 	g.spawn(g.proposer.Run)

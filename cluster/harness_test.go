@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -81,11 +82,12 @@ func testLog() *slog.Logger {
 
 // testOptions returns options for a node with its own directory and a free port.
 func testOptions(t testing.TB) Options {
+	dir := t.TempDir()
 	return Options{
-		Dir:    t.TempDir(),
+		Dir:    dir,
 		Listen: "127.0.0.1:0",
 		Secret: []byte("secret"),
-		Log:    testLog(),
+		Log:    testLog().With("node", filepath.Base(dir)),
 	}
 }
 

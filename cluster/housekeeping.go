@@ -18,13 +18,14 @@ const (
 // housekeeping is what a group does regularly. It ends proposals that take too long, notices a disk that hangs, requests the status
 // of the other nodes, and finds out whether this node is still a member. Without a leader, it looks for members that have moved.
 type housekeeping struct {
-	group  *group
-	level  levelRaiser
-	search memberSearch
+	group   *group
+	level   levelRaiser
+	search  memberSearch
+	outages outages
 }
 
 func newHousekeeping(g *group) *housekeeping {
-	return &housekeeping{group: g, level: levelRaiser{group: g}, search: memberSearch{group: g}}
+	return &housekeeping{group: g, level: levelRaiser{group: g}, search: memberSearch{group: g}, outages: outages{group: g}}
 }
 
 // run returns when the group stops.
@@ -53,6 +54,7 @@ func (h *housekeeping) run() {
 			lastStatus = now
 			g.peers.requestAll()
 			h.search.startIfNeeded()
+			h.outages.check(now)
 			h.level.check()
 			g.skipper.recheck()
 			g.applier.slow.check(now)

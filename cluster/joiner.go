@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -82,10 +83,18 @@ func (n *Node) createCluster() error {
 	} else if there {
 		return fmt.Errorf("directory %s %w", n.dir.Path(), errIdentityMissing)
 	}
-	return n.dir.Save(func(id *datadir.Identity) {
+	err := n.dir.Save(func(id *datadir.Identity) {
 		n.becomeFirstMember(id)
 		id.Bootstrapping = true
 	})
+	if err == nil {
+		n.logCreation()
+	}
+	return err
+}
+
+func (n *Node) logCreation() {
+	n.log.Info(n.options.ClientAddr+" (this node) has created a new cluster", event.Membership.Attr())
 }
 
 // becomeFirstMember changes this node's identity to that of the only member of a new cluster.

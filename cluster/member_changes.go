@@ -54,7 +54,6 @@ func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() b
 	if err := c.addVoter(ctx, s); err != nil {
 		return false, err
 	}
-	c.group.log.Info("a node has been given a vote", "id", id)
 	return true, nil
 }
 
@@ -130,6 +129,8 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 // placeholderAddr returns a placeholder for a member whose address now belongs to another member. The membership has the placeholder
 // until the member announces its new address.
 func placeholderAddr(s raft.Server) string { return "moved-" + string(s.ID) + ":0" }
+
+func isPlaceholder(s raft.Server) bool { return string(s.Address) == placeholderAddr(s) }
 
 func (c *memberChanges) setAddress(ctx context.Context, s raft.Server, addr string) error {
 	return c.change(ctx, func() raft.Future {
@@ -220,6 +221,7 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 // node.
 func (c *memberChanges) transferLeadership(ctx context.Context, start func() raft.Future) error {
 	g := c.group
+	g.log.Info("this node transfers its leadership")
 	g.lease.Pause()
 	g.lease.Release(g.ctx)
 	return c.awaitChange(ctx, start())

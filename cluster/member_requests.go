@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -97,16 +98,16 @@ func (g memberRequests) incompatibility(request *join.Request) string {
 	switch own := g.node.ClusterID(); {
 	case request.ClusterID != "" && request.ClusterID != own:
 		return fmt.Sprintf("node %s has the data of cluster %s, this is cluster %s: "+
-			"start it with an empty directory to let it join here", request.ID, request.ClusterID, own)
+			"start it with an empty directory to let it join here", request.Name(), request.ClusterID, own)
 	case request.Version != join.ProtocolVersion:
 		return fmt.Sprintf("node %s has version %d of the cluster's protocol, this node has %d",
-			request.ID, request.Version, join.ProtocolVersion)
+			request.Name(), request.Version, join.ProtocolVersion)
 	case request.Arch != join.Architecture:
 		return fmt.Sprintf("node %s runs on %s, this cluster on %s: floating-point results could differ",
-			request.ID, request.Arch, join.Architecture)
+			request.Name(), request.Arch, join.Architecture)
 	case request.Level < level:
 		return fmt.Sprintf("node %s knows feature levels up to %d, this cluster has %d: start it with the version that the other nodes run",
-			request.ID, request.Level, level)
+			request.Name(), request.Level, level)
 	default:
 		return ""
 	}
@@ -126,7 +127,7 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	o := &g.node.options
 	if h, l := o.HeartbeatTimeout.Milliseconds(), o.LeaseTimeout.Milliseconds(); request.Heartbeat != h || request.Lease != l {
 		return fmt.Errorf("node %s: %w: heartbeat-timeout %d and lease-timeout %d, the leader's are %d and %d",
-			request.ID, errMemberTimeouts, request.Heartbeat, request.Lease, h, l)
+			request.Name(), errMemberTimeouts, request.Heartbeat, request.Lease, h, l)
 	}
 	member, known := g.members.find(request.ID)
 	if known && string(member.Address) == request.Addr && g.isRunning(ctx, member) {
@@ -149,7 +150,9 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	if err := g.confirmMajority(ctx, g.node.options.NodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
-	g.log.Info("a node has joined", "id", request.ID, "addr", request.Addr, "again", known)
+	if known && member.Suffrage == raft.Voter { // a member without a vote may just repeat its request
+		g.logRecovery(request)
+	}
 	return nil
 }
 
@@ -177,7 +180,7 @@ func (g memberRequests) checkReachable(ctx context.Context, request *join.Reques
 	case errors.Is(err, link.ErrSameID):
 		return fmt.Errorf("%w: %s", errMemberAddr, g.node.id)
 	case err != nil:
-		return fmt.Errorf("the leader cannot reach node %s at %s: %w", request.ID, request.Addr, err)
+		return fmt.Errorf("the leader cannot reach node %s at %s: %w", request.Name(), request.Addr, err)
 	case id != request.ID:
 		return fmt.Errorf("%w: %s", errMemberAddr, id)
 	}
@@ -230,9 +233,14 @@ func (g memberRequests) handleRecover(ctx context.Context, request *join.Request
 	if err := g.changes.changeAddress(ctx, request.ID, request.Addr); err != nil {
 		return err
 	}
-	g.log.Warn("a node has lost data that it had acknowledged: a majority of the others has everything, and the node begins with an empty log",
-		"id", request.ID, "addr", request.Addr)
+	g.logRecovery(request)
 	return nil
+}
+
+// logRecovery logs that the node of a request is taken back after a loss of data.
+func (g memberRequests) logRecovery(request *join.Request) {
+	g.log.Warn(request.Name()+" has lost data that it had acknowledged: a majority of the others has everything, and it begins with an empty log",
+		event.Recovery.Attr())
 }
 
 // isRunning reports whether a member runs Raft at its address. A node that is joining or in recovery does not.

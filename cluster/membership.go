@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
 )
 
 // membership knows the members of a group, and whether this node is one of them. memberChanges changes them.
@@ -29,12 +30,7 @@ func (m *membership) all() []raft.Server {
 
 // find returns the member with an id.
 func (m *membership) find(id string) (raft.Server, bool) {
-	for _, s := range m.all() {
-		if string(s.ID) == id {
-			return s, true
-		}
-	}
-	return raft.Server{}, false
+	return findServer(m.all(), raft.ServerID(id))
 }
 
 // at returns the member that has an address in the membership.
@@ -102,8 +98,8 @@ func (m *membership) checkStatus(s nodeStatus) {
 // markRemoved records that this node is no longer a member.
 func (m *membership) markRemoved() {
 	if !m.removed.Swap(true) {
-		m.log.Error("this node was removed from the cluster: it gets no writes any more; " +
-			"to let it join again, stop it and empty its directory")
+		m.log.Warn("this node was removed from the cluster: it gets no writes any more; "+
+			"to let it join again, stop it and empty its directory", event.Membership.Attr())
 	}
 }
 

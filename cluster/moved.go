@@ -86,7 +86,7 @@ func (g *group) checkAddress(ctx context.Context, id, addr string) {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout/2) // the member waits for an answer
 	defer cancel()
 	if there, err := g.node.link.Identify(ctx, addr); err == nil && there == id {
-		g.log.Info("a member was found at a new address", "id", id, "addr", addr)
+		g.log.Info("a member was found at a new address", "node", g.names.of(member), "cluster_address", addr)
 		g.node.moved.found(member, addr)
 	}
 }

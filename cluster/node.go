@@ -72,7 +72,7 @@ func newNode(o Options) (*Node, error) {
 	n := &Node{options: o, dir: dir, id: dir.Identity().NodeID}
 	n.trailing.Store(trailingDefault)
 	n.maxLog.Store(o.MaxLogBytes)
-	n.log = o.Log.With("node", n.id[:min(8, len(n.id))])
+	n.log = o.Log
 	n.joiner = n.newJoiner()
 	return n, nil
 }

@@ -58,14 +58,13 @@ func (g *group) open() error {
 	if g.node.createdFromData {
 		config.NoSnapshotRestoreOnStart = true
 		g.applier.restored()
+		g.reporter.members = []raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}}
 	}
-	r, err := g.newRaft(config)
-	if err != nil {
+	if err := g.startRaft(config); err != nil {
 		_ = g.transport.Close()
 		return fmt.Errorf("starting raft: %w", err)
 	}
-	g.setRaft(r)
-	g.election = &electionTimer{raft: r, transport: g.transport, timeout: g.node.options.HeartbeatTimeout, log: g.log}
+	g.election = &electionTimer{raft: g.raft, transport: g.transport, timeout: g.node.options.HeartbeatTimeout, log: g.log}
 	if g.members.isOnlyVoter() {
 		return g.election.checkLeaderNow() // there can be no other leader to wait for
 	}
@@ -87,7 +86,7 @@ func (g *group) logOptions() storage.Options {
 func (g *group) snapshotOptions() snapshots.Options {
 	return snapshots.Options{
 		Log:           g.log,
-		Verify:        g.node.options.VerifySnapshot,
+		Verify:        g.loads.verify,
 		OnNewest:      g.node.options.OnSnapshot,
 		Replace:       g.snapshotter.request,
 		HasSpace:      g.space.allowsSnapshot,
@@ -95,6 +94,23 @@ func (g *group) snapshotOptions() snapshots.Options {
 		BugUseDamaged: bug == bugDamagedSnapshot,
 		BugKeepFailed: bug == bugFullDisks,
 	}
+}
+
+// startRaft starts Raft, which loads the newest snapshot at once, and replays the log when it knows a leader.
+func (g *group) startRaft(config *raft.Config) error {
+	last, err := g.logs.LastIndex()
+	if err != nil {
+		return err
+	}
+	from := g.snapshots.Newest().Index
+	g.reporter.oldEnd = max(last, from, g.node.joiner.Confirmed())
+	r, err := g.newRaft(config)
+	if err != nil {
+		return err
+	}
+	g.setRaft(r)
+	g.spawn(func() { g.loads.replay(from, last) })
+	return nil
 }
 
 // newRaft starts Raft with the stores. The library panics if an entry is missing between the snapshot and the end of the log.

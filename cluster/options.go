@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/redraftdb/redraft/cluster/storage"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // Options configure a Node. Dir, Listen and Machine are required.
@@ -102,6 +103,8 @@ type Options struct {
 	// it. Both may be nil, or return nil.
 	NodeItem   func(id, clientAddr string) []byte
 	ForgetItem func(id string) []byte
+	// ClientAddrOf returns the address for clients that the replicated state has for a node, or "". It must not wait. It may be nil.
+	ClientAddrOf func(id string) string
 	// InitialItems returns the first items in the log of a new cluster. It may be nil.
 	InitialItems func() [][]byte
 	// LevelItem returns an item that raises the feature level. nil: the level is never raised.
@@ -116,12 +119,15 @@ type Options struct {
 	// OnSnapshot is called with the path of the newest snapshot's file: at the start, and when a snapshot is complete, before Status
 	// shows it and before older ones are removed. It must not change the content. Calls come one at a time. It may be nil.
 	OnSnapshot func(path string)
+	// OnLoad is called when the Machine begins to load a snapshot, or to replay the log after the start. OnReceive is called when the
+	// leader begins to send a snapshot. The meter counts bytes. ended is called when the work is over. Both may be nil.
+	OnLoad, OnReceive func(*meter.Meter) (ended func())
 	// Archive copies entries from the log; see Node.AppliedLog. Those that it has not copied yet stay in the log for longer than
 	// usual, while the disk has space. nil: there is no archive.
 	Archive Archive
 	// WallClock returns the time of the wall clock, which the timestamps of a leader approach. nil means time.Now.
 	WallClock func() time.Time
-	// Log is the log for the operator. nil: nothing is logged.
+	// Log is the log for the operator. Package event marks the most important lines. nil: nothing is logged.
 	Log *slog.Logger
 
 	// For tests only:
@@ -184,6 +190,7 @@ func (o *Options) setDefaults() error {
 	setDefault(&o.CommitTimeout, commitDefault)
 	setDefault(&o.diskTimeout, diskTimeoutDefault)
 	o.setDefaultFuncs()
+	o.setDefaultReports()
 	return nil
 }
 
@@ -212,6 +219,20 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.onRecoveryStep == nil {
 		o.onRecoveryStep = func(string) error { return nil }
+	}
+}
+
+// setDefaultReports is setDefaultFuncs for the options with which the node reports to the operator.
+func (o *Options) setDefaultReports() {
+	ignore := func(*meter.Meter) func() { return func() {} }
+	if o.OnLoad == nil {
+		o.OnLoad = ignore
+	}
+	if o.OnReceive == nil {
+		o.OnReceive = ignore
+	}
+	if o.ClientAddrOf == nil {
+		o.ClientAddrOf = func(string) string { return "" }
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

@@ -15,8 +15,8 @@ type peers struct {
 
 	mu       sync.Mutex
 	statuses map[string]peerStatus
-	pending  map[string]bool // requestAll has a request on its way
-	failed   map[string]bool // the last request got no answer
+	pending  map[string]bool  // requestAll has a request on its way
+	failed   map[string]error // why the last request got no answer
 }
 
 // peerStatus is a status and what was true when it was requested.
@@ -27,7 +27,7 @@ type peerStatus struct {
 }
 
 func newPeers(g *group) *peers {
-	return &peers{group: g, statuses: map[string]peerStatus{}, pending: map[string]bool{}, failed: map[string]bool{}}
+	return &peers{group: g, statuses: map[string]peerStatus{}, pending: map[string]bool{}, failed: map[string]error{}}
 }
 
 // request asks another member for its status, and records the answer.
@@ -36,7 +36,7 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	requestedAt, proposed := time.Now(), g.space.admission.ProposedBytes()
 	b, err := g.call(ctx, g.locate(peer), callStatus, nil)
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
-		p.setFailed(string(peer.ID), err != nil)
+		p.setFailure(string(peer.ID), err)
 	}
 	if err != nil {
 		return nodeStatus{}, err
@@ -105,15 +105,15 @@ func (p *peers) last(id string) (s peerStatus, ok bool) {
 	return s, ok
 }
 
-// setFailed records whether the last request to a member has failed.
-func (p *peers) setFailed(id string, failed bool) {
+// setFailure records the error of the last request to a member, or nil.
+func (p *peers) setFailure(id string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.failed[id] = failed
+	p.failed[id] = err
 }
 
-// hasFailed reports whether the last request to a member has failed.
-func (p *peers) hasFailed(id string) bool {
+// failure returns the error of the last request to a member, or nil.
+func (p *peers) failure(id string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.failed[id]

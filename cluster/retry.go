@@ -38,11 +38,18 @@ func (n *leaderNotices) notify() {
 func (g *group) watchLeader() {
 	changes := make(chan raft.Observation, 1) // if it is full, a notice is on its way already
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
-		_, ok := o.Data.(raft.LeaderObservation)
+		seen, ok := o.Data.(raft.LeaderObservation)
+		if ok { // Raft calls this function on its main loop, so the term is still that of the leader
+			g.reporter.leaderSeen(raft.Server{ID: seen.LeaderID, Address: seen.LeaderAddr}, o.Raft.CurrentTerm())
+		}
 		return ok
 	})
 	g.raft.RegisterObserver(observer)
 	defer g.raft.DeregisterObserver(observer)
+	term := g.raft.CurrentTerm()
+	if addr, id := g.raft.LeaderWithID(); term == g.raft.CurrentTerm() { // Raft may have found it before there was an observer
+		g.reporter.leaderSeen(raft.Server{ID: id, Address: addr}, term)
+	}
 	for {
 		select {
 		case <-changes:

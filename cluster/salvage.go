@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/liblog"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -72,7 +73,7 @@ func (n *Node) forceNewCluster() error {
 		return err
 	}
 	n.log.Warn("this node is a new cluster, with the data that could be read: let the other nodes join it with empty directories",
-		"cluster", n.ClusterID(), "old", wanted, "last", last, "kept", from)
+		event.Recovery.Attr(), "cluster", n.ClusterID(), "old", wanted, "last", last, "kept", from)
 	return n.options.onRecoveryStep("done")
 }
 

@@ -187,9 +187,12 @@ func (s *snapshotter) takeDuringChanges(ctx context.Context) error {
 func (s *snapshotter) takeOnce() error {
 	s.inProgress.Lock()
 	defer s.inProgress.Unlock()
+	began := time.Now()
 	if err := s.group.raft.Snapshot().Error(); err != nil {
 		return err
 	}
+	taken := s.group.snapshots.Newest()
+	s.group.loads.logSnapshot("this node has taken a snapshot", taken.Index, taken.Size, time.Since(began))
 	s.awaitArchive()
 	s.compact()
 	s.group.space.notify()

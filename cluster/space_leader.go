@@ -67,7 +67,7 @@ func (s *spaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter
 	g := s.group
 	best := slices.MaxFunc(reported, func(a, b diskspace.Voter) int { return cmp.Compare(a.Spare, b.Spare) })
 	g.spawn(func() {
-		g.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", best.ID)
+		g.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", g.names.ofID(best.ID))
 		if err := g.changes.transfer(g.ctx, best.ID); err != nil {
 			g.log.Warn("the leadership could not be transferred", "error", err)
 		}

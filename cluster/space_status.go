@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
@@ -35,7 +34,7 @@ func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 	switch began, ended := s.stages.refusing.Change(s.admission.Refuses(), now); {
 	case began:
 		log.Error("disks are nearly full: writes that need space are refused until there is some. Delete data, or "+
-			"give these nodes larger disks", "nodes", strings.Join(s.admission.Limits().Short, ","))
+			"give these nodes larger disks", "nodes", s.group.names.list(s.admission.Limits().Short))
 	case ended && s.admission.Limits() != nil: // otherwise another node leads, and its log says so
 		log.Info("there is space on the disks again: writes are accepted")
 	}

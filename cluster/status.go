@@ -166,7 +166,7 @@ func (g *group) fillPeerStatus(s *Status) {
 		}
 		p := Peer{Member: Member{ID: string(server.ID), Addr: string(server.Address), Voter: voter}}
 		p.Silent = g.isSilent(server.ID)
-		p.Down = p.Silent || s.LeaderID != s.NodeID && g.peers.hasFailed(p.ID)
+		p.Down = p.Silent || s.LeaderID != s.NodeID && g.peers.failure(p.ID) != nil
 		if last, ok := g.peers.last(p.ID); ok {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied

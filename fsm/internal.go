@@ -102,24 +102,39 @@ func nodeCommand(ctx *commandContext) {
 	nodes := slices.DeleteFunc(slices.Clone(ctx.state.nodes), n.sameID)
 	at, _ := slices.BinarySearchFunc(nodes, n, func(a, b NodeAddr) int { return strings.Compare(a.ID, b.ID) })
 	ctx.state.nodes = slices.Insert(nodes, at, n)
+	ctx.machine.publishNodes(ctx.state.nodes)
 	ctx.out.Status("OK")
 }
 
 func forgetCommand(ctx *commandContext) {
 	n := NodeAddr{ID: string(ctx.args[1])}
 	ctx.state.nodes = slices.DeleteFunc(slices.Clone(ctx.state.nodes), n.sameID)
+	ctx.machine.publishNodes(ctx.state.nodes)
 	ctx.machine.dropSelected(ofNode(n.ID, 0))
 	ctx.out.Status("OK")
 }
 
 func (n NodeAddr) sameID(o NodeAddr) bool { return n.ID == o.ID }
 
-// Nodes returns the node table, ordered by id.
+// Nodes returns the node table, ordered by id. It returns at once, even while an entry is being applied.
 func (m *Machine) Nodes() []NodeAddr {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.nodes
+	if nodes := m.nodes.Load(); nodes != nil {
+		return *nodes
+	}
+	return nil
 }
+
+// ClientAddr returns the address of the node with an id in the node table, or "". It returns at once, like Nodes.
+func (m *Machine) ClientAddr(id string) string {
+	for _, n := range m.Nodes() {
+		if n.ID == id && id != "" {
+			return n.Addr
+		}
+	}
+	return ""
+}
+
+func (m *Machine) publishNodes(nodes []NodeAddr) { m.nodes.Store(&nodes) }
 
 // item returns the item of a command in database 0. The words are the command's name and its arguments.
 func item(words ...string) []byte {

@@ -75,6 +75,7 @@ type Machine struct {
 	users      atomic.Pointer[Access]
 	functions  atomic.Pointer[scripts.Libraries]
 	source     atomic.Pointer[Source]
+	nodes      atomic.Pointer[[]NodeAddr]
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
 

@@ -81,6 +81,7 @@ func (m *Machine) replaceState(st *state) {
 	m.waiters.restored(st)
 	m.state = st
 	m.loaded.Store(st.keys())
+	m.publishNodes(st.nodes)
 	m.giveAccess(st.users)
 	m.updateObserver()
 	if m.replaced != nil {

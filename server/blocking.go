@@ -327,7 +327,7 @@ func (s *Server) markSilentNodes(served []string, members []Member) {
 			s.dropWaiting(id, 0)
 		case i >= 0 && members[i].Silent:
 			s.startTask(&s.dropping, func() {
-				s.log.Warn("a node does not answer; its clients that wait for data get none until it does", "node", id)
+				s.log.Warn("a node does not answer; its clients that wait for data get none until it does", "node", s.nodeName(id))
 				s.tryItem(fsm.NodeAway(id))
 			})
 		}
@@ -382,7 +382,8 @@ func (s *Server) dropWaiting(node string, except uint64) {
 	if !s.machine.Waits(node, except) || s.dropping.Load() {
 		return
 	}
-	s.log.Warn("blocked commands of a node's clients are dropped, because it was removed, has restarted or does not respond", "node", node)
+	s.log.Warn("blocked commands of a node's clients are dropped, because it was removed, has restarted or does not respond",
+		"node", s.nodeName(node))
 	s.startTask(&s.dropping, func() { s.tryItem(fsm.DropWaiting(node, except)) })
 }
 

@@ -38,7 +38,7 @@ func infoSections() []infoSection {
 		{title: "Server", fields: serverFields()},
 		{title: "Clients", fields: clientFields()},
 		{title: "Memory", fields: memoryFields()},
-		{title: "Persistence", fields: persistenceFields()},
+		{title: "Persistence", fields: persistenceFields(), lines: loadingLines},
 		{title: "Stats", fields: statsFields()},
 		{title: "Replication", lines: replicationLines},
 		{title: "CPU", fields: cpuFields()},
@@ -50,6 +50,7 @@ func infoSections() []infoSection {
 		{title: "Keyspace", lines: keyspaceLines},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields()},
+		{title: "Events", lines: eventLines, extra: true},
 	}
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -25,13 +26,13 @@ func raftCommands() []*command.Spec {
 				Complexity: "O(1)", Flags: look | command.NoAuth, Level: fsm.LevelFailover, Handler: handler(raftReady)},
 			{Name: "add", Usage: "id host:port", Summary: "Add a node with this ID, and its address for other nodes",
 				Complexity: "O(1)", Flags: change, Handler: handler(raftAdd)},
-			{Name: "remove", Usage: "id", Summary: "Remove a node permanently", Complexity: "O(1)", Flags: change,
+			{Name: "remove", Usage: "node", Summary: "Remove a node permanently; node is its address or its ID", Complexity: "O(1)", Flags: change,
 				Handler: handler(raftRemove)},
-			{Name: "promote", Usage: "id", Summary: "Make a node a voter", Complexity: "O(1)", Flags: change,
+			{Name: "promote", Usage: "node", Summary: "Make a node a voter", Complexity: "O(1)", Flags: change,
 				Handler: handler(raftPromote)},
-			{Name: "demote", Usage: "id", Summary: "Make a voter a node without a vote", Complexity: "O(1)", Flags: change,
+			{Name: "demote", Usage: "node", Summary: "Make a voter a node without a vote", Complexity: "O(1)", Flags: change,
 				Handler: handler(raftDemote)},
-			{Name: "transfer", Usage: "[id]", Summary: "Transfer leadership to a node, or to the most up-to-date one",
+			{Name: "transfer", Usage: "[node]", Summary: "Transfer leadership to a node, or to the most up-to-date one",
 				Complexity: "O(1)", Flags: change, Handler: handler(raftTransfer)},
 			{Name: "snapshot", Summary: "Take a snapshot on this node and wait for it",
 				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change, Handler: handler(saveCommand)},
@@ -54,15 +55,15 @@ func raftAdd(s *session, args [][]byte, out reply.Sink) {
 }
 
 func raftRemove(s *session, args [][]byte, out reply.Sink) {
-	s.administer(out, func(ctx context.Context, c Cluster) error { return c.RemoveMember(ctx, group, string(args[2])) })
+	s.administerMember(out, string(args[2]), Cluster.RemoveMember)
 }
 
 func raftPromote(s *session, args [][]byte, out reply.Sink) {
-	s.administer(out, func(ctx context.Context, c Cluster) error { return c.Promote(ctx, group, string(args[2])) })
+	s.administerMember(out, string(args[2]), Cluster.Promote)
 }
 
 func raftDemote(s *session, args [][]byte, out reply.Sink) {
-	s.administer(out, func(ctx context.Context, c Cluster) error { return c.Demote(ctx, group, string(args[2])) })
+	s.administerMember(out, string(args[2]), Cluster.Demote)
 }
 
 func raftTransfer(s *session, args [][]byte, out reply.Sink) {
@@ -70,7 +71,43 @@ func raftTransfer(s *session, args [][]byte, out reply.Sink) {
 	if len(args) > 2 {
 		to = string(args[2])
 	}
-	s.administer(out, func(ctx context.Context, c Cluster) error { return c.TransferLeadership(ctx, group, to) })
+	s.administerMember(out, to, Cluster.TransferLeadership)
+}
+
+// administerMember is administer for a change that concerns one member. node is the member's ID, or one of its addresses.
+func (s *session) administerMember(out reply.Sink, node string, change func(Cluster, context.Context, int, string) error) {
+	if s.srv.leads() { // any other node refuses the change, and may not know the newest members
+		id, text := s.srv.findMember(node)
+		if text != "" {
+			out.Error(text)
+			return
+		}
+		node = id
+	}
+	s.administer(out, func(ctx context.Context, c Cluster) error { return change(c, ctx, group, node) })
+}
+
+// findMember returns the ID of the member that has node as its address for clients or for other nodes, or an error text. It returns node
+// itself if that is an ID.
+func (s *Server) findMember(node string) (id, text string) {
+	var ids, names []string
+	for _, m := range s.cluster().Members(group) {
+		client := s.clientAddr(m.ID)
+		switch {
+		case node == m.ID || !strings.Contains(node, ":"):
+			return node, ""
+		case node == m.Addr || node == client:
+			ids = append(ids, m.ID)
+		}
+		names = append(names, cmp.Or(client, m.Addr))
+	}
+	switch len(ids) {
+	case 0:
+		return "", errNoSuchMember + strings.Join(names, ", ")
+	case 1:
+		return ids[0], ""
+	}
+	return "", errSeveralMembers + strings.Join(ids, ", ")
 }
 
 // raftDigest makes every node record the digest of its data at the index of the same entry. INFO raft on each node then shows

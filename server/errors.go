@@ -123,18 +123,20 @@ const errDenied = "DENIED Redis is running in protected mode because protected m
 // UNCERTAIN is the only reply to a write that guarantees nothing; clients do not retry by themselves after this prefix.
 // docs/consistency.md has the table.
 const (
-	errRemoved     = "CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied"
-	errNoLeader    = "CLUSTERDOWN the cluster has no leader that this node can reach; the command was not applied"
-	errNotJoined   = "CLUSTERDOWN this node has not joined a cluster yet; the command was not applied"
-	errCatchingUp  = "CLUSTERDOWN this node has not caught up with its cluster since its start; the command was not applied"
-	errReadWait    = "CLUSTERDOWN this node could not make sure in time that its data are recent enough"
-	errMovingOn    = "TRYAGAIN the leader takes no more commands at the moment; the command was not applied"
-	errUncertain   = "UNCERTAIN the command may or may not have been applied, or may be applied later"
-	errRights      = "TRYAGAIN the user or its permissions have just changed; the command was not applied"
-	errItemLength  = "TOOLARGE the command is longer than max-item-bytes; it was not applied"
-	errNotLead     = "ERR this node does not lead the group; no leader is known"
-	errSnapshot    = "ERR Background save already in progress"
-	errPatternLong = "ERR the pattern takes too long to compare with all channels"
+	errRemoved        = "CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied"
+	errNoLeader       = "CLUSTERDOWN the cluster has no leader that this node can reach; the command was not applied"
+	errNotJoined      = "CLUSTERDOWN this node has not joined a cluster yet; the command was not applied"
+	errCatchingUp     = "CLUSTERDOWN this node has not caught up with its cluster since its start; the command was not applied"
+	errReadWait       = "CLUSTERDOWN this node could not make sure in time that its data are recent enough"
+	errMovingOn       = "TRYAGAIN the leader takes no more commands at the moment; the command was not applied"
+	errUncertain      = "UNCERTAIN the command may or may not have been applied, or may be applied later"
+	errRights         = "TRYAGAIN the user or its permissions have just changed; the command was not applied"
+	errItemLength     = "TOOLARGE the command is longer than max-item-bytes; it was not applied"
+	errNoSuchMember   = "ERR no node of the cluster has this address; the nodes are "
+	errSeveralMembers = "ERR several nodes have this address; see RAFT MEMBERS, and give one of the IDs "
+	errNotLead        = "ERR this node does not lead the group; no leader is known"
+	errSnapshot       = "ERR Background save already in progress"
+	errPatternLong    = "ERR the pattern takes too long to compare with all channels"
 )
 
 // These are the methods that errors of a Cluster may have; see there.

@@ -48,7 +48,7 @@ func (s *Server) HandleForward(ctx context.Context, number int, from string, b [
 	f := s.forwards.get()
 	a := forward.Answer{Outcome: forward.NotApplied}
 	if err := s.readFrame(&f.frame, b, number, from); err != nil {
-		s.log.Warn("a forwarded frame was refused", "from", from, "error", err)
+		s.log.Warn("a forwarded frame was refused", "from", s.nodeName(from), "error", err)
 		a.Request = f.frame.Request
 		s.forwards.put(f)
 		return a.Append(nil)

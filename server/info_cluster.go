@@ -14,7 +14,7 @@ func replicationLines(v *view, line func(name, value string)) {
 	if r.leads {
 		line("role", "master")
 	} else {
-		followerLines(r, line)
+		followerLines(v, line)
 	}
 	line("connected_slaves", decimalOf(len(r.members)+len(r.feed.Replicas)))
 	if least, seconds := v.srv.machine.MinReplicas(); least > 0 && r.leads {
@@ -46,7 +46,8 @@ func backlogLines(v *view, line func(name, value string)) {
 	line("repl_backlog_histlen", decimalOf(length))
 }
 
-func followerLines(r *replication, line func(name, value string)) {
+func followerLines(v *view, line func(name, value string)) {
+	r := &v.replication
 	status, heard, silent := "down", int64(-1), int64(-1)
 	if r.status.Contact >= 0 {
 		silent = int64(r.status.Contact / time.Second)
@@ -59,7 +60,7 @@ func followerLines(r *replication, line func(name, value string)) {
 	line("master_port", r.leaderPort)
 	line("master_link_status", status)
 	line("master_last_io_seconds_ago", decimalOf(heard))
-	line("master_sync_in_progress", yesNo(!r.known))
+	syncLines(v, line)
 	if status == "down" {
 		line("master_link_down_since_seconds", decimalOf(silent))
 	}

@@ -27,8 +27,8 @@ func persistenceFields() []infoField {
 	failed := func(v *view) string { return okErr(status(v).SnapshotFailed) }
 	running := func(v *view) string { return yesNo(v.saving || !status(v).SnapshotBegan.IsZero()) }
 	return append([]infoField{
-		{"loading", func(v *view) string { return yesNo(!v.attached || v.srv.machine.Source().Incomplete()) }},
-		{"async_loading", func(*view) string { return "0" }},
+		{"loading", func(v *view) string { return yesNo(v.load.loading) }},
+		{"async_loading", func(v *view) string { return yesNo(v.load.async) }},
 		{"current_cow_peak", func(*view) string { return "0" }},
 		{"current_cow_size", func(*view) string { return "0" }},
 		{"current_cow_size_age", func(*view) string { return "0" }},

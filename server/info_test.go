@@ -27,7 +27,7 @@ func TestInfoSections(t *testing.T) {
 		return strings.Join(regexp.MustCompile(`(?m)^# (\w+)`).FindAllString(c.do(line), -1), " ")
 	}
 	const usual = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Errorstats # Cluster # Keyspace # Migration # Raft"
-	const all = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Commandstats # Errorstats # Latencystats # Cluster # Keyspace # Migration # Raft"
+	const all = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Commandstats # Errorstats # Latencystats # Cluster # Keyspace # Migration # Raft # Events"
 	for line, want := range map[string]string{
 		"info":                             usual,
 		"info default":                     usual,
@@ -155,6 +155,29 @@ func TestRaftCommands(t *testing.T) {
 	c.expect("raft remove n2", "-"+errNotLead)
 	if help := c.do("raft help"); !strings.Contains(help, "CONSISTENCY") {
 		t.Errorf("got %q, want a reply that contains %q", help, "CONSISTENCY")
+	}
+}
+
+// TestRaftCommandsWithAddresses: a member can be named by its address for clients or for other nodes, unless two members have it.
+func TestRaftCommandsWithAddresses(t *testing.T) {
+	n := start(t)
+	n.cluster.setMembers(Member{ID: "n1", Addr: "a:17001", Leader: true}, Member{ID: "n2", Addr: "b:17002"}, Member{ID: "n3", Addr: "c:17003"})
+	setAddr := func(id, addr string) {
+		if _, err := n.cluster.Propose(t.Context(), group, [][]byte{fsm.SetNode(id, addr)}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	setAddr("n1", "a:7001")
+	setAddr("n2", "b:7002")
+	c := n.dial()
+	for _, line := range []string{"raft remove b:7002", "raft promote b:17002", "raft demote c:17003", "raft transfer b:7002"} {
+		c.expect(line, "+OK")
+	}
+	c.expect("raft remove b:7003", "-"+errNoSuchMember+"a:7001, b:7002, c:17003")
+	setAddr("n3", "b:7002")
+	c.expect("raft remove b:7002", "-"+errSeveralMembers+"n2, n3")
+	if got, want := strings.Join(n.cluster.done, ","), "remove n2,promote n2,demote n3,transfer n2"; got != want {
+		t.Errorf("the calls of the cluster are %s, want %s", got, want)
 	}
 }
 

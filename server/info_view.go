@@ -21,6 +21,7 @@ type view struct {
 	disk        DiskStatus
 	disksFull   bool
 	backups     BackupStatus
+	load        loadState
 	machine     fsm.Stats
 	libraries   int
 	functions   int
@@ -43,7 +44,7 @@ func (s *Server) view() *view {
 		v.attached, v.logBytes = true, c.LogBytes(group)
 		v.disk, v.disksFull = c.Disk(group), c.DisksFull(group)
 	}
-	v.backups = s.backupStatus()
+	v.backups, v.load = s.backupStatus(), s.loadState(v.now)
 	v.since = s.stats.sinceReset(v.machine)
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &v.usage)
 	v.memory = s.readMemory(v.machine)

@@ -20,6 +20,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -68,6 +69,8 @@ type Options struct {
 	// Join is called for REPLICAOF with the address of a node of another cluster, if this node is the only member of its own. It makes the
 	// process start again to join, but returns at once. An error says why the node cannot. If Join is nil, the command is refused.
 	Join func(addr string) error
+	// Events calls its argument for each event of INFO events, the oldest first; nil means that there are none.
+	Events func(each func(number uint64, at time.Time, kind, text string))
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port and the HTTP port may use. They
 	// are not available for clients.
 	PeerFiles int
@@ -102,6 +105,7 @@ type Server struct {
 	messaging  // messages that clients get without a request
 	monitoring // what INFO, LATENCY and SLOWLOG show (counters.go)
 	feeding    // Redis servers that replicate this node (feed.go)
+	longWork   // loads that INFO shows (info_loading.go)
 	pauses     // CLIENT PAUSE and its like (pause.go)
 	background // goroutines of the server
 }
@@ -266,14 +270,10 @@ func (s *Server) leaderAddr() string {
 }
 
 // clientAddr returns the client address of the node id, or "" if it is unknown.
-func (s *Server) clientAddr(id string) string {
-	for _, n := range s.machine.Nodes() {
-		if n.ID == id && id != "" {
-			return n.Addr
-		}
-	}
-	return ""
-}
+func (s *Server) clientAddr(id string) string { return s.machine.ClientAddr(id) }
+
+// nodeName returns what the log calls a node: its address for clients, or its ID if that is not known.
+func (s *Server) nodeName(id string) string { return cmp.Or(s.clientAddr(id), id) }
 
 // restored disconnects the subscribers after the machine has installed a snapshot. The machine calls it under its lock.
 func (s *Server) restored() {

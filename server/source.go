@@ -20,6 +20,7 @@ func (s *Server) newMigrator() *migrator.Migrator {
 		Log:      s.log,
 		MaxItem:  s.settings.maxItem,
 		Settings: s.sourceSettings,
+		ShowLoad: s.ShowLoad,
 		Leads:    func() bool { return s.ready.Load() && s.leads() },
 		OwnID:    func() string { return feedNode{s}.IDMapper()(s.machine.Replication().ID) },
 		CatchUp: func(ctx context.Context) error {

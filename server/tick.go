@@ -59,6 +59,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.tracking.Trim()
 	s.eviction.Check(now)
 	s.migrator.Check()
+	s.measureMigration()
 	moreToFree := s.tidy(now)
 	hasRemoteWaiters := s.lookAfterWaiters()
 	s.noteRemoval(&state.ticksSinceRemoval)

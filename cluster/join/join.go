@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -41,7 +42,12 @@ type Client struct {
 	OnStep func(name string) error
 
 	recovering recoveringNodes // other nodes
+	confirmed  uint64          // see Confirmed
 }
+
+// Confirmed returns the index of the entry with which the leader has taken this node in or back during this start, or 0. It may be called
+// when Join and Recover have returned.
+func (c *Client) Confirmed() uint64 { return c.confirmed }
 
 // ErrOtherCluster follows "directory PATH" in an error of Check.
 var ErrOtherCluster = errors.New("belongs to another cluster")
@@ -67,6 +73,7 @@ func (c *Client) Join(ctx context.Context) error {
 			return err
 		}
 	}
+	waiting := newWaitLog(time.Now(), joinPatience)
 	for pause := joinRetryMin; ; pause = min(2*pause, joinRetryMax) {
 		response, err := c.requestJoin(ctx)
 		if err == nil {
@@ -75,6 +82,7 @@ func (c *Client) Join(ctx context.Context) error {
 			if err := c.resetStores(response); err != nil {
 				return err
 			}
+			c.Log.Info(c.ClientAddr+" (this node) has joined the cluster", event.Membership.Attr())
 			return c.Dir.Save(func(id *datadir.Identity) {
 				id.ClusterID = response.ClusterID
 				id.MarkNewStores()
@@ -85,9 +93,7 @@ func (c *Client) Join(ctx context.Context) error {
 		if permanent := c.permanentJoinError(err); permanent != nil {
 			return fmt.Errorf("joining: %w", permanent)
 		}
-		c.Log.Warn("this node could not join the cluster yet, trying again: check that the node given with --join "+
-			"is running, can be reached from here, and knows a leader. If a majority of the voters is lost for good, "+
-			"stop this node and see docs/recovery.md", "error", err, "next", pause)
+		c.logJoinFailure(ctx, waiting, err)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,6 +53,9 @@ type Request struct {
 	// Level is the newest feature level that the node can apply.
 	Level uint64 `json:"level,omitempty"`
 }
+
+// Name returns what the log and errors call the node: its address for clients, or its id if it has none.
+func (r *Request) Name() string { return cmp.Or(r.Client, r.ID) }
 
 // Response is the answer to a Request, as JSON.
 type Response struct {

@@ -1,6 +1,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -48,7 +50,7 @@ func (c *Client) Recover(ctx context.Context) error {
 	}
 	files := c.Dir.KeptPath(loss)
 	c.Log.Error("this node has lost data that it had acknowledged: it takes no part until a majority of the others "+
-		"has confirmed that it has everything; what was left is kept", "lost", loss.What, "kept", files)
+		"has confirmed that it has everything; what was left is kept", event.Recovery.Attr(), "lost", loss.What, "kept", files)
 	if err := c.waitOutElection(ctx); err != nil {
 		return err
 	}
@@ -67,7 +69,7 @@ func (c *Client) Recover(ctx context.Context) error {
 		return err
 	}
 	c.Log.Info("a majority of the others has everything that was acknowledged: this node takes part again, and fetches its data "+
-		"from the leader; what was kept is not needed any more", "term", response.Term, "index", response.Index, "kept", files)
+		"from the leader; what was kept is not needed any more", event.Recovery.Attr(), "term", response.Term, "index", response.Index, "kept", files)
 	return c.OnStep("done")
 }
 
@@ -110,6 +112,7 @@ func (c *Client) DetectLoss() (*datadir.Loss, error) {
 func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Response, error) {
 	members := c.knownMembers(loss)
 	began := time.Now()
+	waiting := newWaitLog(began, 0)
 	for pause := recoveryRetryMin; ; pause = min(2*pause, recoveryRetryMax) {
 		response, err := c.requestRecovery(ctx, members)
 		if err == nil {
@@ -124,8 +127,10 @@ func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Re
 		if c.cannotRecover(members) && (waited || errors.Is(err, errNoMembersKnown)) {
 			return nil, c.cannotRecoverError(loss, len(members) == 0)
 		}
-		c.Log.Warn("this node has lost data and waits for the others to have a leader: see that a majority of the voters runs, "+
-			"this one not counted, and can be reached from here", "error", err, "next", pause)
+		if due, _ := waiting.note(time.Now(), err); due {
+			c.Log.Warn("this node has lost data and waits for the others to have a leader: see that a majority of the voters runs, "+
+				"this one not counted, and can be reached from here", "error", err)
+		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -223,6 +228,7 @@ func (c *Client) logKeptFiles() {
 // resetStores gives this node new stores: an empty log, the leader's term, and a vote for the leader in that term. Raft must not
 // run yet.
 func (c *Client) resetStores(leader *Response) error {
+	c.confirmed = leader.Index
 	return c.Dir.ReplaceGroup(0, c.Log, func(fresh string) error {
 		return storage.Create(fresh, c.Storage, leader.Term, leader.Candidate) // the term is 0 from a leader of the previous version
 	})
@@ -260,7 +266,7 @@ func (c *Client) Answer(from string, body []byte) ([]byte, error) {
 	}
 	return json.Marshal(&Response{
 		ClusterID:  c.Dir.Identity().ClusterID,
-		Refused:    fmt.Sprintf("node %s has lost data itself, and waits for the others", c.NodeID),
+		Refused:    fmt.Sprintf("node %s has lost data itself, and waits for the others", cmp.Or(c.ClientAddr, c.NodeID)),
 		Recovering: c.NodeID,
 	})
 }

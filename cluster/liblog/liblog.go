@@ -1,11 +1,8 @@
 // Package liblog passes the log lines of HashiCorp's libraries on to log/slog.
 //
-// The libraries take a logger of the type [hclog.Logger]. [New] makes one that writes to a slog.Logger, with the library's
-// name in front of each message. A message above debug level that comes again within 10 seconds is written at debug level:
-// with one node down, raft says the same several times a second.
-//
-// raft calls it an error that a follower needs an entry which only the snapshot has. That happens when a node joins, so the line has
-// the level info.
+// The libraries take a logger of the type [hclog.Logger]. [New] makes one that writes to a slog.Logger at debug level, with the
+// library's name in front of each message. Their warnings and errors are mostly about events that are normal in a cluster, and package
+// cluster has its own lines for those. A few failures of the disk are known only to the libraries. They get a warning in our words.
 package liblog
 
 import (
@@ -13,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log"
 	"log/slog"
 	"slices"
@@ -23,8 +21,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// repeatAfter is how long a message above debug level is not repeated at its own level.
-const repeatAfter = 10 * time.Second
+// repeatAfter is how long a warning is not repeated.
+const repeatAfter = time.Minute
 
 // New returns a logger for a library. Each message begins with name. Loggers that are made from it with Named, ResetNamed and
 // With share its memory of what was written lately.
@@ -40,7 +38,7 @@ type logger struct {
 	recent  *recentMessages
 }
 
-// recentMessages remembers when each message was last written at its own level.
+// recentMessages remembers when each warning was last written.
 type recentMessages struct {
 	mu   sync.Mutex
 	last map[string]time.Time
@@ -59,26 +57,39 @@ func (r *recentMessages) repeated(msg string) bool {
 }
 
 func (l *logger) Log(level hclog.Level, msg string, args ...any) {
-	to := slogLevel(level)
-	if msg == "failed to get log" && slices.ContainsFunc(args, isNotFound) {
-		to = slog.LevelInfo
+	if text := warning(msg); text != "" && !slices.ContainsFunc(args, isMissing) && !l.recent.repeated(text) {
+		l.to.Warn(text, l.attributes(args)...)
 	}
-	if !l.to.Enabled(context.Background(), to) {
-		return
+	if l.enabled(level) {
+		l.to.Log(context.Background(), slogLevel(level), l.name+": "+msg, l.attributes(args)...)
 	}
-	if to > slog.LevelDebug && l.recent.repeated(msg) {
-		to = slog.LevelDebug
-		if !l.to.Enabled(context.Background(), to) {
-			return
-		}
-	}
-	l.to.Log(context.Background(), to, l.name+": "+msg, l.attributes(args)...)
 }
 
-// isNotFound reports whether an argument of a log line is raft's error for an entry that the log does not have.
-func isNotFound(arg any) bool {
+// warning returns our words for a message of a library that an operator has to know, or "" for any other message.
+func warning(msg string) string {
+	const advice = ": check the disk, and the permissions of the data directory"
+	switch msg {
+	case "failed to get log", "failed to get log entry", "failed to get previous log":
+		return "an entry of the log cannot be read" + advice
+	case "failed to scan snapshot directory", "failed to read metadata":
+		return "a snapshot cannot be read" + advice
+	case "failed to reap snapshot":
+		return "an old snapshot cannot be deleted" + advice
+	case "failed to delete old segment":
+		return "an old file of the log cannot be deleted" + advice
+	case "rotate error":
+		return "a new file of the log cannot be created" + advice
+	case "failed to get last vote term", "failed to get last vote candidate":
+		return "this node's last vote cannot be read" + advice
+	}
+	return ""
+}
+
+// isMissing reports whether an argument of a log line is the error for an entry or a file that is not there. That is normal: a follower
+// may need an entry that only the snapshot has, and an old snapshot may just be deleted.
+func isMissing(arg any) bool {
 	err, ok := arg.(error)
-	return ok && errors.Is(err, raft.ErrLogNotFound)
+	return ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, fs.ErrNotExist))
 }
 
 // attributes returns the implied attributes and args, with errors and the library's formatted values as text.
@@ -100,18 +111,10 @@ func (l *logger) attributes(args []any) []any {
 }
 
 func slogLevel(level hclog.Level) slog.Level {
-	switch level {
-	case hclog.Error:
-		return slog.LevelError
-	case hclog.Warn:
-		return slog.LevelWarn
-	case hclog.Info:
-		return slog.LevelInfo
-	case hclog.Trace:
+	if level == hclog.Trace {
 		return slog.LevelDebug - 4
-	default:
-		return slog.LevelDebug
 	}
+	return slog.LevelDebug
 }
 
 func (l *logger) enabled(level hclog.Level) bool {
@@ -153,9 +156,9 @@ func (l *logger) SetLevel(hclog.Level) {}
 
 func (l *logger) GetLevel() hclog.Level { return hclog.NoLevel }
 
-// StandardLogger returns a logger for code that knows no levels. Its lines have the level info.
+// StandardLogger returns a logger for code that knows no levels. Its lines have the level debug.
 func (l *logger) StandardLogger(*hclog.StandardLoggerOptions) *log.Logger {
-	return slog.NewLogLogger(l.to.Handler(), slog.LevelInfo)
+	return slog.NewLogLogger(l.to.Handler(), slog.LevelDebug)
 }
 
 func (l *logger) StandardWriter(o *hclog.StandardLoggerOptions) io.Writer {

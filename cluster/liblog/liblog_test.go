@@ -10,20 +10,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestLevels: a line has the level of the library, except when raft only needs a snapshot, and when it repeats itself.
+// TestLevels: the library's lines have the level debug. A failure of the disk also gets one warning, however often it happens.
 func TestLevels(t *testing.T) {
 	var out bytes.Buffer
 	l := New(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})), "raft")
-	for _, want := range []string{"INFO", "DEBUG"} {
-		out.Reset()
-		l.Error("failed to get log", "index", 1, "error", raft.ErrLogNotFound)
-		if !strings.Contains(out.String(), "level="+want) {
-			t.Errorf("an entry that only the snapshot has: %s, want the level %s", out.String(), want)
-		}
+	l.Error("failed to get log", "index", 1, "error", raft.ErrLogNotFound)
+	l.Error("failed to heartbeat to", "error", errors.New("refused"))
+	l.Info("entering follower state")
+	if got := out.String(); strings.Count(got, "level=DEBUG") != 3 || strings.Count(got, "\n") != 3 {
+		t.Errorf("the log has %s, want three lines at debug level", got)
 	}
 	out.Reset()
-	New(slog.New(slog.NewTextHandler(&out, nil)), "raft").Error("failed to get log", "index", 1, "error", errors.New("broken"))
-	if !strings.Contains(out.String(), "level=ERROR") {
-		t.Errorf("an entry that cannot be read: %s, want the level ERROR", out.String())
+	l = New(slog.New(slog.NewTextHandler(&out, nil)), "raft")
+	for range 3 {
+		l.Error("failed to get log", "index", 1, "error", errors.New("broken"))
+	}
+	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `level=WARN msg="an entry of the log cannot be read`) {
+		t.Errorf("the log has %s, want one warning", got)
 	}
 }

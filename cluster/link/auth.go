@@ -148,7 +148,7 @@ func (l *Link) checkListener(ours, theirs hello, expected string) error {
 	case differ(ours.cluster, theirs.cluster):
 		return &refusalError{reason: ErrCluster}
 	case expected != "" && expected != theirs.node:
-		return &refusalError{reason: ErrWrongNode, detail: "expected " + expected}
+		return &refusalError{reason: ErrWrongNode}
 	}
 	return nil
 }

@@ -27,7 +27,8 @@ func (e *Error) Error() string {
 	if e.outcome == ErrRemote {
 		return e.cause.Error()
 	}
-	return fmt.Sprintf("cluster node %s: %v: %v", e.Addr, e.outcome, e.cause)
+	_, addr, _ := splitTo(e.Addr) // without the id, which people do not know
+	return fmt.Sprintf("cluster node %s: %v: %v", addr, e.outcome, e.cause)
 }
 
 func (e *Error) Unwrap() []error { return []error{e.outcome, e.cause} }

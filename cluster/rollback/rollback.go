@@ -147,7 +147,7 @@ func (d *Detector) add(from string, positions []byte) (bool, error) {
 			continue
 		}
 		if lost := d.lostSince(p); lost != "" {
-			d.group.Lost(fmt.Sprintf("node %s remembers that this node had %s: the directory is an old copy", from, lost), p.StoresCreated)
+			d.group.Lost(fmt.Sprintf("another node remembers that this node had %s: the directory is an old copy", lost), p.StoresCreated)
 			return false, nil
 		}
 	}

@@ -11,6 +11,34 @@ import (
 
 var errDiverged = errors.New("a snapshot has replaced a log that differed from the leader's")
 
+// errRefused is the result of a snapshot that the other node has answered without an error, and without success.
+var errRefused = errors.New("the other node knows a newer leader")
+
+// Transfers watches the snapshots that are sent and received. Each method is called when a transfer begins. The Transport reads the data
+// from the reader that it returns, and calls ended with the result, after the installation.
+type Transfers interface {
+	Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (_ io.Reader, ended func(error))
+	Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (_ io.Reader, ended func(error))
+}
+
+// InstallSnapshot sends a snapshot.
+func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	data, ended := t.options.Transfers.Sending(id, args, data)
+	t.sending.Add(1)
+	err := t.NetworkTransport.InstallSnapshot(id, t.options.Locate(id, target), args, resp, data)
+	t.sending.Add(-1)
+	if err == nil && !resp.Success {
+		ended(errRefused)
+	} else {
+		ended(err)
+	}
+	if err != nil {
+		t.waitForPeer(id, target, args.Term)
+	}
+	return err
+}
+
 // install handles a snapshot that a leader sends:
 //
 //  1. raft becomes a follower of that leader, if the leader's term is not older than its own.
@@ -32,10 +60,12 @@ func (t *Transport) install(rpc raft.RPC) {
 		t.discard(rpc, request)
 		return
 	}
-	data := t.readSnapshot(rpc.Reader, func(silence time.Duration) bool {
+	from, ended := t.options.Transfers.Receiving(request, rpc.Reader)
+	data := t.readSnapshot(from, func(silence time.Duration) bool {
 		return min(silence, t.leaderSilence()) > maxSilence*t.heartbeat
 	})
 	a, diverged := t.installByRaft(raft.RPC{Command: request, Reader: data})
+	ended(a.Error)
 	_ = data.Close() // raft may not have read everything
 	<-data.ended     // after the answer to this message, others are read from the stream
 	rpc.Respond(a.Response, a.Error)

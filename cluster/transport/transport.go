@@ -37,7 +37,6 @@ package transport
 
 import (
 	"errors"
-	"io"
 	"log/slog"
 	"slices"
 	"sync"
@@ -102,6 +101,9 @@ type Options struct {
 	// Restart is called when this node has to start again, with the reason.
 	Restart func(error)
 
+	Transfers Transfers
+	// Name returns what the log calls the node with an id.
+	Name       func(id string) string
 	Log        *slog.Logger
 	LibraryLog hclog.Logger
 }
@@ -244,7 +246,7 @@ func (t *Transport) Receive(rpc raft.RPC) {
 	case *raft.AppendEntriesRequest:
 		if err := t.storage.CheckEntries(request.Entries); err != nil {
 			t.options.Log.Warn("the leader sent a damaged entry; it is refused, and the leader sends it again. If this goes on, look at the "+
-				"leader's disk and memory", "leader", string(request.ID), "error", err)
+				"leader's disk and memory", "leader", t.options.Name(string(request.ID)), "error", err)
 			rpc.Respond(nil, err)
 			return
 		}
@@ -375,20 +377,6 @@ func (t *Transport) waitForPeer(id raft.ServerID, target raft.ServerAddress, ter
 		}
 	}
 	return false
-}
-
-// InstallSnapshot sends a snapshot.
-func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
-	resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	err := func() error {
-		t.sending.Add(1)
-		defer t.sending.Add(-1)
-		return t.NetworkTransport.InstallSnapshot(id, t.options.Locate(id, target), args, resp, data)
-	}()
-	if err != nil {
-		t.waitForPeer(id, target, args.Term)
-	}
-	return err
 }
 
 // limit reduces a message to maxAppendBytes, but at least one entry, and the commit index in it to the last of its entries and to

@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -178,7 +179,7 @@ func TestIgnoreSilentLeader(t *testing.T) {
 // TestDamagedEntriesAreRefused: the transport must refuse a message with a damaged entry, and not pass it to raft.
 func TestDamagedEntriesAreRefused(t *testing.T) {
 	damaged := errors.New("damaged")
-	tr := &Transport{storage: damagedStorage{err: damaged}, options: Options{Log: slog.New(slog.DiscardHandler)}}
+	tr := &Transport{storage: damagedStorage{err: damaged}, options: Options{Log: slog.New(slog.DiscardHandler), Name: strings.ToUpper}}
 	answer := make(chan raft.RPCResponse, 1)
 	tr.Receive(raft.RPC{Command: &raft.AppendEntriesRequest{Entries: []*raft.Log{{}}}, RespChan: answer})
 	if a := <-answer; a.Error != damaged {

@@ -39,12 +39,13 @@ func randomHex(n int) string {
 const (
 	catchUpPause   = 10 * time.Millisecond // between two attempts of catchUp
 	catchUpTimeout = 10 * time.Second      // of an attempt; also the least time between two log messages
+	catchUpWarning = time.Minute           // between two warnings that there is no leader
 )
 
 // catchUp waits until this node has applied everything that the cluster had acknowledged before the call. It needs a leader, so
 // it may have to wait for other nodes to start. It returns an error only if ctx ends.
 func (m *member) catchUp(ctx context.Context, log *slog.Logger) error {
-	logged := time.Now()
+	nextLine := time.Now().Add(catchUpTimeout)
 	for {
 		attempt, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		err := m.WaitLinearizable(attempt, 0, false)
@@ -53,10 +54,8 @@ func (m *member) catchUp(ctx context.Context, log *slog.Logger) error {
 			m.caughtUp.Store(true)
 			return nil
 		}
-		if time.Since(logged) >= catchUpTimeout {
-			logged = time.Now()
-			log.Warn("still catching up with the cluster; until then clients only get stale reads. "+
-				"If this goes on, check that a majority of the voters runs and can reach this node", "error", err)
+		if time.Now().After(nextLine) && ctx.Err() == nil {
+			nextLine = time.Now().Add(m.logCatchUp(log, err))
 		}
 		select {
 		case <-ctx.Done():
@@ -64,6 +63,17 @@ func (m *member) catchUp(ctx context.Context, log *slog.Logger) error {
 		case <-time.After(catchUpPause):
 		}
 	}
+}
+
+// logCatchUp logs why the node has not caught up yet, and returns the time until the next such line.
+func (m *member) logCatchUp(log *slog.Logger, err error) time.Duration {
+	const text = "still catching up with the cluster; until then clients only get stale reads"
+	if s := m.Node.Status(0); s.LeaderID != "" {
+		log.Info(text, "applied", s.Applied, "last_entry", s.Last, "reason", err)
+		return catchUpTimeout
+	}
+	log.Warn(text+". There is no leader: check that a majority of the voters runs and can reach this node", "error", err)
+	return catchUpWarning
 }
 
 // Disk implements server.Cluster.

@@ -20,6 +20,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 const (
@@ -27,8 +28,6 @@ const (
 	archiveTimeout = 5 * time.Second
 	// passwordVariable is the environment variable that may hold a client's password, as for redis-cli.
 	passwordVariable = "REDISCLI_AUTH"
-	// progressPause is the time between two lines about the progress of a subcommand.
-	progressPause = 2 * time.Second
 )
 
 // nodeBackups are the backups, the archive and the dump.rdb of a node.
@@ -203,7 +202,9 @@ func (d *download) save(path string) error {
 	if !ok || size <= 0 {
 		return errAnswer
 	}
-	info, err := backup.Write(path, newProgressPrinter(io.LimitReader(d, size), size, "received"))
+	data, stop := printProgress(io.LimitReader(d, size), size, "receiving")
+	info, err := backup.Write(path, data)
+	stop()
 	if err != nil {
 		return err
 	}
@@ -228,27 +229,8 @@ func (d *download) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// progressPrinter prints to the standard error how much has been read, after each progressPause.
-type progressPrinter struct {
-	from           io.Reader
-	verb           string
-	read, size     int64 // bytes
-	began, printed time.Time
-}
-
-func newProgressPrinter(from io.Reader, size int64, verb string) *progressPrinter {
-	now := time.Now()
-	return &progressPrinter{from: from, verb: verb, size: size, began: now, printed: now}
-}
-
-// Read implements io.Reader.
-func (r *progressPrinter) Read(p []byte) (int, error) {
-	n, err := r.from.Read(p)
-	r.read += int64(n)
-	if now := time.Now(); now.Sub(r.printed) >= progressPause && r.read > 0 {
-		r.printed = now
-		left := time.Duration(float64(now.Sub(r.began)) * float64(r.size-r.read) / float64(r.read))
-		fmt.Fprintf(os.Stderr, "%s %d of %d MB, about %v left\n", r.verb, r.read>>20, r.size>>20, left.Round(time.Second))
-	}
-	return n, err
+// printProgress returns a reader for size bytes. Until stop is called, it prints to the standard error how many of them have been read.
+func printProgress(from io.Reader, size int64, step string) (_ io.Reader, stop func()) {
+	m := meter.New(size, meter.Bytes)
+	return m.Reader(from), m.Report(func(r meter.Reading) { fmt.Fprintf(os.Stderr, "%s: %v\n", step, r) })
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // firstDataLoader decides whether a node creates its cluster from files, and loads them. The files are those that --restore names, or
@@ -155,7 +156,7 @@ func (f *firstDataLoader) load(ctx context.Context, path string) error {
 		return err
 	}
 	f.log.Info("loading the data of a new cluster", "from", path)
-	if err := files.Load(ctx, loader, f.log); err != nil {
+	if err := f.loadFiles(ctx, files, loader); err != nil {
 		return err
 	}
 	s, err := loader.Finish()
@@ -169,6 +170,14 @@ func (f *firstDataLoader) load(ctx context.Context, path string) error {
 		f.log.Info("redraft has written the file: its users and replicated parameters are in force, unless the configuration sets them")
 	}
 	return nil
+}
+
+// loadFiles reads the files into the loader, and shows how far it is in the log and in INFO.
+func (f *firstDataLoader) loadFiles(ctx context.Context, files *datafile.Files, loader *fsm.Loader) error {
+	m := meter.New(files.Size(), meter.Bytes)
+	defer f.server.ShowLoad(m)()
+	defer m.Log(f.log, "loading the data")()
+	return files.Load(ctx, loader, m, f.log)
 }
 
 // loadOptions returns what the configuration says about the first state. firstItems does the same for an empty cluster.

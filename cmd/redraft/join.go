@@ -66,7 +66,7 @@ func (j *joiner) join(giveUp context.CancelCauseFunc) func(context.Context, clus
 			j.refused = time.Time{}
 		case j.refused.IsZero():
 			j.refused = time.Now()
-		case time.Since(j.refused) > refusalTimeout:
+		case time.Since(j.refused) > refusalTimeout || isOtherServer(err):
 			giveUp(err)
 		}
 		return addr, err
@@ -110,6 +110,15 @@ func isRefusal(err error) bool {
 	return ok && !slices.ContainsFunc(failures.Unwrap(), func(err error) bool {
 		var refused *joinError
 		return !errors.As(err, &refused) || errors.Is(err, link.ErrRemote)
+	})
+}
+
+// isOtherServer reports whether all targets of a refusal have answered that they do not know the command RAFT. Waiting does not help then.
+func isOtherServer(err error) bool {
+	failures, ok := err.(interface{ Unwrap() []error })
+	return ok && !slices.ContainsFunc(failures.Unwrap(), func(err error) bool {
+		var refusal replyError
+		return !errors.As(err, &refusal) || !strings.HasPrefix(string(refusal), "ERR unknown command")
 	})
 }
 

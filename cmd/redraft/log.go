@@ -22,8 +22,12 @@ func openLog(c *config.Config) (*slog.Logger, *slog.LevelVar, error) {
 		out = file
 	}
 	level := new(slog.LevelVar)
-	handler := slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: redisLevel})
-	return slog.New(handler), level, nil
+	return newLog(out, level), level, nil
+}
+
+// newLog returns a log in the format of a node's log, with the lines from a level on.
+func newLog(out io.Writer, level slog.Leveler) *slog.Logger {
+	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: redisLevel}))
 }
 
 // redisLevel gives the levels in log messages the names of the parameter loglevel.

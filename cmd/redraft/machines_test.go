@@ -115,10 +115,10 @@ func TestSeveralMachines(t *testing.T) {
 			for _, p := range nodes {
 				eventually(t, p.name+" to be ready", p.logs("ready for clients"))
 			}
-			eventually(t, "two nodes to get a vote", nodes[0].logsTimes("a node has been given a vote", 2))
+			eventually(t, "two nodes to get a vote", nodes[0].logsTimes("has been given a vote", 2))
 			for _, p := range nodes {
 				// On a busy machine there may be another election, and errors that have nothing to do with joining.
-				quiet := strings.Count(nodes[0].logText(), "entering candidate state") == 1
+				quiet := strings.Count(nodes[0].logText(), "event=election") == 1
 				if text := p.logText(); quiet && strings.Contains(text, "level=error") {
 					t.Errorf("%s has logged an error:\n%s", p.name, text)
 				}
@@ -185,7 +185,7 @@ func TestNewAddresses(t *testing.T) {
 		}
 		nodes = append(nodes, p.start())
 	}
-	eventually(t, "two nodes to get a vote", nodes[0].logsTimes("a node has been given a vote", 2))
+	eventually(t, "two nodes to get a vote", nodes[0].logsTimes("has been given a vote", 2))
 	for _, p := range nodes {
 		eventually(t, p.name+" to be ready", p.logs("ready for clients"))
 	}

@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
@@ -116,6 +117,8 @@ func run(o *options) (err error) {
 	if err != nil {
 		return err
 	}
+	events := new(event.Journal)
+	log = events.Watch(log)
 	defer func() { logEnd(log, o.config, err) }()
 	warnOfIgnored(o.directives, log)
 	ctx, end := context.WithCancelCause(context.Background())
@@ -125,7 +128,7 @@ func run(o *options) (err error) {
 
 	machine := fsm.New()
 	backups := newNodeBackups(o.config, machine, log)
-	srv, err := newServer(o, machine, backups, log, level, end)
+	srv, err := newServer(o, machine, backups, log, level, events, end)
 	if err != nil {
 		return err
 	}
@@ -179,12 +182,13 @@ func run(o *options) (err error) {
 	srv.Ready()
 	log.Info("ready for clients", "node", node.ID(), "cluster", node.ClusterID())
 	<-ctx.Done()
+	logShutdown(log, context.Cause(ctx))
 	return stopError(ctx)
 }
 
 // newServer returns the server for clients. It calls end to stop the node.
 func newServer(o *options, machine *fsm.Machine, backups server.Backups, log *slog.Logger, level *slog.LevelVar,
-	end context.CancelCauseFunc) (*server.Server, error) {
+	events *event.Journal, end context.CancelCauseFunc) (*server.Server, error) {
 	return server.New(server.Options{
 		Machine:    machine,
 		Config:     o.config,
@@ -198,6 +202,7 @@ func newServer(o *options, machine *fsm.Machine, backups server.Backups, log *sl
 			return nil
 		},
 		Backups:   backups,
+		Events:    events.Each,
 		Join:      joinInstead(machine, end),
 		PeerFiles: link.MaxHandshakes() + httpFiles(o.config),
 	})
@@ -243,6 +248,9 @@ func clusterOptions(o *options, machine *fsm.Machine, srv *server.Server, log *s
 		OnLogWrite:       func(took time.Duration) { srv.Took(stats.EventLogSync, took) },
 		NodeItem:         fsm.SetNode,
 		ForgetItem:       fsm.ForgetNode,
+		ClientAddrOf:     machine.ClientAddr,
+		OnLoad:           srv.ShowLoad,
+		OnReceive:        srv.ShowReceive,
 		LevelItem:        fsm.SetLevel,
 		InitialItems:     func() [][]byte { return firstItems(c, srv) },
 		Contents:         func() string { return contents(machine) },

@@ -19,6 +19,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // stepsAfterRestore is the last output of redraft restore.
@@ -128,7 +129,7 @@ func (p *pointInTime) run(ctx context.Context) error {
 		return err
 	}
 	var reached backup.Result
-	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+	log := newLog(os.Stderr, slog.LevelInfo)
 	origin := cluster.Origin{Name: "the backups of cluster " + catalog.Cluster}
 	id, err := createOffline(ctx, o, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
 		path := filepath.Join(o.config.Get("dir"), "restore.tmp")
@@ -174,14 +175,17 @@ func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path 
 		return backup.Result{}, err
 	}
 	defer closeServer(f.log, f.server)
-	printed := time.Now()
+	printed, stop := time.Now(), func() {}
+	defer func() { stop() }()
 	replay := backup.Replay{Catalog: catalog, Target: p.target, Machine: f.machine, Skip: o.skip,
 		Reading: func(base backup.Info, r io.Reader, size int64) io.Reader {
 			fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
-			return newProgressPrinter(r, size, "loaded")
+			stop() // of a base that was damaged
+			r, stop = printProgress(r, size, "loading")
+			return r
 		},
 		Applied: func(index uint64) {
-			if now := time.Now(); now.Sub(printed) >= progressPause {
+			if now := time.Now(); now.Sub(printed) >= meter.Interval {
 				printed = now
 				fmt.Fprintf(os.Stderr, "applied entry %d of %s\n", index, time.UnixMilli(f.machine.Clock()).UTC().Format(backup.TimeLayout))
 			}

@@ -90,7 +90,7 @@ When they have joined, put --join back in this node's flags. Without it, the nod
 // because scripts in the log ask it which commands there are.
 func offlineOptions(o *options) (cluster.Options, *firstDataLoader, error) {
 	machine := fsm.New()
-	log, level := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})), new(slog.LevelVar)
+	log, level := newLog(os.Stderr, slog.LevelError), new(slog.LevelVar)
 	srv, err := server.New(server.Options{Machine: machine, Config: o.config, Log: log, LogLevel: level, Version: version,
 		RunID: randomHex(20), Shutdown: func(bool, bool) error { return nil }})
 	if err != nil {

@@ -130,6 +130,13 @@ func advice(err error, flags string) string {
 	return ""
 }
 
+// logShutdown logs why the node shuts down, if somebody has asked for it. An error has its own line.
+func logShutdown(log *slog.Logger, cause error) {
+	if wanted := new(shutdownRequest); errors.As(cause, &wanted) {
+		log.Info("this node is shutting down", "reason", wanted.why)
+	}
+}
+
 // logEnd logs that the node has stopped. dispatch prints an error to the standard error, so here it is only for a log file.
 func logEnd(log *slog.Logger, c *config.Config, err error) {
 	if err == nil {

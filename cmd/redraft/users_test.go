@@ -31,7 +31,7 @@ func TestUsers(t *testing.T) {
 	outgrowLog(t, nodes[lead], nodes[(lead+2)%3])
 	late.start().ready()
 	eventually(t, "the node to install a snapshot", func() error {
-		if !strings.Contains(strings.ToLower(late.logText()), "installed remote snapshot") {
+		if !strings.Contains(late.logText(), "has installed the leader's snapshot") {
 			return errors.New("no snapshot was installed")
 		}
 		return nil

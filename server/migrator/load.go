@@ -11,12 +11,12 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 const (
-	reportEvery  = 5 * time.Second // the progress of a load, in the log
-	scratchBytes = 4 << 20         // the scratch database is replaced when it has mapped more
-	skipsLogged  = 10              // how many skipped keys the log names
+	scratchBytes = 4 << 20 // the scratch database is replaced when it has mapped more
+	skipsLogged  = 10      // how many skipped keys the log names
 )
 
 // A loader proposes the contents of a snapshot. The cluster's data stay as they are until the first batch is ready.
@@ -29,10 +29,12 @@ type loader struct {
 	scratch  *keyspace.Database // has one key at a time
 	payload  []byte
 
-	pending  batch
-	begun    bool // the cluster's data were deleted
-	keys     int
-	reported time.Time
+	pending batch
+	begun   bool // the cluster's data were deleted
+	keys    int
+
+	meter     *meter.Meter
+	announced uint64 // keys that the snapshot has announced so far
 }
 
 // load replaces the cluster's data by the snapshot that the source sends. sameHistory says that the source's replication id has not
@@ -40,11 +42,14 @@ type loader struct {
 func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped int64, err error) {
 	a.c.Log.Info("migration: the source sends a snapshot", "source", a.addr)
 	began := time.Now()
-	l := &loader{attempt: a, scratch: keyspace.New(rand.Uint64()), reported: began}
+	l := &loader{attempt: a, scratch: keyspace.New(rand.Uint64())}
 	if l.from, err = a.link.beginTransfer(); err != nil {
 		return 0, 0, err
 	}
-	l.rd = snapshot.NewReader(l.from, snapshot.Limits{String: uint64(a.c.Machine.MaxUpload())})
+	l.meter = meter.New(l.from.total, meter.Bytes)
+	defer a.c.ShowLoad(l.meter)()
+	defer l.meter.Log(a.c.Log, "migration: loading the snapshot")()
+	l.rd = snapshot.NewReader(l.meter.Reader(l.from), snapshot.Limits{String: uint64(a.c.Machine.MaxUpload())})
 	if a.settings.SkipUnsupported {
 		l.rd.SkipUnsupported(l.reportSkipped)
 	}
@@ -120,6 +125,8 @@ func (l *loader) readEntry(e snapshot.Entry) error {
 		return l.readKey(e)
 	case snapshot.OpSelectDB:
 		l.commands.DB = e.DB
+	case snapshot.OpResizeDB:
+		l.announced += e.Keys
 	case snapshot.OpFunction2:
 		l.add(fsm.LoadedLibrary(e.Value))
 	case snapshot.OpCommand:
@@ -139,6 +146,9 @@ func (l *loader) readAux(name string, value []byte) error {
 	switch name {
 	case "lua": // a script that the stream may call by its digest
 		l.add(fsm.LoadedScript(value))
+	case "used-mem":
+		bytes, _ := fsm.ParseInt(value) // it is only shown
+		l.meter.SetMemory(bytes)
 	case "repl-stream-db":
 		if n, ok := fsm.ParseInt(value); ok && n >= 0 {
 			l.streamDB = int(n)
@@ -192,9 +202,8 @@ func (l *loader) flush(ctx context.Context) error {
 	}
 	items := l.pending.items
 	l.pending = batch{}
-	if time.Since(l.reported) >= reportEvery {
-		l.reported = time.Now()
-		l.c.Log.Info("migration: loading the snapshot", "keys", l.keys, "bytes", l.from.read, "of", l.from.total)
+	if l.from.total == 0 { // a diskless source does not announce the length
+		l.meter.Extrapolate(uint64(l.keys), l.announced)
 	}
 	return l.apply(ctx, max(l.at.Offset+1, l.from.read), 0, items) // the reader reads ahead, and the offset must grow
 }

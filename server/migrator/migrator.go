@@ -24,6 +24,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // retryAfter is the time between two attempts to connect, as in Redis.
@@ -46,6 +47,8 @@ type Config struct {
 	Settings func() Settings // is called for each connection
 	Leads    func() bool     // reports whether this node leads
 	OwnID    func() string   // returns the replication id that the cluster's own replicas have
+	// ShowLoad is called when the load of a snapshot begins, and hide when it has ended. It may be nil.
+	ShowLoad func(*meter.Meter) (hide func())
 	// CatchUp returns when this node has applied all entries that earlier leaders have committed.
 	CatchUp func(ctx context.Context) error
 	// Propose proposes an item, and waits until this node has applied it and written its reply to out. After an error, the item may be
@@ -66,6 +69,9 @@ type Migrator struct {
 
 // New returns a Migrator. It does nothing before Run is called.
 func New(c Config) *Migrator {
+	if c.ShowLoad == nil {
+		c.ShowLoad = func(*meter.Meter) func() { return func() {} }
+	}
 	return &Migrator{c: c, wake: make(chan struct{}, 1), retryAfter: retryAfter}
 }
 

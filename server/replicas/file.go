@@ -3,17 +3,16 @@ package replicas
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-const (
-	spaceCheckBytes  = 1 << 20          // bytes of an export between two measurements of the free space
-	progressInterval = 10 * time.Second // between lines in the log about a long export
-)
+// spaceCheckBytes is the number of bytes of an export between two measurements of the free space.
+const spaceCheckBytes = 1 << 20
 
 // writeFile writes a snapshot to the file of an export.
 func (h *Hub) writeFile(ctx context.Context, e *export, s Snapshot) (err error) {
@@ -21,7 +20,8 @@ func (h *Hub) writeFile(ctx context.Context, e *export, s Snapshot) (err error) 
 		return err
 	}
 	began := time.Now()
-	w := &fileWriter{ctx: ctx, export: e, node: h.node, log: h.log, logged: began}
+	w := &fileWriter{ctx: ctx, export: e, node: h.node, meter: meter.New(0, meter.Bytes)}
+	defer w.meter.Log(h.log, "writing a snapshot for replicas")()
 	if err := s.Write(w); err != nil {
 		return err
 	}
@@ -51,9 +51,8 @@ type fileWriter struct {
 	ctx     context.Context
 	export  *export
 	node    Node
-	log     *slog.Logger
-	checked int64     // size of the file at the last measurement of the free space
-	logged  time.Time // when the last line about the progress was logged
+	meter   *meter.Meter
+	checked int64 // size of the file at the last measurement of the free space
 }
 
 // Write implements io.Writer.
@@ -70,13 +69,10 @@ func (w *fileWriter) Write(b []byte) (int, error) {
 		if err := w.checkSpace(int64(len(b))); err != nil {
 			return 0, err
 		}
-		if now := time.Now(); now.Sub(w.logged) >= progressInterval {
-			w.logged = now
-			w.log.Info("writing a snapshot for replicas", "bytes", e.size)
-		}
 	}
 	n, err := e.file.Write(b)
 	e.size += int64(n)
+	w.meter.Add(int64(n))
 	return n, err
 }
 

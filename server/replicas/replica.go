@@ -7,6 +7,8 @@ import (
 	"net"
 	"strconv"
 	"time"
+
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 const (
@@ -212,7 +214,9 @@ func (r *Replica) sendExport(e *export) error {
 	if err := r.write(fmt.Appendf(nil, "$%d\r\n", e.size)); err != nil {
 		return err
 	}
-	file, buf := io.NewSectionReader(e.file, 0, e.size), make([]byte, fileChunk)
+	m := meter.New(e.size, meter.Bytes)
+	defer m.Log(r.hub.log.With("replica", r.addr()), "sending a snapshot to a replica")()
+	file, buf := m.Reader(io.NewSectionReader(e.file, 0, e.size)), make([]byte, fileChunk)
 	for left := e.size; left > 0; left -= fileChunk {
 		chunk := buf[:min(left, fileChunk)]
 		if _, err := io.ReadFull(file, chunk); err != nil {

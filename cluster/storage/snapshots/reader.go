@@ -17,6 +17,7 @@ import (
 // reader reads a snapshot and computes its checksum on the way. It returns the last bytes only if the checksum is right, so
 // nobody takes a damaged snapshot for a whole one.
 type reader struct {
+	about   *raft.SnapshotMeta
 	buffer  *bufio.Reader // not embedded: its WriteTo would pass the last bytes on unchecked
 	file    *os.File
 	left    int64 // bytes
@@ -42,6 +43,9 @@ func (r *reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// Meta describes the snapshot. Raft passes the reader on to the state machine, and tells it nothing else.
+func (r *reader) Meta() *raft.SnapshotMeta { return r.about }
+
 func (r *reader) Close() error { return r.file.Close() }
 
 // Open opens a snapshot for reading. One that turns out to be damaged, now or while it is read, is not listed any more, and
@@ -53,6 +57,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		var file *os.File
 		if file, err = openState(path, about.Size); err == nil {
 			return &about.SnapshotMeta, &reader{
+				about:   &about.SnapshotMeta,
 				buffer:  bufio.NewReaderSize(file, 1<<18),
 				file:    file,
 				left:    about.Size,

@@ -141,6 +141,9 @@ func (fs *Files) add(path string) error {
 	return err
 }
 
+// Size returns the number of bytes in all files.
+func (fs *Files) Size() int64 { return fs.size }
+
 // Close closes the files.
 func (fs *Files) Close() {
 	for _, f := range fs.files {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // commands returns commands in RESP. The words of each are separated by spaces.
@@ -61,7 +62,7 @@ func load(ctx context.Context, path string) (keys []int, log string, err error) 
 	loader, err := m.NewLoader(fsm.LoadOptions{Now: 1000, Settings: []fsm.Setting{
 		{Name: fsm.ParamProtoMaxBulk, Value: "1mb"}, {Name: "lua-max-steps", Value: "10000"}}})
 	if err == nil {
-		err = s.Load(ctx, loader, slog.New(slog.NewTextHandler(lines, nil)))
+		err = s.Load(ctx, loader, meter.New(s.Size(), meter.Bytes), slog.New(slog.NewTextHandler(lines, nil)))
 	}
 	if err == nil {
 		_, err = loader.Finish()
@@ -184,14 +185,22 @@ func TestStop(t *testing.T) {
 	}
 }
 
+// TestProgress: each byte counts once, although the reader of an RDB reads ahead, and the meter gets the field used-mem.
 func TestProgress(t *testing.T) {
-	began, lines := time.Now(), new(bytes.Buffer)
-	p := &progress{log: slog.New(slog.NewTextHandler(lines, nil)), total: 1000, began: began, logged: began}
-	for seconds := range 4 {
-		p.report(int64(100*seconds), began.Add(time.Duration(seconds)*time.Second))
+	const withMemory = "REDIS0010\xfa\x08used-mem\x044711\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	files, err := Open(write(t, t.TempDir(), "appendonly.aof", withMemory+commands("SET a 1")))
+	if err != nil {
+		t.Fatal(err)
 	}
-	if got := lines.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "percent=20 bytes=200 of=1000 left=8s") {
-		t.Errorf("the log has %q", got)
+	defer files.Close()
+	loader, err := fsm.New().NewLoader(fsm.LoadOptions{Now: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := meter.New(files.Size(), meter.Bytes)
+	err = files.Load(t.Context(), loader, m, slog.New(slog.DiscardHandler))
+	if r := m.At(time.Now()); err != nil || r.Done != r.Total || r.Memory != 4711 {
+		t.Errorf("the meter shows %#v, and the error is %v", r, err)
 	}
 }
 

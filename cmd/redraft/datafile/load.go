@@ -7,25 +7,25 @@ import (
 	"io"
 	"log/slog"
 	"strings"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/snapshot/aof"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // gzipMagic is how a file of gzip begins.
 const gzipMagic = "\x1f\x8b"
 
-// Load reads all files into a Loader, and logs its progress. It does not call Finish. Errors name the file and the offset.
+// Load reads all files into a Loader, and counts their bytes with m. It does not call Finish. Errors name the file and the offset.
 //
 // If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that has crashed
 // leaves such a file, and loads it in the same way.
-func (fs *Files) Load(ctx context.Context, into *fsm.Loader, log *slog.Logger) error {
-	now := time.Now()
-	p := &progress{ctx: ctx, log: log, total: fs.size, began: now, logged: now}
+func (fs *Files) Load(ctx context.Context, into *fsm.Loader, m *meter.Meter, log *slog.Logger) error {
+	p := &progress{ctx: ctx, meter: m}
 	for i, f := range fs.files {
 		end, err := int64(0), error(nil)
 		if i == 0 {
+			m.SetMemory(usedMemory(f))
 			end, err = loadRDB(into, f, p)
 		}
 		if err == nil {

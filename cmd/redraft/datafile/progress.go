@@ -3,49 +3,53 @@ package datafile
 import (
 	"context"
 	"io"
-	"log/slog"
-	"time"
+	"strconv"
+
+	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// progressInterval is the time between two messages about the progress.
-const progressInterval = 2 * time.Second
-
-// progress logs how much of the Files has been read. It also ends the reading when ctx ends.
+// progress counts how much of the Files has been read. It also ends the reading when ctx ends.
 type progress struct {
-	ctx           context.Context
-	log           *slog.Logger
-	total, done   int64 // bytes of all files, and of those before the present one
-	began, logged time.Time
+	ctx   context.Context
+	meter *meter.Meter
+	done  int64 // bytes of the files before the present one
 }
 
 // reader returns a reader for the present file, which begins at an offset.
 func (p *progress) reader(f file, offset int64) io.Reader {
-	return &progressReader{p, io.NewSectionReader(f, offset, f.size-offset), p.done + offset}
+	p.meter.Set(p.done + offset) // the reader of an RDB may have read further
+	return p.meter.Reader(cancelable{p.ctx, io.NewSectionReader(f, offset, f.size-offset)})
 }
 
-// report logs that so many bytes have been read, unless the last message is recent.
-func (p *progress) report(read int64, now time.Time) {
-	if now.Sub(p.logged) < progressInterval || read == 0 {
-		return
-	}
-	p.logged = now
-	left := time.Duration(float64(now.Sub(p.began)) * float64(p.total-read) / float64(read))
-	p.log.Info("still loading", "percent", read*100/p.total, "bytes", read, "of", p.total, "left", left.Round(time.Second))
-}
-
-type progressReader struct {
-	*progress
+// cancelable is a reader that fails when ctx has ended.
+type cancelable struct {
+	ctx  context.Context
 	from io.Reader
-	read int64 // bytes of all files
 }
 
 // Read implements io.Reader.
-func (r *progressReader) Read(b []byte) (int, error) {
+func (r cancelable) Read(b []byte) (int, error) {
 	if r.ctx.Err() != nil {
 		return 0, context.Cause(r.ctx)
 	}
-	n, err := r.from.Read(b)
-	r.read += int64(n)
-	r.report(r.read, time.Now())
-	return n, err
+	return r.from.Read(b)
+}
+
+// headBytes is how far usedMemory looks into a file.
+const headBytes = 4096
+
+// usedMemory returns the field used-mem at the beginning of an RDB file, or 0.
+func usedMemory(f file) int64 {
+	rd := snapshot.NewReader(io.NewSectionReader(f, 0, headBytes), snapshot.Limits{String: headBytes})
+	for {
+		e, err := rd.Next()
+		if err != nil || e.Op != snapshot.OpAux {
+			return 0
+		}
+		if string(e.Key) == "used-mem" {
+			bytes, _ := strconv.ParseInt(string(e.Value), 10, 64) // 0 if it is no number
+			return bytes
+		}
+	}
 }

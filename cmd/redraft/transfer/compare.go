@@ -33,7 +33,6 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 		return Comparison{}, err
 	}
 	defer s.close()
-	defer s.progress.start()()
 	c := &comparer{sides: s, report: report}
 	var result Comparison
 	if result.Keys, err = s.scanBoth(ctx, c.visit, nil); err != nil {
@@ -61,10 +60,11 @@ func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(cont
 		return 0, err
 	}
 	s.progress.begin("comparing", total)
+	defer s.progress.end()
 	if err := s.scanSource(ctx, c, visit, afterPage); err != nil {
 		return 0, err
 	}
-	keys := s.progress.keys.Load()
+	keys := s.progress.end()
 	if c, _, err = s.countSourceKeys(ctx); err != nil { // afterPage may have copied keys of a database that was empty
 		return 0, err
 	}
@@ -73,7 +73,6 @@ func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(cont
 		return 0, err
 	}
 	s.progress.begin("looking for keys that only redraft has", sumOf(counts))
-	defer s.progress.begin("", 0)
 	return keys, s.scanTarget(ctx, c, counts, visit)
 }
 

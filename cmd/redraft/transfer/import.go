@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // The values of ImportOptions.Changes.
@@ -61,7 +63,6 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 		return Summary{}, err
 	}
 	defer s.close()
-	defer s.progress.start()()
 	im := &importer{sides: s}
 	hasKeys, err := im.checkTarget(ctx, o.Overwrite)
 	if err != nil {
@@ -153,7 +154,7 @@ func (im *importer) firstPass(ctx context.Context, hasKeys bool) error {
 	}
 	im.progress.say("copying about %d keys from %d server(s) to %s", total, len(im.masters), im.target.addr)
 	im.progress.begin("copying", total)
-	defer im.progress.begin("", 0)
+	defer im.progress.end()
 	return im.scanSource(ctx, c, im.copyKeys, im.copyChangedIfMany)
 }
 
@@ -196,7 +197,7 @@ func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
 		} else if err != nil {
 			return err
 		}
-		if time.Since(reported) >= progressEvery {
+		if time.Since(reported) >= meter.Interval {
 			reported = time.Now()
 			im.progress.say("following: the latest pass found %d changed keys, and took %v",
 				im.copied.Load()+im.deleted.Load()-before, time.Since(began).Round(time.Millisecond))

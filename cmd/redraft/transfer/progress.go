@@ -6,20 +6,18 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-const progressEvery = 2 * time.Second
-
-// progress writes lines for the user. Any goroutine may use it.
+// progress writes lines for the user. Any goroutine may use it, but only one may call begin and end.
 type progress struct {
-	keys  atomic.Int64 // that the present step has visited
-	bytes atomic.Int64 // that were copied since the start
+	keys  atomic.Pointer[meter.Meter] // counts the keys that the present step has visited; nil between steps
+	stop  func()                      // ends the reports on the present step
+	bytes atomic.Int64                // that were copied since the start
 
-	mu    sync.Mutex
-	out   io.Writer
-	step  string // empty while there is nothing to report
-	total int64  // keys that the step is expected to visit
-	began time.Time
+	mu  sync.Mutex
+	out io.Writer
 }
 
 // say writes a line.
@@ -29,51 +27,36 @@ func (p *progress) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(p.out, format+"\n", args...)
 }
 
-// begin begins a step that visits about total keys.
+// begin begins a step that visits about total keys, and reports on it from time to time. It ends the step before it.
 func (p *progress) begin(step string, total int64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.step, p.total, p.began = step, total, time.Now()
-	p.keys.Store(0)
+	p.end()
+	m := meter.New(total, "keys")
+	p.keys.Store(m)
+	p.stop = m.Report(func(r meter.Reading) { p.say("%s", p.line(step, r)) })
 }
 
-// start reports on the present step from time to time, until stop is called.
-func (p *progress) start() (stop func()) {
-	done := make(chan struct{})
-	var running sync.WaitGroup
-	running.Go(func() {
-		for tick := time.Tick(progressEvery); ; {
-			select {
-			case now := <-tick:
-				if line := p.line(now); line != "" {
-					p.say("%s", line)
-				}
-			case <-done:
-				return
-			}
-		}
-	})
-	return func() {
-		close(done)
-		running.Wait()
+// end ends the present step, if there is one, and returns how many keys it has visited.
+func (p *progress) end() (keys int64) {
+	m := p.keys.Swap(nil)
+	if m == nil {
+		return 0
+	}
+	p.stop()
+	return m.At(time.Now()).Done
+}
+
+// visited counts keys that the present step has visited.
+func (p *progress) visited(keys int) {
+	if m := p.keys.Load(); m != nil {
+		m.Add(int64(keys))
 	}
 }
 
-// line describes the present step. It is empty if there is none, or if it has only just begun.
-func (p *progress) line(now time.Time) string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	keys, seconds := p.keys.Load(), now.Sub(p.began).Seconds()
-	if p.step == "" || seconds < 1 {
-		return ""
-	}
-	line := fmt.Sprintf("%s: %d of about %d keys, %.0f keys/s", p.step, keys, max(keys, p.total), float64(keys)/seconds)
+// line describes how far a step is.
+func (p *progress) line(step string, r meter.Reading) string {
+	line := fmt.Sprintf("%s: %v, %.0f keys/s", step, r, float64(r.Done)/r.Elapsed.Seconds())
 	if bytes := p.bytes.Load(); bytes > 0 {
-		line += fmt.Sprintf(", %.1f MB copied", float64(bytes)/1e6)
-	}
-	if keys > 0 && keys < p.total {
-		left := time.Duration(seconds*float64(p.total-keys)/float64(keys)+1) * time.Second
-		line += fmt.Sprintf(", about %v left", left)
+		line += ", " + meter.Size(bytes) + " copied"
 	}
 	return line
 }

@@ -200,7 +200,7 @@ func (s *sides) scanSource(ctx context.Context, c sourceCounts, visit visitor, a
 		for _, db := range slices.Sorted(maps.Keys(c[m])) {
 			err := scan(ctx, m.database(db), func(keys []string) error {
 				err := visitChunks(ctx, s.pair(m, db), keys, visit)
-				s.progress.keys.Add(int64(len(keys)))
+				s.progress.visited(len(keys))
 				if err != nil || afterPage == nil {
 					return err
 				}
@@ -218,7 +218,7 @@ func (s *sides) scanSource(ctx context.Context, c sourceCounts, visit visitor, a
 func (s *sides) scanTarget(ctx context.Context, c sourceCounts, counts map[int]int64, visit visitor) error {
 	for _, db := range slices.Sorted(maps.Keys(counts)) {
 		err := scan(ctx, s.target.database(db), func(keys []string) error {
-			defer s.progress.keys.Add(int64(len(keys)))
+			defer s.progress.visited(len(keys))
 			return inParallel(ctx, s.masters, len(s.masters), func(ctx context.Context, m *server) error {
 				p := s.pair(m, db)
 				_, has := c[m][db]

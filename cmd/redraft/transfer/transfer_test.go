@@ -1,10 +1,11 @@
 package transfer
 
 import (
-	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // The tests with servers are in cmd/redraft.
@@ -86,14 +87,9 @@ func TestKeySetIsLimited(t *testing.T) {
 
 func TestProgressLine(t *testing.T) {
 	var p progress
-	p.begin("copying", 1000)
-	for keys, want := range map[int64]string{
-		0:    "copying: 0 of about 1000 keys, 0 keys/s",
-		100:  "copying: 100 of about 1000 keys, 10 keys/s, about 1m31s left",
-		1200: "copying: 1200 of about 1200 keys, 120 keys/s",
-	} {
-		if p.keys.Store(keys); p.line(p.began.Add(10*time.Second)) != want {
-			t.Errorf("got %s, want %q", strconv.Quote(p.line(p.began.Add(10*time.Second))), want)
-		}
+	p.bytes.Store(2e6)
+	got := p.line("copying", meter.Reading{Done: 100, Total: 1000, Unit: "keys", Elapsed: 10 * time.Second})
+	if want := "copying: 10% (100 keys of 1000 keys), about 1m30s left, 10 keys/s, 2.0 MB copied"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -52,7 +52,7 @@ func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 			failed, q.open = true, 0
 		default:
 			if p.heard.Swap(nil) != nil {
-				e.log.Info("the subscribers of a node are not counted any more", "node", p.id, "reason", err)
+				e.log.Debug("the subscribers of a node are not counted any more", "node", p.id, "reason", err)
 			}
 			p.told.down()
 			q, next = request{}, nil

@@ -1,0 +1,100 @@
+// Package event marks the lines of the log that tell the history of a node, and keeps the newest of them for INFO.
+//
+// An event is a line of the log with the attribute that [Kind.Attr] returns. Its message is one sentence that makes sense without the
+// other attributes. A [Journal] stands in front of the handler of the log, so the log and INFO cannot disagree.
+package event
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A Kind says what an event is about. Operators and programs rely on the names.
+type Kind string
+
+// The kinds of events.
+const (
+	Election   Kind = "election"   // a node has become the leader
+	Membership Kind = "membership" // a node was added or removed, or its vote or address has changed
+	Snapshot   Kind = "snapshot"   // a snapshot was taken, loaded, sent or installed
+	Recovery   Kind = "recovery"   // a node has lost data, or is back after that
+)
+
+const (
+	key  = "event" // of the attribute
+	kept = 100     // events in a Journal
+)
+
+// Attr returns the attribute that makes a line an event. It has to be given with the line itself, not with slog.Logger.With. The
+// level of the line has to be info or higher.
+func (k Kind) Attr() slog.Attr { return slog.String(key, string(k)) }
+
+// A Journal keeps the last 100 events. The zero value is empty. Its methods may be called from any goroutine.
+type Journal struct {
+	mu      sync.Mutex
+	records []record // the oldest first
+	count   uint64   // of all events so far
+}
+
+type record struct {
+	number     uint64
+	at         time.Time
+	kind, text string
+}
+
+// Each calls f for each event, the oldest first. The first event since the start has the number 0.
+func (j *Journal) Each(f func(number uint64, at time.Time, kind, text string)) {
+	j.mu.Lock()
+	records := slices.Clone(j.records)
+	j.mu.Unlock()
+	for _, r := range records {
+		f(r.number, r.at, r.kind, r.text)
+	}
+}
+
+func (j *Journal) add(at time.Time, kind, text string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(j.records) == kept {
+		j.records = slices.Delete(j.records, 0, 1)
+	}
+	j.records = append(j.records, record{j.count, at, kind, text})
+	j.count++
+}
+
+// Watch returns a logger that writes to log, and adds each event to the Journal, even if log leaves out lines of its level.
+func (j *Journal) Watch(log *slog.Logger) *slog.Logger { return slog.New(handler{j, log.Handler()}) }
+
+// handler implements slog.Handler.
+type handler struct {
+	journal *Journal
+	next    slog.Handler
+}
+
+func (h handler) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= slog.LevelInfo || h.next.Enabled(ctx, level)
+}
+
+func (h handler) Handle(ctx context.Context, r slog.Record) error {
+	r.Attrs(func(a slog.Attr) bool {
+		if a.Key == key {
+			h.journal.add(r.Time, a.Value.String(), r.Message)
+		}
+		return true
+	})
+	if !h.next.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return h.next.Handle(ctx, r)
+}
+
+func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return handler{h.journal, h.next.WithAttrs(attrs)}
+}
+
+func (h handler) WithGroup(name string) slog.Handler {
+	return handler{h.journal, h.next.WithGroup(name)}
+}

@@ -1,0 +1,53 @@
+package join
+
+import (
+	"context"
+	"strings"
+	"time"
+	"unicode"
+)
+
+const (
+	// joinPatience is how long a node may wait for its cluster before that is a warning. Nodes may be started in any order.
+	joinPatience = 30 * time.Second
+	// warnEvery is the time between two warnings about the same wait.
+	warnEvery = time.Minute
+	// maxReasons is how many different reasons of one wait get a line of their own.
+	maxReasons = 16
+)
+
+// waitLog decides which failures of a repeated request are logged: the first one with each reason, and one after each warnEvery.
+type waitLog struct {
+	reasons     map[string]bool
+	nextWarning time.Time
+}
+
+// newWaitLog returns a waitLog for a wait that begins now. The first warning is due after patience.
+func newWaitLog(now time.Time, patience time.Duration) *waitLog {
+	return &waitLog{reasons: map[string]bool{}, nextWarning: now.Add(patience)}
+}
+
+// note reports whether a failure has to be logged, and whether a warning is due.
+func (w *waitLog) note(now time.Time, err error) (due, warning bool) {
+	reason := strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "") // ports and durations change
+	if !w.reasons[reason] && len(w.reasons) < maxReasons {
+		w.reasons[reason], due = true, true
+	}
+	if warning = !now.Before(w.nextWarning); warning {
+		w.nextWarning = now.Add(warnEvery)
+	}
+	return due || warning, warning
+}
+
+// logJoinFailure logs that an attempt to join has failed, if that is due.
+func (c *Client) logJoinFailure(ctx context.Context, w *waitLog, err error) {
+	switch due, warning := w.note(time.Now(), err); {
+	case !due || ctx.Err() != nil:
+	case warning:
+		c.Log.Warn("this node could not join the cluster yet, trying again: check that the node given with --join "+
+			"is running, can be reached from here, and knows a leader. If a majority of the voters is lost for good, "+
+			"stop this node and see docs/recovery.md", "error", err)
+	default:
+		c.Log.Info("this node waits for the cluster that it is to join, and keeps trying again", "reason", err)
+	}
+}

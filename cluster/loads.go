@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+// This file reports long work: loading, sending and receiving a snapshot, and replaying the log after a start.
+
+// loads reports the long work of a group, in the log and to Options.OnLoad and Options.OnReceive.
+type loads struct {
+	group    *group
+	failures sync.Map // by the other node's id: set while transfers of a snapshot fail, so that only the first failure is logged
+}
+
+// load calls restore with the data of a snapshot, and reports how far it is. about is nil if nothing is known about the snapshot.
+func (l *loads) load(about *raft.SnapshotMeta, data io.Reader, restore func(io.Reader) error) error {
+	g := l.group
+	if about == nil {
+		return restore(data)
+	}
+	m := meter.New(about.Size, meter.Bytes)
+	defer g.node.options.OnLoad(m)()
+	defer m.Log(g.log, "loading a snapshot")()
+	if err := restore(m.Reader(data)); err != nil {
+		if !g.runs() { // otherwise the error is fatal
+			g.log.Warn("a snapshot cannot be loaded; this node tries an older one, or its log", "snapshot", about.ID, "error", err)
+		}
+		return err
+	}
+	text := "this node has loaded its snapshot"
+	if g.runs() {
+		text = "this node has installed the leader's snapshot"
+	}
+	l.logSnapshot(text, about.Index, about.Size, m.At(time.Now()).Elapsed)
+	return nil
+}
+
+// snapshotMeta describes the snapshot that Raft has opened as source. It returns nil if that is not one of package snapshots.
+func snapshotMeta(source io.ReadCloser) *raft.SnapshotMeta {
+	if wrapper, ok := source.(raft.ReadCloserWrapper); ok {
+		source = wrapper.WrappedReadCloser()
+	}
+	if described, ok := source.(interface{ Meta() *raft.SnapshotMeta }); ok {
+		return described.Meta()
+	}
+	return nil
+}
+
+// logSnapshot logs an event about a snapshot that ends with the entry at index, and has size bytes.
+func (l *loads) logSnapshot(text string, index uint64, size int64, took time.Duration) {
+	l.group.log.Info(fmt.Sprintf("%s (%s, up to entry %d)", text, meter.Size(size), index), event.Snapshot.Attr(),
+		"took", took.Round(time.Millisecond))
+}
+
+// verify is Options.VerifySnapshot with reports.
+func (l *loads) verify(data io.Reader) error {
+	g := l.group
+	if g.node.options.VerifySnapshot == nil {
+		return nil
+	}
+	m := meter.New(g.snapshots.Written(), meter.Bytes)
+	defer m.Log(g.log, "checking the leader's snapshot")()
+	return g.node.options.VerifySnapshot(m.Reader(data))
+}
+
+// Sending implements transport.Transfers.
+func (l *loads) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
+	name := l.group.names.ofID(string(to))
+	m := meter.New(request.Size, meter.Bytes)
+	stop := m.Log(l.group.log, "sending a snapshot to "+name)
+	return m.Reader(data), func(err error) {
+		stop()
+		r := m.At(time.Now())
+		if err != nil && r.Done == 0 { // the member cannot be reached, and outages says so
+			return
+		}
+		l.noteResult(to, err, "a snapshot could not be sent to "+name+"; this node tries again")
+		if err == nil {
+			l.logSnapshot("this node has sent a snapshot to "+name, request.LastLogIndex, request.Size, r.Elapsed)
+		}
+	}
+}
+
+// Receiving implements transport.Transfers.
+func (l *loads) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
+	m := meter.New(request.Size, meter.Bytes)
+	hide, stop := l.group.node.options.OnReceive(m), m.Log(l.group.log, "receiving the leader's snapshot")
+	return m.Reader(data), func(err error) {
+		stop()
+		hide()
+		l.noteResult(raft.ServerID(request.ID), err, "the leader's snapshot could not be installed; the leader sends it again")
+	}
+}
+
+// noteResult logs a warning if the transfer of a snapshot to or from a node has failed, unless the one before it has failed too.
+func (l *loads) noteResult(other raft.ServerID, err error, warning string) {
+	if err == nil {
+		l.failures.Delete(other)
+	} else if _, again := l.failures.Swap(other, true); !again && l.group.ctx.Err() == nil {
+		l.group.log.Warn(warning, "error", err)
+	}
+}
+
+// replayPoll is how often replay measures how far the applier is. A shorter replay is not reported.
+const replayPoll = 100 * time.Millisecond
+
+// replay reports how far the applier is with the entries after from, up to last, which the log had at the start. Raft applies them when a
+// leader has said that they are committed. replay returns when they are applied, or the group stops.
+func (l *loads) replay(from, last uint64) {
+	g := l.group
+	if from >= last || g.progress.wait(g.ctx, from+1) != nil {
+		return
+	}
+	m := meter.New(0, meter.Bytes)
+	var counted int64 // what the applier's counter of bytes was at the last poll; each snapshot lowers it
+	poll := func() (goesOn bool) {
+		end := min(last, g.raft.CommitIndex())
+		ctx, cancel := context.WithTimeout(g.ctx, replayPoll)
+		defer cancel()
+		err := g.progress.wait(ctx, end)
+		bytes := g.applier.sinceSnapshot.bytes.Load()
+		m.Add(max(0, bytes-counted))
+		counted = bytes
+		m.Extrapolate(g.progress.index()-from, end-from)
+		return errors.Is(err, context.DeadlineExceeded)
+	}
+	if !poll() {
+		return
+	}
+	defer g.node.options.OnLoad(m)()
+	defer m.Log(g.log, "replaying the log")()
+	for poll() {
+	}
+}

@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// names finds what the log and errors call a member: its address for clients, which operators know. The replicated state has these
+// addresses. But it gets one only after the member was added, and loses it when the member is removed. So names remembers them.
+type names struct {
+	group *group
+	known sync.Map // by id: the address for clients
+}
+
+const (
+	// nameTimeout is how long await waits for the address of a member, and namePause the time between two attempts.
+	nameTimeout = 2 * time.Second
+	namePause   = 20 * time.Millisecond
+)
+
+// clientAddr returns the address for clients of the node with an id, or "" if it is not known. It does not wait.
+func (n *names) clientAddr(id string) string {
+	g := n.group
+	if id == g.node.id {
+		return g.node.options.ClientAddr
+	}
+	addr := g.node.options.ClientAddrOf(id)
+	if last, ok := g.peers.last(id); addr == "" && ok {
+		addr = last.clientAddr
+	}
+	if addr != "" {
+		n.remember(id, addr)
+		return addr
+	}
+	known, _ := n.known.Load(id)
+	addr, _ = known.(string)
+	return addr
+}
+
+func (n *names) remember(id, clientAddr string) { n.known.Store(id, clientAddr) }
+
+func (n *names) forget(id string) { n.known.Delete(id) }
+
+// of returns the name of a member. It does not wait.
+func (n *names) of(s raft.Server) string {
+	if addr := n.clientAddr(string(s.ID)); addr != "" {
+		return addr
+	}
+	if s.Address == "" || isPlaceholder(s) {
+		return "node " + string(s.ID)
+	}
+	return "the node with the cluster address " + string(s.Address)
+}
+
+// ofID returns the name of the member with an id. It does not wait.
+func (n *names) ofID(id string) string {
+	s := raft.Server{ID: raft.ServerID(id)}
+	if n.group.runs() {
+		if member, ok := n.group.members.find(id); ok {
+			s = member
+		}
+	}
+	return n.of(s)
+}
+
+// list returns the names of the members with these ids, separated by commas.
+func (n *names) list(ids []string) string {
+	var all []string
+	for _, id := range ids {
+		all = append(all, n.ofID(id))
+	}
+	return strings.Join(all, ",")
+}
+
+// await is like of. If the member's address for clients is not known, it asks the member, and waits for nameTimeout at most.
+func (n *names) await(s raft.Server) string {
+	g, id := n.group, string(s.ID)
+	ctx, cancel := context.WithTimeout(g.ctx, nameTimeout)
+	defer cancel()
+	for n.clientAddr(id) == "" && id != g.node.id && ctx.Err() == nil {
+		if answer, err := g.call(ctx, g.locate(s), callStatus, nil); err == nil {
+			status, _ := decodeStatus(answer) // after an error the address is empty
+			n.remember(id, status.clientAddr)
+			break
+		}
+		time.Sleep(namePause)
+	}
+	return n.of(s)
+}

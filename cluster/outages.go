@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// outageAfter is how long a member must have been silent, or a leader missing, before that is logged. With long heartbeat timeouts it is
+// outageTimeouts of them. An election or a quick restart takes less.
+const (
+	outageAfter    = 3 * time.Second
+	outageTimeouts = 5
+)
+
+// outages logs one warning when a member stops answering the leader, and one line when it is back. On other nodes it logs one warning
+// when the leader is missing; the next election ends that. Only housekeeping uses it.
+type outages struct {
+	group *group
+	peers map[raft.ServerID]outage // the other members, while this node leads
+	// leader is about any leader. Its time is zero until there was one: before that, the caller of Open says what it waits for.
+	leader outage
+}
+
+// outage says when a node was last heard, and whether its silence since then was logged.
+type outage struct {
+	heard  time.Time
+	logged bool
+}
+
+// check is called once a second.
+func (o *outages) check(now time.Time) {
+	g := o.group
+	limit := max(outageAfter, outageTimeouts*g.node.options.HeartbeatTimeout)
+	o.checkLeader(now, limit)
+	before := o.peers
+	if o.peers = nil; g.leadership.Load() == nil {
+		return
+	}
+	o.peers = map[raft.ServerID]outage{}
+	for _, s := range g.members.all() {
+		if last, ok := before[s.ID]; ok {
+			o.peers[s.ID] = o.checkPeer(s, last, now, limit)
+		} else if s.ID != g.node.raftID() {
+			o.peers[s.ID] = outage{heard: now}
+		}
+	}
+}
+
+// checkPeer logs whether a member has stopped answering or is back, and returns its new state.
+func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit time.Duration) outage {
+	g := o.group
+	if answered := g.transport.LastAnswer(s.ID); answered.After(last.heard) {
+		if last.logged {
+			g.log.Info(g.names.of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
+		}
+		return outage{heard: answered}
+	}
+	if !last.logged && now.Sub(last.heard) >= limit {
+		last.logged = true
+		log := g.log
+		if err := g.peers.failure(string(s.ID)); err != nil {
+			log = log.With("error", err)
+		}
+		log.Warn(g.names.of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
+	}
+	return last
+}
+
+func (o *outages) checkLeader(now time.Time, limit time.Duration) {
+	g := o.group
+	switch _, id := g.leader(); {
+	case id != "":
+		if o.leader.logged {
+			g.log.Info("this node reaches a leader again", "leader", g.names.ofID(id), "after", now.Sub(o.leader.heard).Round(time.Second))
+		}
+		o.leader = outage{heard: now}
+	case o.leader.heard.IsZero() || o.leader.logged || g.members.removed.Load():
+	case now.Sub(o.leader.heard) >= limit:
+		o.leader.logged = true
+		var silent []string
+		for _, s := range g.members.voters() {
+			if g.peers.failure(string(s.ID)) != nil {
+				silent = append(silent, string(s.ID))
+			}
+		}
+		g.log.Warn("this node reaches no leader, so it refuses writes: check that a majority of the voters runs and can be reached",
+			"unreachable", g.names.list(silent))
+	}
+}

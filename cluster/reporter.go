@@ -1,0 +1,139 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/event"
+)
+
+// reporter logs one line for each election and each change of the membership, on every node. It runs on a goroutine of its own, because
+// it may have to wait for the name of a node.
+type reporter struct {
+	group *group
+	queue chan func() // what run has to log
+
+	// Only run uses these.
+	term   uint64 // of the last leader that was logged
+	leader string // its name
+
+	// Only the applier uses these.
+	members []raft.Server // as of the last entry that was applied
+	oldEnd  uint64        // changes up to this index were made before the start, and are not logged again
+}
+
+// reporterQueue is how many lines may wait for the reporter. Further ones are dropped, so that Raft never waits.
+const reporterQueue = 256
+
+func newReporter(g *group) *reporter {
+	return &reporter{group: g, queue: make(chan func(), reporterQueue)}
+}
+
+// run returns when the group stops, and everything is logged.
+func (r *reporter) run() {
+	for r.group.ctx.Err() == nil || len(r.queue) > 0 {
+		select {
+		case log := <-r.queue:
+			log()
+		case <-r.group.ctx.Done():
+		}
+	}
+}
+
+func (r *reporter) enqueue(log func()) {
+	select {
+	case r.queue <- log:
+	default:
+	}
+}
+
+// leaderSeen is called when this node learns that a node leads in a term. It may be called again for the same term. It does not wait.
+func (r *reporter) leaderSeen(leader raft.Server, term uint64) {
+	if leader.ID == "" {
+		return
+	}
+	r.enqueue(func() {
+		if term <= r.term {
+			return
+		}
+		name := r.group.names.await(leader)
+		text := fmt.Sprintf("%s is the leader in term %d", r.subject(leader, name), term)
+		if r.leader != "" && r.leader != name {
+			text += ", after " + r.leader
+		}
+		r.term, r.leader = term, name
+		r.group.log.Info(text, event.Election.Attr())
+	})
+}
+
+// subject returns the name of a member, and says so if the member is this node.
+func (r *reporter) subject(s raft.Server, name string) string {
+	if s.ID == r.group.node.raftID() {
+		return name + " (this node)"
+	}
+	return name
+}
+
+// membersApplied is called with the membership of the entry at index, when the applier has come to it or has restored a snapshot with it.
+//
+// It leaves out what happened before this node joined, and this node's own joining and removal. Package join and membership.markRemoved
+// log those.
+func (r *reporter) membersApplied(index uint64, now []raft.Server) {
+	g, before := r.group, r.members
+	r.members = now
+	if _, wasMember := findServer(before, g.node.raftID()); !wasMember || index <= r.oldEnd {
+		return
+	}
+	for _, s := range before {
+		g.names.clientAddr(string(s.ID)) // the next entry deletes the address of a member that was removed
+		if _, stays := findServer(now, s.ID); !stays && s.ID != g.node.raftID() {
+			r.enqueue(func() {
+				r.logChange(s, g.names.of(s), "was removed from the cluster", now)
+				g.names.forget(string(s.ID))
+			})
+		}
+	}
+	for _, s := range now {
+		if what := describeChange(before, s); what != "" {
+			r.enqueue(func() { r.logChange(s, g.names.await(s), what, now) })
+		}
+	}
+}
+
+// logChange logs what has happened to a member. members is the membership after the change.
+func (r *reporter) logChange(s raft.Server, name, what string, members []raft.Server) {
+	voters := 0
+	for _, m := range members {
+		if m.Suffrage == raft.Voter {
+			voters++
+		}
+	}
+	r.group.log.Info(r.subject(s, name)+" "+what, event.Membership.Attr(), "members", len(members), "voters", voters)
+}
+
+// describeChange says how a member differs from the membership before. It returns "" if there is nothing to say.
+func describeChange(before []raft.Server, s raft.Server) string {
+	old, known := findServer(before, s.ID)
+	switch votes := s.Suffrage == raft.Voter; {
+	case !known && votes:
+		return "has joined the cluster, and has been given a vote"
+	case !known:
+		return "has joined the cluster"
+	case votes && old.Suffrage != raft.Voter:
+		return "has been given a vote"
+	case !votes && old.Suffrage == raft.Voter:
+		return "has no vote any more"
+	case s.Address != old.Address && !isPlaceholder(s):
+		return "has the new cluster address " + string(s.Address)
+	}
+	return ""
+}
+
+func findServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {
+	if i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == id }); i >= 0 {
+		return servers[i], true
+	}
+	return raft.Server{}, false
+}
