@@ -72,12 +72,12 @@ func TestCanceledStatusRequest(t *testing.T) {
 	canceled, cancel := context.WithCancel(testContext(t))
 	cancel()
 	p := newPeers(g)
-	if _, err := p.request(canceled, peer); err == nil || p.hasFailed(string(peer.ID)) {
-		t.Errorf("a canceled request returns %v, and the member has failed: %v", err, p.hasFailed(string(peer.ID)))
+	if _, err := p.request(canceled, peer); err == nil || p.failure(string(peer.ID)) != nil {
+		t.Errorf("a canceled request returns %v, and the failure of the member is %v", err, p.failure(string(peer.ID)))
 	}
 	expired, cancel := context.WithTimeout(testContext(t), 0)
 	defer cancel()
-	if _, err := p.request(expired, peer); err == nil || !p.hasFailed(string(peer.ID)) {
-		t.Errorf("a request that timed out returns %v, and the member has failed: %v", err, p.hasFailed(string(peer.ID)))
+	if _, err := p.request(expired, peer); err == nil || p.failure(string(peer.ID)) == nil {
+		t.Errorf("a request that timed out returns %v, and the failure of the member is %v", err, p.failure(string(peer.ID)))
 	}
 }

@@ -55,7 +55,7 @@ type group struct {
 	// What the operator is told.
 	names    *names
 	reporter *reporter
-	loads    *loads
+	loads    *loadReporter
 
 	// The disk.
 	snapshotter *snapshotter
@@ -78,7 +78,7 @@ func newGroup(n *Node, number int, machine Machine) *group {
 	g.members = &membership{library: &g.library, dir: n.dir, self: n.raftID(), log: g.log}
 	g.changes = &memberChanges{group: g}
 	g.peers = newPeers(g)
-	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loads{group: g}
+	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loadReporter{group: g}
 	g.positions = newDetector(g)
 	g.space = newSpaceMonitor(g)
 	g.proposer = newProposer(g)

@@ -16,14 +16,14 @@ import (
 
 // This file reports long work: loading, sending and receiving a snapshot, and replaying the log after a start.
 
-// loads reports the long work of a group, in the log and to Options.OnLoad and Options.OnReceive.
-type loads struct {
+// loadReporter reports the long work of a group, in the log and to Options.OnLoad and Options.OnReceive.
+type loadReporter struct {
 	group    *group
 	failures sync.Map // by the other node's id: set while transfers of a snapshot fail, so that only the first failure is logged
 }
 
 // load calls restore with the data of a snapshot, and reports how far it is. about is nil if nothing is known about the snapshot.
-func (l *loads) load(about *raft.SnapshotMeta, data io.Reader, restore func(io.Reader) error) error {
+func (l *loadReporter) load(about *raft.SnapshotMeta, data io.Reader, restore func(io.Reader) error) error {
 	g := l.group
 	if about == nil {
 		return restore(data)
@@ -57,13 +57,13 @@ func snapshotMeta(source io.ReadCloser) *raft.SnapshotMeta {
 }
 
 // logSnapshot logs an event about a snapshot that ends with the entry at index, and has size bytes.
-func (l *loads) logSnapshot(text string, index uint64, size int64, took time.Duration) {
+func (l *loadReporter) logSnapshot(text string, index uint64, size int64, took time.Duration) {
 	l.group.log.Info(fmt.Sprintf("%s (%s, up to entry %d)", text, meter.Size(size), index), event.Snapshot.Attr(),
 		"took", took.Round(time.Millisecond))
 }
 
 // verify is Options.VerifySnapshot with reports.
-func (l *loads) verify(data io.Reader) error {
+func (l *loadReporter) verify(data io.Reader) error {
 	g := l.group
 	if g.node.options.VerifySnapshot == nil {
 		return nil
@@ -74,7 +74,7 @@ func (l *loads) verify(data io.Reader) error {
 }
 
 // Sending implements transport.Transfers.
-func (l *loads) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
+func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
 	name := l.group.names.ofID(string(to))
 	m := meter.New(request.Size, meter.Bytes)
 	stop := m.Log(l.group.log, "sending a snapshot to "+name)
@@ -92,7 +92,7 @@ func (l *loads) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, 
 }
 
 // Receiving implements transport.Transfers.
-func (l *loads) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
+func (l *loadReporter) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
 	m := meter.New(request.Size, meter.Bytes)
 	hide, stop := l.group.node.options.OnReceive(m), m.Log(l.group.log, "receiving the leader's snapshot")
 	return m.Reader(data), func(err error) {
@@ -103,7 +103,7 @@ func (l *loads) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) 
 }
 
 // noteResult logs a warning if the transfer of a snapshot to or from a node has failed, unless the one before it has failed too.
-func (l *loads) noteResult(other raft.ServerID, err error, warning string) {
+func (l *loadReporter) noteResult(other raft.ServerID, err error, warning string) {
 	if err == nil {
 		l.failures.Delete(other)
 	} else if _, again := l.failures.Swap(other, true); !again && l.group.ctx.Err() == nil {
@@ -116,7 +116,7 @@ const replayPoll = 100 * time.Millisecond
 
 // replay reports how far the applier is with the entries after from, up to last, which the log had at the start. Raft applies them when a
 // leader has said that they are committed. replay returns when they are applied, or the group stops.
-func (l *loads) replay(from, last uint64) {
+func (l *loadReporter) replay(from, last uint64) {
 	g := l.group
 	if from >= last || g.progress.wait(g.ctx, from+1) != nil {
 		return
