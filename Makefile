@@ -126,7 +126,7 @@ nightly: fuzz ## the long versions; results are in docs/testing.md
 
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers
-	REDRAFT_COMPOSE=1 $(GO) test -count 1 -run TestCompose -v -timeout 10m ./cmd/redraft
+	REDRAFT_COMPOSE=1 $(GO) test -count 1 -run TestCompose -v -timeout 20m ./cmd/redraft
 
 .PHONY: conformance
 conformance: build ## Redis' own test suite; REDIS_SRC is its source, else apt-get source fetches it; UNITS="unit/sort …" NODES=3

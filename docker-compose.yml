@@ -1,43 +1,58 @@
-# Three nodes. Clients on this machine reach them on 7001, 7002 and 7003, or REDRAFT_PORT1 to 3.
+# Three identical nodes that form a cluster by themselves. docs/containers.md explains it.
 #
-#   make image && docker-compose up
+#   make image && docker-compose up -d
+#   redis-cli -p 7001                      # or 7002, or 7003; every node serves reads and writes
+#   docker-compose up -d --scale extra=2   # five nodes
 #
-# The secret proves the nodes to each other; set REDRAFT_CLUSTER_SECRET to one of your own. The ports
-# are published on the loopback address alone, so protected mode is off inside.
+# The nodes find each other by the name "redraft", which has the addresses of all containers. The first three are services of their
+# own only so that each keeps its port and its volume through `docker-compose down`.
+#
+# The defaults are for trying things out: no password, a known secret, and ports on the loopback address alone. For anything else,
+# set REDRAFT_PASSWORD and REDRAFT_CLUSTER_SECRET before the first start.
 
 version: "2.4"
 
 x-node: &node
   image: ${REDRAFT_IMAGE:-redraft}
-  restart: on-failure
+  command:
+    - --bootstrap-expect=3
+    - --join=redraft:6379
+    - --replace-timeout=${REDRAFT_REPLACE_TIMEOUT:-30000}
+    - --bind=0.0.0.0
+    - --protected-mode=no
+    - --requirepass=${REDRAFT_PASSWORD:-}
   environment:
     REDRAFT_CLUSTER_SECRET: ${REDRAFT_CLUSTER_SECRET:-change-me}
+  networks:
+    default:
+      aliases: [redraft]
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  restart: unless-stopped
   stop_grace_period: 20s
   healthcheck:
-    test: ["CMD", "/redraft", "ping"]
+    test: ["CMD", "/redraft", "ping", "--ready"]
     interval: 2s
-    timeout: 2s
-    retries: 15
+    timeout: 6s
+    retries: 5
+    start_period: 60s
 
 services:
   node1:
     <<: *node
-    hostname: node1
-    command: ["--bind", "0.0.0.0", "--protected-mode", "no", "--node-id", "node1", "--announce-host", "node1"]
     ports: ["127.0.0.1:${REDRAFT_PORT1:-7001}:6379"]
     volumes: ["node1:/data"]
   node2:
     <<: *node
-    hostname: node2
-    command: ["--bind", "0.0.0.0", "--protected-mode", "no", "--node-id", "node2", "--announce-host", "node2", "--join", "node1:6379,node3:6379"]
     ports: ["127.0.0.1:${REDRAFT_PORT2:-7002}:6379"]
     volumes: ["node2:/data"]
   node3:
     <<: *node
-    hostname: node3
-    command: ["--bind", "0.0.0.0", "--protected-mode", "no", "--node-id", "node3", "--announce-host", "node3", "--join", "node1:6379,node2:6379"]
     ports: ["127.0.0.1:${REDRAFT_PORT3:-7003}:6379"]
     volumes: ["node3:/data"]
+  extra:
+    <<: *node
+    scale: 0
 
 volumes:
   node1:

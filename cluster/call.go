@@ -29,6 +29,8 @@ const (
 	callReadIndexCommit byte = 11 // the same as callReadIndex
 	callRequest         byte = 12 // handle a frame that identifies a request; see Node.Forward
 	callTransfer        byte = 13 // transfer the leadership; see Node.RequestTransfer
+
+	callReport byte = 14 // say whether the node is empty or a member; see package founding
 )
 
 // unknownCall begins the error for a kind that the called node does not know.
@@ -66,6 +68,8 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	}
 	g, err := n.group(number)
 	switch {
+	case kind == callReport:
+		return n.ownReport()
 	case err != nil && kind == callMember && n.dir.Identity().Loss != nil:
 		return n.joiner.Answer(from, body)
 	case err != nil && kind == callForward:

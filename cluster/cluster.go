@@ -8,6 +8,7 @@
 //	applier.go   what happens when an entry comes out of the log
 //	reads.go     the rules for a read that misses nothing, and package lease, which makes it cheap
 //	join         how a node becomes a member, and how it returns after it has lost data
+//	discovery.go how nodes with the same options form a cluster, and replace its members
 //	firstdata.go how a cluster begins with data
 //	rollback     how the others notice that a node was started with an old copy of its directory
 //	committed    why messages that arrive late destroy nothing

@@ -45,7 +45,7 @@ var errLoadUnfinished = errors.New("repeat the command that has begun it; to sta
 // chooseFirstData asks Options.ChooseFirstData. It returns nil unless this node has to create a cluster with data.
 func (n *Node) chooseFirstData() (*FirstData, error) {
 	id := n.dir.Identity()
-	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.Join != nil, Origin: id.Origin}
+	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.joins(), Origin: id.Origin}
 	if !s.Member && !s.Joins && id.Loading == nil {
 		if there, err := fileutil.Exists(n.dir.Group(0)); there || err != nil {
 			return nil, err // the stores have lost their node.json, and createCluster refuses them

@@ -41,6 +41,7 @@ type group struct {
 	// The other nodes.
 	members   *membership
 	changes   *memberChanges
+	replacer  *replacer // nil without Options.Discovery
 	peers     *peers
 	positions *rollback.Detector
 
@@ -77,6 +78,7 @@ func newGroup(n *Node, number int, machine Machine) *group {
 	g.ready = make(chan struct{})
 	g.members = &membership{library: &g.library, dir: n.dir, self: n.raftID(), log: g.log}
 	g.changes = &memberChanges{group: g}
+	g.replacer = newReplacer(g)
 	g.peers = newPeers(g)
 	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loadReporter{group: g}
 	g.positions = newDetector(g)
@@ -103,6 +105,9 @@ func (g *group) start() {
 	g.spawn(func() { g.lease.Run(g.ctx) })
 	g.spawn(func() { g.election.run(g.ctx) })
 	g.spawn(registration{g}.run)
+	if g.replacer != nil {
+		g.spawn(g.replacer.run)
+	}
 }
 
 // watchLeadership begins and ends leaderships according to Raft's notices. Raft blocks until a notice is taken, so

@@ -37,8 +37,11 @@ func (n *Node) newJoiner() *join.Client {
 	}
 }
 
-// findMember returns what finds a member with Options.Join, or nil.
+// findMember returns what finds a member with Options.Discovery or Options.Join, or nil.
 func (n *Node) findMember() func(context.Context) (string, error) {
+	if n.options.Discovery != nil {
+		return n.discoverMember
+	}
 	if n.options.Join == nil {
 		return nil
 	}
@@ -59,7 +62,7 @@ func (n *Node) askClientAddr(ctx context.Context, addr string) (string, error) {
 func (n *Node) ensureMembership(ctx context.Context) error {
 	known := n.dir.Identity().ClusterID != ""
 	switch {
-	case known && n.options.Join != nil:
+	case known && n.options.joins():
 		err := n.joiner.Check(ctx)
 		if errors.Is(err, link.ErrCluster) {
 			return n.giveUpCluster(err)
@@ -67,6 +70,8 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 		return err
 	case known:
 		return nil
+	case n.options.Discovery != nil:
+		return n.foundOrJoin(ctx)
 	case n.options.Join != nil:
 		return n.joiner.Join(ctx)
 	default:

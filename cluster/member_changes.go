@@ -116,14 +116,18 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 		return nil
 	}
 	if other, taken := g.members.at(addr); taken {
-		now := g.node.moved.address(string(other.ID), addr)
-		free := placeholderAddr(other)
-		g.node.moved.found(raft.Server{ID: other.ID, Address: raft.ServerAddress(free)}, now)
-		if err := c.setAddress(ctx, other, free); err != nil {
+		if err := c.displace(ctx, other); err != nil {
 			return err
 		}
 	}
 	return c.setAddress(ctx, member, addr)
+}
+
+// displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
+func (c *memberChanges) displace(ctx context.Context, s raft.Server) error {
+	moved, free := &c.group.node.moved, placeholderAddr(s)
+	moved.found(raft.Server{ID: s.ID, Address: raft.ServerAddress(free)}, moved.address(string(s.ID), string(s.Address)))
+	return c.setAddress(ctx, s, free)
 }
 
 // placeholderAddr returns a placeholder for a member whose address now belongs to another member. The membership has the placeholder

@@ -77,8 +77,11 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 		}
 	case join.KindPromote:
 		response.Voter, err = g.changes.promoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
-			return g.hasNewestMembership(request) && request.Applied+maxVoterLag >= g.raft.CommitIndex()
+			return g.hasNewestMembership(request) && request.Applied+maxVoterLag >= g.raft.CommitIndex() &&
+				g.replacer.mayPromote(ctx, request.ID)
 		})
+	case join.KindRemoved:
+		err = g.handleRemoved(ctx, request, response)
 	default:
 		err = fmt.Errorf(join.UnknownKind+" %q", request.Kind)
 	}
@@ -128,6 +131,9 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	if h, l := o.HeartbeatTimeout.Milliseconds(), o.LeaseTimeout.Milliseconds(); request.Heartbeat != h || request.Lease != l {
 		return fmt.Errorf("node %s: %w: heartbeat-timeout %d and lease-timeout %d, the leader's are %d and %d",
 			request.Name(), errMemberTimeouts, request.Heartbeat, request.Lease, h, l)
+	}
+	if err := g.replacer.prepareJoin(ctx, request); err != nil {
+		return err
 	}
 	member, known := g.members.find(request.ID)
 	if known && string(member.Address) == request.Addr && g.isRunning(ctx, member) {

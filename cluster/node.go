@@ -35,6 +35,8 @@ type Node struct {
 	trailing atomic.Int64 // set by KeepLog
 	maxLog   atomic.Int64 // set by LimitLog
 
+	seen atomic.Pointer[[]string] // founding.Decision.Seen of the last round of foundOrJoin
+
 	hosted atomic.Pointer[[]*group] // nil until the groups run
 }
 
@@ -62,11 +64,15 @@ func newNode(o Options) (*Node, error) {
 		Path:      o.Dir,
 		NodeID:    o.NodeID,
 		LogStore:  o.LogStore,
-		CanRejoin: o.Join != nil,
+		CanRejoin: o.joins(),
 		Log:       o.Log,
 		OnStep:    o.onRecoveryStep,
 	})
 	if err != nil {
+		return nil, err
+	}
+	if err := forgetMembership(dir, &o); err != nil {
+		dir.Close()
 		return nil, err
 	}
 	n := &Node{options: o, dir: dir, id: dir.Identity().NodeID}

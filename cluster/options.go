@@ -76,6 +76,8 @@ type Options struct {
 	// One goroutine at a time calls Join. The node also calls it after Open, to find members that have moved while it knows no leader.
 	// Join may call ask to find out which node listens at a cluster address.
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
+	// Discovery makes a node find the others by itself. Then Join is not called. nil: Join decides.
+	Discovery *Discovery
 	// ChooseFirstData chooses the data with which a new cluster begins; nil data mean an empty cluster. It is called once, after Dir is
 	// locked and before anything in it changes. It is not called if the node refuses to use Dir. An error ends the start. If the node does
 	// not create a cluster, the data are ignored. ChooseFirstData may be nil.
@@ -178,6 +180,9 @@ func (o *Options) setDefaults() error {
 	if o.HeartbeatTimeout != 0 && o.HeartbeatTimeout < heartbeatMin {
 		return fmt.Errorf("a heartbeat timeout of %v: at least %v", o.HeartbeatTimeout, heartbeatMin)
 	}
+	if d := o.Discovery; d != nil && (d.Expect < 2 || d.Addresses == nil || d.ReplaceTimeout <= 0) {
+		return errors.New("cluster: Discovery needs Addresses, a ReplaceTimeout, and an Expect of 2 or more")
+	}
 	setDefault(&o.MaxItemBytes, itemLimitDefault)
 	setDefault(&o.QueueBytes, queueDefault)
 	setDefault(&o.SnapshotEntries, snapshotEntriesDefault)
@@ -193,6 +198,9 @@ func (o *Options) setDefaults() error {
 	o.setDefaultReports()
 	return nil
 }
+
+// joins reports whether the node has a way to find the members of a cluster.
+func (o *Options) joins() bool { return o.Join != nil || o.Discovery != nil }
 
 // setDefaultFuncs replaces missing functions, so that callers need not check for nil.
 func (o *Options) setDefaultFuncs() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/founding"
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
@@ -26,6 +27,10 @@ type Identity struct {
 	Bootstrapping bool `json:"founding,omitempty"`
 	// Joining says that the node is joining, or has joined and does not have the vote yet that it wants.
 	Joining bool `json:"joining,omitempty"`
+	// Founding is set from the first start of a node that finds the others by itself until it has a vote in a complete cluster.
+	Founding founding.State `json:"discovery,omitzero"`
+	// Removed says that such a node was removed from its cluster for certain. It joins anew at its next start.
+	Removed bool `json:"removed,omitempty"`
 	// LeaseMS is the duration in ms of the longest lease that the node may have granted and that may not be over yet.
 	LeaseMS int64 `json:"lease_ms,omitempty"`
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never

@@ -28,6 +28,7 @@ const (
 	KindPromote  = "promote"  // get a vote, if the node is not too far behind
 	KindCheck    = "check"    // find out whether the node's data belong to this cluster
 	KindRecover  = "recover"  // take part again after a loss of data
+	KindRemoved  = "removed"  // find out whether the node's removal from the cluster is committed
 )
 
 // UnknownKind begins the refusal of a node that does not know the kind of a request. It is part of the protocol.
@@ -79,6 +80,8 @@ type Response struct {
 	LastTerm uint64           `json:"last_term,omitempty"`
 	// LastIndex is nil in the answer of an older version, and 0 for an empty log.
 	LastIndex *uint64 `json:"last_index,omitempty"`
+	// Removed says that the node is no member, and that the entry which has removed it is committed. It is set for removed.
+	Removed bool `json:"removed,omitempty"`
 	// Recovering is the id of the answering node if it cannot help, because it has lost data itself.
 	Recovering string `json:"recovering,omitempty"`
 }

@@ -5,13 +5,17 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
-// TestCompose does the main part of TestCluster with containers. It starts three nodes with docker-compose.yml, and kills the
-// leader's container while clients write. All acknowledged writes must survive.
+// TestCompose runs docker-compose.yml with the commands of docs/containers.md. The cluster forms by itself. While clients write,
+// each container in turn is killed, and then each is replaced by one with an empty volume. The cluster grows to five nodes, and
+// shrinks again. At last all containers are removed, and new ones get their volumes. Every node must have all acknowledged writes.
 func TestCompose(t *testing.T) {
 	if os.Getenv("REDRAFT_COMPOSE") != "1" {
 		t.Skip("skipped without REDRAFT_COMPOSE=1; make test-compose sets it, and needs Docker")
@@ -25,48 +29,46 @@ func TestCompose(t *testing.T) {
 		t.Skipf("skipped: Docker is not running: %s", out)
 	}
 	c := newComposition(t)
-	began := c.nodes[0]
-	for _, p := range c.nodes {
-		p.ready()
+	c.step("formed", func() { c.compose("up", "-d") })
+	if warnings := regexp.MustCompile(`.*(WARN|ERROR).*`).FindAllString(c.compose("logs", "--no-color"), -1); warnings != nil {
+		t.Logf("the first start has logged:\n%s", strings.Join(warnings, "\n")) // an overloaded machine causes some
 	}
-	awaitVoters(t, began, 3)
-	c.nodes[2].must("SET", "key", "value")
-	for _, p := range c.nodes {
-		p.expect([]string{"key"}, []string{"value"})
-	}
-	c.healthy()
-
 	w := startWriters(c.nodes, 3)
-	w.await(t, 500)
-	lead := c.leader()
-	c.docker("kill", c.container(lead))
-	w.await(t, w.count()+500)
+	t.Cleanup(func() { w.end.Store(true) })
+	for i, p := range c.nodes {
+		c.step(p.name+" killed and started", func() { c.killAndStart(i, w) })
+	}
+	for i, p := range c.nodes {
+		c.step(p.name+" replaced", func() { c.replace(i, w) })
+	}
+	c.step("scaled to five and back", func() { c.scale(w) })
 	w.stop(t)
 	t.Logf("%d writes acknowledged, %d unknown", w.count(), w.unknown.Load())
-	for i, p := range c.nodes {
-		if i != lead {
-			w.verify(t, p)
+	c.verify(w)
+	c.step("down and up", func() {
+		c.compose("down")
+		for _, p := range slices.Backward(c.nodes) { // so that they are likely to get each other's addresses
+			c.compose("up", "-d", p.name)
 		}
-	}
-	c.docker("start", c.container(lead))
-	c.nodes[lead].ready()
-	w.verify(t, c.nodes[lead])
-	c.healthy()
+	})
+	c.verify(w)
 }
 
 // composition runs docker-compose.yml with its own project name and ports.
 type composition struct {
-	t       *testing.T
-	project string
-	env     []string
-	nodes   []*process // the test connects to these nodes, but does not start them
+	t         *testing.T
+	project   string
+	env       []string
+	nodes     []*process // the test connects to these nodes, but does not start them
+	clusterID string
 }
 
 func newComposition(t *testing.T) *composition {
 	t.Helper()
 	c := &composition{t: t, project: "redrafttest" + strconv.Itoa(os.Getpid())}
 	image := c.project + ":test"
-	c.env = append(os.Environ(), "REDRAFT_IMAGE="+image, "REDRAFT_CLUSTER_SECRET=of the test")
+	c.env = append(os.Environ(), "COMPOSE_PROJECT_NAME="+c.project, "COMPOSE_HTTP_TIMEOUT=300", "REDRAFT_IMAGE="+image,
+		"REDRAFT_CLUSTER_SECRET=of the test", "REDRAFT_PASSWORD=", "REDRAFT_REPLACE_TIMEOUT=10000")
 	for i, port := range freePorts(t, 3) {
 		c.env = append(c.env, fmt.Sprintf("REDRAFT_PORT%d=%d", i+1, port))
 		c.nodes = append(c.nodes, &process{t: t, name: "node" + strconv.Itoa(i+1), addr: "127.0.0.1:" + strconv.Itoa(port),
@@ -75,12 +77,11 @@ func newComposition(t *testing.T) *composition {
 	c.run("make", "image", "IMAGE="+image)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(c.try("docker-compose", "-p", c.project, "logs", "--tail", "30"))
+			t.Log(c.try("docker-compose", "logs", "--no-color", "--tail", "40"))
 		}
-		_, _ = c.try("docker-compose", "-p", c.project, "down", "-v", "--timeout", "5")
+		_, _ = c.try("docker-compose", "down", "-v", "--timeout", "5")
 		_, _ = c.try("docker", "rmi", image)
 	})
-	c.run("docker-compose", "-p", c.project, "up", "-d")
 	return c
 }
 
@@ -101,36 +102,115 @@ func (c *composition) run(name string, args ...string) string {
 	return out
 }
 
-func (c *composition) docker(args ...string) string { return c.run("docker", args...) }
+func (c *composition) compose(args ...string) string { return c.run("docker-compose", args...) }
 
-func (c *composition) container(i int) string {
-	return c.run("docker-compose", "-p", c.project, "ps", "-a", "-q", c.nodes[i].name)
-}
+func (c *composition) container(i int) string { return c.compose("ps", "-a", "-q", c.nodes[i].name) }
 
-// leader returns the index of the leader.
-func (c *composition) leader() int {
-	at := -1
-	eventually(c.t, "a leader", func() error {
-		for i, p := range c.nodes {
-			if state, err := p.status("state"); err == nil && state == "leader" {
-				at = i
-				return nil
-			}
+// step does something, and waits until the three nodes are healthy, and the only members of the cluster that they have founded.
+func (c *composition) step(name string, do func()) {
+	began := time.Now()
+	do()
+	for i, p := range c.nodes {
+		c.awaitHealthy(c.container(i))
+		c.awaitMembers(p.ready(), len(c.nodes))
+		id, err := p.status("cluster_id")
+		if c.clusterID == "" {
+			c.clusterID = id
 		}
-		return errors.New("no node reports that it is the leader")
-	})
-	return at
+		if err != nil || id != c.clusterID {
+			c.t.Fatalf("%s: %s belongs to the cluster %s, not to %s (%v)", name, p.name, id, c.clusterID, err)
+		}
+	}
+	c.t.Logf("%s: %v", name, time.Since(began).Round(time.Second))
 }
 
-// healthy waits until Docker reports all nodes as healthy.
-func (c *composition) healthy() {
-	for i := range c.nodes {
-		id := c.container(i)
-		eventually(c.t, c.nodes[i].name+" to be healthy", func() error {
-			if state := c.docker("inspect", "--format", "{{.State.Health.Status}}", id); state != "healthy" {
-				return errors.New(state)
-			}
-			return nil
-		})
+// await is eventually for things that take as long as replace-timeout, or that are expensive to ask for.
+func (c *composition) await(what string, f func() error) {
+	c.t.Helper()
+	for deadline := time.Now().Add(4 * testTimeout); ; time.Sleep(100 * time.Millisecond) {
+		err := f()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			c.t.Fatalf("timed out waiting for %s: %v", what, err)
+		}
+	}
+}
+
+func (c *composition) awaitHealthy(container string) {
+	c.await("a container to be healthy", func() error {
+		if state := c.run("docker", "inspect", "--format", "{{.State.Health.Status}}", container); state != "healthy" {
+			return errors.New(state)
+		}
+		return nil
+	})
+}
+
+// awaitMembers waits until a node knows n members, all of them voters.
+func (c *composition) awaitMembers(p *process, n int) {
+	c.await(fmt.Sprintf("%s to know %d members", p.name, n), func() error {
+		ids, voters, err := memberIDs(p)
+		if err == nil && (len(ids) != n || voters != n) {
+			err = fmt.Errorf("there are %d, and %d voters", len(ids), voters)
+		}
+		return err
+	})
+}
+
+func (c *composition) nodeID(i int) string {
+	id, err := c.nodes[i].status("node_id")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return id
+}
+
+// killAndStart kills a container, and starts it again when the others have acknowledged writes. It must be the same member as before.
+func (c *composition) killAndStart(i int, w *writers) {
+	id, container := c.nodeID(i), c.container(i)
+	w.await(c.t, w.count()+200)
+	c.run("docker", "kill", container)
+	w.await(c.t, w.count()+200)
+	c.run("docker", "start", container)
+	c.awaitHealthy(container)
+	if c.nodeID(i) != id {
+		c.t.Errorf("%s is another member after a restart", c.nodes[i].name)
+	}
+}
+
+// replace kills a container, and starts one with an empty volume. The cluster must never have more than three voters.
+func (c *composition) replace(i int, w *writers) {
+	name, old, other := c.nodes[i].name, c.nodeID(i), c.nodes[(i+1)%len(c.nodes)]
+	c.run("docker", "kill", c.container(i))
+	c.compose("rm", "--stop", "--force", name)
+	c.run("docker", "volume", "rm", c.project+"_"+name)
+	w.await(c.t, w.count()+200)
+	c.compose("up", "-d", name)
+	c.await("the old member to be removed", func() error {
+		ids, voters, err := memberIDs(other)
+		if voters > len(c.nodes) {
+			c.t.Fatalf("there are %d voters while %s is replaced", voters, name)
+		}
+		if err == nil && slices.Contains(ids, old) {
+			err = errors.New("it is still there")
+		}
+		return err
+	})
+}
+
+// scale adds two nodes, and removes their containers again.
+func (c *composition) scale(w *writers) {
+	c.compose("up", "-d", "--scale", "extra=2")
+	c.awaitMembers(c.nodes[0], len(c.nodes)+2)
+	w.await(c.t, w.count()+200)
+	c.compose("rm", "--stop", "--force", "-v", "extra")
+	w.await(c.t, w.count()+200)
+}
+
+// verify checks that all nodes have the acknowledged writes.
+func (c *composition) verify(w *writers) {
+	for _, p := range c.nodes {
+		w.verify(c.t, p)
 	}
 }

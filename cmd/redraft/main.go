@@ -92,6 +92,9 @@ func serve(args []string) error {
 		fmt.Printf("redraft %s (compatible with Redis %s)\n", version, server.RedisVersion)
 		return nil
 	}
+	if err := checkDiscovery(o); err != nil {
+		return err
+	}
 	if o.addresses, err = findAddresses(o); err != nil {
 		return err
 	}
@@ -159,6 +162,7 @@ func run(o *options) (err error) {
 	defer giveUp(nil)
 	c := clusterOptions(o, machine, srv, log)
 	c.Join = newJoiner(o, srv.JoinTLS).join(giveUp)
+	c.Discovery = newDiscovery(o)
 	c.ChooseFirstData = (&firstDataLoader{o, machine, srv, log}).choose
 	backups.addTo(&c, o.config)
 	c.Fatal = func(err error) { end(err) }
@@ -172,7 +176,7 @@ func run(o *options) (err error) {
 	}
 	member := newMember(node)
 	srv.Attach(member)
-	if err := member.catchUp(ctx, log); err != nil {
+	if node.AwaitVoters(ctx) != nil || member.catchUp(ctx, log) != nil {
 		return stopError(ctx)
 	}
 	if err := compareParameters(o.config, machine, log); err != nil {

@@ -38,7 +38,7 @@ func TestReadme(t *testing.T) {
 	flags := newFlags(&options{config: config.New()})
 	for _, name := range []string{"README.md", "Dockerfile", "docker-compose.yml", "Makefile"} {
 		for _, line := range strings.Split(readRepository(t, name), "\n") {
-			if !strings.Contains(line, "redraft") && !strings.Contains(line, "$(BIN)") && !strings.Contains(line, "command:") {
+			if !strings.Contains(line, "redraft") && !strings.Contains(line, "$(BIN)") && !strings.Contains(line, "- --") {
 				continue
 			}
 			for _, m := range regexp.MustCompile(`[ "]--([a-z-]+)`).FindAllStringSubmatch(line, -1) {

@@ -1,0 +1,229 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/founding"
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+// This file lets nodes with the same options find each other, and found a cluster or join it. Package founding has the protocol.
+// replacer.go removes the members that are gone, and rejoin.go brings back those that return.
+
+// Discovery is for a node that finds the others by itself. All nodes of its cluster should have the same.
+type Discovery struct {
+	// Expect is how many empty nodes found a cluster, and how many voters the leader keeps at least. It is 2 or more.
+	Expect int
+	// Addresses returns the cluster addresses of all nodes; this one may be among them. With an error it returns the addresses that
+	// it has found. It may be called from several goroutines at a time.
+	Addresses func(ctx context.Context) ([]string, error)
+	// ReplaceTimeout is how long a member has to be silent before the leader may remove it. It must be positive.
+	ReplaceTimeout time.Duration
+	// HasData says that the directory has data of the caller's, such as a dump file. Then the node takes no part in a founding.
+	HasData bool
+}
+
+const (
+	// roundPause is the pause between two rounds of requests to all addresses, and roundTimeout limits a round.
+	roundPause   = 100 * time.Millisecond
+	roundTimeout = 2 * time.Second
+	// waitNotice is how often the log says at most what a node waits for, and waitWarning how often it warns.
+	waitNotice  = 5 * time.Second
+	waitWarning = time.Minute
+)
+
+// ownReport answers callReport.
+func (n *Node) ownReport() ([]byte, error) {
+	var r founding.Report
+	if id := n.dir.Identity(); id.ClusterID != "" {
+		r.Member = true
+	} else if r.State = id.Founding; n.options.Discovery != nil {
+		r.Expect = n.options.Discovery.Expect
+		if seen := n.seen.Load(); seen != nil {
+			r.Seen = *seen
+		}
+	}
+	if g, err := n.group(0); err == nil && !g.members.removed.Load() {
+		_, leader := g.leader()
+		r.Leads = n.Leads(0)
+		r.KnowsLeader = r.Leads || leader != "" && leader != n.id
+	}
+	return json.Marshal(&r)
+}
+
+// askReport asks the node at an address for its report. For a member of an earlier version it makes one from the status.
+func (n *Node) askReport(ctx context.Context, addr string) (r founding.Report, err error) {
+	b, err := n.calls.Call(ctx, link.To("", addr), callReport, 0, nil)
+	if err == nil {
+		err = json.Unmarshal(b, &r)
+		return r, err
+	}
+	if !isUnknownCall(err) {
+		return r, err
+	}
+	if b, err = n.calls.Call(ctx, link.To("", addr), callStatus, 0, nil); err != nil {
+		return r, err
+	}
+	s, err := decodeStatus(b)
+	return founding.Report{Member: true, Leads: s.isLeader, KnowsLeader: s.leaderID != ""}, err
+}
+
+// askEverybody makes one round of requests, and returns the answers in the order of the addresses. If a leader answers, it returns
+// that answer alone, at once.
+func (n *Node) askEverybody(ctx context.Context) []founding.Answer {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	addrs, err := n.options.Discovery.Addresses(ctx)
+	addrs = slices.DeleteFunc(slices.Sorted(slices.Values(addrs)), func(addr string) bool { return addr == n.addr })
+	answers, arrived := make([]founding.Answer, len(addrs)), make(chan int, len(addrs))
+	for i, addr := range addrs {
+		go func() {
+			report, err := n.askReport(ctx, addr)
+			answers[i] = founding.Answer{Addr: addr, Report: report, Err: err}
+			arrived <- i
+		}()
+	}
+	for range addrs {
+		if a := answers[<-arrived]; a.Err == nil && a.Report.Leads {
+			return []founding.Answer{a}
+		}
+	}
+	if err != nil {
+		answers = append(answers, founding.Answer{Addr: "a name in --join", Err: err})
+	}
+	return slices.DeleteFunc(answers, func(a founding.Answer) bool { return errors.Is(a.Err, link.ErrSelf) })
+}
+
+// knowsLeader reports whether an answer is that of a member that knows a leader.
+func knowsLeader(a founding.Answer) bool { return a.Err == nil && a.Report.KnowsLeader }
+
+// discoverMember returns the cluster address of the leader, or else of a member that knows one, or else of any member. It is
+// Options.Join of a node with Options.Discovery. The choice is random, so that members without a leader all find each other.
+func (n *Node) discoverMember(ctx context.Context) (string, error) {
+	answers := n.askEverybody(ctx)
+	rand.Shuffle(len(answers), func(i, j int) { answers[i], answers[j] = answers[j], answers[i] })
+	if i := slices.IndexFunc(answers, knowsLeader); i >= 0 {
+		return answers[i].Addr, nil
+	}
+	failures := []error{errors.New("no member of a cluster answers")}
+	for _, a := range answers {
+		if a.Err == nil && a.Report.Member {
+			return a.Addr, nil
+		}
+		failures = append(failures, a.Err)
+	}
+	return "", errors.Join(failures...)
+}
+
+// foundOrJoin makes this node, which belongs to no cluster, a member of the one that exists, or the first member of a new one.
+func (n *Node) foundOrJoin(ctx context.Context) error {
+	if err := n.saveToken(); err != nil {
+		return err
+	}
+	expect := n.options.Discovery.Expect
+	n.log.Info("looking for the other nodes, to join their cluster or to found one with them", "expect", expect)
+	waiting := n.newWaitLog("this node belongs to no cluster yet")
+	for {
+		before := n.dir.Identity().Founding
+		answers := n.askEverybody(ctx)
+		d := founding.Step(expect, before, answers)
+		if d.State != before {
+			if err := n.dir.Save(func(id *datadir.Identity) { id.Founding = d.State }); err != nil {
+				return err
+			}
+		}
+		n.seen.Store(&d.Seen)
+		switch {
+		case d.Found:
+			n.log.Info("all expected nodes are there and empty: this node founds the cluster", "nodes", expect)
+			if err := n.createCluster(); err != nil {
+				return err
+			}
+			return n.options.onRecoveryStep("founded")
+		case slices.ContainsFunc(answers, knowsLeader):
+			return n.joiner.Join(ctx)
+		}
+		if err := waiting.pause(ctx, d.Waiting); err != nil {
+			return err
+		}
+	}
+}
+
+// saveToken takes the first step of package founding. A directory with any data counts as one that has met a cluster.
+func (n *Node) saveToken() error {
+	hasStores, err := fileutil.Exists(n.dir.Group(0))
+	if err != nil {
+		return err
+	}
+	return n.dir.Save(func(id *datadir.Identity) {
+		if id.Founding.Token == "" {
+			id.Founding.Token = datadir.RandomID()
+		}
+		id.Founding.Met = id.Founding.Met || hasStores || n.options.Discovery.HasData
+	})
+}
+
+// AwaitVoters returns when a node that has founded or joined its cluster by Options.Discovery has its vote, and the cluster has the
+// expected number of voters. For any other node, and at later starts, it returns at once. The error is that of ctx.
+//
+// The node should not serve clients before. A write to a cluster that has just been founded would be on one disk only. And whoever
+// replaces one node after the other must not stop the next before this one has its vote.
+func (n *Node) AwaitVoters(ctx context.Context) error {
+	g, err := n.group(0)
+	if err != nil || n.options.Discovery == nil || n.dir.Identity().Founding.Token == "" {
+		return err
+	}
+	expect := n.options.Discovery.Expect
+	waiting := n.newWaitLog("this node serves no clients yet")
+	for {
+		self, _ := g.members.find(n.id)
+		voters := g.members.voters()
+		why := fmt.Sprintf("the cluster has %d of the %d voters that bootstrap-expect asks for", len(voters), expect)
+		if !slices.Contains(voters, self) {
+			why = "it gets its vote when it has caught up, and when each voter answers or has been silent for replace-timeout"
+		} else if len(voters) >= expect {
+			n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Founding = founding.State{} })
+			return nil
+		}
+		if err := waiting.pause(ctx, why); err != nil {
+			return err
+		}
+	}
+}
+
+// waitLog tells the operator what a node waits for, without a line for each round.
+type waitLog struct {
+	node            *Node
+	message, last   string // last is the reason that was logged last
+	noticed, warned time.Time
+}
+
+func (n *Node) newWaitLog(message string) *waitLog {
+	return &waitLog{node: n, message: message, noticed: time.Now(), warned: time.Now()}
+}
+
+// pause logs the reason if that is due, and waits for roundPause. It returns an error if ctx ends.
+func (w *waitLog) pause(ctx context.Context, reason string) error {
+	switch now := time.Now(); {
+	case now.Sub(w.warned) >= waitWarning:
+		w.warned, w.last = now, reason
+		w.node.log.Warn(w.message, "reason", reason)
+	case now.Sub(w.noticed) >= waitNotice && reason != w.last:
+		w.noticed, w.last = now, reason
+		w.node.log.Info(w.message, "reason", reason)
+	}
+	select {
+	case <-time.After(roundPause):
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%s (%s): %w", w.message, reason, context.Cause(ctx))
+	}
+}

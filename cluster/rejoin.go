@@ -1,0 +1,82 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/founding"
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/proposal"
+)
+
+// A node with Options.Discovery that was removed from its cluster joins it again by itself:
+//
+//  1. While it has no leader, it asks the leader whether it was removed.
+//  2. The leader says yes only if it has committed an entry after the removal. A removal that is not committed may be undone. Then
+//     the node would be a voter that has given up what it had acknowledged.
+//  3. The node records the answer in node.json, and starts again.
+//  4. It makes itself a new identity that has met a cluster, and joins. That moves its old stores aside.
+
+// errRemoved is why a node has to start again after step 3.
+var errRemoved = errors.New("this node was removed from the cluster, and joins it again as a new member")
+
+// rejoinIfRemoved takes steps 1 and 3.
+func (g *group) rejoinIfRemoved() {
+	n := g.node
+	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	defer cancel()
+	addr, err := n.discoverMember(ctx)
+	if err != nil {
+		return
+	}
+	response, err := n.joiner.Send(ctx, link.To("", addr), n.joiner.NewRequest(join.KindRemoved, 0))
+	if err != nil || !response.Removed {
+		return
+	}
+	if err := n.dir.Save(func(id *datadir.Identity) { id.Removed = true }); err != nil {
+		n.fatal(err)
+		return
+	}
+	n.fatal(&restartNeeded{cause: errRemoved, immediately: true})
+}
+
+// handleRemoved takes step 2. The entry has to be of the term in which the node was found missing.
+func (g memberRequests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
+	term := g.raft.CurrentTerm()
+	if _, member := g.members.find(request.ID); member {
+		return nil
+	}
+	if g.leadership.Load() == nil {
+		return errLeaderChanged
+	}
+	if err := g.confirmMajority(ctx, nil, response); err != nil {
+		return err
+	}
+	_, member := g.members.find(request.ID)
+	response.Removed = !member && response.Term == term
+	return nil
+}
+
+// forgetMembership takes step 4, if node.json says that the node was removed. The node gets a new id unless the options name one.
+func forgetMembership(dir *datadir.Dir, o *Options) error {
+	if !dir.Identity().Removed || o.Discovery == nil {
+		return nil
+	}
+	return dir.Save(func(id *datadir.Identity) {
+		*id = datadir.Identity{NodeID: id.NodeID, LogStore: id.LogStore, LeaseMS: id.LeaseMS, StoresCreated: id.StoresCreated,
+			Founding: founding.State{Met: true}}
+		if o.NodeID == "" {
+			id.NodeID = datadir.RandomID()
+		}
+	})
+}
+
+// correctAddress announces this node's address if the membership has a placeholder for it. registration does not notice that if the
+// node has come back to the address that another one had for a while.
+func (g *group) correctAddress() {
+	if self, ok := g.members.find(g.node.id); ok && string(self.Address) == placeholderAddr(self) {
+		registration{g}.request(join.KindAnnounce)
+	}
+}

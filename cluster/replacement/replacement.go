@@ -1,0 +1,80 @@
+// Package replacement decides when the leader removes a member that is gone, and when a new member may get its vote. It is for
+// clusters whose nodes are started by a program, so that nobody sends RAFT REMOVE. N is the number of voters that the cluster is to
+// have at least.
+//
+// The package has no clock and no network. The leader asks the members every second, and passes on what it has seen
+// (cluster/replacer.go).
+//
+// # The rules
+//
+//  1. A member is silent while no process with its id answers. A node that loads its data or recovers answers. Each leader measures
+//     the silence anew. A member is gone when it has been silent for the timeout.
+//  2. A candidate is a member that has caught up, and asks for its vote. It gets the vote if there are fewer than N voters, or if no
+//     voter is silent. Otherwise it waits until the silent voter answers, or is removed.
+//  3. A voter that is gone is removed if at least N voters and candidates are left without it.
+//  4. A member without a vote that is gone is removed if another node has taken its address.
+//
+// The leader removes one member at a time, and only if a majority of the remaining voters answers. The removal is an entry of the
+// log. So that majority has every acknowledged write before the removal is committed.
+//
+// # The schedules that break without the rules
+//
+// N is 3, and A, B and C are the voters.
+//
+//   - Without rule 2: C is replaced by D, and B by E. Two of five voters are dead, and the next failure stops the cluster.
+//   - Without the timeout of rule 1: C restarts while D is added, and has to fetch all data again. That D has the address of C
+//     proves nothing: C may come back with another one.
+//   - Without the condition of rule 3: C is switched off for an hour, and removed. When it comes back, A fails before C has its vote
+//     again. B and C would have been a majority.
+//   - If rule 3 needed a candidate: five nodes are scaled down to three. Two of five voters are dead for ever.
+package replacement
+
+import "time"
+
+// Member is a member as the leader sees it.
+type Member struct {
+	ID string
+	// Voter says that it has a vote, and Candidate that it has caught up and asks for one.
+	Voter, Candidate bool
+	// Displaced says that another node has taken its address.
+	Displaced bool
+	// Silence is for how long it has not answered. It is 0 if it has answered the last request.
+	Silence time.Duration
+}
+
+// Policy has the parameters of the rules.
+type Policy struct {
+	// Voters is N.
+	Voters int
+	// Timeout is how long a member is silent before it is gone. It must be positive.
+	Timeout time.Duration
+}
+
+// MayPromote reports whether a candidate may get its vote now.
+func (p Policy) MayPromote(members []Member) bool {
+	voters, silent := 0, false
+	for _, m := range members {
+		if m.Voter {
+			voters++
+			silent = silent || m.Silence > 0
+		}
+	}
+	return voters < p.Voters || !silent
+}
+
+// Remove returns the member that is to be removed now. Of several, it is the one that has been silent for longest.
+func (p Policy) Remove(members []Member) (gone Member, ok bool) {
+	count := 0
+	for _, m := range members {
+		if m.Voter || m.Candidate && m.Silence == 0 {
+			count++
+		}
+	}
+	for _, m := range members {
+		allowed := m.Voter && count > p.Voters || !m.Voter && m.Displaced
+		if allowed && m.Silence >= p.Timeout && m.Silence > gone.Silence {
+			gone, ok = m, true
+		}
+	}
+	return gone, ok
+}

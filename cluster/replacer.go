@@ -1,0 +1,198 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/periodic"
+	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/replacement"
+)
+
+// candidateTimeout is how long a member counts as a candidate after it has asked for its vote.
+const candidateTimeout = 3 * time.Second
+
+// replacer lets new nodes take the place of members that are gone, while this node leads. Package replacement has the rules. A nil
+// replacer, that of a node without Options.Discovery, leaves all that to the operator.
+type replacer struct {
+	group  *group
+	policy replacement.Policy
+
+	mu      sync.Mutex
+	silence map[raft.ServerID]time.Duration // of the members that did not answer in the last round; only replaced, never changed
+	asked   map[raft.ServerID]time.Time     // when a candidate last asked for its vote
+}
+
+func newReplacer(g *group) *replacer {
+	d := g.node.options.Discovery
+	if d == nil {
+		return nil
+	}
+	return &replacer{group: g, policy: replacement.Policy{Voters: d.Expect, Timeout: d.ReplaceTimeout}, asked: map[raft.ServerID]time.Time{}}
+}
+
+// run measures the silence of the members, and removes those that are gone. On a node that does not lead, it finds out whether the
+// node was removed itself. It returns when the group stops.
+func (r *replacer) run() {
+	g := r.group
+	var measuredBy *proposal.Leadership
+	for leaderless := 0; ; {
+		select {
+		case <-time.After(periodic.UntilNextRun(statusInterval)):
+		case <-g.ctx.Done():
+			return
+		}
+		if leadership := g.leadership.Load(); leadership != measuredBy {
+			measuredBy = leadership
+			r.setSilence(nil)
+		}
+		leaderless++
+		if _, leader := g.leader(); leader != "" && !g.members.removed.Load() {
+			leaderless = 0
+		}
+		switch {
+		case measuredBy != nil:
+			r.removeGone()
+		case leaderless >= 2: // an election alone is no reason to ask
+			g.rejoinIfRemoved()
+		}
+		if leaderless == 0 {
+			g.correctAddress()
+		}
+	}
+}
+
+func (r *replacer) setSilence(silence map[raft.ServerID]time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.silence = silence
+}
+
+// removeGone makes one round of requests, and removes a member if the rules say so. A round counts as statusInterval however long it
+// takes, so that a leader that was paused does not blame the others.
+func (r *replacer) removeGone() {
+	g := r.group
+	suspects := slices.DeleteFunc(slices.Clone(g.members.all()), func(s raft.Server) bool { return !g.peers.hasFailed(string(s.ID)) })
+	silence := map[raft.ServerID]time.Duration{}
+	for _, s := range r.silent(g.ctx, suspects) {
+		silence[s.ID] = r.silence[s.ID] + statusInterval // only this goroutine sets r.silence
+	}
+	r.setSilence(silence)
+	gone, ok := r.policy.Remove(r.members())
+	if !ok {
+		return
+	}
+	member, _ := g.members.find(gone.ID)
+	addr := g.node.moved.address(gone.ID, string(member.Address))
+	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	defer cancel()
+	if err := g.changes.remove(ctx, gone.ID); err != nil {
+		g.log.Debug("a member that is gone could not be removed yet", "addr", addr, "error", err)
+		return
+	}
+	g.log.Info("a member was removed, because it does not answer and other nodes have taken its place", "addr", addr, "silent", gone.Silence)
+}
+
+// silent asks members for their status, and returns those of which no process answers. A refusal is an answer: the node is loading
+// its data, or recovers.
+func (r *replacer) silent(ctx context.Context, members []raft.Server) []raft.Server {
+	g := r.group
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	errs := make([]error, len(members))
+	var requests sync.WaitGroup
+	for i, s := range members {
+		if s.ID != g.node.raftID() {
+			requests.Go(func() { _, errs[i] = g.call(ctx, g.locate(s), callStatus, nil) })
+		}
+	}
+	requests.Wait()
+	var silent []raft.Server
+	for i, err := range errs {
+		if err != nil && !errors.Is(err, link.ErrRemote) {
+			silent = append(silent, members[i])
+		}
+	}
+	return silent
+}
+
+// members returns the members with what this node knows of them. It forgets candidates that no longer ask.
+func (r *replacer) members() []replacement.Member {
+	servers := r.group.members.all()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, at := range r.asked {
+		if time.Since(at) > candidateTimeout {
+			delete(r.asked, id)
+		}
+	}
+	members := make([]replacement.Member, len(servers))
+	for i, s := range servers {
+		_, asked := r.asked[s.ID]
+		members[i] = replacement.Member{ID: string(s.ID), Voter: s.Suffrage == raft.Voter, Candidate: asked && s.Suffrage != raft.Voter,
+			Displaced: string(s.Address) == placeholderAddr(s), Silence: r.silence[s.ID]}
+	}
+	return members
+}
+
+// mayPromote reports whether the member with an id, which has caught up and asks for its vote, may get it now. It asks the voters
+// first, because one may have ended since the last round.
+func (r *replacer) mayPromote(ctx context.Context, id string) bool {
+	if r == nil {
+		return true
+	}
+	r.mu.Lock()
+	r.asked[raft.ServerID(id)] = time.Now()
+	r.mu.Unlock()
+	members := r.members()
+	if !r.policy.MayPromote(members) {
+		return false
+	}
+	for _, s := range r.silent(ctx, r.group.members.voters()) {
+		if i := slices.IndexFunc(members, func(m replacement.Member) bool { return m.ID == string(s.ID) }); i >= 0 {
+			members[i].Silence = statusInterval
+		}
+	}
+	return r.policy.MayPromote(members)
+}
+
+// prepareJoin clears the way for a node that joins, if it answers at its address:
+//
+//   - If another member has that address in the membership, that one gets a placeholder. It stays a member, and may announce a new
+//     address.
+//   - If the node is a member without a vote at another address, where it does not run, its address is changed. It has crashed while
+//     it joined. A voter is not moved this way: two processes with its id could vote twice.
+func (r *replacer) prepareJoin(ctx context.Context, request *join.Request) error {
+	if r == nil {
+		return nil
+	}
+	g := r.group
+	other, taken := g.members.at(request.Addr)
+	member, known := g.members.find(request.ID)
+	moves := known && member.Suffrage != raft.Voter && string(member.Address) != request.Addr && !(memberRequests{g}).isRunning(ctx, member)
+	if displaces := taken && !known; !displaces && !moves {
+		return nil
+	}
+	reach, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	if id, err := g.node.link.Identify(reach, request.Addr); err != nil || id != request.ID {
+		return errors.Join(fmt.Errorf("the leader does not find the joining node at %s", request.Addr), err)
+	}
+	if moves {
+		return g.changes.changeAddress(ctx, request.ID, request.Addr)
+	}
+	g.changes.mu.Lock()
+	defer g.changes.mu.Unlock()
+	if now, _ := g.members.at(request.Addr); now != other {
+		return errors.New("the membership has changed meanwhile")
+	}
+	return g.changes.displace(ctx, other)
+}

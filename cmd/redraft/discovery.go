@@ -1,0 +1,107 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+)
+
+// checkDiscovery returns an error if bootstrap-expect does not fit the other options.
+func checkDiscovery(o *options) error {
+	c := o.config
+	switch expect := c.Int("bootstrap-expect"); {
+	case expect == 0:
+		return nil
+	case expect == 1:
+		return errors.New("--bootstrap-expect 1 would let each new node found a cluster of its own: " +
+			"for a single node, leave out --bootstrap-expect and --join")
+	case c.Get("join") == "":
+		return errors.New("--bootstrap-expect needs --join with a DNS name that has the addresses of all nodes, or with a list of them")
+	case c.Bool("replica"):
+		return errors.New("--bootstrap-expect is for voters: start a node with --replica with --join alone")
+	case o.restore != "" || c.Get("force-new-cluster") != "":
+		return errors.New("--bootstrap-expect founds only empty clusters: create the cluster on one node without --bootstrap-expect " +
+			"and --join, and then start all nodes with both (docs/containers.md)")
+	}
+	return nil
+}
+
+// newDiscovery returns cluster.Options.Discovery, which is nil without bootstrap-expect.
+func newDiscovery(o *options) *cluster.Discovery {
+	c := o.config
+	if c.Int("bootstrap-expect") == 0 {
+		return nil
+	}
+	dump, err := os.Stat(filepath.Join(c.Get("dir"), c.Get("dbfilename")))
+	names := nodeNames{targets: strings.Split(c.Get("join"), ","), raftPort: c.Int("raft-port"), own: o.addresses.advertise,
+		lookup: net.DefaultResolver.LookupNetIP}
+	return &cluster.Discovery{
+		Expect:         int(c.Int("bootstrap-expect")),
+		Addresses:      names.clusterAddresses,
+		ReplaceTimeout: time.Duration(c.Int("replace-timeout")) * time.Millisecond,
+		HasData:        err == nil && !dump.IsDir() || findAOF(c.Get("dir")) != "",
+	}
+}
+
+// nodeNames finds the cluster ports of the nodes that --join names.
+type nodeNames struct {
+	targets  []string // host:port, where port is the one for clients
+	raftPort int64    // the cluster port of all nodes; 0 for the client port plus clusterPortOffset
+	own      string   // the cluster address of this node
+	lookup   func(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+// clusterAddresses implements cluster.Discovery.Addresses. It resolves all names at the same time.
+func (n nodeNames) clusterAddresses(ctx context.Context) ([]string, error) {
+	type result struct {
+		addrs []string
+		err   error
+	}
+	results := make(chan result, len(n.targets))
+	for _, target := range n.targets {
+		go func() {
+			addrs, err := n.resolve(ctx, target)
+			results <- result{addrs, err}
+		}()
+	}
+	var all []string
+	var failures []error
+	for range n.targets {
+		r := <-results
+		all, failures = append(all, r.addrs...), append(failures, r.err)
+	}
+	slices.Sort(all)
+	return slices.Compact(all), errors.Join(failures...)
+}
+
+// resolve returns the cluster addresses of one target. If its name has addresses of IPv4 and of IPv6, only one kind counts, because
+// a node may listen on one alone: IPv6 if this node has such an address, and otherwise IPv4.
+func (n nodeNames) resolve(ctx context.Context, target string) ([]string, error) {
+	host, text, _ := net.SplitHostPort(target) // the parameter was checked
+	port, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return nil, fmt.Errorf("the port of %s is not a number", target)
+	}
+	ips, err := n.lookup(ctx, "ip", host)
+	own, _ := netip.ParseAddrPort(n.own) // zero for a host name
+	preferred := func(ip netip.Addr) bool { return ip.Unmap().Is6() == own.Addr().Is6() }
+	hasPreferred := slices.ContainsFunc(ips, preferred)
+	var addrs []string
+	for _, ip := range ips {
+		if preferred(ip) || !hasPreferred {
+			addrs = append(addrs, net.JoinHostPort(ip.Unmap().String(), strconv.FormatInt(cmp.Or(n.raftPort, port+clusterPortOffset), 10)))
+		}
+	}
+	return addrs, err
+}
