@@ -50,7 +50,7 @@ func newDiscovery(o *options) *cluster.Discovery {
 		Expect:         int(c.Int("bootstrap-expect")),
 		Addresses:      names.clusterAddresses,
 		ReplaceTimeout: time.Duration(c.Int("replace-timeout")) * time.Millisecond,
-		HasData:        err == nil && !dump.IsDir() || findAOF(c.Get("dir")) != "",
+		HasData:        err == nil && !dump.IsDir() || findAOF(c) != "",
 	}
 }
 

@@ -178,6 +178,8 @@ func libraryUsers() map[string][]string {
 		"github.com/spf13/pflag":              {"cmd/redraft"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
+		"k8s.io/api":                          nil, // only for tests
+		"sigs.k8s.io/yaml":                    nil,
 		"github.com/yuin/gopher-lua":          {"fsm/lua"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
 	}
