@@ -80,7 +80,7 @@ func (r *replacer) setSilence(silence map[raft.ServerID]time.Duration) {
 // takes, so that a leader that was paused does not blame the others.
 func (r *replacer) removeGone() {
 	g := r.group
-	suspects := slices.DeleteFunc(slices.Clone(g.members.all()), func(s raft.Server) bool { return !g.peers.hasFailed(string(s.ID)) })
+	suspects := slices.DeleteFunc(slices.Clone(g.members.all()), func(s raft.Server) bool { return g.peers.failure(string(s.ID)) == nil })
 	silence := map[raft.ServerID]time.Duration{}
 	for _, s := range r.silent(g.ctx, suspects) {
 		silence[s.ID] = r.silence[s.ID] + statusInterval // only this goroutine sets r.silence
