@@ -3,7 +3,7 @@
 //
 // The package has no clock, no network and no disk. A node works in rounds: it asks every address for its Report, passes the
 // answers to Step, saves the new State, and only then shows that in its own Report. Package cluster does these things
-// (discovery.go). A request changes nothing, so it may arrive late or twice. An answer counts only in the round that has asked for it.
+// (cluster/discovery.go). A request changes nothing, so it may arrive late or twice. An answer counts only in the round that has asked for it.
 //
 // # The steps
 //

@@ -48,8 +48,9 @@ func TestBootstrapExpectRefusals(t *testing.T) {
 		"--bootstrap-expect 3 --join a:1 --replica":        "is for voters",
 		"--bootstrap-expect 3 --join a:1 --restore my.rdb": "only empty clusters",
 	} {
-		if err := serve(append(strings.Fields(flags), "--check-config")); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want an error with %q", flags, err, want)
+		_, text, status := execute(t, nil, program, append(strings.Fields(flags), "--check-config")...)
+		if status == 0 || !strings.Contains(text, want) {
+			t.Errorf("%s: got %q, want an error with %q", flags, text, want)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestReadme(t *testing.T) {
 				continue
 			}
 			for _, m := range regexp.MustCompile(`[ "]--([a-z-]+)`).FindAllStringSubmatch(line, -1) {
-				if flags.Lookup(m[1]) == nil && !slices.Contains([]string{"nodes", "host", "from"}, m[1]) && // of subcommands
+				if flags.Lookup(m[1]) == nil && !slices.Contains([]string{"nodes", "host", "ready", "from"}, m[1]) && // of subcommands
 					!strings.Contains(line, "docker") && !strings.Contains(line, "COPY") && !strings.Contains(line, "HEALTHCHECK") {
 					t.Errorf("%s uses --%s, which is not a flag: %s", name, m[1], line)
 				}
