@@ -35,7 +35,7 @@ run: build ## start a node on 127.0.0.1:6379, its data in ./data
 	$(BIN) --dir data
 
 .PHONY: cluster
-cluster: build ## start three nodes on 127.0.0.1:7001-7003; Ctrl-C stops them
+cluster: build ## start three nodes on 127.0.0.1:7001-7003, with HTTP on 8001-8003; Ctrl-C stops them
 	@mkdir -p data
 	$(BIN) dev --nodes 3 --dir data/dev
 

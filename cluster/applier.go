@@ -110,6 +110,9 @@ func (a *applier) Apply(l *raft.Log) any {
 	a.advance(l.Index, len(l.Data))
 	a.group.proposer.Requests().Applied(head.Sources, l.Index, l.Term, applied)
 	if b != nil {
+		if report := a.group.node.options.OnCommit; report != nil && applied > 0 {
+			report(now.Sub(b.Created()), applied, len(l.Data))
+		}
 		a.group.proposer.Finish(b, l.Index, l.Term, applied)
 	}
 	return nil

@@ -118,6 +118,9 @@ type Options struct {
 	// OnLogWrite is called with the duration of each write of entries to the log on this node's disk, sync included. It may be
 	// nil.
 	OnLogWrite func(time.Duration)
+	// OnCommit is called for each entry with items that this node has proposed, when it has applied the entry. took is the time since
+	// the first of the items was proposed, and bytes is the size of the entry. OnCommit must not block. It may be nil.
+	OnCommit func(took time.Duration, items, bytes int)
 	// OnSnapshot is called with the path of the newest snapshot's file: at the start, and when a snapshot is complete, before Status
 	// shows it and before older ones are removed. It must not change the content. Calls come one at a time. It may be nil.
 	OnSnapshot func(path string)

@@ -23,7 +23,17 @@ type peers struct {
 type peerStatus struct {
 	nodeStatus
 	requestedAt   time.Time
-	proposedBytes int64 // how many bytes this node had proposed; see diskspace.Voter
+	proposedBytes int64  // how many bytes this node had proposed; see diskspace.Voter
+	ownApplied    uint64 // the last index that this node had applied
+}
+
+// lag returns Peer.Lag for a status of some age. applied is the last index that this node has applied now. If a recent status were
+// compared with that, a member would seem to lag by all entries since the request.
+func (s peerStatus) lag(age time.Duration, applied uint64) uint64 {
+	if age <= 3*statusInterval {
+		applied = s.ownApplied
+	}
+	return applied - min(applied, s.applied)
 }
 
 func newPeers(g *group) *peers {
@@ -33,7 +43,7 @@ func newPeers(g *group) *peers {
 // request asks another member for its status, and records the answer.
 func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, error) {
 	g := p.group
-	requestedAt, proposed := time.Now(), g.space.admission.ProposedBytes()
+	requestedAt, proposed, applied := time.Now(), g.space.admission.ProposedBytes(), g.progress.index()
 	b, err := g.call(ctx, g.locate(peer), callStatus, nil)
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
 		p.setFailure(string(peer.ID), err)
@@ -43,7 +53,7 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	}
 	s, err := decodeStatus(b)
 	if err == nil {
-		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed})
+		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed, ownApplied: applied})
 	}
 	return s, err
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -14,6 +15,8 @@ import (
 type reporter struct {
 	group *group
 	queue chan func() // what run has to log
+
+	leaders atomic.Uint64 // how many leaders were logged; see Status.Leaders
 
 	// Only run uses these.
 	term   uint64 // of the last leader that was logged
@@ -64,6 +67,7 @@ func (r *reporter) leaderSeen(leader raft.Server, term uint64) {
 			text += ", after " + r.leader
 		}
 		r.term, r.leader = term, name
+		r.leaders.Add(1)
 		r.group.log.Info(text, event.Election.Attr())
 	})
 }

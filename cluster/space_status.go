@@ -60,6 +60,8 @@ func (s *spaceMonitor) logSmallDisk(now time.Time, u *diskspace.Usage, log *slog
 type DiskStatus struct {
 	// Free is the free space of the file system, and Reserved how much of that is reserved for the next snapshot and the log.
 	Free, Reserved int64
+	// Total is the size of the file system, or 0 if that is unknown.
+	Total int64
 	// MaxLog is about how large the log may get.
 	MaxLog int64
 	// Refuses says that this node leads and refuses writes that need space. Short lists the ids of the voters that have none to
@@ -75,7 +77,8 @@ func (n *Node) Disk(number int) DiskStatus {
 		return DiskStatus{}
 	}
 	u := g.space.usage.Load()
-	status := DiskStatus{Free: u.Free, Reserved: u.Reserved(), MaxLog: g.snapshotter.maxLog(), Refuses: g.space.admission.Refuses()}
+	status := DiskStatus{Free: u.Free, Reserved: u.Reserved(), Total: u.Total, MaxLog: g.snapshotter.maxLog(),
+		Refuses: g.space.admission.Refuses()}
 	if l := g.space.admission.Limits(); l != nil {
 		status.Short = l.Short
 	} else if u.Spare() <= 0 {

@@ -19,6 +19,8 @@ type Status struct {
 	Voter, Removed bool
 	// Term is this node's current term.
 	Term uint64
+	// Leaders is the number of terms whose leader this node has known since its start.
+	Leaders uint64
 	// Ready says that this node leads and has applied an entry of its term.
 	Ready bool
 	// LeaderID, LeaderAddr and LeaderClient are the id of the leader, its cluster address, and its address for clients. They are
@@ -71,6 +73,9 @@ type Peer struct {
 	Down bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64
+	// Lag is by how many entries Applied was behind this node when the status was requested. If the status is overdue, it is by how
+	// many entries Applied is behind now.
+	Lag uint64
 }
 
 // Status returns the status of a group. The fields are read one after the other, so they may not fit together exactly.
@@ -86,6 +91,7 @@ func (n *Node) Status(number int) Status {
 		Role:         roleName(g.raft.State()),
 		Removed:      g.members.removed.Load(),
 		Term:         g.raft.CurrentTerm(),
+		Leaders:      g.reporter.leaders.Load(),
 		Commit:       g.raft.CommitIndex(),
 		Applied:      g.progress.index(),
 		SinceEntries: g.applier.sinceSnapshot.entries.Load(),
@@ -171,6 +177,7 @@ func (g *group) fillPeerStatus(s *Status) {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied
 			p.SentinelPort = int(last.sentinelPort)
+			p.Lag = last.lag(p.Age, s.Applied)
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client
 			}

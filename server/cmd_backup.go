@@ -148,6 +148,11 @@ func (s *Server) backupStatus() BackupStatus {
 	return s.options.Backups.Status()
 }
 
+// backupsOn reports whether the node writes backups on a schedule.
+func (s *Server) backupsOn() bool {
+	return s.config.Get("backup-dir") != "" && s.config.Get("backup-schedule") != ""
+}
+
 // backupFields returns the fields of INFO persistence about backups and the archive.
 func backupFields() []infoField {
 	unix := func(t time.Time) string { return decimalOf(max(0, t.Unix())) }
@@ -159,9 +164,7 @@ func backupFields() []infoField {
 	}
 	return []infoField{
 		{"rdb_file_status", func(v *view) string { return v.backups.DumpFile }},
-		{"backup_enabled", func(v *view) string {
-			return yesNo(v.srv.config.Get("backup-dir") != "" && v.srv.config.Get("backup-schedule") != "")
-		}},
+		{"backup_enabled", func(v *view) string { return yesNo(v.srv.backupsOn()) }},
 		{"backup_in_progress", func(v *view) string { return yesNo(v.backups.BackupRunning) }},
 		{"backup_last_time", func(v *view) string { return unix(v.backups.LastBackup) }},
 		{"backup_last_status", func(v *view) string { return okErr(v.backups.BackupErr != nil) }},

@@ -3,14 +3,10 @@ package server
 import (
 	"context"
 	"errors"
-	"time"
 )
 
-// readyAge is how old the data of a ready node may be.
-const readyAge = 2 * time.Second
-
-// CheckReady returns nil if clients should use this node: it is a member, knows a leader, and has everything that the cluster had
-// acknowledged two seconds ago. Otherwise the error says why not, in a sentence for an operator. The sentence names no key and no address.
+// CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed.
+// Otherwise the error says why not, in a sentence for an operator. The sentence names no key and no address.
 //
 // CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
 func (s *Server) CheckReady(ctx context.Context) error {
@@ -31,7 +27,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
-	if c.WaitFresh(ctx, group, readyAge) != nil {
+	if c.WaitLinearizable(ctx, group, false) != nil {
 		return errors.New("the node cannot confirm that its data are current: it lags behind, executes a long command, or is cut off")
 	}
 	return nil

@@ -59,6 +59,9 @@ func newBatch(l *Leadership) *Batch {
 // Sinks returns the sink of each item, nil where no session waits. Only the applier may call it, between Take and Finish.
 func (b *Batch) Sinks() []any { return b.sinks }
 
+// Created returns when the first proposal was added.
+func (b *Batch) Created() time.Time { return b.created }
+
 // fits reports whether a proposal of size bytes may be added.
 func (b *Batch) fits(size int) bool { return b.size+size <= entrySoftLimit }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -40,6 +41,7 @@ func dev(args []string) error {
 	port := flags.Int("port", 7001, "client port of the first node; the others have the next ones")
 	tlsPort := flags.Int("tls-port", 0, "TLS port of the first node; the others have the next ones; 0 for none")
 	sentinelPort := flags.Int("sentinel-port", 0, "Sentinel port of the first node; the others have the next ones; 0 for none")
+	httpPort := flags.Int("http-port", 8001, "HTTP port of the first node; the others have the next ones; 0, or --port without it, for none")
 	dir := flags.String("dir", "redraft-dev", "directory for the data directories of the nodes")
 	restore := flags.String("restore", "", "create the cluster from this RDB file or AOF")
 	if done, err := parseSub(flags, args, -1); done || err != nil {
@@ -50,6 +52,9 @@ func dev(args []string) error {
 	}
 	if *nodes < 1 || *nodes > devNodesMost {
 		return fmt.Errorf("dev: --nodes is %d; it must be from 1 to %d", *nodes, devNodesMost)
+	}
+	if flags.Changed("port") && !flags.Changed("http-port") {
+		*httpPort = 0 // 8001 belongs to the cluster at 7001
 	}
 	program, err := os.Executable()
 	if err != nil {
@@ -63,7 +68,7 @@ func dev(args []string) error {
 	out := &prefixed{to: os.Stdout}
 	var children []*child
 	for i := range *nodes {
-		words := devFlags(i, *port, *tlsPort, *sentinelPort, *dir, flags.Args())
+		words := devFlags(i, *port, *tlsPort, *sentinelPort, *dir, append(devHTTP(i, *httpPort, out), flags.Args()...))
 		if i == 0 && *restore != "" {
 			words = append(words, "--restore", *restore)
 		}
@@ -91,6 +96,23 @@ func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []s
 		words = append(words, "--join", "127.0.0.1:"+strconv.Itoa(port))
 	}
 	return append(words, more...)
+}
+
+// devHTTP returns the flags for the HTTP port of node number i, and prints its URL. first is the port of node 0. If the port is taken,
+// the node runs without one.
+func devHTTP(i, first int, out *prefixed) []string {
+	if first == 0 {
+		return nil
+	}
+	port := strconv.Itoa(first + i)
+	l, err := net.Listen("tcp", ":"+port)
+	if err != nil {
+		out.line("dev", fmt.Sprintf("node%d runs without an HTTP port: %v; choose other ports with --http-port", i+1, err))
+		return nil
+	}
+	_ = l.Close()
+	out.line("dev", fmt.Sprintf("node%d serves http://127.0.0.1:%s/ and http://127.0.0.1:%[2]s/metrics", i+1, port))
+	return []string{"--http-port", port}
 }
 
 // startChild starts a node that writes to out. The node has a process group of its own, so Ctrl-C only reaches dev, which then

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/metrics"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/listen"
@@ -34,6 +35,7 @@ type httpServer struct {
 	mux       *http.ServeMux
 	server    *http.Server
 	listeners *listen.Set
+	metrics   *metrics.Metrics // nil without http-port
 }
 
 // newHTTPServer returns a server that does not listen yet. running ends when the node begins to shut down.
@@ -51,6 +53,10 @@ func newHTTPServer(running context.Context, c *config.Config, srv *server.Server
 	}
 	h.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
 	h.mux.Handle("GET /readyz", readyHandler(running, srv))
+	if c.Int("http-port") != 0 {
+		h.metrics = metrics.New(srv, version, log)
+		h.mux.Handle("GET /metrics", h.metrics.Handler())
+	}
 	h.mux.Handle("GET /debug/pprof/", pprofHandler(c))
 	return h
 }

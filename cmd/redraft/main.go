@@ -165,6 +165,7 @@ func run(o *options) (err error) {
 	c.Discovery = newDiscovery(o)
 	c.ChooseFirstData = (&firstDataLoader{o, machine, srv, log}).choose
 	backups.addTo(&c, o.config)
+	web.metrics.Observe(&c)
 	c.Fatal = func(err error) { end(err) }
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
 	node, err = cluster.Open(joining, c)
@@ -176,6 +177,7 @@ func run(o *options) (err error) {
 	}
 	member := newMember(node)
 	srv.Attach(member)
+	web.metrics.Attach(node)
 	if node.AwaitVoters(ctx) != nil || member.catchUp(ctx, log) != nil {
 		return stopError(ctx)
 	}

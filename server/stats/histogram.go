@@ -76,6 +76,14 @@ func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {
 	}
 }
 
+// AtMost returns how many durations took ns or less. It may leave out those that are less than 1 % shorter. ns must be below 1 s.
+func (d *Distribution) AtMost(ns int64) (count uint64) {
+	for _, n := range d.counts[:bucketOf(ns+1)] {
+		count += n
+	}
+	return count
+}
+
 // Percentile returns the duration in ns that p percent of the durations do not exceed; 0 if there are none.
 func (d *Distribution) Percentile(p float64) int64 {
 	rank := max(1, uint64(p/100*float64(d.Total)+0.5))

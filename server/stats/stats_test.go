@@ -169,3 +169,16 @@ func TestACLLog(t *testing.T) {
 		}
 	})
 }
+
+// TestAtMost: a bound must count the durations below it, and none above it.
+func TestAtMost(t *testing.T) {
+	var h Histogram
+	for _, ns := range []int64{1, 990, 1001, 990_000, 1_000_001, 5e9} {
+		h.Add(ns)
+	}
+	for ns, want := range map[int64]uint64{1: 1, 1000: 2, 1e6: 4, 5e8: 5} {
+		if got := h.Snapshot().AtMost(ns); got != want {
+			t.Errorf("AtMost(%d) = %d, want %d", ns, got, want)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package metrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// prefix begins the name of every metric of the table.
+const prefix = "redraft_"
+
+// kind is the type of a metric, in the words of Prometheus.
+type kind string
+
+const (
+	gauge     kind = "gauge"
+	counter   kind = "counter"
+	histogram kind = "histogram"
+)
+
+// section is a number of metrics about one subject.
+type section struct {
+	title   string             // for the docs; it says when the metrics are present
+	present func(*sample) bool // nil for always
+	metrics []metric
+}
+
+// metric declares a metric.
+type metric struct {
+	kind    kind
+	name    string // without prefix
+	help    string
+	labels  []string
+	collect func(s *sample, out series)
+}
+
+func (m metric) desc() *prometheus.Desc {
+	return prometheus.NewDesc(prefix+m.name, m.help, m.labels, nil)
+}
+
+// series takes the values of one metric at one scrape.
+type series struct {
+	desc *prometheus.Desc
+	kind kind
+	out  chan<- prometheus.Metric
+}
+
+// add adds a value of a gauge or a counter, with the values of the metric's labels.
+func (s series) add(value float64, labels ...string) {
+	valueType := prometheus.GaugeValue
+	if s.kind == counter {
+		valueType = prometheus.CounterValue
+	}
+	s.send(prometheus.NewConstMetric(s.desc, valueType, value, labels...))
+}
+
+// send passes on the result of a constructor. After an error, the scrape lacks this value only.
+func (s series) send(m prometheus.Metric, err error) {
+	if err != nil {
+		m = prometheus.NewInvalidMetric(s.desc, err)
+	}
+	s.out <- m
+}
+
+// number declares a gauge or a counter without labels.
+func number[T int | int64 | uint64 | float64](k kind, name, help string, value func(*sample) T) metric {
+	return metric{k, name, help, nil, func(s *sample, out series) { out.add(float64(value(s))) }}
+}
+
+// boolean declares a gauge that is 1 or 0.
+func boolean(name, help string, value func(*sample) bool) metric {
+	return number(gauge, name, help, func(s *sample) float64 { return oneIf(value(s)) })
+}
+
+// timestamp declares a gauge with a Unix time in seconds, which is 0 for the zero time.
+func timestamp(name, help string, value func(*sample) time.Time) metric {
+	return number(gauge, name, help, func(s *sample) int64 { return max(0, value(s).Unix()) })
+}
+
+// observing declares a histogram with these upper bounds, and stores it in *h for those who add values.
+func observing(h *prometheus.Histogram, name, help string, bounds []float64) metric {
+	*h = prometheus.NewHistogram(prometheus.HistogramOpts{Name: prefix + name, Help: help, Buckets: bounds})
+	return metric{histogram, name, help, nil, func(_ *sample, out series) { out.send(*h, nil) }}
+}
+
+func oneIf(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,142 @@
+// Package metrics serves the metrics of a node in the format of Prometheus.
+//
+// Each metric is declared once, in table.go. The list in docs/monitoring.md is generated from there.
+//
+// A scrape takes one sample of what the server and the cluster count anyway, and each metric reads its value from the sample. So commands
+// do no work for the metrics. The exception are four histograms about the log, to which the cluster adds values for each entry.
+//
+// Anybody who reaches the HTTP port can read the metrics. So no label has a text that a client chose.
+package metrics
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/server"
+)
+
+const (
+	group = 0 // the number of the only Raft group
+
+	machineWait   = time.Second     // how long a scrape waits for the machine's lock
+	scrapeTimeout = 8 * time.Second // below the default of Prometheus, so that it gets an answer
+	scrapesAtOnce = 8
+)
+
+// Metrics are the metrics of one node. Its methods may be called from any goroutine. Observe and Attach do nothing on a nil Metrics.
+type Metrics struct {
+	server  *server.Server
+	node    atomic.Pointer[cluster.Node] // nil before Attach
+	machine slowValue[server.MachineFigures]
+	version string
+	log     *slog.Logger
+
+	observed observed
+	table    []section
+}
+
+// observed are the histograms to which the cluster adds values.
+type observed struct{ fsync, commit, items, bytes prometheus.Histogram }
+
+// New returns the metrics of a node that may still be loading. version is that of redraft.
+func New(srv *server.Server, version string, log *slog.Logger) *Metrics {
+	m := &Metrics{server: srv, version: version, log: log}
+	m.machine.read = srv.MachineFigures
+	m.table = table(&m.observed)
+	return m
+}
+
+// Observe makes the cluster report its writes to the log and its commits. A function that is in OnLogWrite already is still called.
+func (m *Metrics) Observe(o *cluster.Options) {
+	if m == nil {
+		return
+	}
+	earlier := o.OnLogWrite
+	o.OnLogWrite = func(took time.Duration) {
+		m.observed.fsync.Observe(took.Seconds())
+		if earlier != nil {
+			earlier(took)
+		}
+	}
+	o.OnCommit = func(took time.Duration, items, bytes int) {
+		m.observed.commit.Observe(took.Seconds())
+		m.observed.items.Observe(float64(items))
+		m.observed.bytes.Observe(float64(bytes))
+	}
+}
+
+// Attach adds the metrics that need the cluster.
+func (m *Metrics) Attach(node *cluster.Node) {
+	if m != nil {
+		m.node.Store(node)
+	}
+}
+
+// Handler returns the handler for /metrics. It also serves the usual metrics of the Go runtime and the process. It answers 503 if a
+// scrape takes too long, or too many run at once.
+func (m *Metrics) Handler() http.Handler {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collector{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{
+		ErrorLog:            slog.NewLogLogger(m.log.Handler(), slog.LevelDebug), // mostly of clients that have gone
+		ErrorHandling:       promhttp.ContinueOnError,
+		Timeout:             scrapeTimeout,
+		MaxRequestsInFlight: scrapesAtOnce,
+	})
+}
+
+// sample is the state of the node at one scrape.
+type sample struct {
+	server.Figures
+	machine server.MachineFigures
+	stale   bool // machine is from an earlier scrape, or empty
+	ready   bool
+	version string
+
+	attached bool // the following fields are set
+	raft     cluster.Status
+	disk     cluster.DiskStatus
+	logBytes int64
+}
+
+// sample waits for machineWait and for Server.CheckReady at most.
+func (m *Metrics) sample() *sample {
+	s := &sample{version: m.version, ready: m.server.CheckReady(context.Background()) == nil}
+	s.machine, s.stale = m.machine.get(machineWait)
+	s.Figures = m.server.Figures(s.machine)
+	if node := m.node.Load(); node != nil {
+		s.attached, s.raft, s.disk, s.logBytes = true, node.Status(group), node.Disk(group), node.LogBytes(group)
+	}
+	return s
+}
+
+// collector implements prometheus.Collector with the table.
+type collector struct{ *Metrics }
+
+func (c collector) Describe(out chan<- *prometheus.Desc) {
+	for _, section := range c.table {
+		for _, m := range section.metrics {
+			out <- m.desc()
+		}
+	}
+}
+
+func (c collector) Collect(out chan<- prometheus.Metric) {
+	s := c.sample()
+	for _, section := range c.table {
+		if section.present != nil && !section.present(s) {
+			continue
+		}
+		for _, m := range section.metrics {
+			m.collect(s, series{m.desc(), m.kind, out})
+		}
+	}
+}

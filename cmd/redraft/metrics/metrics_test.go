@@ -1,0 +1,89 @@
+package metrics
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/fsm"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write the list of metrics in docs/monitoring.md")
+
+// TestMonitoringPage: the page must end with the list of metrics.
+func TestMonitoringPage(t *testing.T) {
+	const path, heading = "../../../docs/monitoring.md", "\n## List of metrics\n"
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _, _ := strings.Cut(string(page), heading)
+	want := text + heading + metricList()
+	if *rewrite {
+		err = os.WriteFile(path, []byte(want), 0o644)
+	} else if string(page) != want {
+		t.Errorf("%s is out of date: run this test with -rewrite", path)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func metricList() string {
+	list := "\nThis list is generated from the table in the program: `go test ./cmd/redraft/metrics -run MonitoringPage -rewrite`.\n"
+	for _, section := range table(&observed{}) {
+		list += "\n### " + section.title + "\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n"
+		for _, m := range section.metrics {
+			list += fmt.Sprintf("| `%s` | %s | %s | %s |\n", prefix+m.name, m.kind, strings.Join(m.labels, ", "), m.help)
+		}
+	}
+	return list
+}
+
+// TestSlowValue: while the reading blocks, callers must get the last value, and must not start more readings.
+func TestSlowValue(t *testing.T) {
+	var readings atomic.Int32
+	values := make(chan int, 1)
+	v := slowValue[int]{read: func() int { readings.Add(1); return <-values }}
+	values <- 1
+	if got, stale := v.get(time.Hour); got != 1 || stale {
+		t.Fatalf("get = %d, %v, want 1 and not stale", got, stale)
+	}
+	for range 10 {
+		if got, stale := v.get(time.Millisecond); got != 1 || !stale {
+			t.Fatalf("while the reading blocks, get = %d, %v, want 1 and stale", got, stale)
+		}
+	}
+	done := v.startReading()
+	values <- 2
+	<-done
+	if n := readings.Load(); n != 2 {
+		t.Errorf("there were %d readings, want 2", n)
+	}
+	values <- 3
+	if got, stale := v.get(time.Hour); got != 3 || stale {
+		t.Errorf("after the reading has ended, get = %d, %v, want 3 and not stale", got, stale)
+	}
+}
+
+// TestPeers: each member must have a label of its own, and only voters count as voters.
+func TestPeers(t *testing.T) {
+	s := &sample{raft: cluster.Status{Voter: true, Peers: []cluster.Peer{
+		{Member: cluster.Member{ID: "dead", Addr: "a:16379", Voter: true}, Down: true},
+		{Member: cluster.Member{ID: "new", Addr: "a:16380"}, Client: "a:6379"},
+		{Member: cluster.Member{ID: "unknown", Addr: "b:16379", Voter: true}},
+	}}}
+	s.machine.Nodes = []fsm.NodeAddr{{ID: "dead", Addr: "a:6379"}}
+	if got, want := s.peerAddresses(), []string{"a:6379", "a:6379/new", "b:16379"}; !slices.Equal(got, want) {
+		t.Errorf("the labels are %q, want %q", got, want)
+	}
+	if all, reachable := s.voters(); all != 3 || reachable != 2 {
+		t.Errorf("%d of %d voters are reachable, want 2 of 3", reachable, all)
+	}
+}

@@ -1,0 +1,44 @@
+package metrics
+
+import (
+	"sync"
+	"time"
+)
+
+// slowValue is a value whose reading may block for long. One goroutine at a time reads it, however many callers ask.
+type slowValue[T any] struct {
+	read func() T
+
+	mu      sync.Mutex
+	last    T
+	reading chan struct{} // closed when last has been set; nil while nobody reads
+}
+
+// get returns the value. If it has not been read after wait, get returns the last value that was read, or the zero value, as stale.
+func (v *slowValue[T]) get(wait time.Duration) (value T, stale bool) {
+	select {
+	case <-v.startReading():
+	case <-time.After(wait):
+		stale = true
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.last, stale
+}
+
+// startReading starts a goroutine that reads the value, unless there is one. It returns a channel that the goroutine closes.
+func (v *slowValue[T]) startReading() <-chan struct{} {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.reading == nil {
+		v.reading = make(chan struct{})
+		go func() {
+			value := v.read()
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			close(v.reading)
+			v.last, v.reading = value, nil
+		}()
+	}
+	return v.reading
+}

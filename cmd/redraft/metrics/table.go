@@ -1,0 +1,206 @@
+package metrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/server"
+)
+
+// table returns all metrics, in the order of docs/monitoring.md. It creates the histograms of o.
+func table(o *observed) []section {
+	attached := func(s *sample) bool { return s.attached }
+	return []section{
+		{"The node", nil, nodeMetrics()},
+		{"Consensus, once the node has loaded its data", attached, raftMetrics()},
+		{"Followers, on the leader only", (*sample).leads, followerMetrics()},
+		{"Writes to the log", nil, writeMetrics(o)},
+		{"Commands", nil, commandMetrics()},
+		{"Clients", nil, clientMetrics()},
+		{"Keys and memory, once the node has loaded its data", attached, dataMetrics()},
+		{"Snapshots and disk, once the node has loaded its data", attached, diskMetrics()},
+		{"Backups, with backup-dir and backup-schedule", func(s *sample) bool { return s.attached && s.BackupsOn }, backupMetrics()},
+		{"The archive, with archive-dir", func(s *sample) bool { return s.attached && s.ArchiveOn }, archiveMetrics()},
+	}
+}
+
+func (s *sample) leads() bool { return s.raft.Role == "leader" }
+
+func nodeMetrics() []metric {
+	return []metric{
+		{gauge, "build_info", "Always 1. The labels have the versions of redraft, of Go, and of Redis that the node is compatible with.",
+			[]string{"version", "goversion", "redis_version"}, buildInfo},
+		boolean("ready", "1 if /readyz succeeds.",
+			func(s *sample) bool { return s.ready }),
+		boolean("raft_leader", "1 if this node is the leader.",
+			(*sample).leads),
+		boolean("raft_has_leader", "1 if this node knows a leader.",
+			func(s *sample) bool { return s.raft.LeaderID != "" }),
+		number(counter, "raft_leader_changes_total", "Elections whose winner this node has known, including the first after its start.",
+			func(s *sample) uint64 { return s.raft.Leaders }),
+	}
+}
+
+func raftMetrics() []metric {
+	return []metric{
+		number(gauge, "raft_term", "The current term. It grows with each election.",
+			func(s *sample) uint64 { return s.raft.Term }),
+		boolean("raft_voter", "1 if this node has a vote.",
+			func(s *sample) bool { return s.raft.Voter }),
+		number(gauge, "raft_voters", "Members that have a vote.",
+			func(s *sample) int { all, _ := s.voters(); return all }),
+		number(gauge, "raft_first_index", "The first entry that is still in this node's log.",
+			func(s *sample) uint64 { return s.raft.First }),
+		number(gauge, "raft_last_index", "The last entry in this node's log.",
+			func(s *sample) uint64 { return s.raft.Last }),
+		number(gauge, "raft_commit_index", "The last entry that this node knows to be committed.",
+			func(s *sample) uint64 { return s.raft.Commit }),
+		number(gauge, "raft_applied_index", "The last entry that this node has applied to its data.",
+			func(s *sample) uint64 { return s.raft.Applied }),
+		number(gauge, "raft_queue_bytes", "Size of the writes that wait to enter the log. The parameter queue-bytes limits it.",
+			func(s *sample) int { return s.raft.QueueBytes }),
+		number(gauge, "feature_level", "The feature level that is in force.",
+			func(s *sample) uint64 { return s.FeatureLevel }),
+	}
+}
+
+func followerMetrics() []metric {
+	return []metric{
+		number(gauge, "raft_voters_reachable", "Voters that have answered the leader within heartbeat-timeout, including the leader.",
+			func(s *sample) int { _, reachable := s.voters(); return reachable }),
+		perFollower("raft_follower_up", "1 if the follower has answered the leader within heartbeat-timeout.",
+			func(p cluster.Peer) (float64, bool) { return oneIf(!p.Down), true }),
+		perFollower("raft_follower_lag_entries", "Entries that the leader has applied and the follower has not, as of its last report.",
+			func(p cluster.Peer) (float64, bool) { return float64(p.Lag), p.Known }),
+		perFollower("raft_follower_report_age_seconds", "Age of the follower's last report. The leader asks for one every second.",
+			func(p cluster.Peer) (float64, bool) { return p.Age.Seconds(), p.Known }),
+	}
+}
+
+func writeMetrics(o *observed) []metric {
+	seconds := []float64{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10}
+	return []metric{
+		observing(&o.fsync, "raft_fsync_duration_seconds",
+			"Time to write entries to this node's log and sync them.", seconds),
+		observing(&o.commit, "raft_commit_duration_seconds",
+			"Time from the first write of an entry until the leader has committed and applied the entry. Only leaders add to it.", seconds),
+		observing(&o.items, "raft_batch_size_commands",
+			"Write commands in an entry; a transaction counts as one. Only leaders add to it.", prometheus.ExponentialBuckets(1, 2, 14)),
+		observing(&o.bytes, "raft_batch_size_bytes",
+			"Size of an entry. Only leaders add to it.", prometheus.ExponentialBuckets(64, 4, 11)),
+	}
+}
+
+func commandMetrics() []metric {
+	return []metric{
+		perCommand("commands_total", "Commands that were executed for this node's clients, including those in scripts.",
+			func(c server.CommandFigures) uint64 { return c.Calls }),
+		perCommand("commands_failed_total", "Commands that were executed and returned an error.",
+			func(c server.CommandFigures) uint64 { return c.Failed }),
+		perCommand("commands_rejected_total", "Commands that were refused before their execution.",
+			func(c server.CommandFigures) uint64 { return c.Rejected }),
+		{histogram, "command_duration_seconds", "Execution time of commands, without waiting for the cluster. It needs latency-tracking.",
+			[]string{"command"}, commandDurations},
+		{counter, "error_replies_total", "Error replies by their first word. Errors that do not concern operators count as other.",
+			[]string{"error"}, errorReplies},
+	}
+}
+
+func clientMetrics() []metric {
+	return []metric{
+		number(gauge, "clients_connected", "Open connections of clients, including Redis servers that are replicas.",
+			func(s *sample) int64 { return s.Clients }),
+		number(gauge, "clients_blocked", "Clients that wait in a command such as BLPOP.",
+			func(s *sample) int64 { return s.BlockedClients }),
+		number(gauge, "clients_max", "The parameter maxclients.",
+			func(s *sample) int64 { return s.MaxClients }),
+		number(counter, "connections_received_total", "Connections that clients have opened.",
+			func(s *sample) uint64 { return s.Accepted }),
+		number(counter, "connections_rejected_total", "Connections that were refused because of maxclients or protected mode.",
+			func(s *sample) uint64 { return s.Rejected }),
+		number(counter, "network_received_bytes_total", "Bytes that clients have sent.",
+			func(s *sample) int64 { return s.Received }),
+		number(counter, "network_sent_bytes_total", "Bytes that were sent to clients.",
+			func(s *sample) int64 { return s.Sent }),
+	}
+}
+
+func dataMetrics() []metric {
+	return []metric{
+		perDatabase("keys", "Keys in a database.",
+			func(keys, _ int) int { return keys }),
+		perDatabase("keys_expiring", "Keys in a database that have a time to live.",
+			func(_, expiring int) int { return expiring }),
+		number(counter, "keys_expired_total", "Keys that were deleted because they had expired. Every node counts each of them.",
+			func(s *sample) uint64 { return s.Expired }),
+		number(counter, "keys_evicted_total", "Keys that were evicted because of maxmemory. Every node counts each of them.",
+			func(s *sample) uint64 { return s.Evicted }),
+		number(counter, "keyspace_hits_total", "Lookups of reading commands that found their key.",
+			func(s *sample) uint64 { return s.Hits }),
+		number(counter, "keyspace_misses_total", "Lookups of reading commands that did not find their key.",
+			func(s *sample) uint64 { return s.Misses }),
+		boolean("keyspace_locked", "1 if the data were locked for a second during this scrape. Then keys and memory have earlier values.",
+			func(s *sample) bool { return s.stale }),
+		number(gauge, "memory_used_bytes", "The memory that maxmemory limits: used_memory in INFO.",
+			func(s *sample) int64 { return s.UsedMemory }),
+		number(gauge, "memory_dataset_bytes", "The part of the used memory that has keys and values.",
+			func(s *sample) int64 { return s.DataMemory }),
+		number(gauge, "memory_max_bytes", "The parameter maxmemory; 0 for no limit.",
+			func(s *sample) int64 { return s.MaxMemory }),
+		number(gauge, "memory_system_bytes", "The memory of the machine. A container may have less.",
+			func(s *sample) int64 { return s.SystemMemory }),
+	}
+}
+
+func diskMetrics() []metric {
+	return []metric{
+		number(counter, "snapshots_total", "Snapshots that this node has taken.",
+			func(s *sample) uint64 { return s.raft.Snapshots }),
+		boolean("snapshot_in_progress", "1 while this node takes a snapshot.",
+			func(s *sample) bool { return !s.raft.SnapshotBegan.IsZero() }),
+		boolean("snapshot_failing", "1 if the last attempt to take a snapshot has failed.",
+			func(s *sample) bool { return s.raft.SnapshotFailed }),
+		number(gauge, "snapshot_last_duration_seconds", "Duration of the last attempt to take a snapshot; 0 if there was none.",
+			func(s *sample) float64 { return max(0, s.raft.SnapshotTook).Seconds() }),
+		timestamp("snapshot_last_timestamp_seconds", "When the newest snapshot was complete; 0 if there is none.",
+			func(s *sample) time.Time { return s.raft.SnapshotAt }),
+		number(gauge, "snapshot_index", "The last entry that the newest snapshot contains.",
+			func(s *sample) uint64 { return s.raft.Snapshot }),
+		number(gauge, "snapshot_size_bytes", "Size of the newest snapshot.",
+			func(s *sample) int64 { return s.raft.SnapshotBytes }),
+		number(gauge, "raft_log_size_bytes", "Size of the files of the log.",
+			func(s *sample) int64 { return s.logBytes }),
+		number(gauge, "disk_size_bytes", "Size of the file system of the data directory; 0 if it is unknown.",
+			func(s *sample) int64 { return s.disk.Total }),
+		number(gauge, "disk_free_bytes", "Free space in the file system of the data directory.",
+			func(s *sample) int64 { return s.disk.Free }),
+		number(gauge, "disk_reserved_bytes", "The part of the free space that is reserved for the next snapshot and the log.",
+			func(s *sample) int64 { return s.disk.Reserved }),
+		boolean("disk_writes_refused", "1 while this node leads, and refuses writes because the disks are nearly full.",
+			func(s *sample) bool { return s.disk.Refuses }),
+	}
+}
+
+func backupMetrics() []metric {
+	return []metric{
+		boolean("backup_in_progress", "1 while this node writes a backup.",
+			func(s *sample) bool { return s.Backups.BackupRunning }),
+		boolean("backup_failing", "1 if the last attempt to write a backup has failed.",
+			func(s *sample) bool { return s.Backups.BackupErr != nil }),
+		timestamp("backup_last_timestamp_seconds", "When this node's newest backup was begun; 0 if it has none.",
+			func(s *sample) time.Time { return s.Backups.LastBackup }),
+	}
+}
+
+func archiveMetrics() []metric {
+	return []metric{
+		boolean("archive_failing", "1 if the last attempt to write to the archive has failed.",
+			func(s *sample) bool { return s.Backups.ArchiveErr != nil }),
+		number(gauge, "archive_last_index", "The last entry that is in the archive.",
+			func(s *sample) uint64 { return s.Backups.Archived }),
+		number(counter, "archive_gaps_total", "Gaps that have appeared in the archive.",
+			func(s *sample) uint64 { return s.Backups.ArchiveGaps }),
+	}
+}

@@ -1,0 +1,119 @@
+# Alert rules for Prometheus. docs/monitoring.md says what to do for each alert, and alerts_test.yml has the tests.
+# Each cluster needs a job of its own, whose name begins with "redraft".
+groups:
+  - name: redraft
+    rules:
+      - alert: RedraftNoLeader
+        expr: max by (job) (redraft_raft_has_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.job }} has no leader, and takes no writes."
+          description: Start the nodes that are down, and check the network between the nodes.
+
+      - alert: RedraftNoMajorityMargin
+        expr: |
+          redraft_raft_voters_reachable < redraft_raft_voters
+          and redraft_raft_voters_reachable == floor(redraft_raft_voters / 2) + 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.job }} stops if one more voter fails."
+          description: Start or replace the voters that are down. Do not restart any other node until then.
+
+      - alert: RedraftNodeDown
+        expr: up{job=~"redraft.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot reach {{ $labels.instance }}."
+          description: Read the end of the node's log, and start the node again.
+
+      - alert: RedraftNodeNotReady
+        expr: redraft_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but cannot serve clients."
+          description: Ask /readyz of the node for the reason.
+
+      - alert: RedraftFollowerLag
+        expr: redraft_raft_follower_lag_entries > 1000 and redraft_raft_follower_up == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.follower }} is {{ $value }} entries behind the leader."
+          description: Check the follower's disk, processors and network.
+
+      - alert: RedraftFrequentElections
+        expr: max by (job) (increase(redraft_raft_leader_changes_total[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.job }} has had more than five elections in 15 minutes."
+          description: Look for a slow disk, an overloaded machine or lost packets. If the network is slow, raise heartbeat-timeout.
+
+      - alert: RedraftSlowFsync
+        expr: histogram_quantile(0.99, rate(redraft_raft_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} needs {{ $value | humanizeDuration }} or more for one sync in a hundred."
+          description: Move other work off the disk, or give the node a faster one.
+
+      - alert: RedraftDiskShort
+        expr: redraft_disk_free_bytes - redraft_disk_reserved_bytes < 0.1 * redraft_disk_size_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Less than a tenth of the disk of {{ $labels.instance }} is left for writes."
+          description: Enlarge the disk, remove other files from it, or delete keys. Do not delete files in the data directory.
+
+      - alert: RedraftWritesRefused
+        expr: redraft_disk_writes_refused == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.job }} refuses writes, because its disks are nearly full."
+          description: Enlarge the disks, remove other files from them, or delete keys.
+
+      - alert: RedraftMemoryNearLimit
+        expr: |
+          redraft_memory_used_bytes / (redraft_memory_max_bytes > 0) > 0.9
+          unless increase(redraft_keys_evicted_total[1h]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory, and evicts no keys."
+          description: Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts.
+
+      - alert: RedraftMachineMemoryShort
+        expr: process_resident_memory_bytes / (redraft_memory_system_bytes > 0) > 0.85
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its machine's memory."
+          description: Set or lower maxmemory, delete keys, or give the machines more memory.
+
+      - alert: RedraftSnapshotFailing
+        expr: redraft_snapshot_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot take a snapshot, so its log grows."
+          description: Read the error in the node's log. Then send RAFT SNAPSHOT to the node.
+
+      - alert: RedraftBackupFailing
+        expr: redraft_backup_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write a backup."
+          description: Read backup_last_error in INFO persistence.
+
+      - alert: RedraftArchiveFailing
+        expr: redraft_archive_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its archive."
+          description: Read archive_last_error in INFO persistence.

@@ -1,0 +1,172 @@
+# Tests of alerts.yml: promtool test rules alerts_test.yml
+# Each test has a value a minute, and lists all alerts that fire after 20 minutes.
+rule_files:
+  - alerts.yml
+
+tests:
+  - name: No node of a cluster knows a leader. One node that is cut off, or a short election, is no reason.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_raft_has_leader{job="redraft", instance="a"}', values: 0x30}
+      - {series: 'redraft_raft_has_leader{job="redraft", instance="b"}', values: 0x30}
+      - {series: 'redraft_raft_has_leader{job="redraft-cut", instance="c"}', values: 0x30}
+      - {series: 'redraft_raft_has_leader{job="redraft-cut", instance="d"}', values: 1x30}
+      - {series: 'redraft_raft_has_leader{job="redraft-electing", instance="e"}', values: 1x19 0}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftNoLeader", job="redraft"}', value: 1}
+
+  - name: Two of three and three of five voters have no margin. Four of five have one, and a single node never had one.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_raft_voters_reachable{job="redraft-2of3", instance="a"}', values: 2x30}
+      - {series: 'redraft_raft_voters{job="redraft-2of3", instance="a"}', values: 3x30}
+      - {series: 'redraft_raft_voters_reachable{job="redraft-3of3", instance="a"}', values: 3x30}
+      - {series: 'redraft_raft_voters{job="redraft-3of3", instance="a"}', values: 3x30}
+      - {series: 'redraft_raft_voters_reachable{job="redraft-3of5", instance="a"}', values: 3x30}
+      - {series: 'redraft_raft_voters{job="redraft-3of5", instance="a"}', values: 5x30}
+      - {series: 'redraft_raft_voters_reachable{job="redraft-4of5", instance="a"}', values: 4x30}
+      - {series: 'redraft_raft_voters{job="redraft-4of5", instance="a"}', values: 5x30}
+      - {series: 'redraft_raft_voters_reachable{job="redraft-1of1", instance="a"}', values: 1x30}
+      - {series: 'redraft_raft_voters{job="redraft-1of1", instance="a"}', values: 1x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftNoMajorityMargin", job="redraft-2of3", instance="a"}', value: 1}
+          - {labels: '{alertname="RedraftNoMajorityMargin", job="redraft-3of5", instance="a"}', value: 1}
+
+  - name: A node is down. Other jobs and short restarts do not count.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="redraft", instance="a"}', values: 0x30}
+      - {series: 'up{job="redraft", instance="b"}', values: 1x19 0}
+      - {series: 'up{job="web", instance="c"}', values: 0x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftNodeDown", job="redraft", instance="a"}', value: 1}
+
+  - name: A node is not ready for long. A start of five minutes is no reason.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_ready{job="redraft", instance="a"}', values: 0x30}
+      - {series: 'redraft_ready{job="redraft", instance="b"}', values: 1x15 0x5}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftNodeNotReady", job="redraft", instance="a"}', value: 1}
+
+  - name: A follower lags. One that is down has other alerts.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_raft_follower_lag_entries{job="redraft", instance="a", follower="slow"}', values: 5000x30}
+      - {series: 'redraft_raft_follower_up{job="redraft", instance="a", follower="slow"}', values: 1x30}
+      - {series: 'redraft_raft_follower_lag_entries{job="redraft", instance="a", follower="fast"}', values: 10x30}
+      - {series: 'redraft_raft_follower_up{job="redraft", instance="a", follower="fast"}', values: 1x30}
+      - {series: 'redraft_raft_follower_lag_entries{job="redraft", instance="a", follower="down"}', values: 5000x30}
+      - {series: 'redraft_raft_follower_up{job="redraft", instance="a", follower="down"}', values: 0x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftFollowerLag", job="redraft", instance="a", follower="slow"}', value: 1}
+
+  - name: There is an election every minute. Those of an upgrade, with a restart, are no reason.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_raft_leader_changes_total{job="redraft", instance="a"}', values: 1+1x30}
+      - {series: 'redraft_raft_leader_changes_total{job="redraft-upgraded", instance="b"}', values: 50x10 51 1 2 3x10}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftFrequentElections", job="redraft"}', value: 1}
+
+  - name: Five syncs in a hundred are slow. One in a thousand is no reason.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_raft_fsync_duration_seconds_bucket{job="redraft", instance="a", le="0.1"}', values: 0+950x30}
+      - {series: 'redraft_raft_fsync_duration_seconds_bucket{job="redraft", instance="a", le="0.25"}', values: 0+1000x30}
+      - {series: 'redraft_raft_fsync_duration_seconds_bucket{job="redraft", instance="a", le="+Inf"}', values: 0+1000x30}
+      - {series: 'redraft_raft_fsync_duration_seconds_bucket{job="redraft", instance="b", le="0.1"}', values: 0+999x30}
+      - {series: 'redraft_raft_fsync_duration_seconds_bucket{job="redraft", instance="b", le="0.25"}', values: 0+1000x30}
+      - {series: 'redraft_raft_fsync_duration_seconds_bucket{job="redraft", instance="b", le="+Inf"}', values: 0+1000x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftSlowFsync", job="redraft", instance="a"}', value: 1}
+
+  - name: A disk is short if the reserve takes most of its free space.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_disk_free_bytes{job="redraft", instance="a"}', values: 300x30}
+      - {series: 'redraft_disk_reserved_bytes{job="redraft", instance="a"}', values: 250x30}
+      - {series: 'redraft_disk_size_bytes{job="redraft", instance="a"}', values: 1000x30}
+      - {series: 'redraft_disk_free_bytes{job="redraft", instance="b"}', values: 300x30}
+      - {series: 'redraft_disk_reserved_bytes{job="redraft", instance="b"}', values: 50x30}
+      - {series: 'redraft_disk_size_bytes{job="redraft", instance="b"}', values: 1000x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftDiskShort", job="redraft", instance="a"}', value: 1}
+
+  - name: Memory is near maxmemory. That is normal for a cache that evicts, and 0 is no limit.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_memory_used_bytes{job="redraft", instance="a"}', values: 95x30}
+      - {series: 'redraft_memory_max_bytes{job="redraft", instance="a"}', values: 100x30}
+      - {series: 'redraft_keys_evicted_total{job="redraft", instance="a"}', values: 0x30}
+      - {series: 'redraft_memory_used_bytes{job="redraft", instance="cache"}', values: 95x30}
+      - {series: 'redraft_memory_max_bytes{job="redraft", instance="cache"}', values: 100x30}
+      - {series: 'redraft_keys_evicted_total{job="redraft", instance="cache"}', values: 0+5x30}
+      - {series: 'redraft_memory_used_bytes{job="redraft", instance="unlimited"}', values: 95x30}
+      - {series: 'redraft_memory_max_bytes{job="redraft", instance="unlimited"}', values: 0x30}
+      - {series: 'redraft_keys_evicted_total{job="redraft", instance="unlimited"}', values: 0x30}
+      - {series: 'redraft_memory_used_bytes{job="redraft", instance="large"}', values: 95x30}
+      - {series: 'redraft_memory_max_bytes{job="redraft", instance="large"}', values: 200x30}
+      - {series: 'redraft_keys_evicted_total{job="redraft", instance="large"}', values: 0x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftMemoryNearLimit", job="redraft", instance="a"}', value: 1}
+
+  - name: The process takes most of its machine's memory.
+    interval: 1m
+    input_series:
+      - {series: 'process_resident_memory_bytes{job="redraft", instance="a"}', values: 90x30}
+      - {series: 'redraft_memory_system_bytes{job="redraft", instance="a"}', values: 100x30}
+      - {series: 'process_resident_memory_bytes{job="redraft", instance="b"}', values: 50x30}
+      - {series: 'redraft_memory_system_bytes{job="redraft", instance="b"}', values: 100x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftMachineMemoryShort", job="redraft", instance="a"}', value: 1}
+
+  - name: Failures that last raise alerts. Those that have just begun do not.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_disk_writes_refused{job="redraft", instance="a"}', values: 1x30}
+      - {series: 'redraft_disk_writes_refused{job="redraft", instance="b"}', values: 0x19 1}
+      - {series: 'redraft_snapshot_failing{job="redraft", instance="a"}', values: 1x30}
+      - {series: 'redraft_snapshot_failing{job="redraft", instance="b"}', values: 0x19 1}
+      - {series: 'redraft_backup_failing{job="redraft", instance="a"}', values: 1x30}
+      - {series: 'redraft_backup_failing{job="redraft", instance="b"}', values: 0x19 1}
+      - {series: 'redraft_archive_failing{job="redraft", instance="a"}', values: 1x30}
+      - {series: 'redraft_archive_failing{job="redraft", instance="b"}', values: 0x19 1}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftWritesRefused", job="redraft", instance="a"}', value: 1}
+          - {labels: '{alertname="RedraftSnapshotFailing", job="redraft", instance="a"}', value: 1}
+          - {labels: '{alertname="RedraftBackupFailing", job="redraft", instance="a"}', value: 1}
+          - {labels: '{alertname="RedraftArchiveFailing", job="redraft", instance="a"}', value: 1}

@@ -1,0 +1,83 @@
+package server
+
+import (
+	"maps"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// MachineFigures are the figures that can only be read under the machine's lock.
+type MachineFigures struct {
+	Stats fsm.Stats
+	Nodes []fsm.NodeAddr
+}
+
+// MachineFigures waits while a command or a snapshot that is being loaded has the machine's lock. That may take minutes.
+func (s *Server) MachineFigures() MachineFigures {
+	return MachineFigures{s.machine.Stats(), s.machine.Nodes()}
+}
+
+// Figures are numbers of INFO, for monitoring. Counters count from the start of the process or the last CONFIG RESETSTAT.
+type Figures struct {
+	Hits, Misses, Expired, Evicted uint64 // keys; 0 until Ready, so that the log that a start applies again does not count
+	UsedMemory, DataMemory         int64  // bytes: used_memory and used_memory_dataset
+	MaxMemory, SystemMemory        int64  // bytes: maxmemory and total_system_memory
+	FeatureLevel                   uint64
+
+	Clients, BlockedClients, MaxClients int64  // Clients includes Redis servers that are replicas
+	Accepted, Rejected                  uint64 // connections
+	Received, Sent                      int64  // bytes
+
+	Commands []CommandFigures  // of those that were called or rejected
+	Errors   map[string]uint64 // the number of error replies by their first word, which a script may have chosen
+
+	Backups              BackupStatus
+	BackupsOn, ArchiveOn bool
+}
+
+// CommandFigures are the counters of one command or subcommand.
+type CommandFigures struct {
+	Name                    string // as in INFO commandstats
+	Calls, Rejected, Failed uint64
+	Took                    time.Duration       // execution time of all calls
+	Durations               *stats.Distribution // nil if there are none, or latency-tracking is off
+}
+
+// Figures returns the present figures. Those about keys and memory follow from machine, which may be old. Figures does not lock the
+// machine.
+func (s *Server) Figures(machine MachineFigures) Figures {
+	memory := s.readMemory(machine.Stats)
+	f := Figures{
+		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: s.machine.MaxMemory(), SystemMemory: memory.total,
+		Clients: int64(s.sessions.count()), BlockedClients: s.blocked.Load(), MaxClients: s.config.Int("maxclients"),
+		Accepted: s.stats.connections.Load(), Rejected: s.stats.rejected.Load(),
+		Received: s.stats.netIn.Load(), Sent: s.stats.netOut.Load(),
+		Commands: s.commandFigures(), Errors: maps.Collect(s.stats.errors.ByKind()),
+		Backups: s.backupStatus(), BackupsOn: s.backupsOn(), ArchiveOn: s.config.Get("archive-dir") != "",
+	}
+	f.FeatureLevel, _ = s.machine.FeatureLevels()
+	if s.ready.Load() {
+		since := s.stats.sinceReset(machine.Stats)
+		f.Hits, f.Misses, f.Expired, f.Evicted = since.Hits, since.Misses, since.Expired, since.Evicted
+	}
+	return f
+}
+
+// commandFigures returns Figures.Commands.
+func (s *Server) commandFigures() []CommandFigures {
+	var list []CommandFigures
+	for _, e := range s.commands.all {
+		c := CommandFigures{Name: e.name, Calls: e.stats.Calls.Load(), Rejected: e.stats.Rejected.Load(), Failed: e.stats.Failed.Load(),
+			Took: time.Duration(e.stats.Nanos.Load())}
+		if c.Calls == 0 && c.Rejected == 0 && c.Failed == 0 {
+			continue
+		}
+		if s.tracksLatency.Load() {
+			c.Durations = e.stats.Durations()
+		}
+		list = append(list, c)
+	}
+	return list
+}
