@@ -87,11 +87,14 @@ func loadingLines(v *view, line func(name, value string)) {
 // after its start, and receives no snapshot.
 func syncLines(v *view, line func(name, value string)) {
 	m := v.srv.longWork.receive.Load()
-	line("master_sync_in_progress", yesNo(m != nil || !v.replication.known))
-	if m == nil {
+	syncs := m != nil || !v.replication.known
+	if line("master_sync_in_progress", yesNo(syncs)); !syncs {
 		return
 	}
-	r := m.At(v.now)
+	r := meter.Reading{Idle: -time.Second} // no snapshot has begun
+	if m != nil {
+		r = m.At(v.now)
+	}
 	line("master_sync_total_bytes", decimalOf(r.Total))
 	line("master_sync_read_bytes", decimalOf(r.Done))
 	line("master_sync_left_bytes", decimalOf(r.Total-r.Done))

@@ -49,7 +49,7 @@ func (o *Options) findDamage(dir string) error {
 	if err != nil {
 		return err
 	}
-	snapshotIndex, snapshotTerm, err := snapshots.FindUsable(dir, log.First, log.Last)
+	snapshotIndex, snapshotTerm, err := snapshots.FindUsable(dir, log.First, log.Last, o.Log)
 	if err != nil && !o.BugIgnoreSnapshotDamage {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -69,7 +70,10 @@ func (m *member) catchUp(ctx context.Context, log *slog.Logger) error {
 func (m *member) logCatchUp(log *slog.Logger, err error) time.Duration {
 	const text = "still catching up with the cluster; until then clients only get stale reads"
 	if s := m.Node.Status(0); s.LeaderID != "" {
-		log.Info(text, "applied", s.Applied, "last_entry", s.Last, "reason", err)
+		if !errors.Is(err, context.DeadlineExceeded) { // that only says that it takes long
+			log = log.With("reason", err)
+		}
+		log.Info(text, "applied", s.Applied, "last_entry", s.Last)
 		return catchUpTimeout
 	}
 	log.Warn(text+". There is no leader: check that a majority of the voters runs and can reach this node", "error", err)

@@ -18,6 +18,9 @@ func mustRun(t *testing.T, args ...string) string {
 	if status != 0 {
 		t.Fatalf("redraft %q has failed: %s%s", args, out, errs)
 	}
+	if strings.Contains(errs, "level=INFO") {
+		t.Errorf("redraft %q does not name the levels as a node does: %s", args, errs)
+	}
 	return out
 }
 

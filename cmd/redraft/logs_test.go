@@ -136,3 +136,15 @@ func checkHistory(t *testing.T, p *process) {
 		}
 	}
 }
+
+// TestJoinRedisServer: a node that is told to join a Redis server says what is wrong, and ends without warnings before that.
+func TestJoinRedisServer(t *testing.T) {
+	requirePrograms(t, "redis-server")
+	redis := newNode(t, "redis")
+	redis.bin, redis.args = "redis-server", []string{"--port", redis.port(), "--bind", "127.0.0.1", "--save", ""}
+	redis.start().ready()
+	out, errs, status := execute(t, nil, program, newNode(t, "node", "--maxclients", "100", "--join", redis.addr).args...)
+	if status == 0 || !strings.Contains(errs, "this is not a redraft node") || strings.Contains(out, "level=warning") {
+		t.Errorf("the node has exited with %d, and has written %s%s", status, out, errs)
+	}
+}

@@ -161,7 +161,7 @@ func clusterImports() map[string][]string {
 		"cluster/storage/damage":      nil,
 		"cluster/storage/boltfile":    {"cluster/fileutil", "cluster/storage/damage"},
 		"cluster/storage/wal":         {"cluster/entry", "cluster/fileutil", "cluster/storage/boltfile", "cluster/storage/damage"},
-		"cluster/storage/snapshots":   {"cluster/liblog", "cluster/fileutil", "cluster/storage/damage"},
+		"cluster/storage/snapshots":   {"cluster/liblog", "cluster/fileutil", "cluster/storage/damage", "snapshot/meter"},
 		"cluster/storage":             {"cluster/entry", "cluster/liblog", "cluster/fileutil", "cluster/storage/*"},
 		"cluster/storage/storagetest": {"cluster/entry"},
 	}

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/redraftdb/redraft/server/config"
 )
 
@@ -31,7 +33,7 @@ func watchSignals(end context.CancelCauseFunc) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	s := <-signals
-	end(&shutdownRequest{why: "received " + s.String()})
+	end(&shutdownRequest{why: "received " + unix.SignalName(s.(syscall.Signal))})
 	<-signals
 	fmt.Fprintln(os.Stderr, "redraft: a second signal: ended at once")
 	os.Exit(1)

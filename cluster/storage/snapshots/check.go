@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/storage/damage"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // The functions in this file read the snapshots of a group without a Store, and change nothing.
@@ -53,7 +55,9 @@ func list(dir string) ([]listed, error) {
 // entries first to last, or none if both are 0. The error is a *damage.Error if the snapshot and the log together lack something
 // that the node has had: if entries are missing between the two, or if the log does not reach as far as a newer, damaged
 // snapshot.
-func FindUsable(dir string, first, last uint64) (index, term uint64, err error) {
+//
+// log gets lines about the progress. It may be nil.
+func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term uint64, err error) {
 	all, err := list(dir)
 	if err != nil {
 		return 0, 0, err
@@ -61,7 +65,7 @@ func FindUsable(dir string, first, last uint64) (index, term uint64, err error) 
 	var damaged error // of the newest damaged snapshot
 	needed := uint64(0)
 	for _, s := range all {
-		err := verify(dir, s)
+		err := verify(dir, s, log)
 		if err == nil {
 			index, term = s.index, s.term
 			break
@@ -93,7 +97,7 @@ func LinkNewest(from, to string) (index, term uint64, err error) {
 		return 0, 0, err
 	}
 	for _, s := range all {
-		if verify(from, s) != nil {
+		if verify(from, s, nil) != nil {
 			continue
 		}
 		source, target := filepath.Join(from, Dir, s.name), filepath.Join(to, Dir, s.name)
@@ -143,8 +147,8 @@ func readMeta(path string) (about meta, err error) {
 	return about, nil
 }
 
-// verify reads a whole snapshot. The error is a *damage.Error if it is damaged.
-func verify(dir string, s listed) error {
+// verify reads a whole snapshot. The error is a *damage.Error if it is damaged. log gets lines about the progress, unless it is nil.
+func verify(dir string, s listed, log *slog.Logger) error {
 	path := filepath.Join(dir, Dir, s.name)
 	about, err := readMeta(path)
 	if err != nil {
@@ -162,8 +166,11 @@ func verify(dir string, s listed) error {
 		return err
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	sum := newChecksum()
-	if _, err := io.Copy(sum, f); err != nil {
+	sum, m := newChecksum(), meter.New(about.Size, meter.Bytes)
+	if log != nil {
+		defer m.Log(log, "checking a snapshot")()
+	}
+	if _, err := io.Copy(sum, m.Reader(f)); err != nil {
 		return damage.In(path, err)
 	}
 	if !bytes.Equal(sum.Sum(nil), about.CRC) {

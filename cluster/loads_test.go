@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+// shownWork has the meter that Options.OnLoad or Options.OnReceive was given, until the work has ended.
+type shownWork struct{ atomic.Pointer[meter.Meter] }
+
+func (w *shownWork) show(m *meter.Meter) func() {
+	w.Store(m)
+	return func() { w.CompareAndSwap(m, nil) }
+}
+
+// TestInstallIsShown: a follower shows the leader's snapshot while it receives and loads it, and not afterwards.
+func TestInstallIsShown(t *testing.T) {
+	c := newTestCluster(t, 2, avoidElections)
+	var load, receive shownWork
+	f := c.add(func(o *Options) {
+		avoidElections(o)
+		o.OnLoad, o.OnReceive = load.show, receive.show
+	})
+	c.requireSnapshot(f)
+	f.machine.restoring.Lock()
+	c.net.heal(f.Addr())
+	shown := becomes(func() bool { return load.Load() != nil && receive.Load() != nil })
+	if size := f.Status(0).SnapshotBytes; shown {
+		if got, loaded := receive.Load().At(time.Now()), load.Load().At(time.Now()); got.Done != size || got.Total != size || loaded.Total != size {
+			t.Errorf("of %d bytes, the node has received %#v, and loaded %#v", size, got, loaded)
+		}
+	}
+	f.machine.restoring.Unlock()
+	if !shown {
+		t.Fatal("the snapshot was not shown")
+	}
+	eventually(t, "the work to end", func() bool { return load.Load() == nil && receive.Load() == nil })
+}
+
+// slowMachine takes a while for each entry, as long as slow is set.
+type slowMachine struct {
+	*testMachine
+	slow atomic.Bool
+}
+
+func (m *slowMachine) Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) int {
+	if m.slow.Load() {
+		time.Sleep(replayPoll)
+	}
+	return m.testMachine.Apply(index, term, timestamp, seed, items, sinks)
+}
+
+// TestReplayIsShown: a node that takes long to apply its log after a start shows how far it is.
+func TestReplayIsShown(t *testing.T) {
+	c := newTestCluster(t, 1, nil)
+	n := c.leader()
+	for range 100 {
+		n.put("a=1")
+	}
+	n.kill()
+	var load shownWork
+	m := &slowMachine{testMachine: newTestMachine()}
+	m.slow.Store(true)
+	o := n.options
+	o.Machine, o.OnLoad = m, load.show
+	again, err := Open(testContext(t), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = again.Close(testContext(t)) }()
+	eventually(t, "a part of the replay to be shown", func() bool {
+		shown := load.Load()
+		return shown != nil && shown.At(time.Now()).Percent() > 0 && shown.At(time.Now()).Percent() < 100
+	})
+	m.slow.Store(false)
+	eventually(t, "the replay to end", func() bool { return load.Load() == nil })
+}
+
+// TestFailingTransferIsLoggedOnce: of the failures in a row to send a snapshot to a node, only the first gets a warning.
+func TestFailingTransferIsLoggedOnce(t *testing.T) {
+	lines := &lineCounter{wanted: "failed"}
+	g := &group{log: lines.logger()}
+	g.init()
+	defer g.cancel()
+	l, full := &loadReporter{group: g}, errors.New("the disk is full")
+	for _, err := range []error{full, full, full, nil, full} {
+		l.noteResult("other", err, "failed")
+	}
+	if got := lines.count.Load(); got != 2 {
+		t.Errorf("there are %d warnings, want 2", got)
+	}
+}
+
+// TestMissingLeaderIsLoggedOnce: a node that has lost the others logs one warning, however long that lasts.
+func TestMissingLeaderIsLoggedOnce(t *testing.T) {
+	lines := &lineCounter{wanted: "reaches no leader"}
+	c := newTestCluster(t, 2, nil)
+	n := c.add(func(o *Options) { o.Log = lines.logger() })
+	o, now := &outages{group: n.groups()[0]}, time.Now()
+	eventually(t, "a leader", func() bool { o.check(now); return !o.leader.heard.IsZero() })
+	c.net.cut(n.Addr())
+	eventually(t, "the leader to be missed", func() bool { return n.Status(0).LeaderID == "" })
+	n.kill() // so that its own housekeeping logs nothing more
+	before := lines.count.Load()
+	for range 60 {
+		now = now.Add(time.Second)
+		o.check(now)
+	}
+	if got := lines.count.Load() - before; got != 1 {
+		t.Errorf("there are %d warnings, want 1", got)
+	}
+}
