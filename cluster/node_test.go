@@ -226,7 +226,7 @@ func TestSnapshotStatus(t *testing.T) {
 	if err := n.TakeSnapshot(testContext(t), 0); err == nil {
 		t.Error("Snapshot returned no error although the machine refuses snapshots")
 	}
-	if got := n.Status(0); !got.SnapshotFailed || got.Snapshots != 1 || !got.SnapshotAt.Equal(s.SnapshotAt) || !got.SnapshotBegan.IsZero() {
+	if got := n.Status(0); !got.SnapshotFailed || got.SnapshotFailures != 1 || got.Snapshots != 1 || !got.SnapshotAt.Equal(s.SnapshotAt) || !got.SnapshotBegan.IsZero() {
 		t.Errorf("the status after a failed snapshot: %+v", got)
 	}
 	n.machine.setFailSnapshots(false)
@@ -236,7 +236,7 @@ func TestSnapshotStatus(t *testing.T) {
 		t.Error(err)
 	}
 	last := n.Status(0)
-	if last.SnapshotFailed || last.Snapshots != 2 || !last.SnapshotAt.After(s.SnapshotAt) {
+	if last.SnapshotFailed || last.SnapshotFailures != 0 || last.Snapshots != 2 || !last.SnapshotAt.After(s.SnapshotAt) {
 		t.Errorf("the status after the second snapshot: %+v", last)
 	}
 	n.kill()

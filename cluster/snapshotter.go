@@ -57,6 +57,8 @@ type snapshotHistory struct {
 	tried   bool      // an attempt has ended; failed and took are about the last one
 	failed  bool
 	took    time.Duration
+
+	failures uint64 // attempts that have failed since the last successful one
 }
 
 func newSnapshotter(g *group) *snapshotter {
@@ -132,9 +134,10 @@ func (s *snapshotter) take(ctx context.Context) error {
 	s.updateHistory(func(h *snapshotHistory) {
 		h.running--
 		h.tried, h.failed, h.took = true, err != nil, time.Since(began)
+		h.failures++
 		if err == nil {
 			s.requested.Store(false)
-			h.count++
+			h.count, h.failures = h.count+1, 0
 		}
 	})
 	return err

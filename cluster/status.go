@@ -44,6 +44,8 @@ type Status struct {
 	// since the start.
 	SnapshotFailed bool
 	SnapshotTook   time.Duration
+	// SnapshotFailures is how many attempts have failed since the last one that succeeded.
+	SnapshotFailures uint64
 	// Snapshots is how many were taken here since the start.
 	Snapshots uint64
 	// SinceEntries and SinceBytes say how much was applied since the last snapshot.
@@ -145,7 +147,7 @@ func (g *group) fillSnapshotStatus(s *Status) {
 		if h.tried {
 			s.SnapshotFailed, s.SnapshotTook = h.failed, h.took
 		}
-		s.Snapshots = h.count
+		s.Snapshots, s.SnapshotFailures = h.count, h.failures
 	})
 }
 
@@ -211,6 +213,9 @@ func roleName(s raft.RaftState) string {
 		return "shutdown"
 	}
 }
+
+// ReplicationBytes returns the bytes of entries, snapshots, heartbeats and votes that this node has received and sent since its start.
+func (n *Node) ReplicationBytes() (received, sent int64) { return n.link.StreamBytes() }
 
 // Connections returns the connections for calls between this node and the others, oldest first.
 func (n *Node) Connections() []link.Connection { return n.link.Connections() }

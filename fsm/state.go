@@ -134,7 +134,9 @@ func (st *state) freezeData() *view {
 	v := &view{functions: st.functions}
 	for i, db := range st.databases {
 		if db.Len() > 0 {
-			v.databases = append(v.databases, numberedView{i, db.Freeze()})
+			frozen := db.Freeze()
+			frozen.Progress = func(keys int) { v.written.Add(int64(keys)) }
+			v.databases, v.keys = append(v.databases, numberedView{i, frozen}), v.keys+int64(db.Len())
 		}
 	}
 	return v

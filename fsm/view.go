@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -22,6 +23,9 @@ type view struct {
 	recent    watch.Changes
 	functions *scripts.Libraries
 	databases []numberedView // without empty databases
+
+	keys    int64        // in all databases
+	written atomic.Int64 // how many of them were written so far; for Stats
 }
 
 // numberedView is the view of a database, and the number that the database had. Since then it may have got another one by SWAPDB.

@@ -54,6 +54,8 @@ type Cluster interface {
 	Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error)
 	// ClockLag returns by how many ms the machine's clock is behind: how many have passed on this node since it last changed.
 	ClockLag(group int) int64
+	// ReplicationBytes returns the bytes of entries, snapshots and heartbeats that this node has received and sent. It is cheap.
+	ReplicationBytes() (received, sent int64)
 	// KeepLog sets about how many bytes of the log are kept after a snapshot, for nodes that come back.
 	KeepLog(bytes int64)
 	// LimitLog sets about how many bytes of this node's disk the log may use at most; 0 for no limit of its own.
@@ -110,6 +112,7 @@ type Status struct {
 	// Of the snapshots that this node has taken since its start, on request or by itself.
 	SnapshotBegan  time.Time     // of the one in progress; zero if there is none
 	SnapshotFailed bool          // the last attempt failed
+	FailuresInRow  uint64        // attempts that have failed since the last one that succeeded
 	SnapshotTook   time.Duration // duration of the last attempt; negative if there was none
 	Snapshots      uint64
 

@@ -53,6 +53,7 @@ func configGet(s *session, args [][]byte, out reply.Sink) {
 func configResetstat(s *session, _ [][]byte, out reply.Sink) {
 	s.srv.stats.reset(s.srv.commands.all, s.srv.machine.Stats())
 	s.srv.feed.ResetCounters()
+	s.srv.resetReplicationBytes()
 	out.Status("OK")
 }
 

@@ -33,6 +33,7 @@ type counters struct {
 	errors      stats.Errors
 	peakMemory  atomic.Int64
 	throughput  stats.Throughput
+	replication replicationTraffic
 	buffers     stats.Buffers
 	shrunk      atomic.Uint64             // reply buffers made smaller
 	expanded    atomic.Uint64             // reply buffers made larger
@@ -60,6 +61,7 @@ func (c *counters) sinceReset(now fsm.Stats) fsm.Stats {
 		now.Expired -= min(now.Expired, then.Expired)
 		now.ExpireCapped -= min(now.ExpireCapped, then.ExpireCapped)
 		now.ExpireNanos -= min(now.ExpireNanos, then.ExpireNanos)
+		now.Payloads -= min(now.Payloads, then.Payloads)
 		now.Evicted -= min(now.Evicted, then.Evicted)
 		now.LazyFreed -= min(now.LazyFreed, then.LazyFreed)
 	}

@@ -163,6 +163,8 @@ func (f *fakeCluster) Status(int) Status {
 	return st
 }
 
+func (f *fakeCluster) ReplicationBytes() (received, sent int64) { return 0, 0 }
+
 func (f *fakeCluster) KeepLog(bytes int64) { f.kept.Store(bytes) }
 
 func (f *fakeCluster) LimitLog(bytes int64) { f.limited.Store(bytes) }

@@ -15,6 +15,9 @@ func replicationLines(v *view, line func(name, value string)) {
 		line("role", "master")
 	} else {
 		followerLines(v, line)
+		line("slave_priority", v.srv.config.Get("replica-priority"))
+		line("slave_read_only", yesNo(v.srv.config.Bool("replica-read-only")))
+		line("replica_announced", "1")
 	}
 	line("connected_slaves", decimalOf(len(r.members)+len(r.feed.Replicas)))
 	if least, seconds := v.srv.machine.MinReplicas(); least > 0 && r.leads {
@@ -66,9 +69,6 @@ func followerLines(v *view, line func(name, value string)) {
 	}
 	line("slave_read_repl_offset", decimalOf(r.offset))
 	line("slave_repl_offset", decimalOf(r.offset))
-	line("slave_priority", "100")
-	line("slave_read_only", "0")
-	line("replica_announced", "1")
 }
 
 // replID returns an ID in the form of Redis' replication IDs, which have 40 digits.

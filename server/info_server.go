@@ -20,6 +20,7 @@ func serverFields() []infoField {
 		{"monotonic_clock", func(*view) string { return "POSIX clock_gettime" }},
 		{"multiplexing_api", func(*view) string { return "go" }},
 		{"atomicvar_api", func(*view) string { return "sync/atomic" }},
+		{"gcc_version", func(*view) string { return "0.0.0" }}, // as in a Redis that another compiler has built
 		{"go_version", func(*view) string { return runtime.Version() }},
 		{"process_id", func(*view) string { return decimalOf(os.Getpid()) }},
 		{"process_supervised", func(*view) string { return "no" }},
@@ -64,5 +65,8 @@ func cpuFields() []infoField {
 		{"used_cpu_user", func(v *view) string { return seconds(v.usage.Utime) }},
 		{"used_cpu_sys_children", func(*view) string { return "0.000000" }},
 		{"used_cpu_user_children", func(*view) string { return "0.000000" }},
+		// In Redis the main thread is the one that executes commands. Here every thread does.
+		{"used_cpu_sys_main_thread", func(v *view) string { return seconds(v.usage.Stime) }},
+		{"used_cpu_user_main_thread", func(v *view) string { return seconds(v.usage.Utime) }},
 	}
 }

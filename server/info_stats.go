@@ -1,14 +1,11 @@
 package server
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/redraftdb/redraft/server/pubsub"
 )
-
-// Some fields of Redis are missing because they would have no true value: those on a process that is forked for a snapshot, and
-// on the memory that it shares (current_save_keys, copies); on traffic between nodes, which is not counted; and on samples of
-// expiring keys (expired_stale_perc), because an index finds all of them.
 
 func persistenceFields() []infoField {
 	status := func(v *view) *Status { return &v.replication.status }
@@ -32,7 +29,9 @@ func persistenceFields() []infoField {
 		{"current_cow_peak", func(*view) string { return "0" }},
 		{"current_cow_size", func(*view) string { return "0" }},
 		{"current_cow_size_age", func(*view) string { return "0" }},
-		{"current_fork_perc", func(*view) string { return "0.00" }},
+		{"current_fork_perc", func(v *view) string { return percentOf(v.machine.SavedKeys, v.machine.SaveKeys) }},
+		{"current_save_keys_processed", func(v *view) string { return decimalOf(v.machine.SavedKeys) }},
+		{"current_save_keys_total", func(v *view) string { return decimalOf(v.machine.SaveKeys) }},
 		{"rdb_changes_since_last_save", func(v *view) string { return decimalOf(v.machine.Changes) }},
 		{"rdb_bgsave_in_progress", running},
 		{"rdb_last_save_time", func(v *view) string { return decimalOf(v.srv.lastSave().Unix()) }},
@@ -50,6 +49,7 @@ func persistenceFields() []infoField {
 		{"aof_current_rewrite_time_sec", takes},
 		{"aof_last_bgrewrite_status", failed},
 		{"aof_rewrites", func(v *view) string { return decimalOf(status(v).Snapshots) }},
+		{"aof_rewrites_consecutive_failures", func(v *view) string { return decimalOf(status(v).FailuresInRow) }},
 		{"aof_last_write_status", func(*view) string { return "ok" }},
 		{"aof_last_cow_size", func(*view) string { return "0" }},
 		{"module_fork_in_progress", func(*view) string { return "0" }},
@@ -75,15 +75,19 @@ func statsFields() []infoField {
 		{"instantaneous_ops_per_sec", func(v *view) string { return decimalOf(int64(v.rates.Commands)) }},
 		{"total_net_input_bytes", func(v *view) string { return decimalOf(v.srv.stats.netIn.Load()) }},
 		{"total_net_output_bytes", func(v *view) string { return decimalOf(v.srv.stats.netOut.Load()) }},
-		{"total_net_repl_output_bytes", func(v *view) string { return decimalOf(v.replication.feed.SentBytes) }},
+		{"total_net_repl_input_bytes", func(v *view) string { return decimalOf(v.srv.replicationBytes().Received) }},
+		{"total_net_repl_output_bytes", func(v *view) string { return decimalOf(v.srv.replicationBytes().Written) }},
 		{"instantaneous_input_kbps", func(v *view) string { return kilobytes(v.rates.Received) }},
 		{"instantaneous_output_kbps", func(v *view) string { return kilobytes(v.rates.Written) }},
+		{"instantaneous_input_repl_kbps", func(v *view) string { return kilobytes(v.srv.stats.replication.throughput.Rates().Received) }},
+		{"instantaneous_output_repl_kbps", func(v *view) string { return kilobytes(v.srv.stats.replication.throughput.Rates().Written) }},
 		{"rejected_connections", func(v *view) string { return decimalOf(v.srv.stats.rejected.Load()) }},
 		{"sync_full", func(v *view) string { return decimalOf(v.replication.feed.Full) }},
 		{"sync_partial_ok", func(v *view) string { return decimalOf(v.replication.feed.Partial) }},
 		{"sync_partial_err", func(v *view) string { return decimalOf(v.replication.feed.PartialRefused) }},
 		{"sync_snapshots", func(v *view) string { return decimalOf(v.replication.feed.Exports) }},
 		{"expired_keys", func(v *view) string { return decimalOf(v.since.Expired) }},
+		{"expired_stale_perc", staleShare},
 		{"expired_time_cap_reached_count", func(v *view) string { return decimalOf(v.since.ExpireCapped) }},
 		{"expire_cycle_cpu_milliseconds", func(v *view) string { return decimalOf(v.since.ExpireNanos / 1e6) }},
 		{"evicted_keys", func(v *view) string { return decimalOf(v.since.Evicted) }},
@@ -110,6 +114,7 @@ func statsFields() []infoField {
 		{"tracking_total_prefixes", func(v *view) string { return decimalOf(v.tracking.Prefixes) }},
 		{"unexpected_error_replies", func(*view) string { return "0" }},
 		{"total_error_replies", func(v *view) string { return decimalOf(v.srv.stats.errors.Total()) }},
+		{"dump_payload_sanitizations", func(v *view) string { return decimalOf(v.since.Payloads) }},
 		{"total_reads_processed", func(v *view) string { return decimalOf(v.srv.stats.reads.Load()) }},
 		{"total_writes_processed", func(v *view) string { return decimalOf(v.srv.stats.writes.Load()) }},
 		{"io_threaded_reads_processed", func(*view) string { return "0" }},
@@ -117,4 +122,17 @@ func statsFields() []infoField {
 		{"reply_buffer_shrinks", func(v *view) string { return decimalOf(v.srv.stats.shrunk.Load()) }},
 		{"reply_buffer_expands", func(v *view) string { return decimalOf(v.srv.stats.expanded.Load()) }},
 	}
+}
+
+// staleShare returns how many percent of the keys with a deadline have expired and are not deleted yet. Redis estimates that.
+func staleShare(v *view) string {
+	expiring := 0
+	for _, db := range v.machine.Databases {
+		expiring += db.Expires
+	}
+	return percentOf(int64(v.machine.Overdue), int64(expiring))
+}
+
+func percentOf(part, whole int64) string {
+	return strconv.FormatFloat(100*fraction(part, whole), 'f', 2, 64)
 }

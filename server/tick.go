@@ -53,6 +53,7 @@ func (s *Server) tick() {
 // blocked clients, or this node was removed.
 func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.stats.throughput.Sample(now, stats.Totals{Commands: s.stats.commands.Load(), Received: s.stats.netIn.Load(), Written: s.stats.netOut.Load()})
+	s.stats.replication.throughput.Sample(now, s.replicationBytes())
 	s.updateLimits()
 	s.disconnect(now)
 	s.feed.Check(now)

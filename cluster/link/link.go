@@ -45,6 +45,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/periodic"
@@ -62,6 +63,8 @@ type Link struct {
 	calls      sync.Pool // of *pendingCall
 	connectors sync.Map  // target → *connector
 	nonces     sync.Map  // nonce of each outgoing handshake in progress → whether this Link's own listener has received it
+
+	received, sent atomic.Int64 // see StreamBytes
 
 	mu        sync.Mutex
 	closed    bool

@@ -88,7 +88,7 @@ func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	if err != nil {
 		return nil, &Error{addr, ErrNotSent, err}
 	}
-	opened, ok := s.add(conn)
+	opened, ok := s.add(conn, true)
 	if !ok {
 		return nil, &Error{addr, ErrNotSent, errClosed}
 	}
@@ -122,7 +122,7 @@ func (s *streamLayer) Close() error {
 
 // deliver gives an incoming stream to Accept.
 func (s *streamLayer) deliver(conn net.Conn) {
-	accepted, ok := s.add(conn)
+	accepted, ok := s.add(conn, false)
 	if !ok {
 		return
 	}
@@ -134,7 +134,7 @@ func (s *streamLayer) deliver(conn net.Conn) {
 }
 
 // add makes conn one of the streams that Close closes. If the layer is closed already, it closes conn and returns false.
-func (s *streamLayer) add(conn net.Conn) (net.Conn, bool) {
+func (s *streamLayer) add(conn net.Conn, dialed bool) (net.Conn, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -142,13 +142,34 @@ func (s *streamLayer) add(conn net.Conn) (net.Conn, bool) {
 		return nil, false
 	}
 	s.conns[conn] = struct{}{}
-	return &stream{Conn: conn, layer: s}, true
+	return &stream{Conn: conn, layer: s, dialed: dialed}, true
 }
 
 // stream is an open stream of a streamLayer.
 type stream struct {
 	net.Conn
-	layer *streamLayer
+	layer  *streamLayer
+	dialed bool // by this node, which sends requests on it; the other node only answers
+}
+
+// StreamBytes returns the bytes of Raft's requests that this node has received and sent since Listen: entries, snapshots,
+// heartbeats and votes. Answers and the overhead of TLS do not count.
+func (l *Link) StreamBytes() (received, sent int64) { return l.received.Load(), l.sent.Load() }
+
+func (c *stream) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if !c.dialed {
+		c.layer.link.received.Add(int64(n))
+	}
+	return n, err
+}
+
+func (c *stream) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if c.dialed {
+		c.layer.link.sent.Add(int64(n))
+	}
+	return n, err
 }
 
 func (c *stream) Close() error {

@@ -117,6 +117,7 @@ func (m *member) Status(group int) server.Status {
 		LastSnapshot:   s.SnapshotAt,
 		SnapshotBegan:  s.SnapshotBegan,
 		SnapshotFailed: s.SnapshotFailed,
+		FailuresInRow:  s.SnapshotFailures,
 		SnapshotTook:   s.SnapshotTook,
 		Snapshots:      s.Snapshots,
 		SinceEntries:   s.SinceEntries,

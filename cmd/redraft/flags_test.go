@@ -85,7 +85,7 @@ func TestProfile(t *testing.T) {
 		{"--heartbeat-timeout 100", "100 300 100 4"},
 		{"--heartbeat-timeout 500", "500 500 300 4"},
 		{"--profile wan --lease-timeout 1500", "1500 1500 1500 20"},
-		{"--profile moon", `"moon"`},
+		{"--profile moon", "--profile moon"},
 		{"--election-timeout 200", "election-timeout: at least heartbeat-timeout"},
 		{"--profile wan --lease-timeout 1600", "lease-timeout: at most heartbeat-timeout"},
 	} {

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 	"cmp"
+	"sort"
 
 	"github.com/redraftdb/redraft/fsm/arena"
 )
@@ -32,6 +33,17 @@ func (db *Database) moveDeadline(ref Ref, at int64) {
 
 // Expires returns the number of keys that have a deadline.
 func (db *Database) Expires() int { return db.deadlines.Len() }
+
+// Overdue returns the number of keys that have expired at the time now, and are not deleted yet.
+func (db *Database) Overdue(now int64) int {
+	if d, ok := db.deadlines.Min(); !ok || d.at > now {
+		return 0
+	}
+	return sort.Search(db.deadlines.Len(), func(n int) bool {
+		d, _ := db.deadlines.GetAt(n)
+		return d.at > now
+	})
+}
 
 // Expire deletes keys that have expired at the time now, at most limit of them. It calls expiring with each of them first, and
 // returns their number.

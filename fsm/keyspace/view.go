@@ -16,6 +16,9 @@ type View struct {
 	slots         []table.Table
 	objects       objects
 	keys, expires int
+
+	// Progress, if not nil, is called by Write from time to time with the number of keys that it has written since the last call.
+	Progress func(keys int)
 }
 
 // Freeze returns a view of the database. It copies the roots of the tables and nothing else. A database has one view at
@@ -42,10 +45,15 @@ func (v *View) Release(limit int) (more bool) {
 func (v *View) Write(out *snapshot.Writer) {
 	out.ResizeDB(uint64(v.keys), uint64(v.expires))
 	for i := range v.slots {
+		written := 0
 		v.slots[i].Scan(0, func(_, cell uint32) bool {
 			v.writeKey(out, record(v.cells.Bytes(arena.Ref(cell))))
+			written++
 			return true
 		})
+		if written > 0 && v.Progress != nil {
+			v.Progress(written)
+		}
 	}
 }
 

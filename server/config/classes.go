@@ -105,7 +105,7 @@ func (r *Reader) classify(d *Directive) {
 	case p.Is(parameter.Replicated):
 		d.Note = "for a new cluster; later, the value of the cluster counts"
 	case p.Accepted == nil:
-	case d.value == c.own(p) && !p.Is(parameter.Secret):
+	case d.value == c.Get(p.Name) && !p.Is(parameter.Secret):
 		c.store(p, d.value)
 	case p.Refusal != nil && (p.Refusal.Applies == nil || p.Refusal.Applies(d.value, c)):
 		d.Class, d.Note = Refused, p.Refusal.Advice

@@ -75,20 +75,12 @@ func (c *Config) Set(name, value string) error {
 	if !ok {
 		return fmt.Errorf("%q: %w", name, ErrUnknownParameter)
 	}
-	v, err := p.Update(c.own(p), value)
+	v, err := p.Update(c.Get(p.Name), value)
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.Name, err)
 	}
 	c.store(p, v)
 	return nil
-}
-
-// own returns this node's value of a parameter, whatever the cluster has.
-func (c *Config) own(p *parameter.Spec) string {
-	if p.Derive != nil {
-		return p.Derive(c)
-	}
-	return c.Get(p.Name)
 }
 
 func (c *Config) store(p *parameter.Spec, value string) {
@@ -108,6 +100,9 @@ func (c *Config) Adjust(name, value string) {
 // Get returns the value of the parameter name, which must not be an alias. It panics if there is none: the name is part of the
 // program.
 func (c *Config) Get(name string) string {
+	if p := c.byName[name]; p != nil && p.Derive != nil {
+		return p.Derive(c)
+	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	v, ok := c.values[name]
@@ -169,7 +164,7 @@ func (c *Config) Current(p *parameter.Spec) string {
 			return value
 		}
 	}
-	return c.own(p)
+	return c.Get(p.Name)
 }
 
 // setByCluster reports whether CONFIG SET changes a parameter for the whole cluster.

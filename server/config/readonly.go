@@ -13,16 +13,11 @@ func replicaReadOnly() *parameter.Spec {
 		"replica-writes and cluster-enabled say what a follower does with a write; `replica-writes readonly` refuses it", "slave-read-only")
 	return derived(p, "no while followers forward writes, and otherwise yes; CONFIG SET changes replica-writes to readonly or forward",
 		func(s parameter.Settings) string {
-			if ForwardsWrites(s) {
+			if s.Get("replica-writes") == "forward" && s.Get("cluster-enabled") == "no" {
 				return "no"
 			}
 			return "yes"
 		})
-}
-
-// ForwardsWrites reports whether this node, as a follower, executes the writes of its clients by sending them to the leader.
-func ForwardsWrites(s parameter.Settings) bool {
-	return s.Get("replica-writes") == "forward" && s.Get("cluster-enabled") == "no"
 }
 
 // redirectReadOnly turns a CONFIG SET that changes replica-read-only into one of replica-writes. It leaves any other change as it is.

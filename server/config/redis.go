@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"os"
 	"strings"
 
@@ -15,11 +16,18 @@ func redisFileParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: includeDirective, Flags: parameter.Immutable | parameter.Secret, Usage: "path",
 			Help: "another configuration file, or a pattern with *, that is read in place of this line; may be repeated"},
-		{Name: "appenddirname", Default: "appendonlydir", Flags: parameter.Immutable, Check: checkFileName, Usage: "name",
+		{Name: "appenddirname", Default: "appendonlydir", Flags: parameter.Immutable, Check: checkAOFName, Usage: "name",
 			Help: "AOF directory of Redis 7 in dir; a node never writes it, and with appendonly yes it creates no empty cluster beside it"},
-		{Name: "appendfilename", Default: "appendonly.aof", Flags: parameter.Immutable, Check: checkFileName, Usage: "name",
+		{Name: "appendfilename", Default: "appendonly.aof", Flags: parameter.Immutable, Check: checkAOFName, Usage: "name",
 			Help: "AOF of earlier versions of Redis in dir; treated like appenddirname"},
 	}
+}
+
+func checkAOFName(value string) (string, error) {
+	if strings.ContainsAny(value, `/\`) || value == "." || value == ".." {
+		return "", errors.New("argument can't be a path, just a name")
+	}
+	return value, nil
 }
 
 // processConstants lists constants about the process and its sockets.
@@ -63,7 +71,7 @@ func systemBacklog(parameter.Settings) string {
 // defaults, which mean nothing with activedefrag no.
 func memoryConstants() []*parameter.Spec {
 	return []*parameter.Spec{
-		constant("activerehashing", parameter.Bool, "no", "a table is resized by the commands that change it"),
+		constant("activerehashing", parameter.Bool, "no", "tables grow and shrink as commands change them"),
 		constant("active-expire-effort", parameter.Int, "1", "an index of deadlines finds expired keys, without sampling"),
 		constant("jemalloc-bg-thread", parameter.Bool, "no", "the Go runtime manages the memory"),
 		constant("disable-thp", parameter.Bool, "no", "the node never forks, so it leaves huge pages to the system"),

@@ -75,6 +75,7 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 	if a.link, err = dial(ctx, a.addr, a.settings); err != nil {
 		return err
 	}
+	a.link.received = &a.received
 	psync, err := a.link.handshake(a.settings, from.ID, from.Offset)
 	if err != nil {
 		return err

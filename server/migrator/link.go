@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,6 +28,8 @@ type link struct {
 	timeout time.Duration
 	in      *bufio.Reader
 	broken  error // the first error of reading from conn
+
+	received *atomic.Int64 // counts the bytes that are read; may be nil
 
 	sending sync.Mutex
 }
@@ -55,6 +58,9 @@ func (l *link) Read(p []byte) (int, error) {
 	}
 	_ = l.conn.SetReadDeadline(time.Now().Add(l.timeout)) // if the connection is closed, Read says so
 	n, err := l.conn.Read(p)
+	if l.received != nil {
+		l.received.Add(int64(n))
+	}
 	switch {
 	case errors.Is(err, io.EOF):
 		err = errors.New("the source has closed the connection")

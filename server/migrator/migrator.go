@@ -20,6 +20,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -61,6 +62,7 @@ type Migrator struct {
 	c          Config
 	wake       chan struct{} // has a capacity of 1
 	retryAfter time.Duration // the constant of that name, except in tests
+	received   atomic.Int64  // see ReceivedBytes
 
 	mu      sync.Mutex
 	up      bool
@@ -144,3 +146,6 @@ func pause(ctx context.Context, d time.Duration) {
 	case <-timer.C:
 	}
 }
+
+// ReceivedBytes returns the bytes that this node has read from sources since its start.
+func (m *Migrator) ReceivedBytes() int64 { return m.received.Load() }

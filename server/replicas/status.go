@@ -73,6 +73,9 @@ func (h *Hub) OffsetAfter(index uint64) int64 {
 	return h.backlog.offsetAfter(index)
 }
 
+// SentBytes returns Counters.SentBytes, without a lock.
+func (h *Hub) SentBytes() int64 { return h.sent.Load() }
+
 // ResetCounters sets the Counters to 0.
 func (h *Hub) ResetCounters() {
 	h.mu.Lock()

@@ -1,0 +1,198 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// debianFile returns the text of the redis.conf of Debian's redis-server. Only root and the user redis may read it.
+func debianFile(t *testing.T) string {
+	t.Helper()
+	requirePrograms(t, "redis-server")
+	text, err := os.ReadFile("/etc/redis/redis.conf")
+	if err != nil && os.Getenv("REDRAFT_CI") == "1" {
+		t.Fatal(err)
+	} else if err != nil {
+		t.Skipf("skipped without Debian's redis.conf: %v", err)
+	}
+	return string(text)
+}
+
+// withLine replaces the line of a directive in the text of a file.
+func withLine(t *testing.T, text, name, value string) string {
+	t.Helper()
+	line := regexp.MustCompile(`(?m)^` + name + ` .*$`)
+	if !line.MatchString(text) {
+		t.Fatalf("the file has no line for %s", name)
+	}
+	return line.ReplaceAllLiteralString(text, name+" "+value)
+}
+
+// TestStockFile: Debian's redis.conf must start a node with one warning. Only its paths are changed, and the node stays in the
+// foreground. After CONFIG REWRITE the file must start the node again.
+func TestStockFile(t *testing.T) {
+	t.Parallel()
+	text := withLine(t, withLine(t, debianFile(t), "daemonize", "no"), "logfile", `""`)
+	text = withLine(t, text, "pidfile", filepath.Join(t.TempDir(), "pid")) + "cluster-secret-file " + writeFile(t, "secret", "hush\n") + "\n"
+	p := newNode(t, "stock")
+	p.args = append([]string{writeFile(t, "redis.conf", text)}, p.args...)
+
+	out, _, status := execute(t, nil, program, append(p.args, "--check-config")...)
+	for _, want := range []string{`(?m)^In force \(\d+\):$`, `(?m)^Accepted without effect \(\d+\):$`, `redis.conf:\d+ +appendfsync everysec +# `} {
+		if status != 0 || !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("--check-config: status %d, want 0 and a match of %s:\n%s", status, want, out)
+		}
+	}
+
+	p.start().ready().must("SET", "k", "v")
+	if log := p.logText(); strings.Count(log, "have no effect") != 1 || !strings.Contains(log, "appendonly appendfsync") {
+		t.Errorf("want one warning that names the directives without effect:\n%s", log)
+	}
+	if got := fmt.Sprint(p.must("CONFIG", "GET", "replica-read-only", "appendfsync")); got != "[replica-read-only no appendfsync always]" {
+		t.Errorf("CONFIG GET: %s", got)
+	}
+	p.must("CONFIG", "SET", "timeout", "77", "save", "")
+	p.must("CONFIG", "REWRITE")
+	p.stop()
+	p.wantStart("v", "have no effect")
+	if got := field(p.must("CONFIG", "GET", "timeout"), "timeout"); got != "77" {
+		t.Errorf("timeout is %v after CONFIG REWRITE and a restart", got)
+	}
+}
+
+// TestSampleStarts: docs/deploy/redraft.conf must start a node, and have no directive without effect.
+func TestSampleStarts(t *testing.T) {
+	t.Parallel()
+	p := newNode(t, "sample", "--sentinel-port", strconv.Itoa(freePorts(t, 1)[0]))
+	p.args = append([]string{filepath.Join(repository, "docs/deploy/redraft.conf")}, p.args...)
+	p.start().ready().must("SET", "k", "v")
+	if strings.Contains(p.logText(), "no effect") {
+		t.Errorf("the log has a warning:\n%s", p.logText())
+	}
+}
+
+// TestAllProblemsAtOnce: a node that refuses its configuration must name every problem, each on a line.
+func TestAllProblemsAtOnce(t *testing.T) {
+	t.Parallel()
+	file := writeFile(t, "cache.conf", "save \"\"\nhz 50\nappendonly no\nrename-command KEYS \"\"\nnosuch 1\n")
+	_, said, status := execute(t, nil, program, file, "--what", "ever", "--port", "many")
+	lines := strings.Split(strings.TrimSpace(said), "\n")
+	want := []string{"cache.conf:1: save", "cache.conf:3: appendonly no", "cache.conf:4: rename-command", "cache.conf:5: nosuch", "--what", "--port many"}
+	if status != 1 || len(lines) != len(want) {
+		t.Fatalf("status %d, want 1 and %d lines:\n%s", status, len(want), said)
+	}
+	for i, line := range lines {
+		if !strings.HasPrefix(line, "redraft: ") || !strings.Contains(line, want[i]) {
+			t.Errorf("got %q, want a line with %q", line, want[i])
+		}
+	}
+}
+
+// TestAOFInDirectory: with appendonly yes, a node must not create an empty cluster beside the AOF that Redis would load.
+func TestAOFInDirectory(t *testing.T) {
+	t.Parallel()
+	p := newNode(t, "node1", "--appendonly", "yes", "--appendfilename", "old.aof", "--pidfile", "/no/such/directory/pid")
+	aof := p.putFile("old.aof", rdbWith("v"))
+	refused(t, exec.Command(program, p.args...), "--restore "+aof)
+	args := p.args
+	p.args = append(p.args, "--restore", aof)
+	p.wantStart("v", "without a pidfile").stop()
+	p.args = args
+	p.wantStart("v", "ready for clients")
+}
+
+// infoOf returns the fields of INFO everything.
+func infoOf(p *process) map[string]string {
+	fields := map[string]string{}
+	for line := range strings.Lines(fmt.Sprint(p.must("INFO", "everything"))) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields
+}
+
+// TestFieldsAndParametersOfRedis: a leader and a follower must have every field of INFO that redis-server has as a master and as a
+// replica, and CONFIG GET * must have all of its parameters. Its values must be valid in a file, and ours in CONFIG SET.
+func TestFieldsAndParametersOfRedis(t *testing.T) {
+	t.Parallel()
+	requirePrograms(t, "redis-server")
+	master := startRedis(t, "--appendonly", "yes")
+	replica := startRedis(t, "--appendonly", "yes", "--replicaof", "127.0.0.1", master.port())
+	nodes := startCluster(t, 2, patientFlags...)
+	replica.awaitInfo("master_link_status", "up")
+	leads := leader(t, nodes)
+	byUse := regexp.MustCompile(`^(cmdstat|errorstat|latency_percentiles_usec)_`)
+	for theirs, ours := range map[*process]*process{master: nodes[leads], replica: nodes[1-leads]} {
+		eventually(t, ours.name+" to have all fields", func() (err error) {
+			fields := infoOf(ours)
+			for name := range infoOf(theirs) {
+				if _, ok := fields[name]; !ok && !byUse.MatchString(name) {
+					err = errors.Join(err, errors.New(name+" is missing"))
+				}
+			}
+			return err
+		})
+	}
+	compareParameterLists(t, master, nodes[1-leads])
+	checkReplicationBytes(t, nodes[leads], nodes[1-leads])
+	checkReadOnly(t, nodes[1-leads])
+}
+
+func compareParameterLists(t *testing.T, redis, node *process) {
+	theirs, ours := redis.must("CONFIG", "GET", "*").([]any), node.must("CONFIG", "GET", "*")
+	var file strings.Builder
+	for i := 0; i < len(theirs); i += 2 {
+		name := fmt.Sprint(theirs[i])
+		fmt.Fprintf(&file, "%s %q\n", name, theirs[i+1])
+		if value, ok := field(ours, name).(string); !ok {
+			t.Errorf("CONFIG GET * lacks %s", name)
+		} else if _, err := node.ask("CONFIG", "SET", name, value); err != nil {
+			t.Errorf("CONFIG SET %s to its present value: %v", name, err)
+		}
+	}
+	if _, err := parseArgs([]string{writeFile(t, "all.conf", file.String())}, noEnvironment); err != nil || len(theirs) < 300 {
+		t.Errorf("a file with the %d parameters of redis-server: %v", len(theirs)/2, err)
+	}
+}
+
+// checkReplicationBytes checks that a large value counts as output of the leader and as input of the follower, and not the reverse.
+func checkReplicationBytes(t *testing.T, leader, follower *process) {
+	const size = 4 << 20
+	large := func(p *process, name string) bool {
+		n, _ := strconv.Atoi(infoOf(p)[name])
+		return n >= size
+	}
+	leader.must("SET", "large", string(bytes.Repeat([]byte("x"), size))) // with two voters, the follower has it now
+	eventually(t, "the bytes of replication to be counted", func() error {
+		if !large(leader, "total_net_repl_output_bytes") || !large(follower, "total_net_repl_input_bytes") ||
+			infoOf(leader)["instantaneous_output_repl_kbps"] == "0.00" || infoOf(follower)["instantaneous_input_repl_kbps"] == "0.00" {
+			return errors.New("a total or a rate is too low")
+		}
+		return nil
+	})
+	follower.must("CONFIG", "RESETSTAT")
+	if large(leader, "total_net_repl_input_bytes") || large(follower, "total_net_repl_input_bytes") {
+		t.Error("the value counts as input of the leader, or after CONFIG RESETSTAT")
+	}
+}
+
+// checkReadOnly checks that replica-read-only and slave_read_only say what a follower does with a write.
+func checkReadOnly(t *testing.T, follower *process) {
+	for _, c := range [][3]string{{"yes", "1", "READONLY"}, {"no", "0", "<nil>"}} {
+		follower.must("CONFIG", "SET", "replica-read-only", c[0])
+		_, err := follower.ask("SET", "k", "v")
+		shown, info := field(follower.must("CONFIG", "GET", "slave-read-only"), "slave-read-only"), infoOf(follower)["slave_read_only"]
+		if shown != c[0] || info != c[1] || !strings.HasPrefix(fmt.Sprint(err), c[2]) {
+			t.Errorf("replica-read-only %s: CONFIG GET says %v, INFO %s, and SET returns %v", c[0], shown, info, err)
+		}
+	}
+}
