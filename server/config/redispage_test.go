@@ -82,7 +82,7 @@ func TestSampleFile(t *testing.T) {
 		line, commented := strings.CutPrefix(line, "# ")
 		line, example := strings.CutPrefix(line, "Example: ")
 		words, c := strings.Fields(line), New()
-		if !commented || !example && len(words) != 2 && c.byName[words[0]] == nil {
+		if !commented || line[0] == ' ' || !example && len(words) != 2 && c.byName[words[0]] == nil {
 			continue
 		}
 		r := c.NewReader()
