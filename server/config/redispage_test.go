@@ -11,7 +11,7 @@ import (
 )
 
 // tablesMark is the line of docs/redis-conf.md after which the page is generated.
-const tablesMark = "<!-- The rest is generated: go test ./server/config -run RedisPage -rewrite -->\n"
+const tablesMark = "<!-- The rest is generated: go test ./server/config -run ConfigurationPage -rewrite -->\n"
 
 // directiveTables returns the generated part of docs/redis-conf.md.
 func directiveTables() string {
@@ -50,7 +50,7 @@ func trueValue(p *parameter.Spec) string {
 	return "`" + p.Default + "`"
 }
 
-func TestRedisPage(t *testing.T) {
+func TestConfigurationPageForRedis(t *testing.T) {
 	const path = "../../docs/redis-conf.md"
 	text, err := os.ReadFile(path)
 	head, tables, found := strings.Cut(string(text), tablesMark)
