@@ -13,7 +13,6 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/join"
-	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
@@ -65,9 +64,6 @@ func TestJoinRefusals(t *testing.T) {
 			n.kill()
 		}
 		return err
-	}
-	if err := join(func(o *Options) { o.Secret = []byte("other") }); !errors.Is(err, link.ErrSecret) {
-		t.Errorf("wrong secret: %v", err)
 	}
 	if err := join(func(o *Options) { o.NodeID = "twin" }); err != nil {
 		t.Fatal(err)

@@ -76,7 +76,7 @@ func (f *fleet) launch(tune func(*Options)) *starting {
 		tune(&o)
 	}
 	bound := make(chan struct{})
-	o.onBound = func(addr string) { f.list(o.Dir, addr); close(bound) }
+	o.OnBound = func(addr string) { f.list(o.Dir, addr); close(bound) }
 	s.options = o
 	go func() {
 		defer close(s.done)

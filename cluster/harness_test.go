@@ -114,7 +114,7 @@ func openTestNode(t testing.TB, network *testNet, o Options) (*testNode, error) 
 	if network != nil {
 		var addr string
 		o.dial = network.dialer(func() string { return addr })
-		o.onBound = func(a string) { addr = a }
+		o.OnBound = func(a string) { addr = a }
 	}
 	n.options = o
 	if o.Join != nil && (network == nil || !network.joinWhileRunning) {

@@ -58,6 +58,10 @@ func (n *Node) askClientAddr(ctx context.Context, addr string) (string, error) {
 	return s.clientAddr, err
 }
 
+// CheckJoin asks the node that Options.Join finds whether it belongs to this node's cluster. The error is nil if it does, and includes
+// link.ErrCluster if it belongs to another one. Options.Join must not be nil.
+func (n *Node) CheckJoin(ctx context.Context) error { return n.joiner.Ask(ctx) }
+
 // ensureMembership makes this node a member of a cluster, if it is none yet.
 func (n *Node) ensureMembership(ctx context.Context) error {
 	known := n.dir.Identity().ClusterID != ""

@@ -125,7 +125,7 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	}
 	if isLoopback(request.Addr) && !isLoopback(g.node.addr) {
 		return fmt.Errorf("the joining node gives its address as %s, where other machines cannot reach it: "+
-			"start it with announce-host", request.Addr)
+			"start it with `bind 0.0.0.0`, or with announce-host", request.Addr)
 	}
 	o := &g.node.options
 	if h, l := o.HeartbeatTimeout.Milliseconds(), o.LeaseTimeout.Milliseconds(); request.Heartbeat != h || request.Lease != l {

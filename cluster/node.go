@@ -174,8 +174,8 @@ func (n *Node) bind() error {
 	}
 	n.calls = n.link
 	n.addr = n.link.Addr()
-	if n.options.onBound != nil {
-		n.options.onBound(n.addr)
+	if n.options.OnBound != nil {
+		n.options.OnBound(n.addr)
 	}
 	return nil
 }

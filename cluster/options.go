@@ -78,6 +78,8 @@ type Options struct {
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Discovery makes a node find the others by itself. Then Join is not called. nil: Join decides.
 	Discovery *Discovery
+	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
+	OnBound func(addr string)
 	// ChooseFirstData chooses the data with which a new cluster begins; nil data mean an empty cluster. It is called once, after Dir is
 	// locked and before anything in it changes. It is not called if the node refuses to use Dir. An error ends the start. If the node does
 	// not create a cluster, the data are ignored. ChooseFirstData may be nil.
@@ -138,7 +140,6 @@ type Options struct {
 	// For tests only:
 
 	dial       func(ctx context.Context, addr string) (net.Conn, error) // instead of TCP
-	onBound    func(addr string)                                        // gets the address of the cluster port
 	wrapLog    func(storage.Backend) storage.Backend                    // stands between the log and its disk
 	wrapFiles  func(types.VFS) types.VFS                                // the file system of the log
 	statVolume func(dir string) (free, total int64, err error)          // instead of diskspace.Stat

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"os"
 	"runtime"
 	"strconv"
@@ -23,7 +24,7 @@ func serverFields() []infoField {
 		{"gcc_version", func(*view) string { return "0.0.0" }}, // as in a Redis that another compiler has built
 		{"go_version", func(*view) string { return runtime.Version() }},
 		{"process_id", func(*view) string { return decimalOf(os.Getpid()) }},
-		{"process_supervised", func(*view) string { return "no" }},
+		{"process_supervised", func(v *view) string { return cmp.Or(v.srv.options.Supervisor, "no") }},
 		{"run_id", func(v *view) string { return v.srv.options.RunID }},
 		{"tcp_port", func(v *view) string { return decimalOf(v.srv.port()) }},
 		{"server_time_usec", func(v *view) string { return decimalOf(v.now.UnixMicro()) }},

@@ -61,6 +61,8 @@ type Options struct {
 	RunID string
 	// ConfigFile is the path that INFO shows and CONFIG REWRITE writes; empty if there is none.
 	ConfigFile string
+	// Supervisor is process_supervised in INFO, such as "systemd"; empty if there is none.
+	Supervisor string
 	// Shutdown is called for the command SHUTDOWN. save asks for a snapshot first, and now to stop without waiting for another
 	// leader. It makes the process exit, but returns at once. An error is the reply to the client.
 	Shutdown func(save bool, now bool) error

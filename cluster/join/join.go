@@ -107,10 +107,7 @@ func (c *Client) Join(ctx context.Context) error {
 func (c *Client) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	addr, err := c.Find(ctx)
-	if err == nil {
-		_, err = c.Send(ctx, addr, c.NewRequest(KindCheck, 0))
-	}
+	err := c.Ask(ctx)
 	if permanent := Permanent(err); permanent != nil {
 		return fmt.Errorf("directory %s %w: %w", c.Dir.Path(), ErrOtherCluster, permanent)
 	}
@@ -118,6 +115,18 @@ func (c *Client) Check(ctx context.Context) error {
 		c.Log.Info("no node given with --join has answered the request: this node starts with the data in its directory", "error", err)
 	}
 	return nil
+}
+
+// Ask sends KindCheck to the node that Find returns.
+func (c *Client) Ask(ctx context.Context) error {
+	addr, err := c.Find(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, proposal.Timeout)
+	defer cancel()
+	_, err = c.Send(ctx, addr, c.NewRequest(KindCheck, 0))
+	return err
 }
 
 // permanentJoinError is Permanent for a node with an empty directory. For it, another process with its id is a permanent error

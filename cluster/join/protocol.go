@@ -110,14 +110,13 @@ type permanentError struct{ text string }
 // Error returns the text.
 func (e *permanentError) Error() string { return e.text }
 
-// Permanent returns the part of err that does not go away by itself, or nil.
+// Permanent returns the part of err that does not go away by itself, or nil. A wrong secret is not permanent: the other node may be
+// restarted with the right one.
 func Permanent(err error) error {
 	var permanent *permanentError
 	switch {
 	case errors.As(err, &permanent):
 		return permanent
-	case errors.Is(err, link.ErrSecret):
-		return link.ErrSecret
 	case errors.Is(err, link.ErrCluster):
 		return link.ErrCluster
 	case errors.Is(err, link.ErrVersion):

@@ -38,8 +38,7 @@ func findAddresses(o *options) (addresses, error) {
 	}
 	host := firstHost(c.Get("bind"))
 	if !isLoopback(host) && len(o.secret) == 0 && !c.Bool("tls-cluster") {
-		return addresses{}, fmt.Errorf("other machines can reach the cluster port of this node: give all nodes the same "+
-			"--cluster-secret (or --cluster-secret-file, or %s), or certificates and --tls-cluster, or --bind 127.0.0.1", secretVariable)
+		return addresses{}, missingSecret(o)
 	}
 	known := c.Get("announce-host")
 	switch {

@@ -68,6 +68,10 @@ func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) error
 		if !c.Given(s.Name) || c.Get(s.Name) == s.Value || s.Name == fsm.ParamSourcePassword { // this node needs its own to join
 			continue
 		}
+		if s.Name == fsm.ParamRequirePass && s.Value == "" {
+			return fmt.Errorf("%s is set, but the cluster has no such password: set it for all nodes with `CONFIG SET %s PASSWORD` at a node "+
+				"that runs without this setting, and start this node again", s.Name, s.Name)
+		}
 		if s.Name == fsm.ParamRequirePass {
 			return fmt.Errorf("%s differs from the password of the cluster: set it to the present one; "+
 				"CONFIG SET %s changes it for all nodes", s.Name, s.Name)

@@ -41,16 +41,18 @@ type joiner struct {
 	raftPort int64              // the cluster port of this node, if the configuration has one; other nodes may have the same
 	password string             // of the cluster's default user; empty for none
 	secure   func() *tls.Config // TLS for connections to client ports; without TLS it is nil or returns nil
+	options  *options           // of this node, for advice
 
-	refused time.Time // since when members have refused this node as a client, and did not answer at a cluster port
+	refused time.Time // since when all targets have been other servers than redraft
 }
 
 func newJoiner(o *options, secure func() *tls.Config) *joiner {
-	return &joiner{targets: o.config.Get("join"), raftPort: o.config.Int("raft-port"), password: o.config.Get("masterauth"), secure: secure}
+	return &joiner{targets: o.config.Get("join"), raftPort: o.config.Int("raft-port"), password: o.config.Get("masterauth"), secure: secure,
+		options: o}
 }
 
-// refusalTimeout is how long the joiner keeps trying while all members refuse it as a client. Their cluster ports may not be open
-// yet.
+// refusalTimeout is how long the joiner keeps trying while all targets are other servers than redraft. After any other failure it keeps
+// trying for ever, because an operator may still be setting up the other node.
 const refusalTimeout = 3 * time.Second
 
 // join returns the function for cluster.Options.Join, or nil if there are no members to ask. The cluster package calls the
@@ -85,7 +87,7 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 	for _, target := range targets {
 		go func() {
 			addr, err := j.find(ctx, target, ask)
-			if advice := joinAdvice(err); advice != "" {
+			if advice := setupAdvice(j.options, target, err); advice != "" {
 				err = &joinError{target, err, advice}
 			} else if err != nil {
 				err = fmt.Errorf("%s: %w", target, err)
@@ -104,13 +106,10 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 	return "", errors.Join(failures...)
 }
 
-// isRefusal reports whether all targets have refused this node as a client, and none is about to answer at its cluster port.
+// isRefusal reports whether all targets are other servers than redraft.
 func isRefusal(err error) bool {
 	failures, ok := err.(interface{ Unwrap() []error })
-	return ok && !slices.ContainsFunc(failures.Unwrap(), func(err error) bool {
-		var refused *joinError
-		return !errors.As(err, &refused) || errors.Is(err, link.ErrRemote)
-	})
+	return ok && !slices.ContainsFunc(failures.Unwrap(), func(err error) bool { return !isNotRedraft(err) })
 }
 
 // isOtherServer reports whether all targets of a refusal have answered that they do not know the command RAFT. Waiting does not help then.
@@ -125,19 +124,31 @@ func isOtherServer(err error) bool {
 // find returns the cluster address of the member with the client address target, or of its leader.
 func (j *joiner) find(ctx context.Context, target string, ask cluster.AskFunc) (string, error) {
 	addr, atCluster := j.askClusterPort(ctx, target, ask)
-	if atCluster == nil {
-		return addr, nil
+	if atCluster == nil || errors.Is(atCluster, errOwnAddress) {
+		return addr, atCluster
 	}
 	addr, asClient := j.askClient(ctx, target)
 	var refusal replyError
 	switch {
+	case asClient == nil && isRemote(target) && onLoopback(addr):
+		return "", errLoopbackMember
 	case asClient == nil:
-		return addr, nil
+		return addr, checkSecret(ctx, addr, ask)
 	case errors.As(asClient, &refusal):
 		return "", fmt.Errorf("%w (%w)", asClient, atCluster)
 	default: // nobody listens at the client port, so that was not the cluster port of this member
 		return "", asClient
 	}
+}
+
+// checkSecret returns an error if the node at a cluster address has another secret than this one. It ignores other failures.
+func checkSecret(ctx context.Context, addr string, ask cluster.AskFunc) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	if _, err := ask(ctx, addr); errors.Is(err, link.ErrSecret) {
+		return err
+	}
+	return nil
 }
 
 // askClusterPort tries the cluster ports that a member may have. It returns the cluster address at which the member answers that
@@ -161,6 +172,8 @@ func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.
 		switch {
 		case err == nil && strings.HasSuffix(client, ":"+text):
 			return addr, nil
+		case errors.Is(err, link.ErrSelf) && strings.HasSuffix(j.options.addresses.client, ":"+text):
+			return "", errOwnAddress
 		case err != nil && !errors.Is(err, link.ErrSelf):
 			failure = fmt.Errorf("%w; %w", failure, err)
 		}
@@ -185,7 +198,7 @@ func joinAdvice(err error) string {
 	case "DENIED":
 		return "that node is in protected mode; give its cluster a password with CONFIG SET requirepass" + port
 	case "ERR":
-		if strings.Contains(string(refusal), "unknown command") {
+		if isNotRedraft(err) {
 			return "this is not a redraft node; --join and replicaof need the client address of one. To migrate from Redis or Valkey, " +
 				"start without them, and send the command REPLICAOF (docs/migration.md)"
 		}

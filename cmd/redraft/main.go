@@ -20,6 +20,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ import (
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cmd/redraft/daemon"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/socket"
@@ -106,7 +108,7 @@ func serve(args []string) error {
 		warnOfSchedule(o.config, func(text string, _ ...any) { fmt.Fprintln(os.Stderr, "warning: "+text) })
 		fmt.Println("the configuration is OK")
 		return nil
-	case o.config.Bool("daemonize") && !detached():
+	case mustDetach(o.config):
 		return detach()
 	}
 	raiseTimerSlack()
@@ -141,13 +143,7 @@ func run(o *options) (err error) {
 	defer func() { closeNode(log, node, context.Cause(ctx), o.config.Int("shutdown-timeout")) }() // after closeServer
 	defer backups.close(log)
 	defer func() { closeServer(log, srv) }()
-	if err := srv.Listen(); err != nil {
-		return listenError(err)
-	}
-	if err := srv.ListenSentinel(); err != nil {
-		return fmt.Errorf("sentinel-port: %w%s", err, advice(err, "--sentinel-port"))
-	}
-	if err := web.listen(); err != nil {
+	if err := openPorts(srv, web); err != nil {
 		return err
 	}
 	if remove, err := writePidfile(o.config.Get("pidfile")); err != nil { // as in Redis, whose stock file names a path for root
@@ -168,28 +164,44 @@ func run(o *options) (err error) {
 	web.metrics.Observe(&c)
 	c.Fatal = func(err error) { end(err) }
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
+	reporter := daemon.NewReporter(o.config.Get("supervised"), log)
+	defer reportStart(&c, reporter)()
 	node, err = cluster.Open(joining, c)
 	if err != nil {
 		return openError(ctx, joining, err)
 	}
+	member, alone := newMember(node), isAlone(node)
+	if awaitMaster(ctx, o, member, machine, end, log); ctx.Err() != nil {
+		return stopError(ctx)
+	}
 	if err := backups.Start(node); err != nil {
 		return err
 	}
-	member := newMember(node)
 	srv.Attach(member)
 	web.metrics.Attach(node)
 	if node.AwaitVoters(ctx) != nil || member.catchUp(ctx, log) != nil {
 		return stopError(ctx)
 	}
-	if err := compareParameters(o.config, machine, log); err != nil {
-		return err
+	if err := reconcile(ctx, o, srv, machine, alone, log); err != nil || ctx.Err() != nil {
+		return cmp.Or(err, stopError(ctx))
 	}
-	compareUsers(srv, log)
 	srv.Ready()
+	reporter.Ready()
 	log.Info("ready for clients", "node", node.ID(), "cluster", node.ClusterID())
 	<-ctx.Done()
 	logShutdown(log, context.Cause(ctx))
 	return stopError(ctx)
+}
+
+// openPorts opens all ports but the one for other nodes.
+func openPorts(srv *server.Server, web *httpServer) error {
+	if err := srv.Listen(); err != nil {
+		return listenError(err)
+	}
+	if err := srv.ListenSentinel(); err != nil {
+		return fmt.Errorf("sentinel-port: %w%s", err, advice(err, "--sentinel-port"))
+	}
+	return web.listen()
 }
 
 // newServer returns the server for clients. It calls end to stop the node.
@@ -203,6 +215,7 @@ func newServer(o *options, machine *fsm.Machine, backups server.Backups, log *sl
 		Version:    version,
 		RunID:      randomHex(20),
 		ConfigFile: o.file,
+		Supervisor: supervisor(o.config),
 		Shutdown: func(save, now bool) error {
 			end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
 			return nil

@@ -125,6 +125,7 @@ func allowedImports() map[string][]string {
 		"cmd/redraft/datafile":      {"fsm", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/transfer":      {"fsm/command", "snapshot/meter"},
 		"cmd/redraft/metrics":       {"cluster", "server"},
+		"cmd/redraft/daemon":        nil,
 		"cmd/redraft/backup":        {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot"},
 		"cmd/bench":                 {"cmd/bench/load", "cmd/faults/node"},
 		"cmd/bench/load":            {"server/stats"},

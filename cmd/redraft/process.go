@@ -1,31 +1,65 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
-	"syscall"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/daemon"
+	"github.com/redraftdb/redraft/server/config"
 )
 
-// detachedVariable is set in the environment of the process that detach starts.
-const detachedVariable = "REDRAFT_DETACHED"
+// supervisor returns "systemd" if systemd has started this process and waits for its reports, and "" otherwise.
+func supervisor(c *config.Config) string {
+	if daemon.Supervised(c.Get("supervised")) {
+		return "systemd"
+	}
+	return ""
+}
 
-func detached() bool { return os.Getenv(detachedVariable) != "" }
+// mustDetach reports whether this process has to start the node in the background. As in Redis, daemonize has no effect under systemd.
+func mustDetach(c *config.Config) bool {
+	return c.Bool("daemonize") && !daemon.Detached() && supervisor(c) == ""
+}
 
-// detach starts this program again in the background, in a session of its own and without a terminal. Its output is the log file.
+// detach starts the node in the background. If the node ends during its start, detach returns the node's error.
 func detach() error {
-	program, err := os.Executable()
-	if err != nil {
+	output, err := daemon.Detach()
+	switch text, isOwn := strings.CutPrefix(output, "redraft: "); {
+	case err != nil && isOwn:
+		return errors.New(text)
+	case err != nil:
+		fmt.Fprint(os.Stderr, output)
 		return fmt.Errorf("daemonize: %w", err)
 	}
-	cmd := exec.Command(program, os.Args[1:]...)
-	cmd.Env = append(os.Environ(), detachedVariable+"=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("daemonize: %w", err)
+	fmt.Fprint(os.Stderr, output)
+	return nil
+}
+
+// startTimeout is how long systemd, or the command with daemonize, waits for a node to be ready after the node has opened its directory
+// and its ports. Then the start counts as a success, because a node may have to wait for other nodes for any length of time.
+const startTimeout = 3 * time.Second
+
+// reportStart changes c so that the reporter hears how the start goes. The caller calls stop before it closes the node.
+func reportStart(c *cluster.Options, reporter *daemon.Reporter) (stop func()) {
+	timer := time.AfterFunc(time.Hour, reporter.Started)
+	timer.Stop()
+	c.OnBound = func(string) { timer.Reset(startTimeout) }
+	if find := c.Join; find != nil {
+		c.Join = func(ctx context.Context, ask cluster.AskFunc) (string, error) {
+			addr, err := find(ctx, ask)
+			if err != nil {
+				reporter.Waiting("waiting to reach its cluster: " + oneLine(err.Error()))
+			}
+			return addr, err
+		}
 	}
-	return cmd.Process.Release()
+	return func() { timer.Stop() }
 }
 
 // writePidfile writes the id of this process to a file, and returns a function that removes the file. It does nothing if path

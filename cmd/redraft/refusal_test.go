@@ -142,11 +142,19 @@ func TestRefusedPermission(t *testing.T) {
 	refused(t, cmd, dir, "permission", "--dir")
 }
 
+// waits starts a node that cannot join. It must log a text, and must not end by itself.
+func waits(t *testing.T, says string, args ...string) {
+	t.Helper()
+	p := newNode(t, "waiting", args...).start()
+	eventually(t, "the node to say "+says, p.logs(says))
+	p.stop()
+}
+
 // TestRefusedJoin tests the errors of nodes that a cluster does not accept.
 func TestRefusedJoin(t *testing.T) {
 	p := newNode(t, "member", "--cluster-secret", "right", "--node-id", "first").start().ready()
-	refused(t, nodeCommand(t, "--join", p.addr, "--cluster-secret", "wrong"), "wrong cluster secret")
-	refused(t, nodeCommand(t, "--join", p.addr), "wrong cluster secret")
+	waits(t, "--cluster-secret SECRET", "--join", p.addr, "--cluster-secret", "wrong")
+	waits(t, "wrong cluster secret", "--join", p.addr)
 	second := newNode(t, "second", "--cluster-secret", "right", "--join", p.addr, "--node-id", "second").start().ready()
 	awaitVoters(t, p, 2)
 	refused(t, nodeCommand(t, "--join", p.addr, "--cluster-secret", "right", "--node-id", "second"), "id", "use", "--node-id")
@@ -159,8 +167,8 @@ func TestRefusedJoin(t *testing.T) {
 	refused(t, nodeCommand(t, "--dir", other.dir(), "--join", p.addr, "--cluster-secret", "right"), "another cluster", "holds keys (1)", "--join", "empty directory")
 
 	p.must("CONFIG", "SET", "requirepass", "pass")
-	refused(t, nodeCommand(t, "--join", p.addr, "--cluster-secret", "right"), "--masterauth")
-	refused(t, nodeCommand(t, "--join", p.addr, "--cluster-secret", "right", "--masterauth", "wrong"), "--masterauth")
+	waits(t, "--masterauth", "--join", p.addr, "--cluster-secret", "right")
+	waits(t, "--masterauth", "--join", p.addr, "--cluster-secret", "right", "--masterauth", "wrong")
 	third := newNode(t, "third", "--cluster-secret", "right", "--masterauth", "pass", "--replicaof", "127.0.0.1", p.port())
 	third.start().ready()
 	// The node has already joined, so it does not need the password any more.

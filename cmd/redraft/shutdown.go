@@ -141,8 +141,11 @@ func logShutdown(log *slog.Logger, cause error) {
 
 // logEnd logs that the node has stopped. dispatch prints an error to the standard error, so here it is only for a log file.
 func logEnd(log *slog.Logger, c *config.Config, err error) {
+	var planned interface{ AtOnce() bool }
 	if err == nil {
 		log.Info("ended")
+	} else if errors.As(err, &planned) && planned.AtOnce() && c.Get("logfile") != "" {
+		log.Info("this node restarts by itself", "reason", oneLine(err.Error()))
 	} else if c.Get("logfile") != "" {
 		log.Error("ended", "error", oneLine(err.Error()))
 	}

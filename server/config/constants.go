@@ -21,7 +21,6 @@ func constants() []*parameter.Spec {
 		constant("io-threads", parameter.Int, "1", goroutines),
 		constant("io-threads-do-reads", parameter.Bool, "no", goroutines),
 		constant("bind-source-addr", parameter.String, "", "the system chooses the source address of connections to other nodes"),
-		constant("supervised", parameter.String, "no", "the node does not report its state to a supervisor"),
 		constant("syslog-enabled", parameter.Bool, "no", noSyslog),
 		constant("enable-protected-configs", parameter.String, "no", "protected parameters cannot be set while the server runs"),
 		constant("enable-module-command", parameter.String, "no", "there are no modules"),

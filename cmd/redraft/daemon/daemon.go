@@ -1,0 +1,166 @@
+// Package daemon runs a node in the background, and tells whoever has started it how the start went. That is systemd, or the command
+// that has called [Detach] and still has the terminal. Both wait until the node calls [Reporter.Started], or ends.
+//
+// The node sends systemd the datagrams of sd_notify(3). It never sends STOPPING=1: a node may restart itself with exec, and systemd
+// would kill the new program.
+//
+// After Detach, the standard error of the node is a pipe to the command. So the command gets any error with which the node ends, and
+// the pipe stays open across an exec. Started writes startedMark to the pipe, and replaces the pipe by /dev/null.
+package daemon
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	detachedVariable = "REDRAFT_DETACHED" // is set in the environment of the process that Detach starts
+	socketVariable   = "NOTIFY_SOCKET"    // is set by systemd for a unit with Type=notify
+	startedMark      = "\x00"
+	notifyTimeout    = time.Second // for one datagram
+)
+
+// Detached reports whether Detach has started this process.
+func Detached() bool { return os.Getenv(detachedVariable) != "" }
+
+// Supervised reports whether systemd waits for reports of this process. mode is the value of the parameter supervised.
+func Supervised(mode string) bool { return mode != "no" && os.Getenv(socketVariable) != "" }
+
+// Detach starts this program again in the background, in a session of its own and without a terminal. It waits until that process has
+// started or ended, and returns what the process has written to its standard error. The error is nil if the process has started.
+func Detach() (output string, err error) {
+	program, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.Command(program, os.Args[1:]...)
+	cmd.Env = append(os.Environ(), detachedVariable+"=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	pipe, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return "", err
+	}
+	written, err := io.ReadAll(pipe)
+	if err != nil {
+		return "", err
+	}
+	if before, _, started := bytes.Cut(written, []byte(startedMark)); started {
+		return string(before), cmd.Process.Release()
+	}
+	if err := cmd.Wait(); err != nil {
+		return string(written), err
+	}
+	return string(written), errors.New("the node was stopped during its start")
+}
+
+// Reporter reports the state of this process. It does nothing for a process that is neither supervised nor detached. Its methods may be
+// called from any goroutine.
+type Reporter struct {
+	socket string // of systemd; empty for none
+	log    *slog.Logger
+
+	mu      sync.Mutex
+	started bool
+	ready   bool
+	waiting string // why the node waits; empty if it is ready, or has not said why
+}
+
+// NewReporter returns the Reporter of this process. mode is the value of the parameter supervised.
+func NewReporter(mode string, log *slog.Logger) *Reporter {
+	r := &Reporter{log: log}
+	if Supervised(mode) {
+		r.socket = os.Getenv(socketVariable)
+	} else if mode == "systemd" {
+		log.Warn("supervised is systemd, but " + socketVariable + " is not set: a unit for this node needs Type=notify")
+	}
+	if Detached() {
+		signal.Ignore(syscall.SIGPIPE) // the command that reads the standard error may have been interrupted
+	}
+	return r
+}
+
+// Waiting says in one line why the node is not ready. `systemctl status` shows the line. After Ready it has no effect.
+func (r *Reporter) Waiting(why string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ready {
+		r.waiting = why
+		r.notify("STATUS=" + why)
+	}
+}
+
+// Ready says that the node serves clients. It includes Started.
+func (r *Reporter) Ready() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ready, r.waiting = true, ""
+	r.notify("STATUS=ready for clients")
+	r.start()
+}
+
+// Started says that the start has succeeded, although the node may not be ready. Only the first call has an effect.
+func (r *Reporter) Started() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.started && r.waiting == "" {
+		r.notify("STATUS=loading its data, or waiting for other nodes; the log says which")
+	}
+	r.start()
+}
+
+func (r *Reporter) start() {
+	if r.started {
+		return
+	}
+	r.started = true
+	r.notify("READY=1")
+	if !Detached() {
+		return
+	}
+	if r.waiting != "" {
+		fmt.Fprintln(os.Stderr, "redraft: the node runs in the background, and is "+r.waiting)
+	}
+	fmt.Fprint(os.Stderr, startedMark)
+	if err := discardStderr(); err != nil {
+		r.log.Warn("the command that has started this node keeps waiting; it may be interrupted", "error", err)
+	}
+}
+
+// discardStderr replaces the standard error of this process by /dev/null.
+func discardStderr() error {
+	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(syscall.Dup3(int(null.Fd()), syscall.Stderr, 0), null.Close())
+}
+
+// notify sends systemd one assignment. Package net takes a leading @ for an abstract socket, as systemd does.
+func (r *Reporter) notify(assignment string) {
+	if r.socket == "" {
+		return
+	}
+	conn, err := net.Dial("unixgram", r.socket)
+	if err == nil {
+		_ = conn.SetDeadline(time.Now().Add(notifyTimeout))
+		_, err = io.WriteString(conn, strings.ReplaceAll(assignment, "\n", " ")) // a line break would begin another assignment
+		_ = conn.Close()
+	}
+	if err != nil {
+		r.log.Warn("systemd could not be told the state of this node", "error", err)
+	}
+}

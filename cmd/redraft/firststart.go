@@ -1,0 +1,191 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server"
+)
+
+// This file is for nodes that are set up like Redis servers (docs/tutorial.md). Each of them first runs alone, and so creates an empty
+// cluster without a password. Then their files get bind, requirepass and replicaof, and they are restarted in any order.
+
+// howToSet says how an operator gives this node a parameter: with a line in its file, or with a flag if it has no file.
+func (o *options) howToSet(name, value string) string {
+	if o.file == "" {
+		return fmt.Sprintf("start this node with `--%s %s`", name, value)
+	}
+	return fmt.Sprintf("put the line `%s %s` into %s", name, value, o.file)
+}
+
+// missingSecret returns the error for a node that has no cluster secret although other machines can reach it.
+func missingSecret(o *options) error {
+	return fmt.Errorf("other machines can reach the cluster port of this node, so it needs a secret: %s, with the same SECRET on all nodes; "+
+		"`openssl rand -hex 32` makes one. cluster-secret-file, %s, or certificates with tls-cluster do as well",
+		o.howToSet("cluster-secret", "SECRET"), secretVariable)
+}
+
+// isRemote reports whether addr, host:port, has an IP address that is not a loopback address.
+func isRemote(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	return net.ParseIP(host) != nil && !isLoopback(host) && !isWildcard(host)
+}
+
+// onLoopback reports whether addr, host:port, can be reached only from its own machine.
+func onLoopback(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	return isLoopback(host)
+}
+
+var (
+	errOwnAddress     = errors.New("that is the address of this node")
+	errLoopbackMember = errors.New("that node listens for other nodes on a loopback address")
+)
+
+// setupAdvice says what to change, here or at target, if joining has failed with err. It returns "" if it knows nothing to change.
+func setupAdvice(o *options, target string, err error) string {
+	const bind = "the first address in its `bind` must be one that this machine can reach, such as 0.0.0.0"
+	var refusal replyError
+	switch asClient := joinAdvice(err); {
+	case err == nil:
+		return ""
+	case errors.Is(err, errOwnAddress):
+		return "the first node of a cluster must be started without replicaof and --join"
+	case isNotRedraft(err):
+		return asClient
+	case isRemote(target) && onLoopback(o.addresses.advertise):
+		return "other machines cannot reach this node: " + o.howToSet("bind", "0.0.0.0")
+	case errors.Is(err, link.ErrSecret):
+		return o.howToSet("cluster-secret", "SECRET") + ", with the secret of that node, or restart that node with the secret of this one"
+	case errors.Is(err, errLoopbackMember):
+		return bind
+	case asClient != "" && !onLoopback(target):
+		return fmt.Sprintf("%s, and a firewall must admit its port plus %d. Otherwise, %s", bind, clusterPortOffset, asClient)
+	case errors.Is(err, syscall.ECONNREFUSED) && !errors.As(err, &refusal) && !onLoopback(target):
+		return "that node does not run, or listens only on a loopback address: " +
+			"start it with the lines `bind 0.0.0.0` and `cluster-secret SECRET` in its file"
+	default:
+		return asClient
+	}
+}
+
+// isNotRedraft reports whether err is the reply of another kind of server to the command RAFT.
+func isNotRedraft(err error) bool {
+	var refusal replyError
+	return errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR unknown command")
+}
+
+// isAlone reports whether a node is the only member of its cluster.
+func isAlone(node *cluster.Node) bool {
+	members := node.Members(0)
+	return len(members) == 1 && members[0].ID == node.ID()
+}
+
+const (
+	masterPause    = 500 * time.Millisecond // between two attempts of awaitMaster
+	masterLogPause = 10 * time.Second       // between two log messages with the same error
+)
+
+// awaitMaster waits while this node is the only member of an empty cluster, and the node in replicaof does not answer. Clients get
+// -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could not join any more.
+//
+// If that node answers, and belongs to another cluster, awaitMaster calls end, which ends ctx, so that this node starts again. That
+// start gives up the node's own cluster. With bootstrap-expect, package cluster does the waiting.
+func awaitMaster(ctx context.Context, o *options, m *member, machine *fsm.Machine, end context.CancelCauseFunc, log *slog.Logger) {
+	if o.config.Get("join") == "" || o.config.Int("bootstrap-expect") != 0 || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
+		return
+	}
+	last, logged := "", time.Time{}
+	for isAlone(m.Node) {
+		if held := contents(machine); held != "" {
+			log.Warn("this node is the only member of a cluster that holds "+held+", so it goes on alone. To give these data up and join, "+
+				"start it with an empty directory", "replicaof", o.config.Get("join"), "dir", o.config.Get("dir"))
+			return
+		}
+		err := m.CheckJoin(ctx)
+		switch {
+		case errors.Is(err, link.ErrCluster):
+			end(masterAnswers{})
+			return
+		case err == nil || errors.Is(err, errOwnAddress):
+			return
+		case ctx.Err() == nil && (err.Error() != last || time.Since(logged) >= masterLogPause):
+			last, logged = err.Error(), time.Now()
+			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
+				"error", oneLine(last))
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(masterPause):
+		}
+	}
+}
+
+// masterAnswers is the error with which awaitMaster makes the node start again.
+type masterAnswers struct{}
+
+func (masterAnswers) Error() string { return "the node in replicaof or --join answers now" }
+
+// StartAgain returns true; see restart.
+func (masterAnswers) StartAgain() bool { return true }
+
+// AtOnce returns true; see restart.
+func (masterAnswers) AtOnce() bool { return true }
+
+// reconcile compares the configuration with the cluster, when this node has caught up. alone says that the node was the only member at
+// its start.
+func reconcile(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, alone bool, log *slog.Logger) error {
+	adoptPassword(ctx, o, srv, machine, alone, log)
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err := compareParameters(o.config, machine, log); err != nil {
+		return err
+	}
+	compareUsers(srv, log)
+	warnOfProtectedMode(o, machine, log)
+	return nil
+}
+
+// adoptPassword makes requirepass of this node the password of a cluster that has none. It does so only if the cluster holds nothing, or if
+// this node was its only member at the start (alone). Otherwise one node with a wrong file could lock out the clients of all others.
+func adoptPassword(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, alone bool, log *slog.Logger) {
+	password := o.config.Get(fsm.ParamRequirePass)
+	isSet := func() bool {
+		value, _ := machine.Setting(fsm.ParamRequirePass)
+		return value != ""
+	}
+	if password == "" || isSet() || !lacksPassword(machine) || !alone && contents(machine) != "" {
+		return
+	}
+	for proposed := false; ctx.Err() == nil && !isSet(); time.Sleep(catchUpPause) {
+		proposed = proposed || srv.SetReplicated(fsm.Setting{Name: fsm.ParamRequirePass, Value: password})
+	}
+	if ctx.Err() == nil {
+		log.Info("the cluster had no password, and now has the one in requirepass")
+	}
+}
+
+// lacksPassword reports whether the default user of the cluster needs no password.
+func lacksPassword(m *fsm.Machine) bool { return m.Access().Users.Named(acl.Default).NoPass() }
+
+// warnOfProtectedMode says which line is missing if the node listens for clients on other machines, and refuses them all.
+func warnOfProtectedMode(o *options, machine *fsm.Machine, log *slog.Logger) {
+	if !o.config.Bool("protected-mode") || onLoopback(o.addresses.listen) || !lacksPassword(machine) {
+		return
+	}
+	log.Warn("clients on other machines are refused, because there is no password (protected mode): " +
+		o.howToSet(fsm.ParamRequirePass, "PASSWORD") + ", and likewise on the other nodes. " +
+		"`redis-cli CONFIG SET requirepass PASSWORD` on this machine sets it for the whole cluster without a restart")
+}
