@@ -264,12 +264,24 @@ func clusterRefusal(spec *command.Spec) func(s *Server, args [][]byte) string {
 	}
 }
 
-// refuseCopy refuses COPY to another database. If the options are invalid, the command finds that itself.
-func refuseCopy(_ *Server, args [][]byte) string {
-	for i := 3; i+1 < len(args); i++ {
-		if n, ok := fsm.ParseInt(args[i+1]); ok && n != 0 && command.IsWord(args[i], "DB") {
-			return errClusterCopy
+// refuseCopy refuses COPY to another database. If an option is invalid, the command replies with that error itself.
+func refuseCopy(s *Server, args [][]byte) (text string) {
+	for i := 3; i < len(args); i++ {
+		if command.IsWord(args[i], "REPLACE") {
+			continue
+		}
+		if !command.IsWord(args[i], "DB") || i+1 == len(args) {
+			return ""
+		}
+		i++
+		switch n, ok := fsm.ParseInt(args[i]); {
+		case !ok || n < 0 || n >= int64(s.machine.Databases()):
+			return ""
+		case n == 0:
+			text = "" // of several, the last one counts
+		default:
+			text = errClusterCopy
 		}
 	}
-	return ""
+	return text
 }

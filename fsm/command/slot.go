@@ -28,8 +28,9 @@ const (
 func (s *Spec) SlotOf(args [][]byte) int {
 	slot := NoSlot
 	for i := range s.Keys {
-		r := s.Keys[i].find(args)
-		if r.invalid {
+		k := &s.Keys[i]
+		r := k.find(args)
+		if r.invalid || k.Find.Limit > 1 && (len(args)-r.first)%k.Find.Limit != 0 { // such as a stream without an ID
 			return NoSlot
 		}
 		for at := r.first; at <= r.last; at += r.step {

@@ -1,0 +1,234 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+const movedFoo = "-MOVED 12182 127.0.0.1:7001"
+
+// startShard starts the leader n1 and the follower n2 in cluster mode. Their map has the addresses for clients in addrs.
+func startShard(t *testing.T, addrs [2]string, settings ...string) (leader, follower *node) {
+	settings = append([]string{"cluster-enabled", "yes"}, settings...)
+	leader, follower = start(t, settings...), startLoading(t, settings...)
+	follower.cluster.follows.Store(true)
+	follower.cluster.set(func(f *fakeCluster) { f.status.NodeID, f.status.Contact, f.peer = "n2", -1, leader.srv })
+	leader.cluster.set(func(f *fakeCluster) { f.others = append(f.others, follower.cluster.m) })
+	if !leader.srv.proposeOnce(time.Minute, fsm.SetNode("n1", addrs[0]), fsm.SetNode("n2", addrs[1])) {
+		t.Fatal("the addresses were not applied")
+	}
+	for _, n := range []*node{leader, follower} {
+		n.cluster.setMembers(Member{ID: "n1", Addr: "127.0.0.1:17001", Voter: true}, Member{ID: "n2", Addr: "127.0.0.1:17002", Voter: true})
+	}
+	follower.srv.Attach(follower.cluster)
+	follower.srv.Ready()
+	return leader, follower
+}
+
+func startUsualShard(t *testing.T, settings ...string) (leader, follower *node) {
+	return startShard(t, [2]string{"127.0.0.1:7001", "127.0.0.1:7002"}, settings...)
+}
+
+// waits returns how often reads have waited for the cluster.
+func (f *fakeCluster) waits() (n int) {
+	f.set(func(f *fakeCluster) { n = len(f.read) })
+	return n
+}
+
+// TestClusterModeElection: while the leader does not answer, a follower must not name it. It waits, and cluster_state stays ok.
+func TestClusterModeElection(t *testing.T) {
+	for _, believed := range []string{"n1", ""} {
+		_, f := startUsualShard(t, "request-timeout", "600000")
+		c, other := f.dial(), f.dial()
+		other.do("cluster nodes")
+		f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID, f.read = &fakeError{}, believed, nil })
+		c.send("set foo 1", "get foo")
+		eventually(t, "the command to wait", func() bool { return f.cluster.waits() > 3 })
+		if got := other.do("cluster info"); !strings.HasPrefix(got, "cluster_state:ok\r\n") {
+			t.Errorf("CLUSTER INFO during an election:\n%s", got)
+		}
+		if believed == "" {
+			if got := other.do("cluster slots"); !strings.HasPrefix(got, "[[:0 :16383 [127.0.0.1 :7001 ") {
+				t.Errorf("CLUSTER SLOTS during an election: %s", got)
+			}
+		}
+		f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = nil, "n2" })
+		f.cluster.follows.Store(false)
+		c.expectReplies("+OK", "1")
+	}
+}
+
+// TestClusterModeWithoutLeader: after request-timeout commands fail, a pipeline after one wait, and cluster_state says so.
+func TestClusterModeWithoutLeader(t *testing.T) {
+	_, f := startUsualShard(t, "request-timeout", "100")
+	c := f.dial()
+	f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = &fakeError{}, "" })
+	c.send(slices.Repeat([]string{"get foo"}, 1000)...) // one wait for each would take longer than the client waits
+	c.expectReplies(slices.Repeat([]string{"-" + errNoLeader}, 1000)...)
+	c.expect("cluster failover force", "-"+errFailoverLeader)
+	eventually(t, "the state fail", func() bool { return strings.HasPrefix(c.do("cluster info"), "cluster_state:fail") })
+
+	// A follower that is far behind cannot read, but it hears the leader.
+	f.cluster.set(func(f *fakeCluster) {
+		f.readIndex, f.status.LeaderID, f.status.Contact = context.DeadlineExceeded, "n1", 0
+	})
+	c.expect("get foo", movedFoo)
+	if got := c.do("cluster info"); !strings.HasPrefix(got, "cluster_state:ok") {
+		t.Errorf("CLUSTER INFO with a leader:\n%s", got)
+	}
+}
+
+// TestClusterModeLeaderChanges: commands that a node has taken must be executed correctly when it no longer leads.
+func TestClusterModeLeaderChanges(t *testing.T) {
+	leader, f := startUsualShard(t, "read-consistency", "stale")
+	f.cluster.follows.Store(false)
+	f.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n2" })
+	c, transaction := f.dial(), f.dial()
+	transaction.send("multi", "incr foo")
+	transaction.expectReplies("+OK", "+QUEUED")
+	c.send("xread block 0 streams {foo}s $", "set foo 1", "get foo")
+	eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+
+	f.cluster.follows.Store(true)
+	f.cluster.set(func(f *fakeCluster) { f.status.LeaderID, f.read = "n1", nil })
+	leader.dial().expect("xadd {foo}s 1-1 f v", "1-1")
+	c.expectReplies("[[{foo}s [[1-1 [f v]]]]]", "+OK", "1")
+	if f.cluster.waits() == 0 {
+		t.Error("the read was not linearizable")
+	}
+	c.expect("get foo", movedFoo)
+	transaction.expect("exec", movedFoo)
+	transaction.expect("exec", "-"+errExecWithout)
+	leader.dial().expect("get foo", "1")
+}
+
+// TestClusterModeKeepsOrder: once a write of a batch is redirected, the later ones must be too, even if the node has become the leader.
+func TestClusterModeKeepsOrder(t *testing.T) {
+	_, f := startUsualShard(t)
+	c, other := f.dial(), f.dial()
+	id := c.do("client id")[1:]
+	c.send("set foo 1", "wait 9 0", "set foo 2")
+	eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+	f.cluster.follows.Store(false)
+	other.expect("client unblock "+id, ":1")
+	c.expectReplies(movedFoo, ":1", movedFoo)
+	c.expect("set foo 2", "+OK")
+}
+
+// TestClusterModeAtFollower has what a replica of Redis Cluster does not do.
+func TestClusterModeAtFollower(t *testing.T) {
+	leader, f := startUsualShard(t, "read-consistency", "stale")
+	leader.dial().expect("set foo 1", "+OK")
+	c := f.dial()
+	c.expect("readonly", "+OK")
+	before := f.cluster.waits()
+	if c.expect("get foo", "1"); f.cluster.waits() != before {
+		t.Error("a stale read has waited")
+	}
+	c.expect("flushall", "+OK")
+	c.expect("dbsize", ":0")
+	c.expect("replicaof no one", "+OK")
+	c.expect("cluster links", "[[direction to node "+topology.Node{ID: "n2"}.Name()+
+		" create-time :1700000000000 events rw send-buffer-allocated :30 send-buffer-used :30]]")
+	c.expect("cluster meet 127.0.0.1 1", "-"+errChangeJoin)
+	c.expect("cluster forget x", "-"+errChangeLeave)
+	c.expect("cluster addslots 1", "-"+errChangeSlots)
+	c.expect("cluster bumpepoch", "-"+errChangeEpoch)
+
+	f.cluster.setMembers(Member{ID: "n2"}) // the map lacks the leader, so the node forwards
+	c.expect("set foo 2", "+OK")
+	leader.dial().expect("get foo", "2")
+}
+
+// TestClusterModeLeavesApplyAlone: scripts and ACL rules must do the same on nodes with and without cluster mode.
+func TestClusterModeLeavesApplyAlone(t *testing.T) {
+	with, without := start(t, "cluster-enabled", "yes").dial(), start(t).dial()
+	for _, line := range []string{
+		`eval "return redis.call('asking')" 0`, `eval "return redis.call('failover')" 0`, "acl setuser u +asking", "acl cat connection",
+		`eval "redis.call('mset', 'a', 1, 'b', 2) redis.call('select', 1) return redis.call('incr', 'a')" 0`, "debug digest", "info keyspace",
+	} {
+		with.expect(line, without.do(line))
+	}
+	without.expect("asking", "-"+errUnknownCommand([][]byte{[]byte("asking")}))
+	without.expect("cluster slots", "-"+errNoCluster)
+}
+
+// warningCounter is a log handler that counts the warnings about databases.
+type warningCounter struct {
+	slog.Handler
+	count atomic.Int32
+}
+
+func (w *warningCounter) Enabled(context.Context, slog.Level) bool { return true }
+
+func (w *warningCounter) Handle(_ context.Context, r slog.Record) error {
+	if r.Level == slog.LevelWarn && strings.Contains(r.Message, "databases other than 0") {
+		w.count.Add(1)
+	}
+	return nil
+}
+
+func TestClusterModeWarnsOfOtherDatabases(t *testing.T) {
+	m, c, log := fsm.New(), config.New(), &warningCounter{Handler: slog.DiscardHandler}
+	cluster := newFakeCluster(m, fsm.NewestLevel)
+	c.Adjust("cluster-enabled", "yes")
+	srv, err := New(Options{Machine: m, Config: c, Log: slog.New(log)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = srv.Close(context.Background()) }()
+	srv.Attach(cluster)
+	srv.Ready()
+	srv.tryItem(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
+	eventually(t, "the warning", func() bool { return log.count.Load() == 1 })
+}
+
+// TestTransferRequest: the leader must transfer its leadership only in the term that the follower has named.
+func TestTransferRequest(t *testing.T) {
+	n := start(t)
+	n.cluster.set(func(f *fakeCluster) { f.status.Term = 5 })
+	for _, term := range []uint64{4, 5} {
+		refusal, err := n.srv.HandleAsk(t.Context(), "n2", binary.BigEndian.AppendUint64([]byte{askTransfer}, term))
+		if err != nil || (len(refusal) == 0) != (term == 5) {
+			t.Errorf("term %d: %q, %v", term, refusal, err)
+		}
+	}
+	if _, err := n.srv.HandleAsk(t.Context(), "n2", []byte{askTransfer, 5}); err == nil {
+		t.Error("a request that is too short was answered")
+	}
+	n.cluster.set(func(f *fakeCluster) {
+		if !slices.Equal(f.done, []string{"transfer n2"}) {
+			t.Errorf("the leader has done %q", f.done)
+		}
+	})
+}
+
+// TestSlotGateDoesNotAllocate is TestHotPathDoesNotAllocate for cluster mode.
+func TestSlotGateDoesNotAllocate(t *testing.T) {
+	n := start(t, "cluster-enabled", "yes")
+	s := &session{srv: n.srv}
+	for _, line := range []string{"get key", "mset {a}1 v {a}2 v", "zunionstore {a} 2 {a}1 {a}2", "copy {a}1 {a}2 replace"} {
+		args := bytes.Fields([]byte(line))
+		e, _ := s.find(args)
+		allocations := testing.AllocsPerRun(100, func() {
+			if s.destination.known = false; slotGate(s, e, args) != "" {
+				t.Fatalf("%s is refused", line)
+			}
+		})
+		if allocations > 0.5 {
+			t.Errorf("the check of %s allocates %.1f times, want 0", line, allocations)
+		}
+	}
+}
