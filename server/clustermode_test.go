@@ -3,7 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -32,6 +32,7 @@ func startShard(t *testing.T, addrs [2]string, settings ...string) (leader, foll
 	for _, n := range []*node{leader, follower} {
 		n.cluster.setMembers(Member{ID: "n1", Addr: "127.0.0.1:17001", Voter: true}, Member{ID: "n2", Addr: "127.0.0.1:17002", Voter: true})
 	}
+	follower.cluster.set(func(f *fakeCluster) { f.index++ }) // it may lead later
 	follower.srv.Attach(follower.cluster)
 	follower.srv.Ready()
 	return leader, follower
@@ -161,7 +162,7 @@ func TestClusterModeLeavesApplyAlone(t *testing.T) {
 	} {
 		with.expect(line, without.do(line))
 	}
-	without.expect("asking", "-"+errUnknownCommand([][]byte{[]byte("asking")}))
+	without.expect("asking", "-ERR unknown command 'asking', with args beginning with: ")
 	without.expect("cluster slots", "-"+errNoCluster)
 }
 
@@ -195,24 +196,17 @@ func TestClusterModeWarnsOfOtherDatabases(t *testing.T) {
 	eventually(t, "the warning", func() bool { return log.count.Load() == 1 })
 }
 
-// TestTransferRequest: the leader must transfer its leadership only in the term that the follower has named.
-func TestTransferRequest(t *testing.T) {
-	n := start(t)
-	n.cluster.set(func(f *fakeCluster) { f.status.Term = 5 })
-	for _, term := range []uint64{4, 5} {
-		refusal, err := n.srv.HandleAsk(t.Context(), "n2", binary.BigEndian.AppendUint64([]byte{askTransfer}, term))
-		if err != nil || (len(refusal) == 0) != (term == 5) {
-			t.Errorf("term %d: %q, %v", term, refusal, err)
-		}
-	}
-	if _, err := n.srv.HandleAsk(t.Context(), "n2", []byte{askTransfer, 5}); err == nil {
-		t.Error("a request that is too short was answered")
-	}
-	n.cluster.set(func(f *fakeCluster) {
-		if !slices.Equal(f.done, []string{"transfer n2"}) {
-			t.Errorf("the leader has done %q", f.done)
+// TestClusterFailover: the reply is OK only if the node leads afterwards.
+func TestClusterFailover(t *testing.T) {
+	_, f := startUsualShard(t)
+	c := f.dial()
+	c.expect("cluster failover", "-"+errFailoverFailed+"this node has not won the election; try again")
+	f.cluster.set(func(f *fakeCluster) {
+		if f.admin = errors.New("no voter"); !slices.Equal(f.done, []string{"transfer n2"}) {
+			t.Errorf("the cluster was asked for %q", f.done)
 		}
 	})
+	c.expect("cluster failover takeover", "-"+errFailoverFailed+"no voter")
 }
 
 // TestSlotGateDoesNotAllocate is TestHotPathDoesNotAllocate for cluster mode.

@@ -222,6 +222,29 @@ func clusterFailover(s *session, args [][]byte, out reply.Sink) {
 	}
 }
 
+// takeLeadership asks the leader to transfer its leadership to this node, and waits until this node leads. It returns an error text
+// otherwise.
+func (s *session) takeLeadership() string {
+	if text := s.awaitCluster(); text != "" {
+		return text
+	}
+	c, timeout := s.srv.cluster(), s.srv.settings.requestTimeout()
+	if s.awaitLeader(group, timeout) != "" {
+		return errFailoverLeader
+	}
+	if st := c.Status(group); st.LeaderID != st.NodeID {
+		err := c.RequestTransfer(s.beginRequest(), group, st.Term, st.NodeID)
+		s.deadline.End()
+		if err != nil {
+			return errFailoverFailed + oneLine(err.Error())
+		}
+	}
+	if s.awaitLeader(group, timeout) != "" || !c.Leads(group) {
+		return errFailoverFailed + "this node has not won the election; try again"
+	}
+	return ""
+}
+
 // clusterOnlyCommands returns the commands that exist only in cluster mode; see commands.unlisted.
 func clusterOnlyCommands() []*command.Spec {
 	return []*command.Spec{

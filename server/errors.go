@@ -84,6 +84,7 @@ const (
 	errSlotOrCount     = "ERR Invalid slot or number of keys"
 	errNotMaster       = "ERR The specified node is not a master"
 	errFailoverMaster  = "ERR You should send CLUSTER FAILOVER to a replica"
+	errFailoverFailed  = "ERR the transfer of the leadership has failed: " // followed by the reason
 	errFailoverLeader  = "ERR no leader answers; the voters elect one by themselves as soon as a majority of them runs. " +
 		"If the majority is lost for good, start a node with --force-new-cluster"
 

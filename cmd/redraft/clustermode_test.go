@@ -44,9 +44,11 @@ func expectClusterTools(t *testing.T, nodes []*process) {
 func TestOperationsClusterMode(t *testing.T) {
 	operationsOnly(t)
 	requirePrograms(t, "redis-cli")
-	nodes := []*process{newNode(t, "node1", "--cluster-enabled", "yes", "--node-id", "first").start()}
-	for i, id := range []string{"second", ""} { // the last one has a random id
-		nodes = append(nodes, newNode(t, fmt.Sprint("node", i+2), "--cluster-enabled", "yes", "--node-id", id, "--join", nodes[i].ready().addr).start())
+	flags := []string{"--cluster-enabled", "yes", "--heartbeat-timeout", "1500"} // a busy machine must not cause an election
+	nodes := []*process{newNode(t, "node1", slices.Concat(flags, []string{"--node-id", "first"})...).start()}
+	for i, id := range []string{"second", ""} { // the last one has a random id, and joins through a follower
+		own := []string{"--node-id", id, "--join", nodes[i].ready().addr}
+		nodes = append(nodes, newNode(t, fmt.Sprint("node", i+2), slices.Concat(flags, own)...).start())
 	}
 	awaitVoters(t, nodes[2].ready(), 3)
 	expectClusterTools(t, nodes)
@@ -54,7 +56,14 @@ func TestOperationsClusterMode(t *testing.T) {
 	next := (leader(t, nodes) + 1) % 3
 	rest := slices.Delete(slices.Clone(nodes), next, next+1)
 	name := nodes[next].must("CLUSTER", "MYID").(string)
+	old, popped := nodes[(next+2)%3], make(chan string, 1)
+	go func() { popped <- fmt.Sprint(old.ask("BLPOP", "queue", "0")) }()
+	old.awaitInfo("blocked_clients", "1")
 	expectCLI(t, "-p "+nodes[next].port()+" cluster failover", "OK")
+	expectCLI(t, "-c -p "+old.port()+" rpush queue job", "1")
+	if got := <-popped; got != "[queue job] <nil>" {
+		t.Errorf("the client that waits at the old leader gets %s", got)
+	}
 	expectCLI(t, "-p "+rest[0].port()+" get a", "MOVED 15495 "+nodes[next].addr)
 	expectCLI(t, "-p "+rest[0].port()+" cluster links", "to\nnode\n"+name, "from\nnode\n"+name)
 
