@@ -30,8 +30,9 @@ func (s *Spec) SlotOf(args [][]byte) int {
 	for i := range s.Keys {
 		k := &s.Keys[i]
 		r := k.find(args)
-		mayBeEmpty := k.Find.Kind == FindRange && k.locate == nil                                  // find calls an empty range invalid, such as the sources of PFMERGE
-		if r.invalid && !mayBeEmpty || k.Find.Limit > 1 && (len(args)-r.first)%k.Find.Limit != 0 { // such as a stream without an ID
+		mayBeEmpty := k.Find.Kind == FindRange && k.locate == nil               // such as the sources of PFMERGE; find calls that invalid
+		unbalanced := k.Find.Limit > 1 && (len(args)-r.first)%k.Find.Limit != 0 // such as a stream without an ID
+		if r.invalid && !mayBeEmpty || unbalanced {
 			return NoSlot
 		}
 		for at := r.first; at <= r.last; at += r.step {
