@@ -21,7 +21,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 	case c.Status(group).LeaderID == "":
 		return errors.New("the node knows no leader: an election is under way, or the node cannot reach a majority of the voters")
 	case !s.ready.Load():
-		return errors.New("the node has started, and is catching up with the cluster")
+		return errors.New("the node is catching up with the cluster, or waits for the voters of bootstrap-expect")
 	case s.machine.Source().Incomplete():
 		return errors.New("the cluster is loading the data of the Redis server that REPLICAOF named")
 	}

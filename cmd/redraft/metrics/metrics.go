@@ -3,7 +3,7 @@
 // Each metric is declared once, in table.go. The list in docs/monitoring.md is generated from there.
 //
 // A scrape takes one sample of what the server and the cluster count anyway, and each metric reads its value from the sample. So commands
-// do no work for the metrics. The exception are four histograms about the log, to which the cluster adds values for each entry.
+// do no work for the metrics. Only four histograms about the log get their values earlier: the cluster adds them for each entry.
 //
 // Anybody who reaches the HTTP port can read the metrics. So no label has a text that a client chose.
 package metrics
