@@ -1,4 +1,6 @@
-# redraft. `make help` lists the targets.
+# redraft. `make` builds the program, and `make help` lists the targets.
+
+.DEFAULT_GOAL := build
 
 GO      ?= go
 PREFIX  ?= /usr/local
@@ -7,6 +9,10 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 LDFLAGS := -s -w -X main.version=$(VERSION)
 IMAGE   ?= redraft
 FUZZTIME ?= 60s
+
+DIST       ?= dist
+DIST_ARCHS ?= amd64 arm64
+DIST_IMAGE ?= yes
 
 FAULTS_RUNS ?= 100
 FAULTS_FOR  ?= 30s
@@ -40,8 +46,19 @@ cluster: build ## start three nodes on 127.0.0.1:7001-7003, with HTTP on 8001-80
 	$(BIN) dev --nodes 3 --dir data/dev
 
 .PHONY: install
-install: build ## install the binary under PREFIX (/usr/local)
+install: $(BIN) ## install the binary, install_server.sh, its systemd unit and the sample configuration under PREFIX (/usr/local)
 	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/redraft
+	install -D -m 755 docs/deploy/install_server.sh $(DESTDIR)$(PREFIX)/share/redraft/install_server.sh
+	install -m 644 docs/deploy/redraft.conf docs/deploy/redraft@.service $(DESTDIR)$(PREFIX)/share/redraft
+
+# After `make`, `sudo make install` must not call Go, which is not in the PATH of sudo.
+$(BIN): go.mod go.sum $(shell find cmd cluster fsm server snapshot -name testdata -prune -o -type f ! -name '*_test.go' -print)
+	@$(MAKE) --no-print-directory build
+
+.PHONY: dist
+dist: ## archives, Debian packages and images for DIST_ARCHS (amd64 arm64), with checksums, in DIST (dist); DIST_IMAGE=no needs no Docker
+	@DIST='$(DIST)' DIST_ARCHS='$(DIST_ARCHS)' DIST_IMAGE='$(DIST_IMAGE)' VERSION='$(VERSION)' GO='$(GO)' IMAGE='$(IMAGE)' MAKE='$(MAKE)' \
+	  docs/deploy/dist.sh
 
 .PHONY: image
 image: build ## build the container image from the binary
