@@ -44,7 +44,7 @@ func (m *Machine) Export() (*Export, error) {
 	if err := st.source.CheckNotLoading(); err != nil {
 		return nil, err
 	}
-	m.frozen = st.freezeData()
+	m.setFrozen(st.freezeData())
 	return &Export{Position: st.replication.Position(), machine: m, view: m.frozen, clock: st.clock, used: m.Used(),
 		Selected: st.replication.Selected(), Version: st.parameters.rdbVersion}, nil
 }

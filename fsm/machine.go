@@ -84,6 +84,7 @@ type Machine struct {
 	misses      atomic.Uint64
 	changes     atomic.Uint64 // writes since the last snapshot
 	loaded      atomic.Uint64 // keys of the snapshot restored last
+	savedKeys   atomic.Int64  // keys of frozen that are written
 	payloads    atomic.Uint64 // payloads that RESTORE has validated
 	capped      atomic.Uint64 // entries that did not delete everything that had expired
 	expireNanos atomic.Uint64

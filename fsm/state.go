@@ -134,9 +134,7 @@ func (st *state) freezeData() *view {
 	v := &view{functions: st.functions}
 	for i, db := range st.databases {
 		if db.Len() > 0 {
-			frozen := db.Freeze()
-			frozen.Progress = func(keys int) { v.written.Add(int64(keys)) }
-			v.databases, v.keys = append(v.databases, numberedView{i, frozen}), v.keys+int64(db.Len())
+			v.databases, v.keys = append(v.databases, numberedView{i, db.Freeze()}), v.keys+int64(db.Len())
 		}
 	}
 	return v

@@ -43,7 +43,7 @@ func (m *Machine) Stats() Stats {
 		Scripts: loadedScripts + evaluatedScripts, ScriptBytes: st.scripts.Bytes(),
 		Loaded: m.loaded.Load(), ExpireCapped: m.capped.Load(), ExpireNanos: m.expireNanos.Load(), Payloads: m.payloads.Load()}
 	if v := m.frozen; v != nil {
-		s.SaveKeys, s.SavedKeys = v.keys, v.written.Load()
+		s.SaveKeys, s.SavedKeys = v.keys, m.savedKeys.Load()
 	}
 	for i, db := range st.databases {
 		a := db.Memory().Arena.Stats()

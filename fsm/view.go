@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"strconv"
-	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -23,9 +22,7 @@ type view struct {
 	recent    watch.Changes
 	functions *scripts.Libraries
 	databases []numberedView // without empty databases
-
-	keys    int64        // in all databases
-	written atomic.Int64 // how many of them were written so far; for Stats
+	keys      int64          // in all databases
 }
 
 // numberedView is the view of a database, and the number that the database had. Since then it may have got another one by SWAPDB.
@@ -122,7 +119,7 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 		return nil, nil, ErrSnapshotRunning
 	}
 	v := m.state.freeze()
-	m.frozen = v
+	m.setFrozen(v)
 	of, changes := m.state, m.changes.Load()
 	write = func(w io.Writer) error {
 		err := v.write(w)
@@ -132,6 +129,15 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 		return err
 	}
 	return write, func() { m.release(v) }, nil
+}
+
+// setFrozen makes v the view that is being written, and counts its written keys for Stats. The caller holds the lock.
+func (m *Machine) setFrozen(v *view) {
+	m.frozen = v
+	m.savedKeys.Store(0)
+	for _, db := range v.databases {
+		db.Progress = func(keys int) { m.savedKeys.Add(int64(keys)) }
+	}
 }
 
 // saved subtracts the changes that a snapshot contains from those that INFO reports as not saved. It does nothing if Restore has
