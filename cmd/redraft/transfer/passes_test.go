@@ -38,10 +38,10 @@ func (s script) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPipe
 
 // scripted returns a server that has a script for each database.
 func scripted(t *testing.T, databases ...script) *server {
-	s := &server{addr: "scripted", hasExpireTime: true, clients: map[int]*redis.Client{}}
+	s := &server{addr: "scripted", hasExpireTime: true, clients: map[pool]*redis.Client{}}
 	for db, answer := range databases {
-		s.clients[db] = redis.NewClient(&redis.Options{})
-		s.clients[db].AddHook(answer)
+		s.clients[pool{s.addr, db}] = redis.NewClient(&redis.Options{})
+		s.clients[pool{s.addr, db}].AddHook(answer)
 	}
 	t.Cleanup(s.close)
 	return s
