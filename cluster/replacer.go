@@ -91,14 +91,14 @@ func (r *replacer) removeGone() {
 		return
 	}
 	member, _ := g.members.find(gone.ID)
-	addr := g.node.moved.address(gone.ID, string(member.Address))
+	name := g.names.of(member)
 	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 	defer cancel()
 	if err := g.changes.remove(ctx, gone.ID); err != nil {
-		g.log.Debug("a member that is gone could not be removed yet", "addr", addr, "error", err)
+		g.log.Debug("a member that is gone could not be removed yet", "node", name, "error", err)
 		return
 	}
-	g.log.Info("a member was removed, because it does not answer and other nodes have taken its place", "addr", addr, "silent", gone.Silence)
+	g.log.Info("this node has removed "+name+", because it does not answer and other nodes have taken its place", "silent", gone.Silence)
 }
 
 // silent asks members for their status, and returns those of which no process answers. A refusal is an answer: the node is loading
