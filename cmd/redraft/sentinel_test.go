@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
@@ -108,6 +109,7 @@ func keepConnection(t *testing.T, p *process) *client {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.close)
+	_ = c.conn.SetDeadline(time.Now().Add(4 * testTimeout))
 	return c
 }
 

@@ -47,7 +47,7 @@ func infoCommand(c *client, args [][]byte) {
 		}
 		sections = append(sections, text)
 	}
-	c.out.Verbatim("txt", strings.Join(sections, "\r\n"))
+	c.out.Text(strings.Join(sections, "\r\n")) // not a verbatim string, as in Redis Sentinel 7.0
 }
 
 func serverInfo(s *Server, f *fields) {

@@ -54,6 +54,7 @@ func compare(t *testing.T, redis, ours *testClient, commands ...string) {
 			if !loose {
 				return reply
 			}
+			reply = strings.ReplaceAll(reply, "$runid|$|", "$runid|$0|") // of a server that has never answered
 			return strings.ReplaceAll(variable.ReplaceAllString(reply, "${1}N"), ",disconnected", "")
 		}
 		if want, got := mask(redis.do(line)), mask(ours.do(line)); got != want {
