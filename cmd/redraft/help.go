@@ -18,7 +18,7 @@ type subcommand struct {
 
 func subcommands() []subcommand {
 	return []subcommand{
-		{"dev", "[--nodes 3] [--port 7001] [--http-port 8001] [--dir redraft-dev] [--restore PATH] [-- flags for every node]",
+		{"dev", "[--nodes 3] [--port 7001] [--http-port 8001] [--dir DIR] [--restore PATH] [-- node flags]",
 			"run a cluster on this machine in the foreground; Ctrl-C stops it", dev},
 		{"ping", "[--host 127.0.0.1] [--port 6379] [--ready]",
 			"exit with status 0 if a node runs, or with --ready, if it can serve clients", ping},
