@@ -25,6 +25,7 @@ type peerStatus struct {
 	requestedAt   time.Time
 	proposedBytes int64  // how many bytes this node had proposed; see diskspace.Voter
 	ownApplied    uint64 // the last index that this node had applied
+	ahead         int64  // see Peer.Ahead
 }
 
 // lag returns Peer.Lag for a status of some age. applied is the last index that this node has applied now. If a recent status were
@@ -34,6 +35,12 @@ func (s peerStatus) lag(age time.Duration, applied uint64) uint64 {
 		applied = s.ownApplied
 	}
 	return applied - min(applied, s.applied)
+}
+
+// entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). The member has
+// reported the index applied at some moment while this node went from the index before to the index after.
+func entriesAhead(applied, before, after uint64) int64 {
+	return int64(applied) - int64(min(max(applied, before), after))
 }
 
 func newPeers(g *group) *peers {
@@ -53,7 +60,8 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	}
 	s, err := decodeStatus(b)
 	if err == nil {
-		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed, ownApplied: applied})
+		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed, ownApplied: applied,
+			ahead: entriesAhead(s.applied, applied, g.progress.index())})
 	}
 	return s, err
 }

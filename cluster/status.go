@@ -78,6 +78,9 @@ type Peer struct {
 	// Lag is by how many entries Applied was behind this node when the status was requested. If the status is overdue, it is by how
 	// many entries Applied is behind now.
 	Lag uint64
+	// Ahead is how many more entries than this node it had applied when it gave its status; negative if it had applied fewer. With
+	// it a follower can tell its own lag.
+	Ahead int64
 }
 
 // Status returns the status of a group. The fields are read one after the other, so they may not fit together exactly.
@@ -179,7 +182,7 @@ func (g *group) fillPeerStatus(s *Status) {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied
 			p.SentinelPort = int(last.sentinelPort)
-			p.Lag = last.lag(p.Age, s.Applied)
+			p.Lag, p.Ahead = last.lag(p.Age, s.Applied), last.ahead
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client
 			}

@@ -139,6 +139,7 @@ type Member struct {
 	Applied uint64        // last entry that it has reported as applied
 	Last    uint64        // last entry that it has reported as on disk
 	Contact time.Duration // time since its last response
+	Ahead   int64         // how many more entries than this node it had applied at that response; negative for fewer
 	// SentinelPort is the sentinel-port of another member; 0 if it has none, or has not told it.
 	SentinelPort int
 	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.

@@ -192,7 +192,7 @@ func raftMembers(s *session, _ [][]byte, out reply.Sink) {
 	members := c.Members(group)
 	out.Array(len(members))
 	for _, m := range members {
-		out.Map(8)
+		out.Map(10)
 		out.Text("id")
 		out.Text(m.ID)
 		out.Text("addr")
@@ -204,7 +204,29 @@ func raftMembers(s *session, _ [][]byte, out reply.Sink) {
 		out.Text("leader")
 		out.Bool(m.Leader)
 		writeProgress(out, m)
+		out.Text("down")
+		out.Bool(m.Down)
+		out.Text("lag")
+		out.Int(m.lag(members))
 	}
+}
+
+// lag returns by how many entries a member is behind the one of all members that has applied the most; -1 if that is unknown. A member
+// that is down counts with the entries that it had when it last answered.
+func (m Member) lag(all []Member) int64 {
+	if !m.Known {
+		return -1
+	}
+	newest, ahead := m.Applied, m.Ahead
+	for _, other := range all {
+		if other.Known && !other.Down {
+			newest, ahead = max(newest, other.Applied), max(ahead, other.Ahead)
+		}
+	}
+	if m.Down {
+		return int64(newest - m.Applied)
+	}
+	return ahead - m.Ahead
 }
 
 // writeProgress writes what this node knows about a member's progress, as three pairs of a name and a number.

@@ -143,7 +143,7 @@ func TestRaftCommands(t *testing.T) {
 	}
 	c.expect("bgsave", "+Background saving started")
 	eventually(t, "the snapshot to complete", func() bool { return !n.srv.saving.Load() })
-	c.expect("raft members", "[[id n1 addr 127.0.0.1:17001 client_addr  voter :1 leader :1 last_index :5 applied :4 heard_ms_ago :0]]")
+	c.expect("raft members", "[[id n1 addr 127.0.0.1:17001 client_addr  voter :1 leader :1 last_index :5 applied :4 heard_ms_ago :0 down :0 lag :0]]")
 	if got := c.do("raft status"); !strings.Contains(got, "node_id n1 cluster_id c1 joined 1 state leader") {
 		t.Errorf("got %q, want a reply that contains %q", got, "node_id n1 cluster_id c1 joined 1 state leader")
 	}

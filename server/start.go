@@ -46,6 +46,12 @@ func (s *Server) access() *fsm.Access {
 	return a
 }
 
+// HasNoPassword reports whether an ACL user exists, and accepts every password.
+func (s *Server) HasNoPassword(user string) bool {
+	u := s.access().Users.Named(user)
+	return u != nil && u.NoPass()
+}
+
 func needsNoAuth(a *fsm.Access) bool { return a.Users.Named(acl.Default).NeedsNoAuth() }
 
 // loadConfiguredAccess sets configuredAccess.

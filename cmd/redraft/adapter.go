@@ -137,6 +137,7 @@ func (m *member) Members(group int) []server.Member {
 		p := reports[one.ID]
 		entry := server.Member{ID: one.ID, Addr: one.Addr, Voter: one.Voter, Leader: one.ID == s.LeaderID,
 			Known: p.Known, Applied: p.Applied, Last: p.Last, Contact: p.Age, Silent: p.Silent, Down: p.Down, SentinelPort: p.SentinelPort}
+		entry.Ahead = p.Ahead
 		if one.ID == s.NodeID {
 			entry.Known, entry.Applied, entry.Last = true, s.Applied, s.Last
 		}
