@@ -22,6 +22,8 @@ func subcommands() []subcommand {
 			"run a cluster on this machine in the foreground; Ctrl-C stops it", dev},
 		{"ping", "[--host 127.0.0.1] [--port 6379] [--ready]",
 			"exit with status 0 if a node runs, or with --ready, if it can serve clients", ping},
+		{"top", "[--host 127.0.0.1] [--port 6379] [--user name] [--pass password] [--tls]",
+			"watch a node and its cluster in the terminal: nodes, charts, events, slow log, clients and keys", runTop},
 		{"recover", "[file] [flags]",
 			"when a majority of the nodes is lost for good: show what is left, and make a stopped node a cluster of its own; " +
 				"takes the flags with which the node runs", recoverCluster},

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/console"
 	"github.com/redraftdb/redraft/cmd/redraft/metrics"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
@@ -58,6 +59,7 @@ func newHTTPServer(running context.Context, c *config.Config, srv *server.Server
 		h.mux.Handle("GET /metrics", h.metrics.Handler())
 	}
 	h.mux.Handle("GET /debug/pprof/", pprofHandler(c))
+	h.mux.Handle("/", newConsole(c, srv))
 	return h
 }
 
@@ -66,7 +68,7 @@ func httpFiles(c *config.Config) int {
 	if c.Int("http-port") == 0 {
 		return 0
 	}
-	return httpConnections
+	return httpConnections + console.Files
 }
 
 // listen opens http-port on the addresses of bind. It does nothing if the port is 0.

@@ -3,6 +3,7 @@
 //	redraft [file] [flags]    run a node; file has the syntax of redis.conf, and flags override it
 //	redraft dev               run a cluster on this machine, to try things out
 //	redraft ping              check that a node runs
+//	redraft top               watch a node and its cluster in the terminal
 //	redraft recover           create a new cluster from a node's data when a majority is lost
 //	redraft backup            fetch a backup from a node
 //	redraft restore           create a new cluster with the state at a point in time

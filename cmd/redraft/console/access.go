@@ -1,0 +1,125 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// A failure is why a request gets no page: an HTTP status, and sentences for the viewer.
+type failure struct {
+	status int
+	text   string
+}
+
+func (f failure) Error() string { return f.text }
+
+// failureOf returns the failure that an error means.
+func failureOf(err error) failure {
+	var f failure
+	switch {
+	case errors.As(err, &f):
+		return f
+	case observe.NeedsLogin(err):
+		return failure{http.StatusUnauthorized, "Log in with the user and the password that clients use. For requirepass, the user is default."}
+	case observe.Refused(err, "DENIED"):
+		return failure{http.StatusForbidden, "The node is in protected mode: it has no password, so only its own machine may look. " +
+			"Set requirepass."}
+	case observe.Refused(err, "NOPERM"):
+		return failure{http.StatusForbidden, err.Error()}
+	case errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed):
+		return failure{http.StatusServiceUnavailable, "The node has closed the connection."}
+	}
+	return failure{http.StatusServiceUnavailable, "The node cannot answer now: " + err.Error()}
+}
+
+func loginOf(r *http.Request) observe.Login {
+	user, password, _ := r.BasicAuth()
+	return observe.Login{User: user, Password: password}
+}
+
+// addresses returns the two ends of a request's connection. An address that is not known is the zero value, which is no loopback address.
+func addresses(r *http.Request) (client, server *net.TCPAddr) {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	server, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	if !ok {
+		server = &net.TCPAddr{}
+	}
+	return net.TCPAddrFromAddrPort(from), server
+}
+
+// admit returns a failure if the console must not answer a request, whatever its password is. The node checks that.
+func (c *console) admit(r *http.Request) error {
+	mode := c.Mode()
+	_, server := addresses(r)
+	refuse := func(text string) error { return failure{http.StatusForbidden, text} }
+	switch {
+	case mode == "no":
+		return refuse("The console is off. CONFIG SET http-console auto switches it on for the node's machine.")
+	case mode != "yes" && !server.IP.IsLoopback():
+		return refuse("The console is off at this address. Use a loopback address, or set http-console yes.")
+	case isFromOtherSite(r):
+		return refuse("Pages of other sites may only link to the console.")
+	case !c.HasNoPassword(loginOf(r).Name()):
+		return nil
+	case !isFixedHost(r.Host):
+		return refuse("Without a password, the console answers only to localhost or an IP address. Use one of these, or set requirepass.")
+	case mode != "yes" && !c.HasPlainPort():
+		return refuse("Clients of this node need TLS or its Unix socket, and the console would let everybody on this machine in without. " +
+			"Log in as a user with a password, or set http-console yes.")
+	}
+	return nil
+}
+
+// isFromOtherSite reports whether a page of another origin has made the request, other than by a link. Browsers send the viewer's
+// password with such requests.
+func isFromOtherSite(r *http.Request) bool {
+	site := r.Header.Get("Sec-Fetch-Site")
+	if site == "" { // browsers send it only to loopback addresses and over HTTPS
+		_, origin, _ := strings.Cut(r.Header.Get("Origin"), "://")
+		return r.Header.Get("Origin") != "" && origin != r.Host
+	}
+	link := r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Dest") == "document"
+	return site != "same-origin" && site != "none" && !link
+}
+
+// isFixedHost reports whether the meaning of a Host header does not depend on DNS. The owner of any other name can point it at this node
+// after a browser has loaded his script, and then read the console (DNS rebinding).
+func isFixedHost(host string) bool {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	return err == nil || strings.EqualFold(host, "localhost")
+}
+
+// connect logs in at the node as the viewer. The connection is closed when ctx ends.
+func (c *console) connect(ctx context.Context, r *http.Request) (*observe.Conn, error) {
+	client, server := addresses(r)
+	conn, err := c.Dial(ctx, client, server)
+	if err != nil {
+		return nil, err
+	}
+	return observe.Open(ctx, conn, "redraft-console", loginOf(r))
+}
+
+// A limit bounds how many requests of one kind are served at a time.
+type limit chan struct{}
+
+// enter takes a place, which leave gives back. It returns a failure with the text if there is none.
+func (l limit) enter(text string) error {
+	select {
+	case l <- struct{}{}:
+		return nil
+	default:
+		return failure{http.StatusServiceUnavailable, text}
+	}
+}
+
+func (l limit) leave() { <-l }

@@ -1,0 +1,48 @@
+// Keeps a page up to date: each server-sent event has the new content of <main>.
+"use strict";
+const address = document.currentScript.dataset.stream;
+const main = document.querySelector("main"), notice = document.getElementById("notice");
+const silence = "The node does not answer. This page shows its last state, and goes on when the node is back.";
+let source, timer;
+
+// tell shows why the content is old. An empty text says that it is new.
+function tell(text) {
+  notice.textContent = text;
+  notice.hidden = !text;
+  main.classList.toggle("old", !!text);
+}
+
+// retry opens a new stream after a time, unless an event comes first.
+function retry(seconds, text) {
+  clearTimeout(timer);
+  timer = setTimeout(() => { tell(text); connect(); }, 1000 * seconds);
+}
+
+// pause closes the stream for a moment.
+function pause(text) {
+  source.close();
+  tell(text);
+  retry(2, text);
+}
+
+// connect opens the stream. A page that nobody sees has none.
+function connect() {
+  source?.close();
+  clearTimeout(timer);
+  if (document.hidden) return;
+  source = new EventSource(address);
+  retry(8, silence);
+  source.onmessage = event => {
+    const selecting = !getSelection().isCollapsed; // new content would end the selection
+    if (!selecting) main.innerHTML = event.data;
+    tell("");
+    main.classList.toggle("old", selecting);
+    retry(8, silence);
+  };
+  source.onerror = () => pause(source.readyState === EventSource.CLOSED ? "The node refuses this page. Reload it to see why." : silence);
+  source.addEventListener("paused", event => pause(event.data));
+  source.addEventListener("refused", () => { source.close(); clearTimeout(timer); main.replaceChildren(); location.reload(); });
+}
+
+document.addEventListener("visibilitychange", connect);
+connect();

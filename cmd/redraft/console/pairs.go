@@ -1,0 +1,86 @@
+package console
+
+import (
+	"context"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+)
+
+// Pairs is a net.Listener for connections within the process. Each is a socket pair, so it needs no port, no file and no certificate.
+// The accepted end reports the addresses that were given to Dial. So the server treats it like a connection from the viewer's machine.
+type Pairs struct {
+	accepted chan net.Conn
+	closed   chan struct{}
+	once     sync.Once
+}
+
+// NewPairs returns a listener.
+func NewPairs() *Pairs { return &Pairs{accepted: make(chan net.Conn), closed: make(chan struct{})} }
+
+// Accept implements net.Listener.
+func (p *Pairs) Accept() (net.Conn, error) {
+	select {
+	case conn := <-p.accepted:
+		return conn, nil
+	case <-p.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (p *Pairs) Close() error {
+	p.once.Do(func() { close(p.closed) })
+	return nil
+}
+
+// Addr implements net.Listener.
+func (p *Pairs) Addr() net.Addr { return &net.UnixAddr{Net: "unix", Name: "console"} }
+
+// Dial returns a connection whose other end has been accepted. That end seems to come from client, and to have arrived at server. After
+// Close the error is net.ErrClosed.
+func (p *Pairs) Dial(ctx context.Context, client, server net.Addr) (net.Conn, error) {
+	near, far, err := socketPair()
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case p.accepted <- addressedConn{far, client, server}:
+		return near, nil
+	case <-p.closed:
+		err = net.ErrClosed
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	_, _ = near.Close(), far.Close()
+	return nil, err
+}
+
+func socketPair() (a, b *net.UnixConn, err error) {
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, nil, os.NewSyscallError("socketpair", err)
+	}
+	fileA, fileB := os.NewFile(uintptr(fds[0]), "console"), os.NewFile(uintptr(fds[1]), "console")
+	defer func() { _, _ = fileA.Close(), fileB.Close() }() // FileConn makes copies
+	connA, err := net.FileConn(fileA)
+	if err != nil {
+		return nil, nil, err
+	}
+	connB, err := net.FileConn(fileB)
+	if err != nil {
+		_ = connA.Close()
+		return nil, nil, err
+	}
+	return connA.(*net.UnixConn), connB.(*net.UnixConn), nil
+}
+
+// An addressedConn is a socket that reports the addresses of another connection.
+type addressedConn struct {
+	*net.UnixConn
+	remote, local net.Addr
+}
+
+func (c addressedConn) RemoteAddr() net.Addr { return c.remote }
+func (c addressedConn) LocalAddr() net.Addr  { return c.local }

@@ -1,0 +1,196 @@
+//go:build operations
+
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+var imageDir = flag.String("console.images", "", "directory to which TestOperationsConsole and TestOperationsTop write pictures; "+
+	"each then takes two minutes, to fill its charts")
+
+// A browser is a tab of headless Chromium.
+type browser struct {
+	t   *testing.T
+	ctx context.Context
+}
+
+func startBrowser(t *testing.T) *browser {
+	t.Helper()
+	requirePrograms(t, "chromium")
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox,
+		chromedp.StartTimeout(2*time.Minute), chromedp.Flag("disable-lcd-text", true),
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")) // the browser must not reach other machines
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	t.Cleanup(cancel)
+	ctx, cancel = chromedp.NewExecAllocator(ctx, options...)
+	t.Cleanup(cancel)
+	ctx, cancel = chromedp.NewContext(ctx)
+	t.Cleanup(cancel)
+	b := &browser{t, ctx}
+	b.do(chromedp.EmulateViewport(1200, 600))
+	return b
+}
+
+func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	if err := chromedp.Do(b.ctx, steps...); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// expect waits until the value of an expression of JavaScript contains all of want. All white space counts as one space.
+func (b *browser) expect(expression string, want ...string) {
+	b.t.Helper()
+	eventually(b.t, expression, func() error {
+		time.Sleep(50 * time.Millisecond)
+		text, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("String("+expression+")"))
+		if err != nil {
+			return err
+		}
+		return containsEach(strings.Join(strings.Fields(text), " "), want...)
+	})
+}
+
+// see waits until an element shows all of want.
+func (b *browser) see(selector string, want ...string) {
+	b.t.Helper()
+	b.expect(fmt.Sprintf("document.querySelector(%q).innerText", selector), want...)
+}
+
+// click clicks on an element. It finds and clicks in one step, since a live page replaces its elements.
+func (b *browser) click(selector string) {
+	b.t.Helper()
+	b.expect(fmt.Sprintf("document.querySelector(%q).click() ?? 'clicked'", selector), "clicked")
+}
+
+// save writes a picture of the page in a colour scheme, if pictures are wanted.
+func (b *browser) save(name, scheme string) {
+	b.t.Helper()
+	if *imageDir == "" {
+		return
+	}
+	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia,
+		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(*imageDir, name), png, 0o644)
+	}
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// fillCharts lets half of the time of a chart pass, if pictures are wanted.
+func fillCharts() {
+	if *imageDir != "" {
+		time.Sleep(observe.Window / 2)
+	}
+}
+
+// startWatched starts three nodes with a console each, and a light load at the last. The first node leads.
+func startWatched(t *testing.T) []*process {
+	t.Helper()
+	nodes := monitoredCluster(t)
+	var load sync.WaitGroup
+	t.Cleanup(load.Wait)
+	for range 4 {
+		load.Go(func() { lightLoad(t.Context(), nodes[2].addr) })
+	}
+	return nodes
+}
+
+// lightLoad reads and writes at a rate that slowly changes, until ctx ends.
+func lightLoad(ctx context.Context, addr string) {
+	for began := time.Now(); ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		c, err := connect(addr)
+		if err != nil {
+			continue
+		}
+		for i := 0; err == nil && ctx.Err() == nil && i < 5000; i++ {
+			if key := fmt.Sprint("session:", rand.IntN(20000)); i%5 == 0 {
+				_, err = c.do("SET", key, strings.Repeat("x", 1000), "EX", "3600")
+				time.Sleep(time.Duration((20 + 6*math.Sin(time.Since(began).Seconds()/7)) * float64(time.Millisecond)))
+			} else {
+				_, err = c.do("GET", key)
+			}
+		}
+		c.close()
+	}
+}
+
+// TestOperationsConsole opens the console of a follower in Chromium, and kills the leader. The page must show the failover without a
+// reload. Then it browses keys, and kills the node of the console too.
+func TestOperationsConsole(t *testing.T) {
+	operationsOnly(t)
+	b := startBrowser(t)
+	nodes := startWatched(t)
+	old := leader(t, nodes)
+	at := 2 - old/2 // a follower
+	b.do(chromedp.Navigate("http://" + nodes[at].monitoredAt()))
+	b.see("#status", "Healthy")
+	b.see("#nodes", nodes[old].addr+" leader up", nodes[at].addr+" follower up")
+	b.expect("window.loadedOnce = 'yes'", "yes")
+	fillCharts()
+
+	nodes[old].kill()
+	rest := []*process{nodes[(old+1)%3], nodes[(old+2)%3]}
+	elected := rest[leader(t, rest)]
+	term, _ := elected.status("term")
+	b.see("#nodes", nodes[old].addr+" voter down", elected.addr+" leader up")
+	b.see("#status", "1 of 3 nodes down")
+	b.see("#view", "election", "term "+term)
+	b.expect("[...document.querySelectorAll('.chart')].map(c => [...c.querySelectorAll('.line')].some(l => l.getBBox().width > 0))",
+		"true,true,true,true")
+	b.expect("window.loadedOnce", "yes")
+	b.expect("performance.getEntriesByType('resource').every(r => r.name.startsWith(location.origin))", "true")
+	fillCharts()
+	b.save("console.png", "light")
+
+	browseKeys(b, nodes[at])
+	b.click("nav a[href$=clients]")
+	b.see("#view", "redraft-console")
+	nodes[at].kill()
+	b.see("#notice", "does not answer")
+	nodes[at].start()
+	b.expect("document.getElementById('notice').hidden", "true")
+}
+
+// browseKeys finds and opens a key whose name and value would be a script if they were not escaped.
+func browseKeys(b *browser, p *process) {
+	const attack = "<img src=x onerror=alert(1)>"
+	eventually(b.t, "a write", func() error {
+		_, err := p.ask("HSET", "odd:\xff"+attack, "field", strings.Repeat(attack, 200))
+		return err
+	})
+	b.click("nav a[href$='/keys']")
+	b.see("#view", "Keys of database 0")
+	b.do(chromedp.SendKeys(chromedp.CSS("input[name=match]"), "odd:*"))
+	b.click("form.search button")
+	b.expect("location.search", "odd")
+	b.see("#view", `odd:\xff`+attack+" hash 1")
+	b.click("#view td a")
+	b.see("#view", "Type: hash", "field "+attack)
+	b.click("nav a[href$=bigkeys]")
+	b.see("form.search", "Find big keys")
+	b.click("form.search button")
+	b.see("#view tbody tr", attack)
+}

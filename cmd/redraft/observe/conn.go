@@ -1,0 +1,238 @@
+// Package observe reads the state of a node as an ordinary client, and describes it as tables and charts. The web console and
+// `redraft top` draw these, so both show the same.
+//
+// [Open] logs in. [Conn.Sample] takes the figures of one moment, and a [History] makes charts of them. [Views] lists the other things
+// to look at. No command that the package sends changes data, and the node applies the user's ACL rules to each of them.
+//
+// All texts in tables, charts and facts are printable: they contain no control characters, and are valid UTF-8.
+package observe
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Limits of one round trip.
+const (
+	replyTimeout = 5 * time.Second
+	replyBytes   = 8 << 20 // memory for all replies
+	valueCost    = 96      // bytes of memory for a value, besides its text
+	replyDepth   = 8       // arrays within arrays
+	textBytes    = 4 << 20 // kept of a reply that is a text, such as that to INFO
+)
+
+var (
+	errProtocol = errors.New("the server does not use the protocol of Redis")
+	errTooLarge = errors.New("the reply is too large to show; use redis-cli")
+)
+
+// A Refusal is an error reply of the node, such as "NOPERM this user has no permissions…". The connection can still be used.
+type Refusal string
+
+func (r Refusal) Error() string { return Printable(string(r)) }
+
+// Refused reports whether err is a Refusal whose first word is one of codes. Without codes, every Refusal counts.
+func Refused(err error, codes ...string) bool {
+	var r Refusal
+	if !errors.As(err, &r) {
+		return false
+	}
+	code, _, _ := strings.Cut(string(r), " ")
+	return len(codes) == 0 || slices.Contains(codes, code)
+}
+
+// NeedsLogin reports whether err says that the password is missing or wrong.
+func NeedsLogin(err error) bool { return Refused(err, "NOAUTH", "WRONGPASS") }
+
+// A Login is an ACL user and its password. The zero value is the default user without a password.
+type Login struct{ User, Password string }
+
+// Name returns the name of the user.
+func (l Login) Name() string { return cmp.Or(l.User, "default") }
+
+// A command is the words of a command.
+type command []string
+
+// A value is a reply in RESP2, or an element of one.
+type value struct {
+	text string // a string or a number; only the beginning if the string is long
+	size int64  // length of the whole string
+	list []value
+	err  error // a Refusal
+}
+
+// at returns an element of an array; the zero value if there is none.
+func (v value) at(i int) value {
+	if i < len(v.list) {
+		return v.list[i]
+	}
+	return value{}
+}
+
+// field returns the element that follows name in an array of names and values.
+func (v value) field(name string) value {
+	for i := 0; i < len(v.list); i += 2 {
+		if v.list[i].text == name {
+			return v.at(i + 1)
+		}
+	}
+	return value{}
+}
+
+func (v value) number() int64 { return number(v.text) }
+
+// isCut reports whether text is only the beginning of the string.
+func (v value) isCut() bool { return v.size > int64(len(v.text)) }
+
+// number parses a decimal number. Other texts count as 0.
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
+
+// A Conn is a connection to a node. One goroutine at a time may use it. After an error that is no Refusal it is closed.
+//
+// It keeps only the beginning of long strings, so a value of any size costs little memory. Its reads are answered from the node's own
+// copy of the data, which works without a leader. They do not change the access times of keys.
+type Conn struct {
+	conn   net.Conn
+	in     *bufio.Reader
+	login  Login
+	stop   func() bool // detaches the Conn from its context
+	budget int64       // bytes that the replies of this round trip may still take
+}
+
+// Open logs in on conn, and names the connection for CLIENT LIST. conn is closed if Open fails, and when ctx ends.
+func Open(ctx context.Context, conn net.Conn, name string, login Login) (*Conn, error) {
+	c := &Conn{conn: conn, in: bufio.NewReader(conn), login: login}
+	c.stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
+	commands := []command{{"RAFT", "CONSISTENCY", "stale"}, {"CLIENT", "SETNAME", name}, {"CLIENT", "NO-TOUCH", "ON"}}
+	if login != (Login{}) {
+		commands = slices.Insert(commands, 0, c.auth())
+	}
+	replies, err := c.pipeline(itemBytes, commands...)
+	if len(replies) > 0 {
+		// The user need not have the rights for the settings. A node that refuses a client says why, and then closes the connection.
+		if first := replies[0].err; first != nil && (err != nil || login != Login{} || NeedsLogin(first)) {
+			err = first
+		}
+	}
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (c *Conn) auth() command { return command{"AUTH", c.login.Name(), c.login.Password} }
+
+// CheckLogin returns an error if the password is no longer right. The node itself does not disconnect a client for that reason.
+func (c *Conn) CheckLogin() error {
+	_, err := c.do(itemBytes, c.auth()...)
+	return err
+}
+
+// Close closes the connection.
+func (c *Conn) Close() {
+	c.stop()
+	_ = c.conn.Close()
+}
+
+// do sends one command, and keeps so many bytes of each string in the reply. An error reply is returned as an error.
+func (c *Conn) do(keep int64, words ...string) (value, error) {
+	replies, err := c.pipeline(keep, words)
+	if err != nil {
+		return value{}, err
+	}
+	return replies[0], replies[0].err
+}
+
+// pipeline sends commands together, and keeps so many bytes of each string in the replies. With an error it returns the replies so far.
+func (c *Conn) pipeline(keep int64, commands ...command) (replies []value, err error) {
+	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout))
+	sent := make(chan struct{})
+	go func() { // the node may answer before it has read everything
+		defer close(sent)
+		_, _ = c.conn.Write(encode(commands)) // if this fails, so does a read
+	}()
+	defer func() { <-sent }()
+	c.budget = replyBytes
+	for range commands {
+		v, err := c.read(keep, 0)
+		if err != nil {
+			c.Close()
+			return replies, err
+		}
+		replies = append(replies, v)
+	}
+	return replies, nil
+}
+
+func encode(commands []command) (b []byte) {
+	for _, words := range commands {
+		b = fmt.Appendf(b, "*%d\r\n", len(words))
+		for _, w := range words {
+			b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(w), w)
+		}
+	}
+	return b
+}
+
+// read reads a value. depth is the number of arrays around it.
+func (c *Conn) read(keep int64, depth int) (v value, err error) {
+	raw, err := c.in.ReadSlice('\n')
+	if err != nil {
+		return v, err
+	}
+	line := strings.TrimRight(string(raw), "\r\n")
+	if line == "" || depth > replyDepth {
+		return v, errProtocol
+	}
+	if c.budget -= valueCost + int64(len(line)); c.budget < 0 {
+		return v, errTooLarge
+	}
+	kind, text := line[0], line[1:]
+	n, err := strconv.ParseInt(text, 10, 64)
+	switch {
+	case kind == '+' || kind == ':':
+		return value{text: text}, nil
+	case kind == '-':
+		return value{err: Refusal(text)}, nil
+	case err != nil || kind != '$' && kind != '*':
+		return v, errProtocol
+	case n < 0:
+		return v, nil
+	case kind == '$':
+		return c.readString(n, min(n, keep))
+	}
+	for range n {
+		element, err := c.read(keep, depth+1)
+		if err != nil {
+			return v, err
+		}
+		v.list = append(v.list, element)
+	}
+	return v, nil
+}
+
+// readString reads a string of size bytes and the end of its line, and keeps the first bytes of it.
+func (c *Conn) readString(size, keep int64) (value, error) {
+	if c.budget -= keep; c.budget < 0 {
+		return value{}, errTooLarge
+	}
+	b := make([]byte, keep)
+	if _, err := io.ReadFull(c.in, b); err != nil {
+		return value{}, err
+	}
+	_, err := io.CopyN(io.Discard, c.in, size-keep+int64(len("\r\n")))
+	return value{text: string(b), size: size}, err
+}

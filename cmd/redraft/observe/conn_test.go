@@ -1,0 +1,103 @@
+package observe
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+)
+
+// scripted returns a connection to a server that answers each command with the bytes that answer returns for its words.
+func scripted(t *testing.T, answer func(command string) string) net.Conn {
+	near, far := net.Pipe()
+	t.Cleanup(func() { _ = far.Close() })
+	go func() {
+		server := &Conn{in: bufio.NewReader(far), budget: replyBytes}
+		for {
+			words, err := server.read(itemBytes, 0)
+			if err != nil {
+				return
+			}
+			_, _ = io.WriteString(far, answer(joined(words.list)))
+		}
+	}()
+	return near
+}
+
+// openScripted opens a Conn to a server with fixed replies. It answers other commands with OK.
+func openScripted(t *testing.T, replies map[string]string) *Conn {
+	t.Helper()
+	c, err := Open(t.Context(), scripted(t, func(command string) string {
+		for prefix, reply := range replies {
+			if strings.HasPrefix(command, prefix) {
+				return reply
+			}
+		}
+		return "+OK\r\n"
+	}), "test", Login{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
+
+func TestLongStringsAreCut(t *testing.T) {
+	c := openScripted(t, map[string]string{"LONG": "*2\r\n" + bulk(strings.Repeat("x", 2*replyBytes)) + bulk("next")})
+	reply, err := c.do(3, "LONG")
+	if got := joined(reply.list); err != nil || got != "xxx… (16 MiB) nex… (4 B)" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestBadReplies(t *testing.T) {
+	for reply, want := range map[string]error{
+		"HTTP/1.1 400 Bad Request\r\n": errProtocol,
+		"\r\n":                         errProtocol,
+		strings.Repeat("*1\r\n", 20):   errProtocol,
+		"*99999999999\r\n" + strings.Repeat(":1\r\n", replyBytes/valueCost): errTooLarge,
+		"+" + strings.Repeat("x", 1<<16):                                    bufio.ErrBufferFull,
+	} {
+		if _, err := openScripted(t, map[string]string{"BAD": reply}).do(itemBytes, "BAD"); !errors.Is(err, want) {
+			t.Errorf("reply %.30q: got %v, want %v", reply, err, want)
+		}
+	}
+}
+
+// TestSearchEndsWithItsContext: a search in a database without end must stop when nobody waits for it.
+func TestSearchEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	scans := 0
+	c, _ := Open(ctx, scripted(t, func(command string) string {
+		if !strings.HasPrefix(command, "SCAN") {
+			return ":100\r\n"
+		}
+		if scans++; scans == 3 {
+			cancel()
+		}
+		return "*2\r\n" + bulk("17") + "*1\r\n" + bulk("key")
+	}), "test", Login{})
+	if table, err := bigKeys(c, Query{}); err == nil {
+		t.Errorf("the search went on until its time was over: %s", table.Note)
+	}
+}
+
+func TestPrintable(t *testing.T) {
+	for s, want := range map[string]string{
+		"plain ü 日本 \"<>":  "plain ü 日本 \"<>",
+		"a\x00\r\n\x1b[2J": `a\x00\r\n\x1b[2J`,
+		"\xff\xc3":         `\xff\xc3`,
+		`\xff`:             `\\xff`,
+		"\u202e\u009b":     `\u202e\u009b`,
+	} {
+		if got := Printable(s); got != want {
+			t.Errorf("Printable(%q) = %s, want %s", s, got, want)
+		}
+	}
+}

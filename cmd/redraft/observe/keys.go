@@ -1,0 +1,213 @@
+package observe
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Limits of the views about keys.
+const (
+	pageRows    = 50      // keys or elements on a page; a SCAN may return some more
+	pageBytes   = 1 << 20 // about how much the node is asked to send for a page of large elements
+	itemBytes   = 512     // shown of an element
+	keyBytes    = 4 << 10 // shown of a key's name; a key with a longer name cannot be opened
+	stringBytes = 4 << 10 // of a string on a page
+	scanCount   = 250     // keys that one SCAN looks at in a search
+	bigRows     = 25
+
+	searchTime  = 2 * time.Second // for keys that match a pattern
+	bigKeysTime = 10 * time.Second
+)
+
+// A keyInfo describes a key.
+type keyInfo struct {
+	name, kind, ttl, memory, length value
+}
+
+// describe returns what the node tells about keys. It leaves out those that are gone, and those that the user must not read.
+func (c *Conn) describe(names []value) ([]keyInfo, error) {
+	var questions, lengths []command
+	for _, name := range names {
+		questions = append(questions, command{"TYPE", name.text}, command{"PTTL", name.text}, command{"MEMORY", "USAGE", name.text})
+	}
+	replies, err := c.pipeline(itemBytes, questions...)
+	if err != nil {
+		return nil, err
+	}
+	var keys []keyInfo
+	var measured []int
+	types := dataTypes()
+	for i, name := range names {
+		k := keyInfo{name: name, kind: replies[3*i], ttl: replies[3*i+1], memory: replies[3*i+2]}
+		switch t, known := types[k.kind.text]; {
+		case name.isCut(): // the replies are about another key
+			k = keyInfo{name: name}
+		case k.kind.text == "none" || isKeyDenied(k.kind.err):
+			continue
+		case k.kind.err != nil:
+			return nil, k.kind.err
+		case known:
+			lengths, measured = append(lengths, command{t.length, name.text}), append(measured, len(keys))
+		}
+		keys = append(keys, k)
+	}
+	replies, err = c.pipeline(itemBytes, lengths...)
+	for i, length := range replies {
+		keys[measured[i]].length = length
+	}
+	return keys, err
+}
+
+// figures returns the key's length, memory and time to live as texts.
+func (k keyInfo) figures() (length, memory, ttl string) {
+	length, memory, ttl = unknown, unknown, unknown
+	if k.length.text != "" {
+		length = formatCount(k.length.number())
+	}
+	if k.memory.text != "" {
+		memory = formatBytes(float64(k.memory.number()))
+	}
+	if ms := k.ttl.number(); ms > 0 {
+		ttl = formatSeconds((ms + 500) / 1000)
+	}
+	return length, memory, ttl
+}
+
+// listKeys fills t with a row for each key.
+func (c *Conn) listKeys(t *Table, db int, names []value) error {
+	t.Columns = []Column{{"Key", Data}, {"Type", Label}, {"Length", Figure}, {"Memory", Figure}, {"Expires in", Figure}}
+	keys, err := c.describe(names)
+	if err != nil {
+		return err
+	}
+	for _, k := range keys {
+		length, memory, ttl := k.figures()
+		row := Row{Cells: []Cell{plain(k.title()), {cmp.Or(k.kind.shown(), unknown), Faint}, plain(length), plain(memory), plain(ttl)}}
+		if !k.name.isCut() {
+			row.Opens = &Query{DB: db, HasKey: true, Key: k.name.text}
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return nil
+}
+
+// title returns the beginning of the key's name.
+func (k keyInfo) title() string {
+	return cmp.Or(value{text: cut(k.name.text).text, size: k.name.size}.shown(), `""`)
+}
+
+// use prepares a new connection for reading the keys of a database.
+func (c *Conn) use(db int) error {
+	hello, err := c.do(itemBytes, "HELLO")
+	if hello.field("mode").text == "cluster" { // otherwise a follower would redirect reads to the leader, or wait for one
+		_, err = c.do(itemBytes, "READONLY")
+	}
+	if err != nil && !Refused(err, "NOPERM") {
+		return err
+	}
+	if db == 0 {
+		return nil
+	}
+	_, err = c.do(itemBytes, "SELECT", strconv.Itoa(db))
+	return err
+}
+
+// scan calls visit with the names of one SCAN after the other, until it returns false, the time is over, or there are no more keys. It
+// returns the query for the rest, or nil. Between two calls it pauses as long as it has worked, so that other clients get their share.
+func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []value) (more bool, err error)) (*Query, error) {
+	if err := c.use(q.DB); err != nil {
+		return nil, err
+	}
+	for end := time.Now().Add(limit); ; {
+		began := time.Now()
+		reply, err := c.do(keyBytes, "SCAN", cmp.Or(q.Cursor, "0"), "MATCH", cmp.Or(q.Pattern, "*"), "COUNT", strconv.Itoa(count))
+		if err != nil {
+			return nil, err
+		}
+		more, err := visit(reply.at(1).list)
+		if q.Cursor = reply.at(0).text; err != nil || q.Cursor == "0" {
+			return nil, err
+		}
+		if !more || time.Now().After(end) {
+			return &q, nil
+		}
+		time.Sleep(min(time.Since(began), 10*time.Millisecond))
+	}
+}
+
+// browse lists a page of keys, or of the value of one key.
+func browse(c *Conn, q Query) (t Table, err error) {
+	if q.HasKey {
+		return readKey(c, q)
+	}
+	t.Title = fmt.Sprintf("Keys of database %d", q.DB)
+	count := scanCount
+	if q.Pattern == "" {
+		count = pageRows
+	}
+	var found []value
+	t.Next, err = c.scan(q, count, searchTime, func(names []value) (bool, error) {
+		found = append(found, names...)
+		return len(found) < pageRows, nil
+	})
+	if err != nil {
+		return t, err
+	}
+	slices.SortFunc(found, func(a, b value) int { return cmp.Compare(a.text, b.text) })
+	err = c.listKeys(&t, q.DB, found)
+	if len(t.Rows) == 0 && t.Next != nil {
+		t.Note = "No key was found so far. The next page goes on with the search."
+	} else if len(t.Rows) == 0 {
+		t.Note = "No key was found."
+	}
+	return t, err
+}
+
+// bigKeys lists the keys that use the most memory, of those that it can look at in bigKeysTime.
+func bigKeys(c *Conn, q Query) (t Table, err error) {
+	if q.HasKey {
+		return readKey(c, q)
+	}
+	t.Title = fmt.Sprintf("Big keys of database %d", q.DB)
+	var biggest []keyInfo
+	var seen, total int64
+	t.Next, err = c.scan(q, scanCount, bigKeysTime, func(names []value) (bool, error) {
+		var questions []command
+		for _, name := range names {
+			questions = append(questions, command{"MEMORY", "USAGE", name.text})
+		}
+		sizes, err := c.pipeline(itemBytes, questions...)
+		for i, size := range sizes {
+			if size.err != nil && !isKeyDenied(size.err) {
+				return false, size.err
+			} else if size.text != "" && !names[i].isCut() {
+				biggest, seen, total = append(biggest, keyInfo{name: names[i], memory: size}), seen+1, total+size.number()
+			}
+		}
+		slices.SortStableFunc(biggest, func(a, b keyInfo) int { return cmp.Compare(b.memory.number(), a.memory.number()) })
+		biggest = biggest[:min(len(biggest), bigRows)]
+		return true, err
+	})
+	if err != nil {
+		return t, err
+	}
+	var names []value
+	for _, k := range biggest {
+		names = append(names, k.name)
+	}
+	t.Note = fmt.Sprintf("Keys measured: %s, with %s in all.", formatCount(seen), formatBytes(float64(total)))
+	if t.Next != nil {
+		t.Note += " The time was over before the last key. The next page measures the following ones."
+	}
+	err = c.listKeys(&t, q.DB, names)
+	return t, err
+}
+
+// isKeyDenied reports whether the user may run a command, but not on this key.
+func isKeyDenied(err error) bool {
+	return Refused(err, "NOPERM") && strings.Contains(err.Error(), " keys ")
+}

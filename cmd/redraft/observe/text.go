@@ -1,0 +1,103 @@
+package observe
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// unknown stands for a figure that is not known.
+const unknown = "–"
+
+// Printable returns s with the escapes of Go for backslashes, control characters, invisible characters and bytes that are not UTF-8.
+// Different strings have different results.
+func Printable(s string) string {
+	var b strings.Builder
+	for s != "" {
+		r, n := utf8.DecodeRuneInString(s)
+		if strconv.IsPrint(r) && r != '\\' && r != utf8.RuneError {
+			b.WriteString(s[:n])
+		} else {
+			quoted := strconv.QuoteToASCII(s[:n])
+			b.WriteString(quoted[1 : len(quoted)-1])
+		}
+		s = s[n:]
+	}
+	return b.String()
+}
+
+// shown returns a string for a table. If it is cut, its length follows.
+func (v value) shown() string {
+	if v.isCut() {
+		return Printable(v.text) + "… (" + formatBytes(float64(v.size)) + ")"
+	}
+	return Printable(v.text)
+}
+
+// joined returns strings for one cell of a table, with spaces between them. It leaves out what follows the first itemBytes.
+func joined(words []value) string {
+	var b strings.Builder
+	for i, w := range words {
+		if b.Len() > itemBytes {
+			fmt.Fprintf(&b, "… (%d more)", len(words)-i)
+			break
+		}
+		b.WriteString(w.shown() + " ")
+	}
+	return strings.TrimSuffix(b.String(), " ")
+}
+
+// formatCount returns a number with commas between thousands.
+func formatCount(n int64) string {
+	s := strconv.FormatInt(n, 10)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+func formatRounded(f float64) string { return formatCount(int64(f + 0.5)) }
+
+// formatScaled returns f with about three digits, in the largest unit that fits. Each unit is step times the one before.
+func formatScaled(f, step float64, units ...string) string {
+	for f >= 999.5 && len(units) > 1 {
+		f, units = f/step, units[1:]
+	}
+	if f >= 99.95 {
+		return fmt.Sprintf("%.0f %s", f, units[0])
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", f), ".0") + " " + units[0]
+}
+
+func formatBytes(f float64) string { return formatScaled(f, 1024, "B", "KiB", "MiB", "GiB", "TiB") }
+
+func formatMicros(f float64) string { return formatScaled(f, 1000, "µs", "ms", "s") }
+
+// formatSeconds returns a duration in its two largest units.
+func formatSeconds(s int64) string {
+	const minute, hour, day = 60, 3600, 86400
+	switch {
+	case s >= day:
+		return fmt.Sprintf("%dd %dh", s/day, s%day/hour)
+	case s >= hour:
+		return fmt.Sprintf("%dh %dm", s/hour, s%hour/minute)
+	case s >= minute:
+		return fmt.Sprintf("%dm %ds", s/minute, s%minute)
+	}
+	return fmt.Sprintf("%ds", s)
+}
+
+func formatTime(t time.Time) string { return t.Format("Jan 2 15:04:05 MST") }
+
+// pairs parses a list such as "a=1,b=2". sep is between the pairs, and equals within them.
+func pairs(text, sep, equals string) map[string]string {
+	m := map[string]string{}
+	for pair := range strings.SplitSeq(text, sep) {
+		if name, v, ok := strings.Cut(pair, equals); ok {
+			m[name] = v
+		}
+	}
+	return m
+}

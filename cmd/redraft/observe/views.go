@@ -1,0 +1,182 @@
+package observe
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A Tone says how a text is to be stressed. The zero value is plain text.
+type Tone string
+
+// The tones. Their values are classes of the console's style sheet.
+const (
+	Good    Tone = "good"
+	Warning Tone = "warning"
+	Bad     Tone = "bad"
+	Faint   Tone = "faint"
+	Accent  Tone = "accent"
+)
+
+// A Cell is a text with a tone.
+type Cell struct {
+	Text string
+	Tone Tone
+}
+
+// A Kind says what a column contains.
+type Kind string
+
+// The kinds of columns. Their values are classes of the console's style sheet.
+const (
+	Word   Kind = "word"   // a short text
+	Figure Kind = "figure" // a number, aligned to the right
+	Label  Kind = "label"  // one of a few words
+	Prose  Kind = "prose"  // a sentence
+	Data   Kind = "data"   // bytes that a client has chosen; may be long
+)
+
+// A Column is the heading of a column.
+type Column struct {
+	Name string
+	Kind Kind
+}
+
+// A Row has a cell for each column.
+type Row struct {
+	Cells []Cell
+	Opens *Query // the key that the row is about; nil for none
+}
+
+// A Table is a list with a title.
+type Table struct {
+	Title   string
+	Columns []Column
+	Rows    []Row
+	Note    string // a sentence about the rows, or why there are none
+	Next    *Query // the following rows; nil if there are none
+}
+
+// A Query selects keys, or a part of one key. Its strings are bytes, and need not be printable.
+type Query struct {
+	DB      int
+	Pattern string // as for SCAN; empty for all keys
+	HasKey  bool   // the query is for the value of Key, which may be the empty string
+	Key     string
+	Cursor  string // empty for the beginning
+}
+
+// A View is something to look at.
+type View struct {
+	Name  string // in URLs
+	Title string
+	// Live is set if the view is cheap, and is loaded again every Interval. The other views are about keys, and use the Query.
+	Live bool
+	// OnRequest is set if the view is so expensive that the user must ask for each Load.
+	OnRequest bool
+	// Load reads the view's table. With an error, the table has its title and no rows.
+	Load func(*Conn, Query) (Table, error)
+}
+
+// Views returns all views. The first one is the overview: its table belongs below the nodes and the charts.
+func Views() []View {
+	return []View{
+		{Name: "", Title: "Overview", Live: true, Load: recentEvents},
+		{Name: "timeline", Title: "Timeline", Live: true, Load: timeline},
+		{Name: "slowlog", Title: "Slow log", Live: true, Load: slowLog},
+		{Name: "clients", Title: "Clients", Live: true, Load: clients},
+		{Name: "keys", Title: "Keys", Load: browse},
+		{Name: "bigkeys", Title: "Big keys", OnRequest: true, Load: bigKeys},
+	}
+}
+
+// Numbers of rows.
+const (
+	recentRows = 6
+	listRows   = 200 // of the slow log and the clients
+)
+
+func (t *Table) add(cells ...Cell) { t.Rows = append(t.Rows, Row{Cells: cells}) }
+
+func plain(text string) Cell { return Cell{Text: text} }
+
+func recentEvents(c *Conn, q Query) (Table, error) {
+	t, err := timeline(c, q)
+	t.Title, t.Rows = "Recent events", t.Rows[:min(len(t.Rows), recentRows)]
+	return t, err
+}
+
+// timeline lists the lines of INFO events, the newest first.
+func timeline(c *Conn, _ Query) (Table, error) {
+	t := Table{Title: "Timeline", Columns: []Column{{"Time", Word}, {"Kind", Label}, {"Event", Prose}}}
+	info, err := c.do(textBytes, "INFO", "events")
+	if err != nil {
+		return t, err
+	}
+	tones := map[string]Tone{"election": Accent, "membership": Good, "recovery": Warning, "snapshot": Faint}
+	for _, line := range slices.Backward(strings.Split(info.text, "\r\n")) {
+		_, line, _ = strings.Cut(line, ":")
+		if head, text, ok := strings.Cut(line, ",text="); ok {
+			f := pairs(head, ",", "=")
+			t.add(Cell{formatTime(time.UnixMilli(number(f["time"]))), Faint}, Cell{Printable(f["kind"]), tones[f["kind"]]}, plain(Printable(text)))
+		}
+	}
+	if len(t.Rows) == 0 {
+		t.Note = "This node has seen no event since its start."
+	}
+	return t, nil
+}
+
+func slowLog(c *Conn, _ Query) (Table, error) {
+	t := Table{Title: "Slow log", Columns: []Column{{"Time", Word}, {"Duration", Figure}, {"Client", Word}, {"Command", Data}}}
+	entries, err := c.do(itemBytes, "SLOWLOG", "GET", fmt.Sprint(listRows))
+	if err != nil {
+		return t, err
+	}
+	for _, e := range entries.list {
+		client := strings.TrimSpace(e.at(4).shown() + " " + e.at(5).shown())
+		t.add(Cell{formatTime(time.Unix(e.at(1).number(), 0)), Faint}, plain(formatMicros(float64(e.at(2).number()))),
+			plain(client), plain(joined(e.at(3).list)))
+	}
+	if len(t.Rows) == 0 {
+		t.Note = "No command at this node has taken longer than slowlog-log-slower-than."
+	}
+	return t, nil
+}
+
+// clients lists the clients that use the most memory.
+func clients(c *Conn, _ Query) (Table, error) {
+	t := Table{Title: "Clients", Columns: []Column{{"ID", Figure}, {"Address", Word}, {"Name", Data}, {"User", Word}, {"Command", Word},
+		{"Memory", Figure}, {"Idle", Figure}, {"Age", Figure}, {"DB", Figure}, {"Flags", Word}}}
+	list, err := c.do(textBytes, "CLIENT", "LIST")
+	if err != nil {
+		return t, err
+	}
+	type client struct {
+		line   string
+		memory int64
+	}
+	var all []client
+	for line := range strings.Lines(list.text) {
+		if _, rest, ok := strings.Cut(line, " tot-mem="); ok && strings.HasSuffix(line, "\n") {
+			memory, _, _ := strings.Cut(rest, " ")
+			all = append(all, client{strings.TrimSpace(line), number(memory)})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b client) int { return cmp.Compare(b.memory, a.memory) })
+	for _, one := range all[:min(len(all), listRows)] {
+		f := pairs(one.line, " ", "=")
+		text := func(name string) Cell { return plain(cut(f[name]).shown()) }
+		t.add(text("id"), text("addr"), text("name"), text("user"), text("cmd"), plain(formatBytes(float64(one.memory))),
+			plain(formatSeconds(number(f["idle"]))), plain(formatSeconds(number(f["age"]))), text("db"), text("flags"))
+	}
+	if len(all) > listRows || list.isCut() {
+		t.Note = fmt.Sprintf("Of the first %s clients, these use the most memory.", formatCount(int64(len(all))))
+	}
+	return t, nil
+}
+
+// cut returns the first itemBytes of a string as a value.
+func cut(s string) value { return value{text: s[:min(len(s), itemBytes)], size: int64(len(s))} }

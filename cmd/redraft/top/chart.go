@@ -1,0 +1,111 @@
+package top
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+const (
+	axisWidth   = 8 // cells for the figures at the edges of a chart
+	tallestPlot = 8 // lines
+)
+
+func seriesColour(i int) string {
+	colours := []string{blue, cyan, yellow, magenta, green}
+	return colours[i%len(colours)]
+}
+
+// drawCharts draws charts, two side by side, in at most height lines. If there is no room for the plots, it draws the present figures.
+func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
+	const around = 3 // title, legend and the empty line below
+	plotHeight := min(height/((len(charts)+1)/2)-around, tallestPlot)
+	half := (width - len(gap)) / 2
+	if plotHeight < 2 || half < 2*axisWidth {
+		for _, c := range charts {
+			lines = append(lines, styled(bold, c.Title)+gap+drawLegend(c))
+		}
+		return append(lines, "")
+	}
+	for pair := range slices.Chunk(charts, 2) {
+		row := make([]string, plotHeight+around)
+		for _, c := range pair {
+			for i, line := range drawChart(c, half, plotHeight) {
+				row[i] += fit(line, half) + gap
+			}
+		}
+		for _, line := range row {
+			lines = append(lines, strings.TrimRight(line, " "))
+		}
+	}
+	return lines
+}
+
+func drawLegend(c observe.Chart) string {
+	var parts []string
+	for i, s := range c.Series {
+		parts = append(parts, styled(seriesColour(i), s.Name)+" "+s.Now)
+	}
+	return strings.Join(parts, "  ")
+}
+
+func drawChart(c observe.Chart, width, plotHeight int) []string {
+	p := newPlot(width-axisWidth-2, plotHeight)
+	for i, s := range c.Series {
+		for _, line := range s.Lines {
+			for n, to := range line {
+				p.connect(line[max(0, n-1)], to, seriesColour(i))
+			}
+		}
+	}
+	lines := []string{styled(bold, c.Title), drawLegend(c)}
+	for y, row := range p {
+		label := map[int]string{0: c.Top, plotHeight - 1: c.Bottom}[y]
+		var b strings.Builder
+		b.WriteString(styled(faint, fitRight(label, axisWidth)+" │"))
+		for _, cell := range row {
+			b.WriteString(cell.String())
+		}
+		lines = append(lines, b.String())
+	}
+	return lines
+}
+
+// A plot is lines of cells, the top line first. Each cell is a Braille pattern of Unicode, which has two columns of four dots.
+type plot [][]plotCell
+
+type plotCell struct {
+	dots   rune
+	colour string
+}
+
+func (c plotCell) String() string {
+	const emptyPattern = 0x2800
+	if c.dots == 0 {
+		return " "
+	}
+	return styled(c.colour, string(emptyPattern+c.dots))
+}
+
+func newPlot(width, height int) plot {
+	p := make(plot, height)
+	for y := range p {
+		p[y] = make([]plotCell, width)
+	}
+	return p
+}
+
+// connect draws a straight line.
+func (p plot) connect(from, to observe.Point, colour string) {
+	bits := [4][2]rune{{0x01, 0x08}, {0x02, 0x10}, {0x04, 0x20}, {0x40, 0x80}} // of the dots, by row and column
+	right, bottom := float64(2*len(p[0])-1), float64(4*len(p)-1)
+	steps := math.Ceil(max(1, math.Abs(to.X-from.X)*right, math.Abs(to.Y-from.Y)*bottom))
+	dot := func(share, last float64) int { return int(math.Round(min(max(share, 0), 1) * last)) }
+	for step := 0.0; step <= steps; step++ {
+		x, y := dot(from.X+(to.X-from.X)*step/steps, right), dot(1-from.Y-(to.Y-from.Y)*step/steps, bottom)
+		cell := &p[y/4][x/2]
+		cell.dots, cell.colour = cell.dots|bits[y%4][x%2], colour
+	}
+}

@@ -1,0 +1,208 @@
+package top
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// Parameters of the escape sequence SGR (ECMA-48). The colours are those of the terminal's own palette, so they suit its background.
+const (
+	bold    = "1"
+	faint   = "2"
+	reverse = "7"
+	red     = "31"
+	green   = "32"
+	yellow  = "33"
+	blue    = "34"
+	magenta = "35"
+	cyan    = "36"
+)
+
+const gap = "   " // between columns
+
+func styled(style, text string) string {
+	if style == "" || text == "" {
+		return text
+	}
+	return "\x1b[" + style + "m" + text + "\x1b[m"
+}
+
+func styleOf(t observe.Tone) string {
+	return map[observe.Tone]string{observe.Good: green, observe.Warning: yellow, observe.Bad: red, observe.Faint: faint,
+		observe.Accent: blue}[t]
+}
+
+// fit cuts a text, or pads it with spaces, to a width in cells.
+func fit(text string, width int) string {
+	if ansi.StringWidth(text) > width {
+		text = ansi.Truncate(text, width, "…")
+	}
+	return text + strings.Repeat(" ", max(0, width-ansi.StringWidth(text)))
+}
+
+// fitRight is fit with the spaces on the left.
+func fitRight(text string, width int) string {
+	return fit(strings.Repeat(" ", max(0, width-ansi.StringWidth(text)))+text, width)
+}
+
+// View implements tea.Model.
+func (m *model) View() tea.View {
+	v := tea.NewView(strings.Join(m.draw(), "\n"))
+	v.AltScreen = true
+	return v
+}
+
+// draw returns the lines of the screen.
+func (m *model) draw() []string {
+	width, height := max(1, m.width-2), max(1, m.height-1) // without the margins and the last line
+	lines := append(m.drawHeader(), "")
+	if m.current == 0 && m.sample != nil {
+		const forEvents = 6
+		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
+		lines = append(lines, drawCharts(m.history.Charts(), width, height-len(lines)-forEvents)...)
+	}
+	selected := m.selected
+	if m.current == 0 {
+		selected = -1
+	}
+	lines = append(lines, drawTable(m.table, selected, width, height-len(lines))...)
+	lines = append(append(lines, make([]string, height)...)[:height], m.drawHelp())
+	for i, line := range lines {
+		lines[i] = " " + fit(line, width)
+	}
+	return lines
+}
+
+func (m *model) drawHeader() []string {
+	var tabs, facts []string
+	for i, v := range observe.Views() {
+		tab := fmt.Sprintf(" %d %s ", i+1, v.Title)
+		if i == m.current {
+			tab = styled(reverse, tab)
+		}
+		tabs = append(tabs, tab)
+	}
+	if m.sample != nil {
+		for _, f := range m.sample.Facts() {
+			facts = append(facts, styled(faint, f.Name)+" "+f.Value)
+		}
+	}
+	status := styled(styleOf(m.status.Tone), "● "+m.status.Text)
+	return []string{styled(bold+";"+red, "redraft") + "  " + strings.Join(tabs, ""), "",
+		styled(bold, observe.Printable(m.addr)) + gap + status, strings.Join(facts, gap)}
+}
+
+// drawHelp returns the last line: the keys that work now.
+func (m *model) drawHelp() string {
+	if m.editing {
+		return "Pattern: " + observe.Printable(string(m.input)) + styled(reverse, " ")
+	}
+	keys := []string{"q quit", fmt.Sprintf("1-%d view", len(observe.Views())), "n next node"}
+	if !m.view().Live {
+		keys = []string{"q quit", "enter open", "/ pattern " + observe.Printable(m.query.Pattern), "+/- database", "r read"}
+	} else if m.current != 0 {
+		keys = append(keys, "↑↓ scroll")
+	}
+	if len(m.earlier) > 0 {
+		keys = slices.Insert(keys, 1, "esc back")
+	}
+	if m.table.Next != nil {
+		keys = slices.Insert(keys, 1, "space next page")
+	}
+	for i, k := range keys {
+		key, meaning, _ := strings.Cut(strings.TrimSpace(k), " ")
+		keys[i] = styled(bold, key) + " " + styled(faint, meaning)
+	}
+	return strings.Join(keys, gap)
+}
+
+// drawTable returns the lines of a table: as many rows as fit into height, among them the selected one. That row is stressed, and its
+// long texts go on in further lines. selected is -1 for none.
+func drawTable(t observe.Table, selected, width, height int) []string {
+	lines := []string{styled(bold, t.Title)}
+	if t.Note != "" {
+		lines = append(lines, strings.Split(ansi.Wrap(t.Note, width, ""), "\n")...)
+	}
+	if len(t.Rows) == 0 {
+		return lines
+	}
+	widths := columnWidths(t, width)
+	var heading []observe.Cell
+	for _, c := range t.Columns {
+		heading = append(heading, observe.Cell{Text: c.Name, Tone: observe.Faint})
+	}
+	lines = append(lines, drawRow(t.Columns, widths, heading))
+	var rows []string
+	first := 0
+	for i, row := range t.Rows {
+		if i != selected {
+			rows = append(rows, drawRow(t.Columns, widths, row.Cells))
+			continue
+		}
+		rows = append(rows, drawSelected(t.Columns, widths, row.Cells)...)
+		first = min(i, max(0, len(rows)+len(lines)-height))
+	}
+	return append(lines, rows[first:min(len(rows), first+max(0, height-len(lines)))]...)
+}
+
+// columnWidths returns the widths that the columns need. If these are too much, it narrows the widest columns of long texts. The edge
+// of the screen cuts off what is still too much.
+func columnWidths(t observe.Table, width int) []int {
+	const narrowest = 12
+	widths, excess := make([]int, len(t.Columns)), len(gap)*(len(t.Columns)-1)-width
+	for i, c := range t.Columns {
+		widths[i] = max(1, len(c.Name))
+		for _, row := range t.Rows {
+			widths[i] = max(widths[i], min(width, ansi.StringWidth(row.Cells[i].Text)))
+		}
+		excess += widths[i]
+	}
+	for ; excess > 0; excess-- {
+		widest := -1
+		for i, most := 0, narrowest; i < len(widths); i++ {
+			if kind := t.Columns[i].Kind; (kind == observe.Data || kind == observe.Prose) && widths[i] > most {
+				widest, most = i, widths[i]
+			}
+		}
+		if widest < 0 {
+			break
+		}
+		widths[widest]--
+	}
+	return widths
+}
+
+func drawRow(columns []observe.Column, widths []int, cells []observe.Cell) string {
+	var parts []string
+	for i, c := range cells {
+		text := fit(c.Text, widths[i])
+		if columns[i].Kind == observe.Figure {
+			text = fitRight(c.Text, widths[i])
+		}
+		parts = append(parts, styled(styleOf(c.Tone), text))
+	}
+	return strings.Join(parts, gap)
+}
+
+// drawSelected returns a row with its whole texts.
+func drawSelected(columns []observe.Column, widths []int, cells []observe.Cell) (lines []string) {
+	var parts [][]observe.Cell // for each line
+	for i, c := range cells {
+		for n, text := range strings.Split(ansi.Hardwrap(c.Text, widths[i], true), "\n") {
+			if n == len(parts) {
+				parts = append(parts, make([]observe.Cell, len(cells)))
+			}
+			parts[n][i].Text = text
+		}
+	}
+	for _, line := range parts {
+		lines = append(lines, styled(reverse, drawRow(columns, widths, line)))
+	}
+	return lines
+}

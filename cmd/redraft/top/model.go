@@ -1,0 +1,215 @@
+package top
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// A model is the state of the program. Only the goroutine of Update and View uses it.
+type model struct {
+	ctx           context.Context
+	options       Options
+	width, height int
+
+	nodeState
+	viewState
+}
+
+// nodeState is what the samples have shown.
+type nodeState struct {
+	watcher       *watcher
+	wantsNextNode bool
+	addr          string          // of the node that has answered last
+	sample        *observe.Sample // the last one that has worked; nil if there is none
+	status        observe.Cell
+	history       observe.History
+}
+
+// viewState is where the user is.
+type viewState struct {
+	current int // index into observe.Views
+	place
+	earlier []place            // to which Esc goes back
+	request int                // counts the changes of view and query; the table of an earlier request is dropped
+	cancel  context.CancelFunc // ends the command that loads the table
+	editing bool               // the user types a pattern
+	input   []rune
+}
+
+// A place is a table, with the query for it.
+type place struct {
+	query    observe.Query
+	table    observe.Table
+	selected int // index of a row
+}
+
+// placesKept is how far Esc can go back.
+const placesKept = 100
+
+// newModel connects to the node.
+func newModel(ctx context.Context, o Options) (*model, error) {
+	conn, err := o.connect(ctx, o.Addr)
+	if err != nil && !observe.Refused(err, "LOADING") {
+		return nil, err
+	}
+	m := &model{ctx: ctx, options: o}
+	m.watcher, m.addr, m.cancel = &watcher{Options: o, conn: conn}, o.Addr, func() {}
+	m.status = observe.Cell{Text: "Connecting…", Tone: observe.Faint}
+	return m, nil
+}
+
+func (m *model) view() observe.View { return observe.Views()[m.current] }
+
+// Init implements tea.Model.
+func (m *model) Init() tea.Cmd { return m.sampleCommand() }
+
+// Update implements tea.Model.
+func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+	switch msg := msg.(type) {
+	case tea.WindowSizeMsg:
+		m.width, m.height = msg.Width, msg.Height
+	case due:
+		return m, m.sampleCommand()
+	case sampled:
+		m.record(msg)
+		return m, tea.Tick(observe.Interval-time.Since(msg.began), func(time.Time) tea.Msg { return due{} })
+	case loaded:
+		m.show(msg)
+	case tea.KeyPressMsg:
+		if m.editing && msg.String() != "ctrl+c" {
+			return m, m.edit(msg)
+		}
+		return m, m.press(msg.String())
+	}
+	return m, nil
+}
+
+func (m *model) record(s sampled) {
+	if s.loaded != nil {
+		m.show(*s.loaded)
+	}
+	switch {
+	case observe.Refused(s.err):
+		m.addr, m.sample, m.status = s.addr, nil, observe.Cell{Text: s.err.Error(), Tone: observe.Warning}
+	case s.err != nil:
+		m.status = observe.Cell{Text: observe.Printable(fmt.Sprintf("No answer from %s: %v", s.addr, s.err)), Tone: observe.Bad}
+	default:
+		m.addr, m.sample, m.status = s.addr, s.sample, s.sample.Status()
+		m.history.Add(s.sample)
+	}
+}
+
+func (m *model) show(l loaded) {
+	if l.request == m.request {
+		m.table = l.table
+		m.move(0)
+	}
+}
+
+// move moves the selection by a number of rows.
+func (m *model) move(rows int) { m.selected = max(0, min(m.selected+rows, len(m.table.Rows)-1)) }
+
+// press handles a key.
+func (m *model) press(key string) tea.Cmd {
+	views := len(observe.Views())
+	moves := map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pgup": -m.height / 2, "pgdown": m.height / 2,
+		"home": -len(m.table.Rows), "end": len(m.table.Rows)}
+	switch n, _ := strconv.Atoi(key); {
+	case key == "q" || key == "ctrl+c":
+		return tea.Quit
+	case n >= 1 && n <= views:
+		return m.switchTo(n - 1)
+	case key == "tab" || key == "right":
+		return m.switchTo((m.current + 1) % views)
+	case key == "shift+tab" || key == "left":
+		return m.switchTo((m.current + views - 1) % views)
+	case key == "n":
+		m.wantsNextNode = true
+	case moves[key] != 0:
+		m.move(moves[key])
+	case !m.view().Live:
+		return m.pressAtKeys(key)
+	}
+	return nil
+}
+
+// pressAtKeys handles a key that only the views about keys have.
+func (m *model) pressAtKeys(key string) tea.Cmd {
+	first := observe.Query{DB: m.query.DB, Pattern: m.query.Pattern}
+	switch {
+	case key == "/":
+		m.editing, m.input = true, []rune(m.query.Pattern)
+	case key == "+":
+		first.DB++
+		return m.start(first)
+	case key == "-" && first.DB > 0:
+		first.DB--
+		return m.start(first)
+	case key == "r":
+		m.goTo(place{query: m.query})
+		return m.loadCommand()
+	case key == "space" && m.table.Next != nil:
+		return m.follow(*m.table.Next)
+	case key == "enter" && len(m.table.Rows) > 0 && m.table.Rows[m.selected].Opens != nil:
+		return m.follow(*m.table.Rows[m.selected].Opens)
+	case (key == "esc" || key == "backspace") && len(m.earlier) > 0:
+		last := len(m.earlier) - 1
+		m.goTo(m.earlier[last])
+		m.earlier = m.earlier[:last]
+	}
+	return nil
+}
+
+// edit handles a key while the user types a pattern.
+func (m *model) edit(key tea.KeyPressMsg) tea.Cmd {
+	switch key.String() {
+	case "enter":
+		m.editing = false
+		return m.start(observe.Query{DB: m.query.DB, Pattern: string(m.input)})
+	case "esc":
+		m.editing = false
+	case "backspace":
+		m.input = m.input[:max(0, len(m.input)-1)]
+	default:
+		m.input = append(m.input, []rune(key.Text)...)
+	}
+	return nil
+}
+
+// goTo shows a place, and cancels the loading of the present one.
+func (m *model) goTo(p place) {
+	m.cancel()
+	m.request++
+	m.place = p
+}
+
+func (m *model) switchTo(view int) tea.Cmd {
+	m.current = view
+	return m.start(observe.Query{DB: m.query.DB})
+}
+
+// start shows the present view with a new query. It does not load a view for which the user must ask.
+func (m *model) start(q observe.Query) tea.Cmd {
+	m.earlier = nil
+	m.goTo(place{query: q})
+	if m.view().OnRequest {
+		m.table = observe.Table{Title: fmt.Sprintf("%s of database %d", m.view().Title, q.DB),
+			Note: "Press r to measure keys for up to ten seconds."}
+		return nil
+	}
+	return m.loadCommand()
+}
+
+// follow shows the query that a row or a table refers to.
+func (m *model) follow(q observe.Query) tea.Cmd {
+	m.earlier = append(slices.Delete(m.earlier, 0, max(0, len(m.earlier)-placesKept)), m.place)
+	m.goTo(place{query: q})
+	return m.loadCommand()
+}

@@ -1,0 +1,142 @@
+// Package top shows a node and its cluster in a terminal. It has the views of the web console.
+//
+// It is a program of Bubble Tea: Update changes the model for each message, and View draws the model. Whatever waits for the network
+// runs as a command on another goroutine, and returns a message. One chain of such commands takes a sample every second. Others load
+// the table of a view, each over a connection of its own, so that they can be cancelled.
+package top
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// Options say which node to watch.
+type Options struct {
+	Addr  string // host:port for clients
+	Login observe.Login
+	// Dial connects to this node, or to another member. It must give up after a few seconds.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+}
+
+// Run uses the terminal until the user quits. It fails if the node cannot be reached at the start, or refuses the user. If the node
+// stops answering later, Run goes on with another member.
+func Run(ctx context.Context, o Options) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m, err := newModel(ctx, o)
+	if err != nil {
+		return err
+	}
+	if _, err = tea.NewProgram(m, tea.WithContext(ctx), tea.WithFPS(20)).Run(); errors.Is(err, tea.ErrInterrupted) {
+		return nil
+	}
+	return err
+}
+
+func (o Options) connect(ctx context.Context, addr string) (*observe.Conn, error) {
+	conn, err := o.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return observe.Open(ctx, conn, "redraft-top", o.Login)
+}
+
+// A watcher takes the samples. One command at a time uses it.
+type watcher struct {
+	Options
+	conn   *observe.Conn // to Addr; nil if there is none
+	others []string      // the members to try next
+}
+
+// sample takes a sample. If the node does not answer, the next call tries another member.
+func (w *watcher) sample(ctx context.Context) (s *observe.Sample, err error) {
+	if w.conn == nil {
+		w.conn, err = w.connect(ctx, w.Addr)
+	}
+	if err == nil {
+		s, err = w.conn.Sample()
+	}
+	switch {
+	case err == nil && len(s.Others()) > 0: // a node that starts does not know them yet
+		w.others = s.Others()
+	case err != nil && (w.conn == nil || !observe.Refused(err) || observe.NeedsLogin(err)):
+		w.moveOn()
+	}
+	return s, err
+}
+
+// moveOn leaves the node for the next member, if there is one.
+func (w *watcher) moveOn() {
+	if w.conn != nil {
+		w.conn.Close()
+		w.conn = nil
+	}
+	if len(w.others) > 0 {
+		w.Addr, w.others = w.others[0], slices.Concat(w.others[1:], []string{w.Addr})
+	}
+}
+
+// sampled is the message with the result of one sample.
+type sampled struct {
+	addr   string
+	began  time.Time
+	sample *observe.Sample // nil if there is an error
+	err    error
+	loaded *loaded // the table of the view, if that is live
+}
+
+// due is the message that the next sample is due.
+type due struct{}
+
+// loaded is the message with the table of a view.
+type loaded struct {
+	request int // see model.request
+	table   observe.Table
+}
+
+// load reads the table of a view. An error becomes its note.
+func load(conn *observe.Conn, view observe.View, q observe.Query, request int) loaded {
+	table, err := view.Load(conn, q)
+	if err != nil {
+		table.Note = err.Error()
+	}
+	return loaded{request, table}
+}
+
+// sampleCommand returns the command that takes the next sample.
+func (m *model) sampleCommand() tea.Cmd {
+	ctx, w, view, request, moveOn := m.ctx, m.watcher, m.view(), m.request, m.wantsNextNode
+	m.wantsNextNode = false
+	return func() tea.Msg {
+		if moveOn {
+			w.moveOn()
+		}
+		s := sampled{addr: w.Addr, began: time.Now()}
+		if s.sample, s.err = w.sample(ctx); w.conn != nil && view.Live {
+			s.loaded = new(load(w.conn, view, observe.Query{}, request))
+		}
+		return s
+	}
+}
+
+// loadCommand returns the command that loads the present view with the present query.
+func (m *model) loadCommand() tea.Cmd {
+	ctx, cancel := context.WithCancel(m.ctx)
+	m.cancel, m.table = cancel, observe.Table{Title: m.view().Title, Note: "Loading…"}
+	o, addr, view, q, request := m.options, m.addr, m.view(), m.query, m.request
+	return func() tea.Msg {
+		defer cancel()
+		conn, err := o.connect(ctx, addr)
+		if err != nil {
+			return loaded{request, observe.Table{Title: view.Title, Note: err.Error()}}
+		}
+		return load(conn, view, q, request)
+	}
+}
