@@ -57,8 +57,7 @@ $(BIN): go.mod go.sum $(shell find cmd cluster fsm server snapshot -name testdat
 
 .PHONY: dist
 dist: ## archives, Debian packages and images for DIST_ARCHS (amd64 arm64), with checksums, in DIST (dist); DIST_IMAGE=no needs no Docker
-	@DIST='$(DIST)' DIST_ARCHS='$(DIST_ARCHS)' DIST_IMAGE='$(DIST_IMAGE)' VERSION='$(VERSION)' GO='$(GO)' IMAGE='$(IMAGE)' MAKE='$(MAKE)' \
-	  docs/deploy/dist.sh
+	@DIST='$(DIST)' DIST_ARCHS='$(DIST_ARCHS)' DIST_IMAGE='$(DIST_IMAGE)' VERSION='$(VERSION)' GO='$(GO)' IMAGE='$(IMAGE)' docs/deploy/dist.sh
 
 .PHONY: image
 image: build ## build the container image from the binary

@@ -158,6 +158,9 @@ func reconcile(ctx context.Context, o *options, srv *server.Server, machine *fsm
 	return nil
 }
 
+// adoptTimeout is how long adoptPassword tries. Then compareParameters ends the node.
+const adoptTimeout = time.Minute
+
 // adoptPassword makes requirepass of this node the password of a cluster that has none. It does so only if the cluster holds nothing, or if
 // this node was its only member at the start (alone). Otherwise one node with a wrong file could lock out the clients of all others.
 func adoptPassword(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, alone bool, log *slog.Logger) {
@@ -169,10 +172,12 @@ func adoptPassword(ctx context.Context, o *options, srv *server.Server, machine 
 	if password == "" || isSet() || !lacksPassword(machine) || !alone && contents(machine) != "" {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
+	defer cancel()
 	for proposed := false; ctx.Err() == nil && !isSet(); time.Sleep(catchUpPause) {
 		proposed = proposed || srv.SetReplicated(fsm.Setting{Name: fsm.ParamRequirePass, Value: password})
 	}
-	if ctx.Err() == nil {
+	if isSet() {
 		log.Info("the cluster had no password, and now has the one in requirepass")
 	}
 }

@@ -5,7 +5,7 @@
 #   DIST_ARCHS    architectures, with the names of Go, which for amd64 and arm64 are those of Debian and Docker
 #   DIST_IMAGE    yes or no: whether to build container images, which needs a Docker engine
 #   VERSION       what `git describe` prints
-#   GO, IMAGE, MAKE
+#   GO, IMAGE     the Go command, and the name of the images
 #
 # The same commit and the same versions of Go, tar, gzip and dpkg give the same archives and packages, byte for byte. An image has the
 # time at which Docker built it.
@@ -47,7 +47,7 @@ library_licenses() {
 
 # build_tree installs the program for $arch into $tree, as `make install` does, and adds the documents.
 build_tree() {
-	GOOS=linux GOARCH=$arch "$MAKE" --no-print-directory install VERSION="$version" BIN="$work/$arch/redraft" DESTDIR= PREFIX="$tree"
+	GOOS=linux GOARCH=$arch make --no-print-directory install VERSION="$version" BIN="$work/$arch/redraft" DESTDIR= PREFIX="$tree"
 	install -m 644 LICENSE README.md docs/changelog.md docs/tutorial.md "$work/library-licenses.txt" "$tree"
 }
 
