@@ -76,7 +76,7 @@ func newGroup(n *Node, number int, machine Machine) *group {
 	}
 	g.goroutines.init()
 	g.ready = make(chan struct{})
-	g.members = &membership{library: &g.library, dir: n.dir, self: n.raftID(), log: g.log}
+	g.members = &membership{library: &g.library, dir: n.dir, self: n.raftID(), log: g.log, rejoins: n.options.Discovery != nil}
 	g.changes = &memberChanges{group: g}
 	g.replacer = newReplacer(g)
 	g.peers = newPeers(g)

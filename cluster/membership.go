@@ -17,6 +17,7 @@ type membership struct {
 	dir     *datadir.Dir
 	self    raft.ServerID
 	log     *slog.Logger
+	rejoins bool // after a removal this node joins again by itself; see rejoin.go
 
 	wasMember atomic.Bool // this node was in a membership that was applied
 	removed   atomic.Bool // this node is no longer a member
@@ -97,7 +98,12 @@ func (m *membership) checkStatus(s nodeStatus) {
 
 // markRemoved records that this node is no longer a member.
 func (m *membership) markRemoved() {
-	if !m.removed.Swap(true) {
+	switch {
+	case m.removed.Swap(true):
+	case m.rejoins:
+		m.log.Warn("this node was removed from the cluster: it joins again as a new member when the leader has confirmed that; "+
+			"to remove it for good, stop it first", event.Membership.Attr())
+	default:
 		m.log.Warn("this node was removed from the cluster: it gets no writes any more; "+
 			"to let it join again, stop it and empty its directory", event.Membership.Attr())
 	}

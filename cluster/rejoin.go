@@ -76,7 +76,7 @@ func forgetMembership(dir *datadir.Dir, o *Options) error {
 // correctAddress announces this node's address if the membership has a placeholder for it. registration does not notice that if the
 // node has come back to the address that another one had for a while.
 func (g *group) correctAddress() {
-	if self, ok := g.members.find(g.node.id); ok && string(self.Address) == placeholderAddr(self) {
+	if self, ok := g.members.find(g.node.id); ok && isPlaceholder(self) {
 		registration{g}.request(join.KindAnnounce)
 	}
 }

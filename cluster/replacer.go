@@ -138,7 +138,7 @@ func (r *replacer) members() []replacement.Member {
 	for i, s := range servers {
 		_, asked := r.asked[s.ID]
 		members[i] = replacement.Member{ID: string(s.ID), Voter: s.Suffrage == raft.Voter, Candidate: asked && s.Suffrage != raft.Voter,
-			Displaced: string(s.Address) == placeholderAddr(s), Silence: r.silence[s.ID]}
+			Displaced: isPlaceholder(s), Silence: r.silence[s.ID]}
 	}
 	return members
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -24,7 +26,8 @@ import (
 //     yet. The latter are kept in node.json, so that a later start need not name them again. The node's status contains the list.
 //  2. In each term, before it applies an entry, a node compares the lists of a majority of the voters, itself included. A healthy
 //     start does not wait for this: nothing is applied without a leader, and a leader needs a majority as well. A node that gets
-//     to know a list with an entry that its own does not have compares again.
+//     to know a list with an entry that its own does not have compares again. If no majority of the voters in its own log
+//     answers, it asks those that the leader knows.
 //  3. An entry that a majority lists is skipped, even by a node that was not told to. An entry that cannot get a majority any
 //     more is applied, even by a node that was told to skip it. While the decision depends on voters that have not answered, a
 //     node waits in front of the entry.
@@ -146,6 +149,10 @@ func (s *entrySkipper) compare() error {
 		}
 		voters := g.members.voters()
 		lists := s.collectLists(voters)
+		if len(lists) <= len(voters)/2 {
+			voters = s.leadersVoters()
+			lists = s.collectLists(voters)
+		}
 		if len(lists) > len(voters)/2 {
 			if err := s.decide(lists, len(voters)); err != nil {
 				return err
@@ -157,6 +164,29 @@ func (s *entrySkipper) compare() error {
 			return err
 		}
 	}
+}
+
+// leadersVoters returns the voters as the leader knows them, or nil if no other node is known to lead, or it does not say. A node that
+// catches up knows only old voters, who may be gone. It would wait for them for ever: Raft takes no more entries while the applier waits.
+func (s *entrySkipper) leadersVoters() []raft.Server {
+	g := s.group
+	addr, id := g.leader()
+	if id == "" || id == g.node.id {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(g.ctx, reachTimeout)
+	defer cancel()
+	response, err := g.node.joiner.Send(ctx, link.To(id, addr), g.node.joiner.NewRequest(join.KindCheck, 0))
+	if err != nil {
+		return nil
+	}
+	var voters []raft.Server
+	for _, m := range response.Members {
+		if m.Voter {
+			voters = append(voters, raft.Server{ID: raft.ServerID(m.ID), Address: raft.ServerAddress(m.Addr)})
+		}
+	}
+	return voters
 }
 
 // voterSkipList is a voter's list of entries to skip, and the index that it had applied before.

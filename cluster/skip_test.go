@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/redraftdb/redraft/cluster/entry"
@@ -201,4 +202,30 @@ func TestSkipDuringComparison(t *testing.T) {
 	if err := g.skipper.decide([]voterSkipList{{[]string{name}, index}, {[]string{name}, index}}, 3); err != nil {
 		t.Errorf("decide returned %v; fatal errors: %v", err, n.fatalErrors())
 	}
+}
+
+// TestJoinAfterAllVotersWereReplaced: a node that joins must not wait for the voters at the beginning of the log, who are gone. The
+// log is so long that Raft stops receiving while the applier waits.
+func TestJoinAfterAllVotersWereReplaced(t *testing.T) {
+	c := newTestCluster(t, 1, avoidElections)
+	first := c.leader()
+	first.put("early=1")
+	var writers sync.WaitGroup
+	for range maxAppendEntries {
+		writers.Go(func() {
+			for range 140 { // Raft queues 128 messages for the applier
+				_ = first.groups()[0].raft.Barrier(0).Error() // unlike proposals, barriers are not combined into one entry
+			}
+		})
+	}
+	writers.Wait()
+	second := c.add(nil)
+	eventually(t, "the second node to be a voter", func() bool { return second.Status(0).Voter })
+	if err := first.RemoveMember(testContext(t), 0, first.ID()); err != nil {
+		t.Fatal(err)
+	}
+	first.kill()
+	c.leader().put("late=1")
+	third := c.add(nil)
+	eventually(t, "the third node to catch up", func() bool { return third.machine.get("late") == "1" })
 }

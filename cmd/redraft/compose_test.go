@@ -30,7 +30,7 @@ func TestCompose(t *testing.T) {
 	}
 	c := newComposition(t)
 	c.step("formed", func() { c.compose("up", "-d") })
-	if warnings := regexp.MustCompile(`.*(WARN|ERROR).*`).FindAllString(c.compose("logs", "--no-color"), -1); warnings != nil {
+	if warnings := regexp.MustCompile(`.*level=(warning|error).*`).FindAllString(c.compose("logs", "--no-color"), -1); warnings != nil {
 		t.Logf("the first start has logged:\n%s", strings.Join(warnings, "\n")) // an overloaded machine causes some
 	}
 	w := startWriters(c.nodes, 3)
@@ -77,6 +77,9 @@ func newComposition(t *testing.T) *composition {
 	c.run("make", "image", "IMAGE="+image)
 	t.Cleanup(func() {
 		if t.Failed() {
+			for _, p := range c.nodes {
+				t.Log(p.ask("RAFT", "MEMBERS"))
+			}
 			t.Log(c.try("docker-compose", "logs", "--no-color", "--tail", "40"))
 		}
 		_, _ = c.try("docker-compose", "down", "-v", "--timeout", "5")
