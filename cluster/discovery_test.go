@@ -40,6 +40,7 @@ func TestDiscovery(t *testing.T) {
 	t.Run("empty nodes beside data", testEmptyNodesBesideData)
 	t.Run("founding", testFounding)
 	t.Run("scaling up during a restart", testScalingUpDuringRestart)
+	t.Run("same id", testEmptyNodeWithOldID)
 	t.Run("older version", testDiscoveryOfOlderVersion)
 }
 
@@ -300,6 +301,18 @@ func testScalingUpDuringRestart(t *testing.T) {
 	if back.id != slow.id {
 		t.Error("the voter has a new id")
 	}
+}
+
+// testEmptyNodeWithOldID: a node with an empty directory, and the id and the address of a voter, is that voter again at once.
+func testEmptyNodeWithOldID(t *testing.T) {
+	f := newFleet(t, time.Hour)
+	f.form(f.launch(nil), f.launch(nil), f.launch(nil))
+	f.acknowledge("kept")
+	old, rest := f.leader(), f.followers()
+	f.end(old)
+	again := f.launch(func(o *Options) { o.NodeID, o.Listen = old.id, old.Addr() })
+	f.form(again)
+	f.awaitMembers("kept", rest[0], rest[1], again.testNode)
 }
 
 // testDiscoveryOfOlderVersion: a node joins a cluster whose members do not know callReport.
