@@ -54,17 +54,20 @@ func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// expect waits until the value of an expression of JavaScript contains all of want. All white space counts as one space.
+// evaluate returns the value of an expression of JavaScript as a text, or the error. All white space becomes one space.
+func (b *browser) evaluate(expression string) string {
+	time.Sleep(50 * time.Millisecond)
+	text, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("String("+expression+")"))
+	if err != nil {
+		return "failed: " + err.Error()
+	}
+	return strings.Join(strings.Fields(text), " ")
+}
+
+// expect waits until the value of an expression contains all of want.
 func (b *browser) expect(expression string, want ...string) {
 	b.t.Helper()
-	eventually(b.t, expression, func() error {
-		time.Sleep(50 * time.Millisecond)
-		text, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("String("+expression+")"))
-		if err != nil {
-			return err
-		}
-		return containsEach(strings.Join(strings.Fields(text), " "), want...)
-	})
+	eventually(b.t, expression, func() error { return containsEach(b.evaluate(expression), want...) })
 }
 
 // see waits until an element shows all of want.
@@ -118,6 +121,29 @@ func startWatched(t *testing.T) []*process {
 	return nodes
 }
 
+// leaderBesidesLast returns the index of the leader, after it has made sure that this is not the last node.
+func leaderBesidesLast(t *testing.T, nodes []*process) (at int) {
+	t.Helper()
+	eventually(t, "another leader", func() error {
+		if at = leader(t, nodes); at < len(nodes)-1 {
+			return nil
+		}
+		_, err := nodes[at].ask("RAFT", "TRANSFER")
+		return fmt.Errorf("the last node leads; the transfer says: %v", err)
+	})
+	return at
+}
+
+// awaitOverview waits until an overview shows the present leader of the running nodes, its election, and all of want.
+func awaitOverview(t *testing.T, running []*process, overview func() string, want ...string) {
+	t.Helper()
+	eventually(t, "the overview", func() error {
+		elected := running[leader(t, running)]
+		term, _ := elected.status("term")
+		return containsEach(overview(), append(want, elected.addr+" leader up", "election "+elected.addr, "term "+term)...)
+	})
+}
+
 // lightLoad reads and writes at a rate that slowly changes, until ctx ends.
 func lightLoad(ctx context.Context, addr string) {
 	for began := time.Now(); ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
@@ -143,21 +169,15 @@ func TestOperationsConsole(t *testing.T) {
 	operationsOnly(t)
 	b := startBrowser(t)
 	nodes := startWatched(t)
-	old := leader(t, nodes)
-	at := 2 - old/2 // a follower
-	b.do(chromedp.Navigate("http://" + nodes[at].monitoredAt()))
-	b.see("#status", "Healthy")
-	b.see("#nodes", nodes[old].addr+" leader up", nodes[at].addr+" follower up")
+	watched, overview := nodes[2], func() string { return b.evaluate("document.querySelector('main').innerText") }
+	b.do(chromedp.Navigate("http://" + watched.monitoredAt()))
+	awaitOverview(t, nodes, overview, "Healthy")
 	b.expect("window.loadedOnce = 'yes'", "yes")
 	fillCharts()
 
+	old := leaderBesidesLast(t, nodes)
 	nodes[old].kill()
-	rest := []*process{nodes[(old+1)%3], nodes[(old+2)%3]}
-	elected := rest[leader(t, rest)]
-	term, _ := elected.status("term")
-	b.see("#nodes", nodes[old].addr+" voter down", elected.addr+" leader up")
-	b.see("#status", "1 of 3 nodes down")
-	b.see("#view", "election", "term "+term)
+	awaitOverview(t, []*process{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].addr+" voter down")
 	b.expect("[...document.querySelectorAll('.chart')].map(c => [...c.querySelectorAll('.line')].some(l => l.getBBox().width > 0))",
 		"true,true,true,true")
 	b.expect("window.loadedOnce", "yes")
@@ -165,12 +185,12 @@ func TestOperationsConsole(t *testing.T) {
 	fillCharts()
 	b.save("console.png", "light")
 
-	browseKeys(b, nodes[at])
+	browseKeys(b, watched)
 	b.click("nav a[href$=clients]")
 	b.see("#view", "redraft-console")
-	nodes[at].kill()
+	watched.kill()
 	b.see("#notice", "does not answer")
-	nodes[at].start()
+	watched.start()
 	b.expect("document.getElementById('notice').hidden", "true")
 }
 

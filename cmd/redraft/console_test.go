@@ -145,6 +145,9 @@ func TestConsoleViewersAddress(t *testing.T) {
 	if s, err := conn.Sample(); err != nil || !strings.HasPrefix(s.Status().Text, "Starting") {
 		t.Errorf("a local viewer got %+v, %v", s, err)
 	}
+	if err := conn.CheckLogin(); err != nil {
+		t.Errorf("the stream of a local viewer would end: %v", err)
+	}
 }
 
 // TestConsoleViewer: the user that docs/console.md proposes must see every view without one refused command.

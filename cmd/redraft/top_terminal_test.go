@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
 // A terminal is a window of a tmux server of its own.
@@ -27,7 +29,7 @@ func startTerminal(t *testing.T, line string) *terminal {
 	t.Helper()
 	requirePrograms(t, "tmux")
 	term := &terminal{t, filepath.Join(t.TempDir(), "tmux")}
-	term.tmux("new-session", "-d", "-x", "132", "-y", "39", line+"; echo exit status $?; read end")
+	term.tmux("new-session", "-d", "-x", "132", "-y", "36", line+"; echo exit status $?; read end")
 	t.Cleanup(func() { term.tmux("kill-server") })
 	return term
 }
@@ -41,37 +43,37 @@ func (term *terminal) tmux(args ...string) string {
 	return out
 }
 
-// see waits until the screen shows all of want. All white space counts as one space.
+// screen returns what the terminal shows. All white space becomes one space.
+func (term *terminal) screen() string {
+	time.Sleep(100 * time.Millisecond)
+	return strings.Join(strings.Fields(term.tmux("capture-pane", "-p")), " ")
+}
+
+// see waits until the screen shows all of want.
 func (term *terminal) see(want ...string) {
 	term.t.Helper()
-	eventually(term.t, "the screen", func() error {
-		time.Sleep(100 * time.Millisecond)
-		return containsEach(strings.Join(strings.Fields(term.tmux("capture-pane", "-p")), " "), want...)
-	})
+	eventually(term.t, "the screen", func() error { return containsEach(term.screen(), want...) })
 }
 
 // TestOperationsTop runs `redraft top` in a terminal, and kills the leader that it watches. It must go on with another member.
 func TestOperationsTop(t *testing.T) {
 	operationsOnly(t)
 	nodes := startWatched(t)
-	old := leader(t, nodes)
+	old := leaderBesidesLast(t, nodes)
 	nodes[old].must("ACL", "SETUSER", "alice", "on", ">pw", "~*", "+@all")
 	nodes[old].must("RPUSH", "odd:\x1b[2J", "first", "second")
 	command := program + " top --user alice --port "
 	startTerminal(t, command+nodes[old].port()).see("WRONGPASS", "--pass", "exit status 1")
 	command = passwordVariable + "=pw " + command
 	term := startTerminal(t, command+nodes[old].port())
-	term.see(nodes[old].addr+" ● Healthy", nodes[old].addr+" leader up", "Operations a second", "Replication lag")
-	stays := startTerminal(t, command+nodes[2-old/2].port())
+	awaitOverview(t, nodes, term.screen, nodes[old].addr+" ● Healthy", "Operations a second", "Replication lag")
+	stays := startTerminal(t, command+nodes[2].port())
 	stays.see("● Healthy")
 	fillCharts()
 
 	nodes[old].kill()
-	rest := []*process{nodes[(old+1)%3], nodes[(old+2)%3]}
-	elected := rest[leader(t, rest)]
-	number, _ := elected.status("term")
 	for _, each := range []*terminal{term, stays} {
-		each.see("1 of 3 nodes down", nodes[old].addr+" voter down", elected.addr+" leader up", "election", "term "+number)
+		awaitOverview(t, []*process{nodes[1-old], nodes[2]}, each.screen, "1 of 3 nodes down", nodes[old].addr+" voter down")
 	}
 	fillCharts()
 	if *imageDir != "" {
@@ -81,6 +83,8 @@ func TestOperationsTop(t *testing.T) {
 		b.save("top.png", "dark")
 	}
 
+	stays.tmux("send-keys", "n")
+	stays.see(nodes[1-old].addr + " ●")
 	term.tmux("send-keys", "4")
 	term.see("redraft-top alice")
 	term.tmux("send-keys", "5", "/", "odd*", "Enter")
@@ -89,6 +93,15 @@ func TestOperationsTop(t *testing.T) {
 	term.see("0 first 1 second")
 	term.tmux("send-keys", "q")
 	term.see("exit status 0")
+}
+
+// TestOperationsTopTLS watches a node that has only TLS, and demands certificates of its clients.
+func TestOperationsTopTLS(t *testing.T) {
+	operationsOnly(t)
+	ca := authority.New(t)
+	config, cert, key := secureClient(t, ca)
+	p := newSecureNode(t, "node", config, secureFlags(ca, ca, "node")...).start().ready()
+	startTerminal(t, fmt.Sprintf("%s top --port %s --tls --cacert %s --cert %s --key %s", program, p.port(), ca.File, cert, key)).see("● Healthy")
 }
 
 // screenAsHTML returns a page that looks like a terminal with a screen. It knows the escape sequences that `redraft top` uses.

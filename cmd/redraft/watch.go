@@ -32,7 +32,6 @@ func newConsole(c *config.Config, srv *server.Server) http.Handler {
 		Mode:          func() string { return c.Get("http-console") },
 		HasNoPassword: srv.HasNoPassword,
 		HasPlainPort:  func() bool { return c.Int("port") != 0 },
-		Version:       version,
 	})
 }
 

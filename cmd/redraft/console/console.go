@@ -48,8 +48,6 @@ type Options struct {
 	HasNoPassword func(user string) bool
 	// HasPlainPort reports whether the node accepts clients over TCP without TLS.
 	HasPlainPort func() bool
-	// Version is that of redraft.
-	Version string
 }
 
 type console struct {
@@ -148,7 +146,7 @@ func (c *console) servePage(w http.ResponseWriter, r *http.Request, p *page) err
 
 // fill reads what a page shows; with load, also the view's table. Commands that the node refuses become notes on the page.
 func (c *console) fill(p *page, conn *observe.Conn, load bool) error {
-	p.Version, p.Sample, p.Charts = c.Version, nil, nil
+	p.Sample, p.Charts = nil, nil
 	sample, err := conn.Sample()
 	if endsPage(err) {
 		return err

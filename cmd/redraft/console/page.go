@@ -15,7 +15,6 @@ type page struct {
 	View    observe.View
 	Query   observe.Query
 	Failure string // if it is set, the page shows nothing else
-	Version string
 	Status  observe.Cell
 	Sample  *observe.Sample // nil if the node has refused it
 	Charts  []observe.Chart // only on the overview

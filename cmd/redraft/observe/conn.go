@@ -104,11 +104,12 @@ func number(text string) int64 {
 // It keeps only the beginning of long strings, so a value of any size costs little memory. Its reads are answered from the node's own
 // copy of the data, which works without a leader. They do not change the access times of keys.
 type Conn struct {
-	conn   net.Conn
-	in     *bufio.Reader
-	login  Login
-	stop   func() bool // detaches the Conn from its context
-	budget int64       // bytes that the replies of this round trip may still take
+	conn     net.Conn
+	in       *bufio.Reader
+	login    Login
+	stop     func() bool // detaches the Conn from its context
+	budget   int64       // bytes that the replies of this round trip may still take
+	starting bool        // the last Sample has shown that the node has not caught up yet
 }
 
 // Open logs in on conn, and names the connection for CLIENT LIST. conn is closed if Open fails, and when ctx ends.
@@ -137,6 +138,9 @@ func (c *Conn) auth() command { return command{"AUTH", c.login.Name(), c.login.P
 
 // CheckLogin returns an error if the password is no longer right. The node itself does not disconnect a client for that reason.
 func (c *Conn) CheckLogin() error {
+	if c.starting { // AUTH might wait for the end of the start. Until then the node checks the password with every command.
+		return nil
+	}
 	_, err := c.do(itemBytes, c.auth()...)
 	return err
 }

@@ -39,6 +39,7 @@ func (c *Conn) Sample() (*Sample, error) {
 		return nil, err
 	}
 	s.at, s.info = time.Now(), pairs(info.text, "\r\n", ":")
+	c.starting = s.info["raft_joined"] == "0"
 	members, err := c.pipeline(itemBytes, command{"RAFT", "MEMBERS"})
 	if err != nil {
 		return nil, err

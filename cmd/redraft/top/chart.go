@@ -10,7 +10,7 @@ import (
 
 const (
 	axisWidth   = 8 // cells for the figures at the edges of a chart
-	tallestPlot = 8 // lines
+	tallestPlot = 6 // lines
 )
 
 func seriesColour(i int) string {

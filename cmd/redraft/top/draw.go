@@ -63,7 +63,7 @@ func (m *model) draw() []string {
 	width, height := max(1, m.width-2), max(1, m.height-1) // without the margins and the last line
 	lines := append(m.drawHeader(), "")
 	if m.current == 0 && m.sample != nil {
-		const forEvents = 6
+		const forEvents = 7
 		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
 		lines = append(lines, drawCharts(m.history.Charts(), width, height-len(lines)-forEvents)...)
 	}
@@ -71,7 +71,7 @@ func (m *model) draw() []string {
 	if m.current == 0 {
 		selected = -1
 	}
-	lines = append(lines, drawTable(m.table, selected, width, height-len(lines))...)
+	lines = append(lines, drawTable(m.table, selected, width, height-len(lines)-1)...)
 	lines = append(append(lines, make([]string, height)...)[:height], m.drawHelp())
 	for i, line := range lines {
 		lines[i] = " " + fit(line, width)
