@@ -37,13 +37,17 @@ func (e *Errors) Add(text string) {
 }
 
 // Undo reverts an Add. Scripts use it when the error of a command becomes the error of the script, which is counted when it is
-// sent.
+// sent. The Add may have come before a Reset, or have counted in the total only.
 func (e *Errors) Undo(text string) {
 	kind := errorKind(text)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.total--
-	if e.byKind[kind]--; e.byKind[kind] == 0 {
+	if e.total > 0 {
+		e.total--
+	}
+	if e.byKind[kind] > 1 {
+		e.byKind[kind]--
+	} else {
 		delete(e.byKind, kind)
 	}
 }

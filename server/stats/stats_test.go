@@ -37,6 +37,26 @@ func TestErrors(t *testing.T) {
 	}
 }
 
+// TestUndoOfUncountedError: CONFIG RESETSTAT may come between Add and Undo, and there may be no room for the kind.
+func TestUndoOfUncountedError(t *testing.T) {
+	var e Errors
+	e.Add("ERR no")
+	e.Reset()
+	if e.Undo("ERR no"); e.Total() != 0 {
+		t.Errorf("Total returned %d after Reset and Undo", e.Total())
+	}
+	for i := range maxErrorKinds {
+		e.Add(fmt.Sprint(i))
+	}
+	e.Add("ERR no")
+	e.Undo("ERR no")
+	for kind, count := range e.ByKind() {
+		if count != 1 {
+			t.Errorf("the kind %s has the count %d", kind, count)
+		}
+	}
+}
+
 func TestThroughput(t *testing.T) {
 	var p Throughput
 	now := time.Now()
