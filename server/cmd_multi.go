@@ -45,6 +45,13 @@ func execCommand(s *session, _ [][]byte, out reply.Sink) {
 		out.Error(errExecAbort)
 		return
 	}
+	for _, q := range t.queue {
+		if q.hooks.abortsExec != "" {
+			s.unwatch()
+			out.Error(errExecRefused(q.hooks.abortsExec))
+			return
+		}
+	}
 	s.executeMulti(&t)
 	s.caching = false // also if a CLIENT CACHING in the transaction has set it
 }

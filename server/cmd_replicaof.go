@@ -23,11 +23,11 @@ const identifyTimeout = 2 * time.Second
 func replicaofCommands() []*command.Spec {
 	const own = "The whole cluster follows a Redis or Valkey server, and only if it holds no keys ([migration](migration.md)). " +
 		"With the address of a member nothing changes. With that of another redraft node it means `--join`. " +
-		"It is refused in a transaction, which is how [Redis Sentinel](sentinel.md#switch-redis-sentinel-off) sends it."
+		"EXEC refuses a transaction that has it, which is how [Redis Sentinel](sentinel.md#switch-redis-sentinel-off) sends it."
 	replicaof := func(name, since string) *command.Spec {
 		return &command.Spec{Name: name, Usage: "args=<host port | NO ONE>", Summary: "Make the server a replica of another one, or a master",
 			Since: since, Group: "server", Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale | command.NoAsyncLoading,
-			Level: fsm.LevelFailover, Handler: handler(replicaofCommand), Differs: own, Hooks: hooks{inMulti: errReplicaofMulti}}
+			Level: fsm.LevelFailover, Handler: handler(replicaofCommand), Differs: own, Hooks: hooks{abortsExec: errReplicaofMulti}}
 	}
 	slaveof := replicaof("slaveof", "1.0.0")
 	slaveof.Deprecated, slaveof.ReplacedBy = "5.0.0", "`REPLICAOF`"

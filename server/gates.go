@@ -115,13 +115,10 @@ func debugGate(s *session, e *commandInfo, _ [][]byte) string {
 }
 
 func multiGate(s *session, e *commandInfo, _ [][]byte) string {
-	switch {
-	case !s.multi.open:
-		return ""
-	case e.spec.Is(command.NoMulti):
+	if s.multi.open && e.spec.Is(command.NoMulti) {
 		return errInsideMulti
 	}
-	return e.hooks.inMulti
+	return ""
 }
 
 func sizeGate(s *session, e *commandInfo, args [][]byte) string {

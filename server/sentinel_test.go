@@ -65,9 +65,11 @@ func TestTransactionOfRedisSentinel(t *testing.T) {
 	other.expect("ping", "+PONG")
 	for _, command := range []string{"slaveof no one", "replicaof 127.0.0.1 1"} {
 		c.expect("multi", "+OK")
-		c.expect(command, "-"+errReplicaofMulti)
+		c.expect("set queued 1", "+QUEUED")
+		c.expect(command, "+QUEUED")
 		c.expect("client kill type normal", "+QUEUED")
-		c.expect("exec", "-EXECABORT Transaction discarded because of previous errors.")
+		c.expect("exec", "-"+errExecRefused(errReplicaofMulti))
+		c.expect("exists queued", ":0") // the transaction is closed
 		other.expect("set a b", "+OK")
 	}
 }

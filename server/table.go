@@ -50,8 +50,8 @@ type hooks struct {
 	switchesTracking bool
 	// startsMessages is set for commands after which the client gets messages without asking. They wait until the node is ready.
 	startsMessages bool
-	// inMulti, if not empty, is the error with which the command is refused in a transaction, although Redis allows it there.
-	inMulti string
+	// abortsExec, if not empty, is the error with which EXEC refuses a transaction that has the command, although Redis allows it there.
+	abortsExec string
 	// refusal returns the error for the client, if a gate has refused the command with text.
 	refusal func(text string) string
 }
