@@ -25,6 +25,7 @@ type client struct {
 	mu            sync.Mutex // held while commands are executed or events are written; guards the following fields
 	out           resp.Writer
 	authenticated bool
+	sentPassword  bool // the client has sent the right password; one that connected before there was any has not
 	name          string
 	library       library
 	subscriptions subscriptions
@@ -106,9 +107,8 @@ func (c *client) executeBatch(batch []byte) bool {
 			return false
 		}
 		c.execute(args)
-		if batch = rest; len(c.out.Buf) >= flushBytes {
-			c.flush()
-		}
+		c.flushLarge()
+		batch = rest
 	}
 	c.flush()
 	return !c.quit && c.ctx.Err() == nil
@@ -122,7 +122,7 @@ func (c *client) execute(args [][]byte) {
 		c.out.Error(commandinfo.UnknownCommand(args))
 	case found == command.UnknownSub:
 		c.out.Error(commandinfo.UnknownSubcommand(spec.Name, args[1]))
-	case found == command.MissingSub || !spec.Accepts(len(args)):
+	case found == command.MissingSub || !spec.Accepts(len(args)) || len(args) > maxArguments: // resp.Conn does not count inline words
 		c.out.Error(errArity(spec.FullName()))
 	case !spec.Is(command.NoAuth) && c.needsPassword():
 		c.out.Error(errNoAuth)
@@ -136,6 +136,13 @@ func (c *client) execute(args [][]byte) {
 
 // needsPassword reports whether the client has to authenticate first.
 func (c *client) needsPassword() bool { return !c.authenticated && c.access().Password != "" }
+
+// flushLarge calls flush if there are at least flushBytes of replies.
+func (c *client) flushLarge() {
+	if len(c.out.Buf) >= flushBytes {
+		c.flush()
+	}
+}
 
 // flush sends what is in c.out. If that fails, it ends the connection.
 func (c *client) flush() {

@@ -62,6 +62,7 @@ func (c *client) login(user string, password []byte) bool {
 		return false
 	}
 	c.setAuthenticated(true)
+	c.sentPassword = wanted != ""
 	return true
 }
 
@@ -136,7 +137,7 @@ func quitCommand(c *client, _ [][]byte) {
 func resetCommand(c *client, _ [][]byte) {
 	c.unsubscribeAll()
 	c.out.SetProtocol(2)
-	c.name = ""
+	c.name, c.sentPassword = "", false
 	c.setAuthenticated(c.access().Password == "")
 	c.out.Status("RESET")
 }

@@ -133,8 +133,11 @@ func checkQuorum(c *client, st *state) {
 // failOver transfers the leadership to the voter that has applied the most entries.
 func failOver(c *client, st *state) {
 	candidates := slices.DeleteFunc(st.usableVoters(), func(n topology.Node) bool { return n.ID == st.master.ID })
-	switch {
-	case !c.access().MayFailOver:
+	switch access := c.access(); {
+	case access.Password != "" && !c.sentPassword:
+		c.out.Error(errNoAuth)
+		return
+	case !access.MayFailOver:
 		c.out.Error(errFailoverDenied)
 		return
 	case st.leader != leaderKnown:

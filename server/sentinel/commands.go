@@ -67,6 +67,7 @@ func commandInfo(c *client, args [][]byte) {
 			c.out.Null()
 		} else {
 			commandinfo.WriteSpec(&c.out, spec)
+			c.flushLarge()
 		}
 	}
 }
@@ -77,6 +78,7 @@ func commandDocs(c *client, args [][]byte) {
 	for _, spec := range specs {
 		c.out.Text(spec.FullName())
 		commandinfo.WriteDocs(&c.out, spec)
+		c.flushLarge()
 	}
 }
 

@@ -184,9 +184,36 @@ func TestAccess(t *testing.T) {
 	c.expectClosed()
 }
 
+// TestNewPasswordGivesNoRights: a client that has connected before there was a password must send it to cause a failover.
+func TestNewPasswordGivesNoRights(t *testing.T) {
+	const failover = "sentinel failover mymaster"
+	f := start(t)
+	f.change(func() { f.access = Access{} })
+	c := f.dial()
+	c.expect("auth default guess", "+OK")
+	f.change(func() { f.access = Access{Password: "sesame", MayFailOver: true} })
+	c.expect("ping", "+PONG")
+	c.expect(failover, "-"+errNoAuth)
+	c.expect("auth sesame", "+OK")
+	c.expect(failover, "+OK")
+}
+
+// TestLongReplyIsSentInParts: a short command must not make the server hold a long reply for a client that does not read.
+func TestLongReplyIsSentInParts(t *testing.T) {
+	f := start(t)
+	for _, command := range []string{"command docs", "command info"} {
+		c := f.dial()
+		c.send(command + strings.Repeat(" sentinel", maxArguments-2))
+		if n, err := c.conn.Read(make([]byte, 1<<20)); err != nil || n > 2*flushBytes { // a pipe returns one write
+			t.Errorf("%s: the first write has %d bytes, %v", command, n, err)
+		}
+	}
+}
+
 func TestLimits(t *testing.T) {
 	f := start(t)
 	c := f.dial()
+	c.expect("info"+strings.Repeat(" x", maxArguments), "-"+errArity("info"))
 	c.expect("subscribe "+strings.Repeat("x", maxNameBytes+1), "-"+errNameLength)
 	for i := range maxSubscriptions {
 		c.expect(fmt.Sprint("subscribe ", i), fmt.Sprint(":", i+1))
