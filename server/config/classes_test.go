@@ -134,6 +134,30 @@ func TestInclude(t *testing.T) {
 	}
 }
 
+// TestIncludePattern: a pattern must match the files that it matches for Redis, and must not pass over files in silence.
+func TestIncludePattern(t *testing.T) {
+	dir := t.TempDir()
+	writeIn(t, dir, ".old.part", "protected-mode no")
+	writeIn(t, dir, "_off.part", "port 1")
+	writeIn(t, dir, "on.part", "timeout 1")
+	if err := os.Symlink("closed", filepath.Join(dir, "closed")); err != nil { // not even root can read it
+		t.Fatal(err)
+	}
+	for pattern, want := range map[string]string{
+		"*.part":         "[In force In force In force] yes 1 1",
+		".*.part":        "[In force In force] no 6379 0",
+		"[!_]*.part":     "[In force In force] yes 6379 1",
+		"*.none":         "[Accepted without effect] yes 6379 0",
+		"missing/*.part": "[Accepted without effect] yes 6379 0",
+		"closed/*.part":  "[Invalid] yes 6379 0",
+	} {
+		c, report := read(t, writeIn(t, dir, "redis.conf", "include "+dir+"/"+pattern))
+		if got := fmt.Sprint(classesOf(report), " ", c.Get("protected-mode"), " ", c.Get("port"), " ", c.Get("timeout")); got != want {
+			t.Errorf("%s: the classes, protected-mode, port and timeout are %s, want %s", pattern, got, want)
+		}
+	}
+}
+
 // TestRewriteRedisFile: after CONFIG REWRITE a file of Redis must start a node with the current values, even if an included file
 // sets other ones. A second rewrite must change nothing.
 func TestRewriteRedisFile(t *testing.T) {

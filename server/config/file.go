@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -134,7 +135,7 @@ func (r *Reader) set(d *Directive, words []string) {
 	value := d.written
 	switch {
 	case p.Name == includeDirective:
-		d.invalid(r.include(value))
+		r.include(d, value)
 		return
 	case p.Line != nil:
 		value = p.Line(words)
@@ -160,15 +161,30 @@ func (r *Reader) set(d *Directive, words []string) {
 func addsUp(p *parameter.Spec) bool { return p.Is(parameter.MultiArg) && !p.Is(parameter.Replaced) }
 
 // include reads a file, or all files that match a pattern, in the order of their names. A pattern need not match anything.
-func (r *Reader) include(pattern string) error {
+func (r *Reader) include(d *Directive, pattern string) {
 	if !strings.ContainsAny(pattern, "*?[") {
-		return r.File(pattern)
+		d.invalid(r.File(pattern))
+		return
 	}
-	paths, err := filepath.Glob(pattern)
+	paths, err := matchingFiles(pattern)
+	if len(paths) == 0 {
+		d.Class, d.Note = NoEffect, "no file matches the pattern"
+	}
 	for _, path := range paths {
 		err = errors.Join(err, r.File(path))
 	}
-	return err
+	d.invalid(err)
+}
+
+// matchingFiles expands a pattern as glob(3) does for Redis: [! begins a negated class, and only a dot matches the dot of a hidden file.
+// A directory that cannot be read is an error, because a file in it may set a password.
+func matchingFiles(pattern string) ([]string, error) {
+	if _, err := os.ReadDir(filepath.Dir(pattern)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	hidden := func(path string) bool { return strings.HasPrefix(filepath.Base(path), ".") }
+	paths, err := filepath.Glob(strings.ReplaceAll(pattern, "[!", "[^"))
+	return slices.DeleteFunc(paths, func(path string) bool { return hidden(path) && !hidden(pattern) }), err
 }
 
 // splitLine splits a line of the file into words. Redis has the same rules for the file and for inline commands.
