@@ -23,7 +23,7 @@ type Sample struct {
 type member struct {
 	id, addr            string // addr is that for clients, or empty
 	voter, leader, down bool
-	lag, applied, heard int64 // entries, an index, and ms since its last answer; each is -1 if unknown
+	lag, heard          int64 // entries, and ms since its last answer; each is -1 if unknown
 }
 
 // Sample asks the node for its state. That takes up to two seconds while there is no leader.
@@ -49,7 +49,7 @@ func (c *Conn) Sample() (*Sample, error) {
 		flag := func(name string) bool { return m.field(name).text == "1" }
 		figure := func(name string) int64 { return number(cmp.Or(m.field(name).text, "-1")) } // older nodes lack some fields
 		s.members = append(s.members, member{m.field("id").text, m.field("client_addr").text, flag("voter"), flag("leader"), flag("down"),
-			figure("lag"), figure("applied"), figure("heard_ms_ago")})
+			figure("lag"), figure("heard_ms_ago")})
 	}
 	slices.SortStableFunc(s.members, func(a, b member) int { return cmp.Compare(a.addr, b.addr) })
 	return s, nil
@@ -136,7 +136,7 @@ func (s *Sample) Facts() []Fact {
 // Nodes returns the members of the cluster, as the node sees them.
 func (s *Sample) Nodes() Table {
 	t := Table{Title: "Nodes", Columns: []Column{{"Node", Word}, {"Role", Label}, {"Health", Label}, {"Lag", Figure},
-		{"Applied", Figure}, {"Last answer", Figure}, {"ID", Data}}}
+		{"Last answer", Figure}, {"ID", Data}}}
 	if s.listErr != nil {
 		t.Note = "The members are not known: " + s.listErr.Error()
 	}
@@ -153,7 +153,7 @@ func (s *Sample) Nodes() Table {
 		} else if m.heard >= 0 {
 			heard = plain(formatSeconds(m.heard/1000) + " ago")
 		}
-		t.add(plain(m.name()), s.role(m), s.health(m), figure(m.lag), figure(m.applied), heard, Cell{Printable(m.id), Faint})
+		t.add(plain(m.name()), s.role(m), s.health(m), figure(m.lag), heard, Cell{Printable(m.id), Faint})
 	}
 	return t
 }

@@ -50,8 +50,8 @@ func TestNodes(t *testing.T) {
 		"id=a client_addr=h:1 voter=1 leader=1 down=0 lag=0 applied=70005 heard_ms_ago=300",
 		"id=b client_addr=h:2 voter=1 leader=0 down=0 lag=2000 applied=68005 heard_ms_ago=0",
 		"id=old client_addr=h:4 voter=0 leader=0 applied=-1 heard_ms_ago=-1")
-	want := []string{"h:1|leader|up|0|70,005|0s ago|a", "h:2|follower|behind|2,000|68,005|this node|b",
-		"h:3|voter|down|70,000|5|1m 1s ago|c", "h:4|non-voter|unknown|–|–|–|old"}
+	want := []string{"h:1|leader|up|0|0s ago|a", "h:2|follower|behind|2,000|this node|b",
+		"h:3|voter|down|70,000|1m 1s ago|c", "h:4|non-voter|unknown|–|–|old"}
 	if got := rowTexts(s.Nodes()); !slices.Equal(got, want) {
 		t.Errorf("got the nodes %q, want %q", got, want)
 	}
