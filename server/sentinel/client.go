@@ -28,6 +28,7 @@ type client struct {
 	sentPassword  bool // the client has sent the right password; one that connected before there was any has not
 	name          string
 	library       library
+	choice        choice
 	subscriptions subscriptions
 	quit          bool
 }

@@ -85,7 +85,7 @@ func forMaster(f func(c *client, st *state)) handler {
 // masterAddr replies with null unless the node knows the leader. Clients then ask the next Sentinel.
 func masterAddr(c *client, args [][]byte) {
 	if string(args[2]) == c.srv.options.MasterName {
-		if st := c.srv.stateAfterElection(); st.leader == leaderKnown {
+		if st := c.srv.stateAfterElection(); st.leader == leaderKnown && !c.sendsElsewhere(st) {
 			c.out.Array(2)
 			c.out.Text(st.master.Host)
 			c.out.Text(strconv.Itoa(st.master.Port))

@@ -46,6 +46,33 @@ func TestAnswerWaitsForElection(t *testing.T) {
 	}
 }
 
+// TestGoRedisAvoidsLeader follows the steps in goredis.go.
+func TestGoRedisAvoidsLeader(t *testing.T) {
+	f := start(t)
+	dial := func(library string) *testClient {
+		c := f.dial()
+		c.expect("client setinfo lib-name "+library, "+OK")
+		return c
+	}
+	f.change(func() { f.group.Leader = "b" })
+	old, other := dial("go-redis(,go1.26)"), dial("redis-py")
+	old.expect(askMaster, "127.0.0.2")
+	other.expect(askMaster, "127.0.0.2")
+
+	f.change(func() { f.group.Leader = "a" })
+	old.expect(askMaster, "*-1")
+	other.expect(askMaster, "127.0.0.1")
+	fresh, began := dial("go-redis(,go1.26)"), time.Now()
+	fresh.expect(askMaster, "127.0.0.1")
+	if took := time.Since(began); took < leaderDelay {
+		t.Errorf("the leader has answered a new connection after %v, want %v", took, leaderDelay)
+	}
+	fresh.expect(askMaster, "127.0.0.1")
+
+	f.change(func() { f.group.Nodes[1].Down = true }) // no other Sentinel is left
+	old.expect(askMaster, "127.0.0.1")
+}
+
 // TestWithoutLeader: a node that may be cut off, is starting, or was removed must send clients to the next Sentinel.
 func TestWithoutLeader(t *testing.T) {
 	f := start(t)
