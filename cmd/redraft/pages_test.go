@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 )
 
-// pageCommands returns the commands in a section of a page: the indented lines that begin with "redraft" or "redis-cli".
+// pageCommands returns the commands in a section of a page: the indented lines that begin with "redraft", "redis-cli" or "make".
 func pageCommands(t *testing.T, page, heading string) []string {
 	t.Helper()
 	_, section, found := strings.Cut(readRepository(t, page), "\n"+heading+"\n")
@@ -22,7 +23,7 @@ func pageCommands(t *testing.T, page, heading string) []string {
 	var commands []string
 	for _, line := range strings.Split(section, "\n") {
 		command := strings.TrimSpace(line)
-		if command != line && (strings.HasPrefix(command, "redraft ") || strings.HasPrefix(command, "redis-cli ")) {
+		if first, _, _ := strings.Cut(command, " "); command != line && slices.Contains([]string{"redraft", "redis-cli", "make"}, first) {
 			commands = append(commands, command)
 		}
 	}

@@ -30,7 +30,7 @@ func TestReadme(t *testing.T) {
 			t.Errorf("README.md mentions make %s, which the Makefile does not have", m[1])
 		}
 	}
-	for _, m := range regexp.MustCompile(`\]\(([^)#]+)\)`).FindAllStringSubmatch(readme, -1) {
+	for _, m := range regexp.MustCompile(`\]\(([^)#:]+)\)`).FindAllStringSubmatch(readme, -1) {
 		if _, err := os.Stat(filepath.Join(repository, m[1])); err != nil {
 			t.Errorf("README.md has a broken link: %v", err)
 		}
@@ -65,4 +65,36 @@ func TestMakeRun(t *testing.T) {
 		t.Errorf("GET: %v", got)
 	}
 	p.stop()
+}
+
+// TestOperationsReadme runs the commands of README.md for one machine. Those for several are in TestSeveralMachines, and those for
+// containers in TestCompose.
+func TestOperationsReadme(t *testing.T) {
+	operationsOnly(t)
+	requirePrograms(t, "make", "curl")
+	h := newHosts(t, 1)[0]
+	await := func(script string, texts ...string) {
+		t.Helper()
+		eventually(t, script, func() error {
+			out, _ := h.run(script)
+			return hasInOrder(out, texts)
+		})
+	}
+	start := pageCommands(t, "README.md", "## Start three nodes")
+	h.must("rm -rf data; make; " + start[0] + " >/run/cluster.log 2>&1 &")
+	await("redis-cli -p 7003 RAFT MEMBERS", "voter\n1", "voter\n1", "voter\n1")
+	h.must(strings.Join(start[1:], "\n"), "OK", "hello", "is the leader")
+	h.must("curl -s "+regexp.MustCompile(`<(http://.*?)>`).FindStringSubmatch(readRepository(t, "README.md"))[1], "127.0.0.1:7001")
+
+	h.must("sudo make install")
+	h.must(strings.Join(pageCommands(t, "README.md", "## Administration"), "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader", "TRANSFER")
+
+	h.must("kill -KILL $(redis-cli -p 7001 INFO server | grep ^process_id | tr -dc 0-9)")
+	await("redis-cli -p 7002 SET greeting welcome; redis-cli -p 7003 GET greeting", "OK", "welcome")
+	command := regexp.MustCompile(`\S*redraft --port 7001 .*`).FindString(h.must("cat /run/cluster.log"))
+	h.must(command + " >/run/node.log 2>&1 &")
+	await("redis-cli -p 7001 GET greeting", "welcome")
+
+	h.must(pageCommands(t, "README.md", "## Other ways to start")[0] + " >/run/run.log 2>&1 &")
+	await("redis-cli PING", "PONG")
 }

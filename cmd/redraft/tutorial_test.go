@@ -2,70 +2,9 @@ package main
 
 import (
 	"regexp"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 )
-
-// tutorialStep is a block of commands in docs/tutorial.md.
-type tutorialStep struct {
-	heading string   // of its section, without the # signs
-	where   string   // its first line, which names the hosts
-	script  string   // the whole block
-	output  []string // the texts that the page shows as its output; nil if it shows none
-}
-
-// tutorialSteps returns the blocks in the sections whose headings begin with one of the prefixes, in the order of the prefixes.
-func tutorialSteps(t *testing.T, prefixes ...string) []tutorialStep {
-	t.Helper()
-	var all, chosen []tutorialStep
-	heading := ""
-	parts := regexp.MustCompile("(?ms)^##+ ([^\n]*)$|^```(sh|text)\n(.*?)^```$")
-	for _, m := range parts.FindAllStringSubmatch(readRepository(t, "docs/tutorial.md"), -1) {
-		switch m[2] {
-		case "sh":
-			where, _, _ := strings.Cut(m[3], "\n")
-			all = append(all, tutorialStep{heading: heading, where: where, script: m[3]})
-		case "text":
-			all[len(all)-1].output = strings.FieldsFunc(m[3], func(r rune) bool { return r == '\n' || r == '…' })
-		default:
-			heading = m[1]
-		}
-	}
-	for _, prefix := range prefixes {
-		before := len(chosen)
-		for _, s := range all {
-			if strings.HasPrefix(s.heading, prefix) {
-				chosen = append(chosen, s)
-			}
-		}
-		if len(chosen) == before {
-			t.Fatalf("the tutorial has no commands under %q", prefix)
-		}
-	}
-	return chosen
-}
-
-// runOn runs the step on each host that it names. A step whose output the page shows is repeated until it has that output, as a reader would
-// do it. Any other step must succeed at once.
-func (s tutorialStep) runOn(t *testing.T, hosts []*host) {
-	t.Helper()
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return s.where != "# on all hosts" && !strings.Contains(s.where, h.addr) })
-	if len(hosts) == 0 {
-		t.Fatalf("this block names no host:\n%s", s.script)
-	}
-	for _, h := range hosts {
-		if s.output == nil {
-			h.must(s.script)
-			continue
-		}
-		eventually(t, "the output of this block on "+h.addr+":\n"+s.script, func() error {
-			out, _ := h.run(s.script)
-			return hasInOrder(out, s.output)
-		})
-	}
-}
 
 // TestOperationsTutorial runs the commands of docs/tutorial.md on three hosts: with the sample configuration, and with that of Debian's Redis.
 func TestOperationsTutorial(t *testing.T) {
@@ -79,7 +18,7 @@ func TestOperationsTutorial(t *testing.T) {
 		for _, h := range hosts {
 			h.must("mkdir -p bin; mount --bind " + bin + " bin")
 		}
-		for _, s := range tutorialSteps(t, "1.") {
+		for _, s := range pageSteps(t, "docs/tutorial.md", "1.") {
 			s.runOn(t, hosts)
 		}
 	}
@@ -91,7 +30,7 @@ func TestOperationsTutorial(t *testing.T) {
 			t.Parallel()
 			hosts := newHosts(t, 3)
 			build(t, hosts)
-			for _, s := range tutorialSteps(t, sections...) {
+			for _, s := range pageSteps(t, "docs/tutorial.md", sections...) {
 				s.runOn(t, hosts)
 			}
 			hosts[0].verifyUnit("redraft@6379.service")
