@@ -134,6 +134,18 @@ func TestInclude(t *testing.T) {
 	}
 }
 
+// TestManyCycles: files that all include each other must not be read in every possible order.
+func TestManyCycles(t *testing.T) {
+	const files = 6
+	dir, path := t.TempDir(), ""
+	for i := range files {
+		path = writeIn(t, dir, fmt.Sprint(i), "include "+dir+"/*")
+	}
+	if _, report := read(t, path); len(report) > files*files || !strings.Contains(fmt.Sprint(report.Err()), "includes itself") {
+		t.Errorf("%d lines were read, want at most %d and an error", len(report), files*files)
+	}
+}
+
 // TestIncludePattern: a pattern must match the files that it matches for Redis, and must not pass over files in silence.
 func TestIncludePattern(t *testing.T) {
 	dir := t.TempDir()

@@ -36,6 +36,7 @@ type Reader struct {
 	directives []*Directive
 	seen       map[string]bool // the parameters that the file, or else the flags, have set so far
 	open       []os.FileInfo   // the files that are being read; each includes the next
+	cyclic     bool            // a file has included itself
 }
 
 // NewReader returns a Reader that changes c.
@@ -64,6 +65,7 @@ func (r *Reader) File(path string) error {
 		return err
 	}
 	if slices.ContainsFunc(r.open, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
+		r.cyclic = true
 		return fmt.Errorf("%s includes itself", path)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
@@ -171,7 +173,9 @@ func (r *Reader) include(d *Directive, pattern string) {
 		d.Class, d.Note = NoEffect, "no file matches the pattern"
 	}
 	for _, path := range paths {
-		err = errors.Join(err, r.File(path))
+		if !r.cyclic { // otherwise files that match each other's patterns would be read in every possible order
+			err = errors.Join(err, r.File(path))
+		}
 	}
 	d.invalid(err)
 }
