@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/config"
 )
 
 var (
@@ -48,6 +49,15 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 		users = users.With(u)
 	}
 	return users, nil
+}
+
+// CheckUsers returns the error with which New refuses the aclfile or the user lines of a configuration, or nil.
+func CheckUsers(c *config.Config) error {
+	table, err := newCommands(fsm.Commands(), sessionCommands())
+	if err == nil {
+		_, err = (&Server{config: c, commands: table}).ConfiguredUsers()
+	}
+	return err
 }
 
 // onlyDefaultUser returns the default user alone, with the configuration's requirepass as its password.

@@ -96,6 +96,16 @@ func TestAllProblemsAtOnce(t *testing.T) {
 	}
 }
 
+// TestCheckOfUsers: --check-config must not accept users with which a node does not start.
+func TestCheckOfUsers(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{"user bob on +nosuch": "user bob", "aclfile /no/such/file": "Error loading ACLs"} {
+		args := append([]string{writeFile(t, "redis.conf", line+"\n")}, newNode(t, "node1").args...)
+		refused(t, exec.Command(program, args...), want)
+		refused(t, exec.Command(program, append(args, "--check-config")...), want)
+	}
+}
+
 // TestAOFInDirectory: with appendonly yes, a node must not create an empty cluster beside the AOF that Redis would load.
 func TestAOFInDirectory(t *testing.T) {
 	t.Parallel()
@@ -105,6 +115,20 @@ func TestAOFInDirectory(t *testing.T) {
 	args := p.args
 	p.args = append(p.args, "--restore", aof)
 	p.wantStart("v", "without a pidfile").stop()
+	p.args = args
+	p.wantStart("v", "ready for clients")
+}
+
+// TestDirectoryOfRedisCluster: the nodes of a Redis Cluster must not each become a cluster that claims all slots for a part of the keys.
+func TestDirectoryOfRedisCluster(t *testing.T) {
+	t.Parallel()
+	p := newNode(t, "node1", "--cluster-enabled", "yes")
+	p.putFile("nodes-6379.conf", "vars currentEpoch 6 lastVoteEpoch 0\n")
+	dump := p.putFile("dump.rdb", rdbWith("v"))
+	refused(t, exec.Command(program, p.args...), "a node of a Redis Cluster")
+	args := p.args
+	p.args = append(p.args, "--restore", dump)
+	p.wantStart("v", "ready for clients").stop()
 	p.args = args
 	p.wantStart("v", "ready for clients")
 }

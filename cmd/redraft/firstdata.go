@@ -33,6 +33,10 @@ type firstDataLoader struct {
 func (f *firstDataLoader) choose(s cluster.Start) (*cluster.FirstData, error) {
 	path := f.options.restore
 	switch {
+	case path == "" && !s.Member && !s.Joins && f.replacesClusterNode():
+		return nil, fmt.Errorf("directory %s has the nodes.conf of a node of a Redis Cluster. A cluster that is created here would serve all "+
+			"slots without the keys of the other masters: start one node with an empty --dir and the others with --join, and copy the keys "+
+			"with `redraft import`. If this directory has all keys, use --restore, or remove that file", f.options.config.Get("dir"))
 	case path == "":
 		return f.chooseDump(s)
 	case s.Member:
@@ -42,6 +46,12 @@ func (f *firstDataLoader) choose(s cluster.Start) (*cluster.FirstData, error) {
 			"start the first node with --restore alone, and the others with --join alone. They get the data from the first")
 	}
 	return f.firstData(path)
+}
+
+// replacesClusterNode reports whether the node has cluster-enabled, and its directory has a cluster-config-file with a usual name.
+func (f *firstDataLoader) replacesClusterNode() bool {
+	found, _ := fs.Glob(os.DirFS(f.options.config.Get("dir")), "nodes*.conf") // the pattern is valid
+	return len(found) > 0 && f.options.config.Bool("cluster-enabled")
 }
 
 // checkRestored is called if a member of a cluster is started with --restore. It returns an error unless this node has created

@@ -106,6 +106,9 @@ func serve(args []string) error {
 	}
 	switch {
 	case o.check:
+		if err := server.CheckUsers(o.config); err != nil {
+			return err
+		}
 		warnOfSchedule(o.config, func(text string, _ ...any) { fmt.Fprintln(os.Stderr, "warning: "+text) })
 		fmt.Println("the configuration is OK")
 		return nil
