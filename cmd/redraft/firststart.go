@@ -52,30 +52,30 @@ var (
 	errLoopbackMember = errors.New("that node listens for other nodes on a loopback address")
 )
 
-// setupAdvice says what to change, here or at target, if joining has failed with err. It returns "" if it knows nothing to change.
+// setupAdvice says what the operator should change, here or at target, after joining has failed with err. It returns "" for no advice.
 func setupAdvice(o *options, target string, err error) string {
 	const bind = "the first address in its `bind` must be one that this machine can reach, such as 0.0.0.0"
 	var refusal replyError
-	switch asClient := joinAdvice(err); {
+	switch clientAdvice := joinAdvice(err); {
 	case err == nil:
 		return ""
 	case errors.Is(err, errOwnAddress):
 		return "the first node of a cluster must be started without replicaof and --join"
 	case isNotRedraft(err):
-		return asClient
+		return clientAdvice
 	case isRemote(target) && onLoopback(o.addresses.advertise):
 		return "other machines cannot reach this node: " + o.howToSet("bind", "0.0.0.0")
 	case errors.Is(err, link.ErrSecret):
 		return o.howToSet("cluster-secret", "SECRET") + ", with the secret of that node, or restart that node with the secret of this one"
 	case errors.Is(err, errLoopbackMember):
 		return bind
-	case asClient != "" && !onLoopback(target):
-		return fmt.Sprintf("%s, and a firewall must admit its port plus %d. Otherwise, %s", bind, clusterPortOffset, asClient)
+	case clientAdvice != "" && !onLoopback(target):
+		return fmt.Sprintf("%s, and a firewall must admit its port plus %d. Otherwise, %s", bind, clusterPortOffset, clientAdvice)
 	case errors.Is(err, syscall.ECONNREFUSED) && !errors.As(err, &refusal) && !onLoopback(target):
 		return "that node does not run, or listens only on a loopback address: " +
 			"start it with the lines `bind 0.0.0.0` and `cluster-secret SECRET` in its file"
 	default:
-		return asClient
+		return clientAdvice
 	}
 }
 
@@ -99,8 +99,8 @@ const (
 // awaitMaster waits while this node is the only member of an empty cluster, and the node in replicaof does not answer. Clients get
 // -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could not join any more.
 //
-// If that node answers, and belongs to another cluster, awaitMaster calls end, which ends ctx, so that this node starts again. That
-// start gives up the node's own cluster. With bootstrap-expect, package cluster does the waiting.
+// If that node answers and belongs to another cluster, awaitMaster calls end to restart this node. The next start gives up the empty
+// cluster, and joins the other one. With bootstrap-expect, awaitMaster returns at once: package cluster does the waiting.
 func awaitMaster(ctx context.Context, o *options, m *member, machine *fsm.Machine, end context.CancelCauseFunc, log *slog.Logger) {
 	if o.config.Get("join") == "" || o.config.Int("bootstrap-expect") != 0 || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
 		return
@@ -115,7 +115,7 @@ func awaitMaster(ctx context.Context, o *options, m *member, machine *fsm.Machin
 		err := m.CheckJoin(ctx)
 		switch {
 		case errors.Is(err, link.ErrCluster):
-			end(masterAnswers{})
+			end(masterRestart{})
 			return
 		case err == nil || errors.Is(err, errOwnAddress):
 			return
@@ -132,21 +132,21 @@ func awaitMaster(ctx context.Context, o *options, m *member, machine *fsm.Machin
 	}
 }
 
-// masterAnswers is the error with which awaitMaster makes the node start again.
-type masterAnswers struct{}
+// masterRestart is the error with which awaitMaster makes the node start again.
+type masterRestart struct{}
 
-func (masterAnswers) Error() string { return "the node in replicaof or --join answers now" }
+func (masterRestart) Error() string { return "the node in replicaof or --join answers now" }
 
 // StartAgain returns true; see restart.
-func (masterAnswers) StartAgain() bool { return true }
+func (masterRestart) StartAgain() bool { return true }
 
 // AtOnce returns true; see restart.
-func (masterAnswers) AtOnce() bool { return true }
+func (masterRestart) AtOnce() bool { return true }
 
-// reconcile compares the configuration with the cluster, when this node has caught up. alone says that the node was the only member at
-// its start.
-func reconcile(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, alone bool, log *slog.Logger) error {
-	adoptPassword(ctx, o, srv, machine, alone, log)
+// reconcile compares the configuration with the cluster, and may give the cluster its first password. The node must have caught up.
+// wasAlone says that it was the only member at its start.
+func reconcile(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, wasAlone bool, log *slog.Logger) error {
+	adoptPassword(ctx, o, srv, machine, wasAlone, log)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -161,15 +161,15 @@ func reconcile(ctx context.Context, o *options, srv *server.Server, machine *fsm
 // adoptTimeout is how long adoptPassword tries. Then compareParameters ends the node.
 const adoptTimeout = time.Minute
 
-// adoptPassword makes requirepass of this node the password of a cluster that has none. It does so only if the cluster holds nothing, or if
-// this node was its only member at the start (alone). Otherwise one node with a wrong file could lock out the clients of all others.
-func adoptPassword(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, alone bool, log *slog.Logger) {
+// adoptPassword makes this node's requirepass the password of a cluster that has none. It does so only if the cluster holds nothing, or if
+// this node was its only member at the start. Otherwise one node with a wrong file could lock out the clients of all others.
+func adoptPassword(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, wasAlone bool, log *slog.Logger) {
 	password := o.config.Get(fsm.ParamRequirePass)
 	isSet := func() bool {
 		value, _ := machine.Setting(fsm.ParamRequirePass)
 		return value != ""
 	}
-	if password == "" || isSet() || !lacksPassword(machine) || !alone && contents(machine) != "" {
+	if password == "" || isSet() || !lacksPassword(machine) || !wasAlone && contents(machine) != "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)

@@ -118,7 +118,7 @@ func TestSetupAdvice(t *testing.T) {
 		if got := setupAdvice(o, remote, c.err); !strings.Contains(got, c.want) {
 			t.Errorf("%v: the advice is %q, want %q", c.err, got, c.want)
 		}
-		if isRefusal(errors.Join(&joinError{remote, c.err, c.want})) {
+		if noneIsRedraft(errors.Join(&joinError{remote, c.err, c.want})) {
 			t.Errorf("%v makes the node give up", c.err)
 		}
 	}

@@ -43,7 +43,7 @@ type joiner struct {
 	secure   func() *tls.Config // TLS for connections to client ports; without TLS it is nil or returns nil
 	options  *options           // of this node, for advice
 
-	refused time.Time // since when all targets have been other servers than redraft
+	wrongTargets bool // in the last attempt no target was a node of redraft
 }
 
 func newJoiner(o *options, secure func() *tls.Config) *joiner {
@@ -51,26 +51,22 @@ func newJoiner(o *options, secure func() *tls.Config) *joiner {
 		options: o}
 }
 
-// refusalTimeout is how long the joiner keeps trying while all targets are other servers than redraft. After any other failure it keeps
-// trying for ever, because an operator may still be setting up the other node.
-const refusalTimeout = 3 * time.Second
-
 // join returns the function for cluster.Options.Join, or nil if there are no members to ask. The cluster package calls the
-// function until the node has joined, and later to find members that have moved. After a permanent failure the function calls giveUp.
+// function until the node has joined, and later to find members that have moved.
+//
+// The function calls giveUp if twice in a row no target is a node of redraft. No other failure is final, because an operator may still
+// be setting up the other node.
 func (j *joiner) join(giveUp context.CancelCauseFunc) func(context.Context, cluster.AskFunc) (string, error) {
 	if j.targets == "" {
 		return nil
 	}
 	return func(ctx context.Context, ask cluster.AskFunc) (string, error) {
 		addr, err := j.findAny(ctx, strings.Split(j.targets, ","), ask)
-		switch {
-		case err == nil || !isRefusal(err):
-			j.refused = time.Time{}
-		case j.refused.IsZero():
-			j.refused = time.Now()
-		case time.Since(j.refused) > refusalTimeout || isOtherServer(err):
+		wrong := noneIsRedraft(err)
+		if wrong && j.wrongTargets {
 			giveUp(err)
 		}
+		j.wrongTargets = wrong
 		return addr, err
 	}
 }
@@ -106,19 +102,10 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 	return "", errors.Join(failures...)
 }
 
-// isRefusal reports whether all targets are other servers than redraft.
-func isRefusal(err error) bool {
+// noneIsRedraft reports whether an error of findAny says that no target is a node of redraft.
+func noneIsRedraft(err error) bool {
 	failures, ok := err.(interface{ Unwrap() []error })
 	return ok && !slices.ContainsFunc(failures.Unwrap(), func(err error) bool { return !isNotRedraft(err) })
-}
-
-// isOtherServer reports whether all targets of a refusal have answered that they do not know the command RAFT. Waiting does not help then.
-func isOtherServer(err error) bool {
-	failures, ok := err.(interface{ Unwrap() []error })
-	return ok && !slices.ContainsFunc(failures.Unwrap(), func(err error) bool {
-		var refusal replyError
-		return !errors.As(err, &refusal) || !strings.HasPrefix(string(refusal), "ERR unknown command")
-	})
 }
 
 // find returns the cluster address of the member with the client address target, or of its leader.
@@ -151,8 +138,8 @@ func checkSecret(ctx context.Context, addr string, ask cluster.AskFunc) error {
 	return nil
 }
 
-// askClusterPort tries the cluster ports that a member may have. It returns the cluster address at which the member answers that
-// has the client address target.
+// askClusterPort tries the cluster ports that a member may have. It returns the cluster address of the member whose client
+// address is target.
 func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.AskFunc) (string, error) {
 	host, text, err := net.SplitHostPort(target)
 	port, _ := strconv.Atoi(text) // the parameter was checked
@@ -183,7 +170,7 @@ func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.
 
 var errNoClusterPort = errors.New("its cluster port was not found")
 
-// joinAdvice says what to do about a refusal at the client port that lasts, or "" if trying again may help.
+// joinAdvice says what to do about an error reply at the client port. It returns "" if trying again may help.
 func joinAdvice(err error) string {
 	const port = "; or, if that node has another --raft-port, start this one with the same"
 	var refusal replyError

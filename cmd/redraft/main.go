@@ -13,15 +13,15 @@
 //
 // Function run is the life of a node, from top to bottom:
 //
-//  1. The server listens. Clients wait, and get -LOADING if the start takes long.
-//  2. The cluster package opens the stores and joins the cluster. From then on clients get stale reads.
-//  3. When the node has caught up with the cluster, clients get everything.
+//  1. It opens the ports for clients, Sentinel clients and HTTP. Clients wait, and get -LOADING if the start takes long.
+//  2. Package cluster opens the stores, and creates a cluster or joins one.
+//  3. The node catches up with the cluster. Meanwhile clients get stale reads.
+//  4. It serves all commands, until a signal, SHUTDOWN or a fatal error stops it.
 //
-// It stops in the opposite order: it disconnects the clients, transfers the leadership, and closes the stores.
+// It stops in this order: it disconnects the clients, transfers the leadership, closes the stores, and closes the HTTP port.
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,7 +82,7 @@ func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
 // serve executes a command line without a subcommand.
 func serve(args []string) error {
 	o, err := parseArgs(args, os.Getenv)
-	if o != nil && o.check {
+	if o != nil && o.check { // even after an error, so that the operator sees which lines are refused
 		fmt.Print(o.directives)
 	}
 	switch {
@@ -95,23 +95,12 @@ func serve(args []string) error {
 		fmt.Printf("redraft %s (compatible with Redis %s)\n", version, server.RedisVersion)
 		return nil
 	}
-	if err := checkDiscovery(o); err != nil {
-		return err
-	}
-	if o.addresses, err = findAddresses(o); err != nil {
-		return err
-	}
-	if _, err := o.config.TLS(); err != nil {
+	if err := checkOptions(o); err != nil {
 		return err
 	}
 	switch {
 	case o.check:
-		if err := server.CheckUsers(o.config); err != nil {
-			return err
-		}
-		warnOfSchedule(o.config, func(text string, _ ...any) { fmt.Fprintln(os.Stderr, "warning: "+text) })
-		fmt.Println("the configuration is OK")
-		return nil
+		return finishCheck(o)
 	case mustDetach(o.config):
 		return detach()
 	}
@@ -120,7 +109,41 @@ func serve(args []string) error {
 	return restart(run(o), time.Since(started), syscall.Exec)
 }
 
-// run runs a node until it is asked to stop, or fails.
+// checkOptions returns an error if the options do not fit together, or the certificates cannot be used. It sets o.addresses.
+func checkOptions(o *options) (err error) {
+	if err := checkDiscovery(o); err != nil {
+		return err
+	}
+	if o.addresses, err = findAddresses(o); err != nil {
+		return err
+	}
+	_, err = o.config.TLS()
+	return err
+}
+
+// finishCheck ends --check-config. It makes the checks that a node makes later in its start, and prints the result.
+func finishCheck(o *options) error {
+	if err := server.CheckUsers(o.config); err != nil {
+		return err
+	}
+	warnOfSchedule(o.config, func(text string, _ ...any) { fmt.Fprintln(os.Stderr, "warning: "+text) })
+	fmt.Println("the configuration is OK")
+	return nil
+}
+
+// instance holds the parts of a node that run connects.
+type instance struct {
+	options *options
+	log     *slog.Logger
+	end     context.CancelCauseFunc // stops the node
+	machine *fsm.Machine
+	backups nodeBackups
+	server  *server.Server
+	http    *httpServer
+	node    *cluster.Node // nil until the stores are open
+}
+
+// run runs a node until it is asked to stop, or fails. The package comment explains the steps.
 func run(o *options) (err error) {
 	log, level, err := openLog(o.config)
 	if err != nil {
@@ -135,83 +158,55 @@ func run(o *options) (err error) {
 	go watchSignals(end)
 	go tuneCollector(ctx)
 
-	machine := fsm.New()
-	backups := newNodeBackups(o.config, machine, log)
-	srv, err := newServer(o, machine, backups, log, level, events, end)
+	// 1. Open the ports.
+	in, err := newInstance(ctx, o, log, level, events, end)
 	if err != nil {
 		return err
 	}
-	web := newHTTPServer(ctx, o.config, srv, log)
-	defer web.close() // last, so that /readyz can say that the node shuts down
-	var node *cluster.Node
-	defer func() { closeNode(log, node, context.Cause(ctx), o.config.Int("shutdown-timeout")) }() // after closeServer
-	defer backups.close(log)
-	defer func() { closeServer(log, srv) }()
-	if err := openPorts(srv, web); err != nil {
+	defer in.close(ctx)
+	if err := in.listen(); err != nil {
 		return err
 	}
-	if remove, err := writePidfile(o.config.Get("pidfile")); err != nil { // as in Redis, whose stock file names a path for root
-		log.Warn("the node runs without a pidfile; set pidfile to a path that it can write", "error", err)
-	} else {
-		defer remove()
-	}
-
+	removePidfile := writePidfile(o.config.Get("pidfile"), log)
+	defer removePidfile()
 	log.Info("redraft is starting", "version", version, "pid", os.Getpid(), "clients", o.addresses.client,
 		"nodes", o.addresses.listen, "dir", o.config.Get("dir"))
+
+	// 2. Open the stores, and become a member.
 	joining, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	c := clusterOptions(o, machine, srv, log)
-	c.Join = newJoiner(o, srv.JoinTLS).join(giveUp)
-	c.Discovery = newDiscovery(o)
-	c.ChooseFirstData = (&firstDataLoader{o, machine, srv, log}).choose
-	backups.addTo(&c, o.config)
-	web.metrics.Observe(&c)
-	c.Fatal = func(err error) { end(err) }
-	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
-	reporter := daemon.NewReporter(o.config.Get("supervised"), log)
-	defer reportStart(&c, reporter)()
-	node, err = cluster.Open(joining, c)
-	if err != nil {
+	c := in.openOptions(giveUp)
+	notifier := daemon.NewNotifier(o.config.Get("supervised"), log)
+	stopNotifying := notifyOfStart(&c, notifier)
+	defer stopNotifying()
+	if in.node, err = cluster.Open(joining, c); err != nil {
 		return openError(ctx, joining, err)
 	}
-	member, alone := newMember(node), isAlone(node)
-	if awaitMaster(ctx, o, member, machine, end, log); ctx.Err() != nil {
+
+	// 3. Catch up.
+	err = in.becomeReady(ctx)
+	if ctx.Err() != nil {
 		return stopError(ctx)
 	}
-	if err := backups.Start(node); err != nil {
+	if err != nil {
 		return err
 	}
-	srv.Attach(member)
-	web.metrics.Attach(node)
-	if node.AwaitVoters(ctx) != nil || member.catchUp(ctx, log) != nil {
-		return stopError(ctx)
-	}
-	if err := reconcile(ctx, o, srv, machine, alone, log); err != nil || ctx.Err() != nil {
-		return cmp.Or(err, stopError(ctx))
-	}
-	srv.Ready()
-	reporter.Ready()
-	log.Info("ready for clients", "node", node.ID(), "cluster", node.ClusterID())
+
+	// 4. Serve.
+	in.server.Ready()
+	notifier.Ready()
+	log.Info("ready for clients", "node", in.node.ID(), "cluster", in.node.ClusterID())
 	<-ctx.Done()
 	logShutdown(log, context.Cause(ctx))
 	return stopError(ctx)
 }
 
-// openPorts opens all ports but the one for other nodes.
-func openPorts(srv *server.Server, web *httpServer) error {
-	if err := srv.Listen(); err != nil {
-		return listenError(err)
-	}
-	if err := srv.ListenSentinel(); err != nil {
-		return fmt.Errorf("sentinel-port: %w%s", err, advice(err, "--sentinel-port"))
-	}
-	return web.listen()
-}
-
-// newServer returns the server for clients. It calls end to stop the node.
-func newServer(o *options, machine *fsm.Machine, backups server.Backups, log *slog.Logger, level *slog.LevelVar,
-	events *event.Journal, end context.CancelCauseFunc) (*server.Server, error) {
-	return server.New(server.Options{
+// newInstance returns a node that has opened no port and no store yet. end stops the node, and ends ctx.
+func newInstance(ctx context.Context, o *options, log *slog.Logger, level *slog.LevelVar, events *event.Journal,
+	end context.CancelCauseFunc) (*instance, error) {
+	machine := fsm.New()
+	backups := newNodeBackups(o.config, machine, log)
+	srv, err := server.New(server.Options{
 		Machine:    machine,
 		Config:     o.config,
 		Log:        log,
@@ -229,6 +224,65 @@ func newServer(o *options, machine *fsm.Machine, backups server.Backups, log *sl
 		Join:      joinInstead(machine, end),
 		PeerFiles: link.MaxHandshakes() + httpFiles(o.config),
 	})
+	if err != nil {
+		return nil, err
+	}
+	return &instance{options: o, log: log, end: end, machine: machine, backups: backups, server: srv,
+		http: newHTTPServer(ctx, o.config, srv, log)}, nil
+}
+
+// listen opens all ports but the cluster port, which cluster.Open opens.
+func (in *instance) listen() error {
+	if err := in.server.Listen(); err != nil {
+		return listenError(err)
+	}
+	if err := in.server.ListenSentinel(); err != nil {
+		return fmt.Errorf("sentinel-port: %w%s", err, advice(err, "--sentinel-port"))
+	}
+	return in.http.listen()
+}
+
+// openOptions returns clusterOptions, and what only a running node adds to them. giveUp is called if the node can never join.
+func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options {
+	o := in.options
+	c := clusterOptions(o, in.machine, in.server, in.log)
+	c.Join = newJoiner(o, in.server.JoinTLS).join(giveUp)
+	c.Discovery = newDiscovery(o)
+	c.ChooseFirstData = (&firstDataLoader{o, in.machine, in.server, in.log}).choose
+	c.Fatal = in.end
+	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
+	in.backups.addTo(&c, o.config)
+	in.http.metrics.Observe(&c)
+	return c
+}
+
+// becomeReady connects the server to the cluster, and waits until the node may serve all commands. It returns early if ctx ends.
+func (in *instance) becomeReady(ctx context.Context) error {
+	member, wasAlone := newMember(in.node), isAlone(in.node)
+	awaitMaster(ctx, in.options, member, in.machine, in.end, in.log)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := in.backups.Start(in.node); err != nil {
+		return err
+	}
+	in.server.Attach(member)
+	in.http.metrics.Attach(in.node)
+	if err := in.node.AwaitVoters(ctx); err != nil {
+		return err
+	}
+	if err := member.catchUp(ctx, in.log); err != nil {
+		return err
+	}
+	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
+}
+
+// close stops the parts of the node. The cause of ctx says why.
+func (in *instance) close(ctx context.Context) {
+	closeServer(in.log, in.server)
+	in.backups.close(in.log)
+	closeNode(in.log, in.node, context.Cause(ctx), in.options.config.Int("shutdown-timeout"))
+	in.http.close() // last, so that /readyz can say that the node shuts down
 }
 
 // clusterOptions returns the options of the cluster package that follow from the configuration.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"strconv"
 	"strings"
@@ -14,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// supervisor returns "systemd" if systemd has started this process and waits for its reports, and "" otherwise.
+// supervisor returns "systemd" if systemd has started this process and waits for its notifications, and "" otherwise.
 func supervisor(c *config.Config) string {
 	if daemon.Supervised(c.Get("supervised")) {
 		return "systemd"
@@ -30,8 +31,8 @@ func mustDetach(c *config.Config) bool {
 // detach starts the node in the background. If the node ends during its start, detach returns the node's error.
 func detach() error {
 	output, err := daemon.Detach()
-	switch text, isOwn := strings.CutPrefix(output, "redraft: "); {
-	case err != nil && isOwn:
+	switch text, fromNode := strings.CutPrefix(output, "redraft: "); {
+	case err != nil && fromNode:
 		return errors.New(text)
 	case err != nil:
 		fmt.Fprint(os.Stderr, output)
@@ -41,20 +42,20 @@ func detach() error {
 	return nil
 }
 
-// startTimeout is how long systemd, or the command with daemonize, waits for a node to be ready after the node has opened its directory
-// and its ports. Then the start counts as a success, because a node may have to wait for other nodes for any length of time.
+// startTimeout is how long systemd, or the command that has detached the node, waits for the node to be ready. It counts from the moment
+// when the directory and all ports are open. After it the start counts as a success: a node may wait for other nodes for any time.
 const startTimeout = 3 * time.Second
 
-// reportStart changes c so that the reporter hears how the start goes. The caller calls stop before it closes the node.
-func reportStart(c *cluster.Options, reporter *daemon.Reporter) (stop func()) {
-	timer := time.AfterFunc(time.Hour, reporter.Started)
-	timer.Stop()
+// notifyOfStart adds hooks to c that tell the notifier how the start goes. The caller calls stop before it closes the node.
+func notifyOfStart(c *cluster.Options, notifier *daemon.Notifier) (stop func()) {
+	timer := time.AfterFunc(time.Hour, notifier.Started)
+	timer.Stop() // OnBound starts it
 	c.OnBound = func(string) { timer.Reset(startTimeout) }
 	if find := c.Join; find != nil {
 		c.Join = func(ctx context.Context, ask cluster.AskFunc) (string, error) {
 			addr, err := find(ctx, ask)
 			if err != nil {
-				reporter.Waiting("waiting to reach its cluster: " + oneLine(err.Error()))
+				notifier.Waiting("waiting to reach its cluster: " + oneLine(err.Error()))
 			}
 			return addr, err
 		}
@@ -63,13 +64,14 @@ func reportStart(c *cluster.Options, reporter *daemon.Reporter) (stop func()) {
 }
 
 // writePidfile writes the id of this process to a file, and returns a function that removes the file. It does nothing if path
-// is empty.
-func writePidfile(path string) (remove func(), err error) {
+// is empty. A failure is only a warning, as in Redis: the stock redis.conf names a path that only root can write.
+func writePidfile(path string, log *slog.Logger) (remove func()) {
 	if path == "" {
-		return func() {}, nil
+		return func() {}
 	}
 	if err := os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644); err != nil {
-		return nil, err
+		log.Warn("the node runs without a pidfile; set pidfile to a path that it can write", "error", err)
+		return func() {}
 	}
-	return func() { _ = os.Remove(path) }, nil
+	return func() { _ = os.Remove(path) }
 }

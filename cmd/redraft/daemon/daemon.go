@@ -1,5 +1,5 @@
 // Package daemon runs a node in the background, and tells whoever has started it how the start went. That is systemd, or the command
-// that has called [Detach] and still has the terminal. Both wait until the node calls [Reporter.Started], or ends.
+// that has called [Detach] and still has the terminal. Both wait until the node calls [Notifier.Started], or ends.
 //
 // The node sends systemd the datagrams of sd_notify(3). It never sends STOPPING=1: a node may restart itself with exec, and systemd
 // would kill the new program.
@@ -34,7 +34,7 @@ const (
 // Detached reports whether Detach has started this process.
 func Detached() bool { return os.Getenv(detachedVariable) != "" }
 
-// Supervised reports whether systemd waits for reports of this process. mode is the value of the parameter supervised.
+// Supervised reports whether systemd waits for notifications from this process. mode is the value of the parameter supervised.
 func Supervised(mode string) bool { return mode != "no" && os.Getenv(socketVariable) != "" }
 
 // Detach starts this program again in the background, in a session of its own and without a terminal. It waits until that process has
@@ -67,9 +67,9 @@ func Detach() (output string, err error) {
 	return string(written), errors.New("the node was stopped during its start")
 }
 
-// Reporter reports the state of this process. It does nothing for a process that is neither supervised nor detached. Its methods may be
+// Notifier tells whoever has started this process how the start goes. It does nothing for a process that is neither supervised nor detached. Its methods may be
 // called from any goroutine.
-type Reporter struct {
+type Notifier struct {
 	socket string // of systemd; empty for none
 	log    *slog.Logger
 
@@ -79,64 +79,64 @@ type Reporter struct {
 	waiting string // why the node waits; empty if it is ready, or has not said why
 }
 
-// NewReporter returns the Reporter of this process. mode is the value of the parameter supervised.
-func NewReporter(mode string, log *slog.Logger) *Reporter {
-	r := &Reporter{log: log}
+// NewNotifier returns the Notifier of this process. mode is the value of the parameter supervised.
+func NewNotifier(mode string, log *slog.Logger) *Notifier {
+	n := &Notifier{log: log}
 	if Supervised(mode) {
-		r.socket = os.Getenv(socketVariable)
+		n.socket = os.Getenv(socketVariable)
 	} else if mode == "systemd" {
 		log.Warn("supervised is systemd, but " + socketVariable + " is not set: a unit for this node needs Type=notify")
 	}
 	if Detached() {
 		signal.Ignore(syscall.SIGPIPE) // the command that reads the standard error may have been interrupted
 	}
-	return r
+	return n
 }
 
 // Waiting says in one line why the node is not ready. `systemctl status` shows the line. After Ready it has no effect.
-func (r *Reporter) Waiting(why string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.ready {
-		r.waiting = why
-		r.notify("STATUS=" + why)
+func (n *Notifier) Waiting(why string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.ready {
+		n.waiting = why
+		n.notify("STATUS=" + why)
 	}
 }
 
 // Ready says that the node serves clients. It includes Started.
-func (r *Reporter) Ready() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.ready, r.waiting = true, ""
-	r.notify("STATUS=ready for clients")
-	r.start()
+func (n *Notifier) Ready() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.ready, n.waiting = true, ""
+	n.notify("STATUS=ready for clients")
+	n.start()
 }
 
 // Started says that the start has succeeded, although the node may not be ready. Only the first call has an effect.
-func (r *Reporter) Started() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.started && r.waiting == "" {
-		r.notify("STATUS=loading its data, or waiting for other nodes; the log says which")
+func (n *Notifier) Started() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.started && n.waiting == "" {
+		n.notify("STATUS=loading its data, or waiting for other nodes; the log says which")
 	}
-	r.start()
+	n.start()
 }
 
-func (r *Reporter) start() {
-	if r.started {
+func (n *Notifier) start() {
+	if n.started {
 		return
 	}
-	r.started = true
-	r.notify("READY=1")
+	n.started = true
+	n.notify("READY=1")
 	if !Detached() {
 		return
 	}
-	if r.waiting != "" {
-		fmt.Fprintln(os.Stderr, "redraft: the node runs in the background, and is "+r.waiting)
+	if n.waiting != "" {
+		fmt.Fprintln(os.Stderr, "redraft: the node runs in the background, and is "+n.waiting)
 	}
 	fmt.Fprint(os.Stderr, startedMark)
 	if err := discardStderr(); err != nil {
-		r.log.Warn("the command that has started this node keeps waiting; it may be interrupted", "error", err)
+		n.log.Warn("the command that has started this node keeps waiting; it may be interrupted", "error", err)
 	}
 }
 
@@ -150,17 +150,17 @@ func discardStderr() error {
 }
 
 // notify sends systemd one assignment. Package net takes a leading @ for an abstract socket, as systemd does.
-func (r *Reporter) notify(assignment string) {
-	if r.socket == "" {
+func (n *Notifier) notify(assignment string) {
+	if n.socket == "" {
 		return
 	}
-	conn, err := net.Dial("unixgram", r.socket)
+	conn, err := net.Dial("unixgram", n.socket)
 	if err == nil {
 		_ = conn.SetDeadline(time.Now().Add(notifyTimeout))
 		_, err = io.WriteString(conn, strings.ReplaceAll(assignment, "\n", " ")) // a line break would begin another assignment
 		_ = conn.Close()
 	}
 	if err != nil {
-		r.log.Warn("systemd could not be told the state of this node", "error", err)
+		n.log.Warn("systemd could not be told the state of this node", "error", err)
 	}
 }
