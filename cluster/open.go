@@ -120,7 +120,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 			err = fmt.Errorf("the log does not continue the newest snapshot that can be read: %v", cause)
 		}
 	}()
-	logs := notifyingLog{Log: g.logs, transport: g.transport}
+	logs := notifyingLog{Log: g.logs, transport: g.transport, confirmed: g.node.dir.Identity().Confirmed}
 	r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)
 	if err != nil && g.snapshotsNotNeeded() {
 		r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/committed"
+	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -17,10 +18,17 @@ import (
 type notifyingLog struct {
 	*storage.Log
 	transport *transport.Transport
+	confirmed datadir.Position
 }
 
-// StoreLogs implements raft.LogStore.
+var errLacksConfirmed = errors.New("a node cannot lead before it has the entry with which this one has joined")
+
+// StoreLogs implements raft.LogStore. It refuses an entry that contradicts the confirmed one; see step 6 of package join. If this node has
+// elected itself in an old membership, that is the first entry of its term, and the error makes it a follower again.
 func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
+	if len(entries) > 0 && entries[0].Index <= l.confirmed.Index && entries[0].Term > l.confirmed.Term {
+		return errLacksConfirmed
+	}
 	defer l.transport.EntriesAppended()
 	return l.Log.StoreLogs(entries)
 }
@@ -36,6 +44,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		BugInstallLate:     bug == bugLateSnapshot,
 		BugIgnoreChecksums: bug == bugDamagedLog,
 	})
+	confirmed := g.node.dir.Identity().Confirmed
 	g.transport = transport.New(transport.Options{
 		Streams:          g.node.link.Streams(g.number),
 		ID:               g.node.raftID(),
@@ -45,6 +54,8 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Raft:             g.started.Load,
 		Storage:          g.committed,
 		Voter:            g.voter,
+		ConfirmedTerm:    confirmed.Term,
+		ConfirmedIndex:   confirmed.Index,
 		Locate: func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
 			return raft.ServerAddress(g.node.moved.locate(string(id), string(target)))
 		},

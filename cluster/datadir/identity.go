@@ -36,6 +36,8 @@ type Identity struct {
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
 	// goes back, so that an old copy of the directory can be told from new stores.
 	StoresCreated int64 `json:"made,omitempty"`
+	// Confirmed is the committed entry with which the leader has last taken the node in or back, or zero. Package join says why it is kept.
+	Confirmed Position `json:"confirmed,omitzero"`
 	// SkipEntries names the entries that this node was told to skip.
 	SkipEntries []string `json:"skip_entries,omitempty"`
 	// Members are the members that this node knew last. The slice is never changed, only replaced.
@@ -46,6 +48,12 @@ type Identity struct {
 	// replaced.
 	Loading *Origin `json:"loading,omitempty"`
 	Origin  *Origin `json:"origin,omitempty"`
+}
+
+// Position names an entry of the log.
+type Position struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
 }
 
 // Origin says where the first data of a cluster came from.

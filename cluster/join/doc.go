@@ -20,10 +20,11 @@
 //     node cannot have acknowledged the entry, so a majority without it has.
 //  4. It creates new stores: an empty log, the term T, and a vote for that leader in T. Without the vote it could vote for a
 //     second leader in T.
-//  5. It removes the record from node.json and starts Raft.
+//  5. It removes the record from node.json, notes the term and the index of the entry there, and starts Raft.
+//  6. It never votes for a candidate that lacks this entry, and never leads without it.
 //
 // A node whose whole directory was lost has no record in node.json. It joins, and the leader finds its id among the members. So
-// every join takes steps 3 to 5.
+// every join takes steps 3 to 6.
 //
 // # Why nothing is lost
 //
@@ -45,5 +46,8 @@
 //   - Two nodes that have lost something cannot confirm each other, because neither runs Raft. The one that finishes first keeps
 //     what it acknowledges from then on, and may be in M for the other. But it may have forgotten a vote that it gave just before
 //     it stopped. So each node first waits until an election with such a vote must be over (waitOutElection).
+//   - A majority of an earlier membership need not have a node in common with M. Removed nodes may still have such a membership, and
+//     D passes through all of them while it catches up. In the first one it may be the only voter. Step 6 keeps D out of these
+//     majorities. It refuses no rightful leader, because e is committed.
 //   - A node without a vote is in no majority. It takes the same steps.
 package join

@@ -85,6 +85,7 @@ func (c *Client) Join(ctx context.Context) error {
 			c.Log.Info(c.ClientAddr+" (this node) has joined the cluster", event.Membership.Attr())
 			return c.Dir.Save(func(id *datadir.Identity) {
 				id.ClusterID = response.ClusterID
+				id.Confirmed = datadir.Position{Term: response.Term, Index: response.Index}
 				id.MarkNewStores()
 				id.ClusterAddr = c.Addr()
 				id.ClientAddr = c.ClientAddr

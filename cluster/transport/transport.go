@@ -84,6 +84,8 @@ type Options struct {
 	Raft    func() *raft.Raft
 	Storage Storage
 	Voter   *lease.Voter
+	// ConfirmedTerm and ConfirmedIndex are those of a committed entry that this node may lack, or 0. A candidate without it gets no vote.
+	ConfirmedTerm, ConfirmedIndex uint64
 
 	// Locate returns where to find a member whose address in the membership is target. It may have moved.
 	Locate func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress

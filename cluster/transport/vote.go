@@ -24,6 +24,10 @@ func (t *Transport) receiveVote(rpc raft.RPC, from []byte, refusal func(raft.RPC
 		t.goroutines.Go(func() { t.exchangeFirst(rpc, from, refusal) })
 		return
 	}
+	if t.lacksConfirmed(rpc.Command) {
+		rpc.Respond(refusal(t.header(), t.currentTerm()), nil)
+		return
+	}
 	if !t.Silenced() && t.voter.AdmitVote(string(from)) {
 		t.ignoreSilentLeader(rpc.Command)
 		t.ignoreMembership(rpc.Command)
@@ -35,6 +39,18 @@ func (t *Transport) receiveVote(rpc raft.RPC, from []byte, refusal func(raft.RPC
 		t.noteCandidate() // it asks again, and the grant may end a moment before this node would stand for election
 	}
 	rpc.Respond(refusal(t.header(), t.currentTerm()), nil)
+}
+
+// lacksConfirmed reports whether the log of a candidate ends before the entry of Options.ConfirmedIndex.
+func (t *Transport) lacksConfirmed(request any) bool {
+	var term, index uint64
+	switch request := request.(type) {
+	case *raft.RequestVoteRequest:
+		term, index = request.LastLogTerm, request.LastLogIndex
+	case *raft.RequestPreVoteRequest:
+		term, index = request.LastLogTerm, request.LastLogIndex
+	}
+	return term < t.options.ConfirmedTerm || index < t.options.ConfirmedIndex
 }
 
 // exchangeFirst exchanges positions with the node that wants a vote, and then handles its request.
