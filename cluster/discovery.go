@@ -44,7 +44,7 @@ const (
 func (n *Node) ownReport() ([]byte, error) {
 	var r founding.Report
 	if id := n.dir.Identity(); id.ClusterID != "" {
-		r.Member = true
+		r.Member, r.Starting = true, len(n.groups()) == 0
 	} else if r.State = id.Founding; n.options.Discovery != nil {
 		r.Expect = n.options.Discovery.Expect
 		if seen := n.seen.Load(); seen != nil {
@@ -107,6 +107,9 @@ func knowsLeader(a founding.Answer) bool { return a.Err == nil && a.Report.Knows
 
 // discoverMember returns the cluster address of the leader, or else of a member that knows one, or else of any member. It is
 // Options.Join of a node with Options.Discovery. The choice is random, so that members without a leader all find each other.
+//
+// If a node of another cluster answers, a member that is starting does not count, and the error includes link.ErrCluster. Otherwise two
+// members of a cluster that was replaced (salvage.go) would let each other start.
 func (n *Node) discoverMember(ctx context.Context) (string, error) {
 	answers := n.askEverybody(ctx)
 	rand.Shuffle(len(answers), func(i, j int) { answers[i], answers[j] = answers[j], answers[i] })
@@ -114,8 +117,9 @@ func (n *Node) discoverMember(ctx context.Context) (string, error) {
 		return answers[i].Addr, nil
 	}
 	failures := []error{errors.New("no member of a cluster answers")}
+	foreign := slices.ContainsFunc(answers, func(a founding.Answer) bool { return errors.Is(a.Err, link.ErrCluster) })
 	for _, a := range answers {
-		if a.Err == nil && a.Report.Member {
+		if a.Err == nil && a.Report.Member && (!a.Report.Starting || !foreign) {
 			return a.Addr, nil
 		}
 		failures = append(failures, a.Err)

@@ -41,6 +41,7 @@ func TestDiscovery(t *testing.T) {
 	t.Run("founding", testFounding)
 	t.Run("scaling up during a restart", testScalingUpDuringRestart)
 	t.Run("same id", testEmptyNodeWithOldID)
+	t.Run("replaced cluster", testReplacedClusterStaysDown)
 	t.Run("older version", testDiscoveryOfOlderVersion)
 }
 
@@ -323,4 +324,29 @@ func testDiscoveryOfOlderVersion(t *testing.T) {
 	f.acknowledge("kept")
 	f.form(f.launch(nil), f.launch(nil))
 	f.awaitMembers("kept", f.nodes...)
+}
+
+// testReplacedClusterStaysDown: one node has become a new cluster. The other two start at the same time, and see each other. They must not
+// go on as the old cluster.
+func testReplacedClusterStaysDown(t *testing.T) {
+	f := newFleet(t, time.Minute)
+	f.form(f.launch(nil), f.launch(nil), f.launch(nil))
+	a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
+	for _, n := range f.nodes {
+		f.awaitMembersSaved(n)
+	}
+	for _, n := range f.nodes {
+		f.end(n)
+	}
+	f.opened(f.launch(func(o *Options) { o.Dir, o.ForceNewCluster = a.options.Dir, a.ClusterID() }))
+	goOn := make(chan struct{})
+	defer close(goOn)
+	f.launch(func(o *Options) { // it answers, and has not asked anybody yet
+		o.Dir = b.options.Dir
+		o.Discovery.Addresses = func(context.Context) ([]string, error) { <-goOn; return nil, nil }
+	})
+	old := f.launch(withDir(c))
+	if <-old.done; !errors.Is(old.err, join.ErrOtherCluster) {
+		t.Errorf("a member of the replaced cluster has started with the error %v", old.err)
+	}
 }

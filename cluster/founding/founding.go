@@ -29,6 +29,8 @@ type Promise struct {
 type Report struct {
 	// Member says that the node belongs to a cluster. Then State and Seen are zero.
 	Member bool `json:"member,omitempty"`
+	// Starting says that the member does not run Raft yet.
+	Starting bool `json:"starting,omitempty"`
 	// KnowsLeader and Leads say that the member knows a leader, and that it is the leader itself.
 	KnowsLeader bool `json:"knows_leader,omitempty"`
 	Leads       bool `json:"leads,omitempty"`
