@@ -65,7 +65,9 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 	var err error
 	switch request.Kind {
 	case join.KindJoin:
-		err = g.handleJoin(ctx, request, response)
+		if err = g.node.options.Admit(ctx, request.Client); err == nil {
+			err = g.handleJoin(ctx, request, response)
+		}
 	case join.KindRecover:
 		err = g.handleRecover(ctx, request, response)
 	case join.KindAnnounce:

@@ -78,6 +78,10 @@ type Options struct {
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Discovery makes a node find the others by itself. Then Join is not called. nil: Join decides.
 	Discovery *Discovery
+	// Admit is called on the leader before a node with an address for clients joins. After an error that node asks again. It may be nil.
+	Admit func(ctx context.Context, clientAddr string) error
+	// WantsVote reports whether this node, which has joined, may ask for its vote now. nil: it asks at once.
+	WantsVote func() bool
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
 	OnBound func(addr string)
 	// ChooseFirstData chooses the data with which a new cluster begins; nil data mean an empty cluster. It is called once, after Dir is
@@ -219,6 +223,12 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.ChooseFirstData == nil {
 		o.ChooseFirstData = func(Start) (*FirstData, error) { return nil, nil }
+	}
+	if o.Admit == nil {
+		o.Admit = func(context.Context, string) error { return nil }
+	}
+	if o.WantsVote == nil {
+		o.WantsVote = func() bool { return true }
 	}
 	if o.Fatal == nil {
 		o.Fatal = func(error) {}

@@ -62,7 +62,7 @@ func (g registration) step() bool {
 		n.dir.TrySave(g.log, func(id *datadir.Identity) { id.Joining = false })
 		return true
 	}
-	if ok {
+	if ok && n.options.WantsVote() {
 		g.request(join.KindPromote)
 	}
 	return false

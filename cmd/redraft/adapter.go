@@ -52,7 +52,6 @@ func (m *member) catchUp(ctx context.Context, log *slog.Logger) error {
 		err := m.WaitLinearizable(attempt, 0, false)
 		cancel()
 		if err == nil {
-			m.caughtUp.Store(true)
 			return nil
 		}
 		if time.Now().After(nextLine) && ctx.Err() == nil {

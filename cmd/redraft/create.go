@@ -60,24 +60,30 @@ func compareUsers(srv *server.Server, log *slog.Logger) {
 	}
 }
 
-// compareParameters compares the replicated parameters in the file and the flags with the values of the cluster, which are in
-// force. It logs a warning for each difference. A different password is an error, because somebody may rely on the one in the
-// file.
-func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) error {
+// comparePassword returns an error if requirepass in the file or the flags is not the password of the cluster. Somebody may rely on it.
+func comparePassword(c *config.Config, m *fsm.Machine) error {
+	const name = fsm.ParamRequirePass
+	switch present, _ := m.Setting(name); {
+	case !c.Given(name) || c.Get(name) == present:
+		return nil
+	case present == "":
+		return fmt.Errorf("%s is set, but the cluster has no such password: set it for all nodes with `CONFIG SET %s PASSWORD` at a node "+
+			"that runs without this setting, and start this node again", name, name)
+	default:
+		return fmt.Errorf("%s differs from the password of the cluster: set it to the present one; "+
+			"CONFIG SET %s changes it for all nodes", name, name)
+	}
+}
+
+// compareParameters compares the other replicated parameters in the file and the flags with the values of the cluster, which are in
+// force. It logs a warning for each difference.
+func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) {
 	for _, s := range m.Settings() {
-		if !c.Given(s.Name) || c.Get(s.Name) == s.Value || s.Name == fsm.ParamSourcePassword { // this node needs its own to join
+		isPassword := s.Name == fsm.ParamRequirePass || s.Name == fsm.ParamSourcePassword // this node needs its own masterauth to join
+		if !c.Given(s.Name) || c.Get(s.Name) == s.Value || isPassword {
 			continue
-		}
-		if s.Name == fsm.ParamRequirePass && s.Value == "" {
-			return fmt.Errorf("%s is set, but the cluster has no such password: set it for all nodes with `CONFIG SET %s PASSWORD` at a node "+
-				"that runs without this setting, and start this node again", s.Name, s.Name)
-		}
-		if s.Name == fsm.ParamRequirePass {
-			return fmt.Errorf("%s differs from the password of the cluster: set it to the present one; "+
-				"CONFIG SET %s changes it for all nodes", s.Name, s.Name)
 		}
 		log.Warn("a parameter has a different value in the cluster, which is in force; CONFIG SET "+s.Name+" changes it",
 			"parameter", s.Name, "here", c.Get(s.Name), "cluster", s.Value)
 	}
-	return nil
 }

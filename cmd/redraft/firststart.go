@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -91,6 +93,61 @@ func isAlone(node *cluster.Node) bool {
 	return len(members) == 1 && members[0].ID == node.ID()
 }
 
+// startGates delay two changes of the membership during this node's start: that another node joins, and that this one gets its vote.
+type startGates struct {
+	options      *options
+	awaitsMaster atomic.Bool // awaitMaster has not returned yet, and may wait
+	passwordFits atomic.Bool // requirepass will not end this node
+}
+
+// newStartGates returns the gates, and adds them to c.
+func newStartGates(o *options, c *cluster.Options) *startGates {
+	g := &startGates{options: o}
+	g.awaitsMaster.Store(hasMaster(o))
+	c.Admit, c.WantsVote = g.admit, g.passwordFits.Load
+	return g
+}
+
+// hasMaster reports whether replicaof or --join names a node to wait for. With bootstrap-expect, package cluster does the waiting.
+func hasMaster(o *options) bool {
+	return o.config.Get("join") != "" && o.config.Int("bootstrap-expect") == 0
+}
+
+// admit lets no node join while this one waits for its master, because the two would be a second cluster. The master itself may join:
+// otherwise each would wait for the other.
+func (g *startGates) admit(ctx context.Context, clientAddr string) error {
+	targets := g.options.config.Get("join")
+	isJoiner := func(target string) bool { return isSameAddress(ctx, target, clientAddr) }
+	if g.awaitsMaster.Load() && !slices.ContainsFunc(strings.Split(targets, ","), isJoiner) {
+		return fmt.Errorf("that node waits for its own master, %s: start that one, or start that node without replicaof and --join", targets)
+	}
+	return nil
+}
+
+// isSameAddress reports whether two addresses, host:port, have the same port and an IP address in common.
+func isSameAddress(ctx context.Context, a, b string) bool {
+	hostA, portA, _ := net.SplitHostPort(a)
+	hostB, portB, _ := net.SplitHostPort(b)
+	if portA != portB {
+		return false
+	}
+	ipsA, _ := net.DefaultResolver.LookupHost(ctx, hostA) // after an error the other node asks again
+	ipsB, _ := net.DefaultResolver.LookupHost(ctx, hostB)
+	return slices.ContainsFunc(ipsA, func(ip string) bool { return slices.Contains(ipsB, ip) })
+}
+
+// checkPassword lets this node, which has caught up, ask for its vote, unless its requirepass is going to end it. If it ended as a voter,
+// the cluster could lose its majority.
+func (g *startGates) checkPassword(machine *fsm.Machine, wasAlone bool) error {
+	if !mayAdoptPassword(g.options, machine, wasAlone) {
+		if err := comparePassword(g.options.config, machine); err != nil {
+			return err
+		}
+	}
+	g.passwordFits.Store(true)
+	return nil
+}
+
 const (
 	masterPause    = 500 * time.Millisecond // between two attempts of awaitMaster
 	masterLogPause = 10 * time.Second       // between two log messages with the same error
@@ -102,7 +159,7 @@ const (
 // If that node answers and belongs to another cluster, awaitMaster calls end to restart this node. The next start gives up the empty
 // cluster, and joins the other one. With bootstrap-expect, awaitMaster returns at once: package cluster does the waiting.
 func awaitMaster(ctx context.Context, o *options, m *member, machine *fsm.Machine, end context.CancelCauseFunc, log *slog.Logger) {
-	if o.config.Get("join") == "" || o.config.Int("bootstrap-expect") != 0 || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
+	if !hasMaster(o) || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
 		return
 	}
 	last, logged := "", time.Time{}
@@ -150,26 +207,34 @@ func reconcile(ctx context.Context, o *options, srv *server.Server, machine *fsm
 	if ctx.Err() != nil {
 		return nil
 	}
-	if err := compareParameters(o.config, machine, log); err != nil {
+	if err := comparePassword(o.config, machine); err != nil {
 		return err
 	}
+	compareParameters(o.config, machine, log)
 	compareUsers(srv, log)
 	warnOfProtectedMode(o, machine, log)
 	return nil
 }
 
-// adoptTimeout is how long adoptPassword tries. Then compareParameters ends the node.
+// adoptTimeout is how long adoptPassword tries. Then comparePassword ends the node.
 const adoptTimeout = time.Minute
 
-// adoptPassword makes this node's requirepass the password of a cluster that has none. It does so only if the cluster holds nothing, or if
-// this node was its only member at the start. Otherwise one node with a wrong file could lock out the clients of all others.
+// mayAdoptPassword reports whether requirepass of this node may become the password of the cluster. The cluster must have none. It must
+// also hold nothing, or this node must have been its only member at the start. Otherwise one node with a wrong file could lock
+// out the clients of all others.
+func mayAdoptPassword(o *options, machine *fsm.Machine, wasAlone bool) bool {
+	present, _ := machine.Setting(fsm.ParamRequirePass)
+	return o.config.Get(fsm.ParamRequirePass) != "" && present == "" && lacksPassword(machine) && (wasAlone || contents(machine) == "")
+}
+
+// adoptPassword makes requirepass of this node the password of the cluster, if mayAdoptPassword allows it.
 func adoptPassword(ctx context.Context, o *options, srv *server.Server, machine *fsm.Machine, wasAlone bool, log *slog.Logger) {
 	password := o.config.Get(fsm.ParamRequirePass)
 	isSet := func() bool {
 		value, _ := machine.Setting(fsm.ParamRequirePass)
 		return value != ""
 	}
-	if password == "" || isSet() || !lacksPassword(machine) || !wasAlone && contents(machine) != "" {
+	if !mayAdoptPassword(o, machine, wasAlone) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)

@@ -78,6 +78,38 @@ func TestOnlyMemberGoesOn(t *testing.T) {
 	awaitVoters(t, p.ready(), 2)
 }
 
+// TestChainOfFollowers: the last node follows the middle one, which waits for its master. They must not form a cluster of their own.
+func TestChainOfFollowers(t *testing.T) {
+	t.Parallel()
+	master, middle := newNode(t, "master").start(), newNode(t, "middle").start()
+	master.ready().must("SET", "k", "v")
+	master.stop()
+	middle.ready().stop()
+	middle = withUsualClusterPort(t, middle)
+	middle.args = append(middle.args, "--join", master.addr)
+	eventually(t, "the middle node to wait", middle.start().logs("waits for the node in replicaof"))
+	last := newNode(t, "last", "--join", middle.addr).start()
+	eventually(t, "the last node to be refused", last.logs("waits for its own master"))
+	master.start()
+	for _, p := range []*process{middle, last} {
+		eventually(t, p.name+" to be ready", p.logs("ready for clients"))
+		p.expect([]string{"k"}, []string{"v"})
+	}
+}
+
+// TestWrongPasswordGetsNoVote: a node that ends because of its password must not be a voter by then. The cluster would have no majority.
+func TestWrongPasswordGetsNoVote(t *testing.T) {
+	t.Parallel()
+	first := withUsualClusterPort(t, newNode(t, "first")).start().ready()
+	first.must("SET", "k", "v")
+	second := withUsualClusterPort(t, newNode(t, "second"))
+	second.refusedWith([]string{"--join", first.addr, "--bootstrap-expect", "2", "--requirepass", "PASSWORD"}, "has no such password")
+	if _, voters, err := memberIDs(first); voters != 1 {
+		t.Fatalf("there are %d voters (%v)", voters, err)
+	}
+	first.must("SET", "k", "w")
+}
+
 // TestFirstPassword: a node that joins gives its password to an empty cluster, but must not lock out the clients of one with data.
 func TestFirstPassword(t *testing.T) {
 	t.Parallel()

@@ -176,6 +176,7 @@ func run(o *options) (err error) {
 	joining, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	c := in.openOptions(giveUp)
+	gates := newStartGates(o, &c)
 	notifier := daemon.NewNotifier(o.config.Get("supervised"), log)
 	stopNotifying := notifyOfStart(&c, notifier)
 	defer stopNotifying()
@@ -184,7 +185,7 @@ func run(o *options) (err error) {
 	}
 
 	// 3. Catch up.
-	err = in.becomeReady(ctx)
+	err = in.becomeReady(ctx, gates)
 	if ctx.Err() != nil {
 		return stopError(ctx)
 	}
@@ -257,23 +258,28 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 }
 
 // becomeReady connects the server to the cluster, and waits until the node may serve all commands. It returns early if ctx ends.
-func (in *instance) becomeReady(ctx context.Context) error {
+func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	member, wasAlone := newMember(in.node), isAlone(in.node)
 	awaitMaster(ctx, in.options, member, in.machine, in.end, in.log)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	gates.awaitsMaster.Store(false)
 	if err := in.backups.Start(in.node); err != nil {
 		return err
 	}
 	in.server.Attach(member)
 	in.http.metrics.Attach(in.node)
-	if err := in.node.AwaitVoters(ctx); err != nil {
-		return err
-	}
 	if err := member.catchUp(ctx, in.log); err != nil {
 		return err
 	}
+	if err := gates.checkPassword(in.machine, wasAlone); err != nil {
+		return err
+	}
+	if err := in.node.AwaitVoters(ctx); err != nil {
+		return err
+	}
+	member.caughtUp.Store(true)
 	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
 }
 
