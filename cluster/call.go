@@ -28,9 +28,10 @@ const (
 	// The answers to these end with the newest commit; see callLeader. 10 is not used.
 	callReadIndexCommit byte = 11 // the same as callReadIndex
 	callRequest         byte = 12 // handle a frame that identifies a request; see Node.Forward
-	callTransfer        byte = 13 // transfer the leadership; see Node.RequestTransfer
 
-	callReport byte = 14 // say whether the node is empty or a member; see package founding
+	// The answers to these do not end with the newest commit.
+	callTransfer byte = 13 // transfer the leadership; see Node.RequestTransfer
+	callReport   byte = 14 // say whether the node is empty or a member; see package founding
 )
 
 // unknownCall begins the error for a kind that the called node does not know.

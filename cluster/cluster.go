@@ -8,7 +8,7 @@
 //	applier.go   what happens when an entry comes out of the log
 //	reads.go     the rules for a read that misses nothing, and package lease, which makes it cheap
 //	join         how a node becomes a member, and how it returns after it has lost data
-//	discovery.go how nodes with the same options form a cluster, and replace its members
+//	discovery.go how nodes with the same options found a cluster; replacer.go, how they replace members that are gone
 //	firstdata.go how a cluster begins with data
 //	rollback     how the others notice that a node was started with an old copy of its directory
 //	committed    why messages that arrive late destroy nothing
@@ -16,7 +16,7 @@
 //	storage      the log, term and vote, and snapshots on disk; and package datadir, the directory around them
 //	transport    the messages of Raft between nodes, and package link, their connections
 //	archive      the applied entries in files; archived.go has what it needs of a node
-//	reporter.go  what the log says about elections and members; outages.go and loads.go, about silent nodes and long work
+//	reporter.go  the log lines about elections and members; outages.go has those about silent nodes, and loads.go those about long work
 //	diskspace    what happens before the disks are full
 //
 // # What a caller may rely on

@@ -18,16 +18,16 @@ import (
 // This file lets nodes with the same options find each other, and found a cluster or join it. Package founding has the protocol.
 // replacer.go removes the members that are gone, and rejoin.go brings back those that return.
 
-// Discovery is for a node that finds the others by itself. All nodes of its cluster should have the same.
+// Discovery configures a node that finds the others by itself. All nodes of a cluster should have the same settings.
 type Discovery struct {
 	// Expect is how many empty nodes found a cluster, and how many voters the leader keeps at least. It is 2 or more.
 	Expect int
-	// Addresses returns the cluster addresses of all nodes; this one may be among them. With an error it returns the addresses that
-	// it has found. It may be called from several goroutines at a time.
+	// Addresses returns the cluster addresses of all nodes; this node may be among them. With an error it still returns the addresses
+	// that it has found. It may be called from several goroutines at a time.
 	Addresses func(ctx context.Context) ([]string, error)
 	// ReplaceTimeout is how long a member has to be silent before the leader may remove it. It must be positive.
 	ReplaceTimeout time.Duration
-	// HasData says that the directory has data of the caller's, such as a dump file. Then the node takes no part in a founding.
+	// HasData says that the directory has data in files that only the caller knows, such as dump.rdb. Such a node founds no cluster.
 	HasData bool
 }
 
@@ -35,7 +35,7 @@ const (
 	// roundPause is the pause between two rounds of requests to all addresses, and roundTimeout limits a round.
 	roundPause   = 100 * time.Millisecond
 	roundTimeout = 2 * time.Second
-	// waitNotice is how often the log says at most what a node waits for, and waitWarning how often it warns.
+	// While a node waits, it logs a new reason at most once in waitNotice, and a warning once in waitWarning.
 	waitNotice  = 5 * time.Second
 	waitWarning = time.Minute
 )
@@ -59,7 +59,7 @@ func (n *Node) ownReport() ([]byte, error) {
 	return json.Marshal(&r)
 }
 
-// askReport asks the node at an address for its report. For a member of an earlier version it makes one from the status.
+// askReport asks the node at an address for its report. An earlier version does not know the call, so its status is used instead.
 func (n *Node) askReport(ctx context.Context, addr string) (r founding.Report, err error) {
 	b, err := n.calls.Call(ctx, link.To("", addr), callReport, 0, nil)
 	if err == nil {
@@ -76,9 +76,9 @@ func (n *Node) askReport(ctx context.Context, addr string) (r founding.Report, e
 	return founding.Report{Member: true, Leads: s.isLeader, KnowsLeader: s.leaderID != ""}, err
 }
 
-// askEverybody makes one round of requests, and returns the answers in the order of the addresses. If a leader answers, it returns
+// askAll makes one round of requests, and returns the answers in the order of the addresses. If a leader answers, it returns
 // that answer alone, at once.
-func (n *Node) askEverybody(ctx context.Context) []founding.Answer {
+func (n *Node) askAll(ctx context.Context) []founding.Answer {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	addrs, err := n.options.Discovery.Addresses(ctx)
@@ -105,13 +105,13 @@ func (n *Node) askEverybody(ctx context.Context) []founding.Answer {
 // knowsLeader reports whether an answer is that of a member that knows a leader.
 func knowsLeader(a founding.Answer) bool { return a.Err == nil && a.Report.KnowsLeader }
 
-// discoverMember returns the cluster address of the leader, or else of a member that knows one, or else of any member. It is
-// Options.Join of a node with Options.Discovery. The choice is random, so that members without a leader all find each other.
+// discoverMember returns the cluster address of the leader, or else of a member that knows one, or else of any member. With
+// Options.Discovery it replaces Options.Join. The choice is random, so that members without a leader all find each other.
 //
 // If a node of another cluster answers, a member that is starting does not count, and the error includes link.ErrCluster. Otherwise two
 // members of a cluster that was replaced (salvage.go) would let each other start.
 func (n *Node) discoverMember(ctx context.Context) (string, error) {
-	answers := n.askEverybody(ctx)
+	answers := n.askAll(ctx)
 	rand.Shuffle(len(answers), func(i, j int) { answers[i], answers[j] = answers[j], answers[i] })
 	if i := slices.IndexFunc(answers, knowsLeader); i >= 0 {
 		return answers[i].Addr, nil
@@ -134,10 +134,10 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	}
 	expect := n.options.Discovery.Expect
 	n.log.Info("looking for the other nodes, to join their cluster or to found one with them", "expect", expect)
-	waiting := n.newWaitLog("this node belongs to no cluster yet")
+	waiting := n.newRoundWaiter("this node belongs to no cluster yet")
 	for {
 		before := n.dir.Identity().Founding
-		answers := n.askEverybody(ctx)
+		answers := n.askAll(ctx)
 		d := founding.Step(expect, before, answers)
 		if d.State != before {
 			if err := n.dir.Save(func(id *datadir.Identity) { id.Founding = d.State }); err != nil {
@@ -161,7 +161,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	}
 }
 
-// saveToken takes the first step of package founding. A directory with any data counts as one that has met a cluster.
+// saveToken gives the directory its token: step 1 in package founding. A directory with any data counts as one that has met a cluster.
 func (n *Node) saveToken() error {
 	hasStores, err := fileutil.Exists(n.dir.Group(0))
 	if err != nil {
@@ -175,18 +175,18 @@ func (n *Node) saveToken() error {
 	})
 }
 
-// AwaitVoters returns when a node that has founded or joined its cluster by Options.Discovery has its vote, and the cluster has the
-// expected number of voters. For any other node, and at later starts, it returns at once. The error is that of ctx.
+// AwaitVoters waits until this node has its vote, and the cluster has Discovery.Expect voters. It returns at once without
+// Options.Discovery, or if such a wait has succeeded at an earlier start. It returns an error if ctx ends.
 //
-// The node should not serve clients before. A write to a cluster that has just been founded would be on one disk only. And whoever
-// replaces one node after the other must not stop the next before this one has its vote.
+// Until then the node should neither take writes nor report that it is ready. A write to a cluster that has just been founded would be on
+// one disk only. And a program that replaces one node after the other must not stop the next one before this one has its vote.
 func (n *Node) AwaitVoters(ctx context.Context) error {
 	g, err := n.group(0)
 	if err != nil || n.options.Discovery == nil || n.dir.Identity().Founding.Token == "" {
 		return err
 	}
 	expect := n.options.Discovery.Expect
-	waiting := n.newWaitLog("this node serves no clients yet")
+	waiting := n.newRoundWaiter("this node serves no clients yet")
 	for {
 		self, _ := g.members.find(n.id)
 		voters := g.members.voters()
@@ -203,19 +203,19 @@ func (n *Node) AwaitVoters(ctx context.Context) error {
 	}
 }
 
-// waitLog tells the operator what a node waits for, without a line for each round.
-type waitLog struct {
+// roundWaiter pauses between two rounds. It tells the operator what the node waits for, without a line for each round.
+type roundWaiter struct {
 	node            *Node
 	message, last   string // last is the reason that was logged last
 	noticed, warned time.Time
 }
 
-func (n *Node) newWaitLog(message string) *waitLog {
-	return &waitLog{node: n, message: message, noticed: time.Now(), warned: time.Now()}
+func (n *Node) newRoundWaiter(message string) *roundWaiter {
+	return &roundWaiter{node: n, message: message, noticed: time.Now(), warned: time.Now()}
 }
 
 // pause logs the reason if that is due, and waits for roundPause. It returns an error if ctx ends.
-func (w *waitLog) pause(ctx context.Context, reason string) error {
+func (w *roundWaiter) pause(ctx context.Context, reason string) error {
 	switch now := time.Now(); {
 	case now.Sub(w.warned) >= waitWarning:
 		w.warned, w.last = now, reason

@@ -37,7 +37,7 @@ func (n *Node) newJoiner() *join.Client {
 	}
 }
 
-// findMember returns what finds a member with Options.Discovery or Options.Join, or nil.
+// findMember returns the function that finds a member, or nil if there is neither Options.Discovery nor Options.Join.
 func (n *Node) findMember() func(context.Context) (string, error) {
 	if n.options.Discovery != nil {
 		return n.discoverMember
@@ -60,7 +60,7 @@ func (n *Node) askClientAddr(ctx context.Context, addr string) (string, error) {
 
 // CheckJoin asks the node that Options.Join finds whether it belongs to this node's cluster. The error is nil if it does, and includes
 // link.ErrCluster if it belongs to another one. Options.Join must not be nil.
-func (n *Node) CheckJoin(ctx context.Context) error { return n.joiner.Ask(ctx) }
+func (n *Node) CheckJoin(ctx context.Context) error { return n.joiner.SendCheck(ctx) }
 
 // ensureMembership makes this node a member of a cluster, if it is none yet.
 func (n *Node) ensureMembership(ctx context.Context) error {

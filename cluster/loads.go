@@ -14,12 +14,11 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// This file reports long work: loading, sending and receiving a snapshot, and replaying the log after a start.
-
-// loadReporter reports the long work of a group, in the log and to Options.OnLoad and Options.OnReceive.
+// loadReporter reports the progress of long work: loading, sending and receiving a snapshot, and replaying the log after a start. It
+// reports in the log, and to Options.OnLoad and Options.OnReceive.
 type loadReporter struct {
 	group    *group
-	failures sync.Map // by the other node's id: set while transfers of a snapshot fail, so that only the first failure is logged
+	failures sync.Map // the ids of the nodes with which the last snapshot transfer has failed; only the first failure is logged
 }
 
 // load calls restore with the data of a snapshot, and reports how far it is. about is nil if nothing is known about the snapshot.
@@ -45,7 +44,7 @@ func (l *loadReporter) load(about *raft.SnapshotMeta, data io.Reader, restore fu
 	return nil
 }
 
-// snapshotMeta describes the snapshot that Raft has opened as source. It returns nil if that is not one of package snapshots.
+// snapshotMeta describes the snapshot that Raft has opened as source. It returns nil if source is not from package snapshots.
 func snapshotMeta(source io.ReadCloser) *raft.SnapshotMeta {
 	if wrapper, ok := source.(raft.ReadCloserWrapper); ok {
 		source = wrapper.WrappedReadCloser()
@@ -62,7 +61,7 @@ func (l *loadReporter) logSnapshot(text string, index uint64, size int64, took t
 		"took", took.Round(time.Millisecond))
 }
 
-// verify is Options.VerifySnapshot with reports.
+// verify calls Options.VerifySnapshot, and logs its progress.
 func (l *loadReporter) verify(data io.Reader) error {
 	g := l.group
 	if g.node.options.VerifySnapshot == nil {
@@ -73,7 +72,7 @@ func (l *loadReporter) verify(data io.Reader) error {
 	return g.node.options.VerifySnapshot(m.Reader(data))
 }
 
-// Sending implements transport.Transfers.
+// Sending implements transport.SnapshotObserver.
 func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
 	name := l.group.names.ofID(string(to))
 	m := meter.New(request.Size, meter.Bytes)
@@ -81,7 +80,7 @@ func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRe
 	return m.Reader(data), func(err error) {
 		stop()
 		r := m.At(time.Now())
-		if err != nil && r.Done == 0 { // the member cannot be reached, and outages says so
+		if err != nil && r.Done == 0 { // the member cannot be reached, which outages.go logs
 			return
 		}
 		l.noteResult(to, err, "a snapshot could not be sent to "+name+"; this node tries again")
@@ -91,13 +90,14 @@ func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRe
 	}
 }
 
-// Receiving implements transport.Transfers.
+// Receiving implements transport.SnapshotObserver.
 func (l *loadReporter) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
 	m := meter.New(request.Size, meter.Bytes)
-	hide, stop := l.group.node.options.OnReceive(m), m.Log(l.group.log, "receiving the leader's snapshot")
+	ended := l.group.node.options.OnReceive(m)
+	stop := m.Log(l.group.log, "receiving the leader's snapshot")
 	return m.Reader(data), func(err error) {
 		stop()
-		hide()
+		ended()
 		l.noteResult(raft.ServerID(request.ID), err, "the leader's snapshot could not be installed; the leader sends it again")
 	}
 }
@@ -114,8 +114,8 @@ func (l *loadReporter) noteResult(other raft.ServerID, err error, warning string
 // replayPoll is how often replay measures how far the applier is. A shorter replay is not reported.
 const replayPoll = 100 * time.Millisecond
 
-// replay reports how far the applier is with the entries after from, up to last, which the log had at the start. Raft applies them when a
-// leader has said that they are committed. replay returns when they are applied, or the group stops.
+// replay reports the progress of replaying the log. from is the last index of the snapshot, and last that of the log, both at the start.
+// Raft applies the entries between them when a leader has said that they are committed. replay returns after that, or when the group stops.
 func (l *loadReporter) replay(from, last uint64) {
 	g := l.group
 	if from >= last || g.progress.wait(g.ctx, from+1) != nil {

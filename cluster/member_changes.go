@@ -134,6 +134,7 @@ func (c *memberChanges) displace(ctx context.Context, s raft.Server) error {
 // until the member announces its new address.
 func placeholderAddr(s raft.Server) string { return "moved-" + string(s.ID) + ":0" }
 
+// isPlaceholder reports whether the membership has a placeholder instead of the address of s.
 func isPlaceholder(s raft.Server) bool { return string(s.Address) == placeholderAddr(s) }
 
 func (c *memberChanges) setAddress(ctx context.Context, s raft.Server, addr string) error {

@@ -34,6 +34,16 @@ func (m *membership) find(id string) (raft.Server, bool) {
 	return findServer(m.all(), raft.ServerID(id))
 }
 
+// findServer returns the server with an id.
+func findServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {
+	for _, s := range servers {
+		if s.ID == id {
+			return s, true
+		}
+	}
+	return raft.Server{}, false
+}
+
 // at returns the member that has an address in the membership.
 func (m *membership) at(addr string) (raft.Server, bool) {
 	for _, s := range m.all() {

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// names finds what the log and errors call a member: its address for clients, which operators know. The replicated state has these
-// addresses. But it gets one only after the member was added, and loses it when the member is removed. So names remembers them.
+// names finds the name of a member for the log and for errors. That is its address for clients, which operators know. The replicated
+// state gets this address only after the member was added, and loses it when the member is removed. So names keeps a copy.
 type names struct {
 	group *group
 	known sync.Map // by id: the address for clients

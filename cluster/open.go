@@ -103,7 +103,7 @@ func (g *group) startRaft(config *raft.Config) error {
 		return err
 	}
 	from := g.snapshots.Newest().Index
-	g.reporter.oldEnd = max(last, from, g.node.joiner.Confirmed())
+	g.reporter.startIndex = max(last, from, g.node.joiner.Confirmed())
 	r, err := g.newRaft(config)
 	if err != nil {
 		return err

@@ -76,7 +76,7 @@ type Options struct {
 	// One goroutine at a time calls Join. The node also calls it after Open, to find members that have moved while it knows no leader.
 	// Join may call ask to find out which node listens at a cluster address.
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
-	// Discovery makes a node find the others by itself. Then Join is not called. nil: Join decides.
+	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.
 	Discovery *Discovery
 	// Admit is called on the leader before a node with an address for clients joins. After an error that node asks again. It may be nil.
 	Admit func(ctx context.Context, clientAddr string) error
@@ -124,8 +124,8 @@ type Options struct {
 	// OnLogWrite is called with the duration of each write of entries to the log on this node's disk, sync included. It may be
 	// nil.
 	OnLogWrite func(time.Duration)
-	// OnCommit is called for each entry with items that this node has proposed, when it has applied the entry. took is the time since
-	// the first of the items was proposed, and bytes is the size of the entry. OnCommit must not block. It may be nil.
+	// OnCommit is called when this node has applied an entry that it has proposed itself. took is the time since the first item of the
+	// entry was proposed, and bytes is the size of the entry. OnCommit must not block. It may be nil.
 	OnCommit func(took time.Duration, items, bytes int)
 	// OnSnapshot is called with the path of the newest snapshot's file: at the start, and when a snapshot is complete, before Status
 	// shows it and before older ones are removed. It must not change the content. Calls come one at a time. It may be nil.
@@ -244,7 +244,7 @@ func (o *Options) setDefaultFuncs() {
 	}
 }
 
-// setDefaultReports is setDefaultFuncs for the options with which the node reports to the operator.
+// setDefaultReports replaces a missing log, and missing functions that only serve reports to the operator.
 func (o *Options) setDefaultReports() {
 	ignore := func(*meter.Meter) func() { return func() {} }
 	if o.OnLoad == nil {

@@ -6,19 +6,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// outageAfter is how long a member must have been silent, or a leader missing, before that is logged. With long heartbeat timeouts it is
-// outageTimeouts of them. An election or a quick restart takes less.
+// A silent member or a missing leader is logged after outageAfter, or after outageTimeouts heartbeat timeouts if that is longer. An
+// election or a quick restart takes less time.
 const (
 	outageAfter    = 3 * time.Second
 	outageTimeouts = 5
 )
 
-// outages logs one warning when a member stops answering the leader, and one line when it is back. On other nodes it logs one warning
-// when the leader is missing; the next election ends that. Only housekeeping uses it.
+// outages logs one warning when a member stops answering the leader, and one line when it is back. On the other nodes it does the
+// same when they lose the leader. Only housekeeping uses it.
 type outages struct {
 	group *group
 	peers map[raft.ServerID]outage // the other members, while this node leads
-	// leader is about any leader. Its time is zero until there was one: before that, the caller of Open says what it waits for.
+	// leader says when this node last knew any leader. Until it has known one, the caller of Open logs what the node waits for.
 	leader outage
 }
 
@@ -34,7 +34,8 @@ func (o *outages) check(now time.Time) {
 	limit := max(outageAfter, outageTimeouts*g.node.options.HeartbeatTimeout)
 	o.checkLeader(now, limit)
 	before := o.peers
-	if o.peers = nil; g.leadership.Load() == nil {
+	if g.leadership.Load() == nil {
+		o.peers = nil
 		return
 	}
 	o.peers = map[raft.ServerID]outage{}
@@ -67,6 +68,7 @@ func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	return last
 }
 
+// checkLeader logs whether this node has been without a leader for limit, or has one again.
 func (o *outages) checkLeader(now time.Time, limit time.Duration) {
 	g := o.group
 	switch _, id := g.leader(); {

@@ -28,8 +28,8 @@ type peerStatus struct {
 	ahead         int64  // see Peer.Ahead
 }
 
-// lag returns Peer.Lag for a status of some age. applied is the last index that this node has applied now. If a recent status were
-// compared with that, a member would seem to lag by all entries since the request.
+// lag returns Peer.Lag. applied is the last index that this node has applied now. It is used only if the status is overdue. A recent
+// status is compared with ownApplied, or the member would seem to lag by all entries since the request.
 func (s peerStatus) lag(age time.Duration, applied uint64) uint64 {
 	if age <= 3*statusInterval {
 		applied = s.ownApplied
@@ -37,8 +37,8 @@ func (s peerStatus) lag(age time.Duration, applied uint64) uint64 {
 	return applied - min(applied, s.applied)
 }
 
-// entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). The member has
-// reported the index applied at some moment while this node went from the index before to the index after.
+// entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the index
+// that the member has reported. before and after are this node's applied index when it sent the request, and when it got the answer.
 func entriesAhead(applied, before, after uint64) int64 {
 	return int64(applied) - int64(min(max(applied, before), after))
 }

@@ -17,7 +17,7 @@ import (
 //  2. The leader says yes only if it has committed an entry after the removal. A removal that is not committed may be undone. Then
 //     the node would be a voter that has given up what it had acknowledged.
 //  3. The node records the answer in node.json, and starts again.
-//  4. It makes itself a new identity that has met a cluster, and joins. That moves its old stores aside.
+//  4. It saves a new identity with founding.State.Met set, and joins. Joining moves its old stores aside.
 
 // errRemoved is why a node has to start again after step 3.
 var errRemoved = errors.New("this node was removed from the cluster, and joins it again as a new member")
@@ -42,7 +42,7 @@ func (g *group) rejoinIfRemoved() {
 	n.fatal(&restartNeeded{cause: errRemoved, immediately: true})
 }
 
-// handleRemoved takes step 2. The entry has to be of the term in which the node was found missing.
+// handleRemoved takes step 2. The committed entry must be of the same term in which the leader saw that the node is no member.
 func (g memberRequests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
 	term := g.raft.CurrentTerm()
 	if _, member := g.members.find(request.ID); member {
@@ -73,8 +73,8 @@ func forgetMembership(dir *datadir.Dir, o *Options) error {
 	})
 }
 
-// correctAddress announces this node's address if the membership has a placeholder for it. registration does not notice that if the
-// node has come back to the address that another one had for a while.
+// correctAddress announces this node's address if the membership has a placeholder for it. That happens if another node had the
+// address for a while. registration sends nothing then, because this node's own address has not changed.
 func (g *group) correctAddress() {
 	if self, ok := g.members.find(g.node.id); ok && isPlaceholder(self) {
 		registration{g}.request(join.KindAnnounce)

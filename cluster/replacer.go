@@ -20,8 +20,8 @@ import (
 // candidateTimeout is how long a member counts as a candidate after it has asked for its vote.
 const candidateTimeout = 3 * time.Second
 
-// replacer lets new nodes take the place of members that are gone, while this node leads. Package replacement has the rules. A nil
-// replacer, that of a node without Options.Discovery, leaves all that to the operator.
+// replacer lets new nodes take the place of members that are gone, while this node leads. Package replacement has the rules. Without
+// Options.Discovery the replacer is nil, and the operator replaces members. mayPromote and prepareJoin may be called on a nil replacer.
 type replacer struct {
 	group  *group
 	policy replacement.Policy
@@ -39,8 +39,8 @@ func newReplacer(g *group) *replacer {
 	return &replacer{group: g, policy: replacement.Policy{Voters: d.Expect, Timeout: d.ReplaceTimeout}, asked: map[raft.ServerID]time.Time{}}
 }
 
-// run measures the silence of the members, and removes those that are gone. On a node that does not lead, it finds out whether the
-// node was removed itself. It returns when the group stops.
+// run returns when the group stops. Each second, a leader measures the silence of the members, and removes those that are gone. A node
+// without a leader asks whether it was removed itself. A node with a leader corrects its address in the membership (rejoin.go).
 func (r *replacer) run() {
 	g := r.group
 	var measuredBy *proposal.Leadership
@@ -77,7 +77,7 @@ func (r *replacer) setSilence(silence map[raft.ServerID]time.Duration) {
 }
 
 // removeGone makes one round of requests, and removes a member if the rules say so. A round counts as statusInterval however long it
-// takes, so that a leader that was paused does not blame the others.
+// takes, so that a pause of the leader does not count as silence of the others.
 func (r *replacer) removeGone() {
 	g := r.group
 	suspects := slices.DeleteFunc(slices.Clone(g.members.all()), func(s raft.Server) bool { return g.peers.failure(string(s.ID)) == nil })
@@ -164,12 +164,12 @@ func (r *replacer) mayPromote(ctx context.Context, id string) bool {
 	return r.policy.MayPromote(members)
 }
 
-// prepareJoin clears the way for a node that joins, if it answers at its address:
+// prepareJoin changes addresses in the membership so that a node can join. It does so only if the node answers at its address:
 //
 //   - If another member has that address in the membership, that one gets a placeholder. It stays a member, and may announce a new
 //     address.
-//   - If the node is a member without a vote at another address, where it does not run, its address is changed. It has crashed while
-//     it joined. A voter is not moved this way: two processes with its id could vote twice.
+//   - If the node is already a member without a vote, and no longer runs at its old address, it gets the new one. Such a node has crashed
+//     while it joined. A voter is not moved this way: two processes with its id could vote twice.
 func (r *replacer) prepareJoin(ctx context.Context, request *join.Request) error {
 	if r == nil {
 		return nil

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -16,15 +15,15 @@ type reporter struct {
 	group *group
 	queue chan func() // what run has to log
 
-	leaders atomic.Uint64 // how many leaders were logged; see Status.Leaders
+	leaders atomic.Uint64 // how many leaders were logged; see Status.LeaderChanges
 
 	// Only run uses these.
 	term   uint64 // of the last leader that was logged
 	leader string // its name
 
 	// Only the applier uses these.
-	members []raft.Server // as of the last entry that was applied
-	oldEnd  uint64        // changes up to this index were made before the start, and are not logged again
+	members    []raft.Server // as of the last entry that was applied
+	startIndex uint64        // changes up to this index were made before the start, and are not logged again
 }
 
 // reporterQueue is how many lines may wait for the reporter. Further ones are dropped, so that Raft never waits.
@@ -80,18 +79,18 @@ func (r *reporter) subject(s raft.Server, name string) string {
 	return name
 }
 
-// membersApplied is called with the membership of the entry at index, when the applier has come to it or has restored a snapshot with it.
+// membersApplied logs how the membership at index differs from the one before. The applier calls it for each change of the membership,
+// and for each snapshot that it restores.
 //
-// It leaves out what happened before this node joined, and this node's own joining and removal. Package join and membership.markRemoved
-// log those.
+// It leaves out what happened before this node joined. Package join logs this node's own joining, and membership.markRemoved its removal.
 func (r *reporter) membersApplied(index uint64, now []raft.Server) {
 	g, before := r.group, r.members
 	r.members = now
-	if _, wasMember := findServer(before, g.node.raftID()); !wasMember || index <= r.oldEnd {
+	if _, wasMember := findServer(before, g.node.raftID()); !wasMember || index <= r.startIndex {
 		return
 	}
 	for _, s := range before {
-		g.names.clientAddr(string(s.ID)) // the next entry deletes the address of a member that was removed
+		g.names.clientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
 		if _, stays := findServer(now, s.ID); !stays && s.ID != g.node.raftID() {
 			r.enqueue(func() {
 				r.logChange(s, g.names.of(s), "was removed from the cluster", now)
@@ -133,11 +132,4 @@ func describeChange(before []raft.Server, s raft.Server) string {
 		return "has the new cluster address " + string(s.Address)
 	}
 	return ""
-}
-
-func findServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {
-	if i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == id }); i >= 0 {
-		return servers[i], true
-	}
-	return raft.Server{}, false
 }

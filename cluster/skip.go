@@ -166,8 +166,10 @@ func (s *entrySkipper) compare() error {
 	}
 }
 
-// leadersVoters returns the voters as the leader knows them, or nil if no other node is known to lead, or it does not say. A node that
-// catches up knows only old voters, who may be gone. It would wait for them for ever: Raft takes no more entries while the applier waits.
+// leadersVoters asks the leader for the voters. It returns nil if no other node is known to lead, or the leader does not answer.
+//
+// A node that catches up knows only old voters, which may be gone. It would wait for them for ever, because Raft takes no more entries
+// while the applier waits.
 func (s *entrySkipper) leadersVoters() []raft.Server {
 	g := s.group
 	addr, id := g.leader()

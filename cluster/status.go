@@ -19,8 +19,8 @@ type Status struct {
 	Voter, Removed bool
 	// Term is this node's current term.
 	Term uint64
-	// Leaders is the number of terms whose leader this node has known since its start.
-	Leaders uint64
+	// LeaderChanges is the number of terms whose leader this node has known since its start.
+	LeaderChanges uint64
 	// Ready says that this node leads and has applied an entry of its term.
 	Ready bool
 	// LeaderID, LeaderAddr and LeaderClient are the id of the leader, its cluster address, and its address for clients. They are
@@ -75,11 +75,11 @@ type Peer struct {
 	Down bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64
-	// Lag is by how many entries Applied was behind this node when the status was requested. If the status is overdue, it is by how
-	// many entries Applied is behind now.
+	// Lag is how many entries Applied was behind this node when the status was requested. If the status is overdue, Applied is
+	// compared with this node's present index, so the Lag of a silent member grows.
 	Lag uint64
-	// Ahead is how many more entries than this node it had applied when it gave its status; negative if it had applied fewer. With
-	// it a follower can tell its own lag.
+	// Ahead is how many entries the member was ahead of this node when it gave its status; negative if it was behind. Unlike Lag, it
+	// tells a follower how far behind it is itself.
 	Ahead int64
 }
 
@@ -90,18 +90,18 @@ func (n *Node) Status(number int) Status {
 		return Status{NodeID: n.id, ClusterID: n.ClusterID(), Addr: n.addr, Contact: -1}
 	}
 	s := Status{
-		NodeID:       n.id,
-		ClusterID:    n.ClusterID(),
-		Addr:         n.addr,
-		Role:         roleName(g.raft.State()),
-		Removed:      g.members.removed.Load(),
-		Term:         g.raft.CurrentTerm(),
-		Leaders:      g.reporter.leaders.Load(),
-		Commit:       g.raft.CommitIndex(),
-		Applied:      g.progress.index(),
-		SinceEntries: g.applier.sinceSnapshot.entries.Load(),
-		SinceBytes:   g.applier.sinceSnapshot.bytes.Load(),
-		QueueBytes:   g.proposer.QueuedBytes(),
+		NodeID:        n.id,
+		ClusterID:     n.ClusterID(),
+		Addr:          n.addr,
+		Role:          roleName(g.raft.State()),
+		Removed:       g.members.removed.Load(),
+		Term:          g.raft.CurrentTerm(),
+		LeaderChanges: g.reporter.leaders.Load(),
+		Commit:        g.raft.CommitIndex(),
+		Applied:       g.progress.index(),
+		SinceEntries:  g.applier.sinceSnapshot.entries.Load(),
+		SinceBytes:    g.applier.sinceSnapshot.bytes.Load(),
+		QueueBytes:    g.proposer.QueuedBytes(),
 	}
 	s.Last, s.LastTerm = g.lastEntry()
 	s.LeaderAddr, s.LeaderID = g.leader()

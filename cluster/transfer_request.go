@@ -7,13 +7,13 @@ import (
 )
 
 var (
-	errTermOver       = errors.New("there was an election meanwhile")
-	errLeaderTooEarly = errors.New("the leader runs an earlier version; send it RAFT TRANSFER")
+	errTermOver     = errors.New("there was an election meanwhile")
+	errLeaderTooOld = errors.New("the leader runs an earlier version; send it RAFT TRANSFER")
 )
 
-// RequestTransfer is TransferLeadership for any member: it asks the leader of a term to transfer the leadership to the voter with an id.
-// The leader of another term refuses, so a request that arrives late or twice causes no second transfer. After an error the transfer may
-// have taken place.
+// RequestTransfer asks the leader of a term to transfer the leadership to the voter with an id. Unlike TransferLeadership, it works on any
+// member. The leader of another term refuses, so a request that arrives late or twice causes no second transfer. After an error the
+// transfer may have taken place.
 func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id string) error {
 	g, err := n.group(number)
 	if err != nil {
@@ -29,7 +29,7 @@ func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id 
 		return g.notLeader()
 	}
 	if _, err = g.call(ctx, g.locate(leader), callTransfer, request); isUnknownCall(err) {
-		return errLeaderTooEarly
+		return errLeaderTooOld
 	}
 	return err
 }

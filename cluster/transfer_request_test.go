@@ -29,8 +29,8 @@ func TestRequestTransfer(t *testing.T) {
 func TestRequestTransferFromPreviousVersion(t *testing.T) {
 	c := newTestCluster(t, 2, func(o *Options) { avoidElections(o); o.newestCall = callRequest })
 	f := c.followers()[0]
-	if err := f.RequestTransfer(testContext(t), 0, f.Status(0).Term, f.ID()); !errors.Is(err, errLeaderTooEarly) {
-		t.Errorf("got %v, want errLeaderTooEarly", err)
+	if err := f.RequestTransfer(testContext(t), 0, f.Status(0).Term, f.ID()); !errors.Is(err, errLeaderTooOld) {
+		t.Errorf("got %v, want errLeaderTooOld", err)
 	}
 }
 

@@ -65,7 +65,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		ExchangePositions:  g.mayVoteWith,
 		PositionsExchanged: g.positions.Exchanged,
 		Restart:            func(cause error) { g.node.fatal(&restartNeeded{cause: cause, immediately: true}) },
-		Transfers:          g.loads,
+		Observer:           g.loads,
 		Name:               g.names.ofID,
 		Log:                g.log,
 		LibraryLog:         lines,

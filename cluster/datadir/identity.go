@@ -27,9 +27,10 @@ type Identity struct {
 	Bootstrapping bool `json:"founding,omitempty"`
 	// Joining says that the node is joining, or has joined and does not have the vote yet that it wants.
 	Joining bool `json:"joining,omitempty"`
-	// Founding is set from the first start of a node that finds the others by itself until it has a vote in a complete cluster.
+	// Founding is the state of package founding, on a node with bootstrap-expect. It is set at the first start, and cleared when the node
+	// has a vote and the cluster has the expected number of voters. The JSON name "founding" belongs to Bootstrapping.
 	Founding founding.State `json:"discovery,omitzero"`
-	// Removed says that such a node was removed from its cluster for certain. It joins anew at its next start.
+	// Removed says that the leader has confirmed the removal of this node. With bootstrap-expect, it joins as a new member at its next start.
 	Removed bool `json:"removed,omitempty"`
 	// LeaseMS is the duration in ms of the longest lease that the node may have granted and that may not be over yet.
 	LeaseMS int64 `json:"lease_ms,omitempty"`

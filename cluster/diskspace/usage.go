@@ -71,8 +71,8 @@ func (r Report) Append(b []byte) []byte {
 // maxReported bounds the figures of other nodes, so that sums do not overflow.
 const maxReported = 1 << 60
 
-// OrUnlimited returns r if it is Known, and otherwise a report of more space than any disk has. Append never leaves that one out, so other
-// fields can follow it.
+// OrUnlimited returns r if it is Known, and otherwise a report of more space than any disk has. Append writes nothing for a report
+// that is not Known, so a message with further fields needs this one.
 func (r Report) OrUnlimited() Report {
 	if r.Known {
 		return r

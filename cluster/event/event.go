@@ -1,7 +1,7 @@
 // Package event marks the lines of the log that tell the history of a node, and keeps the newest of them for INFO.
 //
 // An event is a line of the log with the attribute that [Kind.Attr] returns. Its message is one sentence that makes sense without the
-// other attributes. A [Journal] stands in front of the handler of the log, so the log and INFO cannot disagree.
+// other attributes. A [Journal] wraps the handler of the log, so the log and INFO cannot disagree.
 package event
 
 import (

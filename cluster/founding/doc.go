@@ -2,8 +2,8 @@
 // number N of nodes to expect, and names under which they find each other.
 //
 // The package has no clock, no network and no disk. A node works in rounds: it asks every address for its Report, passes the
-// answers to Step, saves the new State, and only then shows that in its own Report. Package cluster does these things
-// (cluster/discovery.go). A request changes nothing, so it may arrive late or twice. An answer counts only in the round that has asked for it.
+// answers to Step, and saves the new State. Only then does its own Report show the new State. cluster/discovery.go runs the rounds.
+// A request changes nothing, so it may arrive late or twice. An answer counts only in the round that has asked for it.
 //
 // # The steps
 //
@@ -11,7 +11,7 @@
 //  2. If any answer is that of a member of a cluster, the node saves that it has met a cluster. From then on it only joins. It does
 //     not matter whether the member knows a leader.
 //  3. Otherwise the node has a complete view if every address has answered, all answers are of empty nodes that expect N, and there
-//     are exactly N tokens with its own. It reports these tokens. The nodes agree if all of them report the same tokens.
+//     are exactly N tokens, including its own. It reports these tokens. The nodes agree if all of them report the same tokens.
 //  4. If they agree, the node with the lowest token begins an attempt: it saves a promise to itself, with a new number. It withdraws
 //     the promise as soon as a round shows no agreement, or shows a lower token.
 //  5. If they agree, each other node saves the promise that the node with the lowest token has made to itself. A node has at most
@@ -26,20 +26,20 @@
 //
 // # The schedules that break without the rules
 //
-// N is 3. A, B, C and D are nodes in the order of their tokens, and A' is A with a new, empty directory.
+// N is 3. A, B, C and D are nodes in the order of their tokens, and A' is A with a new, empty directory. The nodes find each other by
+// one DNS name.
 //
-//   - Without promises (5): the name shows A, B and C to these three, and A founds. A is cut off. The name shows B, C and D, and B
-//     founds.
+//   - Without promises (5): DNS lists A, B and C, and A founds. A is cut off. DNS lists B, C and D, and B founds.
 //   - With promises that are not saved, or that end after a time (5): the founder A crashes before anybody has met its cluster. D
 //     appears, and B founds with C and D. A comes back.
 //   - With node ids instead of tokens (1): A founds, and is started without its volume. A' has the id of A and no attempt, so B and
-//     C give up their promises, and the three found again. The volume of A comes back.
+//     C give up their promises, and the three found a second cluster. The volume of A comes back.
 //   - Without the number of the attempt (4): A withdraws, and the answer that says so is slow to reach B and C. A begins again, sees
 //     their old promises, and founds. Then the answer arrives, and B founds with C and D.
 //   - If silent addresses did not count (3): two of three nodes lose their volumes, a fourth is added, and C is slow. A', B' and D
 //     found beside C.
 //   - If a node forgot that it has met a cluster (2): A', B' and D wait for C, which has the data and no leader. C restarts, and
-//     leaves the name for a moment. A', B' and D found.
+//     is missing in DNS for a moment. A', B' and D found.
 //
 // # What is not guaranteed
 //

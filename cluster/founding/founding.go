@@ -10,7 +10,7 @@ import (
 type State struct {
 	// Token is random, and stands for the node's directory.
 	Token string `json:"token,omitempty"`
-	// Attempts is how many attempts to found the node has begun.
+	// Attempts is how often the node has begun an attempt to found a cluster.
 	Attempts uint64 `json:"attempts,omitempty"`
 	// Promise is the only attempt in which the node takes part, or zero.
 	Promise Promise `json:"promise,omitzero"`
@@ -59,12 +59,12 @@ type Decision struct {
 	Seen []string
 	// Found says that the node has to create the cluster now. It must not begin another round.
 	Found bool
-	// Waiting says for the operator why the node does not found. It is empty if Found is set.
+	// Waiting tells the operator why the node founds no cluster yet. It is empty if Found is set.
 	Waiting string
 }
 
-// Step returns what a node with the state own does after a round. expect is N. All requests of the round must have been sent after own
-// was saved.
+// Step decides what a node does after a round. expect is N, and own is the node's saved state. All requests of the round must have been
+// sent after own was saved.
 func Step(expect int, own State, answers []Answer) Decision {
 	if i := slices.IndexFunc(answers, func(a Answer) bool { return a.Err == nil && a.Report.Member }); i >= 0 {
 		own.Met = true
@@ -91,7 +91,7 @@ func Step(expect int, own State, answers []Answer) Decision {
 	return d
 }
 
-// isWithdrawn reports whether the founder of another node's attempt says that it has withdrawn the attempt. No answer is of a member.
+// isWithdrawn reports whether the founder of p answers that it has withdrawn that attempt. No answer may be from a member.
 func isWithdrawn(p Promise, answers []Answer) bool {
 	return p != Promise{} && slices.ContainsFunc(answers, func(a Answer) bool {
 		return a.Err == nil && a.Report.Token == p.Founder && a.Report.Promise != p

@@ -45,8 +45,8 @@ type Client struct {
 	confirmed  uint64          // see Confirmed
 }
 
-// Confirmed returns the index of the entry with which the leader has taken this node in or back during this start, or 0. It may be called
-// when Join and Recover have returned.
+// Confirmed returns the index of the entry with which the leader has confirmed that this node joins or recovers. It is 0 if the node did
+// neither in this start. It may be called when Join and Recover have returned.
 func (c *Client) Confirmed() uint64 { return c.confirmed }
 
 // ErrOtherCluster follows "directory PATH" in an error of Check.
@@ -108,7 +108,7 @@ func (c *Client) Join(ctx context.Context) error {
 func (c *Client) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	err := c.Ask(ctx)
+	err := c.SendCheck(ctx)
 	if permanent := Permanent(err); permanent != nil {
 		return fmt.Errorf("directory %s %w: %w", c.Dir.Path(), ErrOtherCluster, permanent)
 	}
@@ -118,8 +118,8 @@ func (c *Client) Check(ctx context.Context) error {
 	return nil
 }
 
-// Ask sends KindCheck to the node that Find returns.
-func (c *Client) Ask(ctx context.Context) error {
+// SendCheck sends KindCheck to the node that Find returns. Unlike Check, it returns every error.
+func (c *Client) SendCheck(ctx context.Context) error {
 	addr, err := c.Find(ctx)
 	if err != nil {
 		return err

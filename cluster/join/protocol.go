@@ -80,7 +80,7 @@ type Response struct {
 	LastTerm uint64           `json:"last_term,omitempty"`
 	// LastIndex is nil in the answer of an older version, and 0 for an empty log.
 	LastIndex *uint64 `json:"last_index,omitempty"`
-	// Removed says that the node is no member, and that the entry which has removed it is committed. It is set for removed.
+	// Removed says that the node is no member, and that the entry which has removed it is committed. It answers KindRemoved.
 	Removed bool `json:"removed,omitempty"`
 	// Recovering is the id of the answering node if it cannot help, because it has lost data itself.
 	Recovering string `json:"recovering,omitempty"`

@@ -27,7 +27,7 @@ func newWaitLog(now time.Time, patience time.Duration) *waitLog {
 	return &waitLog{reasons: map[string]bool{}, nextWarning: now.Add(patience)}
 }
 
-// note reports whether a failure has to be logged, and whether a warning is due.
+// note records a failure. due says that it has to be logged, and warning that the time for a warning has come.
 func (w *waitLog) note(now time.Time, err error) (due, warning bool) {
 	reason := strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "") // ports and durations change
 	if !w.reasons[reason] && len(w.reasons) < maxReasons {

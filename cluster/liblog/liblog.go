@@ -2,7 +2,7 @@
 //
 // The libraries take a logger of the type [hclog.Logger]. [New] makes one that writes to a slog.Logger at debug level, with the
 // library's name in front of each message. Their warnings and errors are mostly about events that are normal in a cluster, and package
-// cluster has its own lines for those. A few failures of the disk are known only to the libraries. They get a warning in our words.
+// cluster has its own lines for those. A few failures of the disk are known only to the libraries. This package logs its own warning for those.
 package liblog
 
 import (
@@ -65,7 +65,7 @@ func (l *logger) Log(level hclog.Level, msg string, args ...any) {
 	}
 }
 
-// warning returns our words for a message of a library that an operator has to know, or "" for any other message.
+// warning returns the warning for a library's message that an operator has to see. For any other message it returns "".
 func warning(msg string) string {
 	const advice = ": check the disk, and the permissions of the data directory"
 	switch msg {
@@ -86,7 +86,7 @@ func warning(msg string) string {
 }
 
 // isMissing reports whether an argument of a log line is the error for an entry or a file that is not there. That is normal: a follower
-// may need an entry that only the snapshot has, and an old snapshot may just be deleted.
+// may need an entry that only the snapshot has, and an old snapshot may have just been deleted.
 func isMissing(arg any) bool {
 	err, ok := arg.(error)
 	return ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, fs.ErrNotExist))

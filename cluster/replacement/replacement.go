@@ -2,13 +2,13 @@
 // clusters whose nodes are started by a program, so that nobody sends RAFT REMOVE. N is the number of voters that the cluster is to
 // have at least.
 //
-// The package has no clock and no network. The leader asks the members every second, and passes on what it has seen
-// (cluster/replacer.go).
+// The package has no clock and no network. cluster/replacer.go runs on the leader, asks the members every second, and passes the
+// result to a Policy.
 //
 // # The rules
 //
-//  1. A member is silent while no process with its id answers. A node that loads its data or recovers answers. Each leader measures
-//     the silence anew. A member is gone when it has been silent for the timeout.
+//  1. A member is silent while no process with its id answers. A node that loads its data or recovers answers. A new leader measures
+//     the silence from zero. A member is gone when it has been silent for the timeout.
 //  2. A candidate is a member that has caught up, and asks for its vote. It gets the vote if there are fewer than N voters, or if no
 //     voter is silent. Otherwise it waits until the silent voter answers, or is removed.
 //  3. A voter that is gone is removed if at least N voters and candidates are left without it.
@@ -38,7 +38,7 @@ type Member struct {
 	Voter, Candidate bool
 	// Displaced says that another node has taken its address.
 	Displaced bool
-	// Silence is for how long it has not answered. It is 0 if it has answered the last request.
+	// Silence is how long it has not answered. It is 0 if it has answered the last request.
 	Silence time.Duration
 }
 

@@ -11,12 +11,12 @@ import (
 
 var errDiverged = errors.New("a snapshot has replaced a log that differed from the leader's")
 
-// errRefused is the result of a snapshot that the other node has answered without an error, and without success.
+// errRefused is the result of a snapshot to which the other node has answered with Success false.
 var errRefused = errors.New("the other node knows a newer leader")
 
-// Transfers watches the snapshots that are sent and received. Each method is called when a transfer begins. The Transport reads the data
-// from the reader that it returns, and calls ended with the result, after the installation.
-type Transfers interface {
+// A SnapshotObserver watches the snapshots that are sent and received. The Transport calls a method before it reads any data, and then
+// reads from the reader that the method returns. When the snapshot is installed or has failed, it calls ended with the result.
+type SnapshotObserver interface {
 	Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (_ io.Reader, ended func(error))
 	Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (_ io.Reader, ended func(error))
 }
@@ -24,7 +24,7 @@ type Transfers interface {
 // InstallSnapshot sends a snapshot.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	data, ended := t.options.Transfers.Sending(id, args, data)
+	data, ended := t.options.Observer.Sending(id, args, data)
 	t.sending.Add(1)
 	err := t.NetworkTransport.InstallSnapshot(id, t.options.Locate(id, target), args, resp, data)
 	t.sending.Add(-1)
@@ -60,7 +60,7 @@ func (t *Transport) install(rpc raft.RPC) {
 		t.discard(rpc, request)
 		return
 	}
-	from, ended := t.options.Transfers.Receiving(request, rpc.Reader)
+	from, ended := t.options.Observer.Receiving(request, rpc.Reader)
 	data := t.readSnapshot(from, func(silence time.Duration) bool {
 		return min(silence, t.leaderSilence()) > maxSilence*t.heartbeat
 	})

@@ -103,7 +103,8 @@ type Options struct {
 	// Restart is called when this node has to start again, with the reason.
 	Restart func(error)
 
-	Transfers Transfers
+	// Observer is told about each snapshot that is sent or received. It must not be nil.
+	Observer SnapshotObserver
 	// Name returns what the log calls the node with an id.
 	Name       func(id string) string
 	Log        *slog.Logger

@@ -69,7 +69,7 @@ func (m *member) catchUp(ctx context.Context, log *slog.Logger) error {
 func (m *member) logCatchUp(log *slog.Logger, err error) time.Duration {
 	const text = "still catching up with the cluster; until then clients only get stale reads"
 	if s := m.Node.Status(0); s.LeaderID != "" {
-		if !errors.Is(err, context.DeadlineExceeded) { // that only says that it takes long
+		if !errors.Is(err, context.DeadlineExceeded) { // a timeout explains nothing
 			log = log.With("reason", err)
 		}
 		log.Info(text, "applied", s.Applied, "last_entry", s.Last)
@@ -135,8 +135,8 @@ func (m *member) Members(group int) []server.Member {
 	for _, one := range m.Node.Members(group) {
 		p := reports[one.ID]
 		entry := server.Member{ID: one.ID, Addr: one.Addr, Voter: one.Voter, Leader: one.ID == s.LeaderID,
-			Known: p.Known, Applied: p.Applied, Last: p.Last, Contact: p.Age, Silent: p.Silent, Down: p.Down, SentinelPort: p.SentinelPort}
-		entry.Ahead = p.Ahead
+			Known: p.Known, Applied: p.Applied, Last: p.Last, Contact: p.Age, Silent: p.Silent, Down: p.Down,
+			SentinelPort: p.SentinelPort, Ahead: p.Ahead}
 		if one.ID == s.NodeID {
 			entry.Known, entry.Applied, entry.Last = true, s.Applied, s.Last
 		}

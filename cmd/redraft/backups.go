@@ -229,7 +229,7 @@ func (d *download) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// printProgress returns a reader for size bytes. Until stop is called, it prints to the standard error how many of them have been read.
+// printProgress wraps a reader of size bytes. Until stop is called, it prints to the standard error how many of them have been read.
 func printProgress(from io.Reader, size int64, step string) (_ io.Reader, stop func()) {
 	m := meter.New(size, meter.Bytes)
 	return m.Reader(from), m.Report(func(r meter.Reading) { fmt.Fprintf(os.Stderr, "%s: %v\n", step, r) })

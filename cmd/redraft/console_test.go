@@ -126,7 +126,7 @@ func TestConsoleViewersAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer srv.Close(t.Context())
-	pairs := console.NewPairs()
+	pairs := console.NewPairListener()
 	srv.Serve(pairs)
 	open := func(ip string) (*observe.Conn, error) {
 		conn, err := pairs.Dial(t.Context(), &net.TCPAddr{IP: net.ParseIP(ip)}, &net.TCPAddr{})

@@ -44,18 +44,18 @@ func newDiscovery(o *options) *cluster.Discovery {
 		return nil
 	}
 	dump, err := os.Stat(filepath.Join(c.Get("dir"), c.Get("dbfilename")))
-	names := nodeNames{targets: strings.Split(c.Get("join"), ","), raftPort: c.Int("raft-port"), own: o.addresses.advertise,
+	resolver := joinResolver{targets: strings.Split(c.Get("join"), ","), raftPort: c.Int("raft-port"), own: o.addresses.advertise,
 		lookup: net.DefaultResolver.LookupNetIP}
 	return &cluster.Discovery{
 		Expect:         int(c.Int("bootstrap-expect")),
-		Addresses:      names.clusterAddresses,
+		Addresses:      resolver.clusterAddresses,
 		ReplaceTimeout: time.Duration(c.Int("replace-timeout")) * time.Millisecond,
 		HasData:        err == nil && !dump.IsDir() || findAOF(c) != "",
 	}
 }
 
-// nodeNames finds the cluster ports of the nodes that --join names.
-type nodeNames struct {
+// joinResolver finds the cluster ports of the nodes that --join names.
+type joinResolver struct {
 	targets  []string // host:port, where port is the one for clients
 	raftPort int64    // the cluster port of all nodes; 0 for the client port plus clusterPortOffset
 	own      string   // the cluster address of this node
@@ -63,7 +63,7 @@ type nodeNames struct {
 }
 
 // clusterAddresses implements cluster.Discovery.Addresses. It resolves all names at the same time.
-func (n nodeNames) clusterAddresses(ctx context.Context) ([]string, error) {
+func (n joinResolver) clusterAddresses(ctx context.Context) ([]string, error) {
 	type result struct {
 		addrs []string
 		err   error
@@ -85,9 +85,9 @@ func (n nodeNames) clusterAddresses(ctx context.Context) ([]string, error) {
 	return slices.Compact(all), errors.Join(failures...)
 }
 
-// resolve returns the cluster addresses of one target. If its name has addresses of IPv4 and of IPv6, only one kind counts, because
-// a node may listen on one alone: IPv6 if this node has such an address, and otherwise IPv4.
-func (n nodeNames) resolve(ctx context.Context, target string) ([]string, error) {
+// resolve returns the cluster addresses of one target. If the name has both IPv4 and IPv6 addresses, only those of this node's own
+// kind count, because a node may listen on only one kind. If this node is known by a host name, IPv4 counts.
+func (n joinResolver) resolve(ctx context.Context, target string) ([]string, error) {
 	host, text, _ := net.SplitHostPort(target) // the parameter was checked
 	port, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {

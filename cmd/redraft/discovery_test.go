@@ -33,7 +33,7 @@ func TestNodeNames(t *testing.T) {
 		{join: "all:6379,one:6379", raftPort: 9, want: "10.0.0.1:9 10.0.0.2:9"},
 		{join: "one:6379,missing:6379", want: "10.0.0.1:16379", fails: true},
 	} {
-		names := nodeNames{targets: strings.Split(test.join, ","), raftPort: test.raftPort, own: test.own, lookup: lookup}
+		names := joinResolver{targets: strings.Split(test.join, ","), raftPort: test.raftPort, own: test.own, lookup: lookup}
 		got, err := names.clusterAddresses(context.Background())
 		if strings.Join(got, " ") != test.want || (err != nil) != test.fails {
 			t.Errorf("%+v: got %q and %v", test, got, err)

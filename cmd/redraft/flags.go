@@ -29,7 +29,7 @@ type options struct {
 	skip      []string // names of log entries to skip
 	addresses addresses
 
-	flags      []config.Flag // those that are parameters, or unknown
+	flags      []config.Flag // the flags that are parameters, and the unknown ones
 	directives config.Report // the lines of the file and those flags, classified
 
 	restore         string // absolute path of the files from which a new cluster is created; empty for none
@@ -81,7 +81,7 @@ func newFlags(o *options) *pflag.FlagSet {
 }
 
 // parseArgs reads the command line of a node, and the configuration file and the secret file that it names. If lines or flags
-// are refused, it returns the options too, for their field directives.
+// are refused, it returns the options with the error, so that --check-config can print options.directives.
 func parseArgs(args []string, getenv func(string) string) (*options, error) {
 	o := &options{config: config.New()}
 	flags := newFlags(o)
@@ -124,8 +124,8 @@ func (o *options) makePathsAbsolute() error {
 	return o.config.Set("dir", dir)
 }
 
-// withoutUnknown moves the long flags that do not exist, and the words after them, from args to o.flags. So they are reported
-// together with all other mistakes.
+// withoutUnknown returns args without the unknown long flags and their values. It adds the names of these flags to o.flags, so that they
+// are reported together with all other mistakes.
 func (o *options) withoutUnknown(args []string, flags *pflag.FlagSet) []string {
 	var known []string
 	dropping := false

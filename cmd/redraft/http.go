@@ -49,7 +49,7 @@ func newHTTPServer(running context.Context, c *config.Config, srv *server.Server
 		ReadTimeout:    httpReadTimeout,
 		WriteTimeout:   httpWriteTimeout,
 		IdleTimeout:    httpIdleTimeout,
-		ConnState:      (&connectionLimit{most: httpConnections}).track,
+		ConnState:      (&connectionLimit{limit: httpConnections}).track,
 		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	h.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
@@ -117,7 +117,7 @@ func readyHandler(running context.Context, srv *server.Server) http.HandlerFunc 
 	}
 }
 
-// pprofHandler serves Go's profiles to those whom http-pprof allows. It leaves out the command line, which may contain passwords.
+// pprofHandler serves Go's profiles to the clients that http-pprof allows. It leaves out the command line, which may contain passwords.
 func pprofHandler(c *config.Config) http.HandlerFunc {
 	profiles := http.NewServeMux()
 	profiles.HandleFunc("/debug/pprof/", pprof.Index)
@@ -134,10 +134,10 @@ func pprofHandler(c *config.Config) http.HandlerFunc {
 	}
 }
 
-// connectionLimit limits the number of connections. It makes room for a new one by closing the one that has not begun or ended a request
-// for the longest time. If new connections had to wait instead, idle ones could keep probes out, and a supervisor would end the node.
+// connectionLimit limits the number of connections. To make room for a new one, it closes the one whose last request began or ended
+// longest ago. If new connections had to wait instead, idle ones could keep probes out, and a supervisor would end the node.
 type connectionLimit struct {
-	most int
+	limit int
 
 	mu   sync.Mutex
 	open []net.Conn // in the order of their last change of state
@@ -155,7 +155,7 @@ func (l *connectionLimit) track(conn net.Conn, state http.ConnState) {
 	if state == http.StateClosed || state == http.StateHijacked {
 		return
 	}
-	if l.open = append(l.open, conn); len(l.open) > l.most {
+	if l.open = append(l.open, conn); len(l.open) > l.limit {
 		_ = l.open[0].Close()
 		l.open = slices.Delete(l.open, 0, 1)
 	}

@@ -25,7 +25,7 @@ func openLog(c *config.Config) (*slog.Logger, *slog.LevelVar, error) {
 	return newLog(out, level), level, nil
 }
 
-// newLog returns a log in the format of a node's log, with the lines from a level on.
+// newLog returns a log in the format of a node's log. It drops the lines below level.
 func newLog(out io.Writer, level slog.Leveler) *slog.Logger {
 	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: redisLevel}))
 }

@@ -180,7 +180,7 @@ func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path 
 	replay := backup.Replay{Catalog: catalog, Target: p.target, Machine: f.machine, Skip: o.skip,
 		Reading: func(base backup.Info, r io.Reader, size int64) io.Reader {
 			fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
-			stop() // of a base that was damaged
+			stop() // the base before this one was damaged
 			r, stop = printProgress(r, size, "loading")
 			return r
 		},

@@ -139,14 +139,16 @@ func logShutdown(log *slog.Logger, cause error) {
 	}
 }
 
-// logEnd logs that the node has stopped. dispatch prints an error to the standard error, so here it is only for a log file.
+// logEnd logs that the node has stopped. It logs an error only to a log file, because dispatch prints it to the standard error.
 func logEnd(log *slog.Logger, c *config.Config, err error) {
 	var planned interface{ AtOnce() bool }
-	if err == nil {
+	switch {
+	case err == nil:
 		log.Info("ended")
-	} else if errors.As(err, &planned) && planned.AtOnce() && c.Get("logfile") != "" {
+	case c.Get("logfile") == "":
+	case errors.As(err, &planned) && planned.AtOnce():
 		log.Info("this node restarts by itself", "reason", oneLine(err.Error()))
-	} else if c.Get("logfile") != "" {
+	default:
 		log.Error("ended", "error", oneLine(err.Error()))
 	}
 }

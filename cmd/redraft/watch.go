@@ -23,12 +23,12 @@ import (
 
 // newConsole returns the handler of the web console. Its viewers are clients of srv.
 func newConsole(c *config.Config, srv *server.Server) http.Handler {
-	pairs := console.NewPairs()
+	listener := console.NewPairListener()
 	if c.Int("http-port") != 0 {
-		srv.Serve(pairs)
+		srv.Serve(listener)
 	}
 	return console.New(console.Options{
-		Dial:          pairs.Dial,
+		Dial:          listener.Dial,
 		Mode:          func() string { return c.Get("http-console") },
 		HasNoPassword: srv.HasNoPassword,
 		HasPlainPort:  func() bool { return c.Int("port") != 0 },

@@ -43,7 +43,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Meta describes the snapshot. Raft passes the reader on to the state machine, and tells it nothing else.
+// Meta describes the snapshot. The state machine needs it, because Raft passes it only the reader.
 func (r *reader) Meta() *raft.SnapshotMeta { return r.about }
 
 func (r *reader) Close() error { return r.file.Close() }

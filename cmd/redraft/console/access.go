@@ -54,7 +54,7 @@ func addresses(r *http.Request) (client, server *net.TCPAddr) {
 	return net.TCPAddrFromAddrPort(from), server
 }
 
-// admit returns a failure if the console must not answer a request, whatever its password is. The node checks that.
+// admit returns a failure if the console must not answer a request, whatever its password is. The node checks the password.
 func (c *console) admit(r *http.Request) error {
 	mode := c.Mode()
 	_, server := addresses(r)
@@ -71,7 +71,7 @@ func (c *console) admit(r *http.Request) error {
 	case !isFixedHost(r.Host):
 		return refuse("Without a password, the console answers only to localhost or an IP address. Use one of these, or set requirepass.")
 	case mode != "yes" && !c.HasPlainPort():
-		return refuse("Clients of this node need TLS or its Unix socket, and the console would let everybody on this machine in without. " +
+		return refuse("Clients of this node need TLS or its Unix socket, but the console would admit everybody on this machine. " +
 			"Log in as a user with a password, or set http-console yes.")
 	}
 	return nil
@@ -89,8 +89,8 @@ func isFromOtherSite(r *http.Request) bool {
 	return site != "same-origin" && site != "none" && !link
 }
 
-// isFixedHost reports whether the meaning of a Host header does not depend on DNS. The owner of any other name can point it at this node
-// after a browser has loaded his script, and then read the console (DNS rebinding).
+// isFixedHost reports whether the meaning of a Host header does not depend on DNS. An attacker can let a browser load a script from
+// a name, then point the name at this node, and so read the console (DNS rebinding).
 func isFixedHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -112,7 +112,7 @@ func (c *console) connect(ctx context.Context, r *http.Request) (*observe.Conn, 
 // A limit bounds how many requests of one kind are served at a time.
 type limit chan struct{}
 
-// enter takes a place, which leave gives back. It returns a failure with the text if there is none.
+// enter counts a request, until leave is called. At the limit it returns a failure with the text instead.
 func (l limit) enter(text string) error {
 	select {
 	case l <- struct{}{}:

@@ -29,7 +29,7 @@ const (
 	maxRequests  = 16 // other requests at a time
 	maxFormBytes = 32 << 10
 	pageTimeout  = 20 * time.Second
-	writeTimeout = 10 * time.Second // for a viewer to take one event
+	writeTimeout = 10 * time.Second // for sending one event
 )
 
 // Files is how many open files the console uses at most, besides the connections of HTTP and those that count as the node's clients.
@@ -144,8 +144,8 @@ func (c *console) servePage(w http.ResponseWriter, r *http.Request, p *page) err
 	return nil
 }
 
-// fill reads what a page shows; with load, also the view's table. Commands that the node refuses become notes on the page.
-func (c *console) fill(p *page, conn *observe.Conn, load bool) error {
+// fill reads the sample and the charts of a page, and the view's table if withTable is set. An error reply becomes a note on the page.
+func (c *console) fill(p *page, conn *observe.Conn, withTable bool) error {
 	p.Sample, p.Charts = nil, nil
 	sample, err := conn.Sample()
 	if endsPage(err) {
@@ -159,7 +159,7 @@ func (c *console) fill(p *page, conn *observe.Conn, load bool) error {
 	if p.Sample != nil && p.View.Name == "" { // the history is only for viewers who may take samples themselves
 		p.Charts = c.history.Charts()
 	}
-	if !load {
+	if !withTable {
 		return nil
 	}
 	if p.Table, err = p.View.Load(conn, p.Query); err != nil {

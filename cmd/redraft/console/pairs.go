@@ -8,19 +8,22 @@ import (
 	"syscall"
 )
 
-// Pairs is a net.Listener for connections within the process. Each is a socket pair, so it needs no port, no file and no certificate.
-// The accepted end reports the addresses that were given to Dial. So the server treats it like a connection from the viewer's machine.
-type Pairs struct {
+// PairListener is a net.Listener for connections within the process. Each is a socket pair, so it needs no port, no file and no
+// certificate. The accepted end reports the addresses that were given to Dial. So the server treats it like a connection from the
+// viewer's machine.
+type PairListener struct {
 	accepted chan net.Conn
 	closed   chan struct{}
 	once     sync.Once
 }
 
-// NewPairs returns a listener.
-func NewPairs() *Pairs { return &Pairs{accepted: make(chan net.Conn), closed: make(chan struct{})} }
+// NewPairListener returns a listener.
+func NewPairListener() *PairListener {
+	return &PairListener{accepted: make(chan net.Conn), closed: make(chan struct{})}
+}
 
 // Accept implements net.Listener.
-func (p *Pairs) Accept() (net.Conn, error) {
+func (p *PairListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-p.accepted:
 		return conn, nil
@@ -30,17 +33,17 @@ func (p *Pairs) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener.
-func (p *Pairs) Close() error {
+func (p *PairListener) Close() error {
 	p.once.Do(func() { close(p.closed) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (p *Pairs) Addr() net.Addr { return &net.UnixAddr{Net: "unix", Name: "console"} }
+func (p *PairListener) Addr() net.Addr { return &net.UnixAddr{Net: "unix", Name: "console"} }
 
 // Dial returns a connection whose other end has been accepted. That end seems to come from client, and to have arrived at server. After
 // Close the error is net.ErrClosed.
-func (p *Pairs) Dial(ctx context.Context, client, server net.Addr) (net.Conn, error) {
+func (p *PairListener) Dial(ctx context.Context, client, server net.Addr) (net.Conn, error) {
 	near, far, err := socketPair()
 	if err != nil {
 		return nil, err

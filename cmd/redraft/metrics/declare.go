@@ -18,7 +18,7 @@ const (
 	histogram kind = "histogram"
 )
 
-// section is a number of metrics about one subject.
+// section is a group of metrics about one subject.
 type section struct {
 	title   string             // for the docs; it says when the metrics are present
 	present func(*sample) bool // nil for always
@@ -77,8 +77,9 @@ func timestamp(name, help string, value func(*sample) time.Time) metric {
 	return number(gauge, name, help, func(s *sample) int64 { return max(0, value(s).Unix()) })
 }
 
-// observing declares a histogram with these upper bounds, and stores it in *h for those who add values.
-func observing(h *prometheus.Histogram, name, help string, bounds []float64) metric {
+// observedHistogram declares a histogram that gets its values between scrapes. bounds are the upper bounds of the buckets. It stores the
+// histogram in *h, where Metrics.Observe finds it.
+func observedHistogram(h *prometheus.Histogram, name, help string, bounds []float64) metric {
 	*h = prometheus.NewHistogram(prometheus.HistogramOpts{Name: prefix + name, Help: help, Buckets: bounds})
 	return metric{histogram, name, help, nil, func(_ *sample, out series) { out.send(*h, nil) }}
 }

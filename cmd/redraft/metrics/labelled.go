@@ -28,7 +28,7 @@ func perFollower(name, help string, value func(cluster.Peer) (float64, bool)) me
 	}}
 }
 
-// peerAddresses returns a different name for each of the other members: its address for clients, or its address for nodes while the
+// peerAddresses returns a unique name for each of the other members: its address for clients, or its address for nodes while the
 // first is unknown. If two members have the same one, as when a node takes the place of a dead one, the second gets its ID appended.
 func (s *sample) peerAddresses() []string {
 	recorded := map[string]string{}

@@ -86,7 +86,7 @@ func (m *Metrics) Handler() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{
-		ErrorLog:            slog.NewLogLogger(m.log.Handler(), slog.LevelDebug), // mostly of clients that have gone
+		ErrorLog:            slog.NewLogLogger(m.log.Handler(), slog.LevelDebug), // most errors are about clients that have gone
 		ErrorHandling:       promhttp.ContinueOnError,
 		Timeout:             scrapeTimeout,
 		MaxRequestsInFlight: scrapesAtOnce,
@@ -107,7 +107,7 @@ type sample struct {
 	logBytes int64
 }
 
-// sample waits for machineWait and for Server.CheckReady at most.
+// sample reads the state of the node. It waits for Server.CheckReady, and then at most machineWait for the machine's lock.
 func (m *Metrics) sample() *sample {
 	s := &sample{version: m.version, ready: m.server.CheckReady(context.Background()) == nil}
 	s.machine, s.stale = m.machine.get(machineWait)

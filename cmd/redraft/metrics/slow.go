@@ -14,7 +14,7 @@ type slowValue[T any] struct {
 	reading chan struct{} // closed when last has been set; nil while nobody reads
 }
 
-// get returns the value. If it has not been read after wait, get returns the last value that was read, or the zero value, as stale.
+// get returns the value. If reading takes longer than wait, it returns the previous value or the zero value, and sets stale.
 func (v *slowValue[T]) get(wait time.Duration) (value T, stale bool) {
 	select {
 	case <-v.startReading():

@@ -39,7 +39,7 @@ func nodeMetrics() []metric {
 		boolean("raft_has_leader", "1 if this node knows a leader.",
 			func(s *sample) bool { return s.raft.LeaderID != "" }),
 		number(counter, "raft_leader_changes_total", "Elections whose winner this node has known, including the first after its start.",
-			func(s *sample) uint64 { return s.raft.Leaders }),
+			func(s *sample) uint64 { return s.raft.LeaderChanges }),
 	}
 }
 
@@ -82,13 +82,13 @@ func followerMetrics() []metric {
 func writeMetrics(o *observed) []metric {
 	seconds := []float64{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10}
 	return []metric{
-		observing(&o.fsync, "raft_fsync_duration_seconds",
+		observedHistogram(&o.fsync, "raft_fsync_duration_seconds",
 			"Time to write entries to this node's log and sync them.", seconds),
-		observing(&o.commit, "raft_commit_duration_seconds",
+		observedHistogram(&o.commit, "raft_commit_duration_seconds",
 			"Time from the first write of an entry until the leader has committed and applied the entry. Only leaders add to it.", seconds),
-		observing(&o.items, "raft_batch_size_commands",
+		observedHistogram(&o.items, "raft_batch_size_commands",
 			"Write commands in an entry; a transaction counts as one. Only leaders add to it.", prometheus.ExponentialBuckets(1, 2, 14)),
-		observing(&o.bytes, "raft_batch_size_bytes",
+		observedHistogram(&o.bytes, "raft_batch_size_bytes",
 			"Size of an entry. Only leaders add to it.", prometheus.ExponentialBuckets(64, 4, 11)),
 	}
 }

@@ -122,7 +122,7 @@ func Open(ctx context.Context, conn net.Conn, name string, login Login) (*Conn, 
 	}
 	replies, err := c.pipeline(itemBytes, commands...)
 	if len(replies) > 0 {
-		// The user need not have the rights for the settings. A node that refuses a client says why, and then closes the connection.
+		// An ACL may deny the settings; that is no error. A node that refuses a client says why, and then closes the connection.
 		if first := replies[0].err; first != nil && (err != nil || login != Login{} || NeedsLogin(first)) {
 			err = first
 		}
@@ -151,7 +151,7 @@ func (c *Conn) Close() {
 	_ = c.conn.Close()
 }
 
-// do sends one command, and keeps so many bytes of each string in the reply. An error reply is returned as an error.
+// do sends one command, and keeps the first keep bytes of each string in the reply. An error reply is returned as an error.
 func (c *Conn) do(keep int64, words ...string) (value, error) {
 	replies, err := c.pipeline(keep, words)
 	if err != nil {
@@ -160,7 +160,7 @@ func (c *Conn) do(keep int64, words ...string) (value, error) {
 	return replies[0], replies[0].err
 }
 
-// pipeline sends commands together, and keeps so many bytes of each string in the replies. With an error it returns the replies so far.
+// pipeline sends commands together. keep is as for do. With an error it returns the replies so far.
 func (c *Conn) pipeline(keep int64, commands ...command) (replies []value, err error) {
 	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout))
 	sent := make(chan struct{})

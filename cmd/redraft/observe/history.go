@@ -43,7 +43,7 @@ func (h *History) Add(s *Sample) {
 	m := moment{at: s.at, rate: math.NaN(), execution: math.NaN(), read: math.NaN(), members: s.members,
 		used: float64(s.number("used_memory")), resident: float64(s.number("used_memory_rss"))}
 	m.calls, m.micros = s.commands()
-	if s.unready == nil {
+	if s.readErr == nil {
 		m.read = micros(s.readTime)
 	}
 	if len(h.moments) > 0 {
@@ -81,8 +81,8 @@ type Series struct {
 // A Point is a place in a chart. X goes from 0, which is one Window ago, to 1, the newest sample. Y goes from 0 at the bottom to 1.
 type Point struct{ X, Y float64 }
 
-// A figure says how to get a Series from moments.
-type figure struct {
+// A seriesSource says how to get a Series from moments.
+type seriesSource struct {
 	name string
 	of   func(m *moment) float64
 }
@@ -93,7 +93,8 @@ type axis struct {
 	height      func(v float64) float64
 }
 
-// linear returns a function that returns an axis from 0 to a round number: least, times a power of step, times one of factors.
+// linear returns a function that makes an axis from 0 to the smallest round number that is not below most. The round numbers are
+// least × a power of step × one of factors.
 func linear(least, step float64, factors ...float64) func(most float64) axis {
 	return func(most float64) axis {
 		for base := least; ; base *= step {
@@ -118,22 +119,22 @@ func (h *History) Charts() []Chart {
 	defer h.mu.Unlock()
 	decimal := linear(10, 10, 1, 2, 5)
 	return []Chart{
-		h.chart("Operations a second", formatRounded, decimal, figure{"this node", func(m *moment) float64 { return m.rate }}),
-		h.chart("Latency, log scale", formatMicros, logarithmic, figure{"execution", func(m *moment) float64 { return m.execution }},
-			figure{"consistent read", func(m *moment) float64 { return m.read }}),
-		h.chart("Memory", formatBytes, linear(1<<20, 2, 1, 1.5), figure{"used", func(m *moment) float64 { return m.used }},
-			figure{"resident", func(m *moment) float64 { return m.resident }}),
+		h.chart("Operations a second", formatRounded, decimal, seriesSource{"this node", func(m *moment) float64 { return m.rate }}),
+		h.chart("Latency, log scale", formatMicros, logarithmic, seriesSource{"execution", func(m *moment) float64 { return m.execution }},
+			seriesSource{"consistent read", func(m *moment) float64 { return m.read }}),
+		h.chart("Memory", formatBytes, linear(1<<20, 2, 1, 1.5), seriesSource{"used", func(m *moment) float64 { return m.used }},
+			seriesSource{"resident", func(m *moment) float64 { return m.resident }}),
 		h.chart("Replication lag in entries", formatRounded, decimal, h.lags()...),
 	}
 }
 
-// lags returns a figure for each present member. A member has no value while it is down, since its lag would dwarf the others.
-func (h *History) lags() (figures []figure) {
+// lags returns a seriesSource for each present member. A member has no value while it is down, since its lag would dwarf the others.
+func (h *History) lags() (sources []seriesSource) {
 	if len(h.moments) == 0 {
 		return nil
 	}
 	for _, present := range h.moments[len(h.moments)-1].members {
-		figures = append(figures, figure{present.name(), func(m *moment) float64 {
+		sources = append(sources, seriesSource{present.name(), func(m *moment) float64 {
 			i := slices.IndexFunc(m.members, func(then member) bool { return then.id == present.id && !then.down && then.lag >= 0 })
 			if i < 0 {
 				return math.NaN()
@@ -141,12 +142,12 @@ func (h *History) lags() (figures []figure) {
 			return float64(m.members[i].lag)
 		}})
 	}
-	return figures
+	return sources
 }
 
-func (h *History) chart(title string, format func(float64) string, axisUpTo func(most float64) axis, figures ...figure) Chart {
+func (h *History) chart(title string, format func(float64) string, axisUpTo func(most float64) axis, sources ...seriesSource) Chart {
 	most := 0.0
-	for _, f := range figures {
+	for _, f := range sources {
 		for i := range h.moments {
 			if v := f.of(&h.moments[i]); v > most {
 				most = v
@@ -155,13 +156,13 @@ func (h *History) chart(title string, format func(float64) string, axisUpTo func
 	}
 	a := axisUpTo(most)
 	c := Chart{Title: title, Top: format(a.top), Bottom: format(a.bottom)}
-	for _, f := range figures {
+	for _, f := range sources {
 		c.Series = append(c.Series, h.series(f, format, a))
 	}
 	return c
 }
 
-func (h *History) series(f figure, format func(float64) string, a axis) Series {
+func (h *History) series(f seriesSource, format func(float64) string, a axis) Series {
 	s := Series{Name: f.name, Now: unknown}
 	var before time.Time // of the last point of the present line; zero if there is no such line
 	for i := range h.moments {

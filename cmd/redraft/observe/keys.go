@@ -30,11 +30,11 @@ type keyInfo struct {
 
 // describe returns what the node tells about keys. It leaves out those that are gone, and those that the user must not read.
 func (c *Conn) describe(names []value) ([]keyInfo, error) {
-	var questions, lengths []command
+	var commands, lengths []command
 	for _, name := range names {
-		questions = append(questions, command{"TYPE", name.text}, command{"PTTL", name.text}, command{"MEMORY", "USAGE", name.text})
+		commands = append(commands, command{"TYPE", name.text}, command{"PTTL", name.text}, command{"MEMORY", "USAGE", name.text})
 	}
-	replies, err := c.pipeline(itemBytes, questions...)
+	replies, err := c.pipeline(itemBytes, commands...)
 	if err != nil {
 		return nil, err
 	}
@@ -100,8 +100,8 @@ func (k keyInfo) title() string {
 	return cmp.Or(value{text: cut(k.name.text).text, size: k.name.size}.shown(), `""`)
 }
 
-// use prepares a new connection for reading the keys of a database.
-func (c *Conn) use(db int) error {
+// selectDB prepares a new connection for reading the keys of a database.
+func (c *Conn) selectDB(db int) error {
 	hello, err := c.do(itemBytes, "HELLO")
 	if hello.field("mode").text == "cluster" { // otherwise a follower would redirect reads to the leader, or wait for one
 		_, err = c.do(itemBytes, "READONLY")
@@ -116,10 +116,10 @@ func (c *Conn) use(db int) error {
 	return err
 }
 
-// scan calls visit with the names of one SCAN after the other, until it returns false, the time is over, or there are no more keys. It
+// scan calls visit with the names from each SCAN, until visit returns false, the time is over, or there are no more keys. It
 // returns the query for the rest, or nil. Between two calls it pauses as long as it has worked, so that other clients get their share.
 func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []value) (more bool, err error)) (*Query, error) {
-	if err := c.use(q.DB); err != nil {
+	if err := c.selectDB(q.DB); err != nil {
 		return nil, err
 	}
 	for end := time.Now().Add(limit); ; {
@@ -176,11 +176,11 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 	var biggest []keyInfo
 	var seen, total int64
 	t.Next, err = c.scan(q, scanCount, bigKeysTime, func(names []value) (bool, error) {
-		var questions []command
+		var commands []command
 		for _, name := range names {
-			questions = append(questions, command{"MEMORY", "USAGE", name.text})
+			commands = append(commands, command{"MEMORY", "USAGE", name.text})
 		}
-		sizes, err := c.pipeline(itemBytes, questions...)
+		sizes, err := c.pipeline(itemBytes, commands...)
 		for i, size := range sizes {
 			if size.err != nil && !isKeyDenied(size.err) {
 				return false, size.err

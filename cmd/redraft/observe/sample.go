@@ -10,12 +10,12 @@ import (
 
 // A Sample is the state of a node and its cluster at one moment.
 type Sample struct {
-	at      time.Time
-	info    map[string]string // the fields of INFO
-	members []member          // sorted by address; empty if they are not known
-	listErr error             // why the members are not known
-	// unready is why a linearizable read would fail. If it is nil, readTime is how long such a read has taken.
-	unready  error
+	at         time.Time
+	info       map[string]string // the fields of INFO
+	members    []member          // sorted by address; empty if they are not known
+	membersErr error             // why the members are not known
+	// readErr is why a linearizable read would fail. If it is nil, readTime is how long such a read has taken.
+	readErr  error
 	readTime time.Duration
 }
 
@@ -33,7 +33,7 @@ func (c *Conn) Sample() (*Sample, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Sample{unready: ready[0].err, readTime: time.Since(began)}
+	s := &Sample{readErr: ready[0].err, readTime: time.Since(began)}
 	info, err := c.do(textBytes, "INFO", "server", "clients", "memory", "persistence", "commandstats", "keyspace", "raft")
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (c *Conn) Sample() (*Sample, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.listErr = members[0].err
+	s.membersErr = members[0].err
 	for _, m := range members[0].list {
 		flag := func(name string) bool { return m.field(name).text == "1" }
 		figure := func(name string) int64 { return number(cmp.Or(m.field(name).text, "-1")) } // older nodes lack some fields
@@ -99,15 +99,15 @@ func (s *Sample) Status() Cell {
 			formatSeconds(s.number("loading_eta_seconds"))), Warning}
 	case s.info["loading"] == "1":
 		return Cell{"Starting: loading data or joining the cluster", Warning}
-	case s.unready != nil && s.Name() != "" && s.info["raft_leader_id"] == "":
+	case s.readErr != nil && s.Name() != "" && s.info["raft_leader_id"] == "":
 		return Cell{"No leader: an election needs a majority of the voters", Bad}
-	case s.unready != nil:
-		return Cell{"Not ready: " + s.unready.Error(), Bad}
+	case s.readErr != nil:
+		return Cell{"Not ready: " + s.readErr.Error(), Bad}
 	case s.info["disk_writes_refused"] == "1":
 		return Cell{"Writes are refused: the disks are full", Bad}
 	case down > 0:
 		return Cell{fmt.Sprintf("Available, with %d of %d nodes down", down, len(s.members)), Warning}
-	case s.listErr != nil:
+	case s.membersErr != nil:
 		return Cell{"Available", Good}
 	}
 	return Cell{"Healthy", Good}
@@ -137,8 +137,8 @@ func (s *Sample) Facts() []Fact {
 func (s *Sample) Nodes() Table {
 	t := Table{Title: "Nodes", Columns: []Column{{"Node", Word}, {"Role", Label}, {"Health", Label}, {"Lag", Figure},
 		{"Last answer", Figure}, {"ID", Data}}}
-	if s.listErr != nil {
-		t.Note = "The members are not known: " + s.listErr.Error()
+	if s.membersErr != nil {
+		t.Note = "The members are not known: " + s.membersErr.Error()
 	}
 	figure := func(n int64) Cell {
 		if n < 0 {
@@ -172,7 +172,7 @@ func (s *Sample) role(m member) Cell {
 	return plain("follower")
 }
 
-// behindEntries is the lag from which on a member counts as behind. Under load, a healthy follower lags by a few entries.
+// behindEntries is the lowest lag at which a member counts as behind. Under load, a healthy follower lags by a few entries.
 const behindEntries = 1000
 
 func (s *Sample) health(m member) Cell {
@@ -181,7 +181,7 @@ func (s *Sample) health(m member) Cell {
 		return Cell{"down", Bad}
 	case slices.Contains(strings.Split(s.info["disk_short_nodes"], ","), m.id):
 		return Cell{"disk full", Bad}
-	case s.isSelf(m) && s.unready != nil:
+	case s.isSelf(m) && s.readErr != nil:
 		return Cell{"not ready", Warning}
 	case m.heard < 0:
 		return Cell{"unknown", Faint}

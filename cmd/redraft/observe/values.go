@@ -34,7 +34,7 @@ func dataTypes() map[string]dataType {
 func readKey(c *Conn, q Query) (Table, error) {
 	name := value{text: q.Key, size: int64(len(q.Key))}
 	t := Table{Title: keyInfo{name: name}.title()}
-	if err := c.use(q.DB); err != nil {
+	if err := c.selectDB(q.DB); err != nil {
 		return t, err
 	}
 	keys, err := c.describe([]value{name})

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A Tone says how a text is to be stressed. The zero value is plain text.
+// A Tone says how a text is highlighted. The zero value is plain text.
 type Tone string
 
 // The tones. Their values are classes of the console's style sheet.
@@ -68,7 +68,7 @@ type Query struct {
 	Cursor  string // empty for the beginning
 }
 
-// A View is something to look at.
+// A View is a page of the console, and a tab of `redraft top`.
 type View struct {
 	Name  string // in URLs
 	Title string

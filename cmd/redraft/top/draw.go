@@ -122,8 +122,8 @@ func (m *model) drawHelp() string {
 	return strings.Join(keys, gap)
 }
 
-// drawTable returns the lines of a table: as many rows as fit into height, among them the selected one. That row is stressed, and its
-// long texts go on in further lines. selected is -1 for none.
+// drawTable returns the lines of a table: as many rows as fit into height, among them the selected one. That row is highlighted, and its
+// long texts wrap. selected is -1 for none.
 func drawTable(t observe.Table, selected, width, height int) []string {
 	lines := []string{styled(bold, t.Title)}
 	if t.Note != "" {
@@ -151,8 +151,8 @@ func drawTable(t observe.Table, selected, width, height int) []string {
 	return append(lines, rows[first:min(len(rows), first+max(0, height-len(lines)))]...)
 }
 
-// columnWidths returns the widths that the columns need. If these are too much, it narrows the widest columns of long texts. The edge
-// of the screen cuts off what is still too much.
+// columnWidths returns the widths that the columns need. If their sum exceeds width, it narrows the widest columns of long texts. The edge
+// of the screen cuts off what still does not fit.
 func columnWidths(t observe.Table, width int) []int {
 	const narrowest = 12
 	widths, excess := make([]int, len(t.Columns)), len(gap)*(len(t.Columns)-1)-width

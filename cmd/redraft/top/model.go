@@ -116,7 +116,7 @@ func (m *model) show(l loaded) {
 // move moves the selection by a number of rows.
 func (m *model) move(rows int) { m.selected = max(0, min(m.selected+rows, len(m.table.Rows)-1)) }
 
-// press handles a key.
+// press handles a keystroke.
 func (m *model) press(key string) tea.Cmd {
 	views := len(observe.Views())
 	moves := map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pgup": -m.height / 2, "pgdown": m.height / 2,
@@ -135,13 +135,13 @@ func (m *model) press(key string) tea.Cmd {
 	case moves[key] != 0:
 		m.move(moves[key])
 	case !m.view().Live:
-		return m.pressAtKeys(key)
+		return m.pressInBrowser(key)
 	}
 	return nil
 }
 
-// pressAtKeys handles a key that only the views about keys have.
-func (m *model) pressAtKeys(key string) tea.Cmd {
+// pressInBrowser handles the keystrokes that only the views Keys and Big keys have.
+func (m *model) pressInBrowser(key string) tea.Cmd {
 	first := observe.Query{DB: m.query.DB, Pattern: m.query.Pattern}
 	switch {
 	case key == "/":
@@ -167,7 +167,7 @@ func (m *model) pressAtKeys(key string) tea.Cmd {
 	return nil
 }
 
-// edit handles a key while the user types a pattern.
+// edit handles a keystroke while the user types a pattern.
 func (m *model) edit(key tea.KeyPressMsg) tea.Cmd {
 	switch key.String() {
 	case "enter":

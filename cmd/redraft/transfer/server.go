@@ -203,8 +203,8 @@ func (d database) client() *redis.Client {
 	return d.clients[p]
 }
 
-// reroute chooses the node of redraft that gets the commands after an error: the one that MOVED names. After a failure of that node it
-// is the first one again, which knows the new leader. reroute reports whether err was such a redirection.
+// reroute chooses the node that gets the commands after an error. After MOVED from a node of redraft, that is the node that MOVED names.
+// After any other error it is addr again, which knows the new leader. reroute reports whether err was such a MOVED.
 func (s *server) reroute(err error) (moved bool) {
 	words := strings.Fields(replyText(err))
 	moved = s.clusterID != "" && len(words) == 3 && words[0] == "MOVED"
