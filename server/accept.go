@@ -65,7 +65,20 @@ func (s *Server) port() int {
 
 // acceptFrom accepts clients until the listener is closed, and starts a session for each.
 func (s *Server) acceptFrom(listener listen.Listener) {
-	l := resp.NewListener(&connections{listener, s}, s.connOptions())
+	s.acceptEach(listener, s.connOptions(), func(conn *resp.Conn) {
+		s.stats.connections.Add(1)
+		if s.hasRoomForClient() {
+			s.startSession(newClientConn(conn))
+			return
+		}
+		_, usesTLS := conn.Conn.(*tlsConn)
+		s.rejectClient(conn, usesTLS)
+	})
+}
+
+// acceptEach calls serve for each connection, until the listener is closed.
+func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serve func(*resp.Conn)) {
+	l := resp.NewListener(&connections{listener, s}, options)
 	for {
 		conn, err := l.AcceptConn()
 		if errors.Is(err, net.ErrClosed) {
@@ -74,17 +87,17 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 		if err != nil {
 			continue // AcceptConn waits before it tries again
 		}
-		s.stats.connections.Add(1)
-		if s.hasRoomForClient() {
-			s.startSession(newClientConn(conn))
-			continue
-		}
-		s.stats.countRejected(errMaxClients)
-		if _, secure := conn.Conn.(*tlsConn); !secure { // with TLS it would take a handshake, while other clients wait
-			_, _ = conn.Write(resp.AppendError(nil, errMaxClients)) // does not block: it fits into the buffer of the socket
-		}
-		_ = conn.Close()
+		serve(conn)
 	}
+}
+
+// rejectClient closes a connection for which maxclients has no room.
+func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
+	s.stats.countRejected(errMaxClients)
+	if !usesTLS { // with TLS the error would take a handshake, while other clients wait
+		_, _ = conn.Write(resp.AppendError(nil, errMaxClients)) // does not block: it fits into the buffer of the socket
+	}
+	_ = conn.Close()
 }
 
 // hasRoomForClient reports whether maxclients allows another connection. Those at the Sentinel port count too.

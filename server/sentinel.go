@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"net"
 	"sync"
 	"time"
@@ -53,33 +52,21 @@ func (s *Server) ListenSentinel() error {
 	return s.sentinel.listeners.Open(listen.OnPort(s.config, "sentinel-port"), 0)
 }
 
-// acceptFrom accepts clients until the listener is closed. They use TLS if the address that they get for the leader needs it.
+// acceptFrom accepts clients until the listener is closed. They use TLS if the node announces its tls-port.
 func (p *sentinelPort) acceptFrom(listener listen.Listener) {
 	s := p.srv
-	l := resp.NewListener(&connections{listener, s}, resp.Options{})
-	for {
-		accepted, err := l.AcceptConn()
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if err != nil {
-			continue // AcceptConn waits before it tries again
-		}
+	s.acceptEach(listener, resp.Options{}, func(accepted *resp.Conn) {
 		conn, secure := accepted.Conn, s.tls.Load()
 		usesTLS := secure != nil && s.config.AnnouncedPort() == s.config.Int("tls-port")
 		switch {
 		case !s.hasRoomForClient():
-			s.stats.countRejected(errMaxClients)
-			if !usesTLS {
-				_, _ = conn.Write(resp.AppendError(nil, errMaxClients)) // does not block: it fits into the buffer of the socket
-			}
-			_ = conn.Close()
+			s.rejectClient(conn, usesTLS)
 		case usesTLS:
 			p.protocol.Serve(newTLSConn(conn, secure.Clients))
 		default:
 			p.protocol.Serve(conn)
 		}
-	}
+	})
 }
 
 // clients returns the number of connections.
@@ -93,7 +80,7 @@ func (p *sentinelPort) clients() int {
 // nodeReady makes the node learn the leader and the Sentinel ports of the others, before a client asks for them.
 func (p *sentinelPort) nodeReady() {
 	if p.protocol != nil {
-		p.srv.Topology()
+		p.srv.Topology() // remembers the leader, and asks the other nodes in the background
 	}
 }
 
@@ -120,14 +107,15 @@ func (p *sentinelPort) View() sentinel.View {
 	case c.Removed(group):
 		return sentinel.View{Map: topology.Map{Self: s.nodeID}}
 	}
-	changed := c.LeaderChanged(group) // first, so that no change after the map is missed
+	changed := c.LeaderChanged(group) // before Topology, so that no change is missed
 	return sentinel.View{Map: s.Topology(), Silence: c.Status(group).Contact, Changed: changed}
 }
 
-// refreshWait is how long after the beginning of a refresh clients wait for it. Some give a Sentinel only 100 ms to answer.
+// refreshWait is how long clients wait for a refresh, counted from its beginning. Some give a Sentinel only 100 ms to answer.
 const refreshWait = 50 * time.Millisecond
 
-// Refresh implements sentinel.Node. Callers share one refresh. It goes on after refreshWait, so that a distant node does not count as down.
+// Refresh implements sentinel.Node. Callers share one refresh. It continues in the background after refreshWait, so that a
+// distant node does not count as down.
 func (p *sentinelPort) Refresh() {
 	s := p.srv
 	if !s.ready.Load() || s.leads() {
@@ -158,13 +146,13 @@ func (p *sentinelPort) Transfer(ctx context.Context, term uint64, id string) err
 }
 
 // Access implements sentinel.Node. Without a password of its own, the Sentinel port follows the port for clients: it has the same
-// protected mode, and allows a failover only if anybody may send RAFT TRANSFER there.
+// protected mode, and allows a failover only if a client without a password may send RAFT TRANSFER there.
 func (p *sentinelPort) Access(remote net.Addr) sentinel.Access {
 	s := p.srv
 	if password := s.config.Get("sentinel-password"); password != "" {
 		return sentinel.Access{Password: password, MayFailOver: true}
 	}
-	anybody := s.access().Users.Named(acl.Default)
-	verdict := anybody.Check(s.commands.table.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")})
-	return sentinel.Access{Refusal: s.protectedMode(remote), MayFailOver: anybody.NeedsNoAuth() && verdict.Reason == acl.Allowed}
+	user := s.access().Users.Named(acl.Default)
+	verdict := user.Check(s.commands.table.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")})
+	return sentinel.Access{Refusal: s.protectedMode(remote), MayFailOver: user.NeedsNoAuth() && verdict.Reason == acl.Allowed}
 }

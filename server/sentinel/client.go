@@ -15,30 +15,30 @@ type handler func(c *client, args [][]byte)
 
 // A client is a connection to the Sentinel port.
 type client struct {
-	srv    *Server
-	id     int64
-	socket net.Conn
-	conn   *resp.Conn
-	ctx    context.Context
-	end    context.CancelFunc // closes the connection without waiting
+	srv        *Server
+	id         int64
+	socket     net.Conn
+	conn       *resp.Conn
+	ctx        context.Context
+	disconnect context.CancelFunc // closes the connection without waiting
 
 	mu            sync.Mutex // held while commands are executed or events are written; guards the following fields
 	out           resp.Writer
 	authenticated bool
-	sentPassword  bool // the client has sent the right password; one that connected before there was any has not
+	sentPassword  bool // unlike authenticated, it is false for a client that connected while there was no password
 	name          string
 	library       library
-	choice        choice
+	firstRole     firstRole
 	subscriptions subscriptions
 	quit          bool
 }
 
-// blocking hides the type of a connection. resp.Conn would otherwise read a socket without waiting, as the event loop needs it.
-type blocking struct{ net.Conn }
+// blockingConn hides the type of a connection, so that reads block. resp.Conn reads a plain socket without blocking, for the event loop.
+type blockingConn struct{ net.Conn }
 
 func newClient(s *Server, conn net.Conn, id int64) *client {
-	c := &client{srv: s, id: id, socket: conn, conn: resp.NewConn(blocking{conn}, &s.connOptions)}
-	c.ctx, c.end = context.WithCancel(s.ctx)
+	c := &client{srv: s, id: id, socket: conn, conn: resp.NewConn(blockingConn{conn}, &s.connOptions)}
+	c.ctx, c.disconnect = context.WithCancel(s.ctx)
 	return c
 }
 
@@ -46,7 +46,7 @@ func newClient(s *Server, conn net.Conn, id int64) *client {
 func (c *client) run() {
 	context.AfterFunc(c.ctx, func() { _ = c.socket.Close() })
 	defer func() {
-		c.end()
+		c.disconnect()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.unsubscribeAll()
@@ -108,7 +108,7 @@ func (c *client) executeBatch(batch []byte) bool {
 			return false
 		}
 		c.execute(args)
-		c.flushLarge()
+		c.flushIfLarge()
 		batch = rest
 	}
 	c.flush()
@@ -123,11 +123,11 @@ func (c *client) execute(args [][]byte) {
 		c.out.Error(commandinfo.UnknownCommand(args))
 	case found == command.UnknownSub:
 		c.out.Error(commandinfo.UnknownSubcommand(spec.Name, args[1]))
-	case found == command.MissingSub || !spec.Accepts(len(args)) || len(args) > maxArguments: // resp.Conn does not count inline words
+	case found == command.MissingSub || !spec.Accepts(len(args)) || len(args) > maxArguments: // resp.Conn does not limit inline commands
 		c.out.Error(errArity(spec.FullName()))
 	case !spec.Is(command.NoAuth) && c.needsPassword():
 		c.out.Error(errNoAuth)
-	case !spec.Is(command.AllowSubscriber) && c.onlyGetsMessages():
+	case !spec.Is(command.AllowSubscriber) && c.inSubscriberMode():
 		c.out.Error(errSubscriber(spec.FullName()))
 	default:
 		c.srv.executed.Add(1)
@@ -138,8 +138,8 @@ func (c *client) execute(args [][]byte) {
 // needsPassword reports whether the client has to authenticate first.
 func (c *client) needsPassword() bool { return !c.authenticated && c.access().Password != "" }
 
-// flushLarge calls flush if there are at least flushBytes of replies.
-func (c *client) flushLarge() {
+// flushIfLarge calls flush if there are at least flushBytes of replies.
+func (c *client) flushIfLarge() {
 	if len(c.out.Buf) >= flushBytes {
 		c.flush()
 	}
@@ -148,7 +148,7 @@ func (c *client) flushLarge() {
 // flush sends what is in c.out. If that fails, it ends the connection.
 func (c *client) flush() {
 	if _, err := c.conn.Write(c.out.Buf); err != nil {
-		c.end()
+		c.disconnect()
 	}
 	c.out.Reset()
 }

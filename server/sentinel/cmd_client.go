@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// library is what CLIENT SETINFO has told about a client.
+// library is the client library, as CLIENT SETINFO has named it.
 type library struct{ name, version string }
 
 func clientCommands() []*command.Spec {
@@ -43,15 +43,15 @@ func clientInfo(c *client, _ [][]byte) {
 func clientSetinfo(c *client, args [][]byte) {
 	switch {
 	case command.IsWord(args[2], "LIB-NAME"):
-		c.okUnless(setName(&c.library.name, args[3]))
+		c.replyErrorOrOK(setName(&c.library.name, args[3]))
 	case command.IsWord(args[2], "LIB-VER"):
-		c.okUnless(setName(&c.library.version, args[3]))
+		c.replyErrorOrOK(setName(&c.library.version, args[3]))
 	default:
 		c.out.Error("ERR Unrecognized option '" + string(args[2]) + "'")
 	}
 }
 
-func clientSetname(c *client, args [][]byte) { c.okUnless(setName(&c.name, args[2])) }
+func clientSetname(c *client, args [][]byte) { c.replyErrorOrOK(setName(&c.name, args[2])) }
 
 // setName stores a name. It returns an error text if the name does not fit into the format of CLIENT INFO.
 func setName(field *string, name []byte) string {
@@ -65,8 +65,8 @@ func setName(field *string, name []byte) string {
 	return ""
 }
 
-// okUnless replies with an error text, or with OK if that is empty.
-func (c *client) okUnless(text string) {
+// replyErrorOrOK replies with an error text, or with OK if that is empty.
+func (c *client) replyErrorOrOK(text string) {
 	if text != "" {
 		c.out.Error(text)
 		return

@@ -30,7 +30,7 @@ func pingCommand(c *client, args [][]byte) {
 	switch {
 	case len(args) > 2:
 		c.out.Error(errArity("ping"))
-	case c.onlyGetsMessages():
+	case c.inSubscriberMode():
 		c.out.Array(2)
 		c.out.Text("pong")
 		c.out.Bulk(bytes.Join(args[1:], nil))
@@ -54,7 +54,7 @@ func authCommand(c *client, args [][]byte) {
 	}
 }
 
-// login authenticates the client if the password is right, and reports whether it is. The time does not depend on the password.
+// login authenticates the client if the password is right, and reports whether it is. The comparison takes constant time.
 func (c *client) login(user string, password []byte) bool {
 	wanted := c.access().Password
 	got, want := sha256.Sum256(password), sha256.Sum256([]byte(wanted))
@@ -71,12 +71,12 @@ func helloCommand(c *client, args [][]byte) {
 	if len(args) > 1 {
 		var err error
 		if protocol, err = strconv.Atoi(string(args[1])); err != nil {
-			c.out.Error(errProtocolNumber)
+			c.out.Error(errProtover)
 			return
 		}
 	}
 	if protocol != 2 && protocol != 3 {
-		c.out.Error(errProtocolVersion)
+		c.out.Error(errNoProto)
 		return
 	}
 	if text := c.applyHelloOptions(args[min(2, len(args)):]); text != "" {

@@ -19,7 +19,7 @@ func pubsubCommands() []*command.Spec {
 		{Name: "punsubscribe", Usage: "[pattern [pattern ...]]", Summary: "Stop listening for patterns", Flags: flags,
 			Handler: handler(func(c *client, args [][]byte) { c.unsubscribe("punsubscribe", &c.subscriptions.patterns, args[1:]) })},
 		{Name: "publish", Usage: "channel message", Summary: "Refused: only the node publishes events", Flags: command.PubSub,
-			Handler: refuse(errPublish)},
+			Handler: refuseWith(errPublish)},
 	})
 }
 
@@ -31,8 +31,8 @@ type subscriptions struct {
 
 func (s *subscriptions) count() int { return len(s.channels) + len(s.patterns) }
 
-// onlyGetsMessages reports whether the client has subscriptions and uses RESP2, in which it cannot tell most replies from messages.
-func (c *client) onlyGetsMessages() bool { return c.subscriptions.count() > 0 && !c.out.RESP3() }
+// inSubscriberMode reports whether the client has subscriptions and uses RESP2, in which it cannot tell most replies from messages.
+func (c *client) inSubscriberMode() bool { return c.subscriptions.count() > 0 && !c.out.RESP3() }
 
 // subscribe adds names to the channels or the patterns. word names the command in the replies.
 func (c *client) subscribe(word string, list *[]string, names [][]byte) {
@@ -51,7 +51,7 @@ func (c *client) subscribe(word string, list *[]string, names [][]byte) {
 		return
 	}
 	if c.subscriptions.feed == nil {
-		f := c.srv.events.join(c.end)
+		f := c.srv.events.openFeed(c.disconnect)
 		c.subscriptions.feed = f
 		c.srv.running.Go(func() { c.deliver(f) })
 	}
@@ -88,7 +88,7 @@ func (c *client) unsubscribe(word string, list *[]string, names [][]byte) {
 // unsubscribeAll ends all subscriptions, without a reply.
 func (c *client) unsubscribeAll() {
 	if f := c.subscriptions.feed; f != nil {
-		c.srv.events.leave(f)
+		c.srv.events.closeFeed(f)
 	}
 	c.subscriptions = subscriptions{}
 }

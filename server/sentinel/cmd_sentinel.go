@@ -19,18 +19,18 @@ const failoverTimeout = 10 * time.Second
 func sentinelCommands() []*command.Spec {
 	const name = "master-name"
 	subs := append([]*command.Spec{
-		{Name: "ckquorum", Usage: name, Summary: "Check that enough voters answer to elect a leader", Handler: forMaster(checkQuorum)},
-		{Name: "failover", Usage: name, Summary: "Transfer the leadership to another voter", Handler: forMaster(failOver)},
+		{Name: "ckquorum", Usage: name, Summary: "Check that enough voters answer to elect a leader", Handler: withMaster(checkQuorum)},
+		{Name: "failover", Usage: name, Summary: "Transfer the leadership to another voter", Handler: withMaster(failOver)},
 		{Name: "get-master-addr-by-name", Usage: name, Summary: "Return the host and the port of the leader", Handler: handler(masterAddr)},
-		{Name: "master", Usage: name, Summary: "Describe the leader", Handler: forMaster(describeMaster)},
+		{Name: "master", Usage: name, Summary: "Describe the leader", Handler: withMaster(describeMaster)},
 		{Name: "masters", Summary: "Describe the leader, in a list", Handler: handler(listMasters)},
 		{Name: "myid", Summary: "Return the ID of this node", Since: "6.2.0", Handler: handler(myID)},
 		{Name: "pending-scripts", Summary: "Return an empty list: the node runs no notification scripts",
 			Handler: handler(func(c *client, _ [][]byte) { c.out.Array(0) })},
-		{Name: "replicas", Usage: name, Summary: "Describe the members that do not lead", Since: "5.0.0", Handler: forMaster(listReplicas)},
-		{Name: "sentinels", Usage: name, Summary: "Describe the other members that have a Sentinel port", Handler: forMaster(listSentinels)},
+		{Name: "replicas", Usage: name, Summary: "Describe the members that do not lead", Since: "5.0.0", Handler: withMaster(listReplicas)},
+		{Name: "sentinels", Usage: name, Summary: "Describe the other members that have a Sentinel port", Handler: withMaster(listSentinels)},
 		{Name: "slaves", Usage: name, Summary: "Describe the members that do not lead", Deprecated: "5.0.0",
-			ReplacedBy: "`SENTINEL REPLICAS`", Handler: forMaster(listReplicas)},
+			ReplacedBy: "`SENTINEL REPLICAS`", Handler: withMaster(listReplicas)},
 	}, refusedCommands()...)
 	for _, sub := range subs {
 		sub.Flags = command.Admin
@@ -58,19 +58,19 @@ func refusedCommands() (specs []*command.Spec) {
 		{"simulate-failure", "stop a node, or use SENTINEL FAILOVER"},
 	} {
 		specs = append(specs, &command.Spec{Name: r.name, Usage: "[arg [arg ...]]", Summary: "Not supported: " + r.advice,
-			Handler: refuse("ERR SENTINEL " + strings.ToUpper(r.name) + " is not supported: " + r.advice)})
+			Handler: refuseWith("ERR SENTINEL " + strings.ToUpper(r.name) + " is not supported: " + r.advice)})
 	}
 	return specs
 }
 
-// freshState returns the state for a reply that says which members are down.
+// freshState is stateAfterElection, but first finds out which members are down.
 func (s *Server) freshState() *state {
 	s.node.Refresh()
 	return s.stateAfterElection()
 }
 
-// forMaster returns the handler of a subcommand whose argument is the name of the master. It calls f if the state has a master.
-func forMaster(f func(c *client, st *state)) handler {
+// withMaster returns the handler of a subcommand whose argument is the name of the master. It calls f if the state has a master.
+func withMaster(f func(c *client, st *state)) handler {
 	return func(c *client, args [][]byte) {
 		if string(args[2]) != c.srv.options.MasterName {
 			c.out.Error(errNoSuchMaster)
@@ -82,10 +82,10 @@ func forMaster(f func(c *client, st *state)) handler {
 	}
 }
 
-// masterAddr replies with null unless the node knows the leader. Clients then ask the next Sentinel.
+// masterAddr replies with the address of the leader. If the node knows none, it replies with null, and clients ask the next Sentinel.
 func masterAddr(c *client, args [][]byte) {
 	if string(args[2]) == c.srv.options.MasterName {
-		if st := c.srv.stateAfterElection(); st.leader == leaderKnown && !c.sendsElsewhere(st) {
+		if st := c.srv.stateAfterElection(); st.leader == leaderKnown && !c.steerToFollower(st) {
 			c.out.Array(2)
 			c.out.Text(st.master.Host)
 			c.out.Text(strconv.Itoa(st.master.Port))
@@ -152,7 +152,7 @@ func failOver(c *client, st *state) {
 	ctx, cancel := context.WithTimeout(c.ctx, failoverTimeout)
 	defer cancel()
 	if err := c.srv.node.Transfer(ctx, st.group.Term, next.ID); err != nil {
-		c.out.Error(errFailover + err.Error())
+		c.out.Error(errFailoverFailed + err.Error())
 		return
 	}
 	c.out.Status("OK")

@@ -13,7 +13,7 @@ func commands() []*command.Spec {
 	return slices.Concat(sentinelCommands(), connectionCommands(), clientCommands(), pubsubCommands(), infoCommands(), commandCommands())
 }
 
-// inGroup gives commands their group, and a version of Redis if they name none.
+// inGroup sets Group of commands and their subcommands. It also sets Since where that is empty.
 func inGroup(group, since string, specs []*command.Spec) []*command.Spec {
 	for _, spec := range specs {
 		spec.Group, spec.Since = group, cmp.Or(spec.Since, since)
@@ -22,8 +22,8 @@ func inGroup(group, since string, specs []*command.Spec) []*command.Spec {
 	return specs
 }
 
-// refuse returns a handler that replies with an error.
-func refuse(text string) handler { return func(c *client, _ [][]byte) { c.out.Error(text) } }
+// refuseWith returns a handler that replies with an error.
+func refuseWith(text string) handler { return func(c *client, _ [][]byte) { c.out.Error(text) } }
 
 // helpCommand is the subcommand HELP of any container.
 func helpCommand(c *client, args [][]byte) {
@@ -67,7 +67,7 @@ func commandInfo(c *client, args [][]byte) {
 			c.out.Null()
 		} else {
 			commandinfo.WriteSpec(&c.out, spec)
-			c.flushLarge()
+			c.flushIfLarge()
 		}
 	}
 }
@@ -78,7 +78,7 @@ func commandDocs(c *client, args [][]byte) {
 	for _, spec := range specs {
 		c.out.Text(spec.FullName())
 		commandinfo.WriteDocs(&c.out, spec)
-		c.flushLarge()
+		c.flushIfLarge()
 	}
 }
 

@@ -17,8 +17,8 @@ type event struct{ channel, text string }
 
 // A feed carries events to one subscriber.
 type feed struct {
-	events   chan []event // closed by publisher.leave
-	overflow func()       // is called if events is full; it must not wait
+	events   chan []event // closed by publisher.closeFeed
+	overflow func()       // called if events is full; it must not block
 }
 
 // publisher sends events to feeds. It watches the cluster only while there are feeds.
@@ -30,8 +30,8 @@ type publisher struct {
 	stop  context.CancelFunc // ends watch
 }
 
-// join returns a feed with all events from now on.
-func (p *publisher) join(overflow func()) *feed {
+// openFeed returns a feed with all events from now on.
+func (p *publisher) openFeed(overflow func()) *feed {
 	f := &feed{events: make(chan []event, maxPendingEvents), overflow: overflow}
 	now := p.srv.state()
 	p.mu.Lock()
@@ -45,8 +45,8 @@ func (p *publisher) join(overflow func()) *feed {
 	return f
 }
 
-// leave ends a feed.
-func (p *publisher) leave(f *feed) {
+// closeFeed ends a feed.
+func (p *publisher) closeFeed(f *feed) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.feeds, f)
@@ -60,8 +60,8 @@ func (p *publisher) leave(f *feed) {
 func (p *publisher) watch(ctx context.Context, st *state) {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
-	told := announced{srv: p.srv}
-	told.update(st)
+	published := publishedState{srv: p.srv}
+	published.update(st)
 	for {
 		select {
 		case <-st.Changed:
@@ -70,7 +70,7 @@ func (p *publisher) watch(ctx context.Context, st *state) {
 			return
 		}
 		st = p.srv.state()
-		if events := told.update(st); len(events) > 0 {
+		if events := published.update(st); len(events) > 0 {
 			p.publish(ctx, events)
 		}
 	}
@@ -91,42 +91,42 @@ func (p *publisher) publish(ctx context.Context, events []event) {
 	}
 }
 
-// announced is the cluster as subscribers know it.
-type announced struct {
+// publishedState is the cluster as subscribers know it.
+type publishedState struct {
 	srv    *Server
 	master *instance // nil until there is a leader
 	term   uint64
 	others []instance // replicas and Sentinels
 }
 
-// update returns the events that lead to a new state. An election that is under way causes none.
-func (a *announced) update(st *state) (events []event) {
-	if st.leader != leaderKnown && (st.leader != leaderLost || a.master == nil) {
+// update records a new state, and returns the events that describe the change. An election that is under way causes none.
+func (p *publishedState) update(st *state) (events []event) {
+	if st.leader == leaderUnknown || st.leader == leaderElecting || st.leader == leaderLost && p.master == nil {
 		return nil
 	}
-	master := a.srv.masterInstance(st)
-	if st.leader == leaderKnown && st.group.Term != a.term {
-		a.term = st.group.Term
-		events = append(events, event{"+new-epoch", strconv.FormatUint(a.term, 10)})
+	master := p.srv.masterInstance(st)
+	if st.leader == leaderKnown && st.group.Term != p.term {
+		p.term = st.group.Term
+		events = append(events, event{"+new-epoch", strconv.FormatUint(p.term, 10)})
 	}
-	events = append(events, masterEvents(a.master, master)...)
+	events = append(events, masterEvents(p.master, master)...)
 	others := append(replicaInstances(st), sentinelInstances(st)...)
 	for _, now := range others {
 		text := fmt.Sprintf("%s @ %s %s %d", now, master.name, master.node.Host, master.port)
-		at := slices.IndexFunc(a.others, func(old instance) bool { return old.String() == now.String() })
+		at := slices.IndexFunc(p.others, func(old instance) bool { return old.String() == now.String() })
 		if at < 0 {
 			events = append(events, event{"+" + now.kind, text})
 		}
-		if wasDown := at >= 0 && a.others[at].down; now.down != wasDown {
+		if wasDown := at >= 0 && p.others[at].down; now.down != wasDown {
 			events = append(events, event{sign(now.down) + "sdown", text})
 		}
 	}
-	a.master, a.others = &master, others
+	p.master, p.others = &master, others
 	return events
 }
 
-// masterEvents returns the events for a change of the master. If old is nil, subscribers may know any master, so they get +switch-master
-// with the new address twice.
+// masterEvents returns the events for a change of the master. If old is nil, the node does not know which master its subscribers use.
+// They then get +switch-master, with the new address in place of the old one too.
 func masterEvents(old *instance, now instance) []event {
 	from := now
 	if old != nil {

@@ -16,7 +16,7 @@ const (
 	kindSentinel = "sentinel"
 )
 
-// An instance is a member in one of its parts: as master, replica or Sentinel.
+// An instance is a member in one of its roles: as master, replica or Sentinel.
 type instance struct {
 	kind, name string
 	node       topology.Node
@@ -60,9 +60,9 @@ func (i instance) flags() string {
 // fields describes an instance: names and values in turn, in the order of Redis Sentinel 7.0.
 type fields []string
 
-func (f *fields) text(name, value string)         { *f = append(*f, name, value) }
-func (f *fields) number(name string, value int)   { f.text(name, strconv.Itoa(value)) }
-func (f *fields) index(name string, value uint64) { f.text(name, strconv.FormatUint(value, 10)) }
+func (f *fields) text(name, value string)            { *f = append(*f, name, value) }
+func (f *fields) number(name string, value int)      { f.text(name, strconv.Itoa(value)) }
+func (f *fields) unsigned(name string, value uint64) { f.text(name, strconv.FormatUint(value, 10)) }
 func (f *fields) ms(name string, d time.Duration) {
 	f.text(name, strconv.FormatInt(max(0, d.Milliseconds()), 10))
 }
@@ -77,7 +77,7 @@ func (s *Server) writeInstances(out reply.Sink, st *state, list []instance) {
 
 // writeInstance writes the fields of an instance as a map.
 func (s *Server) writeInstance(out reply.Sink, st *state, i instance) {
-	age := i.node.Age // of the last answer
+	age := i.node.Age // time since its last answer
 	if i.kind == kindMaster {
 		age = st.Silence
 	}
@@ -128,7 +128,7 @@ func (f *fields) addRole(i instance, age time.Duration) {
 }
 
 func (f *fields) addMaster(st *state) {
-	f.index("config-epoch", st.group.Term)
+	f.unsigned("config-epoch", st.group.Term)
 	f.number("num-slaves", len(st.replicas()))
 	f.number("num-other-sentinels", len(st.sentinels()))
 	f.number("quorum", st.quorum())
@@ -150,6 +150,6 @@ func (f *fields) addReplica(st *state, i instance) {
 	f.text("master-host", st.master.Host)
 	f.number("master-port", st.master.Port)
 	f.number("slave-priority", priority)
-	f.index("slave-repl-offset", i.node.Applied)
+	f.unsigned("slave-repl-offset", i.node.Applied)
 	f.number("replica-announced", 1)
 }

@@ -4,9 +4,9 @@
 // the master, the other members are replicas, and each member with a Sentinel port is a Sentinel. A node is in one of four states:
 //
 //  1. It knows the leader, and names it.
-//  2. It has lost the leader less than Options.ElectionTime ago. Questions for the master wait for the election.
-//  3. It has been without a leader for longer, and may be cut off. It names no master and reports all data nodes as down, so that
-//     clients ask the next Sentinel.
+//  2. It has lost the leader less than Options.ElectionTime ago. Commands that ask for the master wait for the election.
+//  3. It has been without a leader for longer, and may be cut off. It gives no address of the master, and reports the master and all
+//     replicas as down. Clients then ask the next Sentinel.
 //  4. It is starting or was removed, and reports no master at all.
 //
 // Each connection has a goroutine, and a second one while it has subscriptions. One more goroutine turns changes of the cluster into
@@ -30,7 +30,7 @@ import (
 type Node interface {
 	// View returns the cluster as the node sees it now.
 	View() View
-	// Refresh finds out which members are down, for the next View. It waits for a few milliseconds at most.
+	// Refresh finds out which members are down, for the next View. Clients wait for it, so it must return well within 100 ms.
 	Refresh()
 	// Transfer asks the leader of a term to transfer the leadership to the voter with an ID, and waits for the result.
 	Transfer(ctx context.Context, term uint64, id string) error
@@ -42,7 +42,7 @@ type Node interface {
 type View struct {
 	// Map has no groups while the node is starting, and after it was removed. The Server describes the first group.
 	Map topology.Map
-	// Silence is how long ago the node last heard from a leader, or was the leader; negative for never.
+	// Silence is the time since the node last heard from a leader, or was the leader itself. It is negative if that has never happened.
 	Silence time.Duration
 	// Changed is closed when the leader may have changed. It may be nil.
 	Changed <-chan struct{}
@@ -51,7 +51,7 @@ type View struct {
 // Access is what a client may do.
 type Access struct {
 	Refusal     string // if not empty, a new client gets this error and is disconnected
-	Password    string // that the client has to send; empty for none
+	Password    string // the password that the client has to send; empty for none
 	MayFailOver bool   // the client may send SENTINEL FAILOVER
 }
 
@@ -61,7 +61,7 @@ type Options struct {
 	MasterName string
 	// DownAfter is the silence after which a node counts as down. It is only shown to clients.
 	DownAfter time.Duration
-	// ElectionTime is the View.Silence up to which a node without a leader expects a new one.
+	// ElectionTime is how long a node expects a new leader. It counts from the last contact with the old one; see View.Silence.
 	ElectionTime time.Duration
 	// RedisVersion, Version (of redraft), RunID and Port are shown by INFO.
 	RedisVersion, Version, RunID string
@@ -78,7 +78,7 @@ const (
 	maxNameBytes     = 256 // of a channel, a pattern, or the name of a client
 	maxSubscriptions = 128
 	maxPendingEvents = 64               // changes of the cluster that wait for a subscriber
-	flushBytes       = 16 << 10         // of replies, after which they are sent although more commands have arrived
+	flushBytes       = 16 << 10         // buffered replies are sent at this size, even in the middle of a pipeline
 	networkTimeout   = 10 * time.Second // for a TLS handshake, and for a client to accept replies
 )
 

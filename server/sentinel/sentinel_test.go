@@ -178,7 +178,7 @@ func TestFailover(t *testing.T) {
 	f.change(func() { f.group.Nodes[1].Applied, f.group.Nodes[2].Applied = 5, 6 })
 	c.expect(failover, "+OK")
 	f.change(func() { f.group.Nodes[2].Down, f.failure = true, errors.New("too slow") })
-	c.expect(failover, "-"+errFailover+"too slow")
+	c.expect(failover, "-"+errFailoverFailed+"too slow")
 	f.change(func() { f.group.Nodes[1].Voter = false })
 	c.expect(failover, "-"+errNoGoodReplica)
 	f.change(func() { f.group.Nodes[1].Voter, f.access.MayFailOver = true, false })

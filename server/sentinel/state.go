@@ -11,10 +11,10 @@ import (
 type leaderState int
 
 const (
-	leaderUnknown  leaderState = iota // state.master is not set
+	leaderUnknown  leaderState = iota // the node is starting or was removed, or has seen no leader; state.master is not set
 	leaderKnown                       // state.master leads
-	leaderElecting                    // state.master has led until a moment ago
-	leaderLost                        // state.master has led, and no election has followed in time
+	leaderElecting                    // state.master was the leader until a moment ago
+	leaderLost                        // state.master was the leader, and no new one was elected in time
 )
 
 // state is a View in Sentinel's terms.
@@ -38,8 +38,10 @@ func (s *Server) state() *state {
 		st.electionLeft = max(0, s.options.ElectionTime-st.Silence)
 	}
 	var known bool
-	switch st.master, known = st.group.Node(st.group.Leader); {
+	st.master, known = st.group.Node(st.group.Leader)
+	switch {
 	case !known:
+		st.leader = leaderUnknown
 	case !st.group.Electing:
 		st.leader = leaderKnown
 	case st.electionLeft > 0:
@@ -93,7 +95,7 @@ func (st *state) usableVoters() []topology.Node {
 	return st.nodes(func(n topology.Node) bool { return n.Voter && !n.Down })
 }
 
-// quorum returns the number of voters that elect a leader.
+// quorum returns the size of a majority of the voters.
 func (st *state) quorum() int {
 	return len(st.nodes(func(n topology.Node) bool { return n.Voter }))/2 + 1
 }
