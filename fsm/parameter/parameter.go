@@ -58,8 +58,8 @@ const (
 	OwnFirst
 	// Partial values change the parts of the parameter that they name, and keep the others.
 	Partial
-	// Replaced lists are MultiArg values that do not add up: the last line or flag counts.
-	Replaced
+	// LastWins marks a MultiArg parameter whose lines do not add up: the last line or flag replaces the others.
+	LastWins
 )
 
 // Settings gives the values of a node's parameters, by name.
@@ -71,7 +71,7 @@ type Settings interface {
 // Refusal names the values of a parameter that a node must not ignore, because that would lose data or lift a restriction.
 type Refusal struct {
 	When    string                              // the values, in words for the documentation
-	Applies func(value string, s Settings) bool // nil for every value that is not true
+	Applies func(value string, s Settings) bool // if nil, every value but the actual one is refused
 	Advice  string                              // why, and what to write instead
 }
 
@@ -89,12 +89,13 @@ type Spec struct {
 
 	// Accepted, if set, lists the only values that redraft supports; CONFIG SET refuses any other with Reason. Such a
 	// parameter exists so that files written for Redis work, and CONFIG GET reports what is true. In a file or a flag, another
-	// value has no effect, unless Refusal applies to it. With a Reason and without Accepted, no value has an effect.
+	// value has no effect, unless Refusal applies to it. A parameter with a Reason and without Accepted accepts every value,
+	// and ignores it.
 	Accepted []string
 	Reason   string
 	Refusal  *Refusal
 
-	// Derive, if set, returns the one true value, which follows from other parameters or from the system. It replaces Accepted,
+	// Derive, if set, returns the actual value, which follows from other parameters or from the system. It replaces Accepted,
 	// which then holds the default.
 	Derive func(s Settings) string
 

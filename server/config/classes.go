@@ -37,14 +37,14 @@ type Directive struct {
 	Class     Class
 	Note      string // the reason for the class, or what to write instead; may be empty for InForce
 
-	written  string // the value as it was written, without quotes
-	value    string // in canonical form
-	replaces bool   // whether earlier directives for the parameter no longer count
-	err      error  // of the class Invalid
+	written   string // the value as it was written, without quotes
+	value     string // in canonical form
+	overrides bool   // whether earlier directives for the parameter no longer count
+	err       error  // why the directive is Invalid
 }
 
-// invalid puts the directive into the class Invalid, unless err is nil.
-func (d *Directive) invalid(err error) {
+// markInvalid puts the directive into the class Invalid, unless err is nil.
+func (d *Directive) markInvalid(err error) {
 	if err != nil {
 		d.Class, d.Note, d.err = Invalid, err.Error(), err
 	}
@@ -76,18 +76,18 @@ type Report []*Directive
 // Classify returns what r has read so far. The class of a directive can depend on other parameters, so call it after all are set.
 func (r *Reader) Classify() Report {
 	var report Report
-	replacedAt := map[*parameter.Spec]string{}
+	overriddenAt := map[*parameter.Spec]string{}
 	for _, read := range slices.Backward(r.directives) {
 		d := *read
 		report = append(report, &d)
-		switch source, replaced := replacedAt[d.Parameter]; {
+		switch source, overridden := overriddenAt[d.Parameter]; {
 		case d.Class == Invalid:
-		case replaced:
+		case overridden:
 			d.Class, d.Note = Overridden, "by "+source
 		default:
 			r.classify(&d)
-			if d.replaces {
-				replacedAt[d.Parameter] = d.Source
+			if d.overrides {
+				overriddenAt[d.Parameter] = d.Source
 			}
 		}
 	}
@@ -96,7 +96,8 @@ func (r *Reader) Classify() Report {
 	return report
 }
 
-// classify classifies a valid directive that nothing overrides. A constant that has its true value then counts as given.
+// classify classifies a valid directive that nothing overrides. If it sets a constant to its actual value, classify stores that
+// value, so that Config.Given reports the constant.
 func (r *Reader) classify(d *Directive) {
 	c, p := r.config, d.Parameter
 	switch {
@@ -104,7 +105,7 @@ func (r *Reader) classify(d *Directive) {
 		d.Class, d.Note = NoEffect, p.Reason
 	case p.Is(parameter.Replicated):
 		d.Note = "for a new cluster; later, the value of the cluster counts"
-	case p.Accepted == nil:
+	case p.Accepted == nil: // an ordinary parameter, which is in force
 	case d.value == c.Get(p.Name) && !p.Is(parameter.Secret):
 		c.store(p, d.value)
 	case p.Refusal != nil && (p.Refusal.Applies == nil || p.Refusal.Applies(d.value, c)):
@@ -114,7 +115,7 @@ func (r *Reader) classify(d *Directive) {
 	}
 }
 
-// classifyEmptySave deals with `save ""`, which in Redis keeps all data off the disk unless there is `appendonly yes`.
+// classifyEmptySave classifies `save ""`. In Redis it keeps all data off the disk unless there is `appendonly yes`.
 func (r Report) classifyEmptySave() {
 	save, appendonly := r.last("save"), r.last("appendonly")
 	switch {

@@ -60,6 +60,7 @@ func TestClasses(t *testing.T) {
 		`replica-read-only yes; cluster-enabled yes`:                {InForce, InForce},
 		`cluster-announce-port 7000`:                                {Refused},
 		`cluster-announce-bus-port 17000; port 7000`:                {NoEffect, InForce},
+		`cluster-announce-bus-port 17000; port 0; tls-port 7000`:    {NoEffect, InForce, InForce},
 		`socket-mark-id 1; tls-ciphersuites TLS_AES_256_GCM_SHA384`: {Refused, Refused},
 		`gopher-enabled no; lua-replicate-commands yes`:             {NoEffect, NoEffect},
 		`aof-use-rdb-preamble yes; list-max-ziplist-size 4`:         {NoEffect, InForce},

@@ -55,20 +55,20 @@ func constant(name string, kind parameter.Kind, value, reason string, aliases ..
 		Accepted: []string{value}, Reason: reason, Help: "always " + shown + ": " + reason}
 }
 
-// choice declares a constant for which Redis has a list of words. The first of values is the true one.
-func choice(name, reason string, values ...string) *parameter.Spec {
+// enumConstant declares a constant for which Redis has a list of words. The first of values is the actual one.
+func enumConstant(name, reason string, values ...string) *parameter.Spec {
 	p := constant(name, parameter.Enum, values[0], reason)
 	p.Values = values
 	return p
 }
 
-// with adds flags to a parameter.
-func with(flags parameter.Flags, p *parameter.Spec) *parameter.Spec {
+// withFlags adds flags to a parameter.
+func withFlags(flags parameter.Flags, p *parameter.Spec) *parameter.Spec {
 	p.Flags |= flags
 	return p
 }
 
-// derived turns a constant into a parameter whose true value is the result of derive. help says what that is.
+// derived turns a constant into a parameter whose actual value is the result of derive. help describes that value.
 func derived(p *parameter.Spec, help string, derive func(parameter.Settings) string) *parameter.Spec {
 	p.Help, p.Derive = help, derive
 	return p
@@ -80,7 +80,7 @@ func persistenceConstants() []*parameter.Spec {
 		constant("rdbcompression", parameter.Bool, "no", "snapshots are not compressed"),
 		constant("rdbchecksum", parameter.Bool, "yes", "snapshots have a checksum"),
 		constant("rdb-del-sync-files", parameter.Bool, "no", "a snapshot is kept until there is a newer one"),
-		choice("sanitize-dump-payload", "payloads are always checked", "yes", "no", "clients"),
+		enumConstant("sanitize-dump-payload", "payloads are always checked", "yes", "no", "clients"),
 		constant("no-appendfsync-on-rewrite", parameter.Bool, "no", "every write is synced, also while a snapshot is taken"),
 		constant("auto-aof-rewrite-percentage", parameter.Int, "100", logTruncate),
 		constant("auto-aof-rewrite-min-size", parameter.Memory, "67108864", logTruncate),
@@ -100,9 +100,9 @@ func replicationConstants() []*parameter.Spec {
 		announcedPort("replica-announce-port", "slave-announce-port"),
 		constant("replica-lazy-flush", parameter.Bool, "yes", "the garbage collector frees the data that a snapshot replaces", "slave-lazy-flush"),
 		constant("replica-ignore-disk-write-errors", parameter.Bool, "no", "a follower acknowledges only what it has on disk"),
-		choice("propagation-error-behavior", "a command that fails on one node fails on all", "ignore", "panic", "panic-on-replicas"),
+		enumConstant("propagation-error-behavior", "a command that fails on one node fails on all", "ignore", "panic", "panic-on-replicas"),
 		constant("replica-announced", parameter.Bool, "yes", "all members of the cluster are known"),
-		choice("repl-diskless-load", "a follower writes a snapshot to its disk before it loads it", "disabled", "on-empty-db", "swapdb"),
+		enumConstant("repl-diskless-load", "a follower writes a snapshot to its disk before it loads it", "disabled", "on-empty-db", "swapdb"),
 		constant("repl-disable-tcp-nodelay", parameter.Bool, "no", logEntries+" at once"),
 	}
 }

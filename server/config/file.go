@@ -34,7 +34,7 @@ const maxFileBytes = 64 << 20
 type Reader struct {
 	config     *Config
 	directives []*Directive
-	seen       map[string]bool // the parameters that the file, or else the flags, have set so far
+	seen       map[string]bool // the parameters that were set so far; Flags clears it
 	open       []os.FileInfo   // the files that are being read; each includes the next
 	cyclic     bool            // a file has included itself
 }
@@ -76,19 +76,19 @@ func (r *Reader) File(path string) error {
 		return fmt.Errorf("%s: %w", path, ErrNotText)
 	}
 	r.open = append(r.open, info)
-	r.text(path+":", string(text))
+	r.readLines(path+":", string(text))
 	r.open = r.open[:len(r.open)-1]
 	return nil
 }
 
-// text reads the lines of a file. The source of each is prefix and its number.
-func (r *Reader) text(prefix, text string) {
+// readLines reads the text of a file. The Source of each directive is prefix, followed by the number of the line.
+func (r *Reader) readLines(prefix, text string) {
 	for n, line := range strings.Split(text, "\n") {
-		r.line(prefix+strconv.Itoa(n+1), line)
+		r.readLine(prefix+strconv.Itoa(n+1), line)
 	}
 }
 
-func (r *Reader) line(source, line string) {
+func (r *Reader) readLine(source, line string) {
 	line = strings.TrimSpace(line)
 	if line == "" || line[0] == '#' {
 		return
@@ -97,11 +97,11 @@ func (r *Reader) line(source, line string) {
 	r.directives = append(r.directives, d)
 	words, ok := splitLine(line)
 	if !ok || len(words) == 0 {
-		d.invalid(errQuotes)
+		d.markInvalid(errQuotes)
 		return
 	}
 	if d.Parameter, ok = r.config.Lookup(words[0]); !ok || len(words) < 2 {
-		d.invalid(errUnknown)
+		d.markInvalid(errUnknown)
 		return
 	}
 	r.set(d, words[1:])
@@ -113,7 +113,8 @@ type Flag struct {
 	Value string // several words are separated by spaces
 }
 
-// Flags sets parameters from flags, which override the file. Repeated flags add up as lines do, but not with the lines of the file.
+// Flags sets parameters from flags, which override the file. Repeated flags add up as repeated lines do. They do not add to the
+// lines of the file.
 func (r *Reader) Flags(flags []Flag) {
 	clear(r.seen)
 	for _, f := range flags {
@@ -121,7 +122,7 @@ func (r *Reader) Flags(flags []Flag) {
 		r.directives = append(r.directives, d)
 		switch {
 		case d.Parameter == nil:
-			d.invalid(errUnknownFlag)
+			d.markInvalid(errUnknownFlag)
 		case d.Parameter.Line != nil:
 			r.set(d, strings.Fields(f.Value))
 		default:
@@ -144,28 +145,29 @@ func (r *Reader) set(d *Directive, words []string) {
 		if r.seen[p.Name] {
 			value = c.Get(p.Name) + "\n" + value
 		}
+		d.overrides = !r.seen[p.Name] && p.Accepted == nil // each line of a refused directive is reported
 	case addsUp(p) && r.seen[p.Name] && value != "":
 		value = strings.TrimSpace(c.Get(p.Name) + " " + value)
 	default:
-		d.replaces = !p.Is(parameter.Partial)
+		d.overrides = true
 	}
-	d.replaces = d.replaces || !r.seen[p.Name] && !p.Is(parameter.Partial) && p.Accepted == nil
+	d.overrides = d.overrides && !p.Is(parameter.Partial)
 	r.seen[p.Name] = true
 	var err error
 	if d.value, err = p.Parse(c.Get(p.Name), value); err != nil {
-		d.invalid(err)
+		d.markInvalid(err)
 	} else if p.Accepted == nil {
 		c.store(p, d.value)
 	}
 }
 
 // addsUp reports whether the words of several lines make one list.
-func addsUp(p *parameter.Spec) bool { return p.Is(parameter.MultiArg) && !p.Is(parameter.Replaced) }
+func addsUp(p *parameter.Spec) bool { return p.Is(parameter.MultiArg) && !p.Is(parameter.LastWins) }
 
 // include reads a file, or all files that match a pattern, in the order of their names. A pattern need not match anything.
 func (r *Reader) include(d *Directive, pattern string) {
 	if !strings.ContainsAny(pattern, "*?[") {
-		d.invalid(r.File(pattern))
+		d.markInvalid(r.File(pattern))
 		return
 	}
 	paths, err := matchingFiles(pattern)
@@ -177,10 +179,10 @@ func (r *Reader) include(d *Directive, pattern string) {
 			err = errors.Join(err, r.File(path))
 		}
 	}
-	d.invalid(err)
+	d.markInvalid(err)
 }
 
-// matchingFiles expands a pattern as glob(3) does for Redis: [! begins a negated class, and only a dot matches the dot of a hidden file.
+// matchingFiles expands a pattern as glob(3) does for Redis: [! begins a negated class, and a wildcard matches no leading dot.
 // A directory that cannot be read is an error, because a file in it may set a password.
 func matchingFiles(pattern string) ([]string, error) {
 	if _, err := os.ReadDir(filepath.Dir(pattern)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -32,7 +32,7 @@ The column *Set* says which of them a parameter supports:
 | any time | also CONFIG SET, for this node; the value is lost when the node stops, unless CONFIG REWRITE saves it |
 | cluster | CONFIG SET on any node changes the value on all nodes, permanently. File and flags only count when the cluster is created; later, a different value there is reported in the log, and a different requirepass is an error |
 | fixed cluster | file and flags, when the cluster is created; never changed later |
-| never | a parameter of Redis that has one true value here. CONFIG SET accepts only that value. In a file or a flag, another value [has no effect or is refused](redis-conf.md) |
+| never | a parameter of Redis that has one possible value here. CONFIG SET accepts only that value. In a file or a flag, another value [has no effect or is refused](redis-conf.md) |
 
 In a cluster that was created by a version without feature level 3, each node has its own ` + "`notify-keyspace-events`" + ` until the first
 CONFIG SET of it ([upgrading](upgrading.md#keyspace-events)).

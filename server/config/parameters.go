@@ -29,7 +29,7 @@ func Parameters() []*parameter.Spec {
 		{"Backups", backupParameters()},
 		{"Replicated: CONFIG SET changes them on all nodes; file and flags count for a new cluster only", replicatedParameters()},
 		{"Files of Redis", redisFileParameters()},
-		{"Constants: parameters of Redis with one true value, so that existing files work", append(constants(), unsupported()...)},
+		{"Constants: parameters of Redis with one possible value, so that existing files work", append(constants(), unsupported()...)},
 	} {
 		for _, p := range g.parameters {
 			p.Group = g.name
@@ -51,7 +51,7 @@ func networkParameters() []*parameter.Spec {
 			Help: "TCP port for clients; 0 for none"},
 		{Name: "tls-port", Kind: parameter.Int, Default: "0", Max: 65535, Usage: "port",
 			Help: "TCP port for clients that use TLS; 0 for none"},
-		{Name: "bind", Default: "127.0.0.1 -::1", Flags: parameter.Immutable | parameter.MultiArg | parameter.Replaced, Usage: "address…",
+		{Name: "bind", Default: "127.0.0.1 -::1", Flags: parameter.Immutable | parameter.MultiArg | parameter.LastWins, Usage: "address…",
 			Help: "addresses to listen on for clients; one with a leading - may be missing on this machine"},
 		{Name: "unixsocket", Flags: parameter.Immutable, Usage: "path",
 			Help: "Unix socket for clients; empty for none"},

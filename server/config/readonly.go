@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// replicaReadOnly declares the parameter by which clients learn whether a follower takes writes. In a file it does not change
+// replicaReadOnly declares the parameter by which clients learn whether a follower accepts writes. In a file it does not change
 // replica-writes, because Redis' stock file has `replica-read-only yes`.
 func replicaReadOnly() *parameter.Spec {
 	p := constant("replica-read-only", parameter.Bool, "no",
@@ -20,8 +20,8 @@ func replicaReadOnly() *parameter.Spec {
 		})
 }
 
-// redirectReadOnly turns a CONFIG SET that changes replica-read-only into one of replica-writes. It leaves any other change as it is.
-func (c *Config) redirectReadOnly(ch *Change) {
+// translateReadOnly turns a CONFIG SET that changes replica-read-only into one of replica-writes. It leaves any other change as it is.
+func (c *Config) translateReadOnly(ch *Change) {
 	if ch.Parameter.Name != "replica-read-only" || c.Bool("cluster-enabled") || strings.EqualFold(ch.Value, ch.old) {
 		return
 	}

@@ -17,7 +17,7 @@ func redisFileParameters() []*parameter.Spec {
 		{Name: includeDirective, Flags: parameter.Immutable | parameter.Secret, Usage: "path",
 			Help: "another configuration file, or a pattern with *, that is read in place of this line; may be repeated"},
 		{Name: "appenddirname", Default: "appendonlydir", Flags: parameter.Immutable, Check: checkAOFName, Usage: "name",
-			Help: "AOF directory of Redis 7 in dir; a node never writes it, and with appendonly yes it creates no empty cluster beside it"},
+			Help: "AOF directory of Redis 7 in dir; a node never writes it; if it exists, a node with `appendonly yes` creates no empty cluster"},
 		{Name: "appendfilename", Default: "appendonly.aof", Flags: parameter.Immutable, Check: checkAOFName, Usage: "name",
 			Help: "AOF of earlier versions of Redis in dir; treated like appenddirname"},
 	}
@@ -32,8 +32,8 @@ func checkAOFName(value string) (string, error) {
 
 // processConstants lists constants about the process and its sockets.
 func processConstants() []*parameter.Spec {
-	const signals = "a signal ends the node like SHUTDOWN without options; the log has every write"
-	const title = "the process keeps its command line as its title"
+	const likeShutdown = "a signal ends the node like SHUTDOWN without options; the log has every write"
+	const keepsTitle = "the process keeps its command line as its title"
 	return []*parameter.Spec{
 		derived(constant("tcp-backlog", parameter.Int, usualBacklog, "the backlog is the system's limit, net.core.somaxconn"),
 			"the system's limit, net.core.somaxconn", systemBacklog),
@@ -41,13 +41,13 @@ func processConstants() []*parameter.Spec {
 		constant("syslog-ident", parameter.String, "", noSyslog),
 		constant("syslog-facility", parameter.String, "local0", noSyslog),
 		constant("crash-log-enabled", parameter.Bool, "yes", "a crash prints the stack to the standard error"),
-		constant("set-proc-title", parameter.Bool, "no", title),
-		constant("proc-title-template", parameter.String, "", title),
+		constant("set-proc-title", parameter.Bool, "no", keepsTitle),
+		constant("proc-title-template", parameter.String, "", keepsTitle),
 		constant("ignore-warnings", parameter.String, "", "the node makes none of the checks that Redis can skip"),
 		constant("dynamic-hz", parameter.Bool, "no", "periodic work does not become more frequent with more clients"),
-		with(parameter.MultiArg|parameter.Replaced, constant("shutdown-on-sigint", parameter.String, "default", signals)),
-		with(parameter.MultiArg|parameter.Replaced, constant("shutdown-on-sigterm", parameter.String, "default", signals)),
-		with(parameter.MultiArg|parameter.Replaced, constant("oom-score-adj-values", parameter.String, "0 0 0", "the system sets the score")),
+		withFlags(parameter.MultiArg|parameter.LastWins, constant("shutdown-on-sigint", parameter.String, "default", likeShutdown)),
+		withFlags(parameter.MultiArg|parameter.LastWins, constant("shutdown-on-sigterm", parameter.String, "default", likeShutdown)),
+		withFlags(parameter.MultiArg|parameter.LastWins, constant("oom-score-adj-values", parameter.String, "0 0 0", "the system sets the score")),
 		constant("server_cpulist", parameter.String, "", anyCPU),
 		constant("bio_cpulist", parameter.String, "", anyCPU),
 		constant("aof_rewrite_cpulist", parameter.String, "", anyCPU),
@@ -86,7 +86,7 @@ func memoryConstants() []*parameter.Spec {
 
 // clusterConstants lists constants about Redis Cluster.
 func clusterConstants() []*parameter.Spec {
-	const announce = "a node announces announce-host"
+	const announce = "a node announces the host in announce-host"
 	return []*parameter.Spec{
 		constant("cluster-config-file", parameter.String, "", "the members are recorded in the log, in dir"),
 		derived(constant("cluster-node-timeout", parameter.Int, timeouts()[0].lan, "heartbeat-timeout says when followers give up on a leader"),
@@ -98,13 +98,16 @@ func clusterConstants() []*parameter.Spec {
 		constant("cluster-allow-replica-migration", parameter.Bool, "no", oneGroup),
 		constant("cluster-require-full-coverage", parameter.Bool, "yes", oneGroup),
 		derived(constant("cluster-allow-reads-when-down", parameter.Bool, "no", "read-consistency says whether reads need a leader"),
-			"yes with read-consistency stale, and otherwise no", func(s parameter.Settings) string {
-				return map[bool]string{true: "yes", false: "no"}[s.Get("read-consistency") == "stale"]
+			"yes with `read-consistency stale`, and otherwise no", func(s parameter.Settings) string {
+				if s.Get("read-consistency") == "stale" {
+					return "yes"
+				}
+				return "no"
 			}),
 		constant("cluster-allow-pubsubshard-when-down", parameter.Bool, "yes", "shard channels work like other channels"),
 		constant("cluster-link-sendbuf-limit", parameter.Memory, "0", "a follower that is slow gets its entries later, from the log"),
 		constant("cluster-announce-hostname", parameter.String, "", announce),
-		choice("cluster-preferred-endpoint-type", announce, "ip", "hostname", "unknown-endpoint"),
+		enumConstant("cluster-preferred-endpoint-type", announce, "ip", "hostname", "unknown-endpoint"),
 		announcedPort("cluster-announce-port"),
 		announcedPort("cluster-announce-tls-port"),
 		announcedPort("cluster-announce-bus-port"),

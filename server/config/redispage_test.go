@@ -28,17 +28,17 @@ func directiveTables() string {
 		case p.Reason == "":
 			inForce = append(inForce, names)
 		case p.Refusal == nil || p.Refusal.Applies != nil:
-			fmt.Fprintf(&ignored, "| %s | %s | %s |\n", names, trueValue(p), p.Reason)
+			fmt.Fprintf(&ignored, "| %s | %s | %s |\n", names, actualValue(p), p.Reason)
 		}
 	}
 	return "\n## Refused\n\n| Directive | With the value | Why, and what to write instead |\n|---|---|---|\n" + refusals.String() +
-		"\n## Without effect\n\nA line with the true value is in force. A line with another value has no effect, unless the table above refuses it.\n\n" +
-		"| Directive | True value | Why |\n|---|---|---|\n" + ignored.String() +
+		"\n## Without effect\n\nA line with the actual value is in force. A line with another value has no effect, unless the table above refuses it.\n\n" +
+		"| Directive | Actual value | Why |\n|---|---|---|\n" + ignored.String() +
 		"\n## In force\n\n[Configuration](configuration.md) describes these. The list includes the parameters that only redraft has.\n\n" +
 		strings.Join(inForce, ",\n") + "\n"
 }
 
-func trueValue(p *parameter.Spec) string {
+func actualValue(p *parameter.Spec) string {
 	switch {
 	case p.Accepted == nil || p.Is(parameter.Secret):
 		return "none"
@@ -86,7 +86,7 @@ func TestSampleFile(t *testing.T) {
 			continue
 		}
 		r := c.NewReader()
-		r.line(path, line)
+		r.readLine(path, line)
 		d := r.Classify()[0]
 		switch {
 		case d.Class != InForce:

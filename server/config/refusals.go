@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,29 +11,30 @@ import (
 
 // This file has the directives of Redis that a node refuses, at least with some values.
 
-// refused adds a refusal to a constant. applies is nil for every value but the true one.
-func refused(p *parameter.Spec, when, advice string, applies func(value string, s parameter.Settings) bool) *parameter.Spec {
+// withRefusal adds a parameter.Refusal to a constant. If applies is nil, every value but the actual one is refused.
+func withRefusal(p *parameter.Spec, when, advice string, applies func(value string, s parameter.Settings) bool) *parameter.Spec {
 	p.Refusal = &parameter.Refusal{When: when, Applies: applies, Advice: advice}
 	return p
 }
 
-// cacheRefusal refuses `appendonly no` together with `save ""`. Alone it is only the default of Redis, which writes snapshots.
+// cacheRefusal refuses `appendonly no` together with `save ""`. `appendonly no` alone is the default of Redis, which still writes
+// snapshots.
 func cacheRefusal() *parameter.Refusal {
 	return &parameter.Refusal{When: "`no`, together with `save \"\"`",
 		Applies: func(_ string, s parameter.Settings) bool { return s.Given("save") && s.Get("save") == "" },
-		Advice: "with `save \"\"` this asks for a cache that writes nothing to disk and starts empty, but a node logs every write and " +
-			"has the data again after a restart. Write `appendonly yes` to accept that; if the data must not reach a disk, also put dir on a tmpfs"}
+		Advice: "with `save \"\"` this asks for a cache that writes nothing to disk and starts empty. But a node logs every write, and " +
+			"has the data again after a restart. Write `appendonly yes` to accept that. If the data must not reach a disk, also put dir on a tmpfs"}
 }
 
 // unsupported lists directives that are not parameters in Redis either: CONFIG GET does not know them.
 func unsupported() []*parameter.Spec {
 	directive := func(name, reason string) *parameter.Spec {
-		p := with(parameter.Secret|parameter.Immutable, constant(name, parameter.String, "", reason))
+		p := withFlags(parameter.Secret|parameter.Immutable, constant(name, parameter.String, "", reason))
 		p.Help = reason
 		return p
 	}
 	always := func(name, reason, advice string) *parameter.Spec {
-		p := refused(directive(name, "refused: "+reason), "always", reason+". "+advice, nil)
+		p := withRefusal(directive(name, "refused: "+reason), "always", reason+". "+advice, nil)
 		p.Line = func(words []string) string { return strings.Join(words, " ") } // each line counts
 		return p
 	}
@@ -51,38 +53,37 @@ func unsupported() []*parameter.Spec {
 	}
 }
 
-const neverLeads = "this forbids the node to become the master, but every voter may be elected. " +
+const neverLeads = "this line keeps the node from becoming the master, but every voter may be elected. " +
 	"Add `replica yes` before the node joins, so that it has no vote and never leads, or remove the line"
 
 func replicaPriority() *parameter.Spec {
-	p := constant("replica-priority", parameter.Int, "100", "all voters are equal; a node that joins with replica yes never leads", "slave-priority")
-	derived(p, "0 with replica yes, and otherwise 100: all voters are equal", func(s parameter.Settings) string {
+	p := constant("replica-priority", parameter.Int, "100", "all voters are equal; a node that joins with `replica yes` never leads", "slave-priority")
+	derived(p, "0 with `replica yes`, and otherwise 100", func(s parameter.Settings) string {
 		if s.Get("replica") == "yes" {
 			return "0"
 		}
 		return "100"
 	})
-	return refused(p, "`0`, without `replica yes`", neverLeads, func(value string, _ parameter.Settings) bool { return value == "0" })
+	return withRefusal(p, "`0`, without `replica yes`", neverLeads, func(value string, _ parameter.Settings) bool { return value == "0" })
 }
 
 func noFailover() *parameter.Spec {
-	p := constant("cluster-replica-no-failover", parameter.Bool, "no", "only a node that joins with replica yes never leads", "cluster-slave-no-failover")
-	derived(p, "the value of replica", func(s parameter.Settings) string { return s.Get("replica") })
-	return refused(p, "`yes`, without `replica yes`", neverLeads, func(value string, _ parameter.Settings) bool { return value == "yes" })
+	p := constant("cluster-replica-no-failover", parameter.Bool, "no", "only a node that joins with `replica yes` never leads", "cluster-slave-no-failover")
+	derived(p, "the value of the parameter `replica`", func(s parameter.Settings) string { return s.Get("replica") })
+	return withRefusal(p, "`yes`, without `replica yes`", neverLeads, func(value string, _ parameter.Settings) bool { return value == "yes" })
 }
 
-// announcedPort declares a parameter with which Redis announces another port than the one that it listens on.
+// announcedPort declares a parameter with which Redis announces a port that differs from the one it listens on.
 func announcedPort(name string, aliases ...string) *parameter.Spec {
-	return refused(constant(name, parameter.Int, "0", "a node announces the ports that it listens on", aliases...),
+	return withRefusal(constant(name, parameter.Int, "0", "a node announces the ports that it listens on", aliases...),
 		"a port that the node does not listen on",
 		"a node announces the ports that it listens on, so clients and nodes could be sent to another server. "+
 			"Remove the line, and set port, tls-port and raft-port to the numbers that others connect to",
 		func(value string, s parameter.Settings) bool {
-			nodes := s.Get("raft-port")
-			if port, _ := strconv.Atoi(s.Get("port")); nodes == "0" {
-				nodes = strconv.Itoa(port + ClusterPortOffset)
-			}
-			return !slices.Contains([]string{s.Get("port"), s.Get("tls-port"), nodes}, value)
+			number := func(text string) int { n, _ := strconv.Atoi(text); return n } // all of these values were checked
+			port, tlsPort := number(s.Get("port")), number(s.Get("tls-port"))
+			raftPort := cmp.Or(number(s.Get("raft-port")), cmp.Or(port, tlsPort)+ClusterPortOffset)
+			return !slices.Contains([]int{port, tlsPort, raftPort}, number(value))
 		})
 }
 
@@ -90,14 +91,14 @@ func announcedPort(name string, aliases ...string) *parameter.Spec {
 const ClusterPortOffset = 10000
 
 func socketMark() *parameter.Spec {
-	return refused(constant("socket-mark-id", parameter.Int, "0", "sockets have no mark"), "not `0`",
+	return withRefusal(constant("socket-mark-id", parameter.Int, "0", "sockets have no mark"), "not `0`",
 		"sockets have no mark, so rules of the firewall or routes that depend on it would not apply. "+
 			"Remove the line, and let those rules match the ports or the user", nil)
 }
 
 func cipherSuites() *parameter.Spec {
 	const reason = "TLS 1.3 always offers its three common suites"
-	return refused(constant("tls-ciphersuites", parameter.String, "", reason), "a list without one of the three suites",
+	return withRefusal(constant("tls-ciphersuites", parameter.String, "", reason), "a list without one of the three suites",
 		reason+", also those that this line excludes. Remove the line, or write `tls-protocols TLSv1.2` and choose suites with tls-ciphers",
 		func(value string, _ parameter.Settings) bool {
 			listed := strings.Split(value, ":")

@@ -80,7 +80,7 @@ func (c *Config) missingLines(text []byte) ([]string, error) {
 		lines = append(lines, formatLine(p.Name, c.Current(p)))
 	}
 	for _, line := range lines {
-		file.line("", line)
+		file.readLine("", line)
 	}
 	if d := file.Classify().last("appendonly"); d != nil && d.Class == Refused { // the file would look like that of a cache
 		lines = append(lines, "appendonly yes")
@@ -96,7 +96,7 @@ func (c *Config) differs(file *Config, p *parameter.Spec) bool {
 // readText reads the text of a file into a new Config. It returns an error for the first line that is invalid.
 func readText(text []byte) (*Reader, error) {
 	r := New().NewReader()
-	r.text("line ", string(text))
+	r.readLines("line ", string(text))
 	for _, d := range r.directives {
 		if d.Class == Invalid {
 			return nil, d.problem()

@@ -17,7 +17,7 @@ func TestFormatLine(t *testing.T) {
 		line := formatLine("logfile", string(value))
 		c := New()
 		r := c.NewReader()
-		r.line("", line)
+		r.readLine("", line)
 		if err := r.Classify().Err(); err != nil || c.Get("logfile") != string(value) {
 			t.Fatalf("seed %d: %q was written as %s and read as %q, %v", seed, value, line, c.Get("logfile"), err)
 		}

@@ -80,7 +80,7 @@ func (c *Config) Changes(args [][]byte) ([]Change, error) {
 			return nil, ch.failed(errDuplicate)
 		}
 		seen[lower] = true
-		c.redirectReadOnly(ch)
+		c.translateReadOnly(ch)
 		if err := ch.check(); err != nil {
 			return nil, ch.failed(err)
 		}
