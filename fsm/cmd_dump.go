@@ -130,7 +130,7 @@ func restoreCommand(ctx *commandContext) {
 	if at != 0 && !o.absolute {
 		at += ctx.now // an overflow makes it negative, so it has passed, as in Redis
 	}
-	ctx.machine.payloads.Add(1)
+	ctx.machine.payloadChecks.Add(1)
 	problem := ctx.readPayload(ctx.args[3], func(scratch *keyspace.Database, ref keyspace.Ref) {
 		ctx.restore(key, scratch, ref, at, o)
 	})

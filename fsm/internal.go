@@ -134,6 +134,7 @@ func (m *Machine) ClientAddr(id string) string {
 	return ""
 }
 
+// publishNodes makes a node table visible to Nodes. The caller must not change the slice afterwards.
 func (m *Machine) publishNodes(nodes []NodeAddr) { m.nodes.Store(&nodes) }
 
 // item returns the item of a command in database 0. The words are the command's name and its arguments.

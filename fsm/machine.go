@@ -80,15 +80,15 @@ type Machine struct {
 	untidy     atomic.Bool  // there is work for Tidy
 
 	// Statistics for INFO.
-	hits        atomic.Uint64
-	misses      atomic.Uint64
-	changes     atomic.Uint64 // writes since the last snapshot
-	loaded      atomic.Uint64 // keys of the snapshot restored last
-	savedKeys   atomic.Int64  // keys of frozen that are written
-	payloads    atomic.Uint64 // payloads that RESTORE has validated
-	capped      atomic.Uint64 // entries that did not delete everything that had expired
-	expireNanos atomic.Uint64
-	lazyFreed   uint64 // large values freed after they were deleted
+	hits          atomic.Uint64
+	misses        atomic.Uint64
+	changes       atomic.Uint64 // writes since the last snapshot
+	loaded        atomic.Uint64 // keys of the snapshot restored last
+	keysSaved     atomic.Int64  // keys of the view in frozen that were written so far
+	payloadChecks atomic.Uint64 // payloads that RESTORE has validated
+	capped        atomic.Uint64 // entries that did not delete everything that had expired
+	expireNanos   atomic.Uint64
+	lazyFreed     uint64 // large values freed after they were deleted
 }
 
 // New returns an empty machine.

@@ -20,7 +20,7 @@ func (m *Machine) CountKeysInSlot(slot uint16) int {
 const slotPage = 1024
 
 // KeysInSlot returns at most limit keys of database 0 in a hash slot, in the order of SCAN. Entries may be applied after every slotPage
-// keys. No key is returned twice, and none is passed over that exists during the whole call.
+// keys. No key is returned twice, and no key is missed that exists during the whole call.
 func (m *Machine) KeysInSlot(slot uint16, limit int) (keys []string) {
 	for from, more := uint32(0), true; more && len(keys) < limit; {
 		m.mu.RLock()

@@ -134,7 +134,8 @@ func (st *state) freezeData() *view {
 	v := &view{functions: st.functions}
 	for i, db := range st.databases {
 		if db.Len() > 0 {
-			v.databases, v.keys = append(v.databases, numberedView{i, db.Freeze()}), v.keys+int64(db.Len())
+			v.databases = append(v.databases, numberedView{i, db.Freeze()})
+			v.keys += int64(db.Len())
 		}
 	}
 	return v

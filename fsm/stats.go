@@ -2,25 +2,25 @@ package fsm
 
 // Stats contains figures about a machine for INFO.
 type Stats struct {
-	Databases    []DatabaseStats // those that have keys
-	Hits, Misses uint64          // lookups of reading commands, since the process began
-	Expired      uint64          // keys deleted because they had expired, since the cluster was created
-	Evicted      uint64          // keys evicted, since the cluster was created
-	LazyFreed    uint64          // deleted large values, and keys of flushed databases, whose memory was freed after the deletion
-	LazyPending  uint64          // deleted large values whose memory is not free yet
-	Changes      uint64          // since the last snapshot
-	Loaded       uint64          // keys of the snapshot that was restored last
-	ExpireCapped uint64          // entries that left expired keys to the next one, since the process began
-	ExpireNanos  uint64          // ns spent on deleting expired keys, since the process began; 0 if Machine.Time was not called
-	Overdue      int             // keys that have expired by the machine's clock, and are not deleted yet
-	Payloads     uint64          // payloads that RESTORE has validated, since the process began
-	SaveKeys     int64           // keys of the snapshot or export that is being written; 0 if there is none
-	SavedKeys    int64           // how many of them are written
-	Mapped       int64           // bytes of the arenas, unused cells included
-	Live         int64           // bytes of cells in use
-	Memory       MemoryUse
-	Scripts      int // in the script cache
-	ScriptBytes  int // of their sources
+	Databases     []DatabaseStats // those that have keys
+	Hits, Misses  uint64          // lookups of reading commands, since the process began
+	Expired       uint64          // keys deleted because they had expired, since the cluster was created
+	Evicted       uint64          // keys evicted, since the cluster was created
+	LazyFreed     uint64          // deleted large values, and keys of flushed databases, whose memory was freed after the deletion
+	LazyPending   uint64          // deleted large values whose memory is not free yet
+	Changes       uint64          // since the last snapshot
+	Loaded        uint64          // keys of the snapshot that was restored last
+	ExpireCapped  uint64          // entries that left expired keys to the next one, since the process began
+	ExpireNanos   uint64          // ns spent on deleting expired keys, since the process began; 0 if Machine.Time was not called
+	ExpiredStale  int             // keys that have expired by the machine's clock, and are not deleted yet
+	PayloadChecks uint64          // payloads that RESTORE has validated, since the process began
+	KeysToSave    int64           // keys of the snapshot or export that is being written; 0 if there is none
+	KeysSaved     int64           // how many of them are written
+	Mapped        int64           // bytes of the arenas, unused cells included
+	Live          int64           // bytes of cells in use
+	Memory        MemoryUse
+	Scripts       int // in the script cache
+	ScriptBytes   int // of their sources
 }
 
 // DatabaseStats are the figures of one database.
@@ -41,15 +41,15 @@ func (m *Machine) Stats() Stats {
 	s := Stats{Hits: m.hits.Load(), Misses: m.misses.Load(), Expired: st.expired, Evicted: st.evicted,
 		LazyFreed: m.lazyFreed, Changes: m.changes.Load(), Memory: st.memory(),
 		Scripts: loadedScripts + evaluatedScripts, ScriptBytes: st.scripts.Bytes(),
-		Loaded: m.loaded.Load(), ExpireCapped: m.capped.Load(), ExpireNanos: m.expireNanos.Load(), Payloads: m.payloads.Load()}
+		Loaded: m.loaded.Load(), ExpireCapped: m.capped.Load(), ExpireNanos: m.expireNanos.Load(), PayloadChecks: m.payloadChecks.Load()}
 	if v := m.frozen; v != nil {
-		s.SaveKeys, s.SavedKeys = v.keys, m.savedKeys.Load()
+		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}
 	for i, db := range st.databases {
 		a := db.Memory().Arena.Stats()
 		s.Mapped += a.Mapped
 		s.Live += a.Live
-		s.Overdue += db.Overdue(st.clock)
+		s.ExpiredStale += db.CountExpired(st.clock)
 		s.LazyPending += uint64(db.Unfreed())
 		if db.Len() > 0 {
 			s.Databases = append(s.Databases, DatabaseStats{i, db.Len(), db.Expires(), db.AverageTTL(st.clock), db.MemoryUse()})

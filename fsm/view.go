@@ -134,9 +134,9 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 // setFrozen makes v the view that is being written, and counts its written keys for Stats. The caller holds the lock.
 func (m *Machine) setFrozen(v *view) {
 	m.frozen = v
-	m.savedKeys.Store(0)
+	m.keysSaved.Store(0)
 	for _, db := range v.databases {
-		db.Progress = func(keys int) { m.savedKeys.Add(int64(keys)) }
+		db.Progress = func(keys int) { m.keysSaved.Add(int64(keys)) }
 	}
 }
 

@@ -110,11 +110,11 @@ type Status struct {
 	LastSnapshot  time.Time
 
 	// Of the snapshots that this node has taken since its start, on request or by itself.
-	SnapshotBegan  time.Time     // of the one in progress; zero if there is none
-	SnapshotFailed bool          // the last attempt failed
-	FailuresInRow  uint64        // attempts that have failed since the last one that succeeded
-	SnapshotTook   time.Duration // duration of the last attempt; negative if there was none
-	Snapshots      uint64
+	SnapshotBegan    time.Time     // of the one in progress; zero if there is none
+	SnapshotFailed   bool          // the last attempt failed
+	SnapshotFailures uint64        // attempts that have failed since the last one that succeeded
+	SnapshotTook     time.Duration // duration of the last attempt; negative if there was none
+	Snapshots        uint64
 
 	// What was applied since the last snapshot; its bytes are those of the entries in the log.
 	SinceEntries uint64
@@ -140,10 +140,10 @@ type Member struct {
 	Last    uint64        // last entry that it has reported as on disk
 	Contact time.Duration // time since its last response
 	Ahead   int64         // how many more entries than this node it had applied at that response; negative for fewer
-	// SentinelPort is the sentinel-port of another member; 0 if it has none, or has not told it.
+	// SentinelPort is the sentinel-port of another member; 0 if it has none, or has not reported it yet.
 	SentinelPort int
 	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.
 	Silent bool
-	// Down is set if the member is silent. On a follower it is set if the member has not answered the last request of AskMembers.
+	// Down equals Silent on the leader. On a follower it is set if the member has not answered the last request of AskMembers.
 	Down bool
 }

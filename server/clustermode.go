@@ -15,15 +15,15 @@ import (
 
 // This file routes commands as Redis Cluster does, if cluster-enabled is set: key → slot → group → leader.
 //
-// slotGate only decides whether this node takes a command. A command that it has taken runs as it does without cluster mode. If the
-// leadership changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So a wrong map costs a
-// detour, and never gives a wrong answer.
+// slotGate only decides whether this node accepts a command. An accepted command runs as it does without cluster mode. If the leadership
+// changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated map costs time,
+// but never causes a wrong answer.
 
 // clusterMode is what the server needs in cluster mode only.
 type clusterMode struct {
-	slots      *topology.Map // only the slots of the groups; it does not change
-	electing   atomic.Int64  // since when a group has had no leader, in ms since the epoch; 0 if all have one
-	usesOthers bool          // databases other than 0 had keys at the last tick; only tick uses it
+	slots          *topology.Map // only the slots of the groups; it does not change
+	electingSince  atomic.Int64  // Unix time in ms since which a group has had no leader; 0 if all have one
+	otherDatabases bool          // databases other than 0 had keys at the last tick; only tick uses it
 }
 
 // setUpClusterMode adds the gate and the commands of cluster mode, if cluster-enabled is set.
@@ -33,7 +33,7 @@ func (s *Server) setUpClusterMode() (err error) {
 	}
 	s.clusterMode, s.gates = &clusterMode{slots: slotAssignment()}, gates(slotGate)
 	for _, e := range s.commands.all {
-		e.clusterRefusal = clusterRefusal(e.spec)
+		e.clusterRefusal = clusterRefusalOf(e.spec)
 	}
 	if s.commands.unlisted, err = command.NewTable(clusterOnlyCommands()...); err != nil {
 		return err
@@ -80,24 +80,24 @@ func isRedirection(text string) bool {
 	return text == errCrossSlot || strings.HasPrefix(text, "MOVED ")
 }
 
-// A destination says where the commands for a group belong. It holds for a whole batch. Otherwise the first write of a pipeline could be
-// redirected and the second one executed, and the client would repeat the first one after the second.
+// A destination says where the commands for a group belong. It is decided once for a whole batch. Otherwise the first write of a
+// pipeline could be redirected and the second one executed. The client would then repeat the first one after the second.
 type destination struct {
-	known   bool
+	decided bool
 	group   int
-	here    bool          // this node takes the commands
+	here    bool          // this node accepts the commands
 	leader  topology.Node // if not here
-	problem string        // the error for the client if there is no leader
+	refusal string        // the error for the client if there is no leader
 }
 
-// redirection returns MOVED if a command for a slot belongs to another node, another error if there is no leader, or an empty string.
+// redirection returns "" if this node accepts a command for a slot. Otherwise it returns MOVED, or another error if there is no leader.
 func (s *session) redirection(slot int, e *commandInfo, args [][]byte) string {
 	c, number := s.srv.cluster(), s.srv.clusterMode.slots.GroupOf(slot)
 	if c == nil {
 		return errLoading
 	}
 	d := &s.destination
-	decided := d.known && d.group == number
+	decided := d.decided && d.group == number
 	switch {
 	case decided && d.here:
 		return ""
@@ -110,20 +110,20 @@ func (s *session) redirection(slot int, e *commandInfo, args [][]byte) string {
 	case d.here:
 		s.led = true // the client expects the reads of a master, whatever read-consistency says
 		return ""
-	case d.problem != "":
-		return d.problem
+	case d.refusal != "":
+		return d.refusal
 	}
 	return rediscluster.Moved(slot, d.leader)
 }
 
 // findDestination waits until a group has a leader that answers, for at most request-timeout. If this node does not know where clients reach
-// the leader, it takes the commands itself.
+// the leader, it accepts the commands itself.
 func (s *session) findDestination(number int) destination {
-	d := destination{known: true, group: number}
+	d := destination{decided: true, group: number}
 	if d.here = s.srv.cluster().Leads(number); d.here {
 		return d
 	}
-	if d.problem = s.awaitLeader(number, s.srv.settings.requestTimeout()); d.problem != "" {
+	if d.refusal = s.awaitLeader(number, s.srv.settings.requestTimeout()); d.refusal != "" {
 		return d
 	}
 	m := s.srv.Topology()
@@ -133,7 +133,8 @@ func (s *session) findDestination(number int) destination {
 	return d
 }
 
-// followerServes reports whether a follower takes a command with keys: one about shard channels, or a read after READONLY.
+// followerServes reports whether a follower accepts a command that has a slot. It accepts commands on shard channels, and reads after
+// READONLY.
 func (s *session) followerServes(e *commandInfo, args [][]byte) bool {
 	switch {
 	case e.spec.Is(command.PubSub):
@@ -146,7 +147,8 @@ func (s *session) followerServes(e *commandInfo, args [][]byte) bool {
 	return !s.srv.declaresWrite(e.spec, args)
 }
 
-// declaresWrite reports whether a command writes according to its flags, or to those of its script. As in Redis, a script without flags does not.
+// declaresWrite reports whether a command writes according to its flags, or to those of its script. As in Redis, a script without
+// flags counts as a read.
 func (s *Server) declaresWrite(spec *command.Spec, args [][]byte) bool {
 	if spec.Script == 0 {
 		return spec.IsWrite()
@@ -157,7 +159,7 @@ func (s *Server) declaresWrite(spec *command.Spec, args [][]byte) bool {
 
 // awaitLeader waits until this node leads a group, or hears from its leader. It returns an error text if that takes longer than limit.
 //
-// A follower believes in a dead leader for a heartbeat timeout, so it asks the leader before it sends a client there.
+// A follower notices the death of its leader only after heartbeat-timeout. So it asks the leader before it sends a client there.
 func (s *session) awaitLeader(number int, limit time.Duration) string {
 	c, until := s.srv.cluster(), time.Now().Add(limit)
 	for attempts := 0; !c.Leads(number); attempts++ {
@@ -167,9 +169,11 @@ func (s *session) awaitLeader(number int, limit time.Duration) string {
 		}
 		s.delayed = true
 		ctx := s.deadline.Begin(min(until.Sub(began), stateTimeout))
-		err := c.WaitLinearizable(ctx, number, false) // it also fails if this node is far behind; then Contact tells
+		err := c.WaitLinearizable(ctx, number, false)
 		st := c.Status(number)
-		heard := st.LeaderID != "" && st.LeaderID != st.NodeID && (err == nil || st.Contact >= 0 && st.Contact < time.Since(began))
+		// WaitLinearizable also fails if this node is far behind. So any message from the leader since this attempt began counts too.
+		contacted := st.Contact >= 0 && st.Contact < time.Since(began)
+		heard := st.LeaderID != "" && st.LeaderID != st.NodeID && (err == nil || contacted)
 		if !heard {
 			err = c.AwaitRetry(ctx, number, attempts)
 		}
@@ -192,12 +196,13 @@ func (s *Server) watchClusterMode(now time.Time) {
 		return
 	}
 	if isElecting(s.Topology()) {
-		mode.electing.CompareAndSwap(0, now.UnixMilli())
+		mode.electingSince.CompareAndSwap(0, now.UnixMilli())
 	} else {
-		mode.electing.Store(0)
+		mode.electingSince.Store(0)
 	}
-	before := mode.usesOthers
-	if mode.usesOthers = s.ready.Load() && s.machine.UsesOtherDatabases(); mode.usesOthers && !before {
+	warned := mode.otherDatabases
+	mode.otherDatabases = s.ready.Load() && s.machine.UsesOtherDatabases()
+	if mode.otherDatabases && !warned {
 		s.log.Warn("databases other than 0 have keys, which clients cannot select with cluster-enabled. " +
 			"The keys are kept; INFO keyspace counts them. To reach them, start a node without cluster-enabled")
 	}
@@ -207,9 +212,10 @@ func isElecting(m topology.Map) bool {
 	return slices.ContainsFunc(m.Groups, func(g topology.Group) bool { return g.Electing })
 }
 
-// servesSlots returns cluster_state. Commands wait for a leader for request-timeout, so the state is ok during an election until that has passed.
-func (s *Server) servesSlots(m topology.Map) bool {
-	since := s.clusterMode.electing.Load()
+// clusterStateOK reports whether cluster_state is ok. It stays ok for the first request-timeout of an election, because commands wait
+// that long for a leader.
+func (s *Server) clusterStateOK(m topology.Map) bool {
+	since := s.clusterMode.electingSince.Load()
 	overdue := isElecting(m) && since != 0 && time.Since(time.UnixMilli(since)) > s.settings.requestTimeout()
 	return s.ready.Load() && !s.removed.Load() && !overdue
 }

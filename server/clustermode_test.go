@@ -78,7 +78,7 @@ func TestClusterModeWithoutLeader(t *testing.T) {
 	f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = &fakeError{}, "" })
 	c.send(slices.Repeat([]string{"get foo"}, 1000)...) // one wait for each would take longer than the client waits
 	c.expectReplies(slices.Repeat([]string{"-" + errNoLeader}, 1000)...)
-	c.expect("cluster failover force", "-"+errFailoverLeader)
+	c.expect("cluster failover force", "-"+errFailoverNoLeader)
 	eventually(t, "the state fail", func() bool { return strings.HasPrefix(c.do("cluster info"), "cluster_state:fail") })
 
 	// A follower that is far behind cannot read, but it hears the leader.
@@ -217,7 +217,7 @@ func TestSlotGateDoesNotAllocate(t *testing.T) {
 		args := bytes.Fields([]byte(line))
 		e, _ := s.find(args)
 		allocations := testing.AllocsPerRun(100, func() {
-			if s.destination.known = false; slotGate(s, e, args) != "" {
+			if s.destination.decided = false; slotGate(s, e, args) != "" {
 				t.Fatalf("%s is refused", line)
 			}
 		})

@@ -15,21 +15,21 @@ import (
 // clusterCommands returns the commands of Redis Cluster. Without cluster-enabled, all of them reply with an error, as in Redis.
 func clusterCommands() []*command.Spec {
 	const (
-		ask    = command.Stale
+		query  = command.Stale
 		admin  = command.Admin | command.Stale
 		change = admin | command.NoAsyncLoading
 		nodes  = "O(N) where N is the number of nodes"
 		slots  = "O(N) where N is the number of slots that are named"
 	)
-	open := []string{"nondeterministic_output"}
+	varies := []string{"nondeterministic_output"}
 	sub := func(name, usage, since, complexity string, flags command.Flags, tips []string, summary string, run handler) *command.Spec {
 		return &command.Spec{Name: name, Usage: usage, Since: since, Complexity: complexity, Flags: flags, Tips: tips,
 			Summary: summary, Handler: inClusterMode(run)}
 	}
-	slaves := sub("slaves", "node-id:string", "3.0.0", "O(1)", admin, open, "List the replicas of a master", clusterReplicas)
-	slaves.Deprecated, slaves.ReplacedBy = "5.0.0", "`CLUSTER REPLICAS`"
-	table := sub("slots", "", "3.0.0", nodes, ask, open, "Return the nodes that serve each range of slots", clusterSlots)
-	table.Deprecated, table.ReplacedBy = "7.0.0", "`CLUSTER SHARDS`"
+	slavesSub := sub("slaves", "node-id:string", "3.0.0", "O(1)", admin, varies, "List the replicas of a master", clusterReplicas)
+	slavesSub.Deprecated, slavesSub.ReplacedBy = "5.0.0", "`CLUSTER REPLICAS`"
+	slotsSub := sub("slots", "", "3.0.0", nodes, query, varies, "Return the nodes that serve each range of slots", clusterSlots)
+	slotsSub.Deprecated, slotsSub.ReplacedBy = "7.0.0", "`CLUSTER SHARDS`"
 	return []*command.Spec{{Name: "cluster", Group: "cluster", Since: "3.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about Redis Cluster",
 		Differs: "It needs [cluster mode](cluster-mode.md). Subcommands that would change slots, members or epochs are refused; RAFT changes the members.",
@@ -38,10 +38,10 @@ func clusterCommands() []*command.Spec {
 				"Assign slots to a node", refuseWith(errChangeSlots)),
 			sub("addslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
 				"Assign ranges of slots to a node", refuseWith(errChangeSlots)),
-			sub("bumpepoch", "", "3.0.0", "O(1)", change, open, "Advance the configuration epoch", refuseWith(errChangeEpoch)),
-			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, open,
+			sub("bumpepoch", "", "3.0.0", "O(1)", change, varies, "Advance the configuration epoch", refuseWith(errChangeEpoch)),
+			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, varies,
 				"Count the failure reports about a node", clusterFailureReports),
-			sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", ask, nil, "Count the keys of a slot", clusterCountKeys),
+			sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot", clusterCountKeys),
 			sub("delslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
 				"Remove slots from a node", refuseWith(errChangeSlots)),
 			sub("delslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
@@ -50,17 +50,17 @@ func clusterCommands() []*command.Spec {
 			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node", refuseWith(errChangeSlots)),
 			sub("forget", "node-id:string", "3.0.0", "O(1)", change, nil,
 				"Remove a node from the list of nodes", refuseWith(errChangeLeave)),
-			sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", ask, open,
+			sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", query, varies,
 				"Return some keys of a slot", clusterGetKeys),
-			sub("info", "", "3.0.0", "O(1)", ask, open, "Return the state of the cluster", clusterInfo),
-			sub("keyslot", "key:string", "3.0.0", "O(N) where N is the length of the key", ask, nil,
+			sub("info", "", "3.0.0", "O(1)", query, varies, "Return the state of the cluster", clusterInfo),
+			sub("keyslot", "key:string", "3.0.0", "O(N) where N is the length of the key", query, nil,
 				"Return the slot of a key", clusterKeyslot),
-			sub("links", "", "7.0.0", nodes, ask, open, "List the connections between nodes", clusterLinks),
+			sub("links", "", "7.0.0", nodes, query, varies, "List the connections between nodes", clusterLinks),
 			sub("meet", "ip:string port:integer [cluster_bus_port:integer]", "3.0.0", "O(1)", change, nil,
 				"Connect to another node", refuseWith(errChangeJoin)),
-			sub("myid", "", "3.0.0", "O(1)", ask, nil, "Return the ID of the node", clusterMyID),
-			sub("nodes", "", "3.0.0", nodes, ask, open, "List the nodes in the format of the node's configuration file", clusterNodes),
-			sub("replicas", "node-id:string", "5.0.0", "O(1)", admin, open, "List the replicas of a master", clusterReplicas),
+			sub("myid", "", "3.0.0", "O(1)", query, nil, "Return the ID of the node", clusterMyID),
+			sub("nodes", "", "3.0.0", nodes, query, varies, "List the nodes in the format of the node's configuration file", clusterNodes),
+			sub("replicas", "node-id:string", "5.0.0", "O(1)", admin, varies, "List the replicas of a master", clusterReplicas),
 			sub("replicate", "node-id:string", "3.0.0", "O(1)", change, nil,
 				"Make a node the replica of a master", refuseWith(errChangeJoin)),
 			sub("reset", "hard_soft=[HARD | SOFT]", "3.0.0", nodes, admin|command.NoScript, nil,
@@ -70,9 +70,9 @@ func clusterCommands() []*command.Spec {
 				"Set the configuration epoch of a new node", refuseWith(errChangeEpoch)),
 			sub("setslot", "slot:integer subcommand=<IMPORTING node-id:string | MIGRATING node-id:string | NODE node-id:string | STABLE>", "3.0.0", "O(1)", change, nil,
 				"Assign a slot to a node, or mark it as migrating", refuseWith(errChangeSlots)),
-			sub("shards", "", "7.0.0", nodes, ask, open, "Return the slots and nodes of each shard", clusterShards),
-			slaves,
-			table,
+			sub("shards", "", "7.0.0", nodes, query, varies, "Return the slots and nodes of each shard", clusterShards),
+			slavesSub,
+			slotsSub,
 			command.HelpSub("5.0.0", inClusterMode(helpCommand)),
 		}}}
 }
@@ -93,9 +93,9 @@ func refuseWith(text string) handler {
 	return func(_ *session, _ [][]byte, out reply.Sink) { out.Error(text) }
 }
 
-// settledTopology returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout: a client
-// asks for the map when its master has failed, and most clients give up after a few attempts.
-func (s *session) settledTopology() topology.Map {
+// topologyAfterElection returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout.
+// A client asks for the map when its master has failed, and most clients give up after a few attempts.
+func (s *session) topologyAfterElection() topology.Map {
 	for number := range s.srv.clusterMode.slots.Groups {
 		s.untimed(func() string { return s.awaitLeader(number, min(readyTimeout, s.srv.settings.requestTimeout())) })
 	}
@@ -103,20 +103,20 @@ func (s *session) settledTopology() topology.Map {
 }
 
 func clusterSlots(s *session, _ [][]byte, out reply.Sink) {
-	rediscluster.WriteSlots(out, s.settledTopology())
+	rediscluster.WriteSlots(out, s.topologyAfterElection())
 }
 
 func clusterShards(s *session, _ [][]byte, out reply.Sink) {
-	rediscluster.WriteShards(out, s.settledTopology())
+	rediscluster.WriteShards(out, s.topologyAfterElection())
 }
 
 func clusterNodes(s *session, _ [][]byte, out reply.Sink) {
-	out.Verbatim("txt", rediscluster.Nodes(s.settledTopology(), time.Now()))
+	out.Verbatim("txt", rediscluster.Nodes(s.topologyAfterElection(), time.Now()))
 }
 
 func clusterInfo(s *session, _ [][]byte, out reply.Sink) {
 	m := s.srv.Topology()
-	out.Verbatim("txt", rediscluster.Info(m, s.srv.servesSlots(m)))
+	out.Verbatim("txt", rediscluster.Info(m, s.srv.clusterStateOK(m)))
 }
 
 func clusterMyID(s *session, _ [][]byte, out reply.Sink) {
@@ -133,7 +133,7 @@ func clusterLinks(s *session, _ [][]byte, out reply.Sink) {
 func clusterSaveConfig(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
 func clusterReplicas(s *session, args [][]byte, out reply.Sink) {
-	m := s.settledTopology()
+	m := s.topologyAfterElection()
 	g, n, ok := rediscluster.Find(m, string(args[2]))
 	switch {
 	case !ok:
@@ -145,7 +145,7 @@ func clusterReplicas(s *session, args [][]byte, out reply.Sink) {
 	}
 }
 
-// clusterFailureReports counts only this node's own finding, since nodes do not report failures to each other.
+// clusterFailureReports replies 1 if this node finds the other one down, and otherwise 0. Nodes do not report failures to each other.
 func clusterFailureReports(s *session, args [][]byte, out reply.Sink) {
 	switch _, n, ok := rediscluster.Find(s.srv.Topology(), string(args[2])); {
 	case !ok:
@@ -191,7 +191,7 @@ func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
 	}
 }
 
-// awaitKeys waits until the keys of this node are as new as the session's reads require. If that fails, it replies with an error and
+// awaitKeys waits until the keys of this node are as recent as the session's reads require. If that fails, it replies with an error and
 // returns false.
 func (s *session) awaitKeys(out reply.Sink) bool {
 	text := s.untimed(s.awaitCluster)
@@ -230,7 +230,7 @@ func (s *session) takeLeadership() string {
 	}
 	c, timeout := s.srv.cluster(), s.srv.settings.requestTimeout()
 	if s.awaitLeader(group, timeout) != "" {
-		return errFailoverLeader
+		return errFailoverNoLeader
 	}
 	if st := c.Status(group); st.LeaderID != st.NodeID {
 		err := c.RequestTransfer(s.beginRequest(), group, st.Term, st.NodeID)
@@ -258,8 +258,9 @@ func clusterOnlyCommands() []*command.Spec {
 // askingCommand has no effect on the next command, since no slot is ever being imported.
 func askingCommand(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
-// clusterRefusal returns commandInfo.clusterRefusal for a command. These commands reach beyond database 0, or beyond the keys that they name.
-func clusterRefusal(spec *command.Spec) func(s *Server, args [][]byte) string {
+// clusterRefusalOf returns commandInfo.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other
+// than 0 or keys that they do not name, and scripts with the flag no-cluster.
+func clusterRefusalOf(spec *command.Spec) func(s *Server, args [][]byte) string {
 	switch spec.FullName() {
 	case "move":
 		return func(*Server, [][]byte) string { return errClusterMove }

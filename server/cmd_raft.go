@@ -87,8 +87,8 @@ func (s *session) administerMember(out reply.Sink, node string, change func(Clus
 	s.administer(out, func(ctx context.Context, c Cluster) error { return change(c, ctx, group, node) })
 }
 
-// findMember returns the ID of the member that has node as its address for clients or for other nodes, or an error text. It returns node
-// itself if that is an ID.
+// findMember returns the ID of a member, or an error text. node is the member's address for clients, its address for other nodes, or its
+// ID. A word without a colon counts as an ID, and is not checked.
 func (s *Server) findMember(node string) (id, text string) {
 	var ids, names []string
 	for _, m := range s.cluster().Members(group) {
@@ -211,8 +211,10 @@ func raftMembers(s *session, _ [][]byte, out reply.Sink) {
 	}
 }
 
-// lag returns by how many entries a member is behind the one of all members that has applied the most; -1 if that is unknown. A member
-// that is down counts with the entries that it had when it last answered.
+// lag returns by how many entries a member is behind the most advanced member; -1 if that is unknown.
+//
+// Members report at different times, so lag compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag
+// follows from the index that it reported last.
 func (m Member) lag(all []Member) int64 {
 	if !m.Known {
 		return -1

@@ -61,7 +61,7 @@ func (c *counters) sinceReset(now fsm.Stats) fsm.Stats {
 		now.Expired -= min(now.Expired, then.Expired)
 		now.ExpireCapped -= min(now.ExpireCapped, then.ExpireCapped)
 		now.ExpireNanos -= min(now.ExpireNanos, then.ExpireNanos)
-		now.Payloads -= min(now.Payloads, then.Payloads)
+		now.PayloadChecks -= min(now.PayloadChecks, then.PayloadChecks)
 		now.Evicted -= min(now.Evicted, then.Evicted)
 		now.LazyFreed -= min(now.LazyFreed, then.LazyFreed)
 	}

@@ -73,19 +73,19 @@ const (
 
 // The errors of cluster mode.
 const (
-	errCrossSlot       = "CROSSSLOT Keys in request don't hash to the same slot"
-	errClusterSelect   = "ERR SELECT is not allowed in cluster mode"
-	errClusterMove     = "ERR MOVE is not allowed in cluster mode"
-	errClusterSwap     = "ERR SWAPDB is not allowed in cluster mode"
-	errClusterCopy     = "ERR Copying to another database is not allowed in cluster mode"
-	errClusterScript   = "ERR Can not run script on cluster, 'no-cluster' flag is set."
-	errClusterFailover = "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead."
-	errSlot            = "ERR Invalid slot"
-	errSlotOrCount     = "ERR Invalid slot or number of keys"
-	errNotMaster       = "ERR The specified node is not a master"
-	errFailoverMaster  = "ERR You should send CLUSTER FAILOVER to a replica"
-	errFailoverFailed  = "ERR the transfer of the leadership has failed: " // followed by the reason
-	errFailoverLeader  = "ERR no leader answers; the voters elect one by themselves as soon as a majority of them runs. " +
+	errCrossSlot        = "CROSSSLOT Keys in request don't hash to the same slot"
+	errClusterSelect    = "ERR SELECT is not allowed in cluster mode"
+	errClusterMove      = "ERR MOVE is not allowed in cluster mode"
+	errClusterSwap      = "ERR SWAPDB is not allowed in cluster mode"
+	errClusterCopy      = "ERR Copying to another database is not allowed in cluster mode"
+	errClusterScript    = "ERR Can not run script on cluster, 'no-cluster' flag is set."
+	errClusterFailover  = "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead."
+	errSlot             = "ERR Invalid slot"
+	errSlotOrCount      = "ERR Invalid slot or number of keys"
+	errNotMaster        = "ERR The specified node is not a master"
+	errFailoverMaster   = "ERR You should send CLUSTER FAILOVER to a replica"
+	errFailoverFailed   = "ERR the transfer of the leadership has failed: " // followed by the reason
+	errFailoverNoLeader = "ERR no leader answers; the voters elect one by themselves as soon as a majority of them runs. " +
 		"If the majority is lost for good, start a node with --force-new-cluster"
 
 	errChangeSlots = "ERR slots cannot be assigned or moved: all of them belong to one group of nodes, and its leader serves them. " +
@@ -133,8 +133,8 @@ const (
 	errUncertain      = "UNCERTAIN the command may or may not have been applied, or may be applied later"
 	errRights         = "TRYAGAIN the user or its permissions have just changed; the command was not applied"
 	errItemLength     = "TOOLARGE the command is longer than max-item-bytes; it was not applied"
-	errNoSuchMember   = "ERR no node of the cluster has this address; the nodes are "
-	errSeveralMembers = "ERR several nodes have this address; see RAFT MEMBERS, and give one of the IDs "
+	errNoSuchMember   = "ERR no node of the cluster has this address; the nodes are "                     // followed by their addresses
+	errSeveralMembers = "ERR several nodes have this address; see RAFT MEMBERS, and give one of the IDs " // followed by them
 	errNotLead        = "ERR this node does not lead the group; no leader is known"
 	errSnapshot       = "ERR Background save already in progress"
 	errPatternLong    = "ERR the pattern takes too long to compare with all channels"
@@ -221,8 +221,8 @@ func errPrefixOverlap(prefix, other string, existing bool) string {
 	if existing {
 		kind = "an existing"
 	}
-	return "ERR Prefix '" + commandinfo.CText([]byte(prefix), len(prefix)) + "' overlaps with " + kind + " prefix '" + commandinfo.CText([]byte(other), len(other)) +
-		"'. Prefixes for a single client must not overlap."
+	return "ERR Prefix '" + commandinfo.CText([]byte(prefix), len(prefix)) + "' overlaps with " + kind + " prefix '" +
+		commandinfo.CText([]byte(other), len(other)) + "'. Prefixes for a single client must not overlap."
 }
 
 func errMoved(slot uint16, addr string) string {
@@ -237,8 +237,8 @@ func busyText(r *running.Script) string {
 	return errBusyScript
 }
 
-// errReplicaofMulti protects the cluster from Redis Sentinel. That sends REPLICAOF in one transaction with CONFIG REWRITE and CLIENT KILL,
-// and the error discards all of them.
+// errReplicaofMulti protects the cluster from Redis Sentinel, which sends REPLICAOF in one transaction with CONFIG REWRITE and CLIENT
+// KILL. The error discards all three.
 const errReplicaofMulti = "ERR REPLICAOF is not allowed inside a transaction; if Redis Sentinel has sent it, switch that off and use sentinel-port"
 
 func errArity(name string) string {

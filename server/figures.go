@@ -8,20 +8,21 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// MachineFigures are the figures that can only be read under the machine's lock.
+// MachineFigures are the figures of the machine. Reading Stats needs the machine's lock.
 type MachineFigures struct {
 	Stats fsm.Stats
 	Nodes []fsm.NodeAddr
 }
 
-// MachineFigures waits while a command or a snapshot that is being loaded has the machine's lock. That may take minutes.
+// MachineFigures returns the figures of the machine. It waits for the machine's lock, which a long command or the load of a snapshot
+// may hold for minutes.
 func (s *Server) MachineFigures() MachineFigures {
 	return MachineFigures{s.machine.Stats(), s.machine.Nodes()}
 }
 
 // Figures are numbers of INFO, for monitoring. Counters count from the start of the process or the last CONFIG RESETSTAT.
 type Figures struct {
-	Hits, Misses, Expired, Evicted uint64 // keys; 0 until Ready, so that the log that a start applies again does not count
+	Hits, Misses, Expired, Evicted uint64 // keys; 0 until Ready, so that entries replayed at the start do not count
 	UsedMemory, DataMemory         int64  // bytes: used_memory and used_memory_dataset
 	MaxMemory, SystemMemory        int64  // bytes: maxmemory and total_system_memory
 	FeatureLevel                   uint64
@@ -30,7 +31,7 @@ type Figures struct {
 	Accepted, Rejected                  uint64 // connections
 	Received, Sent                      int64  // bytes
 
-	Commands []CommandFigures  // of those that were called or rejected
+	Commands []CommandFigures  // only commands that were called or rejected
 	Errors   map[string]uint64 // the number of error replies by their first word, which a script may have chosen
 
 	Backups              BackupStatus

@@ -14,8 +14,8 @@ import (
 type gate func(s *session, e *commandInfo, args [][]byte) string
 
 // gates returns all checks, in the order of Redis. The order decides which error a command gets
-// that fails several of them. ofMode are the checks that only cluster mode has.
-func gates(ofMode ...gate) []gate {
+// that fails several of them. clusterGates are the checks that only cluster mode has.
+func gates(clusterGates ...gate) []gate {
 	return slices.Concat([]gate{
 		arityGate,
 		debugGate,
@@ -27,7 +27,7 @@ func gates(ofMode ...gate) []gate {
 		subscriberGate,
 		removedGate,
 		startGate,
-	}, ofMode, []gate{
+	}, clusterGates, []gate{
 		monitorGate,
 		sourceGate,
 		memoryGate,

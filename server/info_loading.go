@@ -17,8 +17,8 @@ type longWork struct {
 	migration atomic.Pointer[meter.Meter] // the cluster loads the snapshot of a migration; see measureMigration
 }
 
-// ShowLoad makes INFO show, in loading and the fields after it, that data are loaded into the machine. m counts their bytes. The caller
-// calls hide when the work has ended.
+// ShowLoad makes INFO show that data are being loaded into the machine, in the fields loading and loading_*. m counts their bytes. The
+// caller calls hide when the work has ended.
 func (w *longWork) ShowLoad(m *meter.Meter) (hide func()) { return show(&w.load, m) }
 
 // ShowReceive is like ShowLoad, for a snapshot that the leader sends and the fields master_sync_*.
@@ -29,8 +29,8 @@ func show(slot *atomic.Pointer[meter.Meter], m *meter.Meter) (hide func()) {
 	return func() { slot.CompareAndSwap(m, nil) }
 }
 
-// measureMigration measures the load of a migration by the replicated state, because only the leader has the migrator's meter. tick
-// calls it.
+// measureMigration copies the progress of a migration's load from the replicated state into a meter. Followers need that, because only
+// the leader has the migrator's meter. tick calls it.
 func (s *Server) measureMigration() {
 	source, m := s.machine.Source(), s.longWork.migration.Load()
 	if !source.Incomplete() {
@@ -83,15 +83,16 @@ func loadingLines(v *view, line func(name, value string)) {
 	line("loading_eta_seconds", decimalOf(int64(left/time.Second)))
 }
 
-// syncLines writes master_sync_in_progress, and how far the leader's snapshot has arrived. A follower is in sync when it has caught up
-// after its start, and receives no snapshot.
+// syncLines writes master_sync_in_progress, and how much of the leader's snapshot has arrived. A sync is in progress while a follower
+// catches up after its start, or receives a snapshot.
 func syncLines(v *view, line func(name, value string)) {
 	m := v.srv.longWork.receive.Load()
-	syncs := m != nil || !v.replication.known
-	if line("master_sync_in_progress", yesNo(syncs)); !syncs {
+	inProgress := m != nil || !v.replication.known
+	line("master_sync_in_progress", yesNo(inProgress))
+	if !inProgress {
 		return
 	}
-	r := meter.Reading{Idle: -time.Second} // no snapshot has begun
+	r := meter.Reading{Idle: -time.Second} // INFO shows -1 until a snapshot begins
 	if m != nil {
 		r = m.At(v.now)
 	}

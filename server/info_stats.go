@@ -29,9 +29,9 @@ func persistenceFields() []infoField {
 		{"current_cow_peak", func(*view) string { return "0" }},
 		{"current_cow_size", func(*view) string { return "0" }},
 		{"current_cow_size_age", func(*view) string { return "0" }},
-		{"current_fork_perc", func(v *view) string { return percentOf(v.machine.SavedKeys, v.machine.SaveKeys) }},
-		{"current_save_keys_processed", func(v *view) string { return decimalOf(v.machine.SavedKeys) }},
-		{"current_save_keys_total", func(v *view) string { return decimalOf(v.machine.SaveKeys) }},
+		{"current_fork_perc", func(v *view) string { return percentOf(v.machine.KeysSaved, v.machine.KeysToSave) }},
+		{"current_save_keys_processed", func(v *view) string { return decimalOf(v.machine.KeysSaved) }},
+		{"current_save_keys_total", func(v *view) string { return decimalOf(v.machine.KeysToSave) }},
 		{"rdb_changes_since_last_save", func(v *view) string { return decimalOf(v.machine.Changes) }},
 		{"rdb_bgsave_in_progress", running},
 		{"rdb_last_save_time", func(v *view) string { return decimalOf(v.srv.lastSave().Unix()) }},
@@ -49,7 +49,7 @@ func persistenceFields() []infoField {
 		{"aof_current_rewrite_time_sec", takes},
 		{"aof_last_bgrewrite_status", failed},
 		{"aof_rewrites", func(v *view) string { return decimalOf(status(v).Snapshots) }},
-		{"aof_rewrites_consecutive_failures", func(v *view) string { return decimalOf(status(v).FailuresInRow) }},
+		{"aof_rewrites_consecutive_failures", func(v *view) string { return decimalOf(status(v).SnapshotFailures) }},
 		{"aof_last_write_status", func(*view) string { return "ok" }},
 		{"aof_last_cow_size", func(*view) string { return "0" }},
 		{"module_fork_in_progress", func(*view) string { return "0" }},
@@ -87,7 +87,7 @@ func statsFields() []infoField {
 		{"sync_partial_err", func(v *view) string { return decimalOf(v.replication.feed.PartialRefused) }},
 		{"sync_snapshots", func(v *view) string { return decimalOf(v.replication.feed.Exports) }},
 		{"expired_keys", func(v *view) string { return decimalOf(v.since.Expired) }},
-		{"expired_stale_perc", staleShare},
+		{"expired_stale_perc", expiredStalePercent},
 		{"expired_time_cap_reached_count", func(v *view) string { return decimalOf(v.since.ExpireCapped) }},
 		{"expire_cycle_cpu_milliseconds", func(v *view) string { return decimalOf(v.since.ExpireNanos / 1e6) }},
 		{"evicted_keys", func(v *view) string { return decimalOf(v.since.Evicted) }},
@@ -114,7 +114,7 @@ func statsFields() []infoField {
 		{"tracking_total_prefixes", func(v *view) string { return decimalOf(v.tracking.Prefixes) }},
 		{"unexpected_error_replies", func(*view) string { return "0" }},
 		{"total_error_replies", func(v *view) string { return decimalOf(v.srv.stats.errors.Total()) }},
-		{"dump_payload_sanitizations", func(v *view) string { return decimalOf(v.since.Payloads) }},
+		{"dump_payload_sanitizations", func(v *view) string { return decimalOf(v.since.PayloadChecks) }},
 		{"total_reads_processed", func(v *view) string { return decimalOf(v.srv.stats.reads.Load()) }},
 		{"total_writes_processed", func(v *view) string { return decimalOf(v.srv.stats.writes.Load()) }},
 		{"io_threaded_reads_processed", func(*view) string { return "0" }},
@@ -124,13 +124,13 @@ func statsFields() []infoField {
 	}
 }
 
-// staleShare returns how many percent of the keys with a deadline have expired and are not deleted yet. Redis estimates that.
-func staleShare(v *view) string {
+// expiredStalePercent returns the percentage of the keys with a deadline that have expired and are not deleted yet.
+func expiredStalePercent(v *view) string {
 	expiring := 0
 	for _, db := range v.machine.Databases {
 		expiring += db.Expires
 	}
-	return percentOf(int64(v.machine.Overdue), int64(expiring))
+	return percentOf(int64(v.machine.ExpiredStale), int64(expiring))
 }
 
 func percentOf(part, whole int64) string {

@@ -116,7 +116,7 @@ func (s *session) turn(w *eventloop.Worker) {
 func (s *session) executeBatch(batch []byte) {
 	s.active.Store(s.srv.now.Load())
 	s.outbox.Hold()
-	s.executed, s.published, s.destination.known = 0, false, false
+	s.executed, s.published, s.destination.decided = 0, false, false
 	s.noteLeadership()
 	for len(batch) > 0 && !s.closing && !s.ended.Load() {
 		args, rest, ok := resp.ParseCommand(batch, s.argStorage.free())

@@ -50,7 +50,7 @@ type hooks struct {
 	switchesTracking bool
 	// startsMessages is set for commands after which the client gets messages without asking. They wait until the node is ready.
 	startsMessages bool
-	// abortsExec, if not empty, is the error with which EXEC refuses a transaction that has the command, although Redis allows it there.
+	// abortsExec, if not empty, makes EXEC refuse a transaction that contains the command, with this error. Redis has no such rule.
 	abortsExec string
 	// refusal returns the error for the client, if a gate has refused the command with text.
 	refusal func(text string) string
@@ -61,8 +61,8 @@ type commands struct {
 	table  *command.Table
 	all    []*commandInfo // in the table's order, subcommands after their container
 	bySpec map[*command.Spec]*commandInfo
-	// unlisted has the commands that exist only in cluster mode, or is nil. Scripts, ACL rules and COMMAND do not know them: table must be
-	// the same on all nodes.
+	// unlisted has the commands that exist only in cluster mode, or is nil. They are not in table, because that must be the same on all
+	// nodes. So scripts, ACL rules and COMMAND do not know them.
 	unlisted *command.Table
 }
 

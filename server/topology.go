@@ -3,6 +3,7 @@ package server
 import (
 	"strconv"
 
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -24,10 +25,10 @@ func (s *Server) Topology() topology.Map {
 		if addr == "" {
 			continue
 		}
-		n := topology.Node{ID: m.ID, Voter: m.Voter, Down: m.Down, Applied: m.Applied, Age: m.Contact}
+		n := topology.Node{ID: m.ID, Voter: m.Voter, Down: m.Down, Applied: m.Applied, Age: m.Contact, SentinelPort: m.SentinelPort}
 		n.Host, n.Port = hostAndPort(addr)
 		_, n.PeerPort = hostAndPort(m.Addr)
-		if n.SentinelPort = m.SentinelPort; m.ID == status.NodeID {
+		if m.ID == status.NodeID {
 			n.SentinelPort = int(s.config.Int("sentinel-port"))
 		}
 		g.Nodes = append(g.Nodes, n)
@@ -37,10 +38,10 @@ func (s *Server) Topology() topology.Map {
 
 // slotAssignment returns a map that has only the slots of each group. The index of a group is its number.
 func slotAssignment() *topology.Map {
-	return &topology.Map{Groups: []topology.Group{group: {Slots: []topology.Range{{First: 0, Last: topology.Slots - 1}}}}}
+	return &topology.Map{Groups: []topology.Group{group: {Slots: []topology.Range{{First: 0, Last: command.Slots - 1}}}}}
 }
 
-// lastKnownLeader returns and remembers the ID of the leader. If that is empty, it returns the one that it remembers.
+// lastKnownLeader returns id, the ID of the present leader, and remembers it. If id is empty, it returns the ID that it remembered last.
 func (m *membership) lastKnownLeader(id string) string {
 	if id != "" {
 		m.lastLeader.Store(id)

@@ -23,8 +23,9 @@ const (
 	SeveralSlots = -2 // the keys are not all in one slot
 )
 
-// SlotOf returns the hash slot of the keys and shard channels of an invocation, or NoSlot or SeveralSlots. An invocation whose arguments
-// contradict each other has no keys. The number of arguments must match the arity. SlotOf does not allocate.
+// SlotOf returns the hash slot of the keys and shard channels of an invocation, or NoSlot or SeveralSlots. If the keys cannot be
+// found, for example because numkeys is too large, it returns NoSlot. The number of arguments must match the arity.
+// SlotOf does not allocate.
 func (s *Spec) SlotOf(args [][]byte) int {
 	slot := NoSlot
 	for i := range s.Keys {

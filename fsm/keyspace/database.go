@@ -199,7 +199,8 @@ func (db *Database) SlotLen(slot uint16) int {
 	return db.slots[slot].Len()
 }
 
-// ScanSlot is Scan for the keys of one hash slot. from is 0 at first, and then next of the call before. At the end, more is false.
+// ScanSlot is Scan for the keys of one hash slot. Pass from = 0 in the first call, and the result next in each later one, until
+// more is false.
 func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
 	if db.SlotLen(slot) == 0 {
 		return 0, false

@@ -34,8 +34,8 @@ func (db *Database) moveDeadline(ref Ref, at int64) {
 // Expires returns the number of keys that have a deadline.
 func (db *Database) Expires() int { return db.deadlines.Len() }
 
-// Overdue returns the number of keys that have expired at the time now, and are not deleted yet.
-func (db *Database) Overdue(now int64) int {
+// CountExpired returns the number of keys that have expired at the time now, and are not deleted yet.
+func (db *Database) CountExpired(now int64) int {
 	if d, ok := db.deadlines.Min(); !ok || d.at > now {
 		return 0
 	}

@@ -48,7 +48,7 @@ type Config struct {
 	Settings func() Settings // is called for each connection
 	Leads    func() bool     // reports whether this node leads
 	OwnID    func() string   // returns the replication id that the cluster's own replicas have
-	// ShowLoad is called when the load of a snapshot begins, and hide when it has ended. It may be nil.
+	// ShowLoad is called when the load of a snapshot begins. Its result is called when the load has ended. ShowLoad may be nil.
 	ShowLoad func(*meter.Meter) (hide func())
 	// CatchUp returns when this node has applied all entries that earlier leaders have committed.
 	CatchUp func(ctx context.Context) error

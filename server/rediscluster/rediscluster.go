@@ -81,7 +81,7 @@ func WriteSlots(out reply.Sink, m topology.Map) {
 			out.Text(n.Host)
 			out.Int(int64(n.Port))
 			out.Text(n.Name())
-			out.Map(0) // further addresses
+			out.Map(0) // other endpoints, such as a host name
 		}
 	}
 }
@@ -120,7 +120,7 @@ func writeShardNode(out reply.Sink, n topology.Node, role string) {
 	textField(out, "health", health(n))
 }
 
-// WriteLinks writes the reply to CLUSTER LINKS. Messages wait in a list and not in a buffer, so as much is allocated as is used.
+// WriteLinks writes the reply to CLUSTER LINKS. A link has no send buffer, so both sizes are the bytes that are queued.
 func WriteLinks(out reply.Sink, links []topology.Link) {
 	out.Array(len(links))
 	for _, l := range links {
@@ -171,12 +171,14 @@ func WriteReplicas(out reply.Sink, m topology.Map, g topology.Group, now time.Ti
 	}
 }
 
-// nodeLine returns: name, address, flags, master, ms of the unanswered ping, ms of the last answer, epoch, state of the link, slots.
+// nodeLine returns the line of a node in CLUSTER NODES. Its fields are name, address, flags, master, time of the unanswered ping (always
+// 0), time of the last answer, epoch, state of the link, and slots. Times are Unix times in ms.
 func nodeLine(m topology.Map, g topology.Group, n topology.Node, now time.Time) string {
 	master, slots := "-", ""
 	if n.ID == g.Leader {
 		for _, r := range g.Slots {
-			if slots += " " + strconv.Itoa(r.First); r.Last > r.First {
+			slots += " " + strconv.Itoa(r.First)
+			if r.Last > r.First {
 				slots += "-" + strconv.Itoa(r.Last)
 			}
 		}
@@ -193,7 +195,8 @@ func nodeLine(m topology.Map, g topology.Group, n topology.Node, now time.Time) 
 	return fmt.Sprintf("%s %s:%d@%d %s %s 0 %d %d %s%s", n.Name(), n.Host, n.Port, n.PeerPort, flags(m, g, n), master, answered, g.Term, link, slots)
 }
 
-// flags returns the flags of a node in CLUSTER NODES. A master that is down is only suspected, "fail?": with "fail", Redis Cluster would be down.
+// flags returns the flags of a node in CLUSTER NODES. A master that is down gets "fail?", because "fail" on a master means that the
+// whole cluster is down.
 func flags(m topology.Map, g topology.Group, n topology.Node) string {
 	role, down := "slave", "fail"
 	if n.ID == g.Leader {
@@ -212,7 +215,8 @@ func flags(m topology.Map, g topology.Group, n topology.Node) string {
 	return strings.Join(list, ",")
 }
 
-// Info returns the text of CLUSTER INFO. ok is cluster_state. The nodes send no messages of Redis' cluster bus, so those counters are 0.
+// Info returns the text of CLUSTER INFO. ok says whether cluster_state is ok. The nodes send no messages of Redis' cluster bus, so
+// those counters are 0.
 func Info(m topology.Map, ok bool) string {
 	var assigned, suspected, failed int
 	var epoch, ownEpoch uint64
@@ -230,7 +234,8 @@ func Info(m topology.Map, ok bool) string {
 		}
 		epoch = max(epoch, g.Term)
 		for _, n := range g.Nodes {
-			if known[n.ID] = true; n.ID == m.Self {
+			known[n.ID] = true
+			if n.ID == m.Self {
 				ownEpoch = g.Term
 			}
 		}

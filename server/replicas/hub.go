@@ -41,7 +41,7 @@ type Hub struct {
 	log  *slog.Logger
 	wake chan struct{}  // tells Run that a replica waits
 	done sync.WaitGroup // the goroutines of the replicas
-	sent atomic.Int64   // Counters.SentBytes
+	sent atomic.Int64   // see SentBytes
 
 	mu       sync.Mutex // also guards the state of all replicas and exports
 	settings Settings

@@ -21,7 +21,6 @@ type Counters struct {
 	Partial        int64 // requests that were served from the backlog
 	PartialRefused int64 // requests for an offset that needed a snapshot
 	Exports        int64 // snapshots that were written for them
-	SentBytes      int64
 }
 
 // Status describes a Hub at one moment.
@@ -47,7 +46,6 @@ func (h *Hub) Status(now time.Time) Status {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	st := Status{Counters: h.counters, End: h.backlog.position()}
-	st.SentBytes = h.sent.Load()
 	if h.backlog.on() {
 		st.End.ID, st.Backlog = publicID(st.End.ID), st.End.Offset-h.backlog.start()
 	}
@@ -73,7 +71,7 @@ func (h *Hub) OffsetAfter(index uint64) int64 {
 	return h.backlog.offsetAfter(index)
 }
 
-// SentBytes returns Counters.SentBytes, without a lock.
+// SentBytes returns the bytes that were sent to replicas since the start or the last ResetCounters. It takes no lock.
 func (h *Hub) SentBytes() int64 { return h.sent.Load() }
 
 // ResetCounters sets the Counters to 0.

@@ -37,7 +37,7 @@ func (e *Errors) Add(text string) {
 }
 
 // Undo reverts an Add. Scripts use it when the error of a command becomes the error of the script, which is counted when it is
-// sent. The Add may have come before a Reset, or have counted in the total only.
+// sent. No count falls below zero: a Reset may have followed the Add, or the Add may have counted only in the total.
 func (e *Errors) Undo(text string) {
 	kind := errorKind(text)
 	e.mu.Lock()

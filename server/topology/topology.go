@@ -1,7 +1,7 @@
 // Package topology describes a cluster as one node sees it: its groups, the slots and the nodes of each group, and who leads.
 //
 // Clients that route by themselves get this description in the protocols of Sentinel and of Redis Cluster. It is a hint: a node that
-// is cut off has an old one. A client with an old description takes a detour or gets an error, but never a wrong answer.
+// is cut off has an old one. A client with an old description is redirected or gets an error, but never a wrong answer.
 package topology
 
 import (
@@ -13,9 +13,6 @@ import (
 	"time"
 )
 
-// Slots is the number of hash slots, as in Redis Cluster.
-const Slots = 16384
-
 // A Map lists the groups of a cluster. Each slot belongs to one of them. A Map does not change after it was made.
 type Map struct {
 	Self   string // ID of the node that has made the Map
@@ -26,7 +23,7 @@ type Map struct {
 type Group struct {
 	Slots []Range // in ascending order
 	Term  uint64
-	// Leader is the ID of the leader. During an election it is the last leader that was known; before the first one it is empty.
+	// Leader is the ID of the leader. During an election it is the last leader that an earlier Map named, or empty if there is none.
 	Leader string
 	// Electing is set while no leader is known.
 	Electing bool
@@ -43,12 +40,12 @@ type Node struct {
 	Port     int    // for clients
 	PeerPort int    // for other nodes
 	Voter    bool
-	// SentinelPort is the port at which the node speaks Sentinel's protocol; 0 if it has none, or has not told it.
+	// SentinelPort is the port at which the node speaks Sentinel's protocol; 0 if it has none, or has not reported it yet.
 	SentinelPort int
 	// Down is set if the node has not answered lately.
 	Down bool
-	// Applied is the index of the last entry that the node has applied, and Age how old that figure is. Both are 0 if the node has
-	// never answered.
+	// Applied is the index of the last entry that the node has applied. Age is the time since the node reported it. Both are 0 if the
+	// node has never answered.
 	Applied uint64
 	Age     time.Duration
 }
@@ -86,7 +83,7 @@ func (g *Group) Node(id string) (n Node, ok bool) {
 // Addr returns the node's address for clients, host:port.
 func (n Node) Addr() string { return net.JoinHostPort(n.Host, strconv.Itoa(n.Port)) }
 
-// Name returns the node's ID in the form that Redis has, 40 hexadecimal digits. An ID of another form is hashed.
+// Name returns the node's ID in the form of Redis: 40 hexadecimal digits. An ID of another form is hashed.
 func (n Node) Name() string {
 	if len(n.ID) == 2*sha1.Size && strings.Trim(n.ID, "0123456789abcdef") == "" {
 		return n.ID

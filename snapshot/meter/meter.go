@@ -1,4 +1,4 @@
-// Package meter measures how far long work is, and estimates how long the rest will take.
+// Package meter measures the progress of long work, and estimates how long the rest will take.
 //
 // The code that does the work counts with a [Meter]. The log, INFO and the subcommands show its [Reading]. The estimate assumes that
 // the work goes on at its average speed so far.
@@ -25,7 +25,7 @@ type Meter struct {
 	began time.Time
 
 	done, total, memory atomic.Int64
-	moved               atomic.Int64 // when done has last changed, in ns after began
+	changed             atomic.Int64 // when done has last changed, in ns after began
 }
 
 // New returns a Meter for work that begins now. total is 0 if it is not known.
@@ -39,14 +39,15 @@ func New(total int64, unit string) *Meter {
 func (m *Meter) Add(n int64) {
 	if n != 0 {
 		m.done.Add(n)
-		m.moved.Store(int64(time.Since(m.began)))
+		m.changed.Store(int64(time.Since(m.began)))
 	}
 }
 
-// Set sets how many units are done. Only one goroutine may count with it.
+// Set sets how many units are done. It must not run at the same time as Add or another Set.
 func (m *Meter) Set(done int64) { m.Add(done - m.done.Load()) }
 
-// Extrapolate sets the total from another measure of the same work: part of whole is done. It does nothing unless 0 < part <= whole.
+// Extrapolate estimates the total from a count in another unit, such as keys: part of whole such units are done. It does nothing unless
+// 0 < part <= whole.
 func (m *Meter) Extrapolate(part, whole uint64) {
 	if 0 < part && part <= whole {
 		m.total.Store(int64(min(float64(m.done.Load())*float64(whole)/float64(part), 1<<62)))
@@ -74,7 +75,7 @@ func (r *reader) Read(p []byte) (int, error) {
 func (m *Meter) At(now time.Time) Reading {
 	r := Reading{Unit: m.unit, Done: m.done.Load(), Total: m.total.Load(), Memory: m.memory.Load(), Began: m.began}
 	r.Elapsed = max(0, now.Sub(m.began))
-	r.Idle = max(0, r.Elapsed-time.Duration(m.moved.Load()))
+	r.Idle = max(0, r.Elapsed-time.Duration(m.changed.Load()))
 	return r
 }
 
@@ -106,13 +107,13 @@ func (m *Meter) Log(log *slog.Logger, message string) (stop func()) {
 	return m.Report(func(r Reading) { log.Info(message, "progress", r.String()) })
 }
 
-// A Reading says how far a piece of work is.
+// A Reading is the progress of a piece of work at one moment.
 type Reading struct {
 	// Done and Total are numbers of Unit. Total is 0 if it is not known. It may be an estimate, so Done may exceed it.
 	Done, Total int64
 	Unit        string
-	// Memory is how many bytes of memory the data took in the server that has written them, if the work is the load of an RDB file that
-	// says so. Otherwise it is 0.
+	// Memory is the field used-mem of the RDB file that is being loaded: the bytes of memory in the server that wrote it. It is 0 for
+	// a file without that field, and for other work.
 	Memory int64
 	// Began is when the work began, and Elapsed how long ago that is. Idle is the time since Done has last changed.
 	Began         time.Time
