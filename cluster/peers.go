@@ -23,18 +23,17 @@ type peers struct {
 type peerStatus struct {
 	nodeStatus
 	requestedAt   time.Time
-	proposedBytes int64  // how many bytes this node had proposed; see diskspace.Voter
-	ownApplied    uint64 // the last index that this node had applied
-	ahead         int64  // see Peer.Ahead
+	proposedBytes int64 // how many bytes this node had proposed; see diskspace.Voter
+	ahead         int64 // Peer.Ahead while the status is recent
 }
 
-// lag returns Peer.Lag. applied is the last index that this node has applied now. It is used only if the status is overdue. A recent
-// status is compared with ownApplied, or the member would seem to lag by all entries since the request.
-func (s peerStatus) lag(age time.Duration, applied uint64) uint64 {
+// aheadAfter returns Peer.Ahead for a status of some age. applied is the last index that this node has applied now. If a recent status
+// were compared with that, a member would seem to lag by all entries since the request.
+func (s peerStatus) aheadAfter(age time.Duration, applied uint64) int64 {
 	if age <= 3*statusInterval {
-		applied = s.ownApplied
+		return s.ahead
 	}
-	return applied - min(applied, s.applied)
+	return entriesAhead(s.applied, applied, applied)
 }
 
 // entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the index
@@ -60,7 +59,7 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	}
 	s, err := decodeStatus(b)
 	if err == nil {
-		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed, ownApplied: applied,
+		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed,
 			ahead: entriesAhead(s.applied, applied, g.progress.index())})
 	}
 	return s, err

@@ -10,11 +10,20 @@ func TestPeerLag(t *testing.T) {
 	for _, test := range []struct {
 		reported uint64
 		age      time.Duration
-		want     uint64
-	}{{100, statusInterval, 0}, {105, statusInterval, 0}, {90, statusInterval, 10}, {100, time.Minute, 900}} {
-		s := peerStatus{nodeStatus: nodeStatus{applied: test.reported}, ownApplied: 100}
-		if got := s.lag(test.age, 1000); got != test.want {
-			t.Errorf("a member that has reported entry %d, %v ago, lags by %d, want %d", test.reported, test.age, got, test.want)
+		want     int64
+	}{{100, statusInterval, 0}, {105, statusInterval, 5}, {90, statusInterval, -10}, {100, time.Minute, -900}} {
+		s := peerStatus{nodeStatus: nodeStatus{applied: test.reported}, ahead: entriesAhead(test.reported, 100, 100)}
+		if got := s.aheadAfter(test.age, 1000); got != test.want {
+			t.Errorf("a member that has reported entry %d, %v ago, is ahead by %d, want %d", test.reported, test.age, got, test.want)
+		}
+	}
+}
+
+// TestEntriesAhead: what this node applies while it waits for a member's status counts neither as lead nor as lag.
+func TestEntriesAhead(t *testing.T) {
+	for applied, want := range map[uint64]int64{90: -10, 100: 0, 105: 0, 110: 0, 117: 7} {
+		if got := entriesAhead(applied, 100, 110); got != want {
+			t.Errorf("a member at %d while this node went from 100 to 110: got %d, want %d", applied, got, want)
 		}
 	}
 }

@@ -75,11 +75,8 @@ type Peer struct {
 	Down bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64
-	// Lag is how many entries Applied was behind this node when the status was requested. If the status is overdue, Applied is
-	// compared with this node's present index, so the Lag of a silent member grows.
-	Lag uint64
-	// Ahead is how many entries the member was ahead of this node when it gave its status; negative if it was behind. Unlike Lag, it
-	// tells a follower how far behind it is itself.
+	// Ahead is how many entries the member was ahead of this node when it gave its status; negative if it was behind. If the status is
+	// overdue, Applied is compared with this node's present index, so a silent member falls behind.
 	Ahead int64
 }
 
@@ -182,7 +179,7 @@ func (g *group) fillPeerStatus(s *Status) {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied
 			p.SentinelPort = int(last.sentinelPort)
-			p.Lag, p.Ahead = last.lag(p.Age, s.Applied), last.ahead
+			p.Ahead = last.aheadAfter(p.Age, s.Applied)
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client
 			}

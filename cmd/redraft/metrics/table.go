@@ -73,7 +73,7 @@ func followerMetrics() []metric {
 		perFollower("raft_follower_up", "1 if the follower has answered the leader within heartbeat-timeout.",
 			func(p cluster.Peer) (float64, bool) { return oneIf(!p.Down), true }),
 		perFollower("raft_follower_lag_entries", "Entries that the leader has applied and the follower has not, as of its last report.",
-			func(p cluster.Peer) (float64, bool) { return float64(p.Lag), p.Known }),
+			func(p cluster.Peer) (float64, bool) { return float64(max(0, -p.Ahead)), p.Known }),
 		perFollower("raft_follower_report_age_seconds", "Age of the follower's last report. The leader asks for one every second.",
 			func(p cluster.Peer) (float64, bool) { return p.Age.Seconds(), p.Known }),
 	}
