@@ -72,6 +72,19 @@ func TestOperationsInstallServer(t *testing.T) {
 	}
 	h.mustFail(script+"--yes --port 17000", "in use", "did not start")
 
+	// Whoever controls a node can write configuration files and links. Root must not give him files in other places because of them.
+	const asNode, own = "runuser -u redraft -- ", "--yes --no-start --port 7001 --config /etc/own/7001.conf "
+	h.must("mkdir /etc/empty.d; " + asNode + "ln -s /etc/empty.d /usr/local/own/data/link")
+	for _, lines := range []string{`dir /etc/planted`, `dir /etc/empty.d`, `dir /var/lib/redraft/7001\nlogfile /etc/planted`,
+		`dir /var/lib/redraft/7001\nlogfile /etc/planted/log`} {
+		h.must(`printf 'port 7001\n` + lines + `\n' | ` + asNode + "tee /etc/own/7001.conf")
+		h.mustFail(script+own, "cannot write", "run this script with --")
+	}
+	h.mustFail(script+"--yes --no-start --port 7002 --dir /usr/local/own/data/link", "cannot write")
+	h.must("test ! -e /etc/planted; stat -c %U /etc/empty.d", "root")
+	h.must(`printf 'port 7001\ndir /var/lib/named\nlogfile /var/log/named/log\n' >/etc/own/7001.conf`)
+	h.must(script+own+"--dir /var/lib/named --logfile /var/log/named/log; stat -c %U /var/lib/named /var/log/named/log", "redraft\nredraft\n")
+
 	h.must("systemctl stop redraft@7000; rmdir /run/systemd/system")
 	out := h.must(script+"--yes --port 7000", "systemd does not run")
 	start := regexp.MustCompile(`(?m)^    runuser .*$`).FindString(out)

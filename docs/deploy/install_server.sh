@@ -100,7 +100,7 @@ from_file() {
 	printf '%s\n' "$value"
 }
 
-# choose sets the port and all paths. What an earlier run has chosen stays.
+# choose sets the port and all paths. What an earlier run has chosen stays. named gets the paths that the operator has given or accepted.
 choose() {
 	[ -n "$port" ] || port=$(ask "Port for clients" 6379)
 	check_port
@@ -111,6 +111,7 @@ choose() {
 	check_path "$config"
 	if [ -e "$config" ]; then
 		echo "$config exists, and stays as it is."
+		named="$config $logfile $dir /var/log/redraft/$port.log /var/lib/redraft/$port"
 		port=$(from_file port "$port" 6379)
 		logfile=$(from_file logfile "$logfile" '')
 		dir=$(from_file dir "$dir" .)
@@ -118,9 +119,11 @@ choose() {
 	else
 		[ -n "$logfile" ] || logfile=$(ask "Log file" "/var/log/redraft/$port.log")
 		[ -n "$dir" ] || dir=$(ask "Data directory" "/var/lib/redraft/$port")
+		named="$config $logfile $dir"
 	fi
 	[ -z "$logfile" ] || check_path "$logfile"
 	check_path "$dir"
+	[ -e "$config" ] || [ -r "$here/redraft.conf" ] || fail "$here/redraft.conf is missing; run the script where make install has put it"
 	program=${program:-$(readlink -m "$here/../../bin/redraft")}
 	check_path "$program"
 	[ -x "$program" ] || fail "$program is missing; run make first, or name the binary with --program"
@@ -134,30 +137,72 @@ create_user() {
 	as_user test -x "$program" || fail "the user $user cannot run $program; install it first, for example with make install"
 }
 
-# own_directory DIRECTORY creates a directory for the node. One that exists keeps its owner, because other programs may use it.
-own_directory() {
-	[ -d "$1" ] || install -d -m 750 -o $user -g $user "$1"
+is_named() {
+	case " $named " in
+	*" $1 "*) ;;
+	*) return 1 ;;
+	esac
+}
+
+# root_may_give PATH succeeds if root may give the path to the node. Whoever controls a node can write its configuration file, and put
+# links into its directories. He must not get a file in /etc that way. So the operator must have named the path, and no directory above it
+# may be the node's.
+root_may_give() {
+	is_named "$1" || return 1
+	above=$1
+	while [ "$above" != / ]; do
+		above=$(dirname "$above")
+		! as_user test -w "$above" -o -O "$above" || return 1
+	done
+}
+
+# create PATH ARGUMENT... runs install with the arguments, for the sake of the path. The caller checks the result.
+create() {
+	if root_may_give "$1"; then
+		shift
+		install -o $user -g $user "$@"
+	else
+		shift
+		as_user install "$@" 2>/dev/null || true
+	fi
+}
+
+# create_file FILE creates an empty file for the node. A directory that exists keeps its owner, because other programs may use it.
+create_file() {
+	[ -d "$(dirname "$1")" ] || create "$1" -d -m 750 "$(dirname "$1")"
+	[ -e "$1" ] || create "$1" -m 640 /dev/null "$1"
+}
+
+# check_writable FLAG PATH fails unless the node can write to the path.
+check_writable() {
+	! as_user test -w "$2" || return 0
+	is_named "$2" || fail "the user $user cannot write to $2, which $config names. If that path is right, run this script with $1 $2"
+	fail "the user $user cannot write to $2; choose another path with $1, or give this one to that user"
 }
 
 create_directories() {
-	own_directory "$(dirname "$config")"
-	own_directory "$dir"
+	[ -d "$dir" ] || create "$dir" -d -m 750 "$dir"
 	# An empty directory, such as a new volume, is given to the node.
-	[ -n "$(find "$dir/" -mindepth 1 -maxdepth 1 ! -name lost+found)" ] || as_user test -w "$dir" || chown $user:$user "$dir"
-	as_user test -w "$dir" || fail "the user $user cannot write to $dir; choose another directory, or run: chown -R $user: $dir"
+	if ! as_user test -w "$dir" && root_may_give "$dir" && [ -z "$(find "$dir/" -mindepth 1 -maxdepth 1 ! -name lost+found)" ]; then
+		chown $user:$user "$dir"
+	fi
+	check_writable --dir "$dir"
 	[ -n "$logfile" ] || return 0
-	own_directory "$(dirname "$logfile")"
-	[ -e "$logfile" ] || install -m 640 -o $user -g $user /dev/null "$logfile"
-	as_user test -w "$logfile" || fail "the user $user cannot write to $logfile; choose another file, or run: chown $user: $logfile"
+	create_file "$logfile"
+	check_writable --logfile "$logfile"
 }
 
 # create_config writes the sample configuration with the chosen values. The Sentinel port keeps its distance from the port for clients,
 # so that several nodes can run on one machine.
 create_config() {
 	sentinel=$((port + 20000 > 65535 ? 0 : port + 20000))
-	[ -e "$config" ] ||
+	if [ ! -e "$config" ]; then
+		create_file "$config"
+		as_user test -w "$config" || rm -f "$config"
+		check_writable --config "$config"
 		sed -e "s|^port .*|port $port|" -e "s|^dir .*|dir $dir|" -e "s|^logfile .*|logfile $logfile|" \
-			-e "s|^sentinel-port .*|sentinel-port $sentinel|" "$here/redraft.conf" | install -m 640 -o $user -g $user /dev/stdin "$config"
+			-e "s|^sentinel-port .*|sentinel-port $sentinel|" "$here/redraft.conf" | as_user tee "$config" >/dev/null
+	fi
 	as_user test -r "$config" || fail "the user $user cannot read $config; copy it to /etc/redraft, and give the copy to that user"
 	report=$(as_user "$program" "$config" --check-config 2>&1) || fail "$config needs changes: $report"
 }
@@ -196,7 +241,7 @@ start_service() {
 	elif systemctl start "$service"; then
 		echo "$service runs, and starts with the machine. After a change of its configuration, run: systemctl restart $service"
 	else
-		[ -z "$logfile" ] || tail -n 3 "$logfile" >&2
+		[ -z "$logfile" ] || as_user tail -n 3 "$logfile" >&2
 		fail "$service did not start; \`journalctl -u $service\` says why"
 	fi
 }
