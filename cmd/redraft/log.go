@@ -5,8 +5,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"runtime/debug"
 	"sync"
 
+	"github.com/redraftdb/redraft/cmd/redraft/daemon"
 	"github.com/redraftdb/redraft/server/config"
 )
 
@@ -15,7 +17,7 @@ import (
 func openLog(c *config.Config) (*slog.Logger, *slog.LevelVar, error) {
 	var out io.Writer = os.Stdout
 	if path := c.Get("logfile"); path != "" {
-		file := &logFile{path: path}
+		file := &logFile{path: path, crashes: daemon.Detached()}
 		if _, err := file.Write(nil); err != nil {
 			return nil, nil, fmt.Errorf("logfile: %w%s", err, advice(err, "--logfile"))
 		}
@@ -52,8 +54,9 @@ func redisLevel(groups []string, a slog.Attr) slog.Attr {
 
 // logFile appends to a file. It opens the file for each line, so log rotation can rename the file at any time.
 type logFile struct {
-	path string
-	mu   sync.Mutex
+	path    string
+	crashes bool // Go's report of a crash goes to the file that got the last line; for a process without a standard error
+	mu      sync.Mutex
 }
 
 // Write appends a line.
@@ -63,6 +66,9 @@ func (l *logFile) Write(line []byte) (int, error) {
 	f, err := os.OpenFile(l.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
 	if err != nil {
 		return 0, err
+	}
+	if l.crashes {
+		_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // it keeps a copy of the descriptor, or else the earlier one
 	}
 	n, err := f.Write(line)
 	if closed := f.Close(); err == nil {

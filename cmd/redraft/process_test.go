@@ -118,6 +118,31 @@ func TestDaemonize(t *testing.T) {
 	})
 }
 
+// TestDaemonLogsCrash: a node in the background has no standard error, so the report of a crash must be in its log file, also
+// after a rotation.
+func TestDaemonLogsCrash(t *testing.T) {
+	t.Parallel()
+	log, pidfile := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "pid")
+	p := newNode(t, "node", "--daemonize", "--logfile", log, "--pidfile", pidfile)
+	_, errs, _ := execute(t, nil, program, p.args...)
+	b, _ := os.ReadFile(pidfile)
+	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
+	if err != nil {
+		t.Fatalf("the pidfile contains %q; %s", b, errs)
+	}
+	p.done = make(chan struct{})
+	p.ready()
+	rotated := os.Rename(log, log+".1")
+	_, saved := p.ask("SAVE") // which logs a line
+	if err := errors.Join(rotated, saved, syscall.Kill(pid, syscall.SIGABRT)); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the report of the crash", func() error {
+		b, _ := os.ReadFile(log)
+		return containsEach(string(b), "goroutine 1 ")
+	})
+}
+
 // TestMaxClients: a node must reject clients above maxclients.
 func TestMaxClients(t *testing.T) {
 	p := newNode(t, "node", "--maxclients", "3").start().ready()
