@@ -229,6 +229,7 @@ func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
 		write:         write,
 		release:       release,
 		paced:         a.paced,
+		report:        a.group.loads.writing,
 		sinceSnapshot: &a.sinceSnapshot,
 		entries:       a.sinceSnapshot.entries.Load(),
 		bytes:         a.sinceSnapshot.bytes.Load(),
@@ -293,6 +294,7 @@ type machineSnapshot struct {
 	write   func(io.Writer) error
 	release func()
 	paced   func(io.Writer) io.Writer
+	report  func() (stop func())
 
 	sinceSnapshot *replayCost
 	// What was applied between the last snapshot and this one, and the size of the data in this one.
@@ -303,6 +305,7 @@ type machineSnapshot struct {
 
 // Persist writes the snapshot. The library closes the sink.
 func (s *machineSnapshot) Persist(sink raft.SnapshotSink) error {
+	defer s.report()()
 	if err := s.write(s.paced(sink)); err != nil {
 		return err
 	}

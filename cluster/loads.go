@@ -14,11 +14,23 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// loadReporter reports the progress of long work: loading, sending and receiving a snapshot, and replaying the log after a start. It
-// reports in the log, and to Options.OnLoad and Options.OnReceive.
+// loadReporter reports the progress of long work: writing, loading, sending and receiving a snapshot, and replaying the log after a
+// start. It reports in the log, and to Options.OnLoad and Options.OnReceive.
 type loadReporter struct {
 	group    *group
 	failures sync.Map // the ids of the nodes with which the last snapshot transfer has failed; only the first failure is logged
+}
+
+// writing reports how far the Machine is with the snapshot that it writes, until stop is called.
+func (l *loadReporter) writing() (stop func()) {
+	saved := l.group.node.options.SavedKeys
+	if saved == nil {
+		return func() {}
+	}
+	return meter.New(0, "keys").Report(func(r meter.Reading) {
+		r.Done, r.Total = saved()
+		l.group.log.Info("writing a snapshot", "progress", r.String())
+	})
 }
 
 // load calls restore with the data of a snapshot, and reports how far it is. about is nil if nothing is known about the snapshot.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"io"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -39,6 +40,38 @@ func TestInstallIsShown(t *testing.T) {
 		t.Fatal("the snapshot was not shown")
 	}
 	eventually(t, "the work to end", func() bool { return load.Load() == nil && receive.Load() == nil })
+}
+
+// heldMachine writes a snapshot only when goOn is closed.
+type heldMachine struct {
+	Machine
+	goOn chan struct{}
+}
+
+func (m heldMachine) Snapshot() (func(io.Writer) error, func(), error) {
+	write, release, err := m.Machine.Snapshot()
+	return func(w io.Writer) error { <-m.goOn; return write(w) }, release, err
+}
+
+// TestWritingIsLogged: a node that takes long to write a snapshot logs how far it is.
+func TestWritingIsLogged(t *testing.T) {
+	t.Parallel()
+	lines, goOn := &lineCounter{wanted: "writing a snapshot"}, make(chan struct{})
+	o := testOptions(t)
+	o.Log, o.Machine, o.SavedKeys = lines.logger(), heldMachine{newTestMachine(), goOn}, func() (int64, int64) { return 1, 4 }
+	n, err := Open(testContext(t), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = n.Close(testContext(t)) }()
+	eventually(t, "the node to lead", func() bool { return n.Status(0).Ready })
+	taken := make(chan error)
+	go func() { taken <- n.TakeSnapshot(testContext(t), 0) }()
+	logged := becomes(func() bool { return lines.count.Load() > 0 })
+	close(goOn)
+	if err := <-taken; err != nil || !logged {
+		t.Errorf("the snapshot has ended with %v; its progress was logged: %v", err, logged)
+	}
 }
 
 // slowMachine takes a while for each entry, as long as slow is set.

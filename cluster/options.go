@@ -133,6 +133,9 @@ type Options struct {
 	// OnLoad is called when the Machine begins to load a snapshot, or to replay the log after the start. OnReceive is called when the
 	// leader begins to send a snapshot. The meter counts bytes. ended is called when the work is over. Both may be nil.
 	OnLoad, OnReceive func(*meter.Meter) (ended func())
+	// SavedKeys returns how many keys the Machine has written to the snapshot that it is writing, and how many that will have. nil: the
+	// log does not say how far a snapshot is.
+	SavedKeys func() (done, total int64)
 	// Archive copies entries from the log; see Node.AppliedLog. Those that it has not copied yet stay in the log for longer than
 	// usual, while the disk has space. nil: there is no archive.
 	Archive Archive

@@ -3,6 +3,7 @@
 // The libraries take a logger of the type [hclog.Logger]. [New] makes one that writes to a slog.Logger at debug level, with the
 // library's name in front of each message. Their warnings and errors are mostly about events that are normal in a cluster, and package
 // cluster has its own lines for those. A few failures of the disk are known only to the libraries. This package logs its own warning for those.
+// It also logs a notice when a leader steps down for lack of a majority.
 package liblog
 
 import (
@@ -59,6 +60,9 @@ func (r *recentMessages) repeated(msg string) bool {
 func (l *logger) Log(level hclog.Level, msg string, args ...any) {
 	if text := warning(msg); text != "" && !slices.ContainsFunc(args, isMissing) && !l.recent.repeated(text) {
 		l.to.Warn(text, l.attributes(args)...)
+	}
+	if msg == "failed to contact quorum of nodes, stepping down" { // at most once a term; otherwise the election would have no reason
+		l.to.Info("this node gives up its leadership, because no majority of the voters has answered within heartbeat-timeout")
 	}
 	if l.enabled(level) {
 		l.to.Log(context.Background(), slogLevel(level), l.name+": "+msg, l.attributes(args)...)

@@ -29,3 +29,12 @@ func TestLevels(t *testing.T) {
 		t.Errorf("the log has %s, want one warning", got)
 	}
 }
+
+// TestSteppingDown: the log of an operator says why a leader that still runs has lost its leadership.
+func TestSteppingDown(t *testing.T) {
+	var out bytes.Buffer
+	New(slog.New(slog.NewTextHandler(&out, nil)), "raft").Warn("failed to contact quorum of nodes, stepping down")
+	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `level=INFO msg="this node gives up its leadership`) {
+		t.Errorf("the log has %q, want one notice", got)
+	}
+}
