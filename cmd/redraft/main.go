@@ -332,7 +332,7 @@ func clusterOptions(o *options, machine *fsm.Machine, srv *server.Server, log *s
 		NodeItem:         fsm.SetNode,
 		ForgetItem:       fsm.ForgetNode,
 		ClientAddrOf:     machine.ClientAddr,
-		SavedKeys:        func() (done, total int64) { s := machine.Stats(); return s.SavedKeys, s.SaveKeys },
+		SavedKeys:        func() (done, total int64) { s := machine.Stats(); return s.KeysSaved, s.KeysToSave },
 		OnLoad:           srv.ShowLoad,
 		OnReceive:        srv.ShowReceive,
 		LevelItem:        fsm.SetLevel,
