@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+	"unicode"
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -176,10 +177,10 @@ func awaitMaster(ctx context.Context, o *options, m *member, machine *fsm.Machin
 			return
 		case err == nil || errors.Is(err, errOwnAddress):
 			return
-		case ctx.Err() == nil && (err.Error() != last || time.Since(logged) >= masterLogPause):
-			last, logged = err.Error(), time.Now()
+		case ctx.Err() == nil && (withoutDigits(err) != last || time.Since(logged) >= masterLogPause):
+			last, logged = withoutDigits(err), time.Now()
 			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
-				"error", oneLine(last))
+				"error", oneLine(err.Error()))
 		}
 		select {
 		case <-ctx.Done():
@@ -187,6 +188,11 @@ func awaitMaster(ctx context.Context, o *options, m *member, machine *fsm.Machin
 		case <-time.After(masterPause):
 		}
 	}
+}
+
+// withoutDigits returns the text of an error without the ports and durations, which change with each attempt.
+func withoutDigits(err error) string {
+	return strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "")
 }
 
 // masterRestart is the error with which awaitMaster makes the node start again.

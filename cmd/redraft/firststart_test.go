@@ -47,6 +47,37 @@ func TestFollowerWaitsForMaster(t *testing.T) {
 	}
 }
 
+// TestWaitForMasterIsLoggedOnce: a proxy in front of a master that is down resets each connection. The errors differ only in their ports,
+// and must not get a line each.
+func TestWaitForMasterIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	proxy, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer proxy.Close()
+	p := newNode(t, "node").start()
+	p.ready().stop()
+	p.args = append(p.args, "--join", proxy.Addr().String())
+	p.start()
+	const line = "waits for the node in replicaof"
+	_ = proxy.SetDeadline(time.Now().Add(testTimeout))
+	for resets := 0; resets < 5; {
+		conn, err := proxy.AcceptTCP()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = conn.Read(make([]byte, 1))
+		_, _ = conn.SetLinger(0), conn.Close()
+		if strings.Contains(p.logText(), line) {
+			resets++
+		}
+	}
+	if got := strings.Count(p.logText(), line); got > 2 { // on a busy machine, one attempt may time out
+		t.Errorf("the wait has %d lines:\n%s", got, p.logText())
+	}
+}
+
 // withUsualClusterPort gives a node a client port from which its cluster port follows.
 func withUsualClusterPort(t *testing.T, p *process) *process {
 	t.Helper()

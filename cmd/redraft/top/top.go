@@ -43,7 +43,7 @@ func Run(ctx context.Context, o Options) error {
 func (o Options) connect(ctx context.Context, addr string) (*observe.Conn, error) {
 	conn, err := o.Dial(ctx, addr)
 	if err != nil {
-		return nil, err
+		return nil, errors.New(observe.Printable(err.Error())) // it may quote a certificate of the other side
 	}
 	return observe.Open(ctx, conn, "redraft-top", o.Login)
 }

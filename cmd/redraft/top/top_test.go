@@ -2,6 +2,7 @@ package top
 
 import (
 	"context"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"net"
@@ -96,5 +97,15 @@ func TestPlot(t *testing.T) {
 	p.connect(observe.Point{X: 0, Y: 0}, observe.Point{X: 1, Y: 1}, "")
 	if got := p[0][0].String() + p[0][1].String(); got != "⡠⠊" {
 		t.Errorf("got %q for a rising line", got)
+	}
+}
+
+// TestDialErrorIsPrintable: the error of a TLS handshake quotes names from the certificate of whoever has answered.
+func TestDialErrorIsPrintable(t *testing.T) {
+	dial := func(context.Context, string) (net.Conn, error) {
+		return nil, x509.HostnameError{Certificate: &x509.Certificate{DNSNames: []string{"\x1b[2J"}}, Host: "node"}
+	}
+	if err := Run(t.Context(), Options{Dial: dial}); err == nil || strings.Contains(err.Error(), "\x1b") {
+		t.Errorf("got the error %q", err)
 	}
 }
