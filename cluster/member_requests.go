@@ -148,7 +148,8 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 		return fmt.Errorf("node id %s: %w: choose another --node-id, or, if that node is gone for good, "+
 			"send RAFT REMOVE %s to the leader first", request.ID, err, request.ID)
 	} else if errors.Is(err, errMemberAddr) {
-		return fmt.Errorf("%w: if this is that node, and it has lost its directory, start it with its old --node-id", err)
+		return fmt.Errorf("%w: if this is that node, and it has lost its directory, start it with its old --node-id; "+
+			"or send RAFT REMOVE with that id to the leader first", err)
 	} else if err != nil {
 		return err
 	}

@@ -91,3 +91,14 @@ func TestAdviceAboutJoiningRedis(t *testing.T) {
 		t.Error(advice)
 	}
 }
+
+// TestStepsAfterRestore: a node with bootstrap-expect does not start without --join, so restore must not advise that.
+func TestStepsAfterRestore(t *testing.T) {
+	n, file := newNode(t, "node").start().ready(), filepath.Join(t.TempDir(), "b.rdb")
+	expectRun(t, 0, "backup --from "+n.addr+" "+file)
+	restore := "restore --to-latest --from " + file + " --join 127.0.0.1:1 --dir "
+	expectRun(t, 0, restore+t.TempDir(), "without --join this time")
+	if out := expectRun(t, 0, restore+t.TempDir()+" --bootstrap-expect 3", "usual flags"); strings.Contains(out, "without --join") {
+		t.Errorf("with bootstrap-expect, restore prints:\n%s", out)
+	}
+}

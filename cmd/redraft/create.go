@@ -70,8 +70,8 @@ func comparePassword(c *config.Config, m *fsm.Machine) error {
 		return fmt.Errorf("%s is set, but the cluster has no such password: set it for all nodes with `CONFIG SET %s PASSWORD` at a node "+
 			"that runs without this setting, and start this node again", name, name)
 	default:
-		return fmt.Errorf("%s differs from the password of the cluster: set it to the present one; "+
-			"CONFIG SET %s changes it for all nodes", name, name)
+		return fmt.Errorf("%s differs from the password of the cluster, which comes from the node that has created it, or from a later "+
+			"change: give this node that password, and start it again. Afterwards CONFIG SET %s changes it for all nodes", name, name)
 	}
 }
 

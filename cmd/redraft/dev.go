@@ -28,6 +28,7 @@ const devPause = 100 * time.Millisecond
 // child is a node that dev runs.
 type child struct {
 	name string
+	line string // the command with which a person starts the node
 	cmd  *exec.Cmd
 	gone chan struct{} // closed when the process has exited
 	err  error         // of the process; set before gone is closed
@@ -78,7 +79,7 @@ func dev(args []string) error {
 			return err
 		}
 		children = append(children, c)
-		out.line("dev", "redraft "+strings.Join(words, " "))
+		out.line("dev", c.line)
 	}
 	return superviseChildren(ctx, children, out)
 }
@@ -119,6 +120,7 @@ func devHTTP(i, first int, out *prefixed) []string {
 // stops the nodes.
 func startChild(name, program string, words []string, out *prefixed) (*child, error) {
 	c := &child{name: name, cmd: exec.Command(program, words...), gone: make(chan struct{})}
+	c.line = os.Args[0] + " " + strings.Join(words, " ") // the program need not be in PATH
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	r, w := io.Pipe()
 	c.cmd.Stdout, c.cmd.Stderr = w, w
@@ -155,7 +157,7 @@ func superviseChildren(ctx context.Context, children []*child, out *prefixed) er
 			if errors.As(c.err, &exit) && exit.Exited() {
 				failed <- c
 			} else if ctx.Err() == nil {
-				out.line("dev", c.name+" has ended: "+c.cmd.ProcessState.String()+"; the command above starts it again")
+				out.line("dev", c.name+" has ended: "+c.cmd.ProcessState.String()+"; start it again with: "+c.line)
 			}
 		})
 	}

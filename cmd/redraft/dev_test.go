@@ -53,7 +53,7 @@ func TestDev(t *testing.T) {
 	awaitVoters(t, nodes[0], 3)
 	nodes[1].must("SET", "key", "value")
 	dev.stop()
-	for _, line := range []string{"node1 | ", "node3 | ", "dev   | redraft --port"} {
+	for _, line := range []string{"node1 | ", "node3 | ", "dev   | " + program + " --port"} {
 		if !strings.Contains(dev.logText(), line) {
 			t.Errorf("the output of dev lacks %q:\n%s", line, dev.logText())
 		}
@@ -71,7 +71,7 @@ func TestDev(t *testing.T) {
 	leader(t, rest)
 	rest[0].expect([]string{"key"}, []string{"value"})
 	eventually(t, "the message of dev that a node has ended", func() error {
-		if !strings.Contains(dev.logText(), "has ended") {
+		if !strings.Contains(dev.logText(), "start it again with: "+program+" --port "+nodes[lead].port()) {
 			return errAnswer
 		}
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"slices"
@@ -70,6 +71,10 @@ func setupAdvice(o *options, target string, err error) string {
 		return "other machines cannot reach this node: " + o.howToSet("bind", "0.0.0.0")
 	case errors.Is(err, link.ErrSecret):
 		return o.howToSet("cluster-secret", "SECRET") + ", with the secret of that node, or restart that node with the secret of this one"
+	case errors.Is(err, errNoClusterYet):
+		return "if all nodes wait for each other, start the first one without replicaof and --join, or all of them with bootstrap-expect"
+	case !errors.As(err, &refusal) && (errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, errAnswer)):
+		return "check that the address has the port for clients, and not the cluster port; a TLS port needs tls-replication"
 	case errors.Is(err, errLoopbackMember):
 		return bind
 	case clientAdvice != "" && !onLoopback(target):

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -187,6 +188,32 @@ func TestSetupAdvice(t *testing.T) {
 	}
 	open := writeFile(t, "open.conf", "bind 0.0.0.0\n")
 	refused(t, exec.Command(program, open), "put the line `cluster-secret SECRET` into "+open)
+}
+
+// TestJoinMistakes: a node that waits because of a common mistake must name that mistake, and no other.
+func TestJoinMistakes(t *testing.T) {
+	t.Parallel()
+	withPassword := func(name string, flags ...string) *process {
+		p := withUsualClusterPort(t, newNode(t, name))
+		p.args = slices.Concat(p.args, flags, []string{"--requirepass", "PASSWORD"})
+		return p.start()
+	}
+	waiting, member := withPassword("waiting", "--join", "127.0.0.1:1"), withPassword("member")
+	eventually(t, "the member to be ready", member.logs("ready for clients"))
+	eventually(t, "the other node to wait", waiting.logs("this node waits"))
+	port, _ := strconv.Atoi(member.port())
+	for want, p := range map[string]*process{
+		"start the first one without replicaof": withPassword("all-join", "--join", waiting.addr),
+		"with the secret of that node":          withPassword("secret", "--join", member.addr, "--cluster-secret", "another"),
+		"has the port for clients":              withPassword("port", "--join", "127.0.0.1:"+strconv.Itoa(port+clusterPortOffset)),
+	} {
+		eventually(t, "the advice", p.logs(want))
+		if said := p.logText(); strings.Contains(said, errNoClusterPort.Error()) || strings.Contains(said, "NOAUTH") {
+			t.Errorf("%s blames the cluster port or the password:\n%s", p.name, said)
+		}
+	}
+	withOther := newNode(t, "password", "--join", member.addr, "--requirepass", "OTHER")
+	withOther.refusedWith(nil, "the node that has created it", "start it again")
 }
 
 // TestDaemonizeShowsErrors: with daemonize, the command must print the error with which the node ends, and fail.

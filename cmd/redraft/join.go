@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -121,6 +122,8 @@ func (j *joiner) find(ctx context.Context, target string, ask cluster.AskFunc) (
 		return "", errLoopbackMember
 	case asClient == nil:
 		return addr, checkSecret(ctx, addr, ask)
+	case errors.As(asClient, &refusal) && !errors.Is(atCluster, errNoClusterPort) && !isNotRedraft(asClient):
+		return "", atCluster // the refusal, such as NOAUTH, would not matter if the cluster port accepted this node
 	case errors.As(asClient, &refusal):
 		return "", fmt.Errorf("%w (%w)", asClient, atCluster)
 	default: // nobody listens at the client port, so that was not the cluster port of this member
@@ -150,7 +153,7 @@ func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.
 	if j.raftPort != 0 && j.raftPort != ports[0] {
 		ports = append(ports, j.raftPort)
 	}
-	failure := errNoClusterPort
+	failure, refusal := errNoClusterPort, error(nil)
 	for _, p := range ports {
 		addr := net.JoinHostPort(host, strconv.FormatInt(p, 10))
 		ctx, cancel := context.WithTimeout(ctx, joinTimeout)
@@ -161,14 +164,21 @@ func (j *joiner) askClusterPort(ctx context.Context, target string, ask cluster.
 			return addr, nil
 		case errors.Is(err, link.ErrSelf) && strings.HasSuffix(j.options.addresses.client, ":"+text):
 			return "", errOwnAddress
+		case errors.Is(err, link.ErrSecret):
+			refusal = err
+		case errors.Is(err, link.ErrRemote): // a node refuses this question only while it has no group
+			refusal = errNoClusterYet
 		case err != nil && !errors.Is(err, link.ErrSelf):
 			failure = fmt.Errorf("%w; %w", failure, err)
 		}
 	}
-	return "", failure
+	return "", cmp.Or(refusal, failure)
 }
 
-var errNoClusterPort = errors.New("its cluster port was not found")
+var (
+	errNoClusterPort = errors.New("its cluster port was not found")
+	errNoClusterYet  = errors.New("that node belongs to no cluster yet, or is starting")
+)
 
 // joinAdvice says what to do about an error reply at the client port. It returns "" if trying again may help.
 func joinAdvice(err error) string {

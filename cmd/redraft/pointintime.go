@@ -22,12 +22,6 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// stepsAfterRestore is the last output of redraft restore.
-const stepsAfterRestore = `Start this node with its usual flags, without --join this time.
-Then start the other nodes with empty directories and with --join.
-When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
-`
-
 // pointInTime is the command line of redraft restore.
 type pointInTime struct {
 	from     []string
@@ -148,7 +142,7 @@ func (p *pointInTime) run(ctx context.Context) error {
 		base = reached.Base.Path
 	}
 	fmt.Printf("Restored cluster %s up to entry %d of %s: %s, and %d entries.\nThis node is cluster %s now. %s", catalog.Cluster,
-		reached.Index, reached.Time.Format(backup.TimeLayout), base, reached.Index-reached.Base.Index, id, stepsAfterRestore)
+		reached.Index, reached.Time.Format(backup.TimeLayout), base, reached.Index-reached.Base.Index, id, stepsAfterCreation(o))
 	return nil
 }
 

@@ -86,14 +86,14 @@ func TestOperationsReadme(t *testing.T) {
 	h.must(strings.Join(start[1:], "\n"), "OK", "hello", "is the leader")
 	h.must("curl -s "+regexp.MustCompile(`<(http://.*?)>`).FindStringSubmatch(readRepository(t, "README.md"))[1], "127.0.0.1:7001")
 
-	h.must("sudo make install")
-	h.must(strings.Join(pageCommands(t, "README.md", "## Administration"), "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader", "TRANSFER")
-
 	h.must("kill -KILL $(redis-cli -p 7001 INFO server | grep ^process_id | tr -dc 0-9)")
 	await("redis-cli -p 7002 SET greeting welcome; redis-cli -p 7003 GET greeting", "OK", "welcome")
 	command := regexp.MustCompile(`\S*redraft --port 7001 .*`).FindString(h.must("cat /run/cluster.log"))
 	h.must(command + " >/run/node.log 2>&1 &")
 	await("redis-cli -p 7001 GET greeting", "welcome")
+
+	h.must("sudo make install")
+	h.must(strings.Join(pageCommands(t, "README.md", "## Administration"), "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader", "TRANSFER")
 
 	h.must(pageCommands(t, "README.md", "## Other ways to start")[0] + " >/run/run.log 2>&1 &")
 	await("redis-cli PING", "PONG")

@@ -43,7 +43,7 @@ func recoverCluster(args []string) error {
 	if err := refuseRecovery(survey); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
-	advice, nextSteps := recoveryAdvice, stepsAfterRecovery
+	advice, nextSteps := recoveryAdvice, stepsAfterCreation(o)
 	if len(survey.Members) == 1 {
 		advice, nextSteps = onlyNodeAdvice, "Start it with its usual flags.\n"
 	}
@@ -80,11 +80,16 @@ Nothing has been changed. This node can go on with the data that it can read. Ac
 To do it, repeat this command with --force-new-cluster %s
 `
 
-// stepsAfterRecovery is the last output of the recovery of a cluster that had several nodes.
-const stepsAfterRecovery = `Start it without --join this time.
+// stepsAfterCreation is the last output of a command that has made this node a new cluster, which others are to join.
+func stepsAfterCreation(o *options) string {
+	if o.config.Int("bootstrap-expect") != 0 { // it needs --join, and never creates a cluster alone
+		return "Start it and the other nodes with their usual flags, the others with empty directories.\n"
+	}
+	return `Start it with its usual flags, without --join this time.
 Then start the other nodes with empty directories and with --join.
 When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
 `
+}
 
 // offlineOptions returns the options for a node that serves no clients, and a firstDataLoader for its machine. The server is needed
 // because scripts in the log ask it which commands there are.
