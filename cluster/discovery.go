@@ -175,8 +175,10 @@ func (n *Node) saveToken() error {
 	})
 }
 
-// AwaitVoters waits until this node has its vote, and the cluster has Discovery.Expect voters. It returns at once without
-// Options.Discovery, or if such a wait has succeeded at an earlier start. It returns an error if ctx ends.
+// AwaitVoters waits until this node has its vote. A node that has taken part in the founding also waits until the cluster has
+// Discovery.Expect voters. Any other node must not: its cluster may serve clients already, and would stop if a waiting node led it.
+// AwaitVoters returns at once without Options.Discovery, or if such a wait has succeeded at an earlier start. It returns an error
+// if ctx ends.
 //
 // Until then the node should neither take writes nor report that it is ready. A write to a cluster that has just been founded would be on
 // one disk only. And a program that replaces one node after the other must not stop the next one before this one has its vote.
@@ -185,7 +187,7 @@ func (n *Node) AwaitVoters(ctx context.Context) error {
 	if err != nil || n.options.Discovery == nil || n.dir.Identity().Founding.Token == "" {
 		return err
 	}
-	expect := n.options.Discovery.Expect
+	expect, isFounder := n.options.Discovery.Expect, n.dir.Identity().Founding.Promise != founding.Promise{}
 	waiting := n.newRoundWaiter("this node serves no clients yet")
 	for {
 		self, _ := g.members.find(n.id)
@@ -193,7 +195,7 @@ func (n *Node) AwaitVoters(ctx context.Context) error {
 		why := fmt.Sprintf("the cluster has %d of the %d voters that bootstrap-expect asks for", len(voters), expect)
 		if !slices.Contains(voters, self) {
 			why = "it gets its vote when it has caught up, and when each voter answers or has been silent for replace-timeout"
-		} else if len(voters) >= expect {
+		} else if len(voters) >= expect || !isFounder {
 			n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Founding = founding.State{} })
 			return nil
 		}

@@ -42,6 +42,7 @@ func TestDiscovery(t *testing.T) {
 	t.Run("scaling up during a restart", testScalingUpDuringRestart)
 	t.Run("same id", testEmptyNodeWithOldID)
 	t.Run("replaced cluster", testReplacedClusterStaysDown)
+	t.Run("small cluster", testJoinerOfSmallCluster)
 	t.Run("older version", testDiscoveryOfOlderVersion)
 }
 
@@ -349,4 +350,12 @@ func testReplacedClusterStaysDown(t *testing.T) {
 	if <-old.done; !errors.Is(old.err, join.ErrOtherCluster) {
 		t.Errorf("a member of the replaced cluster has started with the error %v", old.err)
 	}
+}
+
+// testJoinerOfSmallCluster: a node joins a cluster that serves clients with fewer voters than it expects. It must not wait for more: it may
+// become the leader, and then no node could write.
+func testJoinerOfSmallCluster(t *testing.T) {
+	f := newFleet(t, time.Minute)
+	f.list("first", f.add(nil).Addr())
+	f.form(f.launch(nil))
 }
