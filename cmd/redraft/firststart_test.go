@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -276,4 +277,21 @@ func TestSupervised(t *testing.T) {
 		t.Errorf("INFO server, of process %d:\n%s", p.cmd.Process.Pid, info)
 	}
 	p.stop()
+}
+
+// TestJoinErrorIsStable: the log repeats a reason only if its text changes, so the text must not depend on which target answers first.
+func TestJoinErrorIsStable(t *testing.T) {
+	find := func(slow string) string {
+		j := &joiner{options: &options{}}
+		_, err := j.findAny(t.Context(), []string{"127.0.0.1:1", "127.0.0.1:2"}, func(_ context.Context, addr string) (string, error) {
+			if addr == slow {
+				time.Sleep(50 * time.Millisecond)
+			}
+			return "", syscall.ECONNREFUSED
+		})
+		return err.Error()
+	}
+	if first, second := find("127.0.0.1:10001"), find("127.0.0.1:10002"); first != second {
+		t.Errorf("the errors differ:\n%s\n%s", first, second)
+	}
 }

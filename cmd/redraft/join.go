@@ -100,6 +100,8 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 		}
 		failures = append(failures, r.err)
 	}
+	// The log repeats a reason whenever its text changes, so the order must not depend on who has answered first.
+	slices.SortFunc(failures, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 	return "", errors.Join(failures...)
 }
 

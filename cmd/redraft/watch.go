@@ -67,7 +67,7 @@ func runTop(args []string) error {
 		},
 	})
 	if observe.NeedsLogin(err) {
-		return fmt.Errorf("top: %w; give the password with --pass or in %s", err, passwordVariable)
+		return fmt.Errorf("top: %w Give the password with --pass, or in %s", err, passwordVariable)
 	} else if err != nil {
 		return fmt.Errorf("top: %w", err)
 	}
