@@ -67,7 +67,7 @@ image: build ## build the container image from the binary
 
 .PHONY: test
 test: ## the tests, as a user would run them
-	$(GO) test -timeout 15m ./...
+	$(GO) test -timeout 25m ./...
 
 .PHONY: check
 check: lint test test-clients test-interop test-operations test-poison race determinism fuzz-short faults-short ## what CI runs

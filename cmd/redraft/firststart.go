@@ -35,7 +35,7 @@ func (o *options) howToSet(name, value string) string {
 // missingSecret returns the error for a node that has no cluster secret although other machines can reach it.
 func missingSecret(o *options) error {
 	return fmt.Errorf("other machines can reach the cluster port of this node, so it needs a secret: %s, with the same SECRET on all nodes; "+
-		"`openssl rand -hex 32` makes one. cluster-secret-file, %s, or certificates with tls-cluster do as well",
+		"`openssl rand -hex 32` makes one. --cluster-secret-file, %s, or certificates with --tls-cluster do as well",
 		o.howToSet("cluster-secret", "SECRET"), secretVariable)
 }
 
