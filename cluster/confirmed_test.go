@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -117,4 +118,36 @@ func TestEmptiedVoterWithRemovedNodes(t *testing.T) {
 		c.net.heal(n.Addr())
 	}
 	eventually(t, "the node to catch up", func() bool { return emptied.machine.get("a") == "1" })
+}
+
+// TestRemovedVoterJoinsWithOldID: a voter is removed, and joins again with its id. While it catches up, it sees the membership in which it
+// had a vote. It must still ask for a new one.
+func TestRemovedVoterJoinsWithOldID(t *testing.T) {
+	c := newTestCluster(t, 3, nil)
+	n := c.followers()[0]
+	addr, id := n.Addr(), n.ID()
+	for range 2 * maxAppendEntries {
+		c.leader().put("b=1")
+	}
+	n.empty()
+	eventually(t, "the removal of the node", func() bool {
+		g := c.leader().groups()[0]
+		_ = g.changes.remove(testContext(t), id)
+		_, member := g.members.find(id)
+		return !member
+	})
+	var cut sync.Once
+	c.restart(n, func(o *Options) {
+		o.NodeID, o.Join = id, c.joinAddr
+		o.wrapLog = func(l storage.Backend) storage.Backend {
+			return watchedLog{l, func() { cut.Do(func() { c.net.cut(addr) }) }}
+		}
+	})
+	eventually(t, "the old membership", func() bool { return len(n.groups()[0].members.voters()) == 3 })
+	registration{n.groups()[0]}.step()
+	if !n.dir.Identity().Joining {
+		t.Fatal("the node takes its old vote for a new one, and will never ask")
+	}
+	c.net.heal(addr)
+	eventually(t, "the new vote", func() bool { return len(c.leader().groups()[0].members.voters()) == 3 })
 }

@@ -57,6 +57,9 @@ func (g registration) step() bool {
 	if !id.Joining {
 		return true
 	}
+	if g.progress.index() < id.Confirmed.Index { // an earlier membership may have a removed voter with this node's id
+		return false
+	}
 	self, ok := g.members.find(n.id)
 	if ok && (n.options.Replica || self.Suffrage == raft.Voter) {
 		n.dir.TrySave(g.log, func(id *datadir.Identity) { id.Joining = false })
