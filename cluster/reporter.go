@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -93,7 +94,7 @@ func (r *reporter) membersApplied(index uint64, now []raft.Server) {
 		g.names.clientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
 		if _, stays := findServer(now, s.ID); !stays && s.ID != g.node.raftID() {
 			r.enqueue(func() {
-				r.logChange(s, g.names.of(s), "was removed from the cluster", now)
+				r.logChange(s, r.formerName(s, now), "was removed from the cluster", now)
 				g.names.forget(string(s.ID))
 			})
 		}
@@ -103,6 +104,15 @@ func (r *reporter) membersApplied(index uint64, now []raft.Server) {
 			r.enqueue(func() { r.logChange(s, g.names.await(s), what, now) })
 		}
 	}
+}
+
+// formerName returns the name of a removed member. If one of the members has its address for clients now, the name tells the two apart.
+func (r *reporter) formerName(removed raft.Server, members []raft.Server) string {
+	name := r.group.names.of(removed)
+	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.group.names.of(s) == name }) {
+		return fmt.Sprintf("the earlier node at %s (id %s)", name, removed.ID)
+	}
+	return name
 }
 
 // logChange logs what has happened to a member. members is the membership after the change.

@@ -107,6 +107,7 @@ func TestBootstrapExpect(t *testing.T) {
 		if ids, voters, err := memberIDs(p); err != nil || len(ids) != 3 || voters != 3 || slices.Contains(ids, old) {
 			t.Fatalf("after %s was replaced, the members are %q, with %d voters (%v)", old, ids, voters, err)
 		}
+		logOnce(t, nodes, `the earlier node at `+p.addr+` \(id `+old+`\) was removed from the cluster`)
 	}
 	if !strings.Contains(p.logText(), "joins it again as a new member") {
 		t.Errorf("the log does not say that the node was removed:\n%s", p.logText())
