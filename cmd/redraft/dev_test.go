@@ -151,4 +151,8 @@ func TestPing(t *testing.T) {
 	if out, errs, status := execute(t, nil, program, "ping", "--port", p.port()); status != 0 || out != "PONG\n" {
 		t.Errorf("ping of a node with a password: status %d\n%s", status, errs)
 	}
+	// -p and -a are the flags of redis-cli.
+	expectRun(t, 0, "ping -p "+p.port()+" -a pass --ready", "READY")
+	expectRun(t, 1, "ping -p "+p.port()+" -a wrong", "WRONGPASS")
+	expectRun(t, 1, "top -p "+p.port()+" -a pass", "not a terminal")
 }

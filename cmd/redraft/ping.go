@@ -24,7 +24,8 @@ import (
 func ping(args []string) error {
 	flags := subFlags("ping")
 	host := flags.String("host", "127.0.0.1", "host of the node")
-	port := flags.Int("port", 6379, "client port of the node")
+	port := flags.IntP("port", "p", 6379, "client port of the node")
+	password := flags.StringP("pass", "a", "", "`password` of the default user; none is needed, but a wrong one fails")
 	timeout := flags.Duration("timeout", 5*time.Second, "limit for connecting and the reply")
 	ready := flags.Bool("ready", false, "fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
 	tlsFlags := newTLSFlags(flags)
@@ -42,7 +43,17 @@ func ping(args []string) error {
 		return err
 	}
 	defer c.close()
-	if *ready {
+	if *password != "" {
+		if _, err := c.do("AUTH", "default", *password); err != nil {
+			return err
+		}
+	}
+	return probe(c, *ready)
+}
+
+// probe prints PONG if the node runs. With ready, it prints READY if the node can serve clients.
+func probe(c *client, ready bool) error {
+	if ready {
 		if _, err := c.do("RAFT", "READY"); err != nil {
 			return fmt.Errorf("the node is not ready: %w", err)
 		}

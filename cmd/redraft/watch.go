@@ -39,7 +39,7 @@ func newConsole(c *config.Config, srv *server.Server) http.Handler {
 func runTop(args []string) error {
 	flags := subFlags("top")
 	host := flags.String("host", "127.0.0.1", "host of the node")
-	port := flags.Int("port", 6379, "client port of the node")
+	port := flags.IntP("port", "p", 6379, "client port of the node")
 	user := flags.String("user", "", "`name` of an ACL user; without it, the default user")
 	password := flags.StringP("pass", "a", "", "`password` of the user; without it, "+passwordVariable+" is read")
 	timeout := flags.Duration("timeout", 3*time.Second, "limit for connecting")
