@@ -68,6 +68,13 @@ func TestEmptiedFounder(t *testing.T) {
 	})
 	eventually(t, "the beginning of the log", first.groups()[0].members.isOnlyVoter)
 	acknowledgeNothing(t, first)
+	g := first.groups()[0]
+	for range 2 * cap(g.leadershipNotices) { // as in the moment between an election and its first entry
+		g.leadershipNotices <- true
+		if g.ownStatus("other").isLeader {
+			t.Fatal("the node says that it leads, so a member that asks would take itself for removed")
+		}
+	}
 	first.kill()
 	c.restart(first, func(o *Options) { o.wrapLog = nil })
 	acknowledgeNothing(t, first)

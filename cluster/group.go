@@ -112,14 +112,17 @@ func (g *group) start() {
 
 // watchLeadership begins and ends leaderships according to Raft's notices. Raft blocks until a notice is taken, so
 // watchLeadership never waits for Raft.
+//
+// A node that lacks the entry with which it has joined begins no leadership: Raft steps down at once (notifyingLog.StoreLogs).
 func (g *group) watchLeadership() {
+	confirmed := g.node.dir.Identity().Confirmed.Index
 	for {
 		select {
 		case leads := <-g.leadershipNotices:
 			if old := g.leadership.Swap(nil); old != nil {
 				old.End()
 			}
-			if leads {
+			if leads && g.raft.LastIndex() >= confirmed {
 				g.space.admission.Reset() // of an earlier leadership
 				g.leadership.Store(proposal.NewLeadership(g.node.options.WallClock))
 				g.lease.Wake()
