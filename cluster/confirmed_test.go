@@ -59,7 +59,10 @@ func TestEmptiedFounder(t *testing.T) {
 	for _, n := range []*testNode{c.add(nil), c.add(nil)} {
 		eventually(t, "the vote of a new node", func() bool { return n.Status(0).Voter })
 	}
-	first.put("a=1")
+	eventually(t, "a write", func() bool { // a busy machine may cause an election
+		_, err := c.leader().Propose(testContext(t), 0, [][]byte{[]byte("a=1")}, nil)
+		return err == nil
+	})
 	addr, id := first.Addr(), first.ID()
 	first.empty()
 	c.restart(first, func(o *Options) {

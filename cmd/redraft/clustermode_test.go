@@ -82,7 +82,7 @@ func TestOperationsClusterMode(t *testing.T) {
 func TestOperationsClusterModeData(t *testing.T) {
 	operationsOnly(t)
 	requirePrograms(t, "redis-server")
-	redis, nodes := startRedis(t), startCluster(t, 3, "--cluster-enabled", "yes")
+	redis, nodes := startRedis(t), startCluster(t, 3, "--cluster-enabled", "yes", "--heartbeat-timeout", "1000")
 	redis.mustAll("DEBUG POPULATE 2000")
 	first := leader(t, nodes)
 	follower := nodes[(first+1)%3]

@@ -106,8 +106,9 @@ func TestConsoleWithoutPort(t *testing.T) {
 // TestConsoleInClusterMode: a follower must show keys although it redirects other clients, and although it has lost its leader.
 func TestConsoleInClusterMode(t *testing.T) {
 	t.Parallel()
-	first := monitoredNode(t, "node1", "--cluster-enabled", "yes").start().ready()
-	second := monitoredNode(t, "node2", "--cluster-enabled", "yes", "--join", first.addr)
+	flags := []string{"--cluster-enabled", "yes", "--heartbeat-timeout", "1500"} // a busy machine must not cause an election
+	first := monitoredNode(t, "node1", flags...).start().ready()
+	second := monitoredNode(t, "node2", append(flags, "--join", first.addr)...)
 	home := "http://" + second.monitoredAt()
 	second.start().ready()
 	awaitVoters(t, first, 2)

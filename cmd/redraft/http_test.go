@@ -80,7 +80,7 @@ func TestReadyz(t *testing.T) {
 	lonely.awaitUnready("waits to join")
 	lonely.stop()
 
-	nodes := monitoredCluster(t)
+	nodes := monitoredCluster(t, "--heartbeat-timeout", "1000") // so that a busy machine causes no election during the removal
 	for _, p := range nodes {
 		p.awaitPath("/readyz", http.StatusOK, "ready")
 	}

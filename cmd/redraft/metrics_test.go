@@ -63,16 +63,20 @@ func TestMetricsOfWork(t *testing.T) {
 	for i := range 20 {
 		p.must("SET", "key"+strconv.Itoa(i), strings.Repeat("v", 5000))
 	}
-	after := p.scrape()
-	for name, want := range (scraped{
+	growth := scraped{
 		"raft_commit_duration_seconds_count": 20, "raft_batch_size_commands_sum": 20, "raft_applied_index": 20, "raft_fsync_duration_seconds_count": 20,
 		"raft_commit_duration_seconds_sum": 1e-6, "raft_fsync_duration_seconds_sum": 1e-6, "connections_received_total": 20,
 		"raft_batch_size_bytes_sum": 1e5, "memory_dataset_bytes": 1e5, "network_received_bytes_total": 1e5,
-	}) {
-		if grown := after[name] - before[name]; grown < want || want > 1 && grown > 2*want {
-			t.Errorf("%s has grown by %v, want about %v", name, grown, want)
-		}
 	}
+	eventually(t, "the work to be counted", func() error { // a client may have its reply before that
+		after := p.scrape()
+		for name, want := range growth {
+			if grown := after[name] - before[name]; grown < want || want > 1 && grown > 2*want {
+				return fmt.Errorf("%s has grown by %v, want about %v", name, grown, want)
+			}
+		}
+		return nil
+	})
 	p.mustAll("GET key1", "GET key2", "GET none", "EXPIRE key1 1000", "PSETEX brief 1 v", "SELECT 3", "SET other v", "RAFT SNAPSHOT")
 	for _, wrong := range [][]string{{"INCR", "key1"}, {"GET"}, {"EVAL", "return {err = 'SECRET of a client'}", "0"}} {
 		if _, err := p.ask(wrong...); err == nil {

@@ -83,6 +83,7 @@ func TestOperationsReadme(t *testing.T) {
 	start := pageCommands(t, "README.md", "## Start three nodes")
 	h.must("rm -rf data; make; " + start[0] + " >/run/cluster.log 2>&1 &")
 	await("redis-cli -p 7003 RAFT MEMBERS", "voter\n1", "voter\n1", "voter\n1")
+	await("for port in 7001 7002 7003; do redis-cli -p $port RAFT READY; done", "OK", "OK", "OK")
 	h.must(strings.Join(start[1:], "\n"), "OK", "hello", "is the leader")
 	h.must("curl -s "+regexp.MustCompile(`<(http://.*?)>`).FindStringSubmatch(readRepository(t, "README.md"))[1], "127.0.0.1:7001")
 
