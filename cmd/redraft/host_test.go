@@ -64,7 +64,7 @@ func (h *host) run(script string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), hostTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", fmt.Sprint(h.pid), "--mount", "--net", "--pid",
-		"sh", "-ec", `cd "$0"; PATH=/usr/local/sbin:$PATH; unset MAKEFLAGS MAKELEVEL`+"\n"+script, h.source)
+		"sh", "-ec", `cd "$0"; PATH=/usr/local/sbin:/usr/local/bin:$PATH; unset MAKEFLAGS MAKELEVEL`+"\n"+script, h.source)
 	cmd.Stdin, cmd.WaitDelay = strings.NewReader(strings.Repeat("\n", 10)), testTimeout
 	out, err := cmd.CombinedOutput()
 	if err != nil {
