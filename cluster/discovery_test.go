@@ -221,6 +221,7 @@ func testFounding(t *testing.T) {
 // testEmptyNodesBesideData: empty nodes that have met a member without a leader never found, also when it is gone. They join when the
 // cluster has a leader again.
 func testEmptyNodesBesideData(t *testing.T) {
+	changesAddresses(t)
 	f := newFleet(t, time.Minute)
 	f.form(f.launch(nil), f.launch(nil), f.launch(nil))
 	f.acknowledge("kept")
@@ -240,6 +241,7 @@ func testEmptyNodesBesideData(t *testing.T) {
 // testReplacing: a new node takes the address of a dead voter, which is removed before the new one gets its vote. When the removed
 // node comes back, it joins anew. When it stops again, the cluster shrinks to three.
 func testReplacing(t *testing.T) {
+	changesAddresses(t)
 	f := newFleet(t, time.Second)
 	f.form(f.launch(nil), f.launch(nil), f.launch(nil))
 	f.acknowledge("kept")
@@ -273,6 +275,7 @@ func testReplacing(t *testing.T) {
 
 // testScalingUpDuringRestart: a new node gets the address of a voter that restarts. It waits for its vote, and the voter stays.
 func testScalingUpDuringRestart(t *testing.T) {
+	changesAddresses(t)
 	f := newFleet(t, time.Hour)
 	f.form(f.launch(nil), f.launch(nil), f.launch(nil))
 	f.acknowledge("kept")

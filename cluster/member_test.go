@@ -166,9 +166,7 @@ func TestLateJoinerGetsASnapshot(t *testing.T) {
 }
 
 func TestMovedNodeAnnouncesItself(t *testing.T) {
-	if raceDetector {
-		t.Skip("skipped with the race detector: raft logs a peer's address without a lock while the address changes")
-	}
+	changesAddresses(t)
 	c := newTestCluster(t, 3, func(o *Options) {
 		o.NodeItem = func(id, client string) []byte { return []byte(id + "=" + client) }
 	})

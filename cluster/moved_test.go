@@ -41,9 +41,7 @@ func (c *testCluster) checkAddresses() {
 // TestAllNodesMove: all nodes come back with new addresses at the same time. Each of them is given the address of one other node,
 // which starts last.
 func TestAllNodesMove(t *testing.T) {
-	if raceDetector {
-		t.Skip("skipped with the race detector: raft logs a peer's address without a lock while the address changes")
-	}
+	changesAddresses(t)
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) { testAllNodesMove(t, size) })
 	}
@@ -72,9 +70,7 @@ func testAllNodesMove(t *testing.T, size int) {
 
 // TestNodesExchangeAddresses: each node comes back with the address of another one.
 func TestNodesExchangeAddresses(t *testing.T) {
-	if raceDetector {
-		t.Skip("skipped with the race detector: raft logs a peer's address without a lock while the address changes")
-	}
+	changesAddresses(t)
 	c := newTestCluster(t, 3, nil)
 	c.leader().put("a=1")
 	addrs := c.stopAll()
@@ -82,4 +78,13 @@ func TestNodesExchangeAddresses(t *testing.T) {
 		c.restart(n, func(o *Options) { o.Listen = addrs[(i+1)%len(addrs)] })
 	}
 	c.checkAddresses()
+}
+
+// changesAddresses skips a test under the race detector. hashicorp/raft reads the record of a member without its lock, while a change of
+// the member's address writes it. `make test` runs the test.
+func changesAddresses(t *testing.T) {
+	t.Helper()
+	if raceDetector {
+		t.Skip("skipped with the race detector: raft reads a member's record without a lock while its address changes")
+	}
 }

@@ -168,6 +168,7 @@ func (p *process) logs(text string) func() error {
 
 // TestNewAddresses runs the commands of docs/recovery.md for nodes that have new addresses: three nodes move to other machines.
 func TestNewAddresses(t *testing.T) {
+	changesAddresses(t)
 	commands := pageCommands(t, "docs/recovery.md", "## All nodes have new addresses")
 	if len(commands) != 3 {
 		t.Fatalf("the section has the commands %q, want 3", commands)
@@ -248,6 +249,7 @@ func (p *process) logsTimes(text string, n int) func() error {
 // TestNewPorts: three nodes come back with other ports, which do not follow from each other. The address for clients in --join is
 // enough.
 func TestNewPorts(t *testing.T) {
+	changesAddresses(t)
 	nodes := startCluster(t, 3)
 	nodes[leader(t, nodes)].must("SET", "a", "1")
 	for _, p := range nodes {
@@ -270,5 +272,14 @@ func TestNewPorts(t *testing.T) {
 		if got := p.ready().must("GET", "a"); got != "1" {
 			t.Errorf("%s: GET returned %v, want 1", p.name, got)
 		}
+	}
+}
+
+// changesAddresses skips a test under the race detector. hashicorp/raft reads the record of a member without its lock, while a change of
+// the member's address writes it. `make test` runs the test.
+func changesAddresses(t *testing.T) {
+	t.Helper()
+	if raceDetector {
+		t.Skip("skipped with the race detector: raft reads a member's record without a lock while its address changes")
 	}
 }
