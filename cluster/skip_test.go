@@ -192,14 +192,11 @@ func TestSkipDuringComparison(t *testing.T) {
 	c := newTestCluster(t, 1, nil)
 	n := c.leader()
 	n.put("a=1")
-	g := n.groups()[0]
 	index, _ := n.machine.Applied()
 	name := entry.Name(index+1, []byte("abcd"))
-	g.skipper.mu.Lock()
-	defer g.skipper.mu.Unlock()
-	g.machine = &skippingMachine{n.machine, name}
-	defer func() { g.machine = n.machine }()
-	if err := g.skipper.decide([]voterSkipList{{[]string{name}, index}, {[]string{name}, index}}, 3); err != nil {
+	// The goroutines of the node's group read its machine, so the skipper gets a group of its own.
+	skipper := &entrySkipper{group: &group{node: n.Node, log: n.log, machine: &skippingMachine{n.machine, name}}}
+	if err := skipper.decide([]voterSkipList{{[]string{name}, index}, {[]string{name}, index}}, 3); err != nil {
 		t.Errorf("decide returned %v; fatal errors: %v", err, n.fatalErrors())
 	}
 }
