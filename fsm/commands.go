@@ -56,5 +56,6 @@ func Commands() []*command.Spec {
 		transactionCommands(),
 		partCommands(),
 		blockingCommands(),
+		mapCommands(),
 	)
 }

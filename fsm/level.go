@@ -26,16 +26,20 @@ const (
 	// are larger than an entry. The cluster can follow a Redis server, and Redis servers can follow the cluster.
 	levelMigration = LevelMigration
 
+	// levelGroups lets a cluster spread its slots over several groups: it has a cluster map, and slots can move.
+	levelGroups = LevelGroups
+
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 	//
-	// Level 4 is final: versions with it are in use. A further change needs level 5.
-	NewestLevel = levelMigration
+	// Level 5 is not final: no release has it yet.
+	NewestLevel = levelGroups
 )
 
 // The levels that package server needs.
 const (
 	LevelFailover  = 3 // levelFailover
 	LevelMigration = 4 // levelMigration
+	LevelGroups    = 5 // levelGroups
 )
 
 const nameLevel = "redraft-level"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -59,6 +60,7 @@ type Machine struct {
 	tracker        Tracker
 	deliver        func(p Publication) int
 	replaced       func() // called when a snapshot has replaced the state
+	onMap          func(*clustermap.Map)
 	publishAfter   uint64 // see TellAfter
 	watchers       watch.Watchers
 	waiters        waiters
@@ -76,6 +78,7 @@ type Machine struct {
 	functions  atomic.Pointer[scripts.Libraries]
 	source     atomic.Pointer[Source]
 	nodes      atomic.Pointer[[]NodeAddr]
+	clusterMap atomic.Pointer[clustermap.Map]
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
 
@@ -102,9 +105,13 @@ func New() *Machine {
 	m.engines.New = func() any { return lua.NewEngine() }
 	m.callable = table
 	m.users.Store(&Access{Users: m.state.users})
+	m.publishMap()
 	m.publish()
 	return m
 }
+
+// NewDataMachine returns an empty machine for the data group with a number. It owns no slot until slots move to it.
+func NewDataMachine(group int) *Machine { return New() }
 
 // SetCommandTable sets the table of all commands that clients can send, including those of the server. Scripts find the commands
 // that they call in it. It must be the same on all nodes, and be set before anything is applied.

@@ -46,6 +46,9 @@ type Call struct {
 	// Abandoned is set if the command runs a script, and the script called a command that writes. Nothing was changed or
 	// answered. The command must be proposed (ForScript).
 	Abandoned bool
+	// Refused is set if the machine does not own the slot of one of the keys. The command was not answered, and Read has returned
+	// without running the remaining ones.
+	Refused bool
 	// Took is how long the command ran, in ns. It is 0 for commands with the flag Fast, and if Machine.Time was not called.
 	Took int64
 	// Reads is set if the command, or one that it has run, has read data.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/replication"
@@ -52,6 +53,7 @@ const (
 	auxLibrary   = "redraft-library"
 	auxUpload    = "redraft-upload"
 	auxPart      = "redraft-part"
+	auxMap       = "redraft-map"
 
 	auxReplication = "redraft-replication"
 )
@@ -82,6 +84,7 @@ func (m *Machine) replaceState(st *state) {
 	m.state = st
 	m.loaded.Store(st.keys())
 	m.publishNodes(st.nodes)
+	m.publishMap()
 	m.giveAccess(st.users)
 	m.updateObserver()
 	if m.replaced != nil {
@@ -190,6 +193,8 @@ func (st *state) readAux(name, text string) (err error) {
 		st.digest.index = number()
 	case auxReplication:
 		st.replication, err = replication.Decode(text)
+	case auxMap:
+		st.clusterMap, err = clustermap.Decode([]byte(text))
 	case auxWaiting:
 		return st.readWaiting(text)
 	case auxSource:

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/replication"
 	"github.com/redraftdb/redraft/fsm/scripts"
@@ -25,6 +26,7 @@ type state struct {
 	parameters  parameters
 	users       *acl.Users // always includes the default user
 	nodes       []NodeAddr
+	clusterMap  *clustermap.Map
 	digest      digest
 	source      Source        // the server that the cluster follows
 	recent      watch.Changes // the latest changes of keys, for transactions with watched keys
@@ -43,7 +45,7 @@ type state struct {
 
 func newState() *state {
 	st := &state{parameters: defaultParameters(), users: acl.New(), blocked: blocked.New(), functions: new(scripts.Libraries),
-		librarySteps: map[string]int64{}}
+		clusterMap: clustermap.New(), librarySteps: map[string]int64{}}
 	st.clear()
 	return st
 }

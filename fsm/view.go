@@ -90,6 +90,9 @@ func (st *state) aux() [][2]string {
 	for _, n := range st.nodes {
 		out = append(out, [2]string{auxNode + n.ID, n.Addr})
 	}
+	if st.clusterMap.Epoch > 0 {
+		out = append(out, [2]string{auxMap, string(st.clusterMap.Encode())})
+	}
 	if st.source != (Source{}) {
 		out = append(out, [2]string{auxSource, st.source.encode()})
 	}

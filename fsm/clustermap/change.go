@@ -1,0 +1,289 @@
+package clustermap
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// MaxGroups is the largest number of groups in a map.
+const MaxGroups = 1024
+
+// A Change is a list of steps that are applied together, or not at all. Its JSON is part of the log.
+//
+// A change may be applied late or twice. AddGroup, Report and Moved have rules of their own for that. Other steps that were derived from a
+// map name its epoch.
+type Change struct {
+	// IfEpoch, if not 0, is the epoch that the map must have.
+	IfEpoch uint64 `json:"if_epoch,omitempty"`
+	Steps   []Step `json:"steps"`
+}
+
+// A Step has exactly one field that is not nil.
+type Step struct {
+	SetMode      *Mode       `json:"set_mode,omitempty"`      // sets Map.Mode; Single needs a map without data groups
+	SetBalancing *bool       `json:"set_balancing,omitempty"` // sets Map.Balancing
+	SetRole      *Role       `json:"set_role,omitempty"`      // sets the role of a node
+	AddGroup     *AddGroup   `json:"add_group,omitempty"`
+	DropGroup    *int        `json:"drop_group,omitempty"` // removes the data group with this number, which must have no slots
+	SetMembers   *SetMembers `json:"set_members,omitempty"`
+	Left         *Left       `json:"left,omitempty"`
+	Report       *Report     `json:"report,omitempty"`
+	PlanMove     *PlanMove   `json:"plan_move,omitempty"`
+	CancelMove   *CancelMove `json:"cancel_move,omitempty"`
+	Moved        *Moved      `json:"moved,omitempty"`
+}
+
+// AddGroup adds a data group without slots, whose only member is its home node. It fails if that node has a home group already.
+type AddGroup struct {
+	Home    string `json:"home"`
+	Founder uint64 `json:"founder"` // not 0; see Group.Founder
+}
+
+// SetMembers sets the home and the members of a data group. Nodes that are no longer members become leaving.
+type SetMembers struct {
+	Group   int      `json:"group"`
+	Home    string   `json:"home,omitempty"`
+	Members []string `json:"members"`
+}
+
+// Left says that the leader of a group has removed a leaving node.
+type Left struct {
+	Group int    `json:"group"`
+	Node  string `json:"node"`
+}
+
+// Report sets the status of a data group, unless the map has that of a later term.
+type Report struct {
+	Group  int    `json:"group"`
+	Status Status `json:"status"`
+}
+
+// PlanMove makes slots incoming at a group, except those that it has already. It replaces earlier plans for the slots.
+type PlanMove struct {
+	Slots slots.Set `json:"slots"`
+	To    int       `json:"to"`
+}
+
+// CancelMove ends the plans for slots. An attempt that is under way may still succeed. A reason makes it the Map.Failure.
+type CancelMove struct {
+	Slots  slots.Set `json:"slots"`
+	Reason string    `json:"reason,omitempty"`
+}
+
+// Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map has this
+// attempt already, or a later one. It fails if the group that has taken the slots was dropped. Then no command was routed there, and the
+// slots stay where they were.
+type Moved struct {
+	Slots   slots.Set `json:"slots"`
+	From    int       `json:"from"`
+	Attempt uint64    `json:"attempt"`
+	To      int       `json:"to"`
+	TakenAt uint64    `json:"taken_at"` // see Group.TakenAt
+}
+
+// Reasons why a change fails.
+var (
+	ErrEpoch     = errors.New("the cluster map has changed meanwhile")
+	ErrNoGroup   = errors.New("there is no such group")
+	ErrNotSpread = errors.New("the cluster is not spread over several groups")
+
+	errStep    = errors.New("a change of the cluster map is invalid")
+	errHasData = errors.New("a data group still exists, or still has slots")
+	errHasHome = errors.New("the node has a home group already")
+	errTooMany = fmt.Errorf("a cluster has at most %d groups", MaxGroups)
+)
+
+// Do returns the change that has these steps and no condition.
+func Do(steps ...Step) Change { return Change{Steps: steps} }
+
+// Encode returns the change as JSON.
+func (c Change) Encode() []byte {
+	b, _ := json.Marshal(c) // cannot fail
+	return b
+}
+
+// DecodeChange reads what Change.Encode has returned.
+func DecodeChange(b []byte) (c Change, err error) {
+	if json.Unmarshal(b, &c) != nil {
+		return c, errStep // the text of the library's error may differ between versions
+	}
+	return c, nil
+}
+
+// Apply returns the map after a change. It does not change m.
+func (m *Map) Apply(c Change) (*Map, error) {
+	if c.IfEpoch != 0 && c.IfEpoch != m.Epoch {
+		return nil, ErrEpoch
+	}
+	next := *m
+	next.Epoch++
+	next.Groups, next.Roles = slices.Clone(m.Groups), slices.Clone(m.Roles)
+	for _, s := range c.Steps {
+		if err := next.step(s); err != nil {
+			return nil, err
+		}
+	}
+	next.indexOwners()
+	return &next, nil
+}
+
+// step changes a map that nobody else has yet. The lists of nodes are shared with the earlier map, so they are replaced and not changed.
+func (m *Map) step(s Step) error {
+	switch {
+	case s.SetMode != nil:
+		return m.setMode(*s.SetMode)
+	case !m.IsSpread():
+		return ErrNotSpread
+	case s.SetBalancing != nil:
+		m.Balancing = *s.SetBalancing
+	case s.SetRole != nil:
+		m.setRole(*s.SetRole)
+	case s.AddGroup != nil:
+		return m.addGroup(s.AddGroup)
+	case s.DropGroup != nil:
+		return m.dropGroup(*s.DropGroup)
+	case s.SetMembers != nil:
+		return m.setMembers(s.SetMembers)
+	case s.Left != nil:
+		return m.left(s.Left)
+	case s.Report != nil:
+		return m.report(s.Report)
+	case s.PlanMove != nil:
+		return m.planMove(s.PlanMove)
+	case s.CancelMove != nil:
+		m.cancelMove(s.CancelMove)
+	case s.Moved != nil:
+		return m.moved(s.Moved)
+	default:
+		return errStep
+	}
+	return nil
+}
+
+func (m *Map) setMode(mode Mode) error {
+	switch {
+	case mode != Single && mode != Spread && mode != Gathering:
+		return errStep
+	case mode == Single && len(m.Groups) > 1:
+		return errHasData
+	case mode == Single:
+		m.Roles, m.Balancing = nil, false
+	}
+	m.Mode = mode
+	return nil
+}
+
+func (m *Map) setRole(role Role) {
+	m.Roles = slices.DeleteFunc(m.Roles, func(r Role) bool { return r.Node == role.Node })
+	if role != (Role{Node: role.Node}) {
+		m.Roles = append(m.Roles, role)
+		slices.SortFunc(m.Roles, func(a, b Role) int { return strings.Compare(a.Node, b.Node) })
+	}
+}
+
+// dataGroup returns the data group with a number, or nil.
+func (m *Map) dataGroup(number int) *Group {
+	if number == 0 {
+		return nil
+	}
+	return m.Group(number)
+}
+
+func (m *Map) addGroup(a *AddGroup) error {
+	switch {
+	case a.Home == "" || a.Founder == 0:
+		return errStep
+	case m.HomeGroup(a.Home) != nil:
+		return errHasHome
+	case len(m.Groups) == MaxGroups:
+		return errTooMany
+	}
+	m.LastGroup++
+	m.Groups = append(m.Groups, Group{Number: m.LastGroup, Home: a.Home, Founder: a.Founder, Members: []string{a.Home}})
+	return nil
+}
+
+func (m *Map) dropGroup(number int) error {
+	switch g := m.dataGroup(number); {
+	case g == nil:
+		return ErrNoGroup
+	case !g.Slots.IsEmpty():
+		return errHasData
+	}
+	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return g.Number == number })
+	return nil
+}
+
+func (m *Map) setMembers(s *SetMembers) error {
+	g, other := m.dataGroup(s.Group), m.HomeGroup(s.Home)
+	switch {
+	case g == nil:
+		return ErrNoGroup
+	case len(s.Members) == 0 || s.Home != "" && !slices.Contains(s.Members, s.Home):
+		return errStep
+	case other != nil && other != g:
+		return errHasHome
+	}
+	g.Leaving = slices.DeleteFunc(slices.Concat(g.Leaving, g.Members), func(id string) bool { return slices.Contains(s.Members, id) })
+	g.Home, g.Members = s.Home, s.Members
+	return nil
+}
+
+func (m *Map) left(l *Left) error {
+	g := m.dataGroup(l.Group)
+	if g == nil {
+		return ErrNoGroup
+	}
+	g.Leaving = slices.DeleteFunc(slices.Clone(g.Leaving), func(id string) bool { return id == l.Node })
+	return nil
+}
+
+func (m *Map) report(r *Report) error {
+	g := m.dataGroup(r.Group)
+	if g == nil {
+		return ErrNoGroup
+	}
+	if r.Status.Term >= g.Status.Term {
+		g.Status, g.Founder = r.Status, 0
+	}
+	return nil
+}
+
+func (m *Map) planMove(p *PlanMove) error {
+	g := m.Group(p.To)
+	if g == nil {
+		return ErrNoGroup
+	}
+	m.cancelMove(&CancelMove{Slots: p.Slots})
+	g.Incoming = g.Incoming.Union(p.Slots.Minus(g.Slots))
+	return nil
+}
+
+func (m *Map) cancelMove(c *CancelMove) {
+	for i := range m.Groups {
+		m.Groups[i].Incoming = m.Groups[i].Incoming.Minus(c.Slots)
+	}
+	if c.Reason != "" {
+		m.Failure = Failure{Epoch: m.Epoch, Slots: c.Slots, Reason: c.Reason}
+	}
+}
+
+func (m *Map) moved(mv *Moved) error {
+	from, to := m.Group(mv.From), m.Group(mv.To)
+	switch {
+	case from != nil && mv.Attempt <= from.LastAttempt:
+		return nil
+	case from == nil || to == nil:
+		return ErrNoGroup
+	case from == to || !mv.Slots.Minus(from.Slots).IsEmpty():
+		return errStep
+	}
+	from.Slots, from.LastAttempt = from.Slots.Minus(mv.Slots), mv.Attempt
+	to.Slots, to.Incoming, to.TakenAt = to.Slots.Union(mv.Slots), to.Incoming.Minus(mv.Slots), max(to.TakenAt, mv.TakenAt)
+	return nil
+}

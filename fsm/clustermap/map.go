@@ -1,0 +1,191 @@
+// Package clustermap has the cluster map: which Raft groups exist, which nodes are their members, which slots they have, and which slots
+// are to move.
+//
+// The map is replicated state of group 0, so every node has it. A Change is an item of that group's log. The map is a plan and a hint.
+// Whether a group owns a slot is decided by that group's own log, so an old map causes a detour, but never a wrong answer.
+//
+// Group 0 has every node as a member, and its members are not in the map. The other groups are data groups.
+package clustermap
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// Mode says whether a cluster has data groups.
+type Mode string
+
+// The modes.
+const (
+	Single    Mode = ""          // group 0 is the only group
+	Spread    Mode = "spread"    // the slots are in data groups, or on their way there
+	Gathering Mode = "gathering" // the slots are on their way back to group 0
+)
+
+// A Map is the cluster map at one epoch. It is immutable: Apply returns a new one. Its JSON is part of snapshots.
+type Map struct {
+	// Epoch is the number of changes that the map has had.
+	Epoch uint64 `json:"epoch"`
+	Mode  Mode   `json:"mode,omitempty"`
+	// Groups are ordered by number, so group 0 is first. Each slot is in exactly one of them.
+	Groups []Group `json:"groups"`
+	// LastGroup is the highest number that a group has had. A number is never used again.
+	LastGroup int `json:"last_group,omitempty"`
+	// Roles are the nodes that do not have the zero Role, ordered by ID.
+	Roles []Role `json:"roles,omitempty"`
+	// Balancing is set while an operator's request to balance the slots has not been planned yet.
+	Balancing bool `json:"balancing,omitempty"`
+	// Failure is the last move that was given up, if there was one.
+	Failure Failure `json:"failure,omitzero"`
+
+	owners *[slots.Count]uint16 // for each slot, the index of its group in Groups; nil if group 0 is the only one
+}
+
+// A Group is a Raft group. Nodes are named by their IDs.
+type Group struct {
+	Number int `json:"number"`
+	// Slots are the slots of database 0 that commands are routed to this group for. Group 0 also has all other databases.
+	Slots slots.Set `json:"slots,omitzero"`
+	// Incoming are the slots that are to move to this group. A slot is incoming in at most one group.
+	Incoming slots.Set `json:"incoming,omitzero"`
+	// TakenAt is the index in the group's log at which it has last taken slots. A member that has not applied that entry may have old
+	// keys of slots that have been elsewhere meanwhile.
+	TakenAt uint64 `json:"taken_at,omitempty"`
+	// LastAttempt is the number of the last attempt with which slots have moved away from this group.
+	LastAttempt uint64 `json:"last_attempt,omitempty"`
+
+	// Home is the node that leads a data group whenever it is up; empty if there is none.
+	Home string `json:"home,omitempty"`
+	// Founder is the incarnation of the home node that may create the group's log. It is 0 once the group has made its first report.
+	// Until then no other node joins the group. So a node that has lost its directory never creates a second log with the same number.
+	Founder uint64 `json:"founder,omitempty"`
+	// Members are the nodes that are to be voters. Leaving are nodes that were, and that the leader has not removed yet. Both keep
+	// their copies of the group.
+	Members []string `json:"members,omitempty"`
+	Leaving []string `json:"leaving,omitempty"`
+
+	// Status is what the leader of a data group has reported last.
+	Status Status `json:"status,omitzero"`
+}
+
+// Status is what the leader of a data group reports.
+type Status struct {
+	Term   uint64   `json:"term"`
+	Leader string   `json:"leader"`
+	Voters []string `json:"voters"`
+	Bytes  int64    `json:"bytes"` // about how much memory the group's data use
+}
+
+// A Role says what a node is for. With the zero values, the node has a home group, and is a member of other groups as needed.
+type Role struct {
+	Node string `json:"node"`
+	// ReplicaOf is the number of a data group of which the node is a member, instead of having a home group.
+	ReplicaOf int `json:"replica_of,omitempty"`
+	// Draining is set if the node is to hand over its slots, and to leave all data groups.
+	Draining bool `json:"draining,omitempty"`
+	// Claim are slots that are to move to the node's home group as soon as that can take slots.
+	Claim slots.Set `json:"claim,omitzero"`
+}
+
+// A Failure is a move that was given up.
+type Failure struct {
+	Epoch  uint64    `json:"epoch"`
+	Slots  slots.Set `json:"slots"`
+	Reason string    `json:"reason"`
+}
+
+// New returns the map of a cluster that has only group 0.
+func New() *Map { return &Map{Groups: []Group{{Slots: slots.All()}}} }
+
+// IsSpread reports whether slots may be in other groups than group 0.
+func (m *Map) IsSpread() bool { return m.Mode != Single }
+
+// Owner returns the group of a slot of database 0. The caller must not change it.
+func (m *Map) Owner(slot int) *Group {
+	if m.owners == nil {
+		return &m.Groups[0]
+	}
+	return &m.Groups[m.owners[slot]]
+}
+
+// Group returns the group with a number, or nil. The caller must not change it.
+func (m *Map) Group(number int) *Group {
+	return m.find(func(g *Group) bool { return g.Number == number })
+}
+
+// HomeGroup returns the group whose home is a node, or nil. The caller must not change it.
+func (m *Map) HomeGroup(node string) *Group {
+	return m.find(func(g *Group) bool { return g.Home == node && node != "" })
+}
+
+func (m *Map) find(match func(*Group) bool) *Group {
+	for i := range m.Groups {
+		if g := &m.Groups[i]; match(g) {
+			return g
+		}
+	}
+	return nil
+}
+
+// Role returns the role of a node.
+func (m *Map) Role(node string) Role {
+	if i := slices.IndexFunc(m.Roles, func(r Role) bool { return r.Node == node }); i >= 0 {
+		return m.Roles[i]
+	}
+	return Role{Node: node}
+}
+
+// Moving returns the slots that are to move.
+func (m *Map) Moving() (s slots.Set) {
+	for i := range m.Groups {
+		s = s.Union(m.Groups[i].Incoming)
+	}
+	return s
+}
+
+// Hosts reports whether a node keeps a copy of the group.
+func (g *Group) Hosts(node string) bool {
+	return g.Number == 0 || slices.Contains(g.Members, node) || slices.Contains(g.Leaving, node)
+}
+
+// Encode returns the map as JSON.
+func (m *Map) Encode() []byte {
+	b, _ := json.Marshal(m) // cannot fail
+	return b
+}
+
+var errInvalid = errors.New("the cluster map does not begin with group 0, or does not have each slot in exactly one group")
+
+// Decode reads what Encode has returned.
+func Decode(b []byte) (*Map, error) {
+	m := new(Map)
+	if err := json.Unmarshal(b, m); err != nil {
+		return nil, err
+	}
+	var all slots.Set
+	count := 0
+	for _, g := range m.Groups {
+		all, count = all.Union(g.Slots), count+g.Slots.Len()
+	}
+	if all != slots.All() || count != slots.Count || m.Groups[0].Number != 0 || len(m.Groups) > MaxGroups {
+		return nil, errInvalid
+	}
+	m.indexOwners()
+	return m, nil
+}
+
+// indexOwners sets m.owners.
+func (m *Map) indexOwners() {
+	if m.owners = nil; len(m.Groups) == 1 {
+		return
+	}
+	m.owners = new([slots.Count]uint16)
+	for i := range m.Groups {
+		for slot := range m.Groups[i].Slots.Slots() {
+			m.owners[slot] = uint16(i)
+		}
+	}
+}
