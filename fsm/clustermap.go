@@ -10,7 +10,7 @@ const nameMap = "redraft-map"
 func mapCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: nameMap, Usage: "change", Group: "server", Level: levelGroups, Summary: "Change the cluster map",
-			Flags: command.Write | command.Internal, Handler: handler(mapCommand)},
+			Flags: command.Write | command.Internal, Handler: inGroup0(mapCommand)},
 	}
 }
 

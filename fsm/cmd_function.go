@@ -38,11 +38,11 @@ func functionSubcommands() []*command.Spec {
 	everywhere := []string{all, "response_policy:all_succeeded"}
 	return []*command.Spec{
 		{Name: "delete", Usage: "library-name", Since: "7.0.0", Complexity: "O(1)", Summary: "Delete a library and its functions",
-			Flags: write, Tips: everywhere, Handler: handler(functionDeleteCommand), Replicate: replicator(onlySince70)},
+			Flags: write, Tips: everywhere, Handler: inGroup0(functionDeleteCommand), Replicate: replicator(onlySince70)},
 		{Name: "dump", Since: "7.0.0", Complexity: "O(N) for N functions", Summary: "Return all libraries in serialized form",
 			Flags: flags, Handler: handler(functionDumpCommand)},
 		{Name: "flush", Usage: "[ASYNC | SYNC]", Since: "7.0.0", Complexity: "O(N) for N functions", Summary: "Delete all libraries",
-			Flags: write, Tips: everywhere, Handler: handler(functionFlushCommand), Replicate: replicator(onlySince70)},
+			Flags: write, Tips: everywhere, Handler: inGroup0(functionFlushCommand), Replicate: replicator(onlySince70)},
 		{Name: "kill", Since: "7.0.0", Complexity: "O(1)", Summary: "Stop a function that has been running for too long",
 			Flags: flags | command.AllowBusy, Tips: []string{all, "response_policy:one_succeeded"}, Handler: handler(nodeOnlyCommand)},
 		{Name: "list", Usage: "[LIBRARYNAME library-name-pattern:string] [WITHCODE]", Since: "7.0.0", Complexity: "O(N) for N functions",
@@ -50,10 +50,10 @@ func functionSubcommands() []*command.Spec {
 			Handler: handler(functionListCommand)},
 		{Name: "load", Usage: "[REPLACE] function-code:string", Since: "7.0.0", Complexity: "O(1), and what the library takes to run",
 			Summary: "Load a library", Flags: write | command.DenyOOM, Tips: everywhere,
-			Check: checker(checkFunctionLoad), Handler: handler(functionLoadCommand), Replicate: replicator(onlySince70)},
+			Check: checker(checkFunctionLoad), Handler: inGroup0(functionLoadCommand), Replicate: replicator(onlySince70)},
 		{Name: "restore", Usage: "serialized-value:string policy=[FLUSH | APPEND | REPLACE]", Since: "7.0.0", Complexity: "O(N) for N functions of the payload",
 			Summary: "Load libraries that FUNCTION DUMP returned", Flags: write | command.DenyOOM, Tips: everywhere,
-			Check: checker(checkFunctionRestore), Handler: handler(functionRestoreCommand)},
+			Check: checker(checkFunctionRestore), Handler: inGroup0(functionRestoreCommand)},
 		{Name: "stats", Since: "7.0.0", Complexity: "O(1)", Summary: "Return the function that is running, and the number of functions and libraries",
 			Flags: flags | command.AllowBusy, Tips: []string{"nondeterministic_output", all, "response_policy:special"}, Handler: handler(nodeOnlyCommand)},
 		command.HelpSub("7.0.0", handler(helpCommand)),
@@ -156,13 +156,19 @@ func (ctx *commandContext) onEngine(do func(e *lua.Engine) error) (problem strin
 	return ""
 }
 
-// setFunctions replaces the libraries, if the command writes.
+// setFunctions replaces the libraries of group 0, if the command writes.
 func (ctx *commandContext) setFunctions(f *scripts.Libraries) {
 	if ctx.writing {
-		ctx.state.functions = f
-		ctx.machine.unsent.functions = ctx.state.replicating()
-		ctx.changes++
+		ctx.replaceFunctions(f)
+		ctx.state.sharedChanged()
 	}
+}
+
+// replaceFunctions replaces the libraries, and notes that for replicas.
+func (ctx *commandContext) replaceFunctions(f *scripts.Libraries) {
+	ctx.state.functions = f
+	ctx.machine.unsent.functions = ctx.state.replicating()
+	ctx.changes++
 }
 
 func functionDeleteCommand(ctx *commandContext) {

@@ -52,12 +52,12 @@ func scriptSubcommands() []*command.Spec {
 			Tips: []string{"request_policy:all_shards", "response_policy:agg_logical_and"}, Handler: handler(scriptExistsCommand)},
 		{Name: "flush", Usage: "[ASYNC | SYNC]", Since: "2.6.0", Complexity: "O(N) for N scripts in the cache",
 			Summary: "Remove all scripts from the script cache", Flags: flags | command.MayReplicate,
-			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: handler(scriptFlushCommand)},
+			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: inGroup0(scriptFlushCommand)},
 		{Name: "kill", Since: "2.6.0", Complexity: "O(1)", Summary: "Stop a script that has been running for too long",
 			Flags: flags | command.AllowBusy, Tips: []string{"request_policy:all_shards", "response_policy:one_succeeded"}, Handler: handler(nodeOnlyCommand)},
 		{Name: "load", Usage: "script", Since: "2.6.0", Complexity: "O(N) for N bytes of the script",
 			Summary: "Add a script to the script cache", Flags: flags | command.MayReplicate | command.Stale, Check: checker(checkScriptLoad),
-			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: handler(scriptLoadCommand)},
+			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: inGroup0(scriptLoadCommand)},
 		command.HelpSub("5.0.0", handler(helpCommand)),
 	}
 }
@@ -215,6 +215,10 @@ func scriptFlushCommand(ctx *commandContext) {
 	}
 	if ctx.writing {
 		ctx.state.scripts = scripts.Cache{}
+		if ctx.state.level >= levelGroups {
+			ctx.state.shared.scriptFlushes++
+			ctx.state.sharedChanged()
+		}
 	}
 	ctx.out.Status("OK")
 }

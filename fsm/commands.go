@@ -56,6 +56,7 @@ func Commands() []*command.Spec {
 		transactionCommands(),
 		partCommands(),
 		blockingCommands(),
+		sharedCommands(),
 		mapCommands(),
 	)
 }

@@ -267,6 +267,12 @@ const (
 	errRestorePolicy = "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."
 )
 
+// Errors of the shared state.
+const (
+	errOnlyGroup0    = "ERR This command concerns all groups of the cluster, so it cannot be in a transaction that has keys"
+	errOnlyDataGroup = "ERR only a data group takes a copy of the shared state"
+)
+
 // Errors of a live migration.
 const (
 	errReadOnly       = "READONLY You can't write against a read only replica."

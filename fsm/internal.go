@@ -34,6 +34,8 @@ type internalHooks struct {
 	countsAs command.Flags
 	// neverInParts is set if the item is refused when it is the content of an upload.
 	neverInParts bool
+	// unlimited is set if max-command-work does not apply to the item, because the cluster cannot go on without it.
+	unlimited bool
 }
 
 // hooksOf returns the hooks of a command. Commands that are not internal have none.
@@ -46,7 +48,7 @@ func internalCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
 	return []*command.Spec{
 		{Name: nameParameters, Usage: "name value [name value ...]", Group: "server",
-			Summary: "Set replicated parameters", Flags: flags, Handler: handler(parametersCommand)},
+			Summary: "Set replicated parameters", Flags: flags, Handler: inGroup0(parametersCommand)},
 		{Name: nameNode, Usage: "id address", Group: "server",
 			Summary: "Put a node into the node table", Flags: flags, Handler: handler(nodeCommand)},
 		{Name: nameForget, Usage: "id", Group: "server",
@@ -88,10 +90,16 @@ func parametersCommand(ctx *commandContext) {
 		ctx.spendUser(users.Named(acl.Default))
 		ctx.setUsers(users.With(users.Named(acl.Default).WithPassword(next.requirePass)))
 	}
+	ctx.setParameters(next)
+	ctx.state.sharedChanged()
+	ctx.out.Status("OK")
+}
+
+// setParameters replaces the replicated parameters.
+func (ctx *commandContext) setParameters(next parameters) {
 	ctx.state.parameters = next
 	ctx.state.resize()
 	ctx.machine.updateObserver()
-	ctx.out.Status("OK")
 }
 
 // A NodeAddr is the address at which clients reach a node.

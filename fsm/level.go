@@ -26,7 +26,8 @@ const (
 	// are larger than an entry. The cluster can follow a Redis server, and Redis servers can follow the cluster.
 	levelMigration = LevelMigration
 
-	// levelGroups lets a cluster spread its slots over several groups: it has a cluster map, and slots can move.
+	// levelGroups lets a cluster spread its slots over several groups: it has a cluster map, slots can move, and the shared state
+	// has a version. A data group begins with this level.
 	levelGroups = LevelGroups
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
@@ -74,12 +75,24 @@ func checkLevel(ctx *commandContext) (problem string) {
 	return ""
 }
 
-func levelCommand(ctx *commandContext) {
+// knownLevel returns the level in the first argument. It stops the machine if this version does not know the level.
+func (ctx *commandContext) knownLevel() uint64 {
 	if checkLevel(ctx) != "" {
 		panic(newerVersion(fmt.Sprintf("the cluster has gone on to feature level %.20s, and this version knows %d", ctx.args[1], NewestLevel)))
 	}
 	level, _ := strconv.ParseUint(string(ctx.args[1]), 10, 64)
-	ctx.state.level = max(ctx.state.level, level) // a lower level, from an old proposal, changes nothing
+	return level
+}
+
+func levelCommand(ctx *commandContext) {
+	if level := ctx.knownLevel(); level > ctx.state.level { // a lower level, from an old proposal, changes nothing
+		if ctx.machine.group != 0 {
+			ctx.out.Error(errOnlyGroup0)
+			return
+		}
+		ctx.state.level = level
+		ctx.state.sharedChanged()
+	}
 	ctx.out.Status("OK")
 }
 

@@ -27,6 +27,7 @@ const (
 // A Machine is the replicated state machine. Apply and Restore change it; Read may run in parallel with other reads. One mutex,
 // mu, guards everything that is not atomic: like Redis, the machine runs one writing command at a time.
 type Machine struct {
+	group    int            // the number of the machine's group
 	table    *command.Table // the commands of this package
 	callable *command.Table // the commands that scripts may call; see SetCommandTable
 
@@ -61,6 +62,7 @@ type Machine struct {
 	deliver        func(p Publication) int
 	replaced       func() // called when a snapshot has replaced the state
 	onMap          func(*clustermap.Map)
+	onShared       func()
 	publishAfter   uint64 // see TellAfter
 	watchers       watch.Watchers
 	waiters        waiters
@@ -81,6 +83,8 @@ type Machine struct {
 	clusterMap atomic.Pointer[clustermap.Map]
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
+
+	sharedVersion atomic.Uint64 // such a copy too
 
 	// Statistics for INFO.
 	hits          atomic.Uint64
@@ -111,7 +115,12 @@ func New() *Machine {
 }
 
 // NewDataMachine returns an empty machine for the data group with a number. It owns no slot until slots move to it.
-func NewDataMachine(group int) *Machine { return New() }
+func NewDataMachine(group int) *Machine {
+	m := New()
+	m.group, m.state.level = group, levelGroups
+	m.publish()
+	return m
+}
 
 // SetCommandTable sets the table of all commands that clients can send, including those of the server. Scripts find the commands
 // that they call in it. It must be the same on all nodes, and be set before anything is applied.
@@ -222,7 +231,11 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	ctx.begin(m.state, Call{Spec: spec, DB: h.DB, Args: args, Out: out}, seed)
 	ctx.writing, ctx.machine, ctx.item = true, m, item
 	m.reportAdded()
-	ended = ctx.handleAndReplicate(m.state.handlerOf(spec), len(item))
+	if spec.Is(command.Internal) && hooksOf(spec).unlimited {
+		ended = ctx.handleUnlimited(m.state.handlerOf(spec), len(item))
+	} else {
+		ended = ctx.handleAndReplicate(m.state.handlerOf(spec), len(item))
+	}
 	ctx.updateStreamSizes()
 	m.changes.Add(ctx.changes)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
@@ -351,6 +364,7 @@ func (m *Machine) publish() {
 		now := m.state.parameters
 		m.parameters.Store(&now)
 	}
+	m.publishShared()
 }
 
 // lock locks mu for an entry. While it waits, it tells scripts that read, which may then have to stop; see overdue.

@@ -53,6 +53,8 @@ const (
 	paramPingPeriod    = "repl-ping-replica-period"
 	paramBacklogTTL    = "repl-backlog-ttl"
 	paramReplVersion   = "repl-redis-version"
+	paramAutoBalance   = "cluster-auto-balance"
+	paramMoveRate      = "cluster-move-rate"
 )
 
 // notSet is in the place of a value that the cluster does not have; see parameter.OwnFirst. No such parameter accepts this text.
@@ -97,6 +99,10 @@ func Parameters() []*parameter.Spec {
 			Help: "seconds for which a replica that is a Redis server can come back without a full sync, if it was the last; 0 for no limit"},
 		{Name: paramReplVersion, Kind: parameter.Enum, Default: "7.0", Values: []string{"6.2", "7.0", "7.4"}, Level: levelMigration,
 			Help: "oldest version of the replicas that are Redis servers; they get only commands that it has"},
+		{Name: paramAutoBalance, Kind: parameter.Bool, Default: "no", Level: levelGroups,
+			Help: "spread the slots over several groups, and balance them whenever nodes come or go"},
+		{Name: paramMoveRate, Kind: parameter.Memory, Default: "33554432", Max: most, Level: levelGroups,
+			Help: "bytes a second that a group sends while slots move to another one; 0 for no limit"},
 		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: levelFailover, Usage: "letters",
 			Help: "keyspace events that are published to subscribers, in Redis' letters: K and E for the channels, and classes such as A for nearly all; empty for none"},
 		{Name: ParamRDBVersion, Kind: parameter.Enum, Default: "10", Values: []string{"9", "10", "11", "12", "80"}, Level: levelMigration,
@@ -165,6 +171,8 @@ type parameters struct {
 	rdbVersion   int
 	minReplicas  int
 	maxLag       int64 // seconds
+	autoBalance  bool
+	moveRate     int64 // bytes a second
 
 	// For replicas that are Redis servers.
 	pingPeriod, backlogTTL int64 // seconds
@@ -247,6 +255,10 @@ func (p *parameters) derive() {
 			p.backlogTTL = n
 		case paramReplVersion:
 			p.replicaVersion = parseRedisVersion(p.values[i])
+		case paramAutoBalance:
+			p.autoBalance = p.values[i] == "yes"
+		case paramMoveRate:
+			p.moveRate = n
 		case paramIntset:
 			p.limits.Intset = int(n)
 		case paramListFill:
@@ -326,6 +338,12 @@ func (m *Machine) ProtoMaxBulk() int64 { return m.parameters.Load().protoMaxBulk
 
 // AllChannels reports whether new users may use all channels.
 func (m *Machine) AllChannels() bool { return m.parameters.Load().allChannels }
+
+// AutoBalance returns the value of cluster-auto-balance.
+func (m *Machine) AutoBalance() bool { return m.parameters.Load().autoBalance }
+
+// MoveRate returns the value of cluster-move-rate, in bytes a second; 0 for no limit.
+func (m *Machine) MoveRate() int64 { return m.parameters.Load().moveRate }
 
 // Databases returns the number of databases.
 func (m *Machine) Databases() int { return m.parameters.Load().databases }

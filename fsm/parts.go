@@ -4,6 +4,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"iter"
+	"math"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -81,7 +82,11 @@ func partCommand(ctx *commandContext) {
 	err := upload.ErrInvalid
 	if isSize && isOffset && ctx.state.level >= levelMigration {
 		p := upload.Part{ID: string(ctx.args[1]), Size: size, Offset: offset, Data: ctx.args[4]}
-		err = ctx.state.uploads.Add(p, ctx.now, ctx.state.parameters.maxUpload)
+		limit := ctx.state.parameters.maxUpload
+		if offset == 0 && beginsSharedItem(p.Data) { // otherwise a data group could not even get a higher limit
+			limit = math.MaxInt64
+		}
+		err = ctx.state.uploads.Add(p, ctx.now, limit)
 	}
 	switch {
 	case err == nil:

@@ -197,6 +197,8 @@ func (st *state) readAux(name, text string) (err error) {
 		st.clusterMap, err = clustermap.Decode([]byte(text))
 	case auxWaiting:
 		return st.readWaiting(text)
+	case auxShared:
+		return st.readShared(text)
 	case auxSource:
 		return st.readSource(text)
 	case auxRecent:
@@ -243,7 +245,7 @@ func (st *state) readNamed(name, text string) error {
 		}
 	}
 	if user, ok := strings.CutPrefix(name, auxUser); ok {
-		return st.readUser(user, []byte(text))
+		return readUser(st.users, user, []byte(text))
 	}
 	if id, ok := strings.CutPrefix(name, auxNode); ok {
 		st.nodes = append(st.nodes, NodeAddr{id, text})

@@ -24,6 +24,7 @@ type state struct {
 	accessTime  keyspace.Access // of keys that are used now; not replicated
 	databases   []*keyspace.Database
 	parameters  parameters
+	shared      sharedCounters
 	users       *acl.Users // always includes the default user
 	nodes       []NodeAddr
 	clusterMap  *clustermap.Map

@@ -22,11 +22,11 @@ func userCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
 	return []*command.Spec{
 		{Name: nameSetUser, Usage: "name words", Group: "server", Summary: "Create or change a user",
-			Flags: flags, Check: checker(checkSetUser), Handler: handler(setUserCommand)},
+			Flags: flags, Check: checker(checkSetUser), Handler: inGroup0(setUserCommand)},
 		{Name: nameDeleteUser, Usage: "name [name ...]", Group: "server", Summary: "Delete users",
-			Flags: flags, Handler: handler(deleteUserCommand)},
+			Flags: flags, Handler: inGroup0(deleteUserCommand)},
 		{Name: nameUsers, Usage: "name words [name words ...]", Group: "server", Summary: "Replace all users",
-			Flags: flags, Check: checker(checkUsers), Handler: handler(usersCommand)},
+			Flags: flags, Check: checker(checkUsers), Handler: inGroup0(usersCommand)},
 	}
 }
 
@@ -162,8 +162,8 @@ func appendUser(dst []byte, u *acl.User) []byte {
 	return acl.AppendWords(binary.AppendUvarint(dst, u.Generation()), u.Words())
 }
 
-// readUser adds a user that appendUser has written.
-func (st *state) readUser(name string, b []byte) error {
+// readUser adds a user that appendUser has written, to a list that nobody else has yet.
+func readUser(users *acl.Users, name string, b []byte) error {
 	r := wire.NewReader(b)
 	generation := r.Uvarint()
 	if r.Failed() {
@@ -173,14 +173,15 @@ func (st *state) readUser(name string, b []byte) error {
 	if err != nil {
 		return fmt.Errorf("user %.64q: %w", name, err)
 	}
-	st.users.Add(u)
+	users.Add(u)
 	return nil
 }
 
 // Access contains the users at an index of the log. It is immutable.
 type Access struct {
 	Users *acl.Users
-	Index uint64 // of the entry that has changed the users, or of the snapshot that contained them
+	// Index is that of the entry that has changed the users, or of the snapshot that contained them. It is always an index of group 0.
+	Index uint64
 }
 
 // Access returns the users after the last entry. It takes no lock.
@@ -193,14 +194,19 @@ func (m *Machine) ObserveAccess(tell func(earlier, now *Access)) {
 	m.access = tell
 }
 
-// setUsers replaces the users. The next item of the entry sees the new ones.
+// setUsers replaces the users of group 0. The next item of the entry sees the new ones.
 func (ctx *commandContext) setUsers(users *acl.Users) {
 	ctx.state.users = users
+	ctx.state.sharedChanged()
+	ctx.state.shared.usersAt = ctx.state.shared.version
 	ctx.machine.giveAccess(users)
 }
 
 func (m *Machine) giveAccess(users *acl.Users) {
 	earlier, now := m.users.Load(), &Access{Users: users, Index: m.state.index}
+	if m.group != 0 {
+		now.Index = m.state.shared.usersAt
+	}
 	m.users.Store(now)
 	if m.access != nil {
 		m.access(earlier, now)

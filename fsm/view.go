@@ -87,6 +87,9 @@ func (st *state) aux() [][2]string {
 	for _, u := range st.users.All() {
 		out = append(out, [2]string{auxUser + u.Name(), string(appendUser(nil, u))})
 	}
+	if st.shared != (sharedCounters{}) {
+		out = append(out, [2]string{auxShared, string(st.shared.append(nil))})
+	}
 	for _, n := range st.nodes {
 		out = append(out, [2]string{auxNode + n.ID, n.Addr})
 	}

@@ -145,6 +145,15 @@ func (ctx *commandContext) handle(do handler, size int) (ended bool) {
 	return true
 }
 
+// handleUnlimited is handleAndReplicate without a limit. The work counts for the entry nevertheless.
+func (ctx *commandContext) handleUnlimited(do handler, size int) (ended bool) {
+	budget := ctx.budget
+	ctx.budget = unboundedWork
+	ended = ctx.handleAndReplicate(do, size)
+	ctx.budget = budget - (unboundedWork - ctx.budget)
+	return ended
+}
+
 // runCheck runs a checker. If that exceeds the limit of work, the command is refused.
 func (ctx *commandContext) runCheck(check checker) (problem string) {
 	defer func() {

@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -161,4 +162,57 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 		}
 	}
 	return nil, err
+}
+
+// Stored is a library as a snapshot or an item contains it.
+type Stored struct {
+	Source []byte
+	Steps  int64 // see lua.Library.Steps
+}
+
+var errStored = errors.New("the libraries are not sorted by name, or a function comes twice")
+
+// Replace returns the set of the stored libraries, which must be sorted by name. It loads those that ls does not have, as Reload does.
+// It returns ls itself if that is the same set.
+func (ls *Libraries) Replace(e *lua.Engine, stored []Stored) (*Libraries, error) {
+	var all []*lua.Library
+	functions := 0
+	for _, s := range stored {
+		l, err := ls.findOrReload(e, s)
+		if err != nil {
+			return nil, err
+		}
+		if len(all) > 0 && all[len(all)-1].Name >= l.Name {
+			return nil, errStored
+		}
+		all, functions = append(all, l), functions+len(l.Functions)
+	}
+	if slices.Equal(all, ls.all) {
+		return ls, nil
+	}
+	next := newLibraries(all)
+	if len(next.functions) != functions {
+		return nil, errStored
+	}
+	return next, nil
+}
+
+// findOrReload returns the library of the set that is the same as s, or else loads s.
+func (ls *Libraries) findOrReload(e *lua.Engine, s Stored) (*lua.Library, error) {
+	h, err := lua.ParseHeader(s.Source)
+	if err != nil {
+		return nil, err
+	}
+	if i, found := ls.search(h.Name); found && ls.all[i].Source == h.Source && ls.all[i].Steps == s.Steps {
+		return ls.all[i], nil
+	}
+	steps := map[string]int64{}
+	if s.Steps > 0 {
+		steps[h.Name] = s.Steps
+	}
+	alone, err := new(Libraries).Reload(e, s.Source, steps)
+	if err != nil {
+		return nil, err
+	}
+	return alone.all[0], nil
 }
