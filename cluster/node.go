@@ -163,6 +163,9 @@ func (n *Node) bind() error {
 		WrapConn:   n.options.WrapConn,
 		Handle:     n.handleCall,
 		ExpectedID: n.expectedID,
+
+		HandleSession: n.options.HandleSession,
+		AdmitSession:  n.admitsSession,
 		Priority: func(kind byte) bool {
 			return kind != callForward && kind != callRequest && kind != callMember
 		},

@@ -107,6 +107,9 @@ type Options struct {
 	HandleForward func(ctx context.Context, group int, from string, frame []byte) []byte
 	// HandleAsk answers a request that another node has sent with Node.Ask. ctx ends when nobody waits for the answer any more.
 	HandleAsk func(ctx context.Context, from string, request []byte) ([]byte, error)
+	// HandleSession serves a stream that a member of group 0 has opened with Node.DialSession. The stream is closed when it returns.
+	// It must return when the stream is closed. nil refuses such streams.
+	HandleSession func(from string, conn net.Conn)
 	// NodeItem returns an item that records a node's address for clients in the replicated state, and ForgetItem one that removes
 	// it. Both may be nil, or return nil.
 	NodeItem   func(id, clientAddr string) []byte

@@ -36,8 +36,8 @@ func (l *Link) accept() {
 	}
 }
 
-// handshake authenticates the peer of an incoming connection. It then passes a stream to Raft, or serves calls until
-// the connection ends.
+// handshake authenticates the peer of an incoming connection. It then passes a stream to Raft, or serves calls or a session
+// until the connection ends.
 func (l *Link) handshake(h *handshake) {
 	conn := h.conn
 	if !l.track(conn) {
@@ -63,12 +63,15 @@ func (l *Link) handshake(h *handshake) {
 		return
 	}
 	removeReadLimit(conn)
-	if from.purpose == purposeRaft {
+	switch from.purpose {
+	case purposeRaft:
 		from.layer.deliver(conn)
 		l.untrack(conn)
-		return
+	case purposeSession:
+		l.serveSession(conn, from.node)
+	default:
+		l.serve(conn, from.node)
 	}
-	l.serve(conn, from.node)
 }
 
 // logRefusal logs why an incoming connection was refused. Anyone can cause such lines and could fill the disk with them, so

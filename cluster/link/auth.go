@@ -90,6 +90,9 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 			return peer{}, &refusalError{reason: ErrGroup}
 		}
 	}
+	if theirs.purpose == purposeSession && !l.admitsSession(theirs.node) {
+		return peer{}, &refusalError{reason: ErrGroup}
+	}
 	fourth := append([]byte{byte(codeOK)}, proof(secret, listenerLabel, first, second)...)
 	_, err = conn.Write(fourth)
 	return dialer, err

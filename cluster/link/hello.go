@@ -23,8 +23,9 @@ const (
 type purpose byte
 
 const (
-	purposeRaft  purpose = 1 // a byte stream for the Raft of one group
-	purposeCalls purpose = 2 // calls of all groups
+	purposeRaft    purpose = 1 // a byte stream for the Raft of one group
+	purposeCalls   purpose = 2 // calls of all groups
+	purposeSession purpose = 3 // a byte stream for a relayed session
 )
 
 // hello is how each end introduces itself in the handshake. The listener repeats the purpose and the group of the dialer.
@@ -67,7 +68,7 @@ func parseHello(b []byte) (hello, error) {
 	var okCluster, okNode bool
 	h.cluster, b, okCluster = cutString(b, maxClusterID)
 	h.node, b, okNode = cutString(b, maxNodeID)
-	known := h.purpose == purposeRaft || h.purpose == purposeCalls
+	known := h.purpose == purposeRaft || h.purpose == purposeCalls || h.purpose == purposeSession
 	if !okCluster || !okNode || !known || h.node == "" || len(b) != nonceSize {
 		return h, errProtocol
 	}

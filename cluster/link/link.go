@@ -1,7 +1,8 @@
 // Package link connects the nodes of a cluster. It carries
 //
 //   - calls: a request with a kind, the number of a Raft group and a body, and the answer to it (Link.Call, Options.Handle);
-//   - byte streams for the network transport of hashicorp/raft, separately for each group (Link.Streams).
+//   - byte streams for the network transport of hashicorp/raft, separately for each group (Link.Streams);
+//   - byte streams for relayed sessions (Link.DialSession, Options.HandleSession).
 //
 // docs/formats/link.md describes the bytes, and lists the calls that package cluster makes.
 //
@@ -13,6 +14,7 @@
 //     other kinds. The first call dials, and all calls share the connection. If it breaks, the next call dials again.
 //     Requests go from the dialer to the listener only, so two nodes that call each other have a connection in each direction.
 //   - For Raft each stream is a connection. Raft's transport dials them and reuses idle ones.
+//   - For sessions each stream is a connection, too. The caller reuses them.
 //
 // Every connection starts with a handshake: that of TLS, if configured, then one in which both ends prove that they know the
 // cluster secret (auth.go). Before that nothing else is read from a connection, and the number of such connections is
@@ -37,6 +39,7 @@
 //   - keepalive checks all connections for calls twice a second: it sends pings, and closes connections on which nothing arrives.
 //   - For each incoming connection, handshake authenticates the peer. It then passes a stream to Raft and ends, or goes
 //     on as the reader of a connection for calls, which has a writer and a goroutine for each request being handled.
+//     For the stream of a session it runs Options.HandleSession.
 //   - For each outgoing connection for calls, one goroutine dials and ends; then there are a reader and a writer.
 package link
 

@@ -35,6 +35,11 @@ type Options struct {
 	// goroutine and owns body. ctx ends with the connection or the Link; Handle must then return, because Close waits for it.
 	// Of an error the peer gets the text, as an ErrRemote.
 	Handle func(ctx context.Context, from string, kind byte, group int, body []byte) ([]byte, error)
+	// HandleSession serves a stream that the node with the id from has opened with DialSession. The stream is closed when it returns.
+	// Close closes the stream, and waits for it to return. nil refuses all such streams.
+	HandleSession func(from string, conn net.Conn)
+	// AdmitSession reports whether an authenticated node may open such a stream. nil admits all.
+	AdmitSession func(from string) bool
 	// ExpectedID returns the id of the node that should be listening at an address, or "" if unknown. If another node answers
 	// there, the Link refuses it: what a node acknowledges must not count for the one whose address it has taken over.
 	// nil means "".

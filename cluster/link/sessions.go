@@ -1,0 +1,45 @@
+package link
+
+import (
+	"context"
+	"net"
+)
+
+// DialSession opens a byte stream to Options.HandleSession of the node at addr, which may be a result of To. ctx limits only the dial.
+// The caller closes the stream; Link.Close does so too. Every error is an ErrNotSent. A node of an earlier version closes the connection
+// during the handshake, and one that does not admit this node refuses it with ErrGroup.
+func (l *Link) DialSession(ctx context.Context, addr string) (net.Conn, error) {
+	conn, _, err := l.dial(ctx, addr, purposeSession, 0)
+	if err != nil {
+		return nil, &Error{addr, ErrNotSent, err}
+	}
+	if !l.track(conn) {
+		_ = conn.Close()
+		return nil, &Error{addr, ErrNotSent, errClosed}
+	}
+	return &dialedSession{conn, l}, nil
+}
+
+// dialedSession is a stream that DialSession has opened.
+type dialedSession struct {
+	net.Conn
+	link *Link
+}
+
+// Close implements net.Conn.
+func (c *dialedSession) Close() error {
+	c.link.untrack(c.Conn)
+	return c.Conn.Close()
+}
+
+// admitsSession reports whether an authenticated node may open a stream for a session.
+func (l *Link) admitsSession(from string) bool {
+	return l.options.HandleSession != nil && (l.options.AdmitSession == nil || l.options.AdmitSession(from))
+}
+
+// serveSession passes an incoming stream to Options.HandleSession, and closes it afterwards.
+func (l *Link) serveSession(conn net.Conn, from string) {
+	l.options.HandleSession(from, conn)
+	_ = conn.Close()
+	l.untrack(conn)
+}

@@ -1,0 +1,31 @@
+package cluster
+
+import (
+	"context"
+	"net"
+)
+
+// DialSession opens a byte stream to Options.HandleSession of the member of group 0 with an id. Both nodes are authenticated, and the
+// stream uses TLS if the cluster port does. ctx limits only the dial. The caller closes the stream. After an error the other node has
+// not been handed a stream, or one without any bytes.
+func (n *Node) DialSession(ctx context.Context, id string) (net.Conn, error) {
+	g, err := n.group(0)
+	if err != nil {
+		return nil, err
+	}
+	member, ok := g.members.find(id)
+	if !ok {
+		return nil, errNoMember
+	}
+	return n.link.DialSession(ctx, g.locate(member))
+}
+
+// admitsSession reports whether a node may open a stream with DialSession: only members of group 0 may.
+func (n *Node) admitsSession(from string) bool {
+	g, err := n.group(0)
+	if err != nil {
+		return false
+	}
+	_, ok := g.members.find(from)
+	return ok
+}
