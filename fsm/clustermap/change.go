@@ -107,12 +107,24 @@ func (c Change) Encode() []byte {
 	return b
 }
 
-// DecodeChange reads what Change.Encode has returned.
+// DecodeChange reads what Change.Encode has returned. It refuses fields that it does not know. So a new field needs a feature level, below
+// which it must be refused with the same error.
 func DecodeChange(b []byte) (c Change, err error) {
-	if json.Unmarshal(b, &c) != nil {
-		return c, errStep // the text of the library's error may differ between versions
+	if decodeStrictly(b, &c) != nil {
+		return Change{}, errStep // the text of the library's error may differ between versions
 	}
 	return c, nil
+}
+
+// count returns the number of fields that are not nil.
+func (s *Step) count() (n int) {
+	for _, set := range []bool{s.SetMode != nil, s.SetBalancing != nil, s.SetRole != nil, s.AddGroup != nil, s.DropGroup != nil,
+		s.SetMembers != nil, s.Left != nil, s.Report != nil, s.PlanMove != nil, s.CancelMove != nil, s.Moved != nil} {
+		if set {
+			n++
+		}
+	}
+	return n
 }
 
 // Apply returns the map after a change. It does not change m.
@@ -135,6 +147,8 @@ func (m *Map) Apply(c Change) (*Map, error) {
 // step changes a map that nobody else has yet. The lists of nodes are shared with the earlier map, so they are replaced and not changed.
 func (m *Map) step(s Step) error {
 	switch {
+	case s.count() != 1:
+		return errStep
 	case s.SetMode != nil:
 		return m.setMode(*s.SetMode)
 	case !m.IsSpread():
@@ -159,8 +173,6 @@ func (m *Map) step(s Step) error {
 		m.cancelMove(s.CancelMove)
 	case s.Moved != nil:
 		return m.moved(s.Moved)
-	default:
-		return errStep
 	}
 	return nil
 }
@@ -224,7 +236,7 @@ func (m *Map) setMembers(s *SetMembers) error {
 	switch {
 	case g == nil:
 		return ErrNoGroup
-	case len(s.Members) == 0 || s.Home != "" && !slices.Contains(s.Members, s.Home):
+	case !areNodes(s.Members) || s.Home != "" && !slices.Contains(s.Members, s.Home):
 		return errStep
 	case other != nil && other != g:
 		return errHasHome
@@ -232,6 +244,12 @@ func (m *Map) setMembers(s *SetMembers) error {
 	g.Leaving = slices.DeleteFunc(slices.Concat(g.Leaving, g.Members), func(id string) bool { return slices.Contains(s.Members, id) })
 	g.Home, g.Members = s.Home, s.Members
 	return nil
+}
+
+// areNodes reports whether ids name at least one node, and none twice.
+func areNodes(ids []string) bool {
+	sorted := slices.Sorted(slices.Values(ids))
+	return len(ids) > 0 && sorted[0] != "" && len(slices.Compact(sorted)) == len(ids)
 }
 
 func (m *Map) left(l *Left) error {

@@ -8,6 +8,7 @@
 package clustermap
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -157,17 +158,36 @@ func (m *Map) Encode() []byte {
 	return b
 }
 
-var errInvalid = errors.New("the cluster map does not begin with group 0, or does not have each slot in exactly one group")
+var (
+	errInvalid  = errors.New("the groups of the cluster map are not in order, or a slot is not in exactly one of them")
+	errTrailing = errors.New("something follows the JSON value")
+)
+
+// decodeStrictly is json.Unmarshal, except that an unknown field is an error.
+func decodeStrictly(b []byte, v any) error {
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.DisallowUnknownFields()
+	if err := d.Decode(v); err != nil {
+		return err
+	}
+	if d.InputOffset() != int64(len(b)) {
+		return errTrailing
+	}
+	return nil
+}
 
 // Decode reads what Encode has returned.
 func Decode(b []byte) (*Map, error) {
 	m := new(Map)
-	if err := json.Unmarshal(b, m); err != nil {
+	if err := decodeStrictly(b, m); err != nil {
 		return nil, err
 	}
 	var all slots.Set
 	count := 0
-	for _, g := range m.Groups {
+	for i, g := range m.Groups {
+		if g.Number > m.LastGroup || i > 0 && g.Number <= m.Groups[i-1].Number {
+			return nil, errInvalid
+		}
 		all, count = all.Union(g.Slots), count+g.Slots.Len()
 	}
 	if all != slots.All() || count != slots.Count || m.Groups[0].Number != 0 || len(m.Groups) > MaxGroups {
