@@ -33,12 +33,14 @@ var (
 	loggedSinceLevel3 = []string{"redraft-away", "redraft-return"}
 	loggedSinceLevel4 = []string{"redraft-part", "redraft-run-parts", "redraft-start-replication", "redraft-ping-replicas", "redraft-follow",
 		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
+	loggedSinceLevel5 = []string{"redraft-map", "redraft-shared"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
 		"redraft-waiting", "redraft-recent", "redraft-script", "redraft-fields"}
 	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
 	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
+	snapshotSinceLevel5 = []string{"redraft-map", "redraft-shared"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories.
@@ -110,9 +112,9 @@ func checkNames(t *testing.T, dir, version, content string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4}
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, loggedSinceLevel5}
 	if content == "snapshot" {
-		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4}
+		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5}
 	}
 	for _, name := range slices.Concat(byLevel[:versionLevels[version]+1]...) {
 		if !bytes.Contains(files, []byte(name)) {
