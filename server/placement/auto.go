@@ -1,0 +1,97 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// The automatic balance knows the bytes of groups, but not those of slots. Any slot that it moves may hold nearly all data. If it then moved
+// slots back, that slot could travel for ever. Two rules prevent this, whatever the groups report:
+//
+//  1. A move because of bytes makes the numbers of slots less even: the sum of their squares grows. So no such move undoes another one.
+//  2. It leaves each number within wideTolerance of the mean, and only a number outside of that makes the slots even again.
+//
+// The price: a group that has got more slots keeps them when its data grow later, until a node is added or an operator asks for a balance.
+const (
+	// Slots are made even if a group's number differs from the mean by more than a tolerance, in percent. The narrow one is for clusters
+	// with less than half of minByteGap, which are far from any move because of bytes.
+	narrowTolerance = 10
+	wideTolerance   = 50
+
+	// Slots move because of bytes if a group has minByteRatio percent of the bytes of another one, and minByteGap bytes more.
+	minByteRatio = 150
+	minByteGap   = 128 << 20
+	// minByteMove is the lowest number of slots that is worth such a move.
+	minByteMove = 8
+
+	// retryEpochs is the number of changes of the map after which slots whose move has failed are planned again. An idle cluster has
+	// no changes, so the failure cannot repeat itself.
+	retryEpochs = 50
+)
+
+// autoBalance plans moves that nobody has asked for, if all groups are healthy and nothing else is going on.
+func (p *planner) autoBalance() {
+	groups := p.groups()
+	if len(p.steps) > 0 || !p.m.Moving().IsEmpty() || count(groups, p.healthy) < len(groups) {
+		return
+	}
+	before := p.m
+	targets, _ := p.targets()
+	if groups = filter(groups, p.permanent); slotsUneven(groups) {
+		p.balance(targets, slots.Set{})
+	} else {
+		p.balanceBytes(groups)
+	}
+	// The whole plan waits, not only the slots that have failed. The map has only the last failure, so two such slots would take turns.
+	if f := &before.Failure; before.Epoch < f.Epoch+retryEpochs && !p.m.Moving().Intersect(f.Slots).IsEmpty() {
+		p.m, p.steps = before, nil
+	}
+}
+
+// slotBounds returns the lowest and the highest number of slots that one of n groups may have.
+func slotBounds(n, tolerance int) (low, high int) {
+	mean := slots.Count / n
+	return mean - mean*tolerance/100, mean + 1 + mean*tolerance/100
+}
+
+// slotsUneven reports whether some slots are in none of the groups, or one of them has too few or too many.
+func slotsUneven(groups []*clustermap.Group) bool {
+	var bytes int64
+	total, tolerance := 0, wideTolerance
+	for _, g := range groups {
+		bytes, total = bytes+g.Status.Bytes, total+g.Slots.Len()
+	}
+	if bytes < minByteGap/2 {
+		tolerance = narrowTolerance
+	}
+	low, high := slotBounds(len(groups), tolerance)
+	return total < slots.Count || slices.ContainsFunc(groups, func(g *clustermap.Group) bool {
+		return g.Slots.Len() < low || g.Slots.Len() > high
+	})
+}
+
+// balanceBytes plans one move between the two groups whose bytes differ most, among those that the rules allow.
+func (p *planner) balanceBytes(groups []*clustermap.Group) {
+	low, high := slotBounds(len(groups), wideTolerance)
+	var source, target *clustermap.Group
+	amount, widest := 0, int64(minByteGap-1)
+	for _, from := range groups {
+		for _, to := range groups {
+			gap := from.Status.Bytes - to.Status.Bytes
+			if gap <= widest || from.Status.Bytes*100 < to.Status.Bytes*minByteRatio {
+				continue
+			}
+			// Half of the gap would make the two equal. A third leaves room for reports that are late.
+			has, other := from.Slots.Len(), to.Slots.Len()
+			n := min(int(int64(has)*gap/3/from.Status.Bytes), has-low, high-other)
+			if n >= minByteMove && n > has-other {
+				source, target, amount, widest = from, to, n, gap
+			}
+		}
+	}
+	if source != nil {
+		p.move(spare(source.Slots, amount), target.Number)
+	}
+}

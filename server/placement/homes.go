@@ -1,0 +1,118 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// cleanUp drops the groups that are not needed, takes groups from home nodes that cannot lead them, and removes roles that mean nothing.
+func (p *planner) cleanUp() {
+	p.cleanRoles()
+	anyHome := slices.ContainsFunc(p.nodes, func(n Node) bool { return keepsHome(p.m, n) })
+	for _, g := range p.groups() {
+		switch {
+		case p.unneeded(g):
+			p.do(clustermap.Step{DropGroup: new(g.Number)})
+		case g.Home == "":
+		case p.gone(g.Home) || p.byID[g.Home].ReadOnlyReplica, !anyHome && !p.usable(g.Home):
+			// In the last case the slots of a draining node have no group to move to, so a replica has to adopt them.
+			p.setMembers(g, "", g.Members)
+		}
+	}
+}
+
+func (p *planner) cleanRoles() {
+	for _, old := range p.m.Roles {
+		role, node := old, p.byID[old.Node]
+		if g := p.m.Group(role.ReplicaOf); g == nil || g.Home == role.Node || node.ReadOnlyReplica {
+			role.ReplicaOf = 0
+		}
+		if !p.usable(role.Node) || role.ReplicaOf != 0 {
+			role.Claim = slots.Set{}
+		}
+		if p.gone(role.Node) {
+			role = clustermap.Role{Node: role.Node}
+		}
+		if role != old {
+			p.do(clustermap.Step{SetRole: &role})
+		}
+	}
+}
+
+// unneeded reports whether a group is to be dropped now. If its home node still wants a group, it adds a new one.
+func (p *planner) unneeded(g *clustermap.Group) bool {
+	switch {
+	case !g.Slots.IsEmpty():
+		return false
+	case p.m.Mode == clustermap.Gathering:
+		return true
+	case g.Founder != 0 && !p.usable(g.Home):
+		return true
+	case g.Founder == 0 && 2*count(g.Status.Voters, p.gone) >= len(g.Status.Voters):
+		return true // it will never have a majority again
+	}
+	return g.Incoming.IsEmpty() && !p.permanent(g)
+}
+
+// permanent reports whether a group has a home node that is meant to keep it.
+func (p *planner) permanent(g *clustermap.Group) bool {
+	return !p.gone(g.Home) && keepsHome(p.m, p.byID[g.Home])
+}
+
+// emptying reports whether all slots of a data group are to move away.
+func (p *planner) emptying(g *clustermap.Group) bool {
+	return p.m.Mode == clustermap.Gathering || !p.usable(g.Home)
+}
+
+// adopt gives groups without a home to nodes without slots. That copies the data once, and no slot moves.
+func (p *planner) adopt() {
+	for _, g := range p.groups() {
+		id := p.adopter(g)
+		if id == "" {
+			continue
+		}
+		members := g.Members
+		if !slices.Contains(members, id) {
+			if i := slices.IndexFunc(members, p.gone); i >= 0 {
+				members = without(members, members[i])
+			}
+			if p.changing(g) || len(members) > GroupSize || !p.canJoin(g, id) {
+				continue
+			}
+			members = with(members, id)
+		}
+		if own := p.m.HomeGroup(id); own != nil {
+			p.do(clustermap.Step{DropGroup: new(own.Number)})
+		}
+		if p.m.Role(id).ReplicaOf != 0 {
+			p.do(clustermap.Step{SetRole: &clustermap.Role{Node: id}})
+		}
+		if leaving := g.Slots.Intersect(p.m.Moving()); !leaving.IsEmpty() {
+			p.do(clustermap.Step{CancelMove: &clustermap.CancelMove{Slots: leaving}})
+		}
+		p.setMembers(g, id, members)
+	}
+}
+
+// adopter returns the node that is to become the home of a group, or "". A node that was added as a replacement comes before a replica.
+func (p *planner) adopter(g *clustermap.Group) string {
+	if g.Home != "" || !p.majorityUp(g.Status.Voters) {
+		return ""
+	}
+	free := filter(ids(p.nodes), func(id string) bool {
+		role, own := p.m.Role(id), p.m.HomeGroup(id)
+		return p.up(id) && p.usable(id) && role.Claim.IsEmpty() && (role.ReplicaOf == 0 || role.ReplicaOf == g.Number) &&
+			(own == nil || own.Slots.IsEmpty() && own.Incoming.IsEmpty())
+	})
+	return cheapest(free, func(id string) []int {
+		return []int{first(p.m.Role(id).ReplicaOf == 0), first(slices.Contains(g.Members, id))}
+	})
+}
+
+// homesPending reports whether a node that is up is about to get a home group.
+func (p *planner) homesPending() bool {
+	return slices.ContainsFunc(p.nodes, func(n Node) bool { return n.Up && WantsHome(p.m, n) }) ||
+		slices.ContainsFunc(p.groups(), func(g *clustermap.Group) bool { return g.Founder != 0 && p.up(g.Home) || p.adopter(g) != "" })
+}

@@ -1,0 +1,138 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// A member is exchanged in two changes. The new node is added first. When it is a voter, the group has one member too many, and the least
+// suitable one is removed. So a group never has fewer copies because of an exchange. Only a member that is gone, or that has no vote, is
+// removed first.
+
+func (p *planner) setMembers(g *clustermap.Group, home string, members []string) {
+	p.do(clustermap.Step{SetMembers: &clustermap.SetMembers{Group: g.Number, Home: home, Members: members}})
+}
+
+// changing reports whether the last change of a group's members is still under way. Nobody waits for a node that is down or gone.
+func (p *planner) changing(g *clustermap.Group) bool {
+	return slices.ContainsFunc(g.Leaving, p.up) ||
+		slices.ContainsFunc(g.Members, func(id string) bool { return p.up(id) && p.usable(id) && !isVoter(g, id) })
+}
+
+// canJoin reports whether a node can be added to a group. A former member has to wait for a report without it. Otherwise it would count
+// as a voter before it has the data.
+func (p *planner) canJoin(g *clustermap.Group, id string) bool {
+	return p.up(id) && p.usable(id) && !g.Hosts(id) && !isVoter(g, id)
+}
+
+// loads returns the number of data groups of which each node is a member.
+func (p *planner) loads() map[string]int {
+	loads := make(map[string]int, len(p.nodes))
+	for _, g := range p.groups() {
+		for _, id := range g.Members {
+			loads[id]++
+		}
+	}
+	return loads
+}
+
+// pinned reports whether a node is meant to be a member of this very group.
+func (p *planner) pinned(g *clustermap.Group, id string) bool {
+	return id == g.Home || p.usable(id) && p.m.Role(id).ReplicaOf == g.Number
+}
+
+// repairMembers adds or removes one member of each group that has too few, too many, or the wrong ones.
+func (p *planner) repairMembers() {
+	for _, g := range p.groups() {
+		hasData := slices.ContainsFunc(g.Members, func(id string) bool { return isVoter(g, id) && !p.gone(id) })
+		if g.Founder != 0 || !hasData || p.changing(g) {
+			continue
+		}
+		if members := p.nextMembers(g); members != nil {
+			p.setMembers(g, g.Home, members)
+		}
+	}
+}
+
+// nextMembers returns the members of a group after its next change, or nil.
+func (p *planner) nextMembers(g *clustermap.Group) []string {
+	newcomer := p.newcomer(g)
+	for _, id := range without(g.Members, g.Home) {
+		// A member without a vote is down or not usable here. The group does not wait for it if it has a choice.
+		if p.gone(id) || !isVoter(g, id) && (!p.usable(id) || newcomer != "" || len(g.Members) > p.size) {
+			return without(g.Members, id)
+		}
+	}
+	// A group that is being emptied keeps draining members: new ones would copy data that are about to move.
+	emptying := p.emptying(g)
+	staying := count(g.Members, func(id string) bool { return emptying || p.usable(id) })
+	pinned := count(g.Members, func(id string) bool { return p.pinned(g, id) })
+	switch {
+	case len(g.Members) > GroupSize, !emptying && len(g.Members) > p.size && staying >= p.size:
+		return p.withoutSurplus(g)
+	case newcomer == "":
+		return nil
+	case staying < p.size, !emptying && p.pinned(g, newcomer) && pinned < GroupSize:
+		return with(g.Members, newcomer)
+	}
+	return nil
+}
+
+// newcomer returns the best node to add to a group, or "".
+func (p *planner) newcomer(g *clustermap.Group) string {
+	loads, staying := p.loads(), filter(g.Members, p.usable)
+	return cheapest(filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }), func(id string) []int {
+		return []int{first(p.pinned(g, id)), p.sharedHosts(with(staying, id)), loads[id]}
+	})
+}
+
+// withoutSurplus returns the members of a group without the least suitable one. It returns nil if too few of the others are up.
+func (p *planner) withoutSurplus(g *clustermap.Group) []string {
+	loads := p.loads()
+	surplus := cheapest(without(g.Members, g.Home), func(id string) []int {
+		return []int{first(!p.usable(id)), first(!p.pinned(g, id)), first(!p.up(id)), p.sharedHosts(without(g.Members, id)), -loads[id]}
+	})
+	members := without(g.Members, surplus)
+	if surplus == "" || !p.majorityUp(filter(members, func(id string) bool { return isVoter(g, id) })) {
+		return nil
+	}
+	return members
+}
+
+// evenOutMembers begins the exchange that helps most, if nothing else is going on. There is one at a time in the whole cluster, because
+// each copies a group, and changes the loads on which the next one depends.
+//
+// An exchange puts a group on more hosts. Or it leaves that as it is, and lowers the sum of the squares of the loads. So exchanges end.
+func (p *planner) evenOutMembers() {
+	groups := p.groups()
+	busy := func(g *clustermap.Group) bool {
+		return p.majorityUp(g.Status.Voters) && (p.changing(g) || len(g.Members) != p.size)
+	}
+	if len(p.steps) > 0 || !p.m.Moving().IsEmpty() || p.homesPending() || slices.ContainsFunc(groups, busy) {
+		return
+	}
+	var best *clustermap.Group
+	var newcomer string
+	loads, lowest := p.loads(), []int{0, -1}
+	for _, g := range filter(groups, p.healthy) {
+		movable, shared := filter(g.Members, func(id string) bool { return !p.pinned(g, id) }), p.sharedHosts(g.Members)
+		for _, in := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
+			for _, out := range movable {
+				cost := []int{p.sharedHosts(with(without(g.Members, out), in)) - shared, loads[in] - loads[out]}
+				if slices.Compare(cost, lowest) < 0 {
+					best, newcomer, lowest = g, in, cost
+				}
+			}
+		}
+	}
+	if best != nil {
+		p.setMembers(best, best.Home, with(best.Members, newcomer))
+	}
+}
+
+// healthy reports whether a group has a home, and the right number of members, which are all up, usable and voters.
+func (p *planner) healthy(g *clustermap.Group) bool {
+	return g.Home != "" && p.canTake(g) && !p.changing(g) && len(g.Members) == p.size &&
+		count(g.Members, func(id string) bool { return p.up(id) && p.usable(id) }) == p.size
+}

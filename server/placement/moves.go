@@ -1,0 +1,167 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// planMoves plans the moves of a spread cluster.
+func (p *planner) planMoves(autoBalance bool) {
+	targets, ready := p.targets()
+	if p.m.Balancing && !ready {
+		return // claims wait too, or the balancing would not know them any more
+	}
+	claimed := p.planClaims()
+	if !ready {
+		return
+	}
+	if p.m.Balancing {
+		p.balance(targets, claimed)
+		p.do(clustermap.Step{SetBalancing: new(false)})
+		return
+	}
+	var homeless slots.Set
+	for _, g := range filter(p.groups(), p.emptying) {
+		homeless = homeless.Union(p.planned(g))
+	}
+	if homeless = p.failedLast(homeless.Minus(claimed)); !homeless.IsEmpty() {
+		p.distribute(targets, homeless)
+	}
+	if autoBalance && claimed.IsEmpty() {
+		p.autoBalance()
+	}
+}
+
+// canTake is CanTake with what is known about the nodes.
+func (p *planner) canTake(g *clustermap.Group) bool {
+	return CanTake(p.m, g.Number) && len(g.Members) >= p.size && !slices.ContainsFunc(g.Members, p.gone) && p.majorityUp(g.Members)
+}
+
+// targets returns the numbers of the groups that are to get slots. ready is false if there is none, or if there will soon be more.
+func (p *planner) targets() (targets []int, ready bool) {
+	for _, g := range filter(p.groups(), p.permanent) {
+		if p.canTake(g) {
+			targets = append(targets, g.Number)
+		} else if p.up(g.Home) && p.majorityUp(g.Status.Voters) {
+			return nil, false
+		}
+	}
+	return targets, len(targets) > 0 && !p.homesPending()
+}
+
+// planClaims turns claims into plans where that is possible. It returns all slots that were claimed.
+func (p *planner) planClaims() (claimed slots.Set) {
+	for _, role := range p.m.Roles {
+		claimed = claimed.Union(role.Claim)
+		if g := p.m.HomeGroup(role.Node); !role.Claim.IsEmpty() && g != nil && p.canTake(g) {
+			p.move(role.Claim, g.Number)
+			role.Claim = slots.Set{}
+			p.do(clustermap.Step{SetRole: &role})
+		}
+	}
+	return claimed
+}
+
+// gather plans all slots to group 0. When no data group is left, the cluster is no longer spread.
+func (p *planner) gather() {
+	if len(p.m.Groups) == 1 {
+		p.do(clustermap.Step{SetMode: new(clustermap.Single)})
+		return
+	}
+	if leaving := p.m.Moving().Minus(p.m.Groups[0].Incoming); !leaving.IsEmpty() {
+		p.do(clustermap.Step{CancelMove: &clustermap.CancelMove{Slots: leaving}})
+	}
+	p.move(p.failedLast(slots.All().Minus(p.planned(&p.m.Groups[0]))), 0)
+}
+
+// failedLast returns those of some slots that are to be planned now. An operator waits for these moves, so they are tried again after a
+// failure. But the slots that have failed wait for all others, which they would hold up.
+func (p *planner) failedLast(s slots.Set) slots.Set {
+	if others := s.Minus(p.m.Failure.Slots); !others.IsEmpty() || !p.m.Moving().IsEmpty() {
+		return others
+	}
+	return s
+}
+
+// planned returns the slots that a group has when all planned moves are done.
+func (p *planner) planned(g *clustermap.Group) slots.Set {
+	return g.Slots.Minus(p.m.Moving()).Union(g.Incoming)
+}
+
+func (p *planner) move(s slots.Set, to int) {
+	if !s.IsEmpty() {
+		p.do(clustermap.Step{PlanMove: &clustermap.PlanMove{Slots: s, To: to}})
+	}
+}
+
+// balance distributes all slots evenly over the targets, except the fixed ones, and those of groups that are only unavailable.
+func (p *planner) balance(targets []int, fixed slots.Set) {
+	for _, g := range filter(p.groups(), p.permanent) {
+		if !slices.Contains(targets, g.Number) {
+			fixed = fixed.Union(p.planned(g))
+		}
+	}
+	p.distribute(targets, slots.All().Minus(fixed))
+}
+
+// A share is a group's part of the slots that are distributed.
+type share struct {
+	group int
+	held  slots.Set // those of the slots that it has now
+	has   int       // held.Len()
+	fixed int       // the number of its other slots
+	quota int       // how many of the slots it is to have
+}
+
+// distribute gives slots to the targets, so that they have as nearly the same number as possible. It moves as few as possible.
+func (p *planner) distribute(targets []int, movable slots.Set) {
+	shares := make([]*share, len(targets))
+	for i, number := range targets {
+		all := p.planned(p.m.Group(number))
+		held := all.Intersect(movable)
+		shares[i] = &share{group: number, held: held, has: held.Len(), fixed: all.Len() - held.Len()}
+	}
+	for range movable.Len() {
+		slices.MinFunc(shares, func(a, b *share) int {
+			return cmp.Or(cmp.Compare(a.fixed+a.quota, b.fixed+b.quota), cmp.Compare(first(a.quota < a.has), first(b.quota < b.has)))
+		}).quota++
+	}
+	free := movable
+	for _, s := range shares {
+		free = free.Minus(s.held).Union(spare(s.held, s.has-s.quota))
+	}
+	for _, s := range shares {
+		// Slots that have not left the group yet come first.
+		taken := lowest(free.Intersect(p.m.Group(s.group).Slots), s.quota-s.has)
+		taken = taken.Union(lowest(free.Minus(taken), s.quota-s.has-taken.Len()))
+		free = free.Minus(taken)
+		p.move(taken, s.group)
+	}
+}
+
+// spare returns the n slots of a set that a group gives away. Short ranges go first, so that few ranges remain.
+func spare(s slots.Set, n int) (given slots.Set) {
+	var ranges [][2]int
+	for from, to := range s.Ranges() {
+		ranges = append(ranges, [2]int{from, to})
+	}
+	slices.SortStableFunc(ranges, func(a, b [2]int) int { return cmp.Compare(a[1]-a[0], b[1]-b[0]) })
+	for _, r := range ranges {
+		for slot := r[1]; slot >= r[0] && n > 0; slot, n = slot-1, n-1 {
+			given.Add(slot)
+		}
+	}
+	return given
+}
+
+// lowest returns the n lowest slots of a set.
+func lowest(s slots.Set, n int) (low slots.Set) {
+	for slot, ok := s.Next(0); ok && n > 0; slot, ok = s.Next(slot + 1) {
+		low.Add(slot)
+		n--
+	}
+	return low
+}

@@ -1,0 +1,218 @@
+// Package placement decides which nodes are members of which groups, and which groups have which slots.
+//
+// The leader of group 0 calls Plan whenever the cluster map or the nodes change, and carries out the Decision. Plan is a pure function: it
+// has no clock and no memory, so a new leader continues where the last one stopped. Each call takes the steps that are safe now. If nothing
+// else changes, the calls reach a map for which Plan decides nothing.
+//
+// A node is usable unless it is a read-only replica or is draining. A node is gone if it is not a member of group 0. A node that is only
+// down keeps its groups and its slots.
+//
+// homes.go has the rules for roles and home groups, members.go for the members of data groups, moves.go and auto.go for slots, and voters.go
+// for the voters of group 0.
+package placement
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+const (
+	// GroupSize is the number of members of a data group, if there are that many usable nodes. While a member is exchanged, there is one more.
+	GroupSize = 3
+	// MaxVoters is the largest number of voters that group 0 keeps in a spread cluster.
+	MaxVoters = 5
+)
+
+// A Node is a member of group 0, as its leader sees it.
+type Node struct {
+	ID   string
+	Host string // nodes with the same Host are likely to fail together
+	Up   bool
+	// Voter and Leader are about group 0. The leader is never demoted.
+	Voter, Leader bool
+	// ReadOnlyReplica is set for a node that never votes. It is a member of no data group.
+	ReadOnlyReplica bool
+}
+
+// A Decision is what the leader of group 0 is to do.
+type Decision struct {
+	// Change is to be proposed if it has steps. It fails if the map has changed meanwhile.
+	Change clustermap.Change
+	// Promote are the nodes that are to get a vote in group 0, once they have caught up. Demote are those that are to lose it.
+	Promote, Demote []string
+}
+
+// IsEmpty reports whether there is nothing to do.
+func (d Decision) IsEmpty() bool { return len(d.Change.Steps)+len(d.Promote)+len(d.Demote) == 0 }
+
+// Plan returns the next steps for a map. nodes are all members of group 0, in any order. autoBalance is the parameter cluster-auto-balance.
+// Plan changes neither m nor nodes.
+func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
+	if len(nodes) == 0 || !m.IsSpread() && !autoBalance {
+		return Decision{}
+	}
+	p := newPlanner(m, nodes)
+	var d Decision
+	switch m.Mode {
+	case clustermap.Single:
+		p.do(clustermap.Step{SetMode: new(clustermap.Spread)}, clustermap.Step{SetBalancing: new(true)})
+	case clustermap.Gathering:
+		p.cleanUp()
+		p.gather()
+		p.repairMembers()
+		d.Promote = ids(p.possibleVoters())
+	case clustermap.Spread:
+		p.cleanUp()
+		p.adopt()
+		p.planMoves(autoBalance)
+		p.repairMembers()
+		p.evenOutMembers()
+		d.Promote, d.Demote = p.planVoters()
+	}
+	if len(p.steps) > 0 {
+		d.Change = clustermap.Change{IfEpoch: m.Epoch, Steps: p.steps}
+	}
+	return d
+}
+
+// WantsHome reports whether a node is to add a home group for itself. It ignores node.Up.
+func WantsHome(m *clustermap.Map, node Node) bool {
+	return m.Mode == clustermap.Spread && keepsHome(m, node) && m.HomeGroup(node.ID) == nil && len(m.Groups) < clustermap.MaxGroups
+}
+
+// CanTake reports whether slots may move into the group with a number. Group 0 can always take slots. A data group can if all its members
+// are voters, and there are GroupSize of them, or as many as there are usable nodes with a home group or with Role.ReplicaOf.
+func CanTake(m *clustermap.Map, group int) bool {
+	g := m.Group(group)
+	if g == nil || group == 0 {
+		return g != nil
+	}
+	if g.Founder != 0 || slices.ContainsFunc(g.Members, func(id string) bool { return !isVoter(g, id) }) {
+		return false
+	}
+	return len(g.Members) >= GroupSize || len(g.Members) >= usableInMap(m)
+}
+
+// usableInMap returns the number of usable nodes that have a home group or are replicas of a group.
+func usableInMap(m *clustermap.Map) (n int) {
+	for i := range m.Groups {
+		if home := m.Groups[i].Home; home != "" && !m.Role(home).Draining {
+			n++
+		}
+	}
+	for i := range m.Roles {
+		if r := &m.Roles[i]; r.ReplicaOf != 0 && !r.Draining && m.HomeGroup(r.Node) == nil {
+			n++
+		}
+	}
+	return n
+}
+
+// keepsHome reports whether a node is meant to have a home group.
+func keepsHome(m *clustermap.Map, node Node) bool {
+	role := m.Role(node.ID)
+	return !node.ReadOnlyReplica && !role.Draining && role.ReplicaOf == 0
+}
+
+// isVoter reports whether a node was a voter of a data group at its last report.
+func isVoter(g *clustermap.Group, id string) bool { return slices.Contains(g.Status.Voters, id) }
+
+// A planner collects the steps of one call of Plan.
+type planner struct {
+	m     *clustermap.Map // the map after the steps so far
+	steps []clustermap.Step
+	nodes []Node          // ordered by ID
+	byID  map[string]Node // a node that is gone has the zero value, so it is not up
+	size  int             // the number of members that a data group is to have
+}
+
+func newPlanner(m *clustermap.Map, nodes []Node) *planner {
+	p := &planner{m: m, nodes: slices.Clone(nodes), byID: make(map[string]Node, len(nodes))}
+	slices.SortFunc(p.nodes, func(a, b Node) int { return strings.Compare(a.ID, b.ID) })
+	for _, n := range nodes {
+		p.byID[n.ID] = n
+	}
+	p.size = min(GroupSize, count(nodes, func(n Node) bool { return p.usable(n.ID) }))
+	return p
+}
+
+// do adds steps, unless the map refuses them. So one invalid step cannot make the whole change fail.
+func (p *planner) do(steps ...clustermap.Step) {
+	if next, err := p.m.Apply(clustermap.Do(steps...)); err == nil {
+		p.m, p.steps = next, append(p.steps, steps...)
+	}
+}
+
+// groups returns the data groups as they are now. Later steps do not change them.
+func (p *planner) groups() []*clustermap.Group {
+	groups := make([]*clustermap.Group, len(p.m.Groups)-1)
+	for i := range groups {
+		groups[i] = &p.m.Groups[i+1]
+	}
+	return groups
+}
+
+func (p *planner) up(id string) bool   { return p.byID[id].Up }
+func (p *planner) gone(id string) bool { return p.byID[id].ID == "" }
+
+func (p *planner) usable(id string) bool {
+	return !p.gone(id) && !p.byID[id].ReadOnlyReplica && !p.m.Role(id).Draining
+}
+
+// majorityUp reports whether more than half of some voters are up.
+func (p *planner) majorityUp(voters []string) bool { return 2*count(voters, p.up) > len(voters) }
+
+// sharedHosts returns the number of pairs of nodes that are on the same host.
+func (p *planner) sharedHosts(nodes []string) (pairs int) {
+	for i, id := range nodes {
+		pairs += count(nodes[:i], func(other string) bool { return p.byID[other].Host == p.byID[id].Host })
+	}
+	return pairs
+}
+
+func ids(nodes []Node) (list []string) {
+	for _, n := range nodes {
+		list = append(list, n.ID)
+	}
+	return list
+}
+
+func with(list []string, id string) []string { return append(slices.Clone(list), id) }
+
+func without(list []string, id string) []string {
+	return filter(list, func(other string) bool { return other != id })
+}
+
+func filter[T any](list []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(v T) bool { return !keep(v) })
+}
+
+func count[T any](list []T, match func(T) bool) (n int) {
+	for _, v := range list {
+		if match(v) {
+			n++
+		}
+	}
+	return n
+}
+
+// cheapest returns the first node with the lowest cost, or "" if there is none. Costs are compared element by element.
+func cheapest(nodes []string, cost func(id string) []int) (best string) {
+	var lowest []int
+	for _, id := range nodes {
+		if c := cost(id); best == "" || slices.Compare(c, lowest) < 0 {
+			best, lowest = id, c
+		}
+	}
+	return best
+}
+
+// first is the element of a cost that puts the nodes first for which a condition holds.
+func first(condition bool) int {
+	if condition {
+		return 0
+	}
+	return 1
+}

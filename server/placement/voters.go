@@ -1,0 +1,40 @@
+package placement
+
+import "slices"
+
+// possibleVoters returns the nodes that can be promoted in group 0.
+func (p *planner) possibleVoters() []Node {
+	return filter(p.nodes, func(n Node) bool { return n.Up && !n.Voter && !n.ReadOnlyReplica })
+}
+
+// planVoters promotes or demotes one node of group 0. A voter is exchanged for a better one in two calls: the first demotes it.
+func (p *planner) planVoters() (promote, demote []string) {
+	voters, others := ids(filter(p.nodes, func(n Node) bool { return n.Voter })), ids(p.possibleVoters())
+	filled := func(voters []string) []string {
+		if id := cheapest(others, func(id string) []int { return p.votersCost(with(voters, id)) }); id != "" {
+			return with(voters, id)
+		}
+		return nil
+	}
+	if len(voters) < MaxVoters {
+		if more := filled(voters); more != nil {
+			promote = more[len(voters):]
+		}
+		return promote, nil
+	}
+	demotable := filter(voters, func(id string) bool { return !p.byID[id].Leader && p.majorityUp(without(voters, id)) })
+	worst := cheapest(demotable, func(id string) []int { return p.votersCost(without(voters, id)) })
+	if worst == "" {
+		return nil, nil
+	}
+	if next := filled(without(voters, worst)); len(voters) > MaxVoters ||
+		next != nil && slices.Compare(p.votersCost(next), p.votersCost(voters)) < 0 {
+		demote = []string{worst}
+	}
+	return nil, demote
+}
+
+// votersCost says how bad a set of voters is: how many are down, how many are draining, and how many share hosts.
+func (p *planner) votersCost(voters []string) []int {
+	return []int{len(voters) - count(voters, p.up), len(voters) - count(voters, p.usable), p.sharedHosts(voters)}
+}
