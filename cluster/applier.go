@@ -64,7 +64,7 @@ func (a *applier) Apply(l *raft.Log) any {
 	}
 	if !a.group.logs.WaitDurable(l.Index) { // the disk has failed
 		a.stopped.Store(true)
-		a.group.node.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
+		a.group.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
 		return nil
 	}
 	var b *proposal.Batch
@@ -110,7 +110,7 @@ func (a *applier) Apply(l *raft.Log) any {
 	a.advance(l.Index, len(l.Data))
 	a.group.proposer.Requests().Applied(head.Sources, l.Index, l.Term, applied)
 	if b != nil {
-		if report := a.group.node.options.OnCommit; report != nil && applied > 0 {
+		if report := a.group.options.OnCommit; report != nil && applied > 0 {
 			report(now.Sub(b.Created()), applied, len(l.Data))
 		}
 		a.group.proposer.Finish(b, l.Index, l.Term, applied)
@@ -172,13 +172,13 @@ func (a *applier) fail(index uint64, name string, cause any, b *proposal.Batch) 
 	a.group.log.Error("an entry cannot be applied, this node stops", "index", index, "cause", cause,
 		"stack", string(debug.Stack()))
 	if newer, ok := cause.(interface{ NeedsUpgrade() bool }); name != "" && !(ok && newer.NeedsUpgrade()) {
-		a.group.log.Error(skipAdvice, "entry", name)
+		a.group.log.Error(skipAdvice, "entry", a.group.qualified(name))
 	}
 	if b != nil {
 		a.group.proposer.Fail(b, &proposal.UnknownError{Cause: err})
 	}
 	a.group.proposer.Requests().SetAllUnknown()
-	a.group.node.fatal(err)
+	a.group.fatal(err)
 }
 
 // advance publishes that the Machine has applied the entry at index, and wakes the snapshotter if a snapshot is due.
@@ -189,7 +189,7 @@ func (a *applier) advance(index uint64, bytes int) {
 	}
 	entries := a.sinceSnapshot.entries.Add(1)
 	size := a.sinceSnapshot.bytes.Add(int64(bytes))
-	o := &a.group.node.options
+	o := a.group.options
 	if entries >= o.SnapshotEntries || size >= a.group.snapshotter.snapshotBytes() || a.sinceSnapshot.nanos.Load() >= int64(replayLimit) {
 		a.group.snapshotter.notify()
 	}
@@ -207,6 +207,7 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 	}()
 	term := advanceMachine(a.machine, index, a.group.logs.Term(index))
 	a.membershipIndex.Store(index)
+	a.group.members.noteVote(index, members)
 	a.group.proposer.LogAdvanced(index)
 	a.group.proposer.Requests().Applied(nil, index, term, 0)
 	a.advance(index, 0)
@@ -234,7 +235,7 @@ func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
 		entries:       a.sinceSnapshot.entries.Load(),
 		bytes:         a.sinceSnapshot.bytes.Load(),
 		nanos:         a.sinceSnapshot.nanos.Load(),
-		data:          a.group.node.dataBytes(),
+		data:          a.group.dataBytes(),
 	}, nil
 }
 
@@ -254,7 +255,7 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 		}
 		if err != nil && a.group.runs() {
 			a.stopped.Store(true)
-			a.group.node.fatal(fmt.Errorf("restoring a snapshot: %w", err))
+			a.group.fatal(fmt.Errorf("restoring a snapshot: %w", err))
 		}
 	}()
 	about := snapshotMeta(source)
@@ -282,7 +283,7 @@ func (a *applier) restored() {
 	a.sinceSnapshot.entries.Store(0)
 	a.sinceSnapshot.bytes.Store(0)
 	a.sinceSnapshot.nanos.Store(0)
-	a.sinceSnapshot.data.Store(a.group.node.dataBytes())
+	a.sinceSnapshot.data.Store(a.group.dataBytes())
 	a.lastClock.Store(&proposal.Reading{Timestamp: a.machine.Clock(), At: time.Now()})
 	a.group.proposer.SnapshotRestored(index)
 	a.group.proposer.Requests().Restored(term)

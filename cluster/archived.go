@@ -94,7 +94,7 @@ const (
 // between two runs of a healthy archive. The caller holds inProgress, and compacts the log next.
 func (s *snapshotter) awaitArchive() {
 	g := s.group
-	if a := g.node.options.Archive; a != nil && a.Archived() < g.snapshots.Newest().Index {
+	if a := g.options.Archive; a != nil && a.Archived() < g.snapshots.Newest().Index {
 		ctx, cancel := context.WithTimeout(g.ctx, archiveWait)
 		defer cancel()
 		a.Flush(ctx)
@@ -105,15 +105,15 @@ func (s *snapshotter) awaitArchive() {
 // not archived yet stay too, up to the smallest of three limits: maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
 func (s *snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
 	g := s.group
-	if g.node.options.Archive == nil {
+	if g.options.Archive == nil {
 		return from, nil
 	}
-	needed := g.node.options.Archive.Archived() + 1
+	needed := g.options.Archive.Archived() + 1
 	if needed >= from || g.space.isShort() {
 		return from, nil
 	}
 	bytes := s.trailingBytes() + min(maxArchiveBacklog, g.space.usage.Load().Spare()/4)
-	if limit := g.node.maxLog.Load(); limit > 0 {
+	if limit := g.node.logLimit(); limit > 0 {
 		bytes = min(bytes, limit/logShares*logShare)
 	}
 	oldest, err := g.logs.FirstToKeep(bytes, snapshot)

@@ -24,9 +24,9 @@ func (n *Node) Ask(ctx context.Context, number int, id string, request []byte) (
 // handleAsk answers a request that another node has sent with Ask. Since that node is up, this one may connect to it again at once.
 func (g *group) handleAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
 	member, ok := g.members.find(from)
-	if !ok || g.node.options.HandleAsk == nil {
+	if !ok || g.options.HandleAsk == nil {
 		return nil, errNoMember
 	}
 	g.node.link.DialAgain(g.locate(member))
-	return g.node.options.HandleAsk(ctx, from, request)
+	return g.options.HandleAsk(ctx, from, request)
 }

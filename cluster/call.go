@@ -71,8 +71,11 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	switch {
 	case kind == callReport:
 		return n.ownReport()
-	case err != nil && kind == callMember && n.dir.Identity().Loss != nil:
-		return n.joiner.Answer(from, body)
+	case err != nil && kind == callMember:
+		if joiner := n.recovering(number); joiner != nil {
+			return joiner.Answer(from, body)
+		}
+		return nil, err
 	case err != nil && kind == callForward:
 		return []byte{replyNotLeader}, nil // after an error the caller could not tell whether the frame was handled
 	case err != nil && kind == callRequest:
@@ -142,7 +145,7 @@ func decodeNotLeader(b []byte) error {
 
 // sendTimeoutNow asks the node at an address (link.To) to stand for election in a term.
 func (g *group) sendTimeoutNow(at raft.ServerAddress, term uint64) error {
-	ctx, cancel := context.WithTimeout(g.ctx, g.node.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
 	_, err := g.call(ctx, string(at), callTimeoutNow, binary.BigEndian.AppendUint64(nil, term))
 	return err
@@ -150,7 +153,7 @@ func (g *group) sendTimeoutNow(at raft.ServerAddress, term uint64) error {
 
 // ping returns nil if the node at an address (link.To) answers.
 func (g *group) ping(at raft.ServerAddress) error {
-	ctx, cancel := context.WithTimeout(g.ctx, g.node.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
 	_, err := g.call(ctx, string(at), callStatus, nil)
 	return err

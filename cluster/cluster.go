@@ -8,6 +8,7 @@
 //	applier.go   what happens when an entry comes out of the log
 //	reads.go     the rules for a read that misses nothing, and package lease, which makes it cheap
 //	join         how a node becomes a member, and how it returns after it has lost data
+//	datagroup.go how a node opens and drops the data groups that it hosts beside group 0
 //	discovery.go how nodes with the same options found a cluster; replacer.go, how they replace members that are gone
 //	firstdata.go how a cluster begins with data
 //	rollback     how the others notice that a node was started with an old copy of its directory

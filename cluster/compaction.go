@@ -14,7 +14,7 @@ const (
 // snapshotBytes returns how many bytes of the log may be written before the next snapshot.
 func (s *snapshotter) snapshotBytes() int64 {
 	n := s.group.node
-	if limit := n.maxLog.Load(); limit > 0 {
+	if limit := n.logLimit(); limit > 0 {
 		return min(n.options.SnapshotBytes, limit/logShares*logShare)
 	}
 	return n.options.SnapshotBytes
@@ -29,7 +29,7 @@ func (n *Node) KeepLog(bytes int64) { n.trailing.Store(bytes) }
 func (s *snapshotter) trailingTarget() int64 {
 	g := s.group
 	keep := max(g.node.trailing.Load(), 2*g.snapshots.Newest().Size)
-	if limit := g.node.maxLog.Load(); limit > 0 {
+	if limit := g.node.logLimit(); limit > 0 {
 		keep = min(keep, limit/logShares*logShare)
 	}
 	return keep
@@ -47,7 +47,7 @@ func (s *snapshotter) trailingBytes() int64 {
 
 // maxLog returns about how large the log gets.
 func (s *snapshotter) maxLog() int64 {
-	if limit := s.group.node.maxLog.Load(); limit > 0 {
+	if limit := s.group.node.logLimit(); limit > 0 {
 		return limit
 	}
 	return s.snapshotBytes() + s.trailingTarget()
@@ -65,19 +65,19 @@ func (s *snapshotter) expectedSize() int64 {
 	const least = 64 << 10
 	g := s.group
 	size := g.snapshots.Newest().Size + g.applier.sinceSnapshot.bytes.Load()
-	if g.node.options.DataBytes != nil {
-		data := g.node.dataBytes()
+	if g.options.DataBytes != nil {
+		data := g.dataBytes()
 		size = min(data, max(size, g.snapshots.Newest().Size+data-g.applier.sinceSnapshot.data.Load()))
 	}
 	return size + size/8 + least
 }
 
 // dataBytes returns Options.DataBytes, or 0 if that is not set.
-func (n *Node) dataBytes() int64 {
-	if n.options.DataBytes == nil {
+func (g *group) dataBytes() int64 {
+	if g.options.DataBytes == nil {
 		return 0
 	}
-	return n.options.DataBytes()
+	return g.options.DataBytes()
 }
 
 // lastSnapshotIndex returns the index of the snapshot that Raft uses, or 0 if there is none. That may be an older one than the

@@ -163,7 +163,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 
 // saveToken gives the directory its token: step 1 in package founding. A directory with any data counts as one that has met a cluster.
 func (n *Node) saveToken() error {
-	hasStores, err := fileutil.Exists(n.dir.Group(0))
+	hasStores, err := fileutil.Exists(n.dir.Stores())
 	if err != nil {
 		return err
 	}

@@ -47,8 +47,16 @@ var (
 	errTransferStuck = errors.New("raft never ends a transfer of the leadership")
 )
 
-// errNoGroup means that this process does not host the group.
-var errNoGroup = errors.New("no such group on this node")
+// noGroup refuses something because the group is not open on this node. It is a notLeader that names no leader.
+type noGroup struct{ notLeader }
+
+// Error says that the group is not here.
+func (e *noGroup) Error() string { return "no such group on this node" }
+
+// Unwrap returns the notLeader.
+func (e *noGroup) Unwrap() error { return &e.notLeader }
+
+var errNoGroup error = &noGroup{}
 
 // errIdentityMissing follows "directory PATH", like the errors of package datadir.
 var errIdentityMissing = errors.New("has a log, but its node.json is missing: put that file back, start with the --node-id that " +

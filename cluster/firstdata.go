@@ -47,7 +47,7 @@ func (n *Node) chooseFirstData() (*FirstData, error) {
 	id := n.dir.Identity()
 	s := Start{Member: id.ClusterID != "", Joins: id.ClusterID == "" && n.options.joins(), Origin: id.Origin}
 	if !s.Member && !s.Joins && id.Loading == nil {
-		if there, err := fileutil.Exists(n.dir.Group(0)); there || err != nil {
+		if there, err := fileutil.Exists(n.dir.Stores()); there || err != nil {
 			return nil, err // the stores have lost their node.json, and createCluster refuses them
 		}
 	}
@@ -68,7 +68,7 @@ func (n *Node) chooseFirstData() (*FirstData, error) {
 
 // abandonLoad removes what an unfinished call of createFromData has left.
 func (n *Node) abandonLoad() error {
-	if err := n.dir.RemoveGroup(0); err != nil {
+	if err := n.dir.RemoveStores(); err != nil {
 		return err
 	}
 	return n.dir.Save(func(id *datadir.Identity) { id.Loading = nil })
@@ -87,10 +87,10 @@ func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
 	if err := n.loadFirstData(ctx, data); err != nil {
 		return err
 	}
-	if err := n.dir.RemoveGroup(0); err != nil {
+	if err := n.dir.RemoveStores(); err != nil {
 		return err
 	}
-	if err := n.dir.ReplaceGroup(0, n.log, n.createFirstStores); err != nil {
+	if err := n.dir.ReplaceStores(n.log, n.createFirstStores); err != nil {
 		return fmt.Errorf("writing the first snapshot of the cluster: %w", err)
 	}
 	err := n.dir.Save(func(id *datadir.Identity) {

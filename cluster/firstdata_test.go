@@ -103,8 +103,8 @@ func TestFirstDataCrashes(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer n.kill()
-			if valueOf(n, "first") != "data" || len(n.dir.Kept(0)) > 0 {
-				t.Errorf("first=%q, and the files %q are kept", valueOf(n, "first"), n.dir.Kept(0))
+			if valueOf(n, "first") != "data" || len(n.dir.Kept()) > 0 {
+				t.Errorf("first=%q, and the files %q are kept", valueOf(n, "first"), n.dir.Kept())
 			}
 		})
 	}

@@ -30,7 +30,7 @@ func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int,
 		return nil, 0, g.notLeader()
 	}
 	if id == n.id || !g.knowsRequests() {
-		answer, err = g.forwardOnce(ctx, id, addr, frame)
+		answer, err = n.forwardOnce(ctx, number, id, addr, frame)
 		return answer, 0, err
 	}
 	r, request := g.proposer.Requests().Begin(term, items, sinks)
@@ -38,19 +38,37 @@ func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int,
 	return g.forwardRequest(ctx, r, sender{g, id, addr, request, frame})
 }
 
-// forwardOnce sends a frame that does not identify a request, for feature levels before levelRequests. If this node leads, it handles the
-// frame itself.
-func (g *group) forwardOnce(ctx context.Context, id, addr string, frame []byte) ([]byte, error) {
-	var b []byte
-	if id == g.node.id {
-		b = g.handleForward(ctx, id, frame)
+// ForwardTo sends a frame to the member of group 0 with an id, which is taken for the leader of a group. This node need not be a member
+// of that group. ForwardTo returns what Options.HandleForward has returned there.
+//
+// An error with NotLeader() means that the items were not applied and never will be; its LeaderID() may name a better node. The frame does
+// not identify a request, so after an error with Unknown() nobody can tell, and it must not be sent again.
+func (n *Node) ForwardTo(ctx context.Context, number int, id string, frame []byte) (answer []byte, err error) {
+	addr, ok := n.addressOf(id)
+	if !ok {
+		return nil, &notLeader{}
+	}
+	answer, err = n.forwardOnce(ctx, number, id, addr, frame)
+	if err == nil && len(answer) == 0 {
+		return nil, &proposal.UnknownError{Cause: errNoOutcome}
+	}
+	return answer, err
+}
+
+var errNoOutcome = errors.New("the leader could not tell the outcome")
+
+// forwardOnce sends a frame that does not identify a request. Forward needs that for feature levels before levelRequests. If id is that of
+// this node, it handles the frame itself.
+func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, frame []byte) (b []byte, err error) {
+	if id == n.id {
+		b, err = n.handleCall(ctx, id, callForward, number, frame)
 	} else {
-		var err error
-		if b, err = g.call(ctx, link.To(id, addr), callForward, frame); errors.Is(err, link.ErrNotSent) {
-			return nil, &notLeader{id: id, addr: addr}
-		} else if err != nil {
-			return nil, &proposal.UnknownError{Cause: err}
-		}
+		b, err = n.calls.Call(ctx, link.To(id, addr), callForward, number, frame)
+	}
+	if errors.Is(err, link.ErrNotSent) {
+		return nil, &notLeader{id: id, addr: addr}
+	} else if err != nil {
+		return nil, &proposal.UnknownError{Cause: err}
 	}
 	if len(b) == 0 || b[0] != replyOK {
 		return nil, decodeNotLeader(b)
@@ -156,7 +174,7 @@ func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]
 		Number:      binary.BigEndian.Uint64(body[16:]),
 	}
 	l := g.leadership.Load()
-	if l == nil || g.node.options.HandleForward == nil {
+	if l == nil || g.options.HandleForward == nil {
 		return g.notLeaderReply(), nil
 	}
 	select {
@@ -168,7 +186,7 @@ func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]
 	}
 	taken := false
 	// Use g.ctx, not ctx: if the connection breaks, the sender still waits for the items to appear in its log.
-	answer := g.node.options.HandleForward(proposal.WithRequest(g.ctx, id, &taken), g.number, from, body[requestHead:])
+	answer := g.options.HandleForward(proposal.WithRequest(g.ctx, id, &taken), g.number, from, body[requestHead:])
 	if answer != nil && (taken || g.proposer.Refuse(id)) {
 		return append([]byte{replyOK}, answer...), nil
 	}
@@ -177,8 +195,8 @@ func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]
 
 // handleForward handles a frame that another node has sent to this one, which it takes for the leader.
 func (g *group) handleForward(ctx context.Context, from string, frame []byte) []byte {
-	if g.leadership.Load() == nil || g.node.options.HandleForward == nil {
+	if g.leadership.Load() == nil || g.options.HandleForward == nil {
 		return g.notLeaderReply()
 	}
-	return append([]byte{replyOK}, g.node.options.HandleForward(ctx, g.number, from, frame)...)
+	return append([]byte{replyOK}, g.options.HandleForward(ctx, g.number, from, frame)...)
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -10,20 +11,38 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/committed"
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/rollback"
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
+// groupBase is what a group has on this node before its Raft runs.
+type groupBase struct {
+	node   *Node
+	number int
+	// options are those of the node for group 0. A data group has a copy with its own Machine; see Node.groupOptions.
+	options *Options
+	dir     *datadir.Dir // with the group's stores, and the identity that this node has in the group
+	joiner  *join.Client
+	log     *slog.Logger
+
+	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
+
+	// Of a data group only; see GroupOptions.
+	memberIDs func() []string
+	admits    func(id string) error
+}
+
 // group is one Raft log with its Machine on this node.
 //
 // Each field is one concern, with its own lock where it needs one. docs/threads.md lists the goroutines.
 type group struct {
-	node    *Node
-	number  int
+	groupBase
 	machine Machine
-	log     *slog.Logger
+	closed  atomic.Bool // Raft has stopped, and the stores are closed or about to be
 
 	goroutines
 	stores
@@ -65,18 +84,19 @@ type group struct {
 }
 
 // newGroup returns a group without its stores, its transport and Raft.
-func newGroup(n *Node, number int, machine Machine) *group {
+func newGroup(base groupBase) *group {
+	machine := base.options.Machine
 	g := &group{
-		node:              n,
-		number:            number,
+		groupBase:         base,
 		machine:           machine,
-		log:               n.log,
 		progress:          newProgress(),
 		leadershipNotices: make(chan bool, 16),
 	}
 	g.goroutines.init()
+	g.progress.stopped = g.ctx.Done()
 	g.ready = make(chan struct{})
-	g.members = &membership{library: &g.library, dir: n.dir, self: n.raftID(), log: g.log, rejoins: n.options.Discovery != nil}
+	g.members = &membership{library: &g.library, dir: g.dir, number: g.number, self: g.node.raftID(), log: g.log,
+		rejoins: g.options.Discovery != nil}
 	g.changes = &memberChanges{group: g}
 	g.replacer = newReplacer(g)
 	g.peers = newPeers(g)
@@ -115,7 +135,7 @@ func (g *group) start() {
 //
 // A node that lacks the entry with which it has joined begins no leadership: Raft steps down at once (notifyingLog.StoreLogs).
 func (g *group) watchLeadership() {
-	confirmed := g.node.dir.Identity().Confirmed.Index
+	confirmed := g.dir.Identity().Confirmed.Index
 	for {
 		select {
 		case leads := <-g.leadershipNotices:
@@ -124,7 +144,7 @@ func (g *group) watchLeadership() {
 			}
 			if leads && g.raft.LastIndex() >= confirmed {
 				g.space.admission.Reset() // of an earlier leadership
-				g.leadership.Store(proposal.NewLeadership(g.node.options.WallClock))
+				g.leadership.Store(proposal.NewLeadership(g.options.WallClock))
 				g.lease.Wake()
 				g.space.notify()
 			}
@@ -135,6 +155,17 @@ func (g *group) watchLeadership() {
 			}
 			return
 		}
+	}
+}
+
+// fatal ends this node, unless the group has stopped. A call that was in flight when its group was dropped may fail in any way.
+func (g *group) fatal(err error) {
+	switch {
+	case g.closed.Load():
+	case g.number == 0:
+		g.node.fatal(err)
+	default:
+		g.node.fatal(fmt.Errorf("group %d: %w", g.number, err))
 	}
 }
 
@@ -178,6 +209,7 @@ func (g *group) stop() error {
 	down := g.raft.Shutdown()
 	_ = g.transport.Close() // otherwise Raft could wait for answers that never come
 	err := down.Error()
+	g.closed.Store(true)
 	g.proposer.Abort()
 	g.goroutines.wait(time.Second)
 	return errors.Join(err, g.stores.close())

@@ -46,8 +46,8 @@ func (h *housekeeping) run() {
 		g.snapshotter.notifyIfDue()
 		g.members.save(g.spawnChild)
 		g.transport.CloseStuckPipelines()
-		if d := g.stores.hanging(); d > g.node.options.diskTimeout {
-			g.node.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
+		if d := g.stores.hanging(); d > g.options.diskTimeout {
+			g.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
 				d.Round(time.Millisecond)))
 		}
 		if now.Sub(lastStatus) >= statusInterval-housekeepingInterval/2 { // a timer may fire early

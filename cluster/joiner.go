@@ -11,30 +11,41 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/storage"
 )
 
-// newJoiner returns what makes this node a member, and lets it recover.
-func (n *Node) newJoiner() *join.Client {
-	_, level := n.options.Machine.FeatureLevels()
+// newJoiner returns what makes this node a member of the group, and lets it recover. find returns the address of a member. started is the
+// last time at which this node may have voted in the group.
+func (b *groupBase) newJoiner(find func(context.Context) (string, error), started time.Time) *join.Client {
+	n, number := b.node, b.number
+	_, level := b.options.Machine.FeatureLevels()
 	return &join.Client{
+		Group:            number,
 		NodeID:           n.id,
-		IDGiven:          n.options.NodeID != "",
+		IDGiven:          b.options.NodeID != "",
 		Addr:             n.Addr,
-		ClientAddr:       n.options.ClientAddr,
+		ClientAddr:       b.options.ClientAddr,
 		Level:            level,
-		HeartbeatTimeout: n.options.HeartbeatTimeout,
-		ElectionTimeout:  n.options.ElectionTimeout,
-		LeaseTimeout:     n.options.LeaseTimeout,
-		Dir:              n.dir,
-		Storage:          n.storageOptions(),
-		Find:             n.findMember(),
+		HeartbeatTimeout: b.options.HeartbeatTimeout,
+		ElectionTimeout:  b.options.ElectionTimeout,
+		LeaseTimeout:     b.options.LeaseTimeout,
+		Dir:              b.dir,
+		Storage:          b.storageOptions(),
+		Find:             find,
 		Call: func(ctx context.Context, addr string, request []byte) ([]byte, error) {
-			return n.calls.Call(ctx, addr, callMember, 0, request)
+			return n.calls.Call(ctx, addr, callMember, number, request)
 		},
-		Started: time.Now(),
-		Log:     n.log,
-		OnStep:  n.options.onRecoveryStep,
+		Started: started,
+		Log:     b.log,
+		OnStep:  b.options.onRecoveryStep,
 	}
+}
+
+// storageOptions returns the options of the group's stores.
+func (b *groupBase) storageOptions() storage.Options {
+	o := b.node.storageOptions()
+	o.Kind, o.Log = b.dir.Identity().LogStore, b.log
+	return o
 }
 
 // findMember returns the function that finds a member, or nil if there is neither Options.Discovery nor Options.Join.
@@ -87,7 +98,7 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 // written when the group is opened (group.checkState). Until then Identity.Bootstrapping is set, and a start after a crash
 // continues there.
 func (n *Node) createCluster() error {
-	if there, err := fileutil.Exists(n.dir.Group(0)); err != nil {
+	if there, err := fileutil.Exists(n.dir.Stores()); err != nil {
 		return err
 	} else if there {
 		return fmt.Errorf("directory %s %w", n.dir.Path(), errIdentityMissing)
@@ -115,10 +126,10 @@ func (n *Node) becomeFirstMember(id *datadir.Identity) {
 	id.Members = []datadir.Member{{ID: n.id, Addr: n.addr, Voter: true}}
 }
 
-// initialItems returns the first items in the log of a new cluster.
-func (n *Node) initialItems() [][]byte {
-	items := n.options.InitialItems()
-	if item := n.options.NodeItem(n.id, n.options.ClientAddr); item != nil {
+// initialItems returns the first items in the log of a new group.
+func (g *group) initialItems() [][]byte {
+	items := g.options.InitialItems()
+	if item := g.options.NodeItem(g.node.id, g.options.ClientAddr); item != nil {
 		items = append(items, item)
 	}
 	return items
@@ -126,8 +137,8 @@ func (n *Node) initialItems() [][]byte {
 
 // discardState makes the next start discard the group's state and fetch that of the leader. It returns the error with which this
 // node has to end. storesCreated is the newest Identity.StoresCreated of this node that another node knows, or 0.
-func (n *Node) discardState(why string, storesCreated int64) error {
-	if _, err := n.dir.RecordLoss(0, why, storesCreated); err != nil {
+func (g *group) discardState(why string, storesCreated int64) error {
+	if _, err := g.dir.RecordLoss(why, storesCreated); err != nil {
 		return fmt.Errorf("%s; and node.json, which must say so, cannot be written: %w", why, err)
 	}
 	return &restartNeeded{cause: errors.New(why), immediately: true}

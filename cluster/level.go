@@ -45,7 +45,7 @@ type levelRaiser struct {
 func (r *levelRaiser) check() {
 	g := r.group
 	l := g.leadership.Load()
-	if l == nil || l.Term() == 0 || g.node.options.LevelItem == nil {
+	if l == nil || l.Term() == 0 || g.options.LevelItem == nil {
 		return
 	}
 	current, newest := g.machine.FeatureLevels()
@@ -57,7 +57,7 @@ func (r *levelRaiser) check() {
 		defer r.raising.Store(false)
 		ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 		defer cancel()
-		if err := g.proposeItem(ctx, g.node.options.LevelItem(level)); err != nil {
+		if err := g.proposeItem(ctx, g.options.LevelItem(level)); err != nil {
 			g.log.Warn("the feature level could not be raised, trying again", "level", level, "error", err)
 			return
 		}

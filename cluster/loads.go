@@ -23,7 +23,7 @@ type loadReporter struct {
 
 // writing reports how far the Machine is with the snapshot that it writes, until stop is called.
 func (l *loadReporter) writing() (stop func()) {
-	saved := l.group.node.options.SavedKeys
+	saved := l.group.options.SavedKeys
 	if saved == nil {
 		return func() {}
 	}
@@ -40,7 +40,7 @@ func (l *loadReporter) load(about *raft.SnapshotMeta, data io.Reader, restore fu
 		return restore(data)
 	}
 	m := meter.New(about.Size, meter.Bytes)
-	defer g.node.options.OnLoad(m)()
+	defer g.options.OnLoad(m)()
 	defer m.Log(g.log, "loading a snapshot")()
 	if err := restore(m.Reader(data)); err != nil {
 		if !g.runs() { // otherwise the error is fatal
@@ -69,19 +69,19 @@ func snapshotMeta(source io.ReadCloser) *raft.SnapshotMeta {
 
 // logSnapshot logs an event about a snapshot that ends with the entry at index, and has size bytes.
 func (l *loadReporter) logSnapshot(text string, index uint64, size int64, took time.Duration) {
-	l.group.log.Info(fmt.Sprintf("%s (%s, up to entry %d)", text, meter.Size(size), index), event.Snapshot.Attr(),
-		"took", took.Round(time.Millisecond))
+	l.group.log.Info(fmt.Sprintf("%s (%s, up to entry %d%s)", text, meter.Size(size), index, event.Of(l.group.number)),
+		event.Snapshot.Attr(), "took", took.Round(time.Millisecond))
 }
 
 // verify calls Options.VerifySnapshot, and logs its progress.
 func (l *loadReporter) verify(data io.Reader) error {
 	g := l.group
-	if g.node.options.VerifySnapshot == nil {
+	if g.options.VerifySnapshot == nil {
 		return nil
 	}
 	m := meter.New(g.snapshots.Written(), meter.Bytes)
 	defer m.Log(g.log, "checking the leader's snapshot")()
-	return g.node.options.VerifySnapshot(m.Reader(data))
+	return g.options.VerifySnapshot(m.Reader(data))
 }
 
 // Sending implements transport.SnapshotObserver.
@@ -105,7 +105,7 @@ func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRe
 // Receiving implements transport.SnapshotObserver.
 func (l *loadReporter) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
 	m := meter.New(request.Size, meter.Bytes)
-	ended := l.group.node.options.OnReceive(m)
+	ended := l.group.options.OnReceive(m)
 	stop := m.Log(l.group.log, "receiving the leader's snapshot")
 	return m.Reader(data), func(err error) {
 		stop()
@@ -149,7 +149,7 @@ func (l *loadReporter) replay(from, last uint64) {
 	if !poll() {
 		return
 	}
-	defer g.node.options.OnLoad(m)()
+	defer g.options.OnLoad(m)()
 	defer m.Log(g.log, "replaying the log")()
 	for poll() {
 	}

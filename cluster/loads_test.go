@@ -116,7 +116,7 @@ func TestReplayIsShown(t *testing.T) {
 // TestFailingTransferIsLoggedOnce: of the failures in a row to send a snapshot to a node, only the first gets a warning.
 func TestFailingTransferIsLoggedOnce(t *testing.T) {
 	lines := &lineCounter{wanted: "failed"}
-	g := &group{log: lines.logger()}
+	g := &group{groupBase: groupBase{log: lines.logger()}}
 	g.init()
 	defer g.cancel()
 	l, full := &loadReporter{group: g}, errors.New("the disk is full")

@@ -126,7 +126,9 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 // displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
 func (c *memberChanges) displace(ctx context.Context, s raft.Server) error {
 	moved, free := &c.group.node.moved, placeholderAddr(s)
-	moved.found(raft.Server{ID: s.ID, Address: raft.ServerAddress(free)}, moved.address(string(s.ID), string(s.Address)))
+	if c.group.number == 0 {
+		moved.found(raft.Server{ID: s.ID, Address: raft.ServerAddress(free)}, moved.address(string(s.ID), string(s.Address)))
+	}
 	return c.setAddress(ctx, s, free)
 }
 
@@ -177,7 +179,7 @@ func (c *memberChanges) remove(ctx context.Context, id string) error {
 // removeClientAddr removes a node's address for clients from the replicated state.
 func (c *memberChanges) removeClientAddr(ctx context.Context, id string) error {
 	g := c.group
-	return g.proposeItem(ctx, g.node.options.ForgetItem(id))
+	return g.proposeItem(ctx, g.options.ForgetItem(id))
 }
 
 // transfer transfers the leadership to the voter with an id, or, if the id is empty, to the one with the most entries.
@@ -212,7 +214,7 @@ func (c *memberChanges) transfer(ctx context.Context, id string) error {
 func (c *memberChanges) change(ctx context.Context, start func() raft.Future) error {
 	g := c.group
 	g.lease.Pause()
-	time.AfterFunc(g.node.options.HeartbeatTimeout, func() {
+	time.AfterFunc(g.options.HeartbeatTimeout, func() {
 		g.spawn(func() {
 			ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 			defer cancel()

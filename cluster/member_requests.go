@@ -65,7 +65,7 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 	var err error
 	switch request.Kind {
 	case join.KindJoin:
-		if err = g.node.options.Admit(ctx, request.Client); err == nil {
+		if err = g.admit(ctx, request); err == nil {
 			err = g.handleJoin(ctx, request, response)
 		}
 	case join.KindRecover:
@@ -75,7 +75,7 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 			break
 		}
 		if err = g.changes.changeAddress(ctx, request.ID, request.Addr); err == nil {
-			err = g.proposeItem(ctx, g.node.options.NodeItem(request.ID, request.Client))
+			err = g.proposeItem(ctx, g.options.NodeItem(request.ID, request.Client))
 		}
 	case join.KindPromote:
 		response.Voter, err = g.changes.promoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
@@ -129,7 +129,7 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 		return fmt.Errorf("the joining node gives its address as %s, where other machines cannot reach it: "+
 			"start it with `bind 0.0.0.0`, or with announce-host", request.Addr)
 	}
-	o := &g.node.options
+	o := g.options
 	if h, l := o.HeartbeatTimeout.Milliseconds(), o.LeaseTimeout.Milliseconds(); request.Heartbeat != h || request.Lease != l {
 		return fmt.Errorf("node %s: %w: heartbeat-timeout %d and lease-timeout %d, the leader's are %d and %d",
 			request.Name(), errMemberTimeouts, request.Heartbeat, request.Lease, h, l)
@@ -156,7 +156,7 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	if known && bug == bugEmptiedVoter {
 		return nil
 	}
-	if err := g.confirmMajority(ctx, g.node.options.NodeItem(request.ID, request.Client), response); err != nil {
+	if err := g.confirmMajority(ctx, g.options.NodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
 	if known && member.Suffrage == raft.Voter { // a member without a vote may just repeat its request
@@ -248,8 +248,8 @@ func (g memberRequests) handleRecover(ctx context.Context, request *join.Request
 
 // logRecovery logs that the node of a request is taken back after a loss of data.
 func (g memberRequests) logRecovery(request *join.Request) {
-	g.log.Warn(request.Name()+" has lost data that it had acknowledged: a majority of the others has everything, and it begins with an empty log",
-		event.Recovery.Attr())
+	g.log.Warn(request.Name()+" has lost data"+event.Of(g.number)+" that it had acknowledged: a majority of the others has everything, "+
+		"and it begins with an empty log", event.Recovery.Attr())
 }
 
 // isRunning reports whether a member runs Raft at its address. A node that is joining or in recovery does not.
@@ -257,7 +257,7 @@ func (g memberRequests) isRunning(ctx context.Context, member raft.Server) bool 
 	if member.ID == g.node.raftID() {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.node.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
 	defer cancel()
 	_, err := g.peers.request(ctx, member)
 	return err == nil

@@ -262,7 +262,7 @@ func TestRemoveKeepsMajority(t *testing.T) {
 // another node may need them.
 func TestMembersKnownFromSetRaft(t *testing.T) {
 	n := newTestCluster(t, 1, nil).leader()
-	g := newGroup(n.Node, 0, n.machine)
+	g := newGroup(n.rootBase())
 	defer g.cancel()
 	g.setRaft(n.groups()[0].raft)
 	if members := g.members.all(); len(members) != 1 {
@@ -275,7 +275,9 @@ func TestMembersKnownFromSetRaft(t *testing.T) {
 func TestMembershipAppliedBeforeStart(t *testing.T) {
 	n := newTestCluster(t, 1, nil).leader()
 	running := n.groups()[0]
-	g := newGroup(n.Node, 0, newTestMachine())
+	base, options := n.rootBase(), n.Node.options
+	options.Machine, base.options = newTestMachine(), &options
+	g := newGroup(base)
 	defer g.cancel()
 	g.stores = running.stores
 	done := make(chan struct{})

@@ -15,11 +15,13 @@ import (
 type membership struct {
 	library *library // of the group, so that the members are known as soon as Raft runs
 	dir     *datadir.Dir
+	number  int // of the group
 	self    raft.ServerID
 	log     *slog.Logger
 	rejoins bool // after a removal this node joins again by itself; see rejoin.go
 
 	wasMember atomic.Bool // this node was in a membership that was applied
+	hadVote   atomic.Bool // this node was a voter in a membership that was applied after it had joined
 	removed   atomic.Bool // this node is no longer a member
 	saving    atomic.Bool // the members are being written to node.json
 }
@@ -79,9 +81,15 @@ func (m *membership) isOnlyVoter() bool {
 func (m *membership) started() {
 	if _, ok := m.find(string(m.self)); ok {
 		m.wasMember.Store(true)
-	} else if len(m.all()) > 0 && !m.dir.Identity().Joining {
+	} else if len(m.all()) > 0 && !m.dir.Identity().Joining && !m.isHistory() {
 		m.markRemoved()
 	}
+}
+
+// isHistory reports whether the log of a data group ends before the entry with which this node has joined. Then its newest membership
+// may be from a time when this node had left the group. Taking that for a removal would make the node drop the group again and again.
+func (m *membership) isHistory() bool {
+	return m.number != 0 && m.library.raft.LastIndex() < m.dir.Identity().Confirmed.Index
 }
 
 // applied checks a membership that has come out of the log: if this node is not in it, it was removed. After a start, old
@@ -92,8 +100,15 @@ func (m *membership) applied(members raft.Configuration) {
 		m.removed.Store(false)
 		return
 	}
-	if _, member := m.find(string(m.self)); !member && m.wasMember.Load() {
+	if _, member := m.find(string(m.self)); !member && m.wasMember.Load() && !m.isHistory() {
 		m.markRemoved()
+	}
+}
+
+// noteVote records whether the membership at index, which is being applied, gives this node the vote for which it has joined.
+func (m *membership) noteVote(index uint64, members raft.Configuration) {
+	if self, ok := findServer(members.Servers, m.self); ok && self.Suffrage == raft.Voter && index > m.dir.Identity().Confirmed.Index {
+		m.hadVote.Store(true)
 	}
 }
 
@@ -110,6 +125,8 @@ func (m *membership) checkStatus(s nodeStatus) {
 func (m *membership) markRemoved() {
 	switch {
 	case m.removed.Swap(true):
+	case m.number != 0:
+		m.log.Info("this node was removed from "+event.Subject(m.number), event.Membership.Attr())
 	case m.rejoins:
 		m.log.Warn("this node was removed from the cluster: it joins again as a new member when the leader has confirmed that; "+
 			"to remove it for good, stop it first", event.Membership.Attr())

@@ -56,12 +56,35 @@ func (m *movedNodes) address(id, addr string) string {
 	return addr
 }
 
-// locate returns the link address (link.To) of a node whose address in the membership is addr.
-func (m *movedNodes) locate(id, addr string) string { return link.To(id, m.address(id, addr)) }
+// address returns where a node is, whose address in this group's membership is addr. Only group 0 looks for nodes that have moved. All
+// nodes are members of it, so a data group uses the addresses that group 0 knows, even before its own membership has them.
+func (g *group) address(id, addr string) string {
+	if g.number == 0 {
+		return g.node.moved.address(id, addr)
+	}
+	if known, ok := g.node.addressOf(id); ok {
+		return known
+	}
+	return addr
+}
 
-// locate returns where to call a member.
+// addressOf returns the cluster address of a member of group 0. ok is false if none is known.
+func (n *Node) addressOf(id string) (addr string, ok bool) {
+	root, err := n.group(0)
+	if err != nil {
+		return "", false
+	}
+	if id == n.id {
+		return n.addr, true
+	}
+	s, ok := root.members.find(id)
+	s.Address = raft.ServerAddress(n.moved.address(id, string(s.Address)))
+	return string(s.Address), ok && !isPlaceholder(s)
+}
+
+// locate returns the link address (link.To) at which to call a member.
 func (g *group) locate(s raft.Server) string {
-	return g.node.moved.locate(string(s.ID), string(s.Address))
+	return link.To(string(s.ID), g.address(string(s.ID), string(s.Address)))
 }
 
 // located returns the members with the addresses at which this node has found them.
@@ -71,16 +94,17 @@ func (g *group) located() []datadir.Member {
 		if m.ID == g.node.id {
 			list[i].Addr = g.node.addr
 		} else {
-			list[i].Addr = g.node.moved.address(m.ID, m.Addr)
+			list[i].Addr = g.address(m.ID, m.Addr)
 		}
 	}
 	return list
 }
 
-// checkAddress verifies the address that a member gives for itself, and remembers it. It does nothing if the address is known.
+// checkAddress verifies the address that a member gives for itself, and remembers it. It does nothing if the address is known,
+// or in a data group.
 func (g *group) checkAddress(ctx context.Context, id, addr string) {
 	member, ok := g.members.find(id)
-	if !ok || id == g.node.id || g.node.moved.address(id, string(member.Address)) == addr {
+	if !ok || g.number != 0 || id == g.node.id || g.node.moved.address(id, string(member.Address)) == addr {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout/2) // the member waits for an answer
@@ -107,7 +131,7 @@ type memberSearch struct {
 }
 
 // startIfNeeded starts a search if there was no leader at this call and the one before. An election alone needs no search. Only one search
-// runs at a time. Housekeeping calls startIfNeeded every second.
+// runs at a time. Housekeeping calls startIfNeeded every second. A data group needs no search; it asks whether this node was removed.
 func (s *memberSearch) startIfNeeded() {
 	s.leaderless++
 	if _, leader := s.group.leader(); leader != "" {
@@ -120,7 +144,11 @@ func (s *memberSearch) startIfNeeded() {
 		defer s.running.Store(false)
 		ctx, cancel := context.WithTimeout(s.group.ctx, searchTimeout)
 		defer cancel()
-		s.run(ctx)
+		if s.group.number == 0 {
+			s.run(ctx)
+		} else {
+			s.group.askIfRemoved(ctx)
+		}
 	})
 }
 
@@ -142,7 +170,7 @@ func (s *memberSearch) run(ctx context.Context) {
 				request(func() []string { return s.ask(ctx, addr) })
 			}
 		}
-		if find := g.node.joiner.Find; first && find != nil {
+		if find := g.joiner.Find; first && find != nil {
 			request(func() []string {
 				addr, err := find(ctx)
 				if err != nil {
@@ -170,7 +198,7 @@ func (s *memberSearch) ask(ctx context.Context, addr string) []string {
 	if err != nil {
 		return nil
 	}
-	response, err := g.node.joiner.Send(ctx, link.To(id, addr), g.node.joiner.NewRequest(join.KindCheck, 0))
+	response, err := g.joiner.Send(ctx, link.To(id, addr), g.joiner.NewRequest(join.KindCheck, 0))
 	if err != nil {
 		return nil
 	}

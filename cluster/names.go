@@ -26,9 +26,9 @@ const (
 func (n *names) clientAddr(id string) string {
 	g := n.group
 	if id == g.node.id {
-		return g.node.options.ClientAddr
+		return g.options.ClientAddr
 	}
-	addr := g.node.options.ClientAddrOf(id)
+	addr := g.options.ClientAddrOf(id)
 	if last, ok := g.peers.last(id); addr == "" && ok {
 		addr = last.clientAddr
 	}

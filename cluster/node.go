@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -17,8 +18,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
-// Node is the part of this process in a cluster: one directory, one port, and its groups. There is one group at present, with the
-// number 0. The methods may be called from any goroutine until Close.
+// Node is the part of this process in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds
+// data groups. A method that is given the number of a group that is not open fails with an error with NotLeader(), or returns a zero
+// value. The methods may be called from any goroutine until Close.
 type Node struct {
 	options         Options
 	id              string
@@ -37,7 +39,8 @@ type Node struct {
 
 	seen atomic.Pointer[[]string] // founding.Decision.Seen of the last round of foundOrJoin
 
-	hosted atomic.Pointer[[]*group] // nil until the groups run
+	hosted       hostedGroups
+	snapshotTurn chan struct{} // holds a value while a group takes a snapshot that was due
 }
 
 // Open starts a node. If Options.Dir belongs to a cluster, the node continues there. Otherwise it joins the cluster of
@@ -79,12 +82,20 @@ func newNode(o Options) (*Node, error) {
 	n.trailing.Store(trailingDefault)
 	n.maxLog.Store(o.MaxLogBytes)
 	n.log = o.Log
-	n.joiner = n.newJoiner()
+	n.snapshotTurn = make(chan struct{}, 1)
+	n.hosted.init()
+	root := n.rootBase()
+	n.joiner = root.newJoiner(n.findMember(), time.Now())
 	return n, nil
 }
 
+// rootBase returns the base of group 0, whose directory and options are those of the node.
+func (n *Node) rootBase() groupBase {
+	return groupBase{node: n, options: &n.options, dir: n.dir, joiner: n.joiner, log: n.log, createdFromData: n.createdFromData}
+}
+
 // start opens the cluster port, makes sure that this node is a member, recovers from a loss of data if there was one, and starts
-// the group.
+// group 0.
 func (n *Node) start(ctx context.Context) error {
 	data, err := n.chooseFirstData()
 	if err != nil {
@@ -93,7 +104,8 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.bind(); err != nil {
 		return err
 	}
-	if err := n.saveSkipEntries(); err != nil {
+	root := n.rootBase()
+	if err := root.saveSkipEntries(); err != nil {
 		return err
 	}
 	if err := n.forceNewCluster(); err != nil {
@@ -110,11 +122,19 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.saveLeaseDuration(); err != nil {
 		return err
 	}
-	g, err := openGroup(n, 0, n.options.Machine)
+	if err := n.dir.TidyGroups(n.log); err != nil {
+		return err
+	}
+	return n.runGroup(n.rootBase())
+}
+
+// runGroup starts Raft for a group of which this node is a member.
+func (n *Node) runGroup(base groupBase) error {
+	g, err := openGroup(base)
 	if err != nil {
 		return err
 	}
-	n.hosted.Store(&[]*group{g})
+	n.hosted.add(g)
 	g.start()
 	return nil
 }
@@ -201,33 +221,32 @@ func (n *Node) advertise() string {
 
 // expectedID returns the id of the member at addr, or an empty string.
 func (n *Node) expectedID(addr string) string {
-	for _, g := range n.groups() {
-		if at, id := g.leader(); at == addr {
-			return id
-		}
-		for _, s := range g.members.all() {
-			if n.moved.address(string(s.ID), string(s.Address)) == addr {
-				return string(s.ID)
-			}
+	g, err := n.group(0)
+	if err != nil {
+		return ""
+	}
+	if at, id := g.leader(); at == addr {
+		return id
+	}
+	for _, s := range g.members.all() {
+		if n.moved.address(string(s.ID), string(s.Address)) == addr {
+			return string(s.ID)
 		}
 	}
 	return ""
 }
 
-func (n *Node) groups() []*group {
-	if p := n.hosted.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
+// groups returns the groups whose Raft runs, group 0 first. The slice must not be changed.
+func (n *Node) groups() []*group { return n.hosted.all() }
 
 // group returns the group with a number.
 func (n *Node) group(number int) (*group, error) {
-	groups := n.groups()
-	if number < 0 || number >= len(groups) {
-		return nil, errNoGroup
+	for _, g := range n.groups() {
+		if g.number == number {
+			return g, nil
+		}
 	}
-	return groups[number], nil
+	return nil, errNoGroup
 }
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.id) }
@@ -235,9 +254,7 @@ func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.id) }
 // fatal ends this node's part in the cluster for good. The process may take a while to end, but this node stops leading at once:
 // it sends nothing to followers any more, and holds no lease. Only the first call reports its error.
 func (n *Node) fatal(err error) {
-	for _, g := range n.groups() {
-		g.transport.Silence()
-	}
+	n.hosted.silence()
 	n.failed.Do(func() {
 		n.log.Error("this node cannot go on", "error", err)
 		n.options.Fatal(err)
@@ -308,28 +325,37 @@ func (n *Node) ClockLag(number int) int64 {
 	return g.clockLag()
 }
 
-// Close transfers the leadership, if this node leads, and stops the node. ctx limits only the transfer.
+// Close transfers the leadership of each group that this node leads, and stops the node. ctx limits only the transfers.
 func (n *Node) Close(ctx context.Context) error {
+	var transfers sync.WaitGroup
 	for _, g := range n.groups() {
-		g.transferBeforeStop(ctx)
+		transfers.Go(func() { g.transferBeforeStop(ctx) })
 	}
+	transfers.Wait()
 	return n.stop()
 }
 
-// stop stops everything that start has started, in the opposite order.
+// stop stops everything that start and OpenGroup have started.
 func (n *Node) stop() error {
-	var first error
-	for _, g := range n.groups() {
-		if err := g.stop(); err != nil && first == nil {
-			first = err
-		}
+	n.hosted.close()
+	groups := n.groups()
+	errs := make([]error, len(groups))
+	var stops sync.WaitGroup
+	for i, g := range groups {
+		stops.Go(func() { errs[i] = g.stop() })
 	}
+	stops.Wait()
 	if n.link != nil {
 		n.link.Close()
 	}
+	for _, g := range groups {
+		if g.number != 0 {
+			g.dir.Close()
+		}
+	}
 	n.dir.Close()
-	if first != nil {
-		return fmt.Errorf("stopping: %w", first)
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("stopping: %w", err)
 	}
 	return nil
 }

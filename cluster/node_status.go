@@ -15,6 +15,7 @@ type nodeStatus struct {
 	applied        uint64 // the last index that its Machine has applied
 	wallClock      int64  // in ms since the epoch
 	isLeader       bool
+	isReplica      bool     // Options.Replica
 	callerIsMember bool     // the node that asks is a member, as far as this node knows
 	leaderID       string   // the leader, as far as this node knows
 	clientAddr     string   // its address for clients
@@ -30,6 +31,7 @@ const (
 	// The flags.
 	statusIsLeader       byte = 1 << 0
 	statusCallerIsMember byte = 1 << 1
+	statusIsReplica      byte = 1 << 2
 
 	// statusFixedSize is the size of a status up to its strings: version, flags, and four numbers.
 	statusFixedSize = 2 + 4*8
@@ -40,6 +42,9 @@ func (s *nodeStatus) encode() []byte {
 	var flags byte
 	if s.isLeader {
 		flags |= statusIsLeader
+	}
+	if s.isReplica {
+		flags |= statusIsReplica
 	}
 	if s.callerIsMember {
 		flags |= statusCallerIsMember
@@ -70,6 +75,7 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	}
 	s := nodeStatus{
 		isLeader:       b[1]&statusIsLeader != 0,
+		isReplica:      b[1]&statusIsReplica != 0,
 		callerIsMember: b[1]&statusCallerIsMember != 0,
 		term:           binary.BigEndian.Uint64(b[2:]),
 		lastIndex:      binary.BigEndian.Uint64(b[10:]),
@@ -118,14 +124,15 @@ func (g *group) ownStatus(caller string) *nodeStatus {
 		term:           g.raft.CurrentTerm(),
 		lastIndex:      g.raft.LastIndex(),
 		applied:        g.progress.index(),
-		wallClock:      g.node.options.WallClock().UnixMilli(),
+		wallClock:      g.options.WallClock().UnixMilli(),
 		isLeader:       g.leadership.Load() != nil,
+		isReplica:      g.options.Replica,
 		callerIsMember: member,
 		leaderID:       leader,
-		clientAddr:     g.node.options.ClientAddr,
+		clientAddr:     g.options.ClientAddr,
 		featureLevel:   level,
 		skipped:        g.skipper.list(),
 		space:          g.space.measure().Report(),
-		sentinelPort:   uint64(g.node.options.SentinelPort),
+		sentinelPort:   uint64(g.options.SentinelPort),
 	}
 }

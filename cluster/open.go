@@ -24,8 +24,8 @@ const idlePause = 50 * time.Millisecond
 const maxAppendEntries = 128
 
 // openGroup opens the stores of a group and starts Raft with them.
-func openGroup(n *Node, number int, machine Machine) (*group, error) {
-	g := newGroup(n, number, machine)
+func openGroup(base groupBase) (*group, error) {
+	g := newGroup(base)
 	if err := g.open(); err != nil {
 		g.cancel()
 		_ = g.stores.close()
@@ -35,13 +35,13 @@ func openGroup(n *Node, number int, machine Machine) (*group, error) {
 }
 
 func (g *group) open() error {
-	dir := g.node.dir.Group(g.number)
+	dir := g.dir.Stores()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	lines := liblog.New(g.log, "raft")
 	var err error
-	if g.stable, err = storage.OpenStable(dir, g.node.fatal); err != nil {
+	if g.stable, err = storage.OpenStable(dir, g.fatal); err != nil {
 		return err
 	}
 	if g.snapshots, err = snapshots.Open(dir, g.snapshotOptions()); err != nil {
@@ -51,11 +51,11 @@ func (g *group) open() error {
 		return err
 	}
 	config := g.config(lines)
-	if err := g.checkState(config, g.node.dir.Identity()); err != nil {
+	if err := g.checkState(config, g.dir.Identity()); err != nil {
 		return err
 	}
 	g.openTransport(lines)
-	if g.node.createdFromData {
+	if g.createdFromData {
 		config.NoSnapshotRestoreOnStart = true
 		g.applier.restored()
 		g.reporter.members = []raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}}
@@ -64,7 +64,7 @@ func (g *group) open() error {
 		_ = g.transport.Close()
 		return fmt.Errorf("starting raft: %w", err)
 	}
-	g.election = &electionTimer{raft: g.raft, transport: g.transport, timeout: g.node.options.HeartbeatTimeout, log: g.log}
+	g.election = &electionTimer{raft: g.raft, transport: g.transport, timeout: g.options.HeartbeatTimeout, log: g.log}
 	if g.members.isOnlyVoter() {
 		return g.election.checkLeaderNow() // there can be no other leader to wait for
 	}
@@ -73,13 +73,13 @@ func (g *group) open() error {
 
 // logOptions returns the options of the group's log. The snapshots have to be open.
 func (g *group) logOptions() storage.Options {
-	o := g.node.storageOptions()
-	o.Log = g.log
+	o := g.storageOptions()
+	o.Fatal = g.fatal
 	o.Leads = g.leadsOthers
 	o.NewestSnapshot = g.snapshots.Newest
-	o.Stored = g.node.options.OnLogWrite
+	o.Stored = g.options.OnLogWrite
 	o.SegmentBytes, o.Grown = g.space.segmentBytes, g.space.notify
-	o.WrapLog = g.node.options.wrapLog
+	o.WrapLog = g.options.wrapLog
 	return o
 }
 
@@ -87,7 +87,7 @@ func (g *group) snapshotOptions() snapshots.Options {
 	return snapshots.Options{
 		Log:           g.log,
 		Verify:        g.loads.verify,
-		OnNewest:      g.node.options.OnSnapshot,
+		OnNewest:      g.options.OnSnapshot,
 		Replace:       g.snapshotter.request,
 		HasSpace:      g.space.allowsSnapshot,
 		SpaceShort:    g.space.isShort,
@@ -103,7 +103,7 @@ func (g *group) startRaft(config *raft.Config) error {
 		return err
 	}
 	from := g.snapshots.Newest().Index
-	g.reporter.startIndex = max(last, from, g.node.joiner.Confirmed())
+	g.reporter.startIndex = max(last, from, g.joiner.Confirmed())
 	r, err := g.newRaft(config)
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 			err = fmt.Errorf("the log does not continue the newest snapshot that can be read: %v", cause)
 		}
 	}()
-	logs := notifyingLog{Log: g.logs, transport: g.transport, confirmed: g.node.dir.Identity().Confirmed}
+	logs := notifyingLog{Log: g.logs, transport: g.transport, confirmed: g.dir.Identity().Confirmed}
 	r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)
 	if err != nil && g.snapshotsNotNeeded() {
 		r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)
@@ -133,7 +133,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 
 // config returns the library's configuration. The library never takes snapshots by itself; the snapshotter decides.
 func (g *group) config(lines hclog.Logger) *raft.Config {
-	o := &g.node.options
+	o := g.options
 	c := raft.DefaultConfig()
 	c.LocalID = g.node.raftID()
 	c.HeartbeatTimeout = o.HeartbeatTimeout
@@ -172,11 +172,11 @@ func (g *group) checkState(config *raft.Config, id datadir.Identity) error {
 				return fmt.Errorf("creating a cluster: %w", err)
 			}
 		}
-		return g.node.dir.Save(func(id *datadir.Identity) { id.Bootstrapping = false })
+		return g.dir.Save(func(id *datadir.Identity) { id.Bootstrapping = false })
 	case !hasState && !id.Joining:
 		return fmt.Errorf("directory %s is of node %s of cluster %s, but its log is gone; "+
 			"to let the node join anew, remove the directory and this id from the cluster",
-			g.node.dir.Path(), id.NodeID, id.ClusterID)
+			g.dir.Path(), id.NodeID, id.ClusterID)
 	default:
 		return nil
 	}

@@ -48,7 +48,7 @@ type Options struct {
 	// 500,000 entries and 256 MiB.
 	SnapshotEntries uint64
 	SnapshotBytes   int64
-	// MaxLogBytes is about how large the log of a group may get on this node's disk. LimitLog changes it. 0: SnapshotBytes and
+	// MaxLogBytes is about how large the logs of all groups may get on this node's disk. LimitLog changes it. 0: SnapshotBytes and
 	// KeepLog decide.
 	MaxLogBytes int64
 	// DataBytes returns about how large the Machine's next snapshot would be at most, in bytes. nil: it is taken to be as large
@@ -95,7 +95,7 @@ type Options struct {
 	// this node becomes a new cluster, alone, with the data that can be read in Dir; see docs/recovery.md.
 	ForceNewCluster string
 	// SkipEntries names entries of the log that the Machine cannot apply. A node that ends because of such an entry logs its
-	// name. The entries are skipped if a majority of the voters is told to.
+	// name. The entries are skipped if a majority of the voters is told to. The name of an entry of data group N begins with "N/".
 	SkipEntries []string
 	// Replica makes a joining node a member that never gets a vote.
 	Replica bool

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/event"
 )
 
 // A silent member or a missing leader is logged after outageAfter, or after outageTimeouts heartbeat timeouts if that is longer. An
@@ -31,7 +33,7 @@ type outage struct {
 // check is called once a second.
 func (o *outages) check(now time.Time) {
 	g := o.group
-	limit := max(outageAfter, outageTimeouts*g.node.options.HeartbeatTimeout)
+	limit := max(outageAfter, outageTimeouts*g.options.HeartbeatTimeout)
 	o.checkLeader(now, limit)
 	before := o.peers
 	if g.leadership.Load() == nil {
@@ -86,7 +88,7 @@ func (o *outages) checkLeader(now time.Time, limit time.Duration) {
 				silent = append(silent, string(s.ID))
 			}
 		}
-		g.log.Warn("this node reaches no leader, so it refuses writes: check that a majority of the voters runs and can be reached",
-			"unreachable", g.names.list(silent))
+		g.log.Warn("this node reaches no leader"+event.Of(g.number)+", so it refuses writes: check that a majority of the voters runs "+
+			"and can be reached", "unreachable", g.names.list(silent))
 	}
 }

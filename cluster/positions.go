@@ -22,7 +22,7 @@ func newDetector(g *group) *rollback.Detector {
 // State returns how far this node is.
 func (g positionsGroup) State() rollback.State {
 	return rollback.State{
-		StoresCreated: g.node.dir.Identity().StoresCreated,
+		StoresCreated: g.dir.Identity().StoresCreated,
 		Last:          g.raft.LastIndex(),
 		Applied:       g.progress.index(),
 		Term:          g.raft.CurrentTerm(),
@@ -49,7 +49,7 @@ func (g positionsGroup) Exchange(ctx context.Context, addr string, positions []b
 
 // Lost ends this node.
 func (g positionsGroup) Lost(why string, storesCreated int64) {
-	g.node.fatal(g.node.discardState(why, storesCreated))
+	g.fatal(g.discardState(why, storesCreated))
 }
 
 // mayVoteWith reports whether a vote may pass between this node and another. It exchanges positions first if that has not been
@@ -58,7 +58,7 @@ func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
 	if g.positions.Exchanged(string(id)) {
 		return !g.transport.Silenced()
 	}
-	ctx, cancel := context.WithTimeout(g.ctx, min(g.node.options.ElectionTimeout, time.Second))
+	ctx, cancel := context.WithTimeout(g.ctx, min(g.options.ElectionTimeout, time.Second))
 	defer cancel()
-	return g.positions.Exchange(ctx, string(id), g.node.moved.locate(string(id), string(addr)))
+	return g.positions.Exchange(ctx, string(id), g.locate(raft.Server{ID: id, Address: addr}))
 }

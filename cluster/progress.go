@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 
 // progress knows the last index that the Machine has applied, and wakes those who wait for an index. Only the applier moves it.
 type progress struct {
+	stopped <-chan struct{} // closed when the group stops
 	applied atomic.Uint64
 	waiting atomic.Int32 // len(waiters), read without the mutex
 
@@ -50,7 +52,8 @@ func (p *progress) remove(w *progressWaiter) {
 	p.waiting.Store(int32(len(p.waiters)))
 }
 
-// wait returns when index has been applied, or with the error of ctx. If it has been applied already, it costs one atomic load.
+// wait returns when index has been applied, with the error of ctx, or with errNoGroup if the group stops. If index has been applied
+// already, it costs one atomic load.
 func (p *progress) wait(ctx context.Context, index uint64) error {
 	if p.applied.Load() >= index {
 		return nil
@@ -70,9 +73,10 @@ func (p *progress) wait(ctx context.Context, index uint64) error {
 	case <-w.reached:
 		return nil
 	case <-ctx.Done():
-		p.mu.Lock()
-		p.remove(w)
-		p.mu.Unlock()
-		return ctx.Err()
+	case <-p.stopped:
 	}
+	p.mu.Lock()
+	p.remove(w)
+	p.mu.Unlock()
+	return cmp.Or(ctx.Err(), errNoGroup)
 }

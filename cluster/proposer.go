@@ -14,7 +14,7 @@ type proposalGroup struct{ *group }
 
 // newProposer returns the Proposer of a group, which has its space already.
 func newProposer(g *group) *proposal.Proposer {
-	o := &g.node.options
+	o := g.options
 	return proposal.New(proposalGroup{g}, g.space.admission, proposal.Options{
 		NodeID:          g.node.id,
 		MaxItemBytes:    o.MaxItemBytes,
@@ -40,10 +40,10 @@ func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err er
 	}
 	newest = max(newest, last)
 	if !found && newest == 0 {
-		items = g.node.initialItems()
+		items = g.initialItems()
 	}
 	voters := voterClocks(g).read(l)
-	l.StartClock(proposal.InitialTimestamp(newest, g.node.options.WallClock().UnixMilli(), voters))
+	l.StartClock(proposal.InitialTimestamp(newest, g.options.WallClock().UnixMilli(), voters))
 	return items, nil
 }
 
@@ -59,10 +59,10 @@ func (g proposalGroup) NamesTerms() bool { return g.knowsRequests() }
 func (g proposalGroup) Due() int64 { return g.machine.Due() }
 
 // Fatal ends this node.
-func (g proposalGroup) Fatal(err error) { g.node.fatal(err) }
+func (g proposalGroup) Fatal(err error) { g.fatal(err) }
 
 // TransferStuck ends this node, so that it is started again.
-func (g proposalGroup) TransferStuck() { g.node.fatal(&restartNeeded{cause: errTransferStuck}) }
+func (g proposalGroup) TransferStuck() { g.fatal(&restartNeeded{cause: errTransferStuck}) }
 
 // proposeItem proposes an item. It does nothing if the item is nil.
 func (g *group) proposeItem(ctx context.Context, item []byte) error {

@@ -169,7 +169,7 @@ const hedgeDelay = 10 * time.Millisecond
 // prefers those that answered last time.
 func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, term uint64) bool {
 	g := r.group
-	ctx, cancel := context.WithTimeout(ctx, g.node.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
 	defer cancel()
 	r.sortByResponse(voters)
 	type vote struct {
@@ -232,7 +232,7 @@ func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 	if addr == "" || id == r.group.node.id {
 		return 0, r.group.notLeader()
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*r.group.node.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*r.group.options.ElectionTimeout)
 	defer cancel()
 	defer time.AfterFunc(leaderCheckDelay, func() { r.cancelWhenDeposed(ctx, cancel, id) }).Stop()
 	b, err := r.group.callLeader(ctx, id, addr, callReadIndexCommit, body)

@@ -40,19 +40,19 @@ func (g registration) run() {
 // step takes the next step, and reports whether it was the last.
 func (g registration) step() bool {
 	n := g.node
-	id := n.dir.Identity()
-	if id.ClusterAddr != n.addr || id.ClientAddr != n.options.ClientAddr {
+	id := g.dir.Identity()
+	if id.ClusterAddr != n.addr || id.ClientAddr != g.options.ClientAddr {
 		if !g.request(join.KindAnnounce) {
 			return false
 		}
-		n.dir.TrySave(g.log, func(id *datadir.Identity) { id.ClusterAddr, id.ClientAddr = n.addr, n.options.ClientAddr })
+		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.ClusterAddr, id.ClientAddr = n.addr, g.options.ClientAddr })
 	}
 	// node.json may record longer leases of before the start. It is lowered when they are over; see Node.saveLeaseDuration.
-	if own := n.options.LeaseTimeout.Milliseconds(); id.LeaseMS > own {
+	if own := g.options.LeaseTimeout.Milliseconds(); id.LeaseMS > own {
 		if lease.BootTime() < g.voter.StartupEnd() {
 			return false
 		}
-		n.dir.TrySave(g.log, func(id *datadir.Identity) { id.LeaseMS = own })
+		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.LeaseMS = own })
 	}
 	if !id.Joining {
 		return true
@@ -61,11 +61,11 @@ func (g registration) step() bool {
 		return false
 	}
 	self, ok := g.members.find(n.id)
-	if ok && (n.options.Replica || self.Suffrage == raft.Voter) {
-		n.dir.TrySave(g.log, func(id *datadir.Identity) { id.Joining = false })
+	if ok && (g.options.Replica || self.Suffrage == raft.Voter || g.members.hadVote.Load()) { // a node that was demoted does not ask again
+		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Joining = false })
 		return true
 	}
-	if ok && n.options.WantsVote() {
+	if ok && g.options.WantsVote() {
 		g.request(join.KindPromote)
 	}
 	return false
@@ -76,7 +76,7 @@ func (g registration) step() bool {
 func (g registration) request(kind string) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 	defer cancel()
-	request := g.node.joiner.NewRequest(kind, g.progress.index())
+	request := g.joiner.NewRequest(kind, g.progress.index())
 	if g.leadership.Load() != nil {
 		response := memberRequests(g).handle(ctx, request)
 		return g.granted(kind, response, nil)
@@ -92,7 +92,7 @@ func (g registration) request(kind string) bool {
 		}
 	}
 	for _, addr := range targets {
-		response, err := g.node.joiner.Send(ctx, addr, request)
+		response, err := g.joiner.Send(ctx, addr, request)
 		if g.granted(kind, response, err) {
 			return true
 		}
@@ -100,12 +100,13 @@ func (g registration) request(kind string) bool {
 	return false
 }
 
-// granted reports whether a request was granted. A permanent refusal ends this node.
+// granted reports whether a request was granted. A permanent refusal in group 0 ends this node. In a data group the request is repeated
+// until the group is dropped.
 func (g registration) granted(kind string, response *join.Response, err error) bool {
 	if err == nil {
 		err = response.Err()
 	}
-	if permanent := join.Permanent(err); permanent != nil {
+	if permanent := join.Permanent(err); permanent != nil && g.number == 0 {
 		g.node.fatal(fmt.Errorf("%s: %w", kind, permanent))
 		return false
 	}

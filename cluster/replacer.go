@@ -32,7 +32,7 @@ type replacer struct {
 }
 
 func newReplacer(g *group) *replacer {
-	d := g.node.options.Discovery
+	d := g.options.Discovery
 	if d == nil {
 		return nil
 	}

@@ -62,7 +62,7 @@ func (r *reporter) leaderSeen(leader raft.Server, term uint64) {
 			return
 		}
 		name := r.group.names.await(leader)
-		text := fmt.Sprintf("%s is the leader in term %d", r.subject(leader, name), term)
+		text := fmt.Sprintf("%s is the leader%s in term %d", r.subject(leader, name), event.Of(r.group.number), term)
 		if r.leader != "" && r.leader != name {
 			text += ", after " + r.leader
 		}
@@ -94,13 +94,13 @@ func (r *reporter) membersApplied(index uint64, now []raft.Server) {
 		g.names.clientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
 		if _, stays := findServer(now, s.ID); !stays && s.ID != g.node.raftID() {
 			r.enqueue(func() {
-				r.logChange(s, r.formerName(s, now), "was removed from the cluster", now)
+				r.logChange(s, r.formerName(s, now), "was removed from "+event.Subject(g.number), now)
 				g.names.forget(string(s.ID))
 			})
 		}
 	}
 	for _, s := range now {
-		if what := describeChange(before, s); what != "" {
+		if what := describeChange(g.number, before, s); what != "" {
 			r.enqueue(func() { r.logChange(s, g.names.await(s), what, now) })
 		}
 	}
@@ -127,19 +127,23 @@ func (r *reporter) logChange(s raft.Server, name, what string, members []raft.Se
 }
 
 // describeChange says how a member differs from the membership before. It returns "" if there is nothing to say.
-func describeChange(before []raft.Server, s raft.Server) string {
+func describeChange(group int, before []raft.Server, s raft.Server) string {
+	where := ""
+	if group != 0 {
+		where = " in " + event.Subject(group)
+	}
 	old, known := findServer(before, s.ID)
 	switch votes := s.Suffrage == raft.Voter; {
 	case !known && votes:
-		return "has joined the cluster, and has been given a vote"
+		return "has joined " + event.Subject(group) + ", and has been given a vote"
 	case !known:
-		return "has joined the cluster"
+		return "has joined " + event.Subject(group)
 	case votes && old.Suffrage != raft.Voter:
-		return "has been given a vote"
+		return "has been given a vote" + where
 	case !votes && old.Suffrage == raft.Voter:
-		return "has no vote any more"
+		return "has no vote" + where + " any more"
 	case s.Address != old.Address && !isPlaceholder(s):
-		return "has the new cluster address " + string(s.Address)
+		return "has the new cluster address " + string(s.Address) + where
 	}
 	return ""
 }

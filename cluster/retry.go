@@ -91,7 +91,7 @@ func (n *Node) AwaitRetry(ctx context.Context, number, attempts int) error {
 	case <-timer.C:
 	case <-ctx.Done():
 	case <-g.ctx.Done():
-		return context.Cause(g.ctx)
+		return errNoGroup
 	}
 	return ctx.Err()
 }

@@ -44,12 +44,12 @@ func (n *Node) forceNewCluster() error {
 	}
 	loss, err := n.joiner.DetectLoss()
 	if err == nil && loss == nil {
-		loss, err = n.dir.RecordLoss(0, "a new cluster was asked for", 0)
+		loss, err = n.dir.RecordLoss("a new cluster was asked for", 0)
 	}
 	if err != nil {
 		return err
 	}
-	if err := n.dir.MoveAside(0, loss); err != nil {
+	if err := n.dir.MoveAside(loss); err != nil {
 		return fmt.Errorf("moving the files aside: %w", err)
 	}
 	if err := n.options.onRecoveryStep("set aside"); err != nil {
@@ -57,7 +57,7 @@ func (n *Node) forceNewCluster() error {
 	}
 	from := n.dir.KeptPath(loss)
 	last := uint64(0)
-	err = n.dir.ReplaceGroup(0, n.log, func(fresh string) (err error) {
+	err = n.dir.ReplaceStores(n.log, func(fresh string) (err error) {
 		last, err = n.salvage(from, fresh)
 		return err
 	})
@@ -99,7 +99,7 @@ func (n *Node) salvage(from, to string) (last uint64, err error) {
 // replay applies what is left to the Machine, and takes a snapshot of it with this node as the only member. dir has the stores for
 // that. wrap returns the applier, or one that takes no snapshot.
 func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*applier) raft.FSM) (err error) {
-	g := newGroup(n, 0, n.options.Machine)
+	g := newGroup(n.rootBase())
 	defer g.cancel()
 	g.skipper.standalone = true
 	lines := liblog.New(g.log, "raft")

@@ -35,7 +35,7 @@ func (n *Node) giveUpCluster(refusal error) error {
 		return fmt.Errorf("%w. If that cluster has replaced this node's (redraft recover), start with an empty directory. "+
 			"Otherwise give --join a member of this node's cluster. Do not leave out --join: a replaced cluster could go on beside the new one", refusal)
 	}
-	damage, err := storage.FindDamage(n.dir.Group(0), n.storageOptions())
+	damage, err := storage.FindDamage(n.dir.Stores(), n.storageOptions())
 	if err != nil {
 		return errors.Join(refusal, err)
 	}
@@ -55,7 +55,7 @@ func (n *Node) giveUpCluster(refusal error) error {
 		*id = datadir.Identity{NodeID: id.NodeID, LogStore: id.LogStore, LeaseMS: id.LeaseMS, StoresCreated: id.StoresCreated, Joining: true}
 	})
 	if err == nil {
-		err = os.RemoveAll(n.dir.Group(0))
+		err = os.RemoveAll(n.dir.Stores())
 	}
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (n *Node) contents() (string, error) {
 		return unknown, nil
 	}
 	held := unknown
-	err := n.examine(n.dir.Group(0), func(dir string, left *storage.Salvaged) error {
+	err := n.examine(n.dir.Stores(), func(dir string, left *storage.Salvaged) error {
 		store, err := snapshots.Open(dir, snapshots.Options{Log: n.log})
 		if err != nil || left.Why != "" || store.Newest().Size > maxEmptySnapshot {
 			return err
@@ -90,7 +90,7 @@ func (n *Node) contents() (string, error) {
 // examine calls use with what can be read of the group's files in the directory from. They are not changed. use may create stores in
 // dir, which has the newest snapshot, and is removed afterwards.
 func (n *Node) examine(from string, use func(dir string, left *storage.Salvaged) error) error {
-	dir := n.dir.Group(0) + ".examined"
+	dir := n.dir.Stores() + ".examined"
 	defer func() { _ = os.RemoveAll(dir) }()
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
 		return err

@@ -2,7 +2,10 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,14 +57,44 @@ type entrySkipper struct {
 const skipAdvice = "if this entry stops every node, and again after a start, the cluster can go on without it: start all nodes with " +
 	"--skip-entry and the name of the entry, as it stands here"
 
-// saveSkipEntries adds the names in Options.SkipEntries to node.json.
-func (n *Node) saveSkipEntries() error {
-	known := n.dir.Identity().SkipEntries
-	all := slices.Clip(known)
-	for _, name := range n.options.SkipEntries {
-		if _, err := entry.ParseName(name); err != nil {
-			return err
+// skipEntriesOf returns the names in Options.SkipEntries that belong to a group, without its number. It returns an error if a name of any
+// group is malformed.
+func skipEntriesOf(number int, all []string) (names []string, err error) {
+	for _, name := range all {
+		group := 0
+		if before, rest, found := strings.Cut(name, "/"); found {
+			if group, err = strconv.Atoi(before); err != nil || group < 0 {
+				return nil, fmt.Errorf("%q does not name an entry: want the number of a group in front of the slash", name)
+			}
+			name = rest
 		}
+		if _, err := entry.ParseName(name); err != nil {
+			return nil, err
+		}
+		if group == number {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// qualified returns the name of an entry as Options.SkipEntries has it.
+func (b *groupBase) qualified(name string) string {
+	if b.number == 0 {
+		return name
+	}
+	return strconv.Itoa(b.number) + "/" + name
+}
+
+// saveSkipEntries adds the group's names in Options.SkipEntries to its node.json.
+func (b *groupBase) saveSkipEntries() error {
+	names, err := skipEntriesOf(b.number, b.options.SkipEntries)
+	if err != nil {
+		return err
+	}
+	known := b.dir.Identity().SkipEntries
+	all := slices.Clip(known)
+	for _, name := range names {
 		if !slices.Contains(all, name) {
 			all = append(all, name)
 		}
@@ -69,7 +102,7 @@ func (n *Node) saveSkipEntries() error {
 	if len(all) == len(known) {
 		return nil
 	}
-	return n.dir.Save(func(id *datadir.Identity) { id.SkipEntries = all })
+	return b.dir.Save(func(id *datadir.Identity) { id.SkipEntries = all })
 }
 
 // list returns this node's list of entries to skip. A caller that needs the applied index as well has to read that first:
@@ -78,7 +111,7 @@ func (s *entrySkipper) list() []string {
 	g := s.group
 	applied := g.progress.index()
 	list := slices.Clone(g.machine.Skipped())
-	for _, name := range g.node.dir.Identity().SkipEntries {
+	for _, name := range g.dir.Identity().SkipEntries {
 		if index, _ := entry.ParseName(name); index > applied && !slices.Contains(list, name) {
 			list = append(list, name)
 		}
@@ -105,7 +138,7 @@ func (s *entrySkipper) shouldSkip(l *raft.Log) (bool, error) {
 		}
 		s.warned.Do(func() {
 			s.group.log.Warn("some nodes were told to skip an entry, and too few to be a majority: this node waits in front of it. "+
-				"Start the others with the same --skip-entry", "entry", name)
+				"Start the others with the same --skip-entry", "entry", s.group.qualified(name))
 		})
 		if err := s.wait(); err != nil {
 			return false, err
@@ -178,7 +211,7 @@ func (s *entrySkipper) leadersVoters() []raft.Server {
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, reachTimeout)
 	defer cancel()
-	response, err := g.node.joiner.Send(ctx, link.To(id, addr), g.node.joiner.NewRequest(join.KindCheck, 0))
+	response, err := g.joiner.Send(ctx, link.To(id, addr), g.joiner.NewRequest(join.KindCheck, 0))
 	if err != nil {
 		return nil
 	}
@@ -201,7 +234,7 @@ type voterSkipList struct {
 // all voters, for the election timeout at most.
 func (s *entrySkipper) collectLists(voters []raft.Server) []voterSkipList {
 	g := s.group
-	ctx, cancel := context.WithTimeout(g.ctx, g.node.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
 	answers := make(chan *voterSkipList, len(voters)) // nil from a voter that does not answer
 	for _, v := range voters {
@@ -284,7 +317,7 @@ func (s *entrySkipper) decide(lists []voterSkipList, voters int) error {
 // diverged ends this node, because its state is not that of the others.
 func (s *entrySkipper) diverged(name string) error {
 	what := "this node and a majority of the others have treated entry " + name + " differently: the state here is of no use"
-	s.group.node.fatal(s.group.node.discardState(what, 0))
+	s.group.fatal(s.group.discardState(what, 0))
 	return proposal.ErrStopping
 }
 

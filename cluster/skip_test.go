@@ -195,7 +195,7 @@ func TestSkipDuringComparison(t *testing.T) {
 	index, _ := n.machine.Applied()
 	name := entry.Name(index+1, []byte("abcd"))
 	// The goroutines of the node's group read its machine, so the skipper gets a group of its own.
-	skipper := &entrySkipper{group: &group{node: n.Node, log: n.log, machine: &skippingMachine{n.machine, name}}}
+	skipper := &entrySkipper{group: &group{groupBase: n.rootBase(), machine: &skippingMachine{n.machine, name}}}
 	if err := skipper.decide([]voterSkipList{{[]string{name}, index}, {[]string{name}, index}}, 3); err != nil {
 		t.Errorf("decide returned %v; fatal errors: %v", err, n.fatalErrors())
 	}

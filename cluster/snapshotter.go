@@ -97,7 +97,7 @@ func (s *snapshotter) run() {
 		if !s.due() {
 			continue
 		}
-		if err := s.take(s.group.ctx); err != nil && s.group.ctx.Err() == nil {
+		if err := s.takeInTurn(); err != nil && s.group.ctx.Err() == nil {
 			s.group.log.Warn("no snapshot could be taken, and the log goes on growing", "error", err)
 			select {
 			case <-time.After(snapshotRetryDelay):
@@ -108,12 +108,27 @@ func (s *snapshotter) run() {
 	}
 }
 
+// takeInTurn takes a snapshot when no other group of this node takes one that was due. Each costs memory, processor time and disk space.
+func (s *snapshotter) takeInTurn() error {
+	g := s.group
+	select {
+	case g.node.snapshotTurn <- struct{}{}:
+	case <-g.ctx.Done():
+		return g.ctx.Err()
+	}
+	defer func() { <-g.node.snapshotTurn }()
+	if !s.due() {
+		return nil
+	}
+	return s.take(g.ctx)
+}
+
 // due reports whether enough was applied, and no snapshot that is being sent forbids another one.
 func (s *snapshotter) due() bool {
 	if s.requested.Load() {
 		return true
 	}
-	g, o := s.group, &s.group.node.options
+	g, o := s.group, s.group.options
 	entries, bytes := g.applier.sinceSnapshot.entries.Load(), g.applier.sinceSnapshot.bytes.Load()
 	replay, pays := time.Duration(g.applier.sinceSnapshot.nanos.Load()), g.space.snapshotPays()
 	if entries < o.SnapshotEntries && bytes < s.snapshotBytes() && replay < replayLimit && !pays {

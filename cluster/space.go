@@ -48,7 +48,7 @@ type spaceMonitor struct {
 
 func newSpaceMonitor(g *group) *spaceMonitor {
 	s := &spaceMonitor{group: g, stat: g.node.volume(), wake: make(chan struct{}, 1)}
-	s.admission = diskspace.NewAdmission(func() bool { return g.leadership.Load() != nil }, g.node.options.NeedsSpace, s.notify)
+	s.admission = diskspace.NewAdmission(func() bool { return g.leadership.Load() != nil }, g.options.NeedsSpace, s.notify)
 	s.measure()
 	return s
 }
@@ -67,7 +67,7 @@ func (n *Node) firstSegment() int64 {
 	if err != nil {
 		total = 0
 	}
-	return storage.SegmentBytes(n.maxLog.Load(), total)
+	return storage.SegmentBytes(n.logLimit(), total/int64(max(1, len(n.groups()))))
 }
 
 // measure measures the disk now. If the file system does not answer, or does not say how large it is, there is plenty of space.
@@ -77,7 +77,14 @@ func (s *spaceMonitor) measure() *diskspace.Usage {
 	if err != nil || total == 0 || bug == bugFullDisks {
 		free, total = math.MaxInt64/2, 0
 	}
-	u := &diskspace.Usage{Free: free, Total: total, Segment: storage.SegmentBytes(g.node.maxLog.Load(), total)}
+	u := &diskspace.Usage{Free: free, Total: total}
+	for _, other := range g.node.groups() {
+		if other.number != g.number {
+			u.OtherGroups++
+			u.OthersReserved += other.space.usage.Load().Need()
+		}
+	}
+	u.Segment = storage.SegmentBytes(g.node.logLimit(), total/(1+u.OtherGroups))
 	if g.snapshots != nil {
 		u.Snapshot = g.snapshotter.bytesLeft()
 	}
@@ -93,7 +100,7 @@ func (s *spaceMonitor) segmentBytes() int64 { return s.usage.Load().Segment }
 // the same: only a complete snapshot lets the log be truncated, which frees more than one segment.
 func (s *spaceMonitor) allowsSnapshot() bool {
 	u := s.measure()
-	return u.Free > u.Segment || u.Snapshot > 0 && u.Free > u.Snapshot+minFree
+	return u.Free > u.Segment*(1+u.OtherGroups) || u.Snapshot > 0 && u.Free > u.Snapshot+minFree
 }
 
 // minDisk returns the size up to which a disk has no spare space, however short the log is. It holds the last snapshot, a segment

@@ -93,11 +93,20 @@ func (n *Node) DisksFull(number int) bool {
 	return err == nil && g.space.admission.Refuses()
 }
 
-// LimitLog limits each group's log on this node's disk to about so many bytes. 0 removes the limit: then KeepLog and
-// Options.SnapshotBytes decide how large the log gets.
+// LimitLog limits the logs on this node's disk to about so many bytes together. 0 removes the limit: then KeepLog and
+// Options.SnapshotBytes decide how large each log gets.
 func (n *Node) LimitLog(bytes int64) {
 	n.maxLog.Store(bytes)
 	for _, g := range n.groups() {
 		g.space.notify()
 	}
+}
+
+// logLimit returns the limit in bytes for the log of one group, which is an equal part of that of LimitLog. 0 means no limit.
+func (n *Node) logLimit() int64 {
+	limit := n.maxLog.Load()
+	if limit <= 0 {
+		return 0
+	}
+	return max(1, limit/int64(max(1, len(n.groups()))))
 }

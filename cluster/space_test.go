@@ -398,7 +398,7 @@ func TestReportOfFormerLeader(t *testing.T) {
 	running := c.leader().groups()[0]
 	for _, leads := range []bool{false, true} {
 		var log bytes.Buffer
-		s := &spaceMonitor{group: &group{log: slog.New(slog.NewTextHandler(&log, nil)), snapshotter: running.snapshotter},
+		s := &spaceMonitor{group: &group{groupBase: groupBase{log: slog.New(slog.NewTextHandler(&log, nil))}, snapshotter: running.snapshotter},
 			admission: diskspace.NewAdmission(nil, nil, nil)}
 		if leads {
 			s.admission.Update(time.Now(), nil, 1, 0, 0)

@@ -17,6 +17,8 @@ type Status struct {
 	Role string
 	// Voter says that this node has a vote, and Removed that it is no longer a member.
 	Voter, Removed bool
+	// Replica says that this node was started with Options.Replica. It is set only for group 0.
+	Replica bool
 	// Term is this node's current term.
 	Term uint64
 	// LeaderChanges is the number of terms whose leader this node has known since its start.
@@ -66,6 +68,8 @@ type Peer struct {
 	Client string
 	// SentinelPort is its Options.SentinelPort.
 	SentinelPort int
+	// Replica says that it was started with Options.Replica, and must not be promoted. It is set only for group 0, and only if Known is.
+	Replica bool
 	// Known says whether there is a status, and Age how long ago it was requested.
 	Known bool
 	Age   time.Duration
@@ -91,6 +95,7 @@ func (n *Node) Status(number int) Status {
 		ClusterID:     n.ClusterID(),
 		Addr:          n.addr,
 		Role:          roleName(g.raft.State()),
+		Replica:       g.options.Replica,
 		Removed:       g.members.removed.Load(),
 		Term:          g.raft.CurrentTerm(),
 		LeaderChanges: g.reporter.leaders.Load(),
@@ -164,7 +169,7 @@ func (n *Node) LogBytes(number int) int64 {
 // fillPeerStatus sets the fields about the members.
 func (g *group) fillPeerStatus(s *Status) {
 	if s.LeaderID == s.NodeID {
-		s.LeaderClient = g.node.options.ClientAddr
+		s.LeaderClient = g.options.ClientAddr
 	}
 	for _, server := range g.members.all() {
 		voter := server.Suffrage == raft.Voter
@@ -178,7 +183,7 @@ func (g *group) fillPeerStatus(s *Status) {
 		if last, ok := g.peers.last(p.ID); ok {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied
-			p.SentinelPort = int(last.sentinelPort)
+			p.SentinelPort, p.Replica = int(last.sentinelPort), last.isReplica
 			p.Ahead = last.aheadAfter(p.Age, s.Applied)
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client
@@ -198,7 +203,7 @@ func (g *group) isSilent(id raft.ServerID) bool {
 	if last.Before(l.ElectedAt()) {
 		last = l.ElectedAt()
 	}
-	return time.Since(last) > g.node.options.HeartbeatTimeout
+	return time.Since(last) > g.options.HeartbeatTimeout
 }
 
 func roleName(s raft.RaftState) string {

@@ -173,7 +173,7 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 
 // surveyOwn reads how much this node has. It returns Survey.Reached.
 func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (reached uint64, err error) {
-	from := n.dir.Group(0)
+	from := n.dir.Stores()
 	if id.Loss != nil {
 		s.Problem = id.Loss.What
 		if moved, err := fileutil.Exists(n.dir.KeptPath(id.Loss)); err != nil {

@@ -35,7 +35,7 @@ func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
 
 // openTransport starts the transport of a group whose stores are open.
 func (g *group) openTransport(lines hclog.Logger) {
-	g.voter = lease.NewVoter(lease.BootTime, g.node.options.LeaseTimeout, g.node.startupVoteDelay(), g.log)
+	g.voter = lease.NewVoter(lease.BootTime, g.options.LeaseTimeout, g.node.startupVoteDelay(), g.log)
 	g.committed = committed.New(committed.Options{
 		Log:                g.logs,
 		Snapshots:          g.snapshots,
@@ -44,27 +44,27 @@ func (g *group) openTransport(lines hclog.Logger) {
 		BugInstallLate:     bug == bugLateSnapshot,
 		BugIgnoreChecksums: bug == bugDamagedLog,
 	})
-	confirmed := g.node.dir.Identity().Confirmed
+	confirmed := g.dir.Identity().Confirmed
 	g.transport = transport.New(transport.Options{
 		Streams:          g.node.link.Streams(g.number),
 		ID:               g.node.raftID(),
 		Addr:             raft.ServerAddress(g.node.addr),
-		HeartbeatTimeout: g.node.options.HeartbeatTimeout,
-		CommitDelay:      g.node.options.CommitTimeout,
+		HeartbeatTimeout: g.options.HeartbeatTimeout,
+		CommitDelay:      g.options.CommitTimeout,
 		Raft:             g.started.Load,
 		Storage:          g.committed,
 		Voter:            g.voter,
 		ConfirmedTerm:    confirmed.Term,
 		ConfirmedIndex:   confirmed.Index,
 		Locate: func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
-			return raft.ServerAddress(g.node.moved.locate(string(id), string(target)))
+			return raft.ServerAddress(g.locate(raft.Server{ID: id, Address: target}))
 		},
 		SendTimeoutNow:     g.sendTimeoutNow,
 		Reach:              g.ping,
 		IsStarting:         func(err error) bool { return errors.Is(err, link.ErrGroup) },
 		ExchangePositions:  g.mayVoteWith,
 		PositionsExchanged: g.positions.Exchanged,
-		Restart:            func(cause error) { g.node.fatal(&restartNeeded{cause: cause, immediately: true}) },
+		Restart:            func(cause error) { g.fatal(&restartNeeded{cause: cause, immediately: true}) },
 		Observer:           g.loads,
 		Name:               g.names.ofID,
 		Log:                g.log,

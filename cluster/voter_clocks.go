@@ -37,7 +37,7 @@ func (g voterClocks) read(l *proposal.Leadership) []int64 {
 // of returns what a voter's wall clock shows now, as far as this node can tell.
 func (g voterClocks) of(id raft.ServerID) int64 {
 	if id == g.node.raftID() {
-		return g.node.options.WallClock().UnixMilli()
+		return g.options.WallClock().UnixMilli()
 	}
 	if s, ok := g.peers.last(string(id)); ok {
 		return s.wallClock + time.Since(s.requestedAt).Milliseconds()
@@ -52,7 +52,7 @@ func (g voterClocks) of(id raft.ServerID) int64 {
 // request asks the voters for their status, and returns when all have answered, or a majority has and clockGracePeriod is
 // over. It gives up after the election timeout, or when the leadership ends.
 func (g voterClocks) request(l *proposal.Leadership, voters []raft.Server) {
-	ctx, cancel := context.WithTimeout(g.ctx, g.node.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
 	answers := make(chan bool, len(voters))
 	open, need := 0, len(voters)/2+1

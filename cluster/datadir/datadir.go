@@ -3,17 +3,18 @@
 //
 //	LOCK              locked by the process that uses the directory
 //	node.json         the identity of the node
-//	group-N/log       the log of group N
-//	group-N/stable.db the term and the vote of group N
-//	group-N/snapshots the snapshots of group N
-//	group-N.damaged-… what was left of group N after a loss of data; kept for the operator
+//	group-0/log       the log of group 0
+//	group-0/stable.db the term and the vote of group 0
+//	group-0/snapshots the snapshots of group 0
+//	group-0.damaged-… what was left of group 0 after a loss of data; kept for the operator
+//	group-N           the directory of data group N. It is a Dir too, with "raft" in the place of "group-0"; see groups.go
 //
 // A crash leaves node.json with its old content or its new one, and a group with its old stores or its new ones. When the stores
 // of a group have lost something, the steps of a recovery begin here:
 //
 //  1. RecordLoss records that in node.json.
 //  2. MoveAside gives the group's directory another name. From then on it is only read.
-//  3. ReplaceGroup creates new stores, and puts them in the place of the old ones.
+//  3. ReplaceStores creates new stores, and puts them in the place of the old ones.
 //  4. Save removes the record.
 //
 // After a crash in between, the next start finds the record and goes on from there.
@@ -27,8 +28,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -73,13 +74,15 @@ type Options struct {
 	// if NodeID is set.
 	CanRejoin bool
 	Log       *slog.Logger
-	// OnStep, which must be set, is called after each step of ReplaceGroup. An error ends it there, like a crash.
+	// OnStep, which must be set, is called after each step of ReplaceStores. An error ends it there, like a crash.
 	OnStep func(name string) error
 }
 
 // Dir is a locked data directory. Its methods may be called from any goroutine, but only one at a time may move or replace groups.
 type Dir struct {
 	path   string
+	stores string // the name of the directory with the stores
+	closed atomic.Bool
 	onStep func(string) error // Options.OnStep
 	lock   *os.File
 
@@ -89,11 +92,14 @@ type Dir struct {
 }
 
 // Open locks a directory and reads the identity, or creates one. A new identity is not written until Save is called.
-func Open(o Options) (*Dir, error) {
+func Open(o Options) (*Dir, error) { return openDir(o, groupName(0)) }
+
+// openDir opens a directory whose stores have a name.
+func openDir(o Options, stores string) (*Dir, error) {
 	if err := os.MkdirAll(o.Path, 0o700); err != nil {
 		return nil, err
 	}
-	d := &Dir{path: o.Path, onStep: o.OnStep}
+	d := &Dir{path: o.Path, stores: stores, onStep: o.OnStep}
 	if err := d.acquire(); err != nil {
 		return nil, err
 	}
@@ -179,6 +185,9 @@ func (d *Dir) Identity() Identity {
 func (d *Dir) Save(change func(*Identity)) error {
 	d.saving.Lock()
 	defer d.saving.Unlock()
+	if d.closed.Load() {
+		return fs.ErrClosed
+	}
 	id := d.Identity()
 	change(&id)
 	id.Format = identityFormat
@@ -224,10 +233,11 @@ func (d *Dir) TrySave(log *slog.Logger, change func(*Identity)) {
 	}
 }
 
-// Close unlocks the directory.
-func (d *Dir) Close() { _ = d.lock.Close() }
-
-// Group returns the path of a group's stores.
-func (d *Dir) Group(number int) string {
-	return filepath.Join(d.path, "group-"+strconv.Itoa(number))
+// Close unlocks the directory. Save fails from then on.
+func (d *Dir) Close() {
+	d.closed.Store(true)
+	_ = d.lock.Close()
 }
+
+// Stores returns the path of the directory with the log, the term and vote, and the snapshots.
+func (d *Dir) Stores() string { return filepath.Join(d.path, d.stores) }

@@ -103,7 +103,7 @@ func TestReplaceAfterLoss(t *testing.T) {
 		}
 		o.OnStep = at
 		d := open(t, o)
-		write(t, d.Group(0), "old")
+		write(t, d.Stores(), "old")
 		if err := recoverGroup(d, at); !errors.Is(err, crash) {
 			t.Fatalf("crash at step %q: the recovery returned %v, want the simulated crash", last, err)
 		}
@@ -116,13 +116,13 @@ func TestReplaceAfterLoss(t *testing.T) {
 		if err := recoverGroup(d, at); err != nil {
 			t.Fatal(err)
 		}
-		if got := read(d.Group(0)); got != "new" {
+		if got := read(d.Stores()); got != "new" {
 			t.Errorf("the new group contains %q, want the new state", got)
 		}
 		if got := read(d.KeptPath(d.Identity().Loss)); got != "old" {
 			t.Errorf("the kept data is %q, want the old state", got)
 		}
-		if kept := d.Kept(0); !strings.HasPrefix(fmt.Sprint(kept), "["+d.KeptPath(d.Identity().Loss)) {
+		if kept := d.Kept(); !strings.HasPrefix(fmt.Sprint(kept), "["+d.KeptPath(d.Identity().Loss)) {
 			t.Errorf("Kept returned %v, want the path of the old data first", kept)
 		}
 	}
@@ -135,18 +135,18 @@ func recoverGroup(d *Dir, at func(step string) error) error {
 	if d.Identity().Loss != nil {
 		what = "second"
 	}
-	loss, err := d.RecordLoss(0, what, 0)
+	loss, err := d.RecordLoss(what, 0)
 	if err == nil {
 		err = at("recorded")
 	}
 	if err == nil {
-		err = d.MoveAside(0, loss)
+		err = d.MoveAside(loss)
 	}
 	if err == nil {
 		err = at("moved")
 	}
 	if err == nil {
-		err = d.ReplaceGroup(0, slog.New(slog.DiscardHandler), func(fresh string) error {
+		err = d.ReplaceStores(slog.New(slog.DiscardHandler), func(fresh string) error {
 			if err := os.WriteFile(filepath.Join(fresh, "state"), []byte("new"), 0o600); err != nil {
 				return err
 			}

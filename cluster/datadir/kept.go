@@ -18,8 +18,12 @@ const (
 )
 
 // keptName returns a new name under which the files of a group can be kept.
-func (d *Dir) keptName(number int) string {
-	base := filepath.Base(d.Group(number)) + keptMark + time.Now().UTC().Format(keptTimeFormat)
+func (d *Dir) keptName() string {
+	return d.freeName(d.stores + keptMark + time.Now().UTC().Format(keptTimeFormat))
+}
+
+// freeName returns base, with a number after it if a file has that name.
+func (d *Dir) freeName(base string) string {
 	name := base
 	for i := 2; ; i++ {
 		if there, _ := fileutil.Exists(filepath.Join(d.path, name)); !there { // an error will come up again when the name is used
@@ -31,11 +35,11 @@ func (d *Dir) keptName(number int) string {
 
 // RecordLoss records in node.json that the stores of a group have lost something, unless a loss is recorded already. It returns
 // the record. storesCreated is the newest Identity.StoresCreated of this node that another node knows, or 0.
-func (d *Dir) RecordLoss(number int, what string, storesCreated int64) (*Loss, error) {
+func (d *Dir) RecordLoss(what string, storesCreated int64) (*Loss, error) {
 	err := d.Save(func(id *Identity) {
 		id.StoresCreated = max(id.StoresCreated, storesCreated)
 		if id.Loss == nil {
-			id.Loss = &Loss{What: what, Kept: d.keptName(number)}
+			id.Loss = &Loss{What: what, Kept: d.keptName()}
 		}
 	})
 	if err != nil {
@@ -45,20 +49,20 @@ func (d *Dir) RecordLoss(number int, what string, storesCreated int64) (*Loss, e
 }
 
 // MoveAside gives a group's directory the name that a loss has recorded, unless that was done before a crash.
-func (d *Dir) MoveAside(number int, loss *Loss) error { return d.moveTo(number, loss.Kept) }
+func (d *Dir) MoveAside(loss *Loss) error { return d.moveTo(loss.Kept) }
 
 // moveTo renames a group's directory to name, unless that was done before a crash.
-func (d *Dir) moveTo(number int, name string) error {
+func (d *Dir) moveTo(name string) error {
 	to := filepath.Join(d.path, name)
 	if there, err := fileutil.Exists(to); there || err != nil {
 		return err
 	}
-	there, err := fileutil.Exists(d.Group(number))
+	there, err := fileutil.Exists(d.Stores())
 	switch {
 	case err != nil:
 		return err
 	case there:
-		err = os.Rename(d.Group(number), to)
+		err = os.Rename(d.Stores(), to)
 	default:
 		err = os.Mkdir(to, 0o700) // there is nothing to keep, but after a crash the name says that it was done
 	}
@@ -72,21 +76,21 @@ func (d *Dir) moveTo(number int, name string) error {
 func (d *Dir) KeptPath(loss *Loss) string { return filepath.Join(d.path, loss.Kept) }
 
 // Kept returns the paths of all files of a group that were moved aside and are still there.
-func (d *Dir) Kept(number int) []string {
-	paths, _ := filepath.Glob(d.Group(number) + keptMark + "*") // a wrong pattern finds nothing
+func (d *Dir) Kept() []string {
+	paths, _ := filepath.Glob(d.Stores() + keptMark + "*") // a wrong pattern finds nothing
 	return paths
 }
 
-// RemoveGroup removes the stores of a group, if there are any. It is for stores that no running node has ever used.
-func (d *Dir) RemoveGroup(number int) error {
-	return errors.Join(os.RemoveAll(d.Group(number)), fileutil.SyncDir(d.path))
+// RemoveStores removes the stores of a group, if there are any. It is for stores that no running node has ever used.
+func (d *Dir) RemoveStores() error {
+	return errors.Join(os.RemoveAll(d.Stores()), fileutil.SyncDir(d.path))
 }
 
-// ReplaceGroup calls create to create stores in a new directory, and then puts that directory in the place of the group's. After
+// ReplaceStores calls create to create stores in a new directory, and then puts that directory in the place of the group's. After
 // a crash, either the old stores are there or the new ones. Old files, from a crash or from a directory that has lost its
 // node.json, are moved aside.
-func (d *Dir) ReplaceGroup(number int, log *slog.Logger, create func(fresh string) error) error {
-	dir := d.Group(number)
+func (d *Dir) ReplaceStores(log *slog.Logger, create func(fresh string) error) error {
+	dir := d.Stores()
 	fresh := dir + ".new"
 	if err := os.RemoveAll(fresh); err != nil {
 		return err
@@ -103,8 +107,8 @@ func (d *Dir) ReplaceGroup(number int, log *slog.Logger, create func(fresh strin
 	if there, err := fileutil.Exists(dir); err != nil {
 		return err
 	} else if there {
-		name := d.keptName(number)
-		if err := d.moveTo(number, name); err != nil {
+		name := d.keptName()
+		if err := d.moveTo(name); err != nil {
 			return err
 		}
 		log.Warn("files that are of no use to this node were moved aside", "kept", filepath.Join(d.path, name))

@@ -25,18 +25,24 @@ type Usage struct {
 	Snapshot int64
 	// Segment is what a new segment of the log takes.
 	Segment int64
+	// OtherGroups is the number of other groups on the disk, and OthersReserved the sum of what they Need.
+	OtherGroups, OthersReserved int64
 }
 
-// Reserved returns how much writes leave free.
-func (u *Usage) Reserved() int64 { return u.Snapshot + 2*u.Segment }
+// Need returns how much is reserved for this group.
+func (u *Usage) Need() int64 { return u.Snapshot + 2*u.Segment }
+
+// Reserved returns how much writes leave free, for all groups together.
+func (u *Usage) Reserved() int64 { return u.Need() + u.OthersReserved }
 
 // Spare returns how much may be written. It is negative if too much was written already. It is half of the free space beyond the
-// reserve, because what is written takes space in the log, and again in the next snapshot.
-func (u *Usage) Spare() int64 { return (u.Free - u.Reserved()) / 2 }
+// reserve, because what is written takes space in the log, and again in the next snapshot. The leaders of the groups on a disk do not know
+// of each other's writes, so each group gets an equal part.
+func (u *Usage) Spare() int64 { return (u.Free - u.Reserved()) / 2 / (1 + u.OtherGroups) }
 
 // SpareForDeletes returns how much may be written by small proposals that do not make the data larger. They may use what is
 // reserved for the snapshot, because in the end they free space.
-func (u *Usage) SpareForDeletes() int64 { return u.Free - u.Segment }
+func (u *Usage) SpareForDeletes() int64 { return u.Free/(1+u.OtherGroups) - u.Segment }
 
 // Stat returns the free space and the size of the file system that dir is on, in bytes.
 func Stat(dir string) (free, total int64, err error) {

@@ -8,6 +8,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 )
@@ -31,6 +32,22 @@ const (
 // Attr returns the attribute that makes a line an event. It has to be given with the line itself, not with slog.Logger.With. The
 // level of the line has to be info or higher.
 func (k Kind) Attr() slog.Attr { return slog.String(key, string(k)) }
+
+// Subject returns what a message calls the group with a number: "the cluster" for group 0, which all nodes are in, and "group N" otherwise.
+func Subject(group int) string {
+	if group == 0 {
+		return "the cluster"
+	}
+	return "group " + strconv.Itoa(group)
+}
+
+// Of returns " of group N" for a data group, and nothing for group 0.
+func Of(group int) string {
+	if group == 0 {
+		return ""
+	}
+	return " of " + Subject(group)
+}
 
 // A Journal keeps the last 100 events. The zero value is empty. Its methods may be called from any goroutine.
 type Journal struct {

@@ -17,6 +17,8 @@ import (
 // Client asks the leader of a cluster to take this node in, or back. Join and Recover have to return before Raft starts. The other
 // methods may be called from any goroutine at any time.
 type Client struct {
+	// Group is the number of the group that this node joins.
+	Group int
 	// NodeID is the id of this node. IDGiven says that an operator has chosen it, so that it may be that of a member.
 	NodeID  string
 	IDGiven bool
@@ -74,7 +76,7 @@ func (c *Client) Join(ctx context.Context) error {
 		}
 	}
 	waiting := newWaitLog(time.Now(), joinPatience)
-	for pause := joinRetryMin; ; pause = min(2*pause, joinRetryMax) {
+	for pause := joinRetryMin; ; pause = min(2*pause, c.longestPause(joinRetryMax)) {
 		response, err := c.requestJoin(ctx)
 		if err == nil {
 			// The id may be that of a member that has lost everything, so the stores are made as in a recovery. Until node.json
@@ -82,7 +84,7 @@ func (c *Client) Join(ctx context.Context) error {
 			if err := c.resetStores(response); err != nil {
 				return err
 			}
-			c.Log.Info(c.ClientAddr+" (this node) has joined the cluster", event.Membership.Attr())
+			c.Log.Info(c.ClientAddr+" (this node) has joined "+event.Subject(c.Group), event.Membership.Attr())
 			return c.Dir.Save(func(id *datadir.Identity) {
 				id.ClusterID = response.ClusterID
 				id.Confirmed = datadir.Position{Term: response.Term, Index: response.Index}
@@ -101,6 +103,17 @@ func (c *Client) Join(ctx context.Context) error {
 			return fmt.Errorf("joining: %w (last: %w)", context.Cause(ctx), err)
 		}
 	}
+}
+
+// groupRetryMax is the longest pause between two requests to a data group. Its members are known to be there, or about to be.
+const groupRetryMax = 500 * time.Millisecond
+
+// longestPause returns the longest pause between two requests. inCluster is that for group 0.
+func (c *Client) longestPause(inCluster time.Duration) time.Duration {
+	if c.Group != 0 {
+		return groupRetryMax
+	}
+	return inCluster
 }
 
 // Check returns an error if this node's directory belongs to another cluster than the node that Find returns. If that node

@@ -63,7 +63,7 @@ func newTestClient(t *testing.T, answers map[string]Response) (*Client, *testClu
 // checkStores checks that the node's log is empty, and that it has stored a vote for candidate in the given term.
 func checkStores(t *testing.T, c *Client, term uint64, candidate string) {
 	t.Helper()
-	stable, err := storage.OpenStable(c.Dir.Group(0), c.Storage.Fatal)
+	stable, err := storage.OpenStable(c.Dir.Stores(), c.Storage.Fatal)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func checkStores(t *testing.T, c *Client, term uint64, candidate string) {
 	if got, err := stable.Get([]byte("LastVoteCand")); err != nil || string(got) != candidate {
 		t.Errorf("the stored vote is for %q (error %v), want %q", got, err, candidate)
 	}
-	log, err := storage.OpenLog(c.Dir.Group(0), c.Storage)
+	log, err := storage.OpenLog(c.Dir.Stores(), c.Storage)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func TestRefusals(t *testing.T) {
 // lose records a loss of data in the node's directory, and the three voters of its cluster.
 func lose(t *testing.T, c *Client) {
 	t.Helper()
-	if _, err := c.Dir.RecordLoss(0, "a broken log", 0); err != nil {
+	if _, err := c.Dir.RecordLoss("a broken log", 0); err != nil {
 		t.Fatal(err)
 	}
 	err := c.Dir.Save(func(id *datadir.Identity) {

@@ -42,14 +42,14 @@ func (c *Client) Recover(ctx context.Context) error {
 		c.logKeptFiles()
 		return err
 	}
-	if err := c.Dir.MoveAside(0, loss); err != nil {
+	if err := c.Dir.MoveAside(loss); err != nil {
 		return fmt.Errorf("moving the damaged files aside: %w", err)
 	}
 	if err := c.OnStep("set aside"); err != nil {
 		return err
 	}
 	files := c.Dir.KeptPath(loss)
-	c.Log.Error("this node has lost data that it had acknowledged: it takes no part until a majority of the others "+
+	c.Log.Error("this node has lost data"+event.Of(c.Group)+" that it had acknowledged: it takes no part until a majority of the others "+
 		"has confirmed that it has everything; what was left is kept", event.Recovery.Attr(), "lost", loss.What, "kept", files)
 	if err := c.waitOutElection(ctx); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (c *Client) DetectLoss() (*datadir.Loss, error) {
 	if id.Loss != nil || id.Bootstrapping { // the first log of a new cluster may be unfinished, and has nothing to lose
 		return id.Loss, nil
 	}
-	dir := c.Dir.Group(0)
+	dir := c.Dir.Stores()
 	found, err := storage.FindDamage(dir, c.Storage)
 	if err != nil {
 		return nil, fmt.Errorf("looking for damage in %s: %w", dir, err)
@@ -101,7 +101,7 @@ func (c *Client) DetectLoss() (*datadir.Loss, error) {
 	if found == nil {
 		return nil, nil
 	}
-	loss, err := c.Dir.RecordLoss(0, found.Error(), 0)
+	loss, err := c.Dir.RecordLoss(found.Error(), 0)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Re
 	members := c.knownMembers(loss)
 	began := time.Now()
 	waiting := newWaitLog(began, 0)
-	for pause := recoveryRetryMin; ; pause = min(2*pause, recoveryRetryMax) {
+	for pause := recoveryRetryMin; ; pause = min(2*pause, c.longestPause(recoveryRetryMax)) {
 		response, err := c.requestRecovery(ctx, members)
 		if err == nil {
 			return response, nil
@@ -200,6 +200,10 @@ func (c *Client) cannotRecover(members []datadir.Member) bool {
 // cannotRecoverError returns the error of a node that the others cannot help. It says what an operator can do. alone says that
 // this node knows no other member.
 func (c *Client) cannotRecoverError(loss *datadir.Loss, alone bool) error {
+	if c.Group != 0 {
+		return fmt.Errorf("this node has lost data of group %d that it had acknowledged (%s), and too few other voters of the group "+
+			"are left to know what it was; what was left is in %s", c.Group, loss.What, c.Dir.KeptPath(loss))
+	}
 	advice := ""
 	if alone {
 		advice = " If there are other nodes, give the address of one with --join."
@@ -221,7 +225,7 @@ func (c *Client) knownMembers(loss *datadir.Loss) []datadir.Member {
 
 // logKeptFiles reminds the operator of files that an earlier start has kept, because they take space.
 func (c *Client) logKeptFiles() {
-	if kept := c.Dir.Kept(0); len(kept) > 0 {
+	if kept := c.Dir.Kept(); len(kept) > 0 {
 		c.Log.Info("files from a loss of data are still kept: delete them when you do not need them any more", "kept", kept)
 	}
 }
@@ -230,7 +234,7 @@ func (c *Client) logKeptFiles() {
 // run yet.
 func (c *Client) resetStores(leader *Response) error {
 	c.confirmed = leader.Index
-	return c.Dir.ReplaceGroup(0, c.Log, func(fresh string) error {
+	return c.Dir.ReplaceStores(c.Log, func(fresh string) error {
 		return storage.Create(fresh, c.Storage, leader.Term, leader.Candidate) // the term is 0 from a leader of the previous version
 	})
 }

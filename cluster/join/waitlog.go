@@ -43,6 +43,10 @@ func (w *waitLog) note(now time.Time, err error) (due, warning bool) {
 func (c *Client) logJoinFailure(ctx context.Context, w *waitLog, err error) {
 	switch due, warning := w.note(time.Now(), err); {
 	case !due || ctx.Err() != nil:
+	case c.Group != 0 && warning:
+		c.Log.Warn("this node could not join a data group yet, trying again: check that a majority of the group's voters runs", "error", err)
+	case c.Group != 0:
+		c.Log.Debug("this node waits for the data group that it is to join", "reason", err)
 	case warning:
 		c.Log.Warn("this node could not join the cluster yet, trying again: check that the node given with --join "+
 			"is running, can be reached from here, and knows a leader. If a majority of the voters is lost for good, "+

@@ -76,7 +76,7 @@ func OpenLog(dir string, o Options) (*Log, error) {
 		}
 		return nil, fmt.Errorf("opening the log in %s: %w", l.dir, err)
 	}
-	l.backend = o.WrapLog(l.backend)
+	l.backend = o.WrapLog(&closable{backend: l.backend})
 	if err := l.matchSnapshot(); err != nil {
 		_ = l.Close()
 		return nil, err

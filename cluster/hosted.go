@@ -1,0 +1,152 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/proposal"
+)
+
+// hostedGroups has the groups that run on a node. It lets one OpenGroup or DropGroup at a time work on each number.
+type hostedGroups struct {
+	running atomic.Pointer[[]*group] // replaced under mu, never changed
+
+	mu       sync.Mutex
+	changes  map[int]*groupChange
+	stopped  map[int]time.Time // when a data group was last dropped; this node may have voted in it until then
+	silenced bool              // the node has met a fatal error
+	closed   bool              // the node stops
+}
+
+// groupChange is an OpenGroup or a DropGroup that is under way.
+type groupChange struct {
+	cancel context.CancelCauseFunc
+	done   chan struct{}
+	joiner atomic.Pointer[join.Client] // of an OpenGroup
+}
+
+var errGroupDropped = errors.New("the group is being dropped")
+
+func (h *hostedGroups) init() { h.changes, h.stopped = map[int]*groupChange{}, map[int]time.Time{} }
+
+// all returns the groups that run. It takes no lock.
+func (h *hostedGroups) all() []*group {
+	if p := h.running.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// add makes a group known whose Raft has started.
+func (h *hostedGroups) add(g *group) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.silenced {
+		g.transport.Silence()
+	}
+	groups := append(slices.Clone(h.all()), g)
+	h.running.Store(&groups)
+}
+
+// remove undoes add.
+func (h *hostedGroups) remove(g *group) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	groups := slices.DeleteFunc(slices.Clone(h.all()), func(other *group) bool { return other == g })
+	h.running.Store(&groups)
+}
+
+// silence makes all groups send nothing any more, including those that are added later.
+func (h *hostedGroups) silence() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.silenced = true
+	for _, g := range h.all() {
+		g.transport.Silence()
+	}
+}
+
+// noteStop records that the Raft of a group has stopped now.
+func (h *hostedGroups) noteStop(number int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.stopped[number] = time.Now()
+}
+
+// lastVote returns the last time at which this node may have voted in a group that does not run. started is when the node was started.
+func (h *hostedGroups) lastVote(number int, started time.Time) time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if at, ok := h.stopped[number]; ok {
+		return at
+	}
+	return started
+}
+
+// begin waits until no other change of a group is under way, and begins one. With a cause, it cancels the other change. The returned
+// context ends when this change is cancelled. The caller has to call end.
+func (h *hostedGroups) begin(ctx context.Context, number int, cause error) (context.Context, *groupChange, error) {
+	for {
+		h.mu.Lock()
+		closed, other := h.closed, h.changes[number]
+		if !closed && other == nil {
+			ctx, cancel := context.WithCancelCause(ctx)
+			c := &groupChange{cancel: cancel, done: make(chan struct{})}
+			h.changes[number] = c
+			h.mu.Unlock()
+			return ctx, c, nil
+		}
+		h.mu.Unlock()
+		if closed {
+			return nil, nil, proposal.ErrStopping
+		}
+		if cause != nil {
+			other.cancel(cause)
+		}
+		select {
+		case <-other.done:
+		case <-ctx.Done():
+			return nil, nil, context.Cause(ctx)
+		}
+	}
+}
+
+// end ends the change of a group.
+func (h *hostedGroups) end(number int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := h.changes[number]
+	delete(h.changes, number)
+	c.cancel(nil)
+	close(c.done)
+}
+
+// joiner returns the joiner of a group that is being opened, or nil.
+func (h *hostedGroups) joiner(number int) *join.Client {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if c := h.changes[number]; c != nil {
+		return c.joiner.Load()
+	}
+	return nil
+}
+
+// close cancels the changes that are under way, and waits for them. No other change begins afterwards.
+func (h *hostedGroups) close() {
+	h.mu.Lock()
+	h.closed = true
+	var ends []chan struct{}
+	for _, c := range h.changes {
+		c.cancel(proposal.ErrStopping)
+		ends = append(ends, c.done)
+	}
+	h.mu.Unlock()
+	for _, done := range ends {
+		<-done
+	}
+}

@@ -1,0 +1,69 @@
+package storage
+
+import (
+	"io/fs"
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+// closable is a Backend that may be closed while other goroutines use it. Close waits for calls that have begun, and later calls fail.
+// raft-wal alone may panic in a call that overlaps Close.
+type closable struct {
+	mu      sync.RWMutex
+	backend Backend // nil after Close
+}
+
+// use calls f unless the backend is closed.
+func (c *closable) use(f func(Backend) error) error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if c.backend == nil {
+		return fs.ErrClosed
+	}
+	return f(c.backend)
+}
+
+// FirstIndex implements raft.LogStore.
+func (c *closable) FirstIndex() (index uint64, err error) {
+	err = c.use(func(b Backend) (err error) { index, err = b.FirstIndex(); return err })
+	return index, err
+}
+
+// LastIndex implements raft.LogStore.
+func (c *closable) LastIndex() (index uint64, err error) {
+	err = c.use(func(b Backend) (err error) { index, err = b.LastIndex(); return err })
+	return index, err
+}
+
+// GetLog implements raft.LogStore.
+func (c *closable) GetLog(index uint64, e *raft.Log) error {
+	return c.use(func(b Backend) error { return b.GetLog(index, e) })
+}
+
+// StoreLog implements raft.LogStore.
+func (c *closable) StoreLog(e *raft.Log) error {
+	return c.use(func(b Backend) error { return b.StoreLog(e) })
+}
+
+// StoreLogs implements raft.LogStore.
+func (c *closable) StoreLogs(entries []*raft.Log) error {
+	return c.use(func(b Backend) error { return b.StoreLogs(entries) })
+}
+
+// DeleteRange implements raft.LogStore.
+func (c *closable) DeleteRange(first, last uint64) error {
+	return c.use(func(b Backend) error { return b.DeleteRange(first, last) })
+}
+
+// Close closes the backend. A second call does nothing.
+func (c *closable) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b := c.backend
+	if b == nil {
+		return nil
+	}
+	c.backend = nil
+	return b.Close()
+}
