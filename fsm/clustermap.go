@@ -36,7 +36,7 @@ func mapCommand(ctx *commandContext) {
 // ClusterMap returns the cluster map after the last entry. Only that of group 0 is in use. It takes no lock.
 func (m *Machine) ClusterMap() *clustermap.Map { return m.clusterMap.Load() }
 
-// OnClusterMap sets the function that is called with each new cluster map, under the machine's lock, before ClusterMap returns it.
+// OnClusterMap sets the function that is called with each new cluster map, under the machine's lock. ClusterMap returns it already.
 func (m *Machine) OnClusterMap(f func(*clustermap.Map)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -45,8 +45,8 @@ func (m *Machine) OnClusterMap(f func(*clustermap.Map)) {
 
 // publishMap makes the map of the state visible to ClusterMap.
 func (m *Machine) publishMap() {
+	m.clusterMap.Store(m.state.clusterMap)
 	if m.onMap != nil {
 		m.onMap(m.state.clusterMap)
 	}
-	m.clusterMap.Store(m.state.clusterMap)
 }

@@ -26,6 +26,6 @@ func (s *Server) announcePort() {
 		return
 	}
 	if item := s.announceItem(); item != nil {
-		s.startTask(&s.announcing, func() { s.tryItem(item) })
+		s.startTask(&s.announcing, func() { s.root.tryItem(item) })
 	}
 }

@@ -22,9 +22,10 @@ type pendingCommands struct {
 	published            bool       // awaitPublished has waited in the batch
 	subscriptionsChanged bool       // subscriptions have begun or ended; see awaitSubscriptions
 
-	destination destination // in cluster mode: where the commands of the batch belong
+	destinations destinations // in cluster mode: where the commands of the batch belong
 
-	extraWait time.Duration // added to request-timeout while a large write is applied
+	repeatWith [][]byte      // if not nil, the arguments with which runRouted repeats a command that was refused
+	extraWait  time.Duration // added to request-timeout while a large write is applied
 
 	last      *command.Spec // the result of the last lookup, with its entry in the command table
 	lastEntry *commandInfo
@@ -78,7 +79,7 @@ func (r *writeBatch) clear() {
 // addWrite adds a write to the write batch.
 func (s *session) addWrite(e *commandInfo, args [][]byte) {
 	s.beginWrite(e, args)
-	s.writes.buf = s.appendItem(s.writes.buf, e, s.remembers(), s.db, args)
+	s.writes.buf = s.appendItem(s.writes.buf, e, s.remembers(), s.databaseOf(e, s.db), args)
 	s.writes.add(e, args)
 }
 
@@ -107,9 +108,13 @@ func (s *session) proposeWrites() {
 	s.command.Store(r.entries[len(r.entries)-1])
 	mark := len(s.out.Buf)
 	s.out.errors = 0
-	text := s.proposeBatch(r)
-	if text != "" {
+	text := ""
+	if s.usesMap() {
+		s.proposeByMap(r, nil)
+	} else if text = s.proposeBatch(r); text != "" {
 		s.failBatch(r, text)
+	} else if s.out.errors > 0 {
+		s.repeatRefused(r, mark)
 	}
 	for _, e := range r.entries {
 		if e.spec.Is(command.WholeDatabase) {
@@ -128,7 +133,7 @@ func (s *session) proposeWrites() {
 // logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal, so that a restore can stop before its entry.
 // text is the error of the proposal, if there was one.
 func (s *session) logWholeDatabaseWrite(e *commandInfo, text string) {
-	outcome := slog.Uint64("index", s.wroteAt)
+	outcome := slog.Uint64("index", s.lastWrite().index)
 	if text != "" {
 		outcome = slog.String("error", text)
 	}
@@ -178,15 +183,39 @@ func (s *session) addRead(e *commandInfo, args [][]byte) {
 func (s *session) executeReads() {
 	r := &s.reads
 	s.command.Store(r.entries[len(r.entries)-1])
-	started := s.srv.latencies.Start()
-	text := s.awaitLevel()
-	s.srv.latencies.Since(stats.EventReadIndex, started)
-	s.appendPushes()
-	for from := 0; from < len(r.calls); {
-		to, refusal := s.recheckReads(r, from)
-		from += s.readPart(r.entries[from:to], r.calls[from:to], cmp.Or(text, refusal))
+	done := 0
+	if !s.usesMap() {
+		done = s.readRun(r, 0, len(r.calls), s.awaitReadLevel())
+	}
+	if done < len(r.calls) {
+		s.readByMap(r, done)
 	}
 	r.clear()
+}
+
+// awaitReadLevel is awaitLevel for a read batch. It measures the time.
+func (s *session) awaitReadLevel() string {
+	defer s.srv.latencies.Since(stats.EventReadIndex, s.srv.latencies.Start())
+	return s.awaitLevel()
+}
+
+// readRun executes the reads from from to end in the group of the session. If text is not empty, it is the error reply to all of them
+// instead. readRun returns end, or the index of the first read that the machine has refused.
+func (s *session) readRun(r *readBatch, from, end int, text string) int {
+	s.appendPushes()
+	for from < end {
+		to, denial := s.recheckReads(r, from)
+		to = min(to, end)
+		from += s.readPart(r.entries[from:to], r.calls[from:to], cmp.Or(text, denial))
+		if from < end && r.calls[from].Refused {
+			if r.calls[from].Refused = false; !s.pinned {
+				break
+			}
+			s.out.RefuseSlot()
+			from++
+		}
+	}
+	return from
 }
 
 // readPart executes the first part of a read batch. If text is not empty, it is the error reply to all commands instead. It
@@ -199,7 +228,7 @@ func (s *session) readPart(entries []*commandInfo, calls []fsm.Call, text string
 			s.out.Error(text)
 		}
 	} else {
-		n := s.srv.machine.Read(s.srv.cluster().ClockLag(group), rand.Uint64(), calls)
+		n := s.group.machine.Read(s.group.clockLag(), rand.Uint64(), calls)
 		entries, calls = entries[:n], calls[:n]
 	}
 	s.execTimes = s.execTimes[:0].appendReads(calls, time.Since(started))
@@ -229,8 +258,8 @@ func (s *session) proposeUnfinished(calls []fsm.Call) {
 
 // proposesUnfinished reports whether this node proposes the changes that reads have left undone.
 func (s *session) proposesUnfinished() bool {
-	leads := s.srv.cluster().Leads(group)
-	return leads || s.srv.settings.replicaWrites.Load() == writesForward && s.readLevel(leads).Kind != consistency.Stale
+	leads := s.group.leads()
+	return leads || s.srv.replicaWrites() == writesForward && s.readLevel(leads).Kind != consistency.Stale
 }
 
 // moved returns the MOVED error for a write, which names the leader.

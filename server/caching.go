@@ -47,6 +47,11 @@ func (s *session) afterRead(remember bool) func(c *fsm.Call) {
 // trackRead is insertPushes for a command whose keys are to be remembered.
 func (s *session) trackRead(c *fsm.Call) {
 	s.insertPushes(c)
+	s.rememberRead(c)
+}
+
+// rememberRead remembers the keys of a read. It is called under the machine's lock.
+func (s *session) rememberRead(c *fsm.Call) {
 	if c.Reads {
 		s.srv.tracking.Remember(s.tracks, c.Spec, c.Args)
 	}

@@ -155,7 +155,7 @@ func (s *session) flags(p *profile, tracking string) string {
 		{"P", s.class() == config.PubSubClient},
 		{"x", s.queued.Load() >= 0},
 		{"b", s.blocked.Load() != nil},
-		{"d", s.srv.machine.Marked(&s.watch)},
+		{"d", s.watchedKeyChanged()},
 		{"U", s.conn.unix()},
 		{"r", p.readOnly},
 		{"e", p.noEvict},

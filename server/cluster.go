@@ -42,6 +42,8 @@ type Cluster interface {
 	// has a sink for each item. A nil answer without an error means that this node has applied the items and written the replies to
 	// local. index is then that of the entry with the last item. No sink is used after Forward has returned.
 	Forward(ctx context.Context, group int, frame []byte, items int, local []any) (answer []byte, index uint64, err error)
+	// ForwardTo is Forward to the node with an id, for a group of which this node may have no copy.
+	ForwardTo(ctx context.Context, group int, id string, frame []byte) (answer []byte, err error)
 	// AwaitRetry returns when it makes sense to repeat a request that was refused because there was no leader, or because the
 	// leader took nothing at that moment. attempts is how often the request was refused before. It returns an error if ctx ends
 	// first.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/rediscluster"
 	"github.com/redraftdb/redraft/server/topology"
@@ -80,57 +81,117 @@ func isRedirection(text string) bool {
 	return text == errCrossSlot || strings.HasPrefix(text, "MOVED ")
 }
 
-// A destination says where the commands for a group belong. It is decided once for a whole batch. Otherwise the first write of a
-// pipeline could be redirected and the second one executed. The client would then repeat the first one after the second.
+// A destination says where the commands for a group belong.
 type destination struct {
-	decided bool
 	group   int
 	here    bool          // this node accepts the commands
 	leader  topology.Node // if not here
 	refusal string        // the error for the client if there is no leader
 }
 
+// destinations are decided once for a whole batch, by one cluster map. Otherwise the first write of a pipeline could be redirected and the
+// second one executed. The client would then repeat the first one after the second.
+type destinations struct {
+	by      *clustermap.Map // nil before the first decision
+	decided []destination
+
+	// Redirections to one node, of which there have been count since a time; see storms.
+	node  string
+	count int
+	since time.Time
+}
+
+// forget begins a new batch.
+func (d *destinations) forget() { d.by, d.decided = nil, d.decided[:0] }
+
+// After stormBatches batches with a redirection to the same node within stormPeriod, the commands of a connection are executed instead,
+// until the period ends. Some clients do not learn from MOVED, or keep a connection busy with it while they reload their map.
+const (
+	stormBatches = 100
+	stormPeriod  = time.Second
+)
+
+// storms counts a batch that is to be redirected to a node, and reports whether there were too many.
+func (d *destinations) storms(node string, now time.Time) bool {
+	if node != d.node || now.Sub(d.since) > stormPeriod {
+		d.node, d.count, d.since = node, 0, now
+	}
+	d.count++
+	return d.count > stormBatches
+}
+
 // redirection returns "" if this node accepts a command for a slot. Otherwise it returns MOVED, or another error if there is no leader.
 func (s *session) redirection(slot int, e *commandInfo, args [][]byte) string {
-	c, number := s.srv.cluster(), s.srv.clusterMode.slots.GroupOf(slot)
-	if c == nil {
+	all := &s.destinations
+	switch {
+	case s.pinned:
+		return ""
+	case s.srv.cluster() == nil:
 		return errLoading
+	case all.by == nil:
+		all.by = s.srv.clusterMap()
 	}
-	d := &s.destination
-	decided := d.decided && d.group == number
-	switch {
-	case decided && d.here:
+	number := all.by.Owner(slot).Number
+	i := slices.IndexFunc(all.decided, func(d destination) bool { return d.group == number })
+	if i >= 0 && all.decided[i].here {
 		return ""
-	case !c.Leads(number) && s.followerServes(e, args):
-		return ""
-	case !decided:
-		*d = s.findDestination(number)
 	}
-	switch {
+	if g := s.srv.hosted(number); g != nil && !g.leads() && s.followerServes(e, args) {
+		return ""
+	}
+	if i < 0 {
+		i, all.decided = len(all.decided), append(all.decided, s.findDestination(number))
+	}
+	switch d := &all.decided[i]; {
 	case d.here:
 		s.led = true // the client expects the reads of a master, whatever read-consistency says
 		return ""
 	case d.refusal != "":
 		return d.refusal
+	default:
+		return rediscluster.Moved(slot, d.leader)
 	}
-	return rediscluster.Moved(slot, d.leader)
 }
 
-// findDestination waits until a group has a leader that answers, for at most request-timeout. If this node does not know where clients reach
-// the leader, it accepts the commands itself.
+// redirectionAfterMove is redirection for a blocking command that is about to be repeated, because its slot has moved. In cluster mode the
+// client waits at the new master.
+func (s *session) redirectionAfterMove(e *commandInfo, args [][]byte) string {
+	slot := e.spec.SlotOf(args)
+	if s.srv.clusterMode == nil || !e.spec.Is(command.Blocking) || slot < 0 {
+		return ""
+	}
+	s.destinations.forget()
+	return s.redirection(slot, e, args)
+}
+
+// findDestination waits until a group of which this node has a copy has a leader that answers, for at most request-timeout. If this node
+// does not know where clients reach the leader, it accepts the commands itself.
 func (s *session) findDestination(number int) destination {
-	d := destination{decided: true, group: number}
+	d := destination{group: number}
 	if d.here = s.srv.cluster().Leads(number); d.here {
 		return d
 	}
-	if d.refusal = s.awaitLeader(number, s.srv.settings.requestTimeout()); d.refusal != "" {
-		return d
+	if s.srv.hosted(number) != nil {
+		if d.refusal = s.awaitLeader(number, s.srv.settings.requestTimeout()); d.refusal != "" {
+			return d
+		}
 	}
-	m := s.srv.Topology()
-	g := &m.Groups[number]
-	d.leader, _ = g.Node(g.Leader)
-	d.here = g.Leader == m.Self || g.Electing || d.leader.Port == 0
+	var known bool
+	d.leader, known = s.srv.leaderOf(number)
+	d.here = !known || d.leader.ID == s.srv.nodeID || s.usesMap() && s.destinations.storms(d.leader.ID, time.Now())
 	return d
+}
+
+// leaderOf returns the ID and the address for clients of the leader of a group. A node that has no copy of the group knows it from the
+// cluster map. ok is false if either is not known.
+func (s *Server) leaderOf(number int) (n topology.Node, ok bool) {
+	if s.hosted(number) != nil {
+		n.ID = s.cluster().Status(number).LeaderID
+	} else if g := s.clusterMap().Group(number); g != nil {
+		n.ID = g.Status.Leader
+	}
+	n.Host, n.Port = hostAndPort(s.clientAddr(n.ID))
+	return n, n.Port != 0
 }
 
 // followerServes reports whether a follower accepts a command that has a slot. It accepts commands on shard channels, and reads after

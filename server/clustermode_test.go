@@ -26,7 +26,7 @@ func startShard(t *testing.T, addrs [2]string, settings ...string) (leader, foll
 	follower.cluster.follows.Store(true)
 	follower.cluster.set(func(f *fakeCluster) { f.status.NodeID, f.status.Contact, f.peer = "n2", -1, leader.srv })
 	leader.cluster.set(func(f *fakeCluster) { f.others = append(f.others, follower.cluster.m) })
-	if !leader.srv.proposeOnce(time.Minute, fsm.SetNode("n1", addrs[0]), fsm.SetNode("n2", addrs[1])) {
+	if !leader.srv.root.proposeOnce(time.Minute, fsm.SetNode("n1", addrs[0]), fsm.SetNode("n2", addrs[1])) {
 		t.Fatal("the addresses were not applied")
 	}
 	for _, n := range []*node{leader, follower} {
@@ -192,7 +192,7 @@ func TestClusterModeWarnsOfOtherDatabases(t *testing.T) {
 	defer func() { _ = srv.Close(context.Background()) }()
 	srv.Attach(cluster)
 	srv.Ready()
-	srv.tryItem(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
+	srv.root.tryItem(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
 	eventually(t, "the warning", func() bool { return log.count.Load() == 1 })
 }
 
@@ -217,7 +217,7 @@ func TestSlotGateDoesNotAllocate(t *testing.T) {
 		args := bytes.Fields([]byte(line))
 		e, _ := s.find(args)
 		allocations := testing.AllocsPerRun(100, func() {
-			if s.destination.decided = false; slotGate(s, e, args) != "" {
+			if s.destinations.forget(); slotGate(s, e, args) != "" {
 				t.Fatalf("%s is refused", line)
 			}
 		})

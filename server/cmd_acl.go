@@ -60,7 +60,7 @@ func aclWhoami(s *session, _ [][]byte, out reply.Sink) { out.Text(s.user) }
 
 // currentUsers returns the ACL users, as recent as the session's reads are, or an error text.
 func (s *session) currentUsers() (*acl.Users, string) {
-	if c := s.srv.cluster(); c != nil && s.readLevel(c.Leads(group)).Kind != consistency.Stale {
+	if c := s.srv.cluster(); c != nil && s.readLevel(c.Leads(rootGroup)).Kind != consistency.Stale {
 		if text := s.awaitCluster(); text != "" {
 			return nil, text
 		}
@@ -283,7 +283,7 @@ func (s *session) awaitReadIndex() string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), group, false)
+	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), rootGroup, false)
 	s.deadline.End()
 	return readError(err)
 }

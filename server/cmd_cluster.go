@@ -229,17 +229,17 @@ func (s *session) takeLeadership() string {
 		return text
 	}
 	c, timeout := s.srv.cluster(), s.srv.settings.requestTimeout()
-	if s.awaitLeader(group, timeout) != "" {
+	if s.awaitLeader(rootGroup, timeout) != "" {
 		return errFailoverNoLeader
 	}
-	if st := c.Status(group); st.LeaderID != st.NodeID {
-		err := c.RequestTransfer(s.beginRequest(), group, st.Term, st.NodeID)
+	if st := c.Status(rootGroup); st.LeaderID != st.NodeID {
+		err := c.RequestTransfer(s.beginRequest(), rootGroup, st.Term, st.NodeID)
 		s.deadline.End()
 		if err != nil {
 			return errFailoverFailed + oneLine(err.Error())
 		}
 	}
-	if s.awaitLeader(group, timeout) != "" || !c.Leads(group) {
+	if s.awaitLeader(rootGroup, timeout) != "" || !c.Leads(rootGroup) {
 		return errFailoverFailed + "this node has not won the election; try again"
 	}
 	return ""

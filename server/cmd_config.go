@@ -99,7 +99,7 @@ func replicatedSettings(changes []config.Change) []fsm.Setting {
 // SetReplicated sets replicated parameters for the whole cluster, and reports whether that has succeeded. This node may not have applied
 // the change yet. It must be called after Attach.
 func (s *Server) SetReplicated(settings ...fsm.Setting) bool {
-	return s.tryItem(fsm.SetParameters(settings...))
+	return s.root.tryItem(fsm.SetParameters(settings...))
 }
 
 // setReplicated sets replicated parameters with one entry. It returns the error for the client, or "".

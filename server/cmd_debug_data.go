@@ -19,7 +19,7 @@ func (s *session) awaitLinearizable() string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), group, false)
+	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), rootGroup, false)
 	s.deadline.End()
 	if err != nil {
 		return errReadWait
@@ -51,7 +51,7 @@ func debugObject(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	text, found := s.srv.machine.DebugObject(s.db, args[2], s.srv.clockLag())
+	text, found := s.srv.machine.DebugObject(s.db, args[2], s.group.clockLag())
 	if !found {
 		out.Error(errNoSuchKey)
 		return

@@ -46,7 +46,7 @@ func lolwutCommand(s *session, args [][]byte, out reply.Sink) {
 	}
 	logs := 1
 	if c := s.srv.cluster(); c != nil {
-		logs = max(1, len(c.Members(group)))
+		logs = max(1, len(c.Members(rootGroup)))
 	}
 	sea := drawSea(int(size[0]), int(size[1]), logs, version, rand.Float64())
 	out.Verbatim("txt", sea+"\nredraft ver. "+s.srv.options.Version+", Redis ver. "+RedisVersion+"\n")

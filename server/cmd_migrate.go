@@ -187,7 +187,7 @@ func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 			calls = append(calls, fsm.Call{Spec: table.Named(name), DB: s.db, Args: [][]byte{[]byte(name), k.key}, Out: out, User: s.user})
 		}
 	}
-	machine.Read(s.srv.cluster().ClockLag(group), rand.Uint64(), calls)
+	machine.Read(s.srv.cluster().ClockLag(rootGroup), rand.Uint64(), calls)
 	rest := out.Buf
 	next := func() (b []byte) {
 		n := resp.ReplyLen(rest)

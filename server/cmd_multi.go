@@ -73,12 +73,10 @@ func watchCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errWatchInside)
 		return
 	}
-	if text := s.untimed(s.awaitWatch); text != "" {
+	if text := s.untimed(func() string { return s.watchKeys(args) }); text != "" {
 		out.Error(text)
 		return
 	}
-	s.srv.machine.Watch(&s.watch, s.db, args[1:])
-	s.watching = true
 	out.Status("OK")
 }
 
@@ -93,16 +91,19 @@ func (s *session) awaitWatch() string {
 }
 
 // awaitOwnWrites waits until this node has applied the session's own writes.
-func (s *session) awaitOwnWrites() string {
-	if s.behind == 0 {
+func (s *session) awaitOwnWrites() string { return s.awaitOwnWritesIn(s.group) }
+
+func (s *session) awaitOwnWritesIn(g *group) string {
+	last := s.lastWriteIn(g.number)
+	if !last.behind {
 		return ""
 	}
-	err := s.srv.cluster().WaitApplied(s.beginRequest(), group, s.behind)
+	err := s.srv.cluster().WaitApplied(s.beginRequest(), g.number, last.index)
 	s.deadline.End()
 	if err != nil {
 		return errReadWait
 	}
-	s.behind = 0
+	last.behind = false
 	return ""
 }
 

@@ -129,20 +129,20 @@ const (
 // awaitPublished waits until this node has applied everything that was acknowledged before the current batch of commands, and the
 // session's own writes, so that a new subscriber gets no earlier messages. It waits at most once for each batch.
 func (s *session) awaitPublished() {
-	if s.published && s.behind == 0 {
+	if s.published && !s.lastWrite().behind {
 		return
 	}
 	s.published = true
 	ctx := s.deadline.Begin(min(publishedTimeout, s.srv.settings.requestTimeout()))
 	defer s.deadline.End()
-	for s.srv.cluster().WaitLinearizable(ctx, group, false) != nil {
+	for s.srv.cluster().WaitLinearizable(ctx, rootGroup, false) != nil {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(publishedRetry):
 		}
 	}
-	s.behind = 0
+	s.lastWrite().behind = false
 }
 
 // subscribedNames returns the names of a kind that have subscribers at any node. A name may be there several times.

@@ -50,7 +50,7 @@ func raftCommands() []*command.Spec {
 
 func raftAdd(s *session, args [][]byte, out reply.Sink) {
 	s.administer(out, func(ctx context.Context, c Cluster) error {
-		return c.AddMember(ctx, group, string(args[2]), string(args[3]))
+		return c.AddMember(ctx, rootGroup, string(args[2]), string(args[3]))
 	})
 }
 
@@ -84,14 +84,14 @@ func (s *session) administerMember(out reply.Sink, node string, change func(Clus
 		}
 		node = id
 	}
-	s.administer(out, func(ctx context.Context, c Cluster) error { return change(c, ctx, group, node) })
+	s.administer(out, func(ctx context.Context, c Cluster) error { return change(c, ctx, rootGroup, node) })
 }
 
 // findMember returns the ID of a member, or an error text. node is the member's address for clients, its address for other nodes, or its
 // ID. A word without a colon counts as an ID, and is not checked.
 func (s *Server) findMember(node string) (id, text string) {
 	var ids, names []string
-	for _, m := range s.cluster().Members(group) {
+	for _, m := range s.cluster().Members(rootGroup) {
 		client := s.clientAddr(m.ID)
 		switch {
 		case node == m.ID || !strings.Contains(node, ":"):
@@ -150,14 +150,14 @@ func raftReady(s *session, _ [][]byte, out reply.Sink) {
 	case c == nil:
 		out.Error(errNotJoined)
 		return
-	case c.Removed(group):
+	case c.Removed(rootGroup):
 		out.Error(errRemoved)
 		return
 	case !s.srv.ready.Load():
 		out.Error(errCatchingUp)
 		return
 	}
-	err := c.WaitLinearizable(s.deadline.Begin(min(readyTimeout, s.srv.settings.requestTimeout())), group, false)
+	err := c.WaitLinearizable(s.deadline.Begin(min(readyTimeout, s.srv.settings.requestTimeout())), rootGroup, false)
 	s.deadline.End()
 	if text := readError(err); text != "" {
 		out.Error(text)
@@ -186,10 +186,10 @@ func raftMembers(s *session, _ [][]byte, out reply.Sink) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.beginRequest(), membersTimeout)
-	c.AskMembers(ctx, group)
+	c.AskMembers(ctx, rootGroup)
 	cancel()
 	s.deadline.End()
-	members := c.Members(group)
+	members := c.Members(rootGroup)
 	out.Array(len(members))
 	for _, m := range members {
 		out.Map(10)

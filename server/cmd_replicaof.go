@@ -114,7 +114,7 @@ func firstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1
 
 // joinOther makes this node a member of the cluster that the node at addr belongs to.
 func (s *session) joinOther(addr string, out reply.Sink) {
-	if s.srv.options.Join == nil || len(s.srv.cluster().Members(group)) > 1 || s.srv.machine.Source().Following() {
+	if s.srv.options.Join == nil || len(s.srv.cluster().Members(rootGroup)) > 1 || s.srv.machine.Source().Following() {
 		out.Error(errReplicaofJoin)
 		return
 	}

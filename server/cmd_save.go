@@ -37,7 +37,7 @@ func (s *session) inBackground(out reply.Sink, started string) {
 	switch {
 	case c == nil:
 		out.Error(errNotJoined)
-	case !c.Status(group).SnapshotBegan.IsZero() || !s.srv.startSave(c):
+	case !c.Status(rootGroup).SnapshotBegan.IsZero() || !s.srv.startSave(c):
 		out.Error(errSnapshot)
 	default:
 		out.Status(started)
@@ -64,7 +64,7 @@ func saveCommand(s *session, _ [][]byte, out reply.Sink) {
 	case !s.srv.saving.CompareAndSwap(false, true):
 		out.Error(errSnapshot)
 	default:
-		err := c.TakeSnapshot(s.srv.ctx, group)
+		err := c.TakeSnapshot(s.srv.ctx, rootGroup)
 		s.srv.saving.Store(false)
 		if err != nil {
 			out.Error("ERR " + err.Error())
@@ -80,7 +80,7 @@ func lastsaveCommand(s *session, _ [][]byte, out reply.Sink) { out.Int(s.srv.las
 // started, as in Redis.
 func (s *Server) lastSave() time.Time {
 	if c := s.cluster(); c != nil {
-		if t := c.Status(group).LastSnapshot; !t.IsZero() {
+		if t := c.Status(rootGroup).LastSnapshot; !t.IsZero() {
 			return t
 		}
 	}
@@ -121,7 +121,7 @@ func (s *Server) saveIfDue(now time.Time) {
 	if len(points) == 0 || c == nil || !s.ready.Load() {
 		return
 	}
-	st := c.Status(group)
+	st := c.Status(rootGroup)
 	last, changes := st.LastSnapshot, s.machine.Stats().Changes
 	if last.IsZero() {
 		last = s.stats.started
@@ -137,7 +137,7 @@ func (s *Server) saveIfDue(now time.Time) {
 // startSave starts a snapshot in the background. It returns false if one that this node was asked for is in progress.
 func (s *Server) startSave(c Cluster) bool {
 	return s.startTask(&s.saving, func() {
-		if err := c.TakeSnapshot(s.ctx, group); err != nil {
+		if err := c.TakeSnapshot(s.ctx, rootGroup); err != nil {
 			s.log.Error("snapshot failed", "error", err)
 		}
 	})

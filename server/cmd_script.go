@@ -86,9 +86,9 @@ func scriptDebugCommand(_ *session, args [][]byte, out reply.Sink) {
 func scriptHandler(e *commandInfo) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
 		hint := s.srv.machine.HintScript(e.spec, args)
-		leads, refused := s.srv.cluster().Leads(group), ""
+		leads, refused := s.group.leads(), ""
 		if !hint.ReadsOnly {
-			refused = s.srv.refusesWrite(e, args)
+			refused = s.group.refusesWrite(e, args)
 		}
 		if !hint.ReadsOnly && refused == "" && (!leads || s.srv.overMemory()) { // the item records that memory is short
 			s.proposeScript(e, args, out)
@@ -106,7 +106,7 @@ func scriptHandler(e *commandInfo) handler {
 			out.Error(text)
 		case wrote && refused != "":
 			out.Error(refused)
-		case wrote && s.srv.replicasError() != "":
+		case wrote && s.group.replicasError() != "":
 			out.Error(errNoReplicas)
 		case wrote:
 			s.proposeScript(e, args, out)
@@ -125,7 +125,11 @@ func (s *session) readScript(e *commandInfo, args [][]byte, first bool) (wrote b
 	calls := []fsm.Call{s.read(e, s.db, args, s.out, s.afterRead(s.remembers()))}
 	calls[0].Interrupted = s.srv.interrupted(r)
 	s.pushesInserted = false
-	s.srv.machine.Read(s.srv.cluster().ClockLag(group), rand.Uint64(), calls)
+	s.group.machine.Read(s.group.clockLag(), rand.Uint64(), calls)
+	if calls[0].Refused {
+		s.out.RefuseSlot()
+		return false, ""
+	}
 	s.replicateScript(calls[0])
 	return calls[0].Abandoned, ""
 }
@@ -161,7 +165,8 @@ func (s *session) scriptItem(e *commandInfo, args [][]byte) []byte {
 // skipsTrialRead reports whether a script is proposed at once, in a batch with the writes around it, and not tried as a read.
 func (s *session) skipsTrialRead(e *commandInfo, args [][]byte) bool {
 	const frame = 128 // bytes of an item around a command
-	if e.spec.IsRead() || s.srv.overMemory() || s.srv.disksFull() || s.srv.minReplicas() || !s.srv.leads() ||
+	g := s.localGroup(e, args)
+	if g == nil || e.spec.IsRead() || s.srv.overMemory() || g.disksFull() || s.srv.minReplicas() || !g.leads() ||
 		logitem.Size(args)+len(s.user)+frame > s.srv.settings.maxItem {
 		return false
 	}
@@ -170,9 +175,9 @@ func (s *session) skipsTrialRead(e *commandInfo, args [][]byte) bool {
 }
 
 // serveScripts makes the machine report the scripts in log entries, the commands that scripts call, and what they log.
-func (s *Server) serveScripts() {
+func (s *Server) serveScripts(m *fsm.Machine) {
 	var logged *running.Script // the one that runs as part of a log entry; the machine runs them one at a time
-	s.machine.ServeScripts(fsm.ScriptHooks{
+	m.ServeScripts(fsm.ScriptHooks{
 		Log:   s.logScript,
 		Began: func(function bool, args [][]byte) { logged = s.scripts.Begin(function, true, args) },
 		Ended: func() { s.scripts.End(logged) },

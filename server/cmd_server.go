@@ -101,7 +101,7 @@ func (s *Server) replication() replication {
 	if c == nil {
 		return replication{leaderHost: unknownHost, leaderPort: unknownPort}
 	}
-	r := replication{status: c.Status(group), leads: c.Leads(group)}
+	r := replication{status: c.Status(rootGroup), leads: c.Leads(rootGroup)}
 	r.feed, r.offset = s.feed.Status(time.Now()), int64(r.status.Applied)
 	if r.streaming() {
 		r.offset = r.feed.End.Offset
@@ -112,7 +112,7 @@ func (s *Server) replication() replication {
 	if !r.leads {
 		return r
 	}
-	for _, m := range c.Members(group) {
+	for _, m := range c.Members(rootGroup) {
 		if m.ID != r.status.NodeID && m.Known && m.Contact <= replicaTimeout {
 			r.members = append(r.members, s.describeMember(m, &r))
 		}

@@ -38,11 +38,11 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	if s.awaitReplicas(limit, func() bool { return s.srv.replicasWith(s.wroteAt) >= want }) == endError {
+	if s.awaitReplicas(limit, func() bool { return s.leastCopies((*group).replicasWith) >= want }) == endError {
 		out.Error(errUnblocked)
 		return
 	}
-	out.Int(s.srv.replicasWith(s.wroteAt))
+	out.Int(s.leastCopies((*group).replicasWith))
 }
 
 // waitaofCommand returns whether this node has the connection's last write in its log on disk, and how many replicas have it.
@@ -62,14 +62,30 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	enough := func() bool { return s.srv.localCopies(s.wroteAt) >= here && s.srv.replicasWith(s.wroteAt) >= there }
+	enough := func() bool {
+		return s.leastCopies((*group).localCopies) >= here && s.leastCopies((*group).replicasWith) >= there
+	}
 	if s.awaitReplicas(limit, enough) == endError {
 		out.Error(errUnblocked)
 		return
 	}
 	out.Array(2)
-	out.Int(s.srv.localCopies(s.wroteAt))
-	out.Int(s.srv.replicasWith(s.wroteAt))
+	out.Int(s.leastCopies((*group).localCopies))
+	out.Int(s.leastCopies((*group).replicasWith))
+}
+
+// leastCopies returns the least result of count for the session's last write in each group.
+func (s *session) leastCopies(count func(g *group, index uint64) int64) int64 {
+	least := int64(math.MaxInt64)
+	for _, w := range s.written {
+		if g := s.srv.hosted(w.group); g != nil && w.index != 0 {
+			least = min(least, count(g, w.index))
+		}
+	}
+	if least == math.MaxInt64 {
+		return count(s.group, 0)
+	}
+	return least
 }
 
 // waitLimit parses the timeout of WAIT and WAITAOF; 0 means no limit. It returns an error text if the timeout is invalid.
@@ -97,6 +113,8 @@ func (s *Server) askMembers() {
 	s.startTask(&s.asking, func() {
 		ctx, cancel := context.WithTimeout(s.ctx, stateTimeout)
 		defer cancel()
-		s.cluster().AskMembers(ctx, group)
+		for _, g := range s.hostedGroups() {
+			s.cluster().AskMembers(ctx, g.number)
+		}
 	})
 }

@@ -44,8 +44,10 @@ func (s *Server) drain() {
 		if left == 0 || passed > s.drainTimes.finish {
 			return
 		}
-		if s.cluster() != nil && s.ready.Load() && s.machine.Waits(s.nodeID, 0) {
-			s.startTask(&s.dropping, func() { s.proposeOnce(s.drainTimes.finish-passed, fsm.DropWaiting(s.nodeID, 0)) })
+		for _, g := range s.hostedGroups() {
+			if s.cluster() != nil && s.ready.Load() && g.machine.Waits(s.nodeID, 0) {
+				s.startTask(&g.dropping, func() { g.proposeOnce(s.drainTimes.finish-passed, fsm.DropWaiting(s.nodeID, 0)) })
+			}
 		}
 		time.Sleep(time.Millisecond)
 	}

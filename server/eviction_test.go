@@ -85,7 +85,7 @@ func TestEvictionByItself(t *testing.T) {
 	if evicted == 0 || evicted > 1500 {
 		t.Errorf("%d keys were evicted, want 1 to 1500", evicted)
 	}
-	total, present := n.srv.eviction.Exceeded(n.srv.stats.started)
+	total, present := n.srv.root.eviction.Exceeded(n.srv.stats.started)
 	if present > 0 && total == 0 {
 		t.Errorf("memory exceeds its limit for %v now, but for %v in total", present, total)
 	}
@@ -108,8 +108,8 @@ func TestEvictionOnLeaderOnly(t *testing.T) {
 	n.cluster.applyLocked([][]byte{fsm.SetParameters(fsm.Setting{Name: "maxmemory", Value: "1"}, fsm.Setting{Name: "maxmemory-policy", Value: "allkeys-random"})}, nil)
 	n.cluster.mu.Unlock()
 	for range 3 { // as tick does
-		n.srv.eviction.Check(time.Now())
-		n.srv.eviction.MakeRoom(t.Context())
+		n.srv.root.eviction.Check(time.Now())
+		n.srv.root.eviction.MakeRoom(t.Context())
 	}
 	if n.srv.machine.Stats().Evicted != 0 {
 		t.Error("a follower evicted keys")

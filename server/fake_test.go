@@ -125,6 +125,11 @@ func (f *fakeCluster) waited(what string) error {
 	return err
 }
 
+func (f *fakeCluster) ForwardTo(ctx context.Context, group int, _ string, frame []byte) ([]byte, error) {
+	answer, _, err := f.Forward(ctx, group, frame, 0, nil)
+	return answer, err
+}
+
 func (f *fakeCluster) Forward(ctx context.Context, group int, frame []byte, _ int, _ []any) ([]byte, uint64, error) {
 	f.mu.Lock()
 	err, peer, node := f.forward, f.peer, f.status.NodeID

@@ -94,12 +94,12 @@ func (s feedNode) IDMapper() func(string) string {
 }
 
 // ReservedBytes implements replicas.Node.
-func (s feedNode) ReservedBytes() int64 { return s.cluster().Disk(group).Reserved }
+func (s feedNode) ReservedBytes() int64 { return s.cluster().Disk(rootGroup).Reserved }
 
 // Export implements replicas.Node.
 func (s feedNode) Export(ctx context.Context, content replicas.Content, before func(), use func(replicas.Snapshot) error) error {
 	publicID := s.IDMapper()
-	return s.cluster().BetweenSnapshots(ctx, group, func(paced func(io.Writer) io.Writer) error {
+	return s.cluster().BetweenSnapshots(ctx, rootGroup, func(paced func(io.Writer) io.Writer) error {
 		before()
 		e, err := s.machine.Export()
 		if err != nil {
@@ -156,7 +156,7 @@ func (s *Server) pingReplicas(now int64) {
 		return
 	}
 	s.startTask(&s.pinging, func() {
-		if s.tryItem(fsm.PingReplicas()) {
+		if s.root.tryItem(fsm.PingReplicas()) {
 			s.pinged.Store(now)
 		}
 	})
@@ -168,8 +168,8 @@ func (s *Server) checkContact() {
 	ctx, cancel := context.WithTimeout(s.ctx, s.settings.requestTimeout())
 	defer cancel()
 	c := s.cluster()
-	for attempts := 0; c.WaitFresh(ctx, group, time.Second) != nil; attempts++ {
-		if ctx.Err() != nil || c.AwaitRetry(ctx, group, attempts) != nil {
+	for attempts := 0; c.WaitFresh(ctx, rootGroup, time.Second) != nil; attempts++ {
+		if ctx.Err() != nil || c.AwaitRetry(ctx, rootGroup, attempts) != nil {
 			if s.ctx.Err() == nil {
 				s.feed.Disconnect(errNoContact)
 			}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/forward"
 )
 
@@ -47,8 +46,11 @@ func (p *forwardedPool) put(f *frameBuffers) {
 func (s *Server) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	f := s.forwards.get()
 	a := forward.Answer{Outcome: forward.NotApplied}
-	if err := s.readFrame(&f.frame, b, number, from); err != nil {
-		s.log.Warn("a forwarded frame was refused", "from", s.nodeName(from), "error", err)
+	g, err := s.readFrame(&f.frame, b, number, from)
+	if err != nil {
+		if !errors.Is(err, errNoCopy) {
+			s.log.Warn("a forwarded frame was refused", "from", s.nodeName(from), "error", err)
+		}
 		a.Request = f.frame.Request
 		s.forwards.put(f)
 		return a.Append(nil)
@@ -62,33 +64,13 @@ func (s *Server) HandleForward(ctx context.Context, number int, from string, b [
 	f.out.SetProtocol(int(f.frame.Protocol))
 	ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
 	defer cancel()
-	items, refused := s.admitItems(ctx, f.frame.Items)
-	if len(items) > 0 && refused != nil && s.machine.HasLevel(fsm.LevelFailover) {
-		items, refused = withRefusalItems(items, refused), nil
-	}
-	for range items {
-		f.local = append(f.local, f.out)
-	}
-	switch {
-	case s.tooFewReplicas() && s.asksReplicas(f.frame.Items):
-		a.Outcome = forward.RefusedReplicas
-	case len(items) == 0 && refused.first() == errDisksFull:
-		a.Outcome = forward.RefusedDisks
-	case len(items) == 0:
-		a.Outcome = forward.RefusedMemory
-	default:
-		index, err := s.cluster().Propose(ctx, number, items, f.local)
-		a.Index, a.Outcome = index, outcomeOf(err)
-	}
+	a = g.propose(ctx, &f.frame, f.out, &f.local)
 	if a.Outcome == forward.Uncertain {
 		return nil // the log entry may still use f
 	}
 	if f.out.overflowed {
 		s.forwards.put(f)
 		return nil
-	}
-	if a.Outcome == forward.Applied {
-		a.Times, a.Replies = f.out.times, withRefusals(f.out.Buf, refused)
 	}
 	answer := a.Append(make([]byte, 0, len(a.Replies)+32))
 	s.forwards.put(f)
@@ -97,25 +79,30 @@ func (s *Server) HandleForward(ctx context.Context, number int, from string, b [
 
 var (
 	errFrameFrom = errors.New("its origin is not the node that sent it, or its group not the one asked for")
+	errNoCopy    = errors.New("this node has no copy of the group, or has not caught up with it")
 	errNotReady  = errors.New("this node is still loading")
 )
 
 // readFrame decodes a frame and checks it, including its items, because an item that cannot be
 // applied would stop every node.
-func (s *Server) readFrame(f *forward.Frame, b []byte, number int, from string) error {
+func (s *Server) readFrame(f *forward.Frame, b []byte, number int, from string) (*group, error) {
 	if err := f.Decode(b); err != nil {
-		return err
+		return nil, err
 	}
 	if f.Group != number || f.Node != from {
-		return errFrameFrom
+		return nil, errFrameFrom
 	}
 	if !s.ready.Load() {
-		return errNotReady
+		return nil, errNotReady
+	}
+	g := s.hosted(number)
+	if g == nil {
+		return nil, errNoCopy
 	}
 	for _, item := range f.Items {
-		if err := s.machine.CheckItem(item); err != nil {
-			return err
+		if err := g.machine.CheckItem(item); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	return g, nil
 }

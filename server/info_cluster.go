@@ -21,7 +21,7 @@ func replicationLines(v *view, line func(name, value string)) {
 	}
 	line("connected_slaves", decimalOf(len(r.members)+len(r.feed.Replicas)))
 	if least, seconds := v.srv.machine.MinReplicas(); least > 0 && r.leads {
-		line("min_slaves_good_slaves", decimalOf(v.srv.goodReplicas(seconds)))
+		line("min_slaves_good_slaves", decimalOf(v.srv.root.goodReplicas(seconds)))
 	}
 	for i, p := range slices.Concat(r.members, r.feed.Replicas) {
 		line(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%s,state=%s,offset=%d,lag=%d",

@@ -163,7 +163,7 @@ func TestRaftCommandsWithAddresses(t *testing.T) {
 	n := start(t)
 	n.cluster.setMembers(Member{ID: "n1", Addr: "a:17001", Leader: true}, Member{ID: "n2", Addr: "b:17002"}, Member{ID: "n3", Addr: "c:17003"})
 	setAddr := func(id, addr string) {
-		if _, err := n.cluster.Propose(t.Context(), group, [][]byte{fsm.SetNode(id, addr)}, nil); err != nil {
+		if _, err := n.cluster.Propose(t.Context(), rootGroup, [][]byte{fsm.SetNode(id, addr)}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

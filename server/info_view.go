@@ -41,14 +41,14 @@ func (s *Server) view() *view {
 		rates: s.stats.throughput.Rates(), buffers: s.stats.buffers.Largest(time.Now()), tracking: s.tracking.Stats()}
 	v.libraries, v.functions = s.machine.FunctionCounts()
 	if c := s.cluster(); c != nil {
-		v.attached, v.logBytes = true, c.LogBytes(group)
-		v.disk, v.disksFull = c.Disk(group), c.DisksFull(group)
+		v.attached, v.logBytes = true, c.LogBytes(rootGroup)
+		v.disk, v.disksFull = c.Disk(rootGroup), c.DisksFull(rootGroup)
 	}
 	v.backups, v.load = s.backupStatus(), s.loadState(v.now)
 	v.since = s.stats.sinceReset(v.machine)
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &v.usage)
 	v.memory = s.readMemory(v.machine)
-	v.exceededTotal, v.exceededNow = s.eviction.Exceeded(v.now)
+	v.exceededTotal, v.exceededNow = s.root.eviction.Exceeded(v.now)
 	return v
 }
 

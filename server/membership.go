@@ -1,9 +1,7 @@
 package server
 
 import (
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
@@ -16,8 +14,7 @@ type membership struct {
 	caughtUp    chan struct{} // closed by Ready
 	nodeID      string        // set by Attach, before a session uses it
 	incarnation uint64        // the same
-	replicas    replicaCount
-	lastLeader  atomic.Value // string; see lastKnownLeader
+	lastLeader  atomic.Value  // string; see lastKnownLeader
 }
 
 // attachment holds the Cluster, so that an atomic pointer can refer to it.
@@ -31,10 +28,10 @@ func (m *membership) cluster() Cluster {
 	return nil
 }
 
-// leads reports whether this node leads, as far as it knows.
+// leads reports whether this node leads group 0, as far as it knows.
 func (m *membership) leads() bool {
 	c := m.cluster()
-	return c != nil && c.Leads(group)
+	return c != nil && c.Leads(rootGroup)
 }
 
 // ticksToLeave is how many ticks after its removal a node disconnects its clients. The client that has sent the command to remove it
@@ -46,7 +43,7 @@ const ticksToLeave = 10
 // The number of calls after the removal is kept in *since.
 func (s *Server) noteRemoval(since *int) {
 	c := s.cluster()
-	removed := c != nil && c.Removed(group)
+	removed := c != nil && c.Removed(rootGroup)
 	s.removed.Store(removed)
 	if !removed {
 		*since = 0
@@ -60,79 +57,12 @@ func (s *Server) noteRemoval(since *int) {
 	}
 }
 
-// clockLag returns how many ms have passed on this node since the machine's clock last changed.
-func (m *membership) clockLag() int64 {
-	if c := m.cluster(); c != nil {
-		return c.ClockLag(group)
-	}
-	return 0
-}
-
 // clusterID returns the ID of the cluster, or an empty string before there is one.
 func (m *membership) clusterID() string {
 	if c := m.cluster(); c != nil {
-		return c.Status(group).ClusterID
+		return c.Status(rootGroup).ClusterID
 	}
 	return ""
-}
-
-// disksFull reports whether this node leads, and the disks have no space for writes that need some.
-func (m *membership) disksFull() bool {
-	c := m.cluster()
-	return c != nil && c.DisksFull(group)
-}
-
-// replicaCount caches how many followers the leader has heard from lately. It is counted again after replicaCountAge.
-type replicaCount struct {
-	mu sync.Mutex
-	at time.Time
-	n  int
-}
-
-const replicaCountAge = 250 * time.Millisecond
-
-// goodReplicas returns how many followers this node, which leads, has heard from within so many seconds.
-func (m *membership) goodReplicas(seconds int64) int {
-	c := &m.replicas
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	now := time.Now()
-	if now.Sub(c.at) < replicaCountAge {
-		return c.n
-	}
-	c.at, c.n = now, 0
-	for _, other := range m.cluster().Members(group) {
-		if !other.Leader && other.Known && other.Contact <= time.Duration(seconds)*time.Second {
-			c.n++
-		}
-	}
-	return c.n
-}
-
-// localCopies returns 1 if this node has the entry at index in its log on disk, and 0 otherwise.
-func (m *membership) localCopies(index uint64) int64 {
-	if c := m.cluster(); c != nil && c.Status(group).LastIndex >= index {
-		return 1
-	}
-	return 0
-}
-
-// replicasWith returns how many other nodes are certain to have the entry at index, which must be committed.
-func (m *membership) replicasWith(index uint64) int64 {
-	c := m.cluster()
-	if c == nil {
-		return 0
-	}
-	var voters, known int64
-	for _, other := range c.Members(group) {
-		if other.Voter {
-			voters++
-		}
-		if other.Known && other.ID != m.nodeID && other.Last >= index {
-			known++
-		}
-	}
-	return max(known, voters/2)
 }
 
 // origin returns the identity in the log of a session of this node. request is the number of a blocking command, or 0.

@@ -8,18 +8,18 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// memberOf returns the membership of node n1 in a cluster with the given members.
-func memberOf(members ...Member) *membership {
-	c := &fakeCluster{members: members}
-	m := &membership{nodeID: "n1", incarnation: 7}
-	m.attached.Store(&attachment{c})
-	return m
+// memberOf returns a group with the given members, as node n1 has it.
+func memberOf(members ...Member) *group {
+	s := &Server{membership: membership{nodeID: "n1", incarnation: 7}}
+	s.attached.Store(&attachment{&fakeCluster{members: members}})
+	return &group{srv: s}
 }
 
 // TestMembershipWithoutCluster: before Attach there is no cluster. All methods must return zero values.
 func TestMembershipWithoutCluster(t *testing.T) {
-	var m membership
-	if m.cluster() != nil || m.leads() || m.disksFull() || m.clockLag() != 0 || m.clusterID() != "" || m.localCopies(1) != 0 || m.replicasWith(1) != 0 {
+	g := &group{srv: new(Server)}
+	m := &g.srv.membership
+	if m.cluster() != nil || m.leads() || g.disksFull() || g.clockLag() != 0 || m.clusterID() != "" || g.localCopies(1) != 0 || g.replicasWith(1) != 0 {
 		t.Error("a method returned another value than zero without a cluster")
 	}
 }
@@ -58,7 +58,7 @@ func TestGoodReplicas(t *testing.T) {
 }
 
 func TestLocalAuthor(t *testing.T) {
-	m := memberOf()
+	m := memberOf().srv
 	own := m.origin(5, 0)
 	for _, c := range []struct {
 		author *logitem.Origin

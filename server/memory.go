@@ -17,7 +17,11 @@ import (
 
 // usedMemory returns the number of bytes that maxmemory limits. Deleted data do not count, even if not freed yet.
 func (s *Server) usedMemory() int64 {
-	return s.memoryAtStart + s.machine.Used() + s.clientMemory.Load()
+	used := s.memoryAtStart + s.clientMemory.Load()
+	for _, g := range s.hostedGroups() {
+		used += g.machine.Used()
+	}
+	return used
 }
 
 // overMemory reports whether used memory exceeds maxmemory.
@@ -26,17 +30,18 @@ func (s *Server) overMemory() bool {
 	return limit > 0 && s.usedMemory() > limit
 }
 
-// newEvictor returns what keeps used memory within maxmemory while this node leads.
-func (s *Server) newEvictor() *maxmemory.Evictor {
+// newEvictor returns what keeps used memory within maxmemory while this node leads the group.
+func (g *group) newEvictor() *maxmemory.Evictor {
+	s := g.srv
 	return maxmemory.New(maxmemory.Config{
-		Machine:  s.machine,
+		Machine:  g.machine,
 		Used:     s.usedMemory,
-		Leads:    s.leads,
-		ClockLag: s.clockLag,
+		Leads:    g.leads,
+		ClockLag: g.clockLag,
 		Propose: func(ctx context.Context, items [][]byte) error {
 			ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
 			defer cancel()
-			_, err := s.cluster().Propose(ctx, group, items, nil)
+			_, err := s.cluster().Propose(ctx, g.number, items, nil)
 			return err
 		},
 	})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -16,10 +17,11 @@ import (
 
 // transactionState is the state of MULTI and WATCH. Watched keys stay watched until EXEC, DISCARD or UNWATCH.
 type transactionState struct {
-	multi    transaction
-	inMulti  bool          // EXEC is running the queued commands that run on the session
-	watch    watch.Watcher // the keys that WATCH watches
-	watching bool          // watch is in use: WATCH was called after the last unwatch
+	multi     transaction
+	inMulti   bool                  // EXEC is running the queued commands that run on the session
+	watchedIn atomic.Pointer[group] // watched.group, for other goroutines
+	watch     watch.Watcher         // the keys that WATCH watches
+	watched   *watchedKeys          // where they are; nil unless WATCH was called after the last unwatch
 }
 
 // A transaction holds the commands that a session has queued since MULTI, until EXEC runs them. Only the session uses it. The
@@ -59,10 +61,15 @@ func (s *session) endMulti() transaction {
 
 // unwatch stops watching keys.
 func (s *session) unwatch() {
-	if s.watching {
-		s.srv.machine.Unwatch(&s.watch)
-		s.watching = false
+	switch {
+	case s.watched == nil:
+	case s.watched.group == nil:
+		s.relayUnwatch()
+	default:
+		s.watched.group.machine.Unwatch(&s.watch)
 	}
+	s.watched = nil
+	s.watchedIn.Store(nil)
 }
 
 // enqueue adds a command to the transaction, or refuses it if it is too long or this node takes no writes.
@@ -98,11 +105,11 @@ func (s *session) enqueue(e *commandInfo, args [][]byte) {
 	}
 }
 
-// refusesWrite is Server.refusesWrite, but if there is no leader, it waits for one. If that took too long for one command of a transaction,
+// refusesWrite is group.refusesWrite, but if there is no leader, it waits for one. If that took too long for one command of a transaction,
 // it does not wait again for the next.
 func (s *session) refusesWrite(e *commandInfo, args [][]byte) string {
 	for t := (retries{}); ; {
-		text := s.srv.refusesWrite(e, args)
+		text := s.group.refusesWrite(e, args)
 		if text != errNoLeader || s.multi.broken || !s.awaitRetry(&t) {
 			return text
 		}
@@ -110,12 +117,12 @@ func (s *session) refusesWrite(e *commandInfo, args [][]byte) string {
 }
 
 // refusesWrite returns the error with which this node refuses a write because it does not lead, or an empty string.
-func (s *Server) refusesWrite(e *commandInfo, args [][]byte) string {
-	c := s.cluster()
-	if c == nil || c.Leads(group) {
+func (g *group) refusesWrite(e *commandInfo, args [][]byte) string {
+	s := g.srv
+	if s.cluster() == nil || g.leads() {
 		return ""
 	}
-	switch s.settings.replicaWrites.Load() {
+	switch s.replicaWrites() {
 	case writesReadOnly:
 		return errReadOnly
 	case writesMoved:
@@ -151,7 +158,7 @@ func (s *session) executeMulti(t *transaction) {
 	for i := range t.queue {
 		s.authorizeQueued(&t.queue[i])
 	}
-	replies, text := s.dataReplies(t)
+	replies, text := s.routeMulti(t)
 	s.unwatch()
 	switch {
 	case text == errOOM || text == errDisksFull || text == errNoReplicas:
@@ -168,7 +175,7 @@ func (s *session) executeMulti(t *transaction) {
 // dataReplies runs a transaction's commands on data. It returns an array of their replies, or a null if a watched key has
 // changed, both in RESP. If text is not empty, it is the error that EXEC returns.
 func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
-	m := s.srv.machine
+	m := s.group.machine
 	if t.writes() {
 		watched, same := m.Vouch(&s.watch)
 		if same {
@@ -183,9 +190,14 @@ func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
 	} else if replies, text, same := s.readMulti(t); same {
 		return replies, text
 	}
+	return s.nullArray(), ""
+}
+
+// nullArray returns the reply to an EXEC whose watched keys have changed.
+func (s *session) nullArray() []byte {
 	null := newOutput(s.out.protocol(), nil)
 	null.NullArray()
-	return null.Buf, ""
+	return null.Buf
 }
 
 // proposeMulti proposes a transaction's commands on data as one item.
@@ -231,11 +243,11 @@ func (s *session) readMulti(t *transaction) (replies []byte, text string, same b
 		}
 	}
 	elapsed := int64(0)
-	if len(calls) > 0 || s.watching && s.srv.cluster() != nil {
+	if len(calls) > 0 || s.watched != nil && s.srv.cluster() != nil {
 		if text := s.untimed(s.awaitLevel); text != "" {
 			return nil, text, true
 		}
-		elapsed = s.srv.cluster().ClockLag(group)
+		elapsed = s.group.clockLag()
 	}
 	out.Array(len(calls))
 	script := s.srv.scripts.Begin(false, false, nil)
@@ -245,7 +257,10 @@ func (s *session) readMulti(t *transaction) (replies []byte, text string, same b
 	}
 	started := time.Now()
 	s.pushesInserted = false
-	same = s.srv.machine.Consistent(&s.watch, elapsed, rand.Uint64(), calls)
+	same = s.group.machine.Consistent(&s.watch, elapsed, rand.Uint64(), calls)
+	if len(calls) > 0 && calls[0].Refused {
+		return []byte(slotRefusal), "", true
+	}
 	s.execTimes = s.execTimes[:0].appendReads(calls, time.Since(started))
 	for _, c := range calls {
 		if c.Spec.Script == command.BySource {

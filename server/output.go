@@ -78,6 +78,21 @@ func (o *output) Error(text string) {
 	}
 }
 
+// slotRefusal stands in the place of the reply to a command that a machine has refused (fsm.SlotRefuser). No command can produce it,
+// because errors never contain a line break. Clients never get it.
+const slotRefusal = "-\r\r\n"
+
+// isRefusal reports whether replies begin with slotRefusal.
+func isRefusal(replies []byte) bool {
+	return len(replies) >= len(slotRefusal) && string(replies[:len(slotRefusal)]) == slotRefusal
+}
+
+// RefuseSlot implements fsm.SlotRefuser.
+func (o *output) RefuseSlot() {
+	o.errors++
+	o.Buf = append(o.Buf, slotRefusal...)
+}
+
 // Status implements reply.Sink.
 func (o *output) Status(s string) {
 	if o.fits(len(s)) {

@@ -116,7 +116,8 @@ func (s *session) turn(w *eventloop.Worker) {
 func (s *session) executeBatch(batch []byte) {
 	s.active.Store(s.srv.now.Load())
 	s.outbox.Hold()
-	s.executed, s.published, s.destination.decided = 0, false, false
+	s.executed, s.published = 0, false
+	s.destinations.forget()
 	s.noteLeadership()
 	for len(batch) > 0 && !s.closing && !s.ended.Load() {
 		args, rest, ok := resp.ParseCommand(batch, s.argStorage.free())
@@ -234,9 +235,11 @@ func (s *session) runHandler(e *commandInfo, args [][]byte, silently bool) {
 	}
 	started := time.Now()
 	s.mark, s.out.errors, s.waited, s.forceReply = len(s.out.Buf), 0, 0, false
-	e.run(s, args, s.out)
 	if e.route == onSession {
+		e.run(s, args, s.out)
 		s.monitored(e, s.db, args)
+	} else {
+		s.runRouted(e, args)
 	}
 	s.countCall(e, args, int64(time.Since(started)-s.waited))
 	s.countErrorReplies(s.mark, []*commandInfo{e})
@@ -308,7 +311,7 @@ func (s *session) countErrorReplies(mark int, entries []*commandInfo) {
 	for i := 0; mark < len(s.out.Buf); i++ {
 		b := s.out.Buf[mark:]
 		n := resp.ReplyLen(b)
-		if b[0] == '-' {
+		if b[0] == '-' && !isRefusal(b) {
 			entries[min(i, len(entries)-1)].stats.Failed.Add(1)
 			s.srv.stats.errors.Add(string(b[1 : n-2]))
 		}

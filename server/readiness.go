@@ -16,9 +16,9 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		return errors.New("the node is shutting down")
 	case c == nil:
 		return errors.New("the node is loading its data, or waits to join a cluster")
-	case c.Removed(group):
+	case c.Removed(rootGroup):
 		return errors.New("the node was removed from the cluster")
-	case c.Status(group).LeaderID == "":
+	case c.Status(rootGroup).LeaderID == "":
 		return errors.New("the node knows no leader: an election is under way, or the node cannot reach a majority of the voters")
 	case !s.ready.Load():
 		return errors.New("the node is catching up with the cluster, or waits for the voters of bootstrap-expect")
@@ -27,7 +27,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
-	if c.WaitLinearizable(ctx, group, false) != nil {
+	if c.WaitLinearizable(ctx, rootGroup, false) != nil {
 		return errors.New("the node cannot confirm that its data are current: it lags behind, executes a long command, or is cut off")
 	}
 	return nil

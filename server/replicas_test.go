@@ -18,9 +18,9 @@ func TestMinReplicas(t *testing.T) {
 			members = append(members, Member{ID: "n", Known: d >= 0, Contact: d})
 		}
 		n.cluster.set(func(c *fakeCluster) { c.members = members })
-		n.srv.replicas.mu.Lock()
-		n.srv.replicas.at = time.Time{}
-		n.srv.replicas.mu.Unlock()
+		n.srv.root.replicas.mu.Lock()
+		n.srv.root.replicas.at = time.Time{}
+		n.srv.root.replicas.mu.Unlock()
 	}
 	hear(time.Second, 11*time.Second, -1)
 	c.expect("config set min-replicas-to-write 1", "+OK")

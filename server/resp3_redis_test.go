@@ -213,7 +213,7 @@ func TestRawSessionReplies(t *testing.T) {
 			case <-done:
 				return
 			case <-time.After(5 * time.Millisecond):
-				_, _ = n.cluster.Propose(context.Background(), group, nil, nil)
+				_, _ = n.cluster.Propose(context.Background(), rootGroup, nil, nil)
 			}
 		}
 	}()

@@ -11,9 +11,6 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// group is the number of the only Raft group that exists so far.
-const group = 0
-
 // movedElsewhere stands for the MOVED error, whose text depends on the command (Server.moved).
 const movedElsewhere = "MOVED"
 
@@ -21,9 +18,29 @@ const movedElsewhere = "MOVED"
 type readState struct {
 	level   consistency.Level // set by RAFT CONSISTENCY
 	led     bool              // this node has led since the connection was made; see readLevel
-	wroteAt uint64            // index of the log entry with the last write
-	behind  uint64            // the same index while this node may not have applied that entry yet, else 0
+	written []ownWrite        // one for each group to which the session has written
 }
+
+// An ownWrite is the last write of a session in a group.
+type ownWrite struct {
+	group  int
+	index  uint64 // of the entry; 0 if there was none
+	behind bool   // this node may not have applied the entry yet
+}
+
+// lastWriteIn returns the session's last write in a group. The result is valid until the next call.
+func (r *readState) lastWriteIn(number int) *ownWrite {
+	for i := range r.written {
+		if r.written[i].group == number {
+			return &r.written[i]
+		}
+	}
+	r.written = append(r.written, ownWrite{group: number})
+	return &r.written[len(r.written)-1]
+}
+
+// lastWrite is lastWriteIn for the group of the present command.
+func (s *session) lastWrite() *ownWrite { return s.lastWriteIn(s.group.number) }
 
 // proposeBatch proposes a write batch. It returns an empty string after the replies have been written to the session's output;
 // otherwise an error text, which is the reply to every write of the batch.
@@ -45,7 +62,7 @@ func (s *session) proposeBatch(r *writeBatch) string {
 // tryBatch proposes a write batch once, here or on the leader, as replica-writes says.
 func (s *session) tryBatch(r *writeBatch) (o forward.Outcome, text string) {
 	c := s.srv.cluster()
-	if !c.Leads(group) {
+	if !s.group.leads() {
 		return s.forwardOrRefuse(r)
 	}
 	if text := s.recheckACL(); text != "" {
@@ -54,11 +71,11 @@ func (s *session) tryBatch(r *writeBatch) (o forward.Outcome, text string) {
 	replies := s.out.Buf // the replies of earlier commands; those of the entry are appended
 	s.out.times = s.out.times[:0]
 	r.cut(s.out)
-	index, err := c.Propose(s.beginRequest(), group, r.items, r.local)
+	index, err := c.Propose(s.beginRequest(), s.group.number, r.items, r.local)
 	s.deadline.End()
 	switch o = outcomeOf(err); o {
 	case forward.Applied:
-		s.wroteAt = index
+		s.lastWrite().index = index
 		s.execTimes = append(s.execTimes, s.out.times...)
 		return o, ""
 	case forward.Uncertain:
@@ -86,7 +103,7 @@ func (s *session) awaitRetry(t *retries) bool {
 	if !now.Before(t.until) {
 		return false
 	}
-	err := s.srv.cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), group, t.refused)
+	err := s.srv.cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), s.group.number, t.refused)
 	s.deadline.End()
 	t.refused++
 	s.delayed = true
@@ -106,7 +123,7 @@ func (s *session) detachBuffers(r *writeBatch, replies []byte) {
 
 // forwardOrRefuse forwards or refuses a write batch because this node does not lead, as replica-writes says.
 func (s *session) forwardOrRefuse(r *writeBatch) (o forward.Outcome, text string) {
-	switch s.srv.settings.replicaWrites.Load() {
+	switch s.srv.replicaWrites() {
 	case writesReadOnly:
 		return refusedHere, errReadOnly
 	case writesMoved:
@@ -134,9 +151,14 @@ const refusedHere forward.Outcome = 255
 // an error text for every outcome but Applied.
 func (s *session) forward(items [][]byte) (a forward.Answer, text string) {
 	for {
-		a = s.forwardOnce(items)
+		out := s.newOutput(nil)
+		a = s.group.forward(s.beginRequest(), s.frame(s.group, items), out)
+		s.deadline.End()
+		s.out.overflowed = s.out.overflowed || a.Outcome == forward.Uncertain && out.overflowed
 		switch a.Outcome {
 		case forward.Applied:
+			s.noteForwarded(s.group, a.Index)
+			s.execTimes = append(s.execTimes[:0], a.Times...)
 			return a, ""
 		case forward.StaleACL:
 			if text := s.reauthorizeAfter(a.Index); text != "" {
@@ -148,43 +170,20 @@ func (s *session) forward(items [][]byte) (a forward.Answer, text string) {
 	}
 }
 
-func (s *session) forwardOnce(items [][]byte) (a forward.Answer) {
+// frame returns the frame that carries items of the session to the leader of a group.
+func (s *session) frame(g *group, items [][]byte) *forward.Frame {
 	s.request++
-	f := forward.Frame{Group: group, Request: s.request, Node: s.srv.nodeID, Incarnation: s.srv.incarnation,
+	return &forward.Frame{Group: g.number, Request: s.request, Node: s.srv.nodeID, Incarnation: s.srv.incarnation,
 		Client: s.id, User: s.user, ACLIndex: s.aclIndex(), Protocol: byte(s.out.protocol()), Items: items}
-	size := 128
-	for _, it := range items {
-		size += len(it) + 8
+}
+
+// noteForwarded records a write that the leader of a group has applied at an index, and this node perhaps not yet.
+func (s *session) noteForwarded(g *group, index uint64) {
+	*s.lastWriteIn(g.number) = ownWrite{group: g.number, index: index, behind: true}
+	g.acknowledged.add(index)
+	if s.srv.monitors.count.Load() > 0 { // they must see what a script calls before the client's next command
+		_ = s.awaitOwnWritesIn(g) // the write was applied in any case
 	}
-	out := s.newOutput(nil)
-	local := make([]any, len(items))
-	for i := range local {
-		local[i] = out
-	}
-	answer, index, err := s.srv.cluster().Forward(s.beginRequest(), group, f.Append(make([]byte, 0, size)), len(items), local)
-	s.deadline.End()
-	switch {
-	case err != nil:
-		return forward.Answer{Outcome: outcomeOf(err)}
-	case answer == nil: // this node has applied the items before an answer came, and has the replies
-		a = forward.Answer{Outcome: forward.Applied, Index: index, Times: out.times}
-		if replies, text := s.completeReplies(out); text == "" {
-			a.Replies = replies
-		} else {
-			a.Outcome = forward.Uncertain
-		}
-	case a.Decode(answer) != nil || a.Request != s.request:
-		return forward.Answer{Outcome: forward.Uncertain}
-	}
-	if a.Outcome == forward.Applied {
-		s.wroteAt, s.behind = a.Index, a.Index
-		s.srv.acknowledged.add(a.Index)
-		s.execTimes = append(s.execTimes[:0], a.Times...)
-		if s.srv.monitors.count.Load() > 0 { // they must see what a script calls before the client's next command
-			_ = s.awaitOwnWrites() // the write was applied in any case
-		}
-	}
-	return a
 }
 
 // proposeItem proposes one item, here or on the leader. It returns the reply, as RESP in the session's
@@ -221,11 +220,11 @@ func (s *session) proposeOrForward(items [][]byte) ([]byte, string) {
 // tryItems proposes items once, here or on the leader.
 func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, text string) {
 	c := s.srv.cluster()
-	if !c.Leads(group) {
+	if !s.group.leads() {
 		a, text := s.forward(items)
 		return a.Replies, a.Outcome, text
 	}
-	items, refused := s.srv.admitItems(s.beginRequest(), items)
+	items, refused := s.group.admitItems(s.beginRequest(), items)
 	s.deadline.End()
 	if refused != nil {
 		return nil, refusedHere, refused.first()
@@ -235,12 +234,12 @@ func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, t
 	for i := range local {
 		local[i] = out
 	}
-	index, err := c.Propose(s.beginRequest(), group, items, local)
+	index, err := c.Propose(s.beginRequest(), s.group.number, items, local)
 	s.deadline.End()
 	if o = outcomeOf(err); o != forward.Applied {
 		return nil, o, outcomeText(o)
 	}
-	s.wroteAt = index
+	s.lastWrite().index = index
 	s.execTimes = append(s.execTimes, out.times...)
 	replies, text = s.completeReplies(out)
 	return replies, o, text
@@ -254,7 +253,7 @@ func (s *session) beginRequest() context.Context {
 
 // noteLeadership records whether this node leads. It is called when the connection is made, and for each batch of commands.
 func (s *session) noteLeadership() {
-	if c := s.srv.cluster(); !s.led && c != nil && c.Leads(group) {
+	if c := s.srv.cluster(); !s.led && c != nil && c.Leads(rootGroup) {
 		s.led = true
 	}
 }
@@ -279,14 +278,14 @@ func (s *session) awaitLevel() string { return s.awaitLevelOf(false) }
 
 // awaitLevelOf is awaitLevel. With first, the read is tried in place of a write, so its level is at least linearizable.
 func (s *session) awaitLevelOf(first bool) string {
-	l := s.readLevel(s.srv.cluster().Leads(group))
+	l := s.readLevel(s.group.leads())
 	if first && l.Kind != consistency.LinearizableStrict {
 		l = consistency.Level{Kind: consistency.Linearizable}
 	}
-	if l.Kind == consistency.Stale || l.Kind == consistency.Session && s.srv.acknowledged.applied() {
+	if l.Kind == consistency.Stale || l.Kind == consistency.Session && s.group.acknowledged.applied() {
 		return ""
 	}
-	err := s.waitFor(s.beginRequest(), l)
+	err := s.waitFor(s.beginRequest(), s.group, l)
 	s.deadline.End()
 	return readError(err)
 }
@@ -303,22 +302,22 @@ func readError(err error) string {
 	}
 }
 
-// waitFor waits until the state of this node is new enough for a consistency level.
-func (s *session) waitFor(ctx context.Context, l consistency.Level) error {
+// waitFor waits until this node's copy of a group is new enough for a consistency level.
+func (s *session) waitFor(ctx context.Context, g *group, l consistency.Level) error {
 	c := s.srv.cluster()
 	switch l.Kind {
 	case consistency.Bounded:
-		return c.WaitFresh(ctx, group, l.MaxAge)
+		return c.WaitFresh(ctx, g.number, l.MaxAge)
 	case consistency.Session:
-		if err := s.srv.acknowledged.wait(ctx, c); err != nil {
+		if err := g.acknowledged.wait(ctx, c, g.number); err != nil {
 			return err
 		}
-		s.behind = 0
+		s.lastWriteIn(g.number).behind = false
 	case consistency.Linearizable, consistency.LinearizableStrict:
-		if err := c.WaitLinearizable(ctx, group, l.Kind == consistency.LinearizableStrict); err != nil {
+		if err := c.WaitLinearizable(ctx, g.number, l.Kind == consistency.LinearizableStrict); err != nil {
 			return err
 		}
-		s.behind = 0
+		s.lastWriteIn(g.number).behind = false
 	}
 	return nil
 }

@@ -104,11 +104,11 @@ func (p *sentinelPort) View() sentinel.View {
 		return sentinel.View{Changed: s.caughtUp}
 	case !s.ready.Load(): // the addresses in the machine may be old
 		return sentinel.View{Map: topology.Map{Self: s.nodeID}, Changed: s.caughtUp}
-	case c.Removed(group):
+	case c.Removed(rootGroup):
 		return sentinel.View{Map: topology.Map{Self: s.nodeID}}
 	}
-	changed := c.LeaderChanged(group) // before Topology, so that no change is missed
-	return sentinel.View{Map: s.Topology(), Silence: c.Status(group).Contact, Changed: changed}
+	changed := c.LeaderChanged(rootGroup) // before Topology, so that no change is missed
+	return sentinel.View{Map: s.Topology(), Silence: c.Status(rootGroup).Contact, Changed: changed}
 }
 
 // refreshWait is how long clients wait for a refresh, counted from its beginning. Some give a Sentinel only 100 ms to answer.
@@ -129,7 +129,7 @@ func (p *sentinelPort) Refresh() {
 			defer finish()
 			ctx, cancel := context.WithTimeout(s.ctx, stateTimeout)
 			defer cancel()
-			s.cluster().AskMembers(ctx, group)
+			s.cluster().AskMembers(ctx, rootGroup)
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.refreshed = nil
@@ -142,7 +142,7 @@ func (p *sentinelPort) Refresh() {
 
 // Transfer implements sentinel.Node.
 func (p *sentinelPort) Transfer(ctx context.Context, term uint64, id string) error {
-	return p.srv.cluster().RequestTransfer(ctx, group, term, id)
+	return p.srv.cluster().RequestTransfer(ctx, rootGroup, term, id)
 }
 
 // Access implements sentinel.Node. Without a password of its own, the Sentinel port follows the port for clients: it has the same

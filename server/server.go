@@ -24,7 +24,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,7 +32,6 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/listen"
-	"github.com/redraftdb/redraft/server/maxmemory"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
@@ -81,14 +79,13 @@ type Options struct {
 // Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
 // goroutine.
 type Server struct {
-	options  Options // Machine, Config and Log are below as well
-	machine  *fsm.Machine
+	options  Options      // Machine, Config and Log are below as well
+	machine  *fsm.Machine // of group 0, which has the state of the whole cluster
 	config   *config.Config
 	log      *slog.Logger
 	commands *commands
 	gates    []gate
 	settings settings
-	eviction *maxmemory.Evictor
 	migrator *migrator.Migrator
 	sentinel sentinelPort
 
@@ -97,11 +94,11 @@ type Server struct {
 	scripts      running.Registry
 	scriptWrites running.Predictor
 	forwards     forwardedPool
-	acknowledged acknowledged
 	clusterMode  *clusterMode // nil without cluster-enabled
 
 	// Each of these types holds the state of one concern.
 	membership // the cluster, once there is one (membership.go)
+	groups     // the Raft groups of which this node has a copy (group.go)
 	acceptor   // listeners, and what new connections get
 	clients    // the sessions
 	messaging  // messages that clients get without a request
@@ -128,9 +125,8 @@ type clients struct {
 	loop         *eventloop.Loop // serves their connections
 	clientMemory atomic.Int64    // bytes, as of the last tick
 	blocked      atomic.Int64    // number of sessions that wait
-	abandoned    abandonedCommands
-	replyIdle    atomic.Int64 // idle time in ms after which a client's reply buffer is made small; negative for never
-	now          atomic.Int64 // ms since the epoch, as of the last tick
+	replyIdle    atomic.Int64    // idle time in ms after which a client's reply buffer is made small; negative for never
+	now          atomic.Int64    // ms since the epoch, as of the last tick
 }
 
 // messaging delivers messages that clients get without a request.
@@ -150,8 +146,6 @@ type background struct {
 	done       sync.WaitGroup
 	stopping   atomic.Bool // Close was called; no command begins to wait any more
 	hurrying   atomic.Bool // sessions end after their next replies, see drain
-	dropping   atomic.Bool // dropWaiting, markSilentNodes or drain is proposing an item
-	returning  atomic.Bool // announceReturn is proposing an item
 	announcing atomic.Bool // announcePort is proposing an item
 	asking     atomic.Bool // askMembers waits for answers
 	saving     atomic.Bool // a snapshot that a client asked for is being taken
@@ -200,7 +194,7 @@ func New(o Options) (*Server, error) {
 	s.stats.started = time.Now()
 	s.now.Store(s.stats.started.UnixMilli())
 	s.replyIdle.Store(replyIdleDefault)
-	s.machine.TellAfter(math.MaxUint64) // no messages until Attach knows which entries are old
+	s.root = s.newGroup(rootGroup, s.machine)
 	s.budget = push.NewBudget(s.machine.Applying)
 	s.hub = pubsub.NewHub(s.budget, s.log)
 	s.peers = peers.New(s.hub, s.budget, s.log)
@@ -213,16 +207,12 @@ func New(o Options) (*Server, error) {
 	if err := s.config.ApplyAll(); err != nil {
 		return nil, err
 	}
-	s.machine.SetCommandTable(table.table)
-	s.serveScripts()
-	s.machine.Time(func() int64 { return int64(time.Since(s.stats.started)) },
-		func(event string, ns int64) { s.Took(event, time.Duration(ns)) })
 	if err := s.loadConfiguredAccess(); err != nil {
 		return nil, err
 	}
 	s.updateLimits()
 	s.startFeed()
-	s.eviction, s.memoryAtStart = s.newEvictor(), heapBytes()
+	s.memoryAtStart = heapBytes()
 	s.migrator = s.newMigrator()
 	if err := s.prepareSentinel(); err != nil {
 		return nil, err
@@ -232,18 +222,16 @@ func New(o Options) (*Server, error) {
 	}
 	s.done.Add(1)
 	s.machine.ObserveAccess(s.accessChanged)
-	s.machine.OnAway(s.announceReturn)
-	s.machine.OnUnawaited(s.endIfOwn)
-	s.machine.OnLeftOut(warnLeftOut(s.log))
+	s.machine.OnClusterMap(s.mapApplied)
+	s.addGroup(s.root)
 	go s.tick()
-	s.done.Go(func() { s.eviction.Run(s.ctx) })
 	s.done.Go(func() { s.migrator.Run(s.ctx) })
 	return s, nil
 }
 
 // Attach gives the server its cluster, and ends the loading state. The Machine must have the data of this node's disk.
 func (s *Server) Attach(c Cluster) {
-	st := c.Status(group)
+	st := c.Status(rootGroup)
 	s.nodeID, s.incarnation = st.NodeID, st.Incarnation
 	s.machine.TellAfter(st.LastIndex)
 	s.attached.Store(&attachment{c})
@@ -268,7 +256,7 @@ func (s *Server) leaderAddr() string {
 	if c == nil {
 		return ""
 	}
-	return s.clientAddr(c.Status(group).LeaderID)
+	return s.clientAddr(c.Status(rootGroup).LeaderID)
 }
 
 // clientAddr returns the client address of the node id, or "" if it is unknown.

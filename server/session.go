@@ -27,6 +27,8 @@ type session struct {
 	conn *clientConn
 
 	db         int
+	group      *group // where the present command runs; between commands group 0, or that of a pinned session
+	pinned     bool   // the session runs the commands of another node's client, all in one group; see relay.go
 	request    uint64 // number of the last forwarded frame or blocking command
 	monitoring bool   // MONITOR was called
 	subscriber *pubsub.Subscriber
@@ -61,7 +63,7 @@ type lifecycle struct {
 }
 
 func newSession(srv *Server, id uint64, conn *clientConn) *session {
-	s := &session{srv: srv, id: id, conn: conn}
+	s := &session{srv: srv, id: id, conn: conn, group: srv.root}
 	s.deadline = deadline.New(func() { s.worker.Load().HandOff() }) // while the client waits, others get their turns
 	s.events = srv.loop.Add(s.turn)
 	s.out, s.created = newOutput(2, nil), time.Now()

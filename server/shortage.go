@@ -10,25 +10,26 @@ import (
 )
 
 // The leader refuses commands that need what the cluster is short of: memory, disk space, or followers that respond. On other
-// nodes the gates in this file let all commands pass, and the leader decides when it gets them.
+// nodes the gates in this file let all commands pass, and the leader decides when it gets them. So they do in a spread cluster,
+// where the group of a command is not known yet.
 
 // memoryGate refuses commands that need memory when none is left. Within a transaction it then refuses to queue any command, as
 // in Redis, because the queue needs memory too. A client with client-side caching waits for the eviction, so that it gets the
 // invalidations before its next read.
 func memoryGate(s *session, e *commandInfo, _ [][]byte) string {
-	if !s.srv.overMemory() {
+	if !s.srv.overMemory() || s.usesMap() {
 		return ""
 	}
 	takes := e.spec.Is(command.DenyOOM) || s.multi.open && !e.spec.Is(command.RunInMulti) || e.spec.Is(command.RunQueue) && s.multi.takesMemory()
-	if !s.srv.leads() || !takes && !e.writes() && s.tracks == nil {
+	if !s.group.leads() || !takes && !e.writes() && s.tracks == nil {
 		return ""
 	}
 	defer s.deadline.End()
 	if !takes && !e.writes() {
-		s.srv.eviction.WaitEvicted(s.beginRequest())
+		s.group.eviction.WaitEvicted(s.beginRequest())
 		return ""
 	}
-	if s.srv.eviction.MakeRoom(s.beginRequest()) || !takes {
+	if s.group.eviction.MakeRoom(s.beginRequest()) || !takes {
 		return ""
 	}
 	return errOOM
@@ -43,7 +44,7 @@ func (t *transaction) takesMemory() bool {
 // refused when memory is short; reads and deletions are not affected. Scripts and transactions are checked when they are proposed
 // (admitItems).
 func diskGate(s *session, e *commandInfo, _ [][]byte) string {
-	if e.spec.Is(command.DenyOOM) && s.srv.disksFull() {
+	if e.spec.Is(command.DenyOOM) && s.group.disksFull() && !s.usesMap() {
 		return errDisksFull
 	}
 	return ""
@@ -52,7 +53,7 @@ func diskGate(s *session, e *commandInfo, _ [][]byte) string {
 // replicasGate refuses writes while there are too few followers (min-replicas-to-write). A script that does not declare its flags
 // may not write at all, so it is refused only when it does (scriptHandler).
 func replicasGate(s *session, e *commandInfo, args [][]byte) string {
-	if !s.srv.minReplicas() || !e.writes() && !(e.spec.Is(command.RunQueue) && s.multi.writes()) {
+	if !s.srv.minReplicas() || s.usesMap() || !e.writes() && !(e.spec.Is(command.RunQueue) && s.multi.writes()) {
 		return ""
 	}
 	if e.route == asScript {
@@ -60,7 +61,7 @@ func replicasGate(s *session, e *commandInfo, args [][]byte) string {
 			return ""
 		}
 	}
-	return s.srv.replicasError()
+	return s.group.replicasError()
 }
 
 // minReplicas reports whether min-replicas-to-write is set.
@@ -70,17 +71,17 @@ func (s *Server) minReplicas() bool {
 }
 
 // replicasError returns the error with which this node refuses writes if it leads and has too few followers, or an empty string.
-func (s *Server) replicasError() string {
-	if !s.leads() || !s.tooFewReplicas() {
+func (g *group) replicasError() string {
+	if !g.leads() || !g.tooFewReplicas() {
 		return ""
 	}
 	return errNoReplicas
 }
 
 // tooFewReplicas reports whether this node, which leads, must refuse writes because of min-replicas-to-write.
-func (s *Server) tooFewReplicas() bool {
-	least, seconds := s.machine.MinReplicas()
-	return least > 0 && s.goodReplicas(seconds) < least
+func (g *group) tooFewReplicas() bool {
+	least, seconds := g.srv.machine.MinReplicas()
+	return least > 0 && g.goodReplicas(seconds) < least
 }
 
 // refusals has an element for each item of a proposal: the error text if the item is kept out of the log, otherwise an empty
@@ -99,13 +100,13 @@ func (r refusals) first() string {
 
 // admitItems returns the items that may go into the log, in the form for the log, and the errors of the others. It refuses items if
 // this node, which leads, is out of memory, or the disks are out of space.
-func (s *Server) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused refusals) {
-	full, poor := s.disksFull(), s.overMemory() && !s.eviction.MakeRoom(ctx)
+func (g *group) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused refusals) {
+	full, poor := g.disksFull(), g.srv.overMemory() && !g.eviction.MakeRoom(ctx)
 	if !full && !poor {
 		return items, nil
 	}
 	for i, item := range items {
-		if item = s.machine.AdmitShort(item, full); item != nil {
+		if item = g.machine.AdmitShort(item, full); item != nil {
 			taken = append(taken, item)
 			continue
 		}

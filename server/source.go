@@ -26,10 +26,10 @@ func (s *Server) newMigrator() *migrator.Migrator {
 		CatchUp: func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
 			defer cancel()
-			return s.cluster().WaitLinearizable(ctx, group, false)
+			return s.cluster().WaitLinearizable(ctx, rootGroup, false)
 		},
 		Propose: func(ctx context.Context, item []byte, out reply.Sink) error {
-			_, err := s.cluster().Propose(ctx, group, [][]byte{item}, []any{out})
+			_, err := s.cluster().Propose(ctx, rootGroup, [][]byte{item}, []any{out})
 			return err
 		},
 	})
@@ -57,10 +57,10 @@ func sourceGate(s *session, e *commandInfo, _ [][]byte) string {
 	if source := s.srv.machine.Source(); !source.Following() || s.refusedBy(source, e) == "" {
 		return ""
 	}
-	if c := s.srv.cluster(); c != nil && !c.Leads(group) && s.srv.ready.Load() {
+	if c := s.srv.cluster(); c != nil && !c.Leads(rootGroup) && s.srv.ready.Load() {
 		s.untimed(func() string {
 			defer s.deadline.End()
-			return readError(c.WaitLinearizable(s.deadline.Begin(stateTimeout), group, false))
+			return readError(c.WaitLinearizable(s.deadline.Begin(stateTimeout), rootGroup, false))
 		})
 	}
 	return s.refusedBy(s.srv.machine.Source(), e)

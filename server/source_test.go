@@ -38,7 +38,7 @@ func (n *node) finishLoad() {
 	n.t.Helper()
 	items := [][]byte{n.srv.machine.Source().Load(1001, 0),
 		fsm.SourcePosition{Generation: 1001}.Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: sourceID})}
-	if _, err := n.cluster.Propose(context.Background(), group, items, nil); err != nil {
+	if _, err := n.cluster.Propose(context.Background(), rootGroup, items, nil); err != nil {
 		n.t.Fatal(err)
 	}
 }

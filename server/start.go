@@ -79,7 +79,7 @@ func (s *session) awaitPassword(user, password []byte) string {
 		return ""
 	case c == nil:
 		return errLoading
-	case c.Status(group).LeaderID == "":
+	case c.Status(rootGroup).LeaderID == "":
 		return ""
 	}
 	return s.untimed(s.awaitStart)
@@ -101,7 +101,7 @@ func startGate(s *session, e *commandInfo, args [][]byte) string {
 	case outlasts:
 	case e.route == onSession && !e.spec.Is(command.Admin) && !e.writes():
 		return ""
-	case e.reads() && s.readLevel(c.Leads(group)).Kind == consistency.Stale:
+	case e.reads() && s.readLevel(c.Leads(rootGroup)).Kind == consistency.Stale:
 		return ""
 	}
 	if text := s.awaitStart(); text != "" {
@@ -152,7 +152,7 @@ func (s *session) awaitStart() string {
 	case <-s.srv.caughtUp:
 		return ""
 	case <-ctx.Done():
-		if s.srv.cluster().Status(group).LeaderID == "" {
+		if s.srv.cluster().Status(rootGroup).LeaderID == "" {
 			return errNoLeader
 		}
 		return errCatchingUp

@@ -22,12 +22,12 @@ func (a *acknowledged) add(index uint64) {
 func (a *acknowledged) applied() bool { return a.index.Load() == 0 }
 
 // wait waits until this node has applied all these writes.
-func (a *acknowledged) wait(ctx context.Context, c Cluster) error {
+func (a *acknowledged) wait(ctx context.Context, c Cluster, number int) error {
 	index := a.index.Load()
 	if index == 0 {
 		return nil
 	}
-	if err := c.WaitApplied(ctx, group, index); err != nil {
+	if err := c.WaitApplied(ctx, number, index); err != nil {
 		return err
 	}
 	a.index.CompareAndSwap(index, 0) // otherwise there is a newer write
@@ -42,13 +42,13 @@ const stateTimeout = 500 * time.Millisecond
 // stateTimeout they use the state that the node has.
 func (s *session) awaitState() {
 	c := s.srv.cluster()
-	if c == nil || !s.srv.ready.Load() || c.Status(group).LeaderID == "" {
+	if c == nil || !s.srv.ready.Load() || c.Status(rootGroup).LeaderID == "" {
 		return
 	}
 	s.untimed(func() string {
 		ctx := s.deadline.Begin(min(stateTimeout, s.srv.settings.requestTimeout()))
 		defer s.deadline.End()
-		_ = s.waitFor(ctx, s.readLevel(c.Leads(group)))
+		_ = s.waitFor(ctx, s.srv.root, s.readLevel(c.Leads(rootGroup)))
 		return ""
 	})
 }

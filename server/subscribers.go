@@ -16,7 +16,7 @@ type others struct {
 // Others implements peers.Cluster.
 func (o others) Others() []string {
 	var ids []string
-	for _, m := range o.cluster.Members(group) {
+	for _, m := range o.cluster.Members(rootGroup) {
 		if m.ID != o.self {
 			ids = append(ids, m.ID)
 		}
@@ -26,7 +26,7 @@ func (o others) Others() []string {
 
 // Ask implements peers.Cluster.
 func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
-	return o.cluster.Ask(ctx, group, id, request)
+	return o.cluster.Ask(ctx, rootGroup, id, request)
 }
 
 // HandleAsk answers a request of the server on another node, which Cluster.Ask has sent.

@@ -34,6 +34,9 @@ type commandInfo struct {
 	stats stats.Command
 	// clusterRefusal returns the error for arguments that cluster mode does not allow, or an empty string. It is nil for most commands.
 	clusterRefusal func(s *Server, args [][]byte) string
+	// spread runs a read or a write in a spread cluster if it has no key, or keys in several slots. It writes the reply, and does not send
+	// it. If spread is nil, a command without keys runs in group 0, and one with several slots gets CROSSSLOT.
+	spread handler
 }
 
 // hooks are functions that a command of this package has in addition to its handler (command.Spec.Hooks). Code that serves all

@@ -18,7 +18,6 @@ const (
 // tickState is what one run of the periodic work keeps for the next one.
 type tickState struct {
 	lastSecond        int64 // the Unix time of the last run of the work that is done once a second
-	leaderlessSeconds int   // see dropOrphanedWaiters
 	ticksSinceRemoval int   // see noteRemoval
 }
 
@@ -58,30 +57,34 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.disconnect(now)
 	s.feed.Check(now)
 	s.tracking.Trim()
-	s.eviction.Check(now)
 	s.migrator.Check()
 	s.measureMigration()
-	moreToFree := s.tidy(now)
-	hasRemoteWaiters := s.lookAfterWaiters()
+	for _, g := range s.hostedGroups() {
+		g.eviction.Check(now)
+		moreToFree, hasRemoteWaiters := g.tidy(now), g.lookAfterWaiters()
+		busy = busy || moreToFree || hasRemoteWaiters
+	}
 	s.noteRemoval(&state.ticksSinceRemoval)
 	if now.Unix() != state.lastSecond {
 		state.lastSecond = now.Unix()
 		s.stats.raisePeak(s.usedMemory())
 		s.saveIfDue(now)
-		s.dropOrphanedWaiters(&state.leaderlessSeconds)
+		for _, g := range s.hostedGroups() {
+			g.dropOrphanedWaiters()
+		}
 		s.announcePort()
 		s.keepStreamAlive(now)
 		s.peers.RefreshMembers()
 		s.watchClusterMode(now)
 	}
-	return s.stats.throughput.Rates() != stats.Rates{} || moreToFree || hasRemoteWaiters || s.removed.Load()
+	return s.stats.throughput.Rates() != stats.Rates{} || busy || s.removed.Load()
 }
 
 // tidy frees memory of deleted values that later entries have not freed, for at most a quarter of the time until the next tick. It
 // reports whether there is more to free. An entry that waits for the machine's lock gets it before the next step: otherwise, entries
 // take eight times as long meanwhile.
-func (s *Server) tidy(now time.Time) (more bool) {
-	for s.machine.Tidy(tidyAtOnce) {
+func (g *group) tidy(now time.Time) (more bool) {
+	for g.machine.Tidy(tidyAtOnce) {
 		if time.Since(now) >= tickEvery/4 {
 			return true
 		}

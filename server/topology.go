@@ -17,10 +17,10 @@ func (s *Server) Topology() topology.Map {
 		return topology.Map{}
 	}
 	s.askMembers()
-	status := c.Status(group)
-	g := topology.Group{Slots: slotAssignment().Groups[group].Slots, Term: status.Term,
+	status := c.Status(rootGroup)
+	g := topology.Group{Slots: slotAssignment().Groups[rootGroup].Slots, Term: status.Term,
 		Leader: s.lastKnownLeader(status.LeaderID), Electing: status.LeaderID == ""}
-	for _, m := range c.Members(group) {
+	for _, m := range c.Members(rootGroup) {
 		addr := s.clientAddr(m.ID)
 		if addr == "" {
 			continue
@@ -38,7 +38,7 @@ func (s *Server) Topology() topology.Map {
 
 // slotAssignment returns a map that has only the slots of each group. The index of a group is its number.
 func slotAssignment() *topology.Map {
-	return &topology.Map{Groups: []topology.Group{group: {Slots: []topology.Range{{First: 0, Last: command.Slots - 1}}}}}
+	return &topology.Map{Groups: []topology.Group{rootGroup: {Slots: []topology.Range{{First: 0, Last: command.Slots - 1}}}}}
 }
 
 // lastKnownLeader returns id, the ID of the present leader, and remembers it. If id is empty, it returns the ID that it remembered last.

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// This file routes WATCH and EXEC. In a spread cluster, the keys of a transaction and its watched keys must be in one slot of database 0,
+// or all in other databases.
+
+// otherDatabases stands in the place of a slot for the keys of all databases but 0. They are in group 0.
+const otherDatabases = command.Slots
+
+// watchedKeys says where the watched keys of a session are.
+type watchedKeys struct {
+	slot   int    // as returned by transactionSlot
+	number int    // of the group that had the slot at WATCH
+	group  *group // this node's copy of it; nil if another node watches the keys (relay.go)
+}
+
+// transactionSlot is slotOf for a command that is part of a transaction. It tells other databases from commands without keys.
+func (s *session) transactionSlot(e *commandInfo, db int, args [][]byte) int {
+	if s.databaseOf(e, db) != 0 && !e.spec.Is(command.PubSub) {
+		return otherDatabases
+	}
+	return e.spec.SlotOf(args)
+}
+
+// transactionGroup returns the number of the group for a result of transactionSlot.
+func (s *session) transactionGroup(r *rerouting, slot int) int {
+	m := r.route(s.srv)
+	switch {
+	case s.pinned:
+		return s.group.number
+	case !m.IsSpread() || slot == otherDatabases:
+		return rootGroup
+	}
+	return s.srv.groupOf(m, slot)
+}
+
+// watchKeys executes WATCH. It returns an error text, or an empty string.
+func (s *session) watchKeys(args [][]byte) string {
+	slot := s.transactionSlot(s.lastEntry, s.db, args)
+	if s.watched != nil {
+		slot = command.CommonSlot(slot, s.watched.slot)
+	}
+	if slot == command.SeveralSlots && s.usesMap() {
+		return errCrossSlot
+	}
+	for r := (rerouting{}); ; {
+		w := s.watched // more keys join the earlier ones. If the slot has moved since, EXEC answers null anyway
+		if w == nil {
+			number := s.transactionGroup(&r, slot)
+			w = &watchedKeys{number: number, group: s.srv.hosted(number)}
+		}
+		w.slot = slot
+		switch text, refused := s.watchIn(w, args); {
+		case !refused:
+			return text
+		case !s.awaitSlot(&r):
+			return errSlotMoving
+		}
+	}
+}
+
+// watchIn watches keys in the group of w. refused is set if that does not have their slot, and nothing is watched.
+func (s *session) watchIn(w *watchedKeys, args [][]byte) (text string, refused bool) {
+	first := s.watched == nil
+	if w.group == nil {
+		if text, refused = s.relayWatch(w.number, args); text == "" && !refused {
+			s.watched = w
+		}
+		return text, refused
+	}
+	if s.in(w.group, func() { text = s.awaitWatch() }); text != "" {
+		return text, false
+	}
+	w.group.machine.Watch(&s.watch, s.db, args[1:])
+	s.watched = w
+	s.watchedIn.Store(w.group)
+	// A copy that does not own the slot would not notice changes of the keys, and may own it again at EXEC.
+	if first && w.slot >= 0 && w.slot != otherDatabases && !w.group.owns(w.slot) {
+		s.unwatch()
+		return "", true
+	}
+	return "", false
+}
+
+// watchedKeyChanged reports whether this node knows that a watched key has changed. Any goroutine may call it.
+func (s *session) watchedKeyChanged() bool {
+	g := s.watchedIn.Load()
+	return g != nil && g.machine.Marked(&s.watch)
+}
+
+// slotOfMulti returns the common result of transactionSlot for the commands on data and the watched keys.
+func (s *session) slotOfMulti(t *transaction) int {
+	slot := command.NoSlot
+	if s.watched != nil {
+		slot = s.watched.slot
+	}
+	for _, q := range t.queue {
+		if q.route != onSession && q.refused == "" {
+			slot = command.CommonSlot(slot, s.transactionSlot(q.commandInfo, q.db, q.args))
+		}
+	}
+	return slot
+}
+
+// routeMulti is dataReplies in the group of the transaction. If the slot of watched keys has moved or is moving, the reply is null.
+func (s *session) routeMulti(t *transaction) (replies []byte, text string) {
+	for r := (rerouting{}); ; {
+		slot := command.NoSlot
+		if s.usesMap() {
+			if slot = s.slotOfMulti(t); slot == command.SeveralSlots {
+				return nil, errCrossSlot
+			}
+		}
+		number := s.transactionGroup(&r, slot)
+		g := s.srv.hosted(number)
+		if w := s.watched; w != nil {
+			if w.number != number || w.group != nil && w.group != g {
+				return s.nullArray(), ""
+			}
+			g = w.group
+		}
+		if g == nil {
+			replies, text = s.relayMulti(number, t)
+		} else {
+			s.in(g, func() { replies, text = s.dataReplies(t) })
+		}
+		switch {
+		case !isRefusal(replies):
+			return replies, text
+		case s.watched != nil:
+			return s.nullArray(), ""
+		case s.pinned:
+			return replies, ""
+		case !s.awaitSlot(&r):
+			return nil, errSlotMoving
+		}
+	}
+}
