@@ -186,7 +186,10 @@ func (s *session) findDestination(number int) destination {
 // cluster map. ok is false if either is not known.
 func (s *Server) leaderOf(number int) (n topology.Node, ok bool) {
 	if s.hosted(number) != nil {
-		n.ID = s.cluster().Status(number).LeaderID
+		members := s.cluster().Members(number)
+		if id := s.cluster().Status(number).LeaderID; slices.ContainsFunc(members, func(m Member) bool { return m.ID == id }) {
+			n.ID = id
+		}
 	} else if g := s.clusterMap().Group(number); g != nil {
 		n.ID = g.Status.Leader
 	}
