@@ -144,3 +144,10 @@ func (m *member) Members(group int) []server.Member {
 	}
 	return list
 }
+
+// ForwardTo implements server.Cluster.
+func (m *member) ForwardTo(ctx context.Context, group int, id string, frame []byte) ([]byte, error) {
+	return any(m.Node).(interface {
+		ForwardTo(context.Context, int, string, []byte) ([]byte, error)
+	}).ForwardTo(ctx, group, id, frame)
+}
