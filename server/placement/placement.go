@@ -49,6 +49,9 @@ func (d Decision) IsEmpty() bool { return len(d.Change.Steps)+len(d.Promote)+len
 
 // Plan returns the next steps for a map. nodes are all members of group 0, in any order. autoBalance is the parameter cluster-auto-balance.
 // Plan changes neither m nor nodes.
+//
+// For some seconds after a move, the caller should pass false for autoBalance, until the groups have reported their new sizes. With old
+// sizes the balance still ends, but it may move more slots than is good.
 func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
 	if len(nodes) == 0 || !m.IsSpread() && !autoBalance {
 		return Decision{}
