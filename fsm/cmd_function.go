@@ -32,17 +32,18 @@ func functionCommands() []*command.Spec {
 func functionSubcommands() []*command.Spec {
 	const (
 		flags = command.NoScript
-		write = flags | command.Write
+		write = flags | command.Write | command.AllGroups
 		all   = "request_policy:all_shards"
 	)
 	everywhere := []string{all, "response_policy:all_succeeded"}
 	return []*command.Spec{
 		{Name: "delete", Usage: "library-name", Since: "7.0.0", Complexity: "O(1)", Summary: "Delete a library and its functions",
-			Flags: write, Tips: everywhere, Handler: inGroup0(functionDeleteCommand), Replicate: replicator(onlySince70)},
+			Flags: write, Tips: everywhere, Handler: handler(functionDeleteCommand), Replicate: replicator(onlySince70),
+			Hooks: internalHooks{repeated: repeatedDelete}},
 		{Name: "dump", Since: "7.0.0", Complexity: "O(N) for N functions", Summary: "Return all libraries in serialized form",
 			Flags: flags, Handler: handler(functionDumpCommand)},
 		{Name: "flush", Usage: "[ASYNC | SYNC]", Since: "7.0.0", Complexity: "O(N) for N functions", Summary: "Delete all libraries",
-			Flags: write, Tips: everywhere, Handler: inGroup0(functionFlushCommand), Replicate: replicator(onlySince70)},
+			Flags: write, Tips: everywhere, Handler: handler(functionFlushCommand), Replicate: replicator(onlySince70)},
 		{Name: "kill", Since: "7.0.0", Complexity: "O(1)", Summary: "Stop a function that has been running for too long",
 			Flags: flags | command.AllowBusy, Tips: []string{all, "response_policy:one_succeeded"}, Handler: handler(nodeOnlyCommand)},
 		{Name: "list", Usage: "[LIBRARYNAME library-name-pattern:string] [WITHCODE]", Since: "7.0.0", Complexity: "O(N) for N functions",
@@ -50,10 +51,11 @@ func functionSubcommands() []*command.Spec {
 			Handler: handler(functionListCommand)},
 		{Name: "load", Usage: "[REPLACE] function-code:string", Since: "7.0.0", Complexity: "O(1), and what the library takes to run",
 			Summary: "Load a library", Flags: write | command.DenyOOM, Tips: everywhere,
-			Check: checker(checkFunctionLoad), Handler: inGroup0(functionLoadCommand), Replicate: replicator(onlySince70)},
+			Check: checker(checkFunctionLoad), Handler: handler(functionLoadCommand), Replicate: replicator(onlySince70),
+			Hooks: internalHooks{repeated: repeatedLoad}},
 		{Name: "restore", Usage: "serialized-value:string policy=[FLUSH | APPEND | REPLACE]", Since: "7.0.0", Complexity: "O(N) for N functions of the payload",
 			Summary: "Load libraries that FUNCTION DUMP returned", Flags: write | command.DenyOOM, Tips: everywhere,
-			Check: checker(checkFunctionRestore), Handler: inGroup0(functionRestoreCommand)},
+			Check: checker(checkFunctionRestore), Handler: handler(functionRestoreCommand), Hooks: internalHooks{repeated: repeatedRestore}},
 		{Name: "stats", Since: "7.0.0", Complexity: "O(1)", Summary: "Return the function that is running, and the number of functions and libraries",
 			Flags: flags | command.AllowBusy, Tips: []string{"nondeterministic_output", all, "response_policy:special"}, Handler: handler(nodeOnlyCommand)},
 		command.HelpSub("7.0.0", handler(helpCommand)),
@@ -179,6 +181,7 @@ func functionDeleteCommand(ctx *commandContext) {
 	}
 	ctx.spend(copyWork(ctx.state.functions))
 	ctx.setFunctions(ctx.state.functions.Without(name))
+	ctx.machine.deletedLibraries.add(name)
 	ctx.out.Status("OK")
 }
 

@@ -42,7 +42,10 @@ func scriptCommands() []*command.Spec {
 }
 
 func scriptSubcommands() []*command.Spec {
-	const flags = command.NoScript
+	const (
+		flags = command.NoScript
+		write = flags | command.MayReplicate | command.AllGroups
+	)
 	return []*command.Spec{
 		{Name: "debug", Usage: "<YES | SYNC | NO>", Since: "3.2.0", Complexity: "O(1)",
 			Summary: "Set the mode of the script debugger, which does not exist here", Flags: flags, Handler: handler(nodeOnlyCommand),
@@ -51,13 +54,13 @@ func scriptSubcommands() []*command.Spec {
 			Summary: "Check which scripts are in the script cache", Flags: flags,
 			Tips: []string{"request_policy:all_shards", "response_policy:agg_logical_and"}, Handler: handler(scriptExistsCommand)},
 		{Name: "flush", Usage: "[ASYNC | SYNC]", Since: "2.6.0", Complexity: "O(N) for N scripts in the cache",
-			Summary: "Remove all scripts from the script cache", Flags: flags | command.MayReplicate,
-			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: inGroup0(scriptFlushCommand)},
+			Summary: "Remove all scripts from the script cache", Flags: write,
+			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: handler(scriptFlushCommand)},
 		{Name: "kill", Since: "2.6.0", Complexity: "O(1)", Summary: "Stop a script that has been running for too long",
 			Flags: flags | command.AllowBusy, Tips: []string{"request_policy:all_shards", "response_policy:one_succeeded"}, Handler: handler(nodeOnlyCommand)},
 		{Name: "load", Usage: "script", Since: "2.6.0", Complexity: "O(N) for N bytes of the script",
-			Summary: "Add a script to the script cache", Flags: flags | command.MayReplicate | command.Stale, Check: checker(checkScriptLoad),
-			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: inGroup0(scriptLoadCommand)},
+			Summary: "Add a script to the script cache", Flags: write | command.Stale, Check: checker(checkScriptLoad),
+			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: handler(scriptLoadCommand)},
 		command.HelpSub("5.0.0", handler(helpCommand)),
 	}
 }
@@ -73,6 +76,37 @@ func ForScript(user string, item []byte) []byte {
 // KeepScript returns an item that adds a script to the cache. It is for a script that Read has evaluated (Call.Unfinished).
 func KeepScript(source []byte) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameKeepScript), source})
+}
+
+// A CachedScript says what the script cache has for a digest.
+type CachedScript struct {
+	Found   bool
+	Source  string
+	Flushes uint64 // of the caches of all groups, as far as this machine has applied them
+}
+
+// FindScript looks for a digest in the script cache. It waits for the read lock.
+func (m *Machine) FindScript(digest []byte) CachedScript {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	c := CachedScript{Flushes: m.state.shared.scriptFlushes}
+	if s := m.state.scripts.Find(digest); s != nil {
+		c.Found, c.Source = true, s.Source
+	}
+	return c
+}
+
+// ScriptDigest returns the digest under which the script cache has a source.
+func ScriptDigest(source []byte) []byte { return []byte(lua.Digest(source)) }
+
+// WithSource returns the command that does the same as one that names a script by its digest, but contains the source. It does not
+// change args.
+func (m *Machine) WithSource(spec *command.Spec, args [][]byte, source string) (*command.Spec, [][]byte) {
+	name := "eval"
+	if spec.IsRead() {
+		name = "eval_ro"
+	}
+	return m.table.Named(name), append([][]byte{[]byte(name), []byte(source)}, args[2:]...)
 }
 
 // scriptCommand executes the item in its arguments; see ForScript.

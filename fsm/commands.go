@@ -9,7 +9,7 @@ import (
 // Commands lists the commands that the machine executes, by data type. The last ones are internal (command.Internal): clients
 // cannot send them.
 func Commands() []*command.Spec {
-	return slices.Concat(
+	return keepInGroup0(slices.Concat(
 		genericCommands(),
 		dumpCommands(),
 		sortCommands(),
@@ -58,5 +58,5 @@ func Commands() []*command.Spec {
 		blockingCommands(),
 		sharedCommands(),
 		mapCommands(),
-	)
+	))
 }

@@ -18,7 +18,7 @@ const (
 	nameDigest     = "redraft-digest"
 )
 
-// internalHooks are properties that only internal commands have (command.Spec.Hooks).
+// internalHooks are properties that few commands have, nearly all of them internal ones (command.Spec.Hooks).
 type internalHooks struct {
 	// check returns an error if the arguments are invalid. It is called before the item is proposed. If it is nil,
 	// command.Spec.Check is called instead. For an item that comes in parts it is called by Apply (mayRunUpload). So it must not lock
@@ -36,9 +36,11 @@ type internalHooks struct {
 	neverInParts bool
 	// unlimited is set if max-command-work does not apply to the item, because the cluster cannot go on without it.
 	unlimited bool
+	// repeated answers a command of clients as if it had succeeded, if its effect is there already; see AnswerRepeated.
+	repeated func(ctx *commandContext) bool
 }
 
-// hooksOf returns the hooks of a command. Commands that are not internal have none.
+// hooksOf returns the hooks of a command. Most commands have none.
 func hooksOf(spec *command.Spec) internalHooks {
 	h, _ := spec.Hooks.(internalHooks)
 	return h
@@ -48,7 +50,7 @@ func internalCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
 	return []*command.Spec{
 		{Name: nameParameters, Usage: "name value [name value ...]", Group: "server",
-			Summary: "Set replicated parameters", Flags: flags, Handler: inGroup0(parametersCommand)},
+			Summary: "Set replicated parameters", Flags: flags | command.AllGroups, Handler: handler(parametersCommand)},
 		{Name: nameNode, Usage: "id address", Group: "server",
 			Summary: "Put a node into the node table", Flags: flags, Handler: handler(nodeCommand)},
 		{Name: nameForget, Usage: "id", Group: "server",

@@ -86,6 +86,8 @@ type Machine struct {
 
 	sharedVersion atomic.Uint64 // such a copy too
 
+	deletedLibraries deletedLibraries // for AnswerRepeated
+
 	// Statistics for INFO.
 	hits          atomic.Uint64
 	misses        atomic.Uint64

@@ -19,14 +19,14 @@ const (
 )
 
 func userCommands() []*command.Spec {
-	const flags = command.Write | command.Internal
+	const flags = command.Write | command.Internal | command.AllGroups
 	return []*command.Spec{
 		{Name: nameSetUser, Usage: "name words", Group: "server", Summary: "Create or change a user",
-			Flags: flags, Check: checker(checkSetUser), Handler: inGroup0(setUserCommand)},
+			Flags: flags, Check: checker(checkSetUser), Handler: handler(setUserCommand)},
 		{Name: nameDeleteUser, Usage: "name [name ...]", Group: "server", Summary: "Delete users",
-			Flags: flags, Handler: inGroup0(deleteUserCommand)},
+			Flags: flags, Handler: handler(deleteUserCommand)},
 		{Name: nameUsers, Usage: "name words [name words ...]", Group: "server", Summary: "Replace all users",
-			Flags: flags, Check: checker(checkUsers), Handler: inGroup0(usersCommand)},
+			Flags: flags, Check: checker(checkUsers), Handler: handler(usersCommand)},
 	}
 }
 

@@ -68,6 +68,8 @@ const (
 	Large
 	// WholeDatabase: a write that deletes or swaps whole databases. The node that a client sends it to notes that in its log (FLUSHALL).
 	WholeDatabase
+	// AllGroups: changes something that all groups of a spread cluster share. Only group 0 runs it (FUNCTION LOAD).
+	AllGroups
 )
 
 // flagWords are the words of COMMAND INFO in its order. Flags without a word are not shown. movablekeys is derived

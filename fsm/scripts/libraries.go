@@ -73,6 +73,15 @@ func (ls *Libraries) Has(name string) bool {
 	return found
 }
 
+// Identical returns the library that has a source, or nil.
+func (ls *Libraries) Identical(source []byte) *lua.Library {
+	h, err := lua.ParseHeader(source)
+	if i, found := ls.search(h.Name); err == nil && found && ls.all[i].Source == h.Source {
+		return ls.all[i]
+	}
+	return nil
+}
+
 // Find returns the function with a name, ignoring case.
 func (ls *Libraries) Find(name []byte) (f Function, found bool) {
 	f, found = ls.functions[strings.ToLower(string(name))]
@@ -199,12 +208,12 @@ func (ls *Libraries) Replace(e *lua.Engine, stored []Stored) (*Libraries, error)
 
 // findOrReload returns the library of the set that is the same as s, or else loads s.
 func (ls *Libraries) findOrReload(e *lua.Engine, s Stored) (*lua.Library, error) {
+	if l := ls.Identical(s.Source); l != nil && l.Steps == s.Steps {
+		return l, nil
+	}
 	h, err := lua.ParseHeader(s.Source)
 	if err != nil {
 		return nil, err
-	}
-	if i, found := ls.search(h.Name); found && ls.all[i].Source == h.Source && ls.all[i].Steps == s.Steps {
-		return ls.all[i], nil
 	}
 	steps := map[string]int64{}
 	if s.Steps > 0 {
