@@ -182,13 +182,18 @@ func TestDataGroupLosses(t *testing.T) {
 	}{
 		{"stores", true, func() error { return os.RemoveAll(g.path(n, "raft")) }},
 		{"identity", true, func() error { return os.WriteFile(g.path(n, "node.json"), []byte("{"), 0o600) }},
+		{"directory", false, func() error { return os.RemoveAll(g.path(n)) }}, // and the node gets a new address
 		{"everything", false, func() error { return os.RemoveAll(n.options.Dir) }},
 	} {
 		g.put(c, "lost="+loss.name)
 		id := n.ID()
 		n.kill()
 		check(t, loss.do())
-		c.restart(n, func(o *Options) { o.NodeID, o.Join = id, c.joinAddr })
+		c.restart(n, func(o *Options) {
+			if o.NodeID, o.Join = id, c.joinAddr; loss.name == "directory" {
+				o.Listen = "127.0.0.1:0"
+			}
+		})
 		other.kill()
 		g.mustWait(n, loss.create)
 		c.restart(other, nil)
