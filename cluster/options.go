@@ -80,6 +80,9 @@ type Options struct {
 	Discovery *Discovery
 	// Admit is called on the leader before a node with an address for clients joins. After an error that node asks again. It may be nil.
 	Admit func(ctx context.Context, clientAddr string) error
+	// MayRemove is called on the leader before it removes a member that is gone (Discovery). After an error the member stays for now. It may
+	// be nil.
+	MayRemove func(id string) error
 	// WantsVote reports whether this node, which has joined, may ask for its vote now. nil: it asks at once.
 	WantsVote func() bool
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
@@ -232,6 +235,9 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.Admit == nil {
 		o.Admit = func(context.Context, string) error { return nil }
+	}
+	if o.MayRemove == nil {
+		o.MayRemove = func(string) error { return nil }
 	}
 	if o.WantsVote == nil {
 		o.WantsVote = func() bool { return true }

@@ -25,6 +25,7 @@ const candidateTimeout = 3 * time.Second
 type replacer struct {
 	group  *group
 	policy replacement.Policy
+	kept   string // the last member that Options.MayRemove has kept; only run uses it
 
 	mu      sync.Mutex
 	silence map[raft.ServerID]time.Duration // of the members that did not answer in the last round; only replaced, never changed
@@ -92,6 +93,16 @@ func (r *replacer) removeGone() {
 	}
 	member, _ := g.members.find(gone.ID)
 	name := g.names.of(member)
+	if !g.node.Leads(g.number) { // MayRemove needs the state of this term
+		return
+	}
+	if err := g.options.MayRemove(gone.ID); err != nil {
+		if r.kept != gone.ID {
+			g.log.Warn(name+" does not answer, and cannot be replaced yet: start it again if you can", "reason", err)
+		}
+		r.kept = gone.ID
+		return
+	}
 	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 	defer cancel()
 	if err := g.changes.remove(ctx, gone.ID); err != nil {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -87,6 +88,12 @@ type Cluster interface {
 	Demote(ctx context.Context, group int, id string) error
 	TransferLeadership(ctx context.Context, group int, id string) error
 	TakeSnapshot(ctx context.Context, group int) error
+	// OpenGroup starts this node's copy of a data group, and returns when its Raft runs. It continues with the group's directory, creates
+	// the group, or joins it. DropGroup stops a copy if it is open, and deletes its directory. StoredGroups returns the data groups that
+	// have a directory.
+	OpenGroup(ctx context.Context, o controller.GroupOptions) error
+	DropGroup(group int) error
+	StoredGroups() []int
 }
 
 // Status is a node's view of one group.

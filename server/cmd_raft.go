@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ func raftCommands() []*command.Spec {
 	const look = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin
 	return []*command.Spec{{Name: "raft", Summary: "A container for commands that administer the cluster",
-		Group: "server", Complexity: "Depends on subcommand.", Flags: command.Own, Sub: []*command.Spec{
+		Group: "server", Complexity: "Depends on subcommand.", Flags: command.Own, Sub: slices.Concat([]*command.Spec{
 			{Name: "status", Summary: "Return the state of this node and its group", Complexity: "O(1)",
 				Flags: look, Tips: []string{"nondeterministic_output"}, Handler: handler(raftStatus)},
 			{Name: "members", Summary: "List the nodes of the group", Complexity: "O(N) where N is the number of nodes",
@@ -44,8 +45,7 @@ func raftCommands() []*command.Spec {
 				Handler: handler(raftDigest)},
 			{Name: "consistency", Usage: "[level]", Summary: "Get or set the consistency level for reads of this connection",
 				Complexity: "O(1)", Flags: look, Handler: handler(raftConsistency)},
-			command.HelpSub("", handler(helpCommand)),
-		}}}
+		}, raftGroupCommands(), []*command.Spec{command.HelpSub("", handler(helpCommand))})}}
 }
 
 func raftAdd(s *session, args [][]byte, out reply.Sink) {
@@ -55,7 +55,14 @@ func raftAdd(s *session, args [][]byte, out reply.Sink) {
 }
 
 func raftRemove(s *session, args [][]byte, out reply.Sink) {
-	s.administerMember(out, string(args[2]), Cluster.RemoveMember)
+	s.administerMember(out, string(args[2]), func(c Cluster, ctx context.Context, group int, id string) error {
+		if c.Leads(group) {
+			if err := s.srv.CheckRemove(id); err != nil {
+				return err
+			}
+		}
+		return c.RemoveMember(ctx, group, id)
+	})
 }
 
 func raftPromote(s *session, args [][]byte, out reply.Sink) {
@@ -153,7 +160,7 @@ func raftReady(s *session, _ [][]byte, out reply.Sink) {
 	case c.Removed(rootGroup):
 		out.Error(errRemoved)
 		return
-	case !s.srv.ready.Load():
+	case !s.srv.ready.Load(), !s.srv.controller.Load().CaughtUp():
 		out.Error(errCatchingUp)
 		return
 	}

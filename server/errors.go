@@ -133,6 +133,12 @@ const (
 	errUncertain      = "UNCERTAIN the command may or may not have been applied, or may be applied later"
 	errRights         = "TRYAGAIN the user or its permissions have just changed; the command was not applied"
 	errItemLength     = "TOOLARGE the command is longer than max-item-bytes; it was not applied"
+	errNotSpread      = "ERR the cluster is not spread over several groups: send RAFT SPREAD first"
+	errGathering      = "ERR the slots are being gathered in group 0: send RAFT SPREAD to stop that"
+	errGatherAuto     = "ERR the cluster would be spread again: set cluster-auto-balance to no first"
+	errNoHomeGroup    = "ERR the node has no home group"
+	errCannotTake     = "ERR the group cannot take slots: it is group 0, its home node is draining, or not all of its members are voters yet"
+	errDrainLast      = "ERR no other node could take the slots: add a node, or send RAFT GATHER"
 	errNoSuchMember   = "ERR no node of the cluster has this address; the nodes are "                     // followed by their addresses
 	errSeveralMembers = "ERR several nodes have this address; see RAFT MEMBERS, and give one of the IDs " // followed by them
 	errNotLead        = "ERR this node does not lead the group; no leader is known"

@@ -20,6 +20,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -124,6 +125,12 @@ func (f *fakeCluster) waited(what string) error {
 	}
 	return err
 }
+
+func (f *fakeCluster) OpenGroup(context.Context, controller.GroupOptions) error {
+	return errors.ErrUnsupported
+}
+func (f *fakeCluster) DropGroup(int) error { return nil }
+func (f *fakeCluster) StoredGroups() []int { return nil }
 
 func (f *fakeCluster) ForwardTo(ctx context.Context, group int, _ string, frame []byte) ([]byte, error) {
 	answer, _, err := f.Forward(ctx, group, frame, 0, nil)

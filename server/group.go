@@ -122,6 +122,7 @@ func (s *Server) mapChanged() <-chan struct{} {
 
 // mapApplied is called by the machine of group 0 with each new cluster map.
 func (s *Server) mapApplied(*clustermap.Map) {
+	s.wakeController()
 	s.groups.mu.Lock()
 	defer s.groups.mu.Unlock()
 	s.noteRoutes()

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/controller"
 )
 
 // membership is the server's access to the cluster.
@@ -15,6 +16,8 @@ type membership struct {
 	nodeID      string        // set by Attach, before a session uses it
 	incarnation uint64        // the same
 	lastLeader  atomic.Value  // string; see lastKnownLeader
+
+	controller atomic.Pointer[controller.Controller] // set by Attach, before attached
 }
 
 // attachment holds the Cluster, so that an atomic pointer can refer to it.

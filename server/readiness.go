@@ -8,6 +8,9 @@ import (
 // CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed.
 // Otherwise the error says why not, in a sentence for an operator. The sentence names no key and no address.
 //
+// In a spread cluster the node must also have caught up with its data groups once, so that a rolling restart waits for that. Later only
+// group 0 counts: without one data group, a node still serves the slots of the others.
+//
 // CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
 func (s *Server) CheckReady(ctx context.Context) error {
 	c := s.cluster()
@@ -22,6 +25,8 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		return errors.New("the node knows no leader: an election is under way, or the node cannot reach a majority of the voters")
 	case !s.ready.Load():
 		return errors.New("the node is catching up with the cluster, or waits for the voters of bootstrap-expect")
+	case !s.controller.Load().CaughtUp():
+		return errors.New("the node is catching up with its data groups")
 	case s.machine.Source().Incomplete():
 		return errors.New("the cluster is loading the data of the Redis server that REPLICAOF named")
 	}

@@ -223,6 +223,7 @@ func New(o Options) (*Server, error) {
 	s.done.Add(1)
 	s.machine.ObserveAccess(s.accessChanged)
 	s.machine.OnClusterMap(s.mapApplied)
+	s.machine.OnShared(s.wakeController)
 	s.addGroup(s.root)
 	go s.tick()
 	s.done.Go(func() { s.migrator.Run(s.ctx) })
@@ -234,7 +235,9 @@ func (s *Server) Attach(c Cluster) {
 	st := c.Status(rootGroup)
 	s.nodeID, s.incarnation = st.NodeID, st.Incarnation
 	s.machine.TellAfter(st.LastIndex)
+	s.controller.Store(s.newController(c))
 	s.attached.Store(&attachment{c})
+	s.done.Go(func() { s.controller.Load().Run(s.ctx) })
 	s.done.Go(func() { s.peers.Run(s.ctx, others{c, st.NodeID}) })
 	s.done.Go(func() { s.feed.Run(s.ctx) })
 	c.KeepLog(s.config.Int("repl-backlog-size"))
@@ -247,6 +250,7 @@ func (s *Server) Ready() {
 	s.stats.machineThen.Store(&machine)
 	s.ready.Store(true)
 	close(s.caughtUp)
+	s.wakeController()
 	s.sentinel.nodeReady()
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -79,6 +80,12 @@ func (m *member) logCatchUp(log *slog.Logger, err error) time.Duration {
 	return catchUpWarning
 }
 
+// OpenGroup implements server.Cluster.
+func (m *member) OpenGroup(ctx context.Context, o controller.GroupOptions) error {
+	return m.Node.OpenGroup(ctx, cluster.GroupOptions{Number: o.Number, Create: o.Create, Members: o.Members, Admit: o.Admit,
+		Machine: o.Machine, DataBytes: o.Machine.Used, NeedsSpace: o.Machine.NeedsSpace, InitialItems: o.InitialItems})
+}
+
 // Disk implements server.Cluster.
 func (m *member) Disk(group int) server.DiskStatus {
 	d := m.Node.Disk(group)
@@ -143,11 +150,4 @@ func (m *member) Members(group int) []server.Member {
 		list = append(list, entry)
 	}
 	return list
-}
-
-// ForwardTo implements server.Cluster.
-func (m *member) ForwardTo(ctx context.Context, group int, id string, frame []byte) ([]byte, error) {
-	return any(m.Node).(interface {
-		ForwardTo(context.Context, int, string, []byte) ([]byte, error)
-	}).ForwardTo(ctx, group, id, frame)
 }

@@ -45,6 +45,7 @@ func dev(args []string) error {
 	httpPort := flags.Int("http-port", 8001, "HTTP port of the first node; the others have the next ones; 0, or --port without it, for none")
 	dir := flags.String("dir", "redraft-dev", "directory for the data directories of the nodes")
 	restore := flags.String("restore", "", "create the cluster from this RDB file or AOF")
+	spread := flags.Bool("spread", false, "spread the slots over one group for each node, as RAFT SPREAD does")
 	if done, err := parseSub(flags, args, -1); done || err != nil {
 		return err
 	}
@@ -81,7 +82,39 @@ func dev(args []string) error {
 		children = append(children, c)
 		out.line("dev", c.line)
 	}
+	if *spread {
+		go devSpread(ctx, *port, *nodes, out)
+	}
 	return superviseChildren(ctx, children, out)
+}
+
+// devSpread sends RAFT SPREAD when all nodes are ready. port is that of the first one.
+func devSpread(ctx context.Context, port, nodes int, out *prefixed) {
+	send := func(port int, words ...string) error {
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		c, err := dialClient(ctx, "127.0.0.1:"+strconv.Itoa(port), nil)
+		if err != nil {
+			return err
+		}
+		defer c.close()
+		_, err = c.do(words...)
+		return err
+	}
+	for i := range nodes {
+		for send(port+i, "RAFT", "READY") != nil {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(devPause):
+			}
+		}
+	}
+	if err := send(port, "RAFT", "SPREAD"); err != nil {
+		out.line("dev", "RAFT SPREAD has failed, so send it yourself: "+err.Error())
+		return
+	}
+	out.line("dev", "the slots are being spread: RAFT GROUPS shows where they are")
 }
 
 // devFlags returns the flags of node number i, which starts at 0.

@@ -104,6 +104,7 @@ func allowedImports() map[string][]string {
 		"server/socket":             nil,
 		"server/eventloop":          nil,
 		"server/stats":              nil,
+		"server/controller":         {"fsm", "fsm/clustermap", "server/mover", "server/placement"},
 		"server/placement":          {"fsm/clustermap", "fsm/slots"},
 		"server/topology":           nil,
 		"server/rediscluster":       {"fsm/reply", "server/topology"},

@@ -1,0 +1,362 @@
+package server
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/mover"
+	"github.com/redraftdb/redraft/server/placement"
+)
+
+// raftGroupCommands returns the subcommands of RAFT that show and change the cluster map. They work on any node. Those that change the map
+// answer when it has the plan. The controllers carry it out afterwards.
+func raftGroupCommands() []*command.Spec {
+	const look = command.NoScript | command.Loading | command.Stale
+	const change = command.NoScript | command.Admin | command.NoMulti
+	const perGroup = "O(N) where N is the number of groups"
+	varies := []string{"nondeterministic_output"}
+	specs := []*command.Spec{
+		{Name: "spread", Summary: "Spread the slots over one group for each node, or balance them again",
+			Flags: change, Handler: handler(raftSpread)},
+		{Name: "gather", Summary: "Move all slots back to group 0, and drop the other groups", Flags: change, Handler: handler(raftGather)},
+		{Name: "groups", Summary: "List the groups with their slots and members", Flags: look, Tips: varies, Handler: handler(raftGroups)},
+		{Name: "move", Usage: "slots TO target", Summary: "Move slots such as 0-99,200 to a group, or to the home group of a node",
+			Flags: change, Handler: handler(raftMove)},
+		{Name: "moves", Summary: "Return the planned moves, their progress on this node, and the last failure",
+			Flags: look, Tips: varies, Handler: handler(raftMoves)},
+		{Name: "cancelmove", Usage: "[slots]", Summary: "Cancel the planned moves of some slots, or all of them",
+			Flags: change, Handler: handler(raftCancelMove)},
+		{Name: "drain", Usage: "node", Summary: "Make a node hand over its slots and leave all data groups",
+			Flags: change, Handler: handler(raftDrain)},
+		{Name: "undrain", Usage: "node", Summary: "Let a drained node have groups again", Flags: change, Handler: handler(raftUndrain)},
+	}
+	for _, spec := range specs {
+		spec.Level, spec.Complexity = fsm.LevelGroups, perGroup
+	}
+	return specs
+}
+
+// replan changes the cluster map, and answers OK when this node has the result. plan gets the current map, and returns the steps or an error
+// text. It is called again if the map changes meanwhile.
+func (s *session) replan(out reply.Sink, plan func(m *clustermap.Map) ([]clustermap.Step, string)) {
+	if text := s.tryReplan(plan); text != "" {
+		out.Error(text)
+		return
+	}
+	out.Status("OK")
+}
+
+// replanAttempts is how often replan tries to change a map that others change too.
+const replanAttempts = 100
+
+func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, string)) (text string) {
+	if text := s.awaitCluster(); text != "" {
+		return text
+	}
+	for range replanAttempts {
+		if text := s.awaitCurrentMap(); text != "" {
+			return text
+		}
+		m := s.srv.machine.ClusterMap()
+		steps, refusal := plan(m)
+		if len(steps) == 0 {
+			return refusal
+		}
+		var answer []byte
+		if answer, text = s.proposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: m.Epoch, Steps: steps})); text != "" {
+			return text
+		}
+		if answer[0] != '-' {
+			s.awaitCurrentMap() // the change was made, even if this fails
+			return ""
+		}
+		if text = firstLine(answer); text != "ERR "+clustermap.ErrEpoch.Error() {
+			break
+		}
+	}
+	return text
+}
+
+// awaitCurrentMap waits until a read of group 0 is linearizable. It returns an error text if that takes too long.
+func (s *session) awaitCurrentMap() string {
+	return s.untimed(func() string {
+		defer s.deadline.End()
+		return readError(s.srv.cluster().WaitLinearizable(s.beginRequest(), 0, false))
+	})
+}
+
+func raftSpread(s *session, _ [][]byte, out reply.Sink) {
+	s.replan(out, func(*clustermap.Map) ([]clustermap.Step, string) {
+		if err := s.srv.controller.Load().CheckSpread(); err != nil {
+			return nil, "ERR " + err.Error()
+		}
+		return []clustermap.Step{{SetMode: new(clustermap.Spread)}, {SetBalancing: new(true)}}, ""
+	})
+}
+
+func raftGather(s *session, _ [][]byte, out reply.Sink) {
+	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
+		switch {
+		case s.srv.machine.AutoBalance():
+			return nil, errGatherAuto
+		case !m.IsSpread():
+			return nil, ""
+		}
+		return []clustermap.Step{{SetMode: new(clustermap.Gathering)}, {SetBalancing: new(false)}}, ""
+	})
+}
+
+// parseSlots reads a set of slots that is not empty. It returns an error text otherwise.
+func parseSlots(arg []byte) (slots.Set, string) {
+	set, err := slots.Parse(string(arg))
+	switch {
+	case err != nil:
+		return set, "ERR " + err.Error()
+	case set.IsEmpty():
+		return set, errSyntax
+	}
+	return set, ""
+}
+
+// whileSpread returns an error text unless the slots of a cluster are meant to be in data groups.
+func whileSpread(m *clustermap.Map) string {
+	switch m.Mode {
+	case clustermap.Single:
+		return errNotSpread
+	case clustermap.Gathering:
+		return errGathering
+	}
+	return ""
+}
+
+func raftMove(s *session, args [][]byte, out reply.Sink) {
+	set, text := parseSlots(args[2])
+	if !strings.EqualFold(string(args[3]), "to") {
+		text = errSyntax
+	}
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
+		if text := whileSpread(m); text != "" {
+			return nil, text
+		}
+		g, text := s.srv.findTarget(m, string(args[4]))
+		if text != "" {
+			return nil, text
+		}
+		return []clustermap.Step{{PlanMove: &clustermap.PlanMove{Slots: set, To: g.Number}}}, ""
+	})
+}
+
+// findTarget returns a group that can take slots, or an error text. target is the group's number, or names its home node.
+func (s *Server) findTarget(m *clustermap.Map, target string) (g *clustermap.Group, text string) {
+	if number, err := strconv.Atoi(target); err == nil {
+		if g = m.Group(number); g == nil {
+			return nil, "ERR " + clustermap.ErrNoGroup.Error()
+		}
+	} else if id, text := s.findNode(target); text != "" {
+		return nil, text
+	} else if g = m.HomeGroup(id); g == nil {
+		return nil, errNoHomeGroup
+	}
+	if g.Number == 0 || m.Role(g.Home).Draining || !placement.CanTake(m, g.Number) {
+		return nil, errCannotTake
+	}
+	return g, ""
+}
+
+// findNode is findMember, but checks an ID too.
+func (s *Server) findNode(node string) (id, text string) {
+	if id, text = s.findMember(node); text != "" {
+		return "", text
+	}
+	var names []string
+	for _, m := range s.cluster().Members(0) {
+		if m.ID == id {
+			return id, ""
+		}
+		names = append(names, s.nodeName(m.ID))
+	}
+	return "", errNoSuchMember + strings.Join(names, ", ")
+}
+
+func raftCancelMove(s *session, args [][]byte, out reply.Sink) {
+	set, text := slots.All(), ""
+	if len(args) > 2 {
+		set, text = parseSlots(args[2])
+	}
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
+		if text := whileSpread(m); text != "" {
+			return nil, text
+		}
+		return []clustermap.Step{{CancelMove: &clustermap.CancelMove{Slots: set}}, {SetBalancing: new(false)}}, ""
+	})
+}
+
+func raftDrain(s *session, args [][]byte, out reply.Sink) { s.setDraining(out, string(args[2]), true) }
+
+func raftUndrain(s *session, args [][]byte, out reply.Sink) {
+	s.setDraining(out, string(args[2]), false)
+}
+
+func (s *session) setDraining(out reply.Sink, node string, draining bool) {
+	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
+		if text := whileSpread(m); text != "" {
+			return nil, text
+		}
+		id, text := s.srv.findNode(node)
+		if text != "" {
+			return nil, text
+		}
+		isOtherHome := func(n Member) bool { return n.ID != id && m.HomeGroup(n.ID) != nil && !m.Role(n.ID).Draining }
+		if draining && !slices.ContainsFunc(s.srv.cluster().Members(0), isOtherHome) {
+			return nil, errDrainLast
+		}
+		role := m.Role(id)
+		role.Draining = draining
+		return []clustermap.Step{{SetRole: &role}}, ""
+	})
+}
+
+func raftGroups(s *session, _ [][]byte, out reply.Sink) {
+	c := s.srv.cluster()
+	if c == nil {
+		out.Error(errNotJoined)
+		return
+	}
+	s.awaitState()
+	m := s.srv.machine.ClusterMap()
+	out.Array(len(m.Groups))
+	for _, g := range m.Groups {
+		if g.Number == 0 { // the map has neither its members nor its status
+			status := c.Status(0)
+			g.Status = clustermap.Status{Term: status.Term, Leader: status.LeaderID, Bytes: s.srv.machine.Used()}
+			for _, n := range c.Members(0) {
+				if g.Members = append(g.Members, n.ID); n.Voter {
+					g.Status.Voters = append(g.Status.Voters, n.ID)
+				}
+			}
+		}
+		s.srv.writeGroup(out, &g)
+	}
+}
+
+// writeGroup writes an element of the reply to RAFT GROUPS. applied and keys are -1 unless this node has a copy that has caught up.
+func (s *Server) writeGroup(out reply.Sink, g *clustermap.Group) {
+	applied, keys := int64(-1), int64(-1)
+	if hosted := s.hosted(g.Number); hosted != nil {
+		applied, keys = int64(s.cluster().Status(g.Number).Applied), 0
+		for _, db := range hosted.machine.Stats().Databases {
+			keys += int64(db.Keys)
+		}
+	}
+	out.Map(12)
+	writeNumberField(out, "group", int64(g.Number))
+	writeTextField(out, "slots", g.Slots.String())
+	writeTextField(out, "incoming", g.Incoming.String())
+	writeTextField(out, "home", s.nodeName(g.Home))
+	writeTextField(out, "leader", s.nodeName(g.Status.Leader))
+	writeNumberField(out, "term", int64(g.Status.Term))
+	s.writeNodesField(out, "members", g.Members)
+	s.writeNodesField(out, "voters", g.Status.Voters)
+	s.writeNodesField(out, "leaving", g.Leaving)
+	writeNumberField(out, "bytes", g.Status.Bytes)
+	writeNumberField(out, "applied", applied)
+	writeNumberField(out, "keys", keys)
+}
+
+func writeTextField(out reply.Sink, name, value string) {
+	out.Text(name)
+	out.Text(value)
+}
+
+func writeNumberField(out reply.Sink, name string, value int64) {
+	out.Text(name)
+	out.Int(value)
+}
+
+func (s *Server) writeNodesField(out reply.Sink, name string, ids []string) {
+	out.Text(name)
+	out.Array(len(ids))
+	for _, id := range ids {
+		out.Text(s.nodeName(id))
+	}
+}
+
+// A plannedMove is the slots that are to move from one group to another.
+type plannedMove struct {
+	from, to int
+	slots    slots.Set
+}
+
+func plannedMoves(m *clustermap.Map) (moves []plannedMove) {
+	for i := range m.Groups {
+		to := &m.Groups[i]
+		for j := 0; j < len(m.Groups) && !to.Incoming.IsEmpty(); j++ {
+			if set := m.Groups[j].Slots.Intersect(to.Incoming); !set.IsEmpty() {
+				moves = append(moves, plannedMove{from: m.Groups[j].Number, to: to.Number, slots: set})
+			}
+		}
+	}
+	return moves
+}
+
+func raftMoves(s *session, _ [][]byte, out reply.Sink) {
+	if s.srv.cluster() == nil {
+		out.Error(errNotJoined)
+		return
+	}
+	s.awaitState()
+	m := s.srv.machine.ClusterMap()
+	var draining []string
+	for _, role := range m.Roles {
+		if role.Draining {
+			draining = append(draining, role.Node)
+		}
+	}
+	out.Map(7)
+	writeTextField(out, "mode", cmp.Or(string(m.Mode), "single"))
+	writeNumberField(out, "epoch", int64(m.Epoch))
+	out.Text("balancing")
+	out.Bool(m.Balancing)
+	s.srv.writeNodesField(out, "draining", draining)
+	moves := plannedMoves(m)
+	out.Text("moves")
+	out.Array(len(moves))
+	for _, move := range moves {
+		s.srv.writeMove(out, move)
+	}
+	writeTextField(out, "failed_slots", m.Failure.Slots.String())
+	writeTextField(out, "failure", m.Failure.Reason)
+}
+
+// writeMove writes a planned move. Only the leader of its source knows the step, the slots of the present attempt, and the problem.
+func (s *Server) writeMove(out reply.Sink, move plannedMove) {
+	var p mover.Progress
+	if driver := s.controller.Load().Mover(move.from); driver != nil {
+		p = driver.Progress()
+	}
+	if p.Attempt != 0 && p.To != move.to {
+		p = mover.Progress{}
+	}
+	out.Map(6)
+	writeNumberField(out, "from", int64(move.from))
+	writeNumberField(out, "to", int64(move.to))
+	writeTextField(out, "slots", move.slots.String())
+	writeTextField(out, "step", string(p.Step))
+	writeTextField(out, "attempt_slots", p.Slots.String())
+	writeTextField(out, "problem", p.Problem)
+}

@@ -1,0 +1,257 @@
+// Package controller makes a node do what the cluster map says. Each node runs one Controller, which has three roles:
+//
+//   - As a host, it creates, joins and drops this node's copies of data groups (host.go).
+//   - For each copy, it lets sessions use it, and runs its mover. While the node leads the group, it reports the group's status, copies the
+//     shared state, and removes members that leave. On the home node it asks for the leadership (replica.go, leader.go).
+//   - While the node leads group 0, it carries out the decisions of package placement (planner.go).
+//
+// The Controller works in rounds. A round compares the map with what is the case, and takes the next step. It remembers nothing that a
+// successor would need, so a node may stop at any moment. In a cluster that is not spread, the Controller has no timer.
+package controller
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/mover"
+	"github.com/redraftdb/redraft/server/placement"
+)
+
+// Cluster is what the Controller needs of the replicated logs. server.Cluster explains the methods.
+type Cluster interface {
+	Leads(group int) bool
+	Removed(group int) bool
+	LeaderChanged(group int) <-chan struct{}
+	WaitLinearizable(ctx context.Context, group int, strict bool) error
+	RemoveMember(ctx context.Context, group int, id string) error
+	Promote(ctx context.Context, group int, id string) error
+	Demote(ctx context.Context, group int, id string) error
+	TransferLeadership(ctx context.Context, group int, id string) error
+	RequestTransfer(ctx context.Context, group int, term uint64, id string) error
+	OpenGroup(ctx context.Context, o GroupOptions) error
+	DropGroup(number int) error
+	StoredGroups() []int
+}
+
+// GroupOptions say how a copy of a data group is opened.
+type GroupOptions struct {
+	Number  int
+	Machine *fsm.Machine
+	// Create allows this node to create the group's log, with InitialItems, if it has no directory of the group.
+	Create       bool
+	InitialItems func() [][]byte
+	// Members returns the IDs of the nodes to ask when this one joins or recovers.
+	Members func() []string
+	// Admit is called on the leader before a node joins. After an error that node asks again.
+	Admit func(id string) error
+}
+
+// A Copy is the server's side of this node's copy of a data group.
+type Copy struct {
+	Machine *fsm.Machine // new and empty
+	// Serve lets sessions use the copy, and Withdraw ends that. Each is called at most once, and Withdraw only after Serve.
+	Serve, Withdraw func()
+}
+
+// A View is what this node knows of the Raft state of a group.
+type View struct {
+	Term     uint64
+	Leader   string // empty if none is known
+	Members  []Member
+	DiskFull bool // this node has no space for the group's writes
+}
+
+// A Member is a node in the Raft configuration of a group. Only the leader knows Up and Down. For a moment after an election or a join,
+// neither is set.
+type Member struct {
+	ID, Host        string
+	Voter, Up, Down bool
+	Lags            bool // it is too far behind to get a vote
+}
+
+// member returns the member with an ID, or the zero Member.
+func (v View) member(id string) Member {
+	if i := slices.IndexFunc(v.Members, func(m Member) bool { return m.ID == id }); i >= 0 {
+		return v.Members[i]
+	}
+	return Member{}
+}
+
+// Config is what a Controller needs. Its functions may be called from several goroutines at once.
+type Config struct {
+	NodeID          string
+	Incarnation     uint64 // new at each start, and not 0
+	ReadOnlyReplica bool   // the node was started as one
+	MaxItem         int    // max-item-bytes
+	Cluster         Cluster
+	Root            *fsm.Machine // the machine of group 0
+	Log             *slog.Logger
+
+	// Map returns this node's cluster map.
+	Map func() *clustermap.Map
+	// Ready reports whether this node has applied all that group 0 had committed at its start, serves clients, and is not shutting down.
+	Ready func() bool
+	// View returns the state of a group that is open.
+	View func(group int) View
+	// NewCopy prepares a copy of a data group.
+	NewCopy func(number int) Copy
+	// Propose is mover.Config.Propose.
+	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
+	// Name returns what the log calls a node.
+	Name func(id string) string
+}
+
+// A Controller is the controller of one node. Its methods may be called from any goroutine.
+type Controller struct {
+	Config
+	wake       signal
+	rootMover  *mover.Mover
+	uploads    atomic.Uint64 // how many items were sent in parts
+	wasCurrent atomic.Bool   // CaughtUp has returned true
+
+	mu       sync.Mutex       // no other lock is taken under it
+	replicas map[int]*replica // by group; only the goroutine of Run changes it
+}
+
+// New returns a Controller, which does nothing until Run is called.
+func New(config Config) *Controller {
+	c := &Controller{Config: config, wake: newSignal(), replicas: map[int]*replica{}}
+	c.rootMover = c.newMover(0, c.Root)
+	return c
+}
+
+// Wake must be called after the result of Config.Map or Config.Ready has changed, or the shared state. It does not block, and may be called
+// under a machine's lock.
+func (c *Controller) Wake() {
+	c.wake.raise()
+	c.rootMover.Wake()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.replicas {
+		r.wake.raise()
+		if m := r.mover.Load(); m != nil {
+			m.Wake()
+		}
+	}
+}
+
+// Mover returns this node's mover of a group, or nil if it has none. The caller has to wake it when the group's ownership has changed.
+// Mover may be called under a machine's lock.
+func (c *Controller) Mover(group int) *mover.Mover {
+	if group == 0 {
+		return c.rootMover
+	}
+	if r := c.replica(group); r != nil {
+		return r.mover.Load()
+	}
+	return nil
+}
+
+func (c *Controller) replica(group int) *replica {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.replicas[group]
+}
+
+// CaughtUp reports whether this node has caught up, since its start, with each group that has slots and in which it votes. Once it has
+// returned true, it always does. It must not be called before Config.Ready returns true.
+func (c *Controller) CaughtUp() bool {
+	if c.wasCurrent.Load() {
+		return true
+	}
+	m := c.Map()
+	for i := range m.Groups {
+		g := &m.Groups[i]
+		if g.Slots.IsEmpty() || !slices.Contains(g.Members, c.NodeID) || !slices.Contains(g.Status.Voters, c.NodeID) {
+			continue
+		}
+		if r := c.replica(g.Number); r == nil || !r.served.Load() {
+			return false
+		}
+	}
+	c.wasCurrent.Store(true)
+	return true
+}
+
+// Run works until ctx ends, and waits for its goroutines. It leaves the groups open. It must be called once.
+func (c *Controller) Run(ctx context.Context) {
+	h := &host{Controller: c}
+	defer h.running.Wait()
+	for _, number := range c.Cluster.StoredGroups() {
+		h.start(ctx, number, false)
+	}
+	var p pace
+	for led := false; ctx.Err() == nil; {
+		var elected <-chan struct{}
+		m := c.Map()
+		active := m.IsSpread() || len(c.replicas) > 0 || c.Root.AutoBalance()
+		if active || m.LastGroup > 0 {
+			elected = c.Cluster.LeaderChanged(0)
+			if leads := c.Cluster.Leads(0); leads != led {
+				led = leads
+				c.rootMover.Wake()
+			}
+			if c.Ready() && !c.Cluster.Removed(0) {
+				h.round(ctx)
+			}
+		}
+		p.wait(ctx, c.wake, elected, active || m.LastGroup > 0 && !p.slowest())
+	}
+}
+
+func (c *Controller) newMover(number int, machine *fsm.Machine) *mover.Mover {
+	return mover.New(mover.Config{
+		Group:            number,
+		Machine:          machine,
+		Log:              c.Log,
+		Leads:            func() bool { return c.Cluster.Leads(number) },
+		Map:              c.Map,
+		CanTake:          placement.CanTake,
+		WaitLinearizable: func(ctx context.Context, group int) error { return c.Cluster.WaitLinearizable(ctx, group, false) },
+		Propose:          c.Propose,
+		MaxItem:          func() int { return c.MaxItem },
+		Rate:             c.Root.MoveRate,
+	})
+}
+
+// stepTimeout limits each request to the cluster.
+const stepTimeout = 5 * time.Second
+
+// within calls f with a context that ends after stepTimeout.
+func within(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	return f(ctx)
+}
+
+// catchUp returns when this node has applied all that a group had committed before the call.
+func (c *Controller) catchUp(ctx context.Context, group int) error {
+	return within(ctx, func(ctx context.Context) error { return c.Cluster.WaitLinearizable(ctx, group, false) })
+}
+
+// apply has an item applied by a group. An error reply is an error.
+func (c *Controller) apply(ctx context.Context, group int, item []byte) error {
+	return within(ctx, func(ctx context.Context) error {
+		answer, _, err := c.Propose(ctx, group, item)
+		if text, failed := strings.CutPrefix(string(answer), "-"); err == nil && failed {
+			return errors.New(strings.TrimPrefix(strings.TrimSpace(text), "ERR "))
+		}
+		return err
+	})
+}
+
+// change changes the cluster map, and returns when this node has the result.
+func (c *Controller) change(ctx context.Context, change clustermap.Change) error {
+	if err := c.apply(ctx, 0, fsm.ChangeMap(change)); err != nil {
+		return err
+	}
+	return c.catchUp(ctx, 0)
+}

@@ -1,0 +1,265 @@
+package controller
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// fakeNode is the node "a", which leads no group. It records what its Controller does.
+type fakeNode struct {
+	Cluster // the methods that are not below must not be called
+	*Controller
+	stored         []int
+	clusterMap     atomic.Pointer[clustermap.Map]
+	ready, removed atomic.Bool
+	rounds         atomic.Int64 // calls of Config.Map
+
+	mu    sync.Mutex
+	view  View
+	calls []string
+}
+
+func (n *fakeNode) record(call string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.calls = append(n.calls, call)
+}
+
+func (n *fakeNode) Leads(int) bool                                    { return false }
+func (n *fakeNode) Removed(group int) bool                            { return group != 0 && n.removed.Load() }
+func (n *fakeNode) LeaderChanged(int) <-chan struct{}                 { return nil }
+func (n *fakeNode) WaitLinearizable(context.Context, int, bool) error { return nil }
+func (n *fakeNode) StoredGroups() []int                               { return n.stored }
+
+func (n *fakeNode) OpenGroup(_ context.Context, o GroupOptions) error {
+	n.record(map[bool]string{false: "open", true: "create"}[o.Create])
+	return nil
+}
+
+func (n *fakeNode) DropGroup(int) error {
+	n.removed.Store(false)
+	n.record("drop")
+	return nil
+}
+
+func (n *fakeNode) RequestTransfer(context.Context, int, uint64, string) error {
+	n.record("claim")
+	return nil
+}
+
+const ownIncarnation = 7
+
+// startFake starts a Controller with a map, and the stored copies. It must be called in a bubble of synctest.
+func startFake(t *testing.T, m *clustermap.Map, stored ...int) *fakeNode {
+	n := &fakeNode{stored: stored}
+	n.clusterMap.Store(m)
+	n.Controller = New(Config{NodeID: "a", Incarnation: ownIncarnation, ReadOnlyReplica: true, MaxItem: 1 << 20, Cluster: n, Root: fsm.New(),
+		Log: slog.New(slog.DiscardHandler), Ready: n.ready.Load, Name: func(id string) string { return id },
+		Map: func() *clustermap.Map { n.rounds.Add(1); return n.clusterMap.Load() },
+		View: func(int) View {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			return n.view
+		},
+		NewCopy: func(int) Copy {
+			return Copy{Machine: fsm.New(), Serve: func() { n.record("serve") }, Withdraw: func() { n.record("withdraw") }}
+		},
+		Propose: func(_ context.Context, _ int, items ...[]byte) ([]byte, uint64, error) {
+			if strings.Contains(string(items[0]), "drop_group") {
+				n.record("drop from map")
+				n.clusterMap.Store(spreadMap())
+			}
+			return []byte(":1\r\n"), 1, nil
+		}})
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		n.Run(t.Context())
+	}()
+	t.Cleanup(func() { <-ended })
+	return n
+}
+
+// expect wakes the Controller, lets some time pass, and checks what it has done since the last call.
+func (n *fakeNode) expect(t *testing.T, d time.Duration, want ...string) {
+	t.Helper()
+	n.Wake()
+	time.Sleep(d)
+	synctest.Wait()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !slices.Equal(n.calls, want) {
+		t.Fatalf("got %q, want %q", n.calls, want)
+	}
+	n.calls = nil
+}
+
+// spreadMap returns a map that has had group 1, with these data groups.
+func spreadMap(groups ...clustermap.Group) *clustermap.Map {
+	return &clustermap.Map{Epoch: 1, Mode: clustermap.Spread, LastGroup: 1, Groups: append([]clustermap.Group{{}}, groups...)}
+}
+
+// groupOf returns group 1 with slots, whose members and voters are the letters of a text.
+func groupOf(members string) clustermap.Group {
+	ids := strings.Split(members, "")
+	return clustermap.Group{Number: 1, Slots: slots.All(), Members: ids, Status: clustermap.Status{Term: 1, Voters: ids}}
+}
+
+// viewOf returns a View from words such as "a", "b-" for a voter that is down, and "c?" for a member without a vote. The first one leads.
+func viewOf(words string) (v View) {
+	for word := range strings.FieldsSeq(words) {
+		down := strings.Contains(word, "-")
+		v.Members = append(v.Members, Member{ID: word[:1], Voter: !strings.Contains(word, "?"), Up: !down, Down: down})
+	}
+	v.Leader = v.Members[0].ID
+	return v
+}
+
+func TestNoRoundsUnlessSpread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startFake(t, clustermap.New())
+		n.ready.Store(true)
+		n.expect(t, 0)
+		before := n.rounds.Load()
+		time.Sleep(time.Hour)
+		if got := n.rounds.Load() - before; got != 0 {
+			t.Errorf("there were %d rounds", got)
+		}
+	})
+}
+
+func TestHost(t *testing.T) {
+	founding := func(founder uint64) clustermap.Group {
+		return clustermap.Group{Number: 1, Home: "a", Founder: founder, Members: []string{"a"}}
+	}
+	leaving, alone := groupOf("bcd"), groupOf("a")
+	leaving.Leaving, alone.Slots = []string{"a"}, slots.Set{}
+	for name, test := range map[string]struct {
+		m             *clustermap.Map
+		stored        []int
+		before, after []string // it is ready
+	}{
+		"member":                {spreadMap(groupOf("abc")), []int{1}, []string{"open", "serve"}, nil},
+		"new member":            {spreadMap(groupOf("abc")), nil, nil, []string{"open", "serve"}},
+		"leaving":               {spreadMap(leaving), []int{1}, []string{"open", "serve"}, nil},
+		"leaving without copy":  {spreadMap(leaving), nil, nil, nil},
+		"no longer a member":    {spreadMap(groupOf("bcd")), []int{1}, []string{"open", "serve"}, []string{"withdraw", "drop"}},
+		"group is gone":         {spreadMap(), []int{1}, []string{"open"}, []string{"drop"}},
+		"group was never there": {spreadMap(), []int{2}, []string{"open"}, nil},
+		"founder":               {spreadMap(founding(ownIncarnation)), nil, nil, []string{"create", "serve"}},
+		"earlier founder":       {spreadMap(founding(ownIncarnation + 1)), nil, nil, []string{"drop from map"}},
+		"only copy is lost":     {spreadMap(alone), nil, nil, []string{"drop from map"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := startFake(t, test.m, test.stored...)
+				n.expect(t, time.Minute, test.before...)
+				n.ready.Store(true)
+				n.expect(t, time.Minute, test.after...)
+			})
+		})
+	}
+}
+
+// TestUnknownCopyStays: a copy is not used or deleted even if a new group gets its number.
+func TestUnknownCopyStays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startFake(t, clustermap.New(), 1)
+		n.ready.Store(true)
+		n.expect(t, time.Minute, "open")
+		n.clusterMap.Store(spreadMap(groupOf("bcd")))
+		n.expect(t, time.Minute)
+	})
+}
+
+func TestRemovedMemberJoinsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startFake(t, spreadMap(groupOf("abc")), 1)
+		n.ready.Store(true)
+		n.expect(t, time.Minute, "open", "serve")
+		n.removed.Store(true)
+		n.expect(t, time.Minute, "withdraw", "drop", "open", "serve")
+	})
+}
+
+// TestClaims: a home node asks for the leadership only when it is ready, and less and less often.
+func TestClaims(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := groupOf("abc")
+		g.Home = "a"
+		n := startFake(t, spreadMap(g), 1)
+		n.mu.Lock()
+		n.view = viewOf("b a c")
+		n.mu.Unlock()
+		n.expect(t, time.Minute, "open", "serve")
+		n.ready.Store(true)
+		n.expect(t, time.Minute, slices.Repeat([]string{"claim"}, 6)...) // after 0, 1, 3, 7, 15 and 31 seconds
+	})
+}
+
+func TestSurplus(t *testing.T) {
+	for view, want := range map[string]string{
+		"a b c":      "",
+		"a b c d":    "d",
+		"a b c? d":   "",  // c is to get its vote first
+		"a b d":      "",  // c has not joined
+		"a b c? d?":  "d", // d does not count for a majority
+		"d a b c":    "d",
+		"d e a b c":  "e",
+		"a b c d e-": "e",
+	} {
+		if g := groupOf("abc"); surplus(&g, viewOf(view)) != want {
+			t.Errorf("%s: got %q, want %q", view, surplus(&g, viewOf(view)), want)
+		}
+	}
+}
+
+func TestWorthReporting(t *testing.T) {
+	old := clustermap.Status{Term: 2, Leader: "a", Voters: []string{"a"}, Bytes: 80 << 20}
+	for _, test := range []struct {
+		change func(*clustermap.Status)
+		age    time.Duration
+		want   bool
+	}{
+		{func(*clustermap.Status) {}, time.Hour, false},
+		{func(s *clustermap.Status) { s.Term++ }, 0, true},
+		{func(s *clustermap.Status) { s.Voters = []string{"a", "b"} }, 0, true},
+		{func(s *clustermap.Status) { s.Bytes += 9 << 20 }, time.Hour, false},
+		{func(s *clustermap.Status) { s.Bytes = 0 }, time.Second, false},
+		{func(s *clustermap.Status) { s.Bytes -= 10 << 20 }, bytesInterval, true},
+	} {
+		now := old
+		if test.change(&now); worthReporting(old, now, test.age) != test.want {
+			t.Errorf("%+v after %v: want %v", now, test.age, test.want)
+		}
+	}
+}
+
+func TestCheckRemove(t *testing.T) {
+	for view, want := range map[string]string{
+		"a b c d":   "RAFT DRAIN c",
+		"a b c- d":  "",
+		"a b- c- d": "group 1 has no majority",
+		"a c- d":    "group 1 has no majority", // b was removed before, and the group has not replaced it yet
+	} {
+		c := New(Config{Root: fsm.New(), Map: func() *clustermap.Map { return spreadMap(groupOf("abc")) },
+			View: func(int) View { return viewOf(view) }, Name: func(id string) string { return id }})
+		if err := c.CheckRemove("c"); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", view, err, want)
+		}
+		if err := c.CheckRemove("d"); err != nil {
+			t.Errorf("%s: a node without copies: %v", view, err)
+		}
+	}
+}

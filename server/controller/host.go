@@ -1,0 +1,127 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/placement"
+)
+
+// host is the state of the goroutine of Run.
+type host struct {
+	*Controller
+	running                  sync.WaitGroup // the goroutines of the replicas, and that of the mover of group 0
+	moves                    bool           // the mover of group 0 runs
+	dropping, home, planning problem
+}
+
+// round takes the next steps as a host, and as the leader of group 0.
+//
+// The node must be ready. Its map is then at least as new as each map for which it has ever opened a copy. An older map may lack a group
+// or a membership, and the node would delete data that it has acknowledged.
+func (h *host) round(ctx context.Context) {
+	if !h.moves {
+		h.moves = true
+		h.running.Go(func() { h.rootMover.Run(ctx) })
+	}
+	m := h.Map()
+	h.dropping.note(h.Log, "a copy of a group cannot be deleted", h.dropCopies(m))
+	h.home.note(h.Log, "the home group of this node cannot be added", h.openCopies(ctx, m))
+	h.planning.note(h.Log, "the groups cannot be rearranged", h.plan(ctx))
+}
+
+// dropCopies deletes the copies that the map does not give to this node, and those that have to join their group again.
+func (h *host) dropCopies(m *clustermap.Map) (err error) {
+	for _, number := range slices.Sorted(maps.Keys(h.replicas)) {
+		r, g := h.replicas[number], m.Group(number)
+		switch {
+		case r.unknown.Load():
+		case number > m.LastGroup:
+			r.unknown.Store(true)
+			r.log.Warn("this node has a copy of a group that the cluster map has never had, perhaps because group 0 was set back. " +
+				"The copy is kept and not used. If its keys are not needed, stop the node and delete the group's directory")
+		case g == nil || !g.Hosts(h.NodeID) || r.stopped || r.removed.Load() && slices.Contains(g.Members, h.NodeID):
+			err = errors.Join(err, h.drop(r))
+		}
+	}
+	return err
+}
+
+func (h *host) drop(r *replica) error {
+	r.stopped = true
+	r.cancel()
+	<-r.done
+	r.withdraw()
+	if err := h.Cluster.DropGroup(r.number); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	delete(h.replicas, r.number)
+	h.mu.Unlock()
+	r.log.Info("this node has deleted its copy of a group")
+	return nil
+}
+
+// UnknownGroups returns the groups of which this node has a copy, although the cluster map had never had them when the node started.
+func (c *Controller) UnknownGroups() (numbers []int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for number, r := range c.replicas {
+		if r.unknown.Load() {
+			numbers = append(numbers, number)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers
+}
+
+// openCopies creates or joins the groups of which this node is to be a member, and adds its home group to the map.
+func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
+	var steps []clustermap.Step
+	for i := range m.Groups {
+		switch g := &m.Groups[i]; {
+		case !slices.Contains(g.Members, h.NodeID):
+		case h.lost(g):
+			steps = append(steps, clustermap.Step{DropGroup: &g.Number})
+		case h.replicas[g.Number] != nil:
+		case g.Founder == 0 || g.Founder == h.Incarnation && g.Home == h.NodeID:
+			h.start(ctx, g.Number, g.Founder != 0)
+		}
+	}
+	if len(steps) > 0 {
+		return h.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
+	}
+	self := placement.Node{ID: h.NodeID, Up: true, Voter: h.View(0).member(h.NodeID).Voter, ReadOnlyReplica: h.ReadOnlyReplica}
+	if !placement.WantsHome(m, self) || len(h.UnknownGroups()) > 0 { // a new group could get the number of an unknown one
+		return nil
+	}
+	// No epoch: all nodes add their groups at the same moment. A group that is added late has no slots, and the planner drops it.
+	return h.change(ctx, clustermap.Do(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: h.NodeID, Founder: h.Incarnation}}))
+}
+
+// lost reports whether a group without slots may never have a leader, because of this node: an earlier process was to create it, or the
+// node has lost a copy without which there is no majority. Such a group is dropped, and its home node adds another one.
+func (h *host) lost(g *clustermap.Group) bool {
+	if g.Founder != 0 {
+		return g.Home == h.NodeID && g.Founder != h.Incarnation
+	}
+	return g.Slots.IsEmpty() && h.replicas[g.Number] == nil && len(g.Status.Voters) < 3 && slices.Contains(g.Status.Voters, h.NodeID)
+}
+
+// start starts the goroutine of a copy. With create, this node may create the group's log.
+func (h *host) start(ctx context.Context, number int, create bool) {
+	r := &replica{Controller: h.Controller, number: number, create: create, log: h.Log.With("group", number), wake: newSignal(),
+		done: make(chan struct{})}
+	ctx, r.cancel = context.WithCancel(ctx)
+	h.mu.Lock()
+	h.replicas[number] = r
+	h.mu.Unlock()
+	h.running.Go(func() {
+		defer close(r.done)
+		r.run(ctx)
+	})
+}

@@ -1,0 +1,144 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// This file has the steps of the leader of a data group.
+
+// publish copies the shared state into the group, and reports the group's status. A group that has made a report has the shared state.
+func (r *replica) publish(ctx context.Context, g *clustermap.Group) error {
+	err := r.copyShared(ctx)
+	if err != nil && g.Founder != 0 {
+		return err
+	}
+	return errors.Join(err, r.report(ctx, g))
+}
+
+func (r *replica) copyShared(ctx context.Context) error {
+	if r.copy.Machine.SharedVersion() >= r.Root.SharedVersion() {
+		return nil
+	}
+	item, _ := r.Root.SharedItem()
+	parts, last := fsm.Split(fmt.Sprintf("%s-%x-shared-%d", r.NodeID, r.Incarnation, r.uploads.Add(1)), item, r.MaxItem)
+	for part := range parts {
+		if err := r.apply(ctx, r.number, part); err != nil {
+			return err
+		}
+	}
+	return r.apply(ctx, r.number, last)
+}
+
+// A change of a group's size alone is reported if it is at least an eighth and at least leastBytes, and the last report is bytesInterval old.
+const (
+	leastBytes    = 256 << 10
+	bytesInterval = 3 * time.Second
+)
+
+// report sets the group's status in the map, if that differs.
+func (r *replica) report(ctx context.Context, g *clustermap.Group) error {
+	v := r.View(r.number)
+	if v.Leader != r.NodeID || v.Term < g.Status.Term {
+		return nil
+	}
+	now := clustermap.Status{Term: v.Term, Leader: r.NodeID, Bytes: r.copy.Machine.Used()}
+	for _, m := range v.Members {
+		if m.Voter {
+			now.Voters = append(now.Voters, m.ID)
+		}
+	}
+	slices.Sort(now.Voters)
+	if !worthReporting(g.Status, now, time.Since(r.reported)) {
+		return nil
+	}
+	r.reported = time.Now()
+	return r.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: r.number, Status: now}}))
+}
+
+// worthReporting reports whether the status now is to replace old, the status in the map. age is the time since this node's last report.
+func worthReporting(old, now clustermap.Status, age time.Duration) bool {
+	if old.Term != now.Term || old.Leader != now.Leader || !slices.Equal(old.Voters, now.Voters) {
+		return true
+	}
+	return age >= bytesInterval && max(now.Bytes-old.Bytes, old.Bytes-now.Bytes) >= max(leastBytes, old.Bytes/8)
+}
+
+// surplus returns a node that is to be removed from a group now, or an empty string. A voter stays until all members are voters, so that the
+// group never has fewer copies than before. Nodes that are down come first, and the leader comes last.
+func surplus(g *clustermap.Group, v View) (id string) {
+	complete := !slices.ContainsFunc(g.Members, func(id string) bool { return !v.member(id).Voter })
+	for _, m := range v.Members {
+		switch {
+		case slices.Contains(g.Members, m.ID), m.Voter && !complete:
+		case m.Down:
+			return m.ID
+		case id == "" || id == v.Leader:
+			id = m.ID
+		}
+	}
+	return id
+}
+
+// departed returns the steps for the leaving nodes that are not in a group's configuration.
+func departed(g *clustermap.Group, v View) (steps []clustermap.Step) {
+	for _, id := range g.Leaving {
+		if v.member(id).ID == "" {
+			steps = append(steps, clustermap.Step{Left: &clustermap.Left{Group: g.Number, Node: id}})
+		}
+	}
+	return steps
+}
+
+// removeOthers removes a node that the map does not have as a member, or tells the map which nodes have left.
+func (r *replica) removeOthers(ctx context.Context, g *clustermap.Group) error {
+	v := r.View(r.number)
+	if surplus(g, v) == "" && departed(g, v) == nil {
+		return nil
+	}
+	if err := r.catchUp(ctx, 0); err != nil { // an earlier leader may have admitted a node with a newer map
+		return err
+	}
+	m := r.Map()
+	if g = m.Group(r.number); g == nil {
+		return nil
+	}
+	if steps := departed(g, v); steps != nil {
+		// The nodes delete their copies after these steps. The entry proves that the configuration without them is committed.
+		err := within(ctx, func(ctx context.Context) error { _, _, err := r.Propose(ctx, r.number); return err })
+		if now := r.View(r.number); err != nil || now.Term != v.Term || now.Leader != r.NodeID {
+			return err
+		}
+		return r.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
+	}
+	switch id := surplus(g, v); id {
+	case "":
+		return nil
+	case r.NodeID:
+		return r.handOver(ctx, g, v)
+	default:
+		err := within(ctx, func(ctx context.Context) error { return r.Cluster.RemoveMember(ctx, r.number, id) })
+		if err == nil {
+			r.wake.raise()
+		}
+		return err
+	}
+}
+
+var errNoSuccessor = errors.New("this node is to leave the group, and no other member answers")
+
+// handOver transfers the leadership to a member, if possible to the home node. The new leader removes this node.
+func (r *replica) handOver(ctx context.Context, g *clustermap.Group, v View) error {
+	for _, id := range append([]string{g.Home}, g.Members...) {
+		if v.member(id).Up {
+			return within(ctx, func(ctx context.Context) error { return r.Cluster.TransferLeadership(ctx, r.number, id) })
+		}
+	}
+	return errNoSuccessor
+}

@@ -1,0 +1,73 @@
+package controller
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// A signal wakes one goroutine. Signals that it has not taken yet count as one.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// The pauses between two rounds.
+const (
+	shortestPause = 8 * time.Millisecond
+	longestPause  = time.Second
+)
+
+// A pace sets the pauses between the rounds of one goroutine. Some changes wake nobody, for example that a member has got its vote. Most of
+// them follow an event that does. So the pause is short after an event, and doubles with each round.
+type pace struct{ pause time.Duration }
+
+// slowest reports whether the last event is long ago.
+func (p *pace) slowest() bool { return p.pause == longestPause }
+
+// wait returns after an event on one of the channels, or when ctx ends. With timed, it also returns after the pause.
+func (p *pace) wait(ctx context.Context, wake, elected <-chan struct{}, timed bool) {
+	var over <-chan time.Time
+	if timed {
+		p.pause = min(max(2*p.pause, shortestPause), longestPause)
+		now := time.Now()
+		over = time.After(now.Truncate(p.pause).Add(p.pause).Sub(now)) // together with the other periodic tasks of the process
+	}
+	select {
+	case <-wake:
+		p.pause = 0
+	case <-elected:
+		p.pause = 0
+	case <-over:
+	case <-ctx.Done():
+	}
+}
+
+// warnAfter is how long a step must fail before the operator is warned.
+const warnAfter = 15 * time.Second
+
+// A problem is the state of a step that is repeated until it succeeds.
+type problem struct {
+	since  time.Time // of the first failure in a row; zero after a success
+	warned bool
+}
+
+// note records the result of the step. It logs text as a warning once the step has failed for warnAfter.
+func (p *problem) note(log *slog.Logger, text string, err error) {
+	switch {
+	case err == nil:
+		*p = problem{}
+	case p.since.IsZero():
+		p.since = time.Now()
+		log.Debug(text, "error", err)
+	case !p.warned && time.Since(p.since) >= warnAfter:
+		p.warned = true
+		log.Warn(text+"; this node keeps trying", "error", err)
+	}
+}

@@ -1,0 +1,110 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/placement"
+)
+
+// plan carries out one decision of package placement, if this node leads group 0.
+func (c *Controller) plan(ctx context.Context) error {
+	if !c.Cluster.Leads(0) {
+		return nil
+	}
+	m, v := c.Map(), c.View(0)
+	if !m.IsSpread() && c.Root.AutoBalance() {
+		if err := c.CheckSpread(); err != nil {
+			return err
+		}
+	}
+	if v.Leader != c.NodeID || slices.ContainsFunc(v.Members, func(n Member) bool { return !n.Up && !n.Down }) {
+		return nil
+	}
+	d := placement.Plan(m, nodes(m, v), c.Root.AutoBalance())
+	var err error
+	if len(d.Change.Steps) > 0 {
+		err = c.change(ctx, d.Change)
+	}
+	for _, id := range d.Promote {
+		if !v.member(id).Lags {
+			err = errors.Join(err, within(ctx, func(ctx context.Context) error { return c.Cluster.Promote(ctx, 0, id) }))
+		}
+	}
+	for _, id := range d.Demote {
+		err = errors.Join(err, within(ctx, func(ctx context.Context) error { return c.Cluster.Demote(ctx, 0, id) }))
+	}
+	return err
+}
+
+// nodes returns the members of group 0 for package placement.
+//
+// Only a node itself knows that it was started as a read-only replica. Every other node adds a home group or has a role, so a node without
+// these and without a vote counts as one.
+func nodes(m *clustermap.Map, v View) []placement.Node {
+	list := make([]placement.Node, len(v.Members))
+	for i, n := range v.Members {
+		list[i] = placement.Node{ID: n.ID, Host: n.Host, Up: n.Up, Voter: n.Voter, Leader: n.ID == v.Leader,
+			ReadOnlyReplica: !n.Voter && m.Role(n.ID) == clustermap.Role{Node: n.ID} && len(hostedBy(m, n.ID)) == 0}
+	}
+	return list
+}
+
+// hostedBy returns the numbers of the data groups of which a node keeps a copy.
+func hostedBy(m *clustermap.Map, id string) (numbers []int) {
+	for i := range m.Groups {
+		if g := &m.Groups[i]; g.Number != 0 && g.Hosts(id) {
+			numbers = append(numbers, g.Number)
+		}
+	}
+	return numbers
+}
+
+var (
+	errLevel     = fmt.Errorf("the cluster needs feature level %d to be spread: upgrade all nodes first", fsm.LevelGroups)
+	errFollowing = errors.New("the cluster cannot be spread while it follows a Redis server: finish with REPLICAOF NO ONE first")
+)
+
+// CheckSpread returns why the cluster cannot be spread now, or nil.
+func (c *Controller) CheckSpread() error {
+	switch unknown := c.UnknownGroups(); {
+	case !c.Root.HasLevel(fsm.LevelGroups):
+		return errLevel
+	case c.Root.Source().Following():
+		return errFollowing
+	case len(unknown) > 0:
+		return fmt.Errorf("this node has copies of groups %v, which the cluster map has never had: see its log", unknown)
+	}
+	return nil
+}
+
+// CheckRemove returns why a node must not be removed from the cluster now, or nil. It is for the leader of group 0.
+//
+// A node that runs has to leave its data groups first. A node that is down may be removed if each of its groups has a majority without it.
+// Otherwise the group needs that node to come back, and a node that was removed cannot.
+func (c *Controller) CheckRemove(id string) error {
+	m, v := c.Map(), c.View(0)
+	hosted := hostedBy(m, id)
+	if n := v.member(id); len(hosted) == 0 || n.ID == "" {
+		return nil
+	} else if !n.Down {
+		return fmt.Errorf("the node has copies of groups %v: send RAFT DRAIN %s first, and wait until RAFT GROUPS no longer lists it",
+			hosted, c.Name(id))
+	}
+	for _, number := range hosted {
+		g, up := m.Group(number), 0
+		for _, voter := range g.Status.Voters {
+			if v.member(voter).Up {
+				up++
+			}
+		}
+		if !g.Slots.IsEmpty() && up <= len(g.Status.Voters)/2 {
+			return fmt.Errorf("group %d has no majority without the node: only %d of its %d voters answer", number, up, len(g.Status.Voters))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/controller"
+)
+
+// This file connects the server to its controller, which opens and drops the data groups that the cluster map gives to this node.
+
+func (s *Server) newController(c Cluster) *controller.Controller {
+	return controller.New(controller.Config{
+		NodeID:          s.nodeID,
+		Incarnation:     s.incarnation,
+		ReadOnlyReplica: s.config.Bool("replica"),
+		MaxItem:         s.settings.maxItem,
+		Cluster:         c,
+		Root:            s.machine,
+		Log:             s.log,
+		Map:             s.clusterMap,
+		Ready:           func() bool { return s.ready.Load() && !s.stopping.Load() },
+		View:            s.viewOf,
+		NewCopy:         s.newCopy,
+		Propose:         s.proposeTo,
+		Name:            s.nodeName,
+	})
+}
+
+// wakeController tells the controller that the cluster map, the shared state or the readiness of the node has changed. It may be called
+// under a machine's lock.
+func (s *Server) wakeController() {
+	if ctl := s.controller.Load(); ctl != nil {
+		ctl.Wake()
+	}
+}
+
+// wakeMover tells the group's mover that the ownership of slots has changed. It may be called under a machine's lock.
+func (g *group) wakeMover() {
+	if ctl := g.srv.controller.Load(); ctl != nil {
+		if m := ctl.Mover(g.number); m != nil {
+			m.Wake()
+		}
+	}
+}
+
+func (s *Server) newCopy(number int) controller.Copy {
+	g := s.newGroup(number, fsm.NewDataMachine(number))
+	return controller.Copy{
+		Machine: g.machine,
+		Serve: func() {
+			g.machine.TellAfter(s.cluster().Status(number).Applied)
+			s.addGroup(g)
+		},
+		Withdraw: func() { s.removeGroup(g) },
+	}
+}
+
+const (
+	// statusAge is how old a member's last status may be for it to count as up. The leader asks every second.
+	statusAge = 3 * time.Second
+	// voterLag is how many entries a member may be behind when it gets a vote.
+	voterLag = 256
+)
+
+// viewOf returns the Raft state of a group for the controller.
+func (s *Server) viewOf(number int) controller.View {
+	c := s.cluster()
+	status := c.Status(number)
+	v := controller.View{Term: status.Term, Leader: status.LeaderID, DiskFull: slices.Contains(c.Disk(number).Short, s.nodeID)}
+	for _, m := range c.Members(number) {
+		host, _ := splitAddr(m.Addr)
+		v.Members = append(v.Members, controller.Member{ID: m.ID, Host: host, Voter: m.Voter, Down: m.Down,
+			Up: !m.Down && m.Known && m.Contact <= statusAge, Lags: m.Ahead < -voterLag})
+	}
+	return v
+}
+
+// CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
+// group 0.
+func (s *Server) CheckRemove(id string) error {
+	switch {
+	case !s.clusterMap().IsSpread():
+		return nil
+	case s.cluster() == nil:
+		return errNotReady
+	}
+	return s.controller.Load().CheckRemove(id)
+}
