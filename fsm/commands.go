@@ -58,5 +58,6 @@ func Commands() []*command.Spec {
 		blockingCommands(),
 		sharedCommands(),
 		mapCommands(),
+		passedOnCommands(),
 	))
 }

@@ -4,7 +4,12 @@ package fsm
 type Publication struct {
 	Channel, Message []byte
 	Shard            bool // of SPUBLISH, whose channels have their own subscribers and no patterns
-	Counted          bool // the number of receivers is needed, for a reply
+	Event            bool // a keyspace event
+	// From and Index name the data group and the entry in which the message was published, if group 0 only passes it on. Otherwise
+	// they are 0.
+	From    int
+	Index   uint64
+	Counted bool // the number of receivers is needed, for a reply
 }
 
 // Deliver sets the function that passes publications to this node's subscribers; nil for none. It is called under the machine's

@@ -92,8 +92,8 @@ func (s *session) monitored(e *commandInfo, db int, args [][]byte) {
 
 // calledByScript sends a command that a script has called to the monitors, or disconnects them if that takes too long. It is
 // called with the machine's lock held.
-func (s *Server) calledByScript(spec *command.Spec, db int, args [][]byte) {
-	m := &s.monitors
+func (g *group) calledByScript(spec *command.Spec, db int, args [][]byte) {
+	m := &g.srv.monitors
 	count := int(m.count.Load())
 	if count == 0 || spec.Is(command.Admin) {
 		return
@@ -102,12 +102,12 @@ func (s *Server) calledByScript(spec *command.Spec, db int, args [][]byte) {
 	for _, a := range args {
 		size += 4 * len(a) // as long as it may become in quotes
 	}
-	if s.budget.Allow(push.MonitorShare, monitorCallCost+push.SendCost(count, size)) {
+	if g.budget.Allow(push.MonitorShare, monitorCallCost+push.SendCost(count, size)) {
 		m.show(db, "lua", args)
 		return
 	}
-	s.log.Warn("clients that monitor disconnected: it takes too long to show them what a script calls", "clients", count,
-		"command", spec.FullName(), "entry", s.machine.Applying())
+	g.srv.log.Warn("clients that monitor disconnected: it takes too long to show them what a script calls", "clients", count,
+		"command", spec.FullName(), "entry", g.machine.Applying())
 	m.disconnect()
 }
 

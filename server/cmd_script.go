@@ -175,15 +175,15 @@ func (s *session) skipsTrialRead(e *commandInfo, args [][]byte) bool {
 }
 
 // serveScripts makes the machine report the scripts in log entries, the commands that scripts call, and what they log.
-func (s *Server) serveScripts(m *fsm.Machine) {
+func (s *Server) serveScripts(g *group) {
 	var logged *running.Script // the one that runs as part of a log entry; the machine runs them one at a time
-	m.ServeScripts(fsm.ScriptHooks{
+	g.machine.ServeScripts(fsm.ScriptHooks{
 		Log:   s.logScript,
 		Began: func(function bool, args [][]byte) { logged = s.scripts.Begin(function, true, args) },
 		Ended: func() { s.scripts.End(logged) },
 
 		Called:   s.countCall,
-		Executed: s.calledByScript,
+		Executed: g.calledByScript,
 		Denied:   s.deniedScript,
 		Repeated: s.stats.errors.Undo,
 	})

@@ -28,10 +28,11 @@ type group struct {
 	ctx     context.Context // ends when the node gives up its copy, or the server closes
 	cancel  context.CancelFunc
 
-	eviction     *maxmemory.Evictor
-	acknowledged acknowledged
-	takenAt      atomic.Uint64 // the last clustermap.Group.TakenAt that was added to acknowledged
-	replicas     replicaCount
+	eviction      *maxmemory.Evictor
+	acknowledged  acknowledged
+	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to acknowledged
+	replicas      replicaCount
+	groupMessages // messages.go
 
 	// For commands that wait in the replicated state (waiters.go).
 	abandoned  abandonedCommands
@@ -55,9 +56,9 @@ func (s *Server) newGroup(number int, m *fsm.Machine) *group {
 	g := &group{srv: s, number: number, machine: m}
 	g.ctx, g.cancel = context.WithCancel(s.ctx)
 	g.eviction = g.newEvictor()
-	m.TellAfter(math.MaxUint64) // no messages until it is known which entries are old
+	g.connectMessages()
 	m.SetCommandTable(s.commands.table)
-	s.serveScripts(m)
+	s.serveScripts(g)
 	m.Time(func() int64 { return int64(time.Since(s.stats.started)) },
 		func(event string, ns int64) { s.Took(event, time.Duration(ns)) })
 	m.OnAway(g.announceReturn)
@@ -68,6 +69,12 @@ func (s *Server) newGroup(number int, m *fsm.Machine) *group {
 
 // addGroup lets sessions run commands in a group. A data group must have caught up with its leader.
 func (s *Server) addGroup(g *group) {
+	if g.number != rootGroup {
+		applied, _ := g.machine.Applied()
+		g.tellAfter(applied)
+		g.observeEvents()
+		s.done.Go(g.passMessagesOn)
+	}
 	s.groups.mu.Lock()
 	defer s.groups.mu.Unlock()
 	list := append(slices.Clone(s.hostedGroups()), g)
@@ -85,6 +92,7 @@ func (s *Server) removeGroup(g *group) {
 	s.noteRoutes()
 	s.groups.mu.Unlock()
 	g.cancel()
+	g.disconnectMessages()
 	g.endWaiting(endLost)
 }
 
@@ -121,8 +129,9 @@ func (s *Server) mapChanged() <-chan struct{} {
 }
 
 // mapApplied is called by the machine of group 0 with each new cluster map.
-func (s *Server) mapApplied(*clustermap.Map) {
+func (s *Server) mapApplied(m *clustermap.Map) {
 	s.wakeController()
+	s.endMovedShardChannels(m)
 	s.groups.mu.Lock()
 	defer s.groups.mu.Unlock()
 	s.noteRoutes()

@@ -62,7 +62,7 @@ func TestSilentSubscriberLosesNothing(t *testing.T) {
 	n.delayLog(400 * time.Millisecond)
 	publish := func(mark byte, size int) (received bool) {
 		n.cluster.set(func(*fakeCluster) { // no entry is applied at the same time, as with a real PUBLISH
-			received = n.srv.hub.Publish(fsm.Publication{Channel: []byte("ch"), Message: bytes.Repeat([]byte{mark}, size)}) == 1
+			received = n.srv.hub.Publish(fsm.Publication{Channel: []byte("ch"), Message: bytes.Repeat([]byte{mark}, size)}, n.srv.root.budget) == 1
 		})
 		return received
 	}

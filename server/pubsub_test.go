@@ -227,7 +227,7 @@ func TestChannelNames(t *testing.T) {
 // a message because of this must be disconnected, and all others must get it.
 func TestExpensivePatterns(t *testing.T) {
 	n := start(t)
-	n.srv.budget.Limit = 14_000
+	n.srv.root.budget.Limit = 14_000
 	patterns, channels, sends := n.dial(), n.dial(), n.dial()
 	long := strings.Repeat("a", 1000)
 	channels.do("subscribe " + long)
@@ -271,7 +271,7 @@ func TestExpensiveMessages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := start(t)
-			n.srv.budget.Limit = 25_000
+			n.srv.root.budget.Limit = 25_000
 			other, sends := n.dial(), n.dial()
 			other.do("ssubscribe c")
 			var clients []*client
@@ -305,7 +305,7 @@ func TestExpensiveMessages(t *testing.T) {
 // several minutes. The comparison must stop at the limit.
 func TestExpensivePattern(t *testing.T) {
 	n := start(t)
-	n.srv.budget.Limit = 5_000_000
+	n.srv.root.budget.Limit = 5_000_000
 	c, other, sends := n.dial(), n.dial(), n.dial()
 	long := strings.Repeat("a", 1<<20)
 	c.do("psubscribe *" + long[:1<<19] + "b")

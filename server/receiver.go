@@ -43,7 +43,12 @@ func (r receiver) Overflows(n int) bool { return r.overLimit(r.waiting() + int64
 func (r receiver) CutOff() { go r.cutOff() }
 
 // Push implements pubsub.Client.
-func (r receiver) Push(m *push.Message) { r.outbox.Push(m) }
+func (r receiver) Push(m *push.Message) {
+	if r.srv.clusterMap().IsSpread() {
+		r.srv.delivered.Add(1)
+	}
+	r.outbox.Push(m)
+}
 
 // Disconnect implements pubsub.Client.
 func (r receiver) Disconnect() {
@@ -121,18 +126,5 @@ func (c *clients) receiver(id uint64) tracking.Session {
 	if ss := c.sessions.get(id); ss != nil {
 		return receiver{ss}
 	}
-	return nil
-}
-
-// applyEvents makes the machine report the keyspace events that notify-keyspace-events selects. own is the value of this node, which
-// is in force until the cluster has one.
-func (s *Server) applyEvents(own string) error {
-	s.machine.Observe(func(value string, ok bool) fsm.Observer {
-		if !ok {
-			value = own
-		}
-		f, _ := fsm.ParseEvents(value) // both values have been checked
-		return s.hub.Observer(f)
-	})
 	return nil
 }

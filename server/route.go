@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -282,7 +283,7 @@ func (s *session) awaitLevelOf(first bool) string {
 	if first && l.Kind != consistency.LinearizableStrict {
 		l = consistency.Level{Kind: consistency.Linearizable}
 	}
-	if l.Kind == consistency.Stale || l.Kind == consistency.Session && s.group.acknowledged.applied() {
+	if l.Kind == consistency.Stale || l.Kind == consistency.Session && s.group.acknowledged.applied() && s.group.coversMessages() {
 		return ""
 	}
 	err := s.waitFor(s.beginRequest(), s.group, l)
@@ -309,7 +310,7 @@ func (s *session) waitFor(ctx context.Context, g *group, l consistency.Level) er
 	case consistency.Bounded:
 		return c.WaitFresh(ctx, g.number, l.MaxAge)
 	case consistency.Session:
-		if err := g.acknowledged.wait(ctx, c, g.number); err != nil {
+		if err := cmp.Or(g.acknowledged.wait(ctx, c, g.number), g.awaitMessages(ctx)); err != nil {
 			return err
 		}
 		s.lastWriteIn(g.number).behind = false

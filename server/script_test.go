@@ -209,7 +209,7 @@ func TestMonitorShowsOriginalScript(t *testing.T) {
 // longer, the monitoring client must be disconnected. There is no such limit for scripts that run without an entry.
 func TestScriptMonitoredExpensive(t *testing.T) {
 	n := start(t)
-	n.srv.budget.Limit = 20_000
+	n.srv.root.budget.Limit = 20_000
 	c, seen := n.dial(), n.dial()
 	seen.expect("monitor", "+OK")
 	const line = `eval%s "%s for i=1,%d do redis.call('echo',string.rep('x',1000)) end" 0`

@@ -29,13 +29,13 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
-	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/running"
 	"github.com/redraftdb/redraft/server/tracking"
@@ -131,11 +131,14 @@ type clients struct {
 
 // messaging delivers messages that clients get without a request.
 type messaging struct {
-	budget   *push.Budget // of messages to clients, shared by the others
-	hub      *pubsub.Hub
-	peers    *peers.Exchange // the subscribers at the other nodes
-	tracking *tracking.Table
-	monitors monitors
+	hub       *pubsub.Hub
+	peers     *peers.Exchange // the subscribers at the other nodes
+	tracking  *tracking.Table
+	monitors  monitors
+	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events
+	// delivered counts the messages that subscribers have got while the cluster is spread; see awaitMessages.
+	delivered atomic.Uint64
+	lastMap   atomic.Pointer[clustermap.Map] // see endMovedShardChannels
 }
 
 // background controls the goroutines of the server. Each flag for startTask is set while its goroutine runs.
@@ -194,13 +197,10 @@ func New(o Options) (*Server, error) {
 	s.stats.started = time.Now()
 	s.now.Store(s.stats.started.UnixMilli())
 	s.replyIdle.Store(replyIdleDefault)
+	s.hub = pubsub.NewHub(s.log)
+	s.peers = peers.New(s.hub, s.log)
+	s.tracking = tracking.New(tracking.Config{Log: s.log, Session: s.receiver, Local: s.localAuthor})
 	s.root = s.newGroup(rootGroup, s.machine)
-	s.budget = push.NewBudget(s.machine.Applying)
-	s.hub = pubsub.NewHub(s.budget, s.log)
-	s.peers = peers.New(s.hub, s.budget, s.log)
-	s.machine.Deliver(s.publish)
-	s.tracking = tracking.New(tracking.Config{Machine: s.machine, Budget: s.budget, Log: s.log, Session: s.receiver, Local: s.localAuthor})
-	s.machine.Restored(s.restored)
 	s.config.ReplicatedFrom(s.machine)
 	s.registerParameters(s.config)
 	s.lowerMaxclients()
@@ -234,7 +234,7 @@ func New(o Options) (*Server, error) {
 func (s *Server) Attach(c Cluster) {
 	st := c.Status(rootGroup)
 	s.nodeID, s.incarnation = st.NodeID, st.Incarnation
-	s.machine.TellAfter(st.LastIndex)
+	s.root.tellAfter(st.LastIndex)
 	s.controller.Store(s.newController(c))
 	s.attached.Store(&attachment{c})
 	s.done.Go(func() { s.controller.Load().Run(s.ctx) })
@@ -268,14 +268,6 @@ func (s *Server) clientAddr(id string) string { return s.machine.ClientAddr(id) 
 
 // nodeName returns what the log calls a node: its address for clients, or its ID if that is not known.
 func (s *Server) nodeName(id string) string { return cmp.Or(s.clientAddr(id), id) }
-
-// restored disconnects the subscribers after the machine has installed a snapshot. The machine calls it under its lock.
-func (s *Server) restored() {
-	if n := s.hub.Len(); n > 0 {
-		s.log.Warn("subscribers disconnected: this node was sent a snapshot, and does not know the messages in between", "subscriptions", n)
-	}
-	s.hub.DisconnectAll()
-}
 
 // Close closes the listeners, ends all sessions, and waits for their goroutines until ctx ends. Commands that are being executed have a
 // second to finish, so that their clients get the replies; see drain.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 )
 
 // others is the cluster as package peers sees it.
@@ -32,15 +31,6 @@ func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, err
 // HandleAsk answers a request of the server on another node, which Cluster.Ask has sent.
 func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
 	return s.peers.Answer(ctx, from, request)
-}
-
-// publish delivers a message to the subscribers of this node. If the number of receivers is needed, it returns that of all nodes.
-func (s *Server) publish(p fsm.Publication) (receivers int) {
-	receivers = s.hub.Publish(p)
-	if p.Counted {
-		receivers += s.peers.Receivers(p)
-	}
-	return receivers
 }
 
 // subscriptionsTimeout is how long a client waits at most until the other nodes know of its subscriptions.

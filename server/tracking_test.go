@@ -449,7 +449,7 @@ func TestTrackingFlushedOften(t *testing.T) {
 // that any key may have changed.
 func TestTrackingExpensive(t *testing.T) {
 	n := start(t)
-	n.srv.budget.Limit = 20_000
+	n.srv.root.budget.Limit = 20_000
 	c, b, own, other := n.tracker(""), n.tracker("bcast prefix k"), n.tracker("bcast noloop prefix k"), n.dial()
 	const many = `eval "for i=1,%d do redis.call('set','k'..i,'v') end" 0`
 	for range 5 { // each of these is a separate entry
@@ -474,7 +474,7 @@ func TestTrackingExpensive(t *testing.T) {
 // none.
 func TestTrackingNestedPrefixes(t *testing.T) {
 	n := start(t)
-	n.srv.budget.Limit = 50_000
+	n.srv.root.budget.Limit = 50_000
 	var clients []*client
 	for i := range 100 {
 		clients = append(clients, n.tracker("bcast prefix a"+strings.Repeat("b", 1+i)))
@@ -488,7 +488,7 @@ func TestTrackingNestedPrefixes(t *testing.T) {
 // TestManyPrefixes: the cost of a change must hardly depend on the number and the length of prefixes.
 func TestManyPrefixes(t *testing.T) {
 	n := start(t)
-	n.srv.budget.Limit = 1_000_000
+	n.srv.root.budget.Limit = 1_000_000
 	c, other := n.dial(), n.dial()
 	c.do("hello 3")
 	line := []string{"client", "tracking", "on", "bcast"}

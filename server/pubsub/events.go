@@ -6,21 +6,22 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// Observer returns a function that publishes keyspace events to the subscribers of this node, or nil if f selects no events.
-func (h *Hub) Observer(f fsm.EventFilter) fsm.Observer {
+// Observer returns a function that makes messages of keyspace events, or nil if f selects no events. It passes them to publish while
+// wanted returns true.
+func Observer(f fsm.EventFilter, wanted func() bool, publish func(fsm.Publication)) fsm.Observer {
 	if f.Classes == "" || !f.ByKey && !f.ByEvent {
 		return nil
 	}
 	return func(class fsm.EventClass, event string, db int, key []byte) {
-		if h.len.Load() == 0 || !f.Has(class) {
+		if !wanted() || !f.Has(class) {
 			return
 		}
 		name := []byte(event)
 		if f.ByKey {
-			h.Publish(fsm.Publication{Channel: eventChannel("__keyspace@", db, key), Message: name})
+			publish(fsm.Publication{Event: true, Channel: eventChannel("__keyspace@", db, key), Message: name})
 		}
 		if f.ByEvent {
-			h.Publish(fsm.Publication{Channel: eventChannel("__keyevent@", db, name), Message: key})
+			publish(fsm.Publication{Event: true, Channel: eventChannel("__keyevent@", db, name), Message: key})
 		}
 	}
 }

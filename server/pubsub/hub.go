@@ -23,9 +23,8 @@ const (
 
 // Hub has the subscriptions of a node and delivers messages.
 type Hub struct {
-	log    *slog.Logger
-	budget *push.Budget
-	len    atomic.Int64 // subscriptions. Publish does not lock the mutex if there are none
+	log *slog.Logger
+	len atomic.Int64 // subscriptions. Publish does not lock the mutex if there are none
 
 	// OnChange, if not nil, is called when the number of a topic's subscribers changes, with the Hub locked. It must not call the Hub.
 	// It is set before the Hub is used.
@@ -33,8 +32,8 @@ type Hub struct {
 
 	mu       sync.Mutex
 	topics   [Kinds]map[string]*topic
-	patterns list.List     // of *topic, in the order of their first subscriptions
-	cutOff   [Kinds]uint64 // index of the last entry whose messages did not reach all subscribers of a kind
+	patterns list.List    // of *topic, in the order of their first subscriptions
+	cutOff   [Kinds]entry // the last entry whose messages did not reach all subscribers of a kind
 }
 
 // topic is a channel, pattern or shard channel that has subscribers.
@@ -44,8 +43,14 @@ type topic struct {
 	element *list.Element // in Hub.patterns
 }
 
+// An entry is an entry of the log of one group. Each group has a budget of its own.
+type entry struct {
+	budget *push.Budget
+	index  uint64
+}
+
 // NewHub returns a Hub without subscriptions.
-func NewHub(budget *push.Budget, log *slog.Logger) *Hub { return &Hub{budget: budget, log: log} }
+func NewHub(log *slog.Logger) *Hub { return &Hub{log: log} }
 
 // Subscribe adds a subscription unless there is one already. It calls confirm before the client can get a message because of it.
 func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
@@ -57,7 +62,7 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	if s.topics[kind][name] != nil {
 		return
 	}
-	h.cutOff[kind] = 0 // so that this subscriber is disconnected as well if it misses a message of the current entry
+	h.cutOff[kind] = entry{} // so that this subscriber is disconnected as well if it misses a message of the current entry
 	t := h.topics[kind][name]
 	if t == nil {
 		t = &topic{name: name}
@@ -152,49 +157,49 @@ func (h *Hub) removeAll(subs map[string]*subscription, kind Kind) {
 }
 
 // Publish delivers a message and returns the number of receivers. A client counts once for each of its subscriptions that match.
-// Publish is called with the machine's lock held.
-func (h *Hub) Publish(p fsm.Publication) (receivers int) {
+// Publish is called with the lock of the machine that the budget belongs to.
+func (h *Hub) Publish(p fsm.Publication, budget *push.Budget) (receivers int) {
 	if h.len.Load() == 0 {
 		return 0
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if p.Shard {
-		return h.send(ShardChannel, h.topics[ShardChannel][string(p.Channel)], "smessage", p.Channel, p.Message)
+		return h.send(budget, ShardChannel, h.topics[ShardChannel][string(p.Channel)], "smessage", p.Channel, p.Message)
 	}
-	receivers = h.send(Channel, h.topics[Channel][string(p.Channel)], "message", p.Channel, p.Message)
-	return receivers + h.publishToPatterns(p)
+	receivers = h.send(budget, Channel, h.topics[Channel][string(p.Channel)], "message", p.Channel, p.Message)
+	return receivers + h.publishToPatterns(p, budget)
 }
 
 // publishToPatterns delivers a message to the subscribers of patterns. The Hub is locked.
-func (h *Hub) publishToPatterns(p fsm.Publication) (receivers int) {
-	if h.patterns.Len() == 0 || h.isCutOff(Pattern) {
+func (h *Hub) publishToPatterns(p fsm.Publication, budget *push.Budget) (receivers int) {
+	if h.patterns.Len() == 0 || h.isCutOff(budget, Pattern) {
 		return 0
 	}
-	left, compared := h.budget.Left(push.PatternShare), 0
+	left, compared := budget.Left(push.PatternShare), 0
 	for e := h.patterns.Front(); e != nil; e = e.Next() {
 		t := e.Value.(*topic)
 		matches, steps := glob.MatchWithin([]byte(t.name), p.Channel, left-compared)
 		if compared += steps + patternCost; compared > left {
-			h.cutOffKind(Pattern, "comparing a channel with all patterns takes too long", p.Channel)
+			h.cutOffKind(budget, Pattern, "comparing a channel with all patterns takes too long", p.Channel)
 			break
 		}
 		if matches {
-			h.budget.Spend(compared)
-			receivers += h.send(Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
-			if left, compared = h.budget.Left(push.PatternShare), 0; h.isCutOff(Pattern) {
+			budget.Spend(compared)
+			receivers += h.send(budget, Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
+			if left, compared = budget.Left(push.PatternShare), 0; h.isCutOff(budget, Pattern) {
 				break
 			}
 		}
 	}
-	h.budget.Spend(compared)
+	budget.Spend(compared)
 	return receivers
 }
 
 // send delivers a message to the subscribers of a topic, which may be nil, and returns their number. The last two parts are the
 // channel and the text. The Hub is locked.
-func (h *Hub) send(kind Kind, t *topic, word string, parts ...[]byte) int {
-	if t == nil || h.isCutOff(kind) {
+func (h *Hub) send(budget *push.Budget, kind Kind, t *topic, word string, parts ...[]byte) int {
+	if t == nil || h.isCutOff(budget, kind) {
 		return 0
 	}
 	share, size := push.ChannelShare, 0
@@ -204,8 +209,8 @@ func (h *Hub) send(kind Kind, t *topic, word string, parts ...[]byte) int {
 	for _, part := range parts {
 		size += len(part)
 	}
-	if !h.budget.Allow(share, push.SendCost(len(t.members), size)) {
-		h.cutOffKind(kind, "the messages of an entry take too long to send", parts[len(parts)-2])
+	if !budget.Allow(share, push.SendCost(len(t.members), size)) {
+		h.cutOffKind(budget, kind, "the messages of an entry take too long to send", parts[len(parts)-2])
 		return 0
 	}
 	m := push.NewMessage(func(w *resp.Writer) {
@@ -222,15 +227,15 @@ func (h *Hub) send(kind Kind, t *topic, word string, parts ...[]byte) int {
 }
 
 // isCutOff reports whether the current entry has disconnected the subscribers of a kind.
-func (h *Hub) isCutOff(kind Kind) bool {
-	return h.cutOff[kind] != 0 && h.cutOff[kind] == h.budget.Entry()
+func (h *Hub) isCutOff(budget *push.Budget, kind Kind) bool {
+	return h.cutOff[kind].index != 0 && h.cutOff[kind] == entry{budget, budget.Entry()}
 }
 
 // cutOffKind disconnects all subscribers of a kind, because some of them miss a message of the current entry.
-func (h *Hub) cutOffKind(kind Kind, why string, channel []byte) {
-	h.cutOff[kind] = h.budget.Entry()
+func (h *Hub) cutOffKind(budget *push.Budget, kind Kind, why string, channel []byte) {
+	h.cutOff[kind] = entry{budget, budget.Entry()}
 	h.log.Warn("subscribers disconnected: "+why, "of", [Kinds]string{"channels", "patterns", "shard channels"}[kind],
-		"topics", len(h.topics[kind]), "channel", string(channel[:min(len(channel), 64)]), "entry", h.cutOff[kind])
+		"topics", len(h.topics[kind]), "channel", string(channel[:min(len(channel), 64)]), "entry", budget.Entry())
 	h.disconnect(kind)
 }
 

@@ -32,13 +32,22 @@ func (c *testClient) take() string {
 	return all
 }
 
-// newTestHub returns a Hub with the budget of a single entry.
-func newTestHub() *Hub {
-	return NewHub(push.NewBudget(func() uint64 { return 1 }), slog.New(slog.DiscardHandler))
+type testHub struct {
+	*Hub
+	budget *push.Budget
 }
 
-func publish(h *Hub, channel, message string) int {
-	return h.Publish(fsm.Publication{Channel: []byte(channel), Message: []byte(message)})
+func (h *testHub) Observer(f fsm.EventFilter) fsm.Observer {
+	return Observer(f, func() bool { return true }, func(p fsm.Publication) { h.Publish(p, h.budget) })
+}
+
+// newTestHub returns a Hub with the budget of a single entry.
+func newTestHub() *testHub {
+	return &testHub{NewHub(slog.New(slog.DiscardHandler)), push.NewBudget(func() uint64 { return 1 })}
+}
+
+func publish(h *testHub, channel, message string) int {
+	return h.Publish(fsm.Publication{Channel: []byte(channel), Message: []byte(message)}, h.budget)
 }
 
 func TestPublish(t *testing.T) {
@@ -58,7 +67,7 @@ func TestPublish(t *testing.T) {
 	if n := publish(h, "news", "one"); n != 3 || a.take() != "message news one, pmessage n* news one" || b.take() != "pmessage n* news one" {
 		t.Errorf("the message had %d receivers, want 3, or the receivers got other messages", n)
 	}
-	if n := h.Publish(fsm.Publication{Channel: []byte("news"), Message: []byte("two"), Shard: true}); n != 1 || a.take() != "" || b.take() != "smessage news two" {
+	if n := h.Publish(fsm.Publication{Channel: []byte("news"), Message: []byte("two"), Shard: true}, h.budget); n != 1 || a.take() != "" || b.take() != "smessage news two" {
 		t.Errorf("the shard message had %d receivers, want 1, or the receivers got other messages", n)
 	}
 	if sa.UpdateMode(); !sa.Subscribed() {

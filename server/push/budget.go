@@ -6,7 +6,7 @@ import (
 )
 
 // Budget limits the time that it takes to notify the clients of this node while one entry is applied. All other clients wait for
-// that entry, and on the leader the writes of the whole cluster do. Pub/sub, client-side caching and MONITOR share one Budget.
+// that entry, and on the leader the writes of the whole cluster do. Pub/sub, client-side caching and MONITOR share one Budget for each group.
 //
 // When the budget is used up, messages must not be dropped silently. Subscribers and clients that monitor are disconnected, and
 // clients that cache are told that any key may have changed.

@@ -18,7 +18,7 @@ const (
 )
 
 // Changed implements fsm.Tracker: an item has changed a key.
-func (t *Table) Changed(author *logitem.Origin, key []byte) {
+func (t *Tracker) Changed(author *logitem.Origin, key []byte) {
 	by := t.cfg.Local(author)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -29,12 +29,12 @@ func (t *Table) Changed(author *logitem.Origin, key []byte) {
 		t.recordChange(key, by)
 	}
 	if ids, found := t.keys[string(key)]; found && t.spend(push.SendCost(len(ids), len(key))) {
-		t.invalidate(key, ids, by)
+		t.invalidate(key, ids, by, func(c *Client, m *push.Message) { t.sendChange(by, c, m) })
 	}
 }
 
 // recordChange records a changed key for the clients that listen to its prefixes. They are told after the entry.
-func (t *Table) recordChange(key []byte, by uint64) {
+func (t *Tracker) recordChange(key []byte, by uint64) {
 	if !t.spend(bits.Len(uint(len(t.prefixes.all))) * (1 + len(key)/push.BytesCompared)) {
 		return
 	}
@@ -65,18 +65,18 @@ func (t *Table) recordChange(key []byte, by uint64) {
 
 // spend spends units of the budget and reports whether changes may be sent one by one. If the budget of the current entry is used
 // up, all clients are told after the entry that any key may have changed.
-func (t *Table) spend(units int) bool {
-	if t.anyKey || t.cfg.Budget.Allow(push.TrackingShare, units) {
+func (t *Tracker) spend(units int) bool {
+	if t.anyKey || t.budget.Allow(push.TrackingShare, units) {
 		return !t.anyKey
 	}
 	t.anyKey = true
 	t.cfg.Log.Warn("clients that track are told that any key may have changed: to tell them which ones takes too long",
-		"clients", len(t.clients), "prefixes", len(t.prefixes.all), "keys", len(t.keys), "entry", t.cfg.Budget.Entry())
+		"clients", len(t.clients), "prefixes", len(t.prefixes.all), "keys", len(t.keys), "entry", t.budget.Entry())
 	return false
 }
 
 // sendChange sends a client what the client with the ID by has caused. A client's own changes are sent after the entry.
-func (t *Table) sendChange(by uint64, c *Client, m *push.Message) {
+func (t *Tracker) sendChange(by uint64, c *Client, m *push.Message) {
 	if c.id == by {
 		t.own = append(t.own, ownChange{c, m})
 		return
@@ -85,7 +85,7 @@ func (t *Table) sendChange(by uint64, c *Client, m *push.Message) {
 }
 
 // Flushed implements fsm.Tracker: an item has changed all keys, by FLUSHALL, FLUSHDB or SWAPDB.
-func (t *Table) Flushed(author *logitem.Origin) {
+func (t *Tracker) Flushed(author *logitem.Origin) {
 	by := t.cfg.Local(author)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -100,7 +100,7 @@ func (t *Table) Flushed(author *logitem.Origin) {
 }
 
 // Read implements fsm.Tracker: an item has read keys for its author, as EXEC and scripts do.
-func (t *Table) Read(author *logitem.Origin, spec *command.Spec, args [][]byte) {
+func (t *Tracker) Read(author *logitem.Origin, spec *command.Spec, args [][]byte) {
 	id := t.cfg.Local(author)
 	t.mu.Lock()
 	c := t.clients[id]
@@ -111,7 +111,7 @@ func (t *Table) Read(author *logitem.Origin, spec *command.Spec, args [][]byte) 
 }
 
 // Applied implements fsm.Tracker: an entry is finished. It sends what waits for that.
-func (t *Table) Applied() {
+func (t *Tracker) Applied() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, o := range t.own {
@@ -132,16 +132,14 @@ func (t *Table) Applied() {
 	clear(t.changed)
 	t.changed = t.changed[:0]
 	if t.flushes = 0; t.anyKey {
-		m := invalidation()
-		t.sendAll(func(c *Client) { t.send(c, m) })
-		t.forget()
+		t.invalidateAll()
 		t.anyKey = false
 	}
 }
 
 // broadcast tells the clients that listen to a prefix which of its keys have changed. Those with NoLoop are not told of their own
 // changes.
-func (t *Table) broadcast(p *prefix) {
+func (t *Tracker) broadcast(p *prefix) {
 	names := slices.Sorted(maps.Keys(p.changed))
 	all := make([][]byte, len(names))
 	for i, name := range names {

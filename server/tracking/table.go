@@ -23,20 +23,19 @@ type Machine interface {
 
 // Config has what a Table needs from the server.
 type Config struct {
-	Machine Machine
-	Budget  *push.Budget
-	Log     *slog.Logger
+	Log *slog.Logger
 	// Session returns the client with an ID, or nil if it is gone.
 	Session func(id uint64) Session
 	// Local returns the ID of the client of this node that has written an item, or 0.
 	Local func(author *logitem.Origin) uint64
 }
 
-// Table has the clients of a node that track, and what they have read. It implements fsm.Tracker.
+// Table has the clients of a node that track, and what they have read.
 type Table struct {
 	cfg Config
 
-	switching sync.Mutex // held by Enable and Disable; locked before the machine's lock
+	switching sync.Mutex // held by Enable and Disable; locked before the lock of a machine
+	trackers  []*Tracker // guarded by switching
 
 	// mu is locked after the machine's lock, and before the mutexes of sessions and their outboxes. Entries wait for it.
 	mu       sync.Mutex
@@ -47,11 +46,48 @@ type Table struct {
 	overdue  int                 // successive calls of trim that found too many keys
 	prefixes prefixSet           // changed only with switching locked as well, and so are its clients
 
-	// Changes of the current entry.
-	changed []*prefix   // prefixes with changed keys
+	changed []*prefix // prefixes with keys that have changed since an entry of any machine has ended
+}
+
+// A Tracker tells a Table of the changes of one machine. It implements fsm.Tracker.
+type Tracker struct {
+	*Table
+	machine Machine
+	budget  *push.Budget
+
+	// Changes of the current entry. Table.mu guards them.
 	own     []ownChange // of keys that the client itself has changed
 	flushes int
 	anyKey  bool // any key may have changed: all clients are told so after the entry
+}
+
+// Add makes the Table follow the changes of a machine, whose entries have a budget.
+func (t *Table) Add(m Machine, budget *push.Budget) *Tracker {
+	t.switching.Lock()
+	defer t.switching.Unlock()
+	tracker := &Tracker{Table: t, machine: m, budget: budget}
+	if t.trackers = append(t.trackers, tracker); t.count() > 0 {
+		m.Track(tracker)
+	}
+	return tracker
+}
+
+// Remove undoes Add. All clients are told that any key may have changed, since they no longer learn of this machine's changes.
+func (t *Tracker) Remove() {
+	t.switching.Lock()
+	defer t.switching.Unlock()
+	t.trackers = slices.DeleteFunc(t.trackers, func(other *Tracker) bool { return other == t })
+	t.machine.Track(nil)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.invalidateAll()
+}
+
+// invalidateAll tells all clients that any key may have changed. The mutex is locked.
+func (t *Table) invalidateAll() {
+	m := invalidation()
+	t.sendAll(func(c *Client) { t.send(c, m) })
+	t.forget()
 }
 
 // ownChange is an invalidation for the client that has caused it. It is sent after the entry, since the reply may not have been
@@ -71,7 +107,9 @@ func (t *Table) Enable(s Session, o Options, prefixes []string) *Client {
 	t.switching.Lock()
 	defer t.switching.Unlock()
 	if t.count() == 0 {
-		t.cfg.Machine.Track(t)
+		for _, tracker := range t.trackers {
+			tracker.machine.Track(tracker)
+		}
 	}
 	if o.Bcast && len(prefixes) == 0 {
 		prefixes = []string{""}
@@ -113,7 +151,9 @@ func (t *Table) Disable(c *Client) {
 	t.switching.Lock()
 	defer t.switching.Unlock()
 	if t.remove(c) == 0 {
-		t.cfg.Machine.Track(nil)
+		for _, tracker := range t.trackers {
+			tracker.machine.Track(nil)
+		}
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.forget()
@@ -206,18 +246,18 @@ func (t *Table) trim() {
 		if len(t.keys) <= t.maxKeys || most == 0 {
 			break
 		}
-		t.invalidate([]byte(key), ids, 0)
+		t.invalidate([]byte(key), ids, 0, t.send)
 		most--
 	}
 }
 
 // invalidate tells the clients that have read a key, and forgets it. by is the client that has changed the key, or 0. The mutex
 // is locked.
-func (t *Table) invalidate(key []byte, ids []uint64, by uint64) {
+func (t *Table) invalidate(key []byte, ids []uint64, by uint64, send func(*Client, *push.Message)) {
 	m := invalidation(bytes.Clone(key))
 	for _, id := range ids {
 		if c := t.clients[id]; c != nil && !c.Bcast && !(c.NoLoop && id == by) {
-			t.sendChange(by, c, m)
+			send(c, m)
 		}
 	}
 	t.items -= len(ids)

@@ -43,7 +43,7 @@ func (m *testMachine) Track(t fsm.Tracker) { m.tracker = t }
 
 // fixture is a Table with the sessions 1 to 3. The session of an item's origin is the author of the change.
 type fixture struct {
-	*Table
+	*Tracker
 	machine  testMachine
 	sessions map[uint64]*testSession
 	get      *command.Spec
@@ -60,8 +60,8 @@ func newFixture(t *testing.T) *fixture {
 	for id := range uint64(3) {
 		f.sessions[id+1] = &testSession{id: id + 1}
 	}
-	f.Table = New(Config{
-		Machine: &f.machine, Budget: push.NewBudget(func() uint64 { return 1 }), Log: slog.New(slog.DiscardHandler),
+	f.Tracker = New(Config{
+		Log: slog.New(slog.DiscardHandler),
 		Session: func(id uint64) Session {
 			if s := f.sessions[id]; s != nil {
 				return s
@@ -69,7 +69,7 @@ func newFixture(t *testing.T) *fixture {
 			return nil
 		},
 		Local: func(author *logitem.Origin) uint64 { return author.Session },
-	})
+	}).Add(&f.machine, push.NewBudget(func() uint64 { return 1 }))
 	return f
 }
 
@@ -171,7 +171,7 @@ func TestMaxKeys(t *testing.T) {
 // TestBudget: when the budget of an entry is used up, clients must learn that any key may have changed.
 func TestBudget(t *testing.T) {
 	f := newFixture(t)
-	f.cfg.Budget.Limit = 2 * push.SendCost(1, 1)
+	f.budget.Limit = 2 * push.SendCost(1, 1)
 	a := f.Enable(f.sessions[1], Options{}, nil)
 	f.read(a, "1", "2", "3", "4")
 	f.change(0, "1", "2", "3", "4")

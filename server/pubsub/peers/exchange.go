@@ -41,7 +41,6 @@ type Cluster interface {
 // Exchange exchanges subscriptions with the other nodes. New returns one. Its methods may be called from any goroutine.
 type Exchange struct {
 	hub     *pubsub.Hub
-	budget  *push.Budget
 	log     *slog.Logger
 	run     uint64                  // a random number, which tells the starts of this node apart
 	peers   atomic.Pointer[[]*peer] // the other nodes; only Run changes the list
@@ -59,8 +58,8 @@ type peer struct {
 }
 
 // New returns an Exchange for the subscriptions in hub, which must not have any yet.
-func New(hub *pubsub.Hub, budget *push.Budget, log *slog.Logger) *Exchange {
-	e := &Exchange{hub: hub, budget: budget, log: log, run: rand.Uint64(), listed: make(chan struct{}), refresh: make(chan struct{}, 1)}
+func New(hub *pubsub.Hub, log *slog.Logger) *Exchange {
+	e := &Exchange{hub: hub, log: log, run: rand.Uint64(), listed: make(chan struct{}), refresh: make(chan struct{}, 1)}
 	e.peers.Store(new([]*peer))
 	hub.OnChange = func(kind pubsub.Kind, name string) {
 		for _, p := range *e.peers.Load() {
@@ -151,22 +150,28 @@ func (e *Exchange) AwaitAcknowledged(ctx context.Context) {
 	}
 }
 
-// Receivers returns how many clients of the other nodes receive a message. It is called with the machine's lock held. If comparing
-// the channel with all patterns takes too long, some are missing.
-func (e *Exchange) Receivers(m fsm.Publication) (n int) {
+// Receivers returns how many clients of the other nodes receive a message. It leaves out the nodes whose IDs are in except. It is
+// called with the lock of the machine that the budget belongs to. If comparing the channel with all patterns takes too long, some are
+// missing.
+func (e *Exchange) Receivers(m fsm.Publication, budget *push.Budget, except []string) (n int) {
 	kind := pubsub.Channel
 	if m.Shard {
 		kind = pubsub.ShardChannel
 	}
 	for _, p := range *e.peers.Load() {
-		if s := p.heard.Load(); s != nil && s.topics.Load() > 0 {
+		if s := p.heard.Load(); s != nil && s.topics.Load() > 0 && !slices.Contains(except, p.id) {
 			n += s.subscribers(kind, m.Channel)
 			if !m.Shard {
-				n += s.matching(m.Channel, e.budget)
+				n += s.matching(m.Channel, budget)
 			}
 		}
 	}
 	return n
+}
+
+// Any reports whether a client of another node has a subscription.
+func (e *Exchange) Any() bool {
+	return slices.ContainsFunc(*e.peers.Load(), func(p *peer) bool { s := p.heard.Load(); return s != nil && s.topics.Load() > 0 })
 }
 
 // Subscribers returns how many clients of the other nodes have subscribed to a name.

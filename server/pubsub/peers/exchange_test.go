@@ -64,9 +64,8 @@ func newTestCluster(t *testing.T, ids ...string) *testCluster {
 
 // start starts a node, or starts it again without its subscribers.
 func (c *testCluster) start(id string) *testNode {
-	budget := push.NewBudget(func() uint64 { return 1 })
 	log := slog.New(slog.DiscardHandler)
-	n := &testNode{Exchange: New(pubsub.NewHub(budget, log), budget, log), cluster: c, id: id}
+	n := &testNode{Exchange: New(pubsub.NewHub(log), log), cluster: c, id: id}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	n.ctx, n.stop = ctx, func() { cancel(); running.Wait() }
@@ -143,7 +142,7 @@ func (n *testNode) awaitAcknowledged() {
 }
 
 func (n *testNode) receivers(channel string) int {
-	return n.Receivers(fsm.Publication{Channel: []byte(channel)})
+	return n.Receivers(fsm.Publication{Channel: []byte(channel)}, push.NewBudget(func() uint64 { return 1 }), nil)
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {
@@ -168,7 +167,7 @@ func TestCounts(t *testing.T) {
 			t.Errorf("node %s counts %d receivers at other nodes, want %d", n.id, got, want)
 		}
 	}
-	if got := third.Receivers(fsm.Publication{Channel: []byte("news"), Shard: true}); got != 1 {
+	if got := third.Receivers(fsm.Publication{Channel: []byte("news"), Shard: true}, nil, nil); got != 1 {
 		t.Errorf("a shard channel has %d receivers, want 1", got)
 	}
 	names, _ := pubsub.Matching(third.AppendNames(nil, pubsub.Channel), nil)
@@ -351,7 +350,7 @@ func BenchmarkReceivers(b *testing.B) {
 	for _, topics := range []int{0, 1000} {
 		b.Run(fmt.Sprint(topics), func(b *testing.B) {
 			budget := push.NewBudget(func() uint64 { return 0 })
-			e := New(pubsub.NewHub(budget, slog.New(slog.DiscardHandler)), budget, slog.New(slog.DiscardHandler))
+			e := New(pubsub.NewHub(slog.New(slog.DiscardHandler)), slog.New(slog.DiscardHandler))
 			for _, p := range e.list([]string{"b", "c"}) {
 				a := &answer{first: true}
 				for i := range topics {
@@ -361,7 +360,7 @@ func BenchmarkReceivers(b *testing.B) {
 			}
 			m := fsm.Publication{Channel: []byte("channel7")}
 			for b.Loop() {
-				e.Receivers(m)
+				e.Receivers(m, budget, nil)
 			}
 		})
 	}

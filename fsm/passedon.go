@@ -1,0 +1,47 @@
+package fsm
+
+import (
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+const namePassOn = "redraft-pass-on"
+
+// The words for the kinds of messages in an item of PassOn.
+const (
+	kindChannel = "channel"
+	kindShard   = "shard"
+	kindEvent   = "event"
+)
+
+func passedOnCommands() []*command.Spec {
+	return []*command.Spec{
+		{Name: namePassOn, Usage: "group index kind channel message", Group: "pubsub", Level: levelGroups,
+			Summary: "Pass a message of a data group on to the nodes that are not its members",
+			Flags:   command.Write | command.Internal, Handler: handler(passOnCommand)},
+	}
+}
+
+// PassOn returns the item for group 0 that carries a message of a data group to all nodes. p.From and p.Index must be set. The item
+// changes nothing, and answers OK.
+func PassOn(p Publication) []byte {
+	kind := kindChannel
+	if p.Shard {
+		kind = kindShard
+	} else if p.Event {
+		kind = kindEvent
+	}
+	return item(namePassOn, strconv.Itoa(p.From), strconv.FormatUint(p.Index, 10), kind, string(p.Channel), string(p.Message))
+}
+
+func passOnCommand(ctx *commandContext) {
+	from, _ := number.ParseInt(ctx.args[1])
+	index, _ := number.ParseInt(ctx.args[2])
+	kind := string(ctx.args[3])
+	ctx.machine.worked += ctx.state.entryWork() / publicationsPerEntry
+	ctx.machine.announce(Publication{Channel: ctx.args[4], Message: ctx.args[5], Shard: kind == kindShard, Event: kind == kindEvent,
+		From: int(from), Index: uint64(index)})
+	ctx.out.Status("OK")
+}

@@ -1,0 +1,40 @@
+package pubsub
+
+import (
+	"github.com/redraftdb/redraft/server/push"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// EndShardChannels ends the subscriptions to the shard channels for which match returns true. Each client gets the confirmation of
+// SUNSUBSCRIBE, as in Redis Cluster when a slot has moved. It may take long.
+func (h *Hub) EndShardChannels(match func(name string) bool) {
+	for _, name := range h.Names(ShardChannel) {
+		if !match(name) {
+			continue
+		}
+		for _, s := range h.subscribersOf(ShardChannel, name) {
+			h.Unsubscribe(s, ShardChannel, name, func() {
+				s.UpdateMode()
+				left := s.Total(ShardChannel)
+				s.client.Push(push.NewMessage(func(w *resp.Writer) {
+					w.Push(3)
+					w.Text("sunsubscribe")
+					w.Text(name)
+					w.Int(left)
+				}))
+			})
+		}
+	}
+}
+
+// subscribersOf returns the subscribers of a name.
+func (h *Hub) subscribersOf(kind Kind, name string) (list []*Subscriber) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if t := h.topics[kind][name]; t != nil {
+		for _, sub := range t.members {
+			list = append(list, sub.of)
+		}
+	}
+	return list
+}
