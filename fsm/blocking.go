@@ -322,7 +322,8 @@ func (m *Machine) serveKey(key blocked.Key) {
 func (m *Machine) deleteIfExpired(key blocked.Key) {
 	st, name := m.state, []byte(key.Name)
 	db := st.databases[key.DB]
-	if ref, found := db.Find(name); found && st.hasExpired(ref) && st.level >= levelMigration && !st.onlySourceMayWrite() {
+	if ref, found := db.Find(name); found && st.hasExpired(ref) && !db.Paused(ref) &&
+		st.level >= levelMigration && !st.onlySourceMayWrite() {
 		m.expiring(key.DB, name)
 		db.Delete(ref)
 		st.replication.EndItem()

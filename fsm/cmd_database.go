@@ -19,11 +19,11 @@ func databaseCommands() []*command.Spec {
 		{Name: "flushdb", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
 			Summary: "Delete all keys of the database", Flags: command.Write | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushdbCommand),
-			Replicate: replicator(asIs)},
+			Replicate: replicator(asIs), Hooks: slotHooks{flushes: func(db int) bool { return db == 0 }}},
 		{Name: "flushall", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
 			Summary: "Delete all keys of all databases", Flags: command.Write | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushallCommand),
-			Replicate: replicator(asIs)},
+			Replicate: replicator(asIs), Hooks: slotHooks{flushes: func(int) bool { return true }}},
 		{Name: "swapdb", Usage: "index1 index2", Group: "server", Since: "4.0.0", Complexity: "O(1)",
 			Summary: "Swap two databases", Flags: command.Write | command.Fast | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Handler: handler(swapdbCommand), Replicate: replicator(asIs)},
@@ -45,6 +45,9 @@ func (ctx *commandContext) flush(from, to int) {
 	}
 	if slices.ContainsFunc(ctx.state.databases[from:to], func(db *keyspace.Database) bool { return db.Len() > 0 }) {
 		ctx.spendAwaited()
+	}
+	if from == 0 && ctx.state.guarded {
+		ctx.machine.changeOwnership(func(o *Ownership) { o.Flush() }) // in the stage Given the command was refused
 	}
 	for i := from; i < to; i++ {
 		ctx.flushOne(i)
@@ -77,6 +80,7 @@ func (ctx *commandContext) flushOne(number int) {
 	}
 	ctx.machine.lazyFreed += uint64(keys)
 	st.databases[number] = st.newDatabase()
+	st.restrict()
 	ctx.machine.reportAdded()
 	st.signalAll(number)
 }
@@ -95,6 +99,10 @@ func swapdbCommand(ctx *commandContext) {
 	dbs := ctx.state.databases
 	if n := int64(len(dbs)); a < 0 || a >= n || b < 0 || b >= n {
 		ctx.out.Error(errDBIndex)
+		return
+	}
+	if ctx.state.guarded && (a == 0 || b == 0 || !ctx.state.hasDatabase(int(a))) {
+		ctx.out.Error(errOtherGroup)
 		return
 	}
 	ctx.spendAwaited()

@@ -21,7 +21,7 @@ func evictCommands() []*command.Spec {
 }
 
 // Evict returns the item that deletes keys of a database to free memory. Keys that the policy protects when the item is applied,
-// because they have no deadline any more, stay.
+// because they have no deadline any more, stay. So do keys of slots that are frozen or not owned.
 func Evict(db int, keys [][]byte) []byte {
 	return logitem.Append(nil, db, append([][]byte{[]byte(nameEvict)}, keys...))
 }
@@ -33,6 +33,9 @@ func evictCommand(ctx *commandContext) {
 	}
 	n := 0
 	for _, key := range ctx.args[1:] {
+		if !ctx.state.serves(ctx.number, key, true) {
+			continue
+		}
 		ref, found := ctx.lookupWrite(key)
 		if !found || ctx.state.parameters.eviction.Policy.Protects(ref) {
 			continue

@@ -210,6 +210,10 @@ func (ctx *commandContext) databaseNumber(arg []byte) (int, bool) {
 		ctx.out.Error(errDBIndex)
 		return 0, false
 	}
+	if !ctx.state.hasDatabase(int(n)) {
+		ctx.out.Error(errOtherGroup)
+		return 0, false
+	}
 	return int(n), true
 }
 

@@ -47,6 +47,10 @@ func SelectInScript(h *scripting, ctx *commandContext) {
 		ctx.out.Error(errDBIndex)
 		return
 	}
+	if !ctx.state.hasDatabase(int(n)) {
+		ctx.out.Error(errOtherGroup)
+		return
+	}
 	h.db = int(n)
 	ctx.out.Status("OK")
 }

@@ -17,7 +17,7 @@ func scanCommands() []*command.Spec {
 		{Name: "scan", Usage: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Group: "generic", Since: "2.8.0",
 			Complexity: "O(1) for a call, O(N) for all N keys", Flags: r,
 			Summary: "Iterate over the keys of a database",
-			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: handler(scanCommand),
+			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: handler(scanCommand), Hooks: slotHooks{slot: cursorSlot},
 			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
 		{Name: "keys", Usage: "pattern", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the database",
 			Summary: "Return all keys that match a pattern", Flags: r, Categories: command.CatDangerous,
@@ -137,6 +137,15 @@ func (ctx *commandContext) scanValue(open func(key []byte) (scan scanner, found,
 	}
 }
 
+// cursorSlot returns the slot that the cursor of a SCAN points into, or command.NoSlot.
+func cursorSlot(args [][]byte) int {
+	cursor, err := strconv.ParseUint(string(args[1]), 10, 64)
+	if err != nil || cursor>>32 >= command.Slots {
+		return command.NoSlot
+	}
+	return int(cursor >> 32)
+}
+
 func scanCommand(ctx *commandContext) {
 	cursor, ok := ctx.cursor(ctx.args[1])
 	if !ok {
@@ -147,8 +156,12 @@ func scanCommand(ctx *commandContext) {
 		return
 	}
 	var keys, due [][]byte
-	typ := string(o.typ) // converted once, because it may be long
-	next := ctx.db.Scan(cursor, o.count, func(ref keyspace.Ref) {
+	typ := string(o.typ)        // converted once, because it may be long
+	scan := ctx.db.ScanToHidden // the server goes on at the group that owns the next slot
+	if ctx.scripted {
+		scan = ctx.db.Scan
+	}
+	next := scan(cursor, o.count, func(ref keyspace.Ref) {
 		key := ctx.db.Key(ref)
 		ctx.spend(workKey)
 		if ctx.hasExpired(ref) {

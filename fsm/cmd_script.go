@@ -35,7 +35,8 @@ func scriptCommands() []*command.Spec {
 		{Name: "script", Group: "scripting", Since: "2.6.0", Summary: "Manage the script cache", Sub: scriptSubcommands()},
 		{Name: nameScript, Usage: "user item", Group: "scripting", Flags: command.Write | command.Internal,
 			Summary: "Run a command that runs a script, for a user", Handler: handler(scriptCommand),
-			Hooks: internalHooks{check: (*Machine).checkScript, script: true, carriesShortage: true}},
+			Hooks: internalHooks{check: (*Machine).checkScript, script: true, carriesShortage: true,
+				guarded: func(args [][]byte) [][]byte { return args[2:3] }}},
 		{Name: nameKeepScript, Usage: "script", Group: "scripting", Flags: command.Write | command.Internal,
 			Summary: "Add a script that EVAL has run to the script cache", Handler: handler(keepScriptCommand)},
 	}

@@ -118,6 +118,8 @@ func followCommand(ctx *commandContext) {
 	switch {
 	case st.level < levelMigration:
 		ctx.out.Error(errReplicaofLevel)
+	case st.guarded:
+		ctx.out.Error(errFollowSpread)
 	case same && st.source.Stopped == "":
 		ctx.out.Status("OK Already connected to specified master")
 	case same:

@@ -242,6 +242,7 @@ func (ctx *commandContext) putStream(key []byte, s *stream.Stream) {
 // updateStreamSizes updates the memory count after the command has changed streams in place.
 func (ctx *commandContext) updateStreamSizes() {
 	for i, key := range ctx.changedStreams {
+		ctx.machine.changedForSenders(ctx.number, key) // changes of groups do not call touched
 		if ref, found := ctx.db.Find(key); found {
 			ctx.db.Resized(ref)
 		}

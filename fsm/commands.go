@@ -58,6 +58,7 @@ func Commands() []*command.Spec {
 		blockingCommands(),
 		sharedCommands(),
 		mapCommands(),
+		moveCommands(),
 		passedOnCommands(),
 	))
 }

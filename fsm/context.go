@@ -117,6 +117,7 @@ func (ctx *commandContext) lookup(key []byte) (keyspace.Ref, bool) {
 // its value.
 func (ctx *commandContext) lookupNoTouch(key []byte) (keyspace.Ref, bool) {
 	ref, ok := ctx.db.Find(key)
+	ctx.requireSlot(ctx.db, ref, false)
 	if ok && ctx.hasExpired(ref) {
 		ctx.deleteExpired(ref)
 		ref, ok = keyspace.Ref{}, false
@@ -138,13 +139,15 @@ func (ctx *commandContext) countLookup(key []byte, found bool) {
 // peek finds a key in any database. Unlike lookup it has no side effects.
 func (ctx *commandContext) peek(db *keyspace.Database, key []byte) (keyspace.Ref, bool) {
 	ref, ok := db.Find(key)
+	ctx.requireSlot(db, ref, false)
 	return ref, ok && !ctx.hasExpired(ref)
 }
 
 // deleteExpired deletes an expired key. A read must not do that. Instead it sets Call.Unfinished, so that an entry is proposed,
-// unless active expiry proposes one anyway. In a migration the key stays until the source deletes it.
+// unless active expiry proposes one anyway. In a migration the key stays until the source deletes it. In a frozen slot it
+// stays, too.
 func (ctx *commandContext) deleteExpired(ref keyspace.Ref) {
-	if ctx.state.onlySourceMayWrite() {
+	if ctx.state.onlySourceMayWrite() || ctx.db.Paused(ref) {
 		return
 	}
 	if ctx.writing {
@@ -164,6 +167,7 @@ func (ctx *commandContext) lookupWrite(key []byte) (keyspace.Ref, bool) {
 func (ctx *commandContext) lookupWriteIn(number int, key []byte) (keyspace.Ref, bool) {
 	db := ctx.state.databases[number]
 	ref, ok := db.Find(key)
+	ctx.requireSlot(db, ref, true)
 	if ok && ctx.hasExpired(ref) {
 		ctx.machine.expiring(number, key)
 		db.Delete(ref)

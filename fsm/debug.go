@@ -54,7 +54,7 @@ func (m *Machine) look(db int, key []byte, visit func(ctx *commandContext, ref k
 	defer m.mu.RUnlock()
 	ctx := commandContext{state: m.state, db: m.state.databases[db], now: m.state.clock, meter: meter{budget: unboundedWork}}
 	ref, found := ctx.db.Find(key)
-	if found {
+	if found = found && !ctx.db.Hidden(ref); found {
 		visit(&ctx, ref)
 	}
 	return found

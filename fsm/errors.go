@@ -285,3 +285,11 @@ const (
 	errCutOverID        = "ERR PSYNC FAILOVER replid must match my replid."
 	errCutOverBehind    = "ERR PSYNC FAILOVER is refused, because the cluster would lose writes"
 )
+
+// Errors of commands that need keys of another group.
+const (
+	errScriptNonLocal = "ERR Script attempted to access a non local key in a cluster node"
+	errNonLocal       = "ERR Command attempted to access a non local key in a cluster node"
+	errOtherGroup     = "ERR Database 0 cannot be used together with other databases in a spread cluster"
+	errFollowSpread   = "ERR REPLICAOF is not allowed in a spread cluster"
+)

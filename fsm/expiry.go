@@ -39,6 +39,7 @@ func (m *Machine) expire() {
 // on it.
 func (m *Machine) expiring(db int, key []byte) {
 	m.state.expired++
+	m.changedForSenders(db, key)
 	m.state.replication.Command(db, "DEL", key)
 	m.state.recent.KeyExpired(m.state.index, m.state.seed, db, key)
 	if m.tracker != nil {

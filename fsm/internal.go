@@ -26,6 +26,10 @@ type internalHooks struct {
 	check func(m *Machine, args [][]byte) error
 	// items returns the items among the arguments; nil if there are none.
 	items func(args [][]byte) [][]byte
+	// guarded returns the items among the arguments whose slots must all be served before any of them runs; nil if there are none.
+	guarded func(args [][]byte) [][]byte
+	// watched returns the argument that has watched keys; nil if there is none.
+	watched func(args [][]byte) []byte
 	// script is set if the command runs a script. Whether the script writes is known only when it runs.
 	script bool
 	// carriesShortage is set if the item may be proposed although the leader is short of memory or disk space; see AdmitShort.

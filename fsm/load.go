@@ -11,7 +11,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/scripts"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/watch"
@@ -196,6 +198,12 @@ func (l *Loader) readAux(name string, value []byte) error {
 			err = errors.New("the snapshot was taken while a migration was loading, and has only a part of the data")
 		}
 		st.source = Source{}
+		return err
+	case name == auxOwnership:
+		o, err := ownership.Decode(value)
+		if err == nil && o.Owned != slots.All() {
+			err = errors.New("the snapshot is that of one group of a spread cluster, and has only a part of the data")
+		}
 		return err
 	case isParameter:
 		return l.readParameter(parameter, string(value))

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/fsm/watch"
@@ -49,6 +50,7 @@ type Machine struct {
 	foreign  commandContext  // for commands of another server
 	shortage shortage        // what the leader was short of when it proposed the present item
 	unsent   unsent          // what the present command has changed, for replicas
+	refusals refusals        // see guard.go
 	author   *logitem.Origin // the client whose command runs, nil if the tracker need not know
 
 	// Hooks and clients of this node. They are not replicated.
@@ -63,6 +65,8 @@ type Machine struct {
 	replaced       func() // called when a snapshot has replaced the state
 	onMap          func(*clustermap.Map)
 	onShared       func()
+	onOwnership    func(*Ownership)
+	senders        []*Sender
 	publishAfter   uint64 // see TellAfter
 	watchers       watch.Watchers
 	waiters        waiters
@@ -81,6 +85,7 @@ type Machine struct {
 	source     atomic.Pointer[Source]
 	nodes      atomic.Pointer[[]NodeAddr]
 	clusterMap atomic.Pointer[clustermap.Map]
+	ownership  atomic.Pointer[Ownership]
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
 
@@ -120,6 +125,7 @@ func New() *Machine {
 func NewDataMachine(group int) *Machine {
 	m := New()
 	m.group, m.state.level = group, levelGroups
+	m.state.setOwnership(ownership.New(group))
 	m.publish()
 	return m
 }
@@ -162,7 +168,7 @@ func (m *Machine) ServeScripts(h ScriptHooks) { m.scripts = h }
 // data would differ from that of the others.
 //
 // Apply returns how many items it has run. When they have reached the limit for the work of an entry (entryWork), it does not run
-// the others. These must be proposed again.
+// the others. These must be proposed again. An entry that has refused an item does not end early; see refusals.
 func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
 	m.lock()
 	defer m.mu.Unlock()
@@ -178,6 +184,9 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if due := m.state.nextDue(); due != 0 && due <= m.state.clock {
 		m.expireNanos.Add(uint64(m.timing.timeExpire(m.expire)))
 	}
+	if m.state.sweeping {
+		m.sweep()
+	}
 	m.worked, m.watchers.Budget = 0, watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
@@ -185,8 +194,11 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	applied = len(items)
 	for i, item := range items {
 		if i > 0 && m.worked >= m.state.entryWork() {
-			applied = i
-			break
+			if !m.refusals.any {
+				applied = i
+				break
+			}
+			m.refusals.all = true
 		}
 		if i%keyspace.PrefetchBatch == 0 && len(items)-i >= prefetchLeast {
 			prefetchItems(&m.writer.prefetcher, m.state.databases[0], items[i:min(len(items), i+keyspace.PrefetchBatch)])
@@ -205,6 +217,9 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		m.timing.lap(out)
 		m.serveReady()
 	}
+	if m.refusals.any {
+		m.refusals = refusals{}
+	}
 	m.writer.end()
 	m.inner.end()
 	if m.tracker != nil {
@@ -219,12 +234,17 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	return applied
 }
 
-// apply runs an item. ended is false if the handler was stopped because of too much work; see handle. apply panics if this
-// version cannot run the item.
+// apply runs an item. ended is false if the handler was stopped because of too much work (see handle), or if the item is
+// refused. apply panics if this version cannot run the item.
 func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply.Sink) (ended bool) {
 	spec, args, h, err := m.readItem(item, ctx.args[:0])
 	if err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", m.state.index, err))
+	}
+	// A command that waits is not checked again: Freeze has ended those that must not run.
+	if (m.state.guarded || m.refusals.any) && ctx.ready == nil && m.refusesItem(spec, h.DB, args) {
+		refuseSlot(out)
+		return false
 	}
 	outer := m.author
 	if h.Author != nil {
@@ -326,6 +346,7 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 func (m *Machine) changed(db int, key []byte) {
 	m.state.recent.KeyChanged(m.state.index, m.state.seed, db, key)
 	m.changedForReplicas(db, key)
+	m.changedForSenders(db, key)
 	if m.tracker != nil {
 		m.tracker.Changed(m.author, key)
 	}
@@ -362,6 +383,7 @@ func (m *Machine) publish() {
 	m.measure()
 	m.functions.Store(m.state.functions)
 	m.publishSource()
+	m.publishOwnership()
 	if p := m.parameters.Load(); p == nil || p.version != m.state.parameters.version {
 		now := m.state.parameters
 		m.parameters.Store(&now)

@@ -64,7 +64,8 @@ func (c *Call) enough() bool { return c.Enough != nil && c.Enough() }
 // Entries cannot be applied while a command reads. So Read does not hold the lock for long, and large reads run one at a time:
 // see reading.go. Entries may be applied between two of the commands.
 //
-// Read returns the number of commands that were answered: all of them, unless Call.Enough has returned true.
+// Read returns the number of commands that were answered: all of them, unless Call.Enough has returned true, or the next one is
+// refused (Call.Refused).
 func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) {
 	b := readBatch{seed: seed, calls: calls}
 	for b.done < len(calls) {
@@ -81,7 +82,7 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 			m.mu.RUnlock()
 			m.large.Unlock()
 		}
-		if b.done > 0 && calls[b.done-1].enough() {
+		if b.refused || b.done > 0 && calls[b.done-1].enough() {
 			break
 		}
 	}
@@ -95,6 +96,7 @@ type readBatch struct {
 	now      int64 // this node's time when the first command began, ms since the epoch
 	done     int   // the number of commands that were answered
 	tooLarge bool  // the next command is a large one
+	refused  bool  // the next command is refused
 }
 
 // readSome runs commands of a batch until their work reaches readAtOnce, or one needs more than is left. If large is set, it runs
@@ -108,14 +110,14 @@ func (m *Machine) readSome(b *readBatch, large bool) {
 	defer m.readers.Put(ctx)
 	ctx.budget, ctx.retries = budget, !large
 	elapsed := max(0, b.now-m.state.clock)
-	n := m.read(ctx, elapsed, b.seed+uint64(b.done), calls)
+	n, refused := m.read(ctx, elapsed, b.seed+uint64(b.done), calls)
 	b.done += n
-	b.tooLarge = n == 0
+	b.tooLarge, b.refused = n == 0 && !refused, refused
 }
 
 // read runs commands, which share the budget of ctx, and returns how many were answered. If ctx.retries is set, it stops at the
-// first command that needs more than is left, and does not answer it.
-func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []Call) (answered int) {
+// first command that needs more than is left, and does not answer it. It also stops at a command that is refused.
+func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []Call) (answered int, refused bool) {
 	stamp := m.state.parameters.accessedAt(m.state.clock + elapsed)
 	answered = len(calls)
 	for i := range calls {
@@ -127,6 +129,10 @@ func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []
 			prefetchCalls(&ctx.prefetcher, m.state.databases[calls[i].DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
 		}
 		c := &calls[i]
+		if c.Refused = m.state.guarded && m.state.refusesCall(c); c.Refused {
+			answered, refused = i, true
+			break
+		}
 		ctx.begin(m.state, *c, itemSeed(seed, i))
 		ctx.writing, ctx.machine, ctx.elapsed = false, m, elapsed
 		ctx.accessTime, ctx.noTouch = stamp, c.NoTouch
@@ -142,7 +148,7 @@ func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []
 	m.hits.Add(ctx.hits)
 	m.misses.Add(ctx.misses)
 	ctx.end()
-	return answered
+	return answered, refused
 }
 
 // readCall runs one command. It returns false if the command must start again as a large one.

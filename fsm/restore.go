@@ -90,6 +90,10 @@ func (m *Machine) replaceState(st *state) {
 	if m.replaced != nil {
 		m.replaced()
 	}
+	if m.publishOwnership(); st.guarded {
+		m.refuseTails()
+		m.markForeignWatchers()
+	}
 	m.tails.touchedAll()
 	m.tails.budget = m.state.readWork()
 	m.serveTails()
@@ -195,6 +199,8 @@ func (st *state) readAux(name, text string) (err error) {
 		st.replication, err = replication.Decode(text)
 	case auxMap:
 		st.clusterMap, err = clustermap.Decode([]byte(text))
+	case auxOwnership:
+		return st.readOwnership(text)
 	case auxWaiting:
 		return st.readWaiting(text)
 	case auxShared:

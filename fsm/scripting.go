@@ -102,6 +102,9 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 	if text == "" {
 		text = h.ctx.state.refuses(spec)
 	}
+	if text == "" && h.ctx.state.guarded {
+		text = h.nonLocal(spec, args)
+	}
 	if text == "" && h.shortage != noShortage && !h.wrote && spec.Is(command.DenyOOM) {
 		text = h.shortage.text()
 	}

@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/replication"
 	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/fsm/upload"
@@ -28,6 +29,9 @@ type state struct {
 	users       *acl.Users // always includes the default user
 	nodes       []NodeAddr
 	clusterMap  *clustermap.Map
+	ownership   *Ownership // immutable; see setOwnership
+	guarded     bool       // commands must be checked against ownership
+	sweeping    bool       // ownership has leftover slots
 	digest      digest
 	source      Source        // the server that the cluster follows
 	recent      watch.Changes // the latest changes of keys, for transactions with watched keys
@@ -46,7 +50,7 @@ type state struct {
 
 func newState() *state {
 	st := &state{parameters: defaultParameters(), users: acl.New(), blocked: blocked.New(), functions: new(scripts.Libraries),
-		clusterMap: clustermap.New(), librarySteps: map[string]int64{}}
+		clusterMap: clustermap.New(), ownership: ownership.New(0), librarySteps: map[string]int64{}}
 	st.clear()
 	return st
 }
@@ -57,6 +61,7 @@ func (st *state) clear() {
 	for i := range st.databases {
 		st.databases[i] = st.newDatabase()
 	}
+	st.restrict()
 }
 
 // newDatabase returns an empty database.
@@ -97,8 +102,11 @@ func (st *state) reseed(seed uint64) {
 }
 
 // nextDue returns the earliest deadline of a key, a field, a blocking command or an upload, in ms since the epoch; 0 if there is none.
-// If active expiry is off, it ignores keys that have already expired, because entries do not delete them.
+// If active expiry is off, it ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once.
 func (st *state) nextDue() int64 {
+	if st.sweeping {
+		return max(1, st.clock)
+	}
 	var at int64
 	from := int64(0)
 	if !st.expiresActively() {
@@ -127,17 +135,23 @@ func (st *state) keys() (n uint64) {
 
 // freeze returns a view of the whole state.
 func (st *state) freeze() *view {
-	v := st.freezeData()
+	v := &view{functions: st.functions}
+	for i, db := range st.databases {
+		if db.Stored() > 0 {
+			v.databases = append(v.databases, numberedView{i, db.Freeze()})
+			v.keys += int64(db.Stored())
+		}
+	}
 	v.aux, v.recent = st.aux(), st.recent.Clone()
 	return v
 }
 
-// freezeData returns a view of the keys and the functions.
+// freezeData returns a view of the keys that are not hidden, and of the functions.
 func (st *state) freezeData() *view {
 	v := &view{functions: st.functions}
 	for i, db := range st.databases {
 		if db.Len() > 0 {
-			v.databases = append(v.databases, numberedView{i, db.Freeze()})
+			v.databases = append(v.databases, numberedView{i, db.FreezeVisible()})
 			v.keys += int64(db.Len())
 		}
 	}

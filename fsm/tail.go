@@ -4,11 +4,15 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
 // A Tail is a client of this node that waits for new entries of streams with XREAD BLOCK. XREAD changes no data, so it needs no
 // entry of the log, and other nodes do not know of the client. The machine may write to Call.Out between the calls of Follow and
 // Unfollow.
+//
+// If the slot of a stream is given to another group meanwhile, the answer is a refusal (SlotRefuser), and Call.Refused is set. Then
+// Call.Args has the IDs that "$" stood for, so that no entry is missed when the command is repeated.
 type Tail struct {
 	Call Call
 	Wake func() // called once, under the machine's lock, after the answer has been written
@@ -85,6 +89,10 @@ func (m *Machine) Follow(t *Tail, elapsed int64, seed uint64) (timeout int64, wa
 func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	t.reader = nil
+	if t.Call.Refused = m.state.guarded && m.state.refusesCall(&t.Call); t.Call.Refused {
+		return false
+	}
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)
 	ctx.begin(m.state, t.Call, seed)
@@ -109,6 +117,23 @@ func (m *Machine) Unfollow(t *Tail) (answered bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return !m.tails.remove(t)
+}
+
+// refuseTails ends the waiting for streams that the machine does not own.
+func (m *Machine) refuseTails() {
+	for _, t := range slices.Clone(m.tails.all) {
+		if !slices.ContainsFunc(t.reader.keys, func(key []byte) bool { return !m.state.serves(t.Call.DB, key, false) }) {
+			continue
+		}
+		m.tails.remove(t)
+		args := slices.Clone(t.Call.Args)
+		for i, id := range t.reader.after {
+			args[len(args)-len(t.reader.after)+i] = stream.AppendID(nil, id)
+		}
+		t.Call.Args, t.Call.Refused = args, true
+		refuseSlot(t.Call.Out)
+		t.Wake()
+	}
 }
 
 // touched marks a key as ready if clients wait for it. serveTails answers them.

@@ -20,6 +20,8 @@ func transactionCommands() []*command.Spec {
 			Handler: handler(transactionCommand), Hooks: internalHooks{
 				check:           (*Machine).checkTransaction,
 				items:           func(args [][]byte) [][]byte { return args[2:] },
+				guarded:         func(args [][]byte) [][]byte { return args[2:] },
+				watched:         func(args [][]byte) []byte { return args[1] },
 				carriesShortage: true,
 			}},
 	}
@@ -79,12 +81,17 @@ func (m *Machine) checkTransaction(args [][]byte) error {
 }
 
 // Consistent runs commands like Read, but no entry is applied between them. If a key that w watches has changed, it returns false
-// without running any.
+// without running any. If one of the commands is refused, it runs none either, sets Refused in calls[0], and returns true.
 func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls []Call) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if !w.Unchanged(m.state.lookup) {
 		return false
+	}
+	for i := 0; m.state.guarded && i < len(calls); i++ {
+		if calls[0].Refused = m.state.refusesCall(&calls[i]); calls[0].Refused {
+			return true
+		}
 	}
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)

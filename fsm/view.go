@@ -96,6 +96,9 @@ func (st *state) aux() [][2]string {
 	if st.clusterMap.Epoch > 0 {
 		out = append(out, [2]string{auxMap, string(st.clusterMap.Encode())})
 	}
+	if st.hasMoved() {
+		out = append(out, [2]string{auxOwnership, string(st.ownership.Encode())})
+	}
 	if st.source != (Source{}) {
 		out = append(out, [2]string{auxSource, st.source.encode()})
 	}

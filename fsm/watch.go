@@ -8,12 +8,15 @@ import (
 // watchesPerEntry is the maximum number of watched keys that an entry compares when databases are emptied or swapped.
 const watchesPerEntry = 5_000_000
 
-// Watch adds keys of a database to those that w watches.
+// Watch adds keys of a database to those that w watches. A key that the machine does not own counts as changed.
 func (m *Machine) Watch(w *watch.Watcher, db int, keys [][]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, key := range keys {
 		m.watchers.Add(w, watch.Key{DB: db, Name: string(key)}, m.state.lookup)
+		if !m.state.serves(db, key, false) {
+			m.watchers.KeyChanged(watch.Key{DB: db, Name: string(key)})
+		}
 	}
 }
 

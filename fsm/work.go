@@ -37,6 +37,7 @@ const unboundedWork = 1 << 62
 type meter struct {
 	budget   int64 // units left
 	stopping bool  // spend has stopped the handler, and the stack is unwinding
+	nonLocal bool  // requireSlot has stopped the handler instead
 	retries  bool  // a command that exceeds the budget is not answered with an error: the caller runs it again with a larger one
 	again    bool  // the last command exceeded the budget and must be run again
 }
@@ -171,7 +172,10 @@ func (ctx *commandContext) recoverStopped() {
 	if ctx.stopping {
 		ctx.stopping = false
 		_ = recover()
-		if ctx.again = ctx.retries; !ctx.again {
+		if ctx.nonLocal {
+			ctx.nonLocal = false
+			ctx.out.Error(errNonLocal)
+		} else if ctx.again = ctx.retries; !ctx.again {
 			ctx.out.Error(errTooMuchWork)
 		}
 	}

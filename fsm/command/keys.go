@@ -85,6 +85,18 @@ func (s *Spec) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
 	return out, s.checkFound(len(out) - len(dst))
 }
 
+// EachKey visits the keys and the shard channels of an invocation. Unlike AppendKeys it visits the keys of each specification that
+// finds some, even if another one finds the arguments invalid. The number of arguments must match the arity.
+func (s *Spec) EachKey(args [][]byte, visit func(key []byte, channel bool)) {
+	for i := range s.Keys {
+		k := &s.Keys[i]
+		r := k.find(args)
+		for at := r.first; at <= r.last; at += r.step {
+			visit(args[at], k.Flags&NotKey != 0)
+		}
+	}
+}
+
 // DynamicKeysOption returns the option, in upper case, that makes an invocation read keys whose names come from
 // the data, such as BY or GET of SORT. AppendKeys cannot find those. The result is empty if there is no such
 // option.

@@ -131,7 +131,7 @@ func (s *sampling) victim(number int, key []byte, score uint64) (Victim, bool) {
 	}
 	db := s.databases[number]
 	ref, found := db.Find(key)
-	if !found || s.Policy.Protects(ref) || s.score(ref) < score {
+	if !found || db.Paused(ref) || s.Policy.Protects(ref) || s.score(ref) < score {
 		return Victim{}, false
 	}
 	return Victim{number, key, db.Size(ref)}, true
@@ -222,7 +222,7 @@ func (s *sampling) soonest(number int, db *keyspace.Database) {
 // consider adds a key to the pool if there is room, or if it is better to evict than the worst in the pool.
 func (s *sampling) consider(number int, db *keyspace.Database, ref keyspace.Ref) {
 	score, key := s.score(ref), db.Key(ref)
-	if len(s.pool) == poolSize && score <= s.pool[0].score || s.has(number, key) || s.pooled(number, key) {
+	if len(s.pool) == poolSize && score <= s.pool[0].score || db.Paused(ref) || s.has(number, key) || s.pooled(number, key) {
 		return
 	}
 	if len(s.pool) == poolSize {

@@ -12,7 +12,7 @@ func (db *Database) Check() error {
 	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	keys, expires, objects, expiringHashes := 0, 0, 0, 0
 	bytes := int64(0)
-	db.Each(func(ref Ref) {
+	db.eachStored(func(ref Ref) {
 		keys++
 		key := db.Key(ref)
 		if p := db.positionOf(key); p != ref.position {
@@ -23,7 +23,7 @@ func (db *Database) Check() error {
 		}
 		if at := ref.Deadline(); at != 0 {
 			expires++
-			if _, ok := db.deadlines.Get(deadline{at, ref.position, ref.cell}); !ok {
+			if !db.indexed(deadline{at, ref.position, ref.cell}, false) {
 				report("key %q has a deadline that the index does not have", key)
 			}
 		}
@@ -31,7 +31,7 @@ func (db *Database) Check() error {
 		switch at := db.nextFieldDue(ref.record, 0); {
 		case at != 0:
 			expiringHashes++
-			if _, ok := db.fields.order.Get(deadline{at, ref.position, ref.cell}); !ok || db.fields.at[ref.cell] != at {
+			if !db.indexed(deadline{at, ref.position, ref.cell}, true) || db.fields.at[ref.cell] != at {
 				report("a field of %q expires at %d, which the index does not have", key, at)
 			}
 		case ref.Encoding().expiring():
@@ -51,14 +51,59 @@ func (db *Database) Check() error {
 	for _, n := range db.blocks {
 		inBlocks += n
 	}
-	if keys != db.keys || keys != inBlocks || expires != db.Expires() {
-		report("%d keys counted as %d and %d, %d deadlines as %d", keys, db.keys, inBlocks, expires, db.Expires())
+	if keys != db.keys || db.Len() != inBlocks || expires != db.storedExpires() {
+		report("%d keys counted as %d and %d, %d deadlines as %d", keys, db.keys, inBlocks, expires, db.storedExpires())
 	}
-	if expiringHashes != db.fields.order.Len() || expiringHashes != len(db.fields.at) {
-		report("%d hashes with deadlines counted as %d and %d", expiringHashes, db.fields.order.Len(), len(db.fields.at))
+	if expiringHashes != db.fields.len() || expiringHashes != len(db.fields.at) {
+		report("%d hashes with deadlines counted as %d and %d", expiringHashes, db.fields.len(), len(db.fields.at))
 	}
 	if live := len(db.objects.items) - len(db.objects.free) - len(db.objects.retired); live != objects {
 		report("%d objects for %d records", live, objects)
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, db.checkVisible())...)
+}
+
+// checkVisible compares the counts of visible keys with the keys.
+func (db *Database) checkVisible() error {
+	keys, expires := 0, 0
+	db.Each(func(ref Ref) {
+		if keys++; ref.Deadline() != 0 {
+			expires++
+		}
+	})
+	if keys != db.Len() || expires != db.Expires() {
+		return fmt.Errorf("%d visible keys counted as %d, %d deadlines as %d", keys, db.Len(), expires, db.Expires())
+	}
+	return nil
+}
+
+// eachStored is Each with the hidden keys.
+func (db *Database) eachStored(visit func(Ref)) {
+	for slot := range db.slots {
+		db.scanStored(slot, 0, db.keys, visit)
+	}
+}
+
+// indexed reports whether the deadline of a key, or of a field, is in its index. In a paused slot it may be parked.
+func (db *Database) indexed(d deadline, field bool) bool {
+	index := db.deadlines
+	if field {
+		index = db.fields.order
+	}
+	if _, ok := index.Get(d); ok || !db.pauses(d.slot) {
+		return ok
+	}
+	if index = db.part.parked; field {
+		index = db.fields.parked
+	}
+	_, ok := index.Get(d)
+	return ok
+}
+
+// len returns the number of elements, parked ones included.
+func (x *fieldIndex) len() int {
+	if x.parked == nil {
+		return x.order.Len()
+	}
+	return x.order.Len() + x.parked.Len()
 }

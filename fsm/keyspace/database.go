@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/tidwall/btree"
 
@@ -24,9 +25,10 @@ const (
 // writer: see Freeze.
 type Database struct {
 	mem       value.Memory
-	slots     []table.Table // by hash slot; nil before the first key
-	blocks    [slotCount / slotsBlock]int
-	keys      int
+	slots     []table.Table               // by hash slot; nil before the first key
+	blocks    [slotCount / slotsBlock]int // without hidden keys
+	keys      int                         // with hidden keys
+	part      *partition                  // nil until slots are restricted
 	objects   objects
 	deadlines *btree.BTreeG[deadline] // of keys
 	fields    fieldIndex              // deadlines of fields of hashes
@@ -56,13 +58,18 @@ type Ref struct {
 func New(seed uint64) *Database {
 	db := new(Database)
 	db.mem = value.NewMemory(arena.New(), seed)
-	db.deadlines = btree.NewBTreeGOptions(db.earlier, btree.Options{NoLocks: true})
+	db.deadlines = db.newIndex()
 	db.fields = newFieldIndex(db)
 	return db
 }
 
-// Len returns the number of keys. Keys that have expired and are not deleted yet count.
-func (db *Database) Len() int { return db.keys }
+// Len returns the number of keys. Keys that have expired and are not deleted yet count; hidden keys do not.
+func (db *Database) Len() int {
+	if db.part != nil {
+		return db.keys - db.part.hiddenKeys
+	}
+	return db.keys
+}
 
 // Memory returns the memory of the database's values. Functions of package value that change a value, or make one for this
 // database, need it.
@@ -116,8 +123,7 @@ func (db *Database) tableFor(slot uint16) *table.Table {
 // Delete deletes the key at ref. The memory of a large value is freed later, so the cost does not depend on its size.
 func (db *Database) Delete(ref Ref) {
 	db.tableFor(ref.slot).Delete(ref.frag, uint32(ref.cell), db.mem.Epoch)
-	db.blocks[ref.slot/slotsBlock]--
-	db.keys--
+	db.countKey(ref.slot, -1)
 	db.dispose(ref)
 }
 
@@ -166,14 +172,31 @@ func (db *Database) PutCopy(key []byte, from *Database, ref Ref) {
 // cursor to continue from, 0 at the end. A cursor is slot<<32 | fragment, so it is valid on every node and after a restart.
 // visit must not change the database.
 func (db *Database) Scan(cursor uint64, count int, visit func(Ref)) uint64 {
+	return db.scanBelow(slotCount, cursor, count, visit)
+}
+
+// ScanToHidden is Scan, but does not pass over hidden slots. At the first one it returns the cursor of that slot.
+func (db *Database) ScanToHidden(cursor uint64, count int, visit func(Ref)) uint64 {
+	if db.part == nil || cursor>>32 >= slotCount {
+		return db.Scan(cursor, count, visit)
+	}
+	end, found := db.part.hidden.Next(int(cursor >> 32))
+	if !found {
+		return db.Scan(cursor, count, visit)
+	}
+	return cmp.Or(db.scanBelow(end, cursor, count, visit), uint64(end)<<32)
+}
+
+// scanBelow is Scan for the slots below end.
+func (db *Database) scanBelow(end int, cursor uint64, count int, visit func(Ref)) uint64 {
 	from := uint32(cursor)
-	for s := int(cursor >> 32); s < len(db.slots); s, from = s+1, 0 {
+	for s := int(cursor >> 32); s < min(end, len(db.slots)); s, from = s+1, 0 {
 		if s%slotsBlock == 0 && from == 0 && db.blocks[s/slotsBlock] == 0 {
 			s += slotsBlock - 1
 			continue
 		}
 		t := &db.slots[s]
-		if t.Len() == 0 {
+		if t.Len() == 0 || db.hides(s) {
 			continue
 		}
 		if count <= 0 {
@@ -193,20 +216,28 @@ func (db *Database) Scan(cursor uint64, count int, visit func(Ref)) uint64 {
 
 // SlotLen is Len for the keys of one hash slot.
 func (db *Database) SlotLen(slot uint16) int {
-	if db.slots == nil {
+	if db.hides(int(slot)) {
 		return 0
 	}
-	return db.slots[slot].Len()
+	return db.StoredIn(int(slot))
 }
 
 // ScanSlot is Scan for the keys of one hash slot. Pass from = 0 in the first call, and the result next in each later one, until
 // more is false.
 func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
-	if db.SlotLen(slot) == 0 {
+	if db.hides(int(slot)) {
+		return 0, false
+	}
+	return db.scanStored(int(slot), from, count, visit)
+}
+
+// scanStored is ScanSlot for a slot that may be hidden.
+func (db *Database) scanStored(slot int, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
+	if db.StoredIn(slot) == 0 {
 		return 0, false
 	}
 	return db.slots[slot].Scan(from, func(frag, cell uint32) bool {
-		visit(db.refTo(int(slot), frag, arena.Ref(cell)))
+		visit(db.refTo(slot, frag, arena.Ref(cell)))
 		count--
 		return count > 0
 	})
@@ -231,8 +262,8 @@ func (db *Database) Nth(n int) Ref {
 		n -= db.blocks[b]
 	}
 	slot := b * slotsBlock
-	for ; n >= db.slots[slot].Len(); slot++ {
-		n -= db.slots[slot].Len()
+	for ; n >= db.SlotLen(uint16(slot)); slot++ {
+		n -= db.SlotLen(uint16(slot))
 	}
 	frag, cell := db.slots[slot].Nth(n)
 	return db.refTo(slot, frag, arena.Ref(cell))

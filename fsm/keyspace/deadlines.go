@@ -26,13 +26,18 @@ func (db *Database) earlier(a, b deadline) bool {
 
 // moveDeadline changes the deadline of a record in place. The record has one.
 func (db *Database) moveDeadline(ref Ref, at int64) {
-	db.deadlines.Delete(deadline{ref.Deadline(), ref.position, ref.cell})
+	db.removeDeadline(deadline{ref.Deadline(), ref.position, ref.cell})
 	ref.record.setDeadline(at)
-	db.deadlines.Set(deadline{at, ref.position, ref.cell})
+	db.addDeadline(deadline{at, ref.position, ref.cell})
 }
 
-// Expires returns the number of keys that have a deadline.
-func (db *Database) Expires() int { return db.deadlines.Len() }
+// Expires returns the number of keys that have a deadline, without hidden ones.
+func (db *Database) Expires() int {
+	if db.part != nil {
+		return db.storedExpires() - db.part.hiddenExpires
+	}
+	return db.deadlines.Len()
+}
 
 // CountExpired returns the number of keys that have expired at the time now, and are not deleted yet.
 func (db *Database) CountExpired(now int64) int {
@@ -46,17 +51,23 @@ func (db *Database) CountExpired(now int64) int {
 }
 
 // Expire deletes keys that have expired at the time now, at most limit of them. It calls expiring with each of them first, and
-// returns their number.
+// returns their number. It passes over paused slots.
 func (db *Database) Expire(now int64, limit int, expiring func(key []byte)) int {
 	n := 0
-	for ; n < limit; n++ {
+	for n < limit {
 		d, ok := db.deadlines.Min()
 		if !ok || d.at > now {
 			break
 		}
+		if db.pauses(d.slot) {
+			db.deadlines.Delete(d)
+			db.part.parked.Set(d)
+			continue
+		}
 		ref := db.refOf(d)
 		expiring(db.Key(ref))
 		db.Delete(ref)
+		n++
 	}
 	return n
 }
@@ -64,7 +75,7 @@ func (db *Database) Expire(now int64, limit int, expiring func(key []byte)) int 
 func (db *Database) refOf(d deadline) Ref { return Ref{d.position, d.cell, db.recordAt(d.cell)} }
 
 // NextDeadline returns the earliest deadline of a key, or of a field of a hash, that is later than a time; 0 if there is
-// none.
+// none. A deadline in a paused slot counts until Expire or ExpireFields has passed over it.
 func (db *Database) NextDeadline(after int64) int64 {
 	a, b := db.keyDueAfter(after), db.fieldDueAfter(after)
 	if a == 0 || b != 0 && b < a {
@@ -86,28 +97,34 @@ func (db *Database) keyDueAfter(now int64) (at int64) {
 	return at
 }
 
-// NthExpiring returns the key that has n others before it in the order of deadlines, 0 ≤ n < Expires().
+// NthExpiring returns the key that has n others before it in the order of deadlines, 0 ≤ n < Expires(). In a restricted database
+// it returns a key near that share of the order, and prefers one that is not paused.
 func (db *Database) NthExpiring(n int) Ref {
+	if db.part != nil {
+		return db.refOf(db.nearActive(db.nthDeadline(int(int64(n) * int64(db.storedExpires()) / int64(db.Expires())))))
+	}
 	d, _ := db.deadlines.GetAt(n)
 	return db.refOf(d)
 }
 
-// EachExpiring visits the keys that have a deadline, the earliest first, until visit returns false.
+// EachExpiring visits the keys that have a deadline, the earliest first, until visit returns false. It leaves out paused slots.
 func (db *Database) EachExpiring(visit func(Ref) bool) {
-	db.deadlines.Scan(func(d deadline) bool { return visit(db.refOf(d)) })
+	db.deadlines.Scan(func(d deadline) bool { return db.pauses(d.slot) || visit(db.refOf(d)) })
 }
 
 // AverageTTL estimates the mean time to live in ms at the time now, from a few deadlines spread over the index.
 func (db *Database) AverageTTL(now int64) int64 {
 	const samples = 16
-	n := db.deadlines.Len()
+	n := db.storedExpires()
 	if n == 0 {
 		return 0
 	}
-	var sum int64
+	var sum, counted int64
 	for i := range samples {
-		d, _ := db.deadlines.GetAt(i * (n - 1) / (samples - 1))
-		sum += max(0, d.at-now)
+		// Which deadline a sample is must not matter among those that have passed, because some of them may be parked.
+		if d := db.nthDeadline(i * (n - 1) / (samples - 1)); d.at <= now || !db.hides(int(d.slot)) {
+			sum, counted = sum+max(0, d.at-now), counted+1
+		}
 	}
-	return sum / samples
+	return sum / max(1, counted)
 }

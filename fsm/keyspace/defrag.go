@@ -92,8 +92,8 @@ func (db *Database) move(ref Ref) {
 	copy(db.recordAt(cell), ref.record)
 	db.tableFor(ref.slot).Replace(ref.frag, uint32(ref.cell), uint32(cell), db.mem.Epoch)
 	if at := ref.Deadline(); at != 0 {
-		db.deadlines.Delete(deadline{at, ref.position, ref.cell})
-		db.deadlines.Set(deadline{at, ref.position, cell})
+		db.removeDeadline(deadline{at, ref.position, ref.cell})
+		db.addDeadline(deadline{at, ref.position, cell})
 	}
 	db.fields.move(ref.position, ref.cell, cell)
 	db.mem.Arena.Free(ref.cell)

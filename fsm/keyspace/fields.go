@@ -15,12 +15,13 @@ import (
 // of the index of keys. A second index leads from a hash's record to its element, because the value may have changed by the
 // time the element is looked for.
 type fieldIndex struct {
-	order *btree.BTreeG[deadline]
-	at    map[arena.Ref]int64 // the time in order, by record; never iterated
+	order  *btree.BTreeG[deadline]
+	at     map[arena.Ref]int64     // the time in order, by record; never iterated
+	parked *btree.BTreeG[deadline] // see partition; nil without one
 }
 
 func newFieldIndex(db *Database) fieldIndex {
-	return fieldIndex{btree.NewBTreeGOptions(db.earlier, btree.Options{NoLocks: true}), map[arena.Ref]int64{}}
+	return fieldIndex{order: db.newIndex(), at: map[arena.Ref]int64{}}
 }
 
 // set sets the time of the record in cell, 0 for none.
@@ -35,7 +36,9 @@ func (x *fieldIndex) set(p position, cell arena.Ref, at int64) {
 // drop removes the record in cell, which has not been freed yet.
 func (x *fieldIndex) drop(p position, cell arena.Ref) {
 	if at := x.of(cell); at != 0 {
-		x.order.Delete(deadline{at, p, cell})
+		if _, found := x.order.Delete(deadline{at, p, cell}); !found && x.parked != nil {
+			x.parked.Delete(deadline{at, p, cell})
+		}
 		delete(x.at, cell)
 	}
 }
@@ -88,13 +91,18 @@ func (db *Database) fieldDueAfter(now int64) (at int64) {
 
 // ExpireFields deletes fields of hashes that have expired at the time now, at most limit of them, hash by hash. It calls
 // changed with the key of each hash, its deleted fields, and whether the key is deleted because no field is left. It returns the
-// number of fields.
+// number of fields. It passes over paused slots.
 func (db *Database) ExpireFields(now int64, limit int, changed func(key []byte, fields [][]byte, deleted bool)) int {
 	n := 0
 	for n < limit {
 		d, ok := db.fields.order.Min()
 		if !ok || d.at > now {
 			break
+		}
+		if db.pauses(d.slot) {
+			db.fields.order.Delete(d)
+			db.fields.parked.Set(d)
+			continue
 		}
 		r := db.recordAt(d.cell)
 		key := append([]byte(nil), db.objects.keyOf(r)...)

@@ -40,7 +40,7 @@ func (db *Database) MemoryUse() MemoryUse {
 	u := MemoryUse{
 		Data:    db.cellBytes() - db.lazyFree.bytes + db.objects.bytes,
 		Tables:  tableEntrySize * int64(db.keys),
-		Expires: deadlineSize*int64(db.deadlines.Len()) + fieldIndexSize*int64(len(db.fields.at)),
+		Expires: deadlineSize*int64(db.storedExpires()) + fieldIndexSize*int64(len(db.fields.at)),
 		Pending: db.mem.RetiredBytes + db.lazyFree.bytes + db.objects.retiredBytes,
 	}
 	if db.slots != nil {

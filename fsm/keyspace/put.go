@@ -104,14 +104,13 @@ func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 		t.Insert(ref.frag, uint32(cell), func(other uint32) bool {
 			return bytes.Compare(key, db.objects.keyOf(db.recordAt(arena.Ref(other)))) < 0
 		}, db.mem.Epoch)
-		db.blocks[ref.slot/slotsBlock]++
-		db.keys++
-		if db.onAdd != nil {
+		db.countKey(ref.slot, 1)
+		if db.onAdd != nil && !db.Hidden(ref) {
 			db.onAdd(key)
 		}
 	}
 	if at := added.Deadline(); at != 0 {
-		db.deadlines.Set(deadline{at, added.position, cell})
+		db.addDeadline(deadline{at, added.position, cell})
 	}
 	db.indexFields(added)
 }
@@ -119,7 +118,7 @@ func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 // dispose frees the record at ref, its object and its deadline, after the table has dropped it.
 func (db *Database) dispose(ref Ref) {
 	if at := ref.Deadline(); at != 0 {
-		db.deadlines.Delete(deadline{at, ref.position, ref.cell})
+		db.removeDeadline(deadline{at, ref.position, ref.cell})
 	}
 	db.fields.drop(ref.position, ref.cell)
 	private := db.mem.Private(ref.born())

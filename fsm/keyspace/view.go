@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/table"
+	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -16,6 +18,7 @@ type View struct {
 	slots         []table.Table
 	objects       objects
 	keys, expires int
+	omitted       slots.Set // Write leaves these out
 
 	// Progress, if not nil, is called by Write from time to time with the number of keys that it has written since the last call.
 	Progress func(keys int)
@@ -30,8 +33,17 @@ func (db *Database) Freeze() *View {
 		slots:   slices.Clone(db.slots),
 		objects: objects{items: db.objects.items},
 		keys:    db.keys,
-		expires: db.deadlines.Len(),
+		expires: db.storedExpires(),
 	}
+}
+
+// FreezeVisible is Freeze for a view without the hidden slots.
+func (db *Database) FreezeVisible() *View {
+	v := db.Freeze()
+	if db.part != nil {
+		v.omitted, v.keys, v.expires = db.part.hidden, db.Len(), db.Expires()
+	}
+	return v
 }
 
 // Release ends the view and frees up to limit of the cells that were kept for it. The caller repeats it until it reports that
@@ -44,10 +56,14 @@ func (v *View) Release(limit int) (more bool) {
 // Write writes the keys in canonical order, in the version of out.
 func (v *View) Write(out *snapshot.Writer) {
 	out.ResizeDB(uint64(v.keys), uint64(v.expires))
+	var cells value.Cells = v.cells
 	for i := range v.slots {
+		if v.omitted.Has(i) {
+			continue
+		}
 		written := 0
 		v.slots[i].Scan(0, func(_, cell uint32) bool {
-			v.writeKey(out, record(v.cells.Bytes(arena.Ref(cell))))
+			writeKey(out, &v.objects, cells, record(v.cells.Bytes(arena.Ref(cell))))
 			written++
 			return true
 		})
@@ -57,13 +73,13 @@ func (v *View) Write(out *snapshot.Writer) {
 	}
 }
 
-func (v *View) writeKey(out *snapshot.Writer, r record) {
+func writeKey(out *snapshot.Writer, o *objects, cells value.Cells, r record) {
 	if at := r.Deadline(); at != 0 {
 		out.ExpireMS(at)
 	}
-	c := v.objects.load(r)
-	codecOf(r.Type()).write(out, v.objects.keyOf(r), c, v.cells)
+	c := o.load(r)
+	codecOf(r.Type()).write(out, o.keyOf(r), c, cells)
 	if c.encoding.expiring() && out.IsSnapshot() {
-		writeFieldDeadlines(out, c, v.cells)
+		writeFieldDeadlines(out, c, cells)
 	}
 }

@@ -112,6 +112,13 @@ func (k *Keys) Unchanged(changes *Changes, lookup Lookup) bool {
 	return unchanged && !slices.ContainsFunc(k.keys, func(k hashedKey) bool { return k.hasExpired(lookup) })
 }
 
+// Each visits the keys.
+func (k *Keys) Each(visit func(Key)) {
+	for i := range k.keys {
+		visit(k.keys[i].Key)
+	}
+}
+
 // hasChanged reports whether a change of a key is one of these.
 func (k *Keys) hasChanged(c change) bool {
 	i, found := slices.BinarySearchFunc(k.keys, c.hash(), func(k hashedKey, hash uint64) int { return cmp.Compare(k.hash, hash) })

@@ -233,3 +233,10 @@ func (l *Watchers) StateReplaced(unchanged func(w *Watcher) bool) {
 		}
 	}
 }
+
+// MarkIf marks the Watchers that watch a key for which changed returns true.
+func (l *Watchers) MarkIf(changed func(Key) bool) {
+	l.StateReplaced(func(w *Watcher) bool {
+		return !slices.ContainsFunc(w.keys, func(k *watching) bool { return changed(k.Key) })
+	})
+}

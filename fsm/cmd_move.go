@@ -1,0 +1,188 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// The items of a move. Package ownership describes their order. Each answers with a status that ownership.ParseStatus reads, and is
+// harmless if it comes late or twice.
+const (
+	nameLeave         = "redraft-move-leave"
+	nameFreeze        = "redraft-move-freeze"
+	nameAbort         = "redraft-move-abort"
+	nameGive          = "redraft-move-give"
+	nameDropSlots     = "redraft-move-drop"
+	nameRetake        = "redraft-move-retake"
+	nameArrive        = "redraft-move-arrive"
+	nameTake          = "redraft-move-take"
+	nameCancelArrival = "redraft-move-cancel"
+	nameMoveKeys      = "redraft-move-keys"
+)
+
+func moveCommands() []*command.Spec {
+	const flags = command.Write | command.Internal
+	step := func(name, summary string, do moveStep) *command.Spec {
+		return &command.Spec{Name: name, Usage: "step", Group: "server", Level: levelGroups, Summary: summary, Flags: flags,
+			Handler: handler(do.handle), Hooks: internalHooks{unlimited: true}}
+	}
+	return []*command.Spec{
+		step(nameLeave, "Begin an attempt to move slots away", leaveStep),
+		step(nameFreeze, "Refuse writes to the slots that leave", plainStep((*Ownership).Freeze)),
+		step(nameAbort, "End an attempt and keep the slots", plainStep((*Ownership).Abort)),
+		step(nameGive, "Give up the slots that leave", giveStep),
+		step(nameDropSlots, "Delete keys of the slots that were given", dropStep),
+		step(nameRetake, "Own the slots again that were given", plainStep((*Ownership).Retake)),
+		step(nameArrive, "Prepare for the keys of slots that arrive", arriveStep),
+		step(nameTake, "Own the slots that have arrived, or refuse them", takeStep),
+		step(nameCancelArrival, "Refuse the slots that arrive", plainStep((*Ownership).CancelArrival)),
+		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: levelGroups, Summary: "Store keys of slots that arrive",
+			Flags: flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+	}
+}
+
+func stepItem(name string, a Attempt, r Receipt) []byte {
+	return item(name, string(ownership.EncodeStep(a, r)))
+}
+
+// Leave returns the item for ownership.State.Leave. It also answers Refused while the cluster follows another server.
+func Leave(a Attempt) []byte { return stepItem(nameLeave, a, Receipt{}) }
+
+// Freeze returns the item for ownership.State.Freeze. It ends the blocking commands that wait for the slots with a refusal.
+func Freeze(a Attempt) []byte { return stepItem(nameFreeze, a, Receipt{}) }
+
+// Abort returns the item for ownership.State.Abort.
+func Abort(a Attempt) []byte { return stepItem(nameAbort, a, Receipt{}) }
+
+// Give returns the item for ownership.State.Give. r is that of the Sender, after its Next has returned nil in the stage Frozen. The
+// item adds the number of keys and the clock. The complete receipt for Take is Ownership.Receipt from then on.
+func Give(a Attempt, r Receipt) []byte { return stepItem(nameGive, a, r) }
+
+// Drop returns the item for ownership.State.Drop. It deletes some keys, and answers Pending if more are left. Every later entry
+// deletes some, too, so the attempt ends even if the item is not repeated. After that end it answers Outdated.
+func Drop(a Attempt) []byte { return stepItem(nameDropSlots, a, Receipt{}) }
+
+// Retake returns the item for ownership.State.Retake.
+func Retake(a Attempt) []byte { return stepItem(nameRetake, a, Receipt{}) }
+
+// Arrive returns the item for ownership.State.Arrive. It also answers Busy until a data group has the shared state.
+func Arrive(a Attempt) []byte { return stepItem(nameArrive, a, Receipt{}) }
+
+// Take returns the item for ownership.State.Take. If it takes the slots, it moves the machine's clock up to that of the receipt.
+func Take(a Attempt, r Receipt) []byte { return stepItem(nameTake, a, r) }
+
+// CancelArrival returns the item for ownership.State.CancelArrival.
+func CancelArrival(a Attempt) []byte { return stepItem(nameCancelArrival, a, Receipt{}) }
+
+// A moveStep applies one of the items that have an attempt as their argument.
+type moveStep func(m *Machine, a Attempt, r Receipt) ownership.Answer
+
+func (do moveStep) handle(ctx *commandContext) {
+	st := ctx.state
+	answer, index := ownership.Invalid, uint64(0)
+	a, r, ok := ownership.DecodeStep(ctx.args[1])
+	if ok && st.level >= levelGroups {
+		answer = do(ctx.machine, a, r)
+	}
+	if answer == ownership.Taken {
+		index = st.ownership.ArrivalFrom(a.From).Index
+	}
+	ctx.out.Status(answer.Status(index))
+}
+
+// plainStep returns a step that concerns nothing but the ownership.
+func plainStep(change func(*Ownership, Attempt) ownership.Answer) moveStep {
+	return func(m *Machine, a Attempt, _ Receipt) (answer ownership.Answer) {
+		m.changeOwnership(func(o *Ownership) { answer = change(o, a) })
+		return answer
+	}
+}
+
+func leaveStep(m *Machine, a Attempt, r Receipt) ownership.Answer {
+	if m.state.source.Following() {
+		return ownership.Refused
+	}
+	return plainStep((*Ownership).Leave)(m, a, r)
+}
+
+func giveStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
+	r.Keys, r.Clock = m.state.keysIn(a.Slots), m.state.clock
+	m.changeOwnership(func(o *Ownership) { answer = o.Give(a, r) })
+	return answer
+}
+
+func dropStep(m *Machine, a Attempt, r Receipt) ownership.Answer {
+	if answer := plainStep((*Ownership).Drop)(m, a, r); answer != ownership.OK {
+		return answer
+	}
+	m.worked += sweepPerEntry * workStore
+	if m.sweep(); m.state.ownership.Stage == ownership.Dropping {
+		return ownership.Pending
+	}
+	return ownership.OK
+}
+
+func arriveStep(m *Machine, a Attempt, r Receipt) ownership.Answer {
+	if m.state.ownership.Group != 0 && m.state.shared.version == 0 {
+		return ownership.Busy
+	}
+	return plainStep((*Ownership).Arrive)(m, a, r)
+}
+
+func takeStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
+	st := m.state
+	owned := st.ownership.Owned
+	m.changeOwnership(func(o *Ownership) { answer = o.Take(a, r, st.keysIn(a.Slots), st.index) })
+	if st.ownership.Owned == owned {
+		return answer
+	}
+	st.clock = max(st.clock, r.Clock) // otherwise a key that has expired at the source could appear again
+	st.updateAccessTime()
+	if st.ownership.LastAttempt > 0 {
+		st.recent.DatabaseSwapped(st.index, 0) // the slots may have been here before, when a transaction's keys were vouched for
+	}
+	return answer
+}
+
+// keysItem returns the item that carries a batch of keys, and the receipt that includes it. sent is the receipt of the items before.
+func keysItem(a *Attempt, sent Receipt, file, access []byte) ([]byte, Receipt) {
+	next := Receipt{Items: sent.Items + 1, Digest: digestKeys(sent.Digest, file, access)}
+	var head []byte
+	for _, n := range []uint64{uint64(a.From), a.Number, next.Items, sent.Digest, next.Digest} {
+		head = binary.AppendUvarint(head, n)
+	}
+	args := [][]byte{[]byte(nameMoveKeys), head, file, access}
+	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args), next
+}
+
+func digestKeys(before uint64, file, access []byte) uint64 {
+	return xxh3.HashSeed(access, xxh3.HashSeed(file, before))
+}
+
+func moveKeysCommand(ctx *commandContext) {
+	head, file, access := wire.NewReader(ctx.args[1]), ctx.args[2], ctx.args[3]
+	source, number, sequence, before, after := head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint()
+	answer := ownership.Invalid
+	if head.Done() && source <= math.MaxInt32 && digestKeys(before, file, access) == after {
+		ctx.machine.changeOwnership(func(o *Ownership) {
+			var fresh bool
+			if answer, fresh = o.Receive(int(source), number, sequence, before, after); !fresh {
+				return
+			}
+			a := o.ArrivalFrom(int(source))
+			keys, err := ctx.state.databases[0].ReadBatch(file, access, &a.Slots, ctx.state.parameters.limits)
+			ctx.overspend(int64(keys) * workStore)
+			if err != nil {
+				answer = o.CancelArrival(a.Attempt)
+			}
+		})
+	}
+	ctx.out.Status(answer.Status(0))
+}

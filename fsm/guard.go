@@ -1,0 +1,140 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/watch"
+)
+
+// While state.guarded is set, a command is checked twice:
+//
+//  1. Before it runs, by the keys that it declares. If one is not served, the whole item or call is refused (refusal.go).
+//  2. At each lookup (requireSlot). That finds the keys that are not declared, such as those of SORT BY, and those in another
+//     database. The command answers with an error, because sending it to another group would not help.
+
+// slotHooks say how a command without keys depends on slots (command.Spec.Hooks).
+type slotHooks struct {
+	// slot returns the slot of database 0 that the command begins to read at, or command.NoSlot. Scripts do not need to own it.
+	slot func(args [][]byte) int
+	// flushes reports whether the command deletes the keys of database 0 when it runs in the database db.
+	flushes func(db int) bool
+}
+
+// A footprint is what commands use of the machine. Its methods do not change the machine.
+type footprint struct {
+	state    *state
+	earlier  *refusals  // of the entry; nil outside of an entry
+	slots    *slots.Set // if not nil, the slots that are used are added to it
+	writing  bool       // the commands may change keys
+	scripted bool       // a script calls them
+
+	refused bool // something is not served
+	flushes bool
+}
+
+// refusals are those of the present entry. A client repeats a refused item later. So the items that the client has sent after it
+// must not run before it, and the machine does not know which these are. Therefore it also refuses
+//
+//   - the later items that use one of the same slots. Otherwise a read of a frozen slot would miss the client's own write.
+//   - all later items of clients, when the entry has reached its limit of work. Otherwise they would be proposed again, and might be
+//     applied after the slot has thawed.
+type refusals struct {
+	any   bool
+	all   bool
+	slots slots.Set
+}
+
+func (f *footprint) addSlot(slot int, write bool) {
+	if f.slots != nil {
+		f.slots.Add(slot)
+	}
+	f.refused = f.refused || !f.state.ownership.Serves(slot, write) || f.earlier != nil && f.earlier.slots.Has(slot)
+}
+
+// addCommand adds a command that is not internal.
+func (f *footprint) addCommand(spec *command.Spec, db int, args [][]byte) {
+	write := f.writing && mayChange(spec)
+	spec.EachKey(args, func(key []byte, channel bool) {
+		if db == 0 || channel {
+			f.addSlot(int(command.Slot(key)), write && !channel)
+		}
+	})
+	f.refused = f.refused || !f.state.hasDatabase(db) && !spec.Is(command.PubSub) || f.earlier != nil && f.earlier.all
+	h, _ := spec.Hooks.(slotHooks)
+	if h.slot != nil && db == 0 && !f.scripted {
+		if slot := h.slot(args); slot != command.NoSlot {
+			f.addSlot(slot, false)
+		}
+	}
+	if h.flushes != nil && h.flushes(db) {
+		f.flushes = true
+		f.refused = f.refused || f.state.ownership.Stage == ownership.Given || f.earlier != nil && f.earlier.any
+	}
+}
+
+// addItem adds a command, or the commands that an internal one runs as a whole.
+func (f *footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byte) {
+	if !spec.Is(command.Internal) {
+		f.addCommand(spec, db, args)
+		return
+	}
+	h := hooksOf(spec)
+	if h.watched != nil {
+		watched, _ := f.state.readWatched(h.watched(args))
+		watched.Each(func(key watch.Key) {
+			if key.DB == 0 {
+				f.addSlot(int(command.Slot([]byte(key.Name))), false)
+			}
+			f.refused = f.refused || !f.state.hasDatabase(key.DB)
+		})
+	}
+	if h.guarded == nil {
+		return
+	}
+	for _, item := range h.guarded(args) {
+		if spec, args, head, err := m.readItem(item, nil); err == nil {
+			f.addItem(m, spec, head.DB, args)
+		}
+	}
+}
+
+// refusesItem reports whether an item must be refused, and if so remembers that for the rest of the entry.
+func (m *Machine) refusesItem(spec *command.Spec, db int, args [][]byte) bool {
+	f := footprint{state: m.state, earlier: &m.refusals, writing: true}
+	if f.addItem(m, spec, db, args); !f.refused {
+		return false
+	}
+	f.slots = &m.refusals.slots
+	f.addItem(m, spec, db, args)
+	m.refusals.any, m.refusals.all = true, m.refusals.all || f.flushes
+	return true
+}
+
+// refusesCall reports whether a command that only reads must be refused.
+func (st *state) refusesCall(c *Call) bool {
+	f := footprint{state: st}
+	f.addCommand(c.Spec, c.DB, c.Args)
+	return f.refused
+}
+
+// nonLocal returns the error for a command that the script must not call because of its slots, or an empty string.
+func (h *scripting) nonLocal(spec *command.Spec, args [][]byte) string {
+	f := footprint{state: h.ctx.state, writing: h.ctx.writing, scripted: true}
+	switch f.addCommand(spec, h.db, args); {
+	case !f.refused:
+		return ""
+	case f.flushes:
+		return errSlotRefused
+	}
+	return errScriptNonLocal
+}
+
+// requireSlot stops the handler unless it may read a key or, if write is set, change it. ref is a result of db.Find.
+func (ctx *commandContext) requireSlot(db *keyspace.Database, ref keyspace.Ref, write bool) {
+	if db.Paused(ref) && (write || db.Hidden(ref)) {
+		ctx.nonLocal = true
+		ctx.stop()
+	}
+}

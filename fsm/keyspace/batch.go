@@ -1,0 +1,88 @@
+package keyspace
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// auxDeleted is the auxiliary field of a Batch that names a key which does not exist.
+const auxDeleted = "redraft-deleted"
+
+// A Batch collects keys for another group. They have the form that they have in a snapshot, so nothing of them is lost.
+type Batch struct {
+	file   bytes.Buffer
+	out    *snapshot.Writer
+	access []byte
+}
+
+// NewBatch returns an empty batch.
+func NewBatch() *Batch {
+	b := new(Batch)
+	b.out = snapshot.NewWriter(&b.file)
+	b.out.Header()
+	return b
+}
+
+// Add adds the key at ref.
+func (b *Batch) Add(db *Database, ref Ref) {
+	writeKey(b.out, &db.objects, db.mem.Arena, ref.record)
+	b.access = binary.LittleEndian.AppendUint32(b.access, uint32(ref.Access()))
+}
+
+// AddDeleted adds that a key does not exist.
+func (b *Batch) AddDeleted(key []byte) { b.out.Aux(auxDeleted, key) }
+
+// Close returns the batch: an RDB file, and the access words of its keys.
+func (b *Batch) Close() (file, access []byte, err error) {
+	err = b.out.Close()
+	return b.file.Bytes(), b.access, err
+}
+
+var errBatch = errors.New("it is not a batch of keys of these slots")
+
+// ReadBatch stores the keys of a batch, and deletes those that do not exist. It changes only the allowed slots. After an error it
+// may have stored a part of the keys. It returns the number of keys that it has read.
+func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Limits) (keys int, err error) {
+	rd := snapshot.NewReader(bytes.NewReader(file), snapshot.Limits{String: uint64(len(file))})
+	var last []byte // the key that was stored last
+	for stored := false; err == nil; keys++ {
+		var e snapshot.Entry
+		switch e, err = rd.Next(); {
+		case err != nil:
+		case e.Op == snapshot.OpEOF:
+			return keys, nil
+		case e.Op == snapshot.OpAux && string(e.Key) == AuxFields && stored:
+			err = db.ReadFieldDeadlines(last, e.Value)
+		case e.Op == snapshot.OpAux && string(e.Key) == auxDeleted:
+			err = db.deleteIn(allowed, e.Value)
+		case e.Op == snapshot.OpKey && len(access) >= 4:
+			last, stored = append(last[:0], e.Key...), true
+			if err = db.deleteIn(allowed, last); err == nil {
+				err = db.ReadKey(rd, e, ReadOptions{Limits: limits})
+			}
+			if ref, found := db.Find(last); found && err == nil {
+				ref.SetAccess(Access(binary.LittleEndian.Uint32(access)))
+			}
+			access = access[4:]
+		default:
+			err = errBatch
+		}
+	}
+	return keys, err
+}
+
+// deleteIn deletes a key if it exists. It returns an error if the key is not in one of the allowed slots.
+func (db *Database) deleteIn(allowed *slots.Set, key []byte) error {
+	if !allowed.Has(int(command.Slot(key))) {
+		return errBatch
+	}
+	if ref, found := db.Find(key); found {
+		db.Delete(ref)
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package keyspace
+
+import (
+	"encoding/binary"
+
+	"github.com/tidwall/btree"
+
+	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// A partition restricts a database to some of the slots:
+//
+//   - The keys of a hidden slot are left out by Len, Expires, Scan, Each, Nth and digests. Find finds them, and they take memory.
+//   - The keys and fields of a paused slot do not expire. Every hidden slot is paused.
+//
+// Changing the partition does not visit the keys. So the deadlines of paused slots stay in the indexes until they are due. Only then are
+// they parked in other indexes. Parking counts towards no limit and has no visible effect, so snapshots need not record it.
+type partition struct {
+	hidden, paused slots.Set
+	expires        [slotCount]int32 // the number of keys with a deadline, by slot
+	hiddenKeys     int
+	hiddenExpires  int
+	parked         *btree.BTreeG[deadline] // of keys; those of fields are in fieldIndex.parked
+}
+
+// Restrict hides the slots that are not visible, and pauses those that are not active. The active slots must be visible. The first
+// call that restricts anything visits all deadlines.
+func (db *Database) Restrict(visible, active slots.Set) {
+	if db.part == nil {
+		if active == slots.All() {
+			return
+		}
+		db.Partition()
+	}
+	p := db.part
+	hidden, paused := slots.All().Minus(visible), slots.All().Minus(active)
+	for slot := range hidden.Minus(p.hidden).Slots() {
+		db.countHidden(slot, 1)
+	}
+	for slot := range p.hidden.Minus(hidden).Slots() {
+		db.countHidden(slot, -1)
+	}
+	resumed := p.paused.Minus(paused)
+	p.hidden, p.paused = hidden, paused
+	if !resumed.IsEmpty() {
+		unpark(p.parked, db.deadlines, &resumed)
+		unpark(db.fields.parked, db.fields.order, &resumed)
+	}
+}
+
+// Partition does the work of the first Restrict in advance.
+func (db *Database) Partition() {
+	if db.part != nil {
+		return
+	}
+	db.part = &partition{parked: db.newIndex()}
+	db.fields.parked = db.newIndex()
+	db.deadlines.Scan(func(d deadline) bool {
+		db.part.expires[d.slot]++
+		return true
+	})
+}
+
+func (db *Database) newIndex() *btree.BTreeG[deadline] {
+	return btree.NewBTreeGOptions(db.earlier, btree.Options{NoLocks: true})
+}
+
+// countHidden counts the keys of a slot as hidden if sign is 1, and as visible if it is -1.
+func (db *Database) countHidden(slot, sign int) {
+	n := sign * db.StoredIn(slot)
+	db.blocks[slot/slotsBlock] -= n
+	db.part.hiddenKeys += n
+	db.part.hiddenExpires += sign * int(db.part.expires[slot])
+}
+
+func unpark(from, to *btree.BTreeG[deadline], resumed *slots.Set) {
+	for _, d := range from.Items() {
+		if resumed.Has(int(d.slot)) {
+			from.Delete(d)
+			to.Set(d)
+		}
+	}
+}
+
+func (db *Database) hides(slot int) bool { return db.part != nil && db.part.hidden.Has(slot) }
+
+func (db *Database) pauses(slot uint16) bool { return db.part != nil && db.part.paused.Has(int(slot)) }
+
+// Hidden reports whether the slot of a key is hidden. ref is a result of Find, whether that has found the key or not.
+func (db *Database) Hidden(ref Ref) bool { return db.hides(int(ref.slot)) }
+
+// Paused is Hidden for paused slots.
+func (db *Database) Paused(ref Ref) bool { return db.pauses(ref.slot) }
+
+// Stored is Len with the hidden keys.
+func (db *Database) Stored() int { return db.keys }
+
+// StoredIn returns the number of keys in a slot, even in a hidden one.
+func (db *Database) StoredIn(slot int) int {
+	if db.slots == nil {
+		return 0
+	}
+	return db.slots[slot].Len()
+}
+
+// countKey counts a key that is added, if n is 1, or deleted, if n is -1.
+func (db *Database) countKey(slot uint16, n int) {
+	db.keys += n
+	if db.hides(int(slot)) {
+		db.part.hiddenKeys += n
+	} else {
+		db.blocks[slot/slotsBlock] += n
+	}
+}
+
+// addDeadline adds the deadline of a key to the index.
+func (db *Database) addDeadline(d deadline) {
+	db.deadlines.Set(d)
+	if db.part != nil {
+		db.part.countDeadline(d.slot, 1)
+	}
+}
+
+// removeDeadline removes the deadline of a key from the index that has it.
+func (db *Database) removeDeadline(d deadline) {
+	_, found := db.deadlines.Delete(d)
+	if p := db.part; p != nil {
+		if !found {
+			p.parked.Delete(d)
+		}
+		p.countDeadline(d.slot, -1)
+	}
+}
+
+func (p *partition) countDeadline(slot uint16, n int) {
+	p.expires[slot] += int32(n)
+	if p.hidden.Has(int(slot)) {
+		p.hiddenExpires += n
+	}
+}
+
+// parkedLen returns the number of keys whose deadline is parked.
+func (db *Database) parkedLen() int {
+	if db.part == nil {
+		return 0
+	}
+	return db.part.parked.Len()
+}
+
+// storedExpires is Expires with the hidden keys.
+func (db *Database) storedExpires() int { return db.deadlines.Len() + db.parkedLen() }
+
+// nthDeadline returns one of the storedExpires deadlines. The parked ones come first.
+func (db *Database) nthDeadline(n int) (d deadline) {
+	if parked := db.parkedLen(); n >= parked {
+		d, _ = db.deadlines.GetAt(n - parked)
+	} else {
+		d, _ = db.part.parked.GetAt(n)
+	}
+	return d
+}
+
+// nearActive returns the first deadline from d on whose slot is not paused. It returns d if there is none nearby.
+func (db *Database) nearActive(d deadline) deadline {
+	left := 1024
+	db.deadlines.Ascend(d, func(next deadline) bool {
+		if !db.pauses(next.slot) {
+			d, left = next, 0
+		}
+		left--
+		return left > 0
+	})
+	return d
+}
+
+// Clear deletes at most limit keys of a slot, in canonical order, and returns their number.
+func (db *Database) Clear(slot, limit int) (n int) {
+	for ; n < limit && db.StoredIn(slot) > 0; n++ {
+		frag, cell := db.slots[slot].Nth(0)
+		db.Delete(db.refTo(slot, frag, arena.Ref(cell)))
+	}
+	return n
+}
+
+// AddSlotTo is AddTo for the keys of one slot, even of a hidden one. Unlike AddTo it includes the times at which keys expire.
+func (db *Database) AddSlotTo(all *Digest, slot int) {
+	db.scanStored(slot, 0, db.keys, func(ref Ref) {
+		one := db.DigestKey(ref)
+		one.Mix(binary.BigEndian.AppendUint64(nil, uint64(ref.Deadline())))
+		all.join(one[:])
+	})
+}

@@ -1,0 +1,183 @@
+package fsm
+
+import (
+	"encoding/hex"
+
+	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/watch"
+)
+
+// Which slots of database 0 a machine owns is replicated state (package ownership). cmd_move.go has the items that change it, and
+// guard.go refuses commands. The keys of slots that are not owned are hidden; see keyspace.Database.Restrict.
+
+// The types of package ownership that the machine's methods use.
+type (
+	// Ownership is the state of a machine's slots.
+	Ownership = ownership.State
+	// An Attempt is one try to move slots from one group to another.
+	Attempt = ownership.Attempt
+	// A Receipt says what the target must have before it takes the slots.
+	Receipt = ownership.Receipt
+)
+
+// auxOwnership is the auxiliary field of a snapshot that stores the Ownership. It is left out until group 0 takes part in a move.
+const auxOwnership = "redraft-ownership"
+
+// sweepPerEntry is the maximum number of leftover keys that an entry deletes, and that each Drop deletes in addition.
+const sweepPerEntry = 1000
+
+// Ownership returns the state of the machine's slots, which the caller must not change. It takes no lock.
+func (m *Machine) Ownership() *Ownership { return m.ownership.Load() }
+
+// OnOwnership sets the function that is called after each change of the ownership, under the machine's lock.
+func (m *Machine) OnOwnership(f func(*Ownership)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.onOwnership = f
+}
+
+// publishOwnership makes the ownership of the state visible to Ownership.
+func (m *Machine) publishOwnership() {
+	if o := m.state.ownership; m.ownership.Load() != o {
+		m.ownership.Store(o)
+		if m.onOwnership != nil {
+			m.onOwnership(o)
+		}
+	}
+}
+
+// setOwnership replaces the ownership. Nobody may change o afterwards.
+func (st *state) setOwnership(o *Ownership) {
+	st.ownership, st.guarded, st.sweeping = o, !o.Whole(), !o.Leftover.IsEmpty()
+	st.restrict()
+}
+
+// restrict passes the ownership on to database 0. It must be called when that has been replaced.
+func (st *state) restrict() {
+	if st.guarded {
+		st.databases[0].Partition() // not later, when writes wait for the move
+	}
+	st.databases[0].Restrict(st.ownership.Owned, st.ownership.Writable())
+}
+
+// hasMoved reports whether the ownership differs from the first one of group 0.
+func (st *state) hasMoved() bool {
+	return st.guarded || st.ownership.LastAttempt > 0 || len(st.ownership.Arrivals) > 0
+}
+
+func (st *state) readOwnership(text string) error {
+	o, err := ownership.Decode([]byte(text))
+	if err == nil {
+		st.setOwnership(o)
+	}
+	return err
+}
+
+// changeOwnership applies a change to a copy of the ownership, and informs everything that depends on the slots.
+func (m *Machine) changeOwnership(change func(o *Ownership)) {
+	st := m.state
+	old, next := st.ownership, st.ownership.Clone()
+	change(next)
+	if next.Equal(old) {
+		return
+	}
+	st.setOwnership(next)
+	m.publishOwnership() // first, so that a client that is refused finds the reason
+	if next.Stage == ownership.Frozen {
+		m.refuseWaiting()
+	}
+	if !old.Owned.Minus(next.Owned).IsEmpty() {
+		m.refuseTails()
+		m.markForeignWatchers()
+		if m.tracker != nil {
+			m.tracker.Flushed(nil) // clients also cache that a key does not exist
+		}
+	}
+}
+
+// refuseWaiting ends the blocking commands that wait for a key which they must not change.
+func (m *Machine) refuseWaiting() {
+	var refused []*blocked.Command
+	m.state.blocked.Each(func(c *blocked.Command) bool {
+		for _, key := range c.Keys {
+			if !m.state.serves(key.DB, []byte(key.Name), true) {
+				refused = append(refused, c)
+				break
+			}
+		}
+		return true
+	})
+	for _, c := range refused {
+		m.state.blocked.Remove(c)
+		refuseSlot(m.waiters.sink(c.Origin))
+		m.waiters.answered(c.Origin)
+	}
+}
+
+// markForeignWatchers marks the watchers of keys that the machine does not own, because it would not see their changes.
+func (m *Machine) markForeignWatchers() {
+	m.watchers.MarkIf(func(key watch.Key) bool { return !m.state.serves(key.DB, []byte(key.Name), false) })
+}
+
+// sweep deletes up to sweepPerEntry keys of leftover slots. Nobody learns of that, because the keys are hidden.
+func (m *Machine) sweep() {
+	db, left := m.state.databases[0], sweepPerEntry
+	var empty slots.Set
+	for slot := range m.state.ownership.Leftover.Slots() {
+		if left -= db.Clear(slot, left); db.StoredIn(slot) == 0 {
+			empty.Add(slot)
+		}
+	}
+	m.changeOwnership(func(o *Ownership) { o.Swept(empty) })
+}
+
+// keysIn returns the number of keys of database 0 in a set of slots, hidden ones included.
+func (st *state) keysIn(set slots.Set) (n uint64) {
+	for slot := range set.Slots() {
+		n += uint64(st.databases[0].StoredIn(slot))
+	}
+	return n
+}
+
+// serves reports whether a command may read a key or, if write is set, change it.
+func (st *state) serves(db int, key []byte, write bool) bool {
+	if db != 0 {
+		return st.hasDatabase(db)
+	}
+	return !st.guarded || st.ownership.Serves(int(command.Slot(key)), write)
+}
+
+// hasDatabase reports whether a database is in this group. A data group has only database 0.
+func (st *state) hasDatabase(db int) bool { return db == 0 || !st.guarded || st.ownership.Group == 0 }
+
+// SlotBytes returns the number of keys in a slot of database 0, and an estimate of their memory in bytes. The estimate comes from a
+// few of the keys. Both are 0 for a slot that is not owned.
+func (m *Machine) SlotBytes(slot int) (keys int, bytes int64) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return estimateSlot(m.state.databases[0], slot)
+}
+
+func estimateSlot(db *keyspace.Database, slot int) (keys int, bytes int64) {
+	const samples = 32
+	seen := int64(0)
+	db.ScanSlot(uint16(slot), 0, samples, func(ref keyspace.Ref) { seen, bytes = seen+1, bytes+db.Size(ref) })
+	keys = db.SlotLen(uint16(slot))
+	return keys, bytes * int64(keys) / max(1, seen)
+}
+
+// DigestSlots returns the digest of the keys of database 0 in a set of slots, with their deadlines, in hexadecimal. It includes hidden
+// keys. It holds the read lock all the time, so it is for tests and DEBUG.
+func (m *Machine) DigestSlots(set slots.Set) string {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	var d keyspace.Digest
+	for slot := range set.Slots() {
+		m.state.databases[0].AddSlotTo(&d, slot)
+	}
+	return hex.EncodeToString(d[:])
+}

@@ -1,0 +1,99 @@
+package ownership
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// docs/formats/entry.md and snapshot.md describe the bytes.
+
+var errFormat = errors.New("it is not the ownership of slots in the form that this version writes")
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+func appendSet(b []byte, s slots.Set) []byte { return wire.AppendBytes(b, s.String()) }
+
+func appendAttempt(b []byte, a Attempt) []byte {
+	return appendSet(appendNumbers(b, uint64(a.From), uint64(a.To), a.Number), a.Slots)
+}
+
+func appendReceipt(b []byte, r Receipt) []byte {
+	return appendNumbers(b, r.Items, r.Digest, r.Keys, uint64(r.Clock))
+}
+
+// EncodeStep returns the argument of an item. Steps without a receipt have the zero value.
+func EncodeStep(a Attempt, r Receipt) []byte { return appendReceipt(appendAttempt(nil, a), r) }
+
+// DecodeStep reads what EncodeStep has returned. ok is false if it is damaged.
+func DecodeStep(b []byte) (a Attempt, r Receipt, ok bool) {
+	d := decoder{Reader: wire.NewReader(b)}
+	a, r = d.attempt(), d.receipt()
+	return a, r, d.Done() && !d.invalid && a.valid()
+}
+
+// Encode returns the state as snapshots have it.
+func (s *State) Encode() []byte {
+	b := appendNumbers(nil, uint64(s.Group), uint64(s.Stage), s.LastAttempt)
+	b = appendSet(appendSet(b, s.Owned), s.Leftover)
+	b = appendReceipt(appendAttempt(b, s.Outgoing), s.Receipt)
+	for i := range s.Arrivals {
+		a := &s.Arrivals[i]
+		b = appendNumbers(appendAttempt(b, a.Attempt), uint64(a.Outcome), a.Items, a.Digest, a.Index)
+	}
+	return b
+}
+
+// Decode reads what Encode has returned. It returns an error if that is damaged.
+func Decode(b []byte) (*State, error) {
+	d := decoder{Reader: wire.NewReader(b)}
+	s := &State{Group: d.group(), Stage: Stage(d.atMost(uint64(Dropping))), LastAttempt: d.Uvarint(), Owned: d.set(), Leftover: d.set(),
+		Outgoing: d.attempt(), Receipt: d.receipt()}
+	for previous := -1; d.Len() > 0; {
+		a := Arrival{Attempt: d.attempt(), Outcome: Answer(d.atMost(uint64(Refused))), Items: d.Uvarint(), Digest: d.Uvarint(), Index: d.Uvarint()}
+		if !a.valid() || a.From <= previous || a.Outcome == Invalid {
+			return nil, errFormat
+		}
+		s.Arrivals, previous = append(s.Arrivals, a), a.From
+	}
+	if !d.Done() || d.invalid || s.Outgoing.valid() != (s.Stage != None) || overlap(s.Owned, s.Leftover) {
+		return nil, errFormat
+	}
+	return s, nil
+}
+
+// A decoder is a wire.Reader that also checks ranges.
+type decoder struct {
+	wire.Reader
+	invalid bool
+}
+
+func (d *decoder) atMost(limit uint64) uint64 {
+	n := d.Uvarint()
+	d.invalid = d.invalid || n > limit
+	return min(n, limit)
+}
+
+func (d *decoder) group() int { return int(d.atMost(math.MaxInt32)) }
+
+func (d *decoder) set() slots.Set {
+	s, err := slots.Parse(string(d.Bytes()))
+	d.invalid = d.invalid || err != nil
+	return s
+}
+
+func (d *decoder) attempt() Attempt {
+	return Attempt{From: d.group(), To: d.group(), Number: d.Uvarint(), Slots: d.set()}
+}
+
+func (d *decoder) receipt() Receipt {
+	return Receipt{Items: d.Uvarint(), Digest: d.Uvarint(), Keys: d.Uvarint(), Clock: int64(d.atMost(math.MaxInt64))}
+}

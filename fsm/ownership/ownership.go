@@ -1,0 +1,158 @@
+// Package ownership is the state machine by which groups hand slots to each other. It knows nothing of keys.
+//
+// Each group has a State, which only the items of its own log change. An attempt moves slots from a source to a target:
+//
+//  1. Source: Leave. It goes on serving the slots.
+//  2. Target: Arrive, then Receive for each item with keys. It does not serve the slots yet.
+//  3. Source: Freeze. It refuses writes. The last keys follow.
+//  4. Source: Give, with a Receipt for all that was sent. Now no group owns the slots.
+//  5. Target: Take. It decides once, and repeats its answer from then on.
+//  6. Source: Drop after Taken, or Retake after Refused.
+//
+// Before Give the source may Abort. Every step is harmless if it comes late or twice. No slot has two owners as long as the caller
+// keeps two rules: Take only with the Receipt of an applied Give, and Retake only if the target has refused or is gone for ever.
+package ownership
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// An Attempt is one try to move slots from the group From to the group To. From and Number identify it.
+type Attempt struct {
+	From, To int
+	Number   uint64 // grows with each attempt of the source, from 1
+	Slots    slots.Set
+}
+
+func (a *Attempt) valid() bool {
+	return a.From >= 0 && a.To >= 0 && a.From != a.To && a.Number > 0 && !a.Slots.IsEmpty()
+}
+
+// A Receipt says what the target must have before it takes the slots.
+type Receipt struct {
+	Items  uint64 // the number of items with keys
+	Digest uint64 // of these items, in their order
+	Keys   uint64 // the number of keys that the source has in the slots
+	Clock  int64  // the source's clock at Give, in ms since the epoch
+}
+
+// A Stage says how far the source has come with its attempt.
+type Stage uint8
+
+// The stages. Their numbers are in snapshots.
+const (
+	None     Stage = iota // there is no attempt
+	Leaving               // the source serves the slots
+	Frozen                // it serves only reads
+	Given                 // it does not own the slots, and keeps their keys
+	Dropping              // it deletes their keys
+)
+
+// String returns the name of the stage in lower case.
+func (s Stage) String() string {
+	return [...]string{"none", "leaving", "frozen", "given", "dropping"}[s]
+}
+
+// An Arrival is what a target knows of the last attempt of one source.
+type Arrival struct {
+	Attempt
+	Outcome Answer // Pending, Taken or Refused
+	Items   uint64 // the number of items that were received
+	Digest  uint64 // of these items
+	Index   uint64 // of the entry that has taken the slots; 0 for other outcomes
+}
+
+// State is the ownership of one group. Its methods change it in place. The encodings of two states are equal if the states are.
+type State struct {
+	Group       int
+	Owned       slots.Set // frozen slots included
+	Outgoing    Attempt   // the zero value in the stage None
+	Stage       Stage
+	Receipt     Receipt   // of Give; the zero value in earlier stages
+	LastAttempt uint64    // the number of the newest attempt that has begun here
+	Arrivals    []Arrival // one for each source that has sent something, in the order of the sources
+	Leftover    slots.Set // slots that are not owned, and whose keys are still to be deleted
+}
+
+// New returns the first state of a group. Group 0 owns all slots, and the others none.
+func New(group int) *State {
+	s := &State{Group: group}
+	if group == 0 {
+		s.Owned = slots.All()
+	}
+	return s
+}
+
+// Clone returns a copy that shares no memory with s.
+func (s *State) Clone() *State {
+	c := *s
+	c.Arrivals = slices.Clone(s.Arrivals)
+	return &c
+}
+
+// Equal reports whether two states are the same.
+func (s *State) Equal(o *State) bool {
+	return s.Group == o.Group && s.Owned == o.Owned && s.Outgoing == o.Outgoing && s.Stage == o.Stage && s.Receipt == o.Receipt &&
+		s.LastAttempt == o.LastAttempt && s.Leftover == o.Leftover && slices.Equal(s.Arrivals, o.Arrivals)
+}
+
+// Whole reports whether this is group 0 with all slots and no attempt. Such a group refuses nothing.
+func (s *State) Whole() bool { return s.Group == 0 && s.Stage == None && s.Owned == slots.All() }
+
+// Writable returns the slots that are owned and not frozen.
+func (s *State) Writable() slots.Set {
+	if s.Stage == Frozen {
+		return s.Owned.Minus(s.Outgoing.Slots)
+	}
+	return s.Owned
+}
+
+// Serves reports whether a command may read the keys of a slot or, if write is set, change them.
+func (s *State) Serves(slot int, write bool) bool {
+	return s.Owned.Has(slot) && !(write && s.Stage == Frozen && s.Outgoing.Slots.Has(slot))
+}
+
+// ArrivalFrom returns the last attempt of a source, or nil if there was none. It points into s.
+func (s *State) ArrivalFrom(source int) *Arrival {
+	if i, found := s.search(source); found {
+		return &s.Arrivals[i]
+	}
+	return nil
+}
+
+func (s *State) search(source int) (int, bool) {
+	for i := range s.Arrivals {
+		if c := cmp.Compare(s.Arrivals[i].From, source); c >= 0 {
+			return i, c == 0
+		}
+	}
+	return len(s.Arrivals), false
+}
+
+// Flush is called before all keys are deleted. It ends the outgoing attempt and refuses all pending arrivals. In the stage Given it
+// returns false and changes nothing, because the target may still take the keys.
+func (s *State) Flush() bool {
+	switch s.Stage {
+	case Given:
+		return false
+	case Leaving, Frozen:
+		s.end()
+	}
+	for i := range s.Arrivals {
+		s.cancel(&s.Arrivals[i])
+	}
+	return true
+}
+
+// Swept is called when slots of Leftover have no keys any more. The stage Dropping ends with its last slot.
+func (s *State) Swept(empty slots.Set) {
+	s.Leftover = s.Leftover.Minus(empty)
+	if s.Stage == Dropping && !overlap(s.Leftover, s.Outgoing.Slots) {
+		s.end()
+	}
+}
+
+func overlap(a, b slots.Set) bool { return !a.Intersect(b).IsEmpty() }

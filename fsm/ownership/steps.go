@@ -1,0 +1,195 @@
+package ownership
+
+import "slices"
+
+// Leave begins an attempt on the source. It replaces an earlier attempt that has not reached Give. The answer is Busy while an
+// earlier one is given or dropping, and Refused if the group does not own all of the slots.
+func (s *State) Leave(a Attempt) Answer {
+	switch {
+	case !a.valid() || a.From != s.Group:
+		return Invalid
+	case s.at(a, Leaving, Frozen):
+		return OK
+	case a.Number <= s.LastAttempt:
+		return Outdated
+	case s.Stage >= Given:
+		return Busy
+	case !a.Slots.Minus(s.Owned).IsEmpty():
+		return Refused
+	}
+	s.Outgoing, s.Stage, s.LastAttempt = a, Leaving, a.Number
+	return OK
+}
+
+// Freeze makes the source refuse writes to the slots.
+func (s *State) Freeze(a Attempt) Answer {
+	if !s.at(a, Leaving, Frozen) {
+		return Outdated
+	}
+	s.Stage = Frozen
+	return OK
+}
+
+// Abort ends an attempt that has not reached Give. The answer is Refused after Give, and Outdated if the attempt has ended.
+func (s *State) Abort(a Attempt) Answer {
+	switch {
+	case s.at(a, Given, Dropping):
+		return Refused
+	case !s.at(a, Leaving, Frozen):
+		return Outdated
+	}
+	s.end()
+	return OK
+}
+
+// Give ends the source's ownership of the slots. The answer is Refused unless they are frozen. The first receipt stays.
+func (s *State) Give(a Attempt, r Receipt) Answer {
+	switch {
+	case s.at(a, Given, Dropping):
+		return OK
+	case s.at(a, Leaving):
+		return Refused
+	case !s.at(a, Frozen):
+		return Outdated
+	}
+	s.Stage, s.Receipt, s.Owned = Given, r, s.Owned.Minus(a.Slots)
+	return OK
+}
+
+// Drop adds the given slots to Leftover. The attempt ends when Swept has been called for all of them.
+func (s *State) Drop(a Attempt) Answer {
+	switch {
+	case s.at(a, Given):
+		s.Stage, s.Leftover = Dropping, s.Leftover.Union(a.Slots)
+	case s.at(a, Leaving, Frozen):
+		return Refused
+	case !s.at(a, Dropping):
+		return Outdated
+	}
+	return OK
+}
+
+// Retake makes the source own the given slots again, and ends the attempt.
+func (s *State) Retake(a Attempt) Answer {
+	switch {
+	case s.at(a, Leaving, Frozen, Dropping):
+		return Refused
+	case !s.at(a, Given):
+		return Outdated
+	}
+	s.Owned = s.Owned.Union(a.Slots)
+	s.end()
+	return OK
+}
+
+// at reports whether a is the outgoing attempt, and in one of the stages.
+func (s *State) at(a Attempt, stages ...Stage) bool {
+	return slices.Contains(stages, s.Stage) && s.Outgoing == a
+}
+
+func (s *State) end() { s.Outgoing, s.Stage, s.Receipt = Attempt{}, None, Receipt{} }
+
+// Arrive prepares the target for the keys of an attempt. It refuses pending arrivals that have the same source or one of the slots.
+// The answer is Busy while the slots still have keys here, and Refused if the group owns one of them or has refused the attempt.
+func (s *State) Arrive(a Attempt) Answer {
+	last, problem := s.incoming(a)
+	switch {
+	case problem != OK:
+		return problem
+	case last != nil && last.Outcome == Pending:
+		return OK
+	case last != nil && last.Outcome == Taken:
+		return Outdated
+	case last != nil || overlap(a.Slots, s.Owned):
+		return Refused
+	case overlap(a.Slots, s.Outgoing.Slots):
+		return Busy
+	}
+	for i := range s.Arrivals {
+		if other := &s.Arrivals[i]; other.From == a.From || overlap(other.Slots, a.Slots) {
+			s.cancel(other)
+		}
+	}
+	if overlap(a.Slots, s.Leftover) {
+		return Busy
+	}
+	s.record(a, Pending)
+	return OK
+}
+
+// Receive counts an item with keys. sequence is its place among the items of the attempt, from 1. before and after are the digests
+// without and with it. fresh is set if the caller must store the keys; it is not for an item that was received before. The answer
+// is Refused if the arrival was cancelled, or if the item does not follow the last one.
+func (s *State) Receive(source int, number, sequence, before, after uint64) (answer Answer, fresh bool) {
+	last := s.ArrivalFrom(source)
+	switch {
+	case last == nil || last.Number < number:
+		return Refused, false
+	case last.Number > number || last.Outcome == Taken:
+		return Outdated, false
+	case last.Outcome == Refused:
+		return Refused, false
+	case sequence <= last.Items:
+		return OK, false
+	case sequence != last.Items+1 || before != last.Digest:
+		return Refused, false
+	}
+	last.Items, last.Digest = sequence, after
+	return OK, true
+}
+
+// Take decides an attempt: Taken if all that the receipt names has arrived, otherwise Refused. keys is the number of keys that the
+// target has in the slots, and index that of the entry. A later call gets the same answer, or Outdated after a newer attempt.
+func (s *State) Take(a Attempt, r Receipt, keys, index uint64) Answer {
+	last, problem := s.incoming(a)
+	if problem == OK && last != nil && last.Outcome == Pending && last.Items == r.Items && last.Digest == r.Digest && keys == r.Keys {
+		last.Outcome, last.Index, s.Owned = Taken, index, s.Owned.Union(a.Slots)
+	}
+	return s.CancelArrival(a)
+}
+
+// CancelArrival refuses an attempt for ever, even one that has not arrived yet. The answer is Refused, or Taken if it is too late.
+func (s *State) CancelArrival(a Attempt) Answer {
+	last, problem := s.incoming(a)
+	switch {
+	case problem != OK:
+		return problem
+	case last == nil:
+		s.record(a, Refused)
+		return Refused
+	}
+	s.cancel(last)
+	return last.Outcome
+}
+
+// incoming returns the arrival of an attempt, or nil if the attempt is new to the target.
+func (s *State) incoming(a Attempt) (last *Arrival, problem Answer) {
+	last = s.ArrivalFrom(a.From)
+	switch {
+	case !a.valid() || a.To != s.Group:
+		return nil, Invalid
+	case last == nil || last.Number < a.Number:
+		return nil, OK
+	case last.Attempt != a: // also one that lost its number to another at the source
+		return nil, Outdated
+	}
+	return last, OK
+}
+
+// record makes a the last attempt of its source.
+func (s *State) record(a Attempt, outcome Answer) {
+	i, found := s.search(a.From)
+	if found {
+		s.cancel(&s.Arrivals[i])
+	} else {
+		s.Arrivals = slices.Insert(s.Arrivals, i, Arrival{})
+	}
+	s.Arrivals[i] = Arrival{Attempt: a, Outcome: outcome}
+}
+
+// cancel refuses an arrival if it is pending.
+func (s *State) cancel(a *Arrival) {
+	if a.Outcome == Pending {
+		a.Outcome, s.Leftover = Refused, s.Leftover.Union(a.Slots)
+	}
+}
