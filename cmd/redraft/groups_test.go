@@ -72,16 +72,6 @@ func TestSpreadAndGather(t *testing.T) {
 	}
 }
 
-// logsTimes returns a condition for eventually: the output of the current run has a text at least n times.
-func (p *process) logsTimes(text string, n int) func() error {
-	return func() error {
-		if got := strings.Count(p.logText(), text); got < n {
-			return fmt.Errorf("the log has %q %d times", text, got)
-		}
-		return nil
-	}
-}
-
 // TestSpreadRestarts: the home node gets its group back after a crash, after a restart of all nodes, and with an emptied directory.
 func TestSpreadRestarts(t *testing.T) {
 	c := startSpread(t, 3)
