@@ -97,17 +97,20 @@ func (m *Machine) FindScript(digest []byte) CachedScript {
 	return c
 }
 
+// ScriptFlushes returns CachedScript.Flushes after the last entry. It takes no lock.
+func (m *Machine) ScriptFlushes() uint64 { return m.scriptFlushes.Load() }
+
 // ScriptDigest returns the digest under which the script cache has a source.
 func ScriptDigest(source []byte) []byte { return []byte(lua.Digest(source)) }
 
 // WithSource returns the command that does the same as one that names a script by its digest, but contains the source. It does not
 // change args.
-func (m *Machine) WithSource(spec *command.Spec, args [][]byte, source string) (*command.Spec, [][]byte) {
+func WithSource(spec *command.Spec, args [][]byte, source string) [][]byte {
 	name := "eval"
 	if spec.IsRead() {
 		name = "eval_ro"
 	}
-	return m.table.Named(name), append([][]byte{[]byte(name), []byte(source)}, args[2:]...)
+	return append([][]byte{[]byte(name), []byte(source)}, args[2:]...)
 }
 
 // scriptCommand executes the item in its arguments; see ForScript.

@@ -89,7 +89,8 @@ type Machine struct {
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
 
-	sharedVersion atomic.Uint64 // such a copy too
+	// Such copies too; see publishShared.
+	sharedVersion, scriptFlushes atomic.Uint64
 
 	deletedLibraries deletedLibraries // for AnswerRepeated
 

@@ -182,7 +182,7 @@ func wantsToWait(args [][]byte) bool {
 
 // blockingRead is the handler of a blocking read, such as XREAD BLOCK. It waits on this node only.
 func blockingRead(s *session, args [][]byte, out reply.Sink) {
-	if text := s.untimed(s.awaitLevel); text != "" {
+	if text := s.untimed(func() string { return s.awaitLevelAndACL(false) }); text != "" {
 		out.Error(text)
 		return
 	}

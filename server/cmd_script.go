@@ -85,6 +85,7 @@ func scriptDebugCommand(_ *session, args [][]byte, out reply.Sink) {
 // effect, and the script goes through the log.
 func scriptHandler(e *commandInfo) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
+		e, args := s.prepareScript(s.group, e, args, false)
 		hint := s.srv.machine.HintScript(e.spec, args)
 		leads, refused := s.group.leads(), ""
 		if !hint.ReadsOnly {
@@ -117,7 +118,7 @@ func scriptHandler(e *commandInfo) handler {
 // readScript runs a script as a read and replies. If the script tries to write, there is no reply and wrote is true. If first is
 // set, the read takes the place of a write, and sees everything that was acknowledged before it.
 func (s *session) readScript(e *commandInfo, args [][]byte, first bool) (wrote bool, text string) {
-	if text := s.untimed(func() string { return s.awaitLevelOf(first) }); text != "" {
+	if text := s.untimed(func() string { return s.awaitLevelAndACL(first) }); text != "" {
 		return false, text
 	}
 	r := s.srv.scripts.Begin(e.spec.Script == command.ByFunction, false, args)
@@ -171,7 +172,7 @@ func (s *session) skipsTrialRead(e *commandInfo, args [][]byte) bool {
 		return false
 	}
 	hint := s.srv.machine.HintScript(e.spec, args)
-	return !hint.ReadsOnly && s.srv.scriptWrites.Writes(hint.Name)
+	return !hint.ReadsOnly && s.srv.scriptWrites.Writes(hint.Name) && g.isPrepared(e, args)
 }
 
 // serveScripts makes the machine report the scripts in log entries, the commands that scripts call, and what they log.

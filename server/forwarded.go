@@ -55,12 +55,6 @@ func (s *Server) HandleForward(ctx context.Context, number int, from string, b [
 		s.forwards.put(f)
 		return a.Append(nil)
 	}
-	a.Request = f.frame.Request
-	if changed := s.machine.Access().Index; changed > f.frame.ACLIndex {
-		a.Outcome, a.Index = forward.StaleACL, changed
-		s.forwards.put(f)
-		return a.Append(nil)
-	}
 	f.out.SetProtocol(int(f.frame.Protocol))
 	ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
 	defer cancel()

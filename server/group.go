@@ -166,6 +166,10 @@ func (g *group) clockLag() int64 {
 // written to out, and *local is reused for the sinks. If the outcome is unknown, both belong to the entry.
 func (g *group) propose(ctx context.Context, f *forward.Frame, out *output, local *[]any) forward.Answer {
 	a := forward.Answer{Request: f.Request}
+	if changed := g.usersChangedAt(); changed > f.ACLIndex {
+		a.Outcome, a.Index = forward.StaleACL, changed
+		return a
+	}
 	items, refused := g.admitItems(ctx, f.Items)
 	if len(items) > 0 && refused != nil && g.machine.HasLevel(fsm.LevelFailover) {
 		items, refused = withRefusalItems(items, refused), nil

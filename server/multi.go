@@ -176,7 +176,7 @@ func (s *session) executeMulti(t *transaction) {
 // changed, both in RESP. If text is not empty, it is the error that EXEC returns.
 func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
 	m := s.group.machine
-	if t.writes() {
+	if t = s.prepareMulti(t); t.writes() {
 		watched, same := m.Vouch(&s.watch)
 		if same {
 			replies, text = s.proposeMulti(t, watched)
@@ -244,7 +244,7 @@ func (s *session) readMulti(t *transaction) (replies []byte, text string, same b
 	}
 	elapsed := int64(0)
 	if len(calls) > 0 || s.watched != nil && s.srv.cluster() != nil {
-		if text := s.untimed(s.awaitLevel); text != "" {
+		if text := s.untimed(func() string { return s.awaitLevelAndACL(false) }); text != "" {
 			return nil, text, true
 		}
 		elapsed = s.group.clockLag()

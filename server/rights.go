@@ -177,6 +177,9 @@ func (a *authorization) aclIndex() uint64 {
 // authorized. They may have while the command waited, and this node may have become the leader meanwhile. If the user's rights
 // have changed, it returns the error text for the client.
 func (s *session) recheckACL() string {
+	if g := s.group; g.number != rootGroup && s.access != nil && g.usersChangedAt() > s.aclIndex() {
+		return s.reauthorizeAfter(g.usersChangedAt())
+	}
 	if now := s.srv.access(); s.access != nil && now != s.access {
 		return s.reauthorizeAfter(now.Index)
 	}

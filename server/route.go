@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -197,6 +198,9 @@ func (s *session) proposeItems(items [][]byte) ([]byte, string) {
 	s.execTimes = s.execTimes[:0]
 	started := time.Now()
 	replies, text := s.proposeOrForward(items)
+	if text == "" && s.group.number == rootGroup && s.usesMap() && slices.ContainsFunc(items, s.srv.machine.ConcernsAllGroups) {
+		s.awaitShared()
+	}
 	d := time.Since(started)
 	s.waited += d - s.execTimes.sum()
 	s.srv.latencies.Add(stats.EventCommit, d)
@@ -319,6 +323,7 @@ func (s *session) waitFor(ctx context.Context, g *group, l consistency.Level) er
 			return err
 		}
 		s.lastWriteIn(g.number).behind = false
+		return g.awaitUsers(ctx)
 	}
 	return nil
 }

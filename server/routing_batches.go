@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/forward"
@@ -30,6 +31,8 @@ type routedCommand struct {
 	item  []byte // of a write; runEach encodes it if it is nil
 	reply []byte // nil until the command is answered
 	took  int64  // execution time in ns
+
+	applied bool // the reply to a write is that of an entry, and this node has a copy of the group
 }
 
 // A run is the commands of a batch that belong to one group, in their order.
@@ -105,6 +108,7 @@ func (s *session) tryRuns(runs []*run) (failure string) {
 		case r.local == nil:
 			r.relayed = s.relay(r.number, r.commands)
 		case r.commands[0].writes():
+			s.prepareRun(r)
 			writes = append(writes, r)
 		}
 	}
@@ -169,7 +173,7 @@ func (s *session) takeAnswer(r *run) (failure string) {
 		times := durations(a.Times).padded(len(r.commands))
 		for i, c := range r.commands {
 			n := resp.ReplyLen(a.Replies)
-			c.reply, c.took, a.Replies = a.Replies[:n:n], times[i], a.Replies[n:]
+			c.reply, c.took, c.applied, a.Replies = a.Replies[:n:n], times[i], true, a.Replies[n:]
 		}
 	case repeatable(a.Outcome):
 		return outcomeText(a.Outcome)
@@ -257,6 +261,9 @@ func (s *session) proposeByMap(r *writeBatch, earlier []byte) {
 func (s *session) writeHandler(c *routedCommand) handler {
 	if h := s.spreadHandler(c.commandInfo, c.slot); h != nil {
 		return h
+	}
+	if c.spec.Is(command.AllGroups) {
+		return sharedWrite(c.commandInfo)
 	}
 	if logitem.Size(c.args) > s.srv.settings.maxItem && s.srv.takesParts(c.commandInfo) {
 		return largeWrite(c.commandInfo)

@@ -94,6 +94,7 @@ type Server struct {
 	scripts      running.Registry
 	scriptWrites running.Predictor
 	forwards     forwardedPool
+	sharedCopies sharedCopies
 	clusterMode  *clusterMode // nil without cluster-enabled
 
 	// Each of these types holds the state of one concern.
