@@ -47,14 +47,7 @@ func (g *group) wakeMover() {
 
 func (s *Server) newCopy(number int) controller.Copy {
 	g := s.newGroup(number, fsm.NewDataMachine(number))
-	return controller.Copy{
-		Machine: g.machine,
-		Serve: func() {
-			g.machine.TellAfter(s.cluster().Status(number).Applied)
-			s.addGroup(g)
-		},
-		Withdraw: func() { s.removeGroup(g) },
-	}
+	return controller.Copy{Machine: g.machine, Serve: func() { s.addGroup(g) }, Withdraw: func() { s.removeGroup(g) }}
 }
 
 const (

@@ -57,7 +57,8 @@ type GroupOptions struct {
 // A Copy is the server's side of this node's copy of a data group.
 type Copy struct {
 	Machine *fsm.Machine // new and empty
-	// Serve lets sessions use the copy, and Withdraw ends that. Each is called at most once, and Withdraw only after Serve.
+	// Serve lets sessions use the copy. It is called at most once. Withdraw ends the copy's use for good, whether it was served or not. It
+	// may be called again.
 	Serve, Withdraw func()
 }
 

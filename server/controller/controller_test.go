@@ -73,7 +73,13 @@ func startFake(t *testing.T, m *clustermap.Map, stored ...int) *fakeNode {
 			return n.view
 		},
 		NewCopy: func(int) Copy {
-			return Copy{Machine: fsm.New(), Serve: func() { n.record("serve") }, Withdraw: func() { n.record("withdraw") }}
+			served := false
+			return Copy{Machine: fsm.New(), Serve: func() { served = true; n.record("serve") }, Withdraw: func() {
+				if served {
+					served = false
+					n.record("withdraw")
+				}
+			}}
 		},
 		Propose: func(_ context.Context, _ int, items ...[]byte) ([]byte, uint64, error) {
 			if strings.Contains(string(items[0]), "drop_group") {

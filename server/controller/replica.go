@@ -86,6 +86,7 @@ func (r *replica) open(ctx context.Context) bool {
 		if err == nil || ctx.Err() != nil {
 			return err == nil
 		}
+		r.withdraw()
 		opening.note(r.log, "this node cannot open its copy of a group", err)
 		select {
 		case <-time.After(pause):
@@ -135,9 +136,8 @@ func (r *replica) serve(ctx context.Context) error {
 }
 
 func (r *replica) withdraw() {
-	if r.served.Swap(false) {
-		r.copy.Withdraw()
-	}
+	r.served.Store(false)
+	r.copy.Withdraw()
 }
 
 func (r *replica) round(ctx context.Context, g *clustermap.Group, leads bool) error {
