@@ -58,6 +58,9 @@ func (g proposalGroup) NamesTerms() bool { return g.knowsRequests() }
 // Due returns when the Machine wants an entry even if nobody proposes one.
 func (g proposalGroup) Due() int64 { return g.machine.Due() }
 
+// Clock returns the Machine's clock.
+func (g proposalGroup) Clock() int64 { return g.machine.Clock() }
+
 // Fatal ends this node.
 func (g proposalGroup) Fatal(err error) { g.fatal(err) }
 

@@ -117,7 +117,9 @@ func (ctx *commandContext) lookup(key []byte) (keyspace.Ref, bool) {
 // its value.
 func (ctx *commandContext) lookupNoTouch(key []byte) (keyspace.Ref, bool) {
 	ref, ok := ctx.db.Find(key)
-	ctx.requireSlot(ctx.db, ref, false)
+	if ctx.state.guarded {
+		ctx.requireSlot(ctx.db, ref, ctx.writing && mayChange(ctx.spec)) // XREADGROUP changes what it looks up for reading
+	}
 	if ok && ctx.hasExpired(ref) {
 		ctx.deleteExpired(ref)
 		ref, ok = keyspace.Ref{}, false
@@ -139,7 +141,9 @@ func (ctx *commandContext) countLookup(key []byte, found bool) {
 // peek finds a key in any database. Unlike lookup it has no side effects.
 func (ctx *commandContext) peek(db *keyspace.Database, key []byte) (keyspace.Ref, bool) {
 	ref, ok := db.Find(key)
-	ctx.requireSlot(db, ref, false)
+	if ctx.state.guarded {
+		ctx.requireSlot(db, ref, false)
+	}
 	return ref, ok && !ctx.hasExpired(ref)
 }
 
@@ -167,7 +171,9 @@ func (ctx *commandContext) lookupWrite(key []byte) (keyspace.Ref, bool) {
 func (ctx *commandContext) lookupWriteIn(number int, key []byte) (keyspace.Ref, bool) {
 	db := ctx.state.databases[number]
 	ref, ok := db.Find(key)
-	ctx.requireSlot(db, ref, true)
+	if ctx.state.guarded {
+		ctx.requireSlot(db, ref, true)
+	}
 	if ok && ctx.hasExpired(ref) {
 		ctx.machine.expiring(number, key)
 		db.Delete(ref)

@@ -347,7 +347,9 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 func (m *Machine) changed(db int, key []byte) {
 	m.state.recent.KeyChanged(m.state.index, m.state.seed, db, key)
 	m.changedForReplicas(db, key)
-	m.changedForSenders(db, key)
+	if len(m.senders) > 0 {
+		m.changedForSenders(db, key)
+	}
 	if m.tracker != nil {
 		m.tracker.Changed(m.author, key)
 	}

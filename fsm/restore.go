@@ -64,6 +64,9 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err == nil {
 		err = m.checkBlocked(st)
 	}
+	if err == nil && m.group != 0 && st.ownership.Group != m.group {
+		err = fmt.Errorf("the snapshot is that of group %d, and this is group %d", st.ownership.Group, m.group)
+	}
 	if err != nil {
 		return err
 	}

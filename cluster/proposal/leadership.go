@@ -86,6 +86,17 @@ func (l *Leadership) nextTimestamp() int64 {
 	return timestamp
 }
 
+// catchUp moves the clock forward to the machine's, if that is ahead. An item can set the machine's clock, when slots come from a group
+// with a later one. Without catchUp, the machine's time would then stand still. Only the proposer's goroutine calls it.
+func (l *Leadership) catchUp(machine int64) {
+	if l.clock == nil || machine <= l.clock.now.Milliseconds() {
+		return
+	}
+	l.nextTimestamp() // so that the time since the last entry is not added afterwards
+	l.clock.now = max(l.clock.now, time.Duration(machine)*time.Millisecond)
+	l.nextTimestamp()
+}
+
 // Now returns about what the timestamp of an entry would be now, or 0 if there has been none in this leadership.
 func (l *Leadership) Now() int64 {
 	last := l.last.Load()

@@ -102,3 +102,14 @@ func TestTransferWatch(t *testing.T) {
 		}
 	}
 }
+
+func TestClockCatchesUpWithTheMachine(t *testing.T) {
+	l := NewLeadership(time.Now)
+	l.StartClock(time.Now().UnixMilli())
+	ahead := l.nextTimestamp() + time.Hour.Milliseconds()
+	l.catchUp(ahead)
+	l.catchUp(1)
+	if now, next := l.Now(), l.nextTimestamp(); now < ahead || next < ahead || next > ahead+time.Minute.Milliseconds() {
+		t.Errorf("the clock shows %d and then %d, want about %d", now, next, ahead)
+	}
+}

@@ -51,6 +51,8 @@ type Group interface {
 	NamesTerms() bool
 	// Due returns when the machine wants an entry even if nobody proposes one, as a timestamp in ms; 0 means never.
 	Due() int64
+	// Clock returns the machine's clock, as a timestamp in ms.
+	Clock() int64
 	// Fatal ends the node because of an error.
 	Fatal(err error)
 	// TransferStuck ends the node because Raft refuses all entries, for a transfer of the leadership that never ends.
@@ -248,6 +250,7 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	sleep = time.Hour
 	tick := false
 	if l != nil && l.firstSent.Load() {
+		l.catchUp(p.group.Clock())
 		tick, sleep = l.tickDue(p.group.Due())
 	}
 	p.mu.Lock()
