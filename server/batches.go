@@ -95,7 +95,8 @@ func (s *session) beginWrite(e *commandInfo, args [][]byte) {
 	if len(s.reads.calls) > 0 {
 		s.flushPending()
 	}
-	if s.writes.full(logitem.Size(args)) {
+	// The writes of a relayed batch stay together. Otherwise the first ones could be refused, and be repeated after the others.
+	if s.writes.full(logitem.Size(args)) && !s.pinned {
 		s.flushPending()
 	}
 	s.monitored(e, s.db, args)
@@ -137,7 +138,7 @@ func (s *session) logWholeDatabaseWrite(e *commandInfo, text string) {
 	if text != "" {
 		outcome = slog.String("error", text)
 	}
-	s.srv.log.Info("a client has sent a command that deletes or swaps databases", "command", e.spec.Name, "client", s.conn.remote,
+	s.srv.log.Info("a client has sent a command that deletes or swaps databases", "command", e.spec.Name, "client", s.clientAddr(),
 		"user", s.user, outcome)
 }
 

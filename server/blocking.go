@@ -10,15 +10,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/relay"
 )
 
 // blockedState describes what a session waits for. Other goroutines use it to find the command among the blocked commands in the
 // replicated state, and to end the waiting.
 type blockedState struct {
-	group  *group          // in whose replicated state the command waits; nil without origin
-	origin *logitem.Origin // the ID of the command there; nil if it waits on this node only
-	end    chan ending     // has a capacity of 1; nil if other goroutines cannot end the waiting
-	timed  bool            // there is a timeout
+	group   *group          // in whose replicated state the command waits; nil without origin
+	origin  *logitem.Origin // the ID of the command there; nil if it waits on this node only
+	end     chan ending     // has a capacity of 1; nil if other goroutines cannot end the waiting
+	timed   bool            // there is a timeout
+	relayed bool            // the command waits at a member of its group, to which the session passes on an ending
 }
 
 // ending is the reason why a session stops waiting.
@@ -119,10 +121,14 @@ func (s *session) wait(b *blockedState, limit time.Duration, done <-chan struct{
 	arrivals := s.events.Arrivals()
 	b.timed = limit < math.MaxInt64
 	s.blocked.Store(b)
-	s.srv.blocked.Add(1)
+	if s.pinned {
+		s.member.notify(relay.AppendWaiting(nil))
+	} else {
+		s.srv.blocked.Add(1)
+		defer s.srv.blocked.Add(-1)
+	}
 	defer func() {
 		s.blocked.Store(nil)
-		s.srv.blocked.Add(-1)
 		if why == endGone {
 			s.hangUp()
 		}

@@ -16,6 +16,7 @@ type cachingState struct {
 // untrack ends client-side caching for the session.
 func (s *session) untrack() {
 	if s.tracks != nil {
+		s.untrackRelayed()
 		s.srv.tracking.Disable(s.tracks)
 		s.tracks, s.caching = nil, false
 	}

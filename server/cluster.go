@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"io"
+	"net"
 	"time"
 
 	"github.com/redraftdb/redraft/server/controller"
@@ -45,6 +46,8 @@ type Cluster interface {
 	Forward(ctx context.Context, group int, frame []byte, items int, local []any) (answer []byte, index uint64, err error)
 	// ForwardTo is Forward to the node with an id, for a group of which this node may have no copy.
 	ForwardTo(ctx context.Context, group int, id string, frame []byte) (answer []byte, err error)
+	// DialSession opens a connection to Server.HandleSession of the node with an id. ctx limits only the dial.
+	DialSession(ctx context.Context, id string) (net.Conn, error)
 	// AwaitRetry returns when it makes sense to repeat a request that was refused because there was no leader, or because the
 	// leader took nothing at that moment. attempts is how often the request was refused before. It returns an error if ctx ends
 	// first.

@@ -85,7 +85,7 @@ func appendMonitorLine(dst []byte, at time.Time, db int, source string, args [][
 // are shown when they are accepted, so a script is shown before the commands that it calls. Redis needs the flag SkipMonitor for
 // that; here it has no effect.
 func (s *session) monitored(e *commandInfo, db int, args [][]byte) {
-	if s.srv.monitors.count.Load() > 0 && !e.spec.Is(command.Admin) {
+	if s.srv.monitors.count.Load() > 0 && !s.pinned && !e.spec.Is(command.Admin) {
 		s.srv.monitors.show(db, s.conn.source(), s.srv.redacted(e, args))
 	}
 }

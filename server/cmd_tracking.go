@@ -117,7 +117,7 @@ func (r *trackingRequest) overlap(old []string) string {
 }
 
 func clientTracking(s *session, args [][]byte, out reply.Sink) {
-	r, text := parseTracking(args[2:], s.tracks, func(id uint64) bool { return s.srv.sessions.get(id) != nil })
+	r, text := parseTracking(args[2:], s.tracks, func(id uint64) bool { return s.srv.sessions.client(id) != nil })
 	switch {
 	case text != "":
 		out.Error(text)
@@ -125,6 +125,7 @@ func clientTracking(s *session, args [][]byte, out reply.Sink) {
 	case r.on:
 		s.outbox.Enable()
 		s.tracks = s.srv.tracking.Enable(receiver{s}, r.Options, r.prefixes)
+		s.relayBroadcast()
 	default:
 		s.untrack()
 	}

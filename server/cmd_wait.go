@@ -38,11 +38,16 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	if s.awaitReplicas(limit, func() bool { return s.leastCopies((*group).replicasWith) >= want }) == endError {
+	enough := func() bool {
+		_, replicas := s.leastCopies()
+		return replicas >= want
+	}
+	if s.awaitReplicas(limit, enough) == endError {
 		out.Error(errUnblocked)
 		return
 	}
-	out.Int(s.leastCopies((*group).replicasWith))
+	_, replicas := s.leastCopies()
+	out.Int(replicas)
 }
 
 // waitaofCommand returns whether this node has the connection's last write in its log on disk, and how many replicas have it.
@@ -63,29 +68,38 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	enough := func() bool {
-		return s.leastCopies((*group).localCopies) >= here && s.leastCopies((*group).replicasWith) >= there
+		local, replicas := s.leastCopies()
+		return local >= here && replicas >= there
 	}
 	if s.awaitReplicas(limit, enough) == endError {
 		out.Error(errUnblocked)
 		return
 	}
 	out.Array(2)
-	out.Int(s.leastCopies((*group).localCopies))
-	out.Int(s.leastCopies((*group).replicasWith))
+	local, replicas := s.leastCopies()
+	out.Int(local)
+	out.Int(replicas)
 }
 
-// leastCopies returns the least result of count for the session's last write in each group.
-func (s *session) leastCopies(count func(g *group, index uint64) int64) int64 {
-	least := int64(math.MaxInt64)
+// leastCopies returns the least results of localCopies and replicasWith for the session's last write in each group. For a group of which
+// this node has no copy, a member counts in its place.
+func (s *session) leastCopies() (local, replicas int64) {
+	local, replicas = math.MaxInt64, math.MaxInt64
 	for _, w := range s.written {
-		if g := s.srv.hosted(w.group); g != nil && w.index != 0 {
-			least = min(least, count(g, w.index))
+		if w.index == 0 {
+			continue
+		}
+		if g := s.srv.hosted(w.group); g != nil {
+			local, replicas = min(local, g.localCopies(w.index)), min(replicas, g.replicasWith(w.index))
+		} else {
+			here, there := s.relayedCopies(w.group, w.index)
+			local, replicas = min(local, here), min(replicas, there)
 		}
 	}
-	if least == math.MaxInt64 {
-		return count(s.group, 0)
+	if local == math.MaxInt64 {
+		return s.group.localCopies(0), s.group.replicasWith(0)
 	}
-	return least
+	return local, replicas
 }
 
 // waitLimit parses the timeout of WAIT and WAITAOF; 0 means no limit. It returns an error text if the timeout is invalid.

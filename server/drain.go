@@ -56,7 +56,10 @@ func (s *Server) drain() {
 // endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when the server began to
 // drain. It reports whether the session has ended.
 func (s *session) endIfQuiet(began time.Time) bool {
-	if b := s.blocked.Load(); b != nil && b.origin == nil { // it waits on this node only
+	if b := s.blocked.Load(); b != nil && b.relayed {
+		b.finish(endLost)
+		return false
+	} else if b != nil && b.origin == nil { // it waits on this node only
 		s.kill()
 		return true
 	}

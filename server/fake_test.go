@@ -132,6 +132,10 @@ func (f *fakeCluster) OpenGroup(context.Context, controller.GroupOptions) error 
 func (f *fakeCluster) DropGroup(int) error { return nil }
 func (f *fakeCluster) StoredGroups() []int { return nil }
 
+func (f *fakeCluster) DialSession(context.Context, string) (net.Conn, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func (f *fakeCluster) ForwardTo(ctx context.Context, group int, _ string, frame []byte) ([]byte, error) {
 	answer, _, err := f.Forward(ctx, group, frame, 0, nil)
 	return answer, err

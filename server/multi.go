@@ -300,7 +300,7 @@ func (s *session) answerMulti(t *transaction, replies []byte) {
 		if s.out.overflowed {
 			s.out.Buf = s.out.Buf[:mark] // it will not be sent
 		}
-		if b := s.out.Buf[mark:]; len(b) > 0 && b[0] == '-' {
+		if b := s.out.Buf[mark:]; len(b) > 0 && b[0] == '-' && !s.pinned {
 			q.stats.Failed.Add(1)
 			s.srv.stats.errors.Add(string(b[1 : resp.ReplyLen(b)-2]))
 		}

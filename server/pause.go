@@ -86,7 +86,8 @@ func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.
 // waitPause waits while a pause applies to the command, and reports whether it has waited. Then the command must be checked again,
 // because its conditions may have changed.
 func (s *session) waitPause(e *commandInfo, args [][]byte) bool {
-	if s.srv.paused.kind.Load() == int32(pauseNone) && s.srv.asleep.kind.Load() == int32(pauseNone) || s.monitoring || s.isReplica() {
+	if s.srv.paused.kind.Load() == int32(pauseNone) && s.srv.asleep.kind.Load() == int32(pauseNone) ||
+		s.monitoring || s.pinned || s.isReplica() {
 		return false
 	}
 	least := pauseAll

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/socket"
 )
@@ -271,7 +272,7 @@ func (s *session) executeSilently(e *commandInfo, args [][]byte) {
 
 // refuse replies with an error to a command that is not executed.
 func (s *session) refuse(e *commandInfo, text string) {
-	if e != nil {
+	if e != nil && !s.pinned {
 		e.stats.Rejected.Add(1)
 	}
 	switch {
@@ -284,7 +285,11 @@ func (s *session) refuse(e *commandInfo, text string) {
 	case s.multi.open:
 		s.multi.broken, s.multi.queue = true, nil
 	}
-	s.srv.stats.errors.Add(text)
+	if s.pinned {
+		s.member.times = append(s.member.times, 0)
+	} else {
+		s.srv.stats.errors.Add(text)
+	}
 	if s.answers() {
 		s.appendPushes()
 		s.out.Error(text)
@@ -305,7 +310,7 @@ func (s *session) flushPending() {
 // countErrorReplies counts the error replies after offset mark. entries are the commands that the replies
 // belong to, in the same order.
 func (s *session) countErrorReplies(mark int, entries []*commandInfo) {
-	if s.out.errors == 0 || s.out.overflowed {
+	if s.out.errors == 0 || s.out.overflowed || s.pinned {
 		return
 	}
 	for i := 0; mark < len(s.out.Buf); i++ {
@@ -335,7 +340,9 @@ func (s *session) flush() {
 	case s.isReplica():
 		s.dropReplica()
 	case s.out.overflowed || s.overLimit(int64(len(s.out.Buf))+s.waiting()):
-		s.closing = true
+		if s.closing = true; s.pinned {
+			s.member.notify(relay.AppendOverflow(nil))
+		}
 		s.cutOff()
 	default:
 		if err := s.writeReplies(); err != nil {

@@ -62,9 +62,12 @@ func (r receiver) ID() uint64 { return r.id }
 
 // Invalidate implements tracking.Session.
 func (r receiver) Invalidate(m *push.Message, redirected bool) {
-	if redirected && r.subscriber.Subscribed() {
+	switch {
+	case r.pinned: // for the origin, which tells it from replies by its type
+		r.outbox.PushBytes(m.Bytes(true))
+	case redirected && r.subscriber.Subscribed():
 		r.outbox.Push(m)
-	} else {
+	default:
 		r.outbox.PushRESP3(m)
 	}
 }

@@ -1,29 +1,262 @@
 package server
 
-// This file lets a member of a group run the commands of a session, if this node has no copy of that group.
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"net"
+	"slices"
+	"time"
 
-// relayed is commands that were sent to a member.
-type relayed struct{}
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/relay"
+	"github.com/redraftdb/redraft/server/resp"
+)
 
-// relay sends reads or writes to a member of a group. It does not wait for the replies. The caller must close the result.
-func (s *session) relay(number int, commands []*routedCommand) *relayed { return &relayed{} }
+// This file lets a member of a group run the commands of a session, if this node has no copy of that group. relay_commands.go has the
+// kinds of commands, and relay_member.go the other side. docs/decisions/relays.md says what happens when the member fails.
 
-// next returns the reply to the next command. It is slotRefusal if the command was certainly not executed, and may be repeated.
-func (r *relayed) next() []byte { return []byte(slotRefusal) }
+// relayCheck is the interval at which a session that waits for a member checks whether that still makes sense.
+const relayCheck = 100 * time.Millisecond
 
-// close discards the replies that next has not returned.
-func (r *relayed) close() {}
+// relaying holds the connections for relays, in both directions.
+type relaying struct {
+	relayPool *relay.Pool
+	relayHost relay.Host
+	// relayedWrites has the index of the newest write that was relayed to each group. groups.mu guards it.
+	relayedWrites map[int]uint64
+}
 
-// relayOne lets a member run a script or a blocking command, and writes the reply or slotRefusal at s.mark.
-func (s *session) relayOne(number int, e *commandInfo, args [][]byte) { s.out.RefuseSlot() }
+// relayState is the state of a session whose commands are relayed.
+type relayState struct {
+	relays        *relay.Client // nil until it is needed
+	relaysTrack   bool          // relays passes on invalidations
+	stopBroadcast func()        // ends the goroutine of followBroadcast, and waits for it; nil if there is none
+}
 
-// relayWatch is watchIn at a member. refused may be set only for the first WATCH of a transaction.
-func (s *session) relayWatch(number int, args [][]byte) (text string, refused bool) { return "", true }
+// dialMember opens a connection for the relay.Pool.
+func (s *Server) dialMember(ctx context.Context, id string) (net.Conn, error) {
+	return s.cluster().DialSession(ctx, id)
+}
 
-// relayUnwatch ends what relayWatch has begun.
-func (s *session) relayUnwatch() {}
+// relayRoute returns the members that may run commands for a group, which may be nil. The leader is first.
+func (s *Server) relayRoute(g *clustermap.Group) (r relay.Route) {
+	if g == nil {
+		return r
+	}
+	r.Group = g.Number
+	for _, ids := range [...][]string{{g.Status.Leader}, g.Members, g.Leaving} {
+		for _, id := range ids {
+			if id != "" && id != s.nodeID && !slices.Contains(r.Members, id) {
+				r.Members = append(r.Members, id)
+			}
+		}
+	}
+	return r
+}
 
-// relayMulti is dataReplies at a member.
-func (s *session) relayMulti(number int, t *transaction) (replies []byte, text string) {
-	return []byte(slotRefusal), ""
+// noteRelayedWrite records a write that a member has applied. If this node gets a copy of the group, reads at the level session wait
+// until that has the write.
+func (s *Server) noteRelayedWrite(number int, index uint64) {
+	s.groups.mu.Lock()
+	defer s.groups.mu.Unlock()
+	s.relayedWrites[number] = max(s.relayedWrites[number], index)
+	if g := s.hosted(number); g != nil {
+		g.acknowledged.add(index)
+	}
+}
+
+// relayHeader describes the session for a member of a group.
+func (s *session) relayHeader(number int) relay.Header {
+	h := relay.Header{Group: number, User: s.user, Generation: s.generation, ACLIndex: s.aclIndex(), Addr: s.conn.remote,
+		Protocol: s.out.protocol(), Level: s.readLevel(false), WroteAt: s.lastWriteIn(number).index, NoTouch: s.profile().noTouch}
+	if h.Level.Kind == consistency.Session { // the member does not know what this node's clients have seen at other members
+		h.Level.Kind = consistency.Linearizable
+	}
+	if t := s.tracks; t != nil {
+		h.Tracks, h.Broadcast, h.NoLoop, h.Prefixes, h.Remember = true, t.Bcast, t.NoLoop, t.Prefixes, s.remembers()
+	}
+	return h
+}
+
+// A relayed is a request that was sent to a member, with the answer so far.
+type relayed struct {
+	s        *session
+	number   int
+	leader   string        // of the group, when the request was sent
+	stream   *relay.Stream // nil if no member was reached, and after close
+	wroteAt  uint64        // of the session, before the request
+	commands []*routedCommand
+	answered int // number of commands whose replies next has returned
+
+	readsOnly bool          // the commands may be repeated although they have run
+	blocking  bool          // the command may wait for data
+	blocked   *blockedState // not nil once it has begun to
+	leaving   bool          // the waiting is being ended because this node stops
+
+	replies  [][]byte // complete, and not taken yet
+	partial  []byte   // the beginning of the next one
+	buffered int      // bytes of both
+	ended    bool     // no more replies will come
+	result   relay.Result
+	err      error // why the request has failed
+}
+
+// acquire returns a request to a member of a group that is ready to be sent, or has failed.
+func (s *session) acquire(number int) *relayed {
+	r := &relayed{s: s, number: number}
+	g := s.srv.clusterMap().Group(number)
+	if g != nil && !s.pinned {
+		s.worker.Load().HandOff()
+		r.leader = g.Status.Leader
+		r.stream, _ = s.relayClient().Acquire(s.srv.ctx, s.srv.relayRoute(g))
+	}
+	if r.stream == nil {
+		r.ended, r.err = true, relay.ErrNotRun
+	}
+	return r
+}
+
+// send sends the request, unless it has failed.
+func (r *relayed) send(h relay.Header, commands []byte) {
+	if r.wroteAt = h.WroteAt; !r.ended {
+		h.Watching = r.stream == r.s.relays.Watched()
+		r.stream.Send(&h, commands)
+	}
+}
+
+// take returns the next reply, or nil if there is none. It reads on to the result of the request, unless the replies are large.
+func (r *relayed) take(isLast bool) []byte {
+	for !r.ended && (len(r.replies) == 0 || isLast || r.buffered < flushBytes) {
+		r.add(r.awaitPart())
+	}
+	if len(r.replies) == 0 {
+		return nil
+	}
+	reply := r.replies[0]
+	r.replies[0], r.replies, r.buffered = nil, r.replies[1:], r.buffered-len(reply)
+	if r.result.Dropped && errorText(reply) == errNoLeader {
+		return []byte(slotRefusal)
+	}
+	return reply
+}
+
+// errorText returns the text of an error reply, and an empty string for other replies and for slotRefusal.
+func errorText(reply []byte) string {
+	if len(reply) < 3 || reply[0] != '-' || isRefusal(reply) {
+		return ""
+	}
+	return string(reply[1 : len(reply)-2])
+}
+
+// add handles a part of the answer.
+func (r *relayed) add(p relay.Part) {
+	s := r.s
+	switch p.Kind {
+	case relay.Reply:
+		r.addReply(p)
+	case relay.Waiting:
+		if r.blocking && r.blocked == nil {
+			r.blocked = &blockedState{end: make(chan ending, 1), relayed: true}
+		}
+	case relay.Done:
+		r.ended, r.result = true, p.Result
+		if index := p.Result.WroteAt; index > r.wroteAt {
+			*s.lastWriteIn(r.number) = ownWrite{group: r.number, index: index, behind: true}
+			s.srv.noteRelayedWrite(r.number, index)
+		}
+	case relay.Failed:
+		r.ended, r.err = true, p.Err
+		s.out.overflowed = s.out.overflowed || errors.Is(p.Err, relay.ErrOverflow)
+	}
+}
+
+// addReply adds a piece of a reply. It gives up the request if the reply exceeds the client's output limit.
+func (r *relayed) addReply(p relay.Part) {
+	if size := len(r.partial) + len(p.Data); size > alwaysAllowed && r.s.overLimit(int64(size)) {
+		r.add(relay.Part{Kind: relay.Failed, Err: relay.ErrOverflow})
+		return
+	}
+	if r.buffered += len(p.Data); r.partial == nil {
+		r.partial = p.Data // it has no spare capacity, so append does not change what follows
+	} else {
+		r.partial = append(r.partial, p.Data...)
+	}
+	if p.Last {
+		r.replies, r.partial = append(r.replies, r.partial), nil
+	}
+}
+
+// awaitPart waits for the next part of the answer. The stream breaks if the member is silent, and the member has the usual time limits.
+func (r *relayed) awaitPart() relay.Part {
+	for {
+		if p, ok := r.stream.Next(); ok {
+			return p
+		}
+		if r.blocked != nil && len(r.replies) == 0 && r.partial == nil {
+			r.awaitData()
+			continue
+		}
+		ctx := r.s.deadline.Begin(relayCheck)
+		select {
+		case <-r.stream.Arrivals():
+		case <-ctx.Done():
+			if ctx.Err() == context.Canceled || r.pointless() {
+				r.stream.Close()
+			}
+		}
+		r.s.deadline.End()
+	}
+}
+
+// pointless reports whether to give up a request that takes long. A blocking command must not take an element for a client that has left.
+// Reads are better repeated if the group has another leader, because the member may be cut off from it.
+func (r *relayed) pointless() bool {
+	if r.blocking && r.s.conn.ReadAhead() {
+		r.s.hangUp()
+		return true
+	}
+	g := r.s.srv.clusterMap().Group(r.number)
+	return r.readsOnly && g != nil && g.Status.Leader != r.leader && g.Status.Leader != r.stream.Member()
+}
+
+// awaitData waits like a blocked client until something arrives from the member. It passes on what ends the waiting here.
+func (r *relayed) awaitData() {
+	switch why := r.s.wait(r.blocked, math.MaxInt64, r.stream.Arrivals(), nil); {
+	case why == endGone:
+		r.stream.Close()
+	case why == endLost && !r.leaving:
+		r.leaving = true
+		r.stream.Unblock(true)
+	case why == endTimeout || why == endError:
+		r.stream.Unblock(why == endError)
+	}
+}
+
+// failure returns the reply for a command that has got none: slotRefusal if it may be repeated, and otherwise the error for an unknown
+// outcome.
+func (r *relayed) failure() []byte {
+	if errors.Is(r.err, relay.ErrNotRun) || r.readsOnly && !errors.Is(r.err, relay.ErrOverflow) && !r.s.killed.Load() {
+		return []byte(slotRefusal)
+	}
+	return resp.AppendError(nil, errUncertain)
+}
+
+// took returns the execution time of the i-th command in ns, or 0 if that is not known.
+func (r *relayed) took(i int) int64 {
+	if i < len(r.result.Times) {
+		return r.result.Times[i]
+	}
+	return 0
+}
+
+// close ends the request, and discards the replies that have not been taken. Invalidations that follow the replies reach the outbox now,
+// so appendPushes must not be called between close and writing the replies.
+func (r *relayed) close() {
+	if r.stream != nil {
+		r.s.relays.Release(r.number, r.stream)
+		r.stream, r.ended, r.err = nil, true, cmp.Or(r.err, relay.ErrLost)
+	}
 }

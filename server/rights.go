@@ -249,6 +249,9 @@ func (s *Server) accessChanged(earlier, now *fsm.Access) {
 		return keep
 	}
 	for _, ss := range s.sessions.all() {
+		if ss.pinned { // the origin disconnects its client
+			continue
+		}
 		p := ss.shown.Load()
 		u := now.Users.Named(p.user)
 		gone := u == nil || u.Generation() != p.userGeneration

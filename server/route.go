@@ -102,7 +102,7 @@ func (s *session) awaitRetry(t *retries) bool {
 	if t.refused == 0 {
 		t.until = now.Add(s.srv.settings.requestTimeout())
 	}
-	if !now.Before(t.until) {
+	if !now.Before(t.until) || s.pinned && s.group.ctx.Err() != nil {
 		return false
 	}
 	err := s.srv.cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), s.group.number, t.refused)

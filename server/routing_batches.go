@@ -33,6 +33,7 @@ type routedCommand struct {
 	took  int64  // execution time in ns
 
 	applied bool // the reply to a write is that of an entry, and this node has a copy of the group
+	relayed bool // a member has run the command, and has measured took
 }
 
 // A run is the commands of a batch that belong to one group, in their order.
@@ -369,7 +370,10 @@ func (s *session) answerRead(c *routedCommand, get func() []byte) bool {
 	}
 	s.mark, s.out.errors = len(s.out.Buf), 0
 	s.writeReply(reply)
-	s.countCall(c.commandInfo, c.args, int64(time.Since(started)))
+	if !c.relayed {
+		c.took = int64(time.Since(started))
+	}
+	s.countCall(c.commandInfo, c.args, c.took)
 	s.countErrorReplies(s.mark, []*commandInfo{c.commandInfo})
 	if s.silent {
 		s.out.truncate(s.mark)

@@ -56,7 +56,7 @@ func (s *session) watchKeys(args [][]byte) string {
 		switch text, refused := s.watchIn(w, args); {
 		case !refused:
 			return text
-		case !s.awaitSlot(&r):
+		case s.pinned || !s.awaitSlot(&r):
 			return errSlotMoving
 		}
 	}

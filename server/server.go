@@ -36,6 +36,7 @@ import (
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
+	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/running"
 	"github.com/redraftdb/redraft/server/tracking"
@@ -107,6 +108,7 @@ type Server struct {
 	feeding    // Redis servers that replicate this node (feed.go)
 	longWork   // loads that INFO shows (info_loading.go)
 	pauses     // CLIENT PAUSE and its like (pause.go)
+	relaying   // commands that run at other nodes, or for them (relay.go)
 	background // goroutines of the server
 }
 
@@ -201,6 +203,7 @@ func New(o Options) (*Server, error) {
 	s.hub = pubsub.NewHub(s.log)
 	s.peers = peers.New(s.hub, s.log)
 	s.tracking = tracking.New(tracking.Config{Log: s.log, Session: s.receiver, Local: s.localAuthor})
+	s.relayPool, s.relayedWrites = relay.NewPool(s.dialMember), map[int]uint64{}
 	s.root = s.newGroup(rootGroup, s.machine)
 	s.config.ReplicatedFrom(s.machine)
 	s.registerParameters(s.config)
@@ -286,6 +289,7 @@ func (s *Server) Close(ctx context.Context) error {
 	go func() {
 		s.listeners.Wait()
 		s.sessions.wait.Wait()
+		s.relayPool.Close()
 		s.loop.Close()
 		s.feed.Wait()
 		s.done.Wait()

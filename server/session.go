@@ -27,10 +27,11 @@ type session struct {
 	conn *clientConn
 
 	db         int
-	group      *group // where the present command runs; between commands group 0, or that of a pinned session
-	pinned     bool   // the session runs the commands of another node's client, all in one group; see relay.go
-	request    uint64 // number of the last forwarded frame or blocking command
-	monitoring bool   // MONITOR was called
+	group      *group         // where the present command runs; between commands group 0, or that of a pinned session
+	pinned     bool           // the session runs the commands of another node's client, all in one group; see relay_member.go
+	member     *memberSession // nil unless pinned
+	request    uint64         // number of the last forwarded frame or blocking command
+	monitoring bool           // MONITOR was called
 	subscriber *pubsub.Subscriber
 	download   download                         // RAFT BACKUP
 	deadline   *deadline.Context                // context of requests to the cluster
@@ -45,6 +46,7 @@ type session struct {
 	transactionState // MULTI and WATCH (multi.go)
 	readState        // the consistency of reads (route.go)
 	cachingState     // CLIENT TRACKING (caching.go)
+	relayState       // commands that a member runs (relay.go)
 	replicaState     // SYNC and PSYNC (feed.go)
 	clientStatus     // what other goroutines may read (clientstatus.go)
 	lifecycle        // how the session ends
@@ -130,12 +132,14 @@ func (s *session) killSoon() {
 
 // sessions holds the connected sessions.
 type sessions struct {
-	mu   sync.Mutex
-	byID map[uint64]*session
-	next uint64
-	wait sync.WaitGroup
+	mu     sync.Mutex
+	byID   map[uint64]*session
+	next   uint64
+	pinned int // how many of them are
+	wait   sync.WaitGroup
 }
 
+// add adds the session that make returns, unless that is nil.
 func (l *sessions) add(make func(id uint64) *session) *session {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,7 +148,12 @@ func (l *sessions) add(make func(id uint64) *session) *session {
 	}
 	l.next++
 	s := make(l.next)
-	l.byID[s.id] = s
+	if s == nil {
+		return nil
+	}
+	if l.byID[s.id] = s; s.pinned {
+		l.pinned++
+	}
 	l.wait.Add(1)
 	return s
 }
@@ -153,14 +162,16 @@ func (l *sessions) remove(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.byID[s.id] == s {
-		delete(l.byID, s.id)
+		if delete(l.byID, s.id); s.pinned {
+			l.pinned--
+		}
 		l.wait.Done()
 	}
 }
 
 // blocked returns what the session with this ID waits for, or nil if it does not wait or does not exist.
 func (l *sessions) blocked(id uint64) *blockedState {
-	if s := l.get(id); s != nil {
+	if s := l.client(id); s != nil {
 		return s.blocked.Load()
 	}
 	return nil
@@ -173,10 +184,19 @@ func (l *sessions) get(id uint64) *session {
 	return l.byID[id]
 }
 
+// client is get for a session that is not pinned.
+func (l *sessions) client(id uint64) *session {
+	if s := l.get(id); s != nil && !s.pinned {
+		return s
+	}
+	return nil
+}
+
+// count returns the number of clients. Pinned sessions are none.
 func (l *sessions) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.byID)
+	return len(l.byID) - l.pinned
 }
 
 // all returns all sessions in no particular order, except those that are being ended.
@@ -192,9 +212,9 @@ func (l *sessions) all() []*session {
 	return all
 }
 
-// list is all with the oldest session first.
+// list is all without pinned sessions, and with the oldest session first.
 func (l *sessions) list() []*session {
-	list := l.all()
+	list := slices.DeleteFunc(l.all(), func(s *session) bool { return s.pinned })
 	slices.SortFunc(list, func(a, b *session) int { return cmp.Compare(a.id, b.id) })
 	return list
 }

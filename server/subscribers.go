@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"time"
-
 )
 
 // others is the cluster as package peers sees it.

@@ -65,6 +65,10 @@ func (t *commandTimer) untimed(wait func() string) string {
 
 // countCall counts an executed command with its execution time in ns.
 func (s *session) countCall(e *commandInfo, args [][]byte, ns int64) {
+	if s.pinned { // the origin counts it
+		s.member.times = append(s.member.times, ns)
+		return
+	}
 	s.executed++
 	e.stats.Calls.Add(1)
 	e.stats.Nanos.Add(uint64(ns))
@@ -77,6 +81,10 @@ func (s *session) countCall(e *commandInfo, args [][]byte, ns int64) {
 // countCalls is countCall for several commands; args(i) returns the arguments of the i-th. It updates the counters once for
 // successive calls of the same command.
 func (s *session) countCalls(entries []*commandInfo, args func(i int) [][]byte, took durations) {
+	if s.pinned {
+		s.member.times = append(s.member.times, took[:len(entries)]...)
+		return
+	}
 	threshold := s.srv.slowThreshold()
 	for i := 0; i < len(entries); {
 		e, from, sum := entries[i], i, int64(0)

@@ -329,6 +329,7 @@ func clusterOptions(o *options, machine *fsm.Machine, srv *server.Server, log *s
 		Machine:          machine,
 		HandleForward:    srv.HandleForward,
 		HandleAsk:        srv.HandleAsk,
+		HandleSession:    srv.HandleSession,
 		OnLogWrite:       func(took time.Duration) { srv.Took(stats.EventLogSync, took) },
 		NodeItem:         fsm.SetNode,
 		ForgetItem:       fsm.ForgetNode,

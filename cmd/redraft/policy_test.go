@@ -143,6 +143,7 @@ func serverImports() map[string][]string {
 		"server/consistency":        nil,
 		"server/config":             {"fsm", "fsm/acl", "fsm/command", "fsm/glob", "fsm/parameter", "server/consistency", "server/identity"},
 		"server/deadline":           nil,
+		"server/relay":              {"fsm/wire", "server/consistency", "server/resp"},
 		"server/forward":            {"fsm/wire"},
 		"server/listen":             {"server/config"},
 		"server/maxmemory":          {"fsm"},

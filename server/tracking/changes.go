@@ -154,7 +154,8 @@ func (t *Tracker) broadcast(p *prefix) {
 				authors[by] = true
 			}
 		}
-		if !authors[c.id] || !c.NoLoop {
+		filter, _ := c.session.(Filter)
+		if filter == nil && (!authors[c.id] || !c.NoLoop) {
 			t.send(c, m)
 			continue
 		}
@@ -163,7 +164,7 @@ func (t *Tracker) broadcast(p *prefix) {
 		}
 		var others [][]byte
 		for _, key := range all {
-			if p.changed[string(key)] != c.id {
+			if (!c.NoLoop || p.changed[string(key)] != c.id) && (filter == nil || filter.Wants(key)) {
 				others = append(others, key)
 			}
 		}

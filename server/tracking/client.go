@@ -11,6 +11,12 @@ type Session interface {
 	Invalidate(m *push.Message, redirected bool)
 }
 
+// A Filter is a Session that is told of only some of the changed keys with its prefixes.
+type Filter interface {
+	// Wants reports whether to tell of a key. It is called under the lock of a machine, and must not wait.
+	Wants(key []byte) bool
+}
+
 // Options are the options of CLIENT TRACKING.
 type Options struct {
 	Redirect uint64 // ID of the client that gets the invalidations; 0 for the client itself

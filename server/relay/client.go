@@ -1,0 +1,230 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+)
+
+// A Route says where the requests for a group go.
+type Route struct {
+	Group int
+	// Members are the IDs of the nodes to try, the leader first.
+	Members []string
+}
+
+// A Client has the streams on which members keep something for one client: watched keys, or keys that they track. All other requests use
+// any stream of the Pool. The client's session calls the methods. Only Subscribe and Retain may run on another goroutine meanwhile.
+type Client struct {
+	pool      *Pool
+	watched   *Stream // on which the client watches keys; nil if there is none
+	watchedIn int     // the group of these keys
+
+	mu         sync.Mutex
+	invalidate func(keys [][]byte) // nil unless the client tracks
+	broadcast  bool
+	tracked    map[int]trackedStream // by group
+}
+
+// trackedStream is the stream on which a client tracks the keys of a group.
+type trackedStream struct {
+	*Stream
+	leader string // first member of the route when the stream was chosen
+}
+
+// NewClient returns the Client for a session. The caller calls Close.
+func (p *Pool) NewClient() *Client { return &Client{pool: p} }
+
+// Acquire returns a stream for one request, which ends with Release. It returns an error if no member can be reached.
+//
+// A client that watches keys gets the same stream for their group, so that it reads nothing older than what it watches.
+//
+// A client that tracks always gets the same stream for a group, until that breaks or the group has another leader. The old member may be
+// cut off from the group then, and learn of no more changes.
+func (c *Client) Acquire(ctx context.Context, r Route) (*Stream, error) {
+	s := c.watched
+	if s == nil || c.watchedIn != r.Group || len(r.Members) == 0 || !s.works() {
+		s = c.trackedOn(r)
+	}
+	if s == nil {
+		var err error
+		if s, err = c.pool.get(ctx, r.Group, r.Members); err != nil {
+			return nil, err
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.invalidate != nil && c.tracked[r.Group].Stream != s {
+		c.keep(r, s)
+	}
+	return s, nil
+}
+
+// trackedOn returns the stream on which the client tracks the keys of a group, if that is still to be used.
+func (c *Client) trackedOn(r Route) *Stream {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if t, ok := c.tracked[r.Group]; ok && t.works() && len(r.Members) > 0 && t.leader == r.Members[0] {
+		return t.Stream
+	}
+	return nil
+}
+
+// keep makes s the stream on which the client tracks the keys of a group. The mutex is locked.
+func (c *Client) keep(r Route, s *Stream) {
+	if old, ok := c.tracked[r.Group]; ok {
+		old.retire()
+	}
+	s.track(c.invalidate)
+	if c.broadcast { // keys may have changed while no member reported it
+		s.invalidateAllLater()
+	}
+	c.tracked[r.Group] = trackedStream{s, r.Members[0]}
+}
+
+// Release ends a request for a group. The replies that Next has returned must be on their way to the client, since invalidations follow
+// them. If the answer has not been read to its end, the stream is closed.
+func (c *Client) Release(group int, s *Stream) {
+	s.release()
+	if p, failed := s.Next(); failed && errors.Is(p.Err, ErrNotRun) {
+		c.pool.decline(s.peer.id, group)
+	} else if !failed && s != c.watched {
+		c.giveUp(s)
+	}
+}
+
+// giveUp returns a stream to the Pool, unless the client tracks on it. If it has done so, the stream is closed, so that no late
+// invalidation reaches another client.
+func (c *Client) giveUp(s *Stream) {
+	switch now, ever := s.tracking(); {
+	case !ever:
+		c.pool.put(s)
+	case !now:
+		s.Close()
+	}
+}
+
+// Watch keeps an acquired stream for the client until Unwatch, because keys of a group are watched on it.
+func (c *Client) Watch(group int, s *Stream) { c.watched, c.watchedIn = s, group }
+
+// Watched returns the stream of Watch, or nil. It may have broken.
+func (c *Client) Watched() *Stream { return c.watched }
+
+// Unwatch gives up the stream of Watch, on which no request may be open. The member forgets the keys with the next request.
+func (c *Client) Unwatch() {
+	s := c.watched
+	if c.watched = nil; s != nil && s.works() {
+		c.giveUp(s)
+	}
+}
+
+// Track makes the client one that tracks, if it is none yet. From now on invalidate gets the keys that members report, or nil if any key
+// may have changed. It is called on any goroutine, and must neither wait nor call this package.
+//
+// A client with broadcast also needs a request with its prefixes for each group. Track calls first to send them. After that, all keys
+// are invalidated whenever a group gets another stream.
+func (c *Client) Track(invalidate func(keys [][]byte), broadcast bool, first func()) {
+	c.mu.Lock()
+	if c.invalidate == nil {
+		c.invalidate, c.tracked = invalidate, map[int]trackedStream{}
+	}
+	c.mu.Unlock()
+	if broadcast {
+		first()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.broadcast = broadcast
+}
+
+// Untrack ends tracking. Subscribe must not be running.
+func (c *Client) Untrack() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, t := range c.tracked {
+		if t.track(nil); t.Stream != c.watched {
+			t.Close()
+		}
+	}
+	c.invalidate, c.broadcast, c.tracked = nil, false, nil
+}
+
+// Subscribe makes a member report the changes in a group, unless one does already. h has the client's prefixes.
+func (c *Client) Subscribe(ctx context.Context, r Route, h Header) {
+	if c.trackedOn(r) != nil {
+		return
+	}
+	s, _, err := c.pool.ask(ctx, r, h)
+	if err != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if t, ok := c.tracked[r.Group]; ok && t.works() && t.leader == r.Members[0] { // the session has been faster
+		s.Close()
+		return
+	}
+	c.keep(r, s)
+	s.release()
+}
+
+// Ask sends a request without commands to a member, and returns its result. h must not ask for tracking.
+func (p *Pool) Ask(ctx context.Context, r Route, h Header) (Result, error) {
+	s, result, err := p.ask(ctx, r, h)
+	if err == nil {
+		p.put(s)
+	}
+	return result, err
+}
+
+// ask is Ask, but returns the stream.
+func (p *Pool) ask(ctx context.Context, r Route, h Header) (*Stream, Result, error) {
+	s, err := p.get(ctx, r.Group, r.Members)
+	if err != nil {
+		return nil, Result{}, err
+	}
+	h.Group = r.Group
+	s.Send(&h, nil)
+	answer := s.await(ctx)
+	if answer.Kind == Done {
+		return s, answer.Result, nil
+	}
+	if s.Close(); errors.Is(answer.Err, ErrNotRun) {
+		p.decline(s.peer.id, r.Group)
+	}
+	return nil, Result{}, cmp.Or(answer.Err, ErrLost)
+}
+
+// await waits for the next part. It closes the stream if ctx ends first.
+func (s *Stream) await(ctx context.Context) Part {
+	for {
+		if p, ok := s.Next(); ok {
+			return p
+		}
+		select {
+		case <-s.arrivals:
+		case <-ctx.Done():
+			s.Close()
+		}
+	}
+}
+
+// Retain closes the streams on which the client tracks keys of other groups than those of routes. That invalidates all keys.
+func (c *Client) Retain(routes []Route) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for group, t := range c.tracked {
+		if !slices.ContainsFunc(routes, func(r Route) bool { return r.Group == group }) {
+			t.retire()
+			delete(c.tracked, group)
+		}
+	}
+}
+
+// Close gives up all streams of the client.
+func (c *Client) Close() {
+	c.Untrack()
+	c.Unwatch()
+}

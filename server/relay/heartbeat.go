@@ -1,0 +1,35 @@
+package relay
+
+import (
+	"errors"
+	"net"
+	"os"
+	"time"
+)
+
+const (
+	heartbeatInterval = 250 * time.Millisecond
+	memberSilence     = 4 // intervals for which the origin waits for an answer
+	originSilence     = 6 // intervals for which the member waits for the next heartbeat
+)
+
+// sendHeartbeat sends a heartbeat or its answer, and reports whether the connection works. Only one is under way, so it does not wait.
+func sendHeartbeat(conn net.Conn) bool {
+	_, err := conn.Write([]byte{0})
+	return err == nil
+}
+
+// awaitHeartbeat reports whether a heartbeat or its answer arrives within so many intervals. It waits for each interval by itself. So if
+// this process is stopped for a while, that counts as one interval, and the other node is not blamed.
+func awaitHeartbeat(conn net.Conn, interval time.Duration, intervals int) bool {
+	var b [1]byte
+	for range intervals {
+		if conn.SetReadDeadline(time.Now().Add(interval)) != nil {
+			return false
+		}
+		if _, err := conn.Read(b[:]); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err == nil
+		}
+	}
+	return false
+}

@@ -1,0 +1,218 @@
+package relay
+
+import (
+	"bufio"
+	"encoding/binary"
+	"io"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	openingTimeout = 5 * time.Second
+	closingTimeout = time.Second // for the origin to close a stream after the notice that the member does
+)
+
+// A Session runs the requests of one stream at the member.
+type Session interface {
+	// Run runs requests until Conn.Next returns false, or the session ends for another reason.
+	Run()
+	// Unblock ends the waiting of the present command, if it waits. It must not wait itself.
+	Unblock(withError bool)
+	// Kill ends the session, because the stream has ended. It may be called more than once, and after Run has returned.
+	Kill()
+}
+
+// A Host serves the connections of origins at a member. The zero Host is ready to use, from any goroutine.
+type Host struct {
+	interval time.Duration // of heartbeats; 0 means heartbeatInterval
+
+	mu      sync.Mutex
+	origins map[origin]map[*Conn]struct{} // the streams of each heartbeat connection
+}
+
+// origin identifies a heartbeat connection.
+type origin struct {
+	node  string
+	token uint64
+}
+
+// Serve serves a connection from the node with the ID from until it ends, and closes it. For a stream it calls start, and runs the
+// session. If start returns nil, the stream is declined.
+func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
+	defer func() { _ = conn.Close() }()
+	var b [openingSize]byte
+	_ = conn.SetReadDeadline(time.Now().Add(openingTimeout)) // if it fails, so does the read
+	if _, err := io.ReadFull(conn, b[:]); err != nil || b[0] != version || conn.SetReadDeadline(time.Time{}) != nil {
+		return
+	}
+	o := origin{from, binary.BigEndian.Uint64(b[2:])}
+	switch b[1] {
+	case kindHeartbeat:
+		h.answerHeartbeats(o, conn)
+	case kindStream:
+		h.serveStream(o, conn, start)
+	}
+}
+
+// answerHeartbeats answers the heartbeats of an origin. When they stop, it closes the origin's streams. Otherwise a waiting command could
+// take an element for a client that cannot get it.
+func (h *Host) answerHeartbeats(o origin, conn net.Conn) {
+	h.mu.Lock()
+	if h.origins == nil {
+		h.origins = map[origin]map[*Conn]struct{}{}
+	}
+	streams := map[*Conn]struct{}{}
+	h.origins[o] = streams
+	h.mu.Unlock()
+	interval := h.interval
+	if interval == 0 {
+		interval = heartbeatInterval
+	}
+	for awaitHeartbeat(conn, interval, originSilence) && sendHeartbeat(conn) {
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.origins, o)
+	for c := range streams {
+		_ = c.Close()
+	}
+}
+
+func (h *Host) serveStream(o origin, conn net.Conn, start func(*Conn) Session) {
+	c := &Conn{Conn: conn, requests: make(chan Request, 1), closing: make(chan struct{})}
+	var session Session
+	if h.add(o, c) {
+		defer h.remove(o, c)
+		session = start(c)
+	}
+	var reader sync.WaitGroup
+	reader.Go(func() { c.read(session) })
+	if session != nil {
+		session.Run()
+	}
+	_ = c.Close()
+	if c.orderly {
+		// The origin closes first: if the socket were closed with unread bytes, TCP might discard the notice.
+		_, _ = io.WriteString(conn, noticeClosing)
+	}
+	reader.Wait()
+}
+
+// add adds a stream to those of its heartbeat connection. It returns false if that has ended.
+func (h *Host) add(o origin, c *Conn) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	streams, ok := h.origins[o]
+	if ok {
+		streams[c] = struct{}{}
+	}
+	return ok
+}
+
+func (h *Host) remove(o origin, c *Conn) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.origins[o], c)
+}
+
+// A Conn is the member's end of a stream. The session gets requests from Next, and writes replies and notices to the Conn as it would to a
+// client. Writes have no deadline: the origin reads as fast as its client does, and has the limits for that.
+type Conn struct {
+	net.Conn
+	requests chan Request
+	closing  chan struct{} // closed by Close
+
+	mu      sync.Mutex
+	running bool // a request has begun, and is not answered completely
+	closed  bool
+	orderly bool // no request was running at Close
+}
+
+// Next waits for the next request. It returns false if the stream has ended. The session calls Begin before it runs a command.
+func (c *Conn) Next() (Request, bool) {
+	select {
+	case r := <-c.requests:
+		return r, true
+	case <-c.closing:
+		return Request{}, false
+	}
+}
+
+// Begin reports whether the commands of the request may run. They may not if the Conn is closed.
+func (c *Conn) Begin() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running = !c.closed
+	return c.running
+}
+
+// End records that the answer to the request has been written, with its result.
+func (c *Conn) End() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running = false
+}
+
+// Close ends the stream without waiting. Unless it is called between Begin and End, the origin is told that no further request has run,
+// so that it can repeat one at another member. Any goroutine may call it.
+func (c *Conn) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return nil
+	}
+	c.closed, c.orderly = true, !c.running
+	close(c.closing)
+	if c.orderly {
+		return c.SetDeadline(time.Now().Add(closingTimeout))
+	}
+	return c.Conn.Close()
+}
+
+// Read implements net.Conn, for code that checks whether the client has left. It returns no bytes, and does not wait.
+func (c *Conn) Read([]byte) (int, error) {
+	select {
+	case <-c.closing:
+		return 0, io.EOF
+	default:
+		return 0, syscall.EAGAIN
+	}
+}
+
+// SetWriteDeadline implements net.Conn, and does nothing.
+func (c *Conn) SetWriteDeadline(time.Time) error { return nil }
+
+// read reads frames until the stream ends. session is nil if the stream is declined.
+func (c *Conn) read(session Session) {
+	for r := bufio.NewReader(c.Conn); ; {
+		kind, body, err := readFrame(r)
+		if err != nil || session != nil && !c.dispatch(session, kind, body) {
+			break
+		}
+	}
+	_ = c.Close()
+	if session != nil {
+		session.Kill()
+	}
+}
+
+// dispatch passes a frame to the session. It returns false if the frame is invalid.
+func (c *Conn) dispatch(session Session, kind byte, body []byte) bool {
+	if kind == frameUnblockTimeout || kind == frameUnblockError {
+		session.Unblock(kind == frameUnblockError)
+		return true
+	}
+	request, err := parseRequest(body)
+	if kind != frameRequest || err != nil {
+		return false
+	}
+	select {
+	case c.requests <- request:
+		return true
+	default: // the last request has not been answered
+		return false
+	}
+}

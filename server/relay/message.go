@@ -1,0 +1,203 @@
+package relay
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// A connection begins with the version, its kind, and the token of the heartbeat connection that it is or belongs to.
+const (
+	version       = 1
+	kindHeartbeat = 1
+	kindStream    = 2
+	openingSize   = 2 + 8
+)
+
+func opening(kind byte, token uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{version, kind}, token)
+}
+
+// The kinds of frames, which the origin sends on a stream.
+const (
+	frameRequest        = 1
+	frameUnblockTimeout = 2
+	frameUnblockError   = 3
+
+	frameHeadSize = 1 + 4
+	maxFrame      = 1<<31 - 1
+)
+
+func readFrame(r io.Reader) (kind byte, body []byte, err error) {
+	var head [frameHeadSize]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return 0, nil, err
+	}
+	size := binary.BigEndian.Uint32(head[1:])
+	if size > maxFrame {
+		return 0, nil, errMalformed
+	}
+	body = make([]byte, size)
+	_, err = io.ReadFull(r, body)
+	return head[0], body, err
+}
+
+// A Header says for which client the commands of a request run.
+type Header struct {
+	Group, DB int
+	// User and Generation identify the ACL user. The origin knew all changes of users up to ACLIndex in the log of group 0.
+	User                 string
+	Generation, ACLIndex uint64
+	// Addr is the address of the client.
+	Addr     string
+	Protocol int // 2 or 3
+	Level    consistency.Level
+	// WroteAt is the index of the client's last write in the log of the group, or 0.
+	WroteAt uint64
+	NoTouch bool
+	// Watching says that the keys which earlier requests on the stream have watched still count. Otherwise the member forgets them.
+	Watching bool
+	// Tracks says that the client has CLIENT TRACKING on, with the options Broadcast, NoLoop and Prefixes. Remember says that the keys
+	// which this request reads are tracked.
+	Tracks, Broadcast, NoLoop, Remember bool
+	Prefixes                            []string
+	// Multi says that a transaction begins before the first command. A command could be refused, and those after it would run alone.
+	Multi bool
+	// Copies asks for the fields of the Result that say which nodes have the entry at WroteAt.
+	Copies bool
+}
+
+// flags returns the fields that are encoded as bits, the lowest first.
+func (h *Header) flags() [8]*bool {
+	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies}
+}
+
+// A Request is a header and complete commands in RESP. It may have no commands.
+type Request struct {
+	Header
+	Commands []byte
+}
+
+// appendRequest appends the frame of a request, up to its commands, which have size bytes.
+func appendRequest(dst []byte, h *Header, size int) []byte {
+	start := len(dst)
+	dst = append(dst, frameRequest, 0, 0, 0, 0)
+	var flags uint64
+	for i, set := range h.flags() {
+		if *set {
+			flags |= 1 << i
+		}
+	}
+	for _, n := range [...]uint64{uint64(h.Group), uint64(h.DB), flags, uint64(h.Protocol), uint64(h.Level.Kind),
+		uint64(h.Level.MaxAge.Milliseconds()), h.WroteAt, h.Generation, h.ACLIndex} {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	dst = wire.AppendBytes(wire.AppendBytes(dst, h.User), h.Addr)
+	dst = binary.AppendUvarint(dst, uint64(len(h.Prefixes)))
+	for _, p := range h.Prefixes {
+		dst = wire.AppendBytes(dst, p)
+	}
+	binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-frameHeadSize+size))
+	return dst
+}
+
+// parseRequest decodes the body of a request frame. The commands are a part of it.
+func parseRequest(body []byte) (q Request, err error) {
+	r := wire.NewReader(body)
+	q.Group, q.DB = int(r.Uvarint()), int(r.Uvarint())
+	flags := r.Uvarint()
+	for i, set := range q.flags() {
+		*set = flags&(1<<i) != 0
+	}
+	q.Protocol = int(r.Uvarint())
+	q.Level = consistency.Level{Kind: consistency.Kind(r.Uvarint()), MaxAge: time.Duration(r.Uvarint()) * time.Millisecond}
+	q.WroteAt, q.Generation, q.ACLIndex = r.Uvarint(), r.Uvarint(), r.Uvarint()
+	q.User, q.Addr = string(r.Bytes()), string(r.Bytes())
+	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
+		q.Prefixes = append(q.Prefixes, string(r.Bytes()))
+	}
+	q.Commands = r.Rest()
+	if r.Failed() || q.Group < 0 || q.DB < 0 || q.Protocol != 2 && q.Protocol != 3 || q.Level.Kind > consistency.LinearizableStrict {
+		return Request{}, errMalformed
+	}
+	return q, nil
+}
+
+// A Result follows the replies to a request.
+type Result struct {
+	// WroteAt is the index of the client's last write in the log of the group, or 0.
+	WroteAt uint64
+	// Dropped says that the member has given up its copy of the group while the commands ran.
+	Dropped bool
+	// If Header.Copies was set, Local is 1 if the member has the entry at WroteAt on disk, and Replicas is how many other nodes have.
+	Local, Replicas int64
+	// RepeatWith is the command in RESP with which to repeat one that was refused after it had waited; empty if that is the same.
+	RepeatWith []byte
+	// Times are the execution times of the commands in ns, in the order in which they have finished.
+	Times []int64
+}
+
+// The member sends replies, and between them notices: pushes of RESP3, whichever protocol the replies have. No reply is a push, so no
+// client can cause a notice.
+const (
+	noticeResult   = ">2\r\n$6\r\nresult\r\n"      // and a bulk string
+	noticeChanged  = ">2\r\n$10\r\ninvalidate\r\n" // and an array of keys, or a null
+	noticeWaiting  = ">1\r\n$7\r\nwaiting\r\n"
+	noticeClosing  = ">1\r\n$7\r\nclosing\r\n"
+	noticeOverflow = ">1\r\n$8\r\noverflow\r\n"
+)
+
+// AppendWaiting appends the notice that the present command has begun to wait.
+func AppendWaiting(dst []byte) []byte { return append(dst, noticeWaiting...) }
+
+// AppendOverflow appends the notice that the replies exceed the member's limit. The member closes the stream after it.
+func AppendOverflow(dst []byte) []byte { return append(dst, noticeOverflow...) }
+
+// AppendResult appends the notice that ends the answer to a request.
+func AppendResult(dst []byte, r Result) []byte {
+	body, flags := make([]byte, 0, 64), uint64(0)
+	if r.Dropped {
+		flags = 1
+	}
+	for _, n := range [...]uint64{r.WroteAt, flags, uint64(r.Local), uint64(r.Replicas)} {
+		body = binary.AppendUvarint(body, n)
+	}
+	body = wire.AppendBytes(body, r.RepeatWith)
+	for _, ns := range r.Times {
+		body = binary.AppendUvarint(body, uint64(max(ns, 0)))
+	}
+	w := resp.Writer{Buf: append(dst, noticeResult...)}
+	w.Bulk(body)
+	return w.Buf
+}
+
+// parseResult decodes the bulk string of a result.
+func parseResult(bulk []byte) (result Result, err error) {
+	_, body, _ := bytes.Cut(bulk, []byte("\r\n"))
+	r := wire.NewReader(bytes.TrimSuffix(body, []byte("\r\n")))
+	result.WroteAt, result.Dropped = r.Uvarint(), r.Uvarint()&1 != 0
+	result.Local, result.Replicas, result.RepeatWith = int64(r.Uvarint()), int64(r.Uvarint()), r.Bytes()
+	for r.Len() > 0 {
+		result.Times = append(result.Times, int64(r.Uvarint()))
+	}
+	if r.Failed() {
+		return Result{}, errMalformed
+	}
+	return result, nil
+}
+
+// parseKeys decodes the keys of an invalidation. It returns nil, which stands for all keys, for anything but an array of keys.
+func parseKeys(value []byte) [][]byte {
+	if len(value) == 0 || value[0] != '*' {
+		return nil
+	}
+	if keys, _, ok := resp.ParseCommand(value, nil); ok && len(keys) > 0 {
+		return keys
+	}
+	return nil
+}

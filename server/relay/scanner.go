@@ -1,0 +1,62 @@
+package relay
+
+// A scanner finds the ends of RESP values in bytes that arrive in pieces. It keeps none of them, so a value may have any size.
+type scanner struct {
+	open     int64 // values that are missing of the present top-level value; 0 between two of them
+	skip     int64 // bytes that are missing of a string, with the end of its line
+	kind     byte  // first byte of the present line; 0 between lines
+	number   int64 // in the present line so far
+	negative bool
+}
+
+// maxNumber is larger than every length in a reply. Larger numbers, as in integer replies, are not needed.
+const maxNumber = 1 << 40
+
+// between reports whether the next byte begins a top-level value.
+func (s *scanner) between() bool { return s.open == 0 }
+
+// scan consumes b up to the end of the present top-level value. It returns the number of bytes, and whether the value has ended.
+func (s *scanner) scan(b []byte) (n int, ended bool) {
+	s.open = max(s.open, 1)
+	for n < len(b) && s.open > 0 {
+		if s.skip > 0 {
+			step := min(s.skip, int64(len(b)-n))
+			n += int(step)
+			if s.skip -= step; s.skip == 0 {
+				s.open--
+			}
+			continue
+		}
+		switch c := b[n]; {
+		case s.kind == 0:
+			s.kind, s.number, s.negative = c, 0, false
+		case c == '\n':
+			s.endLine()
+		case c == '-':
+			s.negative = true
+		case c >= '0' && c <= '9' && s.number < maxNumber:
+			s.number = s.number*10 + int64(c-'0')
+		}
+		n++
+	}
+	return n, s.open == 0
+}
+
+func (s *scanner) endLine() {
+	kind := s.kind
+	s.kind = 0
+	switch {
+	case s.negative: // a null, or a line that has no length
+		s.open--
+	case kind == '$' || kind == '=' || kind == '!':
+		s.skip = s.number + 2
+	case kind == '*' || kind == '~' || kind == '>':
+		s.open += s.number - 1
+	case kind == '%':
+		s.open += 2*s.number - 1
+	case kind == '|': // attributes are followed by the value that they describe
+		s.open += 2 * s.number
+	default:
+		s.open--
+	}
+}

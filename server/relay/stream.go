@@ -1,0 +1,318 @@
+package relay
+
+import (
+	"bytes"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	readSize    = 16 << 10  // bytes of a buffer into which replies are read
+	minRead     = 1 << 10   // bytes that must be left in it for another read
+	maxQueued   = 256 << 10 // bytes of replies that nobody has taken, after which a stream stops reading
+	maxCopied   = 64 << 10  // bytes of commands that are copied, to be written together with their header
+	maxHeldKeys = 1024      // invalidated keys that wait for replies to be taken; more become one invalidation of all keys
+)
+
+// PartKind says what a Part is.
+type PartKind byte
+
+// The answer to a request consists of Reply parts, perhaps with a Waiting part between two replies, and then one Done or Failed.
+const (
+	Reply   PartKind = iota // Data is a reply, or a piece of one
+	Waiting                 // the present command has begun to wait
+	Done                    // all replies have been returned; see Result
+	Failed                  // see Err
+)
+
+// A Part is a piece of the answer to a request.
+type Part struct {
+	Kind   PartKind
+	Data   []byte // is never changed
+	Last   bool   // Data ends a reply
+	Result Result
+	Err    error // ErrNotRun, ErrLost or ErrOverflow
+}
+
+// A Stream is the origin's end of a stream to a member. One goroutine at a time uses it for a request: Send, Next until a part is Done
+// or Failed, and then Client.Release. A goroutine of the stream reads from the connection all the time, so the stream knows when the
+// member has closed it.
+type Stream struct {
+	peer      *peer
+	conn      net.Conn
+	arrivals  chan struct{}
+	frame     []byte    // buffer of Send
+	idleSince time.Time // protected by the mutex of the Pool
+
+	mu      sync.Mutex
+	hasRoom sync.Cond // queued has fallen, or err is set
+	parts   []Part
+	taken   int   // number of parts that Next has returned
+	queued  int   // bytes of the others
+	open    bool  // a request was sent, and Next has not returned its result
+	retired bool  // no further request is sent
+	err     error // why the stream has ended; nil while it works
+
+	// An invalidation must not reach the client before a reply that the member has sent earlier. So from the first reply to a request
+	// until release, invalidations are held.
+	invalidate func(keys [][]byte) // nil if no client tracks here
+	hasTracked bool                // a client has, so no other one may use the stream
+	holding    bool
+	heldKeys   [][]byte
+	heldAll    bool
+}
+
+func newStream(p *peer, conn net.Conn) *Stream {
+	s := &Stream{peer: p, conn: conn, arrivals: make(chan struct{}, 1)}
+	s.hasRoom.L = &s.mu
+	return s
+}
+
+// Send sends a request. If that fails, Next says so. It may wait for the network.
+func (s *Stream) Send(h *Header, commands []byte) {
+	s.frame = appendRequest(s.frame[:0], h, len(commands))
+	tooLong := len(s.frame)+len(commands) > maxFrame
+	if len(commands) <= maxCopied {
+		s.frame, commands = append(s.frame, commands...), nil
+	}
+	s.mu.Lock()
+	s.open = true
+	failed := s.err != nil || s.retired || tooLong
+	s.mu.Unlock()
+	if !failed {
+		_, err := s.conn.Write(s.frame)
+		if err == nil && commands != nil {
+			_, err = s.conn.Write(commands)
+		}
+		failed = err != nil
+	}
+	if cap(s.frame) > readSize {
+		s.frame = nil
+	}
+	if failed { // the member runs only complete requests
+		s.fail(ErrNotRun)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.err = ErrNotRun
+	}
+}
+
+// Unblock asks the member to end the waiting of the present command, as CLIENT UNBLOCK does. The command still gets a reply.
+func (s *Stream) Unblock(withError bool) {
+	frame := [frameHeadSize]byte{frameUnblockTimeout}
+	if withError {
+		frame[0] = frameUnblockError
+	}
+	if _, err := s.conn.Write(frame[:]); err != nil {
+		s.Close()
+	}
+}
+
+// Next returns the next part of the answer. It returns false if that has not arrived; then Arrivals gets a value when it may have.
+// Replies that arrived before the stream broke come before the part that says so.
+func (s *Stream) Next() (Part, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.taken == len(s.parts) {
+		return Part{Kind: Failed, Err: s.err}, s.err != nil
+	}
+	p := s.parts[s.taken]
+	s.parts[s.taken] = Part{}
+	if s.taken++; s.taken == len(s.parts) {
+		s.parts, s.taken = s.parts[:0], 0
+	}
+	if s.queued -= len(p.Data); s.queued == 0 {
+		s.hasRoom.Signal()
+	}
+	s.open = s.open && p.Kind != Done
+	return p, true
+}
+
+// Arrivals returns the channel on which to wait after Next has returned false.
+func (s *Stream) Arrivals() <-chan struct{} { return s.arrivals }
+
+// Close closes the stream. The member then treats the client as disconnected. Any goroutine may call it.
+func (s *Stream) Close() { s.fail(ErrLost) }
+
+// Member returns the ID of the node at the other end.
+func (s *Stream) Member() string { return s.peer.id }
+
+// works reports whether the stream is not known to have ended.
+func (s *Stream) works() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err == nil
+}
+
+// fail ends the stream, unless it has ended. The member forgets what it tracks, so all keys are invalidated.
+func (s *Stream) fail(err error) {
+	s.mu.Lock()
+	first := s.err == nil
+	if first {
+		s.err = err
+		s.changed(nil)
+		s.hasRoom.Signal()
+	}
+	s.mu.Unlock()
+	if first {
+		_ = s.conn.Close()
+		s.signal()
+	}
+}
+
+func (s *Stream) signal() {
+	select {
+	case s.arrivals <- struct{}{}:
+	default:
+	}
+}
+
+// track sets the function that gets invalidations; nil discards them.
+func (s *Stream) track(invalidate func(keys [][]byte)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.invalidate, s.hasTracked = invalidate, true
+}
+
+// tracking reports whether a client tracks on the stream, and whether one ever has.
+func (s *Stream) tracking() (now, ever bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.invalidate != nil, s.hasTracked
+}
+
+// retire closes the stream as soon as no request is open.
+func (s *Stream) retire() {
+	s.mu.Lock()
+	s.retired = true
+	idle := !s.open
+	s.mu.Unlock()
+	if idle {
+		s.Close()
+	}
+}
+
+// invalidateAllLater invalidates all keys at the next release.
+func (s *Stream) invalidateAllLater() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heldAll = true
+}
+
+// changed passes on or holds an invalidation; nil stands for all keys. The mutex is locked.
+func (s *Stream) changed(keys [][]byte) {
+	switch {
+	case s.invalidate == nil:
+	case !s.holding:
+		s.invalidate(keys)
+	case keys == nil || s.heldAll || len(s.heldKeys)+len(keys) > maxHeldKeys:
+		s.heldAll, s.heldKeys = true, nil
+	default:
+		s.heldKeys = append(s.heldKeys, keys...)
+	}
+}
+
+// release ends a request, and passes on the invalidations that were held. It closes the stream if the answer is incomplete.
+func (s *Stream) release() {
+	s.mu.Lock()
+	s.holding = false
+	if s.heldAll {
+		s.changed(nil)
+	} else if s.heldKeys != nil {
+		s.changed(s.heldKeys)
+	}
+	s.heldAll, s.heldKeys = false, nil
+	ends := s.open || s.retired
+	s.mu.Unlock()
+	if ends {
+		s.Close()
+	}
+}
+
+// read reads replies and notices until the stream ends.
+func (s *Stream) read() {
+	var in incoming
+	for buf := []byte(nil); s.awaitRoom(); {
+		if len(buf) < minRead {
+			buf = make([]byte, readSize) // parts refer to the old one
+		}
+		n, err := s.conn.Read(buf)
+		if failure := s.receive(&in, buf[:n]); failure != nil {
+			s.fail(failure)
+		} else if err != nil {
+			s.fail(ErrLost)
+		}
+		buf = buf[n:]
+	}
+}
+
+// awaitRoom waits while too many replies have not been taken. It returns false if the stream has ended.
+func (s *Stream) awaitRoom() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.queued >= maxQueued && s.err == nil {
+		s.hasRoom.Wait()
+	}
+	return s.err == nil
+}
+
+// incoming is the state of the goroutine that reads.
+type incoming struct {
+	scanner
+	isNotice bool   // the present value is a notice
+	notice   []byte // its bytes so far
+}
+
+// receive handles bytes from the member. It returns the error with which the stream ends, if they end it.
+func (s *Stream) receive(in *incoming, b []byte) error {
+	defer s.signal()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(b) > 0 && s.err == nil {
+		if in.between() {
+			in.isNotice = b[0] == '>'
+		}
+		n, ended := in.scan(b)
+		switch {
+		case in.isNotice:
+			in.notice = append(in.notice, b[:n]...)
+		case !s.open:
+			return ErrLost
+		default:
+			s.parts = append(s.parts, Part{Kind: Reply, Data: b[:n:n], Last: ended})
+			s.queued, s.holding = s.queued+n, true
+		}
+		if b = b[n:]; in.isNotice && ended {
+			if err := s.noticed(in.notice); err != nil {
+				return err
+			}
+			in.notice = nil // keys refer to it
+		}
+	}
+	return nil
+}
+
+// noticed handles a notice. Those of later versions are ignored. The mutex is locked.
+func (s *Stream) noticed(notice []byte) error {
+	if value, ok := bytes.CutPrefix(notice, []byte(noticeResult)); ok {
+		result, err := parseResult(value)
+		if err != nil || !s.open {
+			return ErrLost
+		}
+		s.parts = append(s.parts, Part{Kind: Done, Result: result})
+	} else if value, ok := bytes.CutPrefix(notice, []byte(noticeChanged)); ok {
+		s.changed(parseKeys(value))
+	}
+	switch string(notice) {
+	case noticeWaiting:
+		if s.open {
+			s.parts = append(s.parts, Part{Kind: Waiting})
+		}
+	case noticeClosing:
+		return ErrNotRun
+	case noticeOverflow:
+		return ErrOverflow
+	}
+	return nil
+}

@@ -1,0 +1,157 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/server/relay"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// relay sends reads or writes to a member of a group. It does not wait for the replies. The caller must close the result.
+func (s *session) relay(number int, commands []*routedCommand) *relayed {
+	r, h := s.acquire(number), s.relayHeader(number)
+	r.commands, r.readsOnly, h.DB = commands, !commands[0].writes(), s.databaseOf(commands[0].commandInfo, s.db)
+	var encoded []byte
+	for _, c := range commands {
+		encoded = resp.AppendCommand(encoded, c.args)
+	}
+	r.send(h, encoded)
+	return r
+}
+
+// next returns the reply to the next command, and sets its execution time. The reply is slotRefusal if the command has had no effect, and
+// may be repeated. For a command without a slot that means that the group has refused it; if it may only be repeated, the reply is nil.
+func (r *relayed) next() []byte {
+	i := r.answered
+	r.answered++
+	reply := r.take(r.answered == len(r.commands))
+	r.commands[i].took, r.commands[i].relayed = r.took(i), true
+	if reply == nil {
+		if reply = r.failure(); isRefusal(reply) && r.commands[i].slot < 0 {
+			return nil
+		}
+	}
+	return reply
+}
+
+// exclude excludes the time since started from that of the current command, except for so many ns of execution. waited is what was
+// excluded before.
+func (t *commandTimer) exclude(started time.Time, waited time.Duration, executed int64) {
+	t.waited = waited + time.Since(started) - time.Duration(executed)
+}
+
+// relayOne lets a member run a script, a blocking command or a large write, and writes the reply or slotRefusal at s.mark. If a blocking
+// command gets no reply, it closes the connection, as block does.
+func (s *session) relayOne(number int, e *commandInfo, args [][]byte) {
+	if e.route == asBlockingWrite && (s.srv.stopping.Load() || s.delayed && s.conn.ReadAhead()) {
+		s.hangUp()
+		return
+	}
+	started, waited := time.Now(), s.waited
+	r := s.acquire(number)
+	defer r.close()
+	r.readsOnly, r.blocking = e.reads(), e.route == asBlockingWrite || e.route == asBlockingRead
+	r.send(s.relayHeader(number), resp.AppendCommand(nil, args))
+	reply := r.take(true)
+	s.exclude(started, waited, r.took(0))
+	if reply == nil {
+		if reply = r.failure(); r.blocked != nil || r.blocking && !isRefusal(reply) {
+			s.hangUp()
+			return
+		}
+	}
+	if r.leaving && errorText(reply) == errUnblocked {
+		s.hangUp()
+		return
+	}
+	if r.blocked != nil {
+		s.appendPushes()
+	}
+	if isRefusal(reply) {
+		if again, _, ok := resp.ParseCommand(r.result.RepeatWith, nil); ok && len(again) > 0 {
+			s.repeatWith = again
+		}
+		s.out.RefuseSlot()
+		return
+	}
+	s.writeReply(reply)
+}
+
+// relayWatch is watchIn at a member. refused may be set only for the first WATCH of a transaction. If the member has failed since then,
+// more keys need not be watched: EXEC answers null.
+func (s *session) relayWatch(number int, args [][]byte) (text string, refused bool) {
+	first := s.watched == nil
+	r := s.acquire(number)
+	defer r.close()
+	if !first && (r.stream == nil || r.stream != s.relays.Watched()) {
+		s.relayUnwatch()
+		return "", false
+	}
+	r.readsOnly = true
+	r.send(s.relayHeader(number), resp.AppendCommand(nil, args))
+	reply := r.take(true)
+	switch text = errorText(reply); {
+	case reply == nil || isRefusal(reply) || text == errSlotMoving:
+		r.close()
+		s.relayUnwatch()
+		return "", first
+	case text == "":
+		s.relays.Watch(number, r.stream)
+	}
+	return text, false
+}
+
+// relayUnwatch ends what relayWatch has begun.
+func (s *session) relayUnwatch() {
+	if s.relays != nil {
+		s.relays.Unwatch()
+	}
+}
+
+// relayMulti is dataReplies at a member.
+func (s *session) relayMulti(number int, t *transaction) (replies []byte, text string) {
+	started, waited := time.Now(), s.waited
+	r, h := s.acquire(number), s.relayHeader(number)
+	defer r.close()
+	if s.watched != nil && (r.stream == nil || r.stream != s.relays.Watched()) {
+		return []byte(slotRefusal), ""
+	}
+	var encoded []byte
+	count := 0
+	for _, q := range t.queue {
+		if q.route != onSession && q.refused == "" {
+			encoded, count = resp.AppendCommand(encoded, q.args), count+1
+		}
+	}
+	r.readsOnly, h.Multi, h.Remember = !t.writes(), true, slices.Contains(s.remembered(t), true)
+	r.send(h, resp.AppendCommand(encoded, [][]byte{[]byte(s.lastEntry.spec.Name)}))
+	for range count {
+		r.take(false) // QUEUED. After an error, the member discards the transaction
+	}
+	if replies = r.take(true); replies == nil {
+		replies = r.failure()
+	}
+	s.execTimes = append(s.execTimes[:0], r.result.Times...).padded(count)
+	s.exclude(started, waited, int64(s.execTimes.sum()))
+	if text = errorText(replies); text != "" {
+		return nil, text
+	}
+	return replies, ""
+}
+
+// relayedCopies returns whether a member of a group has the entry at index on disk, and how many other nodes have. If none answers, it
+// counts what every committed entry has. It does not use the session's deadline, so it may be called during wait.
+func (s *session) relayedCopies(number int, index uint64) (local, replicas int64) {
+	g := s.srv.clusterMap().Group(number)
+	if g == nil { // its slots have moved, and the keys are in the log of another group
+		return 1, s.srv.root.replicasWith(0)
+	}
+	s.worker.Load().HandOff()
+	ctx, cancel := context.WithTimeout(s.srv.ctx, stateTimeout)
+	defer cancel()
+	h := relay.Header{User: s.user, Generation: s.generation, ACLIndex: s.aclIndex(), Protocol: 2, WroteAt: index, Copies: true}
+	result, _ := s.srv.relayPool.Ask(ctx, s.srv.relayRoute(g), h)
+	return result.Local, max(result.Replicas, int64(len(g.Status.Voters)/2))
+}

@@ -1,0 +1,224 @@
+package server
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/relay"
+	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/tracking"
+)
+
+// This file runs the commands that other nodes relay to this one. Each stream has a session that is pinned: it runs all commands of a
+// request in one group, and answers slotRefusal where another session would look for the right group.
+//
+// The origin counts the commands, shows them to its monitors, and has the limits for its client. So a pinned session is no client of this
+// node: CLIENT commands, pauses, maxclients and the idle timeout do not concern it. It has a goroutine of its own instead of turns in the
+// event loop.
+
+// A memberSession is a pinned session with its stream. It implements relay.Session.
+type memberSession struct {
+	*session
+	stream  *relay.Conn
+	client  string      // address of the client of the present request
+	times   []int64     // execution times of its commands so far, in ns
+	release func() bool // stops watching for the end of the session's group; nil before the first request
+}
+
+// HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
+func (s *Server) HandleSession(from string, conn net.Conn) {
+	s.relayHost.Serve(from, conn, func(stream *relay.Conn) relay.Session {
+		ss := s.sessions.add(func(id uint64) *session {
+			if !s.takesRelays() { // under the lock of the list, so that Close finds the session
+				return nil
+			}
+			return s.newPinnedSession(id, stream)
+		})
+		if ss == nil {
+			return nil
+		}
+		return ss.member
+	})
+}
+
+// takesRelays reports whether this node runs commands for other nodes now.
+func (s *Server) takesRelays() bool { return s.ready.Load() && !s.stopping.Load() && !s.removed.Load() }
+
+func (s *Server) newPinnedSession(id uint64, stream *relay.Conn) *session {
+	ss := newSession(s, id, newClientConn(resp.NewConn(stream, &resp.Options{Limits: &s.connLimits})))
+	ss.pinned, ss.member = true, &memberSession{session: ss, stream: stream}
+	return ss
+}
+
+// Run implements relay.Session.
+func (m *memberSession) Run() {
+	for request, ok := m.stream.Next(); ok && m.serve(&request); request, ok = m.stream.Next() {
+	}
+	if m.release != nil {
+		m.release()
+	}
+	m.turnLock.lock()
+	defer m.turnLock.unlock()
+	m.end()
+}
+
+// Kill implements relay.Session.
+func (m *memberSession) Kill() { m.kill() }
+
+// Unblock implements relay.Session.
+func (m *memberSession) Unblock(withError bool) {
+	why, how := endTimeout, fsm.UnblockTimeout
+	if withError {
+		why, how = endError, fsm.UnblockError
+	}
+	switch b := m.blocked.Load(); {
+	case b == nil:
+	case b.origin == nil:
+		b.finish(why)
+	default:
+		go func() {
+			for m.blocked.Load() == b && !b.group.tryItem(fsm.Unblock(*b.origin, how)) {
+				time.Sleep(retryPause)
+			}
+		}()
+	}
+}
+
+// serve runs a request, and reports whether the session goes on. If it declines the request, the origin learns that nothing has run.
+func (m *memberSession) serve(request *relay.Request) bool {
+	m.turnLock.lock()
+	defer m.turnLock.unlock()
+	g := m.srv.hosted(request.Group)
+	if g == nil || !m.srv.takesRelays() || m.ended.Load() || !m.adoptUser(&request.Header) || !m.stream.Begin() {
+		return false
+	}
+	m.adopt(g, &request.Header)
+	m.executeBatch(request.Commands)
+	complete := !m.closing && !m.ended.Load()
+	if complete {
+		m.out.Buf = relay.AppendResult(m.out.Buf, m.result(&request.Header))
+	}
+	m.answerBatch()
+	if !complete || m.killed.Load() {
+		return false
+	}
+	m.stream.End()
+	return !m.closing
+}
+
+// adoptUser makes the user of a request that of the session, once this node knows as much about users as the origin. It returns false if
+// that takes too long, or the user has been deleted since.
+func (m *memberSession) adoptUser(h *relay.Header) bool {
+	if m.srv.access().Index < h.ACLIndex {
+		err := m.srv.cluster().WaitApplied(m.deadline.Begin(stateTimeout), rootGroup, h.ACLIndex)
+		if m.deadline.End(); err != nil {
+			return false
+		}
+	}
+	u := m.srv.access().Users.Named(h.User)
+	if u == nil || u.Generation() != h.Generation {
+		return false
+	}
+	if !m.authenticated || m.user != h.User || m.generation != h.Generation {
+		m.setUser(u, true)
+	}
+	return true
+}
+
+// adopt gives the session the state of the client of a request.
+func (m *memberSession) adopt(g *group, h *relay.Header) {
+	if !h.Watching {
+		m.unwatch()
+	}
+	if g != m.group || m.release == nil {
+		m.pinTo(g)
+	}
+	m.db, m.level, m.client, m.times, m.repeatWith = h.DB, h.Level, h.Addr, m.times[:0], nil
+	m.written = append(m.written[:0], ownWrite{group: g.number, index: h.WroteAt, behind: h.WroteAt != 0})
+	if m.out.protocol() != h.Protocol {
+		m.setProtocol(h.Protocol)
+	}
+	if m.profile().noTouch != h.NoTouch {
+		m.show(func(p *profile) { p.noTouch = h.NoTouch })
+	}
+	m.adoptTracking(h)
+	if m.endMulti(); h.Multi {
+		m.beginMulti()
+	}
+}
+
+// pinTo makes g the group of the session. The session ends when this node gives up its copy, because the origin relies on it for watched
+// and tracked keys.
+func (m *memberSession) pinTo(g *group) {
+	if m.release != nil {
+		m.release()
+	}
+	m.untrack()
+	m.group, m.release = g, context.AfterFunc(g.ctx, m.endSoon)
+}
+
+// endSoon ends the session as soon as it waits for data or has answered its request.
+func (m *memberSession) endSoon() {
+	for ; !m.killed.Load(); time.Sleep(time.Millisecond) {
+		if m.blocked.Load() != nil {
+			m.kill()
+		}
+		m.turnLock.tryLocked(m.kill)
+	}
+}
+
+// adoptTracking makes the session track as the client of a request does.
+func (m *memberSession) adoptTracking(h *relay.Header) {
+	if t := m.tracks; t != nil {
+		dropped := func(prefix string) bool { _, found := slices.BinarySearch(h.Prefixes, prefix); return !found }
+		if !h.Tracks || t.Bcast != h.Broadcast || slices.ContainsFunc(t.Prefixes, dropped) {
+			m.untrack()
+		}
+	}
+	if !h.Tracks {
+		return
+	}
+	// Without CLIENT CACHING, OPTIN remembers nothing.
+	o := tracking.Options{Bcast: h.Broadcast, NoLoop: h.NoLoop, OptIn: !h.Broadcast && !h.Remember}
+	if m.tracks == nil || m.tracks.Options != o || len(m.tracks.Prefixes) != len(h.Prefixes) {
+		m.outbox.Enable()
+		m.tracks = m.srv.tracking.Enable(groupReceiver{receiver{m.session}, m.group}, o, h.Prefixes)
+	}
+}
+
+// groupReceiver is the receiver of a pinned session that tracks.
+type groupReceiver struct {
+	receiver
+	group *group
+}
+
+// Wants implements tracking.Filter. The client hears of other groups from other members.
+func (r groupReceiver) Wants(key []byte) bool { return r.group.owns(int(command.Slot(key))) }
+
+// result returns the result of the request that has just run.
+func (m *memberSession) result(h *relay.Header) relay.Result {
+	r := relay.Result{WroteAt: m.lastWrite().index, Dropped: m.group.ctx.Err() != nil, Times: m.times}
+	if m.repeatWith != nil {
+		r.RepeatWith = resp.AppendCommand(nil, m.repeatWith)
+	}
+	if h.Copies {
+		m.srv.askMembers()
+		r.Local, r.Replicas = m.group.localCopies(h.WroteAt), m.group.replicasWith(h.WroteAt)
+	}
+	return r
+}
+
+// notify sends a notice to the origin at once. No replies may be waiting to be sent before it. An error ends the stream.
+func (m *memberSession) notify(notice []byte) { _ = m.outbox.WriteReplies(notice, func() {}) }
+
+// clientAddr returns the address of the client whose command is running.
+func (s *session) clientAddr() string {
+	if s.pinned {
+		return s.member.client
+	}
+	return s.conn.remote
+}
