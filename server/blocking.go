@@ -198,7 +198,7 @@ func blockingRead(s *session, args [][]byte, out reply.Sink) {
 	t := &fsm.Tail{Call: fsm.Call{Spec: s.lastEntry.spec, DB: s.db, Args: args, Out: answer, Then: s.afterRead(s.remembers())},
 		Wake: func() { s.outbox.Fence(); close(done) }}
 	ms, waits := m.Follow(t, s.group.clockLag(), rand.Uint64())
-	if t.Call.Refused {
+	if !waits && t.Call.Refused {
 		s.out.RefuseSlot()
 		return
 	}
@@ -212,6 +212,9 @@ func blockingRead(s *session, args [][]byte, out reply.Sink) {
 	}
 	why := s.wait(&blockedState{end: make(chan ending, 1)}, limit, done, nil)
 	switch answered := m.Unfollow(t); {
+	case t.Call.Refused:
+		s.repeatWith = t.Call.Args // without $, so that no entry is missed
+		s.out.RefuseSlot()
 	case answered:
 		s.appendPushes()
 		s.out.append(answer)

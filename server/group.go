@@ -154,7 +154,7 @@ func (g *group) leads() bool {
 }
 
 // owns reports whether this node's copy owns a slot.
-func (g *group) owns(slot int) bool { return g.srv.clusterMap().Owner(slot).Number == g.number }
+func (g *group) owns(slot int) bool { return g.machine.Ownership().Owned.Has(slot) }
 
 // clockLag returns how many ms have passed on this node since the machine's clock last changed.
 func (g *group) clockLag() int64 {
