@@ -10,15 +10,24 @@ package mover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/ownership"
 )
 
 // DefaultMaxFreeze is the default of Config.MaxFreeze.
 const DefaultMaxFreeze = time.Second
+
+// The waits after a failure. They double from the shortest to one of the others.
+const (
+	shortestWait = 2 * time.Millisecond
+	urgentWait   = 50 * time.Millisecond // within a step, and while commands wait for slots
+	longestWait  = time.Second
+)
 
 // Config is what a Mover needs. Its functions are called by the goroutine of Run. Only the last two fields may be zero.
 type Config struct {
@@ -36,7 +45,8 @@ type Config struct {
 	WaitLinearizable func(ctx context.Context, group int) error
 	// Propose has items applied in order by any group. It returns their replies in RESP, one after the other, and an index of the group's
 	// log that is not lower than that of the last item. After an error the items may have been applied, or may be applied later. It must
-	// return soon after ctx has ended. Nobody changes the items afterwards.
+	// return soon after ctx has ended. Nobody changes the items afterwards. An error with the method OutOfSpace() bool says whether the
+	// group's memory or disks are full.
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
 	// MaxItem returns max-item-bytes.
 	MaxItem func() int
@@ -54,12 +64,19 @@ type Mover struct {
 	c        Config
 	wake     chan struct{}
 	progress tracker
+
+	// The other fields belong to the goroutine of Run.
+	chooser  chooser
+	pace     pace
+	report   report
+	frozenAt time.Time // when Freeze was proposed; zero outside of a pause
+	counted uint64 // the number of the last attempt that was counted as a success
 }
 
 // New returns a Mover, which does nothing until Run is called.
 func New(c Config) *Mover {
 	c.MaxFreeze = cmp.Or(c.MaxFreeze, DefaultMaxFreeze)
-	return &Mover{c: c, wake: make(chan struct{}, 1)}
+	return &Mover{c: c, wake: make(chan struct{}, 1), report: report{log: c.Log.With("group", c.Group)}}
 }
 
 // Wake must be called after the cluster map, the group's leader, or the Ownership of the machine has changed. It does not block, and may
@@ -73,10 +90,97 @@ func (m *Mover) Wake() {
 
 // Run works until ctx ends. It must be called once.
 func (m *Mover) Run(ctx context.Context) {
-	for ctx.Err() == nil {
+	defer m.report.end()
+	for failures := 0; ctx.Err() == nil; {
+		worked, err := m.turn(ctx)
+		switch {
+		case ctx.Err() != nil, errors.Is(err, errNotLeader):
+		case err != nil:
+			m.progress.update(func(p *Progress) { p.Problem = err.Error() })
+			m.report.failed(err)
+			m.backOff(ctx, failures)
+			failures++
+		case worked:
+			failures = 0
+		default:
+			failures = 0
+			m.idle(ctx)
+		}
+	}
+}
+
+// turn does the next piece of work, and reports whether there was one.
+func (m *Mover) turn(ctx context.Context) (worked bool, err error) {
+	if !m.c.Leads() {
+		return false, nil
+	}
+	if m.c.Machine.Ownership().Stage != ownership.None {
+		err = m.finish(ctx)
+		_, errTidy := m.tidy(ctx) // also while a target does not answer
+		return true, cmp.Or(err, errTidy)
+	}
+	if worked, err = m.tidy(ctx); worked {
+		return true, err
+	}
+	return m.begin(ctx)
+}
+
+// idle waits for Wake.
+func (m *Mover) idle(ctx context.Context) {
+	m.chooser, m.frozenAt = chooser{}, time.Time{}
+	m.progress.update(func(p *Progress) { p.Step, p.Problem, p.Attempt = "", "", 0 })
+	for quiet := m.report.idle(); ; {
+		select {
+		case <-quiet:
+			m.report.end()
+		case <-m.wake:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// backOff waits after a failure. Wake alone does not end the wait, because an attempt that fails also changes the ownership.
+func (m *Mover) backOff(ctx context.Context, failures int) {
+	limit, epoch := longestWait, m.c.Map().Epoch
+	if m.paused() {
+		limit = urgentWait
+	}
+	timer := time.NewTimer(waitAfter(failures, limit))
+	defer timer.Stop()
+	for {
 		select {
 		case <-m.wake:
+			if m.paused() || m.c.Map().Epoch != epoch {
+				return
+			}
+		case <-timer.C:
+			return
 		case <-ctx.Done():
+			return
 		}
+	}
+}
+
+// paused reports whether commands wait for slots of the group.
+func (m *Mover) paused() bool {
+	stage := m.c.Machine.Ownership().Stage
+	return stage == ownership.Frozen || stage == ownership.Given
+}
+
+func waitAfter(failures int, limit time.Duration) time.Duration {
+	return min(shortestWait<<min(failures, 20), limit)
+}
+
+// sleep waits for d. It returns an error if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

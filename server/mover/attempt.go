@@ -1,0 +1,272 @@
+package mover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+// The sizes are bytes of memory in the source.
+const (
+	// pageBytes limits the keys of one item. Entries of the source wait while they are read.
+	pageBytes = 256 << 10
+	// fewBytes is how much may be pending for the slots to be frozen at once.
+	fewBytes = 64 << 10
+	// maxRounds is how often changed keys are sent before the slots are frozen with more than fewBytes pending.
+	maxRounds = 6
+	// mostFrozenBytes is how much may be pending then. With more, the attempt is too heavy.
+	mostFrozenBytes = 4 << 20
+	// justNow is how long ago the target and group 0 may have answered when the slots are frozen.
+	justNow = 100 * time.Millisecond
+)
+
+var errNotPlanned = errors.New("the move is no longer planned")
+
+// A heavyError says that an attempt has failed because of its keys. One with fewer slots may succeed.
+type heavyError struct {
+	reason string
+	key    string // the largest key that had to be sent again
+	hasKey bool
+}
+
+func (e *heavyError) Error() string { return e.reason }
+
+// An attempt is the state of the driver from Leave to Give.
+type attempt struct {
+	*Mover
+	fsm.Attempt
+	sender    *fsm.Sender
+	mapRead   time.Time // when the map was last known to be current
+	answered  time.Time // when the target has last answered
+	heavyKeys *heavyError
+}
+
+// begin carries out the next attempt, and reports whether there was one.
+func (m *Mover) begin(ctx context.Context) (worked bool, err error) {
+	if _, movable := m.nextTarget(); movable.IsEmpty() {
+		return false, nil
+	}
+	if err := cmp.Or(m.catchUp(ctx, m.c.Group), m.catchUp(ctx, 0)); err != nil {
+		return true, err
+	}
+	to, movable := m.nextTarget()
+	o := m.c.Machine.Ownership()
+	if movable.IsEmpty() || o.Stage != ownership.None {
+		return true, nil
+	}
+	m.chooser.lastTarget = to
+	m.report.begin()
+	a := &attempt{Mover: m, mapRead: time.Now(),
+		Attempt: fsm.Attempt{From: m.c.Group, To: to, Number: o.LastAttempt + 1, Slots: m.chooser.cut(m.c.Machine, movable)}}
+	m.progress.update(func(p *Progress) { p.Attempts, p.Attempt, p.To, p.Slots = p.Attempts+1, a.Number, a.To, a.Slots })
+	err = a.run(ctx)
+	errFinish := m.finish(ctx) // first, because commands may wait
+	return true, cmp.Or(a.learn(ctx, err), errFinish)
+}
+
+// learn draws the consequences from the error of run. It returns nil if the next attempt need not wait.
+func (a *attempt) learn(ctx context.Context, err error) error {
+	var heavy *heavyError
+	switch {
+	case err == nil:
+		a.chooser.succeeded()
+	case errors.Is(err, errNotPlanned):
+	case errors.Is(err, errOutOfSpace):
+		return a.cancelMove(ctx, a.planned(a.c.Map(), a.To), fmt.Sprintf("group %d is out of memory or disk space", a.To))
+	case !errors.As(err, &heavy):
+		return err
+	case a.Slots.Len() > 1:
+		a.chooser.tooHeavy(a.Slots, heavy)
+	default:
+		return a.cancelMove(ctx, a.Slots, heavy.reason)
+	}
+	return nil
+}
+
+// cancelMove ends the plan for those of the slots that are still to move to the target.
+func (a *attempt) cancelMove(ctx context.Context, set slots.Set, reason string) error {
+	if set = set.Intersect(a.planned(a.c.Map(), a.To)); set.IsEmpty() {
+		return nil
+	}
+	if err := a.changeMap(ctx, CancelMove, clustermap.Step{CancelMove: &clustermap.CancelMove{Slots: set, Reason: reason}}); err != nil {
+		return err
+	}
+	a.report.cancelled(a.To, set, reason)
+	return nil
+}
+
+// run does the steps up to Moved. Whatever its result, finish must follow.
+func (a *attempt) run(ctx context.Context) (err error) {
+	if err := a.advance(ctx, Leave, fsm.Leave(a.Attempt), ownership.Leaving); err != nil {
+		return err
+	}
+	if a.sender, err = a.c.Machine.Send(a.Attempt); err != nil {
+		return err
+	}
+	defer a.sender.Close()
+	if err := a.copyKeys(ctx); err != nil {
+		return err
+	}
+	if err := a.confirm(ctx); err != nil {
+		return err
+	}
+	last, err := a.freezeAndGive(ctx)
+	if err != nil {
+		return err
+	}
+	if o := a.c.Machine.Ownership(); o.Stage == ownership.Given && o.Outgoing == a.Attempt {
+		return a.take(ctx, o, last...)
+	}
+	return fsm.ErrAttemptEnded
+}
+
+// advance does a step in the source, and returns when this node has applied it. It has not yet if another node has proposed the item.
+func (a *attempt) advance(ctx context.Context, step Step, item []byte, stage ownership.Stage) error {
+	reached := func() bool {
+		o := a.c.Machine.Ownership()
+		return o.Stage == stage && o.Outgoing == a.Attempt
+	}
+	if err := a.expectOK(ctx, step, a.From, item); err != nil || reached() {
+		return err
+	}
+	if err := a.catchUp(ctx, a.From); err != nil || reached() {
+		return err
+	}
+	return fsm.ErrAttemptEnded
+}
+
+// check returns an error if the attempt must not go on.
+func (a *attempt) check() error {
+	switch {
+	case !a.c.Leads():
+		return errNotLeader
+	case !a.Slots.Minus(a.planned(a.c.Map(), a.To)).IsEmpty():
+		return errNotPlanned
+	}
+	return nil
+}
+
+// copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round waits for the rate, because the
+// others must be faster than the clients. Their bytes delay the next attempt.
+func (a *attempt) copyKeys(ctx context.Context) error {
+	keys, bytes, largest := a.sender.Pending()
+	for round := 0; round == 0 || bytes > fewBytes && round <= maxRounds; round++ {
+		if err := a.copyRound(ctx, round == 0); err != nil {
+			return err
+		}
+		keys, bytes, largest = a.sender.Pending()
+	}
+	if bytes <= fewBytes {
+		return nil
+	}
+	a.heavyKeys = &heavyError{key: largest, hasKey: true, reason: fmt.Sprintf(
+		"keys change faster than they can be sent: %s in %d keys were left, the largest is %.100q", meter.Size(bytes), keys, largest)}
+	if bytes > mostFrozenBytes {
+		return a.heavyKeys
+	}
+	return nil
+}
+
+// copyRound sends the keys that are pending when it begins. The first round begins with Arrive.
+func (a *attempt) copyRound(ctx context.Context, first bool) error {
+	step, check := Copy, a.check
+	var items [][]byte
+	if first {
+		step, items = Arrive, [][]byte{fsm.Arrive(a.Attempt)}
+		check = func() error { return a.awaitRate(ctx, a.check) }
+	}
+	for a.sender.BeginRound(); step == Arrive || a.sender.InRound(); step, items = Copy, nil {
+		if err := check(); err != nil {
+			return err
+		}
+		item, err := a.next()
+		if item != nil {
+			items = append(items, item)
+		}
+		if err != nil || len(items) == 0 {
+			return err
+		}
+		if err := a.send(ctx, step, items...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// next returns the next item with keys, or nil, and counts it as sent.
+func (a *attempt) next() ([]byte, error) {
+	item, err := a.sender.Next(min(pageBytes, a.c.MaxItem()/2))
+	a.pace.add(len(item), a.c.Rate())
+	a.report.sent(len(item))
+	a.progress.update(func(p *Progress) { p.BytesSent += int64(len(item)) })
+	return item, err
+}
+
+// send does a step in the target.
+func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
+	err := a.expectOK(ctx, step, a.To, items...)
+	a.answered = time.Now()
+	if text := replyError(""); errors.As(err, &text) && !repeatable(text) && size(items) > a.c.MaxItem() {
+		return &heavyError{reason: fmt.Sprintf("group %d refuses a key of %s: %s", a.To, meter.Size(int64(size(items))), text)}
+	}
+	return err
+}
+
+// confirm makes sure that group 0 and the target have just answered. After Give, commands wait until both answer again.
+func (a *attempt) confirm(ctx context.Context) error {
+	if time.Since(a.mapRead) > justNow {
+		if err := a.catchUp(ctx, 0); err != nil {
+			return err
+		}
+	}
+	if err := a.check(); err != nil || time.Since(a.answered) <= justNow {
+		return err
+	}
+	return a.send(ctx, Arrive, fsm.Arrive(a.Attempt))
+}
+
+// freezeAndGive does the steps from Freeze to Give within MaxFreeze. It returns the last item with keys if that is still to be sent.
+func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, a.c.MaxFreeze)
+	defer cancel()
+	a.frozenAt = time.Now()
+	if err := a.advance(ctx, Freeze, fsm.Freeze(a.Attempt), ownership.Frozen); err != nil {
+		return nil, err
+	}
+	if last, err = a.sendLast(ctx); err != nil {
+		if a.heavyKeys != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			err = a.heavyKeys
+		}
+		return nil, err
+	}
+	if err := a.check(); err != nil {
+		return nil, err
+	}
+	return last, a.advance(ctx, Give, fsm.Give(a.Attempt, a.sender.Receipt()), ownership.Given)
+}
+
+// sendLast sends the keys that are pending after Freeze. It returns the last item instead if that is small. Sent with Take, the item
+// saves a commit. If it never arrives, the target refuses the slots.
+func (a *attempt) sendLast(ctx context.Context) (unsent [][]byte, err error) {
+	for {
+		item, err := a.next()
+		if item == nil {
+			return unsent, err
+		}
+		if unsent = append(unsent, item); len(unsent) == 1 && len(item) <= min(fewBytes, a.c.MaxItem()/2) {
+			continue
+		}
+		if err := a.send(ctx, Last, unsent...); err != nil {
+			return nil, err
+		}
+		unsent = nil
+	}
+}

@@ -1,0 +1,120 @@
+package mover
+
+import (
+	"context"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// An attempt has slots up to these limits, but at least one.
+const (
+	attemptBytes = 16 << 20
+	attemptKeys  = 100_000
+)
+
+// A chooser cuts moves into attempts. It learns from attempts that were too heavy.
+type chooser struct {
+	lastTarget int       // targets take turns, so that one that fails does not stop the others
+	maxSlots   int       // of an attempt; 0 for no limit
+	suspects   slots.Set // slots that had the largest key of an attempt that was too heavy; each moves alone, after the others
+}
+
+// planned returns the slots that are to move from this group to another one.
+func (m *Mover) planned(cm *clustermap.Map, to int) slots.Set {
+	source, target := cm.Group(m.c.Group), cm.Group(to)
+	if source == nil || target == nil {
+		return slots.Set{}
+	}
+	return target.Incoming.Intersect(source.Slots)
+}
+
+// nextTarget returns the group whose turn it is, and the slots that can move there now. They are empty if there is no such group.
+func (m *Mover) nextTarget() (to int, movable slots.Set) {
+	cm, owned := m.c.Map(), m.c.Machine.Ownership().Owned
+	for i := range cm.Groups {
+		number := cm.Groups[i].Number
+		if cm.Groups[i].Incoming.IsEmpty() {
+			continue
+		}
+		set := m.planned(cm, number).Intersect(owned)
+		switch {
+		case set.IsEmpty() || !m.c.CanTake(cm, number):
+		case number > m.chooser.lastTarget:
+			return number, set
+		case movable.IsEmpty():
+			to, movable = number, set
+		}
+	}
+	return to, movable
+}
+
+// cut returns the slots for the next attempt. movable must not be empty.
+func (c *chooser) cut(machine *fsm.Machine, movable slots.Set) (chosen slots.Set) {
+	others := movable.Minus(c.suspects)
+	if others.IsEmpty() {
+		slot, _ := movable.Next(0)
+		return slots.Range(slot, slot)
+	}
+	count, keys, bytes := 0, 0, int64(0)
+	for slot := range others.Slots() {
+		slotKeys, slotBytes := machine.SlotBytes(slot)
+		keys, bytes = keys+slotKeys, bytes+slotBytes
+		if count > 0 && (count == c.maxSlots || keys > attemptKeys || bytes > attemptBytes) {
+			break
+		}
+		chosen.Add(slot)
+		count++
+	}
+	return chosen
+}
+
+// tooHeavy makes the next attempts smaller than one that has failed.
+func (c *chooser) tooHeavy(tried slots.Set, e *heavyError) {
+	c.maxSlots = max(1, tried.Len()/2)
+	if e.hasKey {
+		c.suspects.Add(int(command.Slot([]byte(e.key))))
+	}
+}
+
+// succeeded lets the next attempt be larger.
+func (c *chooser) succeeded() { c.maxSlots = min(2*c.maxSlots, slots.Count) }
+
+// A pace limits the rate at which bytes are sent. They are sent first, and waited for afterwards, so that an item may have any size.
+type pace struct {
+	owed  float64   // bytes that were sent and not waited for
+	since time.Time // when owed was last reduced
+}
+
+// add counts bytes as sent.
+func (p *pace) add(bytes int, rate int64) {
+	p.left(rate)
+	p.owed += float64(bytes)
+}
+
+// left returns how long to wait before more is sent.
+func (p *pace) left(rate int64) time.Duration {
+	now := time.Now()
+	p.owed, p.since = max(0, p.owed-now.Sub(p.since).Seconds()*float64(rate)), now
+	if rate <= 0 {
+		p.owed = 0
+		return 0
+	}
+	return time.Duration(min(p.owed/float64(rate), time.Hour.Seconds()) * float64(time.Second))
+}
+
+// awaitRate waits until the rate allows more bytes. Meanwhile it follows changes of the rate, and returns the error of check.
+func (m *Mover) awaitRate(ctx context.Context, check func() error) error {
+	for {
+		left := m.pace.left(m.c.Rate())
+		if err := check(); err != nil || left < time.Millisecond {
+			return err
+		}
+		if err := sleep(ctx, min(left, urgentWait)); err != nil {
+			return err
+		}
+	}
+}

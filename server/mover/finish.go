@@ -1,0 +1,170 @@
+package mover
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/ownership"
+)
+
+// finish ends the attempt that the group has, whichever node has begun it. It aborts an attempt that has not reached Give.
+func (m *Mover) finish(ctx context.Context) (err error) {
+	for err == nil {
+		o := m.c.Machine.Ownership()
+		m.progress.update(func(p *Progress) { p.Attempt, p.To, p.Slots = o.Outgoing.Number, o.Outgoing.To, o.Outgoing.Slots })
+		switch o.Stage {
+		case ownership.None:
+			m.frozenAt = time.Time{}
+			return nil
+		case ownership.Leaving, ownership.Frozen:
+			err = m.abort(ctx, o.Outgoing)
+		case ownership.Given:
+			err = m.resolve(ctx, o)
+		case ownership.Dropping:
+			_, err = m.end(ctx, Drop, fsm.Drop(o.Outgoing))
+		}
+	}
+	return err
+}
+
+// end does a step that ends the attempt in the source, and returns when this node has applied it. done is false if something else has
+// happened to the attempt first.
+func (m *Mover) end(ctx context.Context, step Step, item []byte) (done bool, err error) {
+	before := m.c.Machine.Ownership().Stage
+	replies, err := m.propose(ctx, step, m.c.Group, item)
+	if err != nil {
+		return false, err
+	}
+	answer := answerOf(replies[0])
+	if answer == ownership.Invalid {
+		return false, unexpected(step, m.c.Group, replies[0])
+	}
+	if m.c.Machine.Ownership().Stage == before {
+		err = m.catchUp(ctx, m.c.Group)
+	}
+	return answer == ownership.OK, err
+}
+
+// abort lets the source keep the slots.
+func (m *Mover) abort(ctx context.Context, a fsm.Attempt) error {
+	done, err := m.end(ctx, Abort, fsm.Abort(a))
+	if done {
+		m.failed()
+	}
+	return err
+}
+
+// resolve finds out what becomes of slots that are given. It asks the map first: a target that is gone may have passed the slots on.
+func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
+	if err := m.catchUp(ctx, 0); err != nil {
+		return err
+	}
+	cm, a := m.c.Map(), o.Outgoing
+	switch source := cm.Group(a.From); {
+	case source == nil || source.LastAttempt >= a.Number: // a group is dropped only when the map has all its slots elsewhere
+		return m.drop(ctx, o)
+	case cm.Group(a.To) == nil:
+		return m.retake(ctx, a, "is no longer in the cluster map")
+	}
+	return m.take(ctx, o)
+}
+
+// take asks the target to take slots that are given, after the last items with keys, and acts on its answer.
+func (m *Mover) take(ctx context.Context, o *fsm.Ownership, last ...[]byte) error {
+	a := o.Outgoing
+	replies, err := m.propose(ctx, Take, a.To, append(last, fsm.Take(a, o.Receipt))...)
+	if err != nil {
+		return err
+	}
+	reply := replies[len(last)]
+	switch answer, index := ownership.ParseStatus(reply); answer {
+	case ownership.Taken:
+		moved := &clustermap.Moved{Slots: a.Slots, From: a.From, Attempt: a.Number, To: a.To, TakenAt: index}
+		if err := m.changeMap(ctx, Moved, clustermap.Step{Moved: moved}); err != nil {
+			return err
+		}
+		return m.drop(ctx, o)
+	case ownership.Refused:
+		return m.retake(ctx, a, "has refused the slots")
+	}
+	return unexpected(Take, a.To, reply)
+}
+
+// drop begins to delete the keys of slots that the map has at the target.
+func (m *Mover) drop(ctx context.Context, o *fsm.Ownership) error {
+	m.endPause()
+	a, keys := o.Outgoing, int64(o.Receipt.Keys)
+	if m.counted != a.Number {
+		m.counted = a.Number
+		m.progress.update(func(p *Progress) {
+			p.Succeeded, p.SlotsMoved, p.KeysMoved, p.Problem = p.Succeeded+1, p.SlotsMoved+int64(a.Slots.Len()), p.KeysMoved+keys, ""
+		})
+		m.report.moved(a, keys, m.c.Map().Moving().Intersect(o.Owned).Len())
+	}
+	_, err := m.end(ctx, Drop, fsm.Drop(a))
+	return err
+}
+
+// retake lets the source own the slots again. It always returns an error, so that the next attempt waits.
+func (m *Mover) retake(ctx context.Context, a fsm.Attempt, reason string) error {
+	done, err := m.end(ctx, Retake, fsm.Retake(a))
+	if done {
+		m.failed()
+	}
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("group %d %s", a.To, reason)
+}
+
+// failed counts an attempt after which the source serves the slots again.
+func (m *Mover) failed() {
+	m.endPause()
+	m.progress.update(func(p *Progress) { p.Failed++ })
+}
+
+func (m *Mover) endPause() {
+	if !m.frozenAt.IsZero() {
+		m.progress.addPause(time.Since(m.frozenAt))
+		m.frozenAt = time.Time{}
+	}
+}
+
+// tidy does one step against what attempts of other groups have left in this one, and reports whether there was one to do. It needs no
+// message of the source, which may have lost its leader, or may be gone.
+func (m *Mover) tidy(ctx context.Context) (worked bool, err error) {
+	if _, found := m.leftBehind(); !found {
+		return false, nil
+	}
+	if err := m.catchUp(ctx, 0); err != nil { // the source may know of a plan before this node does
+		return true, err
+	}
+	if a, found := m.leftBehind(); found {
+		_, err = m.propose(ctx, CancelArrival, m.c.Group, fsm.CancelArrival(a))
+	}
+	return true, err
+}
+
+// leftBehind returns a pending arrival that the map does not plan. If there is none but keys are left to delete, it returns an arrival
+// that is decided. CancelArrival does nothing to that, but each entry deletes some of the keys.
+func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
+	o, cm := m.c.Machine.Ownership(), m.c.Map()
+	for i := range o.Arrivals {
+		switch arrival := &o.Arrivals[i]; {
+		case arrival.Outcome == ownership.Pending && !expects(cm, &arrival.Attempt):
+			return arrival.Attempt, true
+		case arrival.Outcome != ownership.Pending && !o.Leftover.IsEmpty():
+			a, found = arrival.Attempt, true
+		}
+	}
+	return a, found
+}
+
+// expects reports whether an attempt may still be under way. If it is not although the map plans it, another one will replace it.
+func expects(cm *clustermap.Map, a *fsm.Attempt) bool {
+	source, target := cm.Group(a.From), cm.Group(a.To)
+	return source != nil && target != nil && source.LastAttempt < a.Number && a.Slots.Minus(target.Incoming.Intersect(source.Slots)).IsEmpty()
+}

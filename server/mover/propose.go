@@ -1,0 +1,173 @@
+package mover
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/ownership"
+)
+
+const (
+	// stepTimeout is how long a step is repeated. Large items get more time.
+	stepTimeout = 5 * time.Second
+	// slowestBytesPerSecond is how many bytes of a large item a slow group receives and applies in a second.
+	slowestBytesPerSecond = 1 << 20
+)
+
+var (
+	errNotLeader  = errors.New("this node no longer leads the group")
+	errOutOfSpace = errors.New("it is out of memory or disk space")
+	errBusy       = errors.New("it is not ready for the slots")
+)
+
+// A replyError is an error reply to an item.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+
+// propose does a step: it has items applied by a group, and returns their replies without the first character. All items of a move may be
+// applied twice, so it repeats them while the outcome is unknown, or the first one answers Busy.
+func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]byte) (replies []string, err error) {
+	m.progress.update(func(p *Progress) { p.Step = step })
+	if m.c.BeforeStep != nil {
+		m.c.BeforeStep(step)
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout+time.Duration(size(items)/slowestBytesPerSecond)*time.Second)
+	defer cancel()
+	if replies, err = m.repeat(ctx, group, items); err != nil {
+		return nil, fmt.Errorf("step %s in group %d: %w", step, group, err)
+	}
+	return replies, nil
+}
+
+func (m *Mover) repeat(ctx context.Context, group int, items [][]byte) ([]string, error) {
+	for failures := 0; ; failures++ {
+		if !m.c.Leads() {
+			return nil, errNotLeader
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		replies, err := m.proposeFitting(ctx, group, items)
+		if err == nil && answerOf(replies[0]) == ownership.Busy {
+			err = errBusy
+		}
+		if err == nil || !repeatable(err) || sleep(ctx, waitAfter(failures, urgentWait)) != nil {
+			return replies, err
+		}
+	}
+}
+
+func repeatable(err error) bool {
+	if text := replyError(""); errors.As(err, &text) {
+		return strings.HasPrefix(string(text), "TRYAGAIN") // a part is missing
+	}
+	return !errors.Is(err, errOutOfSpace) && !errors.Is(err, clustermap.ErrNoGroup)
+}
+
+// proposeFitting proposes the items together if they fit into an entry, and otherwise one after the other.
+func (m *Mover) proposeFitting(ctx context.Context, group int, items [][]byte) (replies []string, err error) {
+	if size(items) <= m.c.MaxItem() {
+		return m.proposeOnce(ctx, group, items...)
+	}
+	for _, item := range items {
+		reply, err := m.proposeInParts(ctx, group, item)
+		if err != nil {
+			return nil, err
+		}
+		replies = append(replies, reply...)
+	}
+	return replies, nil
+}
+
+// proposeInParts proposes an item of any size. Each call has an upload of its own, whose last item is proposed only once.
+func (m *Mover) proposeInParts(ctx context.Context, group int, item []byte) (replies []string, err error) {
+	id := "move-" + rand.Text()
+	parts, last := fsm.Split(id, item, m.c.MaxItem())
+	for part := range parts {
+		if _, err = m.proposeOnce(ctx, group, part); err != nil {
+			break
+		}
+	}
+	if err == nil {
+		replies, err = m.proposeOnce(ctx, group, last)
+	}
+	if err != nil && len(item) > m.c.MaxItem() && ctx.Err() == nil {
+		_, _ = m.proposeOnce(ctx, group, fsm.DropParts(id)) // if this fails, the group drops the parts a minute later
+	}
+	return replies, err
+}
+
+// proposeOnce calls Config.Propose. Each item of a move answers with one line. An error reply becomes a replyError.
+func (m *Mover) proposeOnce(ctx context.Context, group int, items ...[]byte) ([]string, error) {
+	answer, _, err := m.c.Propose(ctx, group, items...)
+	var short interface{ OutOfSpace() bool }
+	if errors.As(err, &short) && short.OutOfSpace() {
+		return nil, errOutOfSpace
+	} else if err != nil {
+		return nil, err
+	}
+	replies := strings.FieldsFunc(string(answer), func(r rune) bool { return r == '\r' || r == '\n' })
+	if len(replies) != len(items) {
+		return nil, fmt.Errorf("%d items got the replies %.100q", len(items), answer)
+	}
+	for i, line := range replies {
+		switch {
+		case strings.HasPrefix(line, "-OOM"):
+			return nil, errOutOfSpace
+		case line[0] == '-':
+			return nil, replyError(line[1:])
+		}
+		replies[i] = line[1:]
+	}
+	return replies, nil
+}
+
+// expectOK is propose for items that must all answer OK.
+func (m *Mover) expectOK(ctx context.Context, step Step, group int, items ...[]byte) error {
+	replies, err := m.propose(ctx, step, group, items...)
+	for _, reply := range replies {
+		if answerOf(reply) != ownership.OK {
+			return unexpected(step, group, reply)
+		}
+	}
+	return err
+}
+
+func unexpected(step Step, group int, reply string) error {
+	return fmt.Errorf("step %s in group %d: the answer is %s", step, group, reply)
+}
+
+func answerOf(reply string) ownership.Answer {
+	answer, _ := ownership.ParseStatus(reply)
+	return answer
+}
+
+// changeMap does a step that changes the cluster map.
+func (m *Mover) changeMap(ctx context.Context, step Step, change clustermap.Step) error {
+	_, err := m.propose(ctx, step, 0, fsm.ChangeMap(clustermap.Do(change)))
+	return err
+}
+
+// catchUp returns when this node's machine of a group has applied all that was committed before the call.
+func (m *Mover) catchUp(ctx context.Context, group int) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	if err := m.c.WaitLinearizable(ctx, group); err != nil {
+		return fmt.Errorf("reading the state of group %d: %w", group, err)
+	}
+	return nil
+}
+
+func size(items [][]byte) (bytes int) {
+	for _, item := range items {
+		bytes += len(item)
+	}
+	return bytes
+}

@@ -1,0 +1,103 @@
+package mover
+
+import (
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+const (
+	// quietTime is how long the Mover is idle before it logs what it has moved. Tools plan one slot after the other.
+	quietTime = time.Second
+	// lastingTime is how long steps fail before the log has a warning.
+	lastingTime = 3 * time.Second
+)
+
+// A report writes the log lines of a Mover. It sums up moves that follow each other closely. Only the goroutine of Run uses it.
+type report struct {
+	log *slog.Logger
+
+	meter   *meter.Meter // of the bytes that were sent; nil while there is nothing to sum up
+	stop    func()       // ends the meter's lines
+	targets []int
+	slots   int
+	keys    int64
+	lastAt  time.Time // when slots have last moved
+
+	failingSince time.Time // zero if the last attempt has succeeded
+	warned       bool
+}
+
+// begin is called before an attempt.
+func (r *report) begin() {
+	if r.meter != nil {
+		return
+	}
+	r.meter = meter.New(0, meter.Bytes)
+	log := r.log
+	r.stop = r.meter.Report(func(now meter.Reading) {
+		if now.Idle < meter.Interval && now.Done > 0 {
+			log.Info("slots are moving to other groups", "progress", now.String())
+		}
+	})
+}
+
+func (r *report) sent(bytes int) { r.meter.Add(int64(bytes)) }
+
+// moved is called after an attempt has succeeded. left is the number of slots that are still to move.
+func (r *report) moved(a fsm.Attempt, keys int64, left int) {
+	r.begin()
+	if !slices.Contains(r.targets, a.To) {
+		r.targets = append(r.targets, a.To)
+	}
+	r.slots, r.keys, r.lastAt = r.slots+a.Slots.Len(), r.keys+keys, time.Now()
+	r.meter.Extrapolate(uint64(r.slots), uint64(r.slots+left))
+	if r.warned {
+		r.log.Info("slots move again")
+	}
+	r.failingSince, r.warned = time.Time{}, false
+}
+
+// failed is called after a failure. A problem that lasts gets one warning.
+func (r *report) failed(err error) {
+	r.log.Debug("a step of a slot move has failed", "error", err)
+	if r.failingSince.IsZero() {
+		r.failingSince = time.Now()
+	}
+	if !r.warned && time.Since(r.failingSince) >= lastingTime {
+		r.warned = true
+		r.log.Warn("slots cannot move at the moment, and this node keeps trying: check the nodes of the groups", "error", err)
+	}
+}
+
+func (r *report) cancelled(to int, set slots.Set, reason string) {
+	first, _ := set.Next(0)
+	r.log.Warn("a move of slots is cancelled", "to", to, "slots", set.Len(), "first", first, "reason", reason)
+}
+
+// idle is called when there is no work. It returns a channel that tells when to call end, or nil if that is not needed.
+func (r *report) idle() <-chan time.Time {
+	r.failingSince, r.warned = time.Time{}, false
+	if r.meter == nil {
+		return nil
+	}
+	return time.After(quietTime - time.Since(r.lastAt))
+}
+
+// end logs what has moved since the last call.
+func (r *report) end() {
+	if r.meter == nil {
+		return
+	}
+	r.stop()
+	if sum := r.meter.At(r.lastAt); r.slots > 0 {
+		slices.Sort(r.targets)
+		r.log.Info("slots have moved to other groups", "to", r.targets, "slots", r.slots, "keys", r.keys, "sent", meter.Size(sum.Done),
+			"took", sum.Elapsed.Round(time.Millisecond))
+	}
+	r.meter, r.targets, r.slots, r.keys = nil, nil, 0, 0
+}
