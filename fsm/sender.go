@@ -28,6 +28,8 @@ type Sender struct {
 	scanned int        // keys that were sent of the cursor's slot
 	changed []string   // keys before the cursor that must be sent again, the oldest change first
 	queued  map[string]bool
+	rounds  int // that are complete
+	left    int // changed keys that the present round has still to send; 0 between rounds
 	receipt Receipt
 	closed  bool
 }
@@ -112,8 +114,13 @@ func (s *Sender) fill(maxBytes int64) (page, error) {
 	if s.ended() {
 		return p, ErrAttemptEnded
 	}
+	if s.rounds > 0 && s.left == 0 {
+		s.left = len(s.changed)
+	}
 	if db := s.state.databases[0]; s.addUnsent(db, &p) {
-		s.addChanged(db, &p)
+		if s.addChanged(db, &p); s.left == 0 {
+			s.rounds++
+		}
 	}
 	return p, nil
 }
@@ -158,7 +165,7 @@ func (s *Sender) addChanged(db *keyspace.Database, p *page) {
 			p.batch.AddDeleted(key)
 		}
 		delete(s.queued, s.changed[0])
-		s.changed = s.changed[1:]
+		s.changed, s.left = s.changed[1:], max(0, s.left-1)
 	}
 }
 
@@ -199,6 +206,13 @@ func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 		}
 	}
 	return keys, bytes, largestKey
+}
+
+// Rounds returns how many rounds Next has completed. The first round is the scan. Each later one has the keys that waited at its start.
+func (s *Sender) Rounds() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.rounds
 }
 
 // Receipt returns the number and the digest of the items that Next has returned. Give adds the rest.

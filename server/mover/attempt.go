@@ -44,9 +44,9 @@ type attempt struct {
 	*Mover
 	fsm.Attempt
 	sender    *fsm.Sender
-	mapRead   time.Time // when the map was last known to be current
-	answered  time.Time // when the target has last answered
-	heavyKeys *heavyError
+	mapRead   time.Time   // when the map was last known to be current
+	answered  time.Time   // when the target has last answered
+	heavyKeys *heavyError // not nil if many keys are pending after the last round
 }
 
 // begin carries out the next attempt, and reports whether there was one.
@@ -157,22 +157,23 @@ func (a *attempt) check() error {
 // copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round waits for the rate, because the
 // others must be faster than the clients. Their bytes delay the next attempt.
 func (a *attempt) copyKeys(ctx context.Context) error {
-	keys, bytes, largest := a.sender.Pending()
-	for round := 0; round == 0 || bytes > fewBytes && round <= maxRounds; round++ {
+	for round := 0; ; round++ {
 		if err := a.copyRound(ctx, round == 0); err != nil {
 			return err
 		}
-		keys, bytes, largest = a.sender.Pending()
-	}
-	if bytes <= fewBytes {
+		keys, bytes, largest := a.sender.Pending()
+		if bytes <= fewBytes {
+			return nil
+		} else if round < maxRounds {
+			continue
+		}
+		a.heavyKeys = &heavyError{key: largest, hasKey: true, reason: fmt.Sprintf(
+			"keys change faster than they can be sent: %s were left; the largest of %d keys is %.100q", meter.Size(bytes), keys, largest)}
+		if bytes > mostFrozenBytes {
+			return a.heavyKeys
+		}
 		return nil
 	}
-	a.heavyKeys = &heavyError{key: largest, hasKey: true, reason: fmt.Sprintf(
-		"keys change faster than they can be sent: %s in %d keys were left, the largest is %.100q", meter.Size(bytes), keys, largest)}
-	if bytes > mostFrozenBytes {
-		return a.heavyKeys
-	}
-	return nil
 }
 
 // copyRound sends the keys that are pending when it begins. The first round begins with Arrive.
@@ -183,7 +184,7 @@ func (a *attempt) copyRound(ctx context.Context, first bool) error {
 		step, items = Arrive, [][]byte{fsm.Arrive(a.Attempt)}
 		check = func() error { return a.awaitRate(ctx, a.check) }
 	}
-	for a.sender.BeginRound(); step == Arrive || a.sender.InRound(); step, items = Copy, nil {
+	for done := a.sender.Rounds(); a.sender.Rounds() == done; step, items = Copy, nil {
 		if err := check(); err != nil {
 			return err
 		}

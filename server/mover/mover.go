@@ -70,7 +70,7 @@ type Mover struct {
 	pace     pace
 	report   report
 	frozenAt time.Time // when Freeze was proposed; zero outside of a pause
-	counted uint64 // the number of the last attempt that was counted as a success
+	counted  uint64    // the number of the last attempt that was counted as a success
 }
 
 // New returns a Mover, which does nothing until Run is called.
