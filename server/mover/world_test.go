@@ -27,8 +27,8 @@ var errUnknown = errors.New("the outcome is unknown")
 // A fakeLog applies entries to a machine at once.
 type fakeLog struct {
 	*fsm.Machine
-	mu    sync.Mutex
-	index uint64
+	mu      sync.Mutex
+	entries [][][]byte
 }
 
 // apply returns one line for each item, which must have a reply of one part.
@@ -41,10 +41,14 @@ func (l *fakeLog) apply(items ...[]byte) (replies []byte, index uint64) {
 		for i := range local {
 			local[i] = &out
 		}
-		l.index++
-		items = items[l.Apply(l.index, 1, 1_000_000+int64(l.index), l.index, items, local):]
+		l.entries = append(l.entries, items)
+		items = items[applyEntry(l.Machine, uint64(len(l.entries)), items, local):]
 	}
-	return []byte(strings.ReplaceAll(out.String(), "\n", "\r\n")), l.index
+	return []byte(strings.ReplaceAll(out.String(), "\n", "\r\n")), uint64(len(l.entries))
+}
+
+func applyEntry(m *fsm.Machine, index uint64, items [][]byte, local []any) (applied int) {
+	return m.Apply(index, 1, 1_000_000+int64(index), index, items, local)
 }
 
 // A world has the groups 0, 1 and 2, each with one machine.
