@@ -28,6 +28,10 @@ func mapCommand(ctx *commandContext) {
 		ctx.out.Error("ERR " + err.Error())
 		return
 	}
+	if next.IsSpread() && ctx.state.source.Following() {
+		ctx.out.Error(errSpreadFollows)
+		return
+	}
 	ctx.state.clusterMap = next
 	ctx.machine.publishMap()
 	ctx.out.Int(int64(next.Epoch))

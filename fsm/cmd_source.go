@@ -118,7 +118,7 @@ func followCommand(ctx *commandContext) {
 	switch {
 	case st.level < levelMigration:
 		ctx.out.Error(errReplicaofLevel)
-	case st.guarded:
+	case st.guarded || st.clusterMap.IsSpread():
 		ctx.out.Error(errFollowSpread)
 	case same && st.source.Stopped == "":
 		ctx.out.Status("OK Already connected to specified master")

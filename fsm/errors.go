@@ -291,5 +291,6 @@ const (
 	errScriptNonLocal = "ERR Script attempted to access a non local key in a cluster node"
 	errNonLocal       = "ERR Command attempted to access a non local key in a cluster node"
 	errOtherGroup     = "ERR Database 0 cannot be used together with other databases in a spread cluster"
+	errSpreadFollows  = "ERR the cluster cannot be spread while it follows a Redis server"
 	errFollowSpread   = "ERR REPLICAOF is not allowed in a spread cluster"
 )

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
 )
@@ -279,4 +280,15 @@ func TestForeignCommandOfLaterLevel(t *testing.T) {
 	if err := m.RunForeign(new(ForeignStream), 1, args); err != nil {
 		t.Error(err)
 	}
+}
+
+// TestFollowOrSpread: of REPLICAOF and RAFT SPREAD, the one that comes second in the log is refused, also before a slot has moved.
+func TestFollowOrSpread(t *testing.T) {
+	spread := ChangeMap(clustermap.Do(clustermap.Step{SetMode: new(clustermap.Spread)}))
+	l := newSourceLog(t)
+	l.answer(FollowSource("old:1"), "+OK")
+	l.answer(spread, "-"+errSpreadFollows)
+	l.answer(LeaveSource(), "+OK")
+	l.answer(spread, ":1")
+	l.answer(FollowSource("old:1"), "-"+errFollowSpread)
 }
