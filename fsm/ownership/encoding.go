@@ -58,7 +58,8 @@ func Decode(b []byte) (*State, error) {
 	s := &State{Group: d.group(), Stage: Stage(d.atMost(uint64(Dropping))), LastAttempt: d.Uvarint(), Owned: d.set(), Leftover: d.set(),
 		Outgoing: d.attempt(), Receipt: d.receipt()}
 	for previous := -1; d.Len() > 0; {
-		a := Arrival{Attempt: d.attempt(), Outcome: Answer(d.atMost(uint64(Refused))), Items: d.Uvarint(), Digest: d.Uvarint(), Index: d.Uvarint()}
+		a := Arrival{Attempt: d.attempt(), Outcome: Answer(d.atMost(uint64(Refused))),
+			Items: d.Uvarint(), Digest: d.Uvarint(), Index: d.Uvarint()}
 		if !a.valid() || a.From <= previous || a.Outcome == Invalid {
 			return nil, errFormat
 		}
