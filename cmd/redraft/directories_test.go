@@ -33,14 +33,16 @@ var (
 	loggedSinceLevel3 = []string{"redraft-away", "redraft-return"}
 	loggedSinceLevel4 = []string{"redraft-part", "redraft-run-parts", "redraft-start-replication", "redraft-ping-replicas", "redraft-follow",
 		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
-	loggedSinceLevel5 = []string{"redraft-map", "redraft-shared"}
+	loggedSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
+		"redraft-move-abort", "redraft-move-give", "redraft-move-drop", "redraft-move-retake", "redraft-move-arrive", "redraft-move-take",
+		"redraft-move-cancel", "redraft-move-keys"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
 		"redraft-waiting", "redraft-recent", "redraft-script", "redraft-fields"}
 	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
 	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
-	snapshotSinceLevel5 = []string{"redraft-map", "redraft-shared"}
+	snapshotSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-ownership", "redraft-deleted"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories.
