@@ -61,7 +61,7 @@ func TestSpreadAndGather(t *testing.T) {
 	follower.expectError("invalid slots", "RAFT", "MOVE", "16384", "TO", "1")
 	follower.expectError("no such group", "RAFT", "MOVE", "1", "TO", "9")
 	follower.expectError("cannot take", "RAFT", "MOVE", "1", "TO", "0")
-	follower.expectError("member", "RAFT", "DRAIN", "nobody")
+	follower.expectError("no node", "RAFT", "DRAIN", "nobody")
 	c.move("0-99,8000-8099,16000-16383", follower)
 	c.verify(c.nodes[0], spreadKeys)
 

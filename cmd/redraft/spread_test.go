@@ -215,7 +215,7 @@ func (c *spreadCluster) keyAt(p *process, prefix string) string {
 func keySlot(key string) int { return int(command.Slot([]byte(key))) }
 
 // settleTimeout is how long settle waits.
-const settleTimeout = 3 * testTimeout
+const settleTimeout = 2 * testTimeout
 
 // settle waits until the controllers have nothing left to do, and all running nodes have the same map:
 //
