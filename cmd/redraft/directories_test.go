@@ -35,14 +35,14 @@ var (
 		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
 	loggedSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
 		"redraft-move-abort", "redraft-move-give", "redraft-move-drop", "redraft-move-retake", "redraft-move-arrive", "redraft-move-take",
-		"redraft-move-cancel", "redraft-move-keys"}
+		"redraft-move-cancel", "redraft-move-keys", "redraft-deleted"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
 		"redraft-waiting", "redraft-recent", "redraft-script", "redraft-fields"}
 	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
 	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
-	snapshotSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-ownership", "redraft-deleted"}
+	snapshotSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories.
