@@ -197,6 +197,14 @@ func functionFlushCommand(ctx *commandContext) {
 	}
 }
 
+// DumpFunctions returns what FUNCTION DUMP replies. It takes no lock.
+func (m *Machine) DumpFunctions() []byte {
+	return snapshot.AppendFunctions(nil, m.functions.Load().Sources())
+}
+
+// FlushFunctions returns the item that deletes all function libraries.
+func FlushFunctions() []byte { return item("function", "flush") }
+
 func functionDumpCommand(ctx *commandContext) {
 	ctx.spendBytes(4 * ctx.state.functions.Bytes())
 	ctx.out.Bulk(snapshot.AppendFunctions(nil, ctx.state.functions.Sources()))

@@ -20,6 +20,11 @@ type clientConn struct {
 	descriptor    int    // of the socket; -1 if there is none
 
 	waiting atomic.Int64 // bytes of the current write that are not sent yet
+
+	wantedInfo bool        // the client has sent INFO without arguments; see seesNewNode. Only the session uses it
+	listsNodes atomic.Bool // the client has sent CLUSTER NODES; see noteRemoval
+	kept       atomic.Bool // the connection goes to the next Server, and must not be closed; see Handover
+	resumed    *keptConn   // what the last Server has left; nil after session.resume
 }
 
 func newClientConn(c *resp.Conn) *clientConn {

@@ -22,9 +22,8 @@ import (
 
 // clusterMode is what the server needs in cluster mode only.
 type clusterMode struct {
-	slots          *topology.Map // only the slots of the groups; it does not change
-	electingSince  atomic.Int64  // Unix time in ms since which a group has had no leader; 0 if all have one
-	otherDatabases bool          // databases other than 0 had keys at the last tick; only tick uses it
+	electingSince  atomic.Int64 // Unix time in ms since which a group has had no leader; 0 if all have one
+	otherDatabases bool         // databases other than 0 had keys at the last tick; only tick uses it
 }
 
 // setUpClusterMode adds the gate and the commands of cluster mode, if cluster-enabled is set.
@@ -32,7 +31,7 @@ func (s *Server) setUpClusterMode() (err error) {
 	if !s.config.Bool("cluster-enabled") {
 		return nil
 	}
-	s.clusterMode, s.gates = &clusterMode{slots: slotAssignment()}, gates(slotGate)
+	s.clusterMode, s.gates = &clusterMode{}, gates(slotGate)
 	for _, e := range s.commands.all {
 		e.clusterRefusal = clusterRefusalOf(e.spec)
 	}

@@ -144,8 +144,8 @@ func TestClusterModeAtFollower(t *testing.T) {
 	c.expect("cluster links", "[[direction to node "+topology.Node{ID: "n2"}.Name()+
 		" create-time :1700000000000 events rw send-buffer-allocated :30 send-buffer-used :30]]")
 	c.expect("cluster meet 127.0.0.1 1", "-"+errChangeJoin)
-	c.expect("cluster forget x", "-"+errChangeLeave)
-	c.expect("cluster addslots 1", "-"+errChangeSlots)
+	c.expect("cluster forget x", "-ERR Unknown node x")
+	c.expect("cluster delslots 1", "-"+errNoOwner)
 	c.expect("cluster bumpepoch", "-"+errChangeEpoch)
 
 	f.cluster.setMembers(Member{ID: "n2"}) // the map lacks the leader, so the node forwards

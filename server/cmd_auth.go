@@ -114,7 +114,7 @@ func helloCommand(s *session, args [][]byte, out reply.Sink) {
 // greet writes the reply to HELLO.
 func (s *session) greet(out reply.Sink) {
 	role := "replica"
-	if s.srv.leads() {
+	if s.srv.isMaster() {
 		role = "master"
 	}
 	out.Map(7)

@@ -30,26 +30,32 @@ func clusterCommands() []*command.Spec {
 	slavesSub.Deprecated, slavesSub.ReplacedBy = "5.0.0", "`CLUSTER REPLICAS`"
 	slotsSub := sub("slots", "", "3.0.0", nodes, query, varies, "Return the nodes that serve each range of slots", clusterSlots)
 	slotsSub.Deprecated, slotsSub.ReplacedBy = "7.0.0", "`CLUSTER SHARDS`"
+	own := func(name, usage, summary string, run handler) *command.Spec {
+		spec := sub(name, usage, "", slots, change|command.Own, nil, summary, run)
+		spec.Level = fsm.LevelGroups
+		return spec
+	}
 	return []*command.Spec{{Name: "cluster", Group: "cluster", Since: "3.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about Redis Cluster",
-		Differs: "It needs [cluster mode](cluster-mode.md). Subcommands that would change slots, members or epochs are refused; RAFT changes the members.",
+		Differs: "It needs [cluster mode](cluster-mode.md). Slots move as a whole, and always have an owner. MEET needs one empty node, and FORGET removes a node from the whole cluster.",
 		Sub: []*command.Spec{
 			sub("addslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
-				"Assign slots to a node", refuseWith(errChangeSlots)),
+				"Assign slots to a node", withSlots(false, addSlots)),
 			sub("addslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
-				"Assign ranges of slots to a node", refuseWith(errChangeSlots)),
-			sub("bumpepoch", "", "3.0.0", "O(1)", change, varies, "Advance the configuration epoch", refuseWith(errChangeEpoch)),
+				"Assign ranges of slots to a node", withSlots(true, addSlots)),
+			sub("bumpepoch", "", "3.0.0", "O(1)", change, varies, "Advance the configuration epoch", clusterBumpEpoch),
+			own("cancelslotmigrations", "", "Cancel the moves of this node's slots", clusterCancelMigrations),
 			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, varies,
 				"Count the failure reports about a node", clusterFailureReports),
 			sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot", clusterCountKeys),
 			sub("delslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
-				"Remove slots from a node", refuseWith(errChangeSlots)),
+				"Remove slots from a node", withSlots(false, delSlots)),
 			sub("delslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
-				"Remove ranges of slots from a node", refuseWith(errChangeSlots)),
+				"Remove ranges of slots from a node", withSlots(true, delSlots)),
 			sub("failover", "options=[FORCE | TAKEOVER]", "3.0.0", "O(1)", change, nil, "Make a replica the master", clusterFailover),
-			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node", refuseWith(errChangeSlots)),
+			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node", clusterFlushSlots),
 			sub("forget", "node-id:string", "3.0.0", "O(1)", change, nil,
-				"Remove a node from the list of nodes", refuseWith(errChangeLeave)),
+				"Remove a node from the list of nodes", clusterForget),
 			sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", query, varies,
 				"Return some keys of a slot", clusterGetKeys),
 			sub("info", "", "3.0.0", "O(1)", query, varies, "Return the state of the cluster", clusterInfo),
@@ -57,19 +63,21 @@ func clusterCommands() []*command.Spec {
 				"Return the slot of a key", clusterKeyslot),
 			sub("links", "", "7.0.0", nodes, query, varies, "List the connections between nodes", clusterLinks),
 			sub("meet", "ip:string port:integer [cluster_bus_port:integer]", "3.0.0", "O(1)", change, nil,
-				"Connect to another node", refuseWith(errChangeJoin)),
+				"Connect to another node", clusterMeet),
+			own("migrateslots", "SLOTSRANGE start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...] NODE node-id:string",
+				"Move ranges of slots to another node", clusterMigrateSlots),
 			sub("myid", "", "3.0.0", "O(1)", query, nil, "Return the ID of the node", clusterMyID),
 			sub("nodes", "", "3.0.0", nodes, query, varies, "List the nodes in the format of the node's configuration file", clusterNodes),
 			sub("replicas", "node-id:string", "5.0.0", "O(1)", admin, varies, "List the replicas of a master", clusterReplicas),
 			sub("replicate", "node-id:string", "3.0.0", "O(1)", change, nil,
-				"Make a node the replica of a master", refuseWith(errChangeJoin)),
+				"Make a node the replica of a master", clusterReplicate),
 			sub("reset", "hard_soft=[HARD | SOFT]", "3.0.0", nodes, admin|command.NoScript, nil,
-				"Reset a node", refuseWith(errChangeLeave)),
+				"Reset a node", clusterReset),
 			sub("saveconfig", "", "3.0.0", "O(1)", change, nil, "Write the configuration file of the node", clusterSaveConfig),
 			sub("set-config-epoch", "config-epoch:integer", "3.0.0", "O(1)", change, nil,
-				"Set the configuration epoch of a new node", refuseWith(errChangeEpoch)),
+				"Set the configuration epoch of a new node", clusterSetEpoch),
 			sub("setslot", "slot:integer subcommand=<IMPORTING node-id:string | MIGRATING node-id:string | NODE node-id:string | STABLE>", "3.0.0", "O(1)", change, nil,
-				"Assign a slot to a node, or mark it as migrating", refuseWith(errChangeSlots)),
+				"Assign a slot to a node, or mark it as migrating", clusterSetSlot),
 			sub("shards", "", "7.0.0", nodes, query, varies, "Return the slots and nodes of each shard", clusterShards),
 			slavesSub,
 			slotsSub,
@@ -96,8 +104,11 @@ func refuseWith(text string) handler {
 // topologyAfterElection returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout.
 // A client asks for the map when its master has failed, and most clients give up after a few attempts.
 func (s *session) topologyAfterElection() topology.Map {
-	for number := range s.srv.clusterMode.slots.Groups {
-		s.untimed(func() string { return s.awaitLeader(number, min(readyTimeout, s.srv.settings.requestTimeout())) })
+	until, m := time.Now().Add(min(readyTimeout, s.srv.settings.requestTimeout())), s.srv.clusterMap()
+	for i := range m.Groups {
+		if g := &m.Groups[i]; !g.Slots.IsEmpty() && s.srv.hosted(g.Number) != nil {
+			s.untimed(func() string { return s.awaitLeader(g.Number, time.Until(until)) })
+		}
 	}
 	return s.srv.Topology()
 }
@@ -111,7 +122,13 @@ func clusterShards(s *session, _ [][]byte, out reply.Sink) {
 }
 
 func clusterNodes(s *session, _ [][]byte, out reply.Sink) {
-	out.Verbatim("txt", rediscluster.Nodes(s.topologyAfterElection(), time.Now()))
+	m := s.topologyAfterElection()
+	if s.seesNewNode() && len(m.Groups) == 1 {
+		m.Groups[0].Slots = topology.Ranges(s.srv.tools.claimed())
+	}
+	s.srv.tools.list(m)
+	s.conn.listsNodes.Store(true)
+	out.Verbatim("txt", rediscluster.Nodes(m, time.Now()))
 }
 
 func clusterInfo(s *session, _ [][]byte, out reply.Sink) {
@@ -181,6 +198,8 @@ func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errNotInteger)
 	case slot < 0 || slot >= command.Slots || count < 0:
 		out.Error(errSlotOrCount)
+	case s.srv.isLeaving(int(slot)):
+		out.Array(0)
 	case s.awaitKeys(out):
 		s.worker.Load().HandOff() // a slot may have millions of keys
 		keys := s.srv.machine.KeysInSlot(uint16(slot), int(count))
@@ -211,6 +230,8 @@ func clusterFailover(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errSubcommandArgs("CLUSTER", args[1]))
 	case len(args) == 3 && !command.IsWord(args[2], "FORCE") && !command.IsWord(args[2], "TAKEOVER"):
 		out.Error(errSyntax)
+	case s.srv.clusterMap().IsSpread():
+		okOrError(out, s.awaitGoal(changeTimeout, s.srv.takeOverShard()))
 	case s.srv.leads():
 		out.Error(errFailoverMaster)
 	default:
@@ -255,7 +276,7 @@ func clusterOnlyCommands() []*command.Spec {
 	}
 }
 
-// askingCommand has no effect on the next command, since no slot is ever being imported.
+// askingCommand has no effect on the next command, since a slot moves as a whole.
 func askingCommand(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
 // clusterRefusalOf returns commandInfo.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other

@@ -109,10 +109,20 @@ func (s *Server) replication() replication {
 	r.known = r.status.Joined
 	r.leads = r.leads && r.known
 	r.leaderHost, r.leaderPort = splitAddr(s.clientAddr(r.status.LeaderID))
+	shard := s.ownShard()
+	if shard != nil {
+		r.leads = r.known && shard.Leader == r.status.NodeID
+		r.leaderHost, r.leaderPort = splitAddr(s.clientAddr(shard.Leader))
+	}
 	if !r.leads {
 		return r
 	}
 	for _, m := range c.Members(rootGroup) {
+		if shard != nil {
+			if _, ok := shard.Node(m.ID); !ok {
+				continue
+			}
+		}
 		if m.ID != r.status.NodeID && m.Known && m.Contact <= replicaTimeout {
 			r.members = append(r.members, s.describeMember(m, &r))
 		}

@@ -63,6 +63,9 @@ func (s *session) endIfQuiet(began time.Time) bool {
 		s.kill()
 		return true
 	}
+	if s.srv.keeper.wanted.Load() && s.keepIfIdle() {
+		return true
+	}
 	if s.unsent() > 0 {
 		return false
 	}

@@ -88,11 +88,31 @@ const (
 	errFailoverNoLeader = "ERR no leader answers; the voters elect one by themselves as soon as a majority of them runs. " +
 		"If the majority is lost for good, start a node with --force-new-cluster"
 
-	errChangeSlots = "ERR slots cannot be assigned or moved: all of them belong to one group of nodes, and its leader serves them. " +
-		"To change the leader, use CLUSTER FAILOVER"
-	errChangeJoin  = "ERR nodes do not join by this command: start the new node with --join and the address of a member"
-	errChangeLeave = "ERR nodes do not leave by this command: send RAFT REMOVE to the leader, with an id from RAFT MEMBERS"
-	errChangeEpoch = "ERR the epoch cannot be set: it is the term of Raft, which each election raises. To start one, use CLUSTER FAILOVER"
+	errSlotRange         = "ERR Invalid or out of range slot"
+	errSlotBusy          = "ERR Slot %d is already busy"
+	errOwnerAlready      = "ERR I'm already the owner of hash slot %d"
+	errNotOwner          = "ERR I'm not the owner of hash slot %d"
+	errSetSlot           = "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP"
+	errTargetNoMaster    = "ERR Target node is not a master"
+	errFlushSlots        = "ERR DB must be empty to perform CLUSTER FLUSHSLOTS."
+	errReplicateSelf     = "ERR Can't replicate myself"
+	errReplicateReplica  = "ERR I can only replicate a master, not a replica."
+	errReplicateNotEmpty = "ERR To set a master the node must be empty and without assigned slots."
+	errForgetSelf        = "ERR I tried hard but I can't forget myself..."
+	errForgetMaster      = "ERR Can't forget my master!"
+	errResetKeys         = "ERR CLUSTER RESET can't be called with master nodes containing keys"
+	errEpochNotAlone     = "ERR The user can assign a config epoch only when the node does not know any other node."
+
+	errStillChanging  = "TRYAGAIN the cluster has not finished this change yet; RAFT MEMBERS shows whether a node is down"
+	errToolsLevel     = "ERR slots can be assigned and moved only when all nodes run a version that can do so"
+	errToolsGathering = "ERR the slots are on their way back to one group"
+	errMoveFailed     = "ERR the slot has not moved: " // followed by the reason
+	errNoOwner        = "ERR a slot cannot be without an owner: move it to another node, with CLUSTER SETSLOT or CLUSTER MIGRATESLOTS"
+	errReplicaSlots   = "ERR a replica, or a node that is being removed, cannot be given slots"
+	errResetSlots     = "ERR a node that has slots, or is the last one of a spread cluster, cannot be reset"
+	errFailoverNoVote = "ERR this node has no vote in the group of a master: send CLUSTER REPLICATE first, and wait until it has the data"
+	errChangeJoin     = "ERR nodes do not join by this command: start the new node with --join and the address of a member"
+	errChangeEpoch    = "ERR the epoch cannot be set: it is the term of Raft, which each election raises. To start one, use CLUSTER FAILOVER"
 )
 
 // The errors of client-side caching.

@@ -297,6 +297,7 @@ acl acl|cat acl|deluser acl|dryrun acl|getuser acl|genpass acl|list acl|load acl
 acl|whoami acl|help auth bgrewriteaof bgsave client client|caching client|getredir client|tracking client|trackinginfo
 client|getname client|id client|info client|kill client|list client|no-evict client|no-touch client|pause client|reply
 client|setinfo client|setname client|unblock client|unpause client|help cluster cluster|addslots cluster|addslotsrange
+cluster|cancelslotmigrations cluster|migrateslots
 cluster|bumpepoch cluster|count-failure-reports cluster|countkeysinslot cluster|delslots cluster|delslotsrange
 cluster|failover cluster|flushslots cluster|forget cluster|getkeysinslot cluster|info cluster|keyslot cluster|links
 cluster|meet cluster|myid cluster|nodes cluster|replicas cluster|replicate cluster|reset cluster|saveconfig

@@ -41,6 +41,10 @@ func (m *membership) leads() bool {
 // has its reply by then.
 const ticksToLeave = 10
 
+// ticksToReset is ticksToLeave for clients that have sent CLUSTER NODES. redis-cli sends CLUSTER RESET to a node that it has deleted, on a
+// connection that it has opened before.
+const ticksToReset = 100
+
 // noteRemoval notices that this node was removed from the cluster, and disconnects all clients a little later. What they wait for,
 // subscribe to or cache would never change again, and a client that connects anew can find another node. tick calls noteRemoval.
 // The number of calls after the removal is kept in *since.
@@ -54,8 +58,12 @@ func (s *Server) noteRemoval(since *int) {
 	}
 	if *since++; *since == ticksToLeave {
 		s.log.Warn("all clients are disconnected, because this node was removed from the cluster")
+	}
+	if *since == ticksToLeave || *since == ticksToReset {
 		for _, ss := range s.sessions.all() {
-			ss.killSoon()
+			if ss.conn.listsNodes.Load() == (*since == ticksToReset) {
+				ss.killSoon()
+			}
 		}
 	}
 }

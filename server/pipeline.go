@@ -134,6 +134,9 @@ func (s *session) executeBatch(batch []byte) {
 	s.srv.stats.commands.Add(uint64(s.executed))
 	s.appendPushes()
 	if s.closing { // after its last reply the client gets no more messages
+		if s.meets && len(batch) == 0 && s.conn.Release() {
+			s.keep()
+		}
 		s.srv.hub.UnsubscribeAll(s.subscriber)
 	}
 }

@@ -80,7 +80,7 @@ func (p *sentinelPort) clients() int {
 // nodeReady makes the node learn the leader and the Sentinel ports of the others, before a client asks for them.
 func (p *sentinelPort) nodeReady() {
 	if p.protocol != nil {
-		p.srv.Topology() // remembers the leader, and asks the other nodes in the background
+		p.srv.rootTopology() // remembers the leader, and asks the other nodes in the background
 	}
 }
 
@@ -108,7 +108,7 @@ func (p *sentinelPort) View() sentinel.View {
 		return sentinel.View{Map: topology.Map{Self: s.nodeID}}
 	}
 	changed := c.LeaderChanged(rootGroup) // before Topology, so that no change is missed
-	return sentinel.View{Map: s.Topology(), Silence: c.Status(rootGroup).Contact, Changed: changed}
+	return sentinel.View{Map: s.rootTopology(), Silence: c.Status(rootGroup).Contact, Changed: changed}
 }
 
 // refreshWait is how long clients wait for a refresh, counted from its beginning. Some give a Sentinel only 100 ms to answer.

@@ -70,6 +70,10 @@ type Options struct {
 	// Join is called for REPLICAOF with the address of a node of another cluster, if this node is the only member of its own. It makes the
 	// process start again to join, but returns at once. An error says why the node cannot. If Join is nil, the command is refused.
 	Join func(addr string) error
+	// Meet is called for CLUSTER MEET with the addresses of another node, for clients and for nodes. It returns when that node is a member
+	// of this cluster. Or it returns leave, which ends this Server so that the node joins the other cluster; see Handover. If Meet is nil,
+	// the command is refused.
+	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
 	// Events calls its argument for each event of INFO events, the oldest first; nil means that there are none.
 	Events func(each func(number uint64, at time.Time, kind, text string))
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port and the HTTP port may use. They
@@ -96,6 +100,7 @@ type Server struct {
 	scriptWrites running.Predictor
 	forwards     forwardedPool
 	sharedCopies sharedCopies
+	tools        toolState
 	clusterMode  *clusterMode // nil without cluster-enabled
 
 	// Each of these types holds the state of one concern.
@@ -130,6 +135,7 @@ type clients struct {
 	blocked      atomic.Int64    // number of sessions that wait
 	replyIdle    atomic.Int64    // idle time in ms after which a client's reply buffer is made small; negative for never
 	now          atomic.Int64    // ms since the epoch, as of the last tick
+	keeper       keeper
 }
 
 // messaging delivers messages that clients get without a request.

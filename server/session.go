@@ -55,6 +55,7 @@ type session struct {
 // lifecycle says whether a session is being ended, and by whom.
 type lifecycle struct {
 	closing  bool        // close the connection after the replies have been sent; only the session uses it
+	meets    bool        // the node is to join another cluster because of this session, which ends; see Handover
 	delayed  bool        // the session has waited at least once for the node's start or for a leader
 	ended    atomic.Bool // execute no further command: the client that changed the user may have its reply already
 	killed   atomic.Bool // kill was called; the session no longer counts as connected
@@ -111,7 +112,9 @@ func (s *session) kill() {
 	s.killOnce.Do(func() {
 		s.killed.Store(true)
 		s.srv.hub.UnsubscribeAll(s.subscriber) // before the client sees that the connection is closed
-		_ = s.conn.Close()
+		if !s.conn.kept.Load() {
+			_ = s.conn.Close()
+		}
 		s.deadline.Cancel() // after Close, so that a command that was waiting gets no reply
 		s.events.Wake()     // for its last turn
 	})

@@ -29,6 +29,9 @@ func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, err
 
 // HandleAsk answers a request of the server on another node, which Cluster.Ask has sent.
 func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
+	if len(request) > 0 && request[0] == askRemove {
+		return nil, s.removeDrained(ctx, string(request[1:]))
+	}
 	return s.peers.Answer(ctx, from, request)
 }
 

@@ -114,5 +114,5 @@ func (s *session) accept() bool {
 		_, _ = s.conn.Write(resp.AppendError(nil, text)) // the connection ends either way
 		return false
 	}
-	return true
+	return s.resume()
 }

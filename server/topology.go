@@ -1,8 +1,11 @@
 package server
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -11,14 +14,58 @@ import (
 // yet are left out.
 //
 // Topology does not wait. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
+//
+// In a spread cluster the groups of the map are shards, in which each node appears once (topology.Shards).
 func (s *Server) Topology() topology.Map {
+	t := s.rootTopology()
+	if m := s.clusterMap(); m.IsSpread() && len(t.Groups) > 0 {
+		t.Groups = topology.Shards(m, t.Groups[0], s.leaderID)
+	}
+	return t
+}
+
+// leaderID returns the ID of the leader of a group, or of its last one while it is electing. A member of the group knows that from Raft,
+// unless the map has a later term. Other nodes know only what the leader has reported.
+func (s *Server) leaderID(g *clustermap.Group) (id string, electing bool) {
+	if g.Number == rootGroup {
+		id = s.cluster().Status(rootGroup).LeaderID
+		return s.lastKnownLeader(id), id == ""
+	}
+	if s.hosted(g.Number) != nil && slices.Contains(g.Members, s.nodeID) {
+		if own := s.cluster().Status(g.Number); own.Term >= g.Status.Term {
+			return cmp.Or(own.LeaderID, g.Status.Leader), own.LeaderID == ""
+		}
+	}
+	return g.Status.Leader, false
+}
+
+// ownShard returns the shard of this node in cluster mode, if the cluster is spread. Otherwise it returns nil, and group 0 decides the
+// node's role.
+func (s *Server) ownShard() *topology.Group {
+	if s.clusterMode == nil || !s.clusterMap().IsSpread() {
+		return nil
+	}
+	t := s.Topology()
+	return t.ShardOf(t.Self)
+}
+
+// isMaster reports whether this node calls itself a master.
+func (s *Server) isMaster() bool {
+	if shard := s.ownShard(); shard != nil {
+		return shard.Leader == s.nodeID
+	}
+	return s.leads()
+}
+
+// rootTopology is Topology as if group 0 had all slots.
+func (s *Server) rootTopology() topology.Map {
 	c := s.cluster()
 	if c == nil {
 		return topology.Map{}
 	}
 	s.askMembers()
 	status := c.Status(rootGroup)
-	g := topology.Group{Slots: slotAssignment().Groups[rootGroup].Slots, Term: status.Term,
+	g := topology.Group{Slots: []topology.Range{{First: 0, Last: command.Slots - 1}}, Term: status.Term,
 		Leader: s.lastKnownLeader(status.LeaderID), Electing: status.LeaderID == ""}
 	for _, m := range c.Members(rootGroup) {
 		addr := s.clientAddr(m.ID)
@@ -34,11 +81,6 @@ func (s *Server) Topology() topology.Map {
 		g.Nodes = append(g.Nodes, n)
 	}
 	return topology.Map{Self: status.NodeID, Groups: []topology.Group{g}}
-}
-
-// slotAssignment returns a map that has only the slots of each group. The index of a group is its number.
-func slotAssignment() *topology.Map {
-	return &topology.Map{Groups: []topology.Group{rootGroup: {Slots: []topology.Range{{First: 0, Last: command.Slots - 1}}}}}
 }
 
 // lastKnownLeader returns id, the ID of the present leader, and remembers it. If id is empty, it returns the ID that it remembered last.

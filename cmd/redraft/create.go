@@ -23,7 +23,10 @@ func firstItems(c *config.Config, srv *server.Server) [][]byte {
 }
 
 // contents says what the machine holds, as cluster.Options.Contents. Parameters and the default user do not count.
-func contents(m *fsm.Machine) string {
+func contents(m *fsm.Machine) string { return strings.Join(contentsOf(m), ", ") }
+
+// contentsOf is contents with a text for each kind of data. A data group counts even if it is empty: its keys are not in this machine.
+func contentsOf(m *fsm.Machine) []string {
 	keys := 0
 	for _, db := range m.Stats().Databases {
 		keys += int(db.Keys)
@@ -33,12 +36,13 @@ func contents(m *fsm.Machine) string {
 	for _, p := range []struct {
 		n    int
 		what string
-	}{{keys, "keys"}, {len(m.Access().Users.All()) - 1, "users"}, {libraries, "function libraries"}} {
+	}{{keys, "keys"}, {len(m.Access().Users.All()) - 1, "users"}, {libraries, "function libraries"},
+		{len(m.ClusterMap().Groups) - 1, "data groups"}} {
 		if p.n > 0 {
 			parts = append(parts, fmt.Sprintf("%s (%d)", p.what, p.n))
 		}
 	}
-	return strings.Join(parts, ", ")
+	return parts
 }
 
 // joinInstead returns the function for server.Options.Join. It ends the node with end, so that it starts again with --join.

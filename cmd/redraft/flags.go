@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -36,6 +37,10 @@ type options struct {
 	skipUnsupported bool   // in those files, or in dbfilename
 
 	help, version, check bool
+
+	signals  context.Context // ends with the first SIGTERM or SIGINT
+	meeting  *meeting        // why the node starts again in this process; nil at its first start
+	wasReady bool            // the node that has these options has become ready
 }
 
 // parameterFlag is the flag of a parameter, under one of its names. It implements pflag.Value. It keeps the values until the file

@@ -221,13 +221,8 @@ func (j *joiner) askClient(ctx context.Context, target string) (string, error) {
 		return "", err
 	}
 	defer c.close()
-	if j.password != "" {
-		// Without a password in the cluster, AUTH returns an error, which does not matter.
-		var refusal replyError
-		_, err := c.do("AUTH", j.password)
-		if err != nil && (!errors.As(err, &refusal) || !strings.Contains(err.Error(), "without any password")) {
-			return "", err
-		}
+	if err := c.auth(j.password); err != nil {
+		return "", err
 	}
 	answer, err := c.do("RAFT", "MEMBERS")
 	if err != nil {

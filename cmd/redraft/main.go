@@ -28,6 +28,8 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -106,7 +108,11 @@ func serve(args []string) error {
 	}
 	raiseTimerSlack()
 	started := time.Now()
-	return restart(run(o), time.Since(started), syscall.Exec)
+	signals, end := context.WithCancelCause(context.Background())
+	defer end(nil)
+	go watchSignals(end)
+	o.signals = signals
+	return restart(runAndMeet(o, args), time.Since(started), syscall.Exec)
 }
 
 // checkOptions returns an error if the options do not fit together, or the certificates cannot be used. It sets o.addresses.
@@ -141,6 +147,8 @@ type instance struct {
 	server  *server.Server
 	http    *httpServer
 	node    *cluster.Node // nil until the stores are open
+	ready   atomic.Bool   // the node has caught up
+	invited sync.Map      // IDs of the clusters whose node this one is asking to join; see invite
 }
 
 // run runs a node until it is asked to stop, or fails. The package comment explains the steps.
@@ -153,9 +161,8 @@ func run(o *options) (err error) {
 	log = events.Watch(log)
 	defer func() { logEnd(log, o.config, err) }()
 	warnOfIgnored(o.directives, log)
-	ctx, end := context.WithCancelCause(context.Background())
+	ctx, end := context.WithCancelCause(o.signals)
 	defer end(nil)
-	go watchSignals(end)
 	go tuneCollector(ctx)
 
 	// 1. Open the ports.
@@ -195,6 +202,7 @@ func run(o *options) (err error) {
 
 	// 4. Serve.
 	in.server.Ready()
+	in.resume()
 	notifier.Ready()
 	log.Info("ready for clients", "node", in.node.ID(), "cluster", in.node.ClusterID())
 	<-ctx.Done()
@@ -207,6 +215,7 @@ func newInstance(ctx context.Context, o *options, log *slog.Logger, level *slog.
 	end context.CancelCauseFunc) (*instance, error) {
 	machine := fsm.New()
 	backups := newNodeBackups(o.config, machine, log)
+	in := &instance{options: o, log: log, end: end, machine: machine, backups: backups}
 	srv, err := server.New(server.Options{
 		Machine:    machine,
 		Config:     o.config,
@@ -223,13 +232,14 @@ func newInstance(ctx context.Context, o *options, log *slog.Logger, level *slog.
 		Backups:   backups,
 		Events:    events.Each,
 		Join:      joinInstead(machine, end),
+		Meet:      in.meet,
 		PeerFiles: link.MaxHandshakes() + httpFiles(o.config),
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &instance{options: o, log: log, end: end, machine: machine, backups: backups, server: srv,
-		http: newHTTPServer(ctx, o.config, srv, log)}, nil
+	in.server, in.http = srv, newHTTPServer(ctx, o.config, srv, log)
+	return in, nil
 }
 
 // listen opens all ports but the cluster port, which cluster.Open opens.
@@ -247,7 +257,7 @@ func (in *instance) listen() error {
 func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options {
 	o := in.options
 	c := clusterOptions(o, in.machine, in.server, in.log)
-	c.Join = newJoiner(o, in.server.JoinTLS).join(giveUp)
+	c.Join = in.findMember(newJoiner(o, in.server.JoinTLS).join(giveUp))
 	c.Discovery = newDiscovery(o)
 	c.ChooseFirstData = (&firstDataLoader{o, in.machine, in.server, in.log}).choose
 	c.MayRemove = in.server.CheckRemove
@@ -287,6 +297,7 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 // close stops the parts of the node. The cause of ctx says why.
 func (in *instance) close(ctx context.Context) {
 	closeServer(in.log, in.server)
+	in.handOver(context.Cause(ctx))
 	in.backups.close(in.log)
 	closeNode(in.log, in.node, context.Cause(ctx), in.options.config.Int("shutdown-timeout"))
 	in.http.close() // last, so that /readyz can say that the node shuts down

@@ -131,7 +131,7 @@ func serverImports() map[string][]string {
 		"server/stats":              nil,
 		"server/controller":         {"fsm", "fsm/clustermap", "server/mover", "server/placement"},
 		"server/placement":          {"fsm/clustermap", "fsm/slots"},
-		"server/topology":           nil,
+		"server/topology":           {"fsm/clustermap", "fsm/slots"},
 		"server/rediscluster":       {"fsm/reply", "server/topology"},
 		"server/commandinfo":        {"fsm/command", "fsm/command/usage", "fsm/reply"},
 		"server/sentinel":           {"fsm/command", "fsm/glob", "fsm/reply", "server/commandinfo", "server/resp", "server/topology"},

@@ -50,6 +50,18 @@ func dialClient(ctx context.Context, addr string, secure *tls.Config) (*client, 
 
 func (c *client) close() { _ = c.conn.Close() }
 
+// auth sends a password, unless it is empty. It is not an error if the server has no password.
+func (c *client) auth(password string) error {
+	if password == "" {
+		return nil
+	}
+	_, err := c.do("AUTH", password)
+	if refusal := replyError(""); errors.As(err, &refusal) && strings.Contains(string(refusal), "without any password") {
+		return nil
+	}
+	return err
+}
+
 // do sends a command and returns its reply.
 func (c *client) do(words ...string) (any, error) {
 	var b strings.Builder

@@ -24,6 +24,8 @@ type shutdownRequest struct {
 	save bool   // take a snapshot first
 	now  bool   // do not wait until another node leads
 	join string // start again, and join the cluster of the node with this client address; empty for an ordinary shutdown
+
+	meeting *meeting // like join, but in the same process; nil for none
 }
 
 func (r *shutdownRequest) Error() string { return r.why }
@@ -46,6 +48,8 @@ func stopError(ctx context.Context) error {
 	switch {
 	case !errors.As(cause, &wanted):
 		return cause
+	case wanted.meeting != nil:
+		return wanted.meeting
 	case wanted.join != "":
 		return joinRestart(wanted.join)
 	}

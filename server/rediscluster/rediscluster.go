@@ -218,7 +218,7 @@ func flags(m topology.Map, g topology.Group, n topology.Node) string {
 // Info returns the text of CLUSTER INFO. ok says whether cluster_state is ok. The nodes send no messages of Redis' cluster bus, so
 // those counters are 0.
 func Info(m topology.Map, ok bool) string {
-	var assigned, suspected, failed int
+	var assigned, suspected, failed, size int
 	var epoch, ownEpoch uint64
 	known := map[string]bool{}
 	for _, g := range m.Groups {
@@ -227,6 +227,7 @@ func Info(m topology.Map, ok bool) string {
 			slots += r.Last - r.First + 1
 		}
 		assigned += slots
+		size += min(slots, 1)
 		if master, _ := g.Node(g.Leader); !ok {
 			failed += slots
 		} else if master.Down {
@@ -247,5 +248,5 @@ func Info(m topology.Map, ok bool) string {
 	return fmt.Sprintf("cluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\ncluster_slots_pfail:%d\r\n"+
 		"cluster_slots_fail:%d\r\ncluster_known_nodes:%d\r\ncluster_size:%d\r\ncluster_current_epoch:%d\r\ncluster_my_epoch:%d\r\n"+
 		"cluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\ntotal_cluster_links_buffer_limit_exceeded:0\r\n",
-		state, assigned, assigned-suspected-failed, suspected, failed, len(known), len(m.Groups), epoch, ownEpoch)
+		state, assigned, assigned-suspected-failed, suspected, failed, len(known), size, epoch, ownEpoch)
 }

@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+// Probe returns the client address of the node whose cluster port is at addr, which may belong to another cluster. It fails unless both
+// nodes have the same secret, or accept each other's certificates.
+//
+// Nodes of different clusters refuse each other before they compare secrets. So Probe uses a link of its own, as a node without a cluster.
+func (n *Node) Probe(ctx context.Context, addr string) (clientAddr string, err error) {
+	l, err := link.Listen(link.Options{
+		Listen:    "127.0.0.1:0",
+		NodeID:    datadir.RandomID(),
+		ClusterID: func() string { return "" },
+		Secret:    n.options.Secret,
+		TLS:       n.options.TLS,
+		Handle: func(context.Context, string, byte, int, []byte) ([]byte, error) {
+			return nil, errors.New("this port takes no calls")
+		},
+		Log:  n.log,
+		Dial: n.options.dial,
+	})
+	if err != nil {
+		return "", err
+	}
+	defer l.Close()
+	answer, err := l.Call(ctx, link.To("", addr), callStatus, 0, nil)
+	if err != nil {
+		return "", err
+	}
+	s, err := decodeStatus(answer)
+	return s.clientAddr, err
+}

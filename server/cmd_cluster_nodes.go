@@ -1,0 +1,338 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"github.com/redraftdb/redraft/server/placement"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/rediscluster"
+)
+
+// This file has the subcommands of CLUSTER that add and remove nodes, and change their roles.
+
+// busPortOffset is what Redis Cluster adds to a port for clients to get that for nodes.
+const busPortOffset = 10000
+
+// clusterMeet makes this node and another one members of the same cluster; see Options.Meet. Unlike Redis, it replies when they are.
+func clusterMeet(s *session, args [][]byte, out reply.Sink) {
+	addr, clusterAddr, text := parseMeet(args)
+	if text == "" && s.srv.options.Meet == nil {
+		text = errChangeJoin
+	}
+	var leave func()
+	if text == "" {
+		text = s.await(2*changeTimeout, func(ctx context.Context) (err error) {
+			if leave, err = s.srv.options.Meet(ctx, addr, clusterAddr); err != nil {
+				return errors.New("ERR cannot meet " + addr + ": " + oneLine(err.Error()))
+			}
+			return nil
+		})
+	}
+	if text == "" && leave != nil {
+		s.srv.keeper.wanted.Store(true)
+		s.meets, s.closing = true, true
+		leave()
+	}
+	okOrError(out, text)
+}
+
+// parseMeet returns the addresses of the other node, for clients and for nodes, or an error text.
+func parseMeet(args [][]byte) (addr, clusterAddr, text string) {
+	if len(args) > 5 {
+		return "", "", errSubcommandArgs("CLUSTER", args[1])
+	}
+	quote := func(word []byte) string { return commandinfo.CText(word, commandinfo.QuotedBytes) }
+	port, ok := fsm.ParseInt(args[3])
+	if !ok {
+		return "", "", "ERR Invalid TCP base port specified: " + quote(args[3])
+	}
+	bus := port + busPortOffset
+	if len(args) == 5 {
+		if bus, ok = fsm.ParseInt(args[4]); !ok {
+			return "", "", "ERR Invalid TCP bus port specified: " + quote(args[4])
+		}
+	}
+	host := string(args[2])
+	isName := host != "" && len(host) <= 255 && !strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' })
+	if !isName || min(port, bus) <= 0 || max(port, bus) > 65535 {
+		return "", "", "ERR Invalid node address specified: " + quote(args[2]) + ":" + quote(args[3])
+	}
+	return net.JoinHostPort(host, strconv.FormatInt(port, 10)), net.JoinHostPort(host, strconv.FormatInt(bus, 10)), ""
+}
+
+// clusterReplicate makes this node a member of a master's group, instead of having a group of its own. It replies when the node has a vote
+// there, or has waited for that long enough: a group has three members at most, and a copy takes its time.
+func clusterReplicate(s *session, args [][]byte, out reply.Sink) {
+	srv, recorded := s.srv, false
+	text := s.awaitGoal(replicateWait, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		g, err := srv.groupOfMaster(m, args[2])
+		if g == nil {
+			return nil, err
+		}
+		if recorded = m.Role(srv.nodeID).ReplicaOf == g.Number; !recorded {
+			return srv.replicateSteps(m, g)
+		}
+		replicas := 0
+		for i := range m.Roles {
+			if m.Roles[i].ReplicaOf == g.Number {
+				replicas++
+			}
+		}
+		if m.HomeGroup(srv.nodeID) != nil || replicas < placement.GroupSize && !slices.Contains(g.Status.Voters, srv.nodeID) {
+			return nil, errPending
+		}
+		return nil, nil
+	})
+	if recorded {
+		text = ""
+	}
+	okOrError(out, text)
+}
+
+// replicateWait is how long REPLICATE waits.
+const replicateWait = 15 * time.Second
+
+// groupOfMaster returns the group that a replica of the named node is to join. It returns nil and no error if there is nothing to do.
+func (s *Server) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Group, error) {
+	shard, n, ok := rediscluster.Find(s.Topology(), string(name))
+	switch {
+	case !ok && s.tools.wasListed(name): // redis-cli may choose the node that it is deleting, which has gone already
+		return nil, nil
+	case !ok:
+		return nil, errors.New(errUnknownNode(name))
+	case n.ID == s.nodeID:
+		return nil, errors.New(errReplicateSelf)
+	case n.ID != shard.Leader:
+		return nil, errors.New(errReplicateReplica)
+	case !m.IsSpread() || s.config.Bool("replica"): // such a node replicates all that it can
+		return nil, nil
+	}
+	if home := m.HomeGroup(n.ID); home != nil {
+		return home, nil
+	}
+	if len(shard.Slots) > 0 && m.Owner(shard.Slots[0].First).Number != 0 {
+		return m.Owner(shard.Slots[0].First), nil
+	}
+	return nil, errPending // it is about to get a home group
+}
+
+// replicateSteps makes this node a replica of a group. Its own replicas follow it.
+func (s *Server) replicateSteps(m *clustermap.Map, g *clustermap.Group) ([]clustermap.Step, error) {
+	home := m.HomeGroup(s.nodeID)
+	if s.ownsSlots(m) {
+		return nil, errors.New(errReplicateNotEmpty)
+	}
+	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: s.nodeID, ReplicaOf: g.Number}}}
+	for _, role := range m.Roles {
+		if home != nil && role.ReplicaOf == home.Number {
+			role.ReplicaOf = g.Number
+			steps = append(steps, clustermap.Step{SetRole: &role})
+		}
+	}
+	return steps, nil
+}
+
+// ownsSlots reports whether this node's home group has slots, or is to get some.
+func (s *Server) ownsSlots(m *clustermap.Map) bool {
+	set := m.Role(s.nodeID).Claim
+	if home := m.HomeGroup(s.nodeID); home != nil {
+		set = set.Union(home.Slots).Union(home.Incoming)
+	}
+	return !set.IsEmpty()
+}
+
+// takeOverShard is the goal of FAILOVER in a spread cluster: this node is the home and the leader of the group of which it is a replica.
+// The former home becomes a replica. The group's leader hands the leadership to the home node by itself.
+func (s *Server) takeOverShard() goal {
+	began := false
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		t, home := s.Topology(), m.HomeGroup(s.nodeID)
+		if shard := t.ShardOf(s.nodeID); !began && shard != nil && shard.Leader == s.nodeID {
+			return nil, errors.New(errFailoverMaster)
+		}
+		began = true
+		number := m.Role(s.nodeID).ReplicaOf
+		g := m.Group(number)
+		switch {
+		case number == 0 && home != nil && home.Status.Leader == s.nodeID:
+			return nil, nil
+		case home != nil:
+			return nil, errPending
+		case number == 0 || g == nil || !slices.Contains(g.Members, s.nodeID) || !slices.Contains(g.Status.Voters, s.nodeID):
+			return nil, errors.New(errFailoverNoVote)
+		}
+		steps := []clustermap.Step{
+			{SetMembers: &clustermap.SetMembers{Group: number, Home: s.nodeID, Members: g.Members}},
+			{SetRole: &clustermap.Role{Node: s.nodeID, Claim: m.Role(g.Home).Claim}},
+		}
+		if g.Home != "" {
+			steps = append(steps, clustermap.Step{SetRole: &clustermap.Role{Node: g.Home, ReplicaOf: number, Draining: m.Role(g.Home).Draining}})
+		}
+		return steps, nil
+	}
+}
+
+// clusterForget removes a node from the whole cluster. Tools send FORGET to each of the other nodes, so it also succeeds for a node that
+// has gone since this one has listed it.
+func clusterForget(s *session, args [][]byte, out reply.Sink) {
+	srv := s.srv
+	okOrError(out, s.await(moveTimeout, func(ctx context.Context) error {
+		t := srv.Topology()
+		shard, n, ok := rediscluster.Find(t, string(args[2]))
+		_, ownShard := shard.Node(srv.nodeID)
+		switch {
+		case !ok && srv.tools.wasListed(args[2]):
+			return nil
+		case !ok:
+			return errors.New(errUnknownNode(args[2]))
+		case n.ID == srv.nodeID:
+			return errors.New(errForgetSelf)
+		case ownShard && n.ID == shard.Leader && len(shard.Slots) > 0:
+			return errors.New(errForgetMaster)
+		}
+		srv.tools.list(t)
+		return srv.removeNode(ctx, n.ID)
+	}))
+}
+
+// removeNode drains a node, and then has the leader of group 0 remove it. So each group has replaced the node before it goes.
+func (s *Server) removeNode(ctx context.Context, id string) error {
+	c := s.cluster()
+	isMember := func() bool {
+		return slices.ContainsFunc(c.Members(rootGroup), func(m Member) bool { return m.ID == id })
+	}
+	err := s.reach(ctx, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		switch {
+		case isDrained(m, id) || !isMember():
+			return nil, nil
+		case !m.Role(id).Draining:
+			return []clustermap.Step{{SetRole: &clustermap.Role{Node: id, Draining: true}}}, nil
+		}
+		return nil, errPending
+	})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*s.settings.requestTimeout())
+	defer cancel()
+	for isMember() {
+		if failure := s.askToRemove(ctx, id); failure != nil && (err == nil || ctx.Err() == nil) {
+			err = failure
+		}
+		select {
+		case <-time.After(goalPause):
+		case <-ctx.Done():
+			return errors.New("ERR the node was not removed: " + oneLine(cmp.Or(err, ctx.Err()).Error()))
+		}
+	}
+	return nil
+}
+
+// askRemove is the first byte of a request for HandleAsk that calls removeDrained. The ID follows.
+const askRemove = 'R'
+
+// removeDrained removes a node from group 0, which this node leads, unless a data group needs it.
+func (s *Server) removeDrained(ctx context.Context, id string) error {
+	c := s.cluster()
+	if c == nil || !isDrained(s.clusterMap(), id) {
+		return errors.New("the node has not left its groups")
+	}
+	return c.RemoveMember(ctx, rootGroup, id)
+}
+
+// isDrained reports whether a node is in no data group, and will not be added to one.
+func isDrained(m *clustermap.Map, id string) bool {
+	return !m.IsSpread() || m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], func(g clustermap.Group) bool { return g.Hosts(id) })
+}
+
+// askToRemove asks the leader of group 0, which may be this node, to remove a member.
+func (s *Server) askToRemove(ctx context.Context, id string) error {
+	c := s.cluster()
+	if c.Leads(rootGroup) {
+		return s.removeDrained(ctx, id)
+	}
+	_, err := c.Ask(ctx, rootGroup, c.Status(rootGroup).LeaderID, append([]byte{askRemove}, id...))
+	return err
+}
+
+// clusterReset forgets the slots of ADDSLOTS on a node that is alone. Any other node leaves its cluster, if it has not been removed
+// already, and shuts down: its directory still belongs to that cluster.
+func clusterReset(s *session, args [][]byte, out reply.Sink) {
+	switch {
+	case len(args) > 3:
+		out.Error(errSubcommandArgs("CLUSTER", args[1]))
+	case len(args) == 3 && !command.IsWord(args[2], "HARD") && !command.IsWord(args[2], "SOFT"):
+		out.Error(errSyntax)
+	default:
+		okOrError(out, s.await(moveTimeout, s.srv.reset))
+	}
+}
+
+func (s *Server) reset(ctx context.Context) error {
+	c := s.cluster()
+	switch {
+	case c.Removed(rootGroup):
+	case s.isAlone() && s.holdsKeys():
+		return errors.New(errResetKeys)
+	case s.isAlone():
+		s.tools.claim(slots.Set{})
+		return nil
+	case s.ownsSlots(s.clusterMap()) || !s.slotsOf(s.nodeID).IsEmpty() || len(c.Members(rootGroup)) == 1:
+		return errors.New(errResetSlots)
+	default:
+		if err := s.removeNode(ctx, s.nodeID); err != nil && !c.Removed(rootGroup) {
+			return err
+		}
+	}
+	s.log.Info("this node is no longer a member, and a client has sent CLUSTER RESET. To use it again, start it with an empty directory")
+	return s.options.Shutdown(false, true)
+}
+
+// clusterSetEpoch accepts an epoch where Redis does, and ignores it: the epochs of the masters differ anyway.
+func clusterSetEpoch(s *session, args [][]byte, out reply.Sink) {
+	epoch, ok := fsm.ParseInt(args[2])
+	text := s.untimed(s.awaitCluster)
+	switch {
+	case text != "":
+	case !ok:
+		text = errNotInteger
+	case epoch < 0:
+		text = fmt.Sprintf("ERR Invalid config epoch specified: %d", epoch)
+	case len(s.srv.cluster().Members(rootGroup)) > 1:
+		text = errEpochNotAlone
+	}
+	okOrError(out, text)
+}
+
+// clusterBumpEpoch raises the epochs of all masters, by a change of the map that has no other effect.
+func clusterBumpEpoch(s *session, _ [][]byte, out reply.Sink) {
+	var first *clustermap.Map
+	text := s.awaitGoal(changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		switch first = cmp.Or(first, m); {
+		case !m.IsSpread():
+			return nil, errors.New(errChangeEpoch)
+		case m.Epoch == first.Epoch:
+			return spreading(), nil
+		}
+		return nil, nil
+	})
+	t := s.srv.Topology()
+	if shard := t.ShardOf(t.Self); text == "" && shard != nil {
+		out.Status("BUMPED " + decimalOf(shard.Term))
+		return
+	}
+	out.Error(cmp.Or(text, errRemoved))
+}

@@ -1,0 +1,375 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/rediscluster"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// This file has the subcommands of CLUSTER that assign and move slots. A slot always has an owner. What Redis calls an unassigned slot is
+// here one that is still in group 0, and that no node has claimed.
+
+// okOrError replies with an error text, or with OK if that is empty.
+func okOrError(out reply.Sink, text string) {
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	out.Status("OK")
+}
+
+// parseSlotArgs reads slots, or with ranges pairs of a first and a last slot. It returns an error text if one is invalid or repeated.
+func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
+	numbers := make([]int, len(words))
+	for i, word := range words {
+		n, ok := fsm.ParseInt(word)
+		if !ok || n < 0 || n >= slots.Count {
+			return set, errSlotRange
+		}
+		numbers[i] = int(n)
+	}
+	width := 1
+	if ranges {
+		width = 2
+	}
+	for r := range slices.Chunk(numbers, width) {
+		first, last := r[0], r[len(r)-1]
+		if first > last {
+			return set, fmt.Sprintf("ERR start slot number %d is greater than end slot number %d", first, last)
+		}
+		for slot := first; slot <= last; slot++ {
+			if set.Has(slot) {
+				return set, fmt.Sprintf("ERR Slot %d specified multiple times", slot)
+			}
+			set.Add(slot)
+		}
+	}
+	return set, ""
+}
+
+// withSlots returns the handler of a subcommand whose arguments are slots, or ranges of slots. run returns an error text.
+func withSlots(ranges bool, run func(s *session, set slots.Set) string) handler {
+	return func(s *session, args [][]byte, out reply.Sink) {
+		if ranges && len(args)%2 == 1 {
+			out.Error("ERR wrong number of arguments for 'cluster|" + string(bytes.ToLower(args[1])) + "' command")
+			return
+		}
+		set, text := parseSlotArgs(args[2:], ranges)
+		if text == "" {
+			text = s.untimed(s.awaitCluster)
+		}
+		if text == "" {
+			text = run(s, set)
+		}
+		okOrError(out, text)
+	}
+}
+
+// slotError returns an error that names the lowest slot of a set, or nil if the set is empty.
+func slotError(format string, set slots.Set) error {
+	if slot, ok := set.Next(0); ok {
+		return fmt.Errorf(format, slot)
+	}
+	return nil
+}
+
+// addSlots implements ADDSLOTS and ADDSLOTSRANGE. A node that is alone only remembers the slots, so that it can still join another cluster.
+func addSlots(s *session, set slots.Set) string {
+	srv := s.srv
+	if srv.isAlone() {
+		earlier := srv.tools.claimed()
+		busy := set.Intersect(earlier)
+		if srv.holdsKeys() {
+			busy = set
+		}
+		if err := slotError(errSlotBusy, busy); err != nil {
+			return err.Error()
+		}
+		srv.tools.claim(earlier.Union(set))
+		return ""
+	}
+	claimed := false
+	text := s.awaitGoal(changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if !claimed {
+			steps, err := srv.claimSteps(m, set)
+			if claimed = len(steps) == 0 && err == nil; !claimed {
+				return steps, err
+			}
+		}
+		if home := m.HomeGroup(srv.nodeID); home == nil || !set.Minus(home.Slots).IsEmpty() {
+			return nil, errPending
+		}
+		return nil, nil
+	})
+	if claimed { // the slots move as soon as they can
+		return ""
+	}
+	return text
+}
+
+// seesNewNode reports whether CLUSTER NODES is to list only the slots of ADDSLOTS, as a new node of Redis does.
+//
+// A node that is alone and empty serves all slots, and client libraries must see that. But redis-cli --cluster create adds its plan to the
+// slots that a node lists, so each node would claim all. redis-cli differs from the libraries: it has no name, and first sends INFO.
+func (s *session) seesNewNode() bool {
+	p := s.profile()
+	return s.conn.wantedInfo && p.name == "" && p.libName == "" && s.srv.cluster() != nil && s.srv.isAlone() && !s.srv.holdsKeys()
+}
+
+// holdsKeys reports whether group 0 has keys in database 0.
+func (s *Server) holdsKeys() bool {
+	return slices.ContainsFunc(s.machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
+}
+
+// claimSteps returns the steps with which this node claims slots, and none if it has done so. It returns an error if a slot is taken. In a
+// cluster that is in use and not spread, all are.
+func (s *Server) claimSteps(m *clustermap.Map, set slots.Set) (steps []clustermap.Step, err error) {
+	role := m.Role(s.nodeID)
+	set = set.Minus(role.Claim)
+	if home := m.HomeGroup(s.nodeID); home != nil {
+		set = set.Minus(home.Slots).Minus(home.Incoming)
+	}
+	free := m.Groups[0].Slots.Minus(m.Moving())
+	for i := range m.Roles {
+		free = free.Minus(m.Roles[i].Claim)
+	}
+	switch {
+	case set.IsEmpty():
+		return nil, nil
+	case role.ReplicaOf != 0 || role.Draining || s.config.Bool("replica"):
+		return nil, errors.New(errReplicaSlots)
+	case m.Balancing || !m.IsSpread() && s.holdsKeys():
+		free = slots.Set{}
+	case !m.IsSpread():
+		steps = spreading()
+	}
+	if err := slotError(errSlotBusy, set.Minus(free)); err != nil {
+		return nil, err
+	}
+	role.Claim = role.Claim.Union(set)
+	return append(steps, clustermap.Step{SetRole: &role}), nil
+}
+
+// delSlots implements DELSLOTS and DELSLOTSRANGE. It can only take back what addSlots has remembered.
+func delSlots(s *session, set slots.Set) string {
+	claim := s.srv.tools.claimed()
+	if !s.srv.isAlone() || !set.Minus(claim).IsEmpty() {
+		return errNoOwner
+	}
+	s.srv.tools.claim(claim.Minus(set))
+	return ""
+}
+
+// clusterFlushSlots succeeds on a node that has no slots, and on one that is alone and empty.
+func clusterFlushSlots(s *session, _ [][]byte, out reply.Sink) {
+	text := s.untimed(s.awaitCluster)
+	switch {
+	case text != "":
+	case s.srv.isAlone() && s.srv.holdsKeys():
+		text = errFlushSlots
+	case s.srv.isAlone():
+		s.srv.tools.claim(slots.Set{})
+	case !s.srv.slotsOf(s.srv.nodeID).IsEmpty():
+		text = errNoOwner
+	}
+	okOrError(out, text)
+}
+
+// slotsOf returns the slots of which a node is the master.
+func (s *Server) slotsOf(id string) (set slots.Set) {
+	m := s.clusterMap()
+	for i := range m.Groups {
+		if leader, _ := s.leaderID(&m.Groups[i]); leader == id {
+			set = set.Union(m.Groups[i].Slots)
+		}
+	}
+	return set
+}
+
+// nodeNamed returns the node with a name of CLUSTER NODES.
+func (s *Server) nodeNamed(name []byte) (topology.Node, bool) {
+	_, n, ok := rediscluster.Find(s.Topology(), string(name))
+	return n, ok
+}
+
+// clusterSetSlot implements SETSLOT. The tools send IMPORTING to the target, MIGRATING to the source, and then NODE to all masters. Between
+// the last two they would migrate the keys that GETKEYSINSLOT names. Here the cluster moves the slot, and GETKEYSINSLOT names none.
+func clusterSetSlot(s *session, args [][]byte, out reply.Sink) {
+	set, text := parseSlotArgs(args[2:3], false)
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	var g goal
+	switch action := args[3]; {
+	case command.IsWord(action, "STABLE") && len(args) == 4:
+		g = cancelMoves(set)
+	case command.IsWord(action, "IMPORTING") && len(args) == 5:
+		g = s.srv.importSlot(set, args[4])
+	case command.IsWord(action, "MIGRATING") && len(args) == 5:
+		g = s.srv.migrateSlots(set, args[4])
+	case command.IsWord(action, "NODE") && len(args) == 5:
+		g = s.srv.assignSlot(set, args[4])
+	default:
+		out.Error(errSetSlot)
+		return
+	}
+	okOrError(out, s.awaitGoal(moveTimeout, g))
+}
+
+func errStranger(name []byte) error {
+	return errors.New("ERR I don't know about node " + commandinfo.CText(name, commandinfo.QuotedBytes))
+}
+
+// cancelMoves is the goal that no slot of a set is to move.
+func cancelMoves(set slots.Set) goal {
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if moving := m.Moving().Intersect(set); !moving.IsEmpty() {
+			return []clustermap.Step{{CancelMove: &clustermap.CancelMove{Slots: moving}}}, nil
+		}
+		return nil, nil
+	}
+}
+
+// importSlot only checks the arguments of IMPORTING: a target needs no preparation.
+func (s *Server) importSlot(set slots.Set, source []byte) goal {
+	return func(*clustermap.Map) ([]clustermap.Step, error) {
+		if err := slotError(errOwnerAlready, set.Intersect(s.slotsOf(s.nodeID))); err != nil {
+			return nil, err
+		}
+		if _, ok := s.nodeNamed(source); !ok {
+			return nil, errStranger(source)
+		}
+		return nil, nil
+	}
+}
+
+// migrateSlots is the goal that slots of this node are on their way to another node, or have arrived.
+func (s *Server) migrateSlots(set slots.Set, target []byte) goal {
+	checked := false
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if err := slotError(errNotOwner, set.Minus(s.slotsOf(s.nodeID))); err != nil && !checked {
+			return nil, err
+		}
+		checked = true
+		n, ok := s.nodeNamed(target)
+		if !ok {
+			return nil, errStranger(target)
+		}
+		return planSteps(m, set, n.ID)
+	}
+}
+
+// planSteps returns the steps that plan the move of slots to the home group of a node, and none if they are there or planned.
+func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step, error) {
+	role, home := m.Role(node), m.HomeGroup(node)
+	switch {
+	case !m.IsSpread():
+		return spreading(), nil
+	case role.ReplicaOf != 0 || role.Draining:
+		return nil, errors.New(errTargetNoMaster)
+	case m.Mode == clustermap.Gathering:
+		return nil, errors.New(errToolsGathering)
+	case home == nil:
+		return nil, errPending
+	case set.Minus(home.Slots.Minus(m.Moving())).Minus(home.Incoming).IsEmpty():
+		return nil, nil
+	}
+	return []clustermap.Step{{PlanMove: &clustermap.PlanMove{Slots: set, To: home.Number}}}, nil
+}
+
+// assignSlot is the goal that a node is the master of a slot. It fails if the move is given up or cancelled.
+func (s *Server) assignSlot(set slots.Set, target []byte) goal {
+	var plannedAt uint64 // the first epoch that had the plan, or was to get it
+	seen := false        // the plan was in a map
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		n, ok := s.nodeNamed(target)
+		if !ok {
+			return nil, errors.New(errUnknownNode(target))
+		}
+		home, resting := m.HomeGroup(n.ID), set.Intersect(m.Moving()).IsEmpty()
+		if resting && (set.Minus(s.slotsOf(n.ID)).IsEmpty() || home != nil && set.Minus(home.Slots).IsEmpty()) {
+			return nil, nil
+		}
+		if f := &m.Failure; plannedAt != 0 && f.Epoch > plannedAt && !f.Slots.Intersect(set).IsEmpty() {
+			return nil, errors.New(errMoveFailed + oneLine(f.Reason))
+		}
+		steps, err := planSteps(m, set, n.ID)
+		switch {
+		case err != nil || !m.IsSpread():
+			return steps, err
+		case len(steps) == 0:
+			seen = true
+			err = errPending
+		case seen:
+			return nil, errors.New(errMoveFailed + "it was cancelled, or the slot was planned for another node")
+		}
+		plannedAt = cmp.Or(plannedAt, m.Epoch)
+		return steps, err
+	}
+}
+
+// clusterMigrateSlots implements MIGRATESLOTS of Valkey: SLOTSRANGE first last … NODE name, once or several times. It replies when the moves
+// are planned. Either all are, or none.
+func clusterMigrateSlots(s *session, args [][]byte, out reply.Sink) {
+	var goals []goal
+	var all slots.Set
+	for rest := args[2:]; len(rest) > 0; {
+		end := slices.IndexFunc(rest, func(word []byte) bool { return command.IsWord(word, "NODE") })
+		if !command.IsWord(rest[0], "SLOTSRANGE") || end < 3 || end%2 == 0 || end+1 == len(rest) {
+			out.Error(errSyntax)
+			return
+		}
+		set, text := parseSlotArgs(rest[1:end], true)
+		if err := slotError("ERR Slot %d specified multiple times", set.Intersect(all)); text == "" && err != nil {
+			text = err.Error()
+		}
+		if text != "" {
+			out.Error(text)
+			return
+		}
+		goals, all, rest = append(goals, s.srv.migrateSlots(set, rest[end+1])), all.Union(set), rest[end+2:]
+	}
+	okOrError(out, s.awaitGoal(changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
+		for _, g := range goals {
+			more, err := g(m)
+			if err != nil {
+				return nil, err
+			}
+			steps = append(steps, more...)
+		}
+		return steps, nil
+	}))
+}
+
+// clusterCancelMigrations cancels the moves of this node's slots.
+func clusterCancelMigrations(s *session, _ [][]byte, out reply.Sink) {
+	okOrError(out, s.awaitGoal(changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		return cancelMoves(s.srv.slotsOf(s.srv.nodeID))(m)
+	}))
+}
+
+// isLeaving reports whether a slot is to move, or has moved away from this node. Tools must not get its keys: they would migrate them.
+func (s *Server) isLeaving(slot int) bool {
+	m := s.clusterMap()
+	if !m.IsSpread() {
+		return false
+	}
+	if moving := m.Moving(); moving.Has(slot) {
+		return true
+	}
+	t := s.Topology()
+	shard := t.GroupOf(slot)
+	return shard < 0 || t.ShardOf(s.nodeID) != &t.Groups[shard]
+}

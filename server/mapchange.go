@@ -1,0 +1,206 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// This file changes the cluster map for the subcommands of CLUSTER. They only say in the map what is wanted, and wait until the
+// controllers have done it. A command that gives up waiting can be sent again.
+
+const (
+	// changeTimeout is how long a command waits for a change of roles or members. moveTimeout is how long it waits for slots to move.
+	changeTimeout = time.Minute
+	moveTimeout   = 10 * time.Minute
+	// goalPause is the time after which a goal is checked again although the map has not changed.
+	goalPause = 50 * time.Millisecond
+)
+
+// A goal compares a map with what is wanted. It returns steps that lead there, or errPending if there is only something to wait for.
+// Without steps and without an error the goal is reached. The text of any other error is the reply to the client.
+type goal func(m *clustermap.Map) ([]clustermap.Step, error)
+
+var errPending = errors.New(errStillChanging)
+
+// reach proposes the steps of a goal until it is reached, or ctx ends. Steps take effect only on the map that they were derived from, so
+// it does not matter what becomes of a proposal. The goal gets no map that is older than the call.
+func (s *Server) reach(ctx context.Context, g goal) error {
+	for stale := true; ; {
+		if stale {
+			read, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+			text := readError(s.cluster().WaitLinearizable(read, rootGroup, false))
+			cancel()
+			if text != "" {
+				return errors.New(text)
+			}
+		}
+		changed, m := s.mapChanged(), s.clusterMap()
+		steps, err := g(m)
+		if stale = len(steps) > 0; stale {
+			err = s.proposeSteps(m, steps)
+		}
+		if !errors.Is(err, errPending) {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-time.After(goalPause):
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil || s.stopping.Load() {
+			return errPending
+		}
+	}
+}
+
+// proposeSteps proposes a change of m. It returns errPending, or the reason why the change is not possible.
+func (s *Server) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error {
+	change := clustermap.Change{IfEpoch: m.Epoch, Steps: steps}
+	if !s.machine.HasLevel(fsm.LevelGroups) {
+		return errors.New(errToolsLevel)
+	}
+	if m.Mode == clustermap.Gathering {
+		return errors.New(errToolsGathering)
+	}
+	if _, err := m.Apply(change); err != nil {
+		return errors.New("ERR " + err.Error())
+	}
+	s.root.tryItem(fsm.ChangeMap(change))
+	return errPending
+}
+
+// spreading is the step that makes a cluster spread, without moving any slot.
+func spreading() []clustermap.Step { return []clustermap.Step{{SetMode: new(clustermap.Spread)}} }
+
+// await runs work for a command, for at most limit, and returns the text of its error. Other sessions are served meanwhile.
+func (s *session) await(limit time.Duration, work func(ctx context.Context) error) string {
+	return s.untimed(func() string {
+		if text := s.awaitCluster(); text != "" {
+			return text
+		}
+		s.worker.Load().HandOff()
+		ctx, cancel := context.WithCancel(s.deadline.Begin(limit))
+		defer s.deadline.End()
+		defer cancel()
+		if err := work(ctx); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+}
+
+// awaitGoal is await for Server.reach.
+func (s *session) awaitGoal(limit time.Duration, g goal) string {
+	return s.await(limit, func(ctx context.Context) error { return s.srv.reach(ctx, g) })
+}
+
+// toolState is what a node remembers between the commands of a tool for Redis Cluster. It is not on disk.
+type toolState struct {
+	hasClaim atomic.Bool
+	claiming atomic.Bool // handInClaim runs
+
+	mu     sync.Mutex
+	slots  slots.Set       // of ADDSLOTS while the node was alone; not in the map yet
+	listed map[string]bool // names of the nodes that CLUSTER NODES has ever listed
+}
+
+// claim sets the slots that this node is to get as soon as it is no longer alone.
+func (t *toolState) claim(s slots.Set) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.slots = s
+	t.hasClaim.Store(!s.IsEmpty())
+}
+
+func (t *toolState) claimed() slots.Set {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.slots
+}
+
+// list notes the nodes of a map.
+func (t *toolState) list(m topology.Map) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.listed == nil {
+		t.listed = map[string]bool{}
+	}
+	for _, g := range m.Groups {
+		for _, n := range g.Nodes {
+			t.listed[n.Name()] = true
+		}
+	}
+}
+
+func (t *toolState) wasListed(name []byte) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.listed[string(name)]
+}
+
+// isAlone reports whether this node is the only member of a cluster that is not spread.
+func (s *Server) isAlone() bool {
+	return len(s.cluster().Members(rootGroup)) == 1 && !s.clusterMap().IsSpread()
+}
+
+// handInClaim puts the slots of toolState into the map, if the node is no longer alone. tick calls it.
+func (s *Server) handInClaim() {
+	if !s.tools.hasClaim.Load() || s.isAlone() {
+		return
+	}
+	s.startTask(&s.tools.claiming, func() {
+		ctx, cancel := context.WithTimeout(s.ctx, changeTimeout)
+		defer cancel()
+		claim := s.tools.claimed()
+		var refusal error
+		if err := s.reach(ctx, func(m *clustermap.Map) (steps []clustermap.Step, _ error) {
+			steps, refusal = s.claimSteps(m, claim)
+			return steps, nil
+		}); err != nil {
+			return // the next tick tries again
+		}
+		if refusal != nil {
+			s.log.Warn("this node does not get the slots that it was given with CLUSTER ADDSLOTS before it has joined", "reason", refusal)
+		}
+		s.tools.claim(slots.Set{})
+	})
+}
+
+// awaitPlace waits until a node that has joined by MEET is what the tools expect: a master with the slots that it has claimed. It gives
+// up after changeTimeout, and the work goes on without it.
+func (s *Server) awaitPlace(claim slots.Set) {
+	ctx, cancel := context.WithTimeout(s.ctx, changeTimeout)
+	defer cancel()
+	s.handInClaim()
+	_ = s.reach(ctx, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if s.tools.hasClaim.Load() {
+			return nil, errPending
+		}
+		if m.Mode != clustermap.Spread || s.config.Bool("replica") {
+			return nil, nil
+		}
+		home := m.HomeGroup(s.nodeID)
+		if home == nil || home.Founder != 0 || !claim.IsEmpty() && !claimsDone(m) {
+			return nil, errPending
+		}
+		return nil, nil
+	})
+}
+
+// claimsDone reports whether all claims have become plans, and no slot is still to leave group 0.
+func claimsDone(m *clustermap.Map) bool {
+	for i := range m.Roles {
+		if !m.Roles[i].Claim.IsEmpty() {
+			return false
+		}
+	}
+	return m.Moving().Intersect(m.Groups[0].Slots).IsEmpty()
+}
