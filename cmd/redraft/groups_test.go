@@ -178,3 +178,26 @@ func TestDevSpread(t *testing.T) {
 	}
 	dev.stop()
 }
+
+// TestSpreadReplacesByItself: with bootstrap-expect, an empty node takes the place of one that is gone, and its slots.
+func TestSpreadReplacesByItself(t *testing.T) {
+	changesAddresses(t)
+	c := &spreadCluster{t: t, nodes: identicalNodes(t)}
+	for _, p := range c.nodes {
+		p.start()
+	}
+	for _, p := range c.nodes {
+		p.ready()
+	}
+	c.spread()
+	c.fill(spreadKeys)
+	p := c.nodes[1]
+	p.kill()
+	if err := os.RemoveAll(p.dir()); err != nil {
+		t.Fatal(err)
+	}
+	p.start().ready()
+	c.settle()
+	c.expectEven(3)
+	c.verify(p, spreadKeys)
+}

@@ -30,6 +30,7 @@ type Cluster interface {
 	Leads(group int) bool
 	Removed(group int) bool
 	LeaderChanged(group int) <-chan struct{}
+	Propose(ctx context.Context, group int, items [][]byte, local []any) (index uint64, err error)
 	WaitLinearizable(ctx context.Context, group int, strict bool) error
 	RemoveMember(ctx context.Context, group int, id string) error
 	Promote(ctx context.Context, group int, id string) error

@@ -111,7 +111,7 @@ func (r *replica) removeOthers(ctx context.Context, g *clustermap.Group) error {
 	}
 	if steps := departed(g, v); steps != nil {
 		// The nodes delete their copies after these steps. The entry proves that the configuration without them is committed.
-		err := within(ctx, func(ctx context.Context) error { _, _, err := r.Propose(ctx, r.number); return err })
+		err := within(ctx, func(ctx context.Context) error { _, err := r.Cluster.Propose(ctx, r.number, nil, nil); return err })
 		if now := r.View(r.number); err != nil || now.Term != v.Term || now.Leader != r.NodeID {
 			return err
 		}
