@@ -78,7 +78,7 @@ func (s *Server) addGroup(g *group) {
 	}
 	s.groups.mu.Lock()
 	defer s.groups.mu.Unlock()
-	g.acknowledged.add(s.relayedWrites[g.number])
+	g.acknowledged.add(s.relayedUpTo[g.number])
 	list := append(slices.Clone(s.hostedGroups()), g)
 	slices.SortFunc(list, func(a, b *group) int { return a.number - b.number })
 	s.list.Store(&list)

@@ -25,8 +25,8 @@ const relayCheck = 100 * time.Millisecond
 type relaying struct {
 	relayPool *relay.Pool
 	relayHost relay.Host
-	// relayedWrites has the index of the newest write that was relayed to each group. groups.mu guards it.
-	relayedWrites map[int]uint64
+	// relayedUpTo has the highest index of noteRelayed for each group. groups.mu guards it.
+	relayedUpTo map[int]uint64
 }
 
 // relayState is the state of a session whose commands are relayed.
@@ -57,12 +57,12 @@ func (s *Server) relayRoute(g *clustermap.Group) (r relay.Route) {
 	return r
 }
 
-// noteRelayedWrite records a write that a member has applied. If this node gets a copy of the group, reads at the level session wait
-// until that has the write.
-func (s *Server) noteRelayedWrite(number int, index uint64) {
+// noteRelayed records that a client has written or seen the entry at index through a member. If this node gets a copy of the group, reads
+// at the level session wait until that has the entry.
+func (s *Server) noteRelayed(number int, index uint64) {
 	s.groups.mu.Lock()
 	defer s.groups.mu.Unlock()
-	s.relayedWrites[number] = max(s.relayedWrites[number], index)
+	s.relayedUpTo[number] = max(s.relayedUpTo[number], index)
 	if g := s.hosted(number); g != nil {
 		g.acknowledged.add(index)
 	}
@@ -165,8 +165,8 @@ func (r *relayed) add(p relay.Part) {
 		r.ended, r.result = true, p.Result
 		if index := p.Result.WroteAt; index > r.wroteAt {
 			*s.lastWriteIn(r.number) = ownWrite{group: r.number, index: index, behind: true}
-			s.srv.noteRelayedWrite(r.number, index)
 		}
+		s.srv.noteRelayed(r.number, max(p.Result.WroteAt, p.Result.Applied))
 	case relay.Failed:
 		r.ended, r.err = true, p.Err
 		s.out.overflowed = s.out.overflowed || errors.Is(p.Err, relay.ErrOverflow)

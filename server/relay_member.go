@@ -202,6 +202,7 @@ func (r groupReceiver) Wants(key []byte) bool { return r.group.owns(int(command.
 // result returns the result of the request that has just run.
 func (m *memberSession) result(h *relay.Header) relay.Result {
 	r := relay.Result{WroteAt: m.lastWrite().index, Dropped: m.group.ctx.Err() != nil, Times: m.times}
+	r.Applied, _ = m.group.machine.Applied()
 	if m.repeatWith != nil {
 		r.RepeatWith = resp.AppendCommand(nil, m.repeatWith)
 	}

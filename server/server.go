@@ -209,7 +209,7 @@ func New(o Options) (*Server, error) {
 	s.hub = pubsub.NewHub(s.log)
 	s.peers = peers.New(s.hub, s.log)
 	s.tracking = tracking.New(tracking.Config{Log: s.log, Session: s.receiver, Local: s.localAuthor})
-	s.relayPool, s.relayedWrites = relay.NewPool(s.dialMember), map[int]uint64{}
+	s.relayPool, s.relayedUpTo = relay.NewPool(s.dialMember), map[int]uint64{}
 	s.root = s.newGroup(rootGroup, s.machine)
 	s.config.ReplicatedFrom(s.machine)
 	s.registerParameters(s.config)

@@ -132,6 +132,8 @@ func parseRequest(body []byte) (q Request, err error) {
 type Result struct {
 	// WroteAt is the index of the client's last write in the log of the group, or 0.
 	WroteAt uint64
+	// Applied is the index of the last entry that the member has applied. The replies show nothing newer, except the write at WroteAt.
+	Applied uint64
 	// Dropped says that the member has given up its copy of the group while the commands ran.
 	Dropped bool
 	// If Header.Copies was set, Local is 1 if the member has the entry at WroteAt on disk, and Replicas is how many other nodes have.
@@ -164,7 +166,7 @@ func AppendResult(dst []byte, r Result) []byte {
 	if r.Dropped {
 		flags = 1
 	}
-	for _, n := range [...]uint64{r.WroteAt, flags, uint64(r.Local), uint64(r.Replicas)} {
+	for _, n := range [...]uint64{r.WroteAt, r.Applied, flags, uint64(r.Local), uint64(r.Replicas)} {
 		body = binary.AppendUvarint(body, n)
 	}
 	body = wire.AppendBytes(body, r.RepeatWith)
@@ -180,7 +182,7 @@ func AppendResult(dst []byte, r Result) []byte {
 func parseResult(bulk []byte) (result Result, err error) {
 	_, body, _ := bytes.Cut(bulk, []byte("\r\n"))
 	r := wire.NewReader(bytes.TrimSuffix(body, []byte("\r\n")))
-	result.WroteAt, result.Dropped = r.Uvarint(), r.Uvarint()&1 != 0
+	result.WroteAt, result.Applied, result.Dropped = r.Uvarint(), r.Uvarint(), r.Uvarint()&1 != 0
 	result.Local, result.Replicas, result.RepeatWith = int64(r.Uvarint()), int64(r.Uvarint()), r.Bytes()
 	for r.Len() > 0 {
 		result.Times = append(result.Times, int64(r.Uvarint()))

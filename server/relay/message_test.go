@@ -21,9 +21,9 @@ func TestGoldenBytes(t *testing.T) {
 	if got, _ := parseRequest(body); err != nil || !reflect.DeepEqual(got, Request{h, []byte("xy")}) {
 		t.Errorf("the request was read as %+v, %v", got, err)
 	}
-	result := Result{WroteAt: 13, Dropped: true, Local: 1, Replicas: 2, RepeatWith: []byte("c"), Times: []int64{13, 10}} // the bytes of the end of a line
+	result := Result{WroteAt: 13, Applied: 4, Dropped: true, Local: 1, Replicas: 2, RepeatWith: []byte("c"), Times: []int64{13, 10}} // as in CR LF
 	notice := AppendResult(nil, result)
-	if want := ">2\r\n$6\r\nresult\r\n$8\r\n\r\x01\x01\x02\x01c\r\n\r\n"; string(notice) != want {
+	if want := ">2\r\n$6\r\nresult\r\n$9\r\n\r\x04\x01\x01\x02\x01c\r\n\r\n"; string(notice) != want {
 		t.Errorf("result: got %q, want %q", notice, want)
 	}
 	if got, err := parseResult(notice[len(noticeResult):]); err != nil || !reflect.DeepEqual(got, result) {
