@@ -69,7 +69,8 @@ func (c relayClient) reply() string {
 	var refusal replyError
 	switch {
 	case errors.As(err, &refusal):
-		return strings.Fields(string(refusal))[0]
+		word, _, _ := strings.Cut(string(refusal), " ")
+		return word
 	case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET):
 		return "closed"
 	case err != nil:
@@ -132,7 +133,8 @@ func TestRelay(t *testing.T) {
 		run  func(*testing.T)
 	}{
 		{"commands", r.commands}, {"large", r.large}, {"transactions", r.transactions}, {"blocking", r.blocking}, {"tracking", r.tracking},
-		{"users", r.users}, {"counting", r.counting}, {"member hangs", r.memberHangs}, {"member stops", r.memberStops},
+		{"users", r.users}, {"counting", r.counting}, {"slot moves", r.slotMoves},
+		{"member hangs", r.memberHangs}, {"member stops", r.memberStops},
 	} {
 		if !t.Run(part.name, part.run) {
 			return
@@ -152,7 +154,7 @@ func (r relayCase) commands(t *testing.T) {
 	c.run(pairs...)
 	c.run("RAFT CONSISTENCY session", "OK", "INCR @n", "1", "GET @n", "1", "LPUSH @n x", "WRONGTYPE", "WAIT 2 0", "2", "WAITAOF 1 2 0", "[1 2]",
 		"EVAL return_redis.call('incr',KEYS[1]) 1 @n", "2", "EVAL return_redis.call('get',KEYS[1]) 1 @n", "2",
-		"EVAL return_{err='\\r'} 1 @n", "ERR")
+		"EVAL return_{err='\\r'} 1 @n", "") // not the marker of a refusal, which would be repeated and end with TRYAGAIN
 	c.send("HSET @h f v", "HELLO 3", "HGETALL @h")
 	for want := "%1\r\n"; ; {
 		if line, err := c.in.ReadString('\n'); err != nil {
@@ -263,6 +265,23 @@ func (r relayCase) counting(t *testing.T) {
 	if list := r.home.must("CLIENT", "LIST").(string); strings.Contains(list, "fd=-1") {
 		t.Errorf("relayed sessions are listed:\n%s", list)
 	}
+}
+
+// slotMoves moves the slot to the origin, and back, while clients wait and write.
+func (r relayCase) slotMoves(t *testing.T) {
+	waiter, _ := r.block(t, "BLPOP @moving 0", 1)
+	reader, _ := r.block(t, "XREAD BLOCK 0 STREAMS @stream $", 2)
+	c, n := r.dial(t, r.origin), 0
+	for _, to := range []*process{r.origin, r.home} {
+		r.admin("RAFT", "MOVE", strconv.Itoa(keySlot(r.tag)), "TO", to.addr)
+		for limit := time.Now().Add(settleTimeout); r.owner(r.tag).home != to.addr && time.Now().Before(limit); n += 2 {
+			c.run("INCR @moves", strconv.Itoa(n+1), "INCR @moves", strconv.Itoa(n+2), "GET @moves", strconv.Itoa(n+2))
+		}
+		r.settle()
+	}
+	c.run("RPUSH @moving a", "1", "XADD @stream 2-1 f v", "2-1")
+	waiter.expect("[@moving a]")
+	reader.expect("[[@stream [[2-1 [f v]]]]]")
 }
 
 // memberHangs stops the process of the member. Its connections stay open.
