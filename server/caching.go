@@ -29,6 +29,9 @@ func (c *cachingState) remembers() bool { return c.tracks != nil && c.tracks.Rem
 // command, or for a whole transaction.
 func (s *session) endCaching(e *commandInfo) {
 	if !s.multi.open && (e == nil || !e.spec.Is(command.KeepCaching)) {
+		if s.usesMap() { // a routed batch asks only once, when it runs, whether its keys are remembered
+			s.flushPending()
+		}
 		s.caching = false
 	}
 }
