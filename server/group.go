@@ -179,12 +179,13 @@ func (g *group) propose(ctx context.Context, f *forward.Frame, out *output, loca
 	for range items {
 		*local = append(*local, out)
 	}
+	allRefused := len(items) == 0 && len(f.Items) > 0 // a frame without items asks for an empty entry
 	switch {
 	case g.tooFewReplicas() && g.srv.asksReplicas(f.Items):
 		a.Outcome = forward.RefusedReplicas
-	case len(items) == 0 && refused.first() == errDisksFull:
+	case allRefused && refused.first() == errDisksFull:
 		a.Outcome = forward.RefusedDisks
-	case len(items) == 0:
+	case allRefused:
 		a.Outcome = forward.RefusedMemory
 	default:
 		index, err := g.srv.cluster().Propose(ctx, g.number, items, *local)
