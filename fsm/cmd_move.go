@@ -25,6 +25,7 @@ const (
 	nameTake          = "redraft-move-take"
 	nameCancelArrival = "redraft-move-cancel"
 	nameMoveKeys      = "redraft-move-keys"
+	nameSeal          = "redraft-move-seal"
 )
 
 func moveCommands() []*command.Spec {
@@ -45,6 +46,8 @@ func moveCommands() []*command.Spec {
 		step(nameCancelArrival, "Refuse the slots that arrive", plainStep((*Ownership).CancelArrival)),
 		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: levelGroups, Summary: "Store keys of slots that arrive",
 			Flags: flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+		{Name: nameSeal, Group: "server", Level: levelGroups, Summary: "Refuse all slots for ever", Flags: flags,
+			Handler: handler(sealCommand), Hooks: internalHooks{unlimited: true}},
 	}
 }
 
@@ -80,6 +83,15 @@ func Take(a Attempt, r Receipt) []byte { return stepItem(nameTake, a, r) }
 
 // CancelArrival returns the item for ownership.State.CancelArrival.
 func CancelArrival(a Attempt) []byte { return stepItem(nameCancelArrival, a, Receipt{}) }
+
+// Seal returns the item for ownership.State.Seal.
+func Seal() []byte { return item(nameSeal) }
+
+func sealCommand(ctx *commandContext) {
+	answer := ownership.Invalid
+	ctx.machine.changeOwnership(func(o *Ownership) { answer = o.Seal() })
+	ctx.out.Status(answer.String())
+}
 
 // A moveStep applies one of the items that have an attempt as their argument.
 type moveStep func(m *Machine, a Attempt, r Receipt) ownership.Answer

@@ -63,7 +63,7 @@ func (s *Server) newGroup(number int, m *fsm.Machine) *group {
 		func(event string, ns int64) { s.Took(event, time.Duration(ns)) })
 	m.OnAway(g.announceReturn)
 	m.OnUnawaited(g.endIfOwn)
-	m.OnOwnership(func(*fsm.Ownership) { g.wakeMover() })
+	m.OnOwnership(g.ownershipChanged)
 	m.OnLeftOut(warnLeftOut(s.log))
 	return g
 }

@@ -36,8 +36,11 @@ func (s *Server) wakeController() {
 	}
 }
 
-// wakeMover tells the group's mover that the ownership of slots has changed. It may be called under a machine's lock.
-func (g *group) wakeMover() {
+// ownershipChanged wakes the group's mover, and the controller if it has a seal to report. The machine calls it under its lock.
+func (g *group) ownershipChanged(o *fsm.Ownership) {
+	if o.Sealed {
+		g.srv.wakeController()
+	}
 	if ctl := g.srv.controller.Load(); ctl != nil {
 		if m := ctl.Mover(g.number); m != nil {
 			m.Wake()

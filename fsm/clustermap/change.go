@@ -29,13 +29,17 @@ type Step struct {
 	SetBalancing *bool       `json:"set_balancing,omitempty"` // sets Map.Balancing
 	SetRole      *Role       `json:"set_role,omitempty"`      // sets the role of a node
 	AddGroup     *AddGroup   `json:"add_group,omitempty"`
-	DropGroup    *int        `json:"drop_group,omitempty"` // removes the data group with this number, which must have no slots
+	DropGroup    *int        `json:"drop_group,omitempty"` // removes a data group without slots; see Group.NeedsSeal
 	SetMembers   *SetMembers `json:"set_members,omitempty"`
 	Left         *Left       `json:"left,omitempty"`
 	Report       *Report     `json:"report,omitempty"`
 	PlanMove     *PlanMove   `json:"plan_move,omitempty"`
 	CancelMove   *CancelMove `json:"cancel_move,omitempty"`
 	Moved        *Moved      `json:"moved,omitempty"`
+	Vacated      *Left       `json:"vacated,omitempty"` // adds a node to Group.Vacated, if it is leaving
+	// AbandonGroup is DropGroup without a seal, for a group that has lost its majority for ever. Writes to slots that it has just taken
+	// may be lost.
+	AbandonGroup *int `json:"abandon_group,omitempty"`
 }
 
 // AddGroup adds a data group without slots, whose only member is its home node. It fails if that node has a home group already.
@@ -51,7 +55,7 @@ type SetMembers struct {
 	Members []string `json:"members"`
 }
 
-// Left says that the leader of a group has removed a leaving node.
+// Left names a leaving node. As Step.Left it says that the leader of the group has removed the node.
 type Left struct {
 	Group int    `json:"group"`
 	Node  string `json:"node"`
@@ -76,8 +80,8 @@ type CancelMove struct {
 }
 
 // Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map has this
-// attempt already, or a later one. It fails if the group that has taken the slots was dropped. Then no command was routed there, and the
-// slots stay where they were.
+// attempt already, or a later one. It fails if the group that has taken the slots was dropped, and the slots stay where they were. No
+// command has reached that group, unless it was abandoned: a group that any map has routed to cannot be sealed after it has taken slots.
 type Moved struct {
 	Slots   slots.Set `json:"slots"`
 	From    int       `json:"from"`
@@ -94,6 +98,7 @@ var (
 
 	errStep    = errors.New("a change of the cluster map is invalid")
 	errHasData = errors.New("a data group still exists, or still has slots")
+	errNoSeal  = errors.New("the group has had slots, and is not sealed")
 	errHasHome = errors.New("the node has a home group already")
 	errTooMany = fmt.Errorf("a cluster has at most %d groups", MaxGroups)
 )
@@ -119,7 +124,8 @@ func DecodeChange(b []byte) (c Change, err error) {
 // count returns the number of fields that are not nil.
 func (s *Step) count() (n int) {
 	for _, set := range []bool{s.SetMode != nil, s.SetBalancing != nil, s.SetRole != nil, s.AddGroup != nil, s.DropGroup != nil,
-		s.SetMembers != nil, s.Left != nil, s.Report != nil, s.PlanMove != nil, s.CancelMove != nil, s.Moved != nil} {
+		s.SetMembers != nil, s.Left != nil, s.Report != nil, s.PlanMove != nil, s.CancelMove != nil, s.Moved != nil,
+		s.Vacated != nil, s.AbandonGroup != nil} {
 		if set {
 			n++
 		}
@@ -160,7 +166,11 @@ func (m *Map) step(s Step) error {
 	case s.AddGroup != nil:
 		return m.addGroup(s.AddGroup)
 	case s.DropGroup != nil:
-		return m.dropGroup(*s.DropGroup)
+		return m.dropGroup(*s.DropGroup, false)
+	case s.AbandonGroup != nil:
+		return m.dropGroup(*s.AbandonGroup, true)
+	case s.Vacated != nil:
+		return m.vacated(s.Vacated)
 	case s.SetMembers != nil:
 		return m.setMembers(s.SetMembers)
 	case s.Left != nil:
@@ -220,12 +230,14 @@ func (m *Map) addGroup(a *AddGroup) error {
 	return nil
 }
 
-func (m *Map) dropGroup(number int) error {
+func (m *Map) dropGroup(number int, abandon bool) error {
 	switch g := m.dataGroup(number); {
 	case g == nil:
 		return ErrNoGroup
 	case !g.Slots.IsEmpty():
 		return errHasData
+	case g.NeedsSeal() && !abandon:
+		return errNoSeal
 	}
 	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return g.Number == number })
 	return nil
@@ -243,6 +255,7 @@ func (m *Map) setMembers(s *SetMembers) error {
 	}
 	g.Leaving = slices.DeleteFunc(slices.Concat(g.Leaving, g.Members), func(id string) bool { return slices.Contains(s.Members, id) })
 	g.Home, g.Members = s.Home, s.Members
+	g.trimVacated()
 	return nil
 }
 
@@ -258,7 +271,24 @@ func (m *Map) left(l *Left) error {
 		return ErrNoGroup
 	}
 	g.Leaving = slices.DeleteFunc(slices.Clone(g.Leaving), func(id string) bool { return id == l.Node })
+	g.trimVacated()
 	return nil
+}
+
+func (m *Map) vacated(l *Left) error {
+	g := m.dataGroup(l.Group)
+	if g == nil {
+		return ErrNoGroup
+	}
+	if slices.Contains(g.Leaving, l.Node) && !slices.Contains(g.Vacated, l.Node) {
+		g.Vacated = append(slices.Clone(g.Vacated), l.Node)
+	}
+	return nil
+}
+
+// trimVacated removes the nodes from Vacated that are not leaving.
+func (g *Group) trimVacated() {
+	g.Vacated = slices.DeleteFunc(slices.Clone(g.Vacated), func(id string) bool { return !slices.Contains(g.Leaving, id) })
 }
 
 func (m *Map) report(r *Report) error {

@@ -67,6 +67,8 @@ type Group struct {
 	// their copies of the group.
 	Members []string `json:"members,omitempty"`
 	Leaving []string `json:"leaving,omitempty"`
+	// Vacated are the leaving nodes whose clients no longer use their copies. The leader waits for that before it removes a node that is up.
+	Vacated []string `json:"vacated,omitempty"`
 
 	// Status is what the leader of a data group has reported last.
 	Status Status `json:"status,omitzero"`
@@ -78,6 +80,8 @@ type Status struct {
 	Leader string   `json:"leader"`
 	Voters []string `json:"voters"`
 	Bytes  int64    `json:"bytes"` // about how much memory the group's data use
+	// Sealed is set if the group's log refuses all slots for ever.
+	Sealed bool `json:"sealed,omitempty"`
 }
 
 // A Role says what a node is for. With the zero values, the node has a home group, and is a member of other groups as needed.
@@ -151,6 +155,10 @@ func (m *Map) Moving() (s slots.Set) {
 func (g *Group) Hosts(node string) bool {
 	return g.Number == 0 || slices.Contains(g.Members, node) || slices.Contains(g.Leaving, node)
 }
+
+// NeedsSeal reports whether a group without slots must be sealed before it is dropped. That is so if it has had slots. A node with an old
+// map still sends commands there, and the group would run them if it took the slots again. These writes would be dropped with the group.
+func (g *Group) NeedsSeal() bool { return g.LastAttempt > 0 && !g.Status.Sealed }
 
 // Encode returns the map as JSON.
 func (m *Map) Encode() []byte {

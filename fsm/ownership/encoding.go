@@ -40,9 +40,16 @@ func DecodeStep(b []byte) (a Attempt, r Receipt, ok bool) {
 	return a, r, d.Done() && !d.invalid && a.valid()
 }
 
+// sealedStage stands in the place of the stage of a sealed group, which is None.
+const sealedStage = Dropping + 1
+
 // Encode returns the state as snapshots have it.
 func (s *State) Encode() []byte {
-	b := appendNumbers(nil, uint64(s.Group), uint64(s.Stage), s.LastAttempt)
+	stage := s.Stage
+	if s.Sealed {
+		stage = sealedStage
+	}
+	b := appendNumbers(nil, uint64(s.Group), uint64(stage), s.LastAttempt)
 	b = appendSet(appendSet(b, s.Owned), s.Leftover)
 	b = appendReceipt(appendAttempt(b, s.Outgoing), s.Receipt)
 	for i := range s.Arrivals {
@@ -55,8 +62,11 @@ func (s *State) Encode() []byte {
 // Decode reads what Encode has returned. It returns an error if that is damaged.
 func Decode(b []byte) (*State, error) {
 	d := decoder{Reader: wire.NewReader(b)}
-	s := &State{Group: d.group(), Stage: Stage(d.atMost(uint64(Dropping))), LastAttempt: d.Uvarint(), Owned: d.set(), Leftover: d.set(),
-		Outgoing: d.attempt(), Receipt: d.receipt()}
+	s := &State{Group: d.group(), Stage: Stage(d.atMost(uint64(sealedStage))), LastAttempt: d.Uvarint(), Owned: d.set(),
+		Leftover: d.set(), Outgoing: d.attempt(), Receipt: d.receipt()}
+	if s.Stage == sealedStage {
+		s.Stage, s.Sealed = None, true
+	}
 	for previous := -1; d.Len() > 0; {
 		a := Arrival{Attempt: d.attempt(), Outcome: Answer(d.atMost(uint64(Refused))),
 			Items: d.Uvarint(), Digest: d.Uvarint(), Index: d.Uvarint()}
@@ -65,7 +75,7 @@ func Decode(b []byte) (*State, error) {
 		}
 		s.Arrivals, previous = append(s.Arrivals, a), a.From
 	}
-	if !d.Done() || d.invalid || s.Outgoing.valid() != (s.Stage != None) || overlap(s.Owned, s.Leftover) {
+	if !d.Done() || d.invalid || s.Outgoing.valid() != (s.Stage != None) || overlap(s.Owned, s.Leftover) || s.Sealed && !s.Owned.IsEmpty() {
 		return nil, errFormat
 	}
 	return s, nil

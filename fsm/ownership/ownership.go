@@ -11,6 +11,7 @@
 //
 // Before Give the source may Abort. Every step is harmless if it comes late or twice. No slot has two owners as long as the caller
 // keeps two rules: Take only with the Receipt of an applied Give, and Retake only if the target has refused or is gone for ever.
+// A group that clients may still reach calls Seal before it goes, so that it has no slots then.
 package ownership
 
 import (
@@ -75,6 +76,7 @@ type State struct {
 	LastAttempt uint64    // the number of the newest attempt that has begun here
 	Arrivals    []Arrival // one for each source that has sent something, in the order of the sources
 	Leftover    slots.Set // slots that are not owned, and whose keys are still to be deleted
+	Sealed      bool      // the group owns no slots, has no attempt, and refuses all arrivals for ever
 }
 
 // New returns the first state of a group. Group 0 owns all slots, and the others none.
@@ -96,7 +98,7 @@ func (s *State) Clone() *State {
 // Equal reports whether two states are the same.
 func (s *State) Equal(o *State) bool {
 	return s.Group == o.Group && s.Owned == o.Owned && s.Outgoing == o.Outgoing && s.Stage == o.Stage && s.Receipt == o.Receipt &&
-		s.LastAttempt == o.LastAttempt && s.Leftover == o.Leftover && slices.Equal(s.Arrivals, o.Arrivals)
+		s.LastAttempt == o.LastAttempt && s.Leftover == o.Leftover && s.Sealed == o.Sealed && slices.Equal(s.Arrivals, o.Arrivals)
 }
 
 // Whole reports whether this is group 0 with all slots and no attempt. Such a group refuses nothing.

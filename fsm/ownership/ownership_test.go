@@ -66,6 +66,32 @@ func TestTargetDecidesOnce(t *testing.T) {
 	}
 }
 
+func TestSeal(t *testing.T) {
+	s, in, out := New(1), Attempt{0, 1, 1, slots.Range(0, 9)}, Attempt{1, 2, 1, slots.Range(0, 9)}
+	expect(t, New(0).Seal(), Invalid)
+	s.Arrive(in)
+	s.Take(in, Receipt{}, 0, 8)
+	expect(t, s.Seal(), Refused)
+	s.Leave(out)
+	s.Freeze(out)
+	s.Give(out, Receipt{})
+	expect(t, s.Seal(), Busy)
+	s.Drop(out)
+	s.Swept(out.Slots)
+	in.Number++
+	expect(t, s.Arrive(in), OK)
+	expect(t, s.Seal(), OK)
+	s, err := Decode(s.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, s.Take(in, Receipt{}, 0, 9), Refused)
+	s.Swept(in.Slots)
+	in.Number++
+	expect(t, s.Arrive(in), Refused)
+	expect(t, s.Seal(), OK)
+}
+
 func TestStatus(t *testing.T) {
 	for a := Invalid; a <= Outdated; a++ {
 		if got, index := ParseStatus(a.Status(7)); got != a || (index == 7) != (a == Taken) {

@@ -90,7 +90,8 @@ func (s *State) at(a Attempt, stages ...Stage) bool {
 func (s *State) end() { s.Outgoing, s.Stage, s.Receipt = Attempt{}, None, Receipt{} }
 
 // Arrive prepares the target for the keys of an attempt. It refuses pending arrivals that have the same source or one of the slots.
-// The answer is Busy while the slots still have keys here, and Refused if the group owns one of them or has refused the attempt.
+// The answer is Busy while the slots still have keys here. It is Refused if the group owns one of them, has refused the attempt, or is
+// sealed.
 func (s *State) Arrive(a Attempt) Answer {
 	last, problem := s.incoming(a)
 	switch {
@@ -100,7 +101,7 @@ func (s *State) Arrive(a Attempt) Answer {
 		return OK
 	case last != nil && last.Outcome == Taken:
 		return Outdated
-	case last != nil || overlap(a.Slots, s.Owned):
+	case last != nil || overlap(a.Slots, s.Owned) || s.Sealed:
 		return Refused
 	case overlap(a.Slots, s.Outgoing.Slots):
 		return Busy
@@ -160,6 +161,24 @@ func (s *State) CancelArrival(a Attempt) Answer {
 	}
 	s.cancel(last)
 	return last.Outcome
+}
+
+// Seal makes a data group refuse all slots for ever, also those that are arriving. The answer is Refused if it owns a slot, and Busy while
+// it has an attempt, because it may retake those slots.
+func (s *State) Seal() Answer {
+	switch {
+	case s.Group == 0:
+		return Invalid
+	case !s.Owned.IsEmpty():
+		return Refused
+	case s.Stage != None:
+		return Busy
+	}
+	for i := range s.Arrivals {
+		s.cancel(&s.Arrivals[i])
+	}
+	s.Sealed = true
+	return OK
 }
 
 // incoming returns the arrival of an attempt, or nil if the attempt is new to the target.

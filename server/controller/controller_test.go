@@ -82,7 +82,7 @@ func startFake(t *testing.T, m *clustermap.Map, stored ...int) *fakeNode {
 			}}
 		},
 		Propose: func(_ context.Context, _ int, items ...[]byte) ([]byte, uint64, error) {
-			if strings.Contains(string(items[0]), "drop_group") {
+			if strings.Contains(string(items[0]), "abandon_group") {
 				n.record("drop from map")
 				n.clusterMap.Store(spreadMap())
 			}

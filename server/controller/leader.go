@@ -48,7 +48,7 @@ func (r *replica) report(ctx context.Context, g *clustermap.Group) error {
 	if v.Leader != r.NodeID || v.Term < g.Status.Term {
 		return nil
 	}
-	now := clustermap.Status{Term: v.Term, Leader: r.NodeID, Bytes: r.copy.Machine.Used()}
+	now := clustermap.Status{Term: v.Term, Leader: r.NodeID, Bytes: r.copy.Machine.Used(), Sealed: r.copy.Machine.Ownership().Sealed}
 	for _, m := range v.Members {
 		if m.Voter {
 			now.Voters = append(now.Voters, m.ID)
@@ -64,7 +64,7 @@ func (r *replica) report(ctx context.Context, g *clustermap.Group) error {
 
 // worthReporting reports whether the status now is to replace old, the status in the map. age is the time since this node's last report.
 func worthReporting(old, now clustermap.Status, age time.Duration) bool {
-	if old.Term != now.Term || old.Leader != now.Leader || !slices.Equal(old.Voters, now.Voters) {
+	if old.Term != now.Term || old.Leader != now.Leader || old.Sealed != now.Sealed || !slices.Equal(old.Voters, now.Voters) {
 		return true
 	}
 	return age >= bytesInterval && max(now.Bytes-old.Bytes, old.Bytes-now.Bytes) >= max(leastBytes, old.Bytes/8)

@@ -30,6 +30,9 @@ func (c *Controller) plan(ctx context.Context) error {
 	if len(d.Change.Steps) > 0 {
 		err = c.change(ctx, d.Change)
 	}
+	for _, number := range d.Seal { // the group's leader reports the result
+		err = errors.Join(err, c.apply(ctx, number, fsm.Seal()))
+	}
 	for _, id := range d.Promote {
 		if !v.member(id).Lags {
 			err = errors.Join(err, within(ctx, func(ctx context.Context) error { return c.Cluster.Promote(ctx, 0, id) }))

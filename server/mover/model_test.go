@@ -23,14 +23,15 @@ const (
 	retakeUnasked flaw = "Retake comes without asking the target"
 	dropFirst     flaw = "Drop comes before Moved"
 	targetFirst   flaw = "a target that is gone counts before the map's last attempt"
+	noSeal        flaw = "a group that has had slots is dropped without a seal"
 )
 
 // bounds limit the schedules.
 type bounds struct {
-	attempts, writes, flushes, drops uint8
-	drivers                          int  // that run at once, in any groups; two in one group are an old and a new leader
-	late                             int  // messages that may be applied at any later time, any number of times
-	oldMaps                          bool // clients also write to groups that only earlier maps have named
+	attempts, writes, flushes, drops uint8 // drops also limits the seals
+	drivers                          int   // that run at once, in any groups; two in one group are an old and a new leader
+	late                             int   // messages that may be applied at any later time, any number of times
+	oldMaps                          bool  // clients also write to groups that only earlier maps have named
 	flaw                             flaw
 }
 
@@ -63,11 +64,14 @@ const (
 	write
 	flush
 	sweep
+	seal
 	dropGroup
+	dropSealed // dropGroup after a report of the seal
 )
 
 func (m message) String() string {
-	names := strings.Fields("none leave freeze abort give drop retake arrive keys last-keys take cancel moved read-map write flush sweep remove")
+	names := strings.Fields("none leave freeze abort give drop retake arrive keys last-keys take cancel moved read-map write flush sweep " +
+		"seal remove remove-sealed")
 	if m.kind >= write {
 		return fmt.Sprintf("%s(%d)", names[m.kind], m.from)
 	}
@@ -94,7 +98,7 @@ type state struct {
 	emptied bool  // FLUSHALL has reached an owner that the map did not name yet, so the key may be gone
 	named   uint8 // a bit for each group that a map has named as the owner
 
-	attempts, writes, flushes, drops uint8 // so far
+	attempts, writes, flushes, seals, drops uint8 // so far
 }
 
 type model struct {
@@ -201,11 +205,19 @@ func (m *model) faults(s state, g uint8) {
 	for _, pending := range m.group(s.logs, g).pending {
 		m.do(s, pending)
 	}
-	if s.drops < m.drops {
-		s.drops++
-		if m.apply(&s.logs, message{kind: dropGroup, from: g}) == ownership.OK {
-			m.emit(s, message{kind: dropGroup, from: g})
+	group, mapped := m.group(s.logs, g), m.cm(s.logs).Group(int(g))
+	// A seal may come at any time after the planner has asked for it, which it does only for a group that has had slots.
+	if next, msg := s, (message{kind: seal, from: g}); s.seals < m.drops && mapped != nil && mapped.NeedsSeal() && !group.Sealed {
+		if next.seals++; m.apply(&next.logs, msg) == ownership.OK {
+			m.emit(next, msg)
 		}
+	}
+	msg := message{kind: dropGroup, from: g}
+	if group.Sealed || m.bounds.flaw == noSeal {
+		msg.kind = dropSealed
+	}
+	if s.drops++; s.drops <= m.drops && m.apply(&s.logs, msg) == ownership.OK {
+		m.emit(s, msg)
 	}
 }
 
@@ -352,13 +364,14 @@ func TestModel(t *testing.T) {
 		{attempts: 2, writes: 1, drops: 1, drivers: 1, late: 1},
 		{attempts: 2, writes: 1, flushes: 1, drivers: 1, late: 1},
 		{attempts: 2, writes: 1, drivers: 2},
-		{attempts: 3, writes: 1, drivers: 1, oldMaps: true},
+		{attempts: 3, writes: 1, drops: 1, drivers: 1, oldMaps: true},
 	}
 	if os.Getenv("REDRAFT_NIGHTLY") != "" {
 		all = append(all,
 			bounds{attempts: 3, writes: 1, drops: 1, drivers: 1, late: 1},
 			bounds{attempts: 2, writes: 1, drivers: 2, late: 1},
-			bounds{attempts: 4, writes: 2, drops: 1, drivers: 1})
+			bounds{attempts: 4, writes: 2, drops: 1, drivers: 1},
+			bounds{attempts: 4, writes: 1, drops: 2, drivers: 1, oldMaps: true})
 	}
 	for _, b := range all {
 		states, violation := explore(b)
@@ -370,25 +383,19 @@ func TestModel(t *testing.T) {
 
 func TestModelFindsFlaws(t *testing.T) {
 	for f, want := range map[flaw]string{noNumbers: "a lost write", takeFirst: "two owners", retakeUnasked: "two owners",
-		dropFirst: "a slot that is never served again", targetFirst: "two owners"} {
+		dropFirst: "a slot that is never served again", targetFirst: "two owners", noSeal: "a lost write"} {
 		b := bounds{attempts: 2, writes: 1, drivers: 1, flaw: f}
 		switch f {
 		case noNumbers:
 			b.late = 1
 		case targetFirst:
 			b.drops = 1
+		case noSeal:
+			b.attempts, b.drops, b.oldMaps = 3, 1, true
 		}
 		states, violation := explore(b)
 		if t.Logf("if %s: %s (%d states)", f, violation, states); !strings.HasPrefix(violation, want) {
 			t.Errorf("if %s, want %s", f, want)
 		}
-	}
-}
-
-// The protocol relies on this: no client writes to a target that has taken slots, and is dropped before the map has them there.
-func TestModelFindsLossWithOldMapAndDroppedTarget(t *testing.T) {
-	_, violation := explore(bounds{attempts: 3, writes: 1, drops: 1, drivers: 1, oldMaps: true})
-	if t.Log(violation); !strings.HasPrefix(violation, "a lost write") {
-		t.Error("the model finds no lost write")
 	}
 }

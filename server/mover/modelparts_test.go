@@ -85,7 +85,7 @@ func (p *parts) apply(l *logs, m message) ownership.Answer {
 	switch {
 	case m.kind == readMap:
 		return ownership.OK
-	case m.kind == moved || m.kind == dropGroup:
+	case m.kind == moved || m.kind >= dropGroup:
 		part, compute = &l.cm, p.applyToMap
 	case arrive <= m.kind && m.kind <= cancel:
 		part = &l.groups[m.to]
@@ -104,7 +104,11 @@ func (p *parts) applyToMap(part uint16, m message) effect {
 	if a := m.attempt(); m.kind == moved {
 		step = clustermap.Step{Moved: &clustermap.Moved{Slots: a.Slots, From: a.From, To: a.To, Attempt: a.Number}}
 	}
-	next, err := p.maps[part].Apply(clustermap.Do(step))
+	change := clustermap.Do(step)
+	if m.kind == dropSealed {
+		change = clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: int(m.from), Status: clustermap.Status{Sealed: true}}}, step)
+	}
+	next, err := p.maps[part].Apply(change)
 	if err != nil {
 		return effect{part, ownership.Refused}
 	}
@@ -131,6 +135,8 @@ func (p *parts) applyToGroup(part uint16, m message) effect {
 		if answer, fresh = o.Receive(a.From, a.Number, r.Items, uint64(m.before), r.Digest); fresh {
 			value = m.value
 		}
+	case seal:
+		answer = o.Seal()
 	case write:
 		value = m.value
 	case flush:

@@ -13,8 +13,7 @@ func (p *planner) cleanUp() {
 	anyHome := slices.ContainsFunc(p.nodes, func(n Node) bool { return keepsHome(p.m, n) })
 	for _, g := range p.groups() {
 		switch {
-		case p.unneeded(g):
-			p.do(clustermap.Step{DropGroup: new(g.Number)})
+		case p.unneeded(g) && p.drop(g):
 		case g.Home == "":
 		case p.gone(g.Home) || p.byID[g.Home].ReadOnlyReplica, !anyHome && !p.usable(g.Home):
 			// In the last case the slots of a draining node have no group to move to, so a replica has to adopt them.
@@ -46,14 +45,30 @@ func (p *planner) unneeded(g *clustermap.Group) bool {
 	switch {
 	case !g.Slots.IsEmpty():
 		return false
-	case p.m.Mode == clustermap.Gathering:
+	case p.m.Mode == clustermap.Gathering, g.Status.Sealed, p.lost(g):
 		return true
 	case g.Founder != 0 && !p.usable(g.Home):
 		return true
-	case g.Founder == 0 && 2*count(g.Status.Voters, p.gone) >= len(g.Status.Voters):
-		return true // it will never have a majority again
 	}
 	return g.Incoming.IsEmpty() && !p.permanent(g)
+}
+
+// lost reports whether a group will never have a majority again, because an operator has removed its voters from the cluster.
+func (p *planner) lost(g *clustermap.Group) bool {
+	return g.Founder == 0 && 2*count(g.Status.Voters, p.gone) >= len(g.Status.Voters)
+}
+
+// drop takes the next step to drop a group without slots, and reports whether the group is gone.
+func (p *planner) drop(g *clustermap.Group) bool {
+	switch {
+	case !g.NeedsSeal():
+		p.do(clustermap.Step{DropGroup: new(g.Number)})
+	case p.lost(g):
+		p.do(clustermap.Step{AbandonGroup: new(g.Number)})
+	case p.majorityUp(g.Status.Voters) && !slices.Contains(p.seal, g.Number):
+		p.seal = append(p.seal, g.Number)
+	}
+	return p.m.Group(g.Number) == nil
 }
 
 // permanent reports whether a group has a home node that is meant to keep it.
@@ -83,8 +98,8 @@ func (p *planner) adopt() {
 			}
 			members = with(members, id)
 		}
-		if own := p.m.HomeGroup(id); own != nil {
-			p.do(clustermap.Step{DropGroup: new(own.Number)})
+		if own := p.m.HomeGroup(id); own != nil && !p.drop(own) {
+			continue
 		}
 		if p.m.Role(id).ReplicaOf != 0 {
 			p.do(clustermap.Step{SetRole: &clustermap.Role{Node: id}})

@@ -42,10 +42,14 @@ type Decision struct {
 	Change clustermap.Change
 	// Promote are the nodes that are to get a vote in group 0, once they have caught up. Demote are those that are to lose it.
 	Promote, Demote []string
+	// Seal are the groups in which fsm.Seal is to be proposed. They are dropped when they have reported that they are sealed.
+	Seal []int
 }
 
 // IsEmpty reports whether there is nothing to do.
-func (d Decision) IsEmpty() bool { return len(d.Change.Steps)+len(d.Promote)+len(d.Demote) == 0 }
+func (d Decision) IsEmpty() bool {
+	return len(d.Change.Steps)+len(d.Promote)+len(d.Demote)+len(d.Seal) == 0
+}
 
 // Plan returns the next steps for a map. nodes are all members of group 0, in any order. autoBalance is the parameter cluster-auto-balance.
 // Plan changes neither m nor nodes.
@@ -74,7 +78,7 @@ func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
 		p.evenOutMembers()
 		d.Promote, d.Demote = p.planVoters()
 	}
-	if len(p.steps) > 0 {
+	if d.Seal = p.seal; len(p.steps) > 0 {
 		d.Change = clustermap.Change{IfEpoch: m.Epoch, Steps: p.steps}
 	}
 	return d
@@ -92,7 +96,7 @@ func CanTake(m *clustermap.Map, group int) bool {
 	if g == nil || group == 0 {
 		return g != nil
 	}
-	if g.Founder != 0 || slices.ContainsFunc(g.Members, func(id string) bool { return !isVoter(g, id) }) {
+	if g.Founder != 0 || g.Status.Sealed || slices.ContainsFunc(g.Members, func(id string) bool { return !isVoter(g, id) }) {
 		return false
 	}
 	return len(g.Members) >= GroupSize || len(g.Members) >= usableInMap(m)
@@ -126,6 +130,7 @@ func isVoter(g *clustermap.Group, id string) bool { return slices.Contains(g.Sta
 type planner struct {
 	m     *clustermap.Map // the map after the steps so far
 	steps []clustermap.Step
+	seal  []int           // see Decision.Seal
 	nodes []Node          // ordered by ID
 	byID  map[string]Node // a node that is gone has the zero value, so it is not up
 	size  int             // the number of members that a data group is to have

@@ -20,6 +20,7 @@ type world struct {
 	nodes  []Node
 	auto   bool
 	voters map[int][]string // the true voters of the data groups, which the map learns later
+	sealed map[int]bool     // the same for their seals
 	added  int              // nodes so far
 	moved  int              // slots so far
 
@@ -29,7 +30,8 @@ type world struct {
 }
 
 func newWorld(t *testing.T, seed uint64, nodes int) *world {
-	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), m: clustermap.New(), voters: map[int][]string{}}
+	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), m: clustermap.New(), voters: map[int][]string{},
+		sealed: map[int]bool{}}
 	for range nodes {
 		w.add("")
 	}
@@ -144,8 +146,8 @@ func (w *world) memberWork(g *clustermap.Group) func() {
 			w.do(clustermap.Step{Left: &clustermap.Left{Group: g.Number, Node: g.Leaving[0]}})
 		}
 	}
-	status := clustermap.Status{Term: 1, Voters: voters, Bytes: w.bytes(g.Slots)}
-	if !slices.Equal(voters, g.Status.Voters) || status.Bytes != g.Status.Bytes {
+	status := clustermap.Status{Term: 1, Voters: voters, Bytes: w.bytes(g.Slots), Sealed: w.sealed[g.Number]}
+	if !slices.Equal(voters, g.Status.Voters) || status.Bytes != g.Status.Bytes || status.Sealed != g.Status.Sealed {
 		return func() { w.do(clustermap.Step{Report: &clustermap.Report{Group: g.Number, Status: status}}) }
 	}
 	for _, id := range g.Members {
@@ -162,7 +164,7 @@ func (w *world) moveWork(from *clustermap.Group) func() {
 		to := &w.m.Groups[i]
 		s := lowest(to.Incoming.Intersect(from.Slots), 2048)
 		switch {
-		case s.IsEmpty() || !w.works(from.Number) || !w.works(to.Number) || !CanTake(w.m, to.Number):
+		case s.IsEmpty() || !w.works(from.Number) || !w.works(to.Number) || !CanTake(w.m, to.Number) || w.sealed[to.Number]:
 		case !s.Intersect(w.stuck).IsEmpty():
 			return func() {
 				w.failures++
@@ -200,8 +202,16 @@ func (w *world) plan() bool {
 		for i := range before.Groups[1:] {
 			if old := &before.Groups[i+1]; w.m.Group(old.Number) != nil {
 				w.checkChange(old, w.m.Group(old.Number))
+			} else if old.LastAttempt > 0 && !w.sealed[old.Number] && w.works(old.Number) {
+				w.fail("group %d is dropped without a seal", old.Number)
 			}
 		}
+	}
+	for _, number := range d.Seal {
+		if g := w.m.Group(number); g == nil || !g.Slots.IsEmpty() {
+			w.fail("group %d is to be sealed", number)
+		}
+		w.sealed[number] = w.sealed[number] || w.works(number)
 	}
 	for _, id := range d.Promote {
 		if n := w.node(id); !n.Up || n.Voter || n.ReadOnlyReplica || before.Mode == clustermap.Spread && len(w.rootVoters()) >= MaxVoters {
