@@ -21,6 +21,32 @@ func (m *Machine) DebugDigest() string {
 	return hex.EncodeToString(s[:])
 }
 
+// DebugDigestPart returns what the keys in the machine's slots of database 0 add to the digest of all keys.
+func (m *Machine) DebugDigestPart() []byte {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	var part keyspace.Digest
+	m.state.databases[0].AddTo(&part)
+	return part[:]
+}
+
+// DebugDigestWith is DebugDigest for a cluster whose database 0 is in several groups. parts are their results of DebugDigestPart. The
+// digest does not depend on where the slots are.
+func (m *Machine) DebugDigestWith(parts [][]byte) string {
+	var keys, all keyspace.Digest
+	for _, part := range parts {
+		keys.Xor(part)
+	}
+	if keys != all {
+		all.Mix(make([]byte, 4)) // the number of the database
+		all.Xor(keys[:])
+	}
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	all = m.state.sumFrom(1, all)
+	return hex.EncodeToString(all[:])
+}
+
 // DebugDigestValue returns the digest of the value at a key, as DEBUG DIGEST-VALUE does: zeros if the key does not exist.
 func (m *Machine) DebugDigestValue(db int, key []byte) string {
 	var s keyspace.Digest

@@ -32,10 +32,12 @@ func (m *Machine) Digest() (index uint64, hex string) {
 }
 
 // sum returns the digest of the keys of all databases.
-func (st *state) sum() keyspace.Digest {
-	var all keyspace.Digest
+func (st *state) sum() keyspace.Digest { return st.sumFrom(0, keyspace.Digest{}) }
+
+// sumFrom adds the keys of the databases from first on to a digest.
+func (st *state) sumFrom(first int, all keyspace.Digest) keyspace.Digest {
 	for i, db := range st.databases {
-		if db.Len() > 0 {
+		if i >= first && db.Len() > 0 {
 			all.Mix(binary.BigEndian.AppendUint32(nil, uint32(i)))
 			db.AddTo(&all)
 		}

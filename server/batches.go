@@ -186,7 +186,9 @@ func (s *session) executeReads() {
 	s.command.Store(r.entries[len(r.entries)-1])
 	done := 0
 	if !s.usesMap() {
-		done = s.readRun(r, 0, len(r.calls), s.awaitReadLevel())
+		if text := s.awaitReadLevel(); text != "" || !s.usesMap() { // a node that was behind may know only now that the cluster is spread
+			done = s.readRun(r, 0, len(r.calls), text)
+		}
 	}
 	if done < len(r.calls) {
 		s.readByMap(r, done)

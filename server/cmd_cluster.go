@@ -185,8 +185,10 @@ func clusterCountKeys(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errNotInteger)
 	case slot < 0 || slot >= command.Slots:
 		out.Error(errSlot)
-	case s.awaitKeys(out):
-		out.Int(int64(s.srv.machine.CountKeysInSlot(uint16(slot))))
+	case !s.covers(int(slot)):
+		out.Int(0)
+	default:
+		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output) { out.Int(int64(s.group.machine.CountKeysInSlot(uint16(slot)))) }))
 	}
 }
 
@@ -198,29 +200,35 @@ func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errNotInteger)
 	case slot < 0 || slot >= command.Slots || count < 0:
 		out.Error(errSlotOrCount)
-	case s.srv.isLeaving(int(slot)):
+	case s.srv.isLeaving(int(slot)) || !s.covers(int(slot)):
 		out.Array(0)
-	case s.awaitKeys(out):
+	default:
 		s.worker.Load().HandOff() // a slot may have millions of keys
-		keys := s.srv.machine.KeysInSlot(uint16(slot), int(count))
-		out.Array(len(keys))
-		for _, key := range keys {
-			out.Text(key)
-		}
+		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output) {
+			keys := s.group.machine.KeysInSlot(uint16(slot), int(count))
+			out.Array(len(keys))
+			for _, key := range keys {
+				out.Text(key)
+			}
+		}))
 	}
 }
 
-// awaitKeys waits until the keys of this node are as recent as the session's reads require. If that fails, it replies with an error and
-// returns false.
-func (s *session) awaitKeys(out reply.Sink) bool {
-	text := s.untimed(s.awaitCluster)
-	if text == "" {
-		text = s.untimed(s.awaitLevel)
+// covers reports whether a slot is in the scope of the session. As in Redis, a node has no keys in the slots of other shards.
+func (s *session) covers(slot int) bool {
+	if !s.usesMap() {
+		return true
 	}
-	if text != "" {
-		out.Error(text)
+	scope := s.scope(s.srv.clusterMap())
+	return scope.Has(slot)
+}
+
+// awaitKeys waits until the keys of the session's group are as recent as its reads require. It returns an error text if that fails.
+func (s *session) awaitKeys() string {
+	if text := s.untimed(s.awaitCluster); text != "" {
+		return text
 	}
-	return text == ""
+	return s.untimed(s.awaitLevel)
 }
 
 // clusterFailover makes this node the leader. FORCE and TAKEOVER change nothing: no node can lead without the votes of a majority.

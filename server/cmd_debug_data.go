@@ -15,11 +15,13 @@ import (
 
 // awaitLinearizable waits until this node's data are as recent as a linearizable read requires. If that fails, it returns
 // the error text.
-func (s *session) awaitLinearizable() string {
+func (s *session) awaitLinearizable() string { return s.awaitLinearizableIn(rootGroup) }
+
+func (s *session) awaitLinearizableIn(number int) string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), rootGroup, false)
+	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), number, false)
 	s.deadline.End()
 	if err != nil {
 		return errReadWait
@@ -27,36 +29,77 @@ func (s *session) awaitLinearizable() string {
 	return ""
 }
 
-func debugDigest(s *session, _ [][]byte, out reply.Sink) {
-	if text := s.awaitLinearizable(); text != "" {
-		out.Error(text)
+// awaitGroup is awaitLinearizable for the group of the session.
+func (s *session) awaitGroup() string { return s.awaitLinearizableIn(s.group.number) }
+
+func debugDigest(s *session, args [][]byte, out reply.Sink) {
+	if s.pinned {
+		s.passOn(s.withOwnership(s.digestOfSlots))
 		return
 	}
-	out.Status(s.srv.machine.DebugDigest())
+	text := s.awaitLinearizable()
+	var found []groupReply
+	if text == "" && s.usesMap() {
+		found, text = s.survey(s.command.Load(), args, true, s.digestOfSlots)
+	}
+	switch {
+	case text != "":
+		out.Error(text)
+	case found == nil && !s.usesMap():
+		out.Status(s.srv.machine.DebugDigest())
+	default:
+		parts := make([][]byte, len(found))
+		for i := range found {
+			parts[i], _ = bulkIn(found[i].reply)
+		}
+		out.Status(s.srv.machine.DebugDigestWith(parts))
+	}
+}
+
+// digestOfSlots returns the part that the session's group has in DEBUG DIGEST, as a reply.
+func (s *session) digestOfSlots() []byte {
+	out := newOutput(2, nil)
+	if text := s.awaitGroup(); text != "" {
+		out.Error(text)
+	} else {
+		out.Bulk(s.group.machine.DebugDigestPart())
+	}
+	return out.Buf
 }
 
 func debugDigestValue(s *session, args [][]byte, out reply.Sink) {
-	if text := s.awaitLinearizable(); text != "" {
-		out.Error(text)
-		return
+	var digests []byte
+	var awaited *group
+	await := func() string {
+		if awaited == s.group {
+			return ""
+		}
+		awaited = s.group
+		return s.awaitGroup()
+	}
+	for _, key := range args[2:] {
+		one := s.runAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key}, await, func(out *output) {
+			out.Array(1)
+			out.Status(s.group.machine.DebugDigestValue(s.db, key))
+		})
+		if errorIn(one) != "" {
+			s.passOn(one)
+			return
+		}
+		digests = append(digests, one[replyHead(one):]...)
 	}
 	out.Array(len(args) - 2)
-	for _, key := range args[2:] {
-		out.Status(s.srv.machine.DebugDigestValue(s.db, key))
-	}
+	s.out.WriteRaw(digests)
 }
 
-func debugObject(s *session, args [][]byte, out reply.Sink) {
-	if text := s.awaitLinearizable(); text != "" {
-		out.Error(text)
-		return
-	}
-	text, found := s.srv.machine.DebugObject(s.db, args[2], s.group.clockLag())
-	if !found {
-		out.Error(errNoSuchKey)
-		return
-	}
-	out.Status(text)
+func debugObject(s *session, args [][]byte, _ reply.Sink) {
+	s.passOn(s.runAtSlot(int(command.Slot(args[2])), args, s.awaitGroup, func(out *output) {
+		if text, found := s.group.machine.DebugObject(s.db, args[2], s.group.clockLag()); found {
+			out.Status(text)
+		} else {
+			out.Error(errNoSuchKey)
+		}
+	}))
 }
 
 // debugReload takes a snapshot of this node's state and replaces the state by loading it. The data are the same afterwards,
@@ -82,24 +125,26 @@ func debugReload(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	if err := s.reload(beside && !merge); errors.Is(err, fsm.ErrReloadTwice) {
-		out.Error(errReload)
-		return
-	} else if err != nil {
-		out.Error("ERR " + err.Error())
-		return
+	for _, g := range s.srv.hostedGroups() {
+		if err := s.reload(g.machine, beside && !merge); errors.Is(err, fsm.ErrReloadTwice) {
+			out.Error(errReload)
+			return
+		} else if err != nil {
+			out.Error("ERR " + err.Error())
+			return
+		}
 	}
 	out.Status("OK")
 }
 
 // reload calls Machine.Reload. If a snapshot is being written, it waits for its end first.
-func (s *session) reload(keepExisting bool) error {
+func (s *session) reload(m *fsm.Machine, keepExisting bool) error {
 	ctx := s.beginRequest()
 	defer s.deadline.End()
 	tick := time.NewTicker(waitPoll)
 	defer tick.Stop()
 	for {
-		err := s.srv.machine.Reload(keepExisting)
+		err := m.Reload(keepExisting)
 		if !errors.Is(err, fsm.ErrSnapshotRunning) {
 			return err
 		}
@@ -183,7 +228,9 @@ func debugPopulate(s *session, args [][]byte, out reply.Sink) {
 
 // populate stores the strings with the numbers from from to to, which is excluded, in one entry. It returns the first error.
 func (s *session) populate(prefix string, size, from, to int64) string {
+	setnx := s.srv.commands.bySpec[s.srv.commands.table.Named("setnx")]
 	var items [][]byte
+	var commands []routedCommand
 	for n := from; n < to; n++ {
 		digits := strconv.FormatInt(n, 10)
 		value := []byte("value:" + digits)
@@ -192,9 +239,18 @@ func (s *session) populate(prefix string, size, from, to int64) string {
 			copy(sized, value)
 			value = sized
 		}
-		items = append(items, logitem.Append(nil, s.db, [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value}))
+		args := [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value}
+		item := logitem.Append(nil, s.db, args)
+		items = append(items, item)
+		commands = append(commands, routedCommand{commandInfo: setnx, args: args, slot: s.slotOf(setnx, s.db, args), item: item})
+	}
+	if s.usesMap() {
+		return s.runParts(commands)
 	}
 	replies, text := s.proposeItems(items)
+	if bytes.Contains(replies, []byte(slotRefusal)) {
+		return s.runParts(commands)
+	}
 	for line := range bytes.Lines(replies) { // SETNX answers with one line
 		if line[0] == '-' {
 			return string(bytes.TrimSpace(line[1:]))

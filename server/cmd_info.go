@@ -49,7 +49,7 @@ func infoSections() []infoSection {
 		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(v *view) string { return yesNo(v.srv.clusterMode != nil) }}}},
 		{title: "Keyspace", lines: keyspaceLines},
 		{title: "Migration", lines: migrationLines},
-		{title: "Raft", fields: raftFields()},
+		{title: "Raft", fields: raftFields(), lines: digestLines},
 		{title: "Events", lines: eventLines, extra: true},
 	}
 }

@@ -50,6 +50,7 @@ const (
 	errMigrateWriting    = "IOERR error or timeout writing to target instance"
 	errMigrateReading    = "IOERR error or timeout reading to target instance"
 	errMigrateRefused    = "ERR Target instance replied with error: " // followed by that error
+	errMigrateMoved      = "ERR the slot of a key is moving; the other server has the key, and it stays here too"
 	errMigrateChanges    = "ERR a key changes faster than it can be moved; the other server has an older state of it, and it stays here"
 )
 
@@ -82,12 +83,17 @@ func migrateCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	status, text := s.migrate(m)
-	if text != "" {
-		out.Error(text)
-		return
-	}
-	out.Status(status)
+	e := s.command.Load()
+	s.runRouted(&commandInfo{spec: e.spec, name: e.name, run: func(s *session, _ [][]byte, _ reply.Sink) {
+		switch status, text := s.migrate(m); text {
+		case "":
+			s.out.Status(status)
+		case slotRefusal:
+			s.out.RefuseSlot()
+		default:
+			s.out.Error(text)
+		}
+	}}, args)
 }
 
 // parseMigration parses the arguments of MIGRATE. If they are invalid, problem is the error text.
@@ -139,16 +145,18 @@ options:
 }
 
 // migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that has
-// changed is sent again.
+// changed is sent again. problem is slotRefusal if the group of the session does not have the keys, and nothing was sent.
 func (s *session) migrate(m *migration) (status, problem string) {
 	defer func() {
 		for _, k := range m.keys {
-			s.srv.machine.Unwatch(&k.watcher)
+			s.group.machine.Unwatch(&k.watcher)
 		}
 	}()
 	moving := m.keys
-	for range migrateAttempts {
-		if text := s.dumpKeys(moving, !m.copy); text != "" {
+	for attempt := range migrateAttempts {
+		if text := s.dumpKeys(moving, !m.copy); text == slotRefusal && attempt > 0 {
+			return "", errMigrateMoved
+		} else if text != "" {
 			return "", text
 		}
 		moving = slices.DeleteFunc(slices.Clone(moving), func(k *migratingKey) bool { return k.payload == nil && !k.sent })
@@ -176,7 +184,7 @@ func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 	if text := s.untimed(s.awaitWatch); text != "" {
 		return text
 	}
-	machine, table := s.srv.machine, s.srv.commands.table
+	machine, table := s.group.machine, s.srv.commands.table
 	out := newOutput(2, nil)
 	var calls []fsm.Call
 	for _, k := range keys {
@@ -187,7 +195,9 @@ func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 			calls = append(calls, fsm.Call{Spec: table.Named(name), DB: s.db, Args: [][]byte{[]byte(name), k.key}, Out: out, User: s.user})
 		}
 	}
-	machine.Read(s.srv.cluster().ClockLag(rootGroup), rand.Uint64(), calls)
+	if machine.Read(s.group.clockLag(), rand.Uint64(), calls) < len(calls) {
+		return slotRefusal
+	}
 	rest := out.Buf
 	next := func() (b []byte) {
 		n := resp.ReplyLen(rest)
@@ -224,7 +234,7 @@ func (s *session) deleteMigrated(m *migration, arrived []*migratingKey) (changed
 		var items [][]byte
 		var asked []*migratingKey
 		for _, k := range keys {
-			switch watched, same := s.srv.machine.Vouch(&k.watcher); {
+			switch watched, same := s.group.machine.Vouch(&k.watcher); {
 			case !same:
 				changed = append(changed, k)
 			case k.payload != nil:
@@ -241,6 +251,9 @@ func (s *session) deleteMigrated(m *migration, arrived []*migratingKey) (changed
 			return nil, text
 		}
 		for _, k := range asked {
+			if isRefusal(replies) {
+				return nil, errMigrateMoved
+			}
 			n := resp.ReplyLen(replies)
 			if string(replies[:n]) != "*1\r\n:1\r\n" {
 				changed = append(changed, k)

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -119,13 +121,31 @@ func (s *Server) findMember(node string) (id, text string) {
 
 // raftDigest makes every node record the digest of its data at the index of the same entry. INFO raft on each node then shows
 // whether the nodes agree.
+//
+// In a spread cluster each group records its own. The reply is that of group 0, followed by an array for each data group: its number, the
+// index and the digest.
 func raftDigest(s *session, _ [][]byte, out reply.Sink) {
 	answer, text := s.proposeItem(fsm.TakeDigest())
 	if text != "" {
 		out.Error(text)
 		return
 	}
-	s.out.WriteRaw(answer)
+	elements, m := elementsOf(answer), s.srv.clusterMap()
+	if len(m.Groups) == 1 || elements == nil {
+		s.out.WriteRaw(answer)
+		return
+	}
+	for i := 1; i < len(m.Groups); i++ {
+		number := m.Groups[i].Number
+		answer, _, err := s.srv.proposeTo(s.beginRequest(), number, fsm.TakeDigest())
+		if s.deadline.End(); err != nil {
+			out.Error("ERR " + err.Error())
+			return
+		}
+		elements = append(elements, fmt.Appendf(nil, "*3\r\n:%d\r\n%s", number, answer[replyHead(answer):]))
+	}
+	out.Array(len(elements))
+	s.out.WriteRaw(bytes.Join(elements, nil))
 }
 
 func raftConsistency(s *session, args [][]byte, out reply.Sink) {

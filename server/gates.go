@@ -28,6 +28,7 @@ func gates(clusterGates ...gate) []gate {
 		removedGate,
 		startGate,
 	}, clusterGates, []gate{
+		spreadGate,
 		monitorGate,
 		sourceGate,
 		memoryGate,

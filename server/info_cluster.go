@@ -152,3 +152,12 @@ func raftFields() []infoField {
 		{"raft_digest", func(v *view) string { _, hex := v.srv.machine.Digest(); return hex }},
 	}
 }
+
+// digestLines shows the results of RAFT DIGEST for this node's copies of data groups.
+func digestLines(v *view, line func(name, value string)) {
+	for _, g := range v.srv.hostedGroups() {
+		if index, hex := g.machine.Digest(); g.number != rootGroup && index != 0 {
+			line("raft_digest_group"+decimalOf(g.number), "index="+decimalOf(index)+",digest="+hex)
+		}
+	}
+}

@@ -37,6 +37,11 @@ type commandInfo struct {
 	// spread runs a read or a write in a spread cluster if it has no key, or keys in several slots. It writes the reply, and does not send
 	// it. If spread is nil, a command without keys runs in group 0, and one with several slots gets CROSSSLOT.
 	spread handler
+	// spreadRefusal returns the error for a command in a database that cannot work in a spread cluster, or an empty string. queued is set in a
+	// transaction. It is nil for most commands.
+	spreadRefusal func(db int, args [][]byte, queued bool) string
+	// surveyed is set for a read of all keys, to which a pinned session adds the slots of its group; see survey.go.
+	surveyed bool
 }
 
 // hooks are functions that a command of this package has in addition to its handler (command.Spec.Hooks). Code that serves all
@@ -143,6 +148,7 @@ func (c *commands) add(s *command.Spec, node handler) {
 	default:
 		e.route = asRead
 	}
+	e.setSpreadRules()
 	c.all = append(c.all, e)
 	c.bySpec[s] = e
 }

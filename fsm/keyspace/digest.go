@@ -12,8 +12,13 @@ type Digest [sha1.Size]byte
 // join adds data for which the order does not matter.
 func (s *Digest) join(data []byte) {
 	h := sha1.Sum(data)
-	for i := range s {
-		s[i] ^= h[i]
+	s.Xor(h[:])
+}
+
+// Xor adds the bytes of another digest, to which only data in no order were added.
+func (s *Digest) Xor(other []byte) {
+	for i := range min(len(s), len(other)) {
+		s[i] ^= other[i]
 	}
 }
 

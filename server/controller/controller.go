@@ -118,6 +118,7 @@ type Controller struct {
 	rootMover  *mover.Mover
 	uploads    atomic.Uint64 // how many items were sent in parts
 	wasCurrent atomic.Bool   // CaughtUp has returned true
+	sawMove    time.Time     // when plan has last seen a planned move; only it uses this
 
 	mu       sync.Mutex       // no other lock is taken under it
 	replicas map[int]*replica // by group; only the goroutine of Run changes it

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -25,7 +26,11 @@ func (c *Controller) plan(ctx context.Context) error {
 	if v.Leader != c.NodeID || slices.ContainsFunc(v.Members, func(n Member) bool { return !n.Up && !n.Down }) {
 		return nil
 	}
-	d := placement.Plan(m, nodes(m, v), c.Root.AutoBalance())
+	if !m.Moving().IsEmpty() {
+		c.sawMove = time.Now()
+	}
+	sizesKnown := time.Since(c.sawMove) > bytesInterval+2*longestPause // the groups have had time to report after the last move
+	d := placement.Plan(m, nodes(m, v), c.Root.AutoBalance() && sizesKnown)
 	var err error
 	if len(d.Change.Steps) > 0 {
 		err = c.change(ctx, d.Change)

@@ -1,0 +1,319 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// threeGroups is one node with group 0 and two data groups. Tests take the steps of moves themselves, between the requests of a command.
+type threeGroups struct {
+	*fakeCluster
+	t      *testing.T
+	groups []*fakeCluster // by number
+	client *client
+
+	stepMu  sync.Mutex
+	request func() // called before each proposal and each wait for a read
+}
+
+func (c *threeGroups) Leads(group int) bool { return c.groups[group].Leads(group) }
+
+func (c *threeGroups) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
+	c.noteRequest()
+	return c.groups[group].Propose(ctx, group, items, local)
+}
+
+func (c *threeGroups) WaitLinearizable(context.Context, int, bool) error {
+	c.noteRequest()
+	return nil
+}
+
+func (c *threeGroups) noteRequest() {
+	c.stepMu.Lock()
+	defer c.stepMu.Unlock()
+	if c.request != nil {
+		c.request()
+	}
+}
+
+func (c *threeGroups) onRequest(f func()) {
+	c.stepMu.Lock()
+	defer c.stepMu.Unlock()
+	c.request = f
+}
+
+const spreadKeyCount = 60
+
+// startThreeGroups returns a cluster with the keys key:0, key:1 and so on. Group 1 has the lower half of the slots, and group 2 the upper.
+func startThreeGroups(t *testing.T, settings ...string) *threeGroups {
+	n := startLoading(t, append(settings, "enable-debug-command", "yes")...)
+	c := &threeGroups{fakeCluster: n.cluster, t: t, groups: []*fakeCluster{n.cluster}}
+	c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
+	for number := 1; number <= 2; number++ {
+		m := fsm.NewDataMachine(number)
+		c.groups = append(c.groups, &fakeCluster{m: m})
+		g := n.srv.newGroup(number, m)
+		shared, _ := c.m.SharedItem()
+		c.apply(number, shared)
+		c.change(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", number), Founder: 1}})
+		n.srv.addGroup(g)
+	}
+	n.srv.nodeID = "n1"
+	n.srv.attached.Store(&attachment{c}) // not Attach, which starts the controller
+	n.srv.Ready()
+	c.client = n.dial()
+	c.move(slots.Range(0, 8191), 0, 1)
+	c.move(slots.Range(8192, 16383), 0, 2)
+	c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
+	return c
+}
+
+func (c *threeGroups) apply(group int, item []byte) {
+	if _, err := c.groups[group].Propose(context.Background(), group, [][]byte{item}, nil); err != nil {
+		c.t.Error(err)
+	}
+}
+
+func (c *threeGroups) change(step clustermap.Step) { c.apply(0, fsm.ChangeMap(clustermap.Do(step))) }
+
+func (c *threeGroups) move(set slots.Set, from, to int) {
+	for _, step := range c.moveSteps(set, from, to) {
+		step()
+	}
+	if m := c.m.ClusterMap(); !set.Minus(m.Group(to).Slots).IsEmpty() {
+		c.t.Fatalf("the slots have not moved: %s", m.Encode())
+	}
+}
+
+// moveSteps returns the steps of an attempt. A flush may end it, and then the slots stay.
+func (c *threeGroups) moveSteps(set slots.Set, from, to int) []func() {
+	source, target := c.groups[from].m, c.groups[to].m
+	a := fsm.Attempt{From: from, To: to, Number: source.Ownership().LastAttempt + 1, Slots: set}
+	var receipt fsm.Receipt
+	var taken bool
+	copyKeys := func() {
+		c.apply(from, fsm.Freeze(a))
+		sender, err := source.Send(a)
+		if err != nil {
+			return
+		}
+		defer sender.Close()
+		for item, _ := sender.Next(1 << 20); item != nil; item, _ = sender.Next(1 << 20) {
+			c.apply(to, item)
+		}
+		receipt = sender.Receipt()
+	}
+	return []func(){
+		func() {
+			c.apply(from, fsm.Leave(a))
+			c.apply(to, fsm.Arrive(a))
+			c.apply(to, fsm.Arrive(a)) // the first may only have ended an earlier arrival
+		},
+		copyKeys,
+		func() { c.apply(from, fsm.Give(a, receipt)) },
+		func() {
+			if o := source.Ownership(); o.Owned.Intersect(set).IsEmpty() {
+				c.apply(to, fsm.Take(a, o.Receipt))
+			}
+			taken = !target.Ownership().Owned.Intersect(set).IsEmpty()
+		},
+		func() {
+			if taken {
+				c.change(clustermap.Step{Moved: &clustermap.Moved{Slots: set, From: from, To: to, Attempt: a.Number, TakenAt: a.Number}})
+			}
+		},
+		func() {
+			if taken {
+				c.apply(from, fsm.Drop(a))
+			} else {
+				c.apply(from, fsm.Retake(a))
+			}
+		},
+	}
+}
+
+// keysIn returns the populated keys that a reply names, in order, with repetitions.
+func keysIn(reply string) []string {
+	keys := slices.DeleteFunc(strings.Fields(reply), func(word string) bool { return !strings.HasPrefix(word, "key:") })
+	slices.Sort(keys)
+	return keys
+}
+
+// raw returns the reply to a command without the brackets of arrays.
+func (c *threeGroups) raw(line string) string {
+	return strings.NewReplacer("[", "", "]", "").Replace(c.client.do(line))
+}
+
+func (c *threeGroups) scanAll() (keys []string) {
+	for cursor := "0"; ; {
+		reply := c.raw("SCAN " + cursor + " COUNT 7")
+		keys = append(keys, keysIn(reply)...)
+		if cursor = strings.Fields(reply)[0]; cursor == "0" {
+			slices.Sort(keys)
+			return keys
+		} else if cursor[0] == '-' {
+			c.t.Fatal(reply)
+		}
+	}
+}
+
+func populatedKeys(in slots.Set) (keys []string) {
+	for i := range spreadKeyCount {
+		if key := fmt.Sprint("key:", i); in.Has(int(command.Slot([]byte(key)))) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+func (c *threeGroups) expectKeys(what string, got, want []string) {
+	c.t.Helper()
+	if !slices.Equal(got, want) {
+		c.t.Errorf("%s returns %d keys, want %d: %v", what, len(got), len(want), got)
+	}
+}
+
+// Each command runs with every number of steps of a move before it, and between its first two requests.
+func TestSpreadKeysDuringMove(t *testing.T) {
+	all := populatedKeys(slots.All())
+	list, count := strings.Join(all, " "), fmt.Sprint(":", spreadKeyCount)
+	single := start(t, "enable-debug-command", "yes").dial()
+	single.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
+	values, digest := single.do("MGET "+list), single.do("DEBUG DIGEST")
+	for name, run := range map[string]func(c *threeGroups){
+		"DBSIZE":   func(c *threeGroups) { c.client.expect("DBSIZE", count) },
+		"KEYS":     func(c *threeGroups) { c.expectKeys("KEYS", keysIn(c.raw("KEYS *")), all) },
+		"SCAN":     func(c *threeGroups) { c.expectKeys("SCAN", c.scanAll(), all) },
+		"DIGEST":   func(c *threeGroups) { c.client.expect("DEBUG DIGEST", digest) },
+		"MGET":     func(c *threeGroups) { c.client.expect("MGET "+list, values) },
+		"DEL":      func(c *threeGroups) { c.client.expect("DEL "+list, count) },
+		"FLUSHALL": func(c *threeGroups) { c.client.expect("FLUSHALL", "+OK"); c.client.expect("DBSIZE", ":0") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := startThreeGroups(t)
+			moving := slots.Range(0, 4000)
+			for schedule := range 2 * 7 * 7 {
+				from, before, between := 1+schedule%2, schedule/2%7, schedule/14
+				if owner := c.m.ClusterMap().Owner(0).Number; owner != from {
+					c.move(moving, owner, from)
+				}
+				steps, requests := c.moveSteps(moving, from, 3-from), 0
+				take := func(n int) {
+					for ; n > 0 && len(steps) > 0; n, steps = n-1, steps[1:] {
+						steps[0]()
+					}
+				}
+				take(before)
+				first := 1 + strings.Count(name, "DIGEST") // DEBUG DIGEST begins with group 0
+				c.onRequest(func() {
+					if requests++; requests == first+1 {
+						take(between)
+					} else if requests > first+2 {
+						take(len(steps))
+					}
+				})
+				if run(c); t.Failed() {
+					t.Fatalf("from group %d, with %d steps before and %d between", from, before, between)
+				}
+				c.onRequest(nil)
+				take(len(steps))
+				c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
+			}
+		})
+	}
+}
+
+func TestSplitCommands(t *testing.T) {
+	g := startThreeGroups(t)
+	c := g.client
+	c.expect("MSET a 1 b 2 a 3 {b}x 4", "+OK") // a is in group 2, b in group 1
+	c.expect("MSET a 5 b", "-"+errArity("mset"))
+	c.expect("EXISTS a b a nothing {b}x", ":4")
+	c.expect("TOUCH a b", ":2")
+	c.expect("GET a", c.do("ECHO 3"))
+	c.expect("UNLINK a b a", ":2")
+	c.expect("MSETNX a 1 b 2", "-"+errCrossSlot)
+	c.expect("MSET"+strings.Repeat(" a "+strings.Repeat("v", batchBytes)+" b 1", 2), "+OK")
+
+	g.groups[2].set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
+	c.expect("DEL b a", "-"+errUncertain)
+	c.expect("FLUSHDB", "-"+errUncertain)
+	g.groups[2].set(func(f *fakeCluster) { f.propose = &fakeError{tooLarge: true} })
+	c.expect("MSET a 1 b 2", "-"+errPartial+errItemLength)
+	g.groups[1].set(func(f *fakeCluster) { f.propose = &fakeError{tooLarge: true} })
+	c.expect("MSET a 1 b 2", "-"+errItemLength)
+}
+
+func TestSpreadDatabases(t *testing.T) {
+	c := startThreeGroups(t).client
+	for _, line := range []string{"MOVE a 1", "COPY a {a}2 DB 1", "SWAPDB 1 0"} {
+		c.expect(line, "-"+errSpreadDatabase)
+	}
+	c.expect("SORT a BY w*", "-ERR BY option of SORT denied in database 0 of a spread cluster")
+	c.expect("MULTI", "+OK")
+	c.expect("DBSIZE", "-"+errSpreadMulti)
+	c.expect("DISCARD", "+OK")
+	c.expect("SCAN x", "-ERR invalid cursor")
+	c.expect("FLUSHDB x", "-"+errSyntax)
+
+	c.expect("SELECT 1", "+OK")
+	c.expect("MSET a 1 b 2", "+OK")
+	c.expect("MOVE a 0", "-"+errSpreadDatabase)
+	c.expect("MOVE a 2", ":1")
+	c.expect("MULTI", "+OK")
+	c.expect("DBSIZE", "+QUEUED")
+	c.expect("FLUSHALL", "-"+errSpreadMulti)
+	c.expect("DISCARD", "+OK")
+	c.expect("FLUSHDB", "+OK")
+	c.expect("DBSIZE", ":0")
+	c.expect("SELECT 0", "+OK")
+	c.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+	if key := c.do("RANDOMKEY"); !strings.Contains(key, "key:") {
+		t.Errorf("RANDOMKEY returns %s", key)
+	}
+	c.expect("SELECT 2", "+OK")
+	c.expect("FLUSHALL", "+OK")
+	c.expect("DBSIZE", ":0")
+	c.expect("SELECT 0", "+OK")
+	c.expect("RANDOMKEY", c.do("GET a"))
+}
+
+func TestSpreadShard(t *testing.T) {
+	g := startThreeGroups(t, "cluster-enabled", "yes")
+	g.groups[1].follows.Store(true)
+	c, own := g.client, populatedKeys(slots.Range(8192, 16383))
+	c.expect("DBSIZE", fmt.Sprint(":", len(own)))
+	g.expectKeys("KEYS", keysIn(g.raw("KEYS *")), own)
+	g.expectKeys("SCAN", g.scanAll(), own)
+	c.expect("MGET a b", "-"+errCrossSlot)
+	c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(own[0]))), ":1")
+	c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(populatedKeys(slots.Range(0, 8191))[0]))), ":0")
+	c.expect("FLUSHALL", "+OK")
+	g.groups[1].follows.Store(false)
+	g.groups[2].follows.Store(true)
+	g.expectKeys("SCAN", g.scanAll(), populatedKeys(slots.Range(0, 8191)))
+	g.groups[2].follows.Store(false)
+	c.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount-len(own)))
+}
+
+// A command on data that names no key runs in group 0, where database 0 of a spread cluster is empty. That must be a decision.
+func TestKeylessCommandsHaveSpreadRules(t *testing.T) {
+	inGroup0 := []string{"publish", "function", "script"} // with their subcommands
+	for _, e := range start(t).srv.commands.all {
+		name, _, _ := strings.Cut(e.name, "|")
+		keyless := e.route != onSession && len(e.spec.Keys) == 0 && !e.spec.Container()
+		if keyless && e.spreadRefusal == nil && !slices.Contains(inGroup0, name) {
+			t.Errorf("%s has no keys: give it a rule in setSpreadRules, or list it here", e.name)
+		}
+	}
+}

@@ -1,0 +1,206 @@
+package server
+
+import (
+	"cmp"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// A survey asks several groups about all their keys. The cluster map cannot tell which slots their replies cover: a source stops
+// counting keys at GIVE, the target begins at TAKE, and the map changes later still. So each group says which slots it has owned while it
+// made its reply. The survey ends when the replies cover each slot once.
+
+// seesOneShard reports whether commands on all keys cover only this node's shard, as in Redis Cluster.
+func (s *session) seesOneShard() bool { return s.srv.clusterMode != nil }
+
+// scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads. If it
+// leads none, they are those of the master that clients see it replicate.
+func (s *session) scope(m *clustermap.Map) (scope slots.Set) {
+	if !s.seesOneShard() {
+		return slots.All()
+	}
+	for _, g := range s.srv.hostedGroups() {
+		if mapped := m.Group(g.number); mapped != nil && g.leads() {
+			scope = scope.Union(mapped.Slots)
+		}
+	}
+	if !scope.IsEmpty() {
+		return scope
+	}
+	for _, shard := range s.srv.Topology().Groups {
+		if _, member := shard.Node(s.srv.nodeID); member {
+			for _, r := range shard.Slots {
+				scope = scope.Union(slots.Range(r.First, r.Last))
+			}
+		}
+	}
+	return scope
+}
+
+// A groupReply is the reply of one group to a survey.
+type groupReply struct {
+	slots slots.Set // those that the reply covers, and no earlier one. It is not empty
+	reply []byte
+}
+
+// surveyRead is survey for a read of the machine.
+func (s *session) surveyRead(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
+	return s.survey(e, args, whole, func() []byte { return s.readHere(e, args) })
+}
+
+// readHere executes a read in the group of the session, and returns the reply.
+func (s *session) readHere(e *commandInfo, args [][]byte) []byte {
+	c := &routedCommand{commandInfo: e, args: args}
+	s.readAll(&run{commands: []*routedCommand{c}})
+	return c.reply
+}
+
+// survey returns replies that cover the scope, or an error text. ask returns the reply of the session's group. For a group of which this
+// node has no copy, a member runs the command, and answers with withOwnership.
+//
+// whole is for replies that cannot be divided by slots. Then no two groups have owned the same slot when they replied.
+func (s *session) survey(e *commandInfo, args [][]byte, whole bool, ask func() []byte) (found []groupReply, text string) {
+	var covered slots.Set
+	for r := (rerouting{}); ; {
+		m, overlap := r.route(s.srv), false
+		scope := s.scope(m)
+		for _, answer := range s.askGroups(m, scope.Minus(covered), e, args, ask) {
+			if isRefusal(answer) {
+				continue
+			}
+			f, text := parseGroupReply(answer)
+			if text != "" {
+				return nil, text
+			}
+			overlap = overlap || !f.slots.Intersect(covered).IsEmpty()
+			if f.slots = f.slots.Minus(covered); !f.slots.IsEmpty() {
+				found, covered = append(found, f), covered.Union(f.slots)
+			}
+		}
+		if scope.Minus(covered).IsEmpty() && !(whole && overlap) {
+			return found, ""
+		}
+		if whole {
+			found, covered = nil, slots.Set{}
+		}
+		if !s.awaitSlot(&r) {
+			return nil, errSlotMoving
+		}
+	}
+}
+
+// askGroups returns the answers of the groups that have some of the slots.
+func (s *session) askGroups(m *clustermap.Map, wanted slots.Set, e *commandInfo, args [][]byte, ask func() []byte) (answers [][]byte) {
+	var commands []routedCommand
+	for i := range m.Groups {
+		if some := m.Groups[i].Slots.Intersect(wanted); !some.IsEmpty() {
+			slot, _ := some.Next(0)
+			commands = append(commands, routedCommand{commandInfo: e, args: args, slot: slot})
+		}
+	}
+	runs := s.cutIntoRuns(m, commands)
+	for _, r := range runs {
+		if r.local == nil {
+			r.relayed = s.relay(r.number, r.commands)
+		}
+	}
+	for _, r := range runs {
+		if r.local == nil {
+			answers = append(answers, r.relayed.next())
+			r.relayed.close()
+		} else {
+			s.in(r.local, func() { answers = append(answers, s.withOwnership(ask)) })
+		}
+	}
+	return answers
+}
+
+// withOwnership returns an array of the slots that the session's group owns, as text, and the reply of ask. It returns slotRefusal if the
+// slots have changed meanwhile, or may have.
+func (s *session) withOwnership(ask func() []byte) []byte {
+	before := s.group.machine.Ownership()
+	reply := ask()
+	after := s.group.machine.Ownership()
+	if before.Owned != after.Owned || before.LastAttempt != after.LastAttempt ||
+		(before.Stage == ownership.None) != (after.Stage == ownership.None) { // the slots may have been given, and taken back
+		return []byte(slotRefusal)
+	}
+	out := newOutput(2, nil)
+	out.Array(2)
+	out.Text(after.Owned.String())
+	return append(out.Buf, reply...)
+}
+
+// parseGroupReply reads a result of withOwnership. It returns an error text if the answer or the reply in it is an error.
+func parseGroupReply(answer []byte) (f groupReply, text string) {
+	elements := elementsOf(answer)
+	if len(elements) != 2 {
+		return f, cmp.Or(errorIn(answer), errUncertain)
+	}
+	owned, _ := bulkIn(elements[0])
+	if err := f.slots.UnmarshalText(owned); err != nil {
+		return f, errUncertain
+	}
+	f.reply = elements[1]
+	return f, errorIn(f.reply)
+}
+
+// answerSurvey executes a read with commandInfo.surveyed for another node.
+func (s *session) answerSurvey(e *commandInfo, args [][]byte) {
+	s.flushPending()
+	answer := func() []byte { return s.withOwnership(func() []byte { return s.readHere(e, args) }) }
+	if !s.answerRead(&routedCommand{commandInfo: e, args: args}, answer) {
+		s.out.RefuseSlot()
+	}
+}
+
+// runAtSlot runs the present command, which has a handler on the session and only reads, in the group that has a slot of the session's
+// database. It returns the reply. There it first calls await, which returns an error text or "", and then answer. A member does that if this
+// node has no copy of the group.
+func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer func(out *output)) []byte {
+	if s.db != 0 {
+		slot = command.NoSlot
+	}
+	here := func() []byte {
+		out := s.newOutput(nil)
+		owns := func() bool { return slot < 0 || s.group.machine.Ownership().Owned.Has(slot) }
+		if text := await(); text != "" {
+			out.Error(text)
+		} else if !owns() {
+			out.RefuseSlot()
+		} else if answer(out); !owns() {
+			return []byte(slotRefusal)
+		}
+		s.out.overflowed = s.out.overflowed || out.overflowed
+		return out.Buf
+	}
+	if s.pinned {
+		return here()
+	}
+	for r := (rerouting{}); ; {
+		var reply []byte
+		number := s.srv.groupOf(r.route(s.srv), slot)
+		if g := s.srv.hosted(number); g != nil {
+			s.in(g, func() { reply = here() })
+		} else {
+			relayed := s.relay(number, []*routedCommand{{commandInfo: s.command.Load(), args: args, slot: slot, group: number}})
+			reply = relayed.next()
+			relayed.close()
+		}
+		if !isRefusal(reply) || !s.awaitSlot(&r) {
+			return reply
+		}
+	}
+}
+
+// passOn writes a result of runAtSlot or withOwnership. A pinned session leaves a refusal to the client's node.
+func (s *session) passOn(reply []byte) {
+	if s.pinned && isRefusal(reply) {
+		s.out.RefuseSlot()
+		return
+	}
+	s.writeReply(reply)
+}
