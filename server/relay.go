@@ -87,7 +87,8 @@ type relayed struct {
 	number   int
 	leader   string        // of the group, when the request was sent
 	stream   *relay.Stream // nil if no member was reached, and after close
-	wroteAt  uint64        // of the session, before the request
+	sent     bool
+	wroteAt  uint64 // of the session, before the request
 	commands []*routedCommand
 	answered int // number of commands whose replies next has returned
 
@@ -124,6 +125,7 @@ func (r *relayed) send(h relay.Header, commands []byte) {
 	if r.wroteAt = h.WroteAt; !r.ended {
 		h.Watching = r.stream == r.s.relays.Watched()
 		r.stream.Send(&h, commands)
+		r.sent = true
 	}
 }
 
@@ -256,6 +258,9 @@ func (r *relayed) took(i int) int64 {
 // so appendPushes must not be called between close and writing the replies.
 func (r *relayed) close() {
 	if r.stream != nil {
+		if !r.sent { // it counts as the stream on which the client tracks, but the member has not been told
+			r.stream.Close()
+		}
 		r.s.relays.Release(r.number, r.stream)
 		r.stream, r.ended, r.err = nil, true, cmp.Or(r.err, relay.ErrLost)
 	}

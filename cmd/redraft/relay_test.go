@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +23,7 @@ type relayCase struct {
 
 // startRelay starts a spread cluster of five nodes, in which the origin has no copy of the home group of home.
 func startRelay(t *testing.T) relayCase {
-	c := startSpread(t, 5)
+	c := startSpread(t, 5, "--max-item-bytes", strconv.Itoa(maxReplySize))
 	r := relayCase{spreadCluster: c, home: c.nodes[4]}
 	members := c.home(r.home).members
 	r.origin = c.nodes[slices.IndexFunc(c.nodes, func(p *process) bool { return !slices.Contains(members, p.addr) })]
@@ -134,7 +136,8 @@ func TestRelay(t *testing.T) {
 	}{
 		{"commands", r.commands}, {"large", r.large}, {"transactions", r.transactions}, {"blocking", r.blocking}, {"tracking", r.tracking},
 		{"users", r.users}, {"counting", r.counting}, {"slot moves", r.slotMoves},
-		{"member hangs", r.memberHangs}, {"member stops", r.memberStops},
+		{"member hangs", r.memberHangs}, {"member dies", r.memberDies}, {"member stops", r.memberStops},
+		{"member is drained", r.memberIsDrained},
 	} {
 		if !t.Run(part.name, part.run) {
 			return
@@ -166,8 +169,24 @@ func (r relayCase) commands(t *testing.T) {
 }
 
 func (r relayCase) large(t *testing.T) {
-	c, value := r.dial(t, r.origin), strings.Repeat("v", maxReplySize)
+	random := make([]byte, 400_000)
+	_, _ = rand.Read(random) // never fails
+	c, value := r.dial(t, r.origin), hex.EncodeToString(random)
 	c.run("SET @large "+value, "OK", "GET @large", value, "GET @n", "2", "GET @large", value, "GET @large", value)
+	c.run("APPEND @long "+value, "800000", "APPEND @long "+value, "1600000")
+	c.send("DUMP @long")
+	var size int
+	if _, err := fmt.Fscanf(c.in, "$%d\n", &size); err != nil || size <= maxReplySize {
+		t.Fatalf("a payload of %d bytes needs no parts: %v", size, err)
+	}
+	payload := make([]byte, size+2)
+	if _, err := io.ReadFull(c.in, payload); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.do("RESTORE", r.tag+"copy", "0", string(payload[:size])); err != nil {
+		t.Fatal(err)
+	}
+	c.run("GETRANGE @copy 800000 -1", value)
 	for _, p := range []*process{r.origin, r.home} {
 		p.must("CONFIG", "SET", "client-output-buffer-limit", "normal 500000 0 0")
 		r.dial(t, r.origin).run("GET @large", "closed")
@@ -317,6 +336,43 @@ func (r relayCase) signal(p *process, signal syscall.Signal) {
 	if err := p.cmd.Process.Signal(signal); err != nil {
 		r.t.Error(err)
 	}
+}
+
+// memberDies: the idle streams to a member that was killed must not make the next write uncertain.
+func (r relayCase) memberDies(t *testing.T) {
+	r.settle()
+	c, listener := r.track(t, "")
+	other := r.dial(t, r.origin)
+	c.send("CLIENT GETREDIR")
+	redirect := "CLIENT TRACKING on REDIRECT " + c.reply()
+	r.home.awaitInfo("tracking_clients", "0")
+	eventually(t, "the origin to use the member again", func() error {
+		c.run("CLIENT TRACKING off", "OK", redirect, "OK", "GET @n", "3")
+		if n, err := r.home.infoField("tracking_clients"); n == "0" || err != nil {
+			return fmt.Errorf("%s clients track there: %w", n, err)
+		}
+		return nil
+	})
+	other.run("INCR @dies", "1")
+	r.home.kill()
+	listener.expect(invalidated("<nil>"))
+	other.run("INCR @dies", "2", "GET @dies", "2")
+	r.home.start().ready()
+}
+
+// memberIsDrained: clients must not notice that the group loses its slots and its members.
+func (r relayCase) memberIsDrained(t *testing.T) {
+	r.home.start().ready()
+	r.settle()
+	c := r.dial(t, r.origin)
+	waiter, _ := r.block(t, "BLPOP @drained 0", 1)
+	r.admin("RAFT", "DRAIN", r.home.addr)
+	for i, limit := 1, time.Now().Add(settleTimeout); r.unsettled() != nil && time.Now().Before(limit); i++ {
+		c.run("INCR @drain", strconv.Itoa(i), "GET @drain", strconv.Itoa(i))
+	}
+	r.settle()
+	c.run("RPUSH @drained a", "1")
+	waiter.expect("[@drained a]")
 }
 
 // memberStops: a client that writes all the time must not notice that the member is shut down.

@@ -34,7 +34,7 @@ type trackedStream struct {
 	leader string // first member of the route when the stream was chosen
 }
 
-// NewClient returns the Client for a session. The caller calls Close.
+// NewClient returns the Client for a session. At its end, the session calls Unwatch and Untrack.
 func (p *Pool) NewClient() *Client { return &Client{pool: p} }
 
 // Acquire returns a stream for one request, which ends with Release. It returns an error if no member can be reached.
@@ -221,10 +221,4 @@ func (c *Client) Retain(routes []Route) {
 			delete(c.tracked, group)
 		}
 	}
-}
-
-// Close gives up all streams of the client.
-func (c *Client) Close() {
-	c.Untrack()
-	c.Unwatch()
 }
