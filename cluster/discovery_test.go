@@ -40,6 +40,7 @@ func TestDiscovery(t *testing.T) {
 	t.Run("empty nodes beside data", testEmptyNodesBesideData)
 	t.Run("founding", testFounding)
 	t.Run("scaling up during a restart", testScalingUpDuringRestart)
+	t.Run("needed member", testNeededMemberStays)
 	t.Run("same id", testEmptyNodeWithOldID)
 	t.Run("replaced cluster", testReplacedClusterStaysDown)
 	t.Run("small cluster", testJoinerOfSmallCluster)
@@ -361,4 +362,25 @@ func testJoinerOfSmallCluster(t *testing.T) {
 	f := newFleet(t, time.Minute)
 	f.list("first", f.add(nil).Addr())
 	f.form(f.launch(nil))
+}
+
+// testNeededMemberStays: a member that is gone is removed only when Options.MayRemove allows it.
+func testNeededMemberStays(t *testing.T) {
+	f := newFleet(t, time.Second)
+	var asked atomic.Int64
+	tune := func(o *Options) {
+		o.MayRemove = func(string) error {
+			if asked.Add(1) < 3 {
+				return errors.New("a data group needs it")
+			}
+			return nil
+		}
+	}
+	f.form(f.launch(tune), f.launch(tune), f.launch(tune))
+	f.end(f.nodes[2])
+	added := f.opened(f.launch(tune))
+	eventually(t, "the new node to get its vote", func() bool { return added.Status(0).Voter })
+	if asked.Load() < 3 {
+		t.Errorf("the member was replaced after %d refusals", asked.Load())
+	}
 }

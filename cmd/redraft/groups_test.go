@@ -49,14 +49,21 @@ func (c *spreadCluster) expectEven(n int) {
 
 // TestSpreadAndGather: a cluster with data is spread, moves slots on request, and is gathered again.
 func TestSpreadAndGather(t *testing.T) {
-	c := startUnspread(t, 3)
+	c := startUnspread(t, 3, "--max-item-bytes", "1mb")
 	c.fill(spreadKeys)
+	for _, name := range []string{"one", "two"} { // together they do not fit into an item
+		c.admin("FUNCTION", "LOAD", "REPLACE", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return 7 end) --%s",
+			name, strings.Repeat("x", 600<<10)))
+	}
 	follower := c.nodes[(leader(t, c.nodes)+1)%3]
 	follower.expectError("not spread", "RAFT", "MOVE", "1", "TO", "1")
 	follower.must("RAFT", "SPREAD")
 	c.settle()
 	c.expectEven(3)
 	c.verify(follower, spreadKeys)
+	if got := follower.must("FCALL", "two", "1", "key"); got != int64(7) {
+		t.Errorf("FCALL has returned %v", got)
+	}
 
 	follower.expectError("invalid slots", "RAFT", "MOVE", "16384", "TO", "1")
 	follower.expectError("no such group", "RAFT", "MOVE", "1", "TO", "9")
@@ -65,11 +72,32 @@ func TestSpreadAndGather(t *testing.T) {
 	c.move("0-99,8000-8099,16000-16383", follower)
 	c.verify(c.nodes[0], spreadKeys)
 
+	c.cancelSlowMove(follower)
+
 	c.gather()
 	for _, p := range c.nodes {
 		c.verify(p, spreadKeys)
 		eventually(t, p.name+" to delete its copies", p.logsTimes("has deleted its copy", 3))
 	}
+}
+
+// cancelSlowMove plans a move to a node that would take days, and cancels it.
+func (c *spreadCluster) cancelSlowMove(to *process) {
+	from := c.find("slots to give", func(g groupInfo) bool { return g.number != 0 && g.home != to.addr })
+	key := c.keyAt(c.node(from.home), "large")
+	c.admin("SET", key, strings.Repeat("x", 900<<10))
+	c.admin("CONFIG", "SET", "cluster-move-rate", "1")
+	to.must("RAFT", "MOVE", from.slots.String(), "TO", to.addr)
+	moves := field(to.must("RAFT", "MOVES"), "moves").([]any)
+	if len(moves) != 1 || field(moves[0], "from") != int64(from.number) || field(moves[0], "to") != int64(c.home(to).number) {
+		c.t.Errorf("the moves are %v", moves)
+	}
+	to.must("RAFT", "CANCELMOVE")
+	c.settle()
+	if got := c.owner(key); got.number != from.number {
+		c.t.Errorf("the key has moved to %v", got)
+	}
+	c.admin("CONFIG", "SET", "cluster-move-rate", "0")
 }
 
 // TestSpreadRestarts: the home node gets its group back after a crash, after a restart of all nodes, and with an emptied directory.
@@ -149,6 +177,9 @@ func TestSpreadShrinks(t *testing.T) {
 	c.fill(spreadKeys)
 	p := c.nodes[3]
 	c.rootLeader().expectError("RAFT DRAIN "+p.addr, "RAFT", "REMOVE", p.addr)
+	c.drain(p)
+	c.admin("RAFT", "UNDRAIN", p.addr)
+	c.settle() // it has a home group again
 	c.drain(p)
 	c.remove(p)
 	p.stop()
