@@ -259,7 +259,7 @@ func TestCheckRemove(t *testing.T) {
 		"a b- c- d": "group 1 has no majority",
 		"a c- d":    "group 1 has no majority", // b was removed before, and the group has not replaced it yet
 	} {
-		c := New(Config{Root: fsm.New(), Map: func() *clustermap.Map { return spreadMap(groupOf("abc")) },
+		c := New(Config{Root: fsm.New(), Log: slog.New(slog.DiscardHandler), Map: func() *clustermap.Map { return spreadMap(groupOf("abc")) },
 			View: func(int) View { return viewOf(view) }, Name: func(id string) string { return id }})
 		if err := c.CheckRemove("c"); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", view, err, want)
