@@ -41,7 +41,8 @@ func (e *commandInfo) setSpreadRules() {
 	case "flushdb":
 		e.spread, e.spreadRefusal = spreadFlush(e, false), refuseQueuedIn0
 	case "flushall":
-		e.spread, e.spreadRefusal = spreadFlush(e, true), func(_ int, args [][]byte, queued bool) string { return refuseQueuedIn0(0, args, queued) }
+		e.spread = spreadFlush(e, true)
+		e.spreadRefusal = func(_ int, args [][]byte, queued bool) string { return refuseQueuedIn0(0, args, queued) }
 	case "move":
 		e.spreadRefusal = func(db int, args [][]byte, _ bool) string { return refuseExchange(db, args[2]) }
 	case "copy":

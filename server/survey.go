@@ -158,8 +158,8 @@ func (s *session) answerSurvey(e *commandInfo, args [][]byte) {
 }
 
 // runAtSlot runs the present command, which has a handler on the session and only reads, in the group that has a slot of the session's
-// database. It returns the reply. There it first calls await, which returns an error text or "", and then answer. A member does that if this
-// node has no copy of the group.
+// database. It returns the reply. There it first calls await, which returns an error text or "", and then answer. A member does that if
+// this node has no copy of the group.
 func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer func(out *output)) []byte {
 	if s.db != 0 {
 		slot = command.NoSlot

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// The automatic balance knows the bytes of groups, but not those of slots. Any slot that it moves may hold nearly all data. If it then moved
-// slots back, that slot could travel for ever. Two rules prevent this, whatever the groups report:
+// The automatic balance knows the bytes of groups, but not those of slots. Any slot that it moves may hold nearly all data. If it then
+// moved slots back, that slot could travel for ever. Two rules prevent this, whatever the groups report:
 //
 //  1. A move because of bytes makes the numbers of slots less even: the sum of their squares grows. So no such move undoes another one.
 //  2. It leaves each number within wideTolerance of the mean, and only a number outside of that makes the slots even again.

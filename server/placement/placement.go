@@ -7,8 +7,8 @@
 // A node is usable unless it is a read-only replica or is draining. A node is gone if it is not a member of group 0. A node that is only
 // down keeps its groups and its slots.
 //
-// homes.go has the rules for roles and home groups, members.go for the members of data groups, moves.go and auto.go for slots, and voters.go
-// for the voters of group 0.
+// homes.go has the rules for roles and home groups, members.go for the members of data groups, moves.go and auto.go for slots, and
+// voters.go for the voters of group 0.
 package placement
 
 import (
