@@ -151,7 +151,7 @@ func serverImports() map[string][]string {
 		"server/mover":              {"fsm", "fsm/clustermap", "fsm/command", "fsm/ownership", "fsm/slots", "snapshot/meter"},
 		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot", "snapshot/bigcopy", "snapshot/meter"},
 		"server/running":            {"server/stats"},
-		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "fsm/slots", "fsm/clustermap", "server/*", "snapshot/meter"},
+		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "fsm/slots", "fsm/clustermap", "fsm/ownership", "server/*", "snapshot/meter"},
 	}
 }
 
