@@ -293,12 +293,34 @@ func (s *Server) reset(ctx context.Context) error {
 	case s.ownsSlots(s.clusterMap()) || !s.slotsOf(s.nodeID).IsEmpty() || len(c.Members(rootGroup)) == 1:
 		return errors.New(errResetSlots)
 	default:
-		if err := s.removeNode(ctx, s.nodeID); err != nil && !c.Removed(rootGroup) {
+		if err := s.leave(ctx); err != nil {
 			return err
 		}
 	}
 	s.log.Info("this node is no longer a member, and a client has sent CLUSTER RESET. To use it again, start it with an empty directory")
 	return s.options.Shutdown(false, true)
+}
+
+// leave removes this node from its cluster. It may have been removed a moment ago without knowing it. Then no leader answers it any more, so
+// leave also ends when the node finds that out.
+func (s *Server) leave(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	result := make(chan error, 1)
+	go func() { result <- s.removeNode(ctx, s.nodeID) }()
+	for {
+		select {
+		case err := <-result:
+			if s.cluster().Removed(rootGroup) {
+				return nil
+			}
+			return err
+		case <-time.After(goalPause):
+			if s.cluster().Removed(rootGroup) {
+				cancel()
+			}
+		}
+	}
 }
 
 // clusterSetEpoch accepts an epoch where Redis does, and ignores it: the epochs of the masters differ anyway.
@@ -320,8 +342,11 @@ func clusterSetEpoch(s *session, args [][]byte, out reply.Sink) {
 // clusterBumpEpoch raises the epochs of all masters, by a change of the map that has no other effect.
 func clusterBumpEpoch(s *session, _ [][]byte, out reply.Sink) {
 	var first *clustermap.Map
+	word := "BUMPED "
 	text := s.awaitGoal(changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		switch first = cmp.Or(first, m); {
+		case s.srv.isAlone():
+			word = "STILL "
 		case !m.IsSpread():
 			return nil, errors.New(errChangeEpoch)
 		case m.Epoch == first.Epoch:
@@ -331,7 +356,7 @@ func clusterBumpEpoch(s *session, _ [][]byte, out reply.Sink) {
 	})
 	t := s.srv.Topology()
 	if shard := t.ShardOf(t.Self); text == "" && shard != nil {
-		out.Status("BUMPED " + decimalOf(shard.Term))
+		out.Status(word + decimalOf(shard.Term))
 		return
 	}
 	out.Error(cmp.Or(text, errRemoved))

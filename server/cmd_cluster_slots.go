@@ -164,8 +164,11 @@ func (s *Server) claimSteps(m *clustermap.Map, set slots.Set) (steps []clusterma
 // delSlots implements DELSLOTS and DELSLOTSRANGE. It can only take back what addSlots has remembered.
 func delSlots(s *session, set slots.Set) string {
 	claim := s.srv.tools.claimed()
-	if !s.srv.isAlone() || !set.Minus(claim).IsEmpty() {
+	if !s.srv.isAlone() || s.srv.holdsKeys() {
 		return errNoOwner
+	}
+	if err := slotError(errSlotUnassigned, set.Minus(claim)); err != nil {
+		return err.Error()
 	}
 	s.srv.tools.claim(claim.Minus(set))
 	return ""

@@ -90,6 +90,7 @@ const (
 
 	errSlotRange         = "ERR Invalid or out of range slot"
 	errSlotBusy          = "ERR Slot %d is already busy"
+	errSlotUnassigned    = "ERR Slot %d is already unassigned"
 	errOwnerAlready      = "ERR I'm already the owner of hash slot %d"
 	errNotOwner          = "ERR I'm not the owner of hash slot %d"
 	errSetSlot           = "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP"
