@@ -219,7 +219,7 @@ func (s *Server) removeNode(ctx context.Context, id string) error {
 		case isDrained(m, id) || !isMember():
 			return nil, nil
 		case !m.Role(id).Draining:
-			return []clustermap.Step{{SetRole: &clustermap.Role{Node: id, Draining: true}}}, nil
+			return drainSteps(m, id), nil
 		}
 		return nil, errPending
 	})
@@ -239,6 +239,23 @@ func (s *Server) removeNode(ctx context.Context, id string) error {
 		}
 	}
 	return nil
+}
+
+// drainSteps makes a node draining. If it has a replica with a vote, that gets its home group, so that no slot has to move.
+func drainSteps(m *clustermap.Map, id string) []clustermap.Step {
+	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: id, Draining: true}}}
+	g := m.HomeGroup(id)
+	if g == nil || g.Slots.IsEmpty() {
+		return steps
+	}
+	for _, other := range g.Members {
+		role := m.Role(other)
+		if role.ReplicaOf == g.Number && !role.Draining && m.HomeGroup(other) == nil && slices.Contains(g.Status.Voters, other) {
+			return append(steps, clustermap.Step{SetRole: &clustermap.Role{Node: other}},
+				clustermap.Step{SetMembers: &clustermap.SetMembers{Group: g.Number, Home: other, Members: g.Members}})
+		}
+	}
+	return steps
 }
 
 // askRemove is the first byte of a request for HandleAsk that calls removeDrained. The ID follows.

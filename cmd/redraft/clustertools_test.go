@@ -161,7 +161,7 @@ func testSlotCommands(t *testing.T, nodes []*process) {
 	say("CLUSTER CANCELSLOTMIGRATIONS", "OK")
 }
 
-// TestClusterToolsCreateReplicas compares the cluster with what create has announced.
+// TestClusterToolsCreateReplicas compares the cluster with what create has announced. Then a replica takes the place of a lost master.
 func TestClusterToolsCreateReplicas(t *testing.T) {
 	requirePrograms(t, "redis-cli")
 	nodes := startAlone(t, 6)
@@ -178,4 +178,13 @@ func TestClusterToolsCreateReplicas(t *testing.T) {
 	}
 	awaitLayout(t, nodes, strings.Join(want, ", "))
 	clusterTool(t, "check", nodes[5].addr)
+
+	name := nodes[2].clusterName()
+	nodes[2].kill()
+	want[slices.Index(want, "of 2")], want[2] = want[2], "gone"
+	eventually(t, "FORGET to succeed", func() error { // group 0 may have to elect a leader
+		_, err := nodes[0].ask("CLUSTER", "FORGET", name)
+		return err
+	})
+	awaitLayout(t, nodes, strings.Join(want, ", "))
 }
