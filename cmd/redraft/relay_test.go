@@ -155,7 +155,8 @@ func (r relayCase) commands(t *testing.T) {
 		pairs = append(pairs, fmt.Sprintf("GET k%d", i), strconv.Itoa(i))
 	}
 	c.run(pairs...)
-	c.run("RAFT CONSISTENCY session", "OK", "INCR @n", "1", "GET @n", "1", "LPUSH @n x", "WRONGTYPE", "WAIT 2 0", "2", "WAITAOF 1 2 0", "[1 2]",
+	c.run("RAFT CONSISTENCY session", "OK", "INCR @n", "1", "GET @n", "1", "LPUSH @n x", "WRONGTYPE",
+		"WAIT 2 0", "2", "WAITAOF 1 2 0", "[1 2]",
 		"EVAL return_redis.call('incr',KEYS[1]) 1 @n", "2", "EVAL return_redis.call('get',KEYS[1]) 1 @n", "2",
 		"EVAL return_{err='\\r'} 1 @n", "") // not the marker of a refusal, which would be repeated and end with TRYAGAIN
 	c.send("HSET @h f v", "HELLO 3", "HGETALL @h")

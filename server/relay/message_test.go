@@ -21,7 +21,8 @@ func TestGoldenBytes(t *testing.T) {
 	if got, _ := parseRequest(body); err != nil || !reflect.DeepEqual(got, Request{h, []byte("xy")}) {
 		t.Errorf("the request was read as %+v, %v", got, err)
 	}
-	result := Result{WroteAt: 13, Applied: 4, Dropped: true, Local: 1, Replicas: 2, RepeatWith: []byte("c"), Times: []int64{13, 10}} // as in CR LF
+	result := Result{WroteAt: 13, Applied: 4, Dropped: true, Local: 1, Replicas: 2,
+		RepeatWith: []byte("c"), Times: []int64{13, 10}} // as in CR LF
 	notice := AppendResult(nil, result)
 	if want := ">2\r\n$6\r\nresult\r\n$9\r\n\r\x04\x01\x01\x02\x01c\r\n\r\n"; string(notice) != want {
 		t.Errorf("result: got %q, want %q", notice, want)
@@ -36,8 +37,10 @@ func TestGoldenBytes(t *testing.T) {
 
 // TestScanner: the end of each value must be found, however the bytes are cut.
 func TestScanner(t *testing.T) {
-	values := []string{"+OK\r\n", "-ERR 12 a-b\r\n", ":-5\r\n", ":9223372036854775807\r\n", "$-1\r\n", "*-1\r\n", "_\r\n", "*0\r\n", "$0\r\n\r\n",
-		"$7\r\n>1\r\n*2\n\r\n", "*2\r\n*1\r\n$1\r\na\r\n,-1.5\r\n", "%1\r\n#t\r\n~1\r\n(12\r\n", "|1\r\n+a\r\n+b\r\n=5\r\ntxt:x\r\n", noticeClosing}
+	values := []string{"+OK\r\n", "-ERR 12 a-b\r\n", ":-5\r\n", ":9223372036854775807\r\n", "$-1\r\n", "*-1\r\n", "_\r\n", "*0\r\n",
+		"$0\r\n\r\n",
+		"$7\r\n>1\r\n*2\n\r\n", "*2\r\n*1\r\n$1\r\na\r\n,-1.5\r\n", "%1\r\n#t\r\n~1\r\n(12\r\n",
+		"|1\r\n+a\r\n+b\r\n=5\r\ntxt:x\r\n", noticeClosing}
 	all := []byte(strings.Join(values, ""))
 	for size := 1; size <= len(all); size++ {
 		var s scanner
