@@ -153,6 +153,8 @@ bench: build ## what docs/performance.md reports, beside redis-server: about a q
 	$(GO) run ./cmd/bench throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
 	$(GO) run ./cmd/bench throughput redis-none,redraft R1 R2 M1
 	$(GO) run ./cmd/bench throughput redis-always,redraft-one W2 W4
+	$(GO) run ./cmd/bench throughput redraft,redraft-3,redraft-6 W2 W4 W5
+	$(GO) run ./cmd/bench node-memory redraft,redraft-3,redraft-6
 	$(GO) run ./cmd/bench memory redis-none,redraft-one
 	$(GO) run ./cmd/bench -rounds 5 files redis-none,redraft-one
 	$(GO) run ./cmd/bench -rounds 5 latency redis-none,redis-always,redraft-one

@@ -1,7 +1,7 @@
 // Command bench compares redraft with redis-server, or one build of redraft with another, on one machine.
 //
 //	bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
-//	bench [flags] memory|files|latency SYSTEM,SYSTEM[,…]
+//	bench [flags] memory|node-memory|files|latency SYSTEM,SYSTEM[,…]
 //	bench [flags] restart|failover|join|idle SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Since load and servers share the processors, only
@@ -41,7 +41,7 @@ func run(args []string) error {
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 1000000 otherwise")
 	flags.Usage = func() {
-		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory|files|latency SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
+		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory|node-memory|files|latency SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
 		flags.PrintDefaults()
 		fmt.Fprintf(os.Stderr, "\nsystems, of which redraft's can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
 	}
@@ -70,6 +70,8 @@ func run(args []string) error {
 		return throughput(&o, systems, flags.Args()[2:])
 	case "memory":
 		return memory(&o, systems)
+	case "node-memory":
+		return nodeMemory(&o, systems)
 	case "files":
 		return files(&o, systems)
 	case "latency":

@@ -22,16 +22,19 @@ type system struct {
 	nodes       int
 	replicas    int      // if not 0, clients wait for so many replicas after a write
 	redis       []string // flags of redis-server; nil for redraft
+	spread      bool     // each node leads a group
 }
 
 func systems() []system {
 	always := []string{"--appendonly", "yes", "--appendfsync", "always"}
 	return []system{
-		{"redraft", "three nodes; followers read at the level session", 3, 0, nil},
-		{"redraft-one", "a cluster of one node", 1, 0, nil},
-		{"redis-wait", "redis-server with two replicas; appendfsync always on all, and WAIT 1 after each write", 3, 1, always},
-		{"redis-always", "redis-server with appendfsync always", 1, 0, always},
-		{"redis-none", "redis-server without persistence", 1, 0, []string{"--appendonly", "no"}},
+		{"redraft", "three nodes; followers read at the level session", 3, 0, nil, false},
+		{"redraft-3", "three nodes with a group each; clients send each key to its leader", 3, 0, nil, true},
+		{"redraft-6", "the same with six nodes", 6, 0, nil, true},
+		{"redraft-one", "a cluster of one node", 1, 0, nil, false},
+		{"redis-wait", "redis-server with two replicas; appendfsync always on all, and WAIT 1 after each write", 3, 1, always, false},
+		{"redis-always", "redis-server with appendfsync always", 1, 0, always, false},
+		{"redis-none", "redis-server without persistence", 1, 0, []string{"--appendonly", "no"}, false},
 	}
 }
 
@@ -49,7 +52,8 @@ type cluster struct {
 	label  string // as the user has named it
 	binary string
 	dir    string
-	nodes  []*node.Node // the first one leads when it starts
+	nodes  []*node.Node       // the first one leads when it starts
+	keysAt map[string][]int32 // see load.Options.KeysAt; nil unless the system is spread
 }
 
 // newCluster returns a system, named as on the command line, with a directory and no nodes.
@@ -82,6 +86,12 @@ func start(o *options, label string) (*cluster, error) {
 	}
 	for range c.system.nodes {
 		if _, err := c.add(); err != nil {
+			c.stop()
+			return nil, err
+		}
+	}
+	if c.spread {
+		if err := c.spreadSlots(o.keys); err != nil {
 			c.stop()
 			return nil, err
 		}
@@ -197,10 +207,12 @@ func (c *cluster) leader() (*node.Node, error) {
 }
 
 // cpuTime returns the processor time, user and system, that the nodes have used.
-func (c *cluster) cpuTime() time.Duration {
+func (c *cluster) cpuTime() time.Duration { return cpuTimeOf(c.nodes...) }
+
+func cpuTimeOf(nodes ...*node.Node) time.Duration {
 	const ticksASecond = 100 // sysconf(_SC_CLK_TCK) on Linux
 	var ticks int64
-	for _, n := range c.nodes {
+	for _, n := range nodes {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.PID()))
 		_, rest, _ := strings.Cut(string(stat), ") ")
 		if fields := strings.Fields(rest); len(fields) > 12 {

@@ -55,6 +55,7 @@ type sample struct {
 	rate     float64 // commands a second
 	p50, p99 time.Duration
 	cpu      float64 // µs of the servers for a command
+	cpuFirst float64 // of that, at the first node, which leads group 0
 	errors   int
 }
 
@@ -75,7 +76,8 @@ func throughput(o *options, names, chosen []string) error {
 		return err
 	}
 	width := labelWidth(names)
-	fmt.Printf("%-4s%-*s%12s%10s%10s%12s%8s%8s\n", "", width, "", "commands/s", "p50 ms", "p99 ms", "CPU µs each", "errors", "ratio")
+	fmt.Printf("%-4s%-*s%12s%10s%10s%12s%12s%8s%8s\n", "", width, "", "commands/s", "p50 ms", "p99 ms", "CPU µs each", "at node 1",
+		"errors", "ratio")
 	for _, w := range list {
 		samples, err := inRounds(o, names, func(i int) (sample, error) { return measure(o, w, clusters[i]) })
 		if err != nil {
@@ -90,12 +92,12 @@ func throughput(o *options, names, chosen []string) error {
 
 func measure(o *options, w workload, c *cluster) (sample, error) {
 	addrs := c.addrs()
-	if !w.allNodes {
+	if !w.allNodes && !c.spread {
 		addrs = addrs[:1]
 	}
-	used := c.cpuTime()
+	used, usedFirst := c.cpuTime(), cpuTimeOf(c.nodes[0])
 	r, err := load.Run(load.Options{Addrs: addrs, Connections: w.connections, Pipeline: w.pipeline, Mix: w.mix, Keys: o.keys,
-		ValueSize: w.valueSize, Duration: o.length, Replicas: c.replicas})
+		ValueSize: w.valueSize, Duration: o.length, Replicas: c.replicas, KeysAt: c.keysAt})
 	if err != nil {
 		return sample{}, err
 	}
@@ -104,7 +106,9 @@ func measure(o *options, w workload, c *cluster) (sample, error) {
 		s.errors += n
 	}
 	if r.Commands > 0 {
-		s.cpu = float64((c.cpuTime() - used).Microseconds()) / (r.Rate() * (load.WarmUp + o.length).Seconds())
+		commands := r.Rate() * (load.WarmUp + o.length).Seconds()
+		s.cpu = float64((c.cpuTime() - used).Microseconds()) / commands
+		s.cpuFirst = float64((cpuTimeOf(c.nodes[0]) - usedFirst).Microseconds()) / commands
 	}
 	return s, nil
 }
@@ -124,10 +128,11 @@ func printSamples(workload string, width int, label string, own, first []sample)
 	for _, s := range own {
 		errors += s.errors
 	}
-	fmt.Printf("%-4s%-*s%12.0f%10.2f%10.2f%12.1f%8d%8.2f\n", workload, width, label,
+	fmt.Printf("%-4s%-*s%12.0f%10.2f%10.2f%12.1f%12.1f%8d%8.2f\n", workload, width, label,
 		median(len(own), func(i int) float64 { return own[i].rate }),
 		median(len(own), func(i int) float64 { return own[i].p50.Seconds() * 1000 }),
 		median(len(own), func(i int) float64 { return own[i].p99.Seconds() * 1000 }),
-		median(len(own), func(i int) float64 { return own[i].cpu }), errors,
+		median(len(own), func(i int) float64 { return own[i].cpu }),
+		median(len(own), func(i int) float64 { return own[i].cpuFirst }), errors,
 		median(len(own), func(i int) float64 { return own[i].rate / max(1, first[i].rate) }))
 }

@@ -109,7 +109,7 @@ func allowedImports() map[string][]string {
 		"cmd/redraft/metrics":  {"cluster", "server"},
 		"cmd/redraft/daemon":   nil,
 		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot"},
-		"cmd/bench":            {"cmd/bench/load", "cmd/faults/node"},
+		"cmd/bench":            {"cmd/bench/load", "cmd/faults/node", "fsm/command", "fsm/slots"},
 		"cmd/bench/load":       {"server/stats"},
 		"cmd/faults":           {"cmd/faults/*"}, // it uses the program only from outside
 		"cmd/faults/history":   nil,

@@ -26,6 +26,9 @@ type Options struct {
 	Duration    time.Duration // how long to measure, after a warm-up of 0.3 s
 	Replicas    int           // if not 0, each batch with a write ends with WAIT for so many replicas
 	While       func() error  // if not nil, it is called after the warm-up, and the run lasts until it returns; Duration is not used
+
+	// KeysAt, if not nil, has for each address the numbers of the keys that its connections use.
+	KeysAt map[string][]int32
 }
 
 // Share is a command and how often it is sent, relative to the others.

@@ -157,6 +157,7 @@ func (l *loop) sendBatch(c *connection) error {
 		l.disconnect(c)
 		return nil
 	}
+	l.requests.own = l.o.KeysAt[c.addr]
 	for range c.commands {
 		command := l.requests.choose()
 		c.waits = c.waits || command != Get && l.o.Replicas > 0

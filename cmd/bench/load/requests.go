@@ -25,8 +25,9 @@ type requests struct {
 	o       *Options
 	weights int // sum
 	random  *rand.Rand
-	next    int    // key, if o.Fill
-	text    []byte // values are parts of it
+	next    int     // key, if o.Fill
+	own     []int32 // the keys of the present connection; nil for all
+	text    []byte  // values are parts of it
 	key     [keySize]byte
 }
 
@@ -76,6 +77,8 @@ func (r *requests) nextKey(prefix string) []byte {
 	if r.o.Fill {
 		n = r.next
 		r.next++
+	} else if r.own != nil {
+		n = int(r.own[n%len(r.own)])
 	}
 	return formatKey(r.key[:], prefix, n)
 }

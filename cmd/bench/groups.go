@@ -1,0 +1,95 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/bench/load"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// spreadSlots spreads the cluster, and waits until each node leads a group with slots and three voters. Then it sets keysAt, so that a load
+// sends each key to its leader, as a client for Redis Cluster does.
+func (c *cluster) spreadSlots(keys int) error {
+	var leaders [slots.Count]string
+	err := await(2*time.Minute, func() error {
+		time.Sleep(100 * time.Millisecond)
+		if err := c.readLeaders(&leaders); err != nil {
+			_, _ = c.nodes[0].Ask(time.Second, "RAFT", "SPREAD") // again, because an earlier one may not have known all nodes
+			return err
+		}
+		return nil
+	})
+	c.keysAt = map[string][]int32{}
+	for n := range keys {
+		leader := leaders[command.Slot([]byte(load.Key(n)))]
+		c.keysAt[leader] = append(c.keysAt[leader], int32(n))
+	}
+	return err
+}
+
+// readLeaders sets the address of the leader of each slot. It returns an error unless the groups have settled.
+func (c *cluster) readLeaders(leaders *[slots.Count]string) error {
+	answer, err := c.nodes[0].Ask(time.Second, "RAFT", "GROUPS")
+	groups, _ := answer.([]any)
+	if err != nil || len(groups) != len(c.nodes)+1 {
+		return errors.Join(errors.New("not every node has a group"), err)
+	}
+	for _, g := range groups[1:] {
+		fields, _ := g.([]any)
+		field := func(name string) any { return fields[slices.Index(fields, any(name))+1] }
+		own, _ := slots.Parse(fmt.Sprint(field("slots")))
+		voters, _ := field("voters").([]any)
+		leaving, _ := field("leaving").([]any)
+		if own.Len() < slots.Count/len(c.nodes) || len(voters) != 3 || len(leaving) > 0 || field("incoming") != "" ||
+			field("leader") != field("home") {
+			return fmt.Errorf("a group has not settled: %v", g)
+		}
+		for slot := range own.Slots() {
+			leaders[slot] = fmt.Sprint(field("leader"))
+		}
+	}
+	return nil
+}
+
+// nodeMemory prints how much memory the nodes of each system use for the same keys: the mean of the nodes, and the largest.
+func nodeMemory(o *options, names []string) error {
+	width := labelWidth(names)
+	fmt.Printf("%-*s%8s%16s%8s%16s%16s\n", width, fmt.Sprint(o.keys, " keys"), "nodes", "data MB a node", "ratio", "most data MB", "resident MB")
+	first := 0.0
+	for _, name := range names {
+		c, err := start(o, name)
+		if err != nil {
+			return fmt.Errorf("starting %s: %w", name, err)
+		}
+		var sum, most, residents float64
+		for _, n := range c.nodes {
+			all, errResident := resident(n)
+			data, errData := dataBytes(n)
+			sum, most, residents, err = sum+data, max(most, data), residents+all, errors.Join(err, errResident, errData)
+		}
+		if c.stop(); err != nil {
+			return err
+		}
+		count := float64(len(c.nodes))
+		if first == 0 {
+			first = sum / count
+		}
+		fmt.Printf("%-*s%8d%16.1f%8.2f%16.1f%16.1f\n", width, name, len(c.nodes), sum/count/1e6, sum/count/first, most/1e6, residents/count/1e6)
+	}
+	return nil
+}
+
+// dataBytes returns the size of the keys and values of a node.
+func dataBytes(n *node.Node) (float64, error) {
+	text, err := infoField(n, "memory", "used_memory_dataset")
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseFloat(text, 64)
+}
