@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redraftdb/redraft/fsm/keyspace"
+import (
+	"github.com/redraftdb/redraft/fsm/eviction"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
 
 // MemoryUse contains how much memory the data take, in bytes, and for what.
 type MemoryUse = keyspace.MemoryUse
@@ -30,6 +33,9 @@ func (m *Machine) Used() int64 { return m.used.Load() }
 
 // MaxMemory returns how many bytes the leader may use, 0 for no limit.
 func (m *Machine) MaxMemory() int64 { return m.parameters.Load().maxMemory }
+
+// EvictionPolicy returns maxmemory-policy.
+func (m *Machine) EvictionPolicy() eviction.Policy { return m.parameters.Load().eviction.Policy }
 
 // Tenacity returns maxmemory-eviction-tenacity.
 func (m *Machine) Tenacity() int { return m.parameters.Load().tenacity }

@@ -51,7 +51,8 @@ func configGet(s *session, args [][]byte, out reply.Sink) {
 }
 
 func configResetstat(s *session, _ [][]byte, out reply.Sink) {
-	s.srv.stats.reset(s.srv.commands.all, s.srv.machine.Stats())
+	machine, _ := s.srv.machineStats()
+	s.srv.stats.reset(s.srv.commands.all, machine)
 	s.srv.feed.ResetCounters()
 	s.srv.resetReplicationBytes()
 	out.Status("OK")

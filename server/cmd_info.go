@@ -30,6 +30,9 @@ type infoSection struct {
 	fields []infoField
 	lines  func(v *view, line func(name, value string))
 	extra  bool // shown by "all" and "everything" only
+	// prepare, if not nil, adds to the view what only this section needs. present, if not nil, reports whether there is such a section.
+	prepare func(s *session, v *view)
+	present func(v *view) bool
 }
 
 // infoSections lists the sections in the order of the answer.
@@ -47,9 +50,10 @@ func infoSections() []infoSection {
 		{title: "Errorstats", lines: errorstatsLines},
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
 		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(v *view) string { return yesNo(v.srv.clusterMode != nil) }}}},
-		{title: "Keyspace", lines: keyspaceLines},
+		{title: "Keyspace", lines: keyspaceLines, prepare: countKeys},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields(), lines: digestLines},
+		{title: "Groups", lines: groupLines, present: func(v *view) bool { return v.spread != nil }},
 		{title: "Events", lines: eventLines, extra: true},
 	}
 }
@@ -79,6 +83,12 @@ func infoCommand(s *session, args [][]byte, out reply.Sink) {
 	for _, section := range infoSections() {
 		if !(all || usual && !section.extra || slices.Contains(names, strings.ToLower(section.title))) {
 			continue
+		}
+		if section.present != nil && !section.present(v) {
+			continue
+		}
+		if section.prepare != nil {
+			section.prepare(s, v)
 		}
 		if b.Len() > 0 {
 			b.WriteString("\r\n")

@@ -86,7 +86,9 @@ func memoryStats(s *session, _ [][]byte, out reply.Sink) {
 
 // memoryPurge frees deleted data, runs the garbage collector, and returns as much memory as possible to the system.
 func memoryPurge(s *session, _ [][]byte, out reply.Sink) {
-	for s.srv.machine.Tidy(tidyAtOnce) {
+	for _, g := range s.srv.hostedGroups() {
+		for g.machine.Tidy(tidyAtOnce) {
+		}
 	}
 	debug.FreeOSMemory()
 	out.Status("OK")
@@ -95,7 +97,7 @@ func memoryPurge(s *session, _ [][]byte, out reply.Sink) {
 // memoryMallocStats lists the Go runtime's metrics of memory and garbage collection, and the size of the arena.
 func memoryMallocStats(s *session, _ [][]byte, out reply.Sink) {
 	var b strings.Builder
-	machine := s.srv.machine.Stats()
+	machine, _ := s.srv.machineStats()
 	fmt.Fprintf(&b, "%-52s %d\n%-52s %d\n", "arena, mapped:bytes", machine.Mapped, "arena, live:bytes", machine.Live)
 	var samples []metrics.Sample
 	for _, d := range metrics.All() {

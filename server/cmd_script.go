@@ -91,7 +91,7 @@ func scriptHandler(e *commandInfo) handler {
 		if !hint.ReadsOnly {
 			refused = s.group.refusesWrite(e, args)
 		}
-		if !hint.ReadsOnly && refused == "" && (!leads || s.srv.overMemory()) { // the item records that memory is short
+		if !hint.ReadsOnly && refused == "" && (!leads || s.group.overMemory()) { // the item records that memory is short
 			s.proposeScript(e, args, out)
 			return
 		}
@@ -167,7 +167,7 @@ func (s *session) scriptItem(e *commandInfo, args [][]byte) []byte {
 func (s *session) skipsTrialRead(e *commandInfo, args [][]byte) bool {
 	const frame = 128 // bytes of an item around a command
 	g := s.localGroup(e, args)
-	if g == nil || e.spec.IsRead() || s.srv.overMemory() || g.disksFull() || s.srv.minReplicas() || !g.leads() ||
+	if g == nil || e.spec.IsRead() || g.overMemory() || g.disksFull() || s.srv.minReplicas() || !g.leads() ||
 		logitem.Size(args)+len(s.user)+frame > s.srv.settings.maxItem {
 		return false
 	}

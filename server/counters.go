@@ -1,6 +1,7 @@
 package server
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,23 +22,25 @@ type monitoring struct {
 
 // counters are the figures for INFO that the server counts itself. Sessions update them once for each batch of commands.
 type counters struct {
-	started     time.Time
-	connections atomic.Uint64
-	rejected    atomic.Uint64 // connections over maxclients
-	evicted     atomic.Uint64 // connections closed because of maxmemory-clients
-	commands    atomic.Uint64
-	netIn       atomic.Int64
-	netOut      atomic.Int64
-	reads       atomic.Uint64 // batches of commands
-	writes      atomic.Uint64 // of replies to sockets
-	errors      stats.Errors
-	peakMemory  atomic.Int64
-	throughput  stats.Throughput
-	replication replicationTraffic
-	buffers     stats.Buffers
-	shrunk      atomic.Uint64             // reply buffers made smaller
-	expanded    atomic.Uint64             // reply buffers made larger
-	machineThen atomic.Pointer[fsm.Stats] // the machine's counters at the start or the last reset
+	started      time.Time
+	connections  atomic.Uint64
+	rejected     atomic.Uint64 // connections over maxclients
+	evicted      atomic.Uint64 // connections closed because of maxmemory-clients
+	commands     atomic.Uint64
+	netIn        atomic.Int64
+	netOut       atomic.Int64
+	reads        atomic.Uint64 // batches of commands
+	writes       atomic.Uint64 // of replies to sockets
+	errors       stats.Errors
+	peakMemory   atomic.Int64
+	throughput   stats.Throughput
+	replication  replicationTraffic
+	buffers      stats.Buffers
+	shrunk       atomic.Uint64             // reply buffers made smaller
+	expanded     atomic.Uint64             // reply buffers made larger
+	machineThen  atomic.Pointer[fsm.Stats] // the machine's counters at the start or the last reset
+	tally        tally
+	remoteCounts sync.Map // a *remoteCount for the numbers of some groups
 }
 
 // countRejected counts a client that was refused with an error.
@@ -56,14 +59,10 @@ func (c *counters) raisePeak(used int64) {
 // sinceReset subtracts the values at the start or the last reset from the machine's counters.
 func (c *counters) sinceReset(now fsm.Stats) fsm.Stats {
 	if then := c.machineThen.Load(); then != nil {
-		now.Hits -= min(now.Hits, then.Hits)
-		now.Misses -= min(now.Misses, then.Misses)
-		now.Expired -= min(now.Expired, then.Expired)
-		now.ExpireCapped -= min(now.ExpireCapped, then.ExpireCapped)
-		now.ExpireNanos -= min(now.ExpireNanos, then.ExpireNanos)
-		now.PayloadChecks -= min(now.PayloadChecks, then.PayloadChecks)
-		now.Evicted -= min(now.Evicted, then.Evicted)
-		now.LazyFreed -= min(now.LazyFreed, then.LazyFreed)
+		before := countersOf(then)
+		for i, n := range countersOf(&now) {
+			*n -= min(*n, *before[i])
+		}
 	}
 	return now
 }

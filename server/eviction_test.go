@@ -47,7 +47,7 @@ func TestEvictionBoundsMemory(t *testing.T) {
 					t.Fatalf("used memory is %d bytes after round %d, %d more than the limit", used, i, used-limit)
 				}
 			}
-			eventually(t, "memory to be within its limit", func() bool { return !n.srv.overMemory() })
+			eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
 			if volatile {
 				us.expect("get stays", "here")
 				for i := 0; i < 400; i += 20 {
@@ -80,7 +80,7 @@ func TestEvictionByItself(t *testing.T) {
 	}
 	limit := n.srv.usedMemory() - 100<<10
 	c.expect(fmt.Sprintf("config set maxmemory-policy allkeys-lru maxmemory %d maxmemory-eviction-tenacity 0", limit), "+OK")
-	eventually(t, "memory to be within its limit", func() bool { return !n.srv.overMemory() })
+	eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
 	evicted := n.srv.machine.Stats().Evicted
 	if evicted == 0 || evicted > 1500 {
 		t.Errorf("%d keys were evicted, want 1 to 1500", evicted)

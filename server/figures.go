@@ -8,16 +8,18 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// MachineFigures are the figures of the machine. Reading Stats needs the machine's lock.
+// MachineFigures are the figures of the machines of all copies. Reading Stats needs their locks.
 type MachineFigures struct {
 	Stats fsm.Stats
 	Nodes []fsm.NodeAddr
+	keys  map[int]int // by group
 }
 
 // MachineFigures returns the figures of the machine. It waits for the machine's lock, which a long command or the load of a snapshot
 // may hold for minutes.
 func (s *Server) MachineFigures() MachineFigures {
-	return MachineFigures{s.machine.Stats(), s.machine.Nodes()}
+	total, keys := s.machineStats()
+	return MachineFigures{total, s.machine.Nodes(), keys}
 }
 
 // Figures are numbers of INFO, for monitoring. Counters count from the start of the process or the last CONFIG RESETSTAT.
@@ -36,6 +38,9 @@ type Figures struct {
 
 	Backups              BackupStatus
 	BackupsOn, ArchiveOn bool
+
+	Storage Storage        // zero before Attach
+	Spread  *SpreadFigures // nil unless the cluster is spread
 }
 
 // CommandFigures are the counters of one command or subcommand.
@@ -59,6 +64,9 @@ func (s *Server) Figures(machine MachineFigures) Figures {
 		Backups: s.backupStatus(), BackupsOn: s.backupsOn(), ArchiveOn: s.config.Get("archive-dir") != "",
 	}
 	f.FeatureLevel, _ = s.machine.FeatureLevels()
+	if c := s.cluster(); c != nil {
+		f.Storage, f.Spread = s.storage(c, c.Status(rootGroup)), s.spreadFigures(machine.keys)
+	}
 	if s.ready.Load() {
 		since := s.stats.sinceReset(machine.Stats)
 		f.Hits, f.Misses, f.Expired, f.Evicted = since.Hits, since.Misses, since.Expired, since.Evicted

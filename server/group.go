@@ -32,7 +32,8 @@ type group struct {
 	acknowledged  acknowledged
 	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to acknowledged
 	replicas      replicaCount
-	groupMessages // messages.go
+	tallied       machineCounters // what the tally has of the machine's counters
+	groupMessages                 // messages.go
 
 	// For commands that wait in the replicated state (waiters.go).
 	abandoned  abandonedCommands
@@ -45,6 +46,8 @@ type group struct {
 type groups struct {
 	root *group
 	list atomic.Pointer[[]*group] // ordered by number; replaced and never changed
+	// copies has the data groups of list, and those that are still catching up. It is replaced under mu, and never changed.
+	copies atomic.Pointer[[]*group]
 
 	mu      sync.Mutex    // held while list is replaced; guards changed
 	changed chan struct{} // see mapChanged; nil while nobody waits
@@ -65,6 +68,11 @@ func (s *Server) newGroup(number int, m *fsm.Machine) *group {
 	m.OnUnawaited(g.endIfOwn)
 	m.OnOwnership(g.ownershipChanged)
 	m.OnLeftOut(warnLeftOut(s.log))
+	if number != rootGroup {
+		s.groups.mu.Lock()
+		defer s.groups.mu.Unlock()
+		s.copies.Store(new(append(slices.Clone(s.dataCopies()), g)))
+	}
 	return g
 }
 
@@ -74,6 +82,7 @@ func (s *Server) addGroup(g *group) {
 		applied, _ := g.machine.Applied()
 		g.tellAfter(applied)
 		g.observeEvents()
+		g.beginTally()
 		s.done.Go(g.passMessagesOn)
 	}
 	s.groups.mu.Lock()
@@ -83,7 +92,11 @@ func (s *Server) addGroup(g *group) {
 	slices.SortFunc(list, func(a, b *group) int { return a.number - b.number })
 	s.list.Store(&list)
 	s.noteRoutes()
-	s.done.Go(func() { g.eviction.Run(g.ctx) })
+	s.done.Go(func() {
+		if g.eviction.Run(g.ctx); s.ctx.Err() == nil {
+			g.stats() // the tally keeps what the copy has counted
+		}
+	})
 }
 
 // removeGroup ends the use of a group, whether it was added or not. Commands that are running in it fail, or are repeated elsewhere.
@@ -91,6 +104,7 @@ func (s *Server) removeGroup(g *group) {
 	s.groups.mu.Lock()
 	list := slices.DeleteFunc(slices.Clone(s.hostedGroups()), func(other *group) bool { return other == g })
 	s.list.Store(&list)
+	s.copies.Store(new(slices.DeleteFunc(slices.Clone(s.dataCopies()), func(other *group) bool { return other == g })))
 	s.noteRoutes()
 	s.groups.mu.Unlock()
 	g.cancel()
@@ -109,6 +123,27 @@ func (l *groups) hostedGroups() []*group {
 // hosted returns the group with a number, or nil if it was not added.
 func (l *groups) hosted(number int) *group {
 	for _, g := range l.hostedGroups() {
+		if g.number == number {
+			return g
+		}
+	}
+	return nil
+}
+
+// dataCopies returns this node's copies of data groups, also those that were not added yet. The caller must not change the slice.
+func (l *groups) dataCopies() []*group {
+	if p := l.copies.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// copyOf is hosted, but also finds a copy that was not added yet.
+func (l *groups) copyOf(number int) *group {
+	if number == rootGroup {
+		return l.root
+	}
+	for _, g := range l.dataCopies() {
 		if g.number == number {
 			return g
 		}

@@ -117,14 +117,6 @@ func latencystatsLines(v *view, line func(name, value string)) {
 	}
 }
 
-func keyspaceLines(v *view, line func(name, value string)) {
-	for _, db := range v.machine.Databases {
-		if db.Keys > 0 {
-			line(fmt.Sprintf("db%d", db.Number), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", db.Keys, db.Expires, db.AverageTTL))
-		}
-	}
-}
-
 // raftFields are the fields of the section that only redraft has, and of the reply to RAFT STATUS.
 func raftFields() []infoField {
 	status := func(v *view) *Status { return &v.replication.status }

@@ -56,7 +56,13 @@ func clientFields() []infoField {
 		{"client_recent_max_output_buffer", func(v *view) string { return decimalOf(v.buffers.Reply) }},
 		{"blocked_clients", func(v *view) string { return decimalOf(v.srv.blocked.Load()) }},
 		{"tracking_clients", func(v *view) string { return decimalOf(v.tracking.Clients) }},
-		{"clients_in_timeout_table", func(v *view) string { return decimalOf(v.srv.deadlines() + v.srv.machine.Deadlines(v.srv.nodeID)) }},
+		{"clients_in_timeout_table", func(v *view) string {
+			n := v.srv.deadlines()
+			for _, g := range v.srv.hostedGroups() {
+				n += g.machine.Deadlines(v.srv.nodeID)
+			}
+			return decimalOf(n)
+		}},
 	}
 }
 

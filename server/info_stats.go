@@ -8,7 +8,7 @@ import (
 )
 
 func persistenceFields() []infoField {
-	status := func(v *view) *Status { return &v.replication.status }
+	status := func(v *view) *Storage { return &v.storage }
 	took := func(v *view) string {
 		if d := status(v).SnapshotTook; v.attached && d >= 0 {
 			return decimalOf(int64(d.Seconds()))
@@ -54,17 +54,17 @@ func persistenceFields() []infoField {
 		{"aof_last_cow_size", func(*view) string { return "0" }},
 		{"module_fork_in_progress", func(*view) string { return "0" }},
 		{"module_fork_last_cow_size", func(*view) string { return "0" }},
-		{"aof_current_size", func(v *view) string { return decimalOf(v.logBytes) }},
+		{"aof_current_size", func(v *view) string { return decimalOf(v.storage.LogBytes) }},
 		{"aof_base_size", func(v *view) string { return decimalOf(status(v).SnapshotBytes) }},
 		{"aof_pending_rewrite", func(*view) string { return "0" }},
 		{"aof_buffer_length", func(*view) string { return "0" }},
 		{"aof_pending_bio_fsync", func(*view) string { return "0" }},
 		{"aof_delayed_fsync", func(*view) string { return "0" }},
-		{"disk_free_bytes", func(v *view) string { return decimalOf(v.disk.Free) }},
-		{"disk_reserved_bytes", func(v *view) string { return decimalOf(v.disk.Reserved) }},
-		{"disk_writes_refused", func(v *view) string { return yesNo(v.disksFull) }},
-		{"disk_short_nodes", func(v *view) string { return strings.Join(v.disk.Short, ",") }},
-		{"max_log_bytes", func(v *view) string { return decimalOf(v.disk.MaxLog) }},
+		{"disk_free_bytes", func(v *view) string { return decimalOf(v.storage.Disk.Free) }},
+		{"disk_reserved_bytes", func(v *view) string { return decimalOf(v.storage.Disk.Reserved) }},
+		{"disk_writes_refused", func(v *view) string { return yesNo(v.storage.DisksFull) }},
+		{"disk_short_nodes", func(v *view) string { return strings.Join(v.storage.Disk.Short, ",") }},
+		{"max_log_bytes", func(v *view) string { return decimalOf(v.storage.Disk.MaxLog) }},
 	}, backupFields()...)
 }
 

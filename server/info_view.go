@@ -17,12 +17,13 @@ type view struct {
 	replication replication
 	attached    bool  // Attach was called, so the node has the data of its disk
 	saving      bool  // Server.saving; the cluster may not have begun the snapshot yet
-	logBytes    int64 // size of the log on disk
-	disk        DiskStatus
-	disksFull   bool
+	logBytes    int64 // size of the log of group 0 on disk
+	storage     Storage
+	spread      *SpreadFigures      // nil unless the cluster is spread
+	keyspace    []fsm.DatabaseStats // only after countKeys
 	backups     BackupStatus
 	load        loadState
-	machine     fsm.Stats
+	machine     fsm.Stats // of all copies
 	libraries   int
 	functions   int
 	since       fsm.Stats // the machine's counters since the start or the last CONFIG RESETSTAT
@@ -37,18 +38,24 @@ type view struct {
 
 func (s *Server) view() *view {
 	saving := s.saving.Load() // read before the status, which then has the result of a snapshot that has ended
-	v := &view{srv: s, now: time.Now(), saving: saving, replication: s.replication(), machine: s.machine.Stats(),
+	v := &view{srv: s, now: time.Now(), saving: saving, replication: s.replication(),
 		rates: s.stats.throughput.Rates(), buffers: s.stats.buffers.Largest(time.Now()), tracking: s.tracking.Stats()}
+	var keys map[int]int
+	v.machine, keys = s.machineStats()
+	v.spread = s.spreadFigures(keys)
 	v.libraries, v.functions = s.machine.FunctionCounts()
 	if c := s.cluster(); c != nil {
 		v.attached, v.logBytes = true, c.LogBytes(rootGroup)
-		v.disk, v.disksFull = c.Disk(rootGroup), c.DisksFull(rootGroup)
+		v.storage = s.storage(c, v.replication.status)
 	}
 	v.backups, v.load = s.backupStatus(), s.loadState(v.now)
 	v.since = s.stats.sinceReset(v.machine)
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &v.usage)
 	v.memory = s.readMemory(v.machine)
-	v.exceededTotal, v.exceededNow = s.root.eviction.Exceeded(v.now)
+	for _, g := range s.hostedGroups() {
+		total, present := g.eviction.Exceeded(v.now)
+		v.exceededTotal, v.exceededNow = max(v.exceededTotal, total), max(v.exceededNow, present)
+	}
 	return v
 }
 

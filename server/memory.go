@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/maxmemory"
 )
 
@@ -17,25 +18,72 @@ import (
 
 // usedMemory returns the number of bytes that maxmemory limits. Deleted data do not count, even if not freed yet.
 func (s *Server) usedMemory() int64 {
-	used := s.memoryAtStart + s.clientMemory.Load()
-	for _, g := range s.hostedGroups() {
+	used := s.memoryAtStart + s.clientMemory.Load() + s.machine.Used()
+	for _, g := range s.dataCopies() {
 		used += g.machine.Used()
 	}
 	return used
 }
 
-// overMemory reports whether used memory exceeds maxmemory.
-func (s *Server) overMemory() bool {
-	limit := s.machine.MaxMemory()
-	return limit > 0 && s.usedMemory() > limit
+// groupBytes returns the size of a group's data: that of this node's copy, or what the leader has reported. A copy that is still catching up
+// will grow to the reported size.
+func (s *Server) groupBytes(mapped *clustermap.Group) int64 {
+	if g := s.hosted(mapped.Number); g != nil {
+		return g.machine.Used()
+	}
+	if g := s.copyOf(mapped.Number); g != nil {
+		return max(g.machine.Used(), mapped.Status.Bytes)
+	}
+	return mapped.Status.Bytes
+}
+
+// memoryLeft returns by how many bytes the group may grow, and how many its fullest member has free. Both may be negative. They differ only
+// in a spread cluster; see maxmemory.Share. Other nodes are taken to need as much as this one besides their data.
+func (g *group) memoryLeft(limit int64) (growth, free int64) {
+	s := g.srv
+	if m := s.clusterMap(); m.IsSpread() {
+		if mapped := m.Group(g.number); mapped != nil {
+			share, free := maxmemory.Share(m, mapped, limit-s.memoryAtStart-s.clientMemory.Load(), s.groupBytes)
+			return share - g.machine.Used(), free
+		}
+	}
+	free = limit - s.usedMemory()
+	return free, free
+}
+
+// overMemory reports whether a member of the group exceeds maxmemory. Unless the cluster is spread, this node stands for all.
+func (g *group) overMemory() bool {
+	limit := g.machine.MaxMemory()
+	if limit == 0 {
+		return false
+	}
+	_, free := g.memoryLeft(limit)
+	return free < 0
+}
+
+// makeRoom evicts keys while the group exceeds its share. It reports whether the group may take writes that need memory.
+func (g *group) makeRoom(ctx context.Context) bool {
+	if !g.eviction.MakeRoom(ctx) {
+		return false
+	}
+	limit := g.machine.MaxMemory()
+	if limit == 0 || !g.srv.clusterMap().IsSpread() {
+		return true
+	}
+	_, free := g.memoryLeft(limit)
+	return maxmemory.Admits(g.machine.EvictionPolicy(), limit, free)
 }
 
 // newEvictor returns what keeps used memory within maxmemory while this node leads the group.
 func (g *group) newEvictor() *maxmemory.Evictor {
 	s := g.srv
 	return maxmemory.New(maxmemory.Config{
-		Machine:  g.machine,
-		Used:     s.usedMemory,
+		Machine: g.machine,
+		Used: func() int64 {
+			limit := g.machine.MaxMemory()
+			growth, _ := g.memoryLeft(limit)
+			return limit - growth
+		},
 		Leads:    g.leads,
 		ClockLag: g.clockLag,
 		Propose: func(ctx context.Context, items [][]byte) error {

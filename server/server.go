@@ -256,7 +256,7 @@ func (s *Server) Attach(c Cluster) {
 // Ready lets clients execute all commands. The node must be a member, and must have applied everything that the cluster had
 // acknowledged when the node started. Ready is called once, after Attach.
 func (s *Server) Ready() {
-	machine := s.machine.Stats()
+	machine, _ := s.machineStats()
 	s.stats.machineThen.Store(&machine)
 	s.ready.Store(true)
 	close(s.caughtUp)

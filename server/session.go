@@ -161,6 +161,13 @@ func (l *sessions) add(make func(id uint64) *session) *session {
 	return s
 }
 
+// countPinned returns the number of sessions that run commands for other nodes.
+func (l *sessions) countPinned() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.pinned
+}
+
 func (l *sessions) remove(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 // in Redis, because the queue needs memory too. A client with client-side caching waits for the eviction, so that it gets the
 // invalidations before its next read.
 func memoryGate(s *session, e *commandInfo, _ [][]byte) string {
-	if !s.srv.overMemory() || s.usesMap() {
+	if s.usesMap() || !s.group.overMemory() {
 		return ""
 	}
 	takes := e.spec.Is(command.DenyOOM) || s.multi.open && !e.spec.Is(command.RunInMulti) || e.spec.Is(command.RunQueue) && s.multi.takesMemory()
@@ -29,7 +29,7 @@ func memoryGate(s *session, e *commandInfo, _ [][]byte) string {
 		s.group.eviction.WaitEvicted(s.beginRequest())
 		return ""
 	}
-	if s.group.eviction.MakeRoom(s.beginRequest()) || !takes {
+	if s.group.makeRoom(s.beginRequest()) || !takes {
 		return ""
 	}
 	return errOOM
@@ -101,7 +101,7 @@ func (r refusals) first() string {
 // admitItems returns the items that may go into the log, in the form for the log, and the errors of the others. It refuses items if
 // this node, which leads, is out of memory, or the disks are out of space.
 func (g *group) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused refusals) {
-	full, poor := g.disksFull(), g.srv.overMemory() && !g.eviction.MakeRoom(ctx)
+	full, poor := g.disksFull(), g.overMemory() && !g.makeRoom(ctx)
 	if !full && !poor {
 		return items, nil
 	}

@@ -32,6 +32,9 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]
 	if len(request) > 0 && request[0] == askRemove {
 		return nil, s.removeDrained(ctx, string(request[1:]))
 	}
+	if len(request) > 0 && request[0] == askKeys {
+		return s.answerKeys(string(request[1:]))
+	}
 	return s.peers.Answer(ctx, from, request)
 }
 

@@ -22,7 +22,11 @@ func promtool(t *testing.T, stdin string, args ...string) {
 func TestMetricNames(t *testing.T) {
 	lead := monitoredCluster(t, "--heartbeat-timeout", "1000", "--backup-dir", t.TempDir(), "--archive-dir", t.TempDir())[0]
 	lead.must("SET", "key", "value")
-	text := lead.awaitReports()
+	single, spread := lead.awaitReports(), startMonitoredSpread(t, 1).nodes[0].scrapeText()
+	if strings.Contains(single, "redraft_group_") {
+		t.Error("a cluster that is not spread has metrics of data groups")
+	}
+	text := single + spread
 	names := regexp.MustCompile(`\b(redraft|process|go)_[a-z_]+`)
 	for file, least := range map[string]int{"docs/deploy/alerts.yml": 15, "docs/deploy/grafana.json": 40, "docs/monitoring.md": 60} {
 		found := names.FindAllString(readRepository(t, file), -1)
@@ -36,7 +40,8 @@ func TestMetricNames(t *testing.T) {
 			}
 		}
 	}
-	promtool(t, text, "check", "metrics")
+	promtool(t, single, "check", "metrics")
+	promtool(t, spread, "check", "metrics")
 }
 
 // awaitReports returns the text of a leader's /metrics when a follower has reported its status.

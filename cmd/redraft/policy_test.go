@@ -146,7 +146,7 @@ func serverImports() map[string][]string {
 		"server/relay":              {"fsm/wire", "server/consistency", "server/resp"},
 		"server/forward":            {"fsm/wire"},
 		"server/listen":             {"server/config"},
-		"server/maxmemory":          {"fsm"},
+		"server/maxmemory":          {"fsm", "fsm/clustermap", "fsm/eviction"},
 		"server/replicas":           {"snapshot/meter"},
 		"server/mover":              {"fsm", "fsm/clustermap", "fsm/command", "fsm/ownership", "fsm/slots", "snapshot/meter"},
 		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot", "snapshot/bigcopy", "snapshot/meter"},

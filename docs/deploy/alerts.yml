@@ -117,3 +117,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write to its archive."
           description: Read archive_last_error in INFO persistence.
+
+      - alert: RedraftGroupNoLeader
+        expr: |
+          max by (job, group) (redraft_group_slots) > 0
+          unless max by (job, group) (redraft_group_has_leader) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} has no leader, so its slots are not available."
+          description: RAFT GROUPS lists its members. Start those that are down, and check the network between them.
+
+      - alert: RedraftMoveStuck
+        expr: |
+          max by (job) (redraft_move_pending_slots) > 0
+          unless sum by (job) (increase(redraft_move_slots_total[15m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} slots are to move, and none has moved for 15 minutes."
+          description: Send RAFT MOVES to the leader of the source, and read the field problem.

@@ -170,3 +170,34 @@ tests:
           - {labels: '{alertname="RedraftSnapshotFailing", job="redraft", instance="a"}', value: 1}
           - {labels: '{alertname="RedraftBackupFailing", job="redraft", instance="a"}', value: 1}
           - {labels: '{alertname="RedraftArchiveFailing", job="redraft", instance="a"}', value: 1}
+
+  - name: A group with slots has no leader, or none of its members answers.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="1"}', values: 100x30}
+      - {series: 'redraft_group_has_leader{job="redraft", instance="a", group="1"}', values: 0x30}
+      - {series: 'redraft_group_has_leader{job="redraft", instance="b", group="1"}', values: 1x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="2"}', values: 100x30}
+      - {series: 'redraft_group_has_leader{job="redraft", instance="a", group="2"}', values: 0x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="3"}', values: 100x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="4"}', values: 0x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftGroupNoLeader", job="redraft", group="2"}', value: 1}
+          - {labels: '{alertname="RedraftGroupNoLeader", job="redraft", group="3"}', value: 1}
+
+  - name: A move is stuck only if no node moves slots.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_move_pending_slots{job="stuck", instance="a"}', values: 100x30}
+      - {series: 'redraft_move_slots_total{job="stuck", instance="a"}', values: 7x30}
+      - {series: 'redraft_move_pending_slots{job="moving", instance="a"}', values: 100x30}
+      - {series: 'redraft_move_slots_total{job="moving", instance="a"}', values: 0x30}
+      - {series: 'redraft_move_slots_total{job="moving", instance="b"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftMoveStuck", job="stuck"}', value: 1}

@@ -186,7 +186,7 @@ func persistenceParameters() []*parameter.Spec {
 		{Name: "snapshot-bytes", Kind: parameter.Memory, Default: "268435456", Min: 1 << 20, Max: max64, Flags: parameter.Immutable, Usage: "bytes",
 			Help: "size of the log after which a snapshot is taken and the log truncated"},
 		{Name: "max-log-bytes", Kind: parameter.Memory, Default: "0", Check: checkMaxLog, Max: max64, Usage: "bytes",
-			Help: "approximate limit of the log's size on disk, at least 8 MB; 0 for the size that follows from snapshot-bytes and repl-backlog-size"},
+			Help: "approximate limit of the log's size on disk, at least 8 MB; in a spread cluster it is divided equally among the node's groups; 0 for the size that follows from snapshot-bytes and repl-backlog-size"},
 		{Name: "repl-backlog-size", Kind: parameter.Memory, Default: "67108864", Min: 1, Max: max64, Usage: "bytes",
 			Help: "approximate size of the log that is kept behind a snapshot, for followers that reconnect; twice the size of the snapshot if that is more; also the memory for the replication stream, for Redis replicas that reconnect"},
 		{Name: "appendonly", Kind: parameter.Bool, Default: "yes", Accepted: []string{"yes"}, Refusal: cacheRefusal(),

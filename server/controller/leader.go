@@ -55,7 +55,7 @@ func (r *replica) report(ctx context.Context, g *clustermap.Group) error {
 		}
 	}
 	slices.Sort(now.Voters)
-	if !worthReporting(g.Status, now, time.Since(r.reported)) {
+	if age := time.Since(r.reported); !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, r.Root.MaxMemory(), age) {
 		return nil
 	}
 	r.reported = time.Now()
@@ -68,6 +68,12 @@ func worthReporting(old, now clustermap.Status, age time.Duration) bool {
 		return true
 	}
 	return age >= bytesInterval && max(now.Bytes-old.Bytes, old.Bytes-now.Bytes) >= max(leastBytes, old.Bytes/8)
+}
+
+// affectsShares reports whether a change of a group's size is large enough for the leaders of other groups, which divide maxmemory by the
+// reported sizes. limit is maxmemory, and age the time since this node's last report.
+func affectsShares(change, limit int64, age time.Duration) bool {
+	return limit > 0 && age >= longestPause/2 && max(change, -change) >= max(64<<10, limit/64)
 }
 
 // surplus returns a node that is to be removed from a group now, or an empty string. A voter stays until all members are voters, so that the

@@ -7,6 +7,8 @@
 //  3. Victims whose deletion has not been applied yet count as deleted. Otherwise concurrent writers would choose too many.
 //
 // Package fsm/eviction decides which keys are the victims. Other nodes than the leader evict nothing by themselves.
+//
+// In a spread cluster each group has an Evictor, which keeps it within its Share.
 package maxmemory
 
 import (
@@ -33,7 +35,7 @@ type Machine interface {
 // Config connects an Evictor to its server. Any goroutine may call the functions.
 type Config struct {
 	Machine  Machine
-	Used     func() int64 // used memory, in bytes
+	Used     func() int64 // used memory, in bytes; in a spread cluster, the limit plus what the group has beyond its Share
 	Leads    func() bool  // reports whether this node leads
 	ClockLag func() int64 // how many ms have passed since the machine's clock last changed
 	// Propose proposes items as one entry of the log, and waits until it has been applied.

@@ -279,3 +279,13 @@ func (p *Pool) end(m *peer) {
 		s.Close()
 	}
 }
+
+// Streams returns the number of open streams, including idle ones.
+func (p *Pool) Streams() (n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, m := range p.peers {
+		n += len(m.streams)
+	}
+	return n
+}

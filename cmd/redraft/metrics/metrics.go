@@ -1,6 +1,6 @@
 // Package metrics serves the metrics of a node in the format of Prometheus.
 //
-// Each metric is declared once, in table.go. The list in docs/monitoring.md is generated from there.
+// Each metric is declared once, in table.go or groups.go. The list in docs/monitoring.md is generated from there.
 //
 // A scrape takes one sample of what the server and the cluster count anyway, and each metric reads its value from the sample. So commands
 // do no work for the metrics. Only four histograms about the log get their values earlier: the cluster adds them for each entry.
@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	group = 0 // the number of the only Raft group
+	group = 0 // the group of the metrics about consensus that have no label
 
 	machineWait   = time.Second     // how long a scrape waits for the machine's lock
 	scrapeTimeout = 8 * time.Second // below the default of Prometheus, so that it gets an answer
@@ -104,7 +104,6 @@ type sample struct {
 	attached bool // the following fields are set
 	raft     cluster.Status
 	disk     cluster.DiskStatus
-	logBytes int64
 }
 
 // sample reads the state of the node. It waits for Server.CheckReady, and then at most machineWait for the machine's lock.
@@ -113,7 +112,7 @@ func (m *Metrics) sample() *sample {
 	s.machine, s.stale = m.machine.get(machineWait)
 	s.Figures = m.server.Figures(s.machine)
 	if node := m.node.Load(); node != nil {
-		s.attached, s.raft, s.disk, s.logBytes = true, node.Status(group), node.Disk(group), node.LogBytes(group)
+		s.attached, s.raft, s.disk = true, node.Status(group), node.Disk(group)
 	}
 	return s
 }

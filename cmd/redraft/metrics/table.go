@@ -21,6 +21,8 @@ func table(o *observed) []section {
 		{"Clients", nil, clientMetrics()},
 		{"Keys and memory, once the node has loaded its data", attached, dataMetrics()},
 		{"Snapshots and disk, once the node has loaded its data", attached, diskMetrics()},
+		{"Data groups, in a spread cluster", (*sample).isSpread, groupMetrics()},
+		{"Moves and relays, in a spread cluster", (*sample).isSpread, moveMetrics()},
 		{"Backups, with backup-dir and backup-schedule", func(s *sample) bool { return s.attached && s.BackupsOn }, backupMetrics()},
 		{"The archive, with archive-dir", func(s *sample) bool { return s.attached && s.ArchiveOn }, archiveMetrics()},
 	}
@@ -157,21 +159,21 @@ func dataMetrics() []metric {
 func diskMetrics() []metric {
 	return []metric{
 		number(counter, "snapshots_total", "Snapshots that this node has taken.",
-			func(s *sample) uint64 { return s.raft.Snapshots }),
+			func(s *sample) uint64 { return s.Storage.Snapshots }),
 		boolean("snapshot_in_progress", "1 while this node takes a snapshot.",
-			func(s *sample) bool { return !s.raft.SnapshotBegan.IsZero() }),
+			func(s *sample) bool { return !s.Storage.SnapshotBegan.IsZero() }),
 		boolean("snapshot_failing", "1 if the last attempt to take a snapshot has failed.",
-			func(s *sample) bool { return s.raft.SnapshotFailed }),
+			func(s *sample) bool { return s.Storage.SnapshotFailed }),
 		number(gauge, "snapshot_last_duration_seconds", "Duration of the last attempt to take a snapshot; 0 if there was none.",
-			func(s *sample) float64 { return max(0, s.raft.SnapshotTook).Seconds() }),
+			func(s *sample) float64 { return max(0, s.Storage.SnapshotTook).Seconds() }),
 		timestamp("snapshot_last_timestamp_seconds", "When the newest snapshot was complete; 0 if there is none.",
 			func(s *sample) time.Time { return s.raft.SnapshotAt }),
 		number(gauge, "snapshot_index", "The last entry that the newest snapshot contains.",
 			func(s *sample) uint64 { return s.raft.Snapshot }),
 		number(gauge, "snapshot_size_bytes", "Size of the newest snapshot.",
-			func(s *sample) int64 { return s.raft.SnapshotBytes }),
+			func(s *sample) int64 { return s.Storage.SnapshotBytes }),
 		number(gauge, "raft_log_size_bytes", "Size of the files of the log.",
-			func(s *sample) int64 { return s.logBytes }),
+			func(s *sample) int64 { return s.Storage.LogBytes }),
 		number(gauge, "disk_size_bytes", "Size of the file system of the data directory; 0 if it is unknown.",
 			func(s *sample) int64 { return s.disk.Total }),
 		number(gauge, "disk_free_bytes", "Free space in the file system of the data directory.",
@@ -179,7 +181,7 @@ func diskMetrics() []metric {
 		number(gauge, "disk_reserved_bytes", "The part of the free space that is reserved for the next snapshot and the log.",
 			func(s *sample) int64 { return s.disk.Reserved }),
 		boolean("disk_writes_refused", "1 while this node leads, and refuses writes because the disks are nearly full.",
-			func(s *sample) bool { return s.disk.Refuses }),
+			func(s *sample) bool { return s.Storage.DisksFull }),
 	}
 }
 

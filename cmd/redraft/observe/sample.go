@@ -14,6 +14,8 @@ type Sample struct {
 	info       map[string]string // the fields of INFO
 	members    []member          // sorted by address; empty if they are not known
 	membersErr error             // why the members are not known
+	groups     []group           // empty unless the cluster is spread
+	groupsErr  error             // why the groups are not known
 	// readErr is why a linearizable read would fail. If it is nil, readTime is how long such a read has taken.
 	readErr  error
 	readTime time.Duration
@@ -34,7 +36,7 @@ func (c *Conn) Sample() (*Sample, error) {
 		return nil, err
 	}
 	s := &Sample{readErr: ready[0].err, readTime: time.Since(began)}
-	info, err := c.do(textBytes, "INFO", "server", "clients", "memory", "persistence", "commandstats", "keyspace", "raft")
+	info, err := c.do(textBytes, "INFO", "server", "clients", "memory", "persistence", "commandstats", "keyspace", "raft", "groups")
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +54,9 @@ func (c *Conn) Sample() (*Sample, error) {
 			figure("lag"), figure("heard_ms_ago")})
 	}
 	slices.SortStableFunc(s.members, func(a, b member) int { return cmp.Compare(a.addr, b.addr) })
+	if err := c.readGroups(s); err != nil {
+		return nil, err
+	}
 	return s, nil
 }
 
@@ -103,6 +108,8 @@ func (s *Sample) Status() Cell {
 		return Cell{"No leader: an election needs a majority of the voters", Bad}
 	case s.readErr != nil:
 		return Cell{"Not ready: " + s.readErr.Error(), Bad}
+	case s.leaderless() > 0:
+		return Cell{fmt.Sprintf("Some slots are not available: no leader in %d of %d groups", s.leaderless(), len(s.groups)), Bad}
 	case s.info["disk_writes_refused"] == "1":
 		return Cell{"Writes are refused: the disks are full", Bad}
 	case down > 0:
@@ -194,7 +201,7 @@ func (s *Sample) health(m member) Cell {
 // commands returns how many commands the node's clients have sent since its start, and their execution time in µs. Commands that this
 // package sends every second do not count, so that an idle node looks idle.
 func (s *Sample) commands() (calls, micros int64) {
-	own := []string{"auth", "info", "raft|ready", "raft|members", "slowlog|get", "client|list"}
+	own := []string{"auth", "info", "raft|ready", "raft|members", "raft|groups", "slowlog|get", "client|list"}
 	for field, line := range s.info {
 		if name, ok := strings.CutPrefix(field, "cmdstat_"); ok && !slices.Contains(own, name) {
 			f := pairs(line, ",", "=")

@@ -65,6 +65,9 @@ func (m *model) draw() []string {
 	if m.current == 0 && m.sample != nil {
 		const forEvents = 7
 		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
+		if groups := m.sample.Groups(); groups.Title != "" {
+			lines = append(append(lines, drawTable(groups, -1, width, height-len(lines))...), "")
+		}
 		lines = append(lines, drawCharts(m.history.Charts(), width, height-len(lines)-forEvents)...)
 	}
 	selected := m.selected

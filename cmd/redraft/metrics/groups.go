@@ -1,0 +1,78 @@
+package metrics
+
+import (
+	"strconv"
+
+	"github.com/redraftdb/redraft/server"
+)
+
+// This file has the part of the table about spread clusters.
+
+func (s *sample) isSpread() bool { return s.Spread != nil }
+
+// perGroup declares a gauge with a value for each data group. With ofCopy, it has values only for the groups of which the node has a copy.
+func perGroup[T int | int64 | uint64 | float64](name, help string, ofCopy bool, value func(*server.GroupFigures) T) metric {
+	return metric{gauge, name, help, []string{"group"}, func(s *sample, out series) {
+		for _, g := range s.Spread.Groups[1:] {
+			if g.Copy || !ofCopy {
+				out.add(float64(value(&g)), strconv.Itoa(g.Number))
+			}
+		}
+	}}
+}
+
+func groupMetrics() []metric {
+	type figures = server.GroupFigures
+	const all, ofCopy = false, true
+	return []metric{
+		number(gauge, "cluster_map_epoch", "The number of changes that the cluster map has had.",
+			func(s *sample) uint64 { return s.Spread.Map.Epoch }),
+		perGroup("group_slots", "Slots that the cluster map gives to a data group.", all,
+			func(g *figures) int { return g.Slots.Len() }),
+		perGroup("group_incoming_slots", "Slots that are to move to a data group.", all,
+			func(g *figures) int { return g.Incoming.Len() }),
+		perGroup("group_voters", "Voters of a data group, as its leader has reported.", all,
+			func(g *figures) int { return len(g.Status.Voters) }),
+		perGroup("group_memory_bytes", "Memory of a group's data: of this node's copy, or as its leader has reported.", all,
+			func(g *figures) int64 { return g.Bytes }),
+		perGroup("group_ready", "1 if this node's copy has caught up. Only nodes with a copy have this metric and the following ones of a group.",
+			ofCopy, func(g *figures) float64 { return oneIf(g.Current) }),
+		perGroup("group_keys", "Keys of a group; 0 until the copy has caught up.", ofCopy,
+			func(g *figures) int { return g.Keys }),
+		perGroup("group_leader", "1 if this node leads the group.", ofCopy,
+			func(g *figures) float64 { return oneIf(g.Leads()) }),
+		perGroup("group_has_leader", "1 if this node knows a leader of the group.", ofCopy,
+			func(g *figures) float64 { return oneIf(g.Raft.LeaderID != "") }),
+		perGroup("group_term", "The group's current term.", ofCopy,
+			func(g *figures) uint64 { return g.Raft.Term }),
+		perGroup("group_commit_index", "The last entry of the group that this node knows to be committed.", ofCopy,
+			func(g *figures) uint64 { return g.Raft.Commit }),
+		perGroup("group_applied_index", "The last entry of the group that this node has applied.", ofCopy,
+			func(g *figures) uint64 { return g.Raft.Applied }),
+		perGroup("group_log_size_bytes", "Size of the files of the group's log.", ofCopy,
+			func(g *figures) int64 { return g.LogBytes }),
+	}
+}
+
+func moveMetrics() []metric {
+	return []metric{
+		number(gauge, "move_pending_slots", "Slots of the whole cluster that are to move.",
+			func(s *sample) int { return s.Spread.Map.Moving().Len() }),
+		number(counter, "move_attempts_total", "Attempts to move slots that this node has begun.",
+			func(s *sample) uint64 { return s.Spread.Moves.Attempts }),
+		number(counter, "move_attempts_failed_total", "Attempts that this node has ended without moving their slots.",
+			func(s *sample) uint64 { return s.Spread.Moves.Failed }),
+		number(counter, "move_slots_total", "Slots that this node has moved.",
+			func(s *sample) int64 { return s.Spread.Moves.SlotsMoved }),
+		number(counter, "move_sent_bytes_total", "Bytes that this node has sent to the targets of moves.",
+			func(s *sample) int64 { return s.Spread.Moves.BytesSent }),
+		number(gauge, "move_median_pause_seconds", "How long recent attempts have stopped the writes to their slots: the median.",
+			func(s *sample) float64 { return s.Spread.Moves.MedianPause.Seconds() }),
+		number(gauge, "move_longest_pause_seconds", "The longest time for which an attempt has stopped the writes to its slots.",
+			func(s *sample) float64 { return s.Spread.Moves.LongestPause.Seconds() }),
+		number(gauge, "relay_streams", "Connections on which other nodes run commands for this node's clients, including idle ones.",
+			func(s *sample) int { return s.Spread.RelayStreams }),
+		number(gauge, "relay_sessions", "Connections on which this node runs commands for the clients of other nodes.",
+			func(s *sample) int { return s.Spread.RelaySessions }),
+	}
+}

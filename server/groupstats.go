@@ -1,0 +1,159 @@
+package server
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// This file adds up the figures of all groups of which this node has a copy.
+
+// A tally has the sums of the counters of data groups. It takes only what a copy counts while sessions use it. So the sums do not jump when
+// a copy is added, and do not fall when one is dropped.
+type tally struct {
+	mu   sync.Mutex // also guards group.tallied
+	sums machineCounters
+}
+
+// machineCounters has the values of countersOf.
+type machineCounters [8]uint64
+
+// countersOf returns the fields of s that only grow.
+func countersOf(s *fsm.Stats) [len(machineCounters{})]*uint64 {
+	return [...]*uint64{&s.Hits, &s.Misses, &s.Expired, &s.ExpireCapped, &s.ExpireNanos, &s.PayloadChecks, &s.Evicted, &s.LazyFreed}
+}
+
+// beginTally is called before sessions use a data group.
+func (g *group) beginTally() {
+	now := g.machine.Stats()
+	for i, n := range countersOf(&now) {
+		g.tallied[i] = *n
+	}
+}
+
+// stats returns the figures of the group's machine, and brings the tally up to date.
+func (g *group) stats() fsm.Stats {
+	now, t := g.machine.Stats(), &g.srv.stats.tally
+	if g.number == rootGroup {
+		return now
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, n := range countersOf(&now) {
+		if *n > g.tallied[i] {
+			t.sums[i] += *n - g.tallied[i]
+			g.tallied[i] = *n
+		}
+	}
+	return now
+}
+
+// machineStats returns the figures of all copies together, and the number of keys of each group that sessions use. Of a copy that is still
+// catching up, only the memory counts. The figures about scripts are those of group 0.
+func (s *Server) machineStats() (total fsm.Stats, keys map[int]int) {
+	total = s.machine.Stats()
+	keys = map[int]int{rootGroup: keysOf(total.Databases)}
+	for _, g := range s.dataCopies() {
+		if s.hosted(g.number) != g {
+			total.Memory.Data += g.machine.Used() // Stats would wait while the copy loads a snapshot
+			continue
+		}
+		one := g.stats()
+		keys[g.number] = keysOf(one.Databases)
+		addSizes(&total, &one)
+	}
+	t := &s.stats.tally
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, n := range countersOf(&total) {
+		*n += t.sums[i]
+	}
+	return total, keys
+}
+
+// addSizes adds the figures of a data group that are not counters.
+func addSizes(total, one *fsm.Stats) {
+	total.LazyPending += one.LazyPending
+	total.Changes += one.Changes
+	total.Loaded += one.Loaded
+	total.ExpiredStale += one.ExpiredStale
+	total.KeysToSave += one.KeysToSave
+	total.KeysSaved += one.KeysSaved
+	total.Mapped += one.Mapped
+	total.Live += one.Live
+	total.Memory.Add(one.Memory)
+	total.Databases = addDatabase(total.Databases, firstDatabase(one.Databases))
+}
+
+func keysOf(databases []fsm.DatabaseStats) (keys int) {
+	for _, db := range databases {
+		keys += db.Keys
+	}
+	return keys
+}
+
+// firstDatabase returns the figures of database 0.
+func firstDatabase(databases []fsm.DatabaseStats) fsm.DatabaseStats {
+	if len(databases) == 0 || databases[0].Number != 0 {
+		return fsm.DatabaseStats{}
+	}
+	return databases[0]
+}
+
+// addDatabase adds a group's part of database 0 to a list, which it changes.
+func addDatabase(list []fsm.DatabaseStats, part fsm.DatabaseStats) []fsm.DatabaseStats {
+	switch {
+	case part.Keys == 0:
+		return list
+	case len(list) == 0 || list[0].Number != 0:
+		return slices.Insert(list, 0, part)
+	}
+	db := &list[0]
+	db.Keys += part.Keys
+	db.Expires += part.Expires
+	db.AverageTTL += int64(float64(part.AverageTTL-db.AverageTTL) * fraction(int64(part.Expires), int64(db.Expires)))
+	db.Memory.Add(part.Memory)
+	return list
+}
+
+// Storage is the state of the logs and snapshots of all copies of a node together.
+type Storage struct {
+	LogBytes, SnapshotBytes int64
+	Disk                    DiskStatus
+	DisksFull               bool // a group that this node leads refuses writes
+
+	SnapshotBegan               time.Time     // of the oldest snapshot in progress; zero if there is none
+	SnapshotFailed              bool          // the last attempt of a group has failed
+	SnapshotTook                time.Duration // the longest of the groups' last attempts; negative if there was none
+	Snapshots, SnapshotFailures uint64
+}
+
+// storage returns the Storage. root is the status of group 0.
+func (s *Server) storage(c Cluster, root Status) Storage {
+	all := Storage{Disk: c.Disk(rootGroup), SnapshotTook: -1} // the reserve is already that of all groups
+	all.add(c, rootGroup, root)
+	for _, g := range s.dataCopies() {
+		all.add(c, g.number, c.Status(g.number))
+		disk := c.Disk(g.number)
+		all.Disk.MaxLog += disk.MaxLog
+		all.Disk.Short = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all.Disk.Short, disk.Short))))
+	}
+	return all
+}
+
+func (all *Storage) add(c Cluster, number int, st Status) {
+	all.LogBytes += c.LogBytes(number)
+	all.SnapshotBytes += st.SnapshotBytes
+	all.DisksFull = all.DisksFull || c.DisksFull(number)
+	if began := st.SnapshotBegan; !began.IsZero() && (all.SnapshotBegan.IsZero() || began.Before(all.SnapshotBegan)) {
+		all.SnapshotBegan = began
+	}
+	all.SnapshotFailed = all.SnapshotFailed || st.SnapshotFailed
+	if st.State != "" { // otherwise the group is not open
+		all.SnapshotTook = max(all.SnapshotTook, st.SnapshotTook)
+	}
+	all.Snapshots += st.Snapshots
+	all.SnapshotFailures += st.SnapshotFailures
+}

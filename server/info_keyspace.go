@@ -1,0 +1,124 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// In a spread cluster, INFO keyspace counts what DBSIZE counts on the same connection: in cluster mode the keys of this node's master, and
+// otherwise those of all groups. Unlike DBSIZE it never fails. For a group that does not answer, it uses the figures that it has.
+
+func keyspaceLines(v *view, line func(name, value string)) {
+	for _, db := range v.keyspace {
+		if db.Keys > 0 {
+			line(fmt.Sprintf("db%d", db.Number), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", db.Keys, db.Expires, db.AverageTTL))
+		}
+	}
+}
+
+// countKeys sets view.keyspace.
+func countKeys(s *session, v *view) {
+	if v.keyspace = v.machine.Databases; !s.usesMap() || !s.srv.ready.Load() {
+		return
+	}
+	s.untimed(func() string {
+		s.worker.Load().HandOff()
+		v.keyspace = s.countSpreadKeys()
+		return ""
+	})
+}
+
+// countTimeout is how long INFO waits for all groups together.
+const countTimeout = 250 * time.Millisecond
+
+func (s *session) countSpreadKeys() []fsm.DatabaseStats {
+	srv, groups := s.srv, s.countedGroups()
+	ctx, cancel := context.WithTimeout(srv.ctx, countTimeout)
+	defer cancel()
+	parts, copies := make([]fsm.DatabaseStats, len(groups)), make([]*group, len(groups))
+	var asking sync.WaitGroup
+	for i, mapped := range groups {
+		if copies[i] = srv.hosted(mapped.Number); copies[i] == nil {
+			asking.Go(func() { parts[i] = srv.countElsewhere(&mapped) })
+		}
+	}
+	for i, g := range copies {
+		if g == nil {
+			continue
+		}
+		if srv.cluster().Status(g.number).LeaderID != "" {
+			_ = s.waitFor(ctx, g, s.readLevel(g.leads())) // after an error the figures are older
+		}
+		parts[i] = firstDatabase(g.machine.Stats().Databases)
+	}
+	asking.Wait()
+	list := slices.DeleteFunc(srv.machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
+	for _, part := range parts {
+		list = addDatabase(list, part)
+	}
+	return list
+}
+
+// countedGroups returns the groups whose keys of database 0 count for the session.
+func (s *session) countedGroups() []clustermap.Group {
+	m := s.srv.clusterMap()
+	scope := s.scope(m)
+	return slices.DeleteFunc(slices.Clone(m.Groups), func(g clustermap.Group) bool { return g.Slots.Intersect(scope).IsEmpty() })
+}
+
+// A remoteCount is what this node knows of the keys of a group of which it has no copy.
+type remoteCount struct {
+	last   atomic.Pointer[fsm.DatabaseStats]
+	silent atomic.Bool // the last request has failed
+	asking atomic.Bool // for startTask
+}
+
+// countElsewhere asks the leader of a group for its keys. After a failure it returns the last answer, and asks only in the background until
+// there is an answer again.
+func (s *Server) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
+	entry, _ := s.stats.remoteCounts.LoadOrStore(g.Number, new(remoteCount))
+	count := entry.(*remoteCount)
+	ask := func() {
+		ctx, cancel := context.WithTimeout(s.ctx, countTimeout)
+		defer cancel()
+		var db fsm.DatabaseStats
+		answer, err := s.cluster().Ask(ctx, rootGroup, g.Status.Leader, strconv.AppendInt([]byte{askKeys}, int64(g.Number), 10))
+		if err == nil {
+			_, err = fmt.Sscan(string(answer), &db.Keys, &db.Expires, &db.AverageTTL)
+		}
+		if count.silent.Store(err != nil); err == nil {
+			count.last.Store(&db)
+		}
+	}
+	if count.silent.Load() {
+		s.startTask(&count.asking, ask)
+	} else {
+		ask()
+	}
+	if last := count.last.Load(); last != nil {
+		return *last
+	}
+	return fsm.DatabaseStats{}
+}
+
+// askKeys is the first byte of a request for HandleAsk that calls answerKeys. The number of a group follows, in decimal.
+const askKeys = 'K'
+
+// answerKeys answers a request of countElsewhere.
+func (s *Server) answerKeys(group string) ([]byte, error) {
+	number, err := strconv.Atoi(group)
+	g := s.hosted(number)
+	if err != nil || g == nil {
+		return nil, errNoCopy
+	}
+	db := firstDatabase(g.machine.Stats().Databases)
+	return fmt.Append(nil, db.Keys, db.Expires, db.AverageTTL), nil
+}

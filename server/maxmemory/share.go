@@ -1,0 +1,69 @@
+package maxmemory
+
+import (
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/eviction"
+)
+
+// Share divides the memory of a spread cluster among its groups. Each node has room bytes for data, and bytes returns the size of a group.
+//
+// share is how large the group g may be, so that all its members stay within room. On each member, groups that are smaller than an equal
+// part keep what they have, and the others divide the rest equally. So g exceeds its share only if a member exceeds room. And if a member
+// exceeds room, its largest group exceeds its share. share is negative if room is.
+//
+// free is the room that the fullest member of g has left. It is negative if that member exceeds room.
+func Share(m *clustermap.Map, g *clustermap.Group, room int64, bytes func(*clustermap.Group) int64) (share, free int64) {
+	share, free = math.MaxInt64, math.MaxInt64
+	own := bytes(g)
+	limitBy := func(node string) {
+		others, used := make([]int64, 0, 16), own
+		for i := range m.Groups {
+			if other := &m.Groups[i]; other.Number != g.Number && other.Hosts(node) {
+				size := bytes(other)
+				others, used = append(others, size), used+size
+			}
+		}
+		share, free = min(share, shareOf(room, others)), min(free, room-used)
+	}
+	limitBy("") // a node that has only group 0. It is the fullest one only if there is no other
+	for i := range m.Groups {
+		if with := &m.Groups[i]; g.Number == 0 || with.Number == g.Number { // every node has group 0
+			for _, node := range with.Members {
+				limitBy(node)
+			}
+			for _, node := range with.Leaving {
+				limitBy(node)
+			}
+		}
+	}
+	return share, free
+}
+
+// shareOf returns the share of a group on a node with other groups of some sizes. It sorts them.
+func shareOf(room int64, others []int64) int64 {
+	slices.Sort(others)
+	for len(others) > 0 && others[0] <= room/int64(len(others)+1) {
+		room, others = room-others[0], others[1:]
+	}
+	if room < 0 {
+		return room
+	}
+	return room / int64(len(others)+1)
+}
+
+// Admits reports whether a group that is within its share may take writes that need memory. limit is maxmemory, and free the result of Share.
+//
+// If a member is full, the leaders of its larger groups evict. So the group refuses writes only if the policy does not let them: at once
+// under noeviction, and under a volatile policy when the excess shows that they find no keys.
+func Admits(policy eviction.Policy, limit, free int64) bool {
+	switch {
+	case policy == eviction.NoEviction:
+		return free >= 0
+	case policy.Volatile():
+		return free >= -limit/8
+	}
+	return true
+}
