@@ -318,8 +318,8 @@ func (s *Server) reset(ctx context.Context) error {
 	return s.options.Shutdown(false, true)
 }
 
-// leave removes this node from its cluster. It may have been removed a moment ago without knowing it. Then no leader answers it any more, so
-// leave also ends when the node finds that out.
+// leave removes this node from its cluster. It may have been removed a moment ago without knowing it. Then no leader answers it any more,
+// so leave also ends when the node finds that out.
 func (s *Server) leave(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

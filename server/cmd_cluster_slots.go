@@ -323,8 +323,8 @@ func (s *Server) assignSlot(set slots.Set, target []byte) goal {
 	}
 }
 
-// clusterMigrateSlots implements MIGRATESLOTS of Valkey: SLOTSRANGE first last … NODE name, once or several times. It replies when the moves
-// are planned. Either all are, or none.
+// clusterMigrateSlots implements MIGRATESLOTS of Valkey: SLOTSRANGE first last … NODE name, once or several times. It replies when the
+// moves are planned. Either all are, or none.
 func clusterMigrateSlots(s *session, args [][]byte, out reply.Sink) {
 	var goals []goal
 	var all slots.Set
@@ -363,16 +363,8 @@ func clusterCancelMigrations(s *session, _ [][]byte, out reply.Sink) {
 	}))
 }
 
-// isLeaving reports whether a slot is to move, or has moved away from this node. Tools must not get its keys: they would migrate them.
+// isLeaving reports whether a slot is to move. Tools must not get its keys: they would migrate them.
 func (s *Server) isLeaving(slot int) bool {
-	m := s.clusterMap()
-	if !m.IsSpread() {
-		return false
-	}
-	if moving := m.Moving(); moving.Has(slot) {
-		return true
-	}
-	t := s.Topology()
-	shard := t.GroupOf(slot)
-	return shard < 0 || t.ShardOf(s.nodeID) != &t.Groups[shard]
+	moving := s.clusterMap().Moving()
+	return moving.Has(slot)
 }

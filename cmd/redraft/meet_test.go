@@ -119,7 +119,8 @@ func TestMeetSecure(t *testing.T) {
 }
 
 func TestMeetWithOtherSecret(t *testing.T) {
-	a, b := startAlone(t, 1, "--cluster-secret", "the first secret of the test")[0], startAlone(t, 1, "--cluster-secret", "the other secret of the test")[0]
+	a := startAlone(t, 1, "--cluster-secret", "the first secret of the test")[0]
+	b := startAlone(t, 1, "--cluster-secret", "the other secret of the test")[0]
 	say := a.talk()
 	say(b.meetLine(), "secret")
 	say("SET a 1", "OK")
