@@ -14,7 +14,7 @@ DIST       ?= dist
 DIST_ARCHS ?= amd64 arm64
 DIST_IMAGE ?= yes
 
-FAULTS_RUNS ?= 100
+FAULTS_RUNS ?=
 FAULTS_FOR  ?= 30s
 FAULTS_FROM ?= 0
 FAULTS_SEED ?= 1
@@ -106,14 +106,22 @@ determinism: ## random commands on two machines, one of them restored now and th
 
 .PHONY: faults
 faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) under faults, from number FAULTS_FROM of seed FAULTS_SEED
-	$(GO) test -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.runs $(FAULTS_RUNS) -faults.for $(FAULTS_FOR) \
+	$(GO) test -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.runs $(or $(FAULTS_RUNS),100) -faults.for $(FAULTS_FOR) \
 	  -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' -faults.kinds '$(FAULTS_KINDS)'
 
 .PHONY: faults-short
-faults-short: ## five runs under faults, which of them the commit says
+faults-short: ## five runs under faults and one with a spread cluster; which of them the commit says
 	@n=$$(printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || date +%y%j)) && set -x && \
 	  $(GO) test -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 5 -faults.for 12s \
-	  -faults.from $$((n % 8 * 5)) -faults.seed $$n
+	  -faults.from $$((n % 8 * 5)) -faults.seed $$n && \
+	  $(GO) test -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 1 -faults.for 20s \
+	  -faults.kinds spread-step,spread-reshape -faults.from $$((n % 6)) -faults.seed $$n
+
+.PHONY: faults-spread
+faults-spread: ## as faults, with spread clusters whose slots move all the time; FAULTS_RUNS is 200 by default
+	$(GO) test -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.spread -faults.runs $(or $(FAULTS_RUNS),200) \
+	  -faults.for $(FAULTS_FOR) -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' \
+	  -faults.kinds '$(FAULTS_KINDS)'
 
 .PHONY: faults-bugs
 faults-bugs: ## see that runs under faults find mistakes made on purpose: FAULTS_BUGS (all) within FAULTS_BUGS_RUNS (30) runs

@@ -37,6 +37,8 @@ func debugVerbs() []debugSubcommand {
 		{"digest", "", 0, 0, debugDigest, "Return a digest of all data, including everything that was acknowledged before."},
 		{"digest-value", "<key> [<key> ...]", 0, any, debugDigestValue, "Return a digest of the value of each key."},
 		{"error", "<string>", 1, 1, debugError, "Return the given error."},
+		{"group", "<number> [DIGESTS]", 1, 2, debugGroup,
+			"Describe this node's copy of a group: its voters, its slots, and with DIGESTS a digest of each slot that has keys."},
 		{"loadaof", "", 0, 0, debugReload, "The same as RELOAD."},
 		{"log", "<message>", 1, 1, debugLog, "Write a line to the server's log."},
 		{"object", "<key>", 1, 1, debugObject, "Describe how the value of a key is stored on this node."},

@@ -18,10 +18,12 @@ var (
 
 // bug is a deliberate bug in the program, and the kind of run that can reveal it.
 type bug struct {
-	name  string // as in cluster/bug.go
+	name  string // as in cluster/bug.go or server/mover/bug.go
 	kind  string
 	lasts time.Duration // how long a run takes
 }
+
+func bugPackages() []string { return []string{"cluster", "server/mover"} }
 
 func bugs() []bug {
 	return []bug{
@@ -34,6 +36,9 @@ func bugs() []bug {
 		{"damaged-snapshot", "damage", 20 * time.Second},
 		{"emptied-voter", "damage", 40 * time.Second},
 		{"full-disks", "full", 20 * time.Second},
+		{"last-keys", "spread-step", 10 * time.Second},
+		{"retake-unasked", "spread-step", 30 * time.Second},
+		{"drop-unasked", "spread-step", 30 * time.Second},
 	}
 }
 
@@ -43,9 +48,13 @@ func TestFaultsFindBugs(t *testing.T) {
 	if *bugRuns == 0 && os.Getenv("REDRAFT_NIGHTLY") == "" {
 		t.Skip("skipped: this takes minutes; make faults-bugs runs it")
 	}
-	known, err := os.ReadFile("../../cluster/bug.go")
-	if err != nil {
-		t.Fatal(err)
+	var known []byte
+	for _, name := range bugPackages() {
+		text, err := os.ReadFile("../../" + name + "/bug.go")
+		if err != nil {
+			t.Fatal(err)
+		}
+		known = append(known, text...)
 	}
 	wanted := strings.Split(*bugNames, ",")
 	for _, b := range bugs() {
@@ -54,7 +63,7 @@ func TestFaultsFindBugs(t *testing.T) {
 		}
 		t.Run(b.name, func(t *testing.T) {
 			if !strings.Contains(string(known), `= "`+b.name+`"`) {
-				t.Fatal("cluster/bug.go does not have this bug")
+				t.Fatal("no file bug.go has this bug")
 			}
 			b.find(t, cmp.Or(*bugRuns, 30))
 		})
@@ -63,10 +72,10 @@ func TestFaultsFindBugs(t *testing.T) {
 
 // find plays runs until one has a violation. The test fails if none of them has.
 func (b bug) find(t *testing.T, runs int) {
-	bin := build(t, b.name)
-	kind := slices.IndexFunc(Kinds(), func(k Kind) bool { return k.Name == b.kind })
+	kind := kindNamed(t, b.kind)
+	bin := build(t, kind, b.name)
 	for i := range runs {
-		r := NewRun(Kinds()[kind:kind+1], max(1, *seedFlag), i, b.lasts)
+		r := NewRun([]Kind{kind}, max(1, *seedFlag), i, b.lasts)
 		r.Bin = bin
 		r.size = 3 // with five nodes, a fault would affect the relevant ones less often
 		if err := errors.Join(r.Play(), r.Close()); err != nil {

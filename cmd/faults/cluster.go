@@ -34,6 +34,9 @@ type cluster struct {
 	proxy   *network.Proxy // the same as network, if the nodes have proxies
 	root    string         // directory of all that the nodes write
 	noTCP   error          // why the nodes have proxies although real TCP was requested
+
+	spread    bool                  // it may have several groups
+	announced map[string]*node.Node // by the address that each announces to clients
 }
 
 // clusterOptions describes the cluster to start.
@@ -46,11 +49,13 @@ type clusterOptions struct {
 	power bool
 	tcp   bool   // real TCP between the nodes, where that is allowed
 	rate  string // bandwidth limit of tcp, as for network.NewNamespaces
+
+	spread bool // it is going to be spread
 }
 
 // newCluster starts nodes that form a cluster. The caller must close it, even after an error.
 func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
-	c := &cluster{}
+	c := &cluster{spread: o.spread, announced: map[string]*node.Node{}}
 	err := removeLeftovers()
 	if err != nil {
 		return c, err
@@ -63,9 +68,10 @@ func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
 		dir := filepath.Join(c.root, id)
 		n := &node.Node{ID: id, Dir: dir, Log: dir + ".log", Bin: o.bin}
 		n.Args = append([]string{"--node-id", id, "--dir", dir}, o.args...)
+		n.Env = []string{holdVariable + "=" + c.holdFile("")}
 		c.nodes = append(c.nodes, n)
 	}
-	if err := c.connect(rnd, o); err != nil {
+	if err := errors.Join(os.Mkdir(c.holdFile(""), 0o700), c.connect(rnd, o)); err != nil {
 		return c, err
 	}
 	for _, n := range c.nodes {
@@ -93,6 +99,7 @@ func (c *cluster) connect(rnd *rand.Rand, o clusterOptions) error {
 			c.network = spaces
 			for _, n := range c.nodes {
 				c.place(n, spaces.Host(n.ID), []int{6379, 16379})
+				c.announced[n.Addr] = n
 				n.Args = append(n.Args, "--cluster-secret", "faults", "--protected-mode", "no")
 			}
 			return nil
@@ -116,6 +123,7 @@ func (c *cluster) connectByProxy(rnd *rand.Rand) error {
 		host, proxy := net24+strconv.Itoa(i+1), net24+strconv.Itoa(i+101)
 		c.place(n, host, ports)
 		n.Args = append(n.Args, "--announce-host", proxy)
+		c.announced[net.JoinHostPort(proxy, strconv.Itoa(ports[0]))] = n
 		if err := c.proxy.Listen(net.JoinHostPort(proxy, strconv.Itoa(ports[1])), n.ID); err != nil {
 			return err
 		}
@@ -254,6 +262,9 @@ func (c *cluster) heal() error {
 			return err
 		}
 	}
+	if c.spread {
+		return c.settle()
+	}
 	for _, n := range c.nodes {
 		if _, err := c.askLeader("the vote of "+n.ID, "RAFT", "PROMOTE", n.ID); err != nil {
 			return err
@@ -273,7 +284,7 @@ func (c *cluster) recovered(n *node.Node) error {
 	return n.Ready()
 }
 
-// awaitVoters waits until every node has a vote.
+// awaitVoters waits until every node has a vote, or mostVoters of them.
 func (c *cluster) awaitVoters() error {
 	return await("the votes", func() error {
 		members, err := c.nodes[0].Ask(waitTimeout, "RAFT", "MEMBERS")
@@ -287,7 +298,7 @@ func (c *cluster) awaitVoters() error {
 				voters++
 			}
 		}
-		if voters != len(c.nodes) {
+		if voters < min(len(c.nodes), mostVoters) {
 			return fmt.Errorf("%d of %d nodes have one", voters, len(c.nodes))
 		}
 		return nil
@@ -331,7 +342,12 @@ const waitTimeout = 30 * time.Second
 
 // await waits until f returns nil. After a timeout, the error says which condition was not met, and why.
 func await(what string, f func() error) error {
-	deadline := time.Now().Add(waitTimeout)
+	return awaitFor(waitTimeout, 5*time.Millisecond, what, f)
+}
+
+// awaitFor is await with a timeout, and a pause between the calls of f.
+func awaitFor(timeout, pause time.Duration, what string, f func() error) error {
+	deadline := time.Now().Add(timeout)
 	for {
 		err := f()
 		if err == nil {
@@ -340,6 +356,6 @@ func await(what string, f func() error) error {
 		if time.Now().After(deadline) || errors.Is(err, node.ErrEnded) {
 			return fmt.Errorf("%s: %w", what, err)
 		}
-		time.Sleep(5 * time.Millisecond)
+		time.Sleep(pause)
 	}
 }

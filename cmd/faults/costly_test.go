@@ -8,7 +8,7 @@ import (
 
 // TestExpensiveCommands checks that the expensive commands are valid, and that they take much longer than their length suggests.
 func TestExpensiveCommands(t *testing.T) {
-	c, err := newCluster(rand.New(rand.NewPCG(1, 1)), clusterOptions{bin: build(t, ""), size: 1})
+	c, err := newCluster(rand.New(rand.NewPCG(1, 1)), clusterOptions{bin: build(t, Kind{}, ""), size: 1})
 	defer func() {
 		if err := c.close(); err != nil {
 			t.Error(err)

@@ -21,6 +21,9 @@ func (i *injector) damageOne() {
 		i.damageAmidFaults(n, d)
 	}
 	err := await(n.ID+" does not come back after "+d.Name, func() error { return i.recovered(n) })
+	if err == nil && i.spread {
+		err = i.awaitComplete()
+	}
 	i.violations = errors.Join(i.violations, err)
 }
 
@@ -83,6 +86,9 @@ func (i *injector) damageSilently(n *node.Node, d node.Damage) {
 
 // othersHaveAll waits until all nodes except n have applied everything that has been acknowledged so far.
 func (i *injector) othersHaveAll(n *node.Node) error {
+	if i.spread {
+		return i.othersHaveGroups(n)
+	}
 	var index string
 	err := await("a write", func() error {
 		leads := i.leader()
@@ -101,6 +107,21 @@ func (i *injector) othersHaveAll(n *node.Node) error {
 		}
 	}
 	return err
+}
+
+// othersHaveGroups is othersHaveAll for a spread cluster.
+func (i *injector) othersHaveGroups(n *node.Node) error {
+	return await("the other members", func() error {
+		groups, err := i.groups()
+		for _, g := range groups {
+			for _, addr := range g.members {
+				if other := i.named(addr); err == nil && other != nil && other != n {
+					_, err = readCopy(other, g.number, false)
+				}
+			}
+		}
+		return err
+	})
 }
 
 // others returns all nodes except n, in random order.

@@ -10,5 +10,8 @@
 //   - the checks: when all faults are over, every node must recover by itself and have the same data,
 //     and the history must be possible under the consistency levels that the clients used.
 //
+// In a run of one of [SpreadKinds], the cluster is spread over several groups. An [operator] keeps slots moving, the injector can hold a
+// mover before a [step] of a move, and the checks include the owners and the digests of all slots.
+//
 // docs/testing.md says how to start it, and what each kind of fault can find.
 package faults

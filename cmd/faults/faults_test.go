@@ -25,6 +25,7 @@ var (
 	seedFlag = flag.Uint64("faults.seed", 0, "`seed` of the series; 0 for a random one")
 	lasts    = flag.Duration("faults.for", 5*time.Second, "how `long` the clients of a run send commands")
 	kinds    = flag.String("faults.kinds", "", "the `kinds` of runs to alternate, separated by commas; empty for all that are not rare")
+	spread   = flag.Bool("faults.spread", false, "alternate the kinds of runs with a spread cluster, unless faults.kinds names some")
 	keepAll  = flag.Bool("faults.all", false, "keep the files of every run, not only of those that fail")
 	keep     = flag.String("faults.keep", "", "`directory` for the files of failed runs; empty for a new one")
 )
@@ -47,18 +48,21 @@ func TestMain(m *testing.M) {
 // TestFaults plays runs, and fails if one of them has a violation. It keeps the files of a failed run, and prints the command
 // that repeats it.
 func TestFaults(t *testing.T) {
-	bin := build(t, "")
 	seed := *seedFlag
 	if seed == 0 {
 		seed = rand.Uint64N(1 << 32)
 	}
 	chosen := chosenKinds(t)
 	var good, bad, void int
+	stepped := map[string]int{}
 	for i := *from; i < *from+*runs; i++ {
 		r := NewRun(chosen, seed, i, *lasts)
-		r.Bin = bin
+		r.Bin = build(t, r.Kind, "")
 		passed := t.Run(r.Name(), func(t *testing.T) { play(t, r) })
 		t.Logf("%s: %s", r.Name(), r.Verdict())
+		for name, count := range r.Steps() {
+			stepped[name] += count
+		}
 		switch {
 		case !passed:
 			bad++
@@ -70,23 +74,35 @@ func TestFaults(t *testing.T) {
 	}
 	t.Logf("seed %d, runs %d to %d of %v: %d passed, %d failed, %d were inconclusive",
 		seed, *from, *from+*runs-1, *lasts, good, bad, void)
+	if len(stepped) > 0 {
+		t.Logf("faults at the steps of moves: %s", StepReport(stepped))
+	}
 }
 
 // chosenKinds returns the kinds of runs that the flag faults.kinds names.
 func chosenKinds(t *testing.T) []Kind {
 	t.Helper()
 	var chosen []Kind
-	if *kinds == "" {
+	switch {
+	case *kinds == "" && *spread:
+		return SpreadKinds()
+	case *kinds == "":
 		return Kinds()
 	}
 	for _, name := range strings.Split(*kinds, ",") {
-		i := slices.IndexFunc(Kinds(), func(k Kind) bool { return k.Name == name })
-		if i < 0 {
-			t.Fatalf("there is no kind of runs with the name %q", name)
-		}
-		chosen = append(chosen, Kinds()[i])
+		chosen = append(chosen, kindNamed(t, name))
 	}
 	return chosen
+}
+
+func kindNamed(t *testing.T, name string) Kind {
+	t.Helper()
+	all := slices.Concat(Kinds(), SpreadKinds())
+	i := slices.IndexFunc(all, func(k Kind) bool { return k.Name == name })
+	if i < 0 {
+		t.Fatalf("there is no kind of runs with the name %q", name)
+	}
+	return all[i]
 }
 
 // play plays a run, and fails the test if it has a violation.
@@ -115,6 +131,9 @@ func play(t *testing.T, r *Run) {
 	}
 	command := fmt.Sprintf("go test ./cmd/faults -run TestFaults$ -v -timeout 0 -faults.seed %d -faults.from %d -faults.for %v -faults.kinds %q",
 		r.Seed, r.Number, r.Duration, *kinds)
+	if *spread {
+		command += " -faults.spread"
+	}
 	dir := *keep
 	if dir == "" {
 		dir = filepath.Join(os.TempDir(), "redraft-faults")
@@ -131,19 +150,22 @@ func play(t *testing.T, r *Run) {
 	t.Errorf("%s\nkept in %s; to repeat it:\n%s", strings.Join(some, "\n"), dir, command)
 }
 
-// build builds the program unless it was built before. It uses the race detector if this test does. If bug is not empty, the
-// program gets the deliberate bug of this name from cluster/bug.go.
-func build(t *testing.T, bug string) string {
+// build builds the program for a kind of runs, unless it was built before. It uses the race detector if this test does. If bug is not
+// empty, the program gets the deliberate bug of this name from one of bugPackages.
+func build(t *testing.T, kind Kind, bug string) string {
 	t.Helper()
-	bin := filepath.Join(binaries, "redraft-"+bug)
+	tagged := bug != "" || kind.spread
+	bin := filepath.Join(binaries, fmt.Sprintf("redraft-%t-%s", tagged, bug))
 	if _, err := os.Stat(bin); err == nil {
 		return bin
 	}
 	args := []string{"build", "-o", bin}
 	ldflags := "-X main.version=test"
-	if bug != "" {
+	if tagged {
 		args = append(args, "-tags", "seededbug")
-		ldflags += " -X github.com/redraftdb/redraft/cluster.bug=" + bug
+		for _, name := range bugPackages() {
+			ldflags += " -X github.com/redraftdb/redraft/" + name + ".bug=" + bug
+		}
 	}
 	cgo := "CGO_ENABLED=0" // as make build does
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {

@@ -20,6 +20,9 @@ type injector struct {
 	count int   // of faults
 	err   error // why a fault could not be injected
 
+	stepped  map[string]int // the number of faults at each step of a move
+	nextStep int            // see holdNext
+
 	violations error // what nodes did wrong in the meantime; it ends the run
 }
 
@@ -69,11 +72,11 @@ func (i *injector) faultDuration() time.Duration {
 }
 
 // minority returns random nodes for a fault: mostly the leader, with or without followers. The other nodes are always a majority,
-// so that one of them can lead.
+// so that one of them can lead. A data group may be without a majority meanwhile.
 func (i *injector) minority() []*node.Node {
 	order := i.rnd.Perm(len(i.nodes))
 	count := 1 + i.rnd.IntN((len(i.nodes)-1)/2)
-	leads, wanted := i.leader(), i.chance(65)
+	leads, wanted := i.aim(), i.chance(65)
 	var list []*node.Node
 	if leads != nil && wanted {
 		list = append(list, leads)

@@ -12,6 +12,9 @@ type Kind struct {
 	clocks bool   // wall clocks are set, so keys may expire at any time
 	// snapshots is set for runs with small logs. Each run takes a snapshot after a number of entries, which is one of these.
 	snapshots []string
+
+	spread  bool // the cluster is spread, and slots move all the time
+	reshape bool // a spread run begins with one group, and the cluster is spread, drained and gathered amid the faults
 }
 
 // small reports whether the nodes have small logs.
@@ -47,4 +50,40 @@ func (i *injector) mix() {
 	all := []func(*injector){(*injector).killSome, (*injector).pauseSome, (*injector).isolate, (*injector).oneWay,
 		(*injector).answerLate, (*injector).flap, (*injector).changeMembers, (*injector).setClocks}
 	all[i.rnd.IntN(len(all))](i)
+}
+
+// SpreadKinds returns the kinds of runs with a spread cluster, in the order in which they take turns. Their program must be built with the
+// tag seededbug.
+func SpreadKinds() []Kind {
+	step := Kind{Name: "step", inject: (*injector).disturbStep}
+	often := []string{"100", "300"}
+	kinds := []Kind{
+		step,
+		{Name: "reshape", inject: (*injector).mixSpread, reshape: true},
+		{Name: "kill", inject: oneOf((*injector).killSome, (*injector).killSome, (*injector).killAll)},
+		step,
+		{Name: "cut", inject: oneOf((*injector).isolate, (*injector).oneWay, (*injector).flap)},
+		{Name: "pause", inject: oneOf((*injector).pauseSome, (*injector).answerLate)},
+		{Name: "damage", inject: (*injector).damageOne, tcp: true, snapshots: []string{"300", "2000"}},
+		step,
+		{Name: "replace", inject: (*injector).replaceDead},
+		{Name: "clocks", inject: oneOf((*injector).setClocks, (*injector).disturbStep), clocks: true},
+		{Name: "power", inject: (*injector).losePower, power: true, snapshots: often},
+		{Name: "partition", inject: oneOf((*injector).partition, (*injector).disturbStep), tcp: true, snapshots: often},
+	}
+	for at := range kinds {
+		kinds[at].Name, kinds[at].spread = "spread-"+kinds[at].Name, true
+	}
+	return kinds
+}
+
+// mixSpread injects a fault after which all nodes still have their data.
+func (i *injector) mixSpread() {
+	oneOf((*injector).disturbStep, (*injector).disturbStep, (*injector).disturbStep, (*injector).killSome, (*injector).killAll,
+		(*injector).pauseSome, (*injector).isolate, (*injector).oneWay, (*injector).transfer)(i)
+}
+
+// oneOf returns a function that injects a random one of some faults.
+func oneOf(faults ...func(*injector)) func(*injector) {
+	return func(i *injector) { faults[i.rnd.IntN(len(faults))](i) }
 }

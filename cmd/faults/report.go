@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -31,10 +32,14 @@ func (r *Run) Keep(dir, command string) (string, error) {
 	if r.history == nil {
 		return dir, failed
 	}
-	faults, err := timeline(r.history.Began, r.injector.notes, nil)
+	notes := r.injector.notes
+	if r.operator != nil {
+		notes = slices.Concat(notes, r.operator.notes)
+	}
+	faults, err := timeline(r.history.Began, notes, nil)
 	write("faults.txt", faults)
 	failed = errors.Join(failed, err)
-	everything, err := timeline(r.history.Began, r.injector.notes, logs)
+	everything, err := timeline(r.history.Began, notes, logs)
 	write("timeline.txt", everything)
 	failed = errors.Join(failed, err, r.history.Save(filepath.Join(dir, "history.jsonl")), r.history.Draw(dir, r.Kind.clocks))
 	return dir, failed

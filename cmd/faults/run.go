@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -18,6 +19,13 @@ import (
 
 // leastRate is the minimum average number of answers per second. A run with fewer proves nothing.
 const leastRate = 300
+
+// The same for a spread run, in which every client soon waits if one of the groups has no leader. In addition, the slots that clients use must
+// have moved leastMoves times.
+const (
+	leastSpreadRate = 100
+	leastMoves      = 5
+)
 
 // Run is one run of a series. Its seed and number determine its kind, the size of the cluster, its settings, and all random
 // choices of the injector and the clients.
@@ -41,21 +49,27 @@ type Run struct {
 	cluster  *cluster
 	injector *injector
 	finals   map[string]string // final values of the keys that only grow
+	operator *operator         // of a spread run
+	digests  map[int]string    // of the slots with keys, at the start of a spread run
 
 	rate       float64  // answers a second
 	violations []string // what clients observed or nodes did that is wrong
 }
 
 // NewRun returns the run with a number in the series of a seed. The first runs of a series go
-// through all kinds with three nodes and short logs, the next with five.
+// through all kinds with three nodes and short logs, the next with five. Spread runs have three, five and six nodes in turn.
 func NewRun(kinds []Kind, seed uint64, number int, lasts time.Duration) *Run {
 	turn := number / len(kinds)
 	coin := rand.New(rand.NewPCG(seed, uint64(number)<<8+255))
 	lasting := coin.IntN(2) == 0
 	ballast := []int{0, 0, 0, 20_000}[coin.IntN(4)]
-	return &Run{Seed: seed, ballast: ballast, Number: number, Kind: kinds[number%len(kinds)], Duration: lasts,
+	r := &Run{Seed: seed, ballast: ballast, Number: number, Kind: kinds[number%len(kinds)], Duration: lasts,
 		size: 3 + 2*(turn%2), smallLog: turn/2%2 == 0, boltdb: turn%3 == 1, noExpiry: lasting,
 		finals: map[string]string{}}
+	if r.Kind.spread {
+		r.size = []int{3, 5, 6}[(number%len(kinds)+turn)%3]
+	}
+	return r
 }
 
 // Name returns the run's number, kind and size.
@@ -69,10 +83,20 @@ func (r *Run) Inconclusive() string {
 	switch {
 	case r.history == nil:
 		return "it did not begin"
-	case r.rate < leastRate:
+	case !r.Kind.spread && r.rate < leastRate:
 		return fmt.Sprintf("less than %d op/s", leastRate)
+	case r.Kind.spread && (r.rate < leastSpreadRate || r.operator.moves < leastMoves):
+		return fmt.Sprintf("less than %d op/s or %d moves", leastSpreadRate, leastMoves)
 	}
 	return ""
+}
+
+// Steps returns the number of faults at each step of a move.
+func (r *Run) Steps() map[string]int {
+	if r.injector == nil {
+		return nil
+	}
+	return r.injector.stepped
 }
 
 // Verdict returns a summary of the run in one line.
@@ -89,6 +113,9 @@ func (r *Run) Verdict() string {
 	if r.cluster.noTCP != nil {
 		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
 	}
+	if r.Kind.spread {
+		verdict = fmt.Sprintf("%d moves, faults at the steps %v; %s", r.operator.moves, slices.Sorted(maps.Keys(r.Steps())), verdict)
+	}
 	all := r.history.Count(func(*history.Event) bool { return true })
 	open := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Unknown })
 	return fmt.Sprintf("%d faults, %.0f op/s, %d events, %d unknown, %d values that grow; %s",
@@ -97,7 +124,10 @@ func (r *Run) Verdict() string {
 
 // options returns the nodes' flags and disks.
 func (r *Run) options() clusterOptions {
-	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power}
+	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power, spread: r.Kind.spread}
+	if r.Kind.spread {
+		o.args = append(o.args, "--enable-debug-command", "yes", "--loglevel", "debug")
+	}
 	if r.Kind.small() {
 		coin := rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+254))
 		entries := r.Kind.snapshots[coin.IntN(len(r.Kind.snapshots))]
@@ -127,6 +157,11 @@ func (r *Run) Play() error {
 			return err
 		}
 	}
+	if r.Kind.spread {
+		if err := r.prepareSpread(); err != nil || len(r.violations) > 0 {
+			return err
+		}
+	}
 	began := time.Now()
 	r.history = &history.History{Began: began}
 	r.injector = &injector{cluster: c, rnd: rnd, until: began.Add(r.Duration)}
@@ -138,18 +173,27 @@ func (r *Run) Play() error {
 	if err != nil {
 		return err
 	}
+	r.check()
+	return nil
+}
+
+// check ends all faults, waits until the nodes have recovered, and records the violations.
+func (r *Run) check() {
+	c := r.cluster
 	r.addViolation(r.injector.violations)
 	if !r.addViolation(c.heal()) {
 		r.addViolation(c.agree())
 		time.Sleep(ttlMost + ttlMost/5 + time.Second) // every deadline has passed then
 		r.readAll()
 		r.violations = append(r.violations, r.history.Check(r.finals, r.Kind.clocks)...)
+		if r.Kind.spread {
+			r.checkGroups()
+		}
 	}
 	for _, n := range c.nodes {
 		r.addViolation(n.CheckLog())
 		r.addViolation(n.Failure())
 	}
-	return nil
 }
 
 // addViolation records an error as a violation, and reports whether there was one.
@@ -177,7 +221,13 @@ func (r *Run) startClients() (stop func()) {
 	end, running := new(atomic.Bool), new(sync.WaitGroup)
 	client := func(i int) *worker {
 		seed := rand.NewPCG(r.Seed, uint64(r.Number)<<8+uint64(i)+1)
-		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end, late: i >= workers, noExpiry: r.noExpiry}
+		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end, late: i >= workers,
+			noExpiry: r.noExpiry, tagged: r.Kind.spread}
+	}
+	if r.Kind.spread {
+		r.operator = &operator{rnd: rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+252)), nodes: nodes, dial: r.cluster.network.Dial,
+			end: end, reshape: r.Kind.reshape}
+		running.Go(r.operator.run)
 	}
 	for i := range workers {
 		running.Go(client(i).run)
@@ -186,10 +236,12 @@ func (r *Run) startClients() (stop func()) {
 		running.Go(func() { client(workers + i).readLate(nodes[i%len(nodes)]) })
 	}
 	for i := range smallWriters {
+		name := "small:" + strconv.Itoa(i)
+		if r.Kind.spread {
+			name += "{" + busyTag(i) + "}"
+		}
 		if r.Kind.small() {
-			running.Go(func() {
-				fill(r.cluster.network.Dial, nodes, end, "small:"+strconv.Itoa(i), strings.Repeat("x", 4096), 0)
-			})
+			running.Go(func() { fill(r.cluster.network.Dial, nodes, end, name, strings.Repeat("x", 4096), 0) })
 		}
 	}
 	if r.Kind.large > 0 {

@@ -42,6 +42,7 @@ type worker struct {
 
 	late            bool // see readLate
 	noExpiry        bool // it gives no key a time to live
+	tagged          bool // its keys have hash tags; see busyTag
 	conn, spareConn *levelConn
 	left            int // commands until it switches to the spare connection
 	seq             int
@@ -215,7 +216,11 @@ func (c *worker) draw() []string {
 // them for each key.
 func (c *worker) key(kind string, slot int) string {
 	life := time.Duration(2+4*slot) * time.Second
-	return fmt.Sprintf("%s:%d:%d", kind, slot, time.Since(c.h.Began)/life)
+	key := fmt.Sprintf("%s:%d:%d", kind, slot, time.Since(c.h.Began)/life)
+	if c.tagged {
+		key += "{" + busyTag(2*slot+len(kind)) + "}"
+	}
+	return key
 }
 
 // token returns a unique text, which ends with a semicolon.

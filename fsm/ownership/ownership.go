@@ -117,6 +117,16 @@ func (s *State) Serves(slot int, write bool) bool {
 	return s.Owned.Has(slot) && !(write && s.Stage == Frozen && s.Outgoing.Slots.Has(slot))
 }
 
+// Arriving returns the slots of the arrivals that are not decided yet.
+func (s *State) Arriving() (set slots.Set) {
+	for i := range s.Arrivals {
+		if a := &s.Arrivals[i]; a.Outcome == Pending {
+			set = set.Union(a.Slots)
+		}
+	}
+	return set
+}
+
 // ArrivalFrom returns the last attempt of a source, or nil if there was none. It points into s.
 func (s *State) ArrivalFrom(source int) *Arrival {
 	if i, found := s.search(source); found {

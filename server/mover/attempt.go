@@ -257,6 +257,9 @@ func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) 
 // sendLast sends the keys that are pending after Freeze. It returns the last item instead if that is small. Sent with Take, the item
 // saves a commit. If it never arrives, the target refuses the slots.
 func (a *attempt) sendLast(ctx context.Context) (unsent [][]byte, err error) {
+	if bug == bugLastKeys {
+		return nil, nil
+	}
 	for {
 		item, err := a.next()
 		if item == nil {

@@ -64,6 +64,10 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 	}
 	cm, a := m.c.Map(), o.Outgoing
 	switch source := cm.Group(a.From); {
+	case bug == bugRetake:
+		return m.retake(ctx, a, "was not asked")
+	case bug == bugDrop:
+		return m.drop(ctx, o)
 	case source == nil || source.LastAttempt >= a.Number: // a group is dropped only when the map has all its slots elsewhere
 		return m.drop(ctx, o)
 	case cm.Group(a.To) == nil:

@@ -38,6 +38,7 @@ func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]by
 	if m.c.BeforeStep != nil {
 		m.c.BeforeStep(step)
 	}
+	m.holdAt(ctx, step)
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout+time.Duration(size(items)/slowestBytesPerSecond)*time.Second)
 	defer cancel()
 	if replies, err = m.repeat(ctx, group, items); err != nil {

@@ -20,6 +20,7 @@ type Node struct {
 	ID   string
 	Bin  string   // path of the program
 	Args []string // from the next start on
+	Env  []string // more variables of its environment, as NAME=value
 	Addr string   // where it listens for clients
 	Raft string   // where it listens for other nodes
 	Dir  string   // data directory
@@ -56,7 +57,7 @@ func (n *Node) Start() error {
 	n.clock = n.Dir + ".clock"
 	cmd := exec.Command(n.Bin, n.Args...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = append(os.Environ(), clockVariable+"="+n.clock)
+	cmd.Env = append(append(os.Environ(), n.Env...), clockVariable+"="+n.clock)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := n.Launch(cmd); err != nil {
 		return err
