@@ -51,6 +51,8 @@ type clusterOptions struct {
 	rate  string // bandwidth limit of tcp, as for network.NewNamespaces
 
 	spread bool // it is going to be spread
+	// clusterMode: every other node speaks Redis Cluster to its clients.
+	clusterMode bool
 }
 
 // newCluster starts nodes that form a cluster. The caller must close it, even after an error.
@@ -68,6 +70,9 @@ func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
 		dir := filepath.Join(c.root, id)
 		n := &node.Node{ID: id, Dir: dir, Log: dir + ".log", Bin: o.bin}
 		n.Args = append([]string{"--node-id", id, "--dir", dir}, o.args...)
+		if o.clusterMode && i%2 == 1 {
+			n.Args = append(n.Args, "--cluster-enabled", "yes")
+		}
 		n.Env = []string{holdVariable + "=" + c.holdFile("")}
 		c.nodes = append(c.nodes, n)
 	}

@@ -44,6 +44,8 @@ type Run struct {
 	// noExpiry means that no key has a time to live. A leader that is left behind delays its linearizable reads while keys are due
 	// to expire, which would hide other bugs of reads.
 	noExpiry bool
+	// clusterMode means that some nodes of a spread run redirect their clients.
+	clusterMode bool
 
 	history  *history.History
 	cluster  *cluster
@@ -68,6 +70,7 @@ func NewRun(kinds []Kind, seed uint64, number int, lasts time.Duration) *Run {
 		finals: map[string]string{}}
 	if r.Kind.spread {
 		r.size = []int{3, 5, 6}[(number%len(kinds)+turn)%3]
+		r.clusterMode = coin.IntN(3) == 0 && r.ballast == 0 // the script for the ballast uses many slots
 	}
 	return r
 }
@@ -114,7 +117,9 @@ func (r *Run) Verdict() string {
 		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
 	}
 	if r.Kind.spread {
-		verdict = fmt.Sprintf("%d moves, faults at the steps %v; %s", r.operator.moves, slices.Sorted(maps.Keys(r.Steps())), verdict)
+		moved := r.history.Count(func(e *history.Event) bool { return strings.HasPrefix(e.Answer, "MOVED") })
+		verdict = fmt.Sprintf("%d moves, %d redirections, faults at the steps %v; %s",
+			r.operator.moves, moved, slices.Sorted(maps.Keys(r.Steps())), verdict)
 	}
 	all := r.history.Count(func(*history.Event) bool { return true })
 	open := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Unknown })
@@ -126,6 +131,7 @@ func (r *Run) Verdict() string {
 func (r *Run) options() clusterOptions {
 	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power, spread: r.Kind.spread}
 	if r.Kind.spread {
+		o.clusterMode = r.clusterMode
 		o.args = append(o.args, "--enable-debug-command", "yes", "--loglevel", "debug")
 	}
 	if r.Kind.small() {
@@ -218,11 +224,15 @@ func (r *Run) startClients() (stop func()) {
 	for _, n := range r.cluster.nodes {
 		nodes = append(nodes, n.Addr)
 	}
+	announced := map[string]string{}
+	for name, n := range r.cluster.announced {
+		announced[name] = n.Addr
+	}
 	end, running := new(atomic.Bool), new(sync.WaitGroup)
 	client := func(i int) *worker {
 		seed := rand.NewPCG(r.Seed, uint64(r.Number)<<8+uint64(i)+1)
 		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end, late: i >= workers,
-			noExpiry: r.noExpiry, tagged: r.Kind.spread}
+			noExpiry: r.noExpiry, tagged: r.Kind.spread, announced: announced}
 	}
 	if r.Kind.spread {
 		r.operator = &operator{rnd: rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+252)), nodes: nodes, dial: r.cluster.network.Dial,
@@ -260,9 +270,12 @@ func (r *Run) startClients() (stop func()) {
 	}
 }
 
-// readAll reads every key on every node.
+// readAll reads every key on every node that does not redirect.
 func (r *Run) readAll() {
 	for _, n := range r.cluster.nodes {
+		if slices.Contains(n.Args, "--cluster-enabled") {
+			continue
+		}
 		if err := r.readFrom(n); err != nil {
 			r.addViolation(fmt.Errorf("%s after the run: %w", n.ID, err))
 		}

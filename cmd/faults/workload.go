@@ -40,6 +40,8 @@ type worker struct {
 	h     *history.History
 	end   *atomic.Bool
 
+	announced map[string]string // the address of each node, by the one that redirections name
+
 	late            bool // see readLate
 	noExpiry        bool // it gives no key a time to live
 	tagged          bool // its keys have hash tags; see busyTag
@@ -165,13 +167,24 @@ func (c *worker) do(words []string) time.Duration {
 	if err != nil && !errors.As(err, &refusal) {
 		c.close(&c.conn)
 	}
-	if e.Outcome == history.NotApplied {
+	if addr := c.redirection(string(refusal)); addr != "" && !c.late {
+		c.close(&c.conn)
+		c.conn = c.connect(addr)
+	} else if e.Outcome == history.NotApplied {
 		time.Sleep(time.Duration(1+c.rnd.IntN(20)) * time.Millisecond) // an election is in progress
 		if c.rnd.IntN(4) == 0 {
 			c.left = 0
 		}
 	}
 	return returned - e.Called
+}
+
+// redirection returns the address of the node to which an error reply sends the client, or an empty string.
+func (c *worker) redirection(reply string) string {
+	if words := strings.Fields(reply); len(words) == 3 && words[0] == "MOVED" {
+		return c.announced[words[2]]
+	}
+	return ""
 }
 
 // outcome returns whether a command was applied, as far as its answer tells. An error that is not one of the cluster's own is an
@@ -185,7 +198,7 @@ func outcome(err error) history.Outcome {
 		return history.NotApplied
 	}
 	switch code, _, _ := strings.Cut(string(refusal), " "); code {
-	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF":
+	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "MOVED":
 		return history.NotApplied
 	case "UNCERTAIN":
 		return history.Unknown
