@@ -317,7 +317,7 @@ func (c *cluster) agree() error {
 		return err
 	}
 	pair, _ := answer.([]any)
-	if len(pair) != 2 {
+	if len(pair) < 2 { // the digests of data groups may follow
 		return fmt.Errorf("RAFT DIGEST: %v", answer)
 	}
 	index, digest := fmt.Sprint(pair[0]), pair[1]
