@@ -61,7 +61,8 @@ func (s *session) awaitCopy(number int) (g *group, text string) {
 	return g, readError(s.srv.cluster().WaitLinearizable(s.beginRequest(), number, false))
 }
 
-// writeSlotDigests writes the digest of each slot that has keys, whether the machine owns it or not. Entries may be applied between two slots.
+// writeSlotDigests writes the digest of each slot that has keys, whether the machine owns it or not. Entries may be applied
+// between two slots.
 func writeSlotDigests(out reply.Sink, m *fsm.Machine) {
 	var fields []string
 	empty := m.DigestSlots(slots.Set{})

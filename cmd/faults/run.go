@@ -20,8 +20,8 @@ import (
 // leastRate is the minimum average number of answers per second. A run with fewer proves nothing.
 const leastRate = 300
 
-// The same for a spread run, in which every client soon waits if one of the groups has no leader. In addition, the slots that clients use must
-// have moved leastMoves times.
+// The same for a spread run, in which every client soon waits if one of the groups has no leader. In addition, the slots that clients use
+// must have moved leastMoves times.
 const (
 	leastSpreadRate = 100
 	leastMoves      = 5

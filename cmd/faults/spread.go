@@ -17,8 +17,8 @@ const staticTags = 48
 // staticTag returns one of these tags.
 func staticTag(n int) string { return "static" + strconv.Itoa(n) }
 
-// staticScript stores keys of all types, in small and large encodings. Every other one has a deadline that no clock of a run reaches. KEYS[1]
-// is the prefix, and ARGV[1] the number of elements.
+// staticScript stores keys of all types, in small and large encodings. Every other one has a deadline that no clock of a run reaches.
+// KEYS[1] is the prefix, and ARGV[1] the number of elements.
 const staticScript = `
 local p, n = KEYS[1], tonumber(ARGV[1])
 redis.call('SET', p..'string', string.rep(p, 10 * n))
