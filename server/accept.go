@@ -47,7 +47,7 @@ func (s *Server) updateListeners() error {
 	return s.listeners.Open(endpoints, fs.FileMode(s.config.Int("unixsocketperm")))
 }
 
-// Addrs returns the addresses at which the server listens for clients.
+// Addrs returns the addresses at which the server listens for clients, except those of plain-port.
 func (s *Server) Addrs() []net.Addr { return s.listeners.Addrs() }
 
 // port returns the TCP port for clients, or 0 if there is none. If there are two it is the one without TLS.
@@ -63,12 +63,22 @@ func (s *Server) port() int {
 	return int(s.config.Int("tls-port"))
 }
 
+// port is Server.port, or plain-port for a client that is connected there.
+func (s *session) port() int {
+	if s.conn.plain {
+		return int(s.srv.config.Int("plain-port"))
+	}
+	return s.srv.port()
+}
+
 // acceptFrom accepts clients until the listener is closed, and starts a session for each.
 func (s *Server) acceptFrom(listener listen.Listener) {
 	s.acceptEach(listener, s.connOptions(), func(conn *resp.Conn) {
 		s.stats.connections.Add(1)
 		if s.hasRoomForClient() {
-			s.startSession(newClientConn(conn))
+			client := newClientConn(conn)
+			client.plain = listener.Plain
+			s.startSession(client)
 			return
 		}
 		_, usesTLS := conn.Conn.(*tlsConn)

@@ -29,6 +29,8 @@ type pendingCommands struct {
 
 	last      *command.Spec // the result of the last lookup, with its entry in the command table
 	lastEntry *commandInfo
+
+	listedOnly bool // commands.unlisted are unknown, because the client is not in cluster mode
 }
 
 // A writeBatch holds consecutive writes that are proposed together. While the outcome of the proposal is unknown, buf, items

@@ -18,6 +18,7 @@ type clientConn struct {
 	*resp.Conn
 	remote, bound string // addresses as CLIENT LIST shows them
 	descriptor    int    // of the socket; -1 if there is none
+	plain         bool   // it was accepted at plain-port
 
 	waiting atomic.Int64 // bytes of the current write that are not sent yet
 

@@ -14,7 +14,8 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// This file routes commands as Redis Cluster does, if cluster-enabled is set: key → slot → group → leader.
+// This file routes commands as Redis Cluster does, if cluster-enabled is set: key → slot → group → leader. Sessions at plain-port are not
+// in cluster mode; see session.clustered.
 //
 // slotGate only decides whether this node accepts a command. An accepted command runs as it does without cluster mode. If the leadership
 // changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated map costs time,
@@ -22,16 +23,26 @@ import (
 
 // clusterMode is what the server needs in cluster mode only.
 type clusterMode struct {
+	plainPort      bool         // some clients may not be in cluster mode
 	electingSince  atomic.Int64 // Unix time in ms since which a group has had no leader; 0 if all have one
 	otherDatabases bool         // databases other than 0 had keys at the last tick; only tick uses it
 }
 
+var errPlainPort = errors.New("plain-port needs cluster-enabled yes. Without it, port and tls-port already serve clients of a single " +
+	"server: remove plain-port, or add cluster-enabled yes")
+
+// hasPlainPort reports whether plain-port is set.
+func (s *Server) hasPlainPort() bool { return s.config.Int("plain-port") != 0 }
+
 // setUpClusterMode adds the gate and the commands of cluster mode, if cluster-enabled is set.
 func (s *Server) setUpClusterMode() (err error) {
 	if !s.config.Bool("cluster-enabled") {
+		if s.hasPlainPort() {
+			return errPlainPort
+		}
 		return nil
 	}
-	s.clusterMode, s.gates = &clusterMode{}, gates(slotGate)
+	s.clusterMode, s.gates = &clusterMode{plainPort: s.hasPlainPort()}, gates(slotGate)
 	for _, e := range s.commands.all {
 		e.clusterRefusal = clusterRefusalOf(e.spec)
 	}
@@ -45,8 +56,8 @@ func (s *Server) setUpClusterMode() (err error) {
 }
 
 // mode returns the mode that INFO and HELLO show.
-func (s *Server) mode() string {
-	if s.clusterMode != nil {
+func (s *session) mode() string {
+	if s.clustered {
 		return "cluster"
 	}
 	return "standalone"
@@ -55,6 +66,9 @@ func (s *Server) mode() string {
 // slotGate refuses commands whose keys are in several slots, or belong to another node, and commands that cluster mode does not allow.
 // A transaction is checked command by command, and as a whole at EXEC.
 func slotGate(s *session, e *commandInfo, args [][]byte) string {
+	if !s.clustered {
+		return ""
+	}
 	slot := e.spec.SlotOf(args)
 	if e.spec.Is(command.RunQueue) {
 		for _, q := range s.multi.queue {
@@ -156,7 +170,7 @@ func (s *session) redirection(slot int, e *commandInfo, args [][]byte) string {
 // client waits at the new master.
 func (s *session) redirectionAfterMove(e *commandInfo, args [][]byte) string {
 	slot := e.spec.SlotOf(args)
-	if s.srv.clusterMode == nil || !e.spec.Is(command.Blocking) || slot < 0 {
+	if !s.clustered || !e.spec.Is(command.Blocking) || slot < 0 {
 		return ""
 	}
 	s.destinations.forget()
@@ -264,10 +278,10 @@ func (s *Server) watchClusterMode(now time.Time) {
 		mode.electingSince.Store(0)
 	}
 	warned := mode.otherDatabases
-	mode.otherDatabases = s.ready.Load() && s.machine.UsesOtherDatabases()
+	mode.otherDatabases = !mode.plainPort && s.ready.Load() && s.machine.UsesOtherDatabases()
 	if mode.otherDatabases && !warned {
 		s.log.Warn("databases other than 0 have keys, which clients cannot select with cluster-enabled. " +
-			"The keys are kept; INFO keyspace counts them. To reach them, start a node without cluster-enabled")
+			"The keys are kept; INFO keyspace counts them. To reach them, start a node without cluster-enabled, or with plain-port")
 	}
 }
 
@@ -284,8 +298,8 @@ func (s *Server) clusterStateOK(m topology.Map) bool {
 }
 
 // clusterLinks returns the connections to the other nodes in cluster mode. Otherwise there are none, as in Redis.
-func (s *Server) clusterLinks() []topology.Link {
-	if c := s.cluster(); c != nil && s.clusterMode != nil {
+func (s *session) clusterLinks() []topology.Link {
+	if c := s.srv.cluster(); c != nil && s.clustered {
 		return c.Links()
 	}
 	return nil

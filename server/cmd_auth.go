@@ -114,7 +114,7 @@ func helloCommand(s *session, args [][]byte, out reply.Sink) {
 // greet writes the reply to HELLO.
 func (s *session) greet(out reply.Sink) {
 	role := "replica"
-	if s.srv.isMaster() {
+	if s.isMaster() {
 		role = "master"
 	}
 	out.Map(7)
@@ -127,7 +127,7 @@ func (s *session) greet(out reply.Sink) {
 	out.Text("id")
 	out.Int(int64(s.id))
 	out.Text("mode")
-	out.Text(s.srv.mode())
+	out.Text(s.mode())
 	out.Text("role")
 	out.Text(role)
 	out.Text("modules")

@@ -88,7 +88,7 @@ func clusterCommands() []*command.Spec {
 // inClusterMode returns a handler that calls run in cluster mode, and replies with an error otherwise.
 func inClusterMode(run handler) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
-		if s.srv.clusterMode == nil {
+		if !s.clustered {
 			out.Error(errNoCluster)
 			return
 		}
@@ -143,7 +143,7 @@ func clusterMyID(s *session, _ [][]byte, out reply.Sink) {
 func clusterKeyslot(_ *session, args [][]byte, out reply.Sink) { out.Int(int64(command.Slot(args[2]))) }
 
 func clusterLinks(s *session, _ [][]byte, out reply.Sink) {
-	rediscluster.WriteLinks(out, s.srv.clusterLinks())
+	rediscluster.WriteLinks(out, s.clusterLinks())
 }
 
 // clusterSaveConfig has nothing left to write: a change of the members is on disk before it is acknowledged.

@@ -88,7 +88,7 @@ func pingCommand(s *session, args [][]byte, out reply.Sink) {
 func echoCommand(_ *session, args [][]byte, out reply.Sink) { out.Bulk(args[1]) }
 
 func selectCommand(s *session, args [][]byte, out reply.Sink) {
-	n, text := s.srv.parseDatabase(args[1])
+	n, text := s.parseDatabase(args[1])
 	if text != "" {
 		out.Error(text)
 		return
@@ -99,20 +99,20 @@ func selectCommand(s *session, args [][]byte, out reply.Sink) {
 }
 
 // selectedDatabase returns the database that a SELECT selects. ok is false if the argument is invalid.
-func selectedDatabase(s *Server, args [][]byte) (db int, ok bool) {
+func selectedDatabase(s *session, args [][]byte) (db int, ok bool) {
 	db, text := s.parseDatabase(args[1])
 	return db, text == ""
 }
 
 // parseDatabase parses the number of a database. It returns an error text if the number is invalid.
-func (s *Server) parseDatabase(arg []byte) (n int, text string) {
+func (s *session) parseDatabase(arg []byte) (n int, text string) {
 	n, err := strconv.Atoi(string(arg))
 	switch {
 	case err != nil:
 		return 0, errNotInteger
-	case n != 0 && s.clusterMode != nil:
+	case n != 0 && s.clustered:
 		return 0, errClusterSelect
-	case n < 0 || n >= s.machine.Databases():
+	case n < 0 || n >= s.srv.machine.Databases():
 		return 0, errDBIndex
 	}
 	return n, ""
@@ -131,7 +131,7 @@ func resetCommand(s *session, _ [][]byte, out reply.Sink) {
 // setReadOnly returns the handler of READONLY or READWRITE. Outside cluster mode every node accepts reads at all times.
 func setReadOnly(on bool) handler {
 	return func(s *session, _ [][]byte, out reply.Sink) {
-		s.show(func(p *profile) { p.readOnly = on && s.srv.clusterMode != nil })
+		s.show(func(p *profile) { p.readOnly = on && s.clustered })
 		out.Status("OK")
 	}
 }

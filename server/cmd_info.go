@@ -49,7 +49,7 @@ func infoSections() []infoSection {
 		{title: "Commandstats", lines: commandstatsLines, extra: true},
 		{title: "Errorstats", lines: errorstatsLines},
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
-		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(v *view) string { return yesNo(v.srv.clusterMode != nil) }}}},
+		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(v *view) string { return yesNo(v.client.clustered) }}}},
 		{title: "Keyspace", lines: keyspaceLines, prepare: countKeys},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields(), lines: digestLines},
@@ -78,7 +78,7 @@ func infoCommand(s *session, args [][]byte, out reply.Sink) {
 	s.conn.wantedInfo = s.conn.wantedInfo || len(args) == 1
 	names, usual, all := wantedSections(args[1:])
 	s.awaitState()
-	v := s.srv.view()
+	v := s.view()
 	var b strings.Builder
 	for _, section := range infoSections() {
 		if !(all || usual && !section.extra || slices.Contains(names, strings.ToLower(section.title))) {

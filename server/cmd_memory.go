@@ -28,7 +28,7 @@ func memoryCommands() []*command.Spec {
 
 func memoryStats(s *session, _ [][]byte, out reply.Sink) {
 	s.awaitState()
-	v := s.srv.view()
+	v := s.view()
 	m := &v.memory
 	keys := int64(0)
 	for _, db := range v.machine.Databases {
@@ -144,7 +144,7 @@ func findings() []finding {
 // memoryDoctor reports the findings that apply. While little memory is in use, the ratios mean nothing.
 func memoryDoctor(s *session, _ [][]byte, out reply.Sink) {
 	const little = 5 << 20
-	v := s.srv.view()
+	v := s.view()
 	var found []string
 	for _, f := range findings() {
 		if f.holds(&v.memory, int64(s.srv.sessions.count()), s.srv.machine.MaxMemory()) {

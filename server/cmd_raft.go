@@ -195,7 +195,7 @@ func raftReady(s *session, _ [][]byte, out reply.Sink) {
 
 func raftStatus(s *session, _ [][]byte, out reply.Sink) {
 	fields := raftFields()
-	v := s.srv.view()
+	v := s.view()
 	out.Map(len(fields))
 	for _, f := range fields {
 		out.Text(strings.TrimPrefix(f.name, "raft_"))

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/replicas"
+	"github.com/redraftdb/redraft/server/topology"
 )
 
 func serverCommands() []*command.Spec {
@@ -33,7 +34,7 @@ func timeCommand(_ *session, _ [][]byte, out reply.Sink) {
 }
 
 func roleCommand(s *session, _ [][]byte, out reply.Sink) {
-	r := s.srv.replication()
+	r := s.srv.replication(s.ownShard())
 	if r.leads {
 		out.Array(3)
 		out.Text("master")
@@ -96,7 +97,8 @@ func (s *Server) describeMember(m Member, r *replication) replicas.Info {
 	return p
 }
 
-func (s *Server) replication() replication {
+// replication returns the role of this node. shard is the result of ownShard.
+func (s *Server) replication(shard *topology.Group) replication {
 	c := s.cluster()
 	if c == nil {
 		return replication{leaderHost: unknownHost, leaderPort: unknownPort}
@@ -109,7 +111,6 @@ func (s *Server) replication() replication {
 	r.known = r.status.Joined
 	r.leads = r.leads && r.known
 	r.leaderHost, r.leaderPort = splitAddr(s.clientAddr(r.status.LeaderID))
-	shard := s.ownShard()
 	if shard != nil {
 		r.leads = r.known && shard.Leader == r.status.NodeID
 		r.leaderHost, r.leaderPort = splitAddr(s.clientAddr(shard.Leader))

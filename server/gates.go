@@ -72,7 +72,7 @@ func (s *session) find(args [][]byte) (*commandInfo, string) {
 // result of the last lookup.
 func (p *pendingCommands) lookup(c *commands, args [][]byte) (*commandInfo, string) {
 	spec, found := c.table.Lookup(args)
-	if found != command.Found && c.unlisted != nil {
+	if found != command.Found && c.unlisted != nil && !p.listedOnly {
 		if other, there := c.unlisted.Lookup(args); there == command.Found {
 			spec, found = other, there
 		}

@@ -33,6 +33,7 @@ type Handover struct {
 // keptConn is a connection between two sessions.
 type keptConn struct {
 	conn     net.Conn
+	plain    bool
 	profile  profile
 	password []byte // that the client was entitled to know; nil for none
 	replies  []byte // not sent yet. Only the session that has sent MEET has any
@@ -85,7 +86,7 @@ func (s *Server) Resume(h *Handover) {
 				continue
 			}
 			conn := newClientConn(resp.NewConn(k.conn, &options))
-			conn.resumed = &k
+			conn.resumed, conn.plain = &k, k.plain
 			s.startSession(conn)
 		}
 	})
@@ -98,7 +99,7 @@ func (s *session) keep() bool {
 	if used > 0 || s.unsent() > 0 || s.killed.Load() || s.hasState() {
 		return false
 	}
-	c := keptConn{conn: s.conn.Conn.Conn, profile: *s.profile()}
+	c := keptConn{conn: s.conn.Conn.Conn, plain: s.conn.plain, profile: *s.profile()}
 	if len(s.out.Buf) > 0 {
 		c.replies = slices.Clone(s.out.Buf)
 	}

@@ -15,7 +15,7 @@ func serverFields() []infoField {
 		{"redis_git_sha1", func(*view) string { return "00000000" }},
 		{"redis_git_dirty", func(*view) string { return "0" }},
 		{"redis_build_id", func(*view) string { return "0" }},
-		{"redis_mode", func(v *view) string { return v.srv.mode() }},
+		{"redis_mode", func(v *view) string { return v.client.mode() }},
 		{"os", func(*view) string { return kernel() }},
 		{"arch_bits", func(*view) string { return strconv.Itoa(strconv.IntSize) }},
 		{"monotonic_clock", func(*view) string { return "POSIX clock_gettime" }},
@@ -26,7 +26,7 @@ func serverFields() []infoField {
 		{"process_id", func(*view) string { return decimalOf(os.Getpid()) }},
 		{"process_supervised", func(v *view) string { return cmp.Or(v.srv.options.Supervisor, "no") }},
 		{"run_id", func(v *view) string { return v.srv.options.RunID }},
-		{"tcp_port", func(v *view) string { return decimalOf(v.srv.port()) }},
+		{"tcp_port", func(v *view) string { return decimalOf(v.client.port()) }},
 		{"server_time_usec", func(v *view) string { return decimalOf(v.now.UnixMicro()) }},
 		{"uptime_in_seconds", func(v *view) string { return decimalOf(int64(v.now.Sub(v.srv.stats.started).Seconds())) }},
 		{"uptime_in_days", func(v *view) string { return decimalOf(int64(v.now.Sub(v.srv.stats.started).Hours() / 24)) }},
@@ -50,7 +50,7 @@ func clientFields() []infoField {
 		{"connected_clients", func(v *view) string {
 			return decimalOf(max(0, v.srv.sessions.count()-len(v.replication.feed.Replicas)))
 		}},
-		{"cluster_connections", func(v *view) string { return decimalOf(len(v.srv.clusterLinks())) }},
+		{"cluster_connections", func(v *view) string { return decimalOf(len(v.client.clusterLinks())) }},
 		{"maxclients", func(v *view) string { return v.srv.config.Get("maxclients") }},
 		{"client_recent_max_input_buffer", func(v *view) string { return decimalOf(v.buffers.Query) }},
 		{"client_recent_max_output_buffer", func(v *view) string { return decimalOf(v.buffers.Reply) }},

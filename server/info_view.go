@@ -13,6 +13,7 @@ import (
 // view is the data for one INFO reply, collected at once so that its fields agree.
 type view struct {
 	srv         *Server
+	client      *session // that has asked
 	now         time.Time
 	replication replication
 	attached    bool  // Attach was called, so the node has the data of its disk
@@ -36,9 +37,11 @@ type view struct {
 	exceededTotal, exceededNow time.Duration // for how long memory has been over maxmemory
 }
 
-func (s *Server) view() *view {
+func (s *session) view() *view { return s.srv.viewFor(s) }
+
+func (s *Server) viewFor(client *session) *view {
 	saving := s.saving.Load() // read before the status, which then has the result of a snapshot that has ended
-	v := &view{srv: s, now: time.Now(), saving: saving, replication: s.replication(),
+	v := &view{srv: s, client: client, now: time.Now(), saving: saving, replication: s.replication(client.ownShard()),
 		rates: s.stats.throughput.Rates(), buffers: s.stats.buffers.Largest(time.Now()), tracking: s.tracking.Stats()}
 	var keys map[int]int
 	v.machine, keys = s.machineStats()

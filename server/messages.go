@@ -67,8 +67,8 @@ func (g *group) restored() {
 // its lock.
 func (g *group) publish(p fsm.Publication) (receivers int) {
 	s := g.srv
-	if g.delivers(p) {
-		receivers = s.hub.Publish(p, g.budget)
+	if to := g.audience(p); to != 0 {
+		receivers = s.hub.PublishTo(to, p, g.budget)
 	}
 	if p.Counted {
 		receivers += s.peers.Receivers(p, g.budget, nil)
@@ -79,18 +79,19 @@ func (g *group) publish(p fsm.Publication) (receivers int) {
 	return receivers
 }
 
-// delivers reports whether the subscribers of this node get a message of an entry. In cluster mode clients subscribe to the keyspace events
-// of every master, so a master has only those of the groups that it leads.
-func (g *group) delivers(p fsm.Publication) bool {
+// audience returns which subscribers of this node get a message of an entry. In cluster mode clients subscribe to the keyspace events of
+// every master, so they get only those of the groups that this node leads.
+func (g *group) audience(p fsm.Publication) (to pubsub.Audience) {
 	s := g.srv
-	switch {
-	case p.Event && s.clusterMode != nil && s.clusterMap().IsSpread():
-		return p.From == 0 && (g.leads() || !s.leadsDataGroup())
-	case p.From != 0:
-		own := s.hosted(p.From)
-		return own == nil || p.Index <= own.told.Load()
+	if p.From == 0 {
+		to = pubsub.Everyone
+	} else if own := s.hosted(p.From); own == nil || p.Index <= own.told.Load() {
+		to = pubsub.Everyone
 	}
-	return true
+	if p.Event && s.clusterMode != nil && s.clusterMap().IsSpread() && (p.From != 0 || !g.leads() && s.leadsDataGroup()) {
+		to &^= pubsub.Clustered
+	}
+	return to
 }
 
 // leadsDataGroup reports whether this node leads a group other than group 0.
@@ -139,10 +140,11 @@ type passQueue struct {
 	dropped int
 }
 
-// passOn queues a message for group 0, if a node that is no voter of this group has a subscriber for it.
+// passOn queues a message for group 0, if a node that is no voter of this group has a subscriber for it. Subscribers in cluster mode
+// need no keyspace events of other nodes. The leader does not know their kind, so it assumes that all nodes have the ports that it has.
 func (g *group) passOn(p fsm.Publication) {
-	mapped := g.srv.clusterMap().Group(g.number)
-	if mapped == nil || p.Event && g.srv.clusterMode != nil || g.srv.peers.Receivers(p, g.budget, mapped.Status.Voters) == 0 {
+	mapped, mode := g.srv.clusterMap().Group(g.number), g.srv.clusterMode
+	if mapped == nil || p.Event && mode != nil && !mode.plainPort || g.srv.peers.Receivers(p, g.budget, mapped.Status.Voters) == 0 {
 		return
 	}
 	if p.From, p.Index = g.number, g.machine.Applying(); p.Index == 0 {
@@ -221,8 +223,8 @@ func (g *group) awaitMessages(ctx context.Context) error {
 	return nil
 }
 
-// endMovedShardChannels ends the subscriptions to the shard channels whose slots have moved to another group. It does so only in cluster
-// mode, whose clients then subscribe at the new master. The machine of group 0 calls it under its lock.
+// endMovedShardChannels ends the subscriptions to the shard channels whose slots have moved to another group. It does so only for
+// clients in cluster mode, which then subscribe at the new master. The machine of group 0 calls it under its lock.
 func (s *Server) endMovedShardChannels(now *clustermap.Map) {
 	before := s.lastMap.Swap(now)
 	if s.clusterMode == nil || before == nil || s.hub.Count(pubsub.ShardChannel) == 0 {

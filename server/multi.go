@@ -94,7 +94,7 @@ func (s *session) enqueue(e *commandInfo, args [][]byte) {
 		s.multiBytes.Add(argBytes(args) + int64(len(args))*8) // and 8 for each argument
 		s.command.Store(e)
 		if e.hooks.selects != nil {
-			if n, ok := e.hooks.selects(s.srv, args); ok {
+			if n, ok := e.hooks.selects(s, args); ok {
 				t.db = n
 			}
 		}

@@ -51,6 +51,7 @@ func (s *Server) takesRelays() bool { return s.ready.Load() && !s.stopping.Load(
 func (s *Server) newPinnedSession(id uint64, stream *relay.Conn) *session {
 	ss := newSession(s, id, newClientConn(resp.NewConn(stream, &resp.Options{Limits: &s.connLimits})))
 	ss.pinned, ss.member = true, &memberSession{session: ss, stream: stream}
+	ss.clustered = false // if the client is in cluster mode, its node has made the checks
 	return ss
 }
 

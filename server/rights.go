@@ -150,7 +150,7 @@ func aclGate(s *session, e *commandInfo, args [][]byte) string {
 // refused if the user may not, or if cluster mode does not allow the command.
 func (s *session) authorizeQueued(q *queued) {
 	q.verdict, q.refused = acl.Decision{}, ""
-	if q.clusterRefusal != nil {
+	if q.clusterRefusal != nil && s.clustered {
 		q.refused = q.clusterRefusal(s.srv, q.args)
 	}
 	u := s.currentUser()

@@ -78,7 +78,7 @@ func (s *Server) groupOf(m *clustermap.Map, slot int) int {
 // scriptGroup returns the number of the group for a script or a blocking command. As in Redis Cluster, a script without keys may use the
 // keys of the master to which it was sent.
 func (s *session) scriptGroup(m *clustermap.Map, slot int) int {
-	if slot == command.NoSlot && s.srv.clusterMode != nil {
+	if slot == command.NoSlot && s.clustered {
 		for _, g := range s.srv.hostedGroups() {
 			if mapped := m.Group(g.number); mapped != nil && !mapped.Slots.IsEmpty() && g.leads() {
 				return g.number

@@ -29,6 +29,7 @@ type session struct {
 	db         int
 	group      *group         // where the present command runs; between commands group 0, or that of a pinned session
 	pinned     bool           // the session runs the commands of another node's client, all in one group; see relay_member.go
+	clustered  bool           // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
 	member     *memberSession // nil unless pinned
 	request    uint64         // number of the last forwarded frame or blocking command
 	monitoring bool           // MONITOR was called
@@ -66,11 +67,12 @@ type lifecycle struct {
 }
 
 func newSession(srv *Server, id uint64, conn *clientConn) *session {
-	s := &session{srv: srv, id: id, conn: conn, group: srv.root}
+	s := &session{srv: srv, id: id, conn: conn, group: srv.root, clustered: srv.clusterMode != nil && !conn.plain}
 	s.deadline = deadline.New(func() { s.worker.Load().HandOff() }) // while the client waits, others get their turns
 	s.events = srv.loop.Add(s.turn)
 	s.out, s.created = newOutput(2, nil), time.Now()
 	s.outbox, s.subscriber = push.NewOutbox(receiver{s}), pubsub.NewSubscriber(receiver{s})
+	s.subscriber.Clustered, s.listedOnly = s.clustered, !s.clustered
 	s.out.overLimit = s.overLimit
 	s.shouldFlush = func() bool { return len(s.out.Buf) >= flushBytes }
 	s.active.Store(s.created.UnixMilli())

@@ -14,7 +14,7 @@ import (
 // made its reply. The survey ends when the replies cover each slot once.
 
 // seesOneShard reports whether commands on all keys cover only this node's shard, as in Redis Cluster.
-func (s *session) seesOneShard() bool { return s.srv.clusterMode != nil }
+func (s *session) seesOneShard() bool { return s.clustered }
 
 // scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads. If it
 // leads none, they are those of the master that clients see it replicate.

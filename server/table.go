@@ -48,7 +48,7 @@ type commandInfo struct {
 // commands calls them. Most commands have none.
 type hooks struct {
 	// selects returns the database that the command selects, if it does. Commands that are queued after it use that database.
-	selects func(s *Server, args [][]byte) (db int, ok bool)
+	selects func(s *session, args [][]byte) (db int, ok bool)
 	// secrets returns the indexes of the arguments that MONITOR and the slow log must not show.
 	secrets func(s *Server, args [][]byte) []int
 	// caches reports whether the command, in a transaction, makes the server remember the keys that later commands read,

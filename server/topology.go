@@ -41,20 +41,20 @@ func (s *Server) leaderID(g *clustermap.Group) (id string, electing bool) {
 
 // ownShard returns the shard of this node in cluster mode, if the cluster is spread. Otherwise it returns nil, and group 0 decides the
 // node's role.
-func (s *Server) ownShard() *topology.Group {
-	if s.clusterMode == nil || !s.clusterMap().IsSpread() {
+func (s *session) ownShard() *topology.Group {
+	if !s.clustered || !s.srv.clusterMap().IsSpread() {
 		return nil
 	}
-	t := s.Topology()
+	t := s.srv.Topology()
 	return t.ShardOf(t.Self)
 }
 
 // isMaster reports whether this node calls itself a master.
-func (s *Server) isMaster() bool {
+func (s *session) isMaster() bool {
 	if shard := s.ownShard(); shard != nil {
-		return shard.Leader == s.nodeID
+		return shard.Leader == s.srv.nodeID
 	}
-	return s.leads()
+	return s.srv.leads()
 }
 
 // rootTopology is Topology as if group 0 had all slots.

@@ -144,6 +144,8 @@ func clusterParameters() []*parameter.Spec {
 			Help: "shared secret by which nodes authenticate each other; the same on all nodes; empty for none"},
 		{Name: "cluster-enabled", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
 			Help: "speak the protocol of Redis Cluster to clients: MOVED, CROSSSLOT, database 0 only; nodes replicate with either value"},
+		{Name: "plain-port", Kind: parameter.Int, Default: "0", Max: 65535, Flags: parameter.Immutable, Usage: "port",
+			Help: "with cluster-enabled, a second TCP port for clients of a single server; with TLS if the node has only tls-port; 0 for none"},
 		{Name: "cluster-secret-file", Flags: parameter.Immutable, Usage: "path",
 			Help: "file with the cluster secret; without it and cluster-secret, the variable REDRAFT_CLUSTER_SECRET is read"},
 		{Name: "log-store", Kind: parameter.Enum, Default: "wal", Values: []string{"wal", "boltdb"}, Flags: parameter.Immutable,

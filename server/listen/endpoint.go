@@ -16,16 +16,23 @@ type Endpoint struct {
 	Network  string // as for net.Listen
 	Address  string
 	TLS      bool
+	Plain    bool // its clients are not in cluster mode, although the node has cluster-enabled
 	Optional bool // it is no error if this machine does not have the address
 }
 
-// Endpoints returns the endpoints that port, tls-port, bind and unixsocket ask for. In bind, "*" stands for every IPv4 address
-// and "::*" for every IPv6 address; a leading "-" makes an address optional. An empty bind stands for all addresses.
+// Endpoints returns the endpoints that port, tls-port, plain-port, bind and unixsocket ask for. In bind, "*" stands for every IPv4
+// address and "::*" for every IPv6 address; a leading "-" makes an address optional. An empty bind stands for all addresses.
 func Endpoints(c *config.Config) []Endpoint {
 	list := OnPort(c, "port")
 	for _, e := range OnPort(c, "tls-port") {
 		e.TLS = true
 		list = append(list, e)
+	}
+	if len(list) > 0 { // plain-port uses TLS unless port is open without it
+		for _, e := range OnPort(c, "plain-port") {
+			e.Plain, e.TLS = true, list[0].TLS
+			list = append(list, e)
+		}
 	}
 	if path := c.Get("unixsocket"); path != "" {
 		list = append(list, Endpoint{Network: "unix", Address: path})

@@ -110,13 +110,15 @@ func openAll(endpoints []Endpoint, mode fs.FileMode) (opened []Listener, err err
 	return opened, nil
 }
 
-// Addrs returns the addresses of the listeners.
+// Addrs returns the addresses of the listeners, except those of plain-port.
 func (s *Set) Addrs() []net.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var addrs []net.Addr
 	for _, l := range s.list {
-		addrs = append(addrs, l.Addr())
+		if !l.Plain {
+			addrs = append(addrs, l.Addr())
+		}
 	}
 	return addrs
 }

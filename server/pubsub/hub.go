@@ -159,20 +159,25 @@ func (h *Hub) removeAll(subs map[string]*subscription, kind Kind) {
 // Publish delivers a message and returns the number of receivers. A client counts once for each of its subscriptions that match.
 // Publish is called with the lock of the machine that the budget belongs to.
 func (h *Hub) Publish(p fsm.Publication, budget *push.Budget) (receivers int) {
+	return h.PublishTo(Everyone, p, budget)
+}
+
+// PublishTo is Publish for some of the subscribers.
+func (h *Hub) PublishTo(to Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
 	if h.len.Load() == 0 {
 		return 0
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if p.Shard {
-		return h.send(budget, ShardChannel, h.topics[ShardChannel][string(p.Channel)], "smessage", p.Channel, p.Message)
+		return h.send(to, budget, ShardChannel, h.topics[ShardChannel][string(p.Channel)], "smessage", p.Channel, p.Message)
 	}
-	receivers = h.send(budget, Channel, h.topics[Channel][string(p.Channel)], "message", p.Channel, p.Message)
-	return receivers + h.publishToPatterns(p, budget)
+	receivers = h.send(to, budget, Channel, h.topics[Channel][string(p.Channel)], "message", p.Channel, p.Message)
+	return receivers + h.publishToPatterns(to, p, budget)
 }
 
 // publishToPatterns delivers a message to the subscribers of patterns. The Hub is locked.
-func (h *Hub) publishToPatterns(p fsm.Publication, budget *push.Budget) (receivers int) {
+func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Budget) (receivers int) {
 	if h.patterns.Len() == 0 || h.isCutOff(budget, Pattern) {
 		return 0
 	}
@@ -186,7 +191,7 @@ func (h *Hub) publishToPatterns(p fsm.Publication, budget *push.Budget) (receive
 		}
 		if matches {
 			budget.Spend(compared)
-			receivers += h.send(budget, Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
+			receivers += h.send(to, budget, Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
 			if left, compared = budget.Left(push.PatternShare), 0; h.isCutOff(budget, Pattern) {
 				break
 			}
@@ -198,7 +203,7 @@ func (h *Hub) publishToPatterns(p fsm.Publication, budget *push.Budget) (receive
 
 // send delivers a message to the subscribers of a topic, which may be nil, and returns their number. The last two parts are the
 // channel and the text. The Hub is locked.
-func (h *Hub) send(budget *push.Budget, kind Kind, t *topic, word string, parts ...[]byte) int {
+func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word string, parts ...[]byte) (receivers int) {
 	if t == nil || h.isCutOff(budget, kind) {
 		return 0
 	}
@@ -221,9 +226,12 @@ func (h *Hub) send(budget *push.Budget, kind Kind, t *topic, word string, parts 
 		}
 	})
 	for _, sub := range t.members {
-		sub.of.client.Push(m)
+		if sub.of.isIn(to) {
+			sub.of.client.Push(m)
+			receivers++
+		}
 	}
-	return len(t.members)
+	return receivers
 }
 
 // isCutOff reports whether the current entry has disconnected the subscribers of a kind.

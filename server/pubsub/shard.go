@@ -5,14 +5,17 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// EndShardChannels ends the subscriptions to the shard channels for which match returns true. Each client gets the confirmation of
-// SUNSUBSCRIBE, as in Redis Cluster when a slot has moved. It may take long.
+// EndShardChannels ends the subscriptions of clients in cluster mode to the shard channels for which match returns true. Each client gets
+// the confirmation of SUNSUBSCRIBE, as in Redis Cluster when a slot has moved. It may take long.
 func (h *Hub) EndShardChannels(match func(name string) bool) {
 	for _, name := range h.Names(ShardChannel) {
 		if !match(name) {
 			continue
 		}
 		for _, s := range h.subscribersOf(ShardChannel, name) {
+			if !s.Clustered {
+				continue
+			}
 			h.Unsubscribe(s, ShardChannel, name, func() {
 				s.UpdateMode()
 				left := s.Total(ShardChannel)

@@ -21,6 +21,20 @@ const (
 	Kinds // the number of kinds
 )
 
+// An Audience is a set of subscribers.
+type Audience byte
+
+// The audiences.
+const (
+	Plain     Audience = 1 << iota // subscribers that are not in cluster mode
+	Clustered                      // those that are
+	Everyone  = Plain | Clustered
+)
+
+func (s *Subscriber) isIn(a Audience) bool {
+	return s.Clustered && a&Clustered != 0 || !s.Clustered && a&Plain != 0
+}
+
 // Client is the connection of a subscriber. The methods are called with the mutex of the Hub locked, and must not wait.
 type Client interface {
 	Push(m *push.Message)
@@ -31,6 +45,9 @@ type Client interface {
 // Subscriber holds the subscriptions of one client. There can be millions of them, and while the Hub is locked, entries wait. So
 // functions that look at all subscriptions of a client lock the Subscriber, and the Hub only for moments.
 type Subscriber struct {
+	// Clustered is set if the client is in cluster mode. It must not change after the first subscription.
+	Clustered bool
+
 	client Client
 
 	mu     sync.Mutex // locked before the mutex of the Hub

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// expect checks that the reply to a command contains a text.
+func (w *wire) expect(line, want string) {
+	w.t.Helper()
+	if got := w.do(strings.Fields(line)...); !strings.Contains(got, want) {
+		w.t.Errorf("%s: got %s, want %s", line, got, want)
+	}
+}
+
+// expectPushed checks that the next message contains a text.
+func (w *wire) expectPushed(want string) {
+	w.t.Helper()
+	_ = w.conn.SetDeadline(time.Now().Add(testTimeout))
+	w.out.Reset()
+	if err := w.read(); err != nil || !strings.Contains(w.out.String(), want) {
+		w.t.Errorf("got %s and error %v, want %s", w.out.String(), err, want)
+	}
+}
+
+func (p *process) plainAddr() string {
+	return "127.0.0.1:" + p.args[slices.Index(p.args, "--plain-port")+1]
+}
+
+// TestPlainPort: at plain-port, clients of a spread cluster must see a single server, while the usual port speaks Redis Cluster.
+func TestPlainPort(t *testing.T) {
+	flags := func() []string {
+		return []string{"--cluster-enabled", "yes", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]), "--notify-keyspace-events", "E$"}
+	}
+	p := newNode(t, "node1", flags()...).start().ready()
+	c := &spreadCluster{t: t, nodes: []*process{p}, added: 1}
+	for range 3 {
+		c.add(flags()...)
+	}
+	awaitVoters(t, p, 4)
+	dialWire(t, c.nodes[1].plainAddr(), 2).expect("SET early 1", "OK")
+	c.spread()
+	far := c.foreignHome(p)
+	own, relayed := c.keyAt(p, "own"), c.keyAt(far, "far")
+	plain, clustered := dialWire(t, p.plainAddr(), 2), dialWire(t, p.addr, 2)
+	for _, step := range [][3]string{
+		{"HELLO", "standalone", "cluster"},
+		{"INFO server", "redis_mode:standalone", "redis_mode:cluster"},
+		{"INFO server", "tcp_port:" + strings.TrimPrefix(p.plainAddr(), "127.0.0.1:"), "tcp_port:" + p.port()},
+		{"INFO cluster", "cluster_enabled:0", "cluster_enabled:1"},
+		{"CLUSTER INFO", "cluster support disabled", "cluster_state:ok"},
+		{"DEL early", "1", ""},
+		{"MSET " + own + " 1 " + relayed + " 2", "OK", "CROSSSLOT"},
+		{"INCR " + relayed, "3", "MOVED"},
+		{"DBSIZE", "2", "1"},
+		{"INFO keyspace", "db0:keys=2,", "db0:keys=1,"},
+		{"ASKING", "unknown command", "OK"},
+		{"MULTI", "OK", "OK"}, {"SELECT 1", "QUEUED", "QUEUED"}, {"EXEC", "OK", "not allowed in cluster mode"},
+		{"SELECT 0", "OK", "OK"},
+	} {
+		plain.expect(step[0], step[1])
+		clustered.expect(step[0], step[2])
+	}
+	if got := plain.do("EVAL", "#!lua flags=no-cluster\nreturn redis.call('GET', KEYS[1])", "1", relayed); !strings.Contains(got, "3") {
+		t.Errorf("a relayed script with no-cluster: %s", got)
+	}
+
+	for _, w := range []*wire{plain, clustered} {
+		w.expect("SUBSCRIBE __keyevent@0__:set", "subscribe")
+		w.expect("SSUBSCRIBE "+own, "ssubscribe")
+	}
+	far.must("SET", relayed, "v")
+	plain.expectPushed(relayed)
+	p.must("SET", own, "v")
+	plain.expectPushed(own)
+	clustered.expectPushed(own) // and not the event of the other master
+	c.move(strconv.Itoa(keySlot(own)), far)
+	clustered.expectPushed("sunsubscribe")
+	far.must("SPUBLISH", own, "moved")
+	plain.expectPushed("moved")
+}
+
+func TestPlainPortNeedsClusterMode(t *testing.T) {
+	p := newNode(t, "node", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]))
+	if out, errors, status := execute(t, nil, program, p.args...); status == 0 || !strings.Contains(out+errors, "plain-port needs cluster-enabled") {
+		t.Errorf("status %d: %s%s", status, out, errors)
+	}
+}
