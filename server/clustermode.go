@@ -14,8 +14,8 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// This file routes commands as Redis Cluster does, if cluster-enabled is set: key → slot → group → leader. Sessions at plain-port are not
-// in cluster mode; see session.clustered.
+// This file routes commands as Redis Cluster does, if cluster-enabled is set: key → slot → group → leader. Sessions at plain-port
+// are not in cluster mode; see session.clustered.
 //
 // slotGate only decides whether this node accepts a command. An accepted command runs as it does without cluster mode. If the leadership
 // changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated map costs time,

@@ -25,8 +25,8 @@ func (s *Server) usedMemory() int64 {
 	return used
 }
 
-// groupBytes returns the size of a group's data: that of this node's copy, or what the leader has reported. A copy that is still catching up
-// will grow to the reported size.
+// groupBytes returns the size of a group's data: that of this node's copy, or what the leader has reported. A copy that is still
+// catching up will grow to the reported size.
 func (s *Server) groupBytes(mapped *clustermap.Group) int64 {
 	if g := s.hosted(mapped.Number); g != nil {
 		return g.machine.Used()

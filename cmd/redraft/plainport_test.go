@@ -85,7 +85,8 @@ func TestPlainPort(t *testing.T) {
 
 func TestPlainPortNeedsClusterMode(t *testing.T) {
 	p := newNode(t, "node", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]))
-	if out, errors, status := execute(t, nil, program, p.args...); status == 0 || !strings.Contains(out+errors, "plain-port needs cluster-enabled") {
+	out, errors, status := execute(t, nil, program, p.args...)
+	if status == 0 || !strings.Contains(out+errors, "plain-port needs cluster-enabled") {
 		t.Errorf("status %d: %s%s", status, out, errors)
 	}
 }

@@ -145,7 +145,8 @@ func clusterParameters() []*parameter.Spec {
 		{Name: "cluster-enabled", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
 			Help: "speak the protocol of Redis Cluster to clients: MOVED, CROSSSLOT, database 0 only; nodes replicate with either value"},
 		{Name: "plain-port", Kind: parameter.Int, Default: "0", Max: 65535, Flags: parameter.Immutable, Usage: "port",
-			Help: "with cluster-enabled, a second TCP port for clients of a single server; with TLS if the node has only tls-port; 0 for none"},
+			Help: "with cluster-enabled, a second TCP port for clients of a single server; " +
+				"with TLS if the node has only tls-port; 0 for none"},
 		{Name: "cluster-secret-file", Flags: parameter.Immutable, Usage: "path",
 			Help: "file with the cluster secret; without it and cluster-secret, the variable REDRAFT_CLUSTER_SECRET is read"},
 		{Name: "log-store", Kind: parameter.Enum, Default: "wal", Values: []string{"wal", "boltdb"}, Flags: parameter.Immutable,
@@ -188,7 +189,8 @@ func persistenceParameters() []*parameter.Spec {
 		{Name: "snapshot-bytes", Kind: parameter.Memory, Default: "268435456", Min: 1 << 20, Max: max64, Flags: parameter.Immutable, Usage: "bytes",
 			Help: "size of the log after which a snapshot is taken and the log truncated"},
 		{Name: "max-log-bytes", Kind: parameter.Memory, Default: "0", Check: checkMaxLog, Max: max64, Usage: "bytes",
-			Help: "approximate limit of the log's size on disk, at least 8 MB; in a spread cluster it is divided equally among the node's groups; 0 for the size that follows from snapshot-bytes and repl-backlog-size"},
+			Help: "approximate limit of the log's size on disk, at least 8 MB; in a spread cluster it is divided equally among " +
+				"the node's groups; 0 for the size that follows from snapshot-bytes and repl-backlog-size"},
 		{Name: "repl-backlog-size", Kind: parameter.Memory, Default: "67108864", Min: 1, Max: max64, Usage: "bytes",
 			Help: "approximate size of the log that is kept behind a snapshot, for followers that reconnect; twice the size of the snapshot if that is more; also the memory for the replication stream, for Redis replicas that reconnect"},
 		{Name: "appendonly", Kind: parameter.Bool, Default: "yes", Accepted: []string{"yes"}, Refusal: cacheRefusal(),

@@ -55,7 +55,8 @@ func (r *replica) report(ctx context.Context, g *clustermap.Group) error {
 		}
 	}
 	slices.Sort(now.Voters)
-	if age := time.Since(r.reported); !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, r.Root.MaxMemory(), age) {
+	age := time.Since(r.reported)
+	if !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, r.Root.MaxMemory(), age) {
 		return nil
 	}
 	r.reported = time.Now()

@@ -54,7 +54,8 @@ func shareOf(room int64, others []int64) int64 {
 	return room / int64(len(others)+1)
 }
 
-// Admits reports whether a group that is within its share may take writes that need memory. limit is maxmemory, and free the result of Share.
+// Admits reports whether a group that is within its share may take writes that need memory. limit is maxmemory, and free the result
+// of Share.
 //
 // If a member is full, the leaders of its larger groups evict. So the group refuses writes only if the policy does not let them: at once
 // under noeviction, and under a volatile policy when the excess shows that they find no keys.

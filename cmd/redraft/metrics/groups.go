@@ -35,7 +35,7 @@ func groupMetrics() []metric {
 			func(g *figures) int { return len(g.Status.Voters) }),
 		perGroup("group_memory_bytes", "Memory of a group's data: of this node's copy, or as its leader has reported.", all,
 			func(g *figures) int64 { return g.Bytes }),
-		perGroup("group_ready", "1 if this node's copy has caught up. Only nodes with a copy have this metric and the following ones of a group.",
+		perGroup("group_ready", "1 if this node's copy has caught up. Only nodes with a copy have this and the following metrics.",
 			ofCopy, func(g *figures) float64 { return oneIf(g.Current) }),
 		perGroup("group_keys", "Keys of a group; 0 until the copy has caught up.", ofCopy,
 			func(g *figures) int { return g.Keys }),
