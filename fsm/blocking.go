@@ -57,6 +57,7 @@ func Blocking(o logitem.Origin, db int, args [][]byte) []byte {
 const (
 	UnblockTimeout = "timeout" // the same as after its timeout
 	UnblockError   = "error"   // the error of CLIENT UNBLOCK … ERROR
+	UnblockRefusal = "refusal" // a refusal (SlotRefuser); before levelGroups the same as UnblockTimeout
 )
 
 // Unblock returns the item that ends the waiting of an origin's command. It answers 1 if the command was waiting, and 0
@@ -187,11 +188,14 @@ func unblockCommand(ctx *commandContext) {
 		ctx.out.Int(0)
 		return
 	}
-	if string(ctx.args[2]) == UnblockError {
+	switch how := string(ctx.args[2]); {
+	case how == UnblockError:
 		ctx.state.blocked.Remove(c)
 		ctx.machine.waiters.sink(origin).Error(errUnblocked)
 		ctx.machine.waiters.answered(origin)
-	} else {
+	case how == UnblockRefusal && ctx.state.level >= levelGroups:
+		ctx.machine.refuseWaiter(c)
+	default:
 		ctx.machine.timeOut(c)
 	}
 	ctx.out.Int(1)
@@ -226,6 +230,13 @@ func (m *Machine) drop(c *blocked.Command) {
 func (m *Machine) timeOut(c *blocked.Command) {
 	m.state.blocked.Remove(c)
 	m.waiters.sink(c.Origin).NullArray()
+	m.waiters.answered(c.Origin)
+}
+
+// refuseWaiter ends the waiting of a command with a refusal.
+func (m *Machine) refuseWaiter(c *blocked.Command) {
+	m.state.blocked.Remove(c)
+	refuseSlot(m.waiters.sink(c.Origin))
 	m.waiters.answered(c.Origin)
 }
 

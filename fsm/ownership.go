@@ -112,9 +112,7 @@ func (m *Machine) refuseWaiting() {
 		return true
 	})
 	for _, c := range refused {
-		m.state.blocked.Remove(c)
-		refuseSlot(m.waiters.sink(c.Origin))
-		m.waiters.answered(c.Origin)
+		m.refuseWaiter(c)
 	}
 }
 

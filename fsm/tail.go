@@ -119,10 +119,21 @@ func (m *Machine) Unfollow(t *Tail) (answered bool) {
 	return !m.tails.remove(t)
 }
 
+// RefuseTails answers all Tails as if their slots had been given away. It is for a node that stops using the machine.
+func (m *Machine) RefuseTails() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refuseTailsIf(func(int, []byte) bool { return true })
+}
+
 // refuseTails ends the waiting for streams that the machine does not own.
 func (m *Machine) refuseTails() {
+	m.refuseTailsIf(func(db int, key []byte) bool { return !m.state.serves(db, key, false) })
+}
+
+func (m *Machine) refuseTailsIf(selects func(db int, key []byte) bool) {
 	for _, t := range slices.Clone(m.tails.all) {
-		if !slices.ContainsFunc(t.reader.keys, func(key []byte) bool { return !m.state.serves(t.Call.DB, key, false) }) {
+		if !slices.ContainsFunc(t.reader.keys, func(key []byte) bool { return selects(t.Call.DB, key) }) {
 			continue
 		}
 		m.tails.remove(t)

@@ -206,6 +206,9 @@ func blockingRead(s *session, args [][]byte, out reply.Sink) {
 		s.out.append(answer)
 		return
 	}
+	if s.group.use.closed.Load() { // since the command began
+		m.RefuseTails()
+	}
 	limit := time.Duration(math.MaxInt64)
 	if ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
 		limit = time.Duration(ms) * time.Millisecond

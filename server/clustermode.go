@@ -149,7 +149,7 @@ func (s *session) redirection(slot int, e *commandInfo, args [][]byte) string {
 	if i >= 0 && all.decided[i].here {
 		return ""
 	}
-	if g := s.srv.hosted(number); g != nil && !g.leads() && s.followerServes(e, args) {
+	if g := s.srv.serving(number); g != nil && !g.leads() && s.followerServes(e, args) {
 		return ""
 	}
 	if i < 0 {
@@ -184,7 +184,7 @@ func (s *session) findDestination(number int) destination {
 	if d.here = s.srv.cluster().Leads(number); d.here {
 		return d
 	}
-	if s.srv.hosted(number) != nil {
+	if s.srv.serving(number) != nil {
 		if d.refusal = s.awaitLeader(number, s.srv.settings.requestTimeout()); d.refusal != "" {
 			return d
 		}
@@ -198,7 +198,7 @@ func (s *session) findDestination(number int) destination {
 // leaderOf returns the ID and the address for clients of the leader of a group. A node that has no copy of the group knows it from the
 // cluster map. ok is false if either is not known.
 func (s *Server) leaderOf(number int) (n topology.Node, ok bool) {
-	if s.hosted(number) != nil {
+	if s.serving(number) != nil {
 		members := s.cluster().Members(number)
 		if id := s.cluster().Status(number).LeaderID; slices.ContainsFunc(members, func(m Member) bool { return m.ID == id }) {
 			n.ID = id

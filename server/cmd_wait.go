@@ -89,7 +89,7 @@ func (s *session) leastCopies() (local, replicas int64) {
 		if w.index == 0 {
 			continue
 		}
-		if g := s.srv.hosted(w.group); g != nil {
+		if g := s.srv.serving(w.group); g != nil {
 			local, replicas = min(local, g.localCopies(w.index)), min(replicas, g.replicasWith(w.index))
 		} else {
 			here, there := s.relayedCopies(w.group, w.index)

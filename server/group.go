@@ -34,6 +34,7 @@ type group struct {
 	replicas      replicaCount
 	tallied       machineCounters // what the tally has of the machine's counters
 	groupMessages                 // messages.go
+	use           copyUse         // leaving.go
 
 	// For commands that wait in the replicated state (waiters.go).
 	abandoned  abandonedCommands
@@ -48,6 +49,8 @@ type groups struct {
 	list atomic.Pointer[[]*group] // ordered by number; replaced and never changed
 	// copies has the data groups of list, and those that are still catching up. It is replaced under mu, and never changed.
 	copies atomic.Pointer[[]*group]
+	// formerSources has the *messageSource of each group that was removed, by number. Its messages may still be on their way.
+	formerSources sync.Map
 
 	mu      sync.Mutex    // held while list is replaced; guards changed
 	changed chan struct{} // see mapChanged; nil while nobody waits
@@ -101,6 +104,10 @@ func (s *Server) addGroup(g *group) {
 
 // removeGroup ends the use of a group, whether it was added or not. Commands that are running in it fail, or are repeated elsewhere.
 func (s *Server) removeGroup(g *group) {
+	g.use.closed.Store(true)
+	if s.hosted(g.number) == g {
+		s.formerSources.Store(g.number, g.source)
+	}
 	s.groups.mu.Lock()
 	list := slices.DeleteFunc(slices.Clone(s.hostedGroups()), func(other *group) bool { return other == g })
 	s.list.Store(&list)
@@ -110,6 +117,7 @@ func (s *Server) removeGroup(g *group) {
 	g.cancel()
 	g.disconnectMessages()
 	g.endWaiting(endLost)
+	g.machine.RefuseTails()
 }
 
 // hostedGroups returns the groups that were added, ordered by number. The caller must not change the slice.
@@ -325,7 +333,7 @@ func (s *Server) proposeTo(ctx context.Context, number int, items ...[]byte) (re
 // proposeToOnce is one attempt of proposeTo. A node without a copy of the group first asks the leader that the map names, and then the
 // members in turn.
 func (s *Server) proposeToOnce(ctx context.Context, f *forward.Frame, attempt int) (a forward.Answer, err error) {
-	if g := s.hosted(f.Group); g != nil {
+	if g := s.hosted(f.Group); g != nil && (!g.use.closed.Load() || g.leads()) {
 		return g.submit(ctx, f, newOutput(2, nil)), nil
 	}
 	g := s.clusterMap().Group(f.Group)

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -27,13 +28,14 @@ type groupMessages struct {
 	told    atomic.Uint64 // the messages of entries after this index are delivered
 	covered atomic.Uint64 // the value of Server.delivered when awaitMessages last began to wait, and succeeded
 	passing passQueue
+	source  *messageSource
 }
 
 // connectMessages makes the machine report messages and changed keys. It delivers no message before tellAfter.
 func (g *group) connectMessages() {
 	g.budget = push.NewBudget(g.machine.Applying)
 	g.tracker = g.srv.tracking.Add(g.machine, g.budget)
-	g.passing.wake = make(chan struct{}, 1)
+	g.passing.wake, g.source = make(chan struct{}, 1), new(messageSource)
 	g.tellAfter(math.MaxUint64)
 	g.machine.Deliver(g.publish)
 	g.machine.Restored(g.restored)
@@ -83,9 +85,7 @@ func (g *group) publish(p fsm.Publication) (receivers int) {
 // every master, so they get only those of the groups that this node leads.
 func (g *group) audience(p fsm.Publication) (to pubsub.Audience) {
 	s := g.srv
-	if p.From == 0 {
-		to = pubsub.Everyone
-	} else if own := s.hosted(p.From); own == nil || p.Index <= own.told.Load() {
+	if p.From != 0 && s.takesPassed(p) || p.From == 0 && (g.number == rootGroup || g.source.takesOwn(g.machine.Applying())) {
 		to = pubsub.Everyone
 	}
 	if p.Event && s.clusterMode != nil && s.clusterMap().IsSpread() && (p.From != 0 || !g.leads() && s.leadsDataGroup()) {
@@ -140,11 +140,11 @@ type passQueue struct {
 	dropped int
 }
 
-// passOn queues a message for group 0, if a node that is no voter of this group has a subscriber for it. Subscribers in cluster mode
+// passOn queues a message for group 0, if a node that is not among stayingVoters has a subscriber for it. Subscribers in cluster mode
 // need no keyspace events of other nodes. The leader does not know their kind, so it assumes that all nodes have the ports that it has.
 func (g *group) passOn(p fsm.Publication) {
 	mapped, mode := g.srv.clusterMap().Group(g.number), g.srv.clusterMode
-	if mapped == nil || p.Event && mode != nil && !mode.plainPort || g.srv.peers.Receivers(p, g.budget, mapped.Status.Voters) == 0 {
+	if mapped == nil || p.Event && mode != nil && !mode.plainPort || g.srv.peers.Receivers(p, g.budget, stayingVoters(mapped)) == 0 {
 		return
 	}
 	if p.From, p.Index = g.number, g.machine.Applying(); p.Index == 0 {
@@ -162,6 +162,15 @@ func (g *group) passOn(p fsm.Publication) {
 	case q.wake <- struct{}{}:
 	default:
 	}
+}
+
+// stayingVoters returns the voters of a group that are members in the map. The caller must not change the slice.
+func stayingVoters(g *clustermap.Group) []string {
+	leaves := func(id string) bool { return !slices.Contains(g.Members, id) }
+	if !slices.ContainsFunc(g.Status.Voters, leaves) {
+		return g.Status.Voters
+	}
+	return slices.DeleteFunc(slices.Clone(g.Status.Voters), leaves)
 }
 
 // take removes the items of a proposal from the queue. dropped is how many messages were dropped since the last call.

@@ -93,7 +93,8 @@ func (m *memberSession) Unblock(withError bool) {
 func (m *memberSession) serve(request *relay.Request) bool {
 	m.turnLock.lock()
 	defer m.turnLock.unlock()
-	g := m.srv.hosted(request.Group)
+	g := m.srv.hosted(request.Group).enter()
+	defer g.exit()
 	if g == nil || !m.srv.takesRelays() || m.ended.Load() || !m.adoptUser(&request.Header) || !m.stream.Begin() {
 		return false
 	}

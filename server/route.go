@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -139,7 +140,7 @@ func (s *session) forwardOrRefuse(r *writeBatch) (o forward.Outcome, text string
 	if text != "" {
 		return a.Outcome, text
 	}
-	if !s.silent {
+	if !s.silent || bytes.Contains(a.Replies, []byte(slotRefusal)) { // the caller has to repeat a refused write in any case
 		s.out.WriteRaw(a.Replies)
 		s.out.errors += resp.CountErrors(a.Replies)
 	}

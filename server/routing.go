@@ -94,7 +94,7 @@ func (s *session) localGroup(e *commandInfo, args [][]byte) *group {
 		return s.group
 	}
 	if slot := s.slotOf(e, s.db, args); slot >= 0 {
-		return s.srv.hosted(s.srv.groupOf(s.srv.clusterMap(), slot))
+		return s.srv.serving(s.srv.groupOf(s.srv.clusterMap(), slot))
 	}
 	return nil
 }
@@ -176,7 +176,8 @@ func (s *session) runByMap(m *clustermap.Map, e *commandInfo, args [][]byte) {
 		return
 	}
 	number := s.scriptGroup(m, slot)
-	if g := s.srv.hosted(number); g != nil {
+	if g := s.srv.hosted(number).enter(); g != nil {
+		defer g.exit()
 		s.in(g, func() { e.run(s, args, s.out) })
 		return
 	}

@@ -103,6 +103,8 @@ func (s *session) tryRuns(runs []*run) (failure string) {
 		}
 		return ""
 	}
+	enterRuns(runs)
+	defer exitRuns(runs)
 	var writes []*run
 	for _, r := range runs {
 		switch {
@@ -322,6 +324,8 @@ func (s *session) tryReads(m *clustermap.Map, r *readBatch, from int) int {
 		commands = append(commands, c)
 	}
 	runs := s.cutIntoRuns(m, commands)
+	enterRuns(runs)
+	defer exitRuns(runs)
 	for _, run := range runs {
 		if run.local == nil {
 			run.relayed = s.relay(run.number, run.commands)

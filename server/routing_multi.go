@@ -15,6 +15,7 @@ type watchedKeys struct {
 	slot   int    // as returned by transactionSlot
 	number int    // of the group that had the slot at WATCH
 	group  *group // this node's copy of it; nil if another node watches the keys (relay.go)
+	missed bool   // some keys are not watched, so EXEC answers null
 }
 
 // transactionSlot is slotOf for a command that is part of a transaction. It tells other databases from commands without keys.
@@ -50,7 +51,7 @@ func (s *session) watchKeys(args [][]byte) string {
 		w := s.watched // more keys join the earlier ones. If the slot has moved since, EXEC answers null anyway
 		if w == nil {
 			number := s.transactionGroup(&r, slot)
-			w = &watchedKeys{number: number, group: s.srv.hosted(number)}
+			w = &watchedKeys{number: number, group: s.srv.serving(number)}
 		}
 		w.slot = slot
 		switch text, refused := s.watchIn(w, args); {
@@ -71,6 +72,11 @@ func (s *session) watchIn(w *watchedKeys, args [][]byte) (text string, refused b
 		}
 		return text, refused
 	}
+	if w.group.enter() == nil {
+		w.missed = true
+		return "", first
+	}
+	defer w.group.exit()
 	if s.in(w.group, func() { text = s.awaitWatch() }); text != "" {
 		return text, false
 	}
@@ -115,19 +121,7 @@ func (s *session) routeMulti(t *transaction) (replies []byte, text string) {
 			}
 		}
 		number := s.transactionGroup(&r, slot)
-		g := s.srv.hosted(number)
-		if w := s.watched; w != nil {
-			if w.number != number || w.group != nil && w.group != g {
-				return s.nullArray(), ""
-			}
-			g = w.group
-		}
-		if g == nil {
-			replies, text = s.relayMulti(number, t)
-		} else {
-			s.in(g, func() { replies, text = s.dataReplies(t) })
-		}
-		switch {
+		switch replies, text = s.tryMulti(number, t); {
 		case !isRefusal(replies):
 			return replies, text
 		case s.watched != nil:
@@ -138,4 +132,22 @@ func (s *session) routeMulti(t *transaction) (replies []byte, text string) {
 			return nil, errSlotMoving
 		}
 	}
+}
+
+// tryMulti is one attempt of routeMulti. A transaction with watched keys runs where they are watched, or is refused.
+func (s *session) tryMulti(number int, t *transaction) (replies []byte, text string) {
+	g, w := s.srv.hosted(number), s.watched
+	if w != nil && w.group == nil {
+		g = nil
+	}
+	g = g.enter()
+	defer g.exit()
+	switch {
+	case w != nil && (w.number != number || w.group != g || w.missed), g == nil && s.pinned:
+		return []byte(slotRefusal), ""
+	case g == nil:
+		return s.relayMulti(number, t)
+	}
+	s.in(g, func() { replies, text = s.dataReplies(t) })
+	return replies, text
 }

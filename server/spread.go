@@ -50,7 +50,8 @@ func (g *group) ownershipChanged(o *fsm.Ownership) {
 
 func (s *Server) newCopy(number int) controller.Copy {
 	g := s.newGroup(number, fsm.NewDataMachine(number))
-	return controller.Copy{Machine: g.machine, Serve: func() { s.addGroup(g) }, Withdraw: func() { s.removeGroup(g) }}
+	return controller.Copy{Machine: g.machine, Serve: func() { s.addGroup(g) }, Withdraw: func() { s.removeGroup(g) },
+		Vacate: g.vacate, Resume: g.resume}
 }
 
 const (

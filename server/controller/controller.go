@@ -3,6 +3,7 @@
 //   - As a host, it creates, joins and drops this node's copies of data groups (host.go).
 //   - For each copy, it lets sessions use it, and runs its mover. While the node leads the group, it reports the group's status, copies the
 //     shared state, and removes members that leave. On the home node it asks for the leadership (replica.go, leader.go).
+//     Before the node leaves the group, it takes the sessions off the copy (leaving.go).
 //   - While the node leads group 0, it carries out the decisions of package placement (planner.go).
 //
 // The Controller works in rounds. A round compares the map with what is the case, and takes the next step. It remembers nothing that a
@@ -61,6 +62,10 @@ type Copy struct {
 	// Serve lets sessions use the copy. It is called at most once. Withdraw ends the copy's use for good, whether it was served or not. It
 	// may be called again.
 	Serve, Withdraw func()
+	// Vacate makes sessions relay their commands, and ends the waiting of those that wait in the copy. It does not block. It is called until
+	// it returns true, which means that no command runs or waits there. Resume undoes it.
+	Vacate func() (done bool)
+	Resume func()
 }
 
 // A View is what this node knows of the Raft state of a group.

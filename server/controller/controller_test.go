@@ -23,6 +23,7 @@ type fakeNode struct {
 	stored         []int
 	clusterMap     atomic.Pointer[clustermap.Map]
 	ready, removed atomic.Bool
+	busy           atomic.Bool  // sessions use the copy
 	rounds         atomic.Int64 // calls of Config.Map
 
 	mu    sync.Mutex
@@ -79,12 +80,18 @@ func startFake(t *testing.T, m *clustermap.Map, stored ...int) *fakeNode {
 					served = false
 					n.record("withdraw")
 				}
-			}}
+			}, Vacate: func() bool { return !n.busy.Load() }, Resume: func() { n.record("resume") }}
 		},
 		Propose: func(_ context.Context, _ int, items ...[]byte) ([]byte, uint64, error) {
 			if strings.Contains(string(items[0]), "abandon_group") {
 				n.record("drop from map")
 				n.clusterMap.Store(spreadMap())
+			}
+			if strings.Contains(string(items[0]), "vacated") {
+				n.record("vacated")
+				g := n.clusterMap.Load().Groups[1]
+				g.Vacated = []string{"a"}
+				n.clusterMap.Store(spreadMap(g))
 			}
 			return []byte(":1\r\n"), 1, nil
 		}})
@@ -158,7 +165,7 @@ func TestHost(t *testing.T) {
 	}{
 		"member":                {spreadMap(groupOf("abc")), []int{1}, []string{"open", "serve"}, nil},
 		"new member":            {spreadMap(groupOf("abc")), nil, nil, []string{"open", "serve"}},
-		"leaving":               {spreadMap(leaving), []int{1}, []string{"open", "serve"}, nil},
+		"leaving":               {spreadMap(leaving), []int{1}, []string{"open", "serve"}, []string{"vacated"}},
 		"leaving without copy":  {spreadMap(leaving), nil, nil, nil},
 		"no longer a member":    {spreadMap(groupOf("bcd")), []int{1}, []string{"open", "serve"}, []string{"withdraw", "drop"}},
 		"group is gone":         {spreadMap(), []int{1}, []string{"open"}, []string{"drop"}},
@@ -197,6 +204,36 @@ func TestRemovedMemberJoinsAgain(t *testing.T) {
 		n.removed.Store(true)
 		n.expect(t, time.Minute, "withdraw", "drop", "open", "serve")
 	})
+}
+
+func TestLeavingWaitsForSessions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, leaving := startFake(t, spreadMap(groupOf("abc")), 1), groupOf("bcd")
+		leaving.Leaving = []string{"a"}
+		n.ready.Store(true)
+		n.busy.Store(true)
+		n.expect(t, time.Minute, "open", "serve")
+		n.clusterMap.Store(spreadMap(leaving))
+		n.expect(t, time.Minute)
+		n.busy.Store(false)
+		n.expect(t, time.Minute, "vacated")
+		n.clusterMap.Store(spreadMap(groupOf("abc")))
+		n.expect(t, time.Minute, "resume")
+	})
+}
+
+func TestLeaderWaitsForLeavingNode(t *testing.T) {
+	g, now := groupOf("bcd"), time.Now()
+	g.Leaving, g.Vacated = []string{"a", "e"}, []string{"e"}
+	var p patience
+	if p.mayRemove(&g, Member{ID: "a"}, now) || !p.mayRemove(&g, Member{ID: "a"}, now.Add(leaveTimeout)) {
+		t.Error("the leader does not wait for leaveTimeout")
+	}
+	for _, m := range []Member{{ID: "e"}, {ID: "a", Down: true}, {ID: "f"}} {
+		if !p.mayRemove(&g, m, now) {
+			t.Errorf("the leader waits for %+v", m)
+		}
+	}
 }
 
 // TestClaims: a home node asks for the leadership only when it is ready, and less and less often.

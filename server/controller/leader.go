@@ -107,6 +107,7 @@ func departed(g *clustermap.Group, v View) (steps []clustermap.Step) {
 func (r *replica) removeOthers(ctx context.Context, g *clustermap.Group) error {
 	v := r.View(r.number)
 	if surplus(g, v) == "" && departed(g, v) == nil {
+		r.patience = patience{}
 		return nil
 	}
 	if err := r.catchUp(ctx, 0); err != nil { // an earlier leader may have admitted a node with a newer map
@@ -124,11 +125,11 @@ func (r *replica) removeOthers(ctx context.Context, g *clustermap.Group) error {
 		}
 		return r.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
 	}
-	switch id := surplus(g, v); id {
-	case "":
-		return nil
-	case r.NodeID:
+	switch id := surplus(g, v); {
+	case id == r.NodeID:
 		return r.handOver(ctx, g, v)
+	case id == "" || !r.patience.mayRemove(g, v.member(id), time.Now()):
+		return nil
 	default:
 		err := within(ctx, func(ctx context.Context) error { return r.Cluster.RemoveMember(ctx, r.number, id) })
 		if err == nil {

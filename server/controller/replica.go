@@ -33,6 +33,8 @@ type replica struct {
 	copy     Copy
 	reported time.Time // of the last report
 	claim    claim
+	vacating bool // Copy.Vacate is in force
+	patience patience
 }
 
 // run opens the copy, and does its rounds until ctx ends.
@@ -43,12 +45,15 @@ func (r *replica) run(ctx context.Context) {
 	var moving sync.WaitGroup
 	defer moving.Wait()
 	var p pace
-	var catchingUp, leading problem
+	var catchingUp, leading, leaving problem
 	for led := false; ctx.Err() == nil; {
 		elected := r.Cluster.LeaderChanged(r.number)
 		if r.Cluster.Removed(r.number) && !r.removed.Swap(true) {
 			r.withdraw()
 			r.Controller.wake.raise()
+		}
+		if g := r.group(); g != nil && r.vacate(g) && r.Ready() {
+			leaving.note(r.log, "this node cannot report that it is ready to leave a group", r.reportVacated(ctx, g))
 		}
 		if g := r.group(); g != nil && !r.served.Load() && !r.removed.Load() {
 			catchingUp.note(r.log, "this node cannot catch up with a group: check that a majority of its members runs", r.serve(ctx))

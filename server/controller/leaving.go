@@ -1,0 +1,48 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// A node that is to leave a data group first takes its sessions off its copy, and says so in the map. The leader waits for that.
+
+// leaveTimeout is how long a leader waits for a leaving node that is up to vacate its copy.
+const leaveTimeout = 15 * time.Second
+
+// vacate takes the sessions off the copy if this node is not a member of g. It reports whether that is so, and none uses the copy any more.
+func (r *replica) vacate(g *clustermap.Group) (done bool) {
+	was := r.vacating
+	if r.vacating = !slices.Contains(g.Members, r.NodeID); r.vacating {
+		return r.copy.Vacate()
+	}
+	if was {
+		r.copy.Resume()
+	}
+	return false
+}
+
+// reportVacated tells the map that no session uses the copy.
+func (r *replica) reportVacated(ctx context.Context, g *clustermap.Group) error {
+	if !slices.Contains(g.Leaving, r.NodeID) || slices.Contains(g.Vacated, r.NodeID) {
+		return nil
+	}
+	return r.change(ctx, clustermap.Do(clustermap.Step{Vacated: &clustermap.Left{Group: r.number, Node: r.NodeID}}))
+}
+
+// A patience is how long a leader has waited for a leaving node.
+type patience struct {
+	node  string
+	since time.Time
+}
+
+// mayRemove reports whether the leader may remove a node from g now, as far as the clients of that node are concerned.
+func (p *patience) mayRemove(g *clustermap.Group, m Member, now time.Time) bool {
+	if p.node != m.ID {
+		p.node, p.since = m.ID, now
+	}
+	return m.Down || !slices.Contains(g.Leaving, m.ID) || slices.Contains(g.Vacated, m.ID) || now.Sub(p.since) >= leaveTimeout
+}
