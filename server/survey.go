@@ -102,6 +102,8 @@ func (s *session) askGroups(m *clustermap.Map, wanted slots.Set, e *commandInfo,
 		}
 	}
 	runs := s.cutIntoRuns(m, commands)
+	enterRuns(runs)
+	defer exitRuns(runs)
 	for _, r := range runs {
 		if r.local == nil {
 			r.relayed = s.relay(r.number, r.commands)
@@ -183,8 +185,9 @@ func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer
 	for r := (rerouting{}); ; {
 		var reply []byte
 		number := s.srv.groupOf(r.route(s.srv), slot)
-		if g := s.srv.hosted(number); g != nil {
+		if g := s.srv.hosted(number).enter(); g != nil {
 			s.in(g, func() { reply = here() })
+			g.exit()
 		} else {
 			relayed := s.relay(number, []*routedCommand{{commandInfo: s.command.Load(), args: args, slot: slot, group: number}})
 			reply = relayed.next()

@@ -18,7 +18,7 @@ type routingCase struct {
 
 // TestRouting: clients notice neither that a cluster is spread, nor that slots move, nor that their node leaves its groups.
 func TestRouting(t *testing.T) {
-	c := startUnspread(t, 4, "--max-item-bytes", strconv.Itoa(maxReplySize/2), "--replica-writes", "forward", "--notify-keyspace-events", "K$")
+	c := startUnspread(t, 4, "--max-item-bytes", strconv.Itoa(maxReplySize), "--replica-writes", "forward", "--notify-keyspace-events", "K$")
 	r := &routingCase{relayCase: relayCase{spreadCluster: c, tag: "{none}"}, root: t}
 	for _, part := range []struct {
 		name string
@@ -70,7 +70,7 @@ func (r *routingCase) moves(t *testing.T) {
 		w.count(r.relayCase, p, r.tag, other)
 	}
 	for _, p := range []*process{r.origin, r.member(r.nodes[0])} {
-		c, large := r.dial(t, p), strings.Repeat("x", maxReplySize/2)
+		c, large := r.dial(t, p), strings.Repeat("x", maxReplySize)
 		c.run("RAFT CONSISTENCY session", "OK")
 		w.repeat("parts at "+p.name, func(n int) error {
 			value := large + strconv.Itoa(n)
