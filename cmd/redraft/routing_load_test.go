@@ -12,18 +12,12 @@ import (
 
 // This file has clients that check each reply while the test changes the cluster.
 
-// A workload is a set of clients, each of which repeats a round in a goroutine of its own.
+// A workload is a set of clients, each of which repeats a round in a goroutine of its own. The test must call stop before it ends.
 type workload struct {
 	t       *testing.T
 	running sync.WaitGroup
 	stopped atomic.Bool
 	rounds  []*atomic.Int64 // of each client
-}
-
-func newWorkload(t *testing.T) *workload {
-	w := &workload{t: t}
-	t.Cleanup(w.stop)
-	return w
 }
 
 // repeat adds a client. round gets the number of earlier rounds.

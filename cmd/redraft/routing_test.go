@@ -27,7 +27,7 @@ func TestRouting(t *testing.T) {
 		{"spreading", r.spreading}, {"moves", r.moves}, {"watch", r.watch}, {"waiting", r.waiting}, {"tracking", r.tracking},
 		{"messages", r.messages}, {"cluster mode", r.inClusterMode}, {"leaving", r.leaving},
 	} {
-		if !t.Run(part.name, func(t *testing.T) { c.t = t; part.run(t) }) {
+		if !t.Run(part.name, func(t *testing.T) { c.t = t; part.run(t) }) && r.origin == nil {
 			return
 		}
 	}
@@ -46,7 +46,8 @@ func (r *routingCase) member(of *process) *process {
 }
 
 func (r *routingCase) spreading(t *testing.T) {
-	w := newWorkload(t)
+	w := &workload{t: t}
+	defer w.stop()
 	for _, p := range r.nodes {
 		w.count(r.relayCase, p, "{a}", "{b}", "{c}", "{d}")
 		c := r.dial(t, p) // all its writes are silent, so that the first one to be refused is
@@ -65,7 +66,8 @@ func (r *routingCase) spreading(t *testing.T) {
 }
 
 func (r *routingCase) moves(t *testing.T) {
-	w, other := newWorkload(t), r.tagAt(r.nodes[2])
+	w, other := &workload{t: t}, r.tagAt(r.nodes[2])
+	defer w.stop()
 	for _, p := range r.nodes {
 		w.count(r.relayCase, p, r.tag, other)
 	}
@@ -161,7 +163,8 @@ func (r *routingCase) tracking(t *testing.T) {
 }
 
 func (r *routingCase) messages(t *testing.T) {
-	w := newWorkload(t)
+	w := &workload{t: t}
+	defer w.stop()
 	w.publish(r.relayCase, r.origin, r.member(r.nodes[0]), r.tag)
 	w.publish(r.relayCase, r.member(r.nodes[1]), r.nodes[1], r.tagAt(r.nodes[1]))
 	for range 5 {
@@ -197,7 +200,8 @@ func (r *routingCase) inClusterMode(t *testing.T) {
 
 // leaving drains a node with clients in all groups.
 func (r *routingCase) leaving(t *testing.T) {
-	p, w := r.member(r.nodes[0]), newWorkload(t)
+	p, w := r.member(r.nodes[0]), &workload{t: t}
+	defer w.stop()
 	var tags []string
 	var serve []func()
 	for _, home := range r.nodes[:4] {
