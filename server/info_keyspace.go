@@ -46,7 +46,7 @@ func (s *session) countSpreadKeys() []fsm.DatabaseStats {
 	parts, copies := make([]fsm.DatabaseStats, len(groups)), make([]*group, len(groups))
 	var asking sync.WaitGroup
 	for i, mapped := range groups {
-		if copies[i] = srv.hosted(mapped.Number); copies[i] == nil {
+		if copies[i] = srv.serving(mapped.Number); copies[i] == nil {
 			asking.Go(func() { parts[i] = srv.countElsewhere(&mapped) })
 		}
 	}

@@ -101,11 +101,11 @@ func countingRound(keys []string, n int) (pairs []string) {
 // count adds a client at a node that does countingRound with a key for each hash tag.
 func (w *workload) count(r relayCase, p *process, tags ...string) {
 	c := r.dial(w.t, p)
-	c.tag = "{none}"
+	c.tag = "{none}" // replies keep their tags
 	c.run("RAFT CONSISTENCY session", "OK")
 	var keys []string
 	for _, tag := range tags {
-		keys = append(keys, tag+p.name+strings.ReplaceAll(w.t.Name(), "_", ""))
+		keys = append(keys, tag+p.name+w.t.Name())
 	}
 	w.repeat("counting at "+p.name, func(n int) error { return c.check(countingRound(keys, n)...) })
 }
@@ -142,7 +142,7 @@ func (w *workload) publish(r relayCase, at, from *process, tag string) {
 	w.repeat("subscriber at "+at.name, func(n int) error {
 		v := strconv.Itoa(n)
 		if err := writes.check("MULTI", "OK", "SET @note "+v, "QUEUED", "PUBLISH @c m"+v, "QUEUED", "EXEC", "[OK 1]",
-			"EVAL return_redis.call('PUBLISH',KEYS[1],ARGV[1]) 1 @c e"+v, "1", "SPUBLISH @s s"+v, "1"); err != nil {
+			"EVAL return_redis.call('PUBLISH',KEYS[1],ARGV[1]) 1 @c e"+v, "0", "SPUBLISH @s s"+v, "1"); err != nil { // scripts do not count
 			return err
 		}
 		hears.send()

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 )
 
@@ -18,7 +20,8 @@ type routingCase struct {
 
 // TestRouting: clients notice neither that a cluster is spread, nor that slots move, nor that their node leaves its groups.
 func TestRouting(t *testing.T) {
-	c := startUnspread(t, 4, "--max-item-bytes", strconv.Itoa(maxReplySize), "--replica-writes", "forward", "--notify-keyspace-events", "K$")
+	c := startUnspread(t, 4, "--max-item-bytes", strconv.Itoa(maxReplySize), "--replica-writes", "forward",
+		"--notify-keyspace-events", "K$")
 	r := &routingCase{relayCase: relayCase{spreadCluster: c, tag: "{none}"}, root: t}
 	for _, part := range []struct {
 		name string
@@ -71,13 +74,14 @@ func (r *routingCase) moves(t *testing.T) {
 	for _, p := range r.nodes {
 		w.count(r.relayCase, p, r.tag, other)
 	}
+	payload := r.largePayload(t)
 	for _, p := range []*process{r.origin, r.member(r.nodes[0])} {
-		c, large := r.dial(t, p), strings.Repeat("x", maxReplySize)
-		c.run("RAFT CONSISTENCY session", "OK")
-		w.repeat("parts at "+p.name, func(n int) error {
-			value := large + strconv.Itoa(n)
-			return c.check("SET @large"+p.name+" "+value, "OK", "GETRANGE @large"+p.name+" "+strconv.Itoa(len(large))+" -1", strconv.Itoa(n),
-				"DEL @large"+p.name, "1", "MIGRATE 127.0.0.1 1 @missing 0 1000", "NOKEY")
+		c, key := r.dial(t, p), "@large"+p.name
+		w.repeat("parts at "+p.name, func(int) error {
+			if _, err := c.do("RESTORE", r.tag+key[1:], "0", payload); err != nil {
+				return err
+			}
+			return c.check("APPEND "+key+" x", "1200001", "DEL "+key, "1", "MIGRATE 127.0.0.1 1 @missing 0 1000", "NOKEY")
 		})
 	}
 	w.queue(r.relayCase, r.origin, r.nodes[0], r.tag)
@@ -86,6 +90,25 @@ func (r *routingCase) moves(t *testing.T) {
 		r.moveTag(r.nodes[to])
 	}
 	w.awaitRounds()
+}
+
+// largePayload returns the DUMP of a string of 1,200,000 bytes, which does not fit into an item.
+func (r *routingCase) largePayload(t *testing.T) string {
+	random := make([]byte, 300_000)
+	_, _ = rand.Read(random) // never fails
+	c, half := r.dial(t, r.nodes[0]), hex.EncodeToString(random)
+	c.run("APPEND @long "+half, "600000", "APPEND @long "+half, "1200000")
+	c.send("DUMP @long", "DEL @long")
+	var size int
+	if _, err := fmt.Fscanf(c.in, "$%d\n", &size); err != nil || size <= maxReplySize {
+		t.Fatalf("a payload of %d bytes needs no parts: %v", size, err)
+	}
+	payload := make([]byte, size+2)
+	if _, err := io.ReadFull(c.in, payload); err != nil {
+		t.Fatal(err)
+	}
+	c.expect("1")
+	return string(payload[:size])
 }
 
 // watch: EXEC notices a write that happened while the slot was elsewhere.
@@ -115,7 +138,7 @@ func (r *routingCase) watch(t *testing.T) {
 func (r *routingCase) waitAt(t *testing.T, p *process, tag string) (serve func()) {
 	with := r.relayCase
 	with.tag = tag
-	pops, reads, adds, key := with.dial(t, p), with.dial(t, p), with.dial(t, r.nodes[0]), "@"+p.name+strings.ReplaceAll(t.Name(), "_", "")
+	pops, reads, adds, key := with.dial(t, p), with.dial(t, p), with.dial(t, r.nodes[0]), "@idle"+p.name+t.Name()
 	adds.run("XADD "+key+"s 1 old v", "1-0")
 	reads.run("RAFT CONSISTENCY linearizable", "OK")
 	pops.send("BLPOP " + key + " 0")
