@@ -74,19 +74,16 @@ func (r *routingCase) moves(t *testing.T) {
 	for _, p := range r.nodes {
 		w.count(r.relayCase, p, r.tag, other)
 	}
-	payload := r.largePayload(t)
-	for _, p := range []*process{r.origin, r.member(r.nodes[0])} {
-		c, key := r.dial(t, p), "@large"+p.name
-		w.repeat("parts at "+p.name, func(int) error {
-			if _, err := c.do("RESTORE", r.tag+key[1:], "0", payload); err != nil {
-				return err
-			}
-			return c.check("APPEND "+key+" x", "1200001", "DEL "+key, "1", "MIGRATE 127.0.0.1 1 @missing 0 1000", "NOKEY")
-		})
-	}
 	w.queue(r.relayCase, r.origin, r.nodes[0], r.tag)
-	for _, to := range []int{1, 0, 3, 0} {
+	payload, writers := r.largePayload(t), []*process{r.origin, r.member(r.nodes[0])}
+	for i, to := range []int{1, 0, 3, 0} {
 		w.awaitRounds()
+		c := r.dial(t, writers[i%2])
+		r.admin("RAFT", "MOVE", strconv.Itoa(keySlot(r.tag)), "TO", r.nodes[to].addr)
+		if _, err := c.do("RESTORE", r.tag+"large", "0", payload); err != nil {
+			t.Fatal(err)
+		}
+		c.run("APPEND @large x", "1200001", "DEL @large", "1", "MIGRATE 127.0.0.1 1 @missing 0 1000", "NOKEY")
 		r.moveTag(r.nodes[to])
 	}
 	w.awaitRounds()
