@@ -130,8 +130,8 @@ func (w *workload) queue(r relayCase, at, from *process, tag string) {
 	})
 }
 
-// publish adds a subscriber at a node, and a client of another node that publishes for it in every way. The subscriber must get each message
-// once, and find what was written before.
+// publish adds a subscriber at a node, and a client of another node that publishes for it in every way. The subscriber must get each
+// message once, and find what was written before.
 func (w *workload) publish(r relayCase, at, from *process, tag string) {
 	r.tag = tag
 	hears, reads, writes := r.dial(w.t, at), r.dial(w.t, at), r.dial(w.t, from)
