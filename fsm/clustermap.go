@@ -32,6 +32,9 @@ func mapCommand(ctx *commandContext) {
 		ctx.out.Error(errSpreadFollows)
 		return
 	}
+	if next.IsSpread() && ctx.state.replication.On() {
+		ctx.state.replication.Stop() // it would lack the writes of the data groups, so no replica may continue it later
+	}
 	ctx.state.clusterMap = next
 	ctx.machine.publishMap()
 	ctx.out.Int(int64(next.Epoch))

@@ -294,3 +294,6 @@ const (
 	errSpreadFollows  = "ERR the cluster cannot be spread while it follows a Redis server"
 	errFollowSpread   = "ERR REPLICAOF is not allowed in a spread cluster"
 )
+
+// ErrSpreadSync is the reply to SYNC and PSYNC in a spread cluster.
+const ErrSpreadSync = "ERR a spread cluster has no replication stream: get an RDB file with `redraft backup`, or send RAFT GATHER first"

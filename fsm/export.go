@@ -17,6 +17,8 @@ type Export struct {
 	// Version is the version of RDB that Write writes. It is the value of rdb-version at Position. The caller may change it to any valid
 	// value of that parameter.
 	Version int
+	// Partial is set if the cluster is spread, so that other groups may have keys.
+	Partial bool
 
 	machine *Machine
 	view    *view
@@ -46,7 +48,7 @@ func (m *Machine) Export() (*Export, error) {
 	}
 	m.setFrozen(st.freezeData())
 	return &Export{Position: st.replication.Position(), machine: m, view: m.frozen, clock: st.clock, used: m.Used(),
-		Selected: st.replication.Selected(), Version: st.parameters.rdbVersion}, nil
+		Selected: st.replication.Selected(), Version: st.parameters.rdbVersion, Partial: st.clusterMap.IsSpread()}, nil
 }
 
 // Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the

@@ -23,7 +23,7 @@ func replicationCommands() []*command.Spec {
 }
 
 // StartReplication returns the item that a node proposes before each full sync of a replica. It switches the replication stream on if
-// it is off, and answers OK. It needs feature level LevelMigration.
+// it is off, and answers OK. It needs feature level LevelMigration. In a spread cluster it answers ErrSpreadSync.
 func StartReplication() []byte { return item(nameStartReplication) }
 
 // PingReplicas returns the item that a node proposes every ReplicaPingPeriod while it has a replica. It adds PING to the stream,
@@ -35,6 +35,10 @@ func PingReplicas() []byte { return item(namePingReplicas) }
 func (m *Machine) ReplicaPingPeriod() int64 { return m.parameters.Load().pingPeriod }
 
 func startReplicationCommand(ctx *commandContext) {
+	if ctx.state.clusterMap.IsSpread() {
+		ctx.out.Error(ErrSpreadSync)
+		return
+	}
 	s := &ctx.state.replication
 	if !s.On() {
 		s.PingedAt = ctx.now

@@ -84,6 +84,8 @@ type Cluster interface {
 	// BetweenSnapshots calls f while no snapshot is being taken or installed, so that f can take a view of the machine. Snapshots
 	// wait for f. paced wraps a writer, so that it pauses while clients write.
 	BetweenSnapshots(ctx context.Context, group int, f func(paced func(io.Writer) io.Writer) error) error
+	// OpenSnapshot opens a snapshot with everything that this node has applied before the call, and returns its size in bytes.
+	OpenSnapshot(ctx context.Context, group int) (io.ReadCloser, int64, error)
 	// The following methods administer a group. Only its leader can, except for TakeSnapshot.
 	AddMember(ctx context.Context, group int, id, addr string) error
 	RemoveMember(ctx context.Context, group int, id string) error

@@ -9,20 +9,23 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
 )
 
 // Backups is what the server needs of the node's backups. Its methods may be called from any goroutine.
 type Backups interface {
 	// Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader
-	// holds only a file. The caller has to close it.
+	// holds only files. The caller has to close it. In a spread cluster, the size is an upper bound.
 	Open(ctx context.Context) (io.ReadCloser, int64, error)
 	// Status returns at once.
 	Status() BackupStatus
+	// NoteSpread is called once a second while group 0 does not have all slots. It may wait for the disk.
+	NoteSpread()
 }
 
 // BackupStatus is what INFO says about the node's backups and its archive.
 type BackupStatus struct {
-	DumpFile string // the state of dbfilename: ok, off, foreign or err
+	DumpFile string // the state of dbfilename: ok, off, foreign, spread or err
 
 	BackupRunning bool
 	LastBackup    time.Time // when the newest backup in backup-dir was begun; zero if none is known
@@ -77,7 +80,7 @@ func (s *session) beginBackup(out reply.Sink) {
 	s.worker.Load().HandOff() // a snapshot takes long
 	backup, size, err := s.srv.options.Backups.Open(s.srv.ctx)
 	if err != nil {
-		out.Error("ERR " + err.Error())
+		out.Error("ERR " + oneLine(err.Error()))
 		return
 	}
 	s.download.begin(backup, backupIdle)
@@ -146,6 +149,13 @@ func (s *Server) backupStatus() BackupStatus {
 		return BackupStatus{DumpFile: "off"}
 	}
 	return s.options.Backups.Status()
+}
+
+// noteSpread tells the backups if group 0 does not have all slots. tick calls it once a second.
+func (s *Server) noteSpread() {
+	if s.options.Backups != nil && s.ready.Load() && s.machine.Ownership().Owned != slots.All() {
+		s.startTask(&s.notingSpread, s.options.Backups.NoteSpread)
+	}
 }
 
 // backupsOn reports whether the node writes backups on a schedule.

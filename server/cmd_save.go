@@ -1,6 +1,9 @@
 package server
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,7 +67,7 @@ func saveCommand(s *session, _ [][]byte, out reply.Sink) {
 	case !s.srv.saving.CompareAndSwap(false, true):
 		out.Error(errSnapshot)
 	default:
-		err := c.TakeSnapshot(s.srv.ctx, rootGroup)
+		err := s.srv.saveGroups(c)
 		s.srv.saving.Store(false)
 		if err != nil {
 			out.Error("ERR " + err.Error())
@@ -72,6 +75,18 @@ func saveCommand(s *session, _ [][]byte, out reply.Sink) {
 		}
 		out.Status("OK")
 	}
+}
+
+// saveGroups takes a snapshot of each group of which this node has a copy. Group 0 comes last, so that LASTSAVE changes at the end.
+func (s *Server) saveGroups(c Cluster) (err error) {
+	for _, g := range slices.Backward(s.hostedGroups()) {
+		if failure := c.TakeSnapshot(s.ctx, g.number); g.number == rootGroup {
+			err = cmp.Or(err, failure)
+		} else if failure != nil && g.ctx.Err() == nil { // otherwise the node has given up the copy meanwhile
+			err = fmt.Errorf("group %d: %w", g.number, failure)
+		}
+	}
+	return err
 }
 
 func lastsaveCommand(s *session, _ [][]byte, out reply.Sink) { out.Int(s.srv.lastSave().Unix()) }
@@ -121,10 +136,9 @@ func (s *Server) saveIfDue(now time.Time) {
 	if len(points) == 0 || c == nil || !s.ready.Load() {
 		return
 	}
-	st := c.Status(rootGroup)
-	last, changes := st.LastSnapshot, s.machine.Stats().Changes
-	if last.IsZero() {
-		last = s.stats.started
+	last, changes := s.lastSave(), s.machine.Stats().Changes
+	for _, g := range s.hostedGroups()[1:] {
+		changes += g.machine.Stats().Changes
 	}
 	for _, p := range points {
 		if changes >= p.Changes && changes > 0 && now.Sub(last) >= p.After {
@@ -137,7 +151,7 @@ func (s *Server) saveIfDue(now time.Time) {
 // startSave starts a snapshot in the background. It returns false if one that this node was asked for is in progress.
 func (s *Server) startSave(c Cluster) bool {
 	return s.startTask(&s.saving, func() {
-		if err := c.TakeSnapshot(s.ctx, rootGroup); err != nil {
+		if err := s.saveGroups(c); err != nil {
 			s.log.Error("snapshot failed", "error", err)
 		}
 	})

@@ -95,13 +95,17 @@ func (s *session) prepareSync(q replicas.Request) string {
 	switch {
 	case !s.srv.machine.HasLevel(fsm.LevelMigration):
 		return errSyncLevel
+	case s.srv.clusterMap().IsSpread() && q.Content == replicas.Everything:
+		return fsm.ErrSpreadSync
 	case s.srv.machine.Source().Incomplete():
 		return errLoading
 	case q.OnlySnapshot || s.srv.feed.CanContinue(q):
 		return ""
 	}
-	if _, text := s.proposeItem(fsm.StartReplication()); text != "" {
+	if answer, text := s.proposeItem(fsm.StartReplication()); text != "" {
 		return text
+	} else if answer[0] == '-' {
+		return firstLine(answer)
 	}
 	return s.awaitOwnWrites()
 }

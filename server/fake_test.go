@@ -130,6 +130,10 @@ func (f *fakeCluster) OpenGroup(context.Context, controller.GroupOptions) error 
 	return errors.ErrUnsupported
 }
 func (f *fakeCluster) DropGroup(int) error { return nil }
+func (f *fakeCluster) OpenSnapshot(context.Context, int) (io.ReadCloser, int64, error) {
+	return nil, 0, errNoCopy
+}
+
 func (f *fakeCluster) StoredGroups() []int { return nil }
 
 func (f *fakeCluster) DialSession(context.Context, string) (net.Conn, error) {

@@ -17,7 +17,10 @@ import (
 
 // This file connects package replicas to the sessions, the machine and the cluster.
 
-var errNoContact = errors.New("this node has lost contact with its cluster, or cannot keep up with it")
+var (
+	errNoContact = errors.New("this node has lost contact with its cluster, or cannot keep up with it")
+	errSpreadNow = errors.New("the cluster is spread over several groups now")
+)
 
 // feeding is the server's part in feeding Redis servers that replicate this node.
 type feeding struct {
@@ -106,6 +109,9 @@ func (s feedNode) Export(ctx context.Context, content replicas.Content, before f
 			return err
 		}
 		defer e.Release()
+		if content == replicas.Everything && e.Partial {
+			return errSpreadNow
+		}
 		o := fsm.ExportOptions{NoKeys: content != replicas.Everything, NoFunctions: content == replicas.Nothing}
 		if e.Position.ID != "" && content == replicas.Everything {
 			o.ReplicationID = publicID(e.Position.ID)
@@ -144,6 +150,9 @@ func (s *Server) configureFeed() {
 
 // keepStreamAlive keeps the stream alive while this node has replicas. tick calls it once a second.
 func (s *Server) keepStreamAlive(now time.Time) {
+	if s.clusterMap().IsSpread() { // the stream has ended; this is for replicas that were still waiting for their snapshot
+		s.feed.Disconnect(errSpreadNow)
+	}
 	if s.feed.HasStreamReplicas() {
 		s.startTask(&s.checking, s.checkContact)
 		s.pingReplicas(now.Unix())

@@ -23,6 +23,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -152,15 +153,16 @@ type messaging struct {
 
 // background controls the goroutines of the server. Each flag for startTask is set while its goroutine runs.
 type background struct {
-	ctx        context.Context // ends with Close
-	cancel     context.CancelFunc
-	close      sync.Once
-	done       sync.WaitGroup
-	stopping   atomic.Bool // Close was called; no command begins to wait any more
-	hurrying   atomic.Bool // sessions end after their next replies, see drain
-	announcing atomic.Bool // announcePort is proposing an item
-	asking     atomic.Bool // askMembers waits for answers
-	saving     atomic.Bool // a snapshot that a client asked for is being taken
+	ctx          context.Context // ends with Close
+	cancel       context.CancelFunc
+	close        sync.Once
+	done         sync.WaitGroup
+	stopping     atomic.Bool // Close was called; no command begins to wait any more
+	hurrying     atomic.Bool // sessions end after their next replies, see drain
+	announcing   atomic.Bool // announcePort is proposing an item
+	asking       atomic.Bool // askMembers waits for answers
+	notingSpread atomic.Bool // noteSpread is telling the backups
+	saving       atomic.Bool // a snapshot that a client asked for is being taken
 
 	drainTimes drainTimes
 }
@@ -222,6 +224,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.updateLimits()
 	s.startFeed()
+	s.relayHost.Snapshots = func(group int) (io.ReadCloser, int64, error) { return s.openOwnSnapshot(s.ctx, group) }
 	s.memoryAtStart = heapBytes()
 	s.migrator = s.newMigrator()
 	if err := s.prepareSentinel(); err != nil {

@@ -15,6 +15,7 @@ func (s *Server) newController(c Cluster) *controller.Controller {
 		NodeID:          s.nodeID,
 		Incarnation:     s.incarnation,
 		ReadOnlyReplica: s.config.Bool("replica"),
+		Archives:        s.config.Get("archive-dir") != "",
 		MaxItem:         s.settings.maxItem,
 		Cluster:         c,
 		Root:            s.machine,

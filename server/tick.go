@@ -70,6 +70,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		state.lastSecond = now.Unix()
 		s.stats.raisePeak(s.usedMemory())
 		s.saveIfDue(now)
+		s.noteSpread()
 		for _, g := range s.hostedGroups() {
 			g.dropOrphanedWaiters()
 		}

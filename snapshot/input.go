@@ -17,6 +17,9 @@ type input struct {
 	crc      uint64 // the checksum of everything before buf[summed]
 	base     int64  // the offset of buf[0] in the file
 	err      error
+
+	// consumed, if not nil, gets the bytes that checksum adds. It does not get those of direct.
+	consumed func([]byte)
 }
 
 func newInput(r io.Reader) input {
@@ -31,6 +34,9 @@ func (in *input) offset() int64 {
 // checksum returns the CRC of all bytes consumed.
 func (in *input) checksum() uint64 {
 	in.crc = Checksum(in.crc, in.buf[in.summed:in.pos])
+	if in.consumed != nil {
+		in.consumed(in.buf[in.summed:in.pos])
+	}
 	in.summed = in.pos
 	return in.crc
 }

@@ -38,7 +38,8 @@ type nodeBackups struct {
 
 var _ server.Backups = nodeBackups{}
 
-func newNodeBackups(c *config.Config, machine *fsm.Machine, log *slog.Logger) nodeBackups {
+// newNodeBackups returns the backups of a node. srv is called only after Start.
+func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.Server, log *slog.Logger) nodeBackups {
 	warnOfSchedule(c, log.Warn)
 	service := backup.NewService(backup.Options{
 		BackupDir:  c.Get("backup-dir"),
@@ -50,7 +51,11 @@ func newNodeBackups(c *config.Config, machine *fsm.Machine, log *slog.Logger) no
 		KeepBackups:     func() int { return int(c.Int("backup-keep")) },
 		KeepArchive:     func() time.Duration { return time.Duration(c.Int("archive-keep")) * 24 * time.Hour },
 		CheckNotLoading: func() error { return machine.Source().CheckNotLoading() },
-		Log:             log,
+		Map:             machine.ClusterMap,
+		OpenGroup: func(ctx context.Context, number int) (io.ReadCloser, int64, error) {
+			return srv().OpenGroupSnapshot(ctx, number)
+		},
+		Log: log,
 	})
 	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
 }
@@ -83,6 +88,12 @@ func (b nodeBackups) Status() server.BackupStatus {
 		LastBase:      s.Bases.Newest,
 		ArchiveErr:    errors.Join(s.Archive.Err, s.Bases.Err),
 	}
+}
+
+// NoteSpread implements server.Backups.
+func (b nodeBackups) NoteSpread() {
+	b.dump.Withdraw()
+	b.WarnOfArchive()
 }
 
 // close archives the last entries.
@@ -208,8 +219,12 @@ func (d *download) save(path string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%s: %d bytes in %v, checked. It has cluster %s up to entry %d of %s.\n", path, size,
-		time.Since(began).Round(time.Millisecond), info.Cluster, info.Index, info.Time.Format(backup.TimeLayout))
+	extent := fmt.Sprintf("up to entry %d of", info.Index)
+	if info.Groups > 0 {
+		extent = fmt.Sprintf("from %d groups, each at a moment of its own, up to", info.Groups)
+	}
+	fmt.Printf("%s: %d bytes in %v, checked. It has cluster %s %s %s.\n", path, info.Size,
+		time.Since(began).Round(time.Millisecond), info.Cluster, extent, info.Time.Format(backup.TimeLayout))
 	return nil
 }
 
@@ -221,7 +236,7 @@ func (d *download) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		if d.piece, _ = answer.(string); d.piece == "" {
-			return 0, errors.New("the node has sent less than it had announced")
+			return 0, io.EOF // a spread cluster announces more than it sends; backup.Write notices if the end is missing
 		}
 	}
 	n := copy(p, d.piece)

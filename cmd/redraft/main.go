@@ -214,8 +214,8 @@ func run(o *options) (err error) {
 func newInstance(ctx context.Context, o *options, log *slog.Logger, level *slog.LevelVar, events *event.Journal,
 	end context.CancelCauseFunc) (*instance, error) {
 	machine := fsm.New()
-	backups := newNodeBackups(o.config, machine, log)
-	in := &instance{options: o, log: log, end: end, machine: machine, backups: backups}
+	in := &instance{options: o, log: log, end: end, machine: machine}
+	in.backups = newNodeBackups(o.config, machine, func() *server.Server { return in.server }, log)
 	srv, err := server.New(server.Options{
 		Machine:    machine,
 		Config:     o.config,
@@ -229,7 +229,7 @@ func newInstance(ctx context.Context, o *options, log *slog.Logger, level *slog.
 			end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
 			return nil
 		},
-		Backups:   backups,
+		Backups:   in.backups,
 		Events:    events.Each,
 		Join:      joinInstead(machine, end),
 		Meet:      in.meet,
@@ -374,8 +374,10 @@ func closeNode(log *slog.Logger, node *cluster.Node, cause error, seconds int64)
 	}
 	if wanted != nil && wanted.save {
 		ctx, cancel := context.WithTimeout(context.Background(), snapshotTimeout)
-		if err := node.TakeSnapshot(ctx, 0); err != nil {
-			log.Warn("the snapshot before the shutdown failed; the log has every write", "error", err)
+		for _, group := range append([]int{0}, node.StoredGroups()...) {
+			if err := node.TakeSnapshot(ctx, group); err != nil {
+				log.Warn("the snapshot before the shutdown failed; the log has every write", "group", group, "error", err)
+			}
 		}
 		cancel()
 	}

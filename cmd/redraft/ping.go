@@ -106,6 +106,9 @@ func check(args []string) error {
 		if errors.Is(err, syscall.EISDIR) {
 			err = errors.New("is a directory; " + snapshotFiles)
 		}
+		if err == nil && backup.IsOfOneGroup(path) {
+			err = errors.New("it is undamaged, but has only the keys of one group of a spread cluster: take a backup with `redraft backup`")
+		}
 		if err != nil {
 			return fmt.Errorf("check: %s: %w", path, err)
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
@@ -189,6 +190,10 @@ func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path 
 	reached, err := replay.Run(ctx)
 	if err != nil {
 		return reached, err
+	}
+	if f.machine.Ownership().Owned != slots.All() {
+		return reached, fmt.Errorf("the cluster was spread at entry %d, and the archive has only group 0: choose a target before "+
+			"RAFT SPREAD, or load a backup with `redraft --restore FILE`", reached.Index)
 	}
 	return reached, writeSnapshot(f.machine, path)
 }

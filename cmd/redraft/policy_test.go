@@ -108,7 +108,7 @@ func allowedImports() map[string][]string {
 		"cmd/redraft/transfer": {"fsm/command", "snapshot/meter"},
 		"cmd/redraft/metrics":  {"cluster", "server"},
 		"cmd/redraft/daemon":   nil,
-		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot"},
+		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm/*"},
 		"cmd/bench":            {"cmd/bench/load", "cmd/faults/node", "fsm/command", "fsm/slots"},
 		"cmd/bench/load":       {"server/stats"},
 		"cmd/faults":           {"cmd/faults/*"}, // it uses the program only from outside

@@ -97,6 +97,7 @@ type Config struct {
 	NodeID          string
 	Incarnation     uint64 // new at each start, and not 0
 	ReadOnlyReplica bool   // the node was started as one
+	Archives        bool   // the node has an archive-dir
 	MaxItem         int    // max-item-bytes
 	Cluster         Cluster
 	Root            *fsm.Machine // the machine of group 0

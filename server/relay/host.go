@@ -27,6 +27,9 @@ type Session interface {
 
 // A Host serves the connections of origins at a member. The zero Host is ready to use, from any goroutine.
 type Host struct {
+	// Snapshots opens a snapshot for an origin that takes a backup. If it is nil, such connections are closed.
+	Snapshots OpenFunc
+
 	interval time.Duration // of heartbeats; 0 means heartbeatInterval
 
 	mu      sync.Mutex
@@ -54,6 +57,10 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 		h.answerHeartbeats(o, conn)
 	case kindStream:
 		h.serveStream(o, conn, start)
+	case kindSnapshot:
+		if h.Snapshots != nil {
+			serveSnapshot(conn, int(o.token), h.Snapshots)
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ const (
 	version       = 1
 	kindHeartbeat = 1
 	kindStream    = 2
+	kindSnapshot  = 3
 	openingSize   = 2 + 8
 )
 

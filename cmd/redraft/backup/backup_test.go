@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -178,6 +179,7 @@ func (n *testNode) OpenSnapshot(context.Context, int) (io.ReadCloser, int64, err
 // newTestService returns a Service without goroutines. It keeps two hourly backups, and two days of the archive, all in dir.
 func newTestService(t *testing.T, dir string, n *testNode) *Service {
 	s := NewService(Options{Log: slog.New(slog.DiscardHandler), KeepBackups: func() int { return 2 },
+		Map:             clustermap.New,
 		CheckNotLoading: func() error { return n.part },
 		LastDue:         func(now time.Time) time.Time { return now.Truncate(time.Hour) },
 		KeepArchive:     func() time.Duration { return 48 * time.Hour }})

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
@@ -23,6 +24,7 @@ const (
 	dumpOff     = "off"
 	dumpForeign = "foreign"
 	dumpFailed  = "err"
+	dumpSpread  = "spread"
 )
 
 var errForeignDump = errors.New("this node has not written the file")
@@ -39,6 +41,7 @@ type Dump struct {
 	path  string // empty if there is to be no such file
 	log   *slog.Logger
 	state atomic.Pointer[string]
+	mu    sync.Mutex // held while the file is changed
 }
 
 // NewDump returns the Dump for the file with a name in the data directory dir. With an empty name it does nothing.
@@ -51,7 +54,8 @@ func NewDump(dir, name string, log *slog.Logger) *Dump {
 	return d
 }
 
-// State returns "ok", "off", "foreign" if another file is in the way, or "err" if the last Update has failed.
+// State returns "ok", "off", "foreign" if another file is in the way, "spread" if no snapshot has all keys, or "err" if the last
+// change has failed.
 func (d *Dump) State() string { return *d.state.Load() }
 
 // IsOwn reports whether the file is there, and a node with this directory has written it.
@@ -60,12 +64,36 @@ func (d *Dump) IsOwn() bool {
 	return present != ""
 }
 
-// Update makes the snapshot at path the dump.rdb. It logs a problem only when that begins. Calls must come one at a time.
+// Update makes the snapshot at path the dump.rdb. It logs a problem only when that begins. If the snapshot has only some slots, it
+// calls Withdraw instead.
 func (d *Dump) Update(snapshot string) {
-	if d.path == "" {
+	switch {
+	case d.path == "":
+	case IsOfOneGroup(snapshot):
+		d.Withdraw()
+	default:
+		d.change(dumpOK, func() error { return d.update(snapshot) })
+	}
+}
+
+// Withdraw removes the node's dump.rdb, because the cluster is spread. A script would take the file for a current copy of all keys.
+func (d *Dump) Withdraw() {
+	if state := d.State(); state == dumpOff || state == dumpSpread {
 		return
 	}
-	err, state := d.update(snapshot), dumpOK
+	d.change(dumpSpread, func() error {
+		if present, err := d.ownFingerprint(); present == "" {
+			return err
+		}
+		return os.Remove(d.path)
+	})
+}
+
+// change calls do, and sets the state, which is the given one if do succeeds.
+func (d *Dump) change(state string, do func() error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	err := do()
 	if errors.Is(err, errForeignDump) {
 		state = dumpForeign
 	} else if err != nil {
@@ -73,6 +101,9 @@ func (d *Dump) Update(snapshot string) {
 	}
 	switch before := d.state.Swap(&state); {
 	case *before == state:
+	case state == dumpSpread:
+		d.log.Info("the cluster is spread, so this node keeps no file with the name in dbfilename: take backups with `redraft backup`",
+			"file", d.path)
 	case state == dumpForeign:
 		d.log.Warn("a file that this node has not written has the name in dbfilename. It stays as it is, and does not get the "+
 			"newest snapshot: move it away, or choose another dbfilename", "file", d.path)

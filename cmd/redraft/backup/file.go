@@ -5,6 +5,7 @@
 // in the archive's directory, from which point-in-time recovery starts.
 //
 //	file.go     a backup as a file: how it is labeled, recognized, and written safely
+//	spread.go   the backup of a spread cluster, which is made of snapshots of its groups
 //	dump.go     dump.rdb in the data directory
 //	service.go  what a node does by itself: it runs the archive, and reports how that and the backups go
 //	series.go   backups on a schedule, and the bases of the archive; which of them are deleted
@@ -32,6 +33,9 @@ const (
 	auxCluster = "redraft-cluster"
 	auxIndex   = "redraft-index"
 	auxClock   = "redraft-clock"
+	auxGroups  = "redraft-groups"
+
+	auxOwnership = "redraft-ownership"
 )
 
 // Sizes of the parts of an RDB file, in bytes.
@@ -50,6 +54,10 @@ type Info struct {
 	Cluster string    // the id of the cluster
 	Index   uint64    // of the last entry that it includes
 	Time    time.Time // the timestamp of that entry
+	Size    int64     // in bytes
+	// Groups is 0 unless the cluster was spread. Then it is the number of groups in the backup, Index is that of group 0, and Time is the
+	// latest of all groups.
+	Groups int
 }
 
 // ReadInfo reads the beginning of a backup. It does not verify the rest. It returns an error for all other files.
@@ -61,7 +69,7 @@ func ReadInfo(path string) (Info, error) {
 	defer func() { _ = f.Close() }() // it was only read
 	r := snapshot.NewReader(io.LimitReader(f, infoBytes), snapshot.Limits{String: infoBytes})
 	fields := map[string]string{}
-	for fields[auxClock] == "" { // it is the last of the three
+	for fields[auxClock] == "" { // it comes after the others
 		e, err := r.Next()
 		if unreadable := (*fs.PathError)(nil); errors.As(err, &unreadable) {
 			return Info{}, err
@@ -76,7 +84,9 @@ func ReadInfo(path string) (Info, error) {
 	if fields[auxCluster] == "" || badIndex != nil || badClock != nil {
 		return Info{}, fmt.Errorf("%s: %w", path, errNoBackup)
 	}
-	return Info{Path: path, Cluster: fields[auxCluster], Index: index, Time: time.UnixMilli(clock).UTC()}, nil
+	groups, _ := strconv.Atoi(fields[auxGroups]) // 0 if it is missing
+	size, err := f.Seek(0, io.SeekEnd)
+	return Info{Path: path, Cluster: fields[auxCluster], Index: index, Time: time.UnixMilli(clock).UTC(), Size: size, Groups: groups}, err
 }
 
 // labeled reads a snapshot as a backup: with the field auxCluster after the header, and with a new checksum.

@@ -58,7 +58,7 @@ func Find(paths []string, id string) (*Catalog, error) {
 	switch c := found.catalogs[id]; {
 	case c != nil:
 		c.damaged = found.damaged
-		slices.SortStableFunc(c.bases, func(a, b Info) int { return cmp.Compare(b.Index, a.Index) })
+		slices.SortStableFunc(c.bases, func(a, b Info) int { return cmp.Or(cmp.Compare(b.Index, a.Index), b.Time.Compare(a.Time)) })
 		return c, nil
 	case len(ids) == 0 && len(found.damaged) > 0:
 		return nil, fmt.Errorf("all backups and archives are damaged, for example %w", found.damaged[0])
@@ -197,6 +197,12 @@ func (r *Replay) Run(ctx context.Context) (Result, error) {
 		return result, err
 	}
 	defer entries.Close()
+	if base.Groups > 0 && r.Target.Index != base.Index {
+		if _, err := entries.Next(); !errors.Is(err, io.EOF) || r.Target != (Target{}) {
+			return result, fmt.Errorf("the cluster was spread, so no archive continues its backup %s: load that file with "+
+				"`redraft --restore FILE`. For a time at which the cluster was not spread, name only the archive with --from", base.Path)
+		}
+	}
 	result.Index, err = r.apply(ctx, entries, base.Index)
 	result.Time = time.UnixMilli(r.Machine.Clock()).UTC()
 	return result, r.explain(result, err)

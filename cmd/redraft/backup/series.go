@@ -142,7 +142,7 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 	if err != nil {
 		return err
 	}
-	from, size, err := open(r.service.ctx)
+	from, _, err := open(r.service.ctx)
 	if err != nil {
 		return errors.Join(err, temporary.Close(), os.Remove(temporary.Name()))
 	}
@@ -154,7 +154,8 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 		return err
 	}
 	r.newest = seriesFile{info, now.Truncate(time.Second)}
-	r.service.options.Log.Info("a "+r.kind+" was written", "file", info.Path, "bytes", size, "took", time.Since(now).Round(time.Millisecond))
+	r.service.options.Log.Info("a "+r.kind+" was written", "file", info.Path, "bytes", info.Size,
+		"took", time.Since(now).Round(time.Millisecond))
 	return nil
 }
 

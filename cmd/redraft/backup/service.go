@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/periodic"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
 const (
@@ -43,7 +45,11 @@ type Options struct {
 	KeepArchive func() time.Duration
 	// CheckNotLoading returns an error while the node has only a part of the data, so that a backup could not be restored.
 	CheckNotLoading func() error
-	Log             *slog.Logger
+	// Map returns the node's cluster map.
+	Map func() *clustermap.Map
+	// OpenGroup opens a snapshot with everything that a group of a spread cluster has acknowledged before the call, and returns its size.
+	OpenGroup func(ctx context.Context, number int) (io.ReadCloser, int64, error)
+	Log       *slog.Logger
 }
 
 // Status is the state of a Service.
@@ -59,6 +65,7 @@ type Service struct {
 	writer  atomic.Pointer[archive.Writer] // nil until Start, and without an archive
 	backups series
 	bases   series
+	warned  sync.Once // see WarnOfArchive
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -125,9 +132,29 @@ func (s *Service) Close(ctx context.Context) error {
 }
 
 // Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader
-// holds only a file, and fails when ctx ends. The caller has to close it.
+// holds only files, and fails when ctx ends. The caller has to close it. In a spread cluster, the size is an upper bound.
 func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
-	return s.open(ctx, s.options.CheckNotLoading)
+	var first *clustermap.Map
+	r, size, err := s.open(ctx, func() error {
+		m := s.options.Map()
+		if first = cmp.Or(first, m); m.IsSpread() || m.Epoch != first.Epoch {
+			return errSpread
+		}
+		return s.options.CheckNotLoading()
+	})
+	if errors.Is(err, errSpread) {
+		return s.openSpread(ctx, (*s.node.Load()).ClusterID())
+	}
+	return r, size, err
+}
+
+var errSpread = errors.New("the cluster is spread, and the archive has only group 0, so that this time cannot be restored from it")
+
+// WarnOfArchive is called while the cluster is spread. It logs one error if the node has an archive.
+func (s *Service) WarnOfArchive() {
+	if s.options.ArchiveDir != "" {
+		s.warned.Do(func() { s.options.Log.Error(errSpread.Error() + ": use backup-dir, or send RAFT GATHER") })
+	}
 }
 
 // openBase is Open for a base of the archive. A base may be taken while a migration is loading, because the entries after it have the rest
@@ -189,7 +216,9 @@ func (s *Service) Flush(ctx context.Context) {
 func (s *Service) Status() Status {
 	status := Status{Backups: s.backups.status(), Bases: s.bases.status()}
 	if w := s.writer.Load(); w != nil {
-		status.Archive = w.Status()
+		if status.Archive = w.Status(); status.Archive.Err == nil && s.options.Map().IsSpread() {
+			status.Archive.Err = errSpread
+		}
 	}
 	return status
 }

@@ -1,0 +1,303 @@
+package backup
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// The backup of a spread cluster is made of snapshots of its groups, which are called parts.
+//
+//  1. Each part is taken after the backup has begun, and says which slots its group owned then. So it has all writes to these slots that
+//     were acknowledged before the backup began.
+//  2. A slot that moves meanwhile may be in two parts, or in none. For the latter, its groups are asked for one more part.
+//  3. Each slot is copied from one part: the newest that owns it. A part also has hidden keys of slots that it does not own.
+
+const (
+	// partRounds is how often groups are asked for parts, and partFailures how many of these rounds may end with an error.
+	partRounds   = 20
+	partFailures = 3
+	// partPause is the pause after the first round. It grows with each round.
+	partPause = 50 * time.Millisecond
+	// partBuffer is how many bytes of a part are read at once while it is copied.
+	partBuffer = 1 << 20
+)
+
+// A part is a snapshot of one group, whose first auxiliary fields have been read.
+type part struct {
+	file   io.Closer
+	size   int64
+	source struct{ io.Reader } // of in
+	in     *snapshot.Reader
+	next   snapshot.Entry // the first entry that is no auxiliary field
+
+	fields [][2]string // those that a backup keeps
+	clock  int64
+	group  int
+	owned  slots.Set
+	used   slots.Set // the slots that the backup takes from this part
+}
+
+// readHead reads the auxiliary fields at the beginning of a snapshot.
+func readHead(r io.Reader) (p *part, err error) {
+	p = &part{owned: slots.All()}
+	p.source.Reader = r
+	p.in = snapshot.NewReader(&p.source, snapshot.Limits{String: 1 << 32})
+	for {
+		if p.next, err = p.in.Next(); err != nil || p.next.Op != snapshot.OpAux {
+			return p, err
+		}
+		switch name := string(p.next.Key); {
+		case name == auxOwnership:
+			o, err := ownership.Decode(p.next.Value)
+			if err != nil {
+				return p, err
+			}
+			p.group, p.owned = o.Group, o.Owned
+		case name == auxClock:
+			p.clock, _ = strconv.ParseInt(string(p.next.Value), 10, 64) // the checksum covers it
+		}
+		if p.group == 0 && keepsField(string(p.next.Key)) {
+			p.fields = append(p.fields, [2]string{string(p.next.Key), string(p.next.Value)})
+		}
+	}
+}
+
+// keepsField reports whether the backup of a spread cluster has an auxiliary field of group 0.
+func keepsField(name string) bool {
+	own, isOwn := strings.CutPrefix(name, "redraft-")
+	return !isOwn || slices.Contains([]string{"format", "index", "term", "clock", "seed", "level", "library", "script"}, own) ||
+		strings.HasPrefix(own, "parameter-") || strings.HasPrefix(own, "user-")
+}
+
+// IsOfOneGroup reports whether a file is the snapshot of a group that has only some slots. It returns false if the file cannot be read.
+func IsOfOneGroup(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	p, _ := readHead(f)
+	return p.group != 0 || p.owned != slots.All()
+}
+
+// parts are the parts of one backup, the newest first.
+type parts []*part
+
+func (all parts) close() {
+	for _, p := range all {
+		_ = p.file.Close() // it was only read
+	}
+}
+
+// assign gives each slot to a part, and returns the slots that no part owns.
+func (all parts) assign() (missing slots.Set) {
+	missing = slots.All()
+	for _, p := range all {
+		p.used = p.owned.Intersect(missing)
+		missing = missing.Minus(p.used)
+	}
+	return missing
+}
+
+// root returns the newest part of group 0, or nil.
+func (all parts) root() *part {
+	if i := slices.IndexFunc(all, func(p *part) bool { return p.group == 0 }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// openSpread is Open for a spread cluster. The size is an upper bound.
+func (s *Service) openSpread(ctx context.Context, cluster string) (io.ReadCloser, int64, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	all, err := s.collect(ctx)
+	if err != nil {
+		all.close()
+		cancel()
+		return nil, 0, err
+	}
+	size := int64(infoBytes)
+	for _, p := range all {
+		size += p.size
+	}
+	r, w := io.Pipe()
+	context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
+	go func() {
+		w.CloseWithError(all.write(w, cluster))
+		all.close()
+	}()
+	return merged{r, cancel}, size, nil
+}
+
+// merged reads the backup of a spread cluster.
+type merged struct {
+	io.Reader
+	cancel context.CancelFunc
+}
+
+func (m merged) Close() error {
+	m.cancel()
+	return nil
+}
+
+// collect opens parts until they have all slots. The caller closes them, also after an error.
+func (s *Service) collect(ctx context.Context) (all parts, err error) {
+	missing := slots.All()
+	for round, failures := 1, 0; ; round++ {
+		m := s.options.Map()
+		fresh, err := s.openParts(ctx, groupsToAsk(m, missing, all.root() == nil))
+		all = append(fresh, all...)
+		missing = all.assign()
+		root := all.root()
+		all = slices.DeleteFunc(all, func(p *part) bool {
+			unused := p.used.IsEmpty() && p != root
+			if unused {
+				parts{p}.close()
+			}
+			return unused
+		})
+		if err != nil {
+			failures++
+		}
+		switch {
+		case missing.IsEmpty() && root != nil:
+			return all, nil
+		case failures == partFailures:
+			return all, err
+		case round == partRounds:
+			return all, fmt.Errorf("no group has owned the slots %s for some time: see RAFT MOVES", missing.String())
+		}
+		select {
+		case <-time.After(time.Duration(round) * partPause):
+		case <-ctx.Done():
+			return all, ctx.Err()
+		}
+	}
+}
+
+// groupsToAsk returns the numbers of the groups that have one of the slots. With root, group 0 is always one of them.
+func groupsToAsk(m *clustermap.Map, wanted slots.Set, root bool) (numbers []int) {
+	for i := range m.Groups {
+		if g := &m.Groups[i]; g.Number == 0 && root || !g.Slots.Intersect(wanted).IsEmpty() {
+			numbers = append(numbers, g.Number)
+		}
+	}
+	return numbers
+}
+
+// openParts asks groups for parts, all at the same time. It returns those that it has got, also after an error.
+func (s *Service) openParts(ctx context.Context, numbers []int) (parts, error) {
+	opened, errs := make(parts, len(numbers)), make([]error, len(numbers))
+	var running sync.WaitGroup
+	for i, number := range numbers {
+		running.Go(func() {
+			if opened[i], errs[i] = s.openPart(ctx, number); errs[i] != nil {
+				errs[i] = fmt.Errorf("group %d gives no snapshot: %v", number, errs[i])
+			}
+		})
+	}
+	running.Wait()
+	return slices.DeleteFunc(opened, func(p *part) bool { return p == nil }), errors.Join(errs...)
+}
+
+func (s *Service) openPart(ctx context.Context, number int) (*part, error) {
+	file, size, err := s.options.OpenGroup(ctx, number)
+	if err != nil {
+		return nil, err
+	}
+	p, err := readHead(file)
+	if err == nil && p.group != number {
+		err = fmt.Errorf("the snapshot is that of group %d", p.group)
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	p.file, p.size = file, size
+	return p, nil
+}
+
+// write writes the backup. It has the auxiliary fields and the functions of group 0, and the latest clock of all parts.
+func (all parts) write(w io.Writer, cluster string) error {
+	root, clock, groups := all.root(), int64(0), map[int]bool{}
+	for _, p := range all {
+		clock, groups[p.group] = max(clock, p.clock), true
+	}
+	checked := &checkedWriter{Writer: w}
+	out := snapshot.NewWriter(checked)
+	out.Header()
+	out.Aux(auxCluster, []byte(cluster))
+	out.Aux(auxGroups, strconv.AppendInt(nil, int64(len(groups)), 10))
+	for _, field := range root.fields {
+		if field[0] == auxClock {
+			field[1] = strconv.FormatInt(clock, 10)
+		}
+		out.Aux(field[0], []byte(field[1]))
+	}
+	others := slices.DeleteFunc(slices.Clone(all), func(p *part) bool { return p == root })
+	for _, p := range append(parts{root}, others...) {
+		if err := p.copyTo(out, p == root, checked); err != nil {
+			return fmt.Errorf("the snapshot of group %d: %v", p.group, err) // without %w, so that it does not look like the end
+		}
+	}
+	return out.Close()
+}
+
+// checkedWriter remembers the error of a writer.
+type checkedWriter struct {
+	io.Writer
+	err error
+}
+
+func (c *checkedWriter) Write(p []byte) (n int, err error) {
+	n, c.err = c.Writer.Write(p)
+	return n, c.err
+}
+
+// copyTo copies the keys of the slots that are used. With isRoot it also copies the functions and the databases other than 0. It stops
+// when to, which is below out, has failed.
+func (p *part) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err error) {
+	p.source.Reader = bufio.NewReaderSize(p.source.Reader, partBuffer)
+	defer func() { p.source.Reader = nil }()
+	db, kept := 0, false
+	for e := p.next; to.err == nil; {
+		switch {
+		case e.Op == snapshot.OpEOF: // Next has compared the checksum
+			return nil
+		case e.Op == snapshot.OpFunction2 && isRoot:
+			out.Function(e.Value)
+		case e.Op == snapshot.OpSelectDB:
+			db = e.DB
+			out.SelectDB(db)
+		case e.Op == snapshot.OpAux && kept: // it belongs to the key before it
+			out.Aux(string(e.Key), e.Value)
+		case e.Op == snapshot.OpKey:
+			if kept = db != 0 && isRoot || db == 0 && p.used.Has(int(command.Slot(e.Key))); kept {
+				err = p.in.CopyKey(e, out)
+			} else {
+				err = p.in.CopyKey(e, nil)
+			}
+		}
+		if err == nil {
+			e, err = p.in.Next()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return to.err
+}

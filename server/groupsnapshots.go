@@ -1,0 +1,82 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/relay"
+)
+
+// This file gets the snapshots from which the backup of a spread cluster is made.
+
+var errNoCopy = errors.New("the node has no copy of the group that has caught up")
+
+// OpenGroupSnapshot opens a snapshot with everything that a group has acknowledged before the call, and returns its size in bytes. If this
+// node has no copy of the group, it reads that of a member. The reader may fail when ctx ends. The caller has to close it.
+func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
+	g := s.clusterMap().Group(number)
+	switch {
+	case s.cluster() == nil:
+		return nil, 0, errNotReady
+	case g == nil:
+		return nil, 0, clustermap.ErrNoGroup
+	case s.hosted(number) != nil:
+		return s.openOwnSnapshot(ctx, number)
+	}
+	problem := errNoCopy
+	for _, id := range slices.Concat(g.Members, g.Leaving) {
+		if id == s.nodeID {
+			continue
+		}
+		file, size, err := s.openSnapshotAt(ctx, id, number)
+		if err == nil {
+			return file, size, nil
+		}
+		problem = fmt.Errorf("no member can take one, for example %s: %w", s.nodeName(id), err)
+	}
+	return nil, 0, problem
+}
+
+// openOwnSnapshot is OpenGroupSnapshot for this node's copy.
+func (s *Server) openOwnSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
+	c := s.cluster()
+	if c == nil || s.hosted(number) == nil {
+		return nil, 0, errNoCopy
+	}
+	soon, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+	defer cancel()
+	if err := c.WaitLinearizable(soon, number, false); err != nil {
+		return nil, 0, fmt.Errorf("check that a majority of its members runs: %w", err)
+	}
+	return c.OpenSnapshot(ctx, number)
+}
+
+// openSnapshotAt is OpenGroupSnapshot for the copy of another node.
+func (s *Server) openSnapshotAt(ctx context.Context, id string, number int) (io.ReadCloser, int64, error) {
+	soon, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+	defer cancel()
+	conn, err := s.cluster().DialSession(soon, id)
+	if err != nil {
+		return nil, 0, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	file := &remoteSnapshot{close: func() error { stop(); return conn.Close() }}
+	var size int64
+	if file.Reader, size, err = relay.OpenSnapshot(conn, number); err != nil {
+		_ = file.Close() // the first error is the cause
+		return nil, 0, err
+	}
+	return file, size, nil
+}
+
+// remoteSnapshot reads the snapshot of another node.
+type remoteSnapshot struct {
+	io.Reader
+	close func() error
+}
+
+func (r *remoteSnapshot) Close() error { return r.close() }
