@@ -63,14 +63,18 @@ func (l appliedLog) Read(index uint64) (archive.Entry, error) {
 	if err := l.group.logs.ReadCommitted(index, &e); err != nil {
 		return archive.Entry{}, err
 	}
-	archived := archive.Entry{Index: index, Term: e.Term, Kind: archive.NoOp}
+	return archivedEntry(&e), nil
+}
+
+func archivedEntry(e *raft.Log) archive.Entry {
+	archived := archive.Entry{Index: e.Index, Term: e.Term, Kind: archive.NoOp}
 	switch e.Type {
 	case raft.LogCommand:
 		archived.Kind, archived.Data = archive.Command, e.Data
 	case raft.LogConfiguration:
 		archived.Kind = archive.Membership
 	}
-	return archived, nil
+	return archived
 }
 
 func (l appliedLog) Skipped() []string { return l.group.machine.Skipped() }

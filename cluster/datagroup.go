@@ -154,6 +154,11 @@ func (n *Node) recovering(number int) *join.Client {
 // Proposals that are in flight may get an unknown outcome. DropGroup does not change the group's membership: to the other members, this
 // node has lost its directory. After a crash the directory is whole or gone.
 func (n *Node) DropGroup(number int) error {
+	return n.closeGroup(number, func() error { return n.dir.DropGroup(number) })
+}
+
+// closeGroup stops a data group, if it is open, and then calls remove for its directory.
+func (n *Node) closeGroup(number int, remove func() error) error {
 	if err := checkGroupNumber(number); err != nil {
 		return err
 	}
@@ -171,8 +176,8 @@ func (n *Node) DropGroup(number int) error {
 		n.hosted.noteStop(number)
 		g.log.Info("this node drops its copy of " + event.Subject(number))
 	}
-	if err := n.dir.DropGroup(number); err != nil {
-		return fmt.Errorf("deleting the directory of group %d: %w", number, err)
+	if err := remove(); err != nil {
+		return fmt.Errorf("removing the directory of group %d: %w", number, err)
 	}
 	return nil
 }

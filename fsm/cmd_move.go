@@ -44,6 +44,8 @@ func moveCommands() []*command.Spec {
 		step(nameArrive, "Prepare for the keys of slots that arrive", arriveStep),
 		step(nameTake, "Own the slots that have arrived, or refuse them", takeStep),
 		step(nameCancelArrival, "Refuse the slots that arrive", plainStep((*Ownership).CancelArrival)),
+		{Name: nameFence, Usage: "step", Group: "server", Level: levelGroups, Summary: "Refuse all attempts of a group that was abandoned",
+			Flags: flags, Handler: handler(fenceCommand), Hooks: internalHooks{unlimited: true}},
 		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: levelGroups, Summary: "Store keys of slots that arrive",
 			Flags: flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
 		{Name: nameSeal, Group: "server", Level: levelGroups, Summary: "Refuse all slots for ever", Flags: flags,

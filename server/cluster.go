@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -99,6 +100,16 @@ type Cluster interface {
 	OpenGroup(ctx context.Context, o controller.GroupOptions) error
 	DropGroup(group int) error
 	StoredGroups() []int
+	// SetGroupAside is DropGroup, but keeps the directory under another name. ReadKeptCopy describes what can be read of such a directory,
+	// and applies that to m, unless m is nil.
+	SetGroupAside(group int) error
+	ReadKeptCopy(ctx context.Context, group int, m *fsm.Machine) (KeptCopy, error)
+}
+
+// A KeptCopy is the directory of a data group that was set aside.
+type KeptCopy struct {
+	Path       string // empty if there is none
+	Term, Last uint64 // of the last entry that can be read
 }
 
 // Status is a node's view of one group.

@@ -40,7 +40,7 @@ func raftGroupCommands() []*command.Spec {
 	for _, spec := range specs {
 		spec.Level, spec.Complexity = fsm.LevelGroups, perGroup
 	}
-	return specs
+	return append(specs, raftSalvageCommands()...)
 }
 
 // replan changes the cluster map, and answers OK when this node has the result. plan gets the current map, and returns the steps or an error
@@ -327,7 +327,7 @@ func raftMoves(s *session, _ [][]byte, out reply.Sink) {
 			draining = append(draining, role.Node)
 		}
 	}
-	out.Map(7)
+	out.Map(8)
 	writeTextField(out, "mode", cmp.Or(string(m.Mode), "single"))
 	writeNumberField(out, "epoch", int64(m.Epoch))
 	out.Text("balancing")
@@ -341,6 +341,11 @@ func raftMoves(s *session, _ [][]byte, out reply.Sink) {
 	}
 	writeTextField(out, "failed_slots", m.Failure.Slots.String())
 	writeTextField(out, "failure", m.Failure.Reason)
+	out.Text("abandoned")
+	out.Array(len(m.Unsalvaged()))
+	for _, number := range m.Unsalvaged() {
+		out.Int(int64(number))
+	}
 }
 
 // writeMove writes a planned move. Only the leader of its source knows the step, the slots of the present attempt, and the problem.

@@ -155,6 +155,7 @@ const (
 	errRights         = "TRYAGAIN the user or its permissions have just changed; the command was not applied"
 	errItemLength     = "TOOLARGE the command is longer than max-item-bytes; it was not applied"
 	errNotSpread      = "ERR the cluster is not spread over several groups: send RAFT SPREAD first"
+	errGroupAlive     = "ERR group %d has a majority, and nothing has to be given up"
 	errGathering      = "ERR the slots are being gathered in group 0: send RAFT SPREAD to stop that"
 	errGatherAuto     = "ERR the cluster would be spread again: set cluster-auto-balance to no first"
 	errNoHomeGroup    = "ERR the node has no home group"

@@ -131,7 +131,13 @@ func (f *fakeCluster) OpenGroup(context.Context, controller.GroupOptions) error 
 }
 func (f *fakeCluster) DropGroup(int) error { return nil }
 func (f *fakeCluster) OpenSnapshot(context.Context, int) (io.ReadCloser, int64, error) {
-	return nil, 0, errNoCopy
+	return nil, 0, errNotServed
+}
+
+func (f *fakeCluster) SetGroupAside(int) error { return nil }
+
+func (f *fakeCluster) ReadKeptCopy(context.Context, int, *fsm.Machine) (KeptCopy, error) {
+	return KeptCopy{}, nil
 }
 
 func (f *fakeCluster) StoredGroups() []int { return nil }

@@ -13,7 +13,7 @@ import (
 
 // This file gets the snapshots from which the backup of a spread cluster is made.
 
-var errNoCopy = errors.New("the node has no copy of the group that has caught up")
+var errNotServed = errors.New("the node has no copy of the group that has caught up")
 
 // OpenGroupSnapshot opens a snapshot with everything that a group has acknowledged before the call, and returns its size in bytes. If this
 // node has no copy of the group, it reads that of a member. The reader may fail when ctx ends. The caller has to close it.
@@ -27,7 +27,7 @@ func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadClos
 	case s.hosted(number) != nil:
 		return s.openOwnSnapshot(ctx, number)
 	}
-	problem := errNoCopy
+	problem := errNotServed
 	for _, id := range slices.Concat(g.Members, g.Leaving) {
 		if id == s.nodeID {
 			continue
@@ -45,7 +45,7 @@ func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadClos
 func (s *Server) openOwnSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
 	c := s.cluster()
 	if c == nil || s.hosted(number) == nil {
-		return nil, 0, errNoCopy
+		return nil, 0, errNotServed
 	}
 	soon, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
 	defer cancel()

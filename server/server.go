@@ -161,6 +161,7 @@ type background struct {
 	hurrying     atomic.Bool // sessions end after their next replies, see drain
 	announcing   atomic.Bool // announcePort is proposing an item
 	asking       atomic.Bool // askMembers waits for answers
+	salvaging    atomic.Bool // RAFT SALVAGE is running
 	notingSpread atomic.Bool // noteSpread is telling the backups
 	saving       atomic.Bool // a snapshot that a client asked for is being taken
 

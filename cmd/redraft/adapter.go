@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/topology"
@@ -84,6 +85,16 @@ func (m *member) logCatchUp(log *slog.Logger, err error) time.Duration {
 func (m *member) OpenGroup(ctx context.Context, o controller.GroupOptions) error {
 	return m.Node.OpenGroup(ctx, cluster.GroupOptions{Number: o.Number, Create: o.Create, Members: o.Members, Admit: o.Admit,
 		Machine: o.Machine, DataBytes: o.Machine.Used, NeedsSpace: o.Machine.NeedsSpace, InitialItems: o.InitialItems})
+}
+
+// ReadKeptCopy implements server.Cluster.
+func (m *member) ReadKeptCopy(ctx context.Context, group int, into *fsm.Machine) (server.KeptCopy, error) {
+	var machine cluster.Machine
+	if into != nil {
+		machine = into
+	}
+	kept, err := m.Node.ReadKeptCopy(ctx, group, machine)
+	return server.KeptCopy(kept), err
 }
 
 // Disk implements server.Cluster.

@@ -35,7 +35,7 @@ var (
 		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
 	loggedSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
 		"redraft-move-abort", "redraft-move-give", "redraft-move-drop", "redraft-move-retake", "redraft-move-arrive", "redraft-move-take",
-		"redraft-move-cancel", "redraft-move-keys", "redraft-move-seal", "redraft-deleted"}
+		"redraft-move-cancel", "redraft-move-keys", "redraft-move-seal", "redraft-move-fence", "redraft-deleted"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",

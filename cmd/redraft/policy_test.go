@@ -129,7 +129,7 @@ func serverImports() map[string][]string {
 		"server/socket":             nil,
 		"server/eventloop":          nil,
 		"server/stats":              nil,
-		"server/controller":         {"fsm", "fsm/clustermap", "server/mover", "server/placement"},
+		"server/controller":         {"fsm", "fsm/clustermap", "fsm/slots", "server/mover", "server/placement"},
 		"server/placement":          {"fsm/clustermap", "fsm/slots"},
 		"server/topology":           {"fsm/clustermap", "fsm/slots"},
 		"server/rediscluster":       {"fsm/reply", "server/topology"},

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server"
 )
 
@@ -30,7 +32,7 @@ func recoverCluster(args []string) error {
 		return fmt.Errorf("recover: %w", err)
 	}
 	confirmed := o.config.Get("force-new-cluster")
-	options, _, err := offlineOptions(o)
+	options, loader, err := offlineOptions(o)
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
@@ -61,7 +63,25 @@ func recoverCluster(args []string) error {
 		return fmt.Errorf("recover: %w", openError(ctx, ctx, err))
 	}
 	fmt.Printf("\nThis node is cluster %s now. %s", node.ClusterID(), nextSteps)
+	fmt.Print(stepsForGroups(loader.machine.ClusterMap()))
 	return node.Close(ctx)
+}
+
+// stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. It is empty if there are none.
+func stepsForGroups(m *clustermap.Map) string {
+	if len(m.Groups) == 1 {
+		return ""
+	}
+	var numbers []string
+	for _, g := range m.Groups[1:] {
+		numbers = append(numbers, strconv.Itoa(g.Number))
+	}
+	return fmt.Sprintf(`
+The cluster was spread, and its data groups do not run in the new cluster. Their keys are still in the directories group-N of the nodes.
+DO NOT EMPTY the directories of the other nodes: move only node.json and group-0 away before they join. Then send
+    RAFT ABANDON %s
+and salvage each of these groups with RAFT SALVAGE. docs/recovery.md describes the steps.
+`, strings.Join(numbers, " "))
 }
 
 // recoveryAdvice follows the survey. Its argument is the id of the cluster.

@@ -71,12 +71,12 @@ func TestSpreadBackup(t *testing.T) {
 			}
 		}
 		if i == 0 {
-			expectRun(t, 0, "compare --from "+restored.url()+" --to "+p.url())
-			expectRun(t, 0, "compare --from "+p.url()+" --to "+restored.url())
+			expectRun(t, 0, "compare --with "+restored.url()+" --to "+p.url())
+			expectRun(t, 0, "compare --with "+p.url()+" --to "+restored.url())
 			p.must("FLUSHALL")
 			p.must("FUNCTION", "FLUSH")
 			expectRun(t, 0, "import --from "+restored.url()+" --to "+p.url())
-			expectRun(t, 0, "compare --from "+restored.url()+" --to "+p.url())
+			expectRun(t, 0, "compare --with "+restored.url()+" --to "+p.url())
 		}
 		restored.kill()
 	}

@@ -40,6 +40,8 @@ type Step struct {
 	// AbandonGroup is DropGroup without a seal, for a group that has lost its majority for ever. Writes to slots that it has just taken
 	// may be lost.
 	AbandonGroup *int `json:"abandon_group,omitempty"`
+	// MarkLost adds a data group to Map.Abandoned. It may have slots, and stays in the map until AbandonGroup.
+	MarkLost *int `json:"mark_lost,omitempty"`
 }
 
 // AddGroup adds a data group without slots, whose only member is its home node. It fails if that node has a home group already.
@@ -82,6 +84,7 @@ type CancelMove struct {
 // Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map has this
 // attempt already, or a later one. It fails if the group that has taken the slots was dropped, and the slots stay where they were. No
 // command has reached that group, unless it was abandoned: a group that any map has routed to cannot be sealed after it has taken slots.
+// It also fails if that group is in Map.Abandoned.
 type Moved struct {
 	Slots   slots.Set `json:"slots"`
 	From    int       `json:"from"`
@@ -125,7 +128,7 @@ func DecodeChange(b []byte) (c Change, err error) {
 func (s *Step) count() (n int) {
 	for _, set := range []bool{s.SetMode != nil, s.SetBalancing != nil, s.SetRole != nil, s.AddGroup != nil, s.DropGroup != nil,
 		s.SetMembers != nil, s.Left != nil, s.Report != nil, s.PlanMove != nil, s.CancelMove != nil, s.Moved != nil,
-		s.Vacated != nil, s.AbandonGroup != nil} {
+		s.Vacated != nil, s.AbandonGroup != nil, s.MarkLost != nil} {
 		if set {
 			n++
 		}
@@ -183,6 +186,8 @@ func (m *Map) step(s Step) error {
 		m.cancelMove(s.CancelMove)
 	case s.Moved != nil:
 		return m.moved(s.Moved)
+	case s.MarkLost != nil:
+		return m.markLost(*s.MarkLost)
 	}
 	return nil
 }
@@ -240,6 +245,20 @@ func (m *Map) dropGroup(number int, abandon bool) error {
 		return errNoSeal
 	}
 	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return g.Number == number })
+	return nil
+}
+
+// markLost also ends the plans that concern the group, and lets its home node have another one.
+func (m *Map) markLost(number int) error {
+	g := m.dataGroup(number)
+	if g == nil {
+		return ErrNoGroup
+	}
+	if !m.IsAbandoned(number) {
+		m.Abandoned = append(slices.Clip(m.Abandoned), number)
+	}
+	m.cancelMove(&CancelMove{Slots: g.Slots.Union(g.Incoming)})
+	g.Home, g.Founder, g.Status.Leader = "", 0, ""
 	return nil
 }
 
@@ -304,7 +323,7 @@ func (m *Map) report(r *Report) error {
 
 func (m *Map) planMove(p *PlanMove) error {
 	g := m.Group(p.To)
-	if g == nil {
+	if g == nil || m.IsAbandoned(p.To) {
 		return ErrNoGroup
 	}
 	m.cancelMove(&CancelMove{Slots: p.Slots})
@@ -326,7 +345,7 @@ func (m *Map) moved(mv *Moved) error {
 	switch {
 	case from != nil && mv.Attempt <= from.LastAttempt:
 		return nil
-	case from == nil || to == nil:
+	case from == nil || to == nil || m.IsAbandoned(mv.To):
 		return ErrNoGroup
 	case from == to || !mv.Slots.Minus(from.Slots).IsEmpty():
 		return errStep

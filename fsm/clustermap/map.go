@@ -41,6 +41,9 @@ type Map struct {
 	Balancing bool `json:"balancing,omitempty"`
 	// Failure is the last move that was given up, if there was one.
 	Failure Failure `json:"failure,omitzero"`
+	// Abandoned are the numbers of all data groups that an operator has given up because they had lost their majority. No node opens such a
+	// group or deletes its copy. It stays in Groups until its slots are salvaged, and in this list for ever.
+	Abandoned []int `json:"abandoned,omitempty"`
 
 	owners *[slots.Count]uint16 // for each slot, the index of its group in Groups; nil if group 0 is the only one
 }
@@ -149,6 +152,14 @@ func (m *Map) Moving() (s slots.Set) {
 		s = s.Union(m.Groups[i].Incoming)
 	}
 	return s
+}
+
+// IsAbandoned reports whether a group was given up, even if it is no longer in Groups.
+func (m *Map) IsAbandoned(number int) bool { return slices.Contains(m.Abandoned, number) }
+
+// Unsalvaged returns the numbers of the abandoned groups that are still in Groups.
+func (m *Map) Unsalvaged() []int {
+	return slices.DeleteFunc(slices.Clone(m.Abandoned), func(number int) bool { return m.Group(number) == nil })
 }
 
 // Hosts reports whether a node keeps a copy of the group.

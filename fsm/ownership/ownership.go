@@ -112,6 +112,14 @@ func (s *State) Writable() slots.Set {
 	return s.Owned
 }
 
+// Complete returns the slots of which the group has all keys: those that it owns, and those that it has given and not begun to drop.
+func (s *State) Complete() slots.Set {
+	if s.Stage == Given {
+		return s.Owned.Union(s.Outgoing.Slots)
+	}
+	return s.Owned
+}
+
 // Serves reports whether a command may read the keys of a slot or, if write is set, change them.
 func (s *State) Serves(slot int, write bool) bool {
 	return s.Owned.Has(slot) && !(write && s.Stage == Frozen && s.Outgoing.Slots.Has(slot))

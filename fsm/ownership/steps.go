@@ -1,6 +1,10 @@
 package ownership
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
 
 // Leave begins an attempt on the source. It replaces an earlier attempt that has not reached Give. The answer is Busy while an
 // earlier one is given or dropping, and Refused if the group does not own all of the slots.
@@ -179,6 +183,22 @@ func (s *State) Seal() Answer {
 	}
 	s.Sealed = true
 	return OK
+}
+
+// Fenced is above the number of any attempt that a source makes itself. Higher numbers are for attempts that are made in its place.
+const Fenced = 1 << 62
+
+// Fence refuses the pending arrival of a source, and all attempts with numbers up to Fenced. It returns the source's last arrival. known is
+// the number of the source's last attempt in the cluster map. If the group has taken a later one, Fence returns that and changes nothing.
+func (s *State) Fence(source int, known uint64) Arrival {
+	switch last := s.ArrivalFrom(source); {
+	case last != nil && last.Outcome == Taken && last.Number > known:
+	case last != nil && last.Number >= Fenced:
+		s.cancel(last)
+	default:
+		s.record(Attempt{From: source, To: s.Group, Number: Fenced, Slots: slots.All()}, Refused)
+	}
+	return *s.ArrivalFrom(source)
 }
 
 // incoming returns the arrival of an attempt, or nil if the attempt is new to the target.

@@ -22,6 +22,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/mover"
 	"github.com/redraftdb/redraft/server/placement"
 )
@@ -40,6 +41,7 @@ type Cluster interface {
 	RequestTransfer(ctx context.Context, group int, term uint64, id string) error
 	OpenGroup(ctx context.Context, o GroupOptions) error
 	DropGroup(number int) error
+	SetGroupAside(number int) error
 	StoredGroups() []int
 }
 
@@ -179,7 +181,7 @@ func (c *Controller) CaughtUp() bool {
 	m := c.Map()
 	for i := range m.Groups {
 		g := &m.Groups[i]
-		if g.Slots.IsEmpty() || !slices.Contains(g.Members, c.NodeID) || !slices.Contains(g.Status.Voters, c.NodeID) {
+		if g.Slots.IsEmpty() || m.IsAbandoned(g.Number) || !slices.Contains(g.Members, c.NodeID) || !slices.Contains(g.Status.Voters, c.NodeID) {
 			continue
 		}
 		if r := c.replica(g.Number); r == nil || !r.served.Load() {
@@ -216,8 +218,19 @@ func (c *Controller) Run(ctx context.Context) {
 	}
 }
 
+// Salvage is mover.Mover.Salvage for an abandoned group, with the keys of a machine.
+func (c *Controller) Salvage(ctx context.Context, number int, machine *fsm.Machine, available slots.Set) (mover.Salvaged, error) {
+	config := c.moverConfig(number, machine)
+	config.Leads = func() bool { return true }
+	return mover.New(config).Salvage(ctx, available)
+}
+
 func (c *Controller) newMover(number int, machine *fsm.Machine) *mover.Mover {
-	return mover.New(mover.Config{
+	return mover.New(c.moverConfig(number, machine))
+}
+
+func (c *Controller) moverConfig(number int, machine *fsm.Machine) mover.Config {
+	return mover.Config{
 		Group:            number,
 		Machine:          machine,
 		Log:              c.Log,
@@ -228,7 +241,7 @@ func (c *Controller) newMover(number int, machine *fsm.Machine) *mover.Mover {
 		Propose:          c.Propose,
 		MaxItem:          func() int { return c.MaxItem },
 		Rate:             c.Root.MoveRate,
-	})
+	}
 }
 
 // stepTimeout limits each request to the cluster.

@@ -41,6 +41,7 @@ func (n *fakeNode) Leads(int) bool                                    { return f
 func (n *fakeNode) Removed(group int) bool                            { return group != 0 && n.removed.Load() }
 func (n *fakeNode) LeaderChanged(int) <-chan struct{}                 { return nil }
 func (n *fakeNode) WaitLinearizable(context.Context, int, bool) error { return nil }
+func (n *fakeNode) SetGroupAside(int) error                           { return nil }
 func (n *fakeNode) StoredGroups() []int                               { return n.stored }
 
 func (n *fakeNode) OpenGroup(_ context.Context, o GroupOptions) error {

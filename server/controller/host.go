@@ -44,7 +44,7 @@ func (h *host) dropCopies(m *clustermap.Map) (err error) {
 			r.unknown.Store(true)
 			r.log.Warn("this node has a copy of a group that the cluster map has never had, perhaps because group 0 was set back. " +
 				"The copy is kept and not used. If its keys are not needed, stop the node and delete the group's directory")
-		case g == nil || !g.Hosts(h.NodeID) || r.stopped || r.removed.Load() && slices.Contains(g.Members, h.NodeID):
+		case g == nil || m.IsAbandoned(number) || !g.Hosts(h.NodeID) || r.stopped || r.removed.Load() && slices.Contains(g.Members, h.NodeID):
 			err = errors.Join(err, h.drop(r))
 		}
 	}
@@ -56,13 +56,19 @@ func (h *host) drop(r *replica) error {
 	r.cancel()
 	<-r.done
 	r.withdraw()
-	if err := h.Cluster.DropGroup(r.number); err != nil {
+	remove, abandoned := h.Cluster.DropGroup, h.Map().IsAbandoned(r.number)
+	if abandoned { // this copy may have the only data
+		remove = h.Cluster.SetGroupAside
+	}
+	if err := remove(r.number); err != nil {
 		return err
 	}
 	h.mu.Lock()
 	delete(h.replicas, r.number)
 	h.mu.Unlock()
-	r.log.Info("this node has deleted its copy of a group")
+	if !abandoned {
+		r.log.Info("this node has deleted its copy of a group")
+	}
 	return nil
 }
 
@@ -84,7 +90,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 	var steps []clustermap.Step
 	for i := range m.Groups {
 		switch g := &m.Groups[i]; {
-		case !slices.Contains(g.Members, h.NodeID):
+		case !slices.Contains(g.Members, h.NodeID) || m.IsAbandoned(g.Number):
 		case h.lost(g):
 			steps = append(steps, clustermap.Step{AbandonGroup: &g.Number})
 		case h.replicas[g.Number] != nil:

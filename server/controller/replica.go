@@ -75,7 +75,7 @@ func (r *replica) run(ctx context.Context) {
 
 // group returns the group in the present map, or nil.
 func (r *replica) group() *clustermap.Group {
-	if r.unknown.Load() {
+	if r.unknown.Load() || r.Map().IsAbandoned(r.number) {
 		return nil
 	}
 	return r.Map().Group(r.number)

@@ -70,7 +70,7 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 		return m.drop(ctx, o)
 	case source == nil || source.LastAttempt >= a.Number: // a group is dropped only when the map has all its slots elsewhere
 		return m.drop(ctx, o)
-	case cm.Group(a.To) == nil:
+	case cm.Group(a.To) == nil || cm.IsAbandoned(a.To):
 		return m.retake(ctx, a, "is no longer in the cluster map")
 	}
 	return m.take(ctx, o)
@@ -170,5 +170,8 @@ func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
 // expects reports whether an attempt may still be under way. If it is not although the map plans it, another one will replace it.
 func expects(cm *clustermap.Map, a *fsm.Attempt) bool {
 	source, target := cm.Group(a.From), cm.Group(a.To)
+	if source != nil && a.Number > ownership.Fenced { // see Salvage
+		return true
+	}
 	return source != nil && target != nil && source.LastAttempt < a.Number && a.Slots.Minus(target.Incoming.Intersect(source.Slots)).IsEmpty()
 }

@@ -52,12 +52,12 @@ func (d Decision) IsEmpty() bool {
 }
 
 // Plan returns the next steps for a map. nodes are all members of group 0, in any order. autoBalance is the parameter cluster-auto-balance.
-// Plan changes neither m nor nodes.
+// Plan changes neither m nor nodes. It decides nothing while an abandoned group waits to be salvaged.
 //
 // For some seconds after a move, the caller should pass false for autoBalance, until the groups have reported their new sizes. With old
 // sizes the balance still ends, but it may move more slots than is good.
 func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
-	if len(nodes) == 0 || !m.IsSpread() && !autoBalance {
+	if len(nodes) == 0 || !m.IsSpread() && !autoBalance || len(m.Unsalvaged()) > 0 {
 		return Decision{}
 	}
 	p := newPlanner(m, nodes)
@@ -96,7 +96,8 @@ func CanTake(m *clustermap.Map, group int) bool {
 	if g == nil || group == 0 {
 		return g != nil
 	}
-	if g.Founder != 0 || g.Status.Sealed || slices.ContainsFunc(g.Members, func(id string) bool { return !isVoter(g, id) }) {
+	if g.Founder != 0 || g.Status.Sealed || m.IsAbandoned(group) ||
+		slices.ContainsFunc(g.Members, func(id string) bool { return !isVoter(g, id) }) {
 		return false
 	}
 	return len(g.Members) >= GroupSize || len(g.Members) >= usableInMap(m)

@@ -160,6 +160,9 @@ func (s *Service) collect(ctx context.Context) (all parts, err error) {
 	missing := slots.All()
 	for round, failures := 1, 0; ; round++ {
 		m := s.options.Map()
+		if lost := m.Unsalvaged(); len(lost) > 0 {
+			return all, fmt.Errorf("the groups %v are abandoned: finish with RAFT SALVAGE first", lost)
+		}
 		fresh, err := s.openParts(ctx, groupsToAsk(m, missing, all.root() == nil))
 		all = append(fresh, all...)
 		missing = all.assign()

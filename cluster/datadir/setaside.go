@@ -1,0 +1,66 @@
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+)
+
+// abandonedMark and the time end the name of the directory of a group that the cluster has given up.
+const abandonedMark = ".abandoned-"
+
+// SetGroupAside renames the directory of a data group that is not open, and returns its new path. That is empty if there is no directory.
+func (d *Dir) SetGroupAside(number int) (string, error) {
+	to := filepath.Join(d.path, d.freeName(groupName(number)+abandonedMark+time.Now().UTC().Format(keptTimeFormat)))
+	if err := os.Rename(d.groupPath(number), to); errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	return to, fileutil.SyncDir(d.path)
+}
+
+// An Aside is the directory of a data group that was moved aside, as abandoned or as that of another cluster.
+type Aside struct {
+	Path     string
+	Identity Identity // has the log store of the node if the directory's own identity cannot be read
+	Stores   []string // the paths of the stores, including those that were kept after a loss
+	movedAt  string
+}
+
+// Asides returns the directories of a data group that were moved aside, the newest first.
+func (d *Dir) Asides(number int) (all []Aside, err error) {
+	files, err := os.ReadDir(d.path)
+	for _, f := range files {
+		for _, mark := range []string{abandonedMark, foreignMark} {
+			if at, ok := strings.CutPrefix(f.Name(), groupName(number)+mark); ok {
+				a, problem := d.readAside(filepath.Join(d.path, f.Name()))
+				a.movedAt = at
+				all, err = append(all, a), errors.Join(err, problem)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Aside) int { return strings.Compare(b.movedAt, a.movedAt) })
+	return all, err
+}
+
+func (d *Dir) readAside(path string) (Aside, error) {
+	a := Aside{Path: path}
+	if raw, err := os.ReadFile(filepath.Join(path, identityFile)); err != nil || json.Unmarshal(raw, &a.Identity) != nil {
+		a.Identity = Identity{LogStore: d.Identity().LogStore}
+	}
+	files, err := os.ReadDir(path)
+	for _, f := range files {
+		if f.Name() == groupStores || strings.HasPrefix(f.Name(), groupStores+keptMark) {
+			a.Stores = append(a.Stores, filepath.Join(path, f.Name()))
+		}
+	}
+	return a, err
+}

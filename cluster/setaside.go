@@ -1,0 +1,122 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/storage"
+	"github.com/redraftdb/redraft/cluster/storage/snapshots"
+)
+
+// This file keeps and reads the copy of a data group that has lost its majority for good. As in salvage.go, what can be read may lack
+// acknowledged writes, and may have writes that were never acknowledged.
+
+// SetGroupAside is DropGroup, except that it renames the directory instead of deleting it.
+func (n *Node) SetGroupAside(number int) error {
+	return n.closeGroup(number, func() error {
+		path, err := n.dir.SetGroupAside(number)
+		if path != "" {
+			n.log.Warn("this node has set its copy of an abandoned group aside. Delete it when the group's slots are served again, "+
+				"and you do not need it any more", event.Recovery.Attr(), "group", number, "kept", path)
+		}
+		return err
+	})
+}
+
+// A KeptCopy describes what can be read of a data group's directory that was moved aside.
+type KeptCopy struct {
+	Path       string // of the stores; empty if there is no copy
+	Term, Last uint64 // of the last entry
+}
+
+// ReadKeptCopy finds the newest directory of a data group that was moved aside and has data, and changes none of it. Unless m is nil, it
+// applies all that can be read to m, which must be new.
+func (n *Node) ReadKeptCopy(ctx context.Context, number int, m Machine) (KeptCopy, error) {
+	asides, err := n.dir.Asides(number)
+	if err != nil {
+		return KeptCopy{}, err
+	}
+	for _, aside := range asides {
+		var best KeptCopy
+		for _, stores := range aside.Stores {
+			c, err := n.readStores(ctx, number, &aside, stores, nil)
+			if err != nil {
+				return KeptCopy{}, err
+			}
+			if c.Last > 0 && cmp.Or(cmp.Compare(c.Term, best.Term), cmp.Compare(c.Last, best.Last)) > 0 {
+				best = c
+			}
+		}
+		if best.Path != "" && m != nil {
+			return n.readStores(ctx, number, &aside, best.Path, m)
+		} else if best.Path != "" {
+			return best, nil
+		}
+	}
+	return KeptCopy{}, nil
+}
+
+// readStores is ReadKeptCopy for one of the stores in a directory.
+func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside, stores string, m Machine) (KeptCopy, error) {
+	links, err := os.MkdirTemp(aside.Path, "reading-")
+	if err != nil {
+		return KeptCopy{}, err
+	}
+	defer func() { _ = os.RemoveAll(links) }() // it has only links to a snapshot
+	o := n.storageOptions()
+	o.Kind = aside.Identity.LogStore
+	left, err := storage.Salvage(stores, links, o)
+	if err != nil {
+		return KeptCopy{}, fmt.Errorf("%s: %w", stores, err)
+	}
+	defer func() { _ = left.Close() }() // it was only read
+	if m != nil {
+		skipped, _ := skipEntriesOf(number, n.options.SkipEntries) // Open has checked the names
+		if err = restoreLinked(m, left, links, n); err == nil {
+			err = applyLeft(ctx, m, left, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))
+		}
+		if err != nil {
+			return KeptCopy{}, fmt.Errorf("%s: %w", stores, err)
+		}
+	}
+	return KeptCopy{Path: stores, Term: left.Term, Last: left.Last}, nil
+}
+
+// restoreLinked loads the snapshot that storage.Salvage has linked in dir, if there is one.
+func restoreLinked(m Machine, left *storage.Salvaged, dir string, n *Node) error {
+	if left.Snapshot == 0 {
+		return nil
+	}
+	store, err := snapshots.Open(dir, snapshots.Options{Log: n.log})
+	if err != nil {
+		return err
+	}
+	file, _, err := store.OpenNewest(left.Snapshot)
+	if err != nil {
+		return err
+	}
+	return errors.Join(m.Restore(file), file.Close())
+}
+
+// applyLeft applies the entries after the snapshot.
+func applyLeft(ctx context.Context, m Machine, left *storage.Salvaged, skipped []string) error {
+	for index := left.Snapshot + 1; index <= left.Last && ctx.Err() == nil; index++ {
+		var e raft.Log
+		if err := left.GetLog(index, &e); err != nil {
+			return err
+		}
+		if _, err := ApplyArchived(m, archivedEntry(&e), skipped, math.MaxInt64); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}

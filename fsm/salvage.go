@@ -1,0 +1,53 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// This file has what is needed to move slots out of a group that has lost its majority. Package mover describes the steps.
+
+const nameFence = "redraft-move-fence"
+
+// Fence returns the item for ownership.State.Fence of the group to. ParseFenced reads its status.
+func Fence(source, to int, known uint64) []byte {
+	return stepItem(nameFence, Attempt{From: source, To: to, Number: known + 1, Slots: slots.All()}, Receipt{})
+}
+
+func fenceCommand(ctx *commandContext) {
+	a, _, ok := ownership.DecodeStep(ctx.args[1])
+	if !ok || ctx.state.level < levelGroups || a.To != ctx.state.ownership.Group {
+		ctx.out.Status(ownership.Invalid.String())
+		return
+	}
+	var last ownership.Arrival
+	ctx.machine.changeOwnership(func(o *Ownership) { last = o.Fence(a.From, a.Number-1) })
+	ctx.out.Status(fmt.Sprintf("%v %d %d %s", last.Outcome, last.Number, last.Index, last.Slots.String()))
+}
+
+// ParseFenced reads the status of the item of Fence. The result has no From and To. Its outcome is Invalid for any other text.
+func ParseFenced(status string) (last ownership.Arrival) {
+	var outcome, set string
+	_, err := fmt.Sscan(status, &outcome, &last.Number, &last.Index, &set)
+	if err == nil {
+		last.Slots, err = slots.Parse(set)
+	}
+	if err == nil {
+		last.Outcome, _ = ownership.ParseStatus(outcome + " 0")
+	}
+	return last
+}
+
+// SendSalvaged is Send for a machine that belongs to no group any more, and to which nothing will be applied. It makes a the machine's
+// attempt, whatever its ownership was. end has the number of keys and the clock for the receipt.
+func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
+	m.mu.Lock()
+	st := m.state
+	st.setOwnership(&Ownership{Group: a.From, Owned: a.Slots, Outgoing: a, Stage: ownership.Frozen, LastAttempt: a.Number})
+	end = Receipt{Keys: st.keysIn(a.Slots), Clock: st.clock}
+	m.mu.Unlock()
+	s, err = m.Send(a)
+	return s, end, err
+}

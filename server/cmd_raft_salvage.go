@@ -1,0 +1,197 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/mover"
+)
+
+// raftSalvageCommands returns the subcommands of RAFT for a data group that has lost its majority for good. docs/recovery.md has the steps.
+func raftSalvageCommands() []*command.Spec {
+	const flags = command.NoScript | command.Admin | command.NoMulti
+	return []*command.Spec{
+		{Name: "abandon", Usage: "group [group ...]", Summary: "Give up data groups that have lost their majority for good",
+			Level: fsm.LevelGroups, Complexity: "O(N) where N is the number of groups", Flags: flags, Handler: handler(raftAbandon)},
+		{Name: "salvage", Usage: "group [COPY | EMPTY slots]",
+			Summary: "Describe this node's copy of an abandoned group, or serve its slots again: with the keys of that copy, or empty",
+			Level:   fsm.LevelGroups, Complexity: "O(N) where N is the number of keys in the group", Flags: flags, Handler: handler(raftSalvage)},
+	}
+}
+
+func raftAbandon(s *session, args [][]byte, out reply.Sink) {
+	var steps []clustermap.Step
+	for _, arg := range args[2:] {
+		number, err := strconv.Atoi(string(arg))
+		if err != nil {
+			out.Error(errNotInteger)
+			return
+		}
+		steps = append(steps, clustermap.Step{MarkLost: &number})
+	}
+	text := s.awaitCluster()
+	if text == "" {
+		text = s.awaitCurrentMap()
+	}
+	if text == "" {
+		text = s.untimed(func() string { s.worker.Load().HandOff(); return s.srv.checkLost(steps) })
+	}
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	s.replan(out, func(*clustermap.Map) ([]clustermap.Step, string) { return steps, "" })
+}
+
+// checkLost returns an error text if the groups of the steps cannot be abandoned, or if one of them applies an item within request-timeout.
+func (s *Server) checkLost(steps []clustermap.Step) string {
+	m := s.clusterMap()
+	if len(steps) > len(m.Groups) {
+		return "ERR " + clustermap.ErrNoGroup.Error()
+	} else if _, err := m.Apply(clustermap.Do(steps...)); err != nil {
+		return "ERR " + err.Error()
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, s.settings.requestTimeout())
+	defer cancel()
+	var asking sync.WaitGroup
+	alive := make([]bool, len(steps))
+	for i, step := range steps {
+		if number := *step.MarkLost; !m.IsAbandoned(number) {
+			asking.Go(func() { alive[i] = s.answers(ctx, number) })
+		}
+	}
+	asking.Wait()
+	if i := slices.Index(alive, true); i >= 0 {
+		return fmt.Sprintf(errGroupAlive, *steps[i].MarkLost)
+	}
+	return ""
+}
+
+// answers reports whether a data group applies an item without an effect before ctx ends.
+func (s *Server) answers(ctx context.Context, number int) bool {
+	item := fsm.Abort(fsm.Attempt{From: number, Number: ownership.Fenced, Slots: slots.All()})
+	for attempts := 0; awaitRoute(ctx, nil, attempts); attempts++ {
+		if _, _, err := s.proposeTo(ctx, number, item); err == nil {
+			return true
+		}
+	}
+	return false
+}
+
+func raftSalvage(s *session, args [][]byte, out reply.Sink) {
+	number, err := strconv.Atoi(string(args[2]))
+	withCopy := len(args) == 4 && command.IsWord(args[3], "COPY")
+	var empty slots.Set
+	text := ""
+	switch {
+	case err != nil:
+		text = errNotInteger
+	case len(args) == 5 && command.IsWord(args[3], "EMPTY"):
+		empty, text = parseSlots(args[4])
+	case len(args) > 3 && !withCopy:
+		text = errSyntax
+	}
+	if text == "" {
+		text = s.awaitCluster()
+	}
+	if text == "" {
+		text = s.awaitCurrentMap()
+	}
+	if text == "" {
+		text = s.untimed(func() string {
+			s.worker.Load().HandOff() // it reads a whole group
+			if err := s.srv.salvage(out, number, withCopy, empty); err != nil {
+				return "ERR " + oneLine(err.Error())
+			}
+			return ""
+		})
+	}
+	if text != "" {
+		out.Error(text)
+	}
+}
+
+var (
+	errNoKeptCopy  = errors.New("this node has no copy of the group: ask the other nodes with RAFT SALVAGE and the number alone")
+	errNotItsSlots = errors.New("the group does not have all of these slots: RAFT SALVAGE with the number alone shows which it has")
+	errStillOpen   = errors.New("this node has not set its copy aside yet: see its log, and try again")
+	errSalvaging   = errors.New("this node is executing another RAFT SALVAGE")
+)
+
+// salvage executes RAFT SALVAGE. It writes a reply unless it returns an error.
+func (s *Server) salvage(out reply.Sink, number int, withCopy bool, empty slots.Set) error {
+	m := s.clusterMap()
+	g := m.Group(number)
+	switch {
+	case g == nil || !m.IsAbandoned(number):
+		return mover.ErrNotAbandoned
+	case !empty.Minus(g.Slots).IsEmpty():
+		return errNotItsSlots
+	case !s.salvaging.CompareAndSwap(false, true):
+		return errSalvaging
+	}
+	defer s.salvaging.Store(false)
+	machine, available := fsm.NewDataMachine(number), empty
+	machine.SetCommandTable(s.commands.table)
+	switch {
+	case !withCopy && empty.IsEmpty():
+		return s.describeKeptCopy(out, g)
+	case withCopy && !g.Slots.IsEmpty():
+		if kept, err := s.readKeptCopy(number, machine); err != nil {
+			return err
+		} else if kept.Path == "" {
+			return errNoKeptCopy
+		}
+		available = machine.Ownership().Complete()
+	}
+	result, err := s.controller.Load().Salvage(s.ctx, number, machine, available)
+	if err != nil {
+		return err
+	}
+	s.log.Warn("slots of an abandoned group are served again", "group", number, "slots", result.Slots.String(), "keys", result.Keys,
+		"from_copy", withCopy, "slots_left", result.Left.String())
+	out.Map(3)
+	writeTextField(out, "salvaged", result.Slots.String())
+	writeNumberField(out, "keys", int64(result.Keys))
+	writeTextField(out, "left", result.Left.String())
+	return nil
+}
+
+func (s *Server) describeKeptCopy(out reply.Sink, g *clustermap.Group) error {
+	kept, err := s.readKeptCopy(g.Number, nil)
+	if err != nil {
+		return err
+	}
+	out.Map(4)
+	writeTextField(out, "slots", g.Slots.String())
+	writeTextField(out, "copy", kept.Path)
+	writeNumberField(out, "last_term", int64(kept.Term))
+	writeNumberField(out, "last_index", int64(kept.Last))
+	return nil
+}
+
+// setAsideTimeout is how long readKeptCopy waits for the controller.
+const setAsideTimeout = 30 * time.Second
+
+// readKeptCopy is Cluster.ReadKeptCopy, after the controller has set this node's copy aside.
+func (s *Server) readKeptCopy(number int, into *fsm.Machine) (KeptCopy, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, setAsideTimeout)
+	defer cancel()
+	for attempts := 0; slices.Contains(s.cluster().StoredGroups(), number); attempts++ {
+		if !awaitRoute(ctx, nil, attempts) {
+			return KeptCopy{}, errStillOpen
+		}
+	}
+	return s.cluster().ReadKeptCopy(s.ctx, number, into)
+}

@@ -1,0 +1,149 @@
+package mover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// A group that has lost its majority cannot finish or begin an attempt. Once the map has it as abandoned, Salvage makes its last attempts
+// from outside, with group 0 as the target:
+//
+//  1. Every other group is fenced: it refuses all attempts that the abandoned group has begun or may still begin. If it has taken slots
+//     of which the map does not know, the map gets them first. Without this step such slots would have two owners.
+//  2. The slots that the map still has at the abandoned group arrive in group 0, as in any attempt.
+//  3. When it has no slots left, the group is dropped from the map.
+//
+// Salvage may be interrupted, repeated, and called on several nodes at once. The number of its attempt follows the one that the fence of
+// group 0 has answered with, and it reads the map after that. So if another call moves the slots first, this attempt is outdated.
+//
+// Attempts with the abandoned group as their target need no step: the map refuses their Moved, and their sources retake the slots.
+
+// salvageItemBytes is about how many bytes of keys an item of Salvage has at most.
+const salvageItemBytes = 256 << 10
+
+// ErrNotAbandoned is returned by Salvage if the map does not have the group, or not as abandoned.
+var ErrNotAbandoned = errors.New("the cluster map has no abandoned group with this number")
+
+// Salvaged is the result of Salvage.
+type Salvaged struct {
+	Slots slots.Set // that group 0 has taken
+	Keys  uint64    // in these slots
+	Left  slots.Set // that the abandoned group still has
+}
+
+// Salvage moves slots of an abandoned group to group 0, as far as they are in available. Their keys are those of Config.Machine, which must
+// belong to no running group. The Mover must not be used for anything else.
+func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvaged, err error) {
+	number, err := m.fenceAll(ctx)
+	if err != nil {
+		return result, err
+	}
+	g, err := m.abandoned(ctx)
+	if err != nil {
+		return result, err
+	}
+	result.Slots, result.Left = g.Slots.Intersect(available), g.Slots.Minus(available)
+	if !result.Slots.IsEmpty() {
+		result.Keys, err = m.sendSalvaged(ctx, fsm.Attempt{From: g.Number, Number: number + 1, Slots: result.Slots})
+	}
+	if err == nil && result.Left.IsEmpty() {
+		if err = m.changeMap(ctx, Moved, clustermap.Step{AbandonGroup: &m.c.Group}); err != nil {
+			if _, gone := m.abandoned(ctx); errors.Is(gone, ErrNotAbandoned) { // the change was applied twice
+				err = nil
+			}
+		}
+	}
+	if err != nil {
+		return result, err
+	}
+	return result, m.catchUp(ctx, 0)
+}
+
+// abandoned returns the group in the newest map.
+func (m *Mover) abandoned(ctx context.Context) (*clustermap.Group, error) {
+	if err := m.catchUp(ctx, 0); err != nil {
+		return nil, err
+	}
+	if cm := m.c.Map(); cm.IsAbandoned(m.c.Group) && cm.Group(m.c.Group) != nil {
+		return cm.Group(m.c.Group), nil
+	}
+	return nil, ErrNotAbandoned
+}
+
+// fenceAll fences all groups that are not abandoned. It returns the number of the last attempt that group 0 knows.
+func (m *Mover) fenceAll(ctx context.Context) (number uint64, err error) {
+	if _, err := m.abandoned(ctx); err != nil {
+		return 0, err
+	}
+	cm := m.c.Map()
+	for _, g := range slices.Backward(cm.Groups) {
+		if cm.IsAbandoned(g.Number) || g.Founder != 0 { // no move has ever been planned to the latter
+			continue
+		}
+		if number, err = m.fence(ctx, g.Number); err != nil && !errors.Is(err, clustermap.ErrNoGroup) {
+			return 0, fmt.Errorf("all other groups have to answer, or be abandoned too: %w", err)
+		}
+	}
+	return number, nil
+}
+
+// fence fences a group, and returns the number of the last attempt that it knows.
+func (m *Mover) fence(ctx context.Context, group int) (uint64, error) {
+	for {
+		g, err := m.abandoned(ctx)
+		if err != nil {
+			return 0, err
+		}
+		replies, err := m.propose(ctx, CancelArrival, group, fsm.Fence(g.Number, group, g.LastAttempt))
+		if err != nil {
+			return 0, err
+		}
+		last := fsm.ParseFenced(replies[0])
+		switch {
+		case last.Outcome == ownership.Invalid:
+			return 0, unexpected(CancelArrival, group, replies[0])
+		case last.Outcome != ownership.Taken || last.Number <= g.LastAttempt:
+			return last.Number, nil
+		}
+		moved := &clustermap.Moved{Slots: last.Slots, From: g.Number, Attempt: last.Number, To: group, TakenAt: last.Index}
+		if err := m.changeMap(ctx, Moved, clustermap.Step{Moved: moved}); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// sendSalvaged makes an attempt whose source takes no steps, and returns the number of its keys.
+func (m *Mover) sendSalvaged(ctx context.Context, a fsm.Attempt) (keys uint64, err error) {
+	sender, receipt, err := m.c.Machine.SendSalvaged(a)
+	if err != nil {
+		return 0, err
+	}
+	defer sender.Close()
+	for step, item := Arrive, fsm.Arrive(a); item != nil; step = Copy {
+		if err = m.expectOK(ctx, step, a.To, item); err == nil {
+			item, err = sender.Next(min(salvageItemBytes, m.c.MaxItem()/2))
+		}
+		if err != nil {
+			_, _ = m.propose(ctx, CancelArrival, a.To, fsm.CancelArrival(a)) // if this fails, the next fence does it
+			return 0, err
+		}
+	}
+	receipt.Items, receipt.Digest = sender.Receipt().Items, sender.Receipt().Digest
+	replies, err := m.propose(ctx, Take, a.To, fsm.Take(a, receipt))
+	if err != nil {
+		return 0, err
+	}
+	answer, index := ownership.ParseStatus(replies[0])
+	if answer != ownership.Taken {
+		return 0, unexpected(Take, a.To, replies[0])
+	}
+	moved := &clustermap.Moved{Slots: a.Slots, From: a.From, Attempt: a.Number, To: a.To, TakenAt: index}
+	return receipt.Keys, m.changeMap(ctx, Moved, clustermap.Step{Moved: moved})
+}
