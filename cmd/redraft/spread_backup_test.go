@@ -64,7 +64,7 @@ func TestSpreadBackup(t *testing.T) {
 	for i, file := range files {
 		restored := newNode(t, "restored"+strconv.Itoa(i), "--restore", file).start().ready()
 		c.verify(restored, keys)
-		for _, line := range []string{"DBSIZE", "XPENDING stream g", "HEXPIRETIME hash FIELDS 2 f g", "EXPIRETIME brief", "FCALL one 0",
+		for _, line := range []string{"DBSIZE", "XPENDING stream g", "HPEXPIRETIME hash FIELDS 2 f g", "EXPIRETIME brief", "FCALL one 0",
 			"ACL USERS", "GET long", "HGETALL bighash", "ZCARD bigzset", "SCARD bigset", "LRANGE list 0 -1"} {
 			if got, want := restored.must(strings.Fields(line)...), p.must(strings.Fields(line)...); !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: got %.100v, want %.100v", line, got, want)
@@ -108,6 +108,24 @@ func checkGroupFiles(t *testing.T, c *spreadCluster, p *process) {
 	}
 }
 
+// psync sends PSYNC, and returns the connection and the words of the answer.
+func (p *process) psync(id, offset string) (*client, []string) {
+	p.t.Helper()
+	c, err := p.connect()
+	if err == nil {
+		p.t.Cleanup(c.close)
+		_, err = fmt.Fprintf(c.conn, "PSYNC %s %s\r\n", id, offset)
+	}
+	line := ""
+	for err == nil && strings.TrimSpace(line) == "" { // the node sends empty lines until it has a snapshot
+		line, err = c.in.ReadString('\n')
+	}
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return c, strings.Fields(line)
+}
+
 // TestSpreadEndsStreamAndArchive: replicas and the archive get only group 0, so they must not seem to work in a spread cluster.
 func TestSpreadEndsStreamAndArchive(t *testing.T) {
 	t.Parallel()
@@ -116,16 +134,7 @@ func TestSpreadEndsStreamAndArchive(t *testing.T) {
 	p, archiving := c.nodes[0], c.add("--archive-dir", archive)
 	c.fill(20)
 	before := p.appliedIndex()
-	replica, err := p.connect()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer replica.close()
-	answer, err := replica.do("PSYNC", "?", "-1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	position := strings.Fields(answer.(string)) // FULLRESYNC, id, offset
+	replica, position := p.psync("?", "-1")
 
 	archiving.mustFail("archive-dir", "RAFT", "SPREAD")
 	c.spread()
@@ -145,7 +154,7 @@ func TestSpreadEndsStreamAndArchive(t *testing.T) {
 	p.must("SET", "written", "while spread")
 	c.gather()
 	offset, _ := strconv.Atoi(position[2])
-	if answer := p.must("PSYNC", position[1], strconv.Itoa(offset+1)); !strings.HasPrefix(answer.(string), "FULLRESYNC") {
+	if _, answer := p.psync(position[1], strconv.Itoa(offset+1)); answer[0] != "+FULLRESYNC" {
 		t.Errorf("a replica may continue without the writes of the data groups: %v", answer)
 	}
 	archiving.awaitArchived()

@@ -18,7 +18,7 @@ import (
 //  1. Every other group is fenced: it refuses all attempts that the abandoned group has begun or may still begin. If it has taken slots
 //     of which the map does not know, the map gets them first. Without this step such slots would have two owners.
 //  2. The slots that the map still has at the abandoned group arrive in group 0, as in any attempt.
-//  3. When it has no slots left, the group is dropped from the map.
+//  3. When it has no slots left, the group is dropped from the map, and the slots are balanced.
 //
 // Salvage may be interrupted, repeated, and called on several nodes at once. The number of its attempt follows the one that the fence of
 // group 0 has answered with, and it reads the map after that. So if another call moves the slots first, this attempt is outdated.
@@ -54,16 +54,23 @@ func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvag
 		result.Keys, err = m.sendSalvaged(ctx, fsm.Attempt{From: g.Number, Number: number + 1, Slots: result.Slots})
 	}
 	if err == nil && result.Left.IsEmpty() {
-		if err = m.changeMap(ctx, Moved, clustermap.Step{AbandonGroup: &m.c.Group}); err != nil {
-			if _, gone := m.abandoned(ctx); errors.Is(gone, ErrNotAbandoned) { // the change was applied twice
-				err = nil
-			}
-		}
+		err = m.dropSalvaged(ctx)
 	}
 	if err != nil {
 		return result, err
 	}
 	return result, m.catchUp(ctx, 0)
+}
+
+// dropSalvaged removes the group from the map, and asks the planner to move the slots out of group 0 again.
+func (m *Mover) dropSalvaged(ctx context.Context) error {
+	balance := m.c.Map().Mode == clustermap.Spread
+	change := clustermap.Do(clustermap.Step{AbandonGroup: &m.c.Group}, clustermap.Step{SetBalancing: &balance})
+	_, err := m.propose(ctx, Moved, 0, fsm.ChangeMap(change))
+	if _, gone := m.abandoned(ctx); errors.Is(gone, ErrNotAbandoned) { // the change fails if it is applied twice
+		return nil
+	}
+	return err
 }
 
 // abandoned returns the group in the newest map.
