@@ -18,6 +18,8 @@ type fakeBackups struct {
 
 func newFakeBackups(r io.Reader) *fakeBackups { return &fakeBackups{r, make(chan struct{})} }
 
+func (b *fakeBackups) NoteSpread() {}
+
 func (b *fakeBackups) Open(context.Context) (io.ReadCloser, int64, error) { return b, 3, nil }
 func (b *fakeBackups) Close() error                                       { close(b.closed); return nil }
 

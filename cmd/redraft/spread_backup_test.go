@@ -70,9 +70,10 @@ func TestSpreadBackup(t *testing.T) {
 				t.Errorf("%s: got %.100v, want %.100v", line, got, want)
 			}
 		}
-		if i == 0 {
+		if i == len(files)-1 {
 			expectRun(t, 0, "compare --with "+restored.url()+" --to "+p.url())
 			expectRun(t, 0, "compare --with "+p.url()+" --to "+restored.url())
+			restored.must("CONFIG", "SET", "rdb-version", "12") // so that DUMP has the deadlines of fields
 			p.must("FLUSHALL")
 			p.must("FUNCTION", "FLUSH")
 			expectRun(t, 0, "import --from "+restored.url()+" --to "+p.url())

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -107,8 +106,10 @@ func TestRecoverSpread(t *testing.T) {
 	c.nodes = c.nodes[:2]
 	first.start()
 	c.admin(strings.Fields("RAFT ABANDON " + abandon)...)
-	if err := errors.Join(os.Remove(filepath.Join(second.dir(), "node.json")), os.RemoveAll(filepath.Join(second.dir(), "group-0"))); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"node.json", "group-0"} {
+		if err := os.RemoveAll(filepath.Join(second.dir(), name)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	second.start().ready()
 	for _, g := range groups {

@@ -70,7 +70,7 @@ func TestWrite(t *testing.T) {
 	dir := t.TempDir()
 	path, first := filepath.Join(dir, "b.rdb"), testBackup(t, "c1", 5)
 	info, err := Write(path, bytes.NewReader(first))
-	if want := (Info{path, "c1", 5, time.UnixMilli(5000).UTC()}); err != nil || info != want {
+	if want := (Info{path, "c1", 5, time.UnixMilli(5000).UTC(), int64(len(first)), 0}); err != nil || info != want {
 		t.Fatalf("wrote %+v, want %+v; error %v", info, want, err)
 	}
 	if about, err := os.Stat(path); err != nil || about.Mode().Perm() != 0o600 {
