@@ -17,14 +17,15 @@ func scanCommands() []*command.Spec {
 		{Name: "scan", Usage: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Group: "generic", Since: "2.8.0",
 			Complexity: "O(1) for a call, O(N) for all N keys", Flags: r,
 			Summary: "Iterate over the keys of a database",
-			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: handler(scanCommand), Hooks: slotHooks{slot: cursorSlot},
+			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: handler(scanCommand),
+			Hooks:   slotHooks{slot: cursorSlot, allKeys: inDatabase0},
 			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
 		{Name: "keys", Usage: "pattern", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the database",
 			Summary: "Return all keys that match a pattern", Flags: r, Categories: command.CatDangerous,
 			Tips: []string{"request_policy:all_shards", "nondeterministic_output_order"}, Handler: handler(keysCommand),
-			Differs: "The order is the same on all nodes."},
+			Hooks: slotHooks{allKeys: inDatabase0}, Differs: "The order is the same on all nodes."},
 		{Name: "randomkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Return a random key", Flags: r,
+			Summary: "Return a random key", Flags: r, Hooks: slotHooks{allKeys: inDatabase0},
 			Tips: []string{"request_policy:all_shards", "nondeterministic_output"}, Handler: handler(randomkeyCommand)},
 	}
 }

@@ -123,7 +123,7 @@ func scriptCommand(ctx *commandContext) {
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.user = string(ctx.args[1])
+	ctx.user, ctx.partial = string(ctx.args[1]), h.Partial
 	ctx.spec, ctx.args, ctx.number, ctx.db = spec, args, h.DB, ctx.state.databases[h.DB]
 	spec.Handler.(handler)(ctx)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {

@@ -24,6 +24,7 @@ type commandContext struct {
 	random  random.Source // the same on all nodes
 
 	scripted bool // a script has called the command, so the answer must be the same on all nodes
+	partial  bool // see logitem.Header.Partial
 
 	// For blocking commands; see await.
 	item   []byte          // the command's item
@@ -72,7 +73,7 @@ func (ctx *commandContext) begin(st *state, c Call, seed uint64) {
 	ctx.accessTime, ctx.noTouch = st.accessTime, false
 	ctx.changes, ctx.unfinished, ctx.scripted = 0, false, false
 	ctx.user, ctx.interrupted, ctx.abandoned = c.User, c.Interrupted, false
-	ctx.reads = c.Spec.IsRead()
+	ctx.reads, ctx.partial = c.Spec.IsRead(), c.Partial
 }
 
 // then calls Call.Then after a command has been answered.

@@ -289,6 +289,7 @@ const (
 // Errors of commands that need keys of another group.
 const (
 	errScriptNonLocal = "ERR Script attempted to access a non local key in a cluster node"
+	errScriptAllKeys  = "ERR Commands on all keys of a spread cluster are not allowed from script"
 	errNonLocal       = "ERR Command attempted to access a non local key in a cluster node"
 	errOtherGroup     = "ERR Database 0 cannot be used together with other databases in a spread cluster"
 	errSpreadFollows  = "ERR the cluster cannot be spread while it follows a Redis server"

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/watch"
@@ -13,13 +14,30 @@ import (
 //  1. Before it runs, by the keys that it declares. If one is not served, the whole item or call is refused (refusal.go).
 //  2. At each lookup (requireSlot). That finds the keys that are not declared, such as those of SORT BY, and those in another
 //     database. The command answers with an error, because sending it to another group would not help.
+//
+// A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose map is
+// out of date sends it to group 0. So that refuses it in an item or a transaction once slots have left, unless the item is marked
+// (logitem.Header.Partial). In a script the command answers with an error, in every group.
 
 // slotHooks say how a command without keys depends on slots (command.Spec.Hooks).
 type slotHooks struct {
 	// slot returns the slot of database 0 that the command begins to read at, or command.NoSlot. Scripts do not need to own it.
 	slot func(args [][]byte) int
-	// flushes reports whether the command deletes the keys of database 0 when it runs in the database db.
-	flushes func(db int) bool
+	// allKeys reports whether the command uses all keys of database 0 when it runs in the database db.
+	allKeys func(db int) bool
+}
+
+func inDatabase0(db int) bool { return db == 0 }
+
+// usesAllKeys reports whether a command uses all keys of database 0 when it runs in the database db.
+func usesAllKeys(spec *command.Spec, db int) bool {
+	h, _ := spec.Hooks.(slotHooks)
+	return h.allKeys != nil && h.allKeys(db)
+}
+
+// hasAllKeys reports whether this is group 0, and has all slots.
+func (st *state) hasAllKeys() bool {
+	return st.ownership.Group == 0 && st.ownership.Owned == slots.All()
 }
 
 // A footprint is what commands use of the machine. Its methods do not change the machine.
@@ -29,6 +47,7 @@ type footprint struct {
 	slots    *slots.Set // if not nil, the slots that are used are added to it
 	writing  bool       // the commands may change keys
 	scripted bool       // a script calls them
+	partial  bool       // commands on all keys may cover only those of this group
 
 	refused bool // something is not served
 	flushes bool
@@ -68,7 +87,11 @@ func (f *footprint) addCommand(spec *command.Spec, db int, args [][]byte) {
 			f.addSlot(slot, false)
 		}
 	}
-	if h.flushes != nil && h.flushes(db) {
+	if !usesAllKeys(spec, db) {
+		return
+	}
+	f.refused = f.refused || !f.partial && f.state.ownership.Group == 0 && !f.state.hasAllKeys()
+	if spec.IsWrite() {
 		f.flushes = true
 		f.refused = f.refused || f.state.ownership.Stage == ownership.Given || f.earlier != nil && f.earlier.any
 	}
@@ -101,27 +124,31 @@ func (f *footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byt
 }
 
 // refusesItem reports whether an item must be refused, and if so remembers that for the rest of the entry.
-func (m *Machine) refusesItem(spec *command.Spec, db int, args [][]byte) bool {
-	f := footprint{state: m.state, earlier: &m.refusals, writing: true}
-	if f.addItem(m, spec, db, args); !f.refused {
+func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byte) bool {
+	f := footprint{state: m.state, earlier: &m.refusals, writing: true, partial: h.Partial}
+	if f.addItem(m, spec, h.DB, args); !f.refused {
 		return false
 	}
 	f.slots = &m.refusals.slots
-	f.addItem(m, spec, db, args)
+	f.addItem(m, spec, h.DB, args)
 	m.refusals.any, m.refusals.all = true, m.refusals.all || f.flushes
 	return true
 }
 
-// refusesCall reports whether a command that only reads must be refused.
-func (st *state) refusesCall(c *Call) bool {
-	f := footprint{state: st}
+// refusesCall reports whether a command that only reads must be refused. queued is set if it is part of a transaction.
+func (st *state) refusesCall(c *Call, queued bool) bool {
+	f := footprint{state: st, partial: !queued}
 	f.addCommand(c.Spec, c.DB, c.Args)
 	return f.refused
 }
 
 // nonLocal returns the error for a command that the script must not call because of its slots, or an empty string.
 func (h *scripting) nonLocal(spec *command.Spec, args [][]byte) string {
-	f := footprint{state: h.ctx.state, writing: h.ctx.writing, scripted: true}
+	st := h.ctx.state
+	if usesAllKeys(spec, h.db) && !st.hasAllKeys() && (!h.ctx.partial || st.ownership.Owned.IsEmpty()) {
+		return errScriptAllKeys
+	}
+	f := footprint{state: st, writing: h.ctx.writing, scripted: true, partial: true}
 	switch f.addCommand(spec, h.db, args); {
 	case !f.refused:
 		return ""

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -27,6 +28,26 @@ func (l partsLog) callOf(out reply.Sink, words ...string) Call {
 
 func scriptItem(source string, keys ...string) []byte {
 	return ForScript("default", item(append([]string{"EVAL", source, fmt.Sprint(len(keys))}, keys...)...))
+}
+
+// partialItem returns the item of a command that may cover only the keys of its group.
+func partialItem(words ...string) []byte {
+	return logitem.Header{Partial: true}.Append(nil, bytesOf(words))
+}
+
+func TestCommandsOnAllKeys(t *testing.T) {
+	a, b := twoGroups(t)
+	a.says("OK", "MSET x 1 y 1")
+	v := beginMove(a, b, slotsOf("x")).freeze()
+	a.expect(":2", Transaction(nil, nil, [][]byte{item("DBSIZE")}), scriptItem("return redis.call('DBSIZE')"))
+	v.give().finish()
+	a.expect(errSlotRefused, item("FLUSHALL"), item("FLUSHDB"), Transaction(nil, nil, [][]byte{item("DBSIZE")}))
+	for _, l := range []partsLog{a, b} {
+		l.expect(errScriptAllKeys, scriptItem("return redis.call('FLUSHDB')"), scriptItem("return redis.call('KEYS', '*')"))
+		l.expect(":1\n", ForScript("default", partialItem("EVAL", "return redis.call('DBSIZE')", "0")))
+		l.expect("OK", partialItem("FLUSHALL"))
+		l.expect(":0", partialItem("DBSIZE"))
+	}
 }
 
 func TestRefusedReads(t *testing.T) {
@@ -62,8 +83,8 @@ func TestRefusedItems(t *testing.T) {
 	a.says(errNonLocal, "SORT list GET {x}string:* STORE y")
 	a.says(":0", "EXISTS y")
 	a.says(errOtherGroup, "SWAPDB 0 1")
-	a.expect(errSlotRefused, item("SPUBLISH", "x", "m"), item("FLUSHALL"), Transaction(nil, nil, [][]byte{item("FLUSHDB")}),
-		scriptItem("return redis.call('FLUSHALL')"))
+	a.expect(errSlotRefused, item("SPUBLISH", "x", "m"), partialItem("FLUSHALL"), Transaction(nil, nil, [][]byte{item("FLUSHDB")}),
+		ForScript("default", partialItem("EVAL", "return redis.call('FLUSHALL')", "0")))
 	a.db = 1
 	a.says("OK", "SET x 1")
 	a.says(errNonLocal, "MOVE x 0")

@@ -243,7 +243,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 		panic(fmt.Sprintf("fsm: entry %d: %v", m.state.index, err))
 	}
 	// A command that waits is not checked again: Freeze has ended those that must not run.
-	if (m.state.guarded || m.refusals.any) && ctx.ready == nil && m.refusesItem(spec, h.DB, args) {
+	if (m.state.guarded || m.refusals.any) && ctx.ready == nil && m.refusesItem(spec, h, args) {
 		refuseSlot(out)
 		return false
 	}
@@ -251,7 +251,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.begin(m.state, Call{Spec: spec, DB: h.DB, Args: args, Out: out}, seed)
+	ctx.begin(m.state, Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial}, seed)
 	ctx.writing, ctx.machine, ctx.item = true, m, item
 	m.reportAdded()
 	if spec.Is(command.Internal) && hooksOf(spec).unlimited {

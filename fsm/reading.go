@@ -28,6 +28,7 @@ type Call struct {
 	Out  reply.Sink
 
 	NoTouch     bool        // leave the access times of keys as they are, as CLIENT NO-TOUCH asks for
+	Partial     bool        // as in logitem.Header; it matters only for a script
 	User        string      // the ACL user for whom a script runs
 	Interrupted func() bool // reports whether to stop a script; nil for never
 
@@ -129,7 +130,7 @@ func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []
 			prefetchCalls(&ctx.prefetcher, m.state.databases[calls[i].DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
 		}
 		c := &calls[i]
-		if c.Refused = m.state.guarded && m.state.refusesCall(c); c.Refused {
+		if c.Refused = m.state.guarded && m.state.refusesCall(c, false); c.Refused {
 			answered, refused = i, true
 			break
 		}

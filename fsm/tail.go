@@ -90,7 +90,7 @@ func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t.reader = nil
-	if t.Call.Refused = m.state.guarded && m.state.refusesCall(&t.Call); t.Call.Refused {
+	if t.Call.Refused = m.state.guarded && m.state.refusesCall(&t.Call, false); t.Call.Refused {
 		return false
 	}
 	ctx := m.readers.Get().(*commandContext)

@@ -89,7 +89,7 @@ func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls
 		return false
 	}
 	for i := 0; m.state.guarded && i < len(calls); i++ {
-		if calls[0].Refused = m.state.refusesCall(&calls[i]); calls[0].Refused {
+		if calls[0].Refused = m.state.refusesCall(&calls[i], true); calls[0].Refused {
 			return true
 		}
 	}

@@ -69,10 +69,16 @@ func spreadGate(s *session, e *commandInfo, args [][]byte) string {
 	case e.spreadRefusal != nil:
 		return e.spreadRefusal(s.db, args, false)
 	case e.spec.Is(command.RunQueue):
-		for _, q := range s.multi.queue {
-			if q.spreadRefusal != nil && q.spreadRefusal(q.db, q.args, true) != "" {
-				return q.spreadRefusal(q.db, q.args, true)
-			}
+		return s.multi.spreadRefusal()
+	}
+	return ""
+}
+
+// spreadRefusal returns the error of the first command of a transaction that a spread cluster does not allow there, or "".
+func (t *transaction) spreadRefusal() string {
+	for _, q := range t.queue {
+		if q.spreadRefusal != nil && q.spreadRefusal(q.db, q.args, true) != "" {
+			return q.spreadRefusal(q.db, q.args, true)
 		}
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
@@ -144,12 +145,13 @@ func spreadFlush(e *commandInfo, all bool) handler {
 // owners of other slots get the flush again.
 func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 	left, applied := s.scope(s.srv.clusterMap()), false
+	item := logitem.Header{Author: s.author(false), Partial: true}.Append(nil, args)
 	for r := (rerouting{}); !left.IsEmpty() || root; {
 		before := r.route(s.srv)
 		var parts []routedCommand
 		for i := range before.Groups {
 			if g := &before.Groups[i]; !g.Slots.Intersect(left).IsEmpty() || root && g.Number == rootGroup {
-				parts = append(parts, routedCommand{commandInfo: e, args: args, slot: command.NoSlot, group: g.Number})
+				parts = append(parts, routedCommand{commandInfo: e, args: args, slot: command.NoSlot, group: g.Number, item: item})
 			}
 		}
 		s.runEach(parts)

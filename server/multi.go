@@ -215,7 +215,8 @@ func (s *session) proposeMulti(t *transaction, watched []byte) (replies []byte, 
 		}
 		read := marks[i] && q.mayRead()
 		reads = reads || read
-		item := logitem.Header{DB: q.db, Tracked: read}.Append(make([]byte, 0, logitem.Size(q.args)), q.args)
+		item := logitem.Header{DB: q.db, Tracked: read, Partial: s.scriptSeesShard(q.commandInfo)}.
+			Append(make([]byte, 0, logitem.Size(q.args)), q.args)
 		if q.route == asScript {
 			item = fsm.ForScript(s.user, item)
 		}

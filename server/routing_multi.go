@@ -116,6 +116,9 @@ func (s *session) routeMulti(t *transaction) (replies []byte, text string) {
 	for r := (rerouting{}); ; {
 		slot := command.NoSlot
 		if s.usesMap() {
+			if text := t.spreadRefusal(); text != "" { // the node may have learned only now that the cluster is spread
+				return nil, errExecRefused(text)
+			}
 			if slot = s.slotOfMulti(t); slot == command.SeveralSlots {
 				return nil, errCrossSlot
 			}

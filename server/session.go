@@ -101,7 +101,7 @@ func (s *session) reset() {
 // read returns a reading command as a call for the machine. With CLIENT NO-TOUCH the command does not change access times, unless
 // that is its purpose (command.AlwaysTouch).
 func (s *session) read(e *commandInfo, db int, args [][]byte, out reply.Sink, then func(*fsm.Call)) fsm.Call {
-	return fsm.Call{Spec: e.spec, DB: db, Args: args, Out: out, User: s.user, Then: then,
+	return fsm.Call{Spec: e.spec, DB: db, Args: args, Out: out, User: s.user, Then: then, Partial: s.scriptSeesShard(e),
 		NoTouch: s.shown.Load().noTouch && !e.spec.Is(command.AlwaysTouch)}
 }
 

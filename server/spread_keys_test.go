@@ -55,26 +55,32 @@ const spreadKeyCount = 60
 
 // startThreeGroups returns a cluster with the keys key:0, key:1 and so on. Group 1 has the lower half of the slots, and group 2 the upper.
 func startThreeGroups(t *testing.T, settings ...string) *threeGroups {
+	c, spread := startBeforeSpread(t, settings...)
+	spread()
+	c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
+	return c
+}
+
+// startBeforeSpread returns an empty cluster that is not spread, and the function that spreads it.
+func startBeforeSpread(t *testing.T, settings ...string) (c *threeGroups, spread func()) {
 	n := startLoading(t, append(settings, "enable-debug-command", "yes")...)
-	c := &threeGroups{fakeCluster: n.cluster, t: t, groups: []*fakeCluster{n.cluster}}
-	c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
-	for number := 1; number <= 2; number++ {
-		m := fsm.NewDataMachine(number)
-		c.groups = append(c.groups, &fakeCluster{m: m})
-		g := n.srv.newGroup(number, m)
-		shared, _ := c.m.SharedItem()
-		c.apply(number, shared)
-		c.change(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", number), Founder: 1}})
-		n.srv.addGroup(g)
-	}
+	c = &threeGroups{fakeCluster: n.cluster, t: t, groups: []*fakeCluster{n.cluster, {m: fsm.NewDataMachine(1)}, {m: fsm.NewDataMachine(2)}}}
 	n.srv.nodeID = "n1"
 	n.srv.attached.Store(&attachment{c}) // not Attach, which starts the controller
 	n.srv.Ready()
 	c.client = n.dial()
-	c.move(slots.Range(0, 8191), 0, 1)
-	c.move(slots.Range(8192, 16383), 0, 2)
-	c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
-	return c
+	return c, func() {
+		c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
+		for number := 1; number <= 2; number++ {
+			g := n.srv.newGroup(number, c.groups[number].m)
+			shared, _ := c.m.SharedItem()
+			c.apply(number, shared)
+			c.change(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", number), Founder: 1}})
+			n.srv.addGroup(g)
+		}
+		c.move(slots.Range(0, 8191), 0, 1)
+		c.move(slots.Range(8192, 16383), 0, 2)
+	}
 }
 
 func (c *threeGroups) apply(group int, item []byte) {

@@ -16,6 +16,12 @@ import (
 // seesOneShard reports whether commands on all keys cover only this node's shard, as in Redis Cluster.
 func (s *session) seesOneShard() bool { return s.clustered }
 
+// scriptSeesShard reports whether a command runs a script whose commands on all keys may cover only its group. A member does not know
+// the mode of a relayed client.
+func (s *session) scriptSeesShard(e *commandInfo) bool {
+	return s.seesOneShard() && e.spec.Script != 0 && s.usesMap()
+}
+
 // scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads. If it
 // leads none, they are those of the master that clients see it replicate.
 func (s *session) scope(m *clustermap.Map) (scope slots.Set) {

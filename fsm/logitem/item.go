@@ -3,6 +3,7 @@
 //	number        of the database, plus flags:
 //	              1<<32: the author follows
 //	              1<<33: the author's client-side cache keeps what the command reads
+//	              1<<34: the command may cover only the keys of this group (feature level 5)
 //	origin        the author, only with the flag
 //	number        of arguments, the command's name included: at least 1
 //	byte strings  the arguments
@@ -21,7 +22,8 @@ import (
 const (
 	flagAuthor  = 1 << 32
 	flagTracked = 1 << 33
-	flags       = flagAuthor | flagTracked
+	flagPartial = 1 << 34
+	flags       = flagAuthor | flagTracked | flagPartial
 
 	databasesMost = 1 << 31
 )
@@ -37,6 +39,9 @@ type Header struct {
 	Author *Origin
 	// Tracked is set if the author caches the keys that the command reads, and has to be told when they change.
 	Tracked bool
+	// Partial is set if the author knows that the cluster is spread, and that a command on all keys covers only those of this group. It
+	// applies to the commands of a script too.
+	Partial bool
 }
 
 // Append appends the item of a command to dst.
@@ -47,6 +52,9 @@ func (h Header) Append(dst []byte, args [][]byte) []byte {
 	first := uint64(h.DB)
 	if h.Tracked {
 		first |= flagTracked
+	}
+	if h.Partial {
+		first |= flagPartial
 	}
 	if h.Author != nil {
 		dst = h.Author.Append(binary.AppendUvarint(dst, first|flagAuthor))
@@ -92,7 +100,7 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 		o := ReadOrigin(r)
 		h.Author = &o
 	}
-	h.Tracked = first&flagTracked != 0
+	h.Tracked, h.Partial = first&flagTracked != 0, first&flagPartial != 0
 	if first &^= flags; first > databasesMost {
 		return h, 0
 	}

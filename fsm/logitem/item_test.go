@@ -18,6 +18,7 @@ func TestItemBytes(t *testing.T) {
 		{"of an author", Header{DB: 3, Author: author}.Append(nil, get), "\x83\x80\x80\x80\x10\x02n1\x07\xac\x02\x00\x02\x03get\x01k"},
 		{"tracked for an author", Header{DB: 3, Author: author, Tracked: true}.Append(nil, get), "\x83\x80\x80\x80\x30\x02n1\x07\xac\x02\x00\x02\x03get\x01k"},
 		{"in a transaction, tracked", Header{Tracked: true}.Append(nil, get), "\x80\x80\x80\x80\x20\x02\x03get\x01k"},
+		{"partial", Header{Partial: true}.Append(nil, get), "\x80\x80\x80\x80\x40\x02\x03get\x01k"},
 		{"in a high database", Append(nil, 1<<14, get), "\x80\x80\x01\x02\x03get\x01k"},
 	} {
 		if string(c.item) != c.want {
@@ -42,7 +43,7 @@ func TestHeaders(t *testing.T) {
 	for _, db := range []int{0, 15, 1 << 14, 1 << 20} {
 		for _, author := range []*Origin{nil, want} {
 			for _, tracked := range []bool{false, true} {
-				h, _, err := Read(Header{db, author, tracked}.Append(nil, get), nil)
+				h, _, err := Read(Header{DB: db, Author: author, Tracked: tracked}.Append(nil, get), nil)
 				if err != nil || h.DB != db || h.Tracked != tracked || (h.Author == nil) != (author == nil) || h.Author != nil && *h.Author != *want {
 					t.Errorf("database %d, author %v, tracked %v: got %v, error %v", db, author, tracked, h, err)
 				}

@@ -1,0 +1,81 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// The session takes the cluster for a single group, like a follower that is behind. The slots have moved when its request arrives.
+func TestAllKeysWithOldMap(t *testing.T) {
+	refused := "-" + errExecRefused(errSpreadMulti)
+	for _, test := range []struct {
+		lines, want string
+		left        int
+	}{
+		{"FLUSHALL", "+OK", 0},
+		{"FLUSHDB", "+OK", 0},
+		{"SELECT 1, FLUSHALL", "+OK", 0},
+		{"SELECT 1, FLUSHDB", "+OK", spreadKeyCount},
+		{"MULTI, FLUSHALL, EXEC", refused, spreadKeyCount},
+		{"MULTI, SET a 1, FLUSHDB, EXEC", refused, spreadKeyCount},
+		{"MULTI, PUBLISH a 1, KEYS *, EXEC", refused, spreadKeyCount},
+		{"MULTI, DBSIZE, EXEC", refused, spreadKeyCount},
+		{"EVAL return(redis.call(ARGV[1])) 0 FLUSHALL", errScriptAllKeys, spreadKeyCount},
+	} {
+		t.Run(test.lines, func(t *testing.T) {
+			c, spread := startBeforeSpread(t)
+			c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
+			lines := strings.Split(test.lines, ", ")
+			for _, line := range lines[:len(lines)-1] {
+				c.client.do(line)
+			}
+			c.onRequest(sync.OnceFunc(spread))
+			if got := c.client.do(lines[len(lines)-1]); !strings.HasPrefix(got, test.want) || !c.m.ClusterMap().IsSpread() {
+				t.Errorf("got %s, want %s", got, test.want)
+			}
+			c.client.expect("SELECT 0", "+OK")
+			c.client.expect("DBSIZE", fmt.Sprint(":", test.left))
+		})
+	}
+}
+
+const errScriptAllKeys = "-ERR Commands on all keys of a spread cluster are not allowed from script"
+
+func (c *threeGroups) expectScriptRefused(line string) {
+	c.t.Helper()
+	if got := c.client.do(line); !strings.HasPrefix(got, errScriptAllKeys) {
+		c.t.Errorf("%s: got %s", line, got)
+	}
+}
+
+func TestAllKeysInScripts(t *testing.T) {
+	const call = "EVAL return(redis.call(unpack(ARGV))) "
+	g := startThreeGroups(t)
+	for _, line := range []string{"FLUSHALL", "FLUSHDB", "DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY"} {
+		g.expectScriptRefused(call + "0 " + line)
+		g.expectScriptRefused(call + "1 a " + line)
+	}
+	g.client.expect("SELECT 1", "+OK")
+	g.client.expect("SET a 1", "+OK")
+	g.client.expect(call+"0 DBSIZE", ":1")
+	g.expectScriptRefused(call + "0 FLUSHALL")
+	g.client.expect(call+"0 FLUSHDB", "+OK")
+	g.client.expect("SELECT 0", "+OK")
+	g.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+
+	g = startThreeGroups(t, "cluster-enabled", "yes")
+	g.groups[1].follows.Store(true)
+	own := fmt.Sprint(":", len(populatedKeys(slots.Range(8192, 16383))))
+	g.client.expect(call+"0 DBSIZE", own)
+	g.client.expect("MULTI", "+OK")
+	g.client.expect(call+"1 a DBSIZE", "+QUEUED")
+	g.client.expect("EXEC", "["+own+"]")
+	g.client.expect(call+"0 FLUSHDB", "+OK")
+	g.client.expect("DBSIZE", ":0")
+	g.groups[2].follows.Store(true) // so the script runs in group 0
+	g.expectScriptRefused(call + "0 DBSIZE")
+}
