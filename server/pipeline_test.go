@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -17,6 +18,25 @@ func TestPipelineKeepsOrder(t *testing.T) {
 		if got := c.read(); got != w {
 			t.Errorf("reply %d: %q, want %q", i, got, w)
 		}
+	}
+}
+
+// A value may contain the bytes that stand for a refusal. The commands around it must run once.
+func TestValueThatLooksLikeARefusal(t *testing.T) {
+	value, got := strconv.Quote(slotRefusal), slotRefusal
+	const notInteger = "-ERR value is not an integer or out of range"
+	for name, n := range map[string]*node{"leader": start(t), "follower": start(t).follower()} {
+		t.Run(name, func(t *testing.T) {
+			c := n.dial()
+			c.send("SET k "+value, "INCR n", "GETSET k "+value, "INCR k", "INCR n", "RPUSH l "+value+" x")
+			c.expectReplies("+OK", ":1", got, notInteger, ":2", ":2")
+			c.send("CLIENT REPLY OFF", "INCR n", "GETSET k "+value, "INCR k", "CLIENT REPLY ON", "GET n")
+			c.expectReplies("+OK", "3")
+			c.expect("BLPOP l 0", "[l "+got+"]")
+			c.expect(`EVAL "redis.call('incr', 'n') return {err = string.char(13)}" 0`, "- ")
+			c.send("GET n", "LLEN l")
+			c.expectReplies("4", ":1")
+		})
 	}
 }
 
