@@ -252,6 +252,36 @@ func TestClaims(t *testing.T) {
 	})
 }
 
+// TestReplicaClaims: a replica of a group asks for the leadership, unless the home or another replica has it.
+func TestReplicaClaims(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		roles  []clustermap.Role
+		view   string
+		claims []string
+	}{
+		{"another member leads", []clustermap.Role{{Node: "a", ReplicaOf: 1}}, "c a b-", []string{"claim"}},
+		{"the home leads", []clustermap.Role{{Node: "a", ReplicaOf: 1}}, "b a c", nil},
+		{"another replica leads", []clustermap.Role{{Node: "a", ReplicaOf: 1}, {Node: "c", ReplicaOf: 1}}, "c a b-", nil},
+		{"replica of another group", []clustermap.Role{{Node: "a", ReplicaOf: 2}}, "c a b-", nil},
+		{"draining", []clustermap.Role{{Node: "a", ReplicaOf: 1, Draining: true}}, "c a b-", nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := spreadMap(groupOf("abc"))
+				m.Groups[1].Home, m.Roles = "b", c.roles
+				n := startFake(t, m, 1)
+				n.mu.Lock()
+				n.view = viewOf(c.view)
+				n.mu.Unlock()
+				n.expect(t, time.Minute, "open", "serve")
+				n.ready.Store(true)
+				n.expect(t, shortestClaimPause/2, c.claims...)
+			})
+		})
+	}
+}
+
 func TestSurplus(t *testing.T) {
 	for view, want := range map[string]string{
 		"a b c":      "",

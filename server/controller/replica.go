@@ -150,17 +150,36 @@ func (r *replica) round(ctx context.Context, g *clustermap.Group, leads bool) er
 		r.claim.leads(time.Now())
 		return errors.Join(r.publish(ctx, g), r.removeOthers(ctx, g))
 	}
-	if g.Home == r.NodeID && r.served.Load() {
-		return r.claimLeadership(ctx)
+	if m := r.Map(); rank(m, g, r.NodeID) > otherRank && r.served.Load() {
+		return r.claimLeadership(ctx, m, g)
 	}
 	return nil
 }
 
-// claimLeadership asks the leader to transfer the leadership to this node, which is the group's home. The home asks, because only it knows
-// that it is ready for clients.
-func (r *replica) claimLeadership(ctx context.Context) error {
+// Ranks say which member is to lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
+// Cluster. Other members usually lead a group of their own already.
+const (
+	otherRank = iota
+	replicaRank
+	homeRank
+)
+
+func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
+	switch role := m.Role(id); {
+	case id == g.Home:
+		return homeRank
+	case role.ReplicaOf == g.Number && !role.Draining && slices.Contains(g.Members, id):
+		return replicaRank
+	}
+	return otherRank
+}
+
+// claimLeadership asks a leader of a lower rank to transfer the leadership to this node. This node asks, because only it knows that it is
+// ready for clients.
+func (r *replica) claimLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := r.View(r.number)
-	if v.Leader == "" || v.Leader == r.NodeID || !v.member(r.NodeID).Voter || v.DiskFull || !r.claim.due(time.Now()) {
+	outranks := v.Leader != "" && rank(m, g, r.NodeID) > rank(m, g, v.Leader)
+	if !outranks || !v.member(r.NodeID).Voter || v.DiskFull || !r.claim.due(time.Now()) {
 		return nil
 	}
 	if err := r.catchUp(ctx, r.number); err != nil { // writes wait while the leader brings this node up to date
@@ -170,13 +189,13 @@ func (r *replica) claimLeadership(ctx context.Context) error {
 	return within(ctx, func(ctx context.Context) error { return r.Cluster.RequestTransfer(ctx, r.number, v.Term, r.NodeID) })
 }
 
-// The pauses between two requests of a home node for the leadership.
+// The pauses between two requests of a node for the leadership.
 const (
 	shortestClaimPause = time.Second
 	longestClaimPause  = time.Minute
 )
 
-// A claim spaces the requests of a home node for the leadership. The pause doubles with each request, so a node that keeps losing the
+// A claim spaces the requests of a node for the leadership. The pause doubles with each request, so a node that keeps losing the
 // leadership disturbs its group less and less. It is reset when the node still leads longestClaimPause after its last request.
 type claim struct {
 	at    time.Time
