@@ -99,6 +99,11 @@ func addSlots(s *session, set slots.Set) string {
 		srv.tools.claim(earlier.Union(set))
 		return ""
 	}
+	if home := srv.clusterMap().HomeGroup(srv.nodeID); home != nil {
+		if err := slotError(errSlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps accepts these, because it is repeated
+			return err.Error()
+		}
+	}
 	claimed := false
 	text := s.awaitGoal(changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		if !claimed {

@@ -143,6 +143,7 @@ func TestClusterTools(t *testing.T) {
 func testSlotCommands(t *testing.T, nodes []*process) {
 	say, replica, target := nodes[0].talk(), nodes[1].clusterName(), nodes[2].clusterName()
 	say("CLUSTER ADDSLOTS 6000", "Slot 6000 is already busy")
+	say("CLUSTER ADDSLOTS 0", "Slot 0 is already busy")
 	say("CLUSTER DELSLOTS 0", "without an owner")
 	say("CLUSTER FLUSHSLOTS", "without an owner")
 	say("CLUSTER RESET", "cannot be reset")
