@@ -156,6 +156,10 @@ test-compose: build ## the end-to-end test on docker-compose, where a Docker eng
 conformance: build ## Redis' own test suite; REDIS_SRC is its source, else apt-get source fetches it; UNITS="unit/sort …" NODES=3
 	./cmd/redraft/testdata/conformance.sh $(BIN)
 
+.PHONY: conformance-cluster
+conformance-cluster: build ## Redis' own tests of Redis Cluster; REDIS_SRC is the source of 7.0.15, LATER_SRC of 7.4.1; FILES="cli 02 …"
+	./cmd/redraft/testdata/conformance-cluster.sh $(BIN)
+
 .PHONY: bench
 bench: build ## what docs/performance.md reports, beside redis-server: about a quarter of an hour on an idle machine
 	$(GO) run ./cmd/bench throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
