@@ -160,11 +160,11 @@ func (s *Server) takeOverShard() goal {
 	began := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
 		t, home := s.Topology(), m.HomeGroup(s.nodeID)
-		if shard := t.ShardOf(s.nodeID); !began && shard != nil && shard.Leader == s.nodeID {
+		number := m.Role(s.nodeID).ReplicaOf // not 0 for a replica that leads only because its master is down
+		if shard := t.ShardOf(s.nodeID); !began && number == 0 && shard != nil && shard.Leader == s.nodeID {
 			return nil, errors.New(errFailoverMaster)
 		}
 		began = true
-		number := m.Role(s.nodeID).ReplicaOf
 		g := m.Group(number)
 		switch {
 		case number == 0 && home != nil && home.Status.Leader == s.nodeID:

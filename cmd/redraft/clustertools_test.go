@@ -188,4 +188,21 @@ func TestClusterToolsCreateReplicas(t *testing.T) {
 		return err
 	})
 	awaitLayout(t, nodes, strings.Join(want, ", "))
+
+	// A replica takes the place of a master that is down, and FAILOVER makes that last.
+	replica := slices.Index(want, "of 1")
+	nodes[1].kill()
+	eventually(t, "the replica to lead", func() error {
+		if role := nodes[replica].must("ROLE").([]any)[0]; role != "master" {
+			return fmt.Errorf("its role is %s", role)
+		}
+		return nil
+	})
+	eventually(t, "FAILOVER to succeed", func() error {
+		_, err := nodes[replica].ask("CLUSTER", "FAILOVER")
+		return err
+	})
+	nodes[1].start().ready()
+	want[replica], want[1] = want[1], fmt.Sprint("of ", replica)
+	awaitLayout(t, nodes, strings.Join(want, ", "))
 }
