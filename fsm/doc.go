@@ -7,6 +7,8 @@
 //
 // Commands that only read run on one node, without an entry (Machine.Read).
 //
+// Each Raft group has a Machine of its own. In a spread cluster, a Machine refuses commands on slots that its group does not own.
+//
 // # Files
 //
 //	machine.go                     Machine, which applies entries
@@ -21,5 +23,8 @@
 //	transaction.go, watch.go       MULTI and WATCH
 //	scripting.go                   the commands that scripts call
 //	parameters.go, level.go        replicated parameters, and the feature level
+//	ownership.go, guard.go         the slots of the group, and the refusal of commands on others
+//	cmd_move.go, sender.go         move slots to another group
+//	clustermap.go, shared.go       the cluster map, and the state that all groups share
 //	internal.go                    commands that nodes propose and clients cannot send
 package fsm

@@ -16,8 +16,8 @@ import (
 //     database. The command answers with an error, because sending it to another group would not help.
 //
 // A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose map is
-// out of date sends it to group 0. So that refuses it in an item or a transaction once slots have left, unless the item is marked
-// (logitem.Header.Partial). In a script the command answers with an error, in every group.
+// out of date sends it to group 0. So once slots have left, group 0 refuses it in an item or a transaction. In a script the command answers
+// with an error, in every group. Neither applies to an item that is meant for one group (logitem.Header.Partial).
 
 // slotHooks say how a command without keys depends on slots (command.Spec.Hooks).
 type slotHooks struct {

@@ -141,8 +141,8 @@ func spreadFlush(e *commandInfo, all bool) handler {
 // flushGroups sends a flush to the groups in the scope, and with root to group 0 in any case. It returns an error text, or "".
 //
 // Slots may move from a group that is not flushed yet to one that is. But the source refuses the flush from GIVE until the map has the
-// move. So a slot is empty if its group has taken the flush, and a map that is read afterwards shows that the slot has not moved. The
-// owners of other slots get the flush again.
+// move. So a slot is certainly empty if two things hold: its group has applied the flush, and a later map shows that the slot has not
+// moved. The owners of the other slots get the flush again.
 func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 	left, applied := s.scope(s.srv.clusterMap()), false
 	item := logitem.Header{Author: s.author(false), Partial: true}.Append(nil, args)

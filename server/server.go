@@ -5,6 +5,9 @@
 //	  read                   waits as the consistency level demands, then Machine.Read            → reply
 //	  write                  Cluster.Propose on the leader; on a follower what replica-writes says → reply
 //
+// In a spread cluster a node has a Machine for each group of which it has a copy (group.go). A read or a write first finds the group of its
+// slot (routing.go). If the node has no copy of that group, a member runs the command (relay.go).
+//
 // The workers of an event loop serve the connections in turns (package eventloop). During a turn, the worker owns the session and
 // executes its commands in order. Commands that arrive together are executed together: consecutive writes are one proposal,
 // consecutive reads are one call of Machine.Read, and the replies are sent at once.

@@ -82,9 +82,9 @@ type CancelMove struct {
 }
 
 // Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map has this
-// attempt already, or a later one. It fails if the group that has taken the slots was dropped, and the slots stay where they were. No
-// command has reached that group, unless it was abandoned: a group that any map has routed to cannot be sealed after it has taken slots.
-// It also fails if that group is in Map.Abandoned.
+// attempt already, or a later one. It fails if the group that has taken the slots was dropped, and the slots stay where they were. That
+// loses no write: either no map has ever routed commands to that group, or it was sealed, and so cannot have taken the slots. The exception
+// is a group that AbandonGroup has dropped without a seal. Moved also fails if the group is in Map.Abandoned.
 type Moved struct {
 	Slots   slots.Set `json:"slots"`
 	From    int       `json:"from"`

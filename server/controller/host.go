@@ -21,8 +21,8 @@ type host struct {
 
 // round takes the next steps as a host, and as the leader of group 0.
 //
-// The node must be ready. Its map is then at least as new as each map for which it has ever opened a copy. An older map may lack a group
-// or a membership, and the node would delete data that it has acknowledged.
+// The node must be ready. Before that, its map may be older than the one for which it has opened a copy. Such a map may lack the group or
+// the membership, and the node would delete data that it has acknowledged.
 func (h *host) round(ctx context.Context) {
 	if !h.moves {
 		h.moves = true
@@ -110,8 +110,8 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 }
 
 // lost reports whether a group without slots may never have a leader, because of this node: an earlier process was to create it, or the
-// node has lost a copy without which there is no majority. Such a group cannot be sealed. It is abandoned, and its home node adds
-// another one.
+// node has lost a copy without which there is no majority. Such a group cannot be sealed. It is dropped without a seal
+// (clustermap.Step.AbandonGroup), and its home node adds another one.
 func (h *host) lost(g *clustermap.Group) bool {
 	if g.Founder != 0 {
 		return g.Home == h.NodeID && g.Founder != h.Incarnation

@@ -4,6 +4,8 @@
 // A group is a shard. Its leader is the master, and its other members are replicas. Its term is the configuration epoch, and the index that a
 // node has applied is its replication offset. During an election the last leader stays the master, because clients discard a map in which a
 // slot has no master.
+//
+// In a spread cluster, the groups of the Map are not Raft groups. topology.Shards makes them, so that each node is in only one.
 package rediscluster
 
 import (

@@ -95,7 +95,7 @@ func (s *sides) findMasters(ctx context.Context) error {
 		return fmt.Errorf("%s and %s belong to the same cluster", seed.addr, s.target.addr)
 	}
 	info, err := seed.info(ctx, "cluster")
-	if err != nil || info["cluster_enabled"] != "1" || seed.clusterID != "" { // each node of redraft has all keys
+	if err != nil || info["cluster_enabled"] != "1" || seed.clusterID != "" { // redraft counts as one server
 		return err
 	}
 	if s.owners, err = s.readOwners(ctx, seed); err != nil {
