@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -16,17 +15,16 @@ import (
 var ErrAttemptEnded = errors.New("the attempt to move the slots has ended")
 
 // A Sender makes the items that copy the keys of an attempt to the target. It scans the slots once, and remembers which of the
-// scanned keys change. It belongs to one node and is not replicated. Its methods may be called from any goroutine.
+// scanned keys change. It belongs to one node and is not replicated. One goroutine at a time may call its methods, in parallel with Apply.
 type Sender struct {
 	machine *Machine
 	state   *state
 	attempt Attempt
 
-	// The methods use these fields under mu and the machine's read lock. The machine uses them under its write lock.
-	mu      sync.Mutex // locked before Machine.mu
-	cursor  uint64     // as that of SCAN: the keys before it were sent
-	scanned int        // keys that were sent of the cursor's slot
-	changed []string   // keys before the cursor that must be sent again, the oldest change first
+	// The methods use these fields under the machine's read lock. The machine uses them under its write lock.
+	cursor  uint64   // as that of SCAN: the keys before it were sent
+	scanned int      // keys that were sent of the cursor's slot
+	changed []string // keys before the cursor that must be sent again, the oldest change first
 	queued  map[string]bool
 	rounds  int // that are complete
 	left    int // changed keys that the present round has still to send; 0 between rounds
@@ -75,15 +73,13 @@ func (s *Sender) keyChanged(key []byte) {
 // it is made. The target must apply all items in their order. An item answers OK, also when it is repeated; after any other status
 // the attempt cannot succeed.
 func (s *Sender) Next(maxBytes int) (item []byte, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	p, err := s.fill(int64(maxBytes))
 	if err != nil || p.batch == nil {
 		return nil, err
 	}
 	file, access, err := p.batch.Close()
 	if err != nil {
-		s.close() // the keys count as sent
+		s.Close() // the keys count as sent
 		return nil, fmt.Errorf("writing keys for another group: %w", err)
 	}
 	item, s.receipt = keysItem(&s.attempt, s.receipt, file, access)
@@ -181,8 +177,6 @@ func sizeToSend(db *keyspace.Database, ref keyspace.Ref, key []byte) int64 {
 // Pending returns how many keys are waiting to be sent, and their memory in bytes. For the keys that were never sent, both are
 // estimates. largestKey is the largest of those that must be sent again. All are zero after the attempt has ended.
 func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.machine.mu.RLock()
 	defer s.machine.mu.RUnlock()
 	if s.ended() {
@@ -209,27 +203,13 @@ func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 }
 
 // Rounds returns how many rounds Next has completed. The first round is the scan. Each later one has the keys that waited at its start.
-func (s *Sender) Rounds() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.rounds
-}
+func (s *Sender) Rounds() int { return s.rounds }
 
 // Receipt returns the number and the digest of the items that Next has returned. Give adds the rest.
-func (s *Sender) Receipt() Receipt {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.receipt
-}
+func (s *Sender) Receipt() Receipt { return s.receipt }
 
 // Close ends the tracking of changes. It may be called more than once.
 func (s *Sender) Close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.close()
-}
-
-func (s *Sender) close() {
 	m := s.machine
 	m.mu.Lock()
 	defer m.mu.Unlock()
