@@ -136,6 +136,7 @@ func check(t *testing.T, err error) {
 
 // TestDataGroups: two data groups have their own logs and members, and go on after all nodes have got new addresses one by one.
 func TestDataGroups(t *testing.T) {
+	changesAddresses(t)
 	var snapshots atomic.Int32
 	c := newTestCluster(t, 3, func(o *Options) { o.OnSnapshot = func(string) { snapshots.Add(1) } })
 	one, two := newTestGroup(t, 1, c.nodes...), newTestGroup(t, 2, c.nodes[1])
@@ -190,7 +191,7 @@ func TestDataGroupLosses(t *testing.T) {
 		n.kill()
 		check(t, loss.do())
 		c.restart(n, func(o *Options) {
-			if o.NodeID, o.Join = id, c.joinAddr; loss.name == "directory" {
+			if o.NodeID, o.Join = id, c.joinAddr; loss.name == "directory" && !raceDetector { // see changesAddresses
 				o.Listen = "127.0.0.1:0"
 			}
 		})

@@ -80,6 +80,7 @@ func addrsOf(nodes []*process) (addrs string) {
 
 // TestClusterTools takes a cluster through its life with redis-cli --cluster. The hash tag k596 has slot 0.
 func TestClusterTools(t *testing.T) {
+	skipIfShort(t)
 	requirePrograms(t, "redis-cli", "redis-server")
 	nodes := startAlone(t, 5)
 	seed := nodes[0].addr
@@ -164,6 +165,7 @@ func testSlotCommands(t *testing.T, nodes []*process) {
 
 // TestClusterToolsCreateReplicas compares the cluster with what create has announced. Then a replica takes the place of a lost master.
 func TestClusterToolsCreateReplicas(t *testing.T) {
+	skipIfShort(t)
 	requirePrograms(t, "redis-cli")
 	nodes := startAlone(t, 6)
 	out := clusterTool(t, "create", addrsOf(nodes), "--cluster-replicas 1")

@@ -85,7 +85,9 @@ func TestSpreadAndGather(t *testing.T) {
 func (c *spreadCluster) cancelSlowMove(to *process) {
 	from := c.find("slots to give", func(g groupInfo) bool { return g.number != 0 && g.home != to.addr })
 	key := c.keyAt(c.node(from.home), "large")
-	c.admin("SET", key, strings.Repeat("x", 900<<10))
+	for _, name := range []string{key, "{" + key + "}2"} { // the first item of a move does not wait for the rate
+		c.admin("SET", name, strings.Repeat("x", 900<<10))
+	}
 	c.admin("CONFIG", "SET", "cluster-move-rate", "1")
 	to.must("RAFT", "MOVE", from.slots.String(), "TO", to.addr)
 	moves := field(to.must("RAFT", "MOVES"), "moves").([]any)
@@ -102,6 +104,7 @@ func (c *spreadCluster) cancelSlowMove(to *process) {
 
 // TestSpreadRestarts: the home node gets its group back after a crash, after a restart of all nodes, and with an emptied directory.
 func TestSpreadRestarts(t *testing.T) {
+	skipIfShort(t)
 	c := startSpread(t, 3)
 	c.fill(spreadKeys)
 	p := c.nodes[1]
@@ -145,6 +148,7 @@ func TestSpreadRestarts(t *testing.T) {
 
 // TestSpreadGrows: with cluster-auto-balance, new nodes get slots, and each node is in three groups.
 func TestSpreadGrows(t *testing.T) {
+	skipIfShort(t)
 	c := startUnspread(t, 3)
 	c.fill(spreadKeys)
 	c.admin("CONFIG", "SET", "cluster-auto-balance", "yes")
@@ -173,6 +177,7 @@ func TestSpreadGrows(t *testing.T) {
 
 // TestSpreadShrinks: a node that runs is removed only after it was drained. A dead node is replaced.
 func TestSpreadShrinks(t *testing.T) {
+	skipIfShort(t)
 	c := startSpread(t, 4)
 	c.fill(spreadKeys)
 	p := c.nodes[3]
@@ -196,7 +201,8 @@ func TestSpreadShrinks(t *testing.T) {
 }
 
 func TestDevSpread(t *testing.T) {
-	dev, nodes := newDev(t, "--spread")
+	skipIfShort(t)
+	dev, nodes := newDev(t, append([]string{"--spread", "--"}, avoidElections()...)...)
 	dev.start()
 	for _, p := range nodes {
 		p.done = dev.done

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
@@ -13,7 +14,7 @@ import (
 func startAlone(t *testing.T, n int, args ...string) (nodes []*process) {
 	t.Helper()
 	for i := range n {
-		flags := append([]string{"--cluster-enabled", "yes", "--heartbeat-timeout", "1500"}, args...) // a busy machine must not cause an election
+		flags := append(avoidElections("--cluster-enabled", "yes"), args...)
 		nodes = append(nodes, newNode(t, fmt.Sprint("node", i+1), flags...).start())
 	}
 	for _, p := range nodes {
@@ -37,6 +38,7 @@ func (p *process) talk() func(line, want string) {
 	p.t.Cleanup(c.close)
 	return func(line, want string) {
 		p.t.Helper()
+		_ = c.conn.SetDeadline(time.Now().Add(testTimeout))
 		if got := fmt.Sprint(c.do(strings.Fields(line)...)); !strings.Contains(got, want) {
 			p.t.Fatalf("%s: %s: got %s, want %s", p.name, line, got, want)
 		}
@@ -94,7 +96,7 @@ func TestMeetSecure(t *testing.T) {
 	ca := authority.New(t)
 	config, _, _ := secureClient(t, ca)
 	start := func(name string, args ...string) *process {
-		return newSecureNode(t, name, config, slices.Concat(secureFlags(ca, ca, name), []string{"--cluster-enabled", "yes"}, args)...).start()
+		return newSecureNode(t, name, config, slices.Concat(secureFlags(ca, ca, name), avoidElections("--cluster-enabled", "yes"), args)...).start()
 	}
 	member := start("member", "--requirepass", "right")
 	same, none := start("same", "--requirepass", "right"), start("none", "--masterauth", "right")

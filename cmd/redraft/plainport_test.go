@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,8 +33,9 @@ func (p *process) plainAddr() string {
 
 // TestPlainPort: at plain-port, clients of a spread cluster must see a single server, while the usual port speaks Redis Cluster.
 func TestPlainPort(t *testing.T) {
+	skipIfShort(t)
 	flags := func() []string {
-		return []string{"--cluster-enabled", "yes", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]), "--notify-keyspace-events", "E$"}
+		return avoidElections("--cluster-enabled", "yes", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]), "--notify-keyspace-events", "E$")
 	}
 	p := newNode(t, "node1", flags()...).start().ready()
 	c := &spreadCluster{t: t, nodes: []*process{p}, added: 1}
@@ -56,7 +58,6 @@ func TestPlainPort(t *testing.T) {
 		{"MSET " + own + " 1 " + relayed + " 2", "OK", "CROSSSLOT"},
 		{"INCR " + relayed, "3", "MOVED"},
 		{"DBSIZE", "2", "1"},
-		{"INFO keyspace", "db0:keys=2,", "db0:keys=1,"},
 		{"ASKING", "unknown command", "OK"},
 		{"MULTI", "OK", "OK"}, {"SELECT 1", "QUEUED", "QUEUED"}, {"EXEC", "OK", "not allowed in cluster mode"},
 		{"SELECT 0", "OK", "OK"},
@@ -64,6 +65,10 @@ func TestPlainPort(t *testing.T) {
 		plain.expect(step[0], step[1])
 		clustered.expect(step[0], step[2])
 	}
+	eventually(t, "INFO to count the keys", func() error { // it does not wait long for another node
+		return errors.Join(containsEach(plain.do("INFO", "keyspace"), "db0:keys=2,"),
+			containsEach(clustered.do("INFO", "keyspace"), "db0:keys=1,"))
+	})
 	if got := plain.do("EVAL", "#!lua flags=no-cluster\nreturn redis.call('GET', KEYS[1])", "1", relayed); !strings.Contains(got, "3") {
 		t.Errorf("a relayed script with no-cluster: %s", got)
 	}
@@ -85,8 +90,8 @@ func TestPlainPort(t *testing.T) {
 
 func TestPlainPortNeedsClusterMode(t *testing.T) {
 	p := newNode(t, "node", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]))
-	out, errors, status := execute(t, nil, program, p.args...)
-	if status == 0 || !strings.Contains(out+errors, "plain-port needs cluster-enabled") {
-		t.Errorf("status %d: %s%s", status, out, errors)
+	out, errs, status := execute(t, nil, program, p.args...)
+	if status == 0 || !strings.Contains(out+errs, "plain-port needs cluster-enabled") {
+		t.Errorf("status %d: %s%s", status, out, errs)
 	}
 }

@@ -67,6 +67,7 @@ func (c relayClient) send(lines ...string) {
 
 // reply returns the next reply as text. Of an error it returns the first word, and "closed" if the connection has ended.
 func (c relayClient) reply() string {
+	_ = c.conn.SetDeadline(time.Now().Add(testTimeout))
 	answer, err := c.read(0)
 	var refusal replyError
 	switch {
@@ -129,6 +130,7 @@ func invalidated(keys string) string { return "[message __redis__:invalidate " +
 
 // TestRelay: clients of a node without a copy of a group can do what they can at a member, also when the member fails.
 func TestRelay(t *testing.T) {
+	skipIfShort(t)
 	r := startRelay(t)
 	for _, part := range []struct {
 		name string

@@ -145,7 +145,6 @@ func (w *workload) publish(r relayCase, at, from *process, tag string) {
 			"EVAL return_redis.call('PUBLISH',KEYS[1],ARGV[1]) 1 @c e"+v, "0", "SPUBLISH @s s"+v, "1"); err != nil { // scripts do not count
 			return err
 		}
-		hears.send()
 		got := hears.reply()
 		if err := reads.check("GET @note", v); err != nil {
 			return err

@@ -142,8 +142,6 @@ func (r *routingCase) waitAt(t *testing.T, p *process, tag string) (serve func()
 	reads.send("XREAD BLOCK 0 STREAMS " + key + "s $")
 	return func() {
 		adds.run("RPUSH "+key+" a b", "2", "XADD "+key+"s 2 f v", "2-0")
-		pops.send()
-		reads.send()
 		pops.expect("[" + key + " a]")
 		reads.expect("[[" + key + "s [[2-0 [f v]]]]]")
 		adds.run("LPOP "+key+" 2", "[b]")
@@ -170,15 +168,21 @@ func (r *routingCase) tracking(t *testing.T) {
 	c, listener := at.track(t, "")
 	c.run("GET @t", "<nil>")
 	r.moveTag(r.nodes[1])
-	listener.send()
 	listener.expect(invalidated("<nil>"))
-	c.run("GET @t", "<nil>")
-	r.dial(t, r.nodes[1]).run("SET @t 1", "OK")
-	for got := listener.reply(); got != invalidated("[@t]"); got = listener.reply() {
-		if got != invalidated("<nil>") {
+	writer := r.dial(t, r.nodes[1])
+	writer.run("SET @t 1", "OK")
+	eventually(t, "the invalidation of the key", func() error { // the end of the move may invalidate all keys again
+		c.run("GET @t", "1")
+		writer.run("SET @t 1", "OK")
+		switch got := listener.reply(); got {
+		case invalidated("[@t]"):
+		case invalidated("<nil>"):
+			return errors.New("all keys were invalidated")
+		default:
 			t.Fatalf("got %q", got)
 		}
-	}
+		return nil
+	})
 	r.moveTag(r.nodes[0])
 }
 

@@ -26,6 +26,7 @@ func (p *process) mustFail(want string, words ...string) {
 // TestSpreadBackup: a backup through a node that lacks a group must have each key once, although slots move meanwhile. Nothing that has
 // only one group may pass for a copy of the cluster.
 func TestSpreadBackup(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	const keys = 600
 	c := startUnspread(t, 4)
@@ -129,6 +130,7 @@ func (p *process) psync(id, offset string) (*client, []string) {
 
 // TestSpreadEndsStreamAndArchive: replicas and the archive get only group 0, so they must not seem to work in a spread cluster.
 func TestSpreadEndsStreamAndArchive(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	archive := t.TempDir()
 	c := startUnspread(t, 1)
@@ -145,9 +147,7 @@ func TestSpreadEndsStreamAndArchive(t *testing.T) {
 	}
 	p.mustFail("redraft backup", "SYNC")
 	p.mustFail("spread cluster", "REPLICAOF", "127.0.0.1", "1")
-	if info := archiving.must("INFO", "persistence").(string); !strings.Contains(info, "archive_last_status:err") {
-		t.Errorf("INFO does not show that the archive is of no use: %s", info)
-	}
+	archiving.awaitInfo("archive_last_status", "err")
 	archiving.awaitArchived()
 	mustRefuse(t, "the cluster was spread", newNode(t, "late").restoreArgs("--to-latest", "--from", archive)...)
 	mustRun(t, newNode(t, "early").restoreArgs("--to-index", before, "--from", archive)...)

@@ -11,7 +11,8 @@ import (
 // startMonitoredSpread starts a spread cluster of n nodes. The first one has an HTTP port.
 func startMonitoredSpread(t *testing.T, n int) *spreadCluster {
 	t.Helper()
-	c := &spreadCluster{t: t, nodes: []*process{monitoredNode(t, "node1").start().ready()}, added: 1}
+	args := avoidElections()
+	c := &spreadCluster{t: t, args: args, nodes: []*process{monitoredNode(t, "node1", args...).start().ready()}, added: 1}
 	for range n - 1 {
 		c.add()
 	}
@@ -38,6 +39,7 @@ func (p *process) expectInfo(pairs ...string) {
 
 // TestSpreadFigures: INFO, the metrics and the console must cover the data groups, also those of which the node has no copy.
 func TestSpreadFigures(t *testing.T) {
+	skipIfShort(t)
 	const keys = 200
 	c := startMonitoredSpread(t, 4)
 	p := c.nodes[0]
@@ -70,7 +72,8 @@ func TestSpreadFigures(t *testing.T) {
 
 	before := p.figure("groups", "moves_slots")
 	c.move(strconv.Itoa(keySlot(own)), far)
-	if p.figure("groups", "moves_slots") != before+1 || p.figure("groups", "moves_longest_pause_usec") == 0 {
+	p.awaitInfo("moves_slots", fmt.Sprint(before+1)) // the mover counts after the map has changed
+	if p.figure("groups", "moves_longest_pause_usec") == 0 {
 		t.Errorf("INFO does not show the move: %s", p.must("INFO", "groups"))
 	}
 	p.awaitKeyspace("keys=202,expires=1,")
@@ -95,6 +98,7 @@ func (p *process) awaitKeyspace(want string) {
 // TestSpreadMaxmemory: a full node must make its large group evict, and not a small one. Without eviction it must stop all its groups, also
 // those whose leaders have no copy of the large one.
 func TestSpreadMaxmemory(t *testing.T) {
+	skipIfShort(t)
 	const room, size = 8 << 20, 64 << 10
 	c := startSpread(t, 4)
 	small := c.nodes[0]

@@ -24,6 +24,7 @@ func (p *process) salvage(group int, words ...string) (answer any) {
 // TestSalvageGroup: two of five nodes fail. The groups that they leave without a majority must be served again, from a copy or empty. A
 // member that comes back must keep its copy, and must not serve it.
 func TestSalvageGroup(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	const keys = 200
 	c := startSpread(t, 5, "--request-timeout", "2000")
@@ -86,6 +87,7 @@ func TestSalvageGroup(t *testing.T) {
 
 // TestRecoverSpread: two of four nodes are left. The new cluster must get the groups of the first, and the group that only the other has.
 func TestRecoverSpread(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	const keys = 200
 	c := startSpread(t, 4, "--request-timeout", "2000")

@@ -22,9 +22,28 @@ type spreadCluster struct {
 	added int        // how many nodes there have been
 }
 
+// avoidElections adds a heartbeat timeout to flags, which a busy machine does not exceed. A spread cluster has many leaders, and an election
+// in any group may rightly cost a client an error, or a subscriber a message.
+func avoidElections(args ...string) []string {
+	timeout := "1500"
+	if raceDetector {
+		timeout = "3000"
+	}
+	return append([]string{"--heartbeat-timeout", timeout}, args...)
+}
+
+// skipIfShort skips a test with -short.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("skipped with -short")
+	}
+}
+
 // startUnspread starts a cluster of n nodes with flags, which has only group 0.
 func startUnspread(t *testing.T, n int, args ...string) *spreadCluster {
 	t.Helper()
+	args = avoidElections(args...)
 	return &spreadCluster{t: t, args: args, nodes: startCluster(t, n, args...), added: n}
 }
 
@@ -65,11 +84,28 @@ func (c *spreadCluster) admin(words ...string) {
 	})
 }
 
-// spread spreads the cluster or balances it again, and waits until it has settled.
+// spread spreads the cluster or balances it again, and waits until it has settled. All nodes must run, and none may be drained.
 func (c *spreadCluster) spread() {
 	c.t.Helper()
 	c.admin("RAFT", "SPREAD")
 	c.settle()
+	c.awaitEvenMembers()
+	c.settle()
+}
+
+// awaitEvenMembers waits until each node is in three groups, or in all if there are fewer. The planner exchanges members only after the
+// last move, so the cluster seems to have settled for a moment before each exchange.
+func (c *spreadCluster) awaitEvenMembers() {
+	c.t.Helper()
+	for _, p := range c.nodes {
+		eventually(c.t, p.name+" to be in its share of the groups", func() error {
+			groups := slices.DeleteFunc(c.groups()[1:], func(g groupInfo) bool { return !slices.Contains(g.members, p.addr) })
+			if len(groups) != min(3, len(c.nodes)) {
+				return fmt.Errorf("it is in %v", groups)
+			}
+			return nil
+		})
+	}
 }
 
 // gather moves all slots back to group 0, and waits until that is the only group.

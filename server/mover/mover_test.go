@@ -246,7 +246,7 @@ func TestSlowLastKeysThawTheSlots(t *testing.T) {
 		}
 	})
 	w.awaitRest()
-	if p := d.Progress(); p.Failed == 0 || p.LongestPause < 100*time.Millisecond {
+	if p := d.Progress(); p.Failed == 0 || p.LongestPause < 50*time.Millisecond { // it begins a moment after the time limit
 		t.Errorf("%d attempts have failed, the longest pause is %v; steps: %s", p.Failed, p.LongestPause, w.stepsSoFar())
 	}
 	w.want(fmt.Sprint(":", 2*fewBytes), "STRLEN", "{k}0")

@@ -180,7 +180,11 @@ func exchange(t *testing.T, c *Client, commands string) *Stream {
 
 func TestStreamsAreReused(t *testing.T) {
 	c, a, b := start(t)
-	c.pool.idleTime = 500 * time.Millisecond
+	setIdleTime := func(d time.Duration) {
+		c.pool.mu.Lock()
+		defer c.pool.mu.Unlock()
+		c.pool.idleTime = d
+	}
 	s := send(t, c, "+one\r\n:2\r\n")
 	if got, p := answer(t, s); got != "+one\r\n|:2\r\n|" || p.Kind != Done || p.Result.WroteAt != 7 {
 		t.Fatalf("got %q, %+v", got, p)
@@ -194,11 +198,13 @@ func TestStreamsAreReused(t *testing.T) {
 	if exchange(t, c, "") == s {
 		t.Error("a stream with an unread answer was used again")
 	}
+	setIdleTime(0)
 	eventually(t, "idle connections are closed", func() bool {
 		a.Host.mu.Lock()
 		defer a.Host.mu.Unlock()
 		return len(a.origins) == 0
 	})
+	setIdleTime(idleTimeout)
 	if exchange(t, c, ""); b.ran.Load() != 0 {
 		t.Error("a member that was not needed counts as failed")
 	}
