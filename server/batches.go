@@ -114,6 +114,11 @@ func (s *session) proposeWrites() {
 	text := ""
 	if s.usesMap() {
 		s.proposeByMap(r, nil)
+	} else if s.followsRefusal() {
+		s.execTimes = s.execTimes[:0]
+		for range r.entries {
+			s.out.RefuseSlot()
+		}
 	} else if text = s.proposeBatch(r); text != "" {
 		s.failBatch(r, text)
 	} else if s.out.errors > 0 {

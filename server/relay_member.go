@@ -26,6 +26,7 @@ type memberSession struct {
 	stream  *relay.Conn
 	client  string      // address of the client of the present request
 	times   []int64     // execution times of its commands so far, in ns
+	refused bool        // one of its writes or scripts has got slotRefusal
 	release func() bool // stops watching for the end of the session's group; nil before the first request
 }
 
@@ -140,6 +141,7 @@ func (m *memberSession) adopt(g *group, h *relay.Header) {
 		m.pinTo(g)
 	}
 	m.db, m.level, m.client, m.times, m.repeatWith = h.DB, h.Level, h.Addr, m.times[:0], nil
+	m.refused = false
 	m.written = append(m.written[:0], ownWrite{group: g.number, index: h.WroteAt, behind: h.WroteAt != 0})
 	if m.out.protocol() != h.Protocol {
 		m.setProtocol(h.Protocol)
@@ -214,6 +216,18 @@ func (m *memberSession) result(h *relay.Header) relay.Result {
 	}
 	return r
 }
+
+// leavesRefusal is called after a write or a script was refused. It reports whether repeating it is left to the client's node.
+func (s *session) leavesRefusal() bool {
+	if s.pinned {
+		s.member.refused = true
+	}
+	return s.pinned
+}
+
+// followsRefusal reports whether a write or a script must be refused because an earlier one of the same request was. Otherwise it would run
+// before that one. A request takes several steps if one of its scripts is tried as a read, or if users change meanwhile.
+func (s *session) followsRefusal() bool { return s.pinned && s.member.refused }
 
 // notify sends a notice to the origin at once. No replies may be waiting to be sent before it. An error ends the stream.
 func (m *memberSession) notify(notice []byte) { _ = m.outbox.WriteReplies(notice, func() {}) }

@@ -223,7 +223,7 @@ func (s *session) readAll(r *run) {
 
 // repeatRefused repeats the writes of a batch that group 0 has refused. The replies to the batch begin at mark.
 func (s *session) repeatRefused(r *writeBatch, mark int) {
-	if s.pinned || s.out.overflowed || !bytes.Contains(s.out.Buf[mark:], []byte(slotRefusal)) {
+	if s.out.overflowed || !bytes.Contains(s.out.Buf[mark:], []byte(slotRefusal)) || s.leavesRefusal() {
 		return
 	}
 	replies := slices.Clone(s.out.Buf[mark:])
@@ -247,11 +247,11 @@ func (s *session) proposeByMap(r *writeBatch, earlier []byte) {
 			earlier = earlier[n:]
 		}
 		if alone := s.writeHandler(c); alone != nil && c.reply == nil {
-			s.runEach(commands[done:i])
+			s.runWrites(commands[done:i])
 			c.reply, done = s.capture(func() { alone(s, c.args, s.out) }), i+1
 		}
 	}
-	s.runEach(commands[done:])
+	s.runWrites(commands[done:])
 	r.buf, r.items = nil, nil // an entry whose outcome is unknown may still use them
 	s.execTimes = s.execTimes[:0]
 	for i := range commands {

@@ -20,6 +20,7 @@ type threeGroups struct {
 	t      *testing.T
 	groups []*fakeCluster // by number
 	client *client
+	srv    *Server
 
 	stepMu  sync.Mutex
 	request func() // called before each proposal and each wait for a read
@@ -68,7 +69,7 @@ func startBeforeSpread(t *testing.T, settings ...string) (c *threeGroups, spread
 	n.srv.nodeID = "n1"
 	n.srv.attached.Store(&attachment{c}) // not Attach, which starts the controller
 	n.srv.Ready()
-	c.client = n.dial()
+	c.client, c.srv = n.dial(), n.srv
 	return c, func() {
 		c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
 		for number := 1; number <= 2; number++ {

@@ -1,0 +1,94 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/relay"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// freezeUpperHalf freezes the slots of group 2, and returns the function that ends the attempt.
+func (c *threeGroups) freezeUpperHalf() (thaw func()) {
+	a := fsm.Attempt{From: 2, To: 1, Number: c.groups[2].m.Ownership().LastAttempt + 1, Slots: slots.Range(8192, 16383)}
+	c.apply(2, fsm.Leave(a))
+	c.apply(2, fsm.Freeze(a))
+	return func() { c.apply(2, fsm.Abort(a)) }
+}
+
+// watchedProposals calls before with each item that is proposed.
+type watchedProposals struct {
+	*threeGroups
+	before func(item []byte)
+}
+
+func (c watchedProposals) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
+	for _, item := range items {
+		c.before(item)
+	}
+	return c.threeGroups.Propose(ctx, group, items, local)
+}
+
+func TestPublishFollowsEarlierWrites(t *testing.T) {
+	c := startThreeGroups(t)
+	thaw := c.freezeUpperHalf()
+	var tries atomic.Int32
+	c.srv.attached.Store(&attachment{watchedProposals{c, func(item []byte) {
+		if bytes.Contains(item, []byte("new-value")) && tries.Add(1) == 2 {
+			thaw()
+		}
+		if bytes.Contains(item, []byte("has-changed")) && tries.Load() < 2 {
+			t.Error("the message was published before the write")
+		}
+	}}})
+	c.client.send("SET foo new-value", "PUBLISH news has-changed", "GET foo")
+	c.client.expectReplies("+OK", ":0", "new-value")
+}
+
+// A frozen slot takes reads. So a script that runs as a read would miss the refused write before it.
+func TestRelayedScriptFollowsRefusal(t *testing.T) {
+	c := startThreeGroups(t)
+	thaw := c.freezeUpperHalf()
+	pool := relay.NewPool(func(context.Context, string) (net.Conn, error) {
+		origin, member := net.Pipe()
+		go c.srv.HandleSession("n2", member)
+		return origin, nil
+	})
+	defer pool.Close()
+	request := func() (replies string) {
+		client := pool.NewClient()
+		stream, err := client.Acquire(t.Context(), relay.Route{Group: 2, Members: []string{"n1"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Release(2, stream)
+		commands := resp.AppendCommand(nil, bytes.Fields([]byte("SET foo 1")))
+		commands = resp.AppendCommand(commands, bytes.Fields([]byte("EVAL return(redis.call('exists',KEYS[1])) 1 foo")))
+		commands = resp.AppendCommand(commands, bytes.Fields([]byte("INCR foo")))
+		u := c.srv.access().Users.Named(acl.Default)
+		stream.Send(&relay.Header{Group: 2, User: u.Name(), Generation: u.Generation(), Protocol: 2}, commands)
+		for {
+			switch p, ok := stream.Next(); {
+			case !ok:
+				<-stream.Arrivals()
+			case p.Kind == relay.Reply:
+				replies += string(p.Data)
+			default:
+				return replies
+			}
+		}
+	}
+	if got := request(); got != slotRefusal+slotRefusal+slotRefusal {
+		t.Errorf("while the slot is frozen: %q", got)
+	}
+	thaw()
+	if got := request(); got != "+OK\r\n:1\r\n:2\r\n" {
+		t.Errorf("afterwards: %q", got)
+	}
+}
