@@ -109,6 +109,7 @@ func pfaddCommand(ctx *commandContext) {
 		if b, changed, err = hll.Add(b, element, ctx.state.parameters.hllSparse); err != nil {
 			ctx.putSketch(key, ref, b)
 			ctx.machine.changedForReplicas(ctx.number, key)
+			ctx.machine.changedForSenders(ctx.number, key)
 			ctx.out.Error(errSketch)
 			return
 		}

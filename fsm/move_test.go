@@ -120,6 +120,28 @@ func (l partsLog) says(want, line string) {
 	}
 }
 
+// PFADD keeps the elements before the one at which it finds a sketch damaged. That change must reach the target too.
+func TestMoveOfADamagedSketch(t *testing.T) {
+	const half = "HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x5f\xff" // has only 8192 registers
+	a, set := newPartsLog(t), slotsOf("x")
+	b := newDataLog(a, 1)
+	letters := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+	for _, first := range letters {
+		a.ask("SET", "{x}"+first, half)
+	}
+	v, before := beginMove(a, b, set).send(), a.m.DigestSlots(set)
+	for _, first := range letters {
+		a.says("INVALIDOBJ", "PFADD {x}"+first+" "+first+" "+strings.Join(letters, " "))
+	}
+	want := a.m.DigestSlots(set)
+	if want == before {
+		t.Fatal("PFADD has changed no sketch")
+	}
+	if v.freeze().give().finish(); b.m.DigestSlots(set) != want {
+		t.Error("the target has old sketches")
+	}
+}
+
 func TestMoveOfOneSlot(t *testing.T) {
 	a := newPartsLog(t)
 	b := newDataLog(a, 1)

@@ -153,6 +153,16 @@ func TestClusterModeAtFollower(t *testing.T) {
 	leader.dial().expect("get foo", "2")
 }
 
+// The subcommands of CLUSTER must not spread a cluster that RAFT SPREAD would refuse to.
+func TestClusterToolsKeepTheArchiveComplete(t *testing.T) {
+	leader, _ := startUsualShard(t, "archive-dir", t.TempDir())
+	leader.dial().expect("cluster setslot 0 migrating "+topology.Node{ID: "n2"}.Name(),
+		"-ERR a spread cluster has no point-in-time recovery: restart the nodes without archive-dir first")
+	if leader.srv.clusterMap().IsSpread() {
+		t.Error("the cluster is spread")
+	}
+}
+
 // TestClusterModeLeavesApplyAlone: scripts and ACL rules must do the same on nodes with and without cluster mode.
 func TestClusterModeLeavesApplyAlone(t *testing.T) {
 	with, without := start(t, "cluster-enabled", "yes").dial(), start(t).dial()

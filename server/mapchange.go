@@ -70,6 +70,11 @@ func (s *Server) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error 
 	if m.Mode == clustermap.Gathering {
 		return errors.New(errToolsGathering)
 	}
+	if !m.IsSpread() { // so the steps begin with spreading
+		if err := s.controller.Load().CheckSpread(); err != nil {
+			return errors.New("ERR " + err.Error())
+		}
+	}
 	if _, err := m.Apply(change); err != nil {
 		return errors.New("ERR " + err.Error())
 	}
