@@ -83,7 +83,7 @@ func partCommand(ctx *commandContext) {
 	if isSize && isOffset && ctx.state.level >= levelMigration {
 		p := upload.Part{ID: string(ctx.args[1]), Size: size, Offset: offset, Data: ctx.args[4]}
 		limit := ctx.state.parameters.maxUpload
-		if offset == 0 && beginsSharedItem(p.Data) { // otherwise a data group could not even get a higher limit
+		if offset == 0 && ctx.machine.group != 0 && beginsSharedItem(p.Data) { // otherwise a data group could not even get a higher limit
 			limit = math.MaxInt64
 		}
 		err = ctx.state.uploads.Add(p, ctx.now, limit)

@@ -144,6 +144,8 @@ func (s *session) logWholeDatabaseWrite(e *commandInfo, text string) {
 	outcome := slog.Uint64("index", s.lastWrite().index)
 	if text != "" {
 		outcome = slog.String("error", text)
+	} else if s.usesMap() { // each group has an entry of its own, and no restore stops there
+		outcome = slog.Bool("spread", true)
 	}
 	s.srv.log.Info("a client has sent a command that deletes or swaps databases", "command", e.spec.Name, "client", s.clientAddr(),
 		"user", s.user, outcome)

@@ -223,7 +223,14 @@ func (s *session) readAll(r *run) {
 
 // repeatRefused repeats the writes of a batch that group 0 has refused. The replies to the batch begin at mark.
 func (s *session) repeatRefused(r *writeBatch, mark int) {
-	if s.out.overflowed || !bytes.Contains(s.out.Buf[mark:], []byte(slotRefusal)) || s.leavesRefusal() {
+	if !bytes.Contains(s.out.Buf[mark:], []byte(slotRefusal)) {
+		return
+	}
+	if s.out.overflowed { // the replies no longer tell which writes were refused, and with CLIENT REPLY OFF the client would go on
+		s.closing = true
+		return
+	}
+	if s.leavesRefusal() {
 		return
 	}
 	replies := slices.Clone(s.out.Buf[mark:])
@@ -252,6 +259,7 @@ func (s *session) proposeByMap(r *writeBatch, earlier []byte) {
 		}
 	}
 	s.runWrites(commands[done:])
+	s.closing = s.closing || s.out.overflowed // as in repeatRefused
 	r.buf, r.items = nil, nil // an entry whose outcome is unknown may still use them
 	s.execTimes = s.execTimes[:0]
 	for i := range commands {
