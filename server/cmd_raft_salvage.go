@@ -38,7 +38,7 @@ func raftAbandon(s *session, args [][]byte, out reply.Sink) {
 			out.Error(errNotInteger)
 			return
 		}
-		steps = append(steps, clustermap.Step{MarkLost: &number})
+		steps = append(steps, clustermap.Step{Abandon: &number})
 	}
 	text := s.awaitCluster()
 	if text == "" {
@@ -67,13 +67,13 @@ func (s *Server) checkLost(steps []clustermap.Step) string {
 	var asking sync.WaitGroup
 	alive := make([]bool, len(steps))
 	for i, step := range steps {
-		if number := *step.MarkLost; !m.IsAbandoned(number) {
+		if number := *step.Abandon; !m.IsAbandoned(number) {
 			asking.Go(func() { alive[i] = s.answers(ctx, number) })
 		}
 	}
 	asking.Wait()
 	if i := slices.Index(alive, true); i >= 0 {
-		return fmt.Sprintf(errGroupAlive, *steps[i].MarkLost)
+		return fmt.Sprintf(errGroupAlive, *steps[i].Abandon)
 	}
 	return ""
 }

@@ -260,7 +260,7 @@ func (s *session) proposeByMap(r *writeBatch, earlier []byte) {
 	}
 	s.runWrites(commands[done:])
 	s.closing = s.closing || s.out.overflowed // as in repeatRefused
-	r.buf, r.items = nil, nil // an entry whose outcome is unknown may still use them
+	r.buf, r.items = nil, nil                 // an entry whose outcome is unknown may still use them
 	s.execTimes = s.execTimes[:0]
 	for i := range commands {
 		s.writeReply(commands[i].reply)

@@ -215,7 +215,8 @@ func New(o Options) (*Server, error) {
 	s.hub = pubsub.NewHub(s.log)
 	s.peers = peers.New(s.hub, s.log)
 	s.tracking = tracking.New(tracking.Config{Log: s.log, Session: s.receiver, Local: s.localAuthor})
-	s.relayPool, s.relayedUpTo = relay.NewPool(s.dialMember), map[int]uint64{}
+	s.relayHost.Patience = time.Duration(o.Config.Int("heartbeat-timeout")) * time.Millisecond
+	s.relayPool, s.relayedUpTo = relay.NewPool(s.relayHost.Patience, s.dialMember), map[int]uint64{}
 	s.root = s.newGroup(rootGroup, s.machine)
 	s.config.ReplicatedFrom(s.machine)
 	s.registerParameters(s.config)

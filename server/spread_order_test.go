@@ -55,7 +55,7 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 func TestRelayedScriptFollowsRefusal(t *testing.T) {
 	c := startThreeGroups(t)
 	thaw := c.freezeUpperHalf()
-	pool := relay.NewPool(func(context.Context, string) (net.Conn, error) {
+	pool := relay.NewPool(0, func(context.Context, string) (net.Conn, error) {
 		origin, member := net.Pipe()
 		go c.srv.HandleSession("n2", member)
 		return origin, nil

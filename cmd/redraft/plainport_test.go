@@ -86,6 +86,20 @@ func TestPlainPort(t *testing.T) {
 	clustered.expectPushed("sunsubscribe")
 	far.must("SPUBLISH", own, "moved")
 	plain.expectPushed("moved")
+	importsOnlyFromPlainPort(t, p, own, relayed)
+}
+
+// importsOnlyFromPlainPort checks that `redraft import` does not take the keys of one master for all keys.
+func importsOnlyFromPlainPort(t *testing.T, source *process, keys ...string) {
+	target := newNode(t, "target").start().ready()
+	out, errs, status := execute(t, nil, program, "import", "--from", "redis://"+source.addr, "--to", "redis://"+target.addr)
+	if status == 0 || !strings.Contains(out+errs, "name its plain-port") {
+		t.Errorf("from the usual port: status %d: %s%s", status, out, errs)
+	}
+	out, errs, status = execute(t, nil, program, "import", "--from", "redis://"+source.plainAddr(), "--to", "redis://"+target.addr)
+	if n := target.must(append([]string{"EXISTS"}, keys...)...); status != 0 || n != int64(len(keys)) {
+		t.Errorf("from the plain port: status %d, %v of %d keys: %s%s", status, n, len(keys), out, errs)
+	}
 }
 
 func TestPlainPortNeedsClusterMode(t *testing.T) {

@@ -37,11 +37,11 @@ type Step struct {
 	CancelMove   *CancelMove `json:"cancel_move,omitempty"`
 	Moved        *Moved      `json:"moved,omitempty"`
 	Vacated      *Left       `json:"vacated,omitempty"` // adds a node to Group.Vacated, if it is leaving
-	// AbandonGroup is DropGroup without a seal, for a group that has lost its majority for ever. Writes to slots that it has just taken
+	// DropUnsealed is DropGroup without a seal, for a group that has lost its majority for ever. Writes to slots that it has just taken
 	// may be lost.
-	AbandonGroup *int `json:"abandon_group,omitempty"`
-	// MarkLost adds a data group to Map.Abandoned. It may have slots, and stays in the map until AbandonGroup.
-	MarkLost *int `json:"mark_lost,omitempty"`
+	DropUnsealed *int `json:"drop_unsealed,omitempty"`
+	// Abandon adds a data group to Map.Abandoned. It may have slots, and stays in the map until DropUnsealed.
+	Abandon *int `json:"abandon,omitempty"`
 }
 
 // AddGroup adds a data group without slots, whose only member is its home node. It fails if that node has a home group already.
@@ -84,7 +84,7 @@ type CancelMove struct {
 // Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map has this
 // attempt already, or a later one. It fails if the group that has taken the slots was dropped, and the slots stay where they were. That
 // loses no write: either no map has ever routed commands to that group, or it was sealed, and so cannot have taken the slots. The exception
-// is a group that AbandonGroup has dropped without a seal. Moved also fails if the group is in Map.Abandoned.
+// is a group that DropUnsealed has dropped without a seal. Moved also fails if the group is in Map.Abandoned.
 type Moved struct {
 	Slots   slots.Set `json:"slots"`
 	From    int       `json:"from"`
@@ -128,7 +128,7 @@ func DecodeChange(b []byte) (c Change, err error) {
 func (s *Step) count() (n int) {
 	for _, set := range []bool{s.SetMode != nil, s.SetBalancing != nil, s.SetRole != nil, s.AddGroup != nil, s.DropGroup != nil,
 		s.SetMembers != nil, s.Left != nil, s.Report != nil, s.PlanMove != nil, s.CancelMove != nil, s.Moved != nil,
-		s.Vacated != nil, s.AbandonGroup != nil, s.MarkLost != nil} {
+		s.Vacated != nil, s.DropUnsealed != nil, s.Abandon != nil} {
 		if set {
 			n++
 		}
@@ -170,8 +170,8 @@ func (m *Map) step(s Step) error {
 		return m.addGroup(s.AddGroup)
 	case s.DropGroup != nil:
 		return m.dropGroup(*s.DropGroup, false)
-	case s.AbandonGroup != nil:
-		return m.dropGroup(*s.AbandonGroup, true)
+	case s.DropUnsealed != nil:
+		return m.dropGroup(*s.DropUnsealed, true)
 	case s.Vacated != nil:
 		return m.vacated(s.Vacated)
 	case s.SetMembers != nil:
@@ -186,8 +186,8 @@ func (m *Map) step(s Step) error {
 		m.cancelMove(s.CancelMove)
 	case s.Moved != nil:
 		return m.moved(s.Moved)
-	case s.MarkLost != nil:
-		return m.markLost(*s.MarkLost)
+	case s.Abandon != nil:
+		return m.abandon(*s.Abandon)
 	}
 	return nil
 }
@@ -248,8 +248,8 @@ func (m *Map) dropGroup(number int, abandon bool) error {
 	return nil
 }
 
-// markLost also ends the plans that concern the group, and lets its home node have another one.
-func (m *Map) markLost(number int) error {
+// abandon also ends the plans that concern the group, and lets its home node have another one.
+func (m *Map) abandon(number int) error {
 	g := m.dataGroup(number)
 	if g == nil {
 		return ErrNoGroup

@@ -42,7 +42,7 @@ const (
 	noSyslog    = "log messages go to logfile, or to standard output"
 	noDefrag    = "there is no defragmentation"
 	anyCPU      = "the system chooses the CPUs; use taskset, or CPUAffinity of systemd"
-	oneGroup    = "one group of nodes holds all slots"
+	threeCopies = "the cluster keeps three members in each group by itself"
 )
 
 // constant declares a parameter that has one value.

@@ -94,9 +94,10 @@ func clusterConstants() []*parameter.Spec {
 		noFailover(),
 		constant("cluster-replica-validity-factor", parameter.Int, "0", "any voter that has all committed entries can be elected",
 			"cluster-slave-validity-factor"),
-		constant("cluster-migration-barrier", parameter.Int, "1", oneGroup),
-		constant("cluster-allow-replica-migration", parameter.Bool, "no", oneGroup),
-		constant("cluster-require-full-coverage", parameter.Bool, "yes", oneGroup),
+		constant("cluster-migration-barrier", parameter.Int, "1", threeCopies),
+		constant("cluster-allow-replica-migration", parameter.Bool, "no", threeCopies),
+		constant("cluster-require-full-coverage", parameter.Bool, "yes",
+			"every slot always has a group; in a spread cluster the other groups go on while one is down"),
 		derived(constant("cluster-allow-reads-when-down", parameter.Bool, "no", "read-consistency says whether reads need a leader"),
 			"yes with `read-consistency stale`, and otherwise no", func(s parameter.Settings) string {
 				if s.Get("read-consistency") == "stale" {

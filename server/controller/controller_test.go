@@ -84,7 +84,7 @@ func startFake(t *testing.T, m *clustermap.Map, stored ...int) *fakeNode {
 			}, Vacate: func() bool { return !n.busy.Load() }, Resume: func() { n.record("resume") }}
 		},
 		Propose: func(_ context.Context, _ int, items ...[]byte) ([]byte, uint64, error) {
-			if strings.Contains(string(items[0]), "abandon_group") {
+			if strings.Contains(string(items[0]), "drop_unsealed") {
 				n.record("drop from map")
 				n.clusterMap.Store(spreadMap())
 			}

@@ -92,7 +92,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 		switch g := &m.Groups[i]; {
 		case !slices.Contains(g.Members, h.NodeID) || m.IsAbandoned(g.Number):
 		case h.lost(g):
-			steps = append(steps, clustermap.Step{AbandonGroup: &g.Number})
+			steps = append(steps, clustermap.Step{DropUnsealed: &g.Number})
 		case h.replicas[g.Number] != nil:
 		case g.Founder == 0 || g.Founder == h.Incarnation && g.Home == h.NodeID:
 			h.start(ctx, g.Number, g.Founder != 0)
@@ -111,7 +111,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 
 // lost reports whether a group without slots may never have a leader, because of this node: an earlier process was to create it, or the
 // node has lost a copy without which there is no majority. Such a group cannot be sealed. It is dropped without a seal
-// (clustermap.Step.AbandonGroup), and its home node adds another one.
+// (clustermap.Step.DropUnsealed), and its home node adds another one.
 func (h *host) lost(g *clustermap.Group) bool {
 	if g.Founder != 0 {
 		return g.Home == h.NodeID && g.Founder != h.Incarnation

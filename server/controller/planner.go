@@ -103,7 +103,7 @@ func (c *Controller) CheckRemove(id string) error {
 	if n := v.member(id); len(hosted) == 0 || n.ID == "" {
 		return nil
 	} else if !n.Down {
-		return fmt.Errorf("the node has copies of groups %v: send RAFT DRAIN %s first, and wait until RAFT GROUPS no longer lists it",
+		return fmt.Errorf("the node has copies of groups %v: send RAFT DRAIN %s first, and wait until RAFT GROUPS lists it only in group 0",
 			hosted, c.Name(id))
 	}
 	for _, number := range hosted {

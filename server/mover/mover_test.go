@@ -167,7 +167,7 @@ func TestNoRetakeFromTargetThatHasPassedSlotsOn(t *testing.T) {
 	w.want(":1", "INCR", "k")
 	w.plan(slotsOf("k"), 2)
 	w.runUntil(1, Drop, nil)
-	w.change(clustermap.Step{AbandonGroup: new(1)})
+	w.change(clustermap.Step{DropUnsealed: new(1)})
 	var current atomic.Bool
 	w.start(0, func(c *Config) { // its map is from before the target existed, until it asks
 		c.WaitLinearizable = func(context.Context, int) error { current.Store(true); return nil }
@@ -214,7 +214,7 @@ func TestTargetTidiesUpAfterSourceIsGone(t *testing.T) {
 	w.plan(slotsOf("k"), 0)
 	source := w.start(1, nil)
 	w.await("the move back", func() bool { return source.Progress().Succeeded == 1 })
-	w.change(clustermap.Step{AbandonGroup: new(1)})
+	w.change(clustermap.Step{DropUnsealed: new(1)})
 	source.stop()
 	if !hasPending(w.logs[2].Ownership()) {
 		t.Fatal("the target has no arrival")

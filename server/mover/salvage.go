@@ -65,7 +65,7 @@ func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvag
 // dropSalvaged removes the group from the map, and asks the planner to move the slots out of group 0 again.
 func (m *Mover) dropSalvaged(ctx context.Context) error {
 	balance := m.c.Map().Mode == clustermap.Spread
-	change := clustermap.Do(clustermap.Step{AbandonGroup: &m.c.Group}, clustermap.Step{SetBalancing: &balance})
+	change := clustermap.Do(clustermap.Step{DropUnsealed: &m.c.Group}, clustermap.Step{SetBalancing: &balance})
 	_, err := m.propose(ctx, Moved, 0, fsm.ChangeMap(change))
 	if _, gone := m.abandoned(ctx); errors.Is(gone, ErrNotAbandoned) { // the change fails if it is applied twice
 		return nil

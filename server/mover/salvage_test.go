@@ -47,7 +47,7 @@ func TestSalvageSource(t *testing.T) {
 				if _, err := w.salvage(1, o.Complete(), ""); !errors.Is(err, ErrNotAbandoned) {
 					t.Fatalf("a group that is not abandoned: %v", err)
 				}
-				w.change(clustermap.Step{MarkLost: new(1)})
+				w.change(clustermap.Step{Abandon: new(1)})
 				if _, err := w.salvage(1, o.Complete(), interruptedAt); err == nil {
 					t.Fatal("the salvage was not interrupted")
 				}
@@ -72,7 +72,7 @@ func TestSalvageTarget(t *testing.T) {
 	w := worldBeforeLoss(t)
 	w.runUntil(1, Moved, nil)
 	o := w.logs[1].Ownership()
-	w.change(clustermap.Step{MarkLost: new(2)})
+	w.change(clustermap.Step{Abandon: new(2)})
 	moved := clustermap.Step{Moved: &clustermap.Moved{Slots: o.Outgoing.Slots, From: 1, To: 2, Attempt: o.Outgoing.Number}}
 	if _, err := w.clusterMap().Apply(clustermap.Do(moved)); err == nil {
 		t.Error("the map gives slots to an abandoned group")

@@ -64,7 +64,7 @@ func (p *planner) drop(g *clustermap.Group) bool {
 	case !g.NeedsSeal():
 		p.do(clustermap.Step{DropGroup: new(g.Number)})
 	case p.lost(g):
-		p.do(clustermap.Step{AbandonGroup: new(g.Number)})
+		p.do(clustermap.Step{DropUnsealed: new(g.Number)})
 	case p.majorityUp(g.Status.Voters) && !slices.Contains(p.seal, g.Number):
 		p.seal = append(p.seal, g.Number)
 	}

@@ -8,10 +8,15 @@ import (
 )
 
 const (
-	heartbeatInterval = 250 * time.Millisecond
-	memberSilence     = 4 // intervals for which the origin waits for an answer
-	originSilence     = 6 // intervals for which the member waits for the next heartbeat
+	heartbeatInterval = 250 * time.Millisecond // at least
+	memberSilence     = 4                      // intervals for which the origin waits for an answer
+	originSilence     = 6                      // intervals for which the member waits for the next heartbeat
 )
+
+// intervalFor returns the interval of heartbeats for a value of Host.Patience.
+func intervalFor(patience time.Duration) time.Duration {
+	return max(heartbeatInterval, patience/memberSilence)
+}
 
 // sendHeartbeat sends a heartbeat or its answer, and reports whether the connection works. Only one is under way, so it does not wait.
 func sendHeartbeat(conn net.Conn) bool {

@@ -30,7 +30,10 @@ type Host struct {
 	// Snapshots opens a snapshot for an origin that takes a backup. If it is nil, such connections are closed.
 	Snapshots OpenFunc
 
-	interval time.Duration // of heartbeats; 0 means heartbeatInterval
+	// Patience is how long an origin waits for a silent member, if that is more than a second. It must be the same on all nodes.
+	Patience time.Duration
+
+	interval time.Duration // of heartbeats; 0 means that Patience decides
 
 	mu      sync.Mutex
 	origins map[origin]map[*Conn]struct{} // the streams of each heartbeat connection
@@ -76,7 +79,7 @@ func (h *Host) answerHeartbeats(o origin, conn net.Conn) {
 	h.mu.Unlock()
 	interval := h.interval
 	if interval == 0 {
-		interval = heartbeatInterval
+		interval = intervalFor(h.Patience)
 	}
 	for awaitHeartbeat(conn, interval, originSilence) && sendHeartbeat(conn) {
 	}

@@ -54,9 +54,10 @@ type peer struct {
 	usedAt  time.Time
 }
 
-// NewPool returns a Pool that opens connections with dial. They must reach Host.Serve of the node with that ID. The caller calls Close.
-func NewPool(dial func(ctx context.Context, id string) (net.Conn, error)) *Pool {
-	p := &Pool{dial: dial, interval: heartbeatInterval, idleTime: idleTimeout,
+// NewPool returns a Pool that opens connections with dial. They must reach Host.Serve of the node with that ID. patience is as in Host.
+// The caller calls Close.
+func NewPool(patience time.Duration, dial func(ctx context.Context, id string) (net.Conn, error)) *Pool {
+	p := &Pool{dial: dial, interval: intervalFor(patience), idleTime: idleTimeout,
 		peers: map[string]*peer{}, failedAt: map[string]time.Time{}, declined: map[placement]time.Time{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p

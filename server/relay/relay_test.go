@@ -129,7 +129,7 @@ func start(t *testing.T) (c *Client, a, b *member) {
 			}
 		}()
 	}
-	p := NewPool(func(ctx context.Context, id string) (net.Conn, error) {
+	p := NewPool(0, func(ctx context.Context, id string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", members[id].listener.Addr().String())
 	})
 	t.Cleanup(p.Close)

@@ -62,7 +62,30 @@ func open(ctx context.Context, o Options) (*sides, error) {
 		s.close()
 		return nil, fmt.Errorf("connecting to the other server: %w", o.Source.advise(err))
 	}
+	if err := s.checkAllKeys(ctx); err != nil {
+		s.close()
+		return nil, err
+	}
 	return s, nil
+}
+
+// checkAllKeys returns an error if a side is a node of a spread cluster in cluster mode. It shows only the keys of the groups that it leads.
+func (s *sides) checkAllKeys(ctx context.Context) error {
+	for _, node := range []*server{s.target, s.masters[0]} {
+		if node.clusterID == "" {
+			continue
+		}
+		mode, errMode := node.info(ctx, "cluster")
+		groups, errGroups := node.info(ctx, "groups")
+		if err := cmp.Or(errMode, errGroups); err != nil {
+			return err
+		}
+		if mode["cluster_enabled"] == "1" && groups["groups_mode"] != "" {
+			return fmt.Errorf("%s is a node of a spread cluster in cluster mode, and shows only a part of the keys: name its plain-port, "+
+				"or a node without cluster-enabled", node.addr)
+		}
+	}
+	return nil
 }
 
 // connect connects to a server. With TLS, its certificate must be valid for name.
@@ -139,10 +162,11 @@ func (s *sides) readOwners(ctx context.Context, node *server) ([]string, error) 
 	return owners, nil
 }
 
-// checkOwners returns an error if a slot has another master than at the start. Keys may have been missed then.
+// checkOwners returns an error if a slot has another master than at the start, or if checkAllKeys does. Keys may have been
+// missed then.
 func (s *sides) checkOwners(ctx context.Context) error {
-	if s.owners == nil {
-		return nil
+	if err := s.checkAllKeys(ctx); err != nil || s.owners == nil {
+		return err
 	}
 	now, err := s.readOwners(ctx, s.masters[0])
 	if err == nil && !slices.Equal(now, s.owners) {
