@@ -71,7 +71,7 @@ func open(ctx context.Context, o Options) (*sides, error) {
 
 // checkAllKeys returns an error if a side is a node of a spread cluster in cluster mode. It shows only the keys of the groups that it leads.
 func (s *sides) checkAllKeys(ctx context.Context) error {
-	for _, node := range []*server{s.target, s.masters[0]} {
+	for _, node := range append([]*server{s.target}, s.masters...) {
 		if node.clusterID == "" {
 			continue
 		}
