@@ -2,7 +2,7 @@
 //
 //   - As a host, it creates, joins and drops this node's copies of data groups (host.go).
 //   - For each copy, it lets sessions use it, and runs its mover. While the node leads the group, it reports the group's status, copies the
-//     shared state, and removes members that leave. On the home node it asks for the leadership (replica.go, leader.go).
+//     shared state, and removes members that leave. On the home node it asks for the leadership (hostedcopy.go, leader.go).
 //     Before the node leaves the group, it takes the sessions off the copy (leaving.go).
 //   - While the node leads group 0, it carries out the decisions of package placement (planner.go).
 //
@@ -49,23 +49,21 @@ type Cluster interface {
 type GroupOptions struct {
 	Number  int
 	Machine *fsm.Machine
-	// Create allows this node to create the group's log, with InitialItems, if it has no directory of the group.
+
 	Create       bool
 	InitialItems func() [][]byte
-	// Members returns the IDs of the nodes to ask when this one joins or recovers.
+
 	Members func() []string
-	// Admit is called on the leader before a node joins. After an error that node asks again.
+
 	Admit func(id string) error
 }
 
 // A Copy is the server's side of this node's copy of a data group.
 type Copy struct {
-	Machine *fsm.Machine // new and empty
-	// Serve lets sessions use the copy. It is called at most once. Withdraw ends the copy's use for good, whether it was served or not. It
-	// may be called again.
+	Machine *fsm.Machine
+
 	Serve, Withdraw func()
-	// Vacate makes sessions relay their commands, and ends the waiting of those that wait in the copy. It does not block. It is called until
-	// it returns true, which means that no command runs or waits there. Resume undoes it.
+
 	Vacate func() (done bool)
 	Resume func()
 }
@@ -73,9 +71,9 @@ type Copy struct {
 // A View is what this node knows of the Raft state of a group.
 type View struct {
 	Term     uint64
-	Leader   string // empty if none is known
+	Leader   string
 	Members  []Member
-	DiskFull bool // this node has no space for the group's writes
+	DiskFull bool
 }
 
 // A Member is a node in the Raft configuration of a group. Only the leader knows Up and Down. For a moment after an election or a join,
@@ -83,7 +81,7 @@ type View struct {
 type Member struct {
 	ID, Host        string
 	Voter, Up, Down bool
-	Lags            bool // it is too far behind to get a vote
+	Lags            bool
 }
 
 // member returns the member with an ID, or the zero Member.
@@ -97,25 +95,24 @@ func (v View) member(id string) Member {
 // Config is what a Controller needs. Its functions may be called from several goroutines at once.
 type Config struct {
 	NodeID          string
-	Incarnation     uint64 // new at each start, and not 0
-	ReadOnlyReplica bool   // the node was started as one
-	Archives        bool   // the node has an archive-dir
-	MaxItem         int    // max-item-bytes
+	Incarnation     uint64
+	ReadOnlyReplica bool
+	Archives        bool
+	MaxItem         int
 	Cluster         Cluster
-	Root            *fsm.Machine // the machine of group 0
+	Root            *fsm.Machine
 	Log             *slog.Logger
 
-	// Map returns this node's cluster map.
 	Map func() *clustermap.Map
-	// Ready reports whether this node has applied all that group 0 had committed at its start, serves clients, and is not shutting down.
+
 	Ready func() bool
-	// View returns the state of a group that is open.
+
 	View func(group int) View
-	// NewCopy prepares a copy of a data group.
+
 	NewCopy func(number int) Copy
-	// Propose is mover.Config.Propose.
+
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
-	// Name returns what the log calls a node.
+
 	Name func(id string) string
 }
 
@@ -124,17 +121,17 @@ type Controller struct {
 	Config
 	wake       signal
 	rootMover  *mover.Mover
-	uploads    atomic.Uint64 // how many items were sent in parts
-	wasCurrent atomic.Bool   // CaughtUp has returned true
-	sawMove    time.Time     // when plan has last seen a planned move; only it uses this
+	uploads    atomic.Uint64
+	wasCurrent atomic.Bool
+	sawMove    time.Time
 
-	mu       sync.Mutex       // no other lock is taken under it
-	replicas map[int]*replica // by group; only the goroutine of Run changes it
+	mu     sync.Mutex
+	copies map[int]*hostedCopy
 }
 
 // New returns a Controller, which does nothing until Run is called.
 func New(config Config) *Controller {
-	c := &Controller{Config: config, wake: newSignal(), replicas: map[int]*replica{}}
+	c := &Controller{Config: config, wake: newSignal(), copies: map[int]*hostedCopy{}}
 	c.rootMover = c.newMover(0, c.Root)
 	return c
 }
@@ -146,9 +143,9 @@ func (c *Controller) Wake() {
 	c.rootMover.Wake()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, r := range c.replicas {
-		r.wake.raise()
-		if m := r.mover.Load(); m != nil {
+	for _, hc := range c.copies {
+		hc.wake.raise()
+		if m := hc.mover.Load(); m != nil {
 			m.Wake()
 		}
 	}
@@ -160,16 +157,16 @@ func (c *Controller) Mover(group int) *mover.Mover {
 	if group == 0 {
 		return c.rootMover
 	}
-	if r := c.replica(group); r != nil {
-		return r.mover.Load()
+	if hc := c.copyOf(group); hc != nil {
+		return hc.mover.Load()
 	}
 	return nil
 }
 
-func (c *Controller) replica(group int) *replica {
+func (c *Controller) copyOf(group int) *hostedCopy {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.replicas[group]
+	return c.copies[group]
 }
 
 // CaughtUp reports whether this node has caught up, since its start, with each group that has slots and in which it votes. Once it has
@@ -184,7 +181,7 @@ func (c *Controller) CaughtUp() bool {
 		if g.Slots.IsEmpty() || m.IsAbandoned(g.Number) || !slices.Contains(g.Members, c.NodeID) || !slices.Contains(g.Status.Voters, c.NodeID) {
 			continue
 		}
-		if r := c.replica(g.Number); r == nil || !r.served.Load() {
+		if hc := c.copyOf(g.Number); hc == nil || !hc.served.Load() {
 			return false
 		}
 	}
@@ -203,7 +200,7 @@ func (c *Controller) Run(ctx context.Context) {
 	for led := false; ctx.Err() == nil; {
 		var elected <-chan struct{}
 		m := c.Map()
-		active := m.IsSpread() || len(c.replicas) > 0 || c.Root.AutoBalance()
+		active := m.IsSpread() || len(c.copies) > 0 || c.Root.AutoBalance()
 		if active || m.LastGroup > 0 {
 			elected = c.Cluster.LeaderChanged(0)
 			if leads := c.Cluster.Leads(0); leads != led {

@@ -14,8 +14,8 @@ import (
 // host is the state of the goroutine of Run.
 type host struct {
 	*Controller
-	running                  sync.WaitGroup // the goroutines of the replicas, and that of the mover of group 0
-	moves                    bool           // the mover of group 0 runs
+	running                  sync.WaitGroup
+	moves                    bool
 	dropping, home, planning problem
 }
 
@@ -36,38 +36,38 @@ func (h *host) round(ctx context.Context) {
 
 // dropCopies deletes the copies that the map does not give to this node, and those that have to join their group again.
 func (h *host) dropCopies(m *clustermap.Map) (err error) {
-	for _, number := range slices.Sorted(maps.Keys(h.replicas)) {
-		r, g := h.replicas[number], m.Group(number)
+	for _, number := range slices.Sorted(maps.Keys(h.copies)) {
+		hc, g := h.copies[number], m.Group(number)
 		switch {
-		case r.unknown.Load():
+		case hc.unknown.Load():
 		case number > m.LastGroup:
-			r.unknown.Store(true)
-			r.log.Warn("this node has a copy of a group that the cluster map has never had, perhaps because group 0 was set back. " +
+			hc.unknown.Store(true)
+			hc.log.Warn("this node has a copy of a group that the cluster map has never had, perhaps because group 0 was set back. " +
 				"The copy is kept and not used. If its keys are not needed, stop the node and delete the group's directory")
-		case g == nil || m.IsAbandoned(number) || !g.Hosts(h.NodeID) || r.stopped || r.removed.Load() && slices.Contains(g.Members, h.NodeID):
-			err = errors.Join(err, h.drop(r))
+		case g == nil || m.IsAbandoned(number) || !g.Hosts(h.NodeID) || hc.stopped || hc.removed.Load() && slices.Contains(g.Members, h.NodeID):
+			err = errors.Join(err, h.drop(hc))
 		}
 	}
 	return err
 }
 
-func (h *host) drop(r *replica) error {
-	r.stopped = true
-	r.cancel()
-	<-r.done
-	r.withdraw()
-	remove, abandoned := h.Cluster.DropGroup, h.Map().IsAbandoned(r.number)
+func (h *host) drop(hc *hostedCopy) error {
+	hc.stopped = true
+	hc.cancel()
+	<-hc.done
+	hc.withdraw()
+	remove, abandoned := h.Cluster.DropGroup, h.Map().IsAbandoned(hc.number)
 	if abandoned { // this copy may have the only data
 		remove = h.Cluster.SetGroupAside
 	}
-	if err := remove(r.number); err != nil {
+	if err := remove(hc.number); err != nil {
 		return err
 	}
 	h.mu.Lock()
-	delete(h.replicas, r.number)
+	delete(h.copies, hc.number)
 	h.mu.Unlock()
 	if !abandoned {
-		r.log.Info("this node has deleted its copy of a group")
+		hc.log.Info("this node has deleted its copy of a group")
 	}
 	return nil
 }
@@ -76,8 +76,8 @@ func (h *host) drop(r *replica) error {
 func (c *Controller) UnknownGroups() (numbers []int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for number, r := range c.replicas {
-		if r.unknown.Load() {
+	for number, hc := range c.copies {
+		if hc.unknown.Load() {
 			numbers = append(numbers, number)
 		}
 	}
@@ -93,7 +93,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 		case !slices.Contains(g.Members, h.NodeID) || m.IsAbandoned(g.Number):
 		case h.lost(g):
 			steps = append(steps, clustermap.Step{DropUnsealed: &g.Number})
-		case h.replicas[g.Number] != nil:
+		case h.copies[g.Number] != nil:
 		case g.Founder == 0 || g.Founder == h.Incarnation && g.Home == h.NodeID:
 			h.start(ctx, g.Number, g.Founder != 0)
 		}
@@ -116,19 +116,19 @@ func (h *host) lost(g *clustermap.Group) bool {
 	if g.Founder != 0 {
 		return g.Home == h.NodeID && g.Founder != h.Incarnation
 	}
-	return g.Slots.IsEmpty() && h.replicas[g.Number] == nil && len(g.Status.Voters) < 3 && slices.Contains(g.Status.Voters, h.NodeID)
+	return g.Slots.IsEmpty() && h.copies[g.Number] == nil && len(g.Status.Voters) < 3 && slices.Contains(g.Status.Voters, h.NodeID)
 }
 
 // start starts the goroutine of a copy. With create, this node may create the group's log.
 func (h *host) start(ctx context.Context, number int, create bool) {
-	r := &replica{Controller: h.Controller, number: number, create: create, log: h.Log.With("group", number), wake: newSignal(),
+	hc := &hostedCopy{Controller: h.Controller, number: number, create: create, log: h.Log.With("group", number), wake: newSignal(),
 		done: make(chan struct{})}
-	ctx, r.cancel = context.WithCancel(ctx)
+	ctx, hc.cancel = context.WithCancel(ctx)
 	h.mu.Lock()
-	h.replicas[number] = r
+	h.copies[number] = hc
 	h.mu.Unlock()
 	h.running.Go(func() {
-		defer close(r.done)
-		r.run(ctx)
+		defer close(hc.done)
+		hc.run(ctx)
 	})
 }

@@ -14,26 +14,26 @@ import (
 // This file has the steps of the leader of a data group.
 
 // publish copies the shared state into the group, and reports the group's status. A group that has made a report has the shared state.
-func (r *replica) publish(ctx context.Context, g *clustermap.Group) error {
-	err := r.copyShared(ctx)
+func (hc *hostedCopy) publish(ctx context.Context, g *clustermap.Group) error {
+	err := hc.copyShared(ctx)
 	if err != nil && g.Founder != 0 {
 		return err
 	}
-	return errors.Join(err, r.report(ctx, g))
+	return errors.Join(err, hc.report(ctx, g))
 }
 
-func (r *replica) copyShared(ctx context.Context) error {
-	if r.copy.Machine.SharedVersion() >= r.Root.SharedVersion() {
+func (hc *hostedCopy) copyShared(ctx context.Context) error {
+	if hc.copy.Machine.SharedVersion() >= hc.Root.SharedVersion() {
 		return nil
 	}
-	item, _ := r.Root.SharedItem()
-	parts, last := fsm.Split(fmt.Sprintf("%s-%x-shared-%d", r.NodeID, r.Incarnation, r.uploads.Add(1)), item, r.MaxItem)
+	item, _ := hc.Root.SharedItem()
+	parts, last := fsm.Split(fmt.Sprintf("%s-%x-shared-%d", hc.NodeID, hc.Incarnation, hc.uploads.Add(1)), item, hc.MaxItem)
 	for part := range parts {
-		if err := r.apply(ctx, r.number, part); err != nil {
+		if err := hc.apply(ctx, hc.number, part); err != nil {
 			return err
 		}
 	}
-	return r.apply(ctx, r.number, last)
+	return hc.apply(ctx, hc.number, last)
 }
 
 // A change of a group's size alone is reported if it is at least an eighth and at least leastBytes, and the last report is bytesInterval old.
@@ -43,24 +43,24 @@ const (
 )
 
 // report sets the group's status in the map, if that differs.
-func (r *replica) report(ctx context.Context, g *clustermap.Group) error {
-	v := r.View(r.number)
-	if v.Leader != r.NodeID || v.Term < g.Status.Term {
+func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
+	v := hc.View(hc.number)
+	if v.Leader != hc.NodeID || v.Term < g.Status.Term {
 		return nil
 	}
-	now := clustermap.Status{Term: v.Term, Leader: r.NodeID, Bytes: r.copy.Machine.Used(), Sealed: r.copy.Machine.Ownership().Sealed}
+	now := clustermap.Status{Term: v.Term, Leader: hc.NodeID, Bytes: hc.copy.Machine.Used(), Sealed: hc.copy.Machine.Ownership().Sealed}
 	for _, m := range v.Members {
 		if m.Voter {
 			now.Voters = append(now.Voters, m.ID)
 		}
 	}
 	slices.Sort(now.Voters)
-	age := time.Since(r.reported)
-	if !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, r.Root.MaxMemory(), age) {
+	age := time.Since(hc.reported)
+	if !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, hc.Root.MaxMemory(), age) {
 		return nil
 	}
-	r.reported = time.Now()
-	return r.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: r.number, Status: now}}))
+	hc.reported = time.Now()
+	return hc.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: hc.number, Status: now}}))
 }
 
 // worthReporting reports whether the status now is to replace old, the status in the map. age is the time since this node's last report.
@@ -104,36 +104,36 @@ func departed(g *clustermap.Group, v View) (steps []clustermap.Step) {
 }
 
 // removeOthers removes a node that the map does not have as a member, or tells the map which nodes have left.
-func (r *replica) removeOthers(ctx context.Context, g *clustermap.Group) error {
-	v := r.View(r.number)
+func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) error {
+	v := hc.View(hc.number)
 	if surplus(g, v) == "" && departed(g, v) == nil {
-		r.patience = patience{}
+		hc.patience = patience{}
 		return nil
 	}
-	if err := r.catchUp(ctx, 0); err != nil { // an earlier leader may have admitted a node with a newer map
+	if err := hc.catchUp(ctx, 0); err != nil { // an earlier leader may have admitted a node with a newer map
 		return err
 	}
-	m := r.Map()
-	if g = m.Group(r.number); g == nil {
+	m := hc.Map()
+	if g = m.Group(hc.number); g == nil {
 		return nil
 	}
 	if steps := departed(g, v); steps != nil {
 		// The nodes delete their copies after these steps. The entry proves that the configuration without them is committed.
-		err := within(ctx, func(ctx context.Context) error { _, err := r.Cluster.Propose(ctx, r.number, nil, nil); return err })
-		if now := r.View(r.number); err != nil || now.Term != v.Term || now.Leader != r.NodeID {
+		err := within(ctx, func(ctx context.Context) error { _, err := hc.Cluster.Propose(ctx, hc.number, nil, nil); return err })
+		if now := hc.View(hc.number); err != nil || now.Term != v.Term || now.Leader != hc.NodeID {
 			return err
 		}
-		return r.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
+		return hc.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
 	}
 	switch id := surplus(g, v); {
-	case id == r.NodeID:
-		return r.handOver(ctx, g, v)
-	case id == "" || !r.patience.mayRemove(g, v.member(id), time.Now()):
+	case id == hc.NodeID:
+		return hc.handOver(ctx, g, v)
+	case id == "" || !hc.patience.mayRemove(g, v.member(id), time.Now()):
 		return nil
 	default:
-		err := within(ctx, func(ctx context.Context) error { return r.Cluster.RemoveMember(ctx, r.number, id) })
+		err := within(ctx, func(ctx context.Context) error { return hc.Cluster.RemoveMember(ctx, hc.number, id) })
 		if err == nil {
-			r.wake.raise()
+			hc.wake.raise()
 		}
 		return err
 	}
@@ -142,10 +142,10 @@ func (r *replica) removeOthers(ctx context.Context, g *clustermap.Group) error {
 var errNoSuccessor = errors.New("this node is to leave the group, and no other member answers")
 
 // handOver transfers the leadership to a member, if possible to the home node. The new leader removes this node.
-func (r *replica) handOver(ctx context.Context, g *clustermap.Group, v View) error {
+func (hc *hostedCopy) handOver(ctx context.Context, g *clustermap.Group, v View) error {
 	for _, id := range append([]string{g.Home}, g.Members...) {
 		if v.member(id).Up {
-			return within(ctx, func(ctx context.Context) error { return r.Cluster.TransferLeadership(ctx, r.number, id) })
+			return within(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, id) })
 		}
 	}
 	return errNoSuccessor

@@ -14,23 +14,23 @@ import (
 const leaveTimeout = 15 * time.Second
 
 // vacate takes the sessions off the copy if this node is not a member of g. It reports whether that is so, and none uses the copy any more.
-func (r *replica) vacate(g *clustermap.Group) (done bool) {
-	was := r.vacating
-	if r.vacating = !slices.Contains(g.Members, r.NodeID); r.vacating {
-		return r.copy.Vacate()
+func (hc *hostedCopy) vacate(g *clustermap.Group) (done bool) {
+	was := hc.vacating
+	if hc.vacating = !slices.Contains(g.Members, hc.NodeID); hc.vacating {
+		return hc.copy.Vacate()
 	}
 	if was {
-		r.copy.Resume()
+		hc.copy.Resume()
 	}
 	return false
 }
 
 // reportVacated tells the map that no session uses the copy.
-func (r *replica) reportVacated(ctx context.Context, g *clustermap.Group) error {
-	if !slices.Contains(g.Leaving, r.NodeID) || slices.Contains(g.Vacated, r.NodeID) {
+func (hc *hostedCopy) reportVacated(ctx context.Context, g *clustermap.Group) error {
+	if !slices.Contains(g.Leaving, hc.NodeID) || slices.Contains(g.Vacated, hc.NodeID) {
 		return nil
 	}
-	return r.change(ctx, clustermap.Do(clustermap.Step{Vacated: &clustermap.Left{Group: r.number, Node: r.NodeID}}))
+	return hc.change(ctx, clustermap.Do(clustermap.Step{Vacated: &clustermap.Left{Group: hc.number, Node: hc.NodeID}}))
 }
 
 // A patience is how long a leader has waited for a leaving node.

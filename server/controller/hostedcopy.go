@@ -1,0 +1,214 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/mover"
+)
+
+// A hostedCopy is this node's copy of a data group, and the goroutine that looks after it.
+type hostedCopy struct {
+	*Controller
+	number int
+	create bool
+	log    *slog.Logger
+	wake   signal
+	cancel context.CancelFunc
+	done   chan struct{}
+
+	stopped bool
+	unknown atomic.Bool
+	served  atomic.Bool
+	removed atomic.Bool
+	mover   atomic.Pointer[mover.Mover]
+
+	copy     Copy
+	reported time.Time
+	claim    claim
+	vacating bool
+	patience patience
+}
+
+// run opens the copy, and does its rounds until ctx ends.
+func (hc *hostedCopy) run(ctx context.Context) {
+	if !hc.open(ctx) {
+		return
+	}
+	var moving sync.WaitGroup
+	defer moving.Wait()
+	var p pace
+	var catchingUp, leading, leaving problem
+	for led := false; ctx.Err() == nil; {
+		elected := hc.Cluster.LeaderChanged(hc.number)
+		if hc.Cluster.Removed(hc.number) && !hc.removed.Swap(true) {
+			hc.withdraw()
+			hc.Controller.wake.raise()
+		}
+		if g := hc.group(); g != nil && hc.vacate(g) && hc.Ready() {
+			leaving.note(hc.log, "this node cannot report that it is ready to leave a group", hc.reportVacated(ctx, g))
+		}
+		if g := hc.group(); g != nil && !hc.served.Load() && !hc.removed.Load() {
+			catchingUp.note(hc.log, "this node cannot catch up with a group: check that a majority of its members runs", hc.serve(ctx))
+		}
+		if g := hc.group(); g != nil && hc.Ready() {
+			if hc.mover.Load() == nil {
+				hc.mover.Store(hc.newMover(hc.number, hc.copy.Machine))
+				moving.Go(func() { hc.mover.Load().Run(ctx) })
+			}
+			if leads := hc.Cluster.Leads(hc.number); leads != led {
+				led = leads
+				hc.mover.Load().Wake()
+			}
+			leading.note(hc.log, "a group cannot be brought in line with the cluster map", hc.round(ctx, g, led))
+		}
+		p.wait(ctx, hc.wake, elected, true)
+	}
+}
+
+// group returns the group in the present map, or nil.
+func (hc *hostedCopy) group() *clustermap.Group {
+	if hc.unknown.Load() || hc.Map().IsAbandoned(hc.number) {
+		return nil
+	}
+	return hc.Map().Group(hc.number)
+}
+
+// open returns true when Raft runs, or false when ctx ends.
+func (hc *hostedCopy) open(ctx context.Context) bool {
+	var opening problem
+	for pause := 100 * time.Millisecond; ; pause = min(2*pause, warnAfter) {
+		hc.copy = hc.NewCopy(hc.number) // a failed attempt may have changed the machine
+		err := hc.Cluster.OpenGroup(ctx, GroupOptions{Number: hc.number, Machine: hc.copy.Machine, Create: hc.create,
+			InitialItems: hc.initialItems, Members: hc.contacts, Admit: hc.admit})
+		if err == nil || ctx.Err() != nil {
+			return err == nil
+		}
+		hc.withdraw()
+		opening.note(hc.log, "this node cannot open its copy of a group", err)
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// initialItems returns the shared state, if it fits into one item. Otherwise the leader copies it before its first report.
+func (hc *hostedCopy) initialItems() [][]byte {
+	if item, _ := hc.Root.SharedItem(); len(item) <= hc.MaxItem {
+		return [][]byte{item}
+	}
+	return nil
+}
+
+// contacts returns the other nodes that may have a copy, beginning with the last known leader.
+func (hc *hostedCopy) contacts() (ids []string) {
+	if g := hc.group(); g != nil {
+		for _, id := range slices.Concat([]string{g.Status.Leader}, g.Members, g.Leaving) {
+			if id != "" && id != hc.NodeID && !slices.Contains(ids, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
+}
+
+var errNotInMap = errors.New("the leader's cluster map does not have the node as a member of the group")
+
+func (hc *hostedCopy) admit(id string) error {
+	if g := hc.group(); g == nil || g.Founder != 0 || !slices.Contains(g.Members, id) {
+		return errNotInMap
+	}
+	return nil
+}
+
+// serve lets sessions use the copy if it catches up.
+func (hc *hostedCopy) serve(ctx context.Context) error {
+	if err := hc.catchUp(ctx, hc.number); err != nil {
+		return err
+	}
+	hc.copy.Serve()
+	hc.served.Store(true)
+	return nil
+}
+
+func (hc *hostedCopy) withdraw() {
+	hc.served.Store(false)
+	hc.copy.Withdraw()
+}
+
+func (hc *hostedCopy) round(ctx context.Context, g *clustermap.Group, leads bool) error {
+	if leads {
+		hc.claim.leads(time.Now())
+		return errors.Join(hc.publish(ctx, g), hc.removeOthers(ctx, g))
+	}
+	if m := hc.Map(); rank(m, g, hc.NodeID) > otherRank && hc.served.Load() {
+		return hc.claimLeadership(ctx, m, g)
+	}
+	return nil
+}
+
+// Ranks say which member is to lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
+// Cluster. Other members usually lead a group of their own already.
+const (
+	otherRank = iota
+	replicaRank
+	homeRank
+)
+
+func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
+	switch role := m.Role(id); {
+	case id == g.Home:
+		return homeRank
+	case role.ReplicaOf == g.Number && !role.Draining && slices.Contains(g.Members, id):
+		return replicaRank
+	}
+	return otherRank
+}
+
+// claimLeadership asks a leader of a lower rank to transfer the leadership to this node. This node asks, because only it knows that it is
+// ready for clients.
+func (hc *hostedCopy) claimLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
+	v := hc.View(hc.number)
+	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
+	if !outranks || !v.member(hc.NodeID).Voter || v.DiskFull || !hc.claim.due(time.Now()) {
+		return nil
+	}
+	if err := hc.catchUp(ctx, hc.number); err != nil { // writes wait while the leader brings this node up to date
+		return err
+	}
+	hc.claim.made(time.Now())
+	return within(ctx, func(ctx context.Context) error { return hc.Cluster.RequestTransfer(ctx, hc.number, v.Term, hc.NodeID) })
+}
+
+// The pauses between two requests of a node for the leadership.
+const (
+	shortestClaimPause = time.Second
+	longestClaimPause  = time.Minute
+)
+
+// A claim spaces the requests of a node for the leadership. The pause doubles with each request, so a node that keeps losing the
+// leadership disturbs its group less and less. It is reset when the node still leads longestClaimPause after its last request.
+type claim struct {
+	at    time.Time
+	pause time.Duration
+}
+
+func (c *claim) due(now time.Time) bool { return now.Sub(c.at) >= c.pause }
+
+func (c *claim) made(now time.Time) {
+	c.at, c.pause = now, min(max(2*c.pause, shortestClaimPause), longestClaimPause)
+}
+
+func (c *claim) leads(now time.Time) {
+	if now.Sub(c.at) >= longestClaimPause {
+		c.pause = 0
+	}
+}
