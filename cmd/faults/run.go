@@ -53,6 +53,7 @@ type Run struct {
 	finals   map[string]string // final values of the keys that only grow
 	operator *operator         // of a spread run
 	digests  map[int]string    // of the slots with keys, at the start of a spread run
+	queue    [queueClients]queueLog
 
 	rate       float64  // answers a second
 	violations []string // what clients observed or nodes did that is wrong
@@ -118,8 +119,8 @@ func (r *Run) Verdict() string {
 	}
 	if r.Kind.spread {
 		moved := r.history.Count(func(e *history.Event) bool { return strings.HasPrefix(e.Answer, "MOVED") })
-		verdict = fmt.Sprintf("%d moves, %d redirections, faults at the steps %v; %s",
-			r.operator.moves, moved, slices.Sorted(maps.Keys(r.Steps())), verdict)
+		verdict = fmt.Sprintf("%d moves, %d redirections, %d pushes, faults at the steps %v; %s",
+			r.operator.moves, moved, len(r.queue[0].pushed), slices.Sorted(maps.Keys(r.Steps())), verdict)
 	}
 	all := r.history.Count(func(*history.Event) bool { return true })
 	open := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Unknown })
@@ -193,6 +194,7 @@ func (r *Run) check() {
 		r.readAll()
 		r.violations = append(r.violations, r.history.Check(r.finals, r.Kind.clocks)...)
 		if r.Kind.spread {
+			r.checkQueue()
 			r.checkGroups()
 		}
 	}
@@ -238,6 +240,9 @@ func (r *Run) startClients() (stop func()) {
 		r.operator = &operator{rnd: rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+252)), nodes: nodes, dial: r.cluster.network.Dial,
 			end: end, reshape: r.Kind.reshape}
 		running.Go(r.operator.run)
+		for i := range r.queue {
+			running.Go(func() { r.queue[i] = client(workers + lateReaders + i).useQueue(i == 0) })
+		}
 	}
 	for i := range workers {
 		running.Go(client(i).run)

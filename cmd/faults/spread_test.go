@@ -1,9 +1,12 @@
 package faults
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/cmd/faults/history"
 )
 
 func TestSlots(t *testing.T) {
@@ -54,6 +57,28 @@ func TestCheckMembers(t *testing.T) {
 	for _, other := range []groupCopy{{owned: one.owned, digests: map[int]string{5: "b"}}, {owned: slotRanges{{0, 8}}, digests: one.digests}} {
 		if checkMembers(1, []groupCopy{one, one, other}) == nil {
 			t.Errorf("%v counts as equal to %v", other, one)
+		}
+	}
+}
+
+func TestCheckElements(t *testing.T) {
+	pushed := map[string]history.Outcome{"a": history.Acknowledged, "b": history.Unknown, "c": history.NotApplied}
+	for _, c := range []struct {
+		waiting, taken []any
+		got            []string
+		want           string
+	}{
+		{[]any{"b"}, []any{"a"}, []string{"a"}, "<nil>"},
+		{nil, []any{"a"}, nil, "<nil>"},
+		{[]any{"b"}, nil, nil, "element a 0 times"},
+		{[]any{"a", "b"}, []any{"b"}, nil, "element b 2 times"},
+		{[]any{"a", "c"}, nil, nil, "element c 1 times"},
+		{[]any{"a"}, nil, []string{"a"}, `BLMOVE answered "a"`},
+		{nil, []any{"a"}, []string{"a", "a"}, `BLMOVE answered "a"`},
+	} {
+		err := checkElements([]queueLog{{pushed: pushed}, {got: c.got}}, c.waiting, c.taken)
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%v: got %v", c, err)
 		}
 	}
 }

@@ -156,7 +156,7 @@ func (c *worker) do(words []string) time.Duration {
 	e := &history.Event{Client: c.id, Conn: c.conn.number, Node: c.conn.addr, Level: c.conn.level, Words: words}
 	c.conn.SetDeadline(time.Now().Add(c.patience()))
 	e.Called = time.Since(c.h.Began)
-	answer, err := c.conn.Do(words...)
+	answer, err := c.send(words)
 	returned := time.Since(c.h.Began)
 	if e.Outcome = outcome(err); e.Outcome != history.Unknown {
 		e.Returned = returned
@@ -198,7 +198,7 @@ func outcome(err error) history.Outcome {
 		return history.NotApplied
 	}
 	switch code, _, _ := strings.Cut(string(refusal), " "); code {
-	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "MOVED":
+	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "MOVED", "CROSSSLOT", "EXECABORT":
 		return history.NotApplied
 	case "UNCERTAIN":
 		return history.Unknown
