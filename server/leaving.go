@@ -47,17 +47,17 @@ func (l *groups) serving(number int) *group {
 	return nil
 }
 
-// enterRuns enters the group of each local run. A run whose group is being vacated is no longer local.
-func enterRuns(runs []*run) {
-	for _, r := range runs {
-		r.local = r.local.enter()
+// enterGroups enters the group of each local batch. A batch whose group is being vacated is no longer local.
+func enterGroups(batches []*groupBatch) {
+	for _, b := range batches {
+		b.local = b.local.enter()
 	}
 }
 
-// exitRuns undoes enterRuns.
-func exitRuns(runs []*run) {
-	for _, r := range runs {
-		r.local.exit()
+// exitGroups undoes enterGroups.
+func exitGroups(batches []*groupBatch) {
+	for _, b := range batches {
+		b.local.exit()
 	}
 }
 

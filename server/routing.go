@@ -137,26 +137,6 @@ func (s *session) awaitSlot(r *rerouting) bool {
 	return awaitRoute(s.deadline.Begin(r.until.Sub(now)), changed, r.refused-1)
 }
 
-// runWrites is runEach for a part of a write batch. In database 0, commands without keys run after the others. So the message of PUBLISH
-// does not overtake the write that it tells of.
-func (s *session) runWrites(commands []routedCommand) {
-	held := false
-	for i := range commands {
-		if c := &commands[i]; s.db == 0 && c.slot < 0 && c.reply == nil {
-			c.reply, held = []byte{}, true // not nil, so runEach skips it
-		}
-	}
-	if s.runEach(commands); !held {
-		return
-	}
-	for i := range commands {
-		if c := &commands[i]; c.slot < 0 && len(c.reply) == 0 {
-			c.reply = nil
-		}
-	}
-	s.runEach(commands)
-}
-
 // runRouted runs a script or a blocking command by its handler, in the group of its keys.
 func (s *session) runRouted(e *commandInfo, args [][]byte) {
 	if s.followsRefusal() {

@@ -80,13 +80,14 @@ func (s *session) keepInRoot(e *commandInfo, source []byte) {
 	})
 }
 
-// prepareRun calls prepareScript for the digests among a run of writes. They were prepared for another group if their slot has moved.
-func (s *session) prepareRun(r *run) {
-	for _, c := range r.commands {
+// prepareDigests calls prepareScript for the digests among a batch of writes. They were prepared for another group if their slot has
+// moved.
+func (s *session) prepareDigests(b *groupBatch) {
+	for _, c := range b.commands {
 		if c.spec.Script != command.ByDigest {
 			continue
 		}
-		if e, args := s.prepareScript(r.local, c.commandInfo, c.args, false); e != c.commandInfo {
+		if e, args := s.prepareScript(b.local, c.commandInfo, c.args, false); e != c.commandInfo {
 			c.item = s.scriptItem(e, args)
 		}
 	}

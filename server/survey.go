@@ -60,7 +60,7 @@ func (s *session) surveyRead(e *commandInfo, args [][]byte, whole bool) ([]group
 // readHere executes a read in the group of the session, and returns the reply.
 func (s *session) readHere(e *commandInfo, args [][]byte) []byte {
 	c := &routedCommand{commandInfo: e, args: args}
-	s.readAll(&run{commands: []*routedCommand{c}})
+	s.readAll(&groupBatch{commands: []*routedCommand{c}})
 	return c.reply
 }
 
@@ -107,20 +107,20 @@ func (s *session) askGroups(m *clustermap.Map, wanted slots.Set, e *commandInfo,
 			commands = append(commands, routedCommand{commandInfo: e, args: args, slot: slot})
 		}
 	}
-	runs := s.cutIntoRuns(m, commands)
-	enterRuns(runs)
-	defer exitRuns(runs)
-	for _, r := range runs {
-		if r.local == nil {
-			r.relayed = s.relay(r.number, r.commands)
+	batches := s.splitByGroup(m, commands)
+	enterGroups(batches)
+	defer exitGroups(batches)
+	for _, b := range batches {
+		if b.local == nil {
+			b.relayed = s.relay(b.number, b.commands)
 		}
 	}
-	for _, r := range runs {
-		if r.local == nil {
-			answers = append(answers, r.relayed.next())
-			r.relayed.close()
+	for _, b := range batches {
+		if b.local == nil {
+			answers = append(answers, b.relayed.next())
+			b.relayed.close()
 		} else {
-			s.in(r.local, func() { answers = append(answers, s.withOwnership(ask)) })
+			s.in(b.local, func() { answers = append(answers, s.withOwnership(ask)) })
 		}
 	}
 	return answers

@@ -1,0 +1,101 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// This file executes the read batch of a session in a spread cluster.
+
+// readByMap executes the reads of a batch from an index on, each in its group. Unlike runEach, it writes each reply as soon as it is its
+// turn, so that large replies are sent before the next ones are made.
+func (s *session) readByMap(r *readBatch, from int) {
+	for t := (rerouting{}); from < len(r.calls); {
+		before := from
+		if from = s.tryReads(t.route(s.srv), r, from); from > before {
+			t.retries = retries{}
+		} else if !s.awaitSlot(&t) {
+			from = s.readRun(r, from, len(r.calls), errSlotMoving)
+		}
+	}
+}
+
+// tryReads executes reads of a batch from an index on. It returns the index of the first one that it has not answered. It stops at a read
+// that is refused, and after one that has a handler.
+func (s *session) tryReads(m *clustermap.Map, r *readBatch, from int) int {
+	var commands []routedCommand
+	for i := from; i < len(r.calls); i++ {
+		c := routedCommand{commandInfo: r.entries[i], args: r.calls[i].Args}
+		c.slot = s.slotOf(c.commandInfo, s.db, c.args)
+		if h := s.spreadHandler(c.commandInfo, c.slot); h != nil && i == from {
+			s.answerRead(&c, func() []byte { return s.capture(func() { h(s, c.args, s.out) }) })
+			return from + 1
+		} else if h != nil {
+			break
+		}
+		commands = append(commands, c)
+	}
+	batches := s.splitByGroup(m, commands)
+	enterGroups(batches)
+	defer exitGroups(batches)
+	for _, b := range batches {
+		if b.local == nil {
+			b.relayed = s.relay(b.number, b.commands)
+			defer b.relayed.close()
+		}
+	}
+	return from + s.readInOrder(r, from, commands, batches)
+}
+
+// readInOrder answers commands, which are the reads of a batch from an index on, until one is refused. It returns how many it has answered.
+func (s *session) readInOrder(r *readBatch, from int, commands []routedCommand, batches []*groupBatch) (done int) {
+	levels := make(map[int]string, len(batches)) // by group: the result of awaitLevel
+	for done < len(commands) {
+		number, end := commands[done].group, done+1
+		b := batches[slices.IndexFunc(batches, func(b *groupBatch) bool { return b.number == number })]
+		if b.local == nil {
+			if !s.answerRead(&commands[done], b.relayed.next) {
+				break
+			}
+			done++
+			continue
+		}
+		for end < len(commands) && commands[end].group == number {
+			end++
+		}
+		s.in(b.local, func() {
+			if _, awaited := levels[number]; !awaited {
+				levels[number] = s.awaitReadLevel()
+			}
+			done = s.readRun(r, from+done, from+end, levels[number]) - from
+		})
+		if done < end {
+			break
+		}
+	}
+	return done
+}
+
+// answerRead writes the reply that get returns for a read, and counts the command. It returns false if the reply is a refusal.
+func (s *session) answerRead(c *routedCommand, get func() []byte) bool {
+	s.appendPushes()
+	started := time.Now()
+	reply := get()
+	if isRefusal(reply) {
+		return false
+	}
+	s.mark, s.out.errors = len(s.out.Buf), 0
+	s.writeReply(reply)
+	if !c.relayed {
+		c.took = int64(time.Since(started))
+	}
+	s.countCall(c.commandInfo, c.args, c.took)
+	s.countErrorReplies(s.mark, []*commandInfo{c.commandInfo})
+	if s.silent {
+		s.out.truncate(s.mark)
+	}
+	s.flushLarge()
+	return true
+}

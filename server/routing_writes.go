@@ -1,0 +1,106 @@
+package server
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// This file proposes the write batch of a session in a spread cluster.
+
+// repeatRefused repeats the writes of a batch that group 0 has refused. The replies to the batch begin at mark.
+func (s *session) repeatRefused(r *writeBatch, mark int) {
+	if !bytes.Contains(s.out.Buf[mark:], []byte(slotRefusal)) {
+		return
+	}
+	if s.out.overflowed { // the replies no longer tell which writes were refused, and with CLIENT REPLY OFF the client would go on
+		s.closing = true
+		return
+	}
+	if s.leavesRefusal() {
+		return
+	}
+	replies := slices.Clone(s.out.Buf[mark:])
+	s.out.truncate(mark)
+	s.out.errors = 0
+	s.proposeByMap(r, replies)
+}
+
+// proposeByMap proposes a write batch to the groups of its commands, and writes the replies. earlier are the replies of an attempt in
+// group 0, or nil.
+func (s *session) proposeByMap(r *writeBatch, earlier []byte) {
+	r.cut(nil)
+	commands, done := make([]routedCommand, len(r.entries)), 0
+	for i, e := range r.entries {
+		c := &commands[i]
+		*c = routedCommand{commandInfo: e, args: r.args[i], slot: s.slotOf(e, s.db, r.args[i]), item: r.items[i]}
+		if n := resp.ReplyLen(earlier); n > 0 {
+			if !isRefusal(earlier) {
+				c.reply = earlier[:n]
+			}
+			earlier = earlier[n:]
+		}
+		if alone := s.writeHandler(c); alone != nil && c.reply == nil {
+			s.runWrites(commands[done:i])
+			c.reply, done = s.capture(func() { alone(s, c.args, s.out) }), i+1
+		}
+	}
+	s.runWrites(commands[done:])
+	s.closing = s.closing || s.out.overflowed // as in repeatRefused
+	r.buf, r.items = nil, nil                 // an entry whose outcome is unknown may still use them
+	s.execTimes = s.execTimes[:0]
+	for i := range commands {
+		s.writeReply(commands[i].reply)
+		s.execTimes = append(s.execTimes, commands[i].took)
+	}
+}
+
+// writeHandler returns the handler for a write that runEach cannot execute, or nil.
+func (s *session) writeHandler(c *routedCommand) handler {
+	if h := s.spreadHandler(c.commandInfo, c.slot); h != nil {
+		return h
+	}
+	if c.spec.Is(command.AllGroups) {
+		return sharedWrite(c.commandInfo)
+	}
+	if logitem.Size(c.args) > s.srv.settings.maxItem && s.srv.takesParts(c.commandInfo) {
+		return largeWrite(c.commandInfo)
+	}
+	return nil
+}
+
+// runWrites is runEach for a part of a write batch. In database 0, commands without keys run after the others. So the message of PUBLISH
+// does not overtake the write that it tells of.
+func (s *session) runWrites(commands []routedCommand) {
+	held := false
+	for i := range commands {
+		if c := &commands[i]; s.db == 0 && c.slot < 0 && c.reply == nil {
+			c.reply, held = []byte{}, true // not nil, so runEach skips it
+		}
+	}
+	if s.runEach(commands); !held {
+		return
+	}
+	for i := range commands {
+		if c := &commands[i]; c.slot < 0 && len(c.reply) == 0 {
+			c.reply = nil
+		}
+	}
+	s.runEach(commands)
+}
+
+// largeWrite returns the handler that proposes a write in parts, to the group of its keys.
+func largeWrite(e *commandInfo) handler {
+	inParts := &commandInfo{spec: e.spec, name: e.name, route: e.route, run: func(s *session, args [][]byte, out reply.Sink) {
+		r := &writeBatch{buf: s.appendItem(nil, e, false, s.db, args)}
+		r.add(e, args)
+		if text := s.proposeBatch(r); text != "" {
+			s.out.Error(text)
+		}
+	}}
+	return func(s *session, args [][]byte, _ reply.Sink) { s.runRouted(inParts, args) }
+}
