@@ -40,7 +40,7 @@ func debugDigest(s *session, args [][]byte, out reply.Sink) {
 	text := s.awaitLinearizable()
 	var found []groupReply
 	if text == "" && s.usesMap() {
-		found, text = s.survey(s.command.Load(), args, true, s.digestOfSlots)
+		found, text = s.collectReplies(s.command.Load(), args, true, s.digestOfSlots)
 	}
 	switch {
 	case text != "":

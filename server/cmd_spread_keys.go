@@ -31,11 +31,11 @@ func (e *commandInfo) setSpreadRules() {
 	case "del", "unlink", "exists", "touch":
 		e.spread = splitBySlot(e, joinCounts)
 	case "dbsize":
-		e.spread, e.surveyed, e.spreadRefusal = spreadSize(e), true, refuseQueuedIn0
+		e.spread, e.readsAllKeys, e.spreadRefusal = spreadSize(e), true, refuseQueuedIn0
 	case "keys":
-		e.spread, e.surveyed, e.spreadRefusal = spreadKeys(e), true, refuseQueuedIn0
+		e.spread, e.readsAllKeys, e.spreadRefusal = spreadKeys(e), true, refuseQueuedIn0
 	case "randomkey":
-		e.spread, e.surveyed, e.spreadRefusal = spreadRandomKey(e), true, refuseQueuedIn0
+		e.spread, e.readsAllKeys, e.spreadRefusal = spreadRandomKey(e), true, refuseQueuedIn0
 	case "scan":
 		e.spread, e.spreadRefusal = spreadScan(e), refuseQueuedIn0
 	case "flushdb":

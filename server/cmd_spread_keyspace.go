@@ -13,11 +13,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// This file has the commands on all keys of database 0 in a spread cluster. They cover the scope of the session (survey.go).
+// This file has the commands on all keys of database 0 in a spread cluster. They cover the scope of the session (allkeys.go).
 
 func spreadSize(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		found, text := s.surveyRead(e, args, true)
+		found, text := s.collectRead(e, args, true)
 		if text != "" {
 			s.out.Error(text)
 			return
@@ -32,7 +32,7 @@ func spreadSize(e *commandInfo) handler {
 
 func spreadKeys(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		found, text := s.surveyRead(e, args, false)
+		found, text := s.collectRead(e, args, false)
 		if text != "" {
 			s.out.Error(text)
 			return
@@ -55,7 +55,7 @@ func spreadKeys(e *commandInfo) handler {
 // spreadRandomKey chooses among the keys that the groups have drawn, by their numbers of slots.
 func spreadRandomKey(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		found, text := s.surveyRead(e, args, false)
+		found, text := s.collectRead(e, args, false)
 		if text != "" {
 			s.out.Error(text)
 			return

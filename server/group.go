@@ -38,7 +38,7 @@ type group struct {
 
 	// For commands that wait in the replicated state (waiters.go).
 	abandoned  abandonedCommands
-	dropping   atomic.Bool // dropWaiting, markSilentNodes or drain is proposing an item
+	dropping   atomic.Bool // dropWaiting, markSilentNodes or closeClients is proposing an item
 	returning  atomic.Bool // announceReturn is proposing an item
 	leaderless int         // for how many seconds this node has known no leader; only tick uses it
 }

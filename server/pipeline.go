@@ -212,8 +212,8 @@ func (s *session) execute(args [][]byte) {
 		s.addWrite(e, args)
 	case where == asScript && s.skipsTrialRead(e, args):
 		s.addScript(e, args)
-	case s.pinned && e.surveyed:
-		s.answerSurvey(e, args)
+	case s.pinned && e.readsAllKeys:
+		s.answerWithOwnership(e, args)
 	case where == asRead || where == asBlockingRead && !wantsToWait(args):
 		s.addRead(e, args)
 	default:

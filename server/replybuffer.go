@@ -12,8 +12,8 @@ const (
 	replyIdleDefault = 5000    // ms after which an idle client gets a reply buffer of that size
 )
 
-// turnLock is a lock on the fields of a session that only one goroutine may use: the worker that serves its turn, or tick or drain in
-// between.
+// turnLock is a lock on the fields of a session that only one goroutine may use: the worker that serves its turn, or tick or closeClients
+// in between.
 type turnLock struct {
 	mu     sync.Mutex
 	served atomic.Bool // a worker has the lock
@@ -29,7 +29,7 @@ func (l *turnLock) unlock() {
 	l.mu.Unlock()
 }
 
-// tryLocked calls do for tick or drain, unless a worker has the lock.
+// tryLocked calls do for tick or closeClients, unless a worker has the lock.
 func (l *turnLock) tryLocked(do func()) {
 	if l.mu.TryLock() {
 		defer l.mu.Unlock()

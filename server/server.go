@@ -161,14 +161,14 @@ type background struct {
 	close        sync.Once
 	done         sync.WaitGroup
 	stopping     atomic.Bool // Close was called; no command begins to wait any more
-	hurrying     atomic.Bool // sessions end after their next replies, see drain
+	hurrying     atomic.Bool // sessions end after their next replies, see closeClients
 	announcing   atomic.Bool // announcePort is proposing an item
 	asking       atomic.Bool // askMembers waits for answers
 	salvaging    atomic.Bool // RAFT SALVAGE is running
 	notingSpread atomic.Bool // noteSpread is telling the backups
 	saving       atomic.Bool // a snapshot that a client asked for is being taken
 
-	drainTimes drainTimes
+	closeTimes closeTimes
 }
 
 // startTask runs f in a goroutine, unless a goroutine with the same flag is running. It reports whether it has started one.
@@ -208,7 +208,7 @@ func New(o Options) (*Server, error) {
 	s.listeners = listen.NewSet(s.acceptFrom)
 	s.handshakeTimeout.Store(int64(handshakeTimeout))
 	s.startWait.Store(int64(startWait))
-	s.drainTimes = defaultDrainTimes()
+	s.closeTimes = defaultCloseTimes()
 	s.stats.started = time.Now()
 	s.now.Store(s.stats.started.UnixMilli())
 	s.replyIdle.Store(replyIdleDefault)
@@ -288,12 +288,12 @@ func (s *Server) clientAddr(id string) string { return s.machine.ClientAddr(id) 
 func (s *Server) nodeName(id string) string { return cmp.Or(s.clientAddr(id), id) }
 
 // Close closes the listeners, ends all sessions, and waits for their goroutines until ctx ends. Commands that are being executed have a
-// second to finish, so that their clients get the replies; see drain.
+// second to finish, so that their clients get the replies; see closeClients.
 func (s *Server) Close(ctx context.Context) error {
 	s.close.Do(func() {
 		s.listeners.Close()
 		s.sentinel.close()
-		s.drain()
+		s.closeClients()
 		s.cancel()
 		for _, ss := range s.sessions.all() {
 			ss.kill()

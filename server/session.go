@@ -63,7 +63,7 @@ type lifecycle struct {
 	killOnce sync.Once
 	// changesUsers is set while the session changes ACL users. If it deletes its own user, it still gets the reply.
 	changesUsers atomic.Bool
-	answered     atomic.Int64 // when the last batch since the server began to drain was answered, in ns since the server was created
+	answered     atomic.Int64 // when the last batch since the server began to stop was answered, in ns since the server was created
 }
 
 func newSession(srv *Server, id uint64, conn *clientConn) *session {

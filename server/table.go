@@ -40,8 +40,8 @@ type commandInfo struct {
 	// spreadRefusal returns the error for a command in a database that cannot work in a spread cluster, or an empty string. queued is set in a
 	// transaction. It is nil for most commands.
 	spreadRefusal func(db int, args [][]byte, queued bool) string
-	// surveyed is set for a read of all keys, to which a pinned session adds the slots of its group; see survey.go.
-	surveyed bool
+	// readsAllKeys is set for a read of all keys, to which a pinned session adds the slots of its group; see allkeys.go.
+	readsAllKeys bool
 }
 
 // hooks are functions that a command of this package has in addition to its handler (command.Spec.Hooks). Code that serves all

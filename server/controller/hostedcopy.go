@@ -150,7 +150,7 @@ func (hc *hostedCopy) round(ctx context.Context, g *clustermap.Group, leads bool
 		return errors.Join(hc.publish(ctx, g), hc.removeOthers(ctx, g))
 	}
 	if m := hc.Map(); rank(m, g, hc.NodeID) > otherRank && hc.served.Load() {
-		return hc.claimLeadership(ctx, m, g)
+		return hc.requestLeadership(ctx, m, g)
 	}
 	return nil
 }
@@ -173,9 +173,9 @@ func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
 	return otherRank
 }
 
-// claimLeadership asks a leader of a lower rank to transfer the leadership to this node. This node asks, because only it knows that it is
+// requestLeadership asks a leader of a lower rank to transfer the leadership to this node. This node asks, because only it knows that it is
 // ready for clients.
-func (hc *hostedCopy) claimLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
+func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := hc.View(hc.number)
 	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
 	if !outranks || !v.member(hc.NodeID).Voter || v.DiskFull || !hc.claim.due(time.Now()) {

@@ -8,11 +8,11 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// TestDrain: a server stops. It must go on executing the commands of clients that do not pause, and close each connection only after the
-// reply.
-func TestDrain(t *testing.T) {
+// TestCloseClients: a server stops. It must go on executing the commands of clients that do not pause, and close each connection only after
+// the reply.
+func TestCloseClients(t *testing.T) {
 	n := start(t)
-	n.srv.drainTimes = drainTimes{quiet: time.Hour, hurry: time.Hour, finish: time.Hour}
+	n.srv.closeTimes = closeTimes{quiet: time.Hour, hurry: time.Hour, finish: time.Hour}
 	a, b, idle := n.dial(), n.dial(), n.dial()
 	idle.expect("ping", "+PONG")
 	a.expect("ping", "+PONG")
@@ -36,11 +36,11 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestDrainQuiet: a server stops while a client waits for the reply to a slow command. The connections of others must be closed at once, so
-// that they send no more commands there.
-func TestDrainQuiet(t *testing.T) {
+// TestCloseClientsQuiet: a server stops while a client waits for the reply to a slow command. The connections of others must be closed at
+// once, so that they send no more commands there.
+func TestCloseClientsQuiet(t *testing.T) {
 	n := start(t)
-	n.srv.drainTimes.hurry, n.srv.drainTimes.finish = time.Hour, time.Hour
+	n.srv.closeTimes.hurry, n.srv.closeTimes.finish = time.Hour, time.Hour
 	slow, idle := n.dial(), n.dial()
 	slow.expect("ping", "+PONG")
 	idle.expect("ping", "+PONG")

@@ -6,19 +6,19 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// drainTimes are the times of drain. They differ only in tests.
-type drainTimes struct {
+// closeTimes are the times of closeClients. They differ only in tests.
+type closeTimes struct {
 	quiet  time.Duration // a session ends this long after its last reply
-	hurry  time.Duration // this long after drain began, a session ends with its next reply
-	finish time.Duration // this long after it began, drain stops waiting for replies
+	hurry  time.Duration // this long after closeClients began, a session ends with its next reply
+	finish time.Duration // this long after it began, closeClients stops waiting for replies
 }
 
-func defaultDrainTimes() drainTimes {
-	return drainTimes{quiet: 50 * time.Millisecond, hurry: 500 * time.Millisecond, finish: time.Second}
+func defaultCloseTimes() closeTimes {
+	return closeTimes{quiet: 50 * time.Millisecond, hurry: 500 * time.Millisecond, finish: time.Second}
 }
 
-// drain ends the sessions before the server closes, each at a moment when its client waits for no reply. Client libraries then connect
-// again, and the application does not notice. A client that is disconnected while it waits for a reply reports an error.
+// closeClients ends the sessions before the server closes, each at a moment when its client waits for no reply. Client libraries then
+// connect again, and the application does not notice. A client that is disconnected while it waits for a reply reports an error.
 //
 //  1. A session ends a moment after its last reply, unless its client has sent something. Until then it executes commands as always.
 //  2. Clients that never pause are given half a second. Then a session ends as soon as it has sent its replies.
@@ -26,13 +26,13 @@ func defaultDrainTimes() drainTimes {
 //     not receive.
 //  4. A replica is sent the rest of the stream first.
 //
-// After a second drain returns, although there may be sessions left.
-func (s *Server) drain() {
+// After a second closeClients returns, although there may be sessions left.
+func (s *Server) closeClients() {
 	began := time.Now()
 	s.stopping.Store(true)
 	for {
 		passed := time.Since(began)
-		if passed > s.drainTimes.hurry {
+		if passed > s.closeTimes.hurry {
 			s.hurrying.Store(true)
 		}
 		left := 0
@@ -41,20 +41,20 @@ func (s *Server) drain() {
 				left++
 			}
 		}
-		if left == 0 || passed > s.drainTimes.finish {
+		if left == 0 || passed > s.closeTimes.finish {
 			return
 		}
 		for _, g := range s.hostedGroups() {
 			if s.cluster() != nil && s.ready.Load() && g.machine.Waits(s.nodeID, 0) {
-				s.startTask(&g.dropping, func() { g.proposeOnce(s.drainTimes.finish-passed, fsm.DropWaiting(s.nodeID, 0)) })
+				s.startTask(&g.dropping, func() { g.proposeOnce(s.closeTimes.finish-passed, fsm.DropWaiting(s.nodeID, 0)) })
 			}
 		}
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when the server began to
-// drain. It reports whether the session has ended.
+// endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when closeClients began.
+// It reports whether the session has ended.
 func (s *session) endIfQuiet(began time.Time) bool {
 	if b := s.blocked.Load(); b != nil && b.relayed {
 		b.finish(endLost)
@@ -70,7 +70,7 @@ func (s *session) endIfQuiet(began time.Time) bool {
 		return false
 	}
 	answered := s.srv.stats.started.Add(time.Duration(s.answered.Load()))
-	if min(time.Since(began), time.Since(answered)) < s.srv.drainTimes.quiet && !s.srv.hurrying.Load() {
+	if min(time.Since(began), time.Since(answered)) < s.srv.closeTimes.quiet && !s.srv.hurrying.Load() {
 		return false
 	}
 	idle := false
@@ -86,7 +86,7 @@ func (s *session) endIfQuiet(began time.Time) bool {
 	return idle
 }
 
-// batchAnswered is called at the end of each batch while the server drains.
+// batchAnswered is called at the end of each batch while the server stops.
 func (s *session) batchAnswered() {
 	s.answered.Store(int64(time.Since(s.srv.stats.started)))
 	if s.srv.hurrying.Load() {

@@ -9,9 +9,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A survey asks several groups about all their keys. The cluster map cannot tell which slots their replies cover: a source stops
+// A read of all keys, such as DBSIZE, goes to several groups. The cluster map cannot tell which slots their replies cover: a source stops
 // counting keys at GIVE, the target begins at TAKE, and the map changes later still. So each group says which slots it has owned while it
-// made its reply. The survey ends when the replies cover each slot once.
+// made its reply. The node asks again until the replies cover each slot once.
 
 // seesOneShard reports whether commands on all keys cover only this node's shard, as in Redis Cluster.
 func (s *session) seesOneShard() bool { return s.clustered }
@@ -46,15 +46,15 @@ func (s *session) scope(m *clustermap.Map) (scope slots.Set) {
 	return scope
 }
 
-// A groupReply is the reply of one group to a survey.
+// A groupReply is the reply of one group to a read of all keys.
 type groupReply struct {
 	slots slots.Set // those that the reply covers, and no earlier one. It is not empty
 	reply []byte
 }
 
-// surveyRead is survey for a read of the machine.
-func (s *session) surveyRead(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
-	return s.survey(e, args, whole, func() []byte { return s.readHere(e, args) })
+// collectRead is collectReplies for a read of the machine.
+func (s *session) collectRead(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
+	return s.collectReplies(e, args, whole, func() []byte { return s.readHere(e, args) })
 }
 
 // readHere executes a read in the group of the session, and returns the reply.
@@ -64,11 +64,11 @@ func (s *session) readHere(e *commandInfo, args [][]byte) []byte {
 	return c.reply
 }
 
-// survey returns replies that cover the scope, or an error text. ask returns the reply of the session's group. For a group of which this
-// node has no copy, a member runs the command, and answers with withOwnership.
+// collectReplies returns replies that cover the scope, or an error text. ask returns the reply of the session's group. For a group of
+// which this node has no copy, a member runs the command, and answers with withOwnership.
 //
 // whole is for replies that cannot be divided by slots. Then no two groups have owned the same slot when they replied.
-func (s *session) survey(e *commandInfo, args [][]byte, whole bool, ask func() []byte) (found []groupReply, text string) {
+func (s *session) collectReplies(e *commandInfo, args [][]byte, whole bool, ask func() []byte) (found []groupReply, text string) {
 	var covered slots.Set
 	for r := (rerouting{}); ; {
 		m, overlap := r.route(s.srv), false
@@ -156,8 +156,8 @@ func parseGroupReply(answer []byte) (f groupReply, text string) {
 	return f, errorIn(f.reply)
 }
 
-// answerSurvey executes a read with commandInfo.surveyed for another node.
-func (s *session) answerSurvey(e *commandInfo, args [][]byte) {
+// answerWithOwnership executes a read with commandInfo.readsAllKeys for another node.
+func (s *session) answerWithOwnership(e *commandInfo, args [][]byte) {
 	s.flushPending()
 	answer := func() []byte { return s.withOwnership(func() []byte { return s.readHere(e, args) }) }
 	if !s.answerRead(&routedCommand{commandInfo: e, args: args}, answer) {
