@@ -49,21 +49,23 @@ type Cluster interface {
 type GroupOptions struct {
 	Number  int
 	Machine *fsm.Machine
-
+	// Create allows this node to create the group's log, with InitialItems, if it has no directory of the group.
 	Create       bool
 	InitialItems func() [][]byte
-
+	// Members returns the IDs of the nodes to ask when this one joins or recovers.
 	Members func() []string
-
+	// Admit is called on the leader before a node joins. After an error that node asks again.
 	Admit func(id string) error
 }
 
 // A Copy is the server's side of this node's copy of a data group.
 type Copy struct {
-	Machine *fsm.Machine
-
+	Machine *fsm.Machine // new and empty
+	// Serve lets sessions use the copy. It is called at most once. Withdraw ends the copy's use for good, whether it was served or not. It
+	// may be called again.
 	Serve, Withdraw func()
-
+	// Vacate makes sessions relay their commands, and ends the waiting of those that wait in the copy. It does not block. It is called until
+	// it returns true, which means that no command runs or waits there. Resume undoes it.
 	Vacate func() (done bool)
 	Resume func()
 }
@@ -71,9 +73,9 @@ type Copy struct {
 // A View is what this node knows of the Raft state of a group.
 type View struct {
 	Term     uint64
-	Leader   string
+	Leader   string // empty if none is known
 	Members  []Member
-	DiskFull bool
+	DiskFull bool // this node has no space for the group's writes
 }
 
 // A Member is a node in the Raft configuration of a group. Only the leader knows Up and Down. For a moment after an election or a join,
@@ -81,7 +83,7 @@ type View struct {
 type Member struct {
 	ID, Host        string
 	Voter, Up, Down bool
-	Lags            bool
+	Lags            bool // it is too far behind to get a vote
 }
 
 // member returns the member with an ID, or the zero Member.
@@ -95,38 +97,39 @@ func (v View) member(id string) Member {
 // Config is what a Controller needs. Its functions may be called from several goroutines at once.
 type Config struct {
 	NodeID          string
-	Incarnation     uint64
-	ReadOnlyReplica bool
-	Archives        bool
-	MaxItem         int
+	Incarnation     uint64 // new at each start, and not 0
+	ReadOnlyReplica bool   // the node was started as one
+	Archives        bool   // the node has an archive-dir
+	MaxItem         int    // max-item-bytes
 	Cluster         Cluster
-	Root            *fsm.Machine
+	Root            *fsm.Machine // the machine of group 0
 	Log             *slog.Logger
 
+	// Map returns this node's cluster map.
 	Map func() *clustermap.Map
-
+	// Ready reports whether this node has applied all that group 0 had committed at its start, serves clients, and is not shutting down.
 	Ready func() bool
-
+	// View returns the state of a group that is open.
 	View func(group int) View
-
+	// NewCopy prepares a copy of a data group.
 	NewCopy func(number int) Copy
-
+	// Propose is mover.Config.Propose.
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
-
+	// Name returns what the log calls a node.
 	Name func(id string) string
 }
 
 // A Controller is the controller of one node. Its methods may be called from any goroutine.
 type Controller struct {
 	Config
-	wake       signal
-	rootMover  *mover.Mover
-	uploads    atomic.Uint64
-	wasCurrent atomic.Bool
-	sawMove    time.Time
+	wake      signal
+	rootMover *mover.Mover
+	uploads   atomic.Uint64 // how many items were sent in parts
+	caughtUp  atomic.Bool   // CaughtUp has returned true
+	sawMove   time.Time     // when plan has last seen a planned move; only it uses this
 
-	mu     sync.Mutex
-	copies map[int]*hostedCopy
+	mu     sync.Mutex          // no other lock is taken under it
+	copies map[int]*hostedCopy // by group; only the goroutine of Run changes it
 }
 
 // New returns a Controller, which does nothing until Run is called.
@@ -172,20 +175,21 @@ func (c *Controller) copyOf(group int) *hostedCopy {
 // CaughtUp reports whether this node has caught up, since its start, with each group that has slots and in which it votes. Once it has
 // returned true, it always does. It must not be called before Config.Ready returns true.
 func (c *Controller) CaughtUp() bool {
-	if c.wasCurrent.Load() {
+	if c.caughtUp.Load() {
 		return true
 	}
 	m := c.Map()
 	for i := range m.Groups {
 		g := &m.Groups[i]
-		if g.Slots.IsEmpty() || m.IsAbandoned(g.Number) || !slices.Contains(g.Members, c.NodeID) || !slices.Contains(g.Status.Voters, c.NodeID) {
+		votes := slices.Contains(g.Members, c.NodeID) && slices.Contains(g.Status.Voters, c.NodeID)
+		if !votes || g.Slots.IsEmpty() || m.IsAbandoned(g.Number) {
 			continue
 		}
 		if hc := c.copyOf(g.Number); hc == nil || !hc.served.Load() {
 			return false
 		}
 	}
-	c.wasCurrent.Store(true)
+	c.caughtUp.Store(true)
 	return true
 }
 
@@ -244,8 +248,8 @@ func (c *Controller) moverConfig(number int, machine *fsm.Machine) mover.Config 
 // stepTimeout limits each request to the cluster.
 const stepTimeout = 5 * time.Second
 
-// within calls f with a context that ends after stepTimeout.
-func within(ctx context.Context, f func(context.Context) error) error {
+// withStepTimeout calls f with a context that ends after stepTimeout.
+func withStepTimeout(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	return f(ctx)
@@ -253,12 +257,12 @@ func within(ctx context.Context, f func(context.Context) error) error {
 
 // catchUp returns when this node has applied all that a group had committed before the call.
 func (c *Controller) catchUp(ctx context.Context, group int) error {
-	return within(ctx, func(ctx context.Context) error { return c.Cluster.WaitLinearizable(ctx, group, false) })
+	return withStepTimeout(ctx, func(ctx context.Context) error { return c.Cluster.WaitLinearizable(ctx, group, false) })
 }
 
 // apply has an item applied by a group. An error reply is an error.
 func (c *Controller) apply(ctx context.Context, group int, item []byte) error {
-	return within(ctx, func(ctx context.Context) error {
+	return withStepTimeout(ctx, func(ctx context.Context) error {
 		answer, _, err := c.Propose(ctx, group, item)
 		if text, failed := strings.CutPrefix(string(answer), "-"); err == nil && failed {
 			return errors.New(strings.TrimPrefix(strings.TrimSpace(text), "ERR "))

@@ -226,7 +226,7 @@ func TestLeavingWaitsForSessions(t *testing.T) {
 func TestLeaderWaitsForLeavingNode(t *testing.T) {
 	g, now := groupOf("bcd"), time.Now()
 	g.Leaving, g.Vacated = []string{"a", "e"}, []string{"e"}
-	var p patience
+	var p leaveWait
 	if p.mayRemove(&g, Member{ID: "a"}, now) || !p.mayRemove(&g, Member{ID: "a"}, now.Add(leaveTimeout)) {
 		t.Error("the leader does not wait for leaveTimeout")
 	}

@@ -14,8 +14,8 @@ import (
 // host is the state of the goroutine of Run.
 type host struct {
 	*Controller
-	running                  sync.WaitGroup
-	moves                    bool
+	running                  sync.WaitGroup // the goroutines of the copies, and that of the mover of group 0
+	moverStarted             bool           // the mover of group 0 runs
 	dropping, home, planning problem
 }
 
@@ -24,8 +24,8 @@ type host struct {
 // The node must be ready. Before that, its map may be older than the one for which it has opened a copy. Such a map may lack the group or
 // the membership, and the node would delete data that it has acknowledged.
 func (h *host) round(ctx context.Context) {
-	if !h.moves {
-		h.moves = true
+	if !h.moverStarted {
+		h.moverStarted = true
 		h.running.Go(func() { h.rootMover.Run(ctx) })
 	}
 	m := h.Map()
@@ -44,13 +44,16 @@ func (h *host) dropCopies(m *clustermap.Map) (err error) {
 			hc.unknown.Store(true)
 			hc.log.Warn("this node has a copy of a group that the cluster map has never had, perhaps because group 0 was set back. " +
 				"The copy is kept and not used. If its keys are not needed, stop the node and delete the group's directory")
-		case g == nil || m.IsAbandoned(number) || !g.Hosts(h.NodeID) || hc.stopped || hc.removed.Load() && slices.Contains(g.Members, h.NodeID):
+		case g == nil || m.IsAbandoned(number) || !g.Hosts(h.NodeID),
+			hc.stopped, // an earlier drop has failed
+			hc.removed.Load() && slices.Contains(g.Members, h.NodeID):
 			err = errors.Join(err, h.drop(hc))
 		}
 	}
 	return err
 }
 
+// drop stops a copy and deletes it. The copy of an abandoned group is set aside instead.
 func (h *host) drop(hc *hostedCopy) error {
 	hc.stopped = true
 	hc.cancel()
@@ -109,9 +112,12 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 	return h.change(ctx, clustermap.Do(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: h.NodeID, Founder: h.Incarnation}}))
 }
 
-// lost reports whether a group without slots may never have a leader, because of this node: an earlier process was to create it, or the
-// node has lost a copy without which there is no majority. Such a group cannot be sealed. It is dropped without a seal
-// (clustermap.Step.DropUnsealed), and its home node adds another one.
+// lost reports whether a group has no slots, and may never have a leader because of this node. There are two such cases:
+//
+//   - An earlier process of this node was to create the group's log.
+//   - This node has lost its copy, and the other voters are no majority.
+//
+// Such a group cannot be sealed. It is dropped without a seal (clustermap.Step.DropUnsealed), and its home node adds another one.
 func (h *host) lost(g *clustermap.Group) bool {
 	if g.Founder != 0 {
 		return g.Home == h.NodeID && g.Founder != h.Incarnation

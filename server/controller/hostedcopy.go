@@ -21,19 +21,20 @@ type hostedCopy struct {
 	log    *slog.Logger
 	wake   signal
 	cancel context.CancelFunc
-	done   chan struct{}
+	done   chan struct{} // closed when the goroutine has ended
 
-	stopped bool
-	unknown atomic.Bool
-	served  atomic.Bool
-	removed atomic.Bool
+	stopped bool        // the host has called cancel; only the host uses it
+	unknown atomic.Bool // the map had never had the group when the node became ready
+	served  atomic.Bool // sessions use the copy
+	removed atomic.Bool // Raft has said that this node is no member; it stays set
 	mover   atomic.Pointer[mover.Mover]
 
-	copy     Copy
-	reported time.Time
-	claim    claim
-	vacating bool
-	patience patience
+	// The goroutine owns the rest until done is closed.
+	copy      Copy
+	reported  time.Time // of the last report
+	claims    claimBackoff
+	vacating  bool // Copy.Vacate is in force
+	leaveWait leaveWait
 }
 
 // run opens the copy, and does its rounds until ctx ends.
@@ -144,10 +145,11 @@ func (hc *hostedCopy) withdraw() {
 	hc.copy.Withdraw()
 }
 
+// round takes the next steps as the group's leader, or asks for the leadership.
 func (hc *hostedCopy) round(ctx context.Context, g *clustermap.Group, leads bool) error {
 	if leads {
-		hc.claim.leads(time.Now())
-		return errors.Join(hc.publish(ctx, g), hc.removeOthers(ctx, g))
+		hc.claims.leads(time.Now())
+		return errors.Join(hc.copyAndReport(ctx, g), hc.removeOthers(ctx, g))
 	}
 	if m := hc.Map(); rank(m, g, hc.NodeID) > otherRank && hc.served.Load() {
 		return hc.requestLeadership(ctx, m, g)
@@ -178,14 +180,14 @@ func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
 func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
 	v := hc.View(hc.number)
 	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
-	if !outranks || !v.member(hc.NodeID).Voter || v.DiskFull || !hc.claim.due(time.Now()) {
+	if !outranks || !v.member(hc.NodeID).Voter || v.DiskFull || !hc.claims.due(time.Now()) {
 		return nil
 	}
 	if err := hc.catchUp(ctx, hc.number); err != nil { // writes wait while the leader brings this node up to date
 		return err
 	}
-	hc.claim.made(time.Now())
-	return within(ctx, func(ctx context.Context) error { return hc.Cluster.RequestTransfer(ctx, hc.number, v.Term, hc.NodeID) })
+	hc.claims.made(time.Now())
+	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.RequestTransfer(ctx, hc.number, v.Term, hc.NodeID) })
 }
 
 // The pauses between two requests of a node for the leadership.
@@ -194,20 +196,20 @@ const (
 	longestClaimPause  = time.Minute
 )
 
-// A claim spaces the requests of a node for the leadership. The pause doubles with each request, so a node that keeps losing the
+// A claimBackoff spaces the requests of a node for the leadership. The pause doubles with each request, so a node that keeps losing the
 // leadership disturbs its group less and less. It is reset when the node still leads longestClaimPause after its last request.
-type claim struct {
+type claimBackoff struct {
 	at    time.Time
 	pause time.Duration
 }
 
-func (c *claim) due(now time.Time) bool { return now.Sub(c.at) >= c.pause }
+func (c *claimBackoff) due(now time.Time) bool { return now.Sub(c.at) >= c.pause }
 
-func (c *claim) made(now time.Time) {
+func (c *claimBackoff) made(now time.Time) {
 	c.at, c.pause = now, min(max(2*c.pause, shortestClaimPause), longestClaimPause)
 }
 
-func (c *claim) leads(now time.Time) {
+func (c *claimBackoff) leads(now time.Time) {
 	if now.Sub(c.at) >= longestClaimPause {
 		c.pause = 0
 	}

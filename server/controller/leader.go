@@ -13,8 +13,9 @@ import (
 
 // This file has the steps of the leader of a data group.
 
-// publish copies the shared state into the group, and reports the group's status. A group that has made a report has the shared state.
-func (hc *hostedCopy) publish(ctx context.Context, g *clustermap.Group) error {
+// copyAndReport copies the shared state into the group, and reports the group's status. The first report waits for the copy, so a group
+// that has made a report has the shared state.
+func (hc *hostedCopy) copyAndReport(ctx context.Context, g *clustermap.Group) error {
 	err := hc.copyShared(ctx)
 	if err != nil && g.Founder != 0 {
 		return err
@@ -36,7 +37,8 @@ func (hc *hostedCopy) copyShared(ctx context.Context) error {
 	return hc.apply(ctx, hc.number, last)
 }
 
-// A change of a group's size alone is reported if it is at least an eighth and at least leastBytes, and the last report is bytesInterval old.
+// A change of a group's size alone is reported if it is at least an eighth and at least leastBytes, and the last report is
+// bytesInterval old.
 const (
 	leastBytes    = 256 << 10
 	bytesInterval = 3 * time.Second
@@ -77,8 +79,8 @@ func affectsShares(change, limit int64, age time.Duration) bool {
 	return limit > 0 && age >= longestPause/2 && max(change, -change) >= max(64<<10, limit/64)
 }
 
-// surplus returns a node that is to be removed from a group now, or an empty string. A voter stays until all members are voters, so that the
-// group never has fewer copies than before. Nodes that are down come first, and the leader comes last.
+// surplus returns a node that is to be removed from a group now, or an empty string. A voter stays until all members are voters, so that
+// the group never has fewer copies than before. Nodes that are down come first, and the leader comes last.
 func surplus(g *clustermap.Group, v View) (id string) {
 	complete := !slices.ContainsFunc(g.Members, func(id string) bool { return !v.member(id).Voter })
 	for _, m := range v.Members {
@@ -107,7 +109,7 @@ func departed(g *clustermap.Group, v View) (steps []clustermap.Step) {
 func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) error {
 	v := hc.View(hc.number)
 	if surplus(g, v) == "" && departed(g, v) == nil {
-		hc.patience = patience{}
+		hc.leaveWait = leaveWait{}
 		return nil
 	}
 	if err := hc.catchUp(ctx, 0); err != nil { // an earlier leader may have admitted a node with a newer map
@@ -119,7 +121,7 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 	}
 	if steps := departed(g, v); steps != nil {
 		// The nodes delete their copies after these steps. The entry proves that the configuration without them is committed.
-		err := within(ctx, func(ctx context.Context) error { _, err := hc.Cluster.Propose(ctx, hc.number, nil, nil); return err })
+		err := withStepTimeout(ctx, func(ctx context.Context) error { _, err := hc.Cluster.Propose(ctx, hc.number, nil, nil); return err })
 		if now := hc.View(hc.number); err != nil || now.Term != v.Term || now.Leader != hc.NodeID {
 			return err
 		}
@@ -128,10 +130,10 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 	switch id := surplus(g, v); {
 	case id == hc.NodeID:
 		return hc.handOver(ctx, g, v)
-	case id == "" || !hc.patience.mayRemove(g, v.member(id), time.Now()):
+	case id == "" || !hc.leaveWait.mayRemove(g, v.member(id), time.Now()):
 		return nil
 	default:
-		err := within(ctx, func(ctx context.Context) error { return hc.Cluster.RemoveMember(ctx, hc.number, id) })
+		err := withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.RemoveMember(ctx, hc.number, id) })
 		if err == nil {
 			hc.wake.raise()
 		}
@@ -145,7 +147,7 @@ var errNoSuccessor = errors.New("this node is to leave the group, and no other m
 func (hc *hostedCopy) handOver(ctx context.Context, g *clustermap.Group, v View) error {
 	for _, id := range append([]string{g.Home}, g.Members...) {
 		if v.member(id).Up {
-			return within(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, id) })
+			return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, id) })
 		}
 	}
 	return errNoSuccessor

@@ -13,13 +13,15 @@ import (
 // leaveTimeout is how long a leader waits for a leaving node that is up to vacate its copy.
 const leaveTimeout = 15 * time.Second
 
-// vacate takes the sessions off the copy if this node is not a member of g. It reports whether that is so, and none uses the copy any more.
+// vacate takes the sessions off the copy while this node is not a member of g, and lets them return if it becomes one again. It reports
+// whether all sessions are off the copy.
 func (hc *hostedCopy) vacate(g *clustermap.Group) (done bool) {
-	was := hc.vacating
-	if hc.vacating = !slices.Contains(g.Members, hc.NodeID); hc.vacating {
+	if !slices.Contains(g.Members, hc.NodeID) {
+		hc.vacating = true
 		return hc.copy.Vacate()
 	}
-	if was {
+	if hc.vacating {
+		hc.vacating = false
 		hc.copy.Resume()
 	}
 	return false
@@ -33,14 +35,14 @@ func (hc *hostedCopy) reportVacated(ctx context.Context, g *clustermap.Group) er
 	return hc.change(ctx, clustermap.Do(clustermap.Step{Vacated: &clustermap.Left{Group: hc.number, Node: hc.NodeID}}))
 }
 
-// A patience is how long a leader has waited for a leaving node.
-type patience struct {
+// A leaveWait is how long a leader has waited for a leaving node.
+type leaveWait struct {
 	node  string
 	since time.Time
 }
 
 // mayRemove reports whether the leader may remove a node from g now, as far as the clients of that node are concerned.
-func (p *patience) mayRemove(g *clustermap.Group, m Member, now time.Time) bool {
+func (p *leaveWait) mayRemove(g *clustermap.Group, m Member, now time.Time) bool {
 	if p.node != m.ID {
 		p.node, p.since = m.ID, now
 	}

@@ -40,19 +40,19 @@ func (c *Controller) plan(ctx context.Context) error {
 	}
 	for _, id := range d.Promote {
 		if !v.member(id).Lags {
-			err = errors.Join(err, within(ctx, func(ctx context.Context) error { return c.Cluster.Promote(ctx, 0, id) }))
+			err = errors.Join(err, withStepTimeout(ctx, func(ctx context.Context) error { return c.Cluster.Promote(ctx, 0, id) }))
 		}
 	}
 	for _, id := range d.Demote {
-		err = errors.Join(err, within(ctx, func(ctx context.Context) error { return c.Cluster.Demote(ctx, 0, id) }))
+		err = errors.Join(err, withStepTimeout(ctx, func(ctx context.Context) error { return c.Cluster.Demote(ctx, 0, id) }))
 	}
 	return err
 }
 
 // nodes returns the members of group 0 for package placement.
 //
-// Only a node itself knows that it was started as a read-only replica. Every other node adds a home group or has a role, so a node without
-// these and without a vote counts as one.
+// A node counts as a read-only replica if it has no vote, no role and no copy of a data group. Every other node soon adds a home group, or
+// has a role.
 func nodes(m *clustermap.Map, v View) []placement.Node {
 	list := make([]placement.Node, len(v.Members))
 	for i, n := range v.Members {
