@@ -24,8 +24,8 @@ const (
 	maxRounds = 6
 	// mostFrozenBytes is how much may be pending then. With more, the attempt is too heavy.
 	mostFrozenBytes = 4 << 20
-	// justNow is how long ago the target and group 0 may have answered when the slots are frozen.
-	justNow = 100 * time.Millisecond
+	// maxAnswerAge is how old the last answers of the target and of group 0 may be when the slots are frozen.
+	maxAnswerAge = 100 * time.Millisecond
 )
 
 var errNotPlanned = errors.New("the move is no longer planned")
@@ -69,18 +69,19 @@ func (m *Mover) begin(ctx context.Context) (worked bool, err error) {
 	m.progress.update(func(p *Progress) { p.Attempts, p.Attempt, p.To, p.Slots = p.Attempts+1, a.Number, a.To, a.Slots })
 	err = a.run(ctx)
 	errFinish := m.finish(ctx) // first, because commands may wait
-	return true, cmp.Or(a.learn(ctx, err), errFinish)
+	return true, cmp.Or(a.handleResult(ctx, err), errFinish)
 }
 
-// learn draws the consequences from the error of run. It returns nil if the next attempt need not wait.
-func (a *attempt) learn(ctx context.Context, err error) error {
+// handleResult acts on the error of run: it adjusts the size of the next attempt, or cancels the move.
+// It returns nil if the next attempt need not wait.
+func (a *attempt) handleResult(ctx context.Context, err error) error {
 	var heavy *heavyError
 	switch {
 	case err == nil:
 		a.chooser.succeeded()
 	case errors.Is(err, errNotPlanned):
 	case errors.Is(err, errOutOfSpace):
-		return a.cancelMove(ctx, a.planned(a.c.Map(), a.To), fmt.Sprintf("group %d is out of memory or disk space", a.To))
+		return a.cancelMove(ctx, a.stillPlanned(), fmt.Sprintf("group %d is out of memory or disk space", a.To))
 	case !errors.As(err, &heavy):
 		return err
 	case a.Slots.Len() > 1:
@@ -91,9 +92,12 @@ func (a *attempt) learn(ctx context.Context, err error) error {
 	return nil
 }
 
+// stillPlanned returns all slots that are to move to the target, also those that are not in this attempt.
+func (a *attempt) stillPlanned() slots.Set { return planned(a.c.Map(), a.From, a.To) }
+
 // cancelMove ends the plan for those of the slots that are still to move to the target.
 func (a *attempt) cancelMove(ctx context.Context, set slots.Set, reason string) error {
-	if set = set.Intersect(a.planned(a.c.Map(), a.To)); set.IsEmpty() {
+	if set = set.Intersect(a.stillPlanned()); set.IsEmpty() {
 		return nil
 	}
 	if err := a.changeMap(ctx, CancelMove, clustermap.Step{CancelMove: &clustermap.CancelMove{Slots: set, Reason: reason}}); err != nil {
@@ -128,7 +132,8 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	return fsm.ErrAttemptEnded
 }
 
-// advance does a step in the source, and returns when this node has applied it. It has not yet if another node has proposed the item.
+// advance does a step in the source, and returns when this node has applied it. The reply alone does not prove that: it may come from
+// another node if the leader has changed.
 func (a *attempt) advance(ctx context.Context, step Step, item []byte, stage ownership.Stage) error {
 	reached := func() bool {
 		o := a.c.Machine.Ownership()
@@ -148,7 +153,7 @@ func (a *attempt) check() error {
 	switch {
 	case !a.c.Leads():
 		return errNotLeader
-	case !a.Slots.Minus(a.planned(a.c.Map(), a.To)).IsEmpty():
+	case !a.Slots.Minus(a.stillPlanned()).IsEmpty():
 		return errNotPlanned
 	}
 	return nil
@@ -202,10 +207,13 @@ func (a *attempt) copyRound(ctx context.Context, first bool) error {
 	return nil
 }
 
+// pageSize returns how many bytes of keys one item may have.
+func (m *Mover) pageSize() int { return min(pageBytes, m.c.MaxItem()/2) }
+
 // next returns the next item with keys, or nil, and counts it as sent.
 func (a *attempt) next() ([]byte, error) {
-	item, err := a.sender.Next(min(pageBytes, a.c.MaxItem()/2))
-	a.pace.add(len(item), a.c.Rate())
+	item, err := a.sender.Next(a.pageSize())
+	a.limiter.add(len(item), a.c.Rate())
 	a.report.sent(len(item))
 	a.progress.update(func(p *Progress) { p.BytesSent += int64(len(item)) })
 	return item, err
@@ -223,12 +231,12 @@ func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
 
 // confirm makes sure that group 0 and the target have just answered. After Give, commands wait until both answer again.
 func (a *attempt) confirm(ctx context.Context) error {
-	if time.Since(a.mapRead) > justNow {
+	if time.Since(a.mapRead) > maxAnswerAge {
 		if err := a.catchUp(ctx, 0); err != nil {
 			return err
 		}
 	}
-	if err := a.check(); err != nil || time.Since(a.answered) <= justNow {
+	if err := a.check(); err != nil || time.Since(a.answered) <= maxAnswerAge {
 		return err
 	}
 	return a.send(ctx, Arrive, fsm.Arrive(a.Attempt))

@@ -23,9 +23,9 @@ type chooser struct {
 	suspects   slots.Set // slots that had the largest key of an attempt that was too heavy; each moves alone, after the others
 }
 
-// planned returns the slots that are to move from this group to another one.
-func (m *Mover) planned(cm *clustermap.Map, to int) slots.Set {
-	source, target := cm.Group(m.c.Group), cm.Group(to)
+// planned returns the slots that are to move from one group to another.
+func planned(cm *clustermap.Map, from, to int) slots.Set {
+	source, target := cm.Group(from), cm.Group(to)
 	if source == nil || target == nil {
 		return slots.Set{}
 	}
@@ -40,7 +40,7 @@ func (m *Mover) nextTarget() (to int, movable slots.Set) {
 		if cm.Groups[i].Incoming.IsEmpty() {
 			continue
 		}
-		set := m.planned(cm, number).Intersect(owned)
+		set := planned(cm, m.c.Group, number).Intersect(owned)
 		switch {
 		case set.IsEmpty() || !m.c.CanTake(cm, number):
 		case number > m.chooser.lastTarget:
@@ -83,33 +83,33 @@ func (c *chooser) tooHeavy(tried slots.Set, e *heavyError) {
 // succeeded lets the next attempt be larger.
 func (c *chooser) succeeded() { c.maxSlots = min(2*c.maxSlots, slots.Count) }
 
-// A pace limits the rate at which bytes are sent. They are sent first, and waited for afterwards, so that an item may have any size.
-type pace struct {
+// A rateLimiter limits the rate at which bytes are sent. The wait comes after the item, so that an item may have any size.
+type rateLimiter struct {
 	owed  float64   // bytes that were sent and not waited for
 	since time.Time // when owed was last reduced
 }
 
 // add counts bytes as sent.
-func (p *pace) add(bytes int, rate int64) {
-	p.left(rate)
-	p.owed += float64(bytes)
+func (l *rateLimiter) add(bytes int, rate int64) {
+	l.left(rate)
+	l.owed += float64(bytes)
 }
 
 // left returns how long to wait before more is sent.
-func (p *pace) left(rate int64) time.Duration {
+func (l *rateLimiter) left(rate int64) time.Duration {
 	now := time.Now()
-	p.owed, p.since = max(0, p.owed-now.Sub(p.since).Seconds()*float64(rate)), now
+	l.owed, l.since = max(0, l.owed-now.Sub(l.since).Seconds()*float64(rate)), now
 	if rate <= 0 {
-		p.owed = 0
+		l.owed = 0
 		return 0
 	}
-	return time.Duration(min(p.owed/float64(rate), time.Hour.Seconds()) * float64(time.Second))
+	return time.Duration(min(l.owed/float64(rate), time.Hour.Seconds()) * float64(time.Second))
 }
 
 // awaitRate waits until the rate allows more bytes. Meanwhile it follows changes of the rate, and returns the error of check.
 func (m *Mover) awaitRate(ctx context.Context, check func() error) error {
 	for {
-		left := m.pace.left(m.c.Rate())
+		left := m.limiter.left(m.c.Rate())
 		if err := check(); err != nil || left < time.Millisecond {
 			return err
 		}

@@ -52,7 +52,7 @@ func (m *Mover) end(ctx context.Context, step Step, item []byte) (done bool, err
 func (m *Mover) abort(ctx context.Context, a fsm.Attempt) error {
 	done, err := m.end(ctx, Abort, fsm.Abort(a))
 	if done {
-		m.failed()
+		m.countFailure()
 	}
 	return err
 }
@@ -86,8 +86,7 @@ func (m *Mover) take(ctx context.Context, o *fsm.Ownership, last ...[]byte) erro
 	reply := replies[len(last)]
 	switch answer, index := ownership.ParseStatus(reply); answer {
 	case ownership.Taken:
-		moved := &clustermap.Moved{Slots: a.Slots, From: a.From, Attempt: a.Number, To: a.To, TakenAt: index}
-		if err := m.changeMap(ctx, Moved, clustermap.Step{Moved: moved}); err != nil {
+		if err := m.recordMoved(ctx, a, index); err != nil {
 			return err
 		}
 		return m.drop(ctx, o)
@@ -95,6 +94,12 @@ func (m *Mover) take(ctx context.Context, o *fsm.Ownership, last ...[]byte) erro
 		return m.retake(ctx, a, "has refused the slots")
 	}
 	return unexpected(Take, a.To, reply)
+}
+
+// recordMoved tells the map that the target has taken the slots of an attempt. takenAt is the index of that entry in the target's log.
+func (m *Mover) recordMoved(ctx context.Context, a fsm.Attempt, takenAt uint64) error {
+	moved := &clustermap.Moved{Slots: a.Slots, From: a.From, Attempt: a.Number, To: a.To, TakenAt: takenAt}
+	return m.changeMap(ctx, Moved, clustermap.Step{Moved: moved})
 }
 
 // drop begins to delete the keys of slots that the map has at the target.
@@ -116,7 +121,7 @@ func (m *Mover) drop(ctx context.Context, o *fsm.Ownership) error {
 func (m *Mover) retake(ctx context.Context, a fsm.Attempt, reason string) error {
 	done, err := m.end(ctx, Retake, fsm.Retake(a))
 	if done {
-		m.failed()
+		m.countFailure()
 	}
 	if err != nil {
 		return err
@@ -124,8 +129,8 @@ func (m *Mover) retake(ctx context.Context, a fsm.Attempt, reason string) error 
 	return fmt.Errorf("group %d %s", a.To, reason)
 }
 
-// failed counts an attempt after which the source serves the slots again.
-func (m *Mover) failed() {
+// countFailure counts an attempt after which the source serves the slots again.
+func (m *Mover) countFailure() {
 	m.endPause()
 	m.progress.update(func(p *Progress) { p.Failed++ })
 }
@@ -137,9 +142,9 @@ func (m *Mover) endPause() {
 	}
 }
 
-// tidy does one step against what attempts of other groups have left in this one, and reports whether there was one to do. It needs no
-// message of the source, which may have lost its leader, or may be gone.
-func (m *Mover) tidy(ctx context.Context) (worked bool, err error) {
+// clearArrivals does one step to remove what attempts of other groups have left in this one, and reports whether there was one to do. It
+// needs no message of the source, which may have lost its leader, or may be gone.
+func (m *Mover) clearArrivals(ctx context.Context) (worked bool, err error) {
 	if _, found := m.leftBehind(); !found {
 		return false, nil
 	}
@@ -167,11 +172,15 @@ func (m *Mover) leftBehind() (a fsm.Attempt, found bool) {
 	return a, found
 }
 
-// expects reports whether an attempt may still be under way. If it is not although the map plans it, another one will replace it.
+// expects reports whether an attempt may still be under way, as far as the map can tell. The source may have aborted it already. Then the
+// move is still planned, and the next attempt replaces the arrival.
 func expects(cm *clustermap.Map, a *fsm.Attempt) bool {
-	source, target := cm.Group(a.From), cm.Group(a.To)
-	if source != nil && a.Number > ownership.Fenced { // see Salvage
+	source := cm.Group(a.From)
+	switch {
+	case source == nil:
+		return false
+	case a.Number > ownership.Fenced: // Salvage makes it, without a plan
 		return true
 	}
-	return source != nil && target != nil && source.LastAttempt < a.Number && a.Slots.Minus(target.Incoming.Intersect(source.Slots)).IsEmpty()
+	return source.LastAttempt < a.Number && a.Slots.Minus(planned(cm, a.From, a.To)).IsEmpty()
 }

@@ -29,7 +29,7 @@ const (
 	longestWait  = time.Second
 )
 
-// Config is what a Mover needs. Its functions are called by the goroutine of Run. Only the last two fields may be zero.
+// Config is what a Mover needs. Its functions are called by the goroutine of Run. Only MaxFreeze and BeforeStep are optional.
 type Config struct {
 	Group   int          // the number of the group
 	Machine *fsm.Machine // this node's machine of the group
@@ -67,7 +67,7 @@ type Mover struct {
 
 	// The other fields belong to the goroutine of Run.
 	chooser  chooser
-	pace     pace
+	limiter  rateLimiter
 	report   report
 	frozenAt time.Time // when Freeze was proposed; zero outside of a pause
 	counted  uint64    // the number of the last attempt that was counted as a success
@@ -116,10 +116,10 @@ func (m *Mover) turn(ctx context.Context) (worked bool, err error) {
 	}
 	if m.c.Machine.Ownership().Stage != ownership.None {
 		err = m.finish(ctx)
-		_, errTidy := m.tidy(ctx) // also while a target does not answer
-		return true, cmp.Or(err, errTidy)
+		_, errClear := m.clearArrivals(ctx) // also while a target does not answer
+		return true, cmp.Or(err, errClear)
 	}
-	if worked, err = m.tidy(ctx); worked {
+	if worked, err = m.clearArrivals(ctx); worked {
 		return true, err
 	}
 	return m.begin(ctx)

@@ -344,12 +344,12 @@ func TestFreezeOnlyAfterTargetHasJustAnswered(t *testing.T) {
 	w.start(0, func(c *Config) { // the copy and the read of the map are slow
 		c.BeforeStep = func(step Step) {
 			if step == Leave {
-				time.Sleep(justNow)
+				time.Sleep(maxAnswerAge)
 			}
 		}
 		c.WaitLinearizable = func(context.Context, int) error {
 			if c.Machine.Ownership().Stage == ownership.Leaving {
-				time.Sleep(justNow)
+				time.Sleep(maxAnswerAge)
 			}
 			return nil
 		}
@@ -367,7 +367,7 @@ func TestLastingProblemGetsOneWarning(t *testing.T) {
 	if log := w.logged(); log != "" {
 		t.Errorf("after the first failure: %s", log)
 	}
-	r.failingSince = r.failingSince.Add(-lastingTime)
+	r.failingSince = r.failingSince.Add(-warnAfter)
 	r.failed(errUnknown)
 	r.failed(errUnknown)
 	r.moved(fsm.Attempt{To: 1, Slots: slotsOf("k")}, 0, 0)

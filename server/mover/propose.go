@@ -31,7 +31,7 @@ type replyError string
 
 func (e replyError) Error() string { return string(e) }
 
-// propose does a step: it has items applied by a group, and returns their replies without the first character. All items of a move may be
+// propose does a step: it has items applied by a group, and returns their replies without RESP's type byte. All items of a move may be
 // applied twice, so it repeats them while the outcome is unknown, or the first one answers Busy.
 func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]byte) (replies []string, err error) {
 	m.progress.update(func(p *Progress) { p.Step = step })

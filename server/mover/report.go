@@ -13,8 +13,8 @@ import (
 const (
 	// quietTime is how long the Mover is idle before it logs what it has moved. Tools plan one slot after the other.
 	quietTime = time.Second
-	// lastingTime is how long steps fail before the log has a warning.
-	lastingTime = 3 * time.Second
+	// warnAfter is how long steps fail before the log has a warning.
+	warnAfter = 3 * time.Second
 )
 
 // A report writes the log lines of a Mover. It sums up moves that follow each other closely. Only the goroutine of Run uses it.
@@ -68,7 +68,7 @@ func (r *report) failed(err error) {
 	if r.failingSince.IsZero() {
 		r.failingSince = time.Now()
 	}
-	if !r.warned && time.Since(r.failingSince) >= lastingTime {
+	if !r.warned && time.Since(r.failingSince) >= warnAfter {
 		r.warned = true
 		r.log.Warn("slots cannot move at the moment, and this node keeps trying: check the nodes of the groups", "error", err)
 	}

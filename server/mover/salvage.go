@@ -20,13 +20,10 @@ import (
 //  2. The slots that the map still has at the abandoned group arrive in group 0, as in any attempt.
 //  3. When it has no slots left, the group is dropped from the map, and the slots are balanced.
 //
-// Salvage may be interrupted, repeated, and called on several nodes at once. The number of its attempt follows the one that the fence of
-// group 0 has answered with, and it reads the map after that. So if another call moves the slots first, this attempt is outdated.
+// Salvage may be interrupted, repeated, and called on several nodes at once. The fence of group 0 answers with the number of the last
+// attempt. Salvage then reads the map, and uses the next number. So if another call moves the slots first, this attempt is outdated.
 //
 // Attempts with the abandoned group as their target need no step: the map refuses their Moved, and their sources retake the slots.
-
-// salvageItemBytes is about how many bytes of keys an item of Salvage has at most.
-const salvageItemBytes = 256 << 10
 
 // ErrNotAbandoned is returned by Salvage if the map does not have the group, or not as abandoned.
 var ErrNotAbandoned = errors.New("the cluster map has no abandoned group with this number")
@@ -90,8 +87,8 @@ func (m *Mover) fenceAll(ctx context.Context) (number uint64, err error) {
 		return 0, err
 	}
 	cm := m.c.Map()
-	for _, g := range slices.Backward(cm.Groups) {
-		if cm.IsAbandoned(g.Number) || g.Founder != 0 { // no move has ever been planned to the latter
+	for _, g := range slices.Backward(cm.Groups) { // group 0 comes last, so its number is the result
+		if cm.IsAbandoned(g.Number) || g.Founder != 0 { // a group with a founder has never been a target
 			continue
 		}
 		if number, err = m.fence(ctx, g.Number); err != nil && !errors.Is(err, clustermap.ErrNoGroup) {
@@ -119,8 +116,8 @@ func (m *Mover) fence(ctx context.Context, group int) (uint64, error) {
 		case last.Outcome != ownership.Taken || last.Number <= g.LastAttempt:
 			return last.Number, nil
 		}
-		moved := &clustermap.Moved{Slots: last.Slots, From: g.Number, Attempt: last.Number, To: group, TakenAt: last.Index}
-		if err := m.changeMap(ctx, Moved, clustermap.Step{Moved: moved}); err != nil {
+		last.From, last.To = g.Number, group
+		if err := m.recordMoved(ctx, last.Attempt, last.Index); err != nil {
 			return 0, err
 		}
 	}
@@ -135,7 +132,7 @@ func (m *Mover) sendSalvaged(ctx context.Context, a fsm.Attempt) (keys uint64, e
 	defer sender.Close()
 	for step, item := Arrive, fsm.Arrive(a); item != nil; step = Copy {
 		if err = m.expectOK(ctx, step, a.To, item); err == nil {
-			item, err = sender.Next(min(salvageItemBytes, m.c.MaxItem()/2))
+			item, err = sender.Next(m.pageSize())
 		}
 		if err != nil {
 			_, _ = m.propose(ctx, CancelArrival, a.To, fsm.CancelArrival(a)) // if this fails, the next fence does it
@@ -151,6 +148,5 @@ func (m *Mover) sendSalvaged(ctx context.Context, a fsm.Attempt) (keys uint64, e
 	if answer != ownership.Taken {
 		return 0, unexpected(Take, a.To, replies[0])
 	}
-	moved := &clustermap.Moved{Slots: a.Slots, From: a.From, Attempt: a.Number, To: a.To, TakenAt: index}
-	return receipt.Keys, m.changeMap(ctx, Moved, clustermap.Step{Moved: moved})
+	return receipt.Keys, m.recordMoved(ctx, a, index)
 }
