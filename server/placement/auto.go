@@ -32,13 +32,12 @@ const (
 )
 
 // autoBalance plans moves that nobody has asked for, if all groups are healthy and nothing else is going on.
-func (p *planner) autoBalance() {
+func (p *planner) autoBalance(targets []int) {
 	groups := p.groups()
 	if len(p.steps) > 0 || !p.m.Moving().IsEmpty() || count(groups, p.healthy) < len(groups) {
 		return
 	}
 	before := p.m
-	targets, _ := p.targets()
 	if groups = filter(groups, p.permanent); slotsUneven(groups) {
 		p.balance(targets, slots.Set{})
 	} else {

@@ -122,7 +122,7 @@ func (p *planner) adopter(g *clustermap.Group) string {
 			(own == nil || own.Slots.IsEmpty() && own.Incoming.IsEmpty())
 	})
 	return cheapest(free, func(id string) []int {
-		return []int{first(p.m.Role(id).ReplicaOf == 0), first(slices.Contains(g.Members, id))}
+		return []int{prefer(p.m.Role(id).ReplicaOf == 0), prefer(slices.Contains(g.Members, id))}
 	})
 }
 

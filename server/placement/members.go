@@ -59,7 +59,7 @@ func (p *planner) repairMembers() {
 func (p *planner) nextMembers(g *clustermap.Group) []string {
 	newcomer := p.newcomer(g)
 	for _, id := range without(g.Members, g.Home) {
-		// A member without a vote is down or not usable here. The group does not wait for it if it has a choice.
+		// The group is not changing, so a member without a vote is down or not usable. The group waits for it only if it has no choice.
 		if p.gone(id) || !isVoter(g, id) && (!p.usable(id) || newcomer != "" || len(g.Members) > p.size) {
 			return without(g.Members, id)
 		}
@@ -83,7 +83,7 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 func (p *planner) newcomer(g *clustermap.Group) string {
 	loads, staying := p.loads(), filter(g.Members, p.usable)
 	return cheapest(filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }), func(id string) []int {
-		return []int{first(p.pinned(g, id)), p.sharedHosts(with(staying, id)), loads[id]}
+		return []int{prefer(p.pinned(g, id)), p.sharedHosts(with(staying, id)), loads[id]}
 	})
 }
 
@@ -91,7 +91,7 @@ func (p *planner) newcomer(g *clustermap.Group) string {
 func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 	loads := p.loads()
 	surplus := cheapest(without(g.Members, g.Home), func(id string) []int {
-		return []int{first(!p.usable(id)), first(!p.pinned(g, id)), first(!p.up(id)), p.sharedHosts(without(g.Members, id)), -loads[id]}
+		return []int{prefer(!p.usable(id)), prefer(!p.pinned(g, id)), prefer(!p.up(id)), p.sharedHosts(without(g.Members, id)), -loads[id]}
 	})
 	members := without(g.Members, surplus)
 	if surplus == "" || !p.majorityUp(filter(members, func(id string) bool { return isVoter(g, id) })) {
@@ -103,7 +103,7 @@ func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 // evenOutMembers begins the exchange that helps most, if nothing else is going on. There is one at a time in the whole cluster, because
 // each copies a group, and changes the loads on which the next one depends.
 //
-// An exchange puts a group on more hosts. Or it leaves that as it is, and lowers the sum of the squares of the loads. So exchanges end.
+// An exchange either puts a group on more hosts, or keeps that number and lowers the sum of the squares of the loads. So exchanges end.
 func (p *planner) evenOutMembers() {
 	groups := p.groups()
 	busy := func(g *clustermap.Group) bool {

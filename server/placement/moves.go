@@ -31,7 +31,7 @@ func (p *planner) planMoves(autoBalance bool) {
 		p.distribute(targets, homeless)
 	}
 	if autoBalance && claimed.IsEmpty() {
-		p.autoBalance()
+		p.autoBalance(targets)
 	}
 }
 
@@ -77,8 +77,8 @@ func (p *planner) gather() {
 	p.move(p.failedLast(slots.All().Minus(p.planned(&p.m.Groups[0]))), 0)
 }
 
-// failedLast returns those of some slots that are to be planned now. An operator waits for these moves, so they are tried again after a
-// failure. But the slots that have failed wait for all others, which they would hold up.
+// failedLast returns the part of s that is to be planned now. An operator waits for these moves, so they are tried again after a failure.
+// But the slots that have failed come after all others, which they would hold up.
 func (p *planner) failedLast(s slots.Set) slots.Set {
 	if others := s.Minus(p.m.Failure.Slots); !others.IsEmpty() || !p.m.Moving().IsEmpty() {
 		return others
@@ -107,13 +107,13 @@ func (p *planner) balance(targets []int, fixed slots.Set) {
 	p.distribute(targets, slots.All().Minus(fixed))
 }
 
-// A share is a group's part of the slots that are distributed.
+// A share is a group's part of the movable slots in distribute.
 type share struct {
 	group int
-	held  slots.Set // those of the slots that it has now
+	held  slots.Set // the movable slots that it has now
 	has   int       // held.Len()
 	fixed int       // the number of its other slots
-	quota int       // how many of the slots it is to have
+	quota int       // how many movable slots it is to have
 }
 
 // distribute gives slots to the targets, so that they have as nearly the same number as possible. It moves as few as possible.
@@ -124,9 +124,10 @@ func (p *planner) distribute(targets []int, movable slots.Set) {
 		held := all.Intersect(movable)
 		shares[i] = &share{group: number, held: held, has: held.Len(), fixed: all.Len() - held.Len()}
 	}
+	// Each slot counts for the group with the fewest. Among equals, a group that has the slot already comes first, which saves a move.
 	for range movable.Len() {
 		slices.MinFunc(shares, func(a, b *share) int {
-			return cmp.Or(cmp.Compare(a.fixed+a.quota, b.fixed+b.quota), cmp.Compare(first(a.quota < a.has), first(b.quota < b.has)))
+			return cmp.Or(cmp.Compare(a.fixed+a.quota, b.fixed+b.quota), cmp.Compare(prefer(a.quota < a.has), prefer(b.quota < b.has)))
 		}).quota++
 	}
 	free := movable

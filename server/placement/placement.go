@@ -89,8 +89,9 @@ func WantsHome(m *clustermap.Map, node Node) bool {
 	return m.Mode == clustermap.Spread && keepsHome(m, node) && m.HomeGroup(node.ID) == nil && len(m.Groups) < clustermap.MaxGroups
 }
 
-// CanTake reports whether slots may move into the group with a number. Group 0 can always take slots. A data group can if all its members
-// are voters, and there are GroupSize of them, or as many as there are usable nodes with a home group or with Role.ReplicaOf.
+// CanTake reports whether slots may move into the group with a number. Group 0 can always take slots. A data group can if it is
+// neither new, sealed nor abandoned, all its members are voters, and it has enough of them. Enough is GroupSize. In a smaller cluster it is
+// the number of usable nodes that have a home group or Role.ReplicaOf.
 func CanTake(m *clustermap.Map, group int) bool {
 	g := m.Group(group)
 	if g == nil || group == 0 {
@@ -218,8 +219,8 @@ func cheapest(nodes []string, cost func(id string) []int) (best string) {
 	return best
 }
 
-// first is the element of a cost that puts the nodes first for which a condition holds.
-func first(condition bool) int {
+// prefer returns an element of a cost that is lower if the condition holds.
+func prefer(condition bool) int {
 	if condition {
 		return 0
 	}

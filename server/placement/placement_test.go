@@ -217,7 +217,7 @@ func TestAutoBalanceBySlots(t *testing.T) {
 func TestAutoBalanceByBytes(t *testing.T) {
 	w := spreadWorld(t, 4)
 	heavy := w.m.Groups[1].Slots
-	w.slotBytes = func(slot int) int64 { return int64(2-first(heavy.Has(slot))) << 20 }
+	w.slotBytes = func(slot int) int64 { return int64(2-prefer(heavy.Has(slot))) << 20 }
 	for planned := true; planned; { // each plan is made with new reports
 		w.auto = false
 		w.settle()
@@ -237,7 +237,7 @@ func TestAutoBalanceEndsWithHugeSlot(t *testing.T) {
 	for nodes := 2; nodes <= 4; nodes++ {
 		for _, huge := range []int{0, 4095, 5000, 8191, 8192, slots.Count - 1} {
 			w := spreadWorld(t, nodes)
-			w.auto, w.slotBytes = true, func(slot int) int64 { return 1000 + int64(1-first(slot == huge))<<34 }
+			w.auto, w.slotBytes = true, func(slot int) int64 { return 1000 + int64(1-prefer(slot == huge))<<34 }
 			w.moved = 0
 			if w.settle(); w.moved == 0 || w.moved > slots.Count {
 				w.fail("%d slots have moved because of slot %d", w.moved, huge)
