@@ -22,7 +22,7 @@ type clientConn struct {
 
 	waiting atomic.Int64 // bytes of the current write that are not sent yet
 
-	wantedInfo bool        // the client has sent INFO without arguments; see seesNewNode. Only the session uses it
+	sentInfo   bool        // the client has sent INFO without arguments; see seesNewNode. Only the session uses it
 	listsNodes atomic.Bool // the client has sent CLUSTER NODES; see noteRemoval
 	kept       atomic.Bool // the connection goes to the next Server, and must not be closed; see Handover
 	resumed    *keptConn   // what the last Server has left; nil after session.resume

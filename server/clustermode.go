@@ -108,7 +108,7 @@ type destinations struct {
 	by      *clustermap.Map // nil before the first decision
 	decided []destination
 
-	// Redirections to one node, of which there have been count since a time; see storms.
+	// Redirections to one node, of which there have been count since a time; see redirectsTooOften.
 	node  string
 	count int
 	since time.Time
@@ -117,20 +117,20 @@ type destinations struct {
 // forget begins a new batch.
 func (d *destinations) forget() { d.by, d.decided = nil, d.decided[:0] }
 
-// After stormBatches batches with a redirection to the same node within stormPeriod, the commands of a connection are executed instead,
-// until the period ends. Some clients do not learn from MOVED, or keep a connection busy with it while they reload their map.
+// After maxRedirections batches with a redirection to the same node within redirectionPeriod, the commands of a connection are executed
+// instead, until the period ends. Some clients do not learn from MOVED, or keep a connection busy with it while they reload their map.
 const (
-	stormBatches = 100
-	stormPeriod  = time.Second
+	maxRedirections   = 100
+	redirectionPeriod = time.Second
 )
 
-// storms counts a batch that is to be redirected to a node, and reports whether there were too many.
-func (d *destinations) storms(node string, now time.Time) bool {
-	if node != d.node || now.Sub(d.since) > stormPeriod {
+// redirectsTooOften counts a batch that is to be redirected to a node, and reports whether there were too many.
+func (d *destinations) redirectsTooOften(node string, now time.Time) bool {
+	if node != d.node || now.Sub(d.since) > redirectionPeriod {
 		d.node, d.count, d.since = node, 0, now
 	}
 	d.count++
-	return d.count > stormBatches
+	return d.count > maxRedirections
 }
 
 // redirection returns "" if this node accepts a command for a slot. Otherwise it returns MOVED, or another error if there is no leader.
@@ -191,7 +191,7 @@ func (s *session) findDestination(number int) destination {
 	}
 	var known bool
 	d.leader, known = s.srv.leaderOf(number)
-	d.here = !known || d.leader.ID == s.srv.nodeID || s.usesMap() && s.destinations.storms(d.leader.ID, time.Now())
+	d.here = !known || d.leader.ID == s.srv.nodeID || s.usesMap() && s.destinations.redirectsTooOften(d.leader.ID, time.Now())
 	return d
 }
 
@@ -265,8 +265,8 @@ func (s *session) awaitLeader(number int, limit time.Duration) string {
 	return ""
 }
 
-// watchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns of keys that
-// clients cannot reach. tick calls it every second.
+// watchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns of keys
+// that clients cannot reach. tick calls it every second.
 func (s *Server) watchClusterMode(now time.Time) {
 	mode := s.clusterMode
 	if mode == nil || s.cluster() == nil {

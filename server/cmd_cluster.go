@@ -200,7 +200,7 @@ func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errNotInteger)
 	case slot < 0 || slot >= command.Slots || count < 0:
 		out.Error(errSlotOrCount)
-	case s.srv.isLeaving(int(slot)) || !s.covers(int(slot)):
+	case s.srv.isMoving(int(slot)) || !s.covers(int(slot)):
 		out.Array(0)
 	default:
 		s.worker.Load().HandOff() // a slot may have millions of keys

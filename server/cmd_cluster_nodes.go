@@ -367,7 +367,7 @@ func clusterBumpEpoch(s *session, _ [][]byte, out reply.Sink) {
 		case !m.IsSpread():
 			return nil, errors.New(errChangeEpoch)
 		case m.Epoch == first.Epoch:
-			return spreading(), nil
+			return spreadSteps(), nil
 		}
 		return nil, nil
 	})

@@ -129,7 +129,7 @@ func addSlots(s *session, set slots.Set) string {
 // slots that a node lists, so each node would claim all. redis-cli differs from the libraries: it has no name, and first sends INFO.
 func (s *session) seesNewNode() bool {
 	p := s.profile()
-	return s.conn.wantedInfo && p.name == "" && p.libName == "" && s.srv.cluster() != nil && s.srv.isAlone() && !s.srv.holdsKeys()
+	return s.conn.sentInfo && p.name == "" && p.libName == "" && s.srv.cluster() != nil && s.srv.isAlone() && !s.srv.holdsKeys()
 }
 
 // holdsKeys reports whether group 0 has keys in database 0.
@@ -157,7 +157,7 @@ func (s *Server) claimSteps(m *clustermap.Map, set slots.Set) (steps []clusterma
 	case m.Balancing || !m.IsSpread() && s.holdsKeys():
 		free = slots.Set{}
 	case !m.IsSpread():
-		steps = spreading()
+		steps = spreadSteps()
 	}
 	if err := slotError(errSlotBusy, set.Minus(free)); err != nil {
 		return nil, err
@@ -236,7 +236,7 @@ func clusterSetSlot(s *session, args [][]byte, out reply.Sink) {
 	okOrError(out, s.awaitGoal(moveTimeout, g))
 }
 
-func errStranger(name []byte) error {
+func errDontKnowNode(name []byte) error {
 	return errors.New("ERR I don't know about node " + commandinfo.CText(name, commandinfo.QuotedBytes))
 }
 
@@ -257,7 +257,7 @@ func (s *Server) importSlot(set slots.Set, source []byte) goal {
 			return nil, err
 		}
 		if _, ok := s.nodeNamed(source); !ok {
-			return nil, errStranger(source)
+			return nil, errDontKnowNode(source)
 		}
 		return nil, nil
 	}
@@ -273,7 +273,7 @@ func (s *Server) migrateSlots(set slots.Set, target []byte) goal {
 		checked = true
 		n, ok := s.nodeNamed(target)
 		if !ok {
-			return nil, errStranger(target)
+			return nil, errDontKnowNode(target)
 		}
 		return planSteps(m, set, n.ID)
 	}
@@ -284,7 +284,7 @@ func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step
 	role, home := m.Role(node), m.HomeGroup(node)
 	switch {
 	case !m.IsSpread():
-		return spreading(), nil
+		return spreadSteps(), nil
 	case role.ReplicaOf != 0 || role.Draining:
 		return nil, errors.New(errTargetNoMaster)
 	case m.Mode == clustermap.Gathering:
@@ -368,8 +368,8 @@ func clusterCancelMigrations(s *session, _ [][]byte, out reply.Sink) {
 	}))
 }
 
-// isLeaving reports whether a slot is to move. Tools must not get its keys: they would migrate them.
-func (s *Server) isLeaving(slot int) bool {
+// isMoving reports whether a slot is to move. Tools must not get its keys: they would migrate them.
+func (s *Server) isMoving(slot int) bool {
 	moving := s.clusterMap().Moving()
 	return moving.Has(slot)
 }

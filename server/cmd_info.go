@@ -75,7 +75,7 @@ func wantedSections(args [][]byte) (names []string, defaults, all bool) {
 }
 
 func infoCommand(s *session, args [][]byte, out reply.Sink) {
-	s.conn.wantedInfo = s.conn.wantedInfo || len(args) == 1
+	s.conn.sentInfo = s.conn.sentInfo || len(args) == 1
 	names, usual, all := wantedSections(args[1:])
 	s.awaitState()
 	v := s.view()

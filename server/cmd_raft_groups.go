@@ -43,8 +43,8 @@ func raftGroupCommands() []*command.Spec {
 	return append(specs, raftSalvageCommands()...)
 }
 
-// replan changes the cluster map, and answers OK when this node has the result. plan gets the current map, and returns the steps or an error
-// text. It is called again if the map changes meanwhile.
+// replan changes the cluster map, and answers OK when this node has the result. plan gets the current map, and returns the steps or an
+// error text. It is called again if the map changes meanwhile.
 func (s *session) replan(out reply.Sink, plan func(m *clustermap.Map) ([]clustermap.Step, string)) {
 	if text := s.tryReplan(plan); text != "" {
 		out.Error(text)
@@ -125,8 +125,8 @@ func parseSlots(arg []byte) (slots.Set, string) {
 	return set, ""
 }
 
-// whileSpread returns an error text unless the slots of a cluster are meant to be in data groups.
-func whileSpread(m *clustermap.Map) string {
+// refuseUnlessSpread returns an error text unless the slots of a cluster are meant to be in data groups.
+func refuseUnlessSpread(m *clustermap.Map) string {
 	switch m.Mode {
 	case clustermap.Single:
 		return errNotSpread
@@ -146,7 +146,7 @@ func raftMove(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
-		if text := whileSpread(m); text != "" {
+		if text := refuseUnlessSpread(m); text != "" {
 			return nil, text
 		}
 		g, text := s.srv.findTarget(m, string(args[4]))
@@ -199,7 +199,7 @@ func raftCancelMove(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
-		if text := whileSpread(m); text != "" {
+		if text := refuseUnlessSpread(m); text != "" {
 			return nil, text
 		}
 		return []clustermap.Step{{CancelMove: &clustermap.CancelMove{Slots: set}}, {SetBalancing: new(false)}}, ""
@@ -214,7 +214,7 @@ func raftUndrain(s *session, args [][]byte, out reply.Sink) {
 
 func (s *session) setDraining(out reply.Sink, node string, draining bool) {
 	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
-		if text := whileSpread(m); text != "" {
+		if text := refuseUnlessSpread(m); text != "" {
 			return nil, text
 		}
 		id, text := s.srv.findNode(node)

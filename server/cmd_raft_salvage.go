@@ -68,7 +68,7 @@ func (s *Server) checkLost(steps []clustermap.Step) string {
 	alive := make([]bool, len(steps))
 	for i, step := range steps {
 		if number := *step.Abandon; !m.IsAbandoned(number) {
-			asking.Go(func() { alive[i] = s.answers(ctx, number) })
+			asking.Go(func() { alive[i] = s.isAlive(ctx, number) })
 		}
 	}
 	asking.Wait()
@@ -78,8 +78,8 @@ func (s *Server) checkLost(steps []clustermap.Step) string {
 	return ""
 }
 
-// answers reports whether a data group applies an item without an effect before ctx ends.
-func (s *Server) answers(ctx context.Context, number int) bool {
+// isAlive reports whether a data group applies an item before ctx ends. The item has no effect.
+func (s *Server) isAlive(ctx context.Context, number int) bool {
 	item := fsm.Abort(fsm.Attempt{From: number, Number: ownership.Fenced, Slots: slots.All()})
 	for attempts := 0; awaitRoute(ctx, nil, attempts); attempts++ {
 		if _, _, err := s.proposeTo(ctx, number, item); err == nil {

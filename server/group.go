@@ -94,7 +94,7 @@ func (s *Server) addGroup(g *group) {
 	list := append(slices.Clone(s.hostedGroups()), g)
 	slices.SortFunc(list, func(a, b *group) int { return a.number - b.number })
 	s.list.Store(&list)
-	s.noteRoutes()
+	s.signalMapChanged()
 	s.done.Go(func() {
 		if g.eviction.Run(g.ctx); s.ctx.Err() == nil {
 			g.stats() // the tally keeps what the copy has counted
@@ -112,7 +112,7 @@ func (s *Server) removeGroup(g *group) {
 	list := slices.DeleteFunc(slices.Clone(s.hostedGroups()), func(other *group) bool { return other == g })
 	s.list.Store(&list)
 	s.copies.Store(new(slices.DeleteFunc(slices.Clone(s.dataCopies()), func(other *group) bool { return other == g })))
-	s.noteRoutes()
+	s.signalMapChanged()
 	s.groups.mu.Unlock()
 	g.cancel()
 	g.disconnectMessages()
@@ -179,11 +179,11 @@ func (s *Server) mapApplied(m *clustermap.Map) {
 	s.endMovedShardChannels(m)
 	s.groups.mu.Lock()
 	defer s.groups.mu.Unlock()
-	s.noteRoutes()
+	s.signalMapChanged()
 }
 
-// noteRoutes wakes those who wait for mapChanged. The caller holds mu.
-func (l *groups) noteRoutes() {
+// signalMapChanged wakes those who wait for mapChanged. The caller holds mu.
+func (l *groups) signalMapChanged() {
 	if l.changed != nil {
 		close(l.changed)
 		l.changed = nil
@@ -363,8 +363,8 @@ const (
 	longestRoutePause  = 50 * time.Millisecond
 )
 
-// awaitRoute waits until it makes sense to repeat a request that a group has not taken: until changed, a result of mapChanged, is closed, or
-// for a time that grows with the number of attempts. It returns false if ctx ends first.
+// awaitRoute waits until it makes sense to repeat a request that a group has not taken: until changed, a result of mapChanged, is closed,
+// or for a time that grows with the number of attempts. It returns false if ctx ends first.
 func awaitRoute(ctx context.Context, changed <-chan struct{}, attempts int) bool {
 	timer := time.NewTimer(min(shortestRoutePause<<min(attempts, 10), longestRoutePause))
 	defer timer.Stop()

@@ -77,7 +77,7 @@ func (s *Server) Resume(h *Handover) {
 	s.tools.claim(h.claim)
 	s.done.Go(func() {
 		if joined {
-			s.awaitPlace(h.claim)
+			s.awaitMasterRole(h.claim)
 		}
 		options := s.connOptions()
 		for _, k := range connections {

@@ -14,8 +14,8 @@ import (
 
 // copyUse says whether commands may begin in a copy, and counts those that run there.
 type copyUse struct {
-	closed atomic.Bool
-	users  atomic.Int64
+	closed  atomic.Bool
+	running atomic.Int64
 }
 
 // enter begins a command in the group, which the caller ends with exit. It returns nil if the command has to be relayed instead, because g
@@ -24,7 +24,7 @@ func (g *group) enter() *group {
 	if g == nil || g.number == rootGroup {
 		return g
 	}
-	g.use.users.Add(1) // first, so that vacate sees the command, or the command sees closed
+	g.use.running.Add(1) // first, so that vacate sees the command, or the command sees closed
 	if g.use.closed.Load() {
 		g.exit()
 		return nil
@@ -35,7 +35,7 @@ func (g *group) enter() *group {
 // exit undoes enter. g is the result of that, and may be nil.
 func (g *group) exit() {
 	if g != nil && g.number != rootGroup {
-		g.use.users.Add(-1)
+		g.use.running.Add(-1)
 	}
 }
 
@@ -81,7 +81,7 @@ func (g *group) vacate() (done bool) {
 			}
 		})
 	}
-	return g.use.users.Load() == 0 && !g.machine.Waits(g.srv.nodeID, 0)
+	return g.use.running.Load() == 0 && !g.machine.Waits(g.srv.nodeID, 0)
 }
 
 // resume implements controller.Copy.Resume.

@@ -70,7 +70,7 @@ func (s *Server) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error 
 	if m.Mode == clustermap.Gathering {
 		return errors.New(errToolsGathering)
 	}
-	if !m.IsSpread() { // so the steps begin with spreading
+	if !m.IsSpread() { // so the steps begin with spreadSteps
 		if err := s.controller.Load().CheckSpread(); err != nil {
 			return errors.New("ERR " + err.Error())
 		}
@@ -82,8 +82,8 @@ func (s *Server) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error 
 	return errPending
 }
 
-// spreading is the step that makes a cluster spread, without moving any slot.
-func spreading() []clustermap.Step { return []clustermap.Step{{SetMode: new(clustermap.Spread)}} }
+// spreadSteps returns the step that makes a cluster spread, without moving any slot.
+func spreadSteps() []clustermap.Step { return []clustermap.Step{{SetMode: new(clustermap.Spread)}} }
 
 // await runs work for a command, for at most limit, and returns the text of its error. Other sessions are served meanwhile.
 func (s *session) await(limit time.Duration, work func(ctx context.Context) error) string {
@@ -110,7 +110,7 @@ func (s *session) awaitGoal(limit time.Duration, g goal) string {
 // toolState is what a node remembers between the commands of a tool for Redis Cluster. It is not on disk.
 type toolState struct {
 	hasClaim atomic.Bool
-	claiming atomic.Bool // handInClaim runs
+	claiming atomic.Bool // proposeClaim runs
 
 	mu     sync.Mutex
 	slots  slots.Set       // of ADDSLOTS while the node was alone; not in the map yet
@@ -156,8 +156,8 @@ func (s *Server) isAlone() bool {
 	return len(s.cluster().Members(rootGroup)) == 1 && !s.clusterMap().IsSpread()
 }
 
-// handInClaim puts the slots of toolState into the map, if the node is no longer alone. tick calls it.
-func (s *Server) handInClaim() {
+// proposeClaim puts the slots of toolState into the map, if the node is no longer alone. tick calls it.
+func (s *Server) proposeClaim() {
 	if !s.tools.hasClaim.Load() || s.isAlone() {
 		return
 	}
@@ -179,12 +179,12 @@ func (s *Server) handInClaim() {
 	})
 }
 
-// awaitPlace waits until a node that has joined by MEET is what the tools expect: a master with the slots that it has claimed. It gives
-// up after changeTimeout, and the work goes on without it.
-func (s *Server) awaitPlace(claim slots.Set) {
+// awaitMasterRole waits until a node that has joined by MEET is what the tools expect: a master with the slots that it has claimed. It
+// gives up after changeTimeout, and the work goes on without it.
+func (s *Server) awaitMasterRole(claim slots.Set) {
 	ctx, cancel := context.WithTimeout(s.ctx, changeTimeout)
 	defer cancel()
-	s.handInClaim()
+	s.proposeClaim()
 	_ = s.reach(ctx, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		if s.tools.hasClaim.Load() {
 			return nil, errPending

@@ -205,7 +205,7 @@ func (r *relayed) awaitPart() relay.Part {
 		select {
 		case <-r.stream.Arrivals():
 		case <-ctx.Done():
-			if ctx.Err() == context.Canceled || r.pointless() {
+			if ctx.Err() == context.Canceled || r.shouldGiveUp() {
 				r.stream.Close()
 			}
 		}
@@ -213,9 +213,9 @@ func (r *relayed) awaitPart() relay.Part {
 	}
 }
 
-// pointless reports whether to give up a request that takes long. A blocking command must not take an element for a client that has left.
-// Reads are better repeated if the group has another leader, because the member may be cut off from it.
-func (r *relayed) pointless() bool {
+// shouldGiveUp reports whether to give up a request that takes long. A blocking command must not take an element for a client that has
+// left. Reads are better repeated if the group has another leader, because the member may be cut off from it.
+func (r *relayed) shouldGiveUp() bool {
 	if r.blocking && r.s.conn.ReadAhead() {
 		r.s.hangUp()
 		return true

@@ -65,7 +65,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		busy = busy || moreToFree || hasRemoteWaiters
 	}
 	s.noteRemoval(&state.ticksSinceRemoval)
-	s.handInClaim()
+	s.proposeClaim()
 	if now.Unix() != state.lastSecond {
 		state.lastSecond = now.Unix()
 		s.stats.raisePeak(s.usedMemory())

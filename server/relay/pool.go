@@ -32,11 +32,11 @@ type Pool struct {
 	mu       sync.Mutex
 	peers    map[string]*peer
 	failedAt map[string]time.Time // when members that have not answered since have failed last
-	declined map[placement]time.Time
+	declined map[memberGroup]time.Time
 }
 
-// placement is a group at a member.
-type placement struct {
+// memberGroup is a group at a member.
+type memberGroup struct {
 	member string
 	group  int
 }
@@ -58,7 +58,7 @@ type peer struct {
 // The caller calls Close.
 func NewPool(patience time.Duration, dial func(ctx context.Context, id string) (net.Conn, error)) *Pool {
 	p := &Pool{dial: dial, interval: intervalFor(patience), idleTime: idleTimeout,
-		peers: map[string]*peer{}, failedAt: map[string]time.Time{}, declined: map[placement]time.Time{}}
+		peers: map[string]*peer{}, failedAt: map[string]time.Time{}, declined: map[memberGroup]time.Time{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -98,9 +98,9 @@ func (p *Pool) isDoubtful(id string, group int) bool {
 		p.peer(id)
 		return true
 	}
-	at, declined := p.declined[placement{id, group}]
+	at, declined := p.declined[memberGroup{id, group}]
 	if declined && time.Since(at) > declineTime {
-		delete(p.declined, placement{id, group})
+		delete(p.declined, memberGroup{id, group})
 	}
 	return declined
 }
@@ -109,7 +109,7 @@ func (p *Pool) isDoubtful(id string, group int) bool {
 func (p *Pool) decline(id string, group int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.declined[placement{id, group}] = time.Now()
+	p.declined[memberGroup{id, group}] = time.Now()
 }
 
 // peer returns the peer for a member, and starts one if there is none. It returns nil if the member has just failed, or the Pool is
