@@ -174,7 +174,7 @@ func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer
 	}
 	here := func() []byte {
 		out := s.newOutput(nil)
-		owns := func() bool { return slot < 0 || s.group.machine.Ownership().Owned.Has(slot) }
+		owns := func() bool { return slot < 0 || s.group.owns(slot) }
 		if text := await(); text != "" {
 			out.Error(text)
 		} else if !owns() {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/redraftdb/redraft/server/placement"
 	"net"
 	"slices"
 	"strconv"
@@ -18,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/placement"
 	"github.com/redraftdb/redraft/server/rediscluster"
 )
 

@@ -50,7 +50,7 @@ func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
 		}
 		for slot := first; slot <= last; slot++ {
 			if set.Has(slot) {
-				return set, fmt.Sprintf("ERR Slot %d specified multiple times", slot)
+				return set, fmt.Sprintf(errSlotRepeated, slot)
 			}
 			set.Add(slot)
 		}
@@ -62,7 +62,7 @@ func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
 func withSlots(ranges bool, run func(s *session, set slots.Set) string) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
 		if ranges && len(args)%2 == 1 {
-			out.Error("ERR wrong number of arguments for 'cluster|" + string(bytes.ToLower(args[1])) + "' command")
+			out.Error(errArity("cluster|" + string(bytes.ToLower(args[1]))))
 			return
 		}
 		set, text := parseSlotArgs(args[2:], ranges)
@@ -340,7 +340,7 @@ func clusterMigrateSlots(s *session, args [][]byte, out reply.Sink) {
 			return
 		}
 		set, text := parseSlotArgs(rest[1:end], true)
-		if err := slotError("ERR Slot %d specified multiple times", set.Intersect(all)); text == "" && err != nil {
+		if err := slotError(errSlotRepeated, set.Intersect(all)); text == "" && err != nil {
 			text = err.Error()
 		}
 		if text != "" {

@@ -9,8 +9,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-const errNotHosted = "ERR this node has no copy of the group, or has not caught up with it"
-
 // debugGroup describes this node's copy of a group by the group's own state, not by the cluster map.
 func debugGroup(s *session, args [][]byte, out reply.Sink) {
 	number, err := strconv.Atoi(string(args[2]))
@@ -55,7 +53,7 @@ func (s *session) awaitCopy(number int) (g *group, text string) {
 		return nil, text
 	}
 	if g = s.srv.hosted(number); g == nil {
-		return nil, errNotHosted
+		return nil, "ERR " + errNoCopy.Error()
 	}
 	defer s.deadline.End()
 	return g, readError(s.srv.cluster().WaitLinearizable(s.beginRequest(), number, false))

@@ -46,25 +46,18 @@ func raftGroupCommands() []*command.Spec {
 // replan changes the cluster map, and answers OK when this node has the result. plan gets the current map, and returns the steps or an
 // error text. It is called again if the map changes meanwhile.
 func (s *session) replan(out reply.Sink, plan func(m *clustermap.Map) ([]clustermap.Step, string)) {
-	if text := s.tryReplan(plan); text != "" {
-		out.Error(text)
-		return
-	}
-	out.Status("OK")
+	okOrError(out, s.tryReplan(plan))
 }
 
 // replanAttempts is how often replan tries to change a map that others change too.
 const replanAttempts = 100
 
 func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, string)) (text string) {
-	if text := s.awaitCluster(); text != "" {
-		return text
-	}
 	for range replanAttempts {
 		if text := s.awaitCurrentMap(); text != "" {
 			return text
 		}
-		m := s.srv.machine.ClusterMap()
+		m := s.srv.clusterMap()
 		steps, refusal := plan(m)
 		if len(steps) == 0 {
 			return refusal
@@ -84,13 +77,8 @@ func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, str
 	return text
 }
 
-// awaitCurrentMap waits until a read of group 0 is linearizable. It returns an error text if that takes too long.
-func (s *session) awaitCurrentMap() string {
-	return s.untimed(func() string {
-		defer s.deadline.End()
-		return readError(s.srv.cluster().WaitLinearizable(s.beginRequest(), 0, false))
-	})
-}
+// awaitCurrentMap waits until this node has started, and knows the newest cluster map. It returns an error text if that fails.
+func (s *session) awaitCurrentMap() string { return s.untimed(s.awaitReadIndex) }
 
 func raftSpread(s *session, _ [][]byte, out reply.Sink) {
 	s.replan(out, func(*clustermap.Map) ([]clustermap.Step, string) {
@@ -168,7 +156,7 @@ func (s *Server) findTarget(m *clustermap.Map, target string) (g *clustermap.Gro
 	} else if g = m.HomeGroup(id); g == nil {
 		return nil, errNoHomeGroup
 	}
-	if g.Number == 0 || m.Role(g.Home).Draining || !placement.CanTake(m, g.Number) {
+	if g.Number == rootGroup || m.Role(g.Home).Draining || !placement.CanTake(m, g.Number) {
 		return nil, errCannotTake
 	}
 	return g, ""
@@ -180,7 +168,7 @@ func (s *Server) findNode(node string) (id, text string) {
 		return "", text
 	}
 	var names []string
-	for _, m := range s.cluster().Members(0) {
+	for _, m := range s.cluster().Members(rootGroup) {
 		if m.ID == id {
 			return id, ""
 		}
@@ -222,7 +210,7 @@ func (s *session) setDraining(out reply.Sink, node string, draining bool) {
 			return nil, text
 		}
 		isOtherHome := func(n Member) bool { return n.ID != id && m.HomeGroup(n.ID) != nil && !m.Role(n.ID).Draining }
-		if draining && !slices.ContainsFunc(s.srv.cluster().Members(0), isOtherHome) {
+		if draining && !slices.ContainsFunc(s.srv.cluster().Members(rootGroup), isOtherHome) {
 			return nil, errDrainLast
 		}
 		role := m.Role(id)
@@ -238,13 +226,13 @@ func raftGroups(s *session, _ [][]byte, out reply.Sink) {
 		return
 	}
 	s.awaitState()
-	m := s.srv.machine.ClusterMap()
+	m := s.srv.clusterMap()
 	out.Array(len(m.Groups))
 	for _, g := range m.Groups {
-		if g.Number == 0 { // the map has neither its members nor its status
-			status := c.Status(0)
+		if g.Number == rootGroup { // the map has neither its members nor its status
+			status := c.Status(rootGroup)
 			g.Status = clustermap.Status{Term: status.Term, Leader: status.LeaderID, Bytes: s.srv.machine.Used()}
-			for _, n := range c.Members(0) {
+			for _, n := range c.Members(rootGroup) {
 				if g.Members = append(g.Members, n.ID); n.Voter {
 					g.Status.Voters = append(g.Status.Voters, n.ID)
 				}
@@ -258,10 +246,7 @@ func raftGroups(s *session, _ [][]byte, out reply.Sink) {
 func (s *Server) writeGroup(out reply.Sink, g *clustermap.Group) {
 	applied, keys := int64(-1), int64(-1)
 	if hosted := s.hosted(g.Number); hosted != nil {
-		applied, keys = int64(s.cluster().Status(g.Number).Applied), 0
-		for _, db := range hosted.machine.Stats().Databases {
-			keys += int64(db.Keys)
-		}
+		applied, keys = int64(s.cluster().Status(g.Number).Applied), int64(keysOf(hosted.machine.Stats().Databases))
 	}
 	out.Map(12)
 	writeNumberField(out, "group", int64(g.Number))
@@ -320,7 +305,7 @@ func raftMoves(s *session, _ [][]byte, out reply.Sink) {
 		return
 	}
 	s.awaitState()
-	m := s.srv.machine.ClusterMap()
+	m := s.srv.clusterMap()
 	var draining []string
 	for _, role := range m.Roles {
 		if role.Draining {

@@ -40,10 +40,7 @@ func raftAbandon(s *session, args [][]byte, out reply.Sink) {
 		}
 		steps = append(steps, clustermap.Step{Abandon: &number})
 	}
-	text := s.awaitCluster()
-	if text == "" {
-		text = s.awaitCurrentMap()
-	}
+	text := s.awaitCurrentMap()
 	if text == "" {
 		text = s.untimed(func() string { s.worker.Load().HandOff(); return s.srv.checkLost(steps) })
 	}
@@ -101,9 +98,6 @@ func raftSalvage(s *session, args [][]byte, out reply.Sink) {
 		empty, text = parseSlots(args[4])
 	case len(args) > 3 && !withCopy:
 		text = errSyntax
-	}
-	if text == "" {
-		text = s.awaitCluster()
 	}
 	if text == "" {
 		text = s.awaitCurrentMap()

@@ -2,14 +2,12 @@ package server
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/resp"
 )
 
 // This file has the rules for commands that do not fit into one slot of a spread cluster. It splits commands with several keys.
@@ -207,54 +205,4 @@ func joinValues(out *output, parts []routedCommand, partOf []int) {
 		out.WriteRaw(values[i][0])
 		values[i] = values[i][1:]
 	}
-}
-
-// errorIn returns the text of a reply that is an error or a refusal, and otherwise "".
-func errorIn(reply []byte) string {
-	switch {
-	case len(reply) < 3:
-		return errUncertain
-	case isRefusal(reply):
-		return errSlotMoving
-	case reply[0] == '-':
-		return string(lineIn(reply))
-	}
-	return ""
-}
-
-// lineIn returns the first line of a reply, without the byte for its type.
-func lineIn(reply []byte) []byte {
-	if n := replyHead(reply); n >= 3 {
-		return reply[1 : n-2]
-	}
-	return nil
-}
-
-// integerIn returns the number in a reply that is an integer.
-func integerIn(reply []byte) int64 {
-	n, _ := strconv.ParseInt(string(lineIn(reply)), 10, 64)
-	return n
-}
-
-// bulkIn returns the bytes of a reply that is a bulk string. For other replies ok is false.
-func bulkIn(reply []byte) (b []byte, ok bool) {
-	if head := replyHead(reply); head > 0 && reply[0] == '$' && len(reply) >= head+2 {
-		return reply[head : len(reply)-2], true
-	}
-	return nil, false
-}
-
-// elementsOf returns the elements of a reply that is an array, and nil for other replies.
-func elementsOf(reply []byte) (elements [][]byte) {
-	if len(reply) == 0 || reply[0] != '*' {
-		return nil
-	}
-	for rest := reply[replyHead(reply):]; len(rest) > 0; {
-		n := resp.ReplyLen(rest)
-		if n <= 0 {
-			return nil
-		}
-		elements, rest = append(elements, rest[:n]), rest[n:]
-	}
-	return elements
 }

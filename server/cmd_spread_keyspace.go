@@ -122,19 +122,14 @@ func spreadScan(e *commandInfo) handler {
 func spreadFlush(e *commandInfo, all bool) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		if s.db != 0 && !all {
-			alone := []routedCommand{{commandInfo: e, args: args, slot: command.NoSlot, group: rootGroup}}
-			s.runEach(alone)
-			s.writeReply(alone[0].reply)
+			s.writeReply(s.runInRoot(e, args).reply)
 			return
 		}
 		db := s.db
 		s.db = 0 // data groups have no other
 		text := s.flushGroups(e, args, all && !s.seesOneShard())
-		if s.db = db; text != "" {
-			s.out.Error(text)
-			return
-		}
-		s.out.Status("OK")
+		s.db = db
+		okOrError(s.out, text)
 	}
 }
 

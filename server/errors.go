@@ -89,6 +89,7 @@ const (
 		"If the majority is lost for good, start a node with --force-new-cluster"
 
 	errSlotRange         = "ERR Invalid or out of range slot"
+	errSlotRepeated      = "ERR Slot %d specified multiple times"
 	errSlotBusy          = "ERR Slot %d is already busy"
 	errSlotUnassigned    = "ERR Slot %d is already unassigned"
 	errOwnerAlready      = "ERR I'm already the owner of hash slot %d"

@@ -145,14 +145,6 @@ func (r *relayed) take(isLast bool) []byte {
 	return reply
 }
 
-// errorText returns the text of an error reply, and an empty string for other replies and for slotRefusal.
-func errorText(reply []byte) string {
-	if len(reply) < 3 || reply[0] != '-' || isRefusal(reply) {
-		return ""
-	}
-	return string(reply[1 : len(reply)-2])
-}
-
 // add handles a part of the answer.
 func (r *relayed) add(p relay.Part) {
 	s := r.s

@@ -34,6 +34,11 @@ type trackedStream struct {
 	leader string // first member of the route when the stream was chosen
 }
 
+// serves reports whether the stream works, and the group still has the leader for which it was chosen.
+func (t trackedStream) serves(r Route) bool {
+	return t.works() && len(r.Members) > 0 && t.leader == r.Members[0]
+}
+
 // NewClient returns the Client for a session. At its end, the session calls Unwatch and Untrack.
 func (p *Pool) NewClient() *Client { return &Client{pool: p} }
 
@@ -66,7 +71,7 @@ func (c *Client) Acquire(ctx context.Context, r Route) (*Stream, error) {
 func (c *Client) trackedOn(r Route) *Stream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if t, ok := c.tracked[r.Group]; ok && t.works() && len(r.Members) > 0 && t.leader == r.Members[0] {
+	if t, ok := c.tracked[r.Group]; ok && t.serves(r) {
 		return t.Stream
 	}
 	return nil
@@ -162,7 +167,7 @@ func (c *Client) Subscribe(ctx context.Context, r Route, h Header) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if t, ok := c.tracked[r.Group]; ok && t.works() && t.leader == r.Members[0] { // the session has been faster
+	if t, ok := c.tracked[r.Group]; ok && t.serves(r) { // the session has been faster
 		s.Close()
 		return
 	}
