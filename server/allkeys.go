@@ -67,7 +67,8 @@ func (s *session) readHere(e *commandInfo, args [][]byte) []byte {
 // collectReplies returns replies that cover the scope, or an error text. ask returns the reply of the session's group. For a group of
 // which this node has no copy, a member runs the command, and answers with withOwnership.
 //
-// whole is for replies that cannot be divided by slots. Then no two groups have owned the same slot when they replied.
+// whole is for replies that cannot be divided by slots, such as a count. With it, collectReplies starts again unless one round of replies
+// covers each slot exactly once.
 func (s *session) collectReplies(e *commandInfo, args [][]byte, whole bool, ask func() []byte) (found []groupReply, text string) {
 	var covered slots.Set
 	for r := (rerouting{}); ; {
@@ -166,8 +167,8 @@ func (s *session) answerWithOwnership(e *commandInfo, args [][]byte) {
 }
 
 // runAtSlot runs the present command, which has a handler on the session and only reads, in the group that has a slot of the session's
-// database. It returns the reply. There it first calls await, which returns an error text or "", and then answer. A member does that if
-// this node has no copy of the group.
+// database. It returns the reply. In that group it first calls await, which returns an error text or "", and then answer. If this node has
+// no copy of the group, a member runs args instead.
 func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer func(out *output)) []byte {
 	if s.db != 0 {
 		slot = command.NoSlot

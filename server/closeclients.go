@@ -10,7 +10,7 @@ import (
 type closeTimes struct {
 	quiet  time.Duration // a session ends this long after its last reply
 	hurry  time.Duration // this long after closeClients began, a session ends with its next reply
-	finish time.Duration // this long after it began, closeClients stops waiting for replies
+	finish time.Duration // this long after closeClients began, it stops waiting for replies
 }
 
 func defaultCloseTimes() closeTimes {
@@ -26,7 +26,7 @@ func defaultCloseTimes() closeTimes {
 //     not receive.
 //  4. A replica is sent the rest of the stream first.
 //
-// After a second closeClients returns, although there may be sessions left.
+// closeClients returns after one second at most, even if sessions are left.
 func (s *Server) closeClients() {
 	began := time.Now()
 	s.stopping.Store(true)

@@ -108,7 +108,7 @@ type destinations struct {
 	by      *clustermap.Map // nil before the first decision
 	decided []destination
 
-	// Redirections to one node, of which there have been count since a time; see redirectsTooOften.
+	// The node of the last redirection, how many batches were redirected there, and since when; see redirectsTooOften.
 	node  string
 	count int
 	since time.Time

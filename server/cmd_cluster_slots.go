@@ -368,7 +368,7 @@ func clusterCancelMigrations(s *session, _ [][]byte, out reply.Sink) {
 	}))
 }
 
-// isMoving reports whether a slot is to move. Tools must not get its keys: they would migrate them.
+// isMoving reports whether a slot is moving, or is planned to move. Tools must not get its keys: they would migrate them.
 func (s *Server) isMoving(slot int) bool {
 	moving := s.clusterMap().Moving()
 	return moving.Has(slot)

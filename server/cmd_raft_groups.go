@@ -162,7 +162,7 @@ func (s *Server) findTarget(m *clustermap.Map, target string) (g *clustermap.Gro
 	return g, ""
 }
 
-// findNode is findMember, but checks an ID too.
+// findNode is findMember, but it also returns an error text for an ID that no member has.
 func (s *Server) findNode(node string) (id, text string) {
 	if id, text = s.findMember(node); text != "" {
 		return "", text

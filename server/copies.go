@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file finds out which nodes have the entries of a group, and whether their disks take more.
+// This file counts the nodes that have the entries of a group, for WAIT, WAITAOF and min-replicas-to-write. It also checks for full disks.
 
 // disksFull reports whether this node leads, and the disks have no space for writes that need some.
 func (g *group) disksFull() bool {

@@ -52,7 +52,7 @@ type groups struct {
 	// formerSources has the *messageSource of each group that was removed, by number. Its messages may still be on their way.
 	formerSources sync.Map
 
-	mu      sync.Mutex    // held while list is replaced; guards changed
+	mu      sync.Mutex    // held while list or copies is replaced; guards changed and Server.relayedUpTo
 	changed chan struct{} // see mapChanged; nil while nobody waits
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // This file changes the cluster map for the subcommands of CLUSTER. They only say in the map what is wanted, and wait until the
-// controllers have done it. A command that gives up waiting can be sent again.
+// controllers have done it. A command that gives up waiting can be sent again. The subcommands of RAFT do not wait; see session.replan.
 
 const (
 	// changeTimeout is how long a command waits for a change of roles or members. moveTimeout is how long it waits for slots to move.

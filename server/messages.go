@@ -26,7 +26,7 @@ type groupMessages struct {
 	budget  *push.Budget // of messages to clients, for each entry
 	tracker *tracking.Tracker
 	told    atomic.Uint64 // the messages of entries after this index are delivered
-	covered atomic.Uint64 // the value of Server.delivered when awaitMessages last began to wait, and succeeded
+	covered atomic.Uint64 // the value of Server.delivered at the start of the last successful awaitMessages
 	passing passQueue
 	source  *messageSource
 }
@@ -141,7 +141,8 @@ type passQueue struct {
 }
 
 // passOn queues a message for group 0, if a node that is not among stayingVoters has a subscriber for it. Subscribers in cluster mode
-// need no keyspace events of other nodes. The leader does not know their kind, so it assumes that all nodes have the ports that it has.
+// need no keyspace events of other nodes. The leader does not know the mode of a subscriber, so it assumes that all nodes have the same
+// cluster-enabled and plain-port as itself.
 func (g *group) passOn(p fsm.Publication) {
 	mapped, mode := g.srv.clusterMap().Group(g.number), g.srv.clusterMode
 	if mapped == nil || p.Event && mode != nil && !mode.plainPort || g.srv.peers.Receivers(p, g.budget, stayingVoters(mapped)) == 0 {

@@ -250,7 +250,7 @@ func (r *relayed) took(i int) int64 {
 // so appendPushes must not be called between close and writing the replies.
 func (r *relayed) close() {
 	if r.stream != nil {
-		if !r.sent { // it counts as the stream on which the client tracks, but the member has not been told
+		if !r.sent { // Acquire may have made it the stream on which the client tracks, and the member has not been told
 			r.stream.Close()
 		}
 		r.s.relays.Release(r.number, r.stream)

@@ -22,7 +22,8 @@ func (s *session) relay(number int, commands []*routedCommand) *relayed {
 }
 
 // next returns the reply to the next command, and sets its execution time. The reply is slotRefusal if the command has had no effect, and
-// may be repeated. For a command without a slot that means that the group has refused it; if it may only be repeated, the reply is nil.
+// may be repeated. A command without a slot gets slotRefusal only from the group itself. If it may be repeated because the member has
+// failed, the reply is nil.
 func (r *relayed) next() []byte {
 	i := r.answered
 	r.answered++
@@ -36,13 +37,13 @@ func (r *relayed) next() []byte {
 	return reply
 }
 
-// exclude excludes the time since started from that of the current command, except for so many ns of execution. waited is what was
-// excluded before.
+// exclude counts the time since started as waiting, except for the ns of execution that the member has measured. waited is the value
+// that t.waited had at started.
 func (t *commandTimer) exclude(started time.Time, waited time.Duration, executed int64) {
 	t.waited = waited + time.Since(started) - time.Duration(executed)
 }
 
-// relayOne lets a member run a script, a blocking command or a large write, and writes the reply or slotRefusal at s.mark. If a blocking
+// relayOne lets a member run a command of runRouted, and writes the reply or slotRefusal at s.mark. If a blocking
 // command gets no reply, it closes the connection, as block does.
 func (s *session) relayOne(number int, e *commandInfo, args [][]byte) {
 	if e.route == asBlockingWrite && (s.srv.stopping.Load() || s.delayed && s.conn.ReadAhead()) {

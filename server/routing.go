@@ -75,7 +75,7 @@ func (s *Server) groupOf(m *clustermap.Map, slot int) int {
 	return owner.Number
 }
 
-// scriptGroup returns the number of the group for a script or a blocking command. As in Redis Cluster, a script without keys may use the
+// scriptGroup returns the number of the group for a command of runRouted. As in Redis Cluster, a script without keys may use the
 // keys of the master to which it was sent.
 func (s *session) scriptGroup(m *clustermap.Map, slot int) int {
 	if slot == command.NoSlot && s.clustered {
@@ -137,7 +137,8 @@ func (s *session) awaitSlot(r *rerouting) bool {
 	return awaitRoute(s.deadline.Begin(r.until.Sub(now)), changed, r.refused-1)
 }
 
-// runRouted runs a script or a blocking command by its handler, in the group of its keys.
+// runRouted runs the handler of a command in the group of its keys, and repeats it while the group refuses it. It is for scripts, blocking
+// commands, MIGRATE and large writes.
 func (s *session) runRouted(e *commandInfo, args [][]byte) {
 	if s.followsRefusal() {
 		s.out.RefuseSlot()

@@ -140,7 +140,7 @@ type sessions struct {
 	mu     sync.Mutex
 	byID   map[uint64]*session
 	next   uint64
-	pinned int // how many of them are
+	pinned int // number of pinned sessions in byID
 	wait   sync.WaitGroup
 }
 
@@ -196,7 +196,7 @@ func (l *sessions) get(id uint64) *session {
 	return l.byID[id]
 }
 
-// client is get for a session that is not pinned.
+// client returns the session with an ID, or nil if there is none or it is pinned.
 func (l *sessions) client(id uint64) *session {
 	if s := l.get(id); s != nil && !s.pinned {
 		return s
@@ -204,7 +204,7 @@ func (l *sessions) client(id uint64) *session {
 	return nil
 }
 
-// count returns the number of clients. Pinned sessions are none.
+// count returns the number of clients. Pinned sessions do not count.
 func (l *sessions) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -224,7 +224,7 @@ func (l *sessions) all() []*session {
 	return all
 }
 
-// list is all without pinned sessions, and with the oldest session first.
+// list returns the sessions that are not pinned, the oldest first.
 func (l *sessions) list() []*session {
 	list := slices.DeleteFunc(l.all(), func(s *session) bool { return s.pinned })
 	slices.SortFunc(list, func(a, b *session) int { return cmp.Compare(a.id, b.id) })

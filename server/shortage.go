@@ -10,8 +10,8 @@ import (
 )
 
 // The leader refuses commands that need what the cluster is short of: memory, disk space, or followers that respond. On other
-// nodes the gates in this file let all commands pass, and the leader decides when it gets them. So they do in a spread cluster,
-// where the group of a command is not known yet.
+// nodes the gates in this file let all commands pass, and the leader decides when it gets them. In a spread cluster they do so on
+// every node, because a gate does not know the group of a command yet.
 
 // memoryGate refuses commands that need memory when none is left. Within a transaction it then refuses to queue any command, as
 // in Redis, because the queue needs memory too. A client with client-side caching waits for the eviction, so that it gets the

@@ -37,10 +37,10 @@ type commandInfo struct {
 	// spread runs a read or a write in a spread cluster if it has no key, or keys in several slots. It writes the reply, and does not send
 	// it. If spread is nil, a command without keys runs in group 0, and one with several slots gets CROSSSLOT.
 	spread handler
-	// spreadRefusal returns the error for a command in a database that cannot work in a spread cluster, or an empty string. queued is set in a
-	// transaction. It is nil for most commands.
+	// spreadRefusal returns an error text if a spread cluster does not allow the command in the database db, and otherwise "". queued is
+	// set in a transaction. It is nil for most commands.
 	spreadRefusal func(db int, args [][]byte, queued bool) string
-	// readsAllKeys is set for a read of all keys, to which a pinned session adds the slots of its group; see allkeys.go.
+	// readsAllKeys is set for reads such as DBSIZE. A pinned session adds the slots of its group to their replies; see allkeys.go.
 	readsAllKeys bool
 }
 

@@ -93,15 +93,15 @@ func (c *Client) keep(r Route, s *Stream) {
 // them. If the answer has not been read to its end, the stream is closed.
 func (c *Client) Release(group int, s *Stream) {
 	s.release()
-	if p, failed := s.Next(); failed && errors.Is(p.Err, ErrNotRun) {
+	if p, ended := s.Next(); ended && errors.Is(p.Err, ErrNotRun) { // after release, only a stream that has ended has a part
 		c.pool.decline(s.peer.id, group)
-	} else if !failed && s != c.watched {
+	} else if !ended && s != c.watched {
 		c.giveUp(s)
 	}
 }
 
-// giveUp returns a stream to the Pool, unless the client tracks on it. If it has done so, the stream is closed, so that no late
-// invalidation reaches another client.
+// giveUp returns a stream to the Pool if no client has ever tracked on it. If the client has stopped tracking, giveUp closes the stream, so
+// that no late invalidation reaches another client. If the client still tracks, it keeps the stream.
 func (c *Client) giveUp(s *Stream) {
 	switch now, ever := s.tracking(); {
 	case !ever:
@@ -125,7 +125,7 @@ func (c *Client) Unwatch() {
 	}
 }
 
-// Track makes the client one that tracks, if it is none yet. From now on invalidate gets the keys that members report, or nil if any key
+// Track turns tracking on for the client, unless it is on. From now on invalidate gets the keys that members report, or nil if any key
 // may have changed. It is called on any goroutine, and must neither wait nor call this package.
 //
 // A client with broadcast also needs a request with its prefixes for each group. Track calls first to send them. After that, all keys
@@ -216,7 +216,7 @@ func (s *Stream) await(ctx context.Context) Part {
 	}
 }
 
-// Retain closes the streams on which the client tracks keys of other groups than those of routes. That invalidates all keys.
+// Retain closes the streams on which the client tracks keys, except those for the groups of routes. Closing one invalidates all keys.
 func (c *Client) Retain(routes []Route) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

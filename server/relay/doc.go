@@ -8,8 +8,8 @@
 // watched keys, or keys that it tracks.
 //
 // Besides the streams, an origin has one heartbeat connection to each member that it uses. If either end hears nothing there for a
-// second or so, it closes all streams between the two. The streams have no heartbeats of their own: there may be thousands, and one whose
-// client reads slowly would delay them.
+// second or so (see Host.Patience), it closes all streams between the two. The streams have no heartbeats of their own: there may be
+// thousands, and one whose client reads slowly would delay them.
 //
 // A request is sent at most once. If it fails, the error is ErrNotRun if the member has surely run none of its commands, and ErrLost
 // otherwise.

@@ -18,7 +18,8 @@ func intervalFor(patience time.Duration) time.Duration {
 	return max(heartbeatInterval, patience/memberSilence)
 }
 
-// sendHeartbeat sends a heartbeat or its answer, and reports whether the connection works. Only one is under way, so it does not wait.
+// sendHeartbeat sends a heartbeat or its answer, and reports whether the connection works. Only one heartbeat is under way at a time, so
+// the write does not block.
 func sendHeartbeat(conn net.Conn) bool {
 	_, err := conn.Write([]byte{0})
 	return err == nil

@@ -30,7 +30,7 @@ type Host struct {
 	// Snapshots opens a snapshot for an origin that takes a backup. If it is nil, such connections are closed.
 	Snapshots OpenFunc
 
-	// Patience is how long an origin waits for a silent member, if that is more than a second. It must be the same on all nodes.
+	// Patience is how long an origin waits for a silent member. It waits at least a second. The value must be the same on all nodes.
 	Patience time.Duration
 
 	interval time.Duration // of heartbeats; 0 means that Patience decides

@@ -67,7 +67,8 @@ type Header struct {
 	// which this request reads are tracked.
 	Tracks, Broadcast, NoLoop, Remember bool
 	Prefixes                            []string
-	// Multi says that a transaction begins before the first command. A command could be refused, and those after it would run alone.
+	// Multi says that a transaction begins before the first command. The origin does not send MULTI itself: the member could refuse that,
+	// and would then run the commands outside of a transaction.
 	Multi bool
 	// Copies asks for the fields of the Result that say which nodes have the entry at WroteAt.
 	Copies bool

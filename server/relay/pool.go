@@ -31,7 +31,7 @@ type Pool struct {
 
 	mu       sync.Mutex
 	peers    map[string]*peer
-	failedAt map[string]time.Time // when members that have not answered since have failed last
+	failedAt map[string]time.Time // by ID: when a member has last failed, until it answers again
 	declined map[memberGroup]time.Time
 }
 
@@ -41,7 +41,7 @@ type memberGroup struct {
 	group  int
 }
 
-// A peer is a member as long as one heartbeat connection to it lasts. The mutex of the Pool protects the fields that change.
+// A peer is the state of a member for the lifetime of one heartbeat connection. The mutex of the Pool protects the fields that change.
 type peer struct {
 	id      string
 	token   uint64

@@ -49,7 +49,7 @@ type Stream struct {
 	hasRoom sync.Cond // queued has fallen, or err is set
 	parts   []Part
 	taken   int   // number of parts that Next has returned
-	queued  int   // bytes of the others
+	queued  int   // bytes of the parts that it has not returned
 	open    bool  // a request was sent, and Next has not returned its result
 	retired bool  // no further request is sent
 	err     error // why the stream has ended; nil while it works
@@ -57,7 +57,7 @@ type Stream struct {
 	// An invalidation must not reach the client before a reply that the member has sent earlier. So from the first reply to a request
 	// until release, invalidations are held.
 	invalidate func(keys [][]byte) // nil if no client tracks here
-	hasTracked bool                // a client has, so no other one may use the stream
+	hasTracked bool                // a client has tracked here, so no other one may use the stream
 	holding    bool
 	heldKeys   [][]byte
 	heldAll    bool
