@@ -15,8 +15,8 @@ const MaxGroups = 1024
 
 // A Change is a list of steps that are applied together, or not at all. Its JSON is part of the log.
 //
-// A change may be applied late or twice. AddGroup, Report and Moved have rules of their own for that. Other steps that were derived from a
-// map name its epoch.
+// A change may be applied late or twice. Most changes that were derived from a map name its epoch, so that they fail then.
+// docs/formats/cluster-map.md says which steps can do without it.
 type Change struct {
 	// IfEpoch, if not 0, is the epoch that the map must have.
 	IfEpoch uint64 `json:"if_epoch,omitempty"`
@@ -82,9 +82,10 @@ type CancelMove struct {
 }
 
 // Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map has this
-// attempt already, or a later one. It fails if the group that has taken the slots was dropped, and the slots stay where they were. That
-// loses no write: either no map has ever routed commands to that group, or it was sealed, and so cannot have taken the slots. The exception
-// is a group that DropUnsealed has dropped without a seal. Moved also fails if the group is in Map.Abandoned.
+// attempt already, or a later one.
+//
+// It fails if the target was dropped or abandoned, and the slots stay where they were. After DropGroup that loses no write: either no map
+// has ever routed commands to the target, or it was sealed, and so cannot have taken the slots. After DropUnsealed or Abandon it may.
 type Moved struct {
 	Slots   slots.Set `json:"slots"`
 	From    int       `json:"from"`
@@ -235,13 +236,13 @@ func (m *Map) addGroup(a *AddGroup) error {
 	return nil
 }
 
-func (m *Map) dropGroup(number int, abandon bool) error {
+func (m *Map) dropGroup(number int, unsealed bool) error {
 	switch g := m.dataGroup(number); {
 	case g == nil:
 		return ErrNoGroup
 	case !g.Slots.IsEmpty():
 		return errHasData
-	case g.NeedsSeal() && !abandon:
+	case g.NeedsSeal() && !unsealed:
 		return errNoSeal
 	}
 	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return g.Number == number })
