@@ -160,7 +160,8 @@ func takeStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
 	st.clock = max(st.clock, r.Clock) // otherwise a key that has expired at the source could appear again
 	st.updateAccessTime()
 	if st.ownership.LastAttempt > 0 {
-		st.recent.DatabaseSwapped(st.index, 0) // the slots may have been here before, when a transaction's keys were vouched for
+		// The slots may have been here before, and have changed elsewhere since. A transaction that has watched them here must fail.
+		st.recent.DatabaseSwapped(st.index, 0)
 	}
 	return answer
 }

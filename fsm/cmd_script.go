@@ -83,7 +83,7 @@ func KeepScript(source []byte) []byte {
 type CachedScript struct {
 	Found   bool
 	Source  string
-	Flushes uint64 // of the caches of all groups, as far as this machine has applied them
+	Flushes uint64 // the number of SCRIPT FLUSH commands that this machine knows of
 }
 
 // FindScript looks for a digest in the script cache. It waits for the read lock.

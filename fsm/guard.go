@@ -40,7 +40,8 @@ func (st *state) hasAllKeys() bool {
 	return st.ownership.Group == 0 && st.ownership.Owned == slots.All()
 }
 
-// A footprint is what commands use of the machine. Its methods do not change the machine.
+// A footprint collects the slots and databases that commands use, and finds out whether the machine serves them all.
+// Its methods do not change the machine.
 type footprint struct {
 	state    *state
 	earlier  *refusals  // of the entry; nil outside of an entry
@@ -50,7 +51,7 @@ type footprint struct {
 	partial  bool       // commands on all keys may cover only those of this group
 
 	refused bool // something is not served
-	flushes bool
+	flushes bool // a command deletes all keys of database 0
 }
 
 // refusals are those of the present entry. A client repeats a refused item later. So the items that the client has sent after it
@@ -60,9 +61,9 @@ type footprint struct {
 //   - all later items of clients, when the entry has reached its limit of work. Otherwise they would be proposed again, and might be
 //     applied after the slot has thawed.
 type refusals struct {
-	any   bool
-	all   bool
-	slots slots.Set
+	any   bool      // an item was refused
+	all   bool      // all later items of clients are refused: after a refused flush, or at the limit of work
+	slots slots.Set // that the refused items use
 }
 
 func (f *footprint) addSlot(slot int, write bool) {

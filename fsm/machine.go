@@ -89,7 +89,7 @@ type Machine struct {
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
 
-	// Such copies too; see publishShared.
+	// Copies of the shared state's counters, for readers without the lock; see publishShared.
 	sharedVersion, scriptFlushes atomic.Uint64
 
 	deletedLibraries deletedLibraries // for AnswerRepeated

@@ -59,7 +59,7 @@ func (st *state) setOwnership(o *Ownership) {
 // restrict passes the ownership on to database 0. It must be called when that has been replaced.
 func (st *state) restrict() {
 	if st.guarded {
-		st.databases[0].Partition() // not later, when writes wait for the move
+		st.databases[0].Partition() // it visits all deadlines, which must not happen at Freeze, when writes wait
 	}
 	st.databases[0].Restrict(st.ownership.Owned, st.ownership.Writable())
 }
@@ -91,7 +91,7 @@ func (m *Machine) changeOwnership(change func(o *Ownership)) {
 		m.refuseWaiting()
 	}
 	if !old.Owned.Minus(next.Owned).IsEmpty() {
-		m.refuseTails()
+		m.refuseForeignTails()
 		m.markForeignWatchers()
 		if m.tracker != nil {
 			m.tracker.Flushed(nil) // clients also cache that a key does not exist

@@ -94,7 +94,7 @@ func (m *Machine) replaceState(st *state) {
 		m.replaced()
 	}
 	if m.publishOwnership(); st.guarded {
-		m.refuseTails()
+		m.refuseForeignTails()
 		m.markForeignWatchers()
 	}
 	m.tails.touchedAll()

@@ -11,7 +11,7 @@ import (
 
 const nameFence = "redraft-move-fence"
 
-// Fence returns the item for ownership.State.Fence of the group to. ParseFenced reads its status.
+// Fence returns the item for ownership.State.Fence, to be applied by the group with the number to. ParseFenced reads its status.
 func Fence(source, to int, known uint64) []byte {
 	return stepItem(nameFence, Attempt{From: source, To: to, Number: known + 1, Slots: slots.All()}, Receipt{})
 }
@@ -40,8 +40,8 @@ func ParseFenced(status string) (last ownership.Arrival) {
 	return last
 }
 
-// SendSalvaged is Send for a machine that belongs to no group any more, and to which nothing will be applied. It makes a the machine's
-// attempt, whatever its ownership was. end has the number of keys and the clock for the receipt.
+// SendSalvaged is Send for a machine that belongs to no group any more, and to which nothing will be applied. It replaces the machine's
+// ownership with one in which the attempt is frozen. end has the number of keys and the clock for the receipt.
 func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
 	m.mu.Lock()
 	st := m.state

@@ -126,8 +126,8 @@ func (m *Machine) RefuseTails() {
 	m.refuseTailsIf(func(int, []byte) bool { return true })
 }
 
-// refuseTails ends the waiting for streams that the machine does not own.
-func (m *Machine) refuseTails() {
+// refuseForeignTails ends the waiting for streams that the machine does not own.
+func (m *Machine) refuseForeignTails() {
 	m.refuseTailsIf(func(db int, key []byte) bool { return !m.state.serves(db, key, false) })
 }
 

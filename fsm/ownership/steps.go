@@ -201,7 +201,7 @@ func (s *State) Fence(source int, known uint64) Arrival {
 	return *s.ArrivalFrom(source)
 }
 
-// incoming returns the arrival of an attempt, or nil if the attempt is new to the target.
+// incoming returns the arrival of an attempt, or nil if the attempt is new to the target. problem is OK, Invalid or Outdated.
 func (s *State) incoming(a Attempt) (last *Arrival, problem Answer) {
 	last = s.ArrivalFrom(a.From)
 	switch {
@@ -209,13 +209,13 @@ func (s *State) incoming(a Attempt) (last *Arrival, problem Answer) {
 		return nil, Invalid
 	case last == nil || last.Number < a.Number:
 		return nil, OK
-	case last.Attempt != a: // also one that lost its number to another at the source
+	case last.Attempt != a: // an older attempt, or a different one with the same number
 		return nil, Outdated
 	}
 	return last, OK
 }
 
-// record makes a the last attempt of its source.
+// record stores an attempt as the last one of its source.
 func (s *State) record(a Attempt, outcome Answer) {
 	i, found := s.search(a.From)
 	if found {
