@@ -95,7 +95,7 @@ func (n *Node) openDataGroup(ctx context.Context, o *GroupOptions) error {
 func (n *Node) groupOptions(group *GroupOptions) *Options {
 	o := n.options
 	o.Machine, o.DataBytes, o.NeedsSpace, o.InitialItems = group.Machine, group.DataBytes, group.NeedsSpace, group.InitialItems
-	o.NodeID = n.id // this node may always have been a member before; see join.Client.IDGiven
+	o.NodeID = n.id // the group may still have this id as a member; see join.Client.IDGiven
 	o.Join, o.Discovery, o.Admit, o.WantsVote, o.Replica = nil, nil, nil, nil, false
 	o.NodeItem, o.ForgetItem, o.LevelItem = nil, nil, nil
 	o.Archive, o.OnSnapshot, o.OnLoad, o.OnReceive, o.SavedKeys = nil, nil, nil, nil, nil

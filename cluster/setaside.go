@@ -56,11 +56,13 @@ func (n *Node) ReadKeptCopy(ctx context.Context, number int, m Machine) (KeptCop
 				best = c
 			}
 		}
-		if best.Path != "" && m != nil {
-			return n.readStores(ctx, number, &aside, best.Path, m)
-		} else if best.Path != "" {
+		if best.Path == "" {
+			continue
+		}
+		if m == nil {
 			return best, nil
 		}
+		return n.readStores(ctx, number, &aside, best.Path, m)
 	}
 	return KeptCopy{}, nil
 }
@@ -81,8 +83,8 @@ func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside,
 	defer func() { _ = left.Close() }() // it was only read
 	if m != nil {
 		skipped, _ := skipEntriesOf(number, n.options.SkipEntries) // Open has checked the names
-		if err = restoreLinked(m, left, links, n); err == nil {
-			err = applyLeft(ctx, m, left, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))
+		if err = n.restoreLinked(m, left, links); err == nil {
+			err = applySalvaged(ctx, m, left, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))
 		}
 		if err != nil {
 			return KeptCopy{}, fmt.Errorf("%s: %w", stores, err)
@@ -92,7 +94,7 @@ func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside,
 }
 
 // restoreLinked loads the snapshot that storage.Salvage has linked in dir, if there is one.
-func restoreLinked(m Machine, left *storage.Salvaged, dir string, n *Node) error {
+func (n *Node) restoreLinked(m Machine, left *storage.Salvaged, dir string) error {
 	if left.Snapshot == 0 {
 		return nil
 	}
@@ -107,8 +109,8 @@ func restoreLinked(m Machine, left *storage.Salvaged, dir string, n *Node) error
 	return errors.Join(m.Restore(file), file.Close())
 }
 
-// applyLeft applies the entries after the snapshot.
-func applyLeft(ctx context.Context, m Machine, left *storage.Salvaged, skipped []string) error {
+// applySalvaged applies the entries after the snapshot.
+func applySalvaged(ctx context.Context, m Machine, left *storage.Salvaged, skipped []string) error {
 	for index := left.Snapshot + 1; index <= left.Last && ctx.Err() == nil; index++ {
 		var e raft.Log
 		if err := left.GetLog(index, &e); err != nil {

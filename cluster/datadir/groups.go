@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
@@ -98,7 +97,7 @@ func (d *Dir) moveIfForeign(number int, log *slog.Logger) error {
 	if !ok || id.ClusterID == "" || id.ClusterID == own.ClusterID && id.NodeID == own.NodeID {
 		return nil
 	}
-	to := filepath.Join(d.path, d.freeName(groupName(number)+foreignMark+time.Now().UTC().Format(keptTimeFormat)))
+	to := d.asidePath(number, foreignMark)
 	if err := os.Rename(d.groupPath(number), to); err != nil {
 		return err
 	}

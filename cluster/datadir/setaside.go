@@ -16,9 +16,14 @@ import (
 // abandonedMark and the time end the name of the directory of a group that the cluster has given up.
 const abandonedMark = ".abandoned-"
 
+// asidePath returns a new path for the directory of a data group that is moved aside. mark says why.
+func (d *Dir) asidePath(number int, mark string) string {
+	return filepath.Join(d.path, d.freeName(groupName(number)+mark+time.Now().UTC().Format(keptTimeFormat)))
+}
+
 // SetGroupAside renames the directory of a data group that is not open, and returns its new path. That is empty if there is no directory.
 func (d *Dir) SetGroupAside(number int) (string, error) {
-	to := filepath.Join(d.path, d.freeName(groupName(number)+abandonedMark+time.Now().UTC().Format(keptTimeFormat)))
+	to := d.asidePath(number, abandonedMark)
 	if err := os.Rename(d.groupPath(number), to); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	} else if err != nil {

@@ -48,14 +48,14 @@ func (m *meeting) take() (h *server.Handover) {
 	return h
 }
 
-// abandon disconnects the clients that wait for the node to join.
-func (m *meeting) abandon() {
+// disconnect closes the connections of the clients that wait for the node to join.
+func (m *meeting) disconnect() {
 	if h := m.take(); h != nil {
 		h.Close()
 	}
 }
 
-// runAndMeet is run. It calls run again for as long as the node is on its way into another cluster. args are those that o was made from.
+// runAndMeet calls run, and calls it again as long as the node is on its way into another cluster. args are those that o was made from.
 func runAndMeet(o *options, args []string) error {
 	for {
 		err := run(o)
@@ -63,7 +63,7 @@ func runAndMeet(o *options, args []string) error {
 		var once interface{ AtOnce() bool }
 		switch {
 		case errors.As(err, &met):
-			time.AfterFunc(handoverTimeout, met.abandon)
+			time.AfterFunc(handoverTimeout, met.disconnect)
 		case met == nil || met.failed || o.wasReady:
 			return err
 		case errors.Is(err, link.ErrCluster): // it has got data or a member at the last moment
@@ -90,8 +90,8 @@ func (m *meeting) options(args []string, last *options) (*options, error) {
 	return o, checkOptions(o)
 }
 
-// findMember returns a function for cluster.Options.Join. Until the node is ready it returns the address that MEET has checked, which
-// takes no password. Later it calls find.
+// findMember returns a function for cluster.Options.Join. Until the node is ready it returns the address that MEET has checked, so
+// that joining needs no password. Later it calls find.
 func (in *instance) findMember(find joinFunc) joinFunc {
 	m := in.options.meeting
 	if m == nil || m.failed {
@@ -217,8 +217,8 @@ func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client) error
 	return err
 }
 
-// invite asks peer, a node of the cluster other, to join this node's cluster, and waits until it has. A peer that is not empty either
-// invites this node in turn, which is refused here.
+// invite asks peer, a node of the cluster other, to join this node's cluster, and waits until it has. If peer has data too, it
+// invites this node in turn. instance.invited detects that, and both commands fail.
 func (in *instance) invite(peer *client, other string) error {
 	answer, err := peer.do("RAFT", "MEMBERS")
 	if err != nil {

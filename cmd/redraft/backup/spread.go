@@ -24,7 +24,7 @@ import (
 //
 //  1. Each part is taken after the backup has begun, and says which slots its group owned then. So it has all writes to these slots that
 //     were acknowledged before the backup began.
-//  2. A slot that moves meanwhile may be in two parts, or in none. For the latter, its groups are asked for one more part.
+//  2. A slot that moves meanwhile may be in two parts, or in none. If it is in none, its group is asked for another part.
 //  3. Each slot is copied from one part: the newest that owns it. A part also has hidden keys of slots that it does not own.
 
 const (
@@ -77,7 +77,7 @@ func readHead(r io.Reader) (p *part, err error) {
 	}
 }
 
-// keepsField reports whether the backup of a spread cluster has an auxiliary field of group 0.
+// keepsField reports whether an auxiliary field of group 0 is copied into the backup of a spread cluster.
 func keepsField(name string) bool {
 	own, isOwn := strings.CutPrefix(name, "redraft-")
 	return !isOwn || slices.Contains([]string{"format", "index", "term", "clock", "seed", "level", "library", "script"}, own) ||
