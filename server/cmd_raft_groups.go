@@ -149,7 +149,7 @@ func raftMove(s *session, args [][]byte, out reply.Sink) {
 func (s *Server) findTarget(m *clustermap.Map, target string) (g *clustermap.Group, text string) {
 	if number, err := strconv.Atoi(target); err == nil {
 		if g = m.Group(number); g == nil {
-			return nil, "ERR " + clustermap.ErrNoGroup.Error()
+			return nil, "ERR " + clustermap.ErrNoGroup.Error() + "; RAFT GROUPS lists them"
 		}
 	} else if id, text := s.findNode(target); text != "" {
 		return nil, text

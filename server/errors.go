@@ -159,7 +159,7 @@ const (
 	errGroupAlive     = "ERR group %d has a majority, and nothing has to be given up"
 	errGathering      = "ERR the slots are being gathered in group 0: send RAFT SPREAD to stop that"
 	errGatherAuto     = "ERR the cluster would be spread again: set cluster-auto-balance to no first"
-	errNoHomeGroup    = "ERR the node has no home group"
+	errNoHomeGroup    = "ERR the node has no home group: it is new, drained or a replica; RAFT GROUPS lists the homes"
 	errCannotTake     = "ERR the group cannot take slots: it is group 0, its home node is draining, or not all of its members are voters yet"
 	errDrainLast      = "ERR no other node could take the slots: add a node, or send RAFT GATHER"
 	errNoSuchMember   = "ERR no node of the cluster has this address; the nodes are "                     // followed by their addresses
