@@ -216,13 +216,23 @@ func clientUnblock(s *session, args [][]byte, out reply.Sink) {
 		b.finish(why)
 		out.Int(1)
 	default:
-		answer, text := s.proposeItem(fsm.Unblock(*b.origin, how))
-		if text != "" {
-			out.Error(text)
-			return
-		}
-		s.out.WriteRaw(answer)
+		s.in(b.group, func() { s.proposeUnblock(fsm.Unblock(*b.origin, how)) })
 	}
+}
+
+// proposeUnblock proposes the item of CLIENT UNBLOCK to the group of the session, and writes the reply.
+func (s *session) proposeUnblock(item []byte) {
+	if s.group.enter() == nil { // this node is leaving the group, and ends the waiting itself
+		s.out.Int(0)
+		return
+	}
+	defer s.group.exit()
+	answer, text := s.proposeItem(item)
+	if text != "" {
+		s.out.Error(text)
+		return
+	}
+	s.out.WriteRaw(answer)
 }
 
 func clientPause(s *session, args [][]byte, out reply.Sink) {

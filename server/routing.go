@@ -45,7 +45,17 @@ func (s *session) slotOf(e *commandInfo, db int, args [][]byte) int {
 	if s.databaseOf(e, db) != 0 {
 		return command.NoSlot
 	}
-	return e.spec.SlotOf(args)
+	return guardedSlot(e.spec, args)
+}
+
+// guardedSlot is command.Spec.SlotOf, but also counts the keys of invalid arguments, such as the destination of ZUNIONSTORE with too few
+// sources. A machine checks these keys too, so only their group answers with the error. Any other one refuses the command.
+func guardedSlot(spec *command.Spec, args [][]byte) int {
+	slot := spec.SlotOf(args)
+	if slot == command.NoSlot {
+		spec.EachKey(args, func(key []byte, _ bool) { slot = command.CommonSlot(slot, int(command.Slot(key))) })
+	}
+	return slot
 }
 
 // spreadHandler returns the handler that runs a read or a write instead of a single group, or nil. slot is the result of slotOf.
@@ -144,7 +154,7 @@ func (s *session) runRouted(e *commandInfo, args [][]byte) {
 		s.out.RefuseSlot()
 		return
 	}
-	for r := (rerouting{}); ; {
+	for r, last := (rerouting{}), rootGroup; ; {
 		began := time.Now()
 		if m := r.route(s.srv); !m.IsSpread() || s.pinned {
 			e.run(s, args, s.out)
@@ -159,8 +169,9 @@ func (s *session) runRouted(e *commandInfo, args [][]byte) {
 		if s.repeatWith != nil {
 			args, s.repeatWith = s.repeatWith, nil
 		}
-		if time.Since(began) > s.srv.settings.requestTimeout()/2 { // it has waited for data, so this is another move
-			r.retries = retries{}
+		number := s.srv.groupOf(r.tried, s.slotOf(e, s.db, args))
+		if number != last || time.Since(began) > s.srv.settings.requestTimeout()/2 { // this is another move, with its own time limit
+			r.retries, last = retries{}, number
 		}
 		if !s.awaitSlot(&r) {
 			s.out.Error(errSlotMoving)

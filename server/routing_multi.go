@@ -23,7 +23,7 @@ func (s *session) transactionSlot(e *commandInfo, db int, args [][]byte) int {
 	if s.databaseOf(e, db) != 0 && !e.spec.Is(command.PubSub) {
 		return otherDatabases
 	}
-	return e.spec.SlotOf(args)
+	return guardedSlot(e.spec, args)
 }
 
 // transactionGroup returns the number of the group for a result of transactionSlot.
