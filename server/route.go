@@ -230,6 +230,9 @@ func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, t
 		a, text := s.forward(items)
 		return a.Replies, a.Outcome, text
 	}
+	if s.usesMap() && s.group.tooFewReplicas() && s.srv.asksReplicas(items) { // replicasGate has not known the group
+		return nil, refusedHere, errNoReplicas
+	}
 	items, refused := s.group.admitItems(s.beginRequest(), items)
 	s.deadline.End()
 	if refused != nil {

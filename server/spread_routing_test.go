@@ -44,3 +44,16 @@ func TestEachMoveHasItsOwnTimeLimit(t *testing.T) {
 	})
 	c.client.expect("BLPOP foo 0", "[foo a]")
 }
+
+func TestMinReplicasAtLeaderOfGroup(t *testing.T) {
+	c := startThreeGroups(t)
+	c.client.expect("RPUSH foo a", ":1")
+	c.client.expect("CONFIG SET min-replicas-to-write 9", "+OK")
+	for _, db := range []string{"1", "0"} {
+		c.client.send("SELECT "+db, "MULTI", "RPUSH foo b", "EXEC")
+		c.client.expectReplies("+OK", "+OK", "+QUEUED", "-"+errExecRefused(errNoReplicas))
+	}
+	c.client.expect("BLPOP foo 0", "-"+errNoReplicas)
+	c.client.expect("CONFIG SET min-replicas-to-write 0", "+OK")
+	c.client.expect("LRANGE foo 0 -1", "[a]")
+}
