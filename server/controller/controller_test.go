@@ -282,6 +282,31 @@ func TestReplicaClaims(t *testing.T) {
 	}
 }
 
+// emptyEntries is a Cluster that commits every proposal at once.
+type emptyEntries struct{ Cluster }
+
+func (emptyEntries) WaitLinearizable(context.Context, int, bool) error { return nil }
+func (emptyEntries) Propose(context.Context, int, [][]byte, []any) (uint64, error) {
+	return 1, nil
+}
+
+// TestLateJoinerHasNotLeft: a leaving node whose join is committed while the leader waits must not be told to delete its copy.
+func TestLateJoinerHasNotLeft(t *testing.T) {
+	for later, wantLeft := range map[string]bool{"a b c": true, "a b c d?": false} {
+		g, views, left := groupOf("abc"), []View{viewOf("a b c")}, false
+		g.Leaving = []string{"d"}
+		c := &Controller{Config: Config{NodeID: "a", Cluster: emptyEntries{}, Map: func() *clustermap.Map { return spreadMap(g) },
+			View: func(int) View { views = append(views, viewOf(later)); return views[len(views)-2] },
+			Propose: func(context.Context, int, ...[]byte) ([]byte, uint64, error) {
+				left = true
+				return nil, 1, nil
+			}}}
+		if err := (&hostedCopy{Controller: c, number: 1}).removeOthers(t.Context(), &g); err != nil || left != wantLeft {
+			t.Errorf("with %s: reported as left %t, error %v", later, left, err)
+		}
+	}
+}
+
 func TestSurplus(t *testing.T) {
 	for view, want := range map[string]string{
 		"a b c":      "",

@@ -122,7 +122,9 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 	if steps := departed(g, v); steps != nil {
 		// The nodes delete their copies after these steps. The entry proves that the configuration without them is committed.
 		err := withStepTimeout(ctx, func(ctx context.Context) error { _, err := hc.Cluster.Propose(ctx, hc.number, nil, nil); return err })
-		if now := hc.View(hc.number); err != nil || now.Term != v.Term || now.Leader != hc.NodeID {
+		now := hc.View(hc.number)
+		joined := slices.ContainsFunc(steps, func(s clustermap.Step) bool { return now.member(s.Left.Node).ID != "" })
+		if err != nil || joined || now.Term != v.Term || now.Leader != hc.NodeID {
 			return err
 		}
 		return hc.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
