@@ -63,7 +63,7 @@ func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, str
 			return refusal
 		}
 		var answer []byte
-		if answer, text = s.proposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: m.Epoch, Steps: steps})); text != "" {
+		if answer, text = s.proposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})); text != "" {
 			return text
 		}
 		if answer[0] != '-' {

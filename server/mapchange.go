@@ -63,7 +63,7 @@ func (s *Server) reach(ctx context.Context, g goal) error {
 
 // proposeSteps proposes a change of m. It returns errPending, or the reason why the change is not possible.
 func (s *Server) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error {
-	change := clustermap.Change{IfEpoch: m.Epoch, Steps: steps}
+	change := clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps}
 	if !s.machine.HasLevel(fsm.LevelGroups) {
 		return errors.New(errToolsLevel)
 	}

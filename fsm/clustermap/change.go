@@ -18,9 +18,9 @@ const MaxGroups = 1024
 // A change may be applied late or twice. Most changes that were derived from a map name its epoch, so that they fail then.
 // docs/formats/cluster-map.md says which steps can do without it.
 type Change struct {
-	// IfEpoch, if not 0, is the epoch that the map must have.
-	IfEpoch uint64 `json:"if_epoch,omitempty"`
-	Steps   []Step `json:"steps"`
+	// IfEpoch, if not nil, is the epoch that the map must have. That of a new map is 0.
+	IfEpoch *uint64 `json:"if_epoch,omitempty"`
+	Steps   []Step  `json:"steps"`
 }
 
 // A Step has exactly one field that is not nil.
@@ -139,7 +139,7 @@ func (s *Step) count() (n int) {
 
 // Apply returns the map after a change. It does not change m.
 func (m *Map) Apply(c Change) (*Map, error) {
-	if c.IfEpoch != 0 && c.IfEpoch != m.Epoch {
+	if c.IfEpoch != nil && *c.IfEpoch != m.Epoch {
 		return nil, ErrEpoch
 	}
 	next := *m

@@ -102,7 +102,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 		}
 	}
 	if len(steps) > 0 {
-		return h.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
+		return h.change(ctx, clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})
 	}
 	self := placement.Node{ID: h.NodeID, Up: true, Voter: h.View(0).member(h.NodeID).Voter, ReadOnlyReplica: h.ReadOnlyReplica}
 	if !placement.WantsHome(m, self) || len(h.UnknownGroups()) > 0 { // a new group could get the number of an unknown one

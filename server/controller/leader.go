@@ -127,7 +127,7 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 		if err != nil || joined || now.Term != v.Term || now.Leader != hc.NodeID {
 			return err
 		}
-		return hc.change(ctx, clustermap.Change{IfEpoch: m.Epoch, Steps: steps})
+		return hc.change(ctx, clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})
 	}
 	switch id := surplus(g, v); {
 	case id == hc.NodeID:

@@ -79,7 +79,7 @@ func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
 		d.Promote, d.Demote = p.planVoters()
 	}
 	if d.Seal = p.seal; len(p.steps) > 0 {
-		d.Change = clustermap.Change{IfEpoch: m.Epoch, Steps: p.steps}
+		d.Change = clustermap.Change{IfEpoch: new(m.Epoch), Steps: p.steps}
 	}
 	return d
 }

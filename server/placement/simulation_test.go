@@ -195,8 +195,8 @@ func (w *world) plan() bool {
 	w.rand.Shuffle(len(w.nodes), func(i, j int) { w.nodes[i], w.nodes[j] = w.nodes[j], w.nodes[i] })
 	d := Plan(before, w.nodes, w.auto)
 	if len(d.Change.Steps) > 0 {
-		if d.Change.IfEpoch != before.Epoch {
-			w.fail("the change has the condition %d", d.Change.IfEpoch)
+		if *d.Change.IfEpoch != before.Epoch {
+			w.fail("the change has the condition %d", *d.Change.IfEpoch)
 		}
 		w.apply(d.Change)
 		for i := range before.Groups[1:] {
