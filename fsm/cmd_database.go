@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
@@ -39,24 +40,65 @@ func flushallCommand(ctx *commandContext) { ctx.flush(0, len(ctx.state.databases
 // flush deletes all keys of the databases from from to to, which is excluded. The garbage collector frees their memory
 // later.
 func (ctx *commandContext) flush(from, to int) {
-	if len(ctx.args) > 2 || len(ctx.args) == 2 && !command.IsWord(ctx.args[1], "ASYNC") && !command.IsWord(ctx.args[1], "SYNC") {
+	wanted, named := slots.All(), ctx.partial && !ctx.scripted && len(ctx.args) > 1
+	var err error
+	if last := len(ctx.args) - 1; named {
+		wanted, err = slots.Parse(string(ctx.args[last]))
+		ctx.args = ctx.args[:last]
+	}
+	if err != nil || !areFlushOptions(ctx.args[1:]) {
 		ctx.out.Error(errSyntax)
 		return
 	}
-	if slices.ContainsFunc(ctx.state.databases[from:to], func(db *keyspace.Database) bool { return db.Len() > 0 }) {
+	st := ctx.state
+	if slices.ContainsFunc(st.databases[from:to], func(db *keyspace.Database) bool { return db.Len() > 0 }) {
 		ctx.spendAwaited()
 	}
-	if from == 0 && ctx.state.guarded {
+	done, keeps := wanted.Intersect(st.ownership.Owned), from == 0 && st.keysIn(st.ownership.Owned.Minus(wanted)) > 0
+	if keeps {
+		done, from = ctx.flushSlots(wanted), 1
+	} else if from == 0 && st.guarded {
 		ctx.machine.changeOwnership(func(o *Ownership) { o.Flush() }) // in the stage Given the command was refused
 	}
 	for i := from; i < to; i++ {
 		ctx.flushOne(i)
 	}
 	ctx.flushed()
-	if ctx.changes == 0 {
+	if keeps {
+		ctx.changes = 0 // so that replicas get the changes instead of the command
+	} else if ctx.changes == 0 {
 		asIs(ctx) // as Redis does: somebody may have written to a replica
 	}
-	ctx.out.Status("OK")
+	if named {
+		ctx.out.Bulk([]byte(done.String()))
+	} else {
+		ctx.out.Status("OK")
+	}
+}
+
+func areFlushOptions(args [][]byte) bool {
+	return len(args) == 0 || len(args) == 1 && (command.IsWord(args[0], "ASYNC") || command.IsWord(args[0], "SYNC"))
+}
+
+// flushSlotsKeys is the number of deleted keys after which flushSlots begins no other slot.
+const flushSlotsKeys = 20_000
+
+// flushSlots empties wanted slots of database 0 key by key, and returns those that it has emptied. It is for a group that must keep the
+// keys of other slots, which happens only during a move.
+func (ctx *commandContext) flushSlots(wanted slots.Set) (done slots.Set) {
+	db, deleted := ctx.state.databases[0], 0
+	for slot := range wanted.Intersect(ctx.state.ownership.Writable()).Slots() {
+		if deleted >= flushSlotsKeys {
+			break
+		}
+		keys := db.StoredIn(slot)
+		db.ScanSlot(uint16(slot), 0, keys, func(ref keyspace.Ref) { ctx.touchedIn(0, db.Key(ref)) })
+		deleted += db.Clear(slot, keys)
+		done.Add(slot)
+	}
+	ctx.overspend(int64(deleted) * workStore)
+	ctx.machine.changes.Add(uint64(deleted))
+	return done
 }
 
 // flushed tells the tracker that any key may have changed.

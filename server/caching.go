@@ -68,7 +68,8 @@ func (e *commandInfo) mayRead() bool { return e.reads() || e.spec.Is(command.May
 // remembered says whether the keys that it reads are to be remembered.
 func (s *session) appendItem(dst []byte, e *commandInfo, remembered bool, db int, args [][]byte) []byte {
 	remembered = remembered && e.mayRead()
-	return logitem.Header{DB: db, Author: s.author(remembered), Tracked: remembered, Partial: s.scriptSeesShard(e)}.Append(dst, args)
+	partial := s.scriptSeesShard(e) || s.pinned && e.spec.Is(command.WholeDatabase) // only flushGroups relays such a command
+	return logitem.Header{DB: db, Author: s.author(remembered), Tracked: remembered, Partial: partial}.Append(dst, args)
 }
 
 // author returns the session's identity for a log item, or nil if client-side caching does not depend on it.

@@ -1,12 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 
-	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -133,20 +131,23 @@ func spreadFlush(e *commandInfo, all bool) handler {
 	}
 }
 
-// flushGroups sends a flush to the groups in the scope, and with root to group 0 in any case. It returns an error text, or "".
+// flushGroups flushes the slots of the scope, and with root the other databases too. It returns an error text, or "".
 //
-// Slots may move from a group that is not flushed yet to one that is. But the source refuses the flush from GIVE until the map has the
-// move. So a slot is certainly empty if two things hold: its group has applied the flush, and a later map shows that the slot has not
-// moved. The owners of the other slots get the flush again.
+// Slots may move between groups that are flushed and groups that are not. Each slot must be flushed exactly once: a second flush would
+// delete what a client has written after it saw the first. So each group is told which slots to flush, no slot is named to two groups at a
+// time, and a group answers with the slots that it has flushed. The others are named again, to the groups of a later map.
 func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 	left, applied := s.scope(s.srv.clusterMap()), false
-	item := logitem.Header{Author: s.author(false), Partial: true}.Append(nil, args)
-	for r := (rerouting{}); !left.IsEmpty() || root; {
-		before := r.route(s.srv)
+	rootName := args[0]
+	for r := (rerouting{}); ; {
+		m, before := r.route(s.srv), left
 		var parts []routedCommand
-		for i := range before.Groups {
-			if g := &before.Groups[i]; !g.Slots.Intersect(left).IsEmpty() || root && g.Number == rootGroup {
-				parts = append(parts, routedCommand{commandInfo: e, args: args, slot: command.NoSlot, group: g.Number, item: item})
+		for i := range m.Groups {
+			g := &m.Groups[i]
+			if wanted := g.Slots.Intersect(left); g.Number == rootGroup && (root || !wanted.IsEmpty()) {
+				parts = append(parts, s.flushPart(e, slices.Concat([][]byte{rootName}, args[1:]), g.Number, wanted))
+			} else if !wanted.IsEmpty() {
+				parts = append(parts, s.flushPart(e, args, g.Number, wanted))
 			}
 		}
 		s.runEach(parts)
@@ -154,29 +155,30 @@ func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 		if text := errorOfParts(parts, applied); text != "" {
 			return text
 		}
-		applied = applied || len(parts) > 0
-		text := s.awaitLinearizable()
-		after := s.srv.clusterMap()
 		for _, c := range parts {
-			left, root = left.Minus(stayedIn(before.Group(c.group), after.Group(c.group))), root && c.group != rootGroup
-		}
-		if s.seesOneShard() {
-			left = left.Intersect(s.scope(after))
-		}
-		if text != "" || (!left.IsEmpty() || root) && !s.awaitSlot(&r) {
-			if applied {
-				return errPartial + cmp.Or(text, "a slot is moving, or no member of its group answers")
+			text, _ := bulkIn(c.reply)
+			flushed, _ := slots.Parse(string(text))
+			if left, applied = left.Minus(flushed), true; c.group == rootGroup {
+				root, rootName = false, []byte("FLUSHDB") // the other databases are done
 			}
-			return cmp.Or(text, errSlotMoving)
+		}
+		switch left = left.Intersect(s.scope(s.srv.clusterMap())); {
+		case left.IsEmpty() && !root:
+			return ""
+		case left != before:
+			r.retries = retries{}
+		case s.awaitSlot(&r):
+		case applied:
+			return errPartial + "a slot is moving, or no member of its group answers"
+		default:
+			return errSlotMoving
 		}
 	}
-	return ""
 }
 
-// stayedIn returns slots that have been in a group all the time between two maps. after is nil if the group was dropped.
-func stayedIn(before, after *clustermap.Group) slots.Set {
-	if after == nil || after.LastAttempt != before.LastAttempt && after.TakenAt != before.TakenAt { // they may have left and come back
-		return slots.Set{}
-	}
-	return before.Slots.Intersect(after.Slots)
+// flushPart returns the command that flushes slots in a group. They are its last argument; see logitem.Header.Partial.
+func (s *session) flushPart(e *commandInfo, args [][]byte, group int, wanted slots.Set) routedCommand {
+	args = append(slices.Clip(args), []byte(wanted.String()))
+	item := logitem.Header{Author: s.author(false), Partial: true}.Append(nil, args)
+	return routedCommand{commandInfo: e, args: args, slot: command.NoSlot, group: group, item: item}
 }

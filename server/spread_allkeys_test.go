@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
@@ -40,6 +41,36 @@ func TestAllKeysWithOldMap(t *testing.T) {
 			c.client.expect("SELECT 0", "+OK")
 			c.client.expect("DBSIZE", fmt.Sprint(":", test.left))
 		})
+	}
+}
+
+// A client writes while a flush waits for a move. The groups that have been flushed must not delete that write.
+func TestFlushTakesEffectOnce(t *testing.T) {
+	set := func(db int, key string) []byte {
+		return logitem.Append(nil, db, [][]byte{[]byte("SET"), []byte(key), []byte("new")})
+	}
+	const key = "a" // in group 2
+	for _, target := range []int{0, 2} {
+		c := startThreeGroups(t)
+		steps := c.moveSteps(slots.Range(0, 4000), 1, target)
+		for _, step := range steps[:4] { // up to Take
+			step()
+		}
+		requests := 0
+		c.onRequest(func() {
+			if requests++; requests == 5 { // groups 0 and 2 have been flushed, and group 1 has refused
+				c.apply(2, set(0, key))
+				c.apply(0, set(1, key))
+				steps[4]()
+				steps[5]()
+			}
+		})
+		c.client.expect("FLUSHALL", "+OK")
+		c.onRequest(nil)
+		for db := range 2 {
+			c.client.expect(fmt.Sprint("SELECT ", db), "+OK")
+			c.client.expect("KEYS *", "["+c.client.do("ECHO "+key)+"]")
+		}
 	}
 }
 

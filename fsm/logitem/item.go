@@ -40,7 +40,8 @@ type Header struct {
 	// Tracked is set if the author caches the keys that the command reads, and has to be told when they change.
 	Tracked bool
 	// Partial is set if the author knows that the cluster is spread, and that a command on all keys covers only those of this group. It
-	// applies to the commands of a script too.
+	// applies to the commands of a script too. FLUSHDB and FLUSHALL outside of a script then have one more argument: the slots to flush.
+	// They answer with those that they have flushed.
 	Partial bool
 }
 
