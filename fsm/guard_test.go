@@ -126,11 +126,16 @@ func TestClientsThatWaitDuringAMove(t *testing.T) {
 	leaving, staying := a.client(1), a.client(2)
 	leaving.ask("BLPOP", "y", "x", "0")
 	staying.ask("BLPOP", "y", "0")
+	pushing := a.client(3)
+	pushing.ask("BLMOVE", "y", "x", "LEFT", "LEFT", "0")
 	var out reply.Recorder
 	tail, woken := a.follow(&out, "XREAD", "BLOCK", "0", "STREAMS", "{x}s", "$")
 	v := beginMove(a, b, slotsOf("x")).freeze()
 	if leaving.woken != 1 || !strings.Contains(leaving.out.String(), errSlotRefused) || staying.woken != 0 || *woken != 0 {
 		t.Errorf("after Freeze the clients were woken %d, %d and %d times", leaving.woken, staying.woken, *woken)
+	}
+	if pushing.woken != 1 || !strings.Contains(pushing.out.String(), errSlotRefused) {
+		t.Errorf("BLMOVE into a frozen slot answers %q", pushing.out.String())
 	}
 	if leaving.ask("BLPOP", "x", "0"); !strings.Contains(leaving.out.String(), errSlotRefused) || leaving.woken != 1 {
 		t.Errorf("a blocking command on a frozen slot answers %q", leaving.out.String())

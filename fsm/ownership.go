@@ -99,15 +99,16 @@ func (m *Machine) changeOwnership(change func(o *Ownership)) {
 	}
 }
 
-// refuseWaiting ends the blocking commands that wait for a key which they must not change.
+// refuseWaiting ends the blocking commands that name a key which they must not change.
 func (m *Machine) refuseWaiting() {
 	var refused []*blocked.Command
 	m.state.blocked.Each(func(c *blocked.Command) bool {
-		for _, key := range c.Keys {
-			if !m.state.serves(key.DB, []byte(key.Name), true) {
-				refused = append(refused, c)
-				break
-			}
+		f := footprint{state: m.state, writing: true}
+		if spec, args, h, err := m.readItem(c.Item, nil); err == nil {
+			f.addCommand(spec, h.DB, args) // c.Keys lacks the destination of BLMOVE
+		}
+		if f.refused {
+			refused = append(refused, c)
 		}
 		return true
 	})
