@@ -60,6 +60,9 @@ type footprint struct {
 //   - the later items that use one of the same slots. Otherwise a read of a frozen slot would miss the client's own write.
 //   - all later items of clients, when the entry has reached its limit of work. Otherwise they would be proposed again, and might be
 //     applied after the slot has thawed.
+//
+// Internal items, such as the steps of a move, still run then. They keep no order with the commands of clients, and those who propose them
+// expect no refusal. So only their number and size bound the rest of such an entry.
 type refusals struct {
 	any   bool      // an item was refused
 	all   bool      // all later items of clients are refused: after a refused flush, or at the limit of work

@@ -16,6 +16,8 @@ import (
 //
 // Changing the partition does not visit the keys. So the deadlines of paused slots stay in the indexes until they are due. Only then are
 // they parked in other indexes. Parking counts towards no limit and has no visible effect, so snapshots need not record it.
+// A limit would make it visible: a node that has loaded a snapshot would park again, and delete other keys in an entry than the others.
+// The size of the moves bounds the work instead, because a deadline is parked at most once while its slot is paused.
 type partition struct {
 	hidden, paused slots.Set
 	expires        [slotCount]int32 // the number of keys with a deadline, by slot
