@@ -159,7 +159,7 @@ type background struct {
 	ctx          context.Context // ends with Close
 	cancel       context.CancelFunc
 	close        sync.Once
-	done         sync.WaitGroup
+	done         goroutines
 	stopping     atomic.Bool // Close was called; no command begins to wait any more
 	hurrying     atomic.Bool // sessions end after their next replies, see closeClients
 	announcing   atomic.Bool // announcePort is proposing an item
@@ -238,12 +238,11 @@ func New(o Options) (*Server, error) {
 	if s.loop, err = eventloop.New(); err != nil {
 		return nil, err
 	}
-	s.done.Add(1)
 	s.machine.ObserveAccess(s.accessChanged)
 	s.machine.OnClusterMap(s.mapApplied)
 	s.machine.OnShared(s.wakeController)
 	s.addGroup(s.root)
-	go s.tick()
+	s.done.Go(s.tick)
 	s.done.Go(func() { s.migrator.Run(s.ctx) })
 	return s, nil
 }

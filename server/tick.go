@@ -23,7 +23,6 @@ type tickState struct {
 
 // tick updates the coarse clock and does the periodic work, until the server closes.
 func (s *Server) tick() {
-	defer s.done.Done()
 	timer := time.NewTimer(tickEvery)
 	defer timer.Stop()
 	var state tickState
