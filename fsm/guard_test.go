@@ -77,7 +77,7 @@ func TestRefusedItems(t *testing.T) {
 	parts, last := inParts("id", item("SET", "x", longText))
 	a.expect("OK", parts...)
 	a.expect(errSlotRefused, last)
-	a.expect(errNonLocal, item("XREADGROUP", "COUNT", "1", "GROUP", "streams", "c", "STREAMS", "{x}stream:0", ">"))
+	a.expect(errSlotRefused, item("XREADGROUP", "COUNT", "1", "GROUP", "streams", "c", "STREAMS", "{x}stream:0", ">"))
 	a.says("secret", "SORT list GET {x}string:*")
 	v.give()
 	a.says(errNonLocal, "SORT list GET {x}string:* STORE y")

@@ -90,7 +90,7 @@ func (s *Spec) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
 func (s *Spec) EachKey(args [][]byte, visit func(key []byte, channel bool)) {
 	for i := range s.Keys {
 		k := &s.Keys[i]
-		r := k.find(args)
+		r := k.findUsed(args)
 		for at := r.first; at <= r.last; at += r.step {
 			visit(args[at], k.Flags&NotKey != 0)
 		}
@@ -177,6 +177,15 @@ func (k *KeySpec) find(args [][]byte) keyRun {
 	default:
 		return noRun
 	}
+}
+
+// findUsed is find with exactBegin.
+func (k *KeySpec) findUsed(args [][]byte) keyRun {
+	if k.exactBegin == nil {
+		return k.find(args)
+	}
+	first := k.exactBegin(args)
+	return newKeyRun(first, k.Find.lastKey(first, len(args)), k.Find.Step, len(args))
 }
 
 // newKeyRun returns an invalid run if there would be no key or a key outside of the arguments.

@@ -70,6 +70,9 @@ type KeySpec struct {
 	// locate finds the keys if Begin and Find do not describe them exactly; otherwise it is nil. ok is false if
 	// the invocation has no such key, and first is 0 if the invocation is invalid. locate may rely on the arity.
 	locate func(args [][]byte) (first, last int, ok bool)
+	// exactBegin returns the index of the first key that the command uses, or 0. It is nil unless Begin may take the value of an option
+	// for its keyword. Only slots depend on it: COMMAND GETKEYS and ACLs follow Begin, as in Redis.
+	exactBegin func(args [][]byte) int
 	// dynamicOption returns what DynamicKeysOption returns. It is nil if no option does that.
 	dynamicOption func(args [][]byte) (option string)
 	// actualFlags returns the flags that apply to an invocation. It is nil if they are always Flags.
@@ -192,6 +195,7 @@ func KeysAfter(keyword string, from int, f KeyFlags) []KeySpec {
 func StreamKeys(from int, f KeyFlags) []KeySpec {
 	specs := KeysAfter("STREAMS", from, f)
 	specs[0].Find.Limit = 2
+	specs[0].exactBegin = afterStreams
 	return specs
 }
 

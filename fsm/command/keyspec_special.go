@@ -147,6 +147,19 @@ func MigrateKeys() []KeySpec {
 	return Keys(one, many)
 }
 
+// afterStreams returns the index of the argument after the option STREAMS, or 0. The word may also name a group or a consumer.
+func afterStreams(args [][]byte) int {
+	for i := 1; i < len(args); i++ {
+		switch {
+		case IsWord(args[i], "GROUP"):
+			i += 2
+		case IsWord(args[i], "STREAMS"):
+			return i + 1
+		}
+	}
+	return 0
+}
+
 // hasWord reports whether an argument from index from on is the given word.
 func hasWord(args [][]byte, from int, word string) bool {
 	for i := from; i < len(args); i++ {

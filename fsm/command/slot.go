@@ -30,7 +30,7 @@ func (s *Spec) SlotOf(args [][]byte) int {
 	slot := NoSlot
 	for i := range s.Keys {
 		k := &s.Keys[i]
-		r := k.find(args)
+		r := k.findUsed(args)
 		mayBeEmpty := k.Find.Kind == FindRange && k.locate == nil               // such as the sources of PFMERGE; find calls that invalid
 		unbalanced := k.Find.Limit > 1 && (len(args)-r.first)%k.Find.Limit != 0 // such as a stream without an ID
 		if r.invalid && !mayBeEmpty || unbalanced {
