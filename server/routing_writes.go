@@ -73,24 +73,44 @@ func (s *session) writeHandler(c *routedCommand) handler {
 	return nil
 }
 
-// runWrites is runEach for a part of a write batch. In database 0, commands without keys run after the others. So the message of PUBLISH
-// does not overtake the write that it tells of.
+// runWrites is runEach for a part of a write batch. It takes several rounds if a message would overtake the write that it tells of.
 func (s *session) runWrites(commands []routedCommand) {
-	held := false
-	for i := range commands {
-		if c := &commands[i]; s.db == 0 && c.slot < 0 && c.reply == nil {
-			c.reply, held = []byte{}, true // not nil, so runEach skips it
+	for {
+		postponed := s.postponedWrites(commands)
+		for _, c := range postponed {
+			c.reply = []byte{} // not nil, so runEach skips it
 		}
-	}
-	if s.runEach(commands); !held {
-		return
-	}
-	for i := range commands {
-		if c := &commands[i]; c.slot < 0 && len(c.reply) == 0 {
+		if s.runEach(commands); len(postponed) == 0 {
+			return
+		}
+		for _, c := range postponed {
 			c.reply = nil
 		}
 	}
-	s.runEach(commands)
+}
+
+// postponedWrites returns those of the unanswered commands that have to wait for a later round. The first one never has to.
+//
+//  1. A message waits for the writes to other slots before it. So does any command without keys in database 0.
+//  2. A command waits if an earlier one of its slot does. Commands without a slot count as those of one more slot.
+func (s *session) postponedWrites(commands []routedCommand) (postponed []*routedCommand) {
+	var write *routedCommand // the last one so far that is no message
+	several := false         // the writes so far are not all in one slot
+	waiting := map[int]bool{}
+	for i := range commands {
+		c := &commands[i]
+		if c.reply != nil {
+			continue
+		}
+		message, followsOthers := c.spec.Is(command.PubSub), several || write != nil && write.slot != c.slot
+		if waiting[c.slot] || followsOthers && (message || s.db == 0 && c.slot < 0) {
+			postponed, waiting[c.slot] = append(postponed, c), true
+		}
+		if !message {
+			write, several = c, followsOthers
+		}
+	}
+	return postponed
 }
 
 // largeWrite returns the handler that proposes a write in parts, to the group of its keys.

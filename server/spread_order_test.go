@@ -35,20 +35,27 @@ func (c watchedProposals) Propose(ctx context.Context, group int, items [][]byte
 	return c.threeGroups.Propose(ctx, group, items, local)
 }
 
+// The slot of foo is frozen at first. That of bar is in the other group.
 func TestPublishFollowsEarlierWrites(t *testing.T) {
-	c := startThreeGroups(t)
-	thaw := c.freezeUpperHalf()
-	var tries atomic.Int32
-	c.srv.attached.Store(&attachment{watchedProposals{c, func(item []byte) {
-		if bytes.Contains(item, []byte("new-value")) && tries.Add(1) == 2 {
-			thaw()
-		}
-		if bytes.Contains(item, []byte("has-changed")) && tries.Load() < 2 {
-			t.Error("the message was published before the write")
-		}
-	}}})
-	c.client.send("SET foo new-value", "PUBLISH news has-changed", "GET foo")
-	c.client.expectReplies("+OK", ":0", "new-value")
+	for _, publish := range []string{"PUBLISH", "SPUBLISH"} {
+		c := startThreeGroups(t)
+		thaw := c.freezeUpperHalf()
+		var tries, messages atomic.Int32
+		c.srv.attached.Store(&attachment{watchedProposals{c, func(item []byte) {
+			switch {
+			case bytes.Contains(item, []byte("new-value")) && tries.Add(1) == 2:
+				thaw()
+			case bytes.Contains(item, []byte("has-changed")):
+				if messages.Add(1); tries.Load() < 2 {
+					t.Errorf("%s has overtaken the write", publish)
+				}
+			case bytes.Contains(item, []byte("afterwards")) && publish == "SPUBLISH" && messages.Load() == 0:
+				t.Error("a write has overtaken a message of its slot")
+			}
+		}}})
+		c.client.send("SET foo new-value", publish+" bar has-changed", "SET bar afterwards", publish+" foo done", "GET foo")
+		c.client.expectReplies("+OK", ":0", "+OK", ":0", "new-value")
+	}
 }
 
 // A frozen slot takes reads. So a script that runs as a read would miss the refused write before it.
