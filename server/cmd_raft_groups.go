@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,14 +102,14 @@ func raftGather(s *session, _ [][]byte, out reply.Sink) {
 	})
 }
 
-// parseSlots reads a set of slots that is not empty. It returns an error text otherwise.
-func parseSlots(arg []byte) (slots.Set, string) {
-	set, err := slots.Parse(string(arg))
-	switch {
-	case err != nil:
-		return set, "ERR " + err.Error()
-	case set.IsEmpty():
-		return set, errSyntax
+// parseSlots reads slots and ranges of slots, which are separated by commas, in any order. It returns an error text if there are none.
+func parseSlots(arg []byte) (set slots.Set, text string) {
+	for part := range strings.SplitSeq(string(arg), ",") {
+		some, err := slots.Parse(part)
+		if err != nil || some.IsEmpty() {
+			return slots.Set{}, fmt.Sprintf("ERR invalid slots %.20q: want slots from 0 to %d, such as 0-99,200", part, slots.Count-1)
+		}
+		set = set.Union(some)
 	}
 	return set, ""
 }
