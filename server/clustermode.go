@@ -28,18 +28,12 @@ type clusterMode struct {
 	otherDatabases bool         // databases other than 0 had keys at the last tick; only tick uses it
 }
 
-var errPlainPort = errors.New("plain-port needs cluster-enabled yes. Without it, port and tls-port already serve clients of a single " +
-	"server: remove plain-port, or add cluster-enabled yes")
-
 // hasPlainPort reports whether plain-port is set.
 func (s *Server) hasPlainPort() bool { return s.config.Int("plain-port") != 0 }
 
 // setUpClusterMode adds the gate and the commands of cluster mode, if cluster-enabled is set.
 func (s *Server) setUpClusterMode() (err error) {
 	if !s.config.Bool("cluster-enabled") {
-		if s.hasPlainPort() {
-			return errPlainPort
-		}
 		return nil
 	}
 	s.clusterMode, s.gates = &clusterMode{plainPort: s.hasPlainPort()}, gates(slotGate)

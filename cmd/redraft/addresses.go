@@ -36,6 +36,9 @@ func findAddresses(o *options) (addresses, error) {
 		return addresses{}, fmt.Errorf("the port for the other nodes would be %d (port + %d), which is too high: choose one with --raft-port",
 			nodePort, clusterPortOffset)
 	}
+	if err := checkPlainPort(o, nodePort); err != nil {
+		return addresses{}, err
+	}
 	host := firstHost(c.Get("bind"))
 	if !isLoopback(host) && len(o.secret) == 0 && !c.Bool("tls-cluster") {
 		return addresses{}, missingSecret(o)
@@ -50,6 +53,22 @@ func findAddresses(o *options) (addresses, error) {
 	}
 	at := func(host string, port int64) string { return net.JoinHostPort(host, strconv.FormatInt(port, 10)) }
 	return addresses{listen: at(host, nodePort), advertise: at(known, nodePort), client: at(known, port)}, nil
+}
+
+// checkPlainPort returns an error if plain-port does not fit the other options.
+func checkPlainPort(o *options, nodePort int64) error {
+	c := o.config
+	switch plain := c.Int("plain-port"); {
+	case plain == 0:
+	case !c.Bool("cluster-enabled"):
+		return errors.New("plain-port needs cluster-enabled yes. Without it, port and tls-port already serve clients of a single " +
+			"server: remove plain-port, or add cluster-enabled yes")
+	case c.AnnouncedPort() == 0:
+		return errors.New("plain-port needs port or tls-port, which say whether it uses TLS")
+	case plain == c.Int("port") || plain == c.Int("tls-port") || plain == nodePort:
+		return fmt.Errorf("plain-port must differ from port, tls-port and the port for the other nodes (%d)", nodePort)
+	}
+	return nil
 }
 
 // firstHost returns the first address of bind, or "" for all addresses.

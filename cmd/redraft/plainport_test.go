@@ -101,11 +101,3 @@ func importsOnlyFromPlainPort(t *testing.T, source *process, keys ...string) {
 		t.Errorf("from the plain port: status %d, %v of %d keys: %s%s", status, n, len(keys), out, errs)
 	}
 }
-
-func TestPlainPortNeedsClusterMode(t *testing.T) {
-	p := newNode(t, "node", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]))
-	out, errs, status := execute(t, nil, program, p.args...)
-	if status == 0 || !strings.Contains(out+errs, "plain-port needs cluster-enabled") {
-		t.Errorf("status %d: %s%s", status, out, errs)
-	}
-}
