@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,7 @@ func clusterTool(t *testing.T, args ...string) string {
 	if status != 0 || strings.Contains(all, "[ERR]") || strings.Contains(all, "WARNING: ") {
 		t.Fatalf("redis-cli --cluster %s: status %d:\n%s", args, status, all)
 	}
-	t.Logf("%s: %v", args[0], time.Since(began).Round(time.Millisecond))
+	t.Logf("redis-cli --cluster %s: status %d after %v", strings.Join(args, " "), status, time.Since(began).Round(time.Millisecond))
 	return stdout
 }
 
@@ -71,23 +72,16 @@ func awaitLayout(t *testing.T, nodes []*process, want string) {
 	}
 }
 
-func addrsOf(nodes []*process) (addrs string) {
-	for _, p := range nodes {
-		addrs += " " + p.addr
-	}
-	return addrs
-}
+// createdLayout is the layout after createWithReplicas.
+const createdLayout = "[0-5460], [5461-10922], [10923-16383], of 0, of 1, of 2"
 
-// TestClusterTools takes a cluster through its life with redis-cli --cluster. The hash tag k596 has slot 0.
+// TestClusterTools takes a cluster of six processes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
 func TestClusterTools(t *testing.T) {
 	skipIfShort(t)
 	requirePrograms(t, "redis-cli", "redis-server")
-	nodes := startAlone(t, 5)
+	nodes := createWithReplicas(t, startAlone(t, 6))
 	seed := nodes[0].addr
-	clusterTool(t, "create", addrsOf(nodes[:3]), "--cluster-replicas 0")
-	if got, want := nodes[0].layout(nodes[:3]), "[0-5460], [5461-10922], [10923-16383]"; got != want {
-		t.Fatalf("create has left %s, want %s", got, want)
-	}
+	clusterTool(t, "check", nodes[5].addr)
 
 	source := startRedis(t)
 	const keys = 30
@@ -95,49 +89,94 @@ func TestClusterTools(t *testing.T) {
 		source.must("SET", fmt.Sprint([]string{"{k596}", "", ""}[i%3], i), "v")
 	}
 	clusterTool(t, "import", seed, "--cluster-from", source.addr)
-	nodes[0].must("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 7 end)")
-	clusterTool(t, "add-node", nodes[3].addr, seed)
-	clusterTool(t, "add-node", nodes[4].addr, seed, "--cluster-slave --cluster-master-id", nodes[1].clusterName())
-	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1")
+	nodes[0].must("FUNCTION", "LOAD",
+		"#!lua name=l\nredis.register_function{function_name='f', callback=function() return 7 end, flags={'no-writes'}}")
 
-	clusterTool(t, "reshard", seed, "--cluster-from", nodes[0].clusterName(), "--cluster-to", nodes[3].clusterName(), "--cluster-slots 3")
-	awaitLayout(t, nodes, "[3-5460], [5461-10922], [10923-16383], [0-2], of 1")
-	nodes[3].talk()("EXISTS {k596}0 {k596}27", "2 <nil>")
-	rebalance := func(weights ...string) {
-		args := []string{"rebalance", seed, "--cluster-use-empty-masters --cluster-threshold 0.001 --cluster-weight"}
-		for i, weight := range weights {
-			args = append(args, nodes[i].clusterName()+"="+weight)
-		}
-		clusterTool(t, args...)
-	}
-	rebalance("5461", "5462", "5461", "0")
-	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1")
+	addAnew(t, nodes[3], seed)
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
+	addAnew(t, nodes[4], seed, "--cluster-slave --cluster-master-id", nodes[1].clusterName())
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
+	testReshardAndRebalance(t, nodes)
 
 	nodes[4].must("CLUSTER", "FAILOVER")
-	awaitLayout(t, nodes, "[0-5460], of 4, [10923-16383], [], [5461-10922]")
+	awaitLayout(t, nodes, "[0-5460], of 4, [10923-16383], [], [5461-10922], of 2")
 	testSlotCommands(t, nodes)
-
-	for _, p := range []*process{nodes[3], nodes[1]} {
-		clusterTool(t, "del-node", seed, p.clusterName())
-		eventually(t, p.name+" to exit", func() error {
-			select {
-			case <-p.done:
-				return p.err
-			default:
-				return errors.New("it runs")
-			}
-		})
-	}
-	awaitLayout(t, nodes, "[100-5460], gone, [0-99 10923-16383], gone, [5461-10922]")
+	awaitLayout(t, nodes, "[100-5460], of 4, [0-99 10923-16383], [], [5461-10922], of 2")
 	for tool, want := range map[string]string{"check": "All 16384 slots covered", "fix": "All 16384 slots covered",
-		"info": fmt.Sprint(keys, " keys in 3 masters")} {
+		"info": fmt.Sprint(keys, " keys in 4 masters")} {
 		if out := clusterTool(t, tool, seed); !strings.Contains(out, want) {
 			t.Errorf("%s does not say %q:\n%s", tool, want, out)
 		}
 	}
-	if out := clusterTool(t, "call", seed, "fcall f 0"); strings.Count(out, ": 7") != 3 {
+	if out := clusterTool(t, "call", seed, "fcall f 0"); strings.Count(out, ": 7") != len(nodes) {
 		t.Errorf("call says:\n%s", out)
 	}
+	deleteNode(t, nodes[3], seed)
+	testLostMasters(t, nodes)
+}
+
+// createWithReplicas creates a cluster of six nodes, and compares it with what the tool has announced. It returns the three masters,
+// and then their replicas in the same order.
+func createWithReplicas(t *testing.T, nodes []*process) []*process {
+	var addrs []string
+	for _, p := range nodes {
+		addrs = append(addrs, p.addr)
+	}
+	out := clusterTool(t, "create", strings.Join(addrs, " "), "--cluster-replicas 1")
+	plan, _, _ := strings.Cut(out, ">>> Nodes configuration updated")
+	sorted := slices.Clone(nodes[:3])
+	for _, master := range nodes[:3] {
+		replicates := "\n   replicates " + master.clusterName()
+		i := slices.IndexFunc(nodes, func(p *process) bool { return strings.Contains(plan, p.addr+replicates) })
+		if i < 0 {
+			t.Fatalf("create has planned no replica for %s:\n%s", master.name, plan)
+		}
+		sorted = append(sorted, nodes[i])
+	}
+	if got := sorted[0].layout(sorted); got != createdLayout {
+		t.Fatalf("create has left %s, want %s", got, createdLayout)
+	}
+	awaitLayout(t, sorted, createdLayout)
+	return sorted
+}
+
+// deleteNode runs del-node, and waits until the node has exited.
+func deleteNode(t *testing.T, p *process, seed string) {
+	t.Helper()
+	clusterTool(t, "del-node", seed, p.clusterName())
+	eventually(t, p.name+" to exit", func() error {
+		select {
+		case <-p.done:
+			return p.err
+		default:
+			return errors.New("it runs")
+		}
+	})
+}
+
+// addAnew deletes a node, starts it with an empty directory, and runs add-node with some options.
+func addAnew(t *testing.T, p *process, seed string, options ...string) {
+	t.Helper()
+	deleteNode(t, p, seed)
+	if err := os.RemoveAll(p.dir()); err != nil {
+		t.Fatal(err)
+	}
+	p.start().ready()
+	clusterTool(t, append([]string{"add-node", p.addr, seed}, options...)...)
+}
+
+// testReshardAndRebalance moves three slots to the empty master nodes[3], and back.
+func testReshardAndRebalance(t *testing.T, nodes []*process) {
+	seed := nodes[0].addr
+	clusterTool(t, "reshard", seed, "--cluster-from", nodes[0].clusterName(), "--cluster-to", nodes[3].clusterName(), "--cluster-slots 3")
+	awaitLayout(t, nodes, "[3-5460], [5461-10922], [10923-16383], [0-2], of 1, of 2")
+	nodes[3].talk()("EXISTS {k596}0 {k596}27", "2 <nil>")
+	args := []string{"rebalance", seed, "--cluster-use-empty-masters --cluster-threshold 0.001 --cluster-weight"}
+	for i, weight := range []string{"5461", "5462", "5461", "0"} {
+		args = append(args, nodes[i].clusterName()+"="+weight)
+	}
+	clusterTool(t, args...)
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
 }
 
 // testSlotCommands sends what the tools do not. It leaves the slots 0 to 99 at nodes[2].
@@ -163,48 +202,28 @@ func testSlotCommands(t *testing.T, nodes []*process) {
 	say("CLUSTER CANCELSLOTMIGRATIONS", "OK")
 }
 
-// TestClusterToolsCreateReplicas compares the cluster with what create has announced. Then a replica takes the place of a lost master.
-func TestClusterToolsCreateReplicas(t *testing.T) {
-	skipIfShort(t)
-	requirePrograms(t, "redis-cli")
-	nodes := startAlone(t, 6)
-	out := clusterTool(t, "create", addrsOf(nodes), "--cluster-replicas 1")
-	plan, _, _ := strings.Cut(out, ">>> Nodes configuration updated")
-	want := []string{"[0-5460]", "[5461-10922]", "[10923-16383]"}
-	for _, p := range nodes[3:] {
-		want = append(want, fmt.Sprint("of ", slices.IndexFunc(nodes, func(master *process) bool {
-			return strings.Contains(plan, p.addr+"\n   replicates "+master.clusterName())
-		})))
-	}
-	if got := nodes[0].layout(nodes); got != strings.Join(want, ", ") {
-		t.Fatalf("create has left %s, want %s", got, want)
-	}
-	awaitLayout(t, nodes, strings.Join(want, ", "))
-	clusterTool(t, "check", nodes[5].addr)
-
+// testLostMasters lets replicas take the place of a master that is forgotten, and of one that is down. FAILOVER makes the latter last.
+func testLostMasters(t *testing.T, nodes []*process) {
+	awaitLayout(t, nodes, "[100-5460], of 4, [0-99 10923-16383], gone, [5461-10922], of 2")
 	name := nodes[2].clusterName()
 	nodes[2].kill()
-	want[slices.Index(want, "of 2")], want[2] = want[2], "gone"
 	eventually(t, "FORGET to succeed", func() error { // group 0 may have to elect a leader
 		_, err := nodes[0].ask("CLUSTER", "FORGET", name)
 		return err
 	})
-	awaitLayout(t, nodes, strings.Join(want, ", "))
+	awaitLayout(t, nodes, "[100-5460], of 4, gone, gone, [5461-10922], [0-99 10923-16383]")
 
-	// A replica takes the place of a master that is down, and FAILOVER makes that last.
-	replica := slices.Index(want, "of 1")
-	nodes[1].kill()
+	nodes[4].kill()
 	eventually(t, "the replica to lead", func() error {
-		if role := nodes[replica].must("ROLE").([]any)[0]; role != "master" {
+		if role := nodes[1].must("ROLE").([]any)[0]; role != "master" {
 			return fmt.Errorf("its role is %s", role)
 		}
 		return nil
 	})
 	eventually(t, "FAILOVER to succeed", func() error {
-		_, err := nodes[replica].ask("CLUSTER", "FAILOVER")
+		_, err := nodes[1].ask("CLUSTER", "FAILOVER")
 		return err
 	})
-	nodes[1].start().ready()
-	want[replica], want[1] = want[1], fmt.Sprint("of ", replica)
-	awaitLayout(t, nodes, strings.Join(want, ", "))
+	nodes[4].start().ready()
+	awaitLayout(t, nodes, "[100-5460], [5461-10922], gone, gone, of 1, [0-99 10923-16383]")
 }
