@@ -83,6 +83,8 @@ type Options struct {
 	// MayRemove is called on the leader before it removes a member that is gone (Discovery). After an error the member stays for now. It may
 	// be nil.
 	MayRemove func(id string) error
+	// IsStandby reports whether a member without a vote is replaced like a voter (Discovery). It must not block. nil: none is.
+	IsStandby func(id string) bool
 	// WantsVote reports whether this node, which has joined, may ask for its vote now. nil: it asks at once.
 	WantsVote func() bool
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
@@ -238,6 +240,9 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.MayRemove == nil {
 		o.MayRemove = func(string) error { return nil }
+	}
+	if o.IsStandby == nil {
+		o.IsStandby = func(string) bool { return false }
 	}
 	if o.WantsVote == nil {
 		o.WantsVote = func() bool { return true }

@@ -149,7 +149,7 @@ func (r *replacer) members() []replacement.Member {
 	for i, s := range servers {
 		_, asked := r.asked[s.ID]
 		members[i] = replacement.Member{ID: string(s.ID), Voter: s.Suffrage == raft.Voter, Candidate: asked && s.Suffrage != raft.Voter,
-			Displaced: isPlaceholder(s), Silence: r.silence[s.ID]}
+			Standby: s.Suffrage != raft.Voter && r.group.options.IsStandby(string(s.ID)), Displaced: isPlaceholder(s), Silence: r.silence[s.ID]}
 	}
 	return members
 }

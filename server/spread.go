@@ -75,6 +75,12 @@ func (s *Server) viewOf(number int) controller.View {
 	return v
 }
 
+// IsStandby reports whether a member without a vote in group 0 is a full node of a spread cluster, and not a read-only replica.
+func (s *Server) IsStandby(id string) bool {
+	m := s.clusterMap()
+	return m.IsSpread() && controller.IsPlaced(m, id)
+}
+
 // CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
 // group 0.
 func (s *Server) CheckRemove(id string) error {

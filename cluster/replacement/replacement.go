@@ -13,6 +13,8 @@
 //     voter is silent. Otherwise it waits until the silent voter answers, or is removed.
 //  3. A voter that is gone is removed if at least N voters and candidates are left without it.
 //  4. A member without a vote that is gone is removed if another node has taken its address.
+//  5. A standby has no vote only because a spread cluster limits the voters. It counts as a voter in rule 3, both among those that are
+//     removed and among those that are left.
 //
 // The leader removes one member at a time, and only if a majority of the remaining voters answers. The removal is an entry of the
 // log. So that majority has every acknowledged write before the removal is committed.
@@ -36,6 +38,8 @@ type Member struct {
 	ID string
 	// Voter says that it has a vote, and Candidate that it has caught up and asks for one.
 	Voter, Candidate bool
+	// Standby says that it has no vote, but is no read-only replica either.
+	Standby bool
 	// Displaced says that another node has taken its address.
 	Displaced bool
 	// Silence is how long it has not answered. It is 0 if it has answered the last request.
@@ -66,12 +70,12 @@ func (p Policy) MayPromote(members []Member) bool {
 func (p Policy) Remove(members []Member) (gone Member, ok bool) {
 	count := 0
 	for _, m := range members {
-		if m.Voter || m.Candidate && m.Silence == 0 {
+		if m.Voter || m.Standby || m.Candidate && m.Silence == 0 {
 			count++
 		}
 	}
 	for _, m := range members {
-		allowed := m.Voter && count > p.Voters || !m.Voter && m.Displaced
+		allowed := (m.Voter || m.Standby) && count > p.Voters || !m.Voter && m.Displaced
 		if allowed && m.Silence >= p.Timeout && m.Silence > gone.Silence {
 			gone, ok = m, true
 		}

@@ -28,6 +28,10 @@ func TestRules(t *testing.T) {
 		{"the replacement is silent", []Member{voter, voter, gone, {Candidate: true, Silence: 1}}, false, ""},
 		{"scaling down", []Member{voter, voter, voter, gone, {ID: "first", Voter: true, Silence: 31}}, false, "first"},
 		{"a replica is down", []Member{voter, voter, voter, {ID: "replica", Silence: 99}}, true, ""},
+		{"a standby is gone", []Member{voter, voter, {ID: "standby", Standby: true, Silence: 30}}, true, ""},
+		{"a standby is replaced", []Member{voter, voter, {ID: "standby", Standby: true, Silence: 30}, {Standby: true}}, true, "standby"},
+		{"a standby restarts", []Member{voter, voter, voter, {ID: "standby", Standby: true, Silence: 29}}, true, ""},
+		{"a standby replaces a voter", []Member{voter, voter, gone, {Standby: true}}, false, "gone"},
 		{"its address was taken", []Member{voter, voter, voter, {ID: "replica", Displaced: true, Silence: 99}}, true, "replica"},
 	} {
 		removed, _ := p.Remove(test.members)

@@ -260,7 +260,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.Join = in.findMember(newJoiner(o, in.server.JoinTLS).join(giveUp))
 	c.Discovery = newDiscovery(o)
 	c.ChooseFirstData = (&firstDataLoader{o, in.machine, in.server, in.log}).choose
-	c.MayRemove = in.server.CheckRemove
+	c.MayRemove, c.IsStandby = in.server.CheckRemove, in.server.IsStandby
 	c.Fatal = in.end
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
 	in.backups.addTo(&c, o.config)

@@ -57,9 +57,14 @@ func nodes(m *clustermap.Map, v View) []placement.Node {
 	list := make([]placement.Node, len(v.Members))
 	for i, n := range v.Members {
 		list[i] = placement.Node{ID: n.ID, Host: n.Host, Up: n.Up, Voter: n.Voter, Leader: n.ID == v.Leader,
-			ReadOnlyReplica: !n.Voter && m.Role(n.ID) == clustermap.Role{Node: n.ID} && len(hostedBy(m, n.ID)) == 0}
+			ReadOnlyReplica: !n.Voter && !IsPlaced(m, n.ID)}
 	}
 	return list
+}
+
+// IsPlaced reports whether a node has a role, or a copy of a data group.
+func IsPlaced(m *clustermap.Map, id string) bool {
+	return m.Role(id) != clustermap.Role{Node: id} || len(hostedBy(m, id)) > 0
 }
 
 // hostedBy returns the numbers of the data groups of which a node keeps a copy.
