@@ -132,7 +132,7 @@ func (s *session) proposeWrites() {
 	s.execTimes = s.execTimes.padded(len(r.entries))
 	s.countCalls(r.entries, func(i int) [][]byte { return r.args[i] }, s.execTimes)
 	s.countErrorReplies(mark, r.entries)
-	if s.silent {
+	if s.silent && !(s.closing && s.out.overflowed) { // see repeatRefused: the client must not get the reply to CLIENT REPLY ON either
 		s.out.truncate(mark)
 	}
 	r.clear()

@@ -58,6 +58,27 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 	}
 }
 
+// After an overflow, a refused write is not repeated. A client that gets no replies must not go on as if the write were applied.
+func TestSilentClientIsClosedAfterLostRefusal(t *testing.T) {
+	for _, name := range []string{"old map", "spread"} {
+		t.Run(name, func(t *testing.T) {
+			c, spread := startBeforeSpread(t, "client-output-buffer-limit", "normal 2mb 0 0")
+			source := 0
+			if name == "spread" {
+				spread()
+				source = 2
+			}
+			c.client.expect("SETRANGE {foo}large 3000000 x", ":3000001")
+			refused := slots.Range(15495, 15495) // the slot of the key a
+			a := fsm.Attempt{From: source, To: 1, Number: c.groups[source].m.Ownership().LastAttempt + 1, Slots: refused}
+			c.apply(source, fsm.Leave(a))
+			c.apply(source, fsm.Freeze(a))
+			c.client.send("CLIENT REPLY OFF", "SET a 1", "GETEX {foo}large PERSIST", "CLIENT REPLY ON")
+			c.client.expectClosed()
+		})
+	}
+}
+
 // A frozen slot takes reads. So a script that runs as a read would miss the refused write before it.
 func TestRelayedScriptFollowsRefusal(t *testing.T) {
 	c := startThreeGroups(t)
