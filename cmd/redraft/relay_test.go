@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
 // relayCase is a group, and a node that has no copy of it.
@@ -21,9 +23,13 @@ type relayCase struct {
 	tag          string // a hash tag of the group, in braces
 }
 
-// startRelay starts a spread cluster of five nodes, in which the origin has no copy of the home group of home.
+// startRelay starts a spread cluster of five nodes, in which the origin has no copy of the home group of home. The nodes use TLS
+// with each other. The other tests of spread clusters have relays without it.
 func startRelay(t *testing.T) relayCase {
-	c := startSpread(t, 5, "--max-item-bytes", strconv.Itoa(maxReplySize))
+	ca := authority.New(t)
+	cert, key := ca.Issue(authority.Leaf{Name: "node"})
+	c := startSpread(t, 5, "--max-item-bytes", strconv.Itoa(maxReplySize),
+		"--tls-cluster", "yes", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File)
 	r := relayCase{spreadCluster: c, home: c.nodes[4]}
 	members := c.home(r.home).members
 	r.origin = c.nodes[slices.IndexFunc(c.nodes, func(p *process) bool { return !slices.Contains(members, p.addr) })]
