@@ -32,7 +32,7 @@ const (
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 	//
-	// Level 5 is not final: no release has it yet.
+	// Level 5 is final: versions with it are in use. A further change needs level 6.
 	NewestLevel = levelGroups
 )
 

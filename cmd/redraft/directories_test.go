@@ -18,6 +18,7 @@ import (
 
 // directories has data directories that earlier versions have written. The files have names of the form
 // VERSION-STORE-CONTENT.tar.bz2. CONTENT is "log" if all data are in the log, and "snapshot" if the last action was a snapshot.
+// Since level 5 there are also "spread-log" and "spread-snapshot", which directories_spread_test.go describes.
 // Each archive contains the directory as "data". Its file "answers.json" has commands, and the old version's replies to them.
 //
 // TestWriteDirectories in directories_write_test.go writes the archives.
@@ -33,20 +34,22 @@ var (
 	loggedSinceLevel3 = []string{"redraft-away", "redraft-return"}
 	loggedSinceLevel4 = []string{"redraft-part", "redraft-run-parts", "redraft-start-replication", "redraft-ping-replicas", "redraft-follow",
 		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
-	loggedSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
-		"redraft-move-abort", "redraft-move-give", "redraft-move-drop", "redraft-move-retake", "redraft-move-arrive", "redraft-move-take",
-		"redraft-move-cancel", "redraft-move-keys", "redraft-move-seal", "redraft-move-fence", "redraft-deleted"}
+	loggedIfSpread = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
+		"redraft-move-abort", "redraft-move-give", "redraft-move-drop", "redraft-move-arrive", "redraft-move-take",
+		"redraft-move-cancel", "redraft-move-keys", "redraft-move-fence", "redraft-deleted"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
 		"redraft-waiting", "redraft-recent", "redraft-script", "redraft-fields"}
 	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
 	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
-	snapshotSinceLevel5 = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
+	snapshotSinceLevel5 = []string{"redraft-shared"}
+	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 )
 
-// versionLevels has the newest feature level of each version that has written directories.
-var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4}
+// versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
+// or by its level if the directories were added in the commit that made the level final.
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -60,8 +63,14 @@ func asText(answer any) string { return strings.ToValidUTF8(fmt.Sprint(answer), 
 // TestOldDirectories opens each of the old data directories with this version. The replies must be those of the old version.
 func TestOldDirectories(t *testing.T) {
 	archives, err := filepath.Glob(filepath.Join(directories, "*.tar.bz2"))
-	if err != nil || len(archives) != 4*len(versionLevels) {
-		t.Fatalf("found %d archives, want those of %d versions with 2 stores and 2 contents (error %v)", len(archives), len(versionLevels), err)
+	want := 0
+	for _, level := range versionLevels {
+		if want += 4; level >= 5 { // 2 stores with 2 or 4 contents
+			want += 4
+		}
+	}
+	if err != nil || len(archives) != want {
+		t.Fatalf("found %d archives, want %d (error %v)", len(archives), want, err)
 	}
 	for _, archive := range archives {
 		name := strings.TrimSuffix(filepath.Base(archive), ".tar.bz2")
@@ -79,6 +88,10 @@ func TestOldDirectories(t *testing.T) {
 			p.stop()
 			p.start().ready() // this start reads the snapshot that this version has written
 			compareAnswers(t, p, questions)
+			if strings.HasPrefix(content, "spread") {
+				finishGathering(t, p)
+				compareAnswers(t, p, questions)
+			}
 		})
 	}
 }
@@ -88,6 +101,10 @@ func compareAnswers(t *testing.T, p *process, questions []question) {
 	if len(questions) < 20 {
 		t.Errorf("the archive has %d commands, want at least 20", len(questions))
 	}
+	eventually(t, "all groups to answer", func() error {
+		_, err := p.ask("DBSIZE")
+		return err
+	})
 	for _, q := range questions {
 		got, err := p.ask(q.Command...)
 		if err != nil {
@@ -104,7 +121,7 @@ func checkNames(t *testing.T, dir, version, content string) {
 	t.Helper()
 	var files []byte
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || (content == "snapshot") != strings.Contains(path, "snapshots") {
+		if err != nil || d.IsDir() || strings.HasSuffix(content, "snapshot") != strings.Contains(path, "snapshots") {
 			return err
 		}
 		b, err := os.ReadFile(path)
@@ -114,9 +131,14 @@ func checkNames(t *testing.T, dir, version, content string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, loggedSinceLevel5}
-	if content == "snapshot" {
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, nil}
+	switch content {
+	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5}
+	case "spread-log":
+		byLevel = [][]string{5: loggedIfSpread}
+	case "spread-snapshot":
+		byLevel = [][]string{5: snapshotIfSpread}
 	}
 	for _, name := range slices.Concat(byLevel[:versionLevels[version]+1]...) {
 		if !bytes.Contains(files, []byte(name)) {

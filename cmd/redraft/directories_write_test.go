@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -15,22 +16,29 @@ import (
 
 var (
 	writeVersion = flag.String("directories.version", "", "version whose data directories TestWriteDirectories writes; empty to skip the test")
-	writeBinary  = flag.String("directories.binary", "", "binary of that version")
+	writeBinary  = flag.String("directories.binary", "", "binary of that version; empty for that of the working tree")
 )
 
 // TestWriteDirectories writes the data directories that TestOldDirectories reads. Run it as root, once for each version that
-// changes what nodes write. Add the version to versionLevels first.
+// changes what nodes write. Add the version to versionLevels first. It needs redis-server.
 //
-//	go test ./cmd/redraft -run TestWriteDirectories -directories.version NAME -directories.binary /path/to/redraft
+//	go test ./cmd/redraft -run TestWriteDirectories -directories.version NAME [-directories.binary /path/to/redraft]
 func TestWriteDirectories(t *testing.T) {
 	if *writeVersion == "" {
 		t.Skip("skipped without -directories.version, because it writes to testdata")
 	}
+	level := versionLevels[*writeVersion]
 	for _, store := range []string{"wal", "boltdb"} {
-		t.Run(store, func(t *testing.T) {
-			w := &directoryWriter{t: t, name: *writeVersion + "-" + store, level: versionLevels[*writeVersion]}
-			w.write(store)
-		})
+		run := func(name string, write func(*directoryWriter, string)) {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				write(&directoryWriter{t: t, name: *writeVersion + "-" + name, level: level, bin: cmp.Or(*writeBinary, program)}, store)
+			})
+		}
+		run(store, (*directoryWriter).write)
+		if level >= 5 {
+			run(store+"-spread", (*directoryWriter).writeSpread)
+		}
 	}
 }
 
@@ -39,6 +47,7 @@ type directoryWriter struct {
 	t     *testing.T
 	name  string // the version and store in the names of the archives
 	level int    // the newest feature level of the version
+	bin   string // its binary
 	node  *process
 	c     *client
 }
@@ -49,7 +58,7 @@ func (w *directoryWriter) write(store string) {
 		w.t.Fatal(err)
 	}
 	w.node = newNode(w.t, "node1", "--log-store", store, "--aclfile", acl)
-	w.node.bin = *writeBinary
+	w.node.bin = w.bin
 	if w.level >= 4 {
 		w.node.args = append(w.node.args, "--dbfilename", "", "--max-item-bytes", "1mb")
 	}
@@ -230,7 +239,7 @@ func (w *directoryWriter) scripts() {
 // otherNode blocks clients at a second node, which is restarted, stopped, and removed.
 func (w *directoryWriter) otherNode() {
 	other := newNode(w.t, "node2", "--join", w.node.addr, "--replica", "yes")
-	other.bin = *writeBinary
+	other.bin = w.bin
 	other.start().ready()
 	id, err := other.status("node_id")
 	if err != nil {
