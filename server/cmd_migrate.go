@@ -147,6 +147,9 @@ options:
 // migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that has
 // changed is sent again. problem is slotRefusal if the group of the session does not have the keys, and nothing was sent.
 func (s *session) migrate(m *migration) (status, problem string) {
+	if text := s.group.replicasError(); text != "" { // in a spread cluster, replicasGate has not known the group
+		return "", text
+	}
 	defer func() {
 		for _, k := range m.keys {
 			s.group.machine.Unwatch(&k.watcher)

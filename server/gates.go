@@ -99,9 +99,10 @@ func arityGate(_ *session, e *commandInfo, args [][]byte) string {
 	return errArity(e.name)
 }
 
-// debugGate refuses protected commands, such as DEBUG, to clients that enable-debug-command does not allow.
+// debugGate refuses protected commands, such as DEBUG, to clients that enable-debug-command does not allow. For a relayed command, the
+// client's node has decided that.
 func debugGate(s *session, e *commandInfo, _ [][]byte) string {
-	if !e.spec.Is(command.Protected) {
+	if !e.spec.Is(command.Protected) || s.pinned {
 		return ""
 	}
 	switch s.srv.config.Get("enable-debug-command") {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -128,11 +129,14 @@ func (s *session) relayMulti(number int, t *transaction) (replies []byte, text s
 	}
 	r.readsOnly, h.Multi, h.Remember = !t.writes(), true, slices.Contains(s.remembered(t), true)
 	r.send(h, resp.AppendCommand(encoded, [][]byte{[]byte(s.lastEntry.spec.Name)}))
+	refusal := "" // the first error in place of QUEUED. The client has got QUEUED from this node, so EXEC has to name it
 	for range count {
-		r.take(false) // QUEUED. After an error, the member discards the transaction
+		refusal = cmp.Or(refusal, errorText(r.take(false)))
 	}
 	if replies = r.take(true); replies == nil {
 		replies = r.failure()
+	} else if refusal != "" && errorText(replies) == errExecAbort {
+		replies = resp.AppendError(nil, errExecRefused(refusal))
 	}
 	s.execTimes = append(s.execTimes[:0], r.result.Times...).padded(count)
 	s.exclude(started, waited, int64(s.execTimes.sum()))

@@ -17,7 +17,7 @@ import (
 // in Redis, because the queue needs memory too. A client with client-side caching waits for the eviction, so that it gets the
 // invalidations before its next read.
 func memoryGate(s *session, e *commandInfo, _ [][]byte) string {
-	if s.usesMap() || !s.group.overMemory() {
+	if s.usesMap() || s.pinned && s.multi.open || !s.group.overMemory() { // admitItems checks the transactions of a spread cluster
 		return ""
 	}
 	takes := e.spec.Is(command.DenyOOM) || s.multi.open && !e.spec.Is(command.RunInMulti) || e.spec.Is(command.RunQueue) && s.multi.takesMemory()

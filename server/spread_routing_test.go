@@ -1,6 +1,8 @@
 package server
 
 import (
+	"context"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -54,6 +56,60 @@ func TestMinReplicasAtLeaderOfGroup(t *testing.T) {
 		c.client.expectReplies("+OK", "+OK", "+QUEUED", "-"+errExecRefused(errNoReplicas))
 	}
 	c.client.expect("BLPOP foo 0", "-"+errNoReplicas)
+	c.client.expect("MIGRATE 127.0.0.1 0 foo 0 1000", "-"+errNoReplicas) // before the other server gets the key
 	c.client.expect("CONFIG SET min-replicas-to-write 0", "+OK")
 	c.client.expect("LRANGE foo 0 -1", "[a]")
+}
+
+// relayingTo is a cluster whose relays all go to one member.
+type relayingTo struct {
+	*threeGroups
+	member *Server
+}
+
+func (c relayingTo) DialSession(context.Context, string) (net.Conn, error) {
+	origin, member := net.Pipe()
+	go c.member.HandleSession("n2", member)
+	return origin, nil
+}
+
+// startRelay returns a node that has no copy of group 2, and the member that runs its commands there. They share no log.
+func startRelay(t *testing.T) (origin, member *threeGroups) {
+	member, origin = startThreeGroups(t), startThreeGroups(t)
+	origin.srv.attached.Store(&attachment{relayingTo{origin, member.srv}})
+	origin.srv.removeGroup(origin.srv.hosted(2))
+	return origin, member
+}
+
+func TestRelayedTransactionSaysWhyItIsRefused(t *testing.T) {
+	origin, member := startRelay(t)
+	refused := func(text string) {
+		t.Helper()
+		for _, c := range []*client{member.client, origin.client} {
+			c.send("MULTI", "SET foo 1", "DEL foo", "EXEC")
+			c.expectReplies("+OK", "+QUEUED", "+QUEUED", "-"+errExecRefused(text))
+		}
+	}
+	member.full.Store(true)
+	refused(errDisksFull)
+	member.full.Store(false)
+	member.client.expect("CONFIG SET min-replicas-to-write 9", "+OK")
+	refused(errNoReplicas)
+	member.client.expect("CONFIG SET min-replicas-to-write 0 maxmemory 1", "+OK")
+	shared, _ := member.m.SharedItem()
+	member.apply(2, shared)
+	refused(errOOM)
+	for _, c := range []*client{member.client, origin.client} {
+		c.send("MULTI", "DEL foo", "EXEC")
+		c.expectReplies("+OK", "+QUEUED", "[:0]")
+	}
+}
+
+// The client's node decides whether the client may use DEBUG. For the member, no relayed client is local.
+func TestRelayedDebug(t *testing.T) {
+	origin, member := startRelay(t)
+	member.client.expect("SET foo 1", "+OK")
+	want := member.client.do("DEBUG DIGEST-VALUE foo")
+	member.srv.config.Adjust("enable-debug-command", "local")
+	origin.client.expect("DEBUG DIGEST-VALUE foo", want)
 }
