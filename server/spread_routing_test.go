@@ -75,7 +75,8 @@ func (c relayingTo) DialSession(context.Context, string) (net.Conn, error) {
 
 // startRelay returns a node that has no copy of group 2, and the member that runs its commands there. They share no log.
 func startRelay(t *testing.T) (origin, member *threeGroups) {
-	member, origin = startThreeGroups(t), startThreeGroups(t, "heartbeat-timeout", "30000") // a slow member does not count as failed
+	const patience = "30000" // so that a slow node does not count as failed
+	member, origin = startThreeGroups(t, "heartbeat-timeout", patience), startThreeGroups(t, "heartbeat-timeout", patience)
 	origin.srv.attached.Store(&attachment{relayingTo{origin, member.srv}})
 	origin.srv.removeGroup(origin.srv.hosted(2))
 	return origin, member
