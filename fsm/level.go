@@ -29,18 +29,21 @@ const (
 	// levelGroups lets a cluster spread its slots over several groups: it has a cluster map, slots can move, and the shared state
 	// has a version. A data group begins with this level.
 	levelGroups = LevelGroups
+	// levelSafeguards closes ways in which a command lost data or passed its user's rights.
+	levelSafeguards = LevelSafeguards
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 	//
-	// Level 5 is final: versions with it are in use. A further change needs level 6.
-	NewestLevel = levelGroups
+	// Level 6 is not final: no release has it yet.
+	NewestLevel = levelSafeguards
 )
 
 // The levels that package server needs.
 const (
-	LevelFailover  = 3 // levelFailover
-	LevelMigration = 4 // levelMigration
-	LevelGroups    = 5 // levelGroups
+	LevelFailover   = 3 // levelFailover
+	LevelMigration  = 4 // levelMigration
+	LevelGroups     = 5 // levelGroups
+	LevelSafeguards = 6 // levelSafeguards
 )
 
 const nameLevel = "redraft-level"

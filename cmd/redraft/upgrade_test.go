@@ -12,7 +12,7 @@ import (
 )
 
 // lastOfLevel[n] is the last commit whose newest feature level is n.
-var lastOfLevel = [fsm.NewestLevel]string{"c8b68ba", "5f3b941", "f4f78e3", "4d8ce32", "a5cfb1f"}
+var lastOfLevel = [fsm.NewestLevel]string{"c8b68ba", "5f3b941", "f4f78e3", "4d8ce32", "a5cfb1f", "1fcac00"}
 
 // buildOld builds the program at a commit, and returns its path. It skips the test if the repository does not have the commit.
 func buildOld(t *testing.T, commit string) string {
