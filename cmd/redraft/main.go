@@ -45,7 +45,7 @@ import (
 )
 
 // version is shown by --version and INFO. The linker sets it in release builds.
-var version = "0.1.0-dev"
+var version = "0.2.0-dev"
 
 // Timeouts of the steps of an orderly shutdown.
 const (
