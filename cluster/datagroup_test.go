@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // testGroup is a data group in a testCluster.
@@ -159,7 +160,7 @@ func TestDataGroups(t *testing.T) {
 	})
 	for _, n := range c.nodes {
 		n.kill()
-		c.restart(n, func(o *Options) { o.Listen = "127.0.0.1:0" })
+		c.restart(n, func(o *Options) { o.Listen = redistest.FreeAddr(t) })
 		one.mustOpen(n, true)
 		one.expect(n, "k", "one")
 		eventually(t, "the membership to have the new address", func() bool {
@@ -192,7 +193,7 @@ func TestDataGroupLosses(t *testing.T) {
 		check(t, loss.do())
 		c.restart(n, func(o *Options) {
 			if o.NodeID, o.Join = id, c.joinAddr; loss.name == "directory" && !raceDetector { // see changesAddresses
-				o.Listen = "127.0.0.1:0"
+				o.Listen = redistest.FreeAddr(t)
 			}
 		})
 		other.kill()

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // testWait is how long a test waits for something that must happen.
@@ -80,12 +82,12 @@ func testLog() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// testOptions returns options for a node with its own directory and a free port.
+// testOptions returns options for a node with its own directory and a port that stays its own while it is stopped.
 func testOptions(t testing.TB) Options {
 	dir := t.TempDir()
 	return Options{
 		Dir:    dir,
-		Listen: "127.0.0.1:0",
+		Listen: redistest.FreeAddr(t),
 		Secret: []byte("secret"),
 		Log:    testLog().With("node", filepath.Base(dir)),
 	}

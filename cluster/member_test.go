@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 func TestReplicaAndRoles(t *testing.T) {
@@ -171,12 +172,8 @@ func TestMovedNodeAnnouncesItself(t *testing.T) {
 		o.NodeItem = func(id, client string) []byte { return []byte(id + "=" + client) }
 	})
 	f := c.followers()[0]
-	old := f.Addr()
 	f.kill()
-	c.restart(f, func(o *Options) { o.Listen, o.ClientAddr = "127.0.0.1:0", "moved:6379" })
-	if f.Addr() == old {
-		t.Skip("skipped: the node got the same port again")
-	}
+	c.restart(f, func(o *Options) { o.Listen, o.ClientAddr = redistest.FreeAddr(t), "moved:6379" })
 	leader := c.leader(f)
 	eventually(t, "the new address to be known", func() bool {
 		return leader.machine.get(f.ID()) == "moved:6379"
@@ -196,7 +193,7 @@ func TestSingleNodeMoves(t *testing.T) {
 	n := c.leader()
 	n.put("a=1")
 	n.kill()
-	c.restart(n, func(o *Options) { o.Listen = "127.0.0.1:0" })
+	c.restart(n, func(o *Options) { o.Listen = redistest.FreeAddr(t) })
 	eventually(t, "the membership to have the new address", func() bool {
 		m := n.groups()[0].members.all()
 		return len(m) == 1 && string(m[0].Address) == n.Addr()

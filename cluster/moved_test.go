@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // stopAll stops all nodes, and returns their addresses.
@@ -61,7 +63,7 @@ func testAllNodesMove(t *testing.T, size int) {
 		return *addr.Load(), nil
 	}
 	for i := size - 1; i >= 0; i-- {
-		c.restart(c.nodes[i], func(o *Options) { o.Listen, o.Join = "127.0.0.1:0", join })
+		c.restart(c.nodes[i], func(o *Options) { o.Listen, o.Join = redistest.FreeAddr(t), join })
 	}
 	at := last.Addr()
 	addr.Store(&at)

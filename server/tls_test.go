@@ -324,7 +324,7 @@ func tlsEncryptedKey(t *testing.T, n *tlsNode) {
 func TestTLSSwitchPorts(t *testing.T) {
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "server"})
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := net.Listen("tcp", redistest.FreeAddr(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -335,7 +335,7 @@ func TestTLSSwitchPorts(t *testing.T) {
 		t.Fatal("Listen succeeded although the port is in use")
 	}
 	n = start(t, "port", port, "bind", "127.0.0.1 -203.0.113.9", "tls-auth-clients", "no", "tls-cert-file", cert, "tls-key-file", key)
-	_ = free.Close() // only now, or start could get the port
+	_ = free.Close()
 	if err := n.srv.Listen(); err != nil {
 		t.Fatal(err)
 	}

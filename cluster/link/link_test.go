@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // testTimeouts returns intervals that are short enough for tests.
@@ -40,7 +42,7 @@ func echo(_ context.Context, _ string, _ byte, _ int, body []byte) ([]byte, erro
 func startLink(t *testing.T, id string, change ...func(*Options)) *Link {
 	t.Helper()
 	o := Options{
-		Listen:    "127.0.0.1:0",
+		Listen:    redistest.FreeAddr(t),
 		NodeID:    id,
 		ClusterID: func() string { return "cluster-1" },
 		Secret:    []byte("open sesame"),
@@ -320,16 +322,11 @@ func TestContextEnds(t *testing.T) {
 
 func TestReconnects(t *testing.T) {
 	checkLeaks(t)
-	hold, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := hold.Addr().String()
+	addr := redistest.FreeAddr(t)
 	long := testTimeouts()
 	long.minBackoff, long.maxBackoff = time.Hour, time.Hour
 	slow := startLink(t, "slow", func(o *Options) { o.timeouts = long })
 	client := startLink(t, "client")
-	_ = hold.Close() // only now, or one of the two could get its port
 	ctx := testContext(t)
 	for _, want := range []bool{false, true, true} {
 		_, err := slow.Call(ctx, addr, 0, 0, nil)

@@ -7,22 +7,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // consecutivePorts returns the first of n consecutive free ports. The corresponding cluster ports are free, too.
 func consecutivePorts(t *testing.T, n int) int {
 	t.Helper()
-	for range 100 {
-		first, free := freePorts(t, 1)[0], true
-		for i := range n {
-			free = free && (i == 0 || claimPort(first+i)) && claimPort(first+i+clusterPortOffset)
-		}
-		if free {
-			return first
-		}
-	}
-	t.Fatal("found no consecutive free ports")
-	return 0
+	return redistest.FreePorts(t, n)
 }
 
 // newDev returns the process of `redraft dev`, and its three nodes. The test connects to the nodes, but `redraft dev` starts

@@ -83,11 +83,7 @@ func TestWaitForMasterIsLoggedOnce(t *testing.T) {
 // withUsualClusterPort gives a node a client port from which its cluster port follows.
 func withUsualClusterPort(t *testing.T, p *process) *process {
 	t.Helper()
-	port := freePorts(t, 1)[0]
-	for !claimPort(port + clusterPortOffset) {
-		port = freePorts(t, 1)[0]
-	}
-	p.addr = fmt.Sprint("127.0.0.1:", port)
+	p.addr = fmt.Sprint("127.0.0.1:", freePorts(t, 1)[0])
 	p.args = []string{"--dir", p.dir(), "--port", p.port()}
 	return p
 }

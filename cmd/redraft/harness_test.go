@@ -7,17 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // program is the path of the binary that the tests run. TestMain builds it.
@@ -86,39 +85,14 @@ func eventually(t *testing.T, what string, f func() error) {
 	}
 }
 
-// The range of ports that tests listen at. It is below the range from which the system chooses ports for outgoing connections.
-// Otherwise such a connection could occupy a port before the test uses it.
-const firstTestPort, lastTestPort = 10000, 29999
-
-// claimedPorts holds the ports that claimPort has given to tests.
-var claimedPorts sync.Map
-
-// claimPort reports whether a test may use a TCP port: it is in the range, free, and has not been claimed before.
-func claimPort(port int) bool {
-	if port > lastTestPort {
-		return false
-	}
-	if _, claimed := claimedPorts.LoadOrStore(port, true); claimed {
-		return false
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-	return err == nil && l.Close() == nil
-}
-
-// freePorts returns free TCP ports, each of them only once.
+// freePorts returns TCP ports that belong to the test, as do the ports 10000 above them.
 func freePorts(t *testing.T, n int) []int {
 	t.Helper()
-	var ports []int
-	for range 1000 {
-		if port := firstTestPort + rand.IntN(lastTestPort-firstTestPort+1); claimPort(port) {
-			ports = append(ports, port)
-		}
-		if len(ports) == n {
-			return ports
-		}
+	ports := make([]int, n)
+	for i := range ports {
+		ports[i] = redistest.FreePorts(t, 1)
 	}
-	t.Fatal("found too few free ports")
-	return nil
+	return ports
 }
 
 // process is a server that a test runs. Only the goroutine of the test may use it.

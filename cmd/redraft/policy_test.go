@@ -114,7 +114,7 @@ func allowedImports() map[string][]string {
 		"cmd/faults":           {"cmd/faults/*"}, // it uses the program only from outside
 		"cmd/faults/history":   nil,
 		"cmd/faults/network":   nil,
-		"cmd/faults/node":      nil,
+		"cmd/faults/node":      {"fsm/redistest"},
 	}
 	maps.Copy(all, serverImports())
 	maps.Copy(all, clusterImports())
@@ -218,7 +218,7 @@ func TestImports(t *testing.T) {
 		}
 		for _, path := range p.Imports {
 			if to, own := strings.CutPrefix(path, module); own {
-				if !matches(may, to) || slices.Contains(forTests, to) {
+				if !matches(may, to) || slices.Contains(forTests, to) && !slices.Contains(may, to) { // a pattern is not enough
 					t.Errorf("package %s must not import %s", p.name(), to)
 				}
 				continue

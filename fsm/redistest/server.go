@@ -1,5 +1,6 @@
 // Package redistest helps tests that compare with redis-server. It starts one, talks to it, and generates
-// numbers in all spellings that C's parsers accept or refuse. Only tests import it.
+// numbers in all spellings that C's parsers accept or refuse. It also gives all tests their TCP ports ([ClaimPorts]). Only
+// tests and their harnesses import it.
 //
 //	server := redistest.Start(t)
 //	server.Do("SET", "key", "10")

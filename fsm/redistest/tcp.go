@@ -1,15 +1,13 @@
 package redistest
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"net"
 	"os/exec"
 	"testing"
 	"time"
 )
 
-const attempts = 5 // another process may take a free port before redis-server does
+const attempts = 5 // a program that is no test may take a free port before redis-server does
 
 // StartTCP starts a redis-server on a TCP port and returns its address. It is otherwise like Start.
 func StartTCP(t testing.TB, args ...string) (addr string) {
@@ -79,19 +77,4 @@ func waitFor(addr string, exited <-chan struct{}) bool {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-}
-
-// FreeAddr returns a free loopback address for a process that cannot listen on port 0. The port is below the range from which
-// the system assigns ports, so it most likely stays free.
-func FreeAddr(t testing.TB) string {
-	t.Helper()
-	for range 100 {
-		ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10000+rand.IntN(20000)))
-		if err == nil {
-			defer func() { _ = ln.Close() }()
-			return ln.Addr().String()
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
 }

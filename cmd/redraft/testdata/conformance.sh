@@ -86,7 +86,7 @@ takes_digest() { answer=$(redis-cli -p "$1" raft digest 2>/dev/null) && [[ $answ
 is_at() { [ "$(field "$1" digest_index)" = "$2" ]; } # PORT INDEX
 
 start() { # SERVER: with no data; sets pid and port to those of the server that is to be tested
-  ports=() next_port=14379 # and 24379 for the nodes: below those that the system gives away
+  ports=() next_port=20379 # and 30379 for the nodes: between the ports of the other tests and those that the system gives away
   launch "$1"
   await 10 "$1 does not answer" writes "$port"
   [ "$1" = redraft ] && [ "$nodes" -gt 1 ] || return 0
@@ -122,7 +122,7 @@ run() {
   local log=$out/${2//\//_}.$1.log
   start "$1"
   TERM=dumb timeout -k 5 "$limit" tclsh tests/test_helper.tcl --host 127.0.0.1 --port "$port" --single "$2" --durable \
-    --tags -slow --timeout "$limit" --baseport "$(free_port 28111)" >"$log" 2>&1 </dev/null &
+    --tags -slow --timeout "$limit" --baseport "$(free_port 22111)" --portcount 600 >"$log" 2>&1 </dev/null &
   suite=$!
   how=
   wait "$suite" || [ $? != 124 ] || how="cut off after $limit s"
