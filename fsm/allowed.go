@@ -18,12 +18,20 @@ func (ctx *commandContext) allowed(spec *command.Spec, args [][]byte, most int64
 	}
 	if !ctx.countsAll() {
 		left := acl.Unlimited
-		v, problem = ctx.state.users.CheckScript(ctx.user, spec, args, &left)
+		v, problem = ctx.checkScript(spec, args, &left)
 		return v, problem, 0
 	}
 	left := acl.Budget(most)
-	v, problem = ctx.state.users.CheckScript(ctx.user, spec, args, &left)
+	v, problem = ctx.checkScript(spec, args, &left)
 	return v, problem, most - int64(left)
+}
+
+// checkScript compares a command of a script with its user's rules, as the feature level demands.
+func (ctx *commandContext) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) (v acl.Decision, problem string) {
+	if ctx.state.level < levelSafeguards {
+		return ctx.state.users.CheckScriptInexact(ctx.user, spec, args, left)
+	}
+	return ctx.state.users.CheckScript(ctx.user, spec, args, left)
 }
 
 // denied calls allowed for a command that the script is about to run, and returns the error if the user may not run it. It also

@@ -73,15 +73,21 @@ type invocation struct {
 	keys   []command.KeyRef
 	found  bool
 	budget Budget
+
+	inexact bool // see CheckScriptInexact
 }
 
 // refs returns the keys of the invocation. There are none if the arguments are invalid, since the command then
 // returns an error.
 func (a *invocation) refs() []command.KeyRef {
-	if !a.found {
-		a.found = true
+	switch {
+	case a.found:
+	case a.inexact:
+		a.keys, _ = a.spec.AppendInexactKeyRefs(a.room[:0], a.args)
+	default:
 		a.keys, _ = a.spec.AppendKeyRefs(a.room[:0], a.args)
 	}
+	a.found = true
 	return a.keys
 }
 
@@ -190,14 +196,23 @@ func (u *User) KeepsChannels(earlier *User) bool {
 // or "" if the command may run. A user that no longer exists may run nothing. CheckScript subtracts the cost from
 // left; if that is negative afterwards, there is no decision.
 func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
+	return l.checkScript(user, &invocation{spec: spec, args: args}, left)
+}
+
+// CheckScriptInexact is CheckScript with the keys of command.Spec.AppendInexactKeyRefs, for entries below feature level 6.
+func (l *Users) CheckScriptInexact(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
+	return l.checkScript(user, &invocation{spec: spec, args: args, inexact: true}, left)
+}
+
+func (l *Users) checkScript(user string, a *invocation, left *Budget) (v Decision, problem string) {
 	const prefix = "ERR The user executing the script "
 	u := l.Named(user)
 	if u == nil {
 		u = NewUser(user, 0, false)
 	}
-	a := invocation{spec: spec, args: args, budget: *left}
+	a.budget = *left
 	defer func() { *left = a.budget }()
-	switch v = u.check(&a); v.Reason {
+	switch v = u.check(a); v.Reason {
 	case DeniedCommand:
 		return v, prefix + "can't run this command or subcommand"
 	case DeniedKey:
@@ -205,7 +220,7 @@ func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, left
 	case DeniedChannel:
 		return v, prefix + "can't publish to the channel mentioned in the command"
 	}
-	if option := spec.DynamicKeysOption(args); option != "" && !u.canReadAllKeys(&a) {
+	if option := a.spec.DynamicKeysOption(a.args); option != "" && !u.canReadAllKeys(a) {
 		return v, DynamicKeysError(option)
 	}
 	return v, ""

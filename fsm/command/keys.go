@@ -60,6 +60,16 @@ func (s *Spec) AppendKeys(dst [][]byte, args [][]byte) ([][]byte, error) {
 // AppendKeyRefs does what AppendKeys does, but appends the index and the flags of each key. COMMAND
 // GETKEYSANDFLAGS and the checks of ACLs use it.
 func (s *Spec) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
+	return s.appendKeyRefs(dst, args, false)
+}
+
+// AppendInexactKeyRefs is AppendKeyRefs by the specifications that clients see. It misses the destination of a PFMERGE without sources,
+// and the keys of an XREADGROUP whose group or consumer is named "streams". It exists only to apply entries below feature level 6.
+func (s *Spec) AppendInexactKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
+	return s.appendKeyRefs(dst, args, true)
+}
+
+func (s *Spec) appendKeyRefs(dst []KeyRef, args [][]byte, inexact bool) ([]KeyRef, error) {
 	if err := s.checkKeys(args); err != nil {
 		return dst, err
 	}
@@ -70,6 +80,9 @@ func (s *Spec) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
 			continue
 		}
 		r := k.find(args)
+		if inexact {
+			r = k.findAsDeclared(args)
+		}
 		if r.invalid {
 			out = out[:len(dst)]
 			break
@@ -90,7 +103,7 @@ func (s *Spec) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
 func (s *Spec) EachKey(args [][]byte, visit func(key []byte, channel bool)) {
 	for i := range s.Keys {
 		k := &s.Keys[i]
-		r := k.findUsed(args)
+		r := k.find(args)
 		for at := r.first; at <= r.last; at += r.step {
 			visit(args[at], k.Flags&NotKey != 0)
 		}
@@ -140,8 +153,21 @@ var (
 	invalidRun = keyRun{first: 0, last: -1, step: 1, invalid: true}
 )
 
-// find returns the keys that a specification finds in an invocation. They lie within args.
+// find returns the keys of a specification that the handler uses in an invocation. They lie within args. ACL rules, routing, tracking
+// and COMMAND GETKEYS all get their keys from it.
 func (k *KeySpec) find(args [][]byte) keyRun {
+	switch {
+	case k.exactBegin != nil:
+		first := k.exactBegin(args)
+		return newKeyRun(first, k.Find.lastKey(first, len(args)), k.Find.Step, len(args))
+	case k.Begin.Index == len(args) && k.Begin.Kind == BeginIndex && k.Find.Last < 0:
+		return noRun // a list that may be empty, such as the sources of PFMERGE
+	}
+	return k.findAsDeclared(args)
+}
+
+// findAsDeclared is find by locate, or else by Begin and Find alone.
+func (k *KeySpec) findAsDeclared(args [][]byte) keyRun {
 	if k.locate != nil {
 		first, last, ok := k.locate(args)
 		if !ok {
@@ -177,15 +203,6 @@ func (k *KeySpec) find(args [][]byte) keyRun {
 	default:
 		return noRun
 	}
-}
-
-// findUsed is find with exactBegin.
-func (k *KeySpec) findUsed(args [][]byte) keyRun {
-	if k.exactBegin == nil {
-		return k.find(args)
-	}
-	first := k.exactBegin(args)
-	return newKeyRun(first, k.Find.lastKey(first, len(args)), k.Find.Step, len(args))
 }
 
 // newKeyRun returns an invalid run if there would be no key or a key outside of the arguments.

@@ -71,7 +71,7 @@ type KeySpec struct {
 	// the invocation has no such key, and first is 0 if the invocation is invalid. locate may rely on the arity.
 	locate func(args [][]byte) (first, last int, ok bool)
 	// exactBegin returns the index of the first key that the command uses, or 0. It is nil unless Begin may take the value of an option
-	// for its keyword. Only slots depend on it: COMMAND GETKEYS and ACLs follow Begin, as in Redis.
+	// for its keyword.
 	exactBegin func(args [][]byte) int
 	// dynamicOption returns what DynamicKeysOption returns. It is nil if no option does that.
 	dynamicOption func(args [][]byte) (option string)

@@ -315,7 +315,7 @@ func TestAgainstRedisKeys(t *testing.T) {
 		"migrate h 1 k 0 10", "migrate h 1 k 0 10 keys a b", "migrate h 1 0 10 auth keys keys a b", "xread streams a b c",
 		"xread streams a 0", "xread count streams streams a 0", "xread count 1 block", "xreadgroup group streams c streams a b 0 0",
 		"eval s 0 a", "eval s 2 a", "eval s -1 a", "lmpop 0 k left", "lmpop 2 a left", "zunionstore d 2 a", "zunionstore d 2 a b",
-		"mset a b c", "mset a b c d e", "spublish c m", "ping x", "get", "get a b",
+		"mset a b c", "mset a b c d e", "spublish c m", "pfmerge d", "ping x", "get", "get a b",
 	} {
 		args := strings.Fields(line)
 		s, _ := table.Lookup(bytesOf(args))
@@ -350,6 +350,9 @@ func compareKeys(t *testing.T, r *redis, s *Spec, args [][]byte) {
 		theirs = strings.TrimPrefix(reply.Error(), "ERR ")
 	default:
 		theirs = fmt.Sprintf("%q", reply)
+	}
+	if s.Name == "pfmerge" && len(args) == 2 { // Redis 7.0 finds no key without a source, though it writes the destination
+		theirs = fmt.Sprintf(`[[%q ["RW" "access" "insert"]]]`, args[1])
 	}
 	refs, err := s.AppendKeyRefs(nil, args)
 	pairs := []any{}

@@ -30,10 +30,9 @@ func (s *Spec) SlotOf(args [][]byte) int {
 	slot := NoSlot
 	for i := range s.Keys {
 		k := &s.Keys[i]
-		r := k.findUsed(args)
-		mayBeEmpty := k.Find.Kind == FindRange && k.locate == nil               // such as the sources of PFMERGE; find calls that invalid
+		r := k.find(args)
 		unbalanced := k.Find.Limit > 1 && (len(args)-r.first)%k.Find.Limit != 0 // such as a stream without an ID
-		if r.invalid && !mayBeEmpty || unbalanced {
+		if r.invalid || unbalanced {
 			return NoSlot
 		}
 		for at := r.first; at <= r.last; at += r.step {

@@ -1,0 +1,241 @@
+package fsm
+
+import (
+	"bytes"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// A keyProbe finds out whether a command uses a key that it has not declared. It runs the command on two machines. On one, each
+// argument is the name of a key. The other has only the declared keys. The replies must be equal, and no other key may change.
+type keyProbe struct {
+	t             *testing.T
+	rnd           *rand.Rand
+	all, declared *testLog
+	payload       []byte // for RESTORE
+}
+
+func newKeyProbe(t *testing.T) *keyProbe {
+	p := &keyProbe{t: t, rnd: rand.New(rand.NewPCG(12, 6)), all: newLog(t), declared: newLog(t)}
+	for _, l := range []*testLog{p.all, p.declared} {
+		l.apply(nil, SetLevel(NewestLevel))
+		l.do(reply.Discard, "SET", "k", "v")
+	}
+	p.payload = (&workload{testLog: p.all}).dump("k")
+	return p
+}
+
+// invoke returns a random invocation. Its keywords are in upper case. Keys, groups, members and so on have the same keywords
+// as names, in lower case.
+func (p *keyProbe) invoke(spec *command.Spec) [][]byte {
+	names := []string{"a", "b"}
+	usage.Walk(spec.Arguments(), "", func(a *usage.Argument, _ string) {
+		if a.Token != "" {
+			names = append(names, strings.ToLower(a.Token))
+		}
+	})
+	one := func(of ...string) []byte { return []byte(of[p.rnd.IntN(len(of))]) }
+	return spec.Random(p.rnd.IntN, func(a *usage.Argument) []byte {
+		switch {
+		case a.Name == "serialized-value":
+			return p.payload
+		case a.Name == "subcommand":
+			return one("ENCODING")
+		case a.Name == "operation":
+			return one("and", "not")
+		case a.Name == "pattern":
+			return one("*", string(one(names...)), string(one(names...)))
+		case spec.Group == "stream" && slices.Contains([]string{"id", "start", "end", "threshold", "last-id"}, a.Name):
+			return one("0", "1-1", "9-9", ">")
+		case slices.Contains([]string{"min", "max"}, a.Name) && strings.Contains(spec.Name, "lex"):
+			return one("-", "+")
+		case a.Type == usage.Key, a.Type == usage.String && p.rnd.IntN(8) > 0 && a.Name != "min" && a.Name != "max":
+			return one(names...)
+		}
+		return one("0", "1", "1", "2")
+	})
+}
+
+// rearrange moves, repeats or drops options, or drops the last argument. Handlers accept more than their usage lines show.
+func (p *keyProbe) rearrange(spec *command.Spec, args [][]byte) [][]byte {
+	names := 1 + strings.Count(spec.FullName(), "|")
+	options := [][][]byte{}
+	for i, arg := range args[names:] {
+		if i == 0 || usage.IsToken(string(arg)) {
+			options = append(options, nil)
+		}
+		options[len(options)-1] = append(options[len(options)-1], arg)
+	}
+	for n := p.rnd.IntN(3); n > 0 && len(options) > 0; n-- {
+		i, j := p.rnd.IntN(len(options)), p.rnd.IntN(len(options))
+		switch p.rnd.IntN(5) {
+		case 0, 1:
+			options[i], options[j] = options[j], options[i]
+		case 2:
+			options = slices.Insert(options, j, options[i])
+		case 3:
+			options = slices.Delete(options, i, i+1)
+		default:
+			options[i] = options[i][:max(0, len(options[i])-1)]
+		}
+	}
+	return slices.Concat(args[:names], slices.Concat(options...))
+}
+
+// create gives a key a value that the commands of a group can use. Its members, fields and groups have the given names.
+func (p *keyProbe) create(l *testLog, group, key string, names []string) {
+	do := func(words ...string) { l.do(reply.Discard, words...) }
+	switch group {
+	case "string", "bitmap":
+		do("SET", key, "1")
+		return
+	case "stream":
+		do("XADD", key, "1-1", "f", "v")
+	}
+	for _, name := range names {
+		switch group {
+		case "stream":
+			do("XGROUP", "CREATE", key, name, "0")
+		case "hyperloglog":
+			do("PFADD", key, key, name)
+		case "hash":
+			do("HSET", key, name, "1")
+		case "set":
+			do("SADD", key, name)
+		case "sorted-set", "geo":
+			do("GEOADD", key, "1", "1", name)
+		default:
+			do("RPUSH", key, name)
+		}
+	}
+}
+
+// run runs one invocation, and reports whether it got an answer other than an error.
+func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
+	words := make([]string, len(args))
+	others := map[string]bool{}
+	for i, arg := range args {
+		words[i] = string(arg)
+		if i > 0 {
+			others[words[i]] = true
+		}
+	}
+	names := slices.Sorted(maps.Keys(others))
+	members := slices.DeleteFunc(slices.Clone(names), usage.IsToken)
+	keys, _ := spec.AppendKeys(nil, args)
+	for _, key := range keys {
+		delete(others, string(key))
+	}
+	before := map[string]string{}
+	for _, name := range names {
+		group := spec.Group
+		if p.rnd.IntN(10) == 0 { // an error about the type also tells something about a key
+			group = "string"
+		}
+		if !others[name] && p.rnd.IntN(10) == 0 {
+			continue
+		}
+		if p.create(p.all, group, name, members); others[name] {
+			before[name] = p.all.ask("DUMP", name)
+		} else {
+			p.create(p.declared, group, name, members)
+		}
+	}
+	p.declared.index = max(p.all.index, p.declared.index) // random choices depend on the index
+	p.all.index = p.declared.index
+	with, without := p.all.ask(words...), p.declared.ask(words...)
+	if with != without {
+		p.t.Errorf("%q declares %q, and answers %.80q, or %.80q without the other keys", args, keys, with, without)
+	}
+	for name := range others {
+		if p.all.ask("DUMP", name) != before[name] || strings.TrimSpace(p.declared.ask("EXISTS", name)) != ":0" {
+			p.t.Errorf("%q declares %q, and changes %q", args, keys, name)
+		}
+	}
+	for _, l := range []*testLog{p.all, p.declared} {
+		l.do(reply.Discard, append([]string{"DEL"}, words...)...)
+	}
+	return !strings.HasPrefix(with, "-")
+}
+
+// TestHandlersUseOnlyDeclaredKeys runs every command with keywords as the names of keys, groups and so on. ACL rules, routing and
+// tracking rely on the declared keys. All of them must find the same ones.
+func TestHandlersUseOnlyDeclaredKeys(t *testing.T) {
+	t.Parallel()
+	p := newKeyProbe(t)
+	var specs []*command.Spec
+	for _, spec := range p.all.m.table.Public() {
+		specs = append(append(specs, spec), spec.Sub...)
+	}
+	for _, spec := range specs {
+		if _, ours := spec.Handler.(handler); !ours || spec.Container() || usesAllKeys(spec, 0) || !spec.HasKeys() {
+			continue
+		}
+		tries, worked := 40, spec.Group == "scripting" // each command of a script has its own keys
+		if spec.Keys[len(spec.Keys)-1].Begin.Kind != command.BeginIndex {
+			tries = 1000 // keywords say where the keys are
+		}
+		for try := 0; try < tries || !worked && try < 50*tries; try++ {
+			args := p.rearrange(spec, p.invoke(spec))
+			if !spec.Accepts(len(args)) {
+				continue
+			}
+			checkSameKeys(t, spec, args)
+			if spec.DynamicKeysOption(args) == "" { // otherwise the user must be allowed to read all keys
+				worked = p.run(spec, args) || worked
+			}
+		}
+		if !worked {
+			t.Errorf("%s always answered with an error; add suitable arguments to keyProbe.invoke", spec.FullName())
+		}
+	}
+}
+
+// checkSameKeys checks that ACL rules, tracking, routing and the check of a machine's slots find the same keys in valid arguments.
+func checkSameKeys(t *testing.T, spec *command.Spec, args [][]byte) {
+	tracked, err := spec.AppendKeys(nil, args)
+	if err != nil || len(tracked) == 0 {
+		return
+	}
+	var allowed, guarded [][]byte
+	slot := command.NoSlot
+	refs, _ := spec.AppendKeyRefs(nil, args)
+	for _, ref := range refs {
+		allowed = append(allowed, args[ref.Index])
+		slot = command.CommonSlot(slot, int(command.Slot(args[ref.Index])))
+	}
+	spec.EachKey(args, func(key []byte, _ bool) { guarded = append(guarded, key) })
+	routed := spec.SlotOf(args) // NoSlot if a stream has no ID
+	if !slices.EqualFunc(tracked, allowed, bytes.Equal) || !slices.EqualFunc(tracked, guarded, bytes.Equal) || routed != slot && routed != command.NoSlot {
+		t.Errorf("%q: tracking finds %q, ACL rules %q, the machine %q, and routing the slot %d", args, tracked, allowed, guarded, routed)
+	}
+}
+
+// TestScriptKeysByLevel checks which keys the ACL rules of a script's user are compared with. Below levelSafeguards a node must decide
+// as the nodes of earlier versions do.
+func TestScriptKeysByLevel(t *testing.T) {
+	for _, call := range []string{
+		`'XREADGROUP', 'COUNT', '1', 'GROUP', 'g', 'streams', 'STREAMS', 'secret', '>'`,
+		`'XREADGROUP', 'COUNT', '1', 'GROUP', 'streams', 'stream1', 'STREAMS', 'secret', '>'`,
+		`'PFMERGE', 'counter'`,
+	} {
+		for _, level := range []uint64{levelGroups, levelSafeguards} {
+			l := newLog(t)
+			l.apply(nil, SetLevel(level), SetUser("default", []string{"resetkeys", "~stream*", "~STREAMS"}))
+			l.do(reply.Discard, "XGROUP", "CREATE", "secret", "g", "0", "MKSTREAM")
+			l.do(reply.Discard, "XGROUP", "CREATE", "secret", "streams", "0")
+			got := l.ask("EVAL", "return redis.call("+call+")", "0")
+			denied := level >= levelSafeguards
+			if strings.Contains(got, "can't access at least one of the keys") != denied || strings.HasPrefix(got, "-") != denied {
+				t.Errorf("level %d, %s: got %s", level, call, got)
+			}
+		}
+	}
+}
