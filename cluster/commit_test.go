@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/periodic"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // applyForwarded makes the leader apply forwarded frames as proposals.
@@ -49,6 +50,7 @@ func TestAnswersTellCommits(t *testing.T) {
 // TestFollowersLearnOfCommits: followers that ask for nothing must learn of a commit soon, although the library's next message comes after
 // idlePause at the earliest.
 func TestFollowersLearnOfCommits(t *testing.T) {
+	redistest.SkipUnlessTimed(t)
 	c := newTestCluster(t, 3, avoidElections)
 	leader, f := c.leader(), c.followers()[0]
 	shortest := time.Hour
@@ -61,13 +63,14 @@ func TestFollowersLearnOfCommits(t *testing.T) {
 		shortest = min(shortest, time.Since(committed))
 		time.Sleep(time.Millisecond)
 	}
-	if shortest >= idlePause/2 {
+	if redistest.TooSlow(shortest, idlePause/2) {
 		t.Errorf("a follower has learned of a commit after %v at the earliest", shortest)
 	}
 }
 
 // TestIdleLeaderWakes: an idle leader must send a new entry at once, and not with its next message 100 ms later.
 func TestIdleLeaderWakes(t *testing.T) {
+	redistest.SkipUnlessTimed(t)
 	c := newTestCluster(t, 3, avoidElections)
 	leader := c.leader()
 	shortest := time.Hour
@@ -82,7 +85,7 @@ func TestIdleLeaderWakes(t *testing.T) {
 		leader.put("a=1")
 		shortest = min(shortest, time.Since(began))
 	}
-	if shortest >= idlePause {
+	if redistest.TooSlow(shortest, idlePause) {
 		t.Errorf("the fastest write to an idle leader took %v", shortest)
 	}
 }

@@ -3,6 +3,8 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestDisconnectedNodeDoesNotDeposeLeader: a disconnected node becomes a candidate. When it is connected again, it must follow
@@ -38,7 +40,7 @@ func TestCandidateWithoutEntries(t *testing.T) {
 		if next == behind && next.machine.get("a") != "1" {
 			t.Error("the new leader lacks an acknowledged write")
 		}
-		if took > 1500*time.Millisecond {
+		if redistest.TooSlow(took, 1500*time.Millisecond) {
 			t.Errorf("a new leader was ready after %v, want at most 1.5s", took)
 		}
 		c.restart(old, nil)

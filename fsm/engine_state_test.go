@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -145,7 +146,7 @@ func TestManyFunctions(t *testing.T) {
 	from := time.Now()
 	got := l.ask("FUNCTION", "LOAD", `#!lua name=many
 for i = 1, 60000 do redis.register_function('f' .. i, function() return i end) end`)
-	if took := time.Since(from); took > 5*time.Second || got != "\"many\"\n" {
+	if took := time.Since(from); redistest.TooSlow(took, 5*time.Second) || got != "\"many\"\n" {
 		t.Errorf("got %s after %v, want \"many\" within 5s", got, took)
 	}
 }

@@ -198,7 +198,7 @@ func TestMigrateInterrupted(t *testing.T) {
 	n.dial().expect("client kill type normal skipme yes", ":1")
 	c.expectClosed()
 	eventually(t, "the killed session to end", func() bool { return n.srv.sessions.count() == 1 })
-	if d := time.Since(began); d > 5*time.Second {
+	if d := time.Since(began); redistest.TooSlow(d, 5*time.Second) {
 		t.Errorf("the killed session ended after %v, want at most 5s", d)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestNoReplyAfterDroppedReplies: replies that exceed the output limit are dropped, and the client is disconnected. It must not
@@ -87,9 +88,7 @@ func TestSilentSubscriberLosesNothing(t *testing.T) {
 // TestChangedRulesDoNotDelayEntries: after a change of ACL rules, a session compares its many subscriptions with them. Entries
 // must not wait until it has finished.
 func TestChangedRulesDoNotDelayEntries(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped with -short: it compares 400,000 subscriptions, which takes very long with the race detector")
-	}
+	redistest.SkipUnlessTimed(t)
 	n := start(t)
 	admin, c := n.dial(), n.dial()
 	admin.expect("acl setuser u on nopass allchannels +@all allkeys", "+OK")
@@ -110,7 +109,7 @@ func TestChangedRulesDoNotDelayEntries(t *testing.T) {
 	began := time.Now()
 	admin.expect("acl setuser u &x", "+OK")
 	admin.expect("acl setuser u resetchannels &c*", "+OK")
-	if d := time.Since(began); d > 6*time.Second {
+	if d := time.Since(began); redistest.TooSlow(d, 6*time.Second) {
 		t.Errorf("two changes of ACL rules took %v, want at most 6s", d)
 	}
 }

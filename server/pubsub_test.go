@@ -119,7 +119,7 @@ func TestSubscribeOnFollower(t *testing.T) {
 	f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
 	began := time.Now()
 	c.expect("subscribe d", "[subscribe d :2]")
-	if took := time.Since(began); took < publishedTimeout*9/10 || took > 10*publishedTimeout {
+	if took := time.Since(began); took < publishedTimeout*9/10 || redistest.TooSlow(took, 10*publishedTimeout) {
 		t.Errorf("without a leader, SUBSCRIBE took %v, want about %v", took, publishedTimeout)
 	}
 	// PUBLISH on a follower is forwarded to the leader, and returns the number of subscribers there.

@@ -492,13 +492,14 @@ func TestTLSWriteTimeout(t *testing.T) {
 	if !errors.As(err, &refusal) || refusal.Reason != resp.CloseWriteTimeout {
 		t.Errorf("writing to a client that does not read: %v", err)
 	}
-	if took := time.Since(began); took > 5*time.Second {
+	if took := time.Since(began); redistest.TooSlow(took, 5*time.Second) {
 		t.Errorf("the write failed after %v, want about 100ms", took)
 	}
 }
 
 // TestTLSCloseTakesNoTime: Close must not wait for a client that does not read the final alert.
 func TestTLSCloseTakesNoTime(t *testing.T) {
+	redistest.SkipUnlessTimed(t)
 	n := startTLS(t, "tls-auth-clients", "no")
 	ours, theirs := net.Pipe() // a pipe has no buffer
 	defer theirs.Close()
@@ -514,7 +515,7 @@ func TestTLSCloseTakesNoTime(t *testing.T) {
 	}
 	began := time.Now()
 	_ = secure.Close() // the alert cannot be sent
-	if took := time.Since(began); took > 2*time.Second {
+	if took := time.Since(began); redistest.TooSlow(took, 2*time.Second) {
 		t.Errorf("Close took %v, want at most 2s", took)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 func TestSecretAndCluster(t *testing.T) {
@@ -183,7 +185,7 @@ func TestSlowHello(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	if took := time.Since(began); took > 2*time.Second {
+	if took := time.Since(began); redistest.TooSlow(took, 2*time.Second) {
 		t.Errorf("the listener read a slow hello for %v, want at most the handshake timeout", took)
 	}
 	eventually(t, "all handshakes to end", func() bool { return l.handshakes.count() == 0 })

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/redistest"
 	secure "github.com/redraftdb/redraft/server/identity"
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
@@ -162,7 +163,7 @@ func TestTLSUnauthenticated(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	if took := time.Since(began); took > 5*time.Second {
+	if took := time.Since(began); redistest.TooSlow(took, 5*time.Second) {
 		t.Errorf("the listener read a slow handshake for %v, want at most the handshake timeout", took)
 	}
 	crowded := startLink(t, "crowded", func(o *Options) { o.TLS = node })

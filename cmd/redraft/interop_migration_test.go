@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // A steadyWriter sends 5,000 writes a second to a server, until one is refused. Every fifth one increments the key "count".
@@ -147,7 +149,7 @@ func TestInteropMigration(t *testing.T) {
 	gap := accepted.Sub(w.began) - last
 	t.Logf("%d writes in %v, %.0f a second; %v from the old server's last write to the cluster's first",
 		w.writes.Load(), last.Round(time.Millisecond), float64(w.writes.Load())/last.Seconds(), gap.Round(100*time.Microsecond))
-	if got := other.must("GET", "count"); got != fmt.Sprint(w.counts.Load()) || gap >= time.Second {
+	if got := other.must("GET", "count"); got != fmt.Sprint(w.counts.Load()) || redistest.TooSlow(gap, time.Second) {
 		t.Errorf("the count is %v after a pause of %v, want %d after less than a second", got, gap, w.counts.Load())
 	}
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // longestMedianPause is the limit for the median time for which a move stops the writes to its slots. Only an idle machine keeps it.
@@ -201,7 +203,7 @@ func checkPauses(c *spreadCluster, what string, groups int) {
 	if groups != 0 || median == 0 {
 		t.Errorf("the slots have not moved: %v", c.groups())
 	}
-	if nightly() && median > longestMedianPause {
+	if redistest.TooSlow(median, longestMedianPause) {
 		t.Error("the median pause is too long")
 	}
 }

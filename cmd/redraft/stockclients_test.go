@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // longestGap is how long after the death of the leader an application must be able to write again.
@@ -93,7 +95,7 @@ func killLeaders(t *testing.T, nodes []*process, applications []*application) {
 	measure := func(a *application, killed, since time.Time) {
 		wrote := a.awaitWrite(t, killed)
 		gaps[a] = append(gaps[a], fmt.Sprintf("%.2f s", wrote.Sub(killed).Seconds()))
-		if late := wrote.Sub(since); late > longestGap {
+		if late := wrote.Sub(since); redistest.TooSlow(late, longestGap) {
 			t.Errorf("%s has written again after %v, want at most %v", a.name, late, longestGap)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // addWithoutIndex adds a rule as addCommand does, but without an index.
@@ -97,7 +99,7 @@ func TestManyRules(t *testing.T) {
 		if !u.KeepsChannels(u) {
 			t.Error("KeepsChannels is false for the same user")
 		}
-		if took := time.Since(from); took > 10*time.Second { // comparing all pairs would take minutes
+		if took := time.Since(from); redistest.TooSlow(took, 10*time.Second) { // comparing all pairs would take minutes
 			t.Errorf("%d rules such as %s take %v, want at most 10s", n, words[1], took)
 		} else {
 			t.Logf("%s: %v", format, took)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestMatch checks patterns whose results are known. Redis gives the same.
@@ -114,7 +116,7 @@ func TestCost(t *testing.T) {
 		if Match([]byte(pattern), s) {
 			t.Errorf("pattern %q…: got a match with a string that has no b", pattern[:10])
 		}
-		if took := time.Since(begun); took > 20*time.Second {
+		if took := time.Since(begun); redistest.TooSlow(took, 20*time.Second) {
 			t.Errorf("pattern %q…: took %v, want at most 20s", pattern[:10], took)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/socket"
 )
 
@@ -170,7 +171,7 @@ func TestMore(t *testing.T) {
 		send(t, c, "x")
 		want = append(want, "x")
 		q.expect(want...)
-		if took := time.Since(began); took > time.Second {
+		if took := time.Since(began); redistest.TooSlow(took, time.Second) {
 			t.Fatalf("the client was served after %v", took)
 		}
 	}

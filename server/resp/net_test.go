@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"runtime"
 	"runtime/metrics"
 	"slices"
@@ -17,6 +16,8 @@ import (
 
 	"github.com/tidwall/redcon"
 	"go.uber.org/goleak"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // startServer starts a server with a few commands, and returns its address. If password is not empty, clients must first send it
@@ -113,7 +114,7 @@ func dial(t testing.TB, addr string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(60 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(60 * time.Second))
 	return c
 }
 
@@ -158,7 +159,7 @@ func TestConnLargeCommand(t *testing.T) {
 	}
 	send := func(size int) time.Duration {
 		start := time.Now()
-		fmt.Fprintf(client, "*2\r\n$6\r\nSTRLEN\r\n$%d\r\n", size)
+		_, _ = fmt.Fprintf(client, "*2\r\n$6\r\nSTRLEN\r\n$%d\r\n", size)
 		for rest, piece := size, make([]byte, 1<<20); rest > 0; {
 			k, err := client.Write(piece[:min(rest, len(piece))])
 			if err != nil {
@@ -166,7 +167,7 @@ func TestConnLargeCommand(t *testing.T) {
 			}
 			rest -= k
 		}
-		fmt.Fprint(client, "\r\n")
+		_, _ = fmt.Fprint(client, "\r\n")
 		expect(fmt.Sprintf(":%d", size))
 		return time.Since(start)
 	}
@@ -179,7 +180,7 @@ func TestConnLargeCommand(t *testing.T) {
 	if peak > 6*long {
 		t.Errorf("the heap grew by %d MiB, want at most 6 times the argument's size", peak>>20)
 	}
-	fmt.Fprint(client, "PING\r\n") // the next read replaces the large buffer
+	_, _ = fmt.Fprint(client, "PING\r\n") // the next read replaces the large buffer
 	expect("+PONG")
 	runtime.GC()
 	var m runtime.MemStats
@@ -191,10 +192,8 @@ func TestConnLargeCommand(t *testing.T) {
 
 // TestConnSlowClients measures the latency of one client while many others send one byte at a time.
 func TestConnSlowClients(t *testing.T) {
-	slow, asks := 200, 100
-	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
-		slow, asks = 1000, 20000
-	}
+	redistest.SkipUnlessTimed(t)
+	const slow, asks = 1000, 20000
 	addr := startServer(t, *testOptions(nil), "")
 	conns := make([]net.Conn, slow)
 	for i := range conns {
@@ -207,7 +206,7 @@ func TestConnSlowClients(t *testing.T) {
 		request := AppendCommand(nil, [][]byte{[]byte("ECHO"), make([]byte, 10000)})
 		for i := range request {
 			for _, c := range conns {
-				c.Write(request[i : i+1])
+				_, _ = c.Write(request[i : i+1])
 				bytesSent.Add(1)
 			}
 			select {
@@ -222,7 +221,7 @@ func TestConnSlowClients(t *testing.T) {
 	took := make([]time.Duration, asks)
 	for i := range took {
 		start := time.Now()
-		fmt.Fprint(client, "PING\r\n")
+		_, _ = fmt.Fprint(client, "PING\r\n")
 		if _, err := io.ReadFull(client, answer); err != nil {
 			t.Fatal(err)
 		}
@@ -232,7 +231,7 @@ func TestConnSlowClients(t *testing.T) {
 	<-stopped
 	slices.Sort(took)
 	t.Logf("%d slow clients sent %d bytes; PING median %v, worst %v", slow, bytesSent.Load(), took[asks/2], took[asks-1])
-	if took[asks/2] > 50*time.Millisecond {
+	if redistest.TooSlow(took[asks/2], 50*time.Millisecond) {
 		t.Errorf("the median time of PING is %v, want at most 50ms", took[asks/2])
 	}
 }

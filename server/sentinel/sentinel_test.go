@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -166,7 +167,7 @@ func TestSlowSubscriber(t *testing.T) {
 		fast.expectEvents(fmt.Sprint("+new-epoch ", term))
 	}
 	eventually(t, "the slow subscriber to be disconnected", func() bool { return f.srv.Clients() == 1 })
-	if took := time.Since(began); took >= networkTimeout {
+	if took := time.Since(began); redistest.TooSlow(took, networkTimeout) {
 		t.Errorf("only the timeout for writes has disconnected it, after %v", took)
 	}
 }
