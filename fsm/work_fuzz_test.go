@@ -18,8 +18,8 @@ import (
 // longer than the work that it counted, and for one that takes longer than an entry may. If REDRAFT_COSTLY is set,
 // each fuzzing process writes its ten slowest commands to a file whose name begins with that value.
 func FuzzCostly(f *testing.F) {
-	if os.Getenv("REDRAFT_NIGHTLY") == "" {
-		f.Skip("runs only with REDRAFT_NIGHTLY=1, because a thousand inputs may take long")
+	if raceDetector || poisoned {
+		f.Skip("skipped: the race detector and the tag poison take time that is not counted")
 	}
 	const (
 		entry  = 5_000_000_000 // the longest time for an entry in ns

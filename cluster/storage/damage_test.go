@@ -434,9 +434,6 @@ func TestDamageOrAllEntries(t *testing.T) {
 
 // FuzzDamagedLog is like TestDamageOrAllEntries, but the fuzzer chooses the damage.
 func FuzzDamagedLog(f *testing.F) {
-	if os.Getenv("REDRAFT_NIGHTLY") == "" {
-		f.Skip("skipped: a thousand inputs can take a long time; make fuzz runs this test")
-	}
 	whole := newTestStores(f, WAL, 150)
 	for i := range uint8(10) {
 		f.Add(i, uint32(i)*400, i)

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -97,8 +96,8 @@ func (quietHost) Call(_ [][]byte, out CommandReply) bool { out.Status("OK"); ret
 
 // FuzzCostlyScript searches for scripts that take much longer than their steps allow.
 func FuzzCostlyScript(f *testing.F) {
-	if os.Getenv("REDRAFT_NIGHTLY") == "" {
-		f.Skip("runs only with REDRAFT_NIGHTLY=1, because a thousand inputs may take long")
+	if testing.Short() {
+		f.Skip("skipped with -short: the race detector takes time that is not counted")
 	}
 	e := NewEngine()
 	functions := builtins(e)

@@ -114,9 +114,6 @@ func TestReadDamagedBolt(t *testing.T) {
 
 // FuzzReadBolt: whatever a file contains, Read must not panic, and must return no other error than a damage.Error.
 func FuzzReadBolt(f *testing.F) {
-	if os.Getenv("REDRAFT_NIGHTLY") == "" {
-		f.Skip("skipped: a thousand inputs can take a long time; make fuzz runs this test")
-	}
 	path := filepath.Join(f.TempDir(), "x.db")
 	writeBolt(f, path, false)
 	whole, err := os.ReadFile(path)

@@ -64,9 +64,6 @@ func endOf(t *testing.T, b []byte) int64 {
 
 // FuzzTail: whatever a segment contains, reading its end must not fail or panic.
 func FuzzTail(f *testing.F) {
-	if os.Getenv("REDRAFT_NIGHTLY") == "" {
-		f.Skip("skipped: a thousand inputs can take a long time; make fuzz runs this test")
-	}
 	dir := f.TempDir()
 	log := openCrashed(f, dir, nil)
 	for i := uint64(1); i <= 60; i++ {
