@@ -353,6 +353,7 @@ func (w *writers) verify(t *testing.T, p *process) {
 // TestJoinFromOwnCluster: a node that was started without --join has a cluster of its own. If that is empty, the node must join when
 // it is started with --join.
 func TestJoinFromOwnCluster(t *testing.T) {
+	t.Parallel()
 	first := newNode(t, "first").start().ready()
 	first.must("SET", "a", "1")
 	p := newNode(t, "second", "--requirepass", "pass").start()
@@ -369,6 +370,7 @@ func TestJoinFromOwnCluster(t *testing.T) {
 // TestInfoOfDeadNodes: INFO replication and ROLE must not count a node that has died, be it the former leader or a follower. RAFT
 // MEMBERS must know on every node that the others live.
 func TestInfoOfDeadNodes(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t, 3)
 	replicas := func(p *process, want int) {
 		t.Helper()

@@ -78,6 +78,7 @@ const createdLayout = "[0-5460], [5461-10922], [10923-16383], of 0, of 1, of 2"
 // TestClusterTools takes a cluster of six processes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
 func TestClusterTools(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	requirePrograms(t, "redis-cli", "redis-server")
 	nodes := createWithReplicas(t, startAlone(t, 6))
 	seed := nodes[0].addr

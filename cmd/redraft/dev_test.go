@@ -36,6 +36,7 @@ func newDev(t *testing.T, args ...string) (dev *process, nodes []*process) {
 // TestDev: `redraft dev` must run three nodes, stop all of them after one signal, and start them again from the same directory.
 // If one node is killed, the others must keep running.
 func TestDev(t *testing.T) {
+	t.Parallel()
 	dev, nodes := newDev(t)
 	dev.start()
 	for _, p := range nodes {
@@ -91,6 +92,7 @@ func killChild(t *testing.T, dev, node *process) {
 
 // TestDevRefused: if one node cannot start, `redraft dev` must stop all nodes and exit.
 func TestDevRefused(t *testing.T) {
+	t.Parallel()
 	dev, nodes := newDev(t)
 	l, err := net.Listen("tcp", nodes[2].addr)
 	if err != nil {
@@ -118,6 +120,7 @@ func TestDevRefused(t *testing.T) {
 
 // TestPing: `redraft ping` must succeed only for a node that is running and belongs to a cluster.
 func TestPing(t *testing.T) {
+	t.Parallel()
 	port := freePorts(t, 1)[0]
 	_, errs, status := execute(t, nil, program, "ping", "--port", strconv.Itoa(port))
 	if status != 1 || strings.Count(errs, "\n") != 1 {

@@ -86,6 +86,7 @@ func memberIDs(p *process) (ids []string, voters int, err error) {
 // TestBootstrapExpect: three nodes form a cluster. One is replaced by an empty one at its address, which is ready only when it has
 // taken the place of the old one. Then the old directory comes back in its place, and joins anew by itself.
 func TestBootstrapExpect(t *testing.T) {
+	t.Parallel()
 	changesAddresses(t)
 	nodes := identicalNodes(t)
 	for _, p := range nodes {

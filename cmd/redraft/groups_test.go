@@ -49,6 +49,7 @@ func (c *spreadCluster) expectEven(n int) {
 
 // TestSpreadAndGather: a cluster with data is spread, moves slots on request, and is gathered again.
 func TestSpreadAndGather(t *testing.T) {
+	t.Parallel()
 	c := startUnspread(t, 3, "--max-item-bytes", "1mb")
 	c.fill(spreadKeys)
 	for _, name := range []string{"one", "two"} { // together they do not fit into an item
@@ -105,6 +106,7 @@ func (c *spreadCluster) cancelSlowMove(to *process) {
 // TestSpreadRestarts: the home node gets its group back after a crash, after a restart of all nodes, and with an emptied directory.
 func TestSpreadRestarts(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	c := startSpread(t, 3)
 	c.fill(spreadKeys)
 	p := c.nodes[1]
@@ -149,6 +151,7 @@ func TestSpreadRestarts(t *testing.T) {
 // TestSpreadGrows: with cluster-auto-balance, new nodes get slots, and each node is in three groups.
 func TestSpreadGrows(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	c := startUnspread(t, 3)
 	c.fill(spreadKeys)
 	c.admin("CONFIG", "SET", "cluster-auto-balance", "yes")
@@ -178,6 +181,7 @@ func TestSpreadGrows(t *testing.T) {
 // TestSpreadShrinks: a node that runs is removed only after it was drained. A dead node is replaced.
 func TestSpreadShrinks(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	c := startSpread(t, 4)
 	c.fill(spreadKeys)
 	p := c.nodes[3]
@@ -202,6 +206,7 @@ func TestSpreadShrinks(t *testing.T) {
 
 func TestDevSpread(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	dev, nodes := newDev(t, append([]string{"--spread", "--"}, avoidElections()...)...)
 	dev.start()
 	for _, p := range nodes {
@@ -218,6 +223,7 @@ func TestDevSpread(t *testing.T) {
 
 // TestSpreadReplacesByItself: with bootstrap-expect, an empty node takes the place of one that is gone, and its slots.
 func TestSpreadReplacesByItself(t *testing.T) {
+	t.Parallel()
 	changesAddresses(t)
 	c := &spreadCluster{t: t, nodes: identicalNodes(t)}
 	for _, p := range c.nodes {

@@ -76,6 +76,7 @@ func (p *process) awaitUnready(reason string) {
 
 // TestReadyz: /readyz must say why a node is not ready, while it waits to join, is cut off, and is removed.
 func TestReadyz(t *testing.T) {
+	t.Parallel()
 	lonely := monitoredNode(t, "lonely", "--join", "127.0.0.1:"+strconv.Itoa(freePorts(t, 1)[0])).start()
 	lonely.awaitUnready("waits to join")
 	lonely.stop()
@@ -105,6 +106,7 @@ func TestReadyz(t *testing.T) {
 
 // TestReadyzDuringShutdown: a node that shuts down must say so. A client whose command does not end keeps it from exiting.
 func TestReadyzDuringShutdown(t *testing.T) {
+	t.Parallel()
 	p := monitoredNode(t, "node", "--lua-max-steps", "1000000000000").start().ready()
 	runEndlessWrite(p)
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -173,6 +175,7 @@ func TestPprof(t *testing.T) {
 
 // TestDevHTTP: `redraft dev` must give its nodes HTTP ports and print their URLs. A node whose port is taken must run without one.
 func TestDevHTTP(t *testing.T) {
+	t.Parallel()
 	first := consecutivePorts(t, 3)
 	taken, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(first+1))
 	if err != nil {

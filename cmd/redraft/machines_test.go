@@ -85,6 +85,7 @@ func newMachineNode(t *testing.T, m *machine, command string) *process {
 // protected mode refuses clients from other machines. The nodes that join are started first: they have to wait. No node may log an
 // error.
 func TestSeveralMachines(t *testing.T) {
+	t.Parallel()
 	requirePrograms(t, "openssl")
 	commands := regexp.MustCompile(`(?m)^    (redraft --dir data --cluster-secret-file .*)$`).FindAllStringSubmatch(readRepository(t, "README.md"), -1)
 	if len(commands) != 3 {
@@ -168,6 +169,7 @@ func (p *process) logs(text string) func() error {
 
 // TestNewAddresses runs the commands of docs/recovery.md for nodes that have new addresses: three nodes move to other machines.
 func TestNewAddresses(t *testing.T) {
+	t.Parallel()
 	changesAddresses(t)
 	commands := pageCommands(t, "docs/recovery.md", "## All nodes have new addresses")
 	if len(commands) != 3 {
@@ -249,6 +251,7 @@ func (p *process) logsTimes(text string, n int) func() error {
 // TestNewPorts: three nodes come back with other ports, which do not follow from each other. The address for clients in --join is
 // enough.
 func TestNewPorts(t *testing.T) {
+	t.Parallel()
 	changesAddresses(t)
 	nodes := startCluster(t, 3)
 	nodes[leader(t, nodes)].must("SET", "a", "1")

@@ -47,6 +47,7 @@ func (p *process) talk() func(line, want string) {
 
 // TestMeet sends MEET to an empty node, and to a member. The clients of the empty nodes stay connected.
 func TestMeet(t *testing.T) {
+	t.Parallel()
 	nodes := startAlone(t, 3)
 	first, second, third := nodes[0].talk(), nodes[1].talk(), nodes[2].talk()
 	first("CLUSTER NODES", "connected 0-16383\n")
@@ -93,6 +94,7 @@ func TestMeet(t *testing.T) {
 
 // TestMeetSecure meets over TLS and with passwords. A node that could not stay in the other cluster keeps its own.
 func TestMeetSecure(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	config, _, _ := secureClient(t, ca)
 	start := func(name string, args ...string) *process {
@@ -121,6 +123,7 @@ func TestMeetSecure(t *testing.T) {
 }
 
 func TestMeetWithOtherSecret(t *testing.T) {
+	t.Parallel()
 	a := startAlone(t, 1, "--cluster-secret", "the first secret of the test")[0]
 	b := startAlone(t, 1, "--cluster-secret", "the other secret of the test")[0]
 	say := a.talk()

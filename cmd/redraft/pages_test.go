@@ -33,6 +33,7 @@ func pageCommands(t *testing.T, page, heading string) []string {
 // TestHealthPage runs the commands of docs/recovery.md that say whether a node is healthy: on one that is, on one that was removed,
 // and on one that is left alone.
 func TestHealthPage(t *testing.T) {
+	t.Parallel()
 	commands := pageCommands(t, "docs/recovery.md", "## Is a node healthy?")
 	if len(commands) != 2 {
 		t.Fatalf("the section has the commands %q, want 2", commands)
@@ -81,6 +82,7 @@ func TestHealthPage(t *testing.T) {
 // TestRecoverPage runs the commands of docs/recovery.md for the loss of a majority. Two of four nodes are lost. One of the other two
 // lacks a write, so the command must refuse to go on with that one.
 func TestRecoverPage(t *testing.T) {
+	t.Parallel()
 	commands := pageCommands(t, "docs/recovery.md", "## Too few voters are left")
 	if len(commands) != 4 {
 		t.Fatalf("the section has the commands %q, want 4", commands)
@@ -141,6 +143,7 @@ func TestRecoverPage(t *testing.T) {
 
 // TestOnlyNodePage follows docs/recovery.md for a single node whose log is damaged in two places: before its snapshot, and after it.
 func TestOnlyNodePage(t *testing.T) {
+	t.Parallel()
 	commands := pageCommands(t, "docs/recovery.md", "## The only node has damaged files")
 	if len(commands) != 1 {
 		t.Fatalf("the section has the commands %q, want 1", commands)

@@ -16,6 +16,7 @@ import (
 // boot-time clock has advanced during the pause. The clients were connected to a leader, so the level session, which the node has as
 // a follower, does not apply to them.
 func TestNoStaleReadAfterPause(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t, 3, "--read-consistency", "session")
 	rounds, reads := 3, 50
 	if nightly() {

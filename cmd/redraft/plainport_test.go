@@ -34,6 +34,7 @@ func (p *process) plainAddr() string {
 // TestPlainPort: at plain-port, clients of a spread cluster must see a single server, while the usual port speaks Redis Cluster.
 func TestPlainPort(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	flags := func() []string {
 		return avoidElections("--cluster-enabled", "yes", "--plain-port", strconv.Itoa(freePorts(t, 1)[0]), "--notify-keyspace-events", "E$")
 	}

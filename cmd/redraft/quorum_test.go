@@ -10,6 +10,7 @@ import (
 // TestWithoutQuorum starts only one of two nodes. Until the other node is back, this node must report its state, answer `redraft
 // ping`, and answer stale reads from the data on its disk. It must refuse everything else.
 func TestWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t, 2)
 	nodes[leader(t, nodes)].must("SET", "key", "value")
 	p := nodes[1]

@@ -13,6 +13,7 @@ import (
 
 // TestLostData: nodes that have lost files must recover their data if they are started as docs/recovery.md describes.
 func TestLostData(t *testing.T) {
+	t.Parallel()
 	nodes := []*process{newNode(t, "node1", "--node-id", "n1").start()}
 	for i := 2; i <= 3; i++ {
 		nodes = append(nodes, newNode(t, fmt.Sprint("node", i), "--node-id", fmt.Sprint("n", i), "--join", nodes[0].addr).start())
@@ -41,6 +42,7 @@ func TestLostData(t *testing.T) {
 // TestEmptyDirectoryWithoutJoin: a member has lost its directory, and is started without --join. It has a cluster of its own then, and
 // must return to the old one when it is started with --join.
 func TestEmptyDirectoryWithoutJoin(t *testing.T) {
+	t.Parallel()
 	first := newNode(t, "first").start().ready()
 	newNode(t, "second", "--join", first.addr).start().ready()
 	p := newNode(t, "third", "--node-id", "n3", "--join", first.addr).start().ready()
@@ -68,6 +70,7 @@ func TestEmptyDirectoryWithoutJoin(t *testing.T) {
 // TestEmptyDirectoryWithoutID: a member has lost its directory, and is started with neither --join nor --node-id. So it has a new id.
 // A start with the old id must say what to do, and that must help.
 func TestEmptyDirectoryWithoutID(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t, 3)
 	p := nodes[0]
 	p.must("SET", "a", "1")
@@ -93,6 +96,7 @@ func TestEmptyDirectoryWithoutID(t *testing.T) {
 
 // TestRecoverWithOlderVersion: if a node of an older version is left, recover must refuse to go on, and say what to do.
 func TestRecoverWithOlderVersion(t *testing.T) {
+	t.Parallel()
 	err := refuseRecovery(&cluster.Survey{Members: []cluster.Survivor{{Last: 7}, {Intact: true, Undecided: true}}})
 	if err == nil || !strings.Contains(err.Error(), "restart it with this version") {
 		t.Errorf("refuseRecovery returned %v, want the advice to upgrade the other node", err)
@@ -102,6 +106,7 @@ func TestRecoverWithOlderVersion(t *testing.T) {
 // TestForceNewCluster: a single node that has lost data must refuse to start, and name the option that helps. With this option,
 // it must start.
 func TestForceNewCluster(t *testing.T) {
+	t.Parallel()
 	p := newNode(t, "node").start().ready()
 	p.must("SET", "a", "1")
 	id, err := p.status("cluster_id")

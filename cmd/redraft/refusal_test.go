@@ -155,6 +155,7 @@ func waits(t *testing.T, says string, args ...string) {
 
 // TestRefusedJoin tests the errors of nodes that a cluster does not accept.
 func TestRefusedJoin(t *testing.T) {
+	t.Parallel()
 	p := newNode(t, "member", "--cluster-secret", "right", "--node-id", "first").start().ready()
 	waits(t, "--cluster-secret SECRET", "--join", p.addr, "--cluster-secret", "wrong")
 	waits(t, "wrong cluster secret", "--join", p.addr)
@@ -186,6 +187,7 @@ func TestRefusedJoin(t *testing.T) {
 // TestRefusedParameters: a node must use the values of the cluster, and warn if its flags have different ones. A different
 // password must be an error.
 func TestRefusedParameters(t *testing.T) {
+	t.Parallel()
 	p := newNode(t, "node", "--requirepass", "first", "--hash-max-listpack-entries", "7").start().ready()
 	c, err := connect(p.addr)
 	if err != nil {

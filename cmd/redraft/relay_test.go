@@ -137,6 +137,7 @@ func invalidated(keys string) string { return "[message __redis__:invalidate " +
 // TestRelay: clients of a node without a copy of a group can do what they can at a member, also when the member fails.
 func TestRelay(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	r := startRelay(t)
 	for _, part := range []struct {
 		name string

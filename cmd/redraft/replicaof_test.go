@@ -7,6 +7,7 @@ import (
 
 // TestReplicaofJoins: REPLICAOF with a node of another cluster is --join. With a member it changes nothing.
 func TestReplicaofJoins(t *testing.T) {
+	t.Parallel()
 	first, second := newNode(t, "first").start(), newNode(t, "second").start()
 	first.ready().must("SET", "k", "first")
 	second.ready().must("SET", "k", "second")

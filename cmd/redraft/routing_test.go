@@ -20,6 +20,7 @@ type routingCase struct {
 
 // TestRouting: clients notice neither that a cluster is spread, nor that slots move, nor that their node leaves its groups.
 func TestRouting(t *testing.T) {
+	t.Parallel()
 	c := startUnspread(t, 4, "--max-item-bytes", strconv.Itoa(maxReplySize), "--replica-writes", "forward",
 		"--notify-keyspace-events", "K$")
 	r := &routingCase{relayCase: relayCase{spreadCluster: c, tag: "{none}"}, root: t}

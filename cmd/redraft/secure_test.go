@@ -172,6 +172,7 @@ func renewCertificates(t *testing.T, nodes []*process, ca *authority.Authority, 
 
 // TestTLSPortChanges: when the client port of a node changes, the other nodes must learn its new address.
 func TestTLSPortChanges(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t, 2)
 	port := freePorts(t, 1)[0]
 	nodes[1].must("CONFIG", "SET", "port", fmt.Sprint(port))
@@ -198,6 +199,7 @@ func TestTLSPortChanges(t *testing.T) {
 
 // TestTLSInsteadOfSecret: if the cluster port is reachable from other machines, a cluster needs either certificates or a secret.
 func TestTLSInsteadOfSecret(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "node"})
 	files := []string{"--bind", "0.0.0.0", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--check-config"}
@@ -209,6 +211,7 @@ func TestTLSInsteadOfSecret(t *testing.T) {
 
 // TestDevTLS: `redraft dev --tls-port` must give each node a TLS port.
 func TestDevTLS(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "dev"})
 	dev, nodes := newDev(t, "--tls-port", fmt.Sprint(consecutivePorts(t, 3)), "--",
@@ -229,6 +232,7 @@ func TestDevTLS(t *testing.T) {
 
 // TestSecurityPage runs the commands that docs/security.md contains.
 func TestSecurityPage(t *testing.T) {
+	t.Parallel()
 	requirePrograms(t, "openssl", "redis-cli")
 	page := readRepository(t, "docs/security.md")
 	blocks := map[string][]string{}
@@ -276,6 +280,7 @@ func TestSecurityPage(t *testing.T) {
 
 // TestRecoverOverTLS: `redraft recover` must find the other nodes when they use TLS, and must not take nodes for lost that refuse it.
 func TestRecoverOverTLS(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	config, _, _ := secureClient(t, ca)
 	nodes := []*process{newSecureNode(t, "node1", config, secureFlags(ca, ca, "node1")...).start()}

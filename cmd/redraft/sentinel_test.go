@@ -115,6 +115,7 @@ func keepConnection(t *testing.T, p *process) *client {
 
 // TestSentinelPortOfRemovedNode also checks that a member without a Sentinel port is not listed as a Sentinel.
 func TestSentinelPortOfRemovedNode(t *testing.T) {
+	t.Parallel()
 	first := newNode(t, "node1", patientFlags...).start().ready()
 	second := newNode(t, "node2", append([]string{"--join", first.addr}, patientFlags...)...)
 	sentinel := withSentinelPort(second)
@@ -127,6 +128,7 @@ func TestSentinelPortOfRemovedNode(t *testing.T) {
 }
 
 func TestSentinelPortWithTLS(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	config, _, _ := secureClient(t, ca)
 	p := newSecureNode(t, "node", config, secureFlags(ca, ca, "node")...)

@@ -22,6 +22,7 @@ func (faultThatIsNoted) AtOnce() bool { return true }
 // TestRestart: after an error that allows it, a node must restart itself with the same arguments. If it has run only for a short
 // time, the error must also allow a restart at once.
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	fault := fmt.Errorf("ended: %w", faultOfRaft{})
 	other := errors.New("the disk is broken")
 	for name, c := range map[string]struct {

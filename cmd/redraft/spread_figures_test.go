@@ -40,6 +40,7 @@ func (p *process) expectInfo(pairs ...string) {
 // TestSpreadFigures: INFO, the metrics and the console must cover the data groups, also those of which the node has no copy.
 func TestSpreadFigures(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	const keys = 200
 	c := startMonitoredSpread(t, 4)
 	p := c.nodes[0]

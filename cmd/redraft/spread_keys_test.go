@@ -10,6 +10,7 @@ import (
 // With four nodes, each node lacks a copy of one group, so the commands also go through a member.
 func TestSpreadKeyspace(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	const keys = 500
 	c := startUnspread(t, 4, "--enable-debug-command", "yes")
 	first := c.nodes[0]

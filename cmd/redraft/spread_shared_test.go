@@ -8,6 +8,7 @@ import (
 // TestSpreadSharedState changes users, parameters, functions and scripts at one node, and uses them at once at the next one, in all groups.
 // Each node has no copy of one of the four data groups.
 func TestSpreadSharedState(t *testing.T) {
+	t.Parallel()
 	c := startSpread(t, 4)
 	var keys []string
 	for _, p := range c.nodes {

@@ -147,6 +147,7 @@ func expectSubscribers(p *process, channel string, want int) error {
 // TestSubscribersOfLostNode: the subscribers of a node that is killed or suspended must soon not count any more. Clients that
 // subscribe at other nodes wait for it at most once.
 func TestSubscribersOfLostNode(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t, 3)
 	awaitCounting(t, nodes)
 	at := (leader(t, nodes) + 1) % 3

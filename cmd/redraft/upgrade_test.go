@@ -36,6 +36,7 @@ func buildOld(t *testing.T, commit string) string {
 // same data. The feature level must rise only when the last node has the new version. From then on, the old version must refuse
 // to run.
 func TestUpgrade(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipped with -short")
 	}

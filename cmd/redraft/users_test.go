@@ -12,6 +12,7 @@ import (
 // TestUsers changes users in a cluster of three nodes. Users that are set on one node must exist on all nodes. They must survive
 // the installation of a snapshot, a change of leader, and a restart.
 func TestUsers(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.acl")
 	if err := os.WriteFile(file, []byte("user default on nopass ~* &* +@all\nuser first on >one +@all ~f*\n"), 0o600); err != nil {
 		t.Fatal(err)
