@@ -9,6 +9,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 LDFLAGS := -s -w -X main.version=$(VERSION)
 IMAGE   ?= redraft
 FUZZTIME ?= 60s
+DETERMINISM_COMMANDS ?= 200000
 
 DIST       ?= dist
 DIST_ARCHS ?= amd64 arm64
@@ -65,67 +66,99 @@ image: build ## build the container image from the binary
 
 # --- tests -------------------------------------------------------------------------------------
 
+# The tests, the programs that they build and the linters all compile as `make build` does, so each package is compiled once. Only the
+# race detector needs a second build.
+GO_SHARED := CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
+GO_RACE   := CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
+GO_TEST   := $(GO_SHARED) test -vet=off
+
+# Most tests of nodes wait, so more of them run at once than a small machine has cores.
 .PHONY: test
 test: ## the tests, as a user would run them
-	$(GO) test -timeout 25m ./...
+	$(GO_TEST) -p 3 -parallel 3 -timeout 25m ./...
+
+# The sequences run side by side. The first needs most of the processors' time, and the second mostly waits. The third ends with work at a
+# low priority, which takes the time that the others leave.
+CHECK_SEQUENCES ?= 'test race' 'test-operations test-clients faults-short' 'test-interop nice:build-race nice:lint'
 
 .PHONY: check
-check: lint test test-clients test-interop test-operations test-poison race determinism fuzz-short faults-short ## what CI runs
+check: ## what CI runs: lint, test, race, test-operations, test-clients, test-interop and faults-short, side by side
+	$(GO_SHARED) build ./...
+	@.ci/side-by-side $(CHECK_SEQUENCES)
 
 .PHONY: lint
-lint: ## gofmt, vet and the linters
+lint: ## gofmt, vet and the linters, also for tests and for files with build tags
 	@out=$$(gofmt -l cmd fsm server snapshot cluster); test -z "$$out" || { echo "gofmt: $$out"; exit 1; }
-	$(GO) vet -tags operations ./...
-	$(GO) run $(STATICCHECK) -checks inherit,-ST1005 ./... # error texts are Redis' own
-	$(GO) run $(ERRCHECK) -ignoretests ./...
-	$(GO) run $(INEFFASSIGN) ./...
+	$(call lint-packages,operations,./...)
+	$(call lint-packages,poison,./fsm/arena)
+	$(call lint-packages,seededbug,./cluster ./server/mover)
+	$(call lint-packages,race,./server/socket)
+
+# lint-packages checks the packages $(2) with the build tag $(1). Error texts are Redis' own (ST1005). Tests may ignore the error of Close.
+define lint-packages
+$(GO_SHARED) vet -tags $(1) $(2)
+$(GO_SHARED) run $(STATICCHECK) -tags $(1) -checks inherit,-ST1005 $(2)
+$(GO_SHARED) run $(ERRCHECK) -tags $(1) -ignoretests $(2)
+$(GO_SHARED) run $(ERRCHECK) -tags $(1) -ignore '^Close$$' $(2)
+CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath -tags=$(1)" $(GO) run -tags= $(INEFFASSIGN) $(2)
+endef
 
 .PHONY: test-clients
 test-clients: ## client libraries and job queues against three nodes (Debian: python3-celery, python3-rq, ruby-sidekiq)
-	REDRAFT_CLIENTS=1 $(GO) test -count 1 -run TestClients -v -timeout 20m ./cmd/redraft
+	REDRAFT_CLIENTS=1 $(GO_TEST) -count 1 -run TestClients -v -timeout 20m ./cmd/redraft
 
 .PHONY: test-interop
 test-interop: ## data to and from redis-server: files, replicas, migration, backups
-	REDRAFT_INTEROP=1 $(GO) test -count 1 -run TestInterop -v -timeout 20m ./cmd/redraft
+	REDRAFT_INTEROP=1 $(GO_TEST) -count 1 -run TestInterop -v -timeout 20m ./cmd/redraft
 
 .PHONY: test-operations
 test-operations: ## stock clients through failovers, the tutorial, the handbook, packages, metrics and the console; needs root
-	REDRAFT_OPERATIONS=1 $(GO) test -tags operations -count 1 -run TestOperations -v -timeout 30m ./cmd/redraft
+	REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -count 1 -run TestOperations -v -timeout 30m ./cmd/redraft
 
 .PHONY: test-poison
 test-poison: ## the keyspace's tests with freed memory overwritten
-	$(GO) test -tags poison ./fsm/...
+	$(GO_TEST) -tags poison -timeout 25m ./fsm/...
+
+RACE_PACKAGES := ./cluster/... ./cmd/... ./server/... ./snapshot/...
 
 .PHONY: race
-race: ## the tests under the race detector, without the longest
-	$(GO) test -race -short -timeout 30m ./...
+race: ## the tests under the race detector, without the longest and without those of fsm
+	$(GO_RACE) test -race -vet=off -p 3 -short -timeout 30m $(RACE_PACKAGES)
+
+.PHONY: build-race
+build-race:
+	$(GO_RACE) build -race $(RACE_PACKAGES)
+
+.PHONY: race-fsm
+race-fsm: ## the tests of fsm under the race detector, without the longest
+	$(GO_RACE) test -race -vet=off -short -timeout 30m ./fsm/...
 
 .PHONY: determinism
-determinism: ## random commands on two machines, one of them restored now and then
-	$(GO) test -run Determinism ./fsm -determinism.commands 200000
+determinism: ## DETERMINISM_COMMANDS (200000) random commands on two machines, one of them restored now and then
+	$(GO_TEST) -run Determinism -timeout 60m ./fsm -determinism.commands $(DETERMINISM_COMMANDS)
 
 .PHONY: faults
 faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) under faults, from number FAULTS_FROM of seed FAULTS_SEED
-	$(GO) test -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.runs $(or $(FAULTS_RUNS),100) -faults.for $(FAULTS_FOR) \
+	$(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.runs $(or $(FAULTS_RUNS),100) -faults.for $(FAULTS_FOR) \
 	  -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' -faults.kinds '$(FAULTS_KINDS)'
 
 .PHONY: faults-short
 faults-short: ## five runs under faults and one with a spread cluster; which of them the commit says
 	@n=$$(printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || date +%y%j)) && set -x && \
-	  $(GO) test -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 5 -faults.for 12s \
+	  $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 5 -faults.for 12s \
 	  -faults.from $$((n % 8 * 5)) -faults.seed $$n && \
-	  $(GO) test -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 1 -faults.for 20s \
+	  $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 1 -faults.for 20s \
 	  -faults.kinds spread-step,spread-reshape -faults.from $$((n % 6)) -faults.seed $$n
 
 .PHONY: faults-spread
 faults-spread: ## as faults, with spread clusters whose slots move all the time; FAULTS_RUNS is 200 by default
-	$(GO) test -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.spread -faults.runs $(or $(FAULTS_RUNS),200) \
+	$(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.spread -faults.runs $(or $(FAULTS_RUNS),200) \
 	  -faults.for $(FAULTS_FOR) -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' \
 	  -faults.kinds '$(FAULTS_KINDS)'
 
 .PHONY: faults-bugs
 faults-bugs: ## see that runs under faults find mistakes made on purpose: FAULTS_BUGS (all) within FAULTS_BUGS_RUNS (30) runs
-	$(GO) test -count 1 -run TestFaultsFindBugs -v -timeout 0 ./cmd/faults -faults.bugs $(FAULTS_BUGS_RUNS) \
+	$(GO_TEST) -count 1 -run TestFaultsFindBugs -v -timeout 0 ./cmd/faults -faults.bugs $(FAULTS_BUGS_RUNS) \
 	  -faults.bug-names '$(FAULTS_BUGS)' -faults.seed $(FAULTS_SEED)
 
 .PHONY: fuzz
@@ -144,13 +177,16 @@ set -e; for p in $$($(GO) list ./...); do \
 endef
 
 .PHONY: nightly
-nightly: fuzz ## the long versions; results are in docs/testing.md
-	REDRAFT_NIGHTLY=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1 $(GO) test -tags operations -timeout 90m ./...
-	$(GO) test -run Determinism -timeout 60m ./fsm -determinism.commands 2000000
+nightly: ## what CI leaves out: long forms, limits on wall time, more passes over fsm, and fuzzing; needs hours on an idle machine
+	@DETERMINISM_COMMANDS=2000000 .ci/side-by-side 'test-long test-poison race-fsm determinism fuzz'
+
+.PHONY: test-long
+test-long: ## all tests in their long forms and with their limits on wall time, one at a time
+	REDRAFT_NIGHTLY=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -p 1 -parallel 1 -timeout 180m ./...
 
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers
-	REDRAFT_COMPOSE=1 $(GO) test -count 1 -run TestCompose -v -timeout 20m ./cmd/redraft
+	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m ./cmd/redraft
 
 .PHONY: conformance
 conformance: build ## Redis' own test suite; REDIS_SRC is its source, else apt-get source fetches it; UNITS="unit/sort …" NODES=3

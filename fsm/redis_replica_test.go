@@ -123,7 +123,7 @@ func startReplica(t *testing.T, l *testLog) *testReplica {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { r.link.Close() })
-	for in := bufio.NewReader(r.link); ; fmt.Fprint(r.link, "+OK\r\n") {
+	for in := bufio.NewReader(r.link); ; _, _ = fmt.Fprint(r.link, "+OK\r\n") {
 		var request reply.Recorder
 		if err := readReply(in, &request); err != nil {
 			t.Fatal(err)

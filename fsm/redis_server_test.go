@@ -57,11 +57,11 @@ func startRedis(t testing.TB, dir string) string {
 		t.Fatal(err)
 	}
 	ended := make(chan struct{})
-	go func() { server.Wait(); close(ended) }()
+	go func() { _ = server.Wait(); close(ended) }()
 	t.Cleanup(func() {
-		server.Process.Kill()
+		_ = server.Process.Kill()
 		<-ended
-		os.RemoveAll(short)
+		_ = os.RemoveAll(short)
 	})
 	for deadline := time.Now().Add(time.Minute); ; {
 		if c, err := net.Dial("unix", socket); err == nil {
@@ -115,7 +115,7 @@ func (r *redisClient) queue(words ...string) {
 func (r *redisClient) send() {
 	b := r.out
 	r.out = nil
-	go r.conn.Write(b)
+	go func() { _, _ = r.conn.Write(b) }()
 }
 
 // receive reads a reply.

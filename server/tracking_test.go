@@ -375,13 +375,13 @@ func BenchmarkTracked(b *testing.B) {
 		b.Run(mode, func(b *testing.B) {
 			n := start(b)
 			c := n.dial()
-			c.conn.SetDeadline(time.Now().Add(time.Hour))
+			_ = c.conn.SetDeadline(time.Now().Add(time.Hour))
 			if mode != "off" {
 				c.do("hello 3")
 			}
 			c.do("client tracking " + mode)
 			w := n.dial()
-			w.conn.SetDeadline(time.Now().Add(time.Hour))
+			_ = w.conn.SetDeadline(time.Now().Add(time.Hour))
 			b.Run("read", func(b *testing.B) { pipeline(b, c, "get k") })
 			b.Run("write", func(b *testing.B) { pipeline(b, w, "set j v") })
 		})

@@ -12,7 +12,7 @@ import (
 type streamText struct{ strings.Builder }
 
 func (s *streamText) line(format string, args ...any) error {
-	fmt.Fprintf(s, format+"\n", args...)
+	_, _ = fmt.Fprintf(s, format+"\n", args...)
 	return nil
 }
 

@@ -39,7 +39,8 @@ func unmountBelow(dir string) error {
 		if len(fields) < 2 || !strings.HasPrefix(fields[1], dir+"/") {
 			continue
 		}
-		if failed := syscall.Unmount(fields[1], syscall.MNT_DETACH); failed != nil {
+		failed := syscall.Unmount(fields[1], syscall.MNT_DETACH)
+		if failed != nil && !errors.Is(failed, syscall.EINVAL) && !errors.Is(failed, syscall.ENOENT) { // or another process was first
 			err = errors.Join(err, fmt.Errorf("unmounting %s: %w", fields[1], failed))
 		}
 	}

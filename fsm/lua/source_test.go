@@ -23,7 +23,7 @@ func names(n int) string {
 func replyOfSize(args [][]byte, out CommandReply) {
 	n := 0
 	if len(args) > 1 {
-		fmt.Sscan(string(args[1]), &n)
+		_, _ = fmt.Sscan(string(args[1]), &n)
 	}
 	switch string(args[0]) {
 	case "list":

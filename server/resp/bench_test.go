@@ -91,7 +91,7 @@ func BenchmarkConnWrite(b *testing.B) {
 	}
 	defer ln.Close()
 	client := dial(b, ln.Addr().String())
-	go io.Copy(io.Discard, client)
+	go func() { _, _ = io.Copy(io.Discard, client) }()
 	accepted, err := ln.Accept()
 	if err != nil {
 		b.Fatal(err)

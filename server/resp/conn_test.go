@@ -297,7 +297,7 @@ func TestConnWriteTimeout(t *testing.T) {
 			p := make([]byte, 64<<10)
 			for range 12 {
 				time.Sleep(2 * time.Second)
-				io.ReadFull(client, p)
+				_, _ = io.ReadFull(client, p)
 			}
 		}()
 		if n, err := conn.Write(make([]byte, 12*64<<10)); err != nil {

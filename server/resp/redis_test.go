@@ -166,12 +166,12 @@ func exchange(t *testing.T, addr, in string, closes bool) string {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
 	if _, err := io.WriteString(c, in); err != nil {
 		t.Fatal(err)
 	}
 	if !closes {
-		c.(*net.TCPConn).CloseWrite()
+		_ = c.(*net.TCPConn).CloseWrite()
 	}
 	out, err := io.ReadAll(c)
 	// A reset means that the server closed the connection without reading all input.

@@ -132,9 +132,9 @@ func TestRedisWriter(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
 	for _, version := range []int{2, 3} {
-		fmt.Fprintf(c, "HELLO %d\r\nDEBUG PROTOCOL null\r\n", version)
+		_, _ = fmt.Fprintf(c, "HELLO %d\r\nDEBUG PROTOCOL null\r\n", version)
 		hello := ""
 		for end := map[int]string{2: "$-1\r\n", 3: "_\r\n"}[version]; !strings.HasSuffix(hello, end); {
 			hello += readSome(t, c, 1)
@@ -173,7 +173,7 @@ func TestRedisWriter(t *testing.T) {
 			w.Double(f)
 			w.Int(1)
 		}
-		fmt.Fprint(c, script)
+		_, _ = fmt.Fprint(c, script)
 		want := string(w.Buf)
 		if got := readSome(t, c, len(want)); got != want {
 			t.Errorf("RESP%d:\nRedis   %q\nredraft %q", version, got, want)

@@ -25,7 +25,7 @@ func startModel(t *testing.T) *model {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	fmt.Fprintf(conn, "SET \"a\\x1b[2J日本\" %sEND\r\nRPUSH list %s\r\nQUIT\r\n", strings.Repeat("v", 300), strings.Repeat("element ", 70))
+	_, _ = fmt.Fprintf(conn, "SET \"a\\x1b[2J日本\" %sEND\r\nRPUSH list %s\r\nQUIT\r\n", strings.Repeat("v", 300), strings.Repeat("element ", 70))
 	_, _ = io.ReadAll(conn)
 	m, err := newModel(t.Context(), Options{Addr: addr, Dial: func(_ context.Context, addr string) (net.Conn, error) { return net.Dial("tcp", addr) }})
 	if err != nil {
