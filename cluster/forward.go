@@ -19,6 +19,9 @@ import (
 //
 // An error with NotLeader() means that the items were not applied and never will be, so they may be sent again. An error with Unknown()
 // means that nobody can tell. No sink is used after Forward has returned.
+//
+// ctx may have a method Withdrawn() bool. Forward calls it, on the caller's goroutine, right before it sends the frame again or after a
+// dial. If it returns true, Forward gives up.
 func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int, sinks []any) (answer []byte, index uint64, err error) {
 	g, err := n.group(number)
 	if err != nil {
@@ -81,17 +84,32 @@ const resendPause = 200 * time.Millisecond
 
 var errNoAnswer = errors.New("the leader's answer was lost, and this node's log does not tell either")
 
+var errWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")
+
+// isWithdrawn reports whether the caller of Forward no longer wants its frame to be sent.
+func isWithdrawn(ctx context.Context) bool {
+	w, ok := ctx.(interface{ Withdrawn() bool })
+	return ok && w.Withdrawn()
+}
+
 // forwardRequest sends a request, and waits until the leader's answer or this node's log tells the outcome.
 func (g *group) forwardRequest(ctx context.Context, r *proposal.Request, s sender) (answer []byte, index uint64, err error) {
 	calling, cancel := context.WithCancel(g.ctx)
 	defer cancel()
 	answers := make(chan sendResult, 1)
-	send := func(first bool) {
-		if !g.spawn(func() { answers <- s.send(calling, first) }) { // the group stops
-			answers <- sendResult{final: first, err: g.notLeader()}
+	first := true // no copy of the request has been sent
+	start := func(step func(ctx context.Context, first bool) sendResult) {
+		isFirst := first
+		if !g.spawn(func() { answers <- step(calling, isFirst) }) { // the group stops
+			answers <- sendResult{final: isFirst, err: g.notLeader()}
 		}
 	}
-	send(true)
+	if g.node.link.Connected(link.To(s.id, s.addr), callRequest) {
+		start(s.send)
+		first = false
+	} else {
+		start(s.connect)
+	}
 	var again <-chan time.Time // for a call that has failed: when it is repeated
 	for {
 		outcome, index, changed := r.Outcome()
@@ -105,13 +123,22 @@ func (g *group) forwardRequest(ctx context.Context, r *proposal.Request, s sende
 		}
 		select {
 		case a := <-answers:
-			if a.final {
+			switch {
+			case a.final:
 				return a.answer, 0, a.err
+			case !a.connected:
+				again = time.After(resendPause)
+			case !isWithdrawn(ctx):
+				start(s.send)
+				first = false
+			case first:
+				return nil, 0, g.notLeader()
+			default:
+				return nil, 0, &proposal.UnknownError{Cause: errWithdrawn}
 			}
-			again = time.After(resendPause)
 		case <-again:
 			again = nil
-			send(false)
+			start(s.connect)
 		case <-changed:
 		case <-ctx.Done():
 			return nil, 0, &proposal.UnknownError{Cause: context.Cause(ctx)}
@@ -131,9 +158,18 @@ type sender struct {
 
 // sendResult is the result of one attempt to send a request. If it is not final, the outcome is still open.
 type sendResult struct {
-	final  bool
-	answer []byte
-	err    error
+	final     bool
+	connected bool // nothing was sent, but there is a connection now
+	answer    []byte
+	err       error
+}
+
+// connect waits for a connection to the leader. That is a step of its own, because the request may be withdrawn during a dial.
+func (s sender) connect(ctx context.Context, first bool) sendResult {
+	if s.group.node.link.Connect(ctx, link.To(s.id, s.addr), callRequest) != nil {
+		return sendResult{final: first, err: &notLeader{id: s.id, addr: s.addr}}
+	}
+	return sendResult{connected: true}
 }
 
 // send sends the request once. A failure to reach the leader of the term is final only on the first attempt. On a later attempt, an

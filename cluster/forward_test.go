@@ -163,6 +163,29 @@ func TestLostRequest(t *testing.T) {
 	}
 }
 
+// withdrawable is a context for Forward whose request is withdrawn once the flag is set.
+type withdrawable struct {
+	context.Context
+	withdrawn *atomic.Bool
+}
+
+func (w withdrawable) Withdrawn() bool { return w.withdrawn.Load() }
+
+// TestWithdrawnRequest: the first copy of a request is lost, and its client leaves. The request must not be sent again.
+func TestWithdrawnRequest(t *testing.T) {
+	var withdrawn atomic.Bool
+	c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
+		if !withdrawn.Swap(true) {
+			return &proposal.UnknownError{Cause: errors.New("nothing was proposed")}
+		}
+		return propose()
+	})
+	_, _, err := c.followers()[0].Forward(withdrawable{testContext(t), &withdrawn}, 0, []byte("a=1"), 1, nil)
+	if n := c.leader().times("a=1"); !errors.Is(err, errWithdrawn) || n != 0 {
+		t.Errorf("Forward returned %v, and the item was applied %d times", err, n)
+	}
+}
+
 // TestEntryOfAnotherTerm: Raft puts an entry into the log in a later term than that in which it was proposed. No node may apply its items.
 func TestEntryOfAnotherTerm(t *testing.T) {
 	c := newRequestCluster(t, 3, avoidElections, nil)

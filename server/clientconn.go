@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -70,6 +72,21 @@ func (c *clientConn) received() bool {
 		n, _, _ = syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 	})
 	return n > 0
+}
+
+// hasEnded reports whether the client has closed the connection, or its own side of it. It reads ahead, because the end may be behind
+// commands that wait in the sockets. If there are more of these than ReadAhead takes, the kernel may still know.
+func (c *clientConn) hasEnded() bool {
+	if c.ReadAhead() {
+		return true
+	}
+	ended := false
+	c.withSocket(func(fd int) {
+		events := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+		n, _ := unix.Poll(events, 0)
+		ended = n > 0
+	})
+	return ended
 }
 
 // unix reports whether the client is connected to the Unix socket.

@@ -249,6 +249,9 @@ func (s *session) awaitLeader(number int, limit time.Duration) string {
 			err = c.AwaitRetry(ctx, number, attempts)
 		}
 		s.deadline.End()
+		if !heard || attempts > 0 {
+			s.noteDelay(began)
+		}
 		if heard {
 			break
 		}

@@ -283,8 +283,9 @@ func (s *session) awaitReadIndex() string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
+	changed := s.srv.root.nextLeaderChange()
 	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), rootGroup, false)
-	s.deadline.End()
+	s.endRequest(changed, outcomeOf(err))
 	return readError(err)
 }
 

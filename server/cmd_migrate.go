@@ -166,6 +166,9 @@ func (s *session) migrate(m *migration) (status, problem string) {
 		if len(moving) == 0 {
 			return "NOKEY", ""
 		}
+		if s.dropsWrite() {
+			return "", errNoLeader
+		}
 		_, secure := s.srv.ClusterTLS()
 		arrived, text := m.send(s.deadline, secure, moving)
 		changed, fault := s.deleteMigrated(m, arrived)

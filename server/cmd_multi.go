@@ -98,8 +98,9 @@ func (s *session) awaitOwnWritesIn(g *group) string {
 	if !last.behind {
 		return ""
 	}
+	changed := g.nextLeaderChange()
 	err := s.srv.cluster().WaitApplied(s.beginRequest(), g.number, last.index)
-	s.deadline.End()
+	s.endRequest(changed, outcomeOf(err))
 	if err != nil {
 		return errReadWait
 	}

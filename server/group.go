@@ -32,9 +32,10 @@ type group struct {
 	acknowledged  acknowledged
 	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to acknowledged
 	replicas      replicaCount
-	tallied       machineCounters // what the tally has of the machine's counters
-	groupMessages                 // messages.go
-	use           copyUse         // leaving.go
+	tallied       machineCounters                 // what the tally has of the machine's counters
+	groupMessages                                 // messages.go
+	use           copyUse                         // leaving.go
+	leaderChange  atomic.Pointer[<-chan struct{}] // see nextLeaderChange
 
 	// For commands that wait in the replicated state (waiters.go).
 	abandoned  abandonedCommands

@@ -19,6 +19,7 @@ type settings struct {
 	timeout       atomic.Int64                        // request-timeout, as a time.Duration
 	outputLimits  atomic.Pointer[config.OutputLimits] // client-output-buffer-limit
 	busyAfter     atomic.Int64                        // busy-reply-threshold in ms; 0 for no limit
+	election      atomic.Int64                        // see electionLimit, as a time.Duration; only tests change it
 	maxItem       int                                 // max-item-bytes, which does not change
 
 	changing sync.Mutex // held by CONFIG SET
@@ -26,6 +27,9 @@ type settings struct {
 
 // requestTimeout returns how long a request may wait for the cluster.
 func (s *settings) requestTimeout() time.Duration { return time.Duration(s.timeout.Load()) }
+
+// electionLimit returns how long a write may wait before it is dropped if its connection has ended.
+func (s *settings) electionLimit() time.Duration { return time.Duration(s.election.Load()) }
 
 // busyLimit returns for how long a script may run before it makes the node busy; 0 for no limit.
 func (s *settings) busyLimit() time.Duration {

@@ -106,6 +106,9 @@ func (s *session) waitPause(e *commandInfo, args [][]byte) bool {
 			s.wait(&blockedState{}, left, ended, nil)
 		}
 	}
+	if held && !s.closing && s.conn.hasEnded() { // the client may have left just before the pause ended
+		s.hangUp()
+	}
 	return held
 }
 

@@ -129,7 +129,14 @@ func (s *session) executeBatch(batch []byte) {
 		batch = rest
 		s.execute(s.argStorage.take(args))
 	}
+	if s.isAbandoned() { // these commands are behind one that was not executed
+		s.writes.clear()
+		s.reads.clear()
+	}
 	s.flushPending()
+	if !s.pinned {
+		s.endLeaderWait()
+	}
 	s.srv.stats.reads.Add(1)
 	s.srv.stats.commands.Add(uint64(s.executed))
 	s.appendPushes()
@@ -234,6 +241,10 @@ func (e *commandInfo) routeOf(m *fsm.Machine, args [][]byte) route {
 // runHandler runs a command by its handler, on the session. The reply is discarded if the session is silent afterwards, or if
 // silently is set and the command is not CLIENT REPLY ON.
 func (s *session) runHandler(e *commandInfo, args [][]byte, silently bool) {
+	if s.isAbandoned() { // perhaps only since the writes before it were flushed
+		s.closing = true
+		return
+	}
 	s.appendPushes()
 	s.command.Store(e)
 	if e.route != onSession {

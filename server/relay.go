@@ -21,6 +21,9 @@ import (
 // relayCheck is the interval at which a session that waits for a member checks whether that still makes sense.
 const relayCheck = 100 * time.Millisecond
 
+// errWriteDropped is the failure of a request that was not sent because of dropsWrite.
+var errWriteDropped = errors.New("the client has given up the write")
+
 // relaying holds the connections for relays, in both directions.
 type relaying struct {
 	relayPool *relay.Pool
@@ -87,6 +90,7 @@ type relayed struct {
 	number   int
 	leader   string        // of the group, when the request was sent
 	stream   *relay.Stream // nil if no member was reached, and after close
+	began    time.Time
 	sent     bool
 	wroteAt  uint64 // of the session, before the request
 	commands []*routedCommand
@@ -107,7 +111,7 @@ type relayed struct {
 
 // acquire returns a request to a member of a group that is ready to be sent, or has failed.
 func (s *session) acquire(number int) *relayed {
-	r := &relayed{s: s, number: number}
+	r := &relayed{s: s, number: number, began: time.Now()}
 	g := s.srv.clusterMap().Group(number)
 	if g != nil && !s.pinned {
 		s.worker.Load().HandOff()
@@ -117,13 +121,19 @@ func (s *session) acquire(number int) *relayed {
 	if r.stream == nil {
 		r.ended, r.err = true, relay.ErrNotRun
 	}
+	if r.ended || time.Since(r.began) > relayCheck { // a member does not answer
+		s.noteDelay(r.began)
+	}
 	return r
 }
 
 // send sends the request, unless it has failed.
 func (r *relayed) send(h relay.Header, commands []byte) {
+	if !r.readsOnly && r.s.dropsWrite() {
+		r.ended, r.err = true, errWriteDropped
+	}
 	if r.wroteAt = h.WroteAt; !r.ended {
-		h.Watching = r.stream == r.s.relays.Watched()
+		h.Watching, h.Confirms = r.stream == r.s.relays.Watched(), true
 		r.stream.Send(&h, commands)
 		r.sent = true
 	}
@@ -155,14 +165,23 @@ func (r *relayed) add(p relay.Part) {
 		if r.blocking && r.blocked == nil {
 			r.blocked = &blockedState{end: make(chan ending, 1), relayed: true}
 		}
+	case relay.Question:
+		if s.noteDelay(r.began); r.shouldGiveUp() || s.dropsWrite() {
+			r.stream.Close()
+		} else {
+			r.stream.Proceed()
+		}
 	case relay.Done:
-		r.ended, r.result = true, p.Result
+		if r.ended, r.result = true, p.Result; p.Result.Delayed {
+			s.noteDelay(r.began)
+		}
 		if index := p.Result.WroteAt; index > r.wroteAt {
 			*s.lastWriteIn(r.number) = ownWrite{group: r.number, index: index, behind: true}
 		}
 		s.srv.noteRelayed(r.number, max(p.Result.WroteAt, p.Result.Applied))
 	case relay.Failed:
 		r.ended, r.err = true, p.Err
+		s.noteDelay(r.began)
 		s.out.overflowed = s.out.overflowed || errors.Is(p.Err, relay.ErrOverflow)
 	}
 }
@@ -232,6 +251,9 @@ func (r *relayed) awaitData() {
 // failure returns the reply for a command that has got none: slotRefusal if it may be repeated, and otherwise the error for an unknown
 // outcome.
 func (r *relayed) failure() []byte {
+	if errors.Is(r.err, errWriteDropped) {
+		return resp.AppendError(nil, errNoLeader)
+	}
 	if errors.Is(r.err, relay.ErrNotRun) || r.readsOnly && !errors.Is(r.err, relay.ErrOverflow) && !r.s.killed.Load() {
 		return []byte(slotRefusal)
 	}

@@ -23,11 +23,12 @@ import (
 // A memberSession is a pinned session with its stream. It implements relay.Session.
 type memberSession struct {
 	*session
-	stream  *relay.Conn
-	client  string      // address of the client of the present request
-	times   []int64     // execution times of its commands so far, in ns
-	refused bool        // one of its writes or scripts has got slotRefusal
-	release func() bool // stops watching for the end of the session's group; nil before the first request
+	stream   *relay.Conn
+	client   string      // address of the client of the present request
+	times    []int64     // execution times of its commands so far, in ns
+	refused  bool        // one of its writes or scripts has got slotRefusal
+	confirms bool        // its origin decides whether a write that has waited is proposed
+	release  func() bool // stops watching for the end of the session's group; nil before the first request
 }
 
 // HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
@@ -141,7 +142,7 @@ func (m *memberSession) adopt(g *group, h *relay.Header) {
 		m.pinTo(g)
 	}
 	m.db, m.level, m.client, m.times, m.repeatWith = h.DB, h.Level, h.Addr, m.times[:0], nil
-	m.refused = false
+	m.refused, m.confirms, m.leaderWait.total = false, h.Confirms, 0
 	m.written = append(m.written[:0], ownWrite{group: g.number, index: h.WroteAt, behind: h.WroteAt != 0})
 	if m.out.protocol() != h.Protocol {
 		m.setProtocol(h.Protocol)
@@ -205,7 +206,7 @@ func (r groupReceiver) Wants(key []byte) bool { return r.group.owns(int(command.
 
 // result returns the result of the request that has just run.
 func (m *memberSession) result(h *relay.Header) relay.Result {
-	r := relay.Result{WroteAt: m.lastWrite().index, Dropped: m.group.ctx.Err() != nil, Times: m.times}
+	r := relay.Result{WroteAt: m.lastWrite().index, Dropped: m.group.ctx.Err() != nil, Delayed: m.leaderWait.total > 0, Times: m.times}
 	r.Applied, _ = m.group.machine.Applied()
 	if m.repeatWith != nil {
 		r.RepeatWith = resp.AppendCommand(nil, m.repeatWith)

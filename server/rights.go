@@ -215,8 +215,9 @@ func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) 
 // frame if this node did not know that entry, so reauthorizeAfter waits for it. If the user's rights are the same, it returns an empty
 // string, and the frame may be sent again. Otherwise it returns the error text for the client.
 func (s *session) reauthorizeAfter(index uint64) string {
+	changed := s.srv.root.nextLeaderChange()
 	err := s.srv.cluster().WaitApplied(s.beginRequest(), rootGroup, index)
-	s.deadline.End()
+	s.endRequest(changed, outcomeOf(err))
 	if err != nil || !s.authorization.renew(s.srv.access(), index) {
 		return errRights
 	}

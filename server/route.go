@@ -71,12 +71,17 @@ func (s *session) tryBatch(r *writeBatch) (o forward.Outcome, text string) {
 	if text := s.recheckACL(); text != "" {
 		return forward.StaleACL, text
 	}
+	if s.dropsWrite() {
+		return refusedHere, errNoLeader
+	}
 	replies := s.out.Buf // the replies of earlier commands; those of the entry are appended
 	s.out.times = s.out.times[:0]
 	r.cut(s.out)
+	changed := s.group.nextLeaderChange()
 	index, err := c.Propose(s.beginRequest(), s.group.number, r.items, r.local)
-	s.deadline.End()
-	switch o = outcomeOf(err); o {
+	o = outcomeOf(err)
+	s.endRequest(changed, o)
+	switch o {
 	case forward.Applied:
 		s.lastWrite().index = index
 		s.execTimes = append(s.execTimes, s.out.times...)
@@ -109,7 +114,7 @@ func (s *session) awaitRetry(t *retries) bool {
 	err := s.srv.cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), s.group.number, t.refused)
 	s.deadline.End()
 	t.refused++
-	s.delayed = true
+	s.noteDelay(now)
 	if e := s.command.Load(); e != nil && e.spec.Is(command.Blocking) && s.conn.ReadAhead() {
 		s.hangUp() // the command would take an element for a client that has left
 		return false
@@ -154,9 +159,12 @@ const refusedHere forward.Outcome = 255
 // an error text for every outcome but Applied.
 func (s *session) forward(items [][]byte) (a forward.Answer, text string) {
 	for {
-		out := s.newOutput(nil)
-		a = s.group.forward(s.beginRequest(), s.frame(s.group, items), out)
-		s.deadline.End()
+		if s.dropsWrite() {
+			return forward.Answer{Outcome: refusedHere}, errNoLeader
+		}
+		out, changed := s.newOutput(nil), s.group.nextLeaderChange()
+		a = s.group.forward(s.beginProposal(), s.frame(s.group, items), out)
+		s.endRequest(changed, a.Outcome)
 		s.out.overflowed = s.out.overflowed || a.Outcome == forward.Uncertain && out.overflowed
 		switch a.Outcome {
 		case forward.Applied:
@@ -238,14 +246,18 @@ func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, t
 	if refused != nil {
 		return nil, refusedHere, refused.first()
 	}
+	if s.dropsWrite() {
+		return nil, refusedHere, errNoLeader
+	}
 	out := s.newOutput(nil)
 	local := make([]any, len(items))
 	for i := range local {
 		local[i] = out
 	}
+	changed := s.group.nextLeaderChange()
 	index, err := c.Propose(s.beginRequest(), s.group.number, items, local)
-	s.deadline.End()
-	if o = outcomeOf(err); o != forward.Applied {
+	o = outcomeOf(err)
+	if s.endRequest(changed, o); o != forward.Applied {
 		return nil, o, outcomeText(o)
 	}
 	s.lastWrite().index = index
@@ -294,8 +306,9 @@ func (s *session) awaitLevelOf(first bool) string {
 	if l.Kind == consistency.Stale || l.Kind == consistency.Session && s.group.acknowledged.applied() && s.group.coversMessages() {
 		return ""
 	}
+	changed := s.group.nextLeaderChange()
 	err := s.waitFor(s.beginRequest(), s.group, l)
-	s.deadline.End()
+	s.endRequest(changed, outcomeOf(err))
 	return readError(err)
 }
 

@@ -141,7 +141,7 @@ func (s *session) awaitSlot(r *rerouting) bool {
 	if !now.Before(r.until) || s.srv.clusterMap() != r.tried {
 		return now.Before(r.until)
 	}
-	s.delayed = true
+	defer s.noteDelay(now)
 	defer func() { s.waited += time.Since(now) }()
 	defer s.deadline.End()
 	return awaitRoute(s.deadline.Begin(r.until.Sub(now)), changed, r.refused-1)

@@ -37,9 +37,10 @@ type groupBatch struct {
 	local    *group // nil if this node has no copy of the group
 	commands []*routedCommand
 
-	relayed *relayed       // if not local
-	answer  forward.Answer // for writes, if local
-	out     *output        // the same
+	relayed *relayed        // if not local
+	answer  forward.Answer  // for writes, if local
+	out     *output         // the same
+	changed <-chan struct{} // the same; see noteRequest
 }
 
 // splitByGroup returns the batches of the commands that have no reply yet.
@@ -140,11 +141,15 @@ func (s *session) submitBatches(batches []*groupBatch) {
 	if len(batches) == 0 {
 		return
 	}
+	if s.dropsWrite() {
+		for _, b := range batches {
+			b.answer.Outcome = refusedHere
+		}
+		return
+	}
 	defer s.srv.latencies.Since(stats.EventCommit, s.srv.latencies.Start())
-	ctx := s.beginRequest()
-	defer s.deadline.End()
+	ctx := s.beginProposal()
 	var others sync.WaitGroup
-	defer others.Wait()
 	for i, b := range batches {
 		items := make([][]byte, len(b.commands))
 		for j, c := range b.commands {
@@ -154,12 +159,17 @@ func (s *session) submitBatches(batches []*groupBatch) {
 			items[j] = c.item
 		}
 		f := s.frame(b.local, items)
-		b.out = s.newOutput(nil)
+		b.out, b.changed = s.newOutput(nil), b.local.nextLeaderChange()
 		if i == len(batches)-1 {
 			b.answer = b.local.submit(ctx, f, b.out)
 		} else {
 			others.Go(func() { b.answer = b.local.submit(ctx, f, b.out) })
 		}
+	}
+	others.Wait()
+	s.deadline.End()
+	for _, b := range batches {
+		s.noteRequest(b.changed, b.answer.Outcome)
 	}
 }
 
@@ -173,6 +183,8 @@ func (s *session) takeAnswer(b *groupBatch) (failure string) {
 			n := resp.ReplyLen(a.Replies)
 			c.reply, c.took, c.applied, a.Replies = a.Replies[:n:n], times[i], true, a.Replies[n:]
 		}
+	case a.Outcome == refusedHere:
+		b.fail(errNoLeader)
 	case repeatable(a.Outcome):
 		return outcomeText(a.Outcome)
 	case a.Outcome == forward.StaleACL:

@@ -204,6 +204,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.caughtUp = make(chan struct{})
 	s.settings.maxItem = int(o.Config.Int("max-item-bytes"))
+	s.settings.election.Store(int64(electionLimit(o.Config)))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.listeners = listen.NewSet(s.acceptFrom)
 	s.handshakeTimeout.Store(int64(handshakeTimeout))

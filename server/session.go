@@ -38,6 +38,7 @@ type session struct {
 	deadline   *deadline.Context                // context of requests to the cluster
 	events     *eventloop.Conn                  // the connection in the event loop
 	worker     atomic.Pointer[eventloop.Worker] // that serves the present turn
+	leaderWait leaderWait                       // decides whether a write is dropped
 
 	authorization    // who the client is (rights.go)
 	pendingCommands  // the current batch (batches.go)
@@ -69,6 +70,7 @@ type lifecycle struct {
 func newSession(srv *Server, id uint64, conn *clientConn) *session {
 	s := &session{srv: srv, id: id, conn: conn, group: srv.root, clustered: srv.clusterMode != nil && !conn.plain}
 	s.deadline = deadline.New(func() { s.worker.Load().HandOff() }) // while the client waits, others get their turns
+	s.leaderWait.proposal.Context, s.leaderWait.proposal.session = s.deadline, s
 	s.events = srv.loop.Add(s.turn)
 	s.out, s.created = newOutput(2, nil), time.Now()
 	s.outbox, s.subscriber = push.NewOutbox(receiver{s}), pubsub.NewSubscriber(receiver{s})

@@ -71,11 +71,12 @@ func (s *session) keepInRoot(e *commandInfo, source []byte) {
 		return
 	}
 	s.untimed(func() string {
-		ctx := s.beginRequest()
-		defer s.deadline.End()
-		if a := root.submit(ctx, s.srv.ownFrame(rootGroup, [][]byte{fsm.KeepScript(source)}), newOutput(2, nil)); a.Outcome == forward.Applied {
+		changed, ctx := root.nextLeaderChange(), s.beginRequest()
+		a := root.submit(ctx, s.srv.ownFrame(rootGroup, [][]byte{fsm.KeepScript(source)}), newOutput(2, nil))
+		if a.Outcome == forward.Applied {
 			_ = s.srv.cluster().WaitApplied(ctx, rootGroup, a.Index) // otherwise the next EVAL adds the script again
 		}
+		s.endRequest(changed, a.Outcome)
 		return ""
 	})
 }

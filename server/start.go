@@ -21,12 +21,12 @@ const startWait = 3 * time.Second
 func (s *session) awaitUsers() {
 	left := time.Duration(s.srv.startWait.Load()) - time.Since(s.srv.stats.started)
 	if left > 0 && !s.srv.ready.Load() {
-		s.delayed = true
 		select {
 		case <-s.srv.caughtUp:
 		case <-s.deadline.Begin(left).Done():
 		}
 		s.deadline.End()
+		s.noteDelay(s.created)
 		s.forgetUser()
 	}
 	if s.authenticated && !s.srv.leads() { // a password may just have been set through another node
@@ -145,7 +145,7 @@ func (s *session) awaitStart() string {
 	if s.srv.ready.Load() {
 		return ""
 	}
-	s.delayed = true
+	defer s.noteDelay(time.Now())
 	ctx := s.beginRequest()
 	defer s.deadline.End()
 	select {

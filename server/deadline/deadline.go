@@ -15,6 +15,7 @@ import (
 type Context struct {
 	timer      *time.Timer
 	beforeWait func()
+	began      time.Time // see Began
 
 	mu       sync.Mutex
 	done     chan struct{}
@@ -44,13 +45,17 @@ func (c *Context) Begin(timeout time.Duration) context.Context {
 	if c.err != nil && !c.canceled {
 		c.done, c.err = make(chan struct{}), nil
 	}
-	c.idle, c.deadline = false, time.Now().Add(timeout)
+	c.began = time.Now()
+	c.idle, c.deadline = false, c.began.Add(timeout)
 	if !c.canceled && (c.fires.IsZero() || c.fires.After(c.deadline)) {
 		c.fires = c.deadline
 		c.timer.Reset(timeout)
 	}
 	return c
 }
+
+// Began returns the time of the last call of Begin. It must not run at the same time as Begin.
+func (c *Context) Began() time.Time { return c.began }
 
 // End ends the request.
 func (c *Context) End() {

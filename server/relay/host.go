@@ -92,7 +92,7 @@ func (h *Host) answerHeartbeats(o origin, conn net.Conn) {
 }
 
 func (h *Host) serveStream(o origin, conn net.Conn, start func(*Conn) Session) {
-	c := &Conn{Conn: conn, requests: make(chan Request, 1), closing: make(chan struct{})}
+	c := &Conn{Conn: conn, requests: make(chan Request, 1), proceed: make(chan struct{}, 1), closing: make(chan struct{})}
 	var session Session
 	if h.add(o, c) {
 		defer h.remove(o, c)
@@ -133,6 +133,7 @@ func (h *Host) remove(o origin, c *Conn) {
 type Conn struct {
 	net.Conn
 	requests chan Request
+	proceed  chan struct{} // gets a value when the origin answers Confirm
 	closing  chan struct{} // closed by Close
 
 	mu      sync.Mutex
@@ -157,6 +158,18 @@ func (c *Conn) Begin() bool {
 	defer c.mu.Unlock()
 	c.running = !c.closed
 	return c.running
+}
+
+// Confirm asks the origin whether a write of the present request is still wanted, and waits for the answer. It returns false if the stream
+// ends instead. notify sends a notice. The request must have Header.Confirms.
+func (c *Conn) Confirm(notify func(notice []byte)) bool {
+	notify([]byte(noticeConfirm))
+	select {
+	case <-c.proceed:
+		return true
+	case <-c.closing:
+		return false
+	}
 }
 
 // End records that the answer to the request has been written, with its result.
@@ -214,6 +227,14 @@ func (c *Conn) dispatch(session Session, kind byte, body []byte) bool {
 	if kind == frameUnblockTimeout || kind == frameUnblockError {
 		session.Unblock(kind == frameUnblockError)
 		return true
+	}
+	if kind == frameProceed {
+		select {
+		case c.proceed <- struct{}{}:
+			return true
+		default: // nobody has asked
+			return false
+		}
 	}
 	request, err := parseRequest(body)
 	if kind != frameRequest || err != nil {

@@ -29,6 +29,7 @@ const (
 	frameRequest        = 1
 	frameUnblockTimeout = 2
 	frameUnblockError   = 3
+	frameProceed        = 4
 
 	frameHeadSize = 1 + 4
 	maxFrame      = 1<<31 - 1
@@ -72,11 +73,13 @@ type Header struct {
 	Multi bool
 	// Copies asks for the fields of the Result that say which nodes have the entry at WroteAt.
 	Copies bool
+	// Confirms says that the origin answers Conn.Confirm. Origins of earlier versions do not.
+	Confirms bool
 }
 
 // flags returns the fields that are encoded as bits, the lowest first.
-func (h *Header) flags() [8]*bool {
-	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies}
+func (h *Header) flags() [9]*bool {
+	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies, &h.Confirms}
 }
 
 // A Request is a header and complete commands in RESP. It may have no commands.
@@ -138,6 +141,8 @@ type Result struct {
 	Applied uint64
 	// Dropped says that the member has given up its copy of the group while the commands ran.
 	Dropped bool
+	// Delayed says that the commands have waited for a leader.
+	Delayed bool
 	// If Header.Copies was set, Local is 1 if the member has the entry at WroteAt on disk, and Replicas is how many other nodes have.
 	Local, Replicas int64
 	// RepeatWith is the command in RESP with which to repeat one that was refused after it had waited; empty if that is the same.
@@ -152,6 +157,7 @@ const (
 	noticeResult   = ">2\r\n$6\r\nresult\r\n"      // and a bulk string
 	noticeChanged  = ">2\r\n$10\r\ninvalidate\r\n" // and an array of keys, or a null
 	noticeWaiting  = ">1\r\n$7\r\nwaiting\r\n"
+	noticeConfirm  = ">1\r\n$7\r\nconfirm\r\n"
 	noticeClosing  = ">1\r\n$7\r\nclosing\r\n"
 	noticeOverflow = ">1\r\n$8\r\noverflow\r\n"
 )
@@ -167,6 +173,9 @@ func AppendResult(dst []byte, r Result) []byte {
 	body, flags := make([]byte, 0, 64), uint64(0)
 	if r.Dropped {
 		flags = 1
+	}
+	if r.Delayed {
+		flags |= 2
 	}
 	for _, n := range [...]uint64{r.WroteAt, r.Applied, flags, uint64(r.Local), uint64(r.Replicas)} {
 		body = binary.AppendUvarint(body, n)
@@ -184,7 +193,9 @@ func AppendResult(dst []byte, r Result) []byte {
 func parseResult(bulk []byte) (result Result, err error) {
 	_, body, _ := bytes.Cut(bulk, []byte("\r\n"))
 	r := wire.NewReader(bytes.TrimSuffix(body, []byte("\r\n")))
-	result.WroteAt, result.Applied, result.Dropped = r.Uvarint(), r.Uvarint(), r.Uvarint()&1 != 0
+	result.WroteAt, result.Applied = r.Uvarint(), r.Uvarint()
+	flags := r.Uvarint()
+	result.Dropped, result.Delayed = flags&1 != 0, flags&2 != 0
 	result.Local, result.Replicas, result.RepeatWith = int64(r.Uvarint()), int64(r.Uvarint()), r.Bytes()
 	for r.Len() > 0 {
 		result.Times = append(result.Times, int64(r.Uvarint()))

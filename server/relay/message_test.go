@@ -30,6 +30,12 @@ func TestGoldenBytes(t *testing.T) {
 	if got, err := parseResult(notice[len(noticeResult):]); err != nil || !reflect.DeepEqual(got, result) {
 		t.Errorf("the result was read as %+v, %v", got, err)
 	}
+	if got := appendRequest(nil, &Header{Protocol: 2, Confirms: true}, 0)[frameHeadSize:]; !bytes.HasPrefix(got, []byte("\x00\x00\x80\x02\x02")) {
+		t.Errorf("request with the flag 256: got %q", got)
+	}
+	if got, want := string(AppendResult(nil, Result{Delayed: true})), noticeResult+"$6\r\n\x00\x00\x02\x00\x00\x00\r\n"; got != want {
+		t.Errorf("result with the flag 2: got %q, want %q", got, want)
+	}
 	if got, want := string(opening(kindStream, 7)), "\x01\x02\x00\x00\x00\x00\x00\x00\x00\x07"; got != want {
 		t.Errorf("opening: got %q, want %q", got, want)
 	}

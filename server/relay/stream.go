@@ -18,12 +18,14 @@ const (
 // PartKind says what a Part is.
 type PartKind byte
 
-// The answer to a request consists of Reply parts, perhaps with a Waiting part between two replies, and then one Done or Failed.
+// The answer to a request consists of Reply parts, perhaps with Waiting and Question parts between two replies, and then one Done or
+// Failed.
 const (
-	Reply   PartKind = iota // Data is a reply, or a piece of one
-	Waiting                 // the present command has begun to wait
-	Done                    // all replies have been returned; see Result
-	Failed                  // see Err
+	Reply    PartKind = iota // Data is a reply, or a piece of one
+	Waiting                  // the present command has begun to wait
+	Done                     // all replies have been returned; see Result
+	Failed                   // see Err
+	Question                 // a write has waited for a leader, and the member holds it back until Stream.Proceed or Stream.Close
 )
 
 // A Part is a piece of the answer to a request.
@@ -100,10 +102,19 @@ func (s *Stream) Send(h *Header, commands []byte) {
 
 // Unblock asks the member to end the waiting of the present command, as CLIENT UNBLOCK does. The command still gets a reply.
 func (s *Stream) Unblock(withError bool) {
-	frame := [frameHeadSize]byte{frameUnblockTimeout}
 	if withError {
-		frame[0] = frameUnblockError
+		s.sendEmpty(frameUnblockError)
+	} else {
+		s.sendEmpty(frameUnblockTimeout)
 	}
+}
+
+// Proceed answers a Question: the member may propose the write.
+func (s *Stream) Proceed() { s.sendEmpty(frameProceed) }
+
+// sendEmpty sends a frame without a body. If that fails, it closes the stream.
+func (s *Stream) sendEmpty(kind byte) {
+	frame := [frameHeadSize]byte{kind}
 	if _, err := s.conn.Write(frame[:]); err != nil {
 		s.Close()
 	}
@@ -309,6 +320,11 @@ func (s *Stream) noticed(notice []byte) error {
 		if s.open {
 			s.parts = append(s.parts, Part{Kind: Waiting})
 		}
+	case noticeConfirm:
+		if !s.open {
+			return ErrLost
+		}
+		s.parts = append(s.parts, Part{Kind: Question})
 	case noticeClosing:
 		return ErrNotRun
 	case noticeOverflow:

@@ -71,7 +71,7 @@ const (
 // commands only, so the parser behind it meets no malformed, oversized, inline or incomplete input. The Conn answers invalid
 // input itself, once everything before it has been executed and answered, and the connection is then to be closed.
 //
-// Commands, Release, Receive, ReadAhead and Tidy must not run at the same time. The other methods may be used from any goroutine.
+// Commands, Release, Receive, ReadAhead, Offsets and Tidy must not run at the same time. The other methods may be used from any goroutine.
 //
 // Commands lie in the query buffer of the Conn and are not copied on the way to their handlers. The buffer grows with the data
 // that arrives, not with the lengths that a client announces.
@@ -89,6 +89,7 @@ type Conn struct {
 	inline     []byte // the last inline command, in RESP
 	pending    []byte // is inline if that has to wait until the commands before it are executed
 	readErr    error  // returned by the socket
+	received   int64  // bytes that have been read
 
 	authenticated atomic.Bool
 	used, free    atomic.Int64               // see QueryBuffer

@@ -32,6 +32,16 @@ func (c *Conn) ReadAhead() (gone bool) {
 	return false
 }
 
+// Offsets returns two offsets in the client's input. next lies within the first command that Commands has not returned, or at its
+// start. end is the number of bytes that have been read.
+func (c *Conn) Offsets() (next, end int64) {
+	next = c.received - int64(len(c.buf)-c.framer.start)
+	if len(c.pending) > 0 {
+		next--
+	}
+	return next, c.received
+}
+
 // receive reads from the socket once. It returns the number of bytes, and whether they fill the buffer. If nothing has arrived, there is no
 // error. If an error comes with bytes, only the next call returns it.
 func (c *Conn) receive() (n int, full bool, err error) {
@@ -44,7 +54,7 @@ func (c *Conn) receive() (n int, full bool, err error) {
 	c.makeRoom(c.size)
 	space := c.buf[len(c.buf):cap(c.buf)]
 	n, err = c.read(space)
-	c.buf = c.buf[:len(c.buf)+n]
+	c.buf, c.received = c.buf[:len(c.buf)+n], c.received+int64(n)
 	if n > 0 {
 		if c.options.Received != nil {
 			c.options.Received.Add(int64(n))
