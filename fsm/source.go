@@ -25,6 +25,7 @@ const (
 	ParamSourceUser      = "masteruser"
 	ParamSourcePassword  = "masterauth"
 	ParamSkipUnsupported = "migration-skip-unsupported"
+	ParamOneShard        = "migration-one-shard"
 )
 
 func sourceParameters() []*parameter.Spec {
@@ -36,6 +37,9 @@ func sourceParameters() []*parameter.Spec {
 				"join as a client, if it does not find their cluster port; empty for none"},
 		{Name: ParamSkipUnsupported, Kind: parameter.Bool, Default: "no", Level: levelMigration,
 			Help: "after REPLICAOF: leave out and count the keys of the other server that have no data type here, instead of stopping"},
+		// With OwnFirst it can be set for a migration that runs while the cluster is upgraded to its level.
+		{Name: ParamOneShard, Kind: parameter.Bool, Default: "no", Flags: parameter.OwnFirst, Level: levelSafeguards,
+			Help: "after REPLICAOF: follow a node of a Redis Cluster that does not have all slots, and copy only its shard, instead of stopping"},
 	}
 }
 

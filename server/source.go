@@ -46,7 +46,7 @@ func (s *Server) sourceSettings() migrator.Settings {
 	host, port := splitAddr(s.clientAddr(s.nodeID))
 	return migrator.Settings{User: current(fsm.ParamSourceUser), Password: current(fsm.ParamSourcePassword), TLS: s.JoinTLS(),
 		Timeout: time.Duration(s.config.Int("repl-timeout")) * time.Second, Host: host, Port: port,
-		SkipUnsupported: current(fsm.ParamSkipUnsupported) == "yes"}
+		SkipUnsupported: current(fsm.ParamSkipUnsupported) == "yes", OneShard: current(fsm.ParamOneShard) == "yes"}
 }
 
 // sourceGate refuses writes while the cluster follows a source, and reads while it has only a part of the data. The machine refuses them

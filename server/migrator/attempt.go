@@ -84,6 +84,10 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 		return permanent("the server at %s is a replica of this cluster; send REPLICAOF NO ONE to the side that is to accept writes",
 			a.addr)
 	}
+	if psync.unsure && psync.full {
+		a.c.Log.Warn("migration: the source refuses INFO, HELLO and CLUSTER; if it is a node of a Redis Cluster, only its own shard is copied, "+
+			"and redraft import copies all", "source", a.addr)
+	}
 	a.setLink(true, "")
 	to := fsm.Source{ID: psync.id, DB: from.DB, Skipped: from.Skipped}
 	if psync.full {

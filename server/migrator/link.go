@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	bufferBytes = 64 << 10 // size of the read buffer; also the longest line, and the longest reply in the handshake
+	bufferBytes = 64 << 10 // size of the read buffer; also the longest line, and the longest reply to ask
 	idLength    = 40       // of a replication id, and of the mark at the end of a snapshot
 	offsetLimit = 1 << 62  // an offset of the source must be smaller, so that adding to it does not overflow
 )
@@ -105,20 +105,53 @@ func (l *link) nextLine() (string, error) {
 }
 
 // ask sends a command, and returns the first line of the reply, with its type. For a string it returns $ and the string.
-func (l *link) ask(words ...string) (string, error) {
+func (l *link) ask(words ...string) (string, error) { return l.askUpTo(bufferBytes, words...) }
+
+// askUpTo is ask for a string of at most limit bytes.
+func (l *link) askUpTo(limit uint64, words ...string) (string, error) {
 	if err := l.send(words...); err != nil {
 		return "", err
 	}
 	line, err := l.nextLine()
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
-	case line[0] == '+' || line[0] == '-':
+	}
+	return l.readValue(line, limit, words[0])
+}
+
+// askWords is ask for a reply that may have arrays and integers. It returns all values that are not arrays, in their order.
+func (l *link) askWords(words ...string) (values []string, err error) {
+	const most = 1000 // values
+	if err := l.send(words...); err != nil {
+		return nil, err
+	}
+	for read, total := 0, 1; read < total; read++ {
+		line, err := l.nextLine()
+		if err != nil {
+			return nil, err
+		}
+		if n, err := strconv.Atoi(line[1:]); line[0] == '*' && err == nil && n >= 0 && n <= most-total {
+			total += n
+			continue
+		}
+		if line[0] != ':' {
+			if line, err = l.readValue(line, bufferBytes, words[0]); err != nil {
+				return nil, err
+			}
+		}
+		values = append(values, line)
+	}
+	return values, nil
+}
+
+// readValue reads the rest of a status, an error or a string that begins with line, in the reply to the command name.
+func (l *link) readValue(line string, limit uint64, name string) (string, error) {
+	if line[0] == '+' || line[0] == '-' {
 		return line, nil
 	}
 	n, err := strconv.ParseUint(line[1:], 10, 64)
-	if line[0] != '$' || err != nil || n > bufferBytes {
-		return "", fmt.Errorf("the answer to %s is not that of a Redis server: %.60q", words[0], line)
+	if line[0] != '$' || err != nil || n > limit {
+		return "", fmt.Errorf("the answer to %s is not that of a Redis server: %.60q", name, line)
 	}
 	b := make([]byte, n+2)
 	_, err = io.ReadFull(l.in, b)
@@ -176,6 +209,7 @@ type psyncReply struct {
 	full   bool   // a snapshot comes before the stream
 	id     string // of the stream
 	offset int64  // the bytes of the stream that come before what is sent
+	unsure bool   // the source has not told whether it is a node of a Redis Cluster
 }
 
 // handshake logs in as a replica, and asks for the stream id after offset. With an empty id it asks for a full sync.
@@ -187,6 +221,12 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 	if cluster != "" {
 		return psyncReply{}, permanent("the source is a redraft node; send REPLICAOF NO ONE, " +
 			"and use --join to become a member of its cluster")
+	}
+	known := s.OneShard
+	if !s.OneShard {
+		if known, err = l.checkAllSlots(); err != nil {
+			return psyncReply{}, err
+		}
 	}
 	for _, option := range [][]string{
 		{"REPLCONF", "listening-port", s.Port},
@@ -206,7 +246,9 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 	if err != nil {
 		return psyncReply{}, err
 	}
-	return parsePsyncReply(answer, id, offset)
+	psync, err := parsePsyncReply(answer, id, offset)
+	psync.unsure = !known
+	return psync, err
 }
 
 // parsePsyncReply parses the answer to a PSYNC for the stream id after an offset.

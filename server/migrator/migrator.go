@@ -1,7 +1,8 @@
 // Package migrator makes the cluster a replica of a Redis or Valkey server, its source. The state of the migration is in the machine
 // (fsm.Source). Whichever node leads connects to the source and goes on from there:
 //
-//  1. It makes the handshake of a replica, and sends PSYNC with the id and the offset that the machine has (link.go).
+//  1. It makes the handshake of a replica, and sends PSYNC with the id and the offset that the machine has (link.go). Before that it
+//     checks that the source is not one of several shards (shard.go).
 //  2. If the source answers with a snapshot, it reads each key into a scratch database, and proposes the keys in batches. The data count
 //     as complete only after the snapshot's checksum (load.go).
 //  3. It proposes the commands of the stream in batches, each with the offset at its end. A transaction is never divided. It
@@ -38,6 +39,7 @@ type Settings struct {
 	Timeout         time.Duration // of connecting, and of each read and write
 	Host, Port      string        // where clients reach this node; the source shows them, and connects there at a FAILOVER
 	SkipUnsupported bool          // leave out keys that have no data type here, instead of stopping
+	OneShard        bool          // follow a node of a Redis Cluster even if it does not have all slots
 }
 
 // Config connects a Migrator to its server. Any goroutine may call the functions.
