@@ -20,7 +20,8 @@ func dumpCommands() []*command.Spec {
 		{Name: "dump", Usage: "key", Group: "generic", Since: "2.6.0", Complexity: cost,
 			Summary: "Return the serialized value of a key, for RESTORE here or in Redis", Flags: command.ReadOnly,
 			Tips: []string{"nondeterministic_output"}, Keys: command.OneKey(command.RO | command.Access), Handler: handler(dumpCommand),
-			Differs: "Strings are not compressed. The parameter `rdb-version` chooses the version of the payload."},
+			Differs: "Strings are not compressed. The parameter `rdb-version` chooses the version of the payload. " +
+				"While it was never set, a hash with deadlines of fields has version 12, and everything else 10."},
 		{Name: "restore", Usage: usage, Group: "generic", Since: "2.6.0", Complexity: cost,
 			Summary: "Create a key from a serialized value that DUMP returned, here or in Redis", Flags: flags, Categories: command.CatDangerous,
 			Keys: keys, Check: checker(checkRestore), Handler: handler(restoreCommand),
@@ -40,15 +41,13 @@ func dumpCommand(ctx *commandContext) {
 	const factor = 5 // more expensive than a copy, because of the checksum
 	ctx.spendCopy(ref)
 	ctx.spend(factor * ctx.db.Size(ref) / bytesPerUnit)
-	version, deadlines := ctx.state.parameters.rdbVersion, ctx.db.FieldDeadlines(ref)
+	deadlines := ctx.db.FieldDeadlines(ref)
+	version := ctx.state.dumpVersion(deadlines)
 	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && deadlines > 0 {
 		const bytesConverted = 8 // bytes in a unit of work, if each element gets another form
 		ctx.spend(ctx.db.Size(ref) / bytesConverted)
 	}
-	ctx.scratch = ctx.db.AppendPayload(ctx.scratch[:0], ref, version)
-	if version < snapshot.VersionFieldDeadlines {
-		ctx.machine.reportLeftOut(version, LeftOut{FieldDeadlines: int64(deadlines)})
-	}
+	ctx.scratch = ctx.machine.appendPayload(ctx.scratch[:0], ctx.db, ref, version)
 	ctx.out.Bulk(ctx.scratch)
 }
 

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -81,8 +82,17 @@ func (e *Export) Release() { e.machine.release(e.view) }
 // LeftOut counts what a version of RDB had no place for.
 type LeftOut = snapshot.LeftOut
 
-// OnLeftOut sets a function that is called when an export or a payload of DUMP lacks something, because its version of RDB has no
-// place for it. The function is called from any goroutine, perhaps under the machine's lock. It must not call the machine.
+// appendPayload appends the payload of the value at ref, and reports what the version has no place for.
+func (m *Machine) appendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte {
+	if version < snapshot.VersionFieldDeadlines {
+		m.reportLeftOut(version, LeftOut{FieldDeadlines: int64(db.FieldDeadlines(ref))})
+	}
+	return db.AppendPayload(dst, ref, version)
+}
+
+// OnLeftOut sets a function that is called when an export, a payload of DUMP or the replication stream lacks something, because its
+// version has no place for it.
+// The function is called from any goroutine, perhaps under the machine's lock. It must not call the machine.
 func (m *Machine) OnLeftOut(warn func(version int, what LeftOut)) { m.onLeftOut.Store(&warn) }
 
 func (m *Machine) reportLeftOut(version int, what LeftOut) {

@@ -93,6 +93,9 @@ func levelCommand(ctx *commandContext) {
 			ctx.out.Error(errOnlyGroup0)
 			return
 		}
+		if ctx.state.level < levelSafeguards && level >= levelSafeguards {
+			ctx.setParameters(ctx.state.parameters.withoutDefaults())
+		}
 		ctx.state.level = level
 		ctx.state.sharedChanged()
 	}

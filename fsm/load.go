@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/acl"
@@ -62,6 +63,7 @@ type Loader struct {
 	options LoadOptions
 	summary LoadSummary
 
+	level  uint64 // the feature level of the cluster that has written the file
 	db     int    // the database that the RDB file has selected
 	last   []byte // the key that was read last
 	engine *lua.Engine
@@ -205,6 +207,8 @@ func (l *Loader) readAux(name string, value []byte) error {
 			err = errors.New("the snapshot is that of one group of a spread cluster, and has only a part of the data")
 		}
 		return err
+	case name == auxLevel:
+		l.level, _ = strconv.ParseUint(string(value), 10, 64) // 0 if it is damaged
 	case isParameter:
 		return l.readParameter(parameter, string(value))
 	case name == auxFormat, name == auxScript, name == auxLibrary, strings.HasPrefix(name, auxUser):
@@ -221,7 +225,7 @@ func (l *Loader) readParameter(name, value string) error {
 		return errors.New("it comes after a key")
 	}
 	l.summary.Own = true
-	if name != ParamRequirePass && slices.Contains(l.options.Fixed, name) {
+	if name != ParamRequirePass && slices.Contains(l.options.Fixed, name) || l.level < levelSafeguards && isExplicitDefault(name, value) {
 		return nil
 	}
 	defer l.scratch.publish() // for Run

@@ -57,7 +57,8 @@ const (
 	paramMoveRate      = "cluster-move-rate"
 )
 
-// notSet is in the place of a value that the cluster does not have; see parameter.OwnFirst. No such parameter accepts this text.
+// notSet is in the place of a value that the cluster does not have; see parameter.OwnFirst and parameter.Explicit. No such
+// parameter accepts this text.
 const notSet = "\n"
 
 // Parameters returns the replicated parameters: those that affect what commands do. Their values are part of the replicated
@@ -106,8 +107,10 @@ func Parameters() []*parameter.Spec {
 		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: levelFailover, Usage: "letters",
 			Help: "keyspace events that are published to subscribers, in Redis' letters: K and E for the channels, and classes such as A for nearly all; empty for none"},
 		{Name: ParamRDBVersion, Kind: parameter.Enum, Default: "10", Values: []string{"9", "10", "11", "12", "80"}, Level: levelMigration,
+			Flags: parameter.Explicit,
 			Help: "version of RDB for DUMP, MIGRATE, exports and replicas: 9 for Redis 5 and 6, 10 for 7.0, 11 for 7.2 and Valkey 8, " +
-				"12 for Redis 7.4, 80 for Valkey 9. Only 12 and 80 keep the deadlines of hash fields"},
+				"12 for Redis 7.4, 80 for Valkey 9. Only 12 and 80 keep the deadlines of hash fields. " +
+				"While this was never set, DUMP and MIGRATE use 12 for a hash that has some"},
 		{Name: paramHashEntries, Aliases: []string{"hash-max-ziplist-entries"}, Kind: parameter.Int, Default: "512", Max: most,
 			Help: "fields up to which a hash is a listpack"},
 		{Name: paramHashValue, Aliases: []string{"hash-max-ziplist-value"}, Kind: parameter.Memory, Default: "64", Max: most,
@@ -174,6 +177,8 @@ type parameters struct {
 	autoBalance  bool
 	moveRate     int64 // bytes a second
 
+	rdbVersionSet bool // see dumpVersion
+
 	// For replicas that are Redis servers.
 	pingPeriod, backlogTTL int64 // seconds
 	replicaVersion         int   // such as redis70
@@ -186,7 +191,7 @@ func defaultParameters() parameters {
 	p := parameters{}
 	for _, d := range Parameters() {
 		value := d.Default
-		if d.Is(parameter.OwnFirst) {
+		if d.Is(parameter.OwnFirst) || d.Is(parameter.Explicit) {
 			value = notSet
 		}
 		p.values = append(p.values, value)
@@ -221,7 +226,7 @@ func (p *parameters) setAt(level uint64, name, value string) error {
 // derive calculates the fields that commands read from p.values.
 func (p *parameters) derive() {
 	for i, d := range Parameters() {
-		n, _ := strconv.ParseInt(p.values[i], 10, 64) // 0 for text
+		n, _ := strconv.ParseInt(p.inForce(i, d), 10, 64) // 0 for text
 		switch d.Name {
 		case ParamDatabases:
 			p.databases = int(n)
@@ -246,7 +251,7 @@ func (p *parameters) derive() {
 		case ParamMinReplicas:
 			p.minReplicas = int(n)
 		case ParamRDBVersion:
-			p.rdbVersion = int(n)
+			p.rdbVersion, p.rdbVersionSet = int(n), p.values[i] != notSet
 		case ParamMaxLag:
 			p.maxLag = n
 		case paramPingPeriod:
@@ -295,12 +300,24 @@ func (p *parameters) derive() {
 	}
 }
 
-// settings returns the parameters that have a value, in the order of Parameters. It leaves out those of higher feature levels.
+// inForce returns the value of the i-th parameter, d, or notSet if each node uses its own.
+func (p *parameters) inForce(i int, d *parameter.Spec) string {
+	if p.values[i] == notSet && d.Is(parameter.Explicit) {
+		return d.Default
+	}
+	return p.values[i]
+}
+
+// settings returns what snapshots and the shared state have of the parameters at a feature level, in the order of Parameters.
 func (p *parameters) settings(level uint64) []Setting {
 	var settings []Setting
 	for i, d := range Parameters() {
-		if d.Level <= level && p.values[i] != notSet {
-			settings = append(settings, Setting{d.Name, p.values[i]})
+		value := p.values[i]
+		if level < levelSafeguards {
+			value = p.inForce(i, d)
+		}
+		if d.Level <= level && value != notSet {
+			settings = append(settings, Setting{d.Name, value})
 		}
 	}
 	return settings
@@ -308,7 +325,16 @@ func (p *parameters) settings(level uint64) []Setting {
 
 // Settings returns the values of all replicated parameters, in the order of Parameters. Those for which each node still uses its
 // own value are not among them (parameter.OwnFirst).
-func (m *Machine) Settings() []Setting { return m.parameters.Load().settings(NewestLevel) }
+func (m *Machine) Settings() []Setting {
+	var settings []Setting
+	p := m.parameters.Load()
+	for i, d := range Parameters() {
+		if value := p.inForce(i, d); value != notSet {
+			settings = append(settings, Setting{d.Name, value})
+		}
+	}
+	return settings
+}
 
 // Setting returns the value of a replicated parameter. ok is false if the cluster has none, and each node uses its own
 // (parameter.OwnFirst).
@@ -316,8 +342,8 @@ func (m *Machine) Setting(name string) (value string, ok bool) { return m.parame
 
 func (p *parameters) get(name string) (value string, ok bool) {
 	for i, d := range Parameters() {
-		if d.Name == name && p.values[i] != notSet {
-			return p.values[i], true
+		if d.Name == name && p.inForce(i, d) != notSet {
+			return p.inForce(i, d), true
 		}
 	}
 	return "", false

@@ -121,7 +121,7 @@ func (m *Machine) sendChanges() {
 	order := func(a, b changedKey) int { return cmp.Or(cmp.Compare(a.db, b.db), bytes.Compare(a.name, b.name)) }
 	slices.SortFunc(u.keys, order)
 	for _, k := range slices.CompactFunc(u.keys, func(a, b changedKey) bool { return order(a, b) == 0 }) {
-		m.state.sendKey(k.db, k.name)
+		m.sendKey(k.db, k.name)
 	}
 	if u.functions {
 		m.state.sendFunctions()
@@ -130,14 +130,15 @@ func (m *Machine) sendChanges() {
 }
 
 // sendKey sends the value of a key with its deadline, or that it does not exist.
-func (st *state) sendKey(number int, key []byte) {
+func (m *Machine) sendKey(number int, key []byte) {
+	st := m.state
 	s, db := &st.replication, st.databases[number]
 	ref, found := db.Find(key)
 	switch {
 	case !found:
 		s.Command(number, "DEL", key)
 	case s.Fits(db.Size(ref)):
-		payload := db.AppendPayload(nil, ref, st.parameters.streamRDBVersion())
+		payload := m.appendPayload(nil, db, ref, st.parameters.streamRDBVersion())
 		s.Command(number, "RESTORE", key, decimal(ref.Deadline()), payload, []byte("REPLACE"), []byte("ABSTTL"))
 	}
 }
@@ -188,4 +189,6 @@ func onlySince70(ctx *commandContext) {
 }
 
 // sendOwnKey sends the value of the command's first key.
-func (ctx *commandContext) sendOwnKey() { ctx.state.sendKey(ctx.number, ctx.args[ctx.spec.FirstKey()]) }
+func (ctx *commandContext) sendOwnKey() {
+	ctx.machine.sendKey(ctx.number, ctx.args[ctx.spec.FirstKey()])
+}

@@ -117,6 +117,13 @@ func (ctx *commandContext) sendMissingFields(h *value.Hash, fields [][]byte) {
 // a deadline with its full sync. With persist, HSET is sent to remove that deadline.
 func (ctx *commandContext) sendFieldDeadlines(h *value.Hash, fields [][]byte, persist bool) {
 	if ctx.state.parameters.replicaVersion < redis74 {
+		var lost LeftOut
+		for _, field := range fields {
+			if at, _ := h.Deadline(field); at != 0 {
+				lost.FieldDeadlines++
+			}
+		}
+		ctx.machine.reportLeftOut(ctx.state.parameters.streamRDBVersion(), lost)
 		if persist {
 			ctx.sendFieldValues(h, fields)
 		}

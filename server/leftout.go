@@ -21,7 +21,7 @@ func warnLeftOut(log *slog.Logger) func(version int, what fsm.LeftOut) {
 	return func(version int, what fsm.LeftOut) {
 		if what.FieldDeadlines > 0 && due(&deadlines) {
 			log.Warn("deadlines of hash fields were left out of data for another server, which cannot expire them by itself; "+
-				"to keep them, set rdb-version to 12 for Redis 7.4 or to 80 for Valkey 9",
+				"to keep them, set rdb-version to 12 for Redis 7.4 or to 80 for Valkey 9, and for replicas also repl-redis-version to 7.4",
 				"rdb-version", version, "deadlines", what.FieldDeadlines)
 		}
 		if what.Functions > 0 && due(&functions) {

@@ -81,7 +81,7 @@ func (p *process) endImport(signal syscall.Signal, status int) {
 // TestCopyBetweenClusters has what needs no redis-server: the flags, passwords, and the deadlines of fields.
 func TestCopyBetweenClusters(t *testing.T) {
 	from, to := newNode(t, "from").start(), newNode(t, "to").start()
-	from.ready().mustAll("CONFIG SET rdb-version 12", "HSET h a 1 b 2", "HEXPIRE h 100000 FIELDS 1 a", "SELECT 5", "SET s v EX 100000",
+	from.ready().mustAll("HSET h a 1 b 2", "HEXPIRE h 100000 FIELDS 1 a", "SELECT 5", "SET s v EX 100000",
 		"ACL SETUSER reader on >secret ~* &* +@all")
 	to.ready().mustAll("SELECT 7", "SET own v")
 	source, target := " redis://reader:secret@"+from.addr, " --to "+to.url()

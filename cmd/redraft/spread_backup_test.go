@@ -74,7 +74,6 @@ func TestSpreadBackup(t *testing.T) {
 		if i == len(files)-1 {
 			expectRun(t, 0, "compare --with "+restored.url()+" --to "+p.url())
 			expectRun(t, 0, "compare --with "+p.url()+" --to "+restored.url())
-			restored.must("CONFIG", "SET", "rdb-version", "12") // so that DUMP has the deadlines of fields
 			p.must("FLUSHALL")
 			p.must("FUNCTION", "FLUSH")
 			expectRun(t, 0, "import --from "+restored.url()+" --to "+p.url())

@@ -60,6 +60,9 @@ const (
 	Partial
 	// LastWins marks a MultiArg parameter whose lines do not add up: the last line or flag replaces the others.
 	LastWins
+	// Explicit parameters are replicated, and have another effect once they were set, even to their default. A new cluster gets one
+	// only if the file or the command line has it.
+	Explicit
 )
 
 // Settings gives the values of a node's parameters, by name.

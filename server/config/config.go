@@ -136,10 +136,13 @@ func (c *Config) Given(name string) bool {
 }
 
 // InitialSettings returns the values of the replicated parameters for a new cluster. It leaves out credentials that this node does not have
-// and other nodes may have (masterauth).
+// and other nodes may have (masterauth), and parameters with the flag parameter.Explicit that were not given.
 func (c *Config) InitialSettings() []fsm.Setting {
 	var seeds []fsm.Setting
 	for _, p := range c.table {
+		if p.Is(parameter.Explicit) && !c.Given(p.Name) {
+			continue
+		}
 		if p.Is(parameter.Replicated) && !(p.Is(parameter.OwnFirst|parameter.Sensitive) && c.Get(p.Name) == "") {
 			seeds = append(seeds, fsm.Setting{Name: p.Name, Value: c.Get(p.Name)})
 		}
@@ -165,6 +168,14 @@ func (c *Config) Current(p *parameter.Spec) string {
 		}
 	}
 	return c.Get(p.Name)
+}
+
+// wasSet reports whether the value in force of a parameter with the flag parameter.Explicit was set, and is not just the default.
+func (c *Config) wasSet(p *parameter.Spec) bool {
+	if cl, ok := c.cluster.(interface{ WasSet(name string) bool }); ok {
+		return cl.WasSet(p.Name)
+	}
+	return c.Given(p.Name)
 }
 
 // setByCluster reports whether CONFIG SET changes a parameter for the whole cluster.

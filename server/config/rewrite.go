@@ -32,6 +32,7 @@ func (c *Config) Rewrite(path string) error {
 // rewritten returns the text of a file, updated to the current values:
 //
 //   - The first line of a parameter whose value has changed is replaced. Its other lines are removed.
+//   - A parameter with the flag parameter.Explicit gets a line if it was set, even to its default, and gets none otherwise.
 //   - All other lines stay as they are: comments, directives without effect, and include. Included files are not changed.
 //   - Lines for the parameters that still have another value are added at the end.
 func (c *Config) rewritten(text []byte) ([]byte, error) {
@@ -48,7 +49,7 @@ func (c *Config) rewritten(text []byte) ([]byte, error) {
 		p := c.parameterOf(line)
 		if p == nil || !c.differs(file.config, p) {
 			b.WriteString(line + "\n")
-		} else if !replaced[p.Name] {
+		} else if !replaced[p.Name] && (!p.Is(parameter.Explicit) || c.wasSet(p)) {
 			replaced[p.Name] = true
 			b.WriteString(formatLine(p.Name, c.Current(p)) + "\n")
 		}
@@ -90,6 +91,9 @@ func (c *Config) missingLines(text []byte) ([]string, error) {
 
 // differs reports whether CONFIG REWRITE has to write a parameter, because file has another value than the current one.
 func (c *Config) differs(file *Config, p *parameter.Spec) bool {
+	if p.Is(parameter.Explicit) && c.wasSet(p) && !file.Given(p.Name) {
+		return true
+	}
 	return p.Accepted == nil && !p.Is(parameter.Secret) && file.Get(p.Name) != c.Current(p)
 }
 
