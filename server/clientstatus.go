@@ -106,7 +106,7 @@ func (s *session) appendLine(b []byte, now time.Time) []byte {
 		if len(b) > 0 && b[len(b)-1] != '\n' {
 			b = append(b, ' ')
 		}
-		b = append(append(append(b, name...), '='), value...)
+		b = append(append(append(b, name...), '='), resp.OneLine(value)...)
 	}
 	number := func(name string, n int64) { text(name, strconv.FormatInt(n, 10)) }
 	number("id", int64(s.id))

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 func infoCommands() []*command.Spec {
@@ -99,12 +100,7 @@ func infoCommand(s *session, args [][]byte, out reply.Sink) {
 }
 
 func (section *infoSection) write(b *strings.Builder, v *view) {
-	line := func(name, value string) {
-		b.WriteString(name)
-		b.WriteByte(':')
-		b.WriteString(value)
-		b.WriteString("\r\n")
-	}
+	line := func(name, value string) { resp.WriteInfoField(b, name, value) }
 	b.WriteString("# " + section.title + "\r\n")
 	for _, f := range section.fields {
 		line(f.name, f.value(v))

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/push"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 func monitorCommands() []*command.Spec {
@@ -67,7 +68,7 @@ func appendMonitorLine(dst []byte, at time.Time, db int, source string, args [][
 	dst = append(dst, " ["...)
 	dst = strconv.AppendInt(dst, int64(db), 10)
 	dst = append(dst, ' ')
-	dst = append(dst, source...)
+	dst = append(dst, resp.OneLine(source)...) // the path of a socket may contain anything
 	dst = append(dst, ']')
 	size := 2 // of the end of the line
 	for _, a := range args {

@@ -2,9 +2,12 @@ package server
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // replicationLines writes the section of Redis: the leader is a master, and a follower is a slave. A node that has not joined a
@@ -93,9 +96,14 @@ func commandstatsLines(v *view, line func(name, value string)) {
 	}
 }
 
+// errorstatsLines writes the numbers of errors by their codes. Scripts choose codes, and several of them may have the same name in INFO.
 func errorstatsLines(v *view, line func(name, value string)) {
+	counts := map[string]uint64{}
 	for kind, count := range v.srv.stats.errors.ByKind() {
-		line("errorstat_"+kind, fmt.Sprintf("count=%d", count))
+		counts[resp.InfoName(kind)] += count
+	}
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		line("errorstat_"+name, fmt.Sprintf("count=%d", counts[name]))
 	}
 }
 

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/mover"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // SpreadFigures describe the groups and the moves of a spread cluster, as one node sees them.
@@ -106,7 +108,8 @@ func groupLines(v *view, line func(name, value string)) {
 		} else if g.Copy {
 			role = "catching-up"
 		}
+		leader := cmp.Or(v.srv.clientAddr(g.Leader), resp.InfoName(g.Leader)) // an ID may contain a comma
 		line("group"+decimalOf(g.Number), fmt.Sprintf("role=%s,leader=%s,slots=%d,incoming=%d,bytes=%d,keys=%d,applied=%d",
-			role, v.srv.nodeName(g.Leader), g.Slots.Len(), g.Incoming.Len(), g.Bytes, g.Keys, g.Raft.Applied))
+			role, leader, g.Slots.Len(), g.Incoming.Len(), g.Bytes, g.Keys, g.Raft.Applied))
 	}
 }

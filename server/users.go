@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
@@ -33,7 +35,7 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 	users := s.onlyDefaultUser()
 	seen := map[string]bool{}
 	for _, line := range strings.Split(lines, "\n") {
-		words := strings.Fields(line)
+		words := strings.FieldsFunc(line, func(r rune) bool { return r < utf8.RuneSelf && unicode.IsSpace(r) }) // patterns may have the others
 		if len(words) == 0 {
 			continue
 		}

@@ -28,10 +28,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
@@ -58,6 +61,7 @@ var (
 	ErrDamaged = errors.New("has a damaged node.json: start with the --node-id that the node had and with --join, to fetch " +
 		"the data from the other nodes, or put a copy of that file back")
 
+	errNodeID     = errors.New("needs a --node-id that is UTF-8 text without control characters")
 	errOwnCluster = errors.New("belongs to another node, which is a cluster of its own: if a start without --join has created that " +
 		"by mistake, empty the directory first; to keep its data, choose another --dir")
 	errNoIdentity = errors.New("it names no node")
@@ -137,7 +141,7 @@ func (d *Dir) load(o *Options) error {
 	raw, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		d.newIdentity(o)
-		return nil
+		return d.checkNewID()
 	}
 	if err != nil {
 		return err
@@ -161,12 +165,21 @@ func (d *Dir) load(o *Options) error {
 		return fmt.Errorf("%w (its format is %d, this program knows %d)", ErrNewer, d.id.Format, identityFormatLoading)
 	case o.NodeID != "" && o.NodeID != d.id.NodeID && d.id.ClusterID == "":
 		d.id.NodeID = o.NodeID // the node has not joined yet, and is started with another id now
+		return d.checkNewID()
 	case o.NodeID != "" && o.NodeID != d.id.NodeID && o.CanRejoin && d.id.IsOnlyMember():
 		return fmt.Errorf("%w (it is of node %s, not %s)", errOwnCluster, d.id.NodeID, o.NodeID)
 	case o.NodeID != "" && o.NodeID != d.id.NodeID:
 		return fmt.Errorf("%w (it is of node %s, not %s)", ErrNode, d.id.NodeID, o.NodeID)
 	case o.LogStore != "" && o.LogStore != d.id.LogStore:
 		return fmt.Errorf("%w (it is %s, not %s)", ErrStore, d.id.LogStore, o.LogStore)
+	}
+	return nil
+}
+
+// checkNewID checks the ID of a new node, which replies and logs show. A member keeps any ID that it has, also in new groups.
+func (d *Dir) checkNewID() error {
+	if id := d.id.NodeID; d.stores != groupStores && (!utf8.ValidString(id) || strings.ContainsFunc(id, unicode.IsControl)) {
+		return fmt.Errorf("%w (not %q)", errNodeID, id)
 	}
 	return nil
 }

@@ -60,10 +60,23 @@ func (u *User) line(table *command.Table) string {
 
 // quoted returns a word in a form that command.SplitLine reads back.
 func quoted(word string) string {
-	if !strings.ContainsAny(word, `"'()`) {
+	if !strings.ContainsAny(word, `"'()`) || strings.HasPrefix(word, quotedRule) {
 		return word
 	}
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(word) + `"`
+}
+
+// quotedRule is the beginning of a rule that QuoteRule has quoted. No other rule begins with a quote.
+const quotedRule = `"+`
+
+// QuoteRule returns a rule as one word without white space, which Set and Load read back. Only a first argument can contain white space.
+// Such a rule is quoted, and has \x20 for a space: "+select|a\x20b". Any other text is returned as it is.
+func QuoteRule(rule string) string {
+	name, arg, _ := strings.Cut(rule, "|")
+	if !strings.HasPrefix(name, "+") || hasSpace(name) || !hasSpace(arg) {
+		return rule
+	}
+	return strings.ReplaceAll(string(command.AppendQuoted(nil, []byte(rule))), " ", `\x20`)
 }
 
 // style is the format of a description.
@@ -236,7 +249,7 @@ func (sum *summary) appendSingle(words []string, s *selector, i int) []string {
 	}
 	if !e.allowed {
 		for _, arg := range s.firstArguments(e.spec) {
-			words = append(words, "+"+e.spec.FullName()+"|"+arg)
+			words = append(words, QuoteRule("+"+e.spec.FullName()+"|"+arg))
 		}
 	}
 	return words

@@ -35,9 +35,9 @@ func FuzzRules(f *testing.F) {
 		for _, spec := range table.Public() {
 			u.Check(spec, [][]byte{[]byte(spec.Name), []byte("a"), []byte("b")})
 		}
-		// As in Redis, a description can be misread if a subcommand rule contains white space, quotes or
+		// As in Redis, a description can be misread if a selector contains quotes or
 		// parentheses, or if "*" is one of several patterns.
-		if text := u.Describe(table); !strings.ContainsAny(strings.Join(u.Words(), ""), " \t\r\n\v\f\x00") && text == strings.TrimPrefix(u.line(table), "user u ") {
+		if text := u.Describe(table); text == strings.TrimPrefix(u.line(table), "user u ") {
 			checkDescription(t, table, u)
 		}
 	})
@@ -47,19 +47,13 @@ func FuzzRules(f *testing.F) {
 func FuzzFile(f *testing.F) {
 	f.Add("user a on +get ~a (+set ~b)\nuser default off\n")
 	f.Add("user a on\n\nuser a off (\n# x\nuser b\t+x")
+	f.Add(`user a "+select|1\x20on" +select|a` + "\tb" + ` ("+select|a\nb)")`)
 	f.Add("user a (~\"a\\\"b\" ~'x' +get)")
 	table := testTable(f)
 	f.Fuzz(func(t *testing.T, text string) {
 		users, err := Load("file", text, table, false)
 		if err != nil {
 			return
-		}
-		for _, u := range users.All() {
-			for _, w := range u.Words() {
-				if strings.ContainsAny(w, " \t\r\n\v\f\x00") {
-					return // white space in a subcommand rule is misread; see FuzzRules
-				}
-			}
 		}
 		again, err := Load("file", users.Text(table), table, false)
 		if err != nil {

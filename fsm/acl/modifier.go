@@ -67,6 +67,13 @@ func translate(modifier string, table *command.Table) ([]string, error) {
 		return []string{"#" + Hash([]byte(modifier[1:]))}, nil
 	case modifier[0] == '<':
 		return []string{"!" + Hash([]byte(modifier[1:]))}, nil
+	case strings.HasPrefix(modifier, quotedRule):
+		rule, ok := command.SplitLine([]byte(modifier))
+		if !ok || len(rule) != 1 {
+			return nil, errSyntax
+		}
+		word, err := translateWord(string(rule[0]), table)
+		return []string{word}, err
 	case modifier[0] != '(' || !strings.HasSuffix(modifier, ")"):
 		word, err := translateWord(modifier, table)
 		return []string{word}, err

@@ -127,7 +127,7 @@ func clusterParameters() []*parameter.Spec {
 		{Name: "raft-port", Aliases: []string{"cluster-port"}, Kind: parameter.Int, Default: "0", Max: 65535, Flags: parameter.Immutable, Usage: "port",
 			Help: "port for the other nodes; 0 for the client port plus 10000"},
 		{Name: "announce-host", Aliases: []string{"replica-announce-ip", "slave-announce-ip", "cluster-announce-ip"},
-			Flags: parameter.Immutable, Usage: "host",
+			Flags: parameter.Immutable, Check: checkHost, Usage: "host",
 			Help: "host name or address at which clients and nodes reach this node; empty for the first address that it listens on"},
 		{Name: "join", Aliases: []string{"replicaof", "slaveof"}, Flags: parameter.Immutable | parameter.AliasMultiArg, Check: checkJoin,
 			Usage: "host:port[,host:port…]",

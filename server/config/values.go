@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
@@ -168,13 +169,24 @@ func checkJoin(value string) (string, error) {
 }
 
 // userLine returns the value of a user line: the name and the rules of the user. Passwords are replaced by their hashes.
+// The value is one line, and a rule with a first argument is one word of it.
 func userLine(words []string) string {
 	for i, w := range words {
 		if i > 0 && strings.HasPrefix(w, ">") {
 			words[i] = "#" + acl.Hash([]byte(w[1:]))
+		} else {
+			words[i] = strings.ReplaceAll(acl.QuoteRule(w), "\n", " ")
 		}
 	}
 	return strings.Join(words, " ")
+}
+
+// checkHost refuses a host that would add fields or lines to INFO, CLUSTER NODES or the events of Sentinel.
+func checkHost(host string) (string, error) {
+	if strings.ContainsFunc(host, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || r == ',' }) {
+		return "", errors.New("the host must not contain spaces, commas or control characters")
+	}
+	return host, nil
 }
 
 // AnnouncedPort returns the client port that this node announces to other nodes and their clients. As in Redis, it is the TLS

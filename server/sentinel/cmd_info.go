@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 func infoCommands() []*command.Spec {
@@ -41,11 +42,12 @@ func infoCommand(c *client, args [][]byte) {
 		}
 		var f fields
 		section.add(c.srv, &f)
-		text := "# " + section.title + "\r\n"
+		var text strings.Builder
+		text.WriteString("# " + section.title + "\r\n")
 		for pair := range slices.Chunk(f, 2) {
-			text += pair[0] + ":" + pair[1] + "\r\n"
+			resp.WriteInfoField(&text, pair[0], pair[1])
 		}
-		sections = append(sections, text)
+		sections = append(sections, text.String())
 	}
 	c.out.Text(strings.Join(sections, "\r\n")) // not a verbatim string, as in Redis Sentinel 7.0
 }

@@ -7,7 +7,19 @@ import (
 	"sync"
 )
 
-const maxErrorKinds = 128 // further ones count in the total only
+const maxErrorKinds = 128 // further ones count in the total only, unless they are the server's own
+
+// isOwnKind reports whether the server itself sends errors with this first word. Alerts depend on their counts, so they are kept even if
+// scripts have made up maxErrorKinds others.
+func isOwnKind(kind string) bool {
+	switch kind {
+	case "BUSY", "BUSYGROUP", "BUSYKEY", "CLUSTERDOWN", "CROSSSLOT", "DENIED", "ERR", "EXECABORT", "INVALIDOBJ", "IOERR", "LOADING", "MASTERDOWN",
+		"MISCONF", "MOVED", "NOAUTH", "NOGROUP", "NOMASTERLINK", "NOPERM", "NOPROTO", "NOREPLICAS", "NOSCRIPT", "NOTBUSY", "OOM", "READONLY",
+		"TOOLARGE", "TRYAGAIN", "UNBLOCKED", "UNCERTAIN", "UNKILLABLE", "WRONGPASS", "WRONGTYPE":
+		return true
+	}
+	return false
+}
 
 // Errors counts error replies, in total and by their first word, such as WRONGTYPE. The zero Errors is ready to use.
 type Errors struct {
@@ -31,7 +43,7 @@ func (e *Errors) Add(text string) {
 	if e.byKind == nil {
 		e.byKind = map[string]uint64{}
 	}
-	if _, known := e.byKind[kind]; known || len(e.byKind) < maxErrorKinds {
+	if _, known := e.byKind[kind]; known || len(e.byKind) < maxErrorKinds || isOwnKind(kind) {
 		e.byKind[strings.Clone(kind)]++
 	}
 }
