@@ -30,6 +30,9 @@ const (
 	// has a version. A data group begins with this level.
 	levelGroups = LevelGroups
 	// levelSafeguards closes ways in which a command lost data or passed its user's rights.
+	//   - ACL rules see all keys of the commands that a script calls (checkScript).
+	//   - DUMP keeps the deadlines of fields while rdb-version was never set (dumpVersion).
+	//   - migration-one-shard is a replicated parameter.
 	levelSafeguards = LevelSafeguards
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
