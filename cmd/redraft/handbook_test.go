@@ -57,9 +57,6 @@ func TestOperationsHandbook(t *testing.T) {
 		h.must("mkdir -p bin /var/lib/redraft; mount --bind " + bin + " bin; mount -t tmpfs -o size=160m,mode=755 disk /var/lib/redraft")
 	}
 	r.follow("Install")
-	for _, h := range r.hosts { // the test need not wait for 30 seconds
-		h.must("echo 'replace-timeout 8000' >> /etc/redraft/6379.conf")
-	}
 	r.follow("Configure and secure", "Watch", "Find the leader", "Put HAProxy in front", "Add a node")
 	r.awaitMembers(4)
 	r.follow("Remove a node")

@@ -26,6 +26,9 @@ Sets up a node as the systemd service redraft@PORT, and starts it. Asks for each
   --no-start         enable the service, but do not start it
 
 The script may be run again. It changes neither an existing configuration file nor data, and restarts no node.
+
+For a cluster, add the lines "bind 0.0.0.0", "cluster-secret SECRET" and "requirepass PASSWORD" to the file of each node. Give every node
+but the first the line "join HOST:PORT" with the address of the first. Then restart the nodes.
 END
 }
 
