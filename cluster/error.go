@@ -69,7 +69,7 @@ var (
 	errMemberAddr     = errors.New("this address is in use by a node with another id")
 	errMemberRunning  = errors.New("a node with this id is already running, at")
 	errMemberLast     = errors.New("the last voter can be neither removed nor demoted")
-	errNoMajorityLeft = errors.New("too few of the remaining voters answer, and the cluster could not go on: start them, or first remove those that are gone for good")
+	errNoMajorityLeft = errors.New("too few of the remaining voters are up and have caught up, and the cluster could not go on: start them, or first remove those that are gone for good")
 	errTargetNotVoter = errors.New("leadership can only be transferred to a voter")
 	errAlreadyLeader  = errors.New("this node is the leader already")
 	errMemberTimeouts = errors.New("all nodes must have the same profile and timeouts")

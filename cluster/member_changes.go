@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,7 +31,7 @@ func (c *memberChanges) promote(ctx context.Context, id string) error {
 		return err
 	}
 	if s.Suffrage != raft.Voter {
-		if err := c.checkMajority(ctx, append(c.group.members.voters(), s)); err != nil {
+		if err := c.checkMajority(ctx, append(c.group.members.voters(), s), id); err != nil {
 			return err
 		}
 	}
@@ -72,7 +73,7 @@ func (c *memberChanges) demote(ctx context.Context, id string) error {
 	if c.group.members.isLastVoter(s) {
 		return errMemberLast
 	}
-	if err := c.checkMajority(ctx, c.group.members.votersWithout(s)); err != nil {
+	if err := c.checkMajority(ctx, c.group.members.votersWithout(s), ""); err != nil {
 		return err
 	}
 	return c.change(ctx, func() raft.Future { return c.group.raft.DemoteVoter(s.ID, 0, proposal.Timeout) })
@@ -161,7 +162,7 @@ func (c *memberChanges) remove(ctx context.Context, id string) error {
 	if g.members.isLastVoter(s) {
 		return errMemberLast
 	}
-	if err := c.checkMajority(ctx, g.members.votersWithout(s)); err != nil {
+	if err := c.checkMajority(ctx, g.members.votersWithout(s), ""); err != nil {
 		return err
 	}
 	self := id == g.node.id
@@ -285,42 +286,29 @@ func (c *memberChanges) target(id string) (raft.Server, error) {
 	return s, nil
 }
 
-// askAgainPause is how long checkMajority waits before it asks a voter again.
-const askAgainPause = 50 * time.Millisecond
-
-// checkMajority returns an error unless a majority of voters answers. They are the voters after a change of the membership that
-// is about to be made. A change takes effect before it is committed, so without a majority it could be neither committed nor
-// undone.
-func (c *memberChanges) checkMajority(ctx context.Context, voters []raft.Server) error {
+// checkMajority returns an error unless a majority of voters is current. They are the voters after a change of the membership that this
+// node, the leader, is about to make. A change takes effect before it is committed, so without a majority it could be neither committed nor
+// undone. The member with the id promoted, if there is one, only has to answer.
+func (c *memberChanges) checkMajority(ctx context.Context, voters []raft.Server, promoted string) error {
 	g := c.group
 	ctx, cancel := context.WithTimeout(ctx, statusInterval)
 	defer cancel()
-	answers := make(chan bool, len(voters))
+	var ids []string
 	for _, v := range voters {
-		go func() {
-			if v.ID == g.node.raftID() {
-				answers <- true
-				return
-			}
-			_, err := g.peers.request(ctx, v)
-			for err != nil && ctx.Err() == nil { // a connection may just have broken
-				select {
-				case <-ctx.Done():
-				case <-time.After(askAgainPause):
-					_, err = g.peers.request(ctx, v)
-				}
-			}
-			answers <- err == nil
-		}()
+		ids = append(ids, string(v.ID))
 	}
-	reached := 0
-	for range voters {
-		if <-answers {
-			reached++
+	mark := leaderMark{id: g.node.id, term: g.raft.CurrentTerm(), last: g.raft.LastIndex()}
+	err := g.node.pollUntil(ctx, g.number, mark, ids, func(voters []Voter) error {
+		if i := slices.IndexFunc(voters, func(v Voter) bool { return v.ID == promoted && v.State == VoterBehind }); i >= 0 {
+			voters[i].State = VoterCurrent
 		}
-		if reached > len(voters)/2 {
-			return nil
-		}
+		return CheckMajority(g.number, voters, "")
+	})
+	switch {
+	case err == nil:
+		return nil
+	case g.leadership.Load() == nil:
+		return g.notLeader()
 	}
-	return errNoMajorityLeft
+	return fmt.Errorf("%w (%w)", errNoMajorityLeft, err)
 }

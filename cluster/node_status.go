@@ -16,6 +16,7 @@ type nodeStatus struct {
 	wallClock      int64  // in ms since the epoch
 	isLeader       bool
 	isReplica      bool     // Options.Replica
+	isStopping     bool     // Options.Stopping, or it has met a fatal error
 	callerIsMember bool     // the node that asks is a member, as far as this node knows
 	leaderID       string   // the leader, as far as this node knows
 	clientAddr     string   // its address for clients
@@ -32,6 +33,7 @@ const (
 	statusIsLeader       byte = 1 << 0
 	statusCallerIsMember byte = 1 << 1
 	statusIsReplica      byte = 1 << 2
+	statusIsStopping     byte = 1 << 3
 
 	// statusFixedSize is the size of a status up to its strings: version, flags, and four numbers.
 	statusFixedSize = 2 + 4*8
@@ -45,6 +47,9 @@ func (s *nodeStatus) encode() []byte {
 	}
 	if s.isReplica {
 		flags |= statusIsReplica
+	}
+	if s.isStopping {
+		flags |= statusIsStopping
 	}
 	if s.callerIsMember {
 		flags |= statusCallerIsMember
@@ -76,6 +81,7 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	s := nodeStatus{
 		isLeader:       b[1]&statusIsLeader != 0,
 		isReplica:      b[1]&statusIsReplica != 0,
+		isStopping:     b[1]&statusIsStopping != 0,
 		callerIsMember: b[1]&statusCallerIsMember != 0,
 		term:           binary.BigEndian.Uint64(b[2:]),
 		lastIndex:      binary.BigEndian.Uint64(b[10:]),
@@ -127,6 +133,7 @@ func (g *group) ownStatus(caller string) *nodeStatus {
 		wallClock:      g.options.WallClock().UnixMilli(),
 		isLeader:       g.leadership.Load() != nil,
 		isReplica:      g.options.Replica,
+		isStopping:     g.options.Stopping() || g.transport.Silenced(),
 		callerIsMember: member,
 		leaderID:       leader,
 		clientAddr:     g.options.ClientAddr,

@@ -87,6 +87,8 @@ type Options struct {
 	IsStandby func(id string) bool
 	// WantsVote reports whether this node, which has joined, may ask for its vote now. nil: it asks at once.
 	WantsVote func() bool
+	// Stopping reports whether this node has begun to shut down. Then other nodes do not rely on it; see CheckMajority. It may be nil.
+	Stopping func() bool
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
 	OnBound func(addr string)
 	// ChooseFirstData chooses the data with which a new cluster begins; nil data mean an empty cluster. It is called once, after Dir is
@@ -246,6 +248,9 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.WantsVote == nil {
 		o.WantsVote = func() bool { return true }
+	}
+	if o.Stopping == nil {
+		o.Stopping = func() bool { return false }
 	}
 	if o.Fatal == nil {
 		o.Fatal = func(error) {}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,9 @@ func raftCommands() []*command.Spec {
 				Flags: look, Tips: []string{"nondeterministic_output"}, Handler: handler(raftMembers)},
 			{Name: "ready", Summary: "Return OK if this node can serve clients: it has caught up, and reaches a leader with a majority",
 				Complexity: "O(1)", Flags: look | command.NoAuth, Level: fsm.LevelFailover, Handler: handler(raftReady)},
+			{Name: "safetostop", Summary: "Return OK if this node can be stopped now without any group losing its majority",
+				Complexity: "O(N) where N is the number of groups", Flags: look | command.NoAuth | command.NoMulti,
+				Level: fsm.LevelSafeguards, Handler: handler(raftSafeToStop)},
 			{Name: "add", Usage: "id host:port", Summary: "Add a node with this ID, and its address for other nodes",
 				Complexity: "O(1)", Flags: change, Handler: handler(raftAdd)},
 			{Name: "remove", Usage: "node", Summary: "Remove a node permanently; node is its address or its ID", Complexity: "O(1)", Flags: change,
@@ -59,6 +63,7 @@ func raftAdd(s *session, args [][]byte, out reply.Sink) {
 func raftRemove(s *session, args [][]byte, out reply.Sink) {
 	s.administerMember(out, string(args[2]), func(c Cluster, ctx context.Context, group int, id string) error {
 		if c.Leads(group) {
+			s.worker.Load().HandOff() // CheckRemove asks other nodes
 			if err := s.srv.CheckRemove(id); err != nil {
 				return err
 			}
@@ -191,6 +196,22 @@ func raftReady(s *session, _ [][]byte, out reply.Sink) {
 		return
 	}
 	out.Status("OK")
+}
+
+// raftSafeToStop needs no authentication, like RAFT READY. Only a client that has authenticated gets the names of nodes.
+func raftSafeToStop(s *session, _ [][]byte, out reply.Sink) {
+	okOrError(out, s.untimed(func() string {
+		s.worker.Load().HandOff()
+		err := s.srv.CheckSafeToStop()
+		var brief interface{ Summary() string }
+		switch {
+		case err == nil:
+			return ""
+		case errors.As(err, &brief) && !s.isAuthenticated():
+			return "ERR " + brief.Summary()
+		}
+		return "ERR " + oneLine(err.Error())
+	}))
 }
 
 func raftStatus(s *session, _ [][]byte, out reply.Sink) {

@@ -18,6 +18,7 @@ type membership struct {
 	lastLeader  atomic.Value  // string; see lastKnownLeader
 
 	controller atomic.Pointer[controller.Controller] // set by Attach, before attached
+	stopChecks stopChecks
 }
 
 // attachment holds the Cluster, so that an atomic pointer can refer to it.

@@ -82,7 +82,7 @@ func (s *Server) IsStandby(id string) bool {
 }
 
 // CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
-// group 0.
+// group 0. It asks the voters of these groups, and may wait for request-timeout.
 func (s *Server) CheckRemove(id string) error {
 	switch {
 	case !s.clusterMap().IsSpread():
@@ -90,5 +90,8 @@ func (s *Server) CheckRemove(id string) error {
 	case s.cluster() == nil:
 		return errNotReady
 	}
-	return s.controller.Load().CheckRemove(id)
+	if err := s.controller.Load().CheckRemove(id); err != nil {
+		return err
+	}
+	return s.checkGroupsOf(id)
 }

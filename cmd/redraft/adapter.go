@@ -24,7 +24,10 @@ type member struct {
 	caughtUp    atomic.Bool
 }
 
-var _ server.Cluster = (*member)(nil)
+var (
+	_ server.Cluster = (*member)(nil)
+	_ server.Poller  = (*member)(nil)
+)
 
 func newMember(n *cluster.Node) *member {
 	var b [8]byte

@@ -20,8 +20,9 @@ func subcommands() []subcommand {
 	return []subcommand{
 		{"dev", "[--nodes 3] [--port 7001] [--http-port 8001] [--dir DIR] [--restore PATH] [-- node flags]",
 			"run a cluster on this machine in the foreground; Ctrl-C stops it", dev},
-		{"ping", "[--host 127.0.0.1] [--port 6379] [--ready]",
-			"exit with status 0 if a node runs, or with --ready, if it can serve clients", ping},
+		{"ping", "[--host 127.0.0.1] [--port 6379] [--ready] [--safe-to-stop] [--wait 5m]",
+			"exit with status 0 if a node runs; with --ready, if it can serve clients; " +
+				"with --safe-to-stop, if every group keeps its majority without it", ping},
 		{"top", "[--host 127.0.0.1] [--port 6379] [--user name] [--pass password] [--tls]",
 			"watch a node and its cluster in the terminal: nodes, charts, events, slow log, clients and keys", runTop},
 		{"recover", "[file] [flags]",

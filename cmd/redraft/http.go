@@ -54,6 +54,7 @@ func newHTTPServer(running context.Context, c *config.Config, srv *server.Server
 	}
 	h.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
 	h.mux.Handle("GET /readyz", readyHandler(running, srv))
+	h.mux.Handle("GET /safe-to-stop", safeToStopHandler(srv))
 	if c.Int("http-port") != 0 {
 		h.metrics = metrics.New(srv, version, log)
 		h.mux.Handle("GET /metrics", h.metrics.Handler())
@@ -113,6 +114,17 @@ func readyHandler(running context.Context, srv *server.Server) http.HandlerFunc 
 			writeText(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
 		} else {
 			writeText(w, http.StatusOK, "ready")
+		}
+	}
+}
+
+// safeToStopHandler answers 200 if no group needs this node for its majority, and otherwise 503 with the reason.
+func safeToStopHandler(srv *server.Server) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if err := srv.CheckSafeToStop(); err != nil {
+			writeText(w, http.StatusServiceUnavailable, "not safe to stop: "+oneLine(err.Error()))
+		} else {
+			writeText(w, http.StatusOK, "safe to stop")
 		}
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -19,36 +20,88 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
+// pingPause is the time between two attempts of ping with --wait.
+const pingPause = 500 * time.Millisecond
+
 // ping succeeds if a node runs: it answers and belongs to a cluster, with or without a leader. A node that asks for a password
-// or is in protected mode runs too. With --ready, the node must also be able to serve clients.
+// or is in protected mode runs too. With --ready, the node must also be able to serve clients. With --safe-to-stop, no group may need it.
 func ping(args []string) error {
 	flags := subFlags("ping")
+	var p pinger
 	host := flags.String("host", "127.0.0.1", "host of the node")
 	port := flags.IntP("port", "p", 6379, "client port of the node")
-	password := flags.StringP("pass", "a", "", "`password` of the default user; none is needed, but a wrong one fails")
-	timeout := flags.Duration("timeout", 5*time.Second, "limit for connecting and the reply")
-	ready := flags.Bool("ready", false, "fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
-	tlsFlags := newTLSFlags(flags)
+	flags.StringVarP(&p.password, "pass", "a", "", "`password` of the default user; none is needed, but a wrong one fails")
+	flags.DurationVar(&p.timeout, "timeout", 5*time.Second, "limit for connecting and the reply")
+	flags.BoolVar(&p.ready, "ready", false, "fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
+	flags.BoolVar(&p.safeToStop, "safe-to-stop", false, "fail unless the node can be stopped now without any group losing its majority")
+	wait := flags.Duration("wait", 0, "after a failure, try again until this much time has passed")
+	p.tls = newTLSFlags(flags).config
 	if done, err := parseSub(flags, args, 0); done || err != nil {
 		return err
 	}
-	secure, err := tlsFlags.config(*host)
-	if err != nil {
+	if *wait < 0 {
+		return errors.New("ping: --wait must not be negative")
+	}
+	if _, err := p.tls(*host); err != nil {
 		return fmt.Errorf("ping: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), *timeout)
+	for end, said := time.Now().Add(*wait), ""; ; time.Sleep(pingPause) {
+		err := p.attempt(net.JoinHostPort(*host, strconv.Itoa(*port)))
+		if err == nil || !time.Now().Before(end) {
+			return err
+		}
+		if text := oneLine(err.Error()); text != said {
+			said = text
+			fmt.Fprintln(os.Stderr, "waiting: "+text)
+		}
+	}
+}
+
+// pinger has the flags of ping that concern one attempt.
+type pinger struct {
+	password          string
+	timeout           time.Duration
+	ready, safeToStop bool
+	tls               func(host string) (*tls.Config, error)
+}
+
+// attempt checks the node at addr once.
+func (p *pinger) attempt(addr string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
-	c, err := dialClient(ctx, net.JoinHostPort(*host, strconv.Itoa(*port)), secure)
+	c, err := p.dial(ctx, addr)
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	if *password != "" {
-		if _, err := c.do("AUTH", "default", *password); err != nil {
+	if p.password != "" {
+		if _, err := c.do("AUTH", "default", p.password); err != nil {
 			return err
 		}
 	}
-	return probe(c, *ready)
+	if p.ready || !p.safeToStop {
+		if err := probe(c, p.ready); err != nil || !p.safeToStop {
+			return err
+		}
+	}
+	if _, err := c.do("RAFT", "SAFETOSTOP"); err != nil {
+		return errors.New("the node is not safe to stop: " + strings.TrimPrefix(err.Error(), "ERR "))
+	}
+	fmt.Println("SAFE TO STOP")
+	return nil
+}
+
+// dial connects to the node at addr.
+func (p *pinger) dial(ctx context.Context, addr string) (*client, error) {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	secure, err := p.tls(host)
+	if err != nil {
+		return nil, err
+	}
+	return dialClient(ctx, addr, secure)
 }
 
 // probe prints PONG if the node runs. With ready, it prints READY if the node can serve clients.

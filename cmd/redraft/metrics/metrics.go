@@ -99,6 +99,7 @@ type sample struct {
 	machine server.MachineFigures
 	stale   bool // machine is from an earlier scrape, or empty
 	ready   bool
+	safe    bool // to stop
 	version string
 
 	attached bool // the following fields are set
@@ -106,10 +107,14 @@ type sample struct {
 	disk     cluster.DiskStatus
 }
 
-// sample reads the state of the node. It waits for Server.CheckReady, and then at most machineWait for the machine's lock.
+// sample reads the state of the node. It waits for Server.CheckReady, and then at most machineWait for the machine's lock. Meanwhile
+// Server.CheckSafeToStop asks the other nodes.
 func (m *Metrics) sample() *sample {
+	safe := make(chan bool, 1)
+	go func() { safe <- m.server.CheckSafeToStop() == nil }()
 	s := &sample{version: m.version, ready: m.server.CheckReady(context.Background()) == nil}
 	s.machine, s.stale = m.machine.get(machineWait)
+	s.safe = <-safe
 	s.Figures = m.server.Figures(s.machine)
 	if node := m.node.Load(); node != nil {
 		s.attached, s.raft, s.disk = true, node.Status(group), node.Disk(group)

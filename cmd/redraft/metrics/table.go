@@ -36,6 +36,8 @@ func nodeMetrics() []metric {
 			[]string{"version", "goversion", "redis_version"}, buildInfo},
 		boolean("ready", "1 if /readyz succeeds.",
 			func(s *sample) bool { return s.ready }),
+		boolean("safe_to_stop", "1 if /safe-to-stop succeeds: every group keeps its majority without this node.",
+			func(s *sample) bool { return s.safe }),
 		boolean("raft_leader", "1 if this node is the leader.",
 			(*sample).leads),
 		boolean("raft_has_leader", "1 if this node knows a leader.",

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// awaitSafeToStop waits with `redraft ping` until a node can be stopped.
+func (p *process) awaitSafeToStop(flags ...string) {
+	p.t.Helper()
+	expectRun(p.t, 0, "ping --safe-to-stop --wait "+(testTimeout/2).String()+" --port "+p.port()+" "+strings.Join(flags, " "), "SAFE TO STOP")
+}
+
+// TestSafeToStop: the command, the probe and the metric say no from the moment at which another node is killed, until it is back.
+func TestSafeToStop(t *testing.T) {
+	t.Parallel()
+	nodes := monitoredCluster(t, avoidElections()...)
+	first, second, third := nodes[0], nodes[1], nodes[2]
+	for _, p := range nodes {
+		p.awaitSafeToStop()
+	}
+	second.awaitPath("/safe-to-stop", http.StatusOK, "safe to stop")
+	second.awaitPath("/metrics", http.StatusOK, "\nredraft_safe_to_stop 1\n")
+
+	third.kill()
+	expectRun(t, 1, "ping --safe-to-stop --port "+first.port(), "not safe to stop: the cluster needs 2 of its 3 voters", third.addr+" does not answer")
+	second.awaitPath("/safe-to-stop", http.StatusServiceUnavailable, third.addr+" does not answer")
+	second.awaitPath("/metrics", http.StatusOK, "\nredraft_safe_to_stop 0\n")
+	second.awaitPath("/readyz", http.StatusOK, "ready")
+
+	third.start()
+	first.awaitSafeToStop()
+}
+
+// TestSafeToStopWithFewVoters: a cluster of one or two voters needs each of them, but no node without a vote.
+func TestSafeToStopWithFewVoters(t *testing.T) {
+	t.Parallel()
+	first := newNode(t, "node1", avoidElections()...).start().ready()
+	second := newNode(t, "node2", avoidElections("--join", first.addr)...).start().ready()
+	awaitVoters(t, first, 2)
+	expectRun(t, 1, "ping --safe-to-stop --port "+first.port(), "only two voters")
+	first.must("RAFT", "DEMOTE", second.addr)
+	second.awaitSafeToStop()
+	expectRun(t, 1, "ping --safe-to-stop --wait 1s --port "+first.port(), "the cluster has no other voter")
+	expectRun(t, 1, "ping --safe-to-stop --wait -1s", "must not be negative")
+}
+
+// TestReplaceOneAfterTheOther replaces two nodes of a spread cluster, and waits only for the signal in between.
+func TestReplaceOneAfterTheOther(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	const keys = 300
+	c := startSpread(t, 3)
+	c.fill(keys)
+	first, second, third := c.nodes[0], c.nodes[1], c.nodes[2]
+	third.kill()
+	eventually(t, "the removal", func() error {
+		_, err := c.rootLeader().ask("RAFT", "REMOVE", third.addr)
+		return err
+	})
+	c.add()
+	second.awaitSafeToStop()
+	second.kill()
+	eventually(t, "all groups to answer", func() error {
+		_, err := first.ask("DBSIZE")
+		return err
+	})
+	c.verify(first, keys)
+}
