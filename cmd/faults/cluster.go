@@ -37,6 +37,9 @@ type cluster struct {
 
 	spread    bool                  // it may have several groups
 	announced map[string]*node.Node // by the address that each announces to clients
+
+	wrongClocks []*node.Node // the minority whose clocks may be wrong; see setFirstClocks
+	beganBehind bool         // the clock of the node that created the cluster was behind
 }
 
 // clusterOptions describes the cluster to start.
@@ -53,6 +56,7 @@ type clusterOptions struct {
 	spread bool // it is going to be spread
 	// clusterMode: every other node speaks Redis Cluster to its clients.
 	clusterMode bool
+	wrongClocks bool // a minority of the clocks is wrong from the start
 }
 
 // newCluster starts nodes that form a cluster. The caller must close it, even after an error.
@@ -87,6 +91,11 @@ func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
 			err = n.MountBlockDisk(blockDisk)
 		}
 		if err != nil {
+			return c, err
+		}
+	}
+	if o.wrongClocks {
+		if err := c.setFirstClocks(rnd); err != nil {
 			return c, err
 		}
 	}
@@ -240,6 +249,29 @@ func (c *cluster) askLeader(what string, words ...string) (any, error) {
 		return err
 	})
 	return answer, err
+}
+
+// askNumber sends a linearizable read to the first node, which never redirects, and repeats it until the answer is a number.
+func (c *cluster) askNumber(words ...string) (number int64, err error) {
+	err = await(fmt.Sprint(words), func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+		defer cancel()
+		conn, err := c.nodes[0].Dialer.Dial(ctx, c.nodes[0].Addr)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if _, err := conn.Do("RAFT", "CONSISTENCY", "linearizable"); err != nil {
+			return err
+		}
+		answer, err := conn.Do(words...)
+		var ok bool
+		if number, ok = answer.(int64); !ok && err == nil {
+			err = fmt.Errorf("the answer is %v", answer)
+		}
+		return err
+	})
+	return number, err
 }
 
 // heal ends all faults and starts the nodes that are down. Then it waits until all nodes have caught up and have a vote. The

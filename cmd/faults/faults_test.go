@@ -26,6 +26,7 @@ var (
 	lasts    = flag.Duration("faults.for", 5*time.Second, "how `long` the clients of a run send commands")
 	kinds    = flag.String("faults.kinds", "", "the `kinds` of runs to alternate, separated by commas; empty for all that are not rare")
 	spread   = flag.Bool("faults.spread", false, "alternate the kinds of runs with a spread cluster, unless faults.kinds names some")
+	program  = flag.String("faults.program", "", "`path` of a program to test instead of a new build; without the tag seededbug no mover is held")
 	keepAll  = flag.Bool("faults.all", false, "keep the files of every run, not only of those that fail")
 	keep     = flag.String("faults.keep", "", "`directory` for the files of failed runs; empty for a new one")
 )
@@ -57,7 +58,9 @@ func TestFaults(t *testing.T) {
 	stepped := map[string]int{}
 	for i := *from; i < *from+*runs; i++ {
 		r := NewRun(chosen, seed, i, *lasts)
-		r.Bin = build(t, r.Kind, "")
+		if r.Bin = *program; r.Bin == "" {
+			r.Bin = build(t, r.Kind, "")
+		}
 		passed := t.Run(r.Name(), func(t *testing.T) { play(t, r) })
 		t.Logf("%s: %s", r.Name(), r.Verdict())
 		for name, count := range r.Steps() {

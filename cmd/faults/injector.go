@@ -23,6 +23,9 @@ type injector struct {
 	stepped  map[string]int // the number of faults at each step of a move
 	nextStep int            // see holdNext
 
+	abandoned []string // the keys of writes that must never be applied; see abandonWrites
+	replaced  int      // the number of nodes that replaceInTurn has replaced
+
 	violations error // what nodes did wrong in the meantime; it ends the run
 }
 

@@ -10,6 +10,10 @@ type Kind struct {
 	large  int    // size in bytes of the values that are written all the time, so that the log grows; 0 for none
 	costly bool   // some clients send expensive commands
 	clocks bool   // wall clocks are set, so keys may expire at any time
+	// wrongClocks: a minority of the wall clocks is wrong from the start, and no key may expire early.
+	wrongClocks bool
+	impatient   bool // a run counts only if clients have given up on writes
+	rolling     bool // a run counts only if nodes were replaced one after the other
 	// snapshots is set for runs with small logs. Each run takes a snapshot after a number of entries, which is one of these.
 	snapshots []string
 
@@ -42,6 +46,9 @@ func Kinds() []Kind {
 		{Name: "damage", inject: (*injector).damageOne, tcp: true, snapshots: []string{"300", "2000"}},
 		{Name: "full", inject: (*injector).fillAll, disk: "size=200m,mode=700", large: 512 << 10},
 		{Name: "costly", inject: (*injector).killSome, costly: true},
+		{Name: "wrong-clocks", inject: (*injector).disturbClocks, wrongClocks: true},
+		{Name: "impatient", inject: (*injector).abandonWrites, impatient: true},
+		{Name: "rolling-replace", inject: (*injector).replaceInTurn, rolling: true, snapshots: often},
 	}
 }
 
@@ -70,6 +77,10 @@ func SpreadKinds() []Kind {
 		{Name: "clocks", inject: oneOf((*injector).setClocks, (*injector).disturbStep), clocks: true},
 		{Name: "power", inject: (*injector).losePower, power: true, snapshots: often},
 		{Name: "partition", inject: oneOf((*injector).partition, (*injector).disturbStep), tcp: true, snapshots: often},
+		step,
+		{Name: "wrong-clocks", inject: (*injector).disturbClocks, wrongClocks: true, reshape: true},
+		{Name: "impatient", inject: (*injector).abandonWrites, impatient: true},
+		{Name: "rolling-replace", inject: (*injector).replaceInTurn, rolling: true, snapshots: often},
 	}
 	for at := range kinds {
 		kinds[at].Name, kinds[at].spread = "spread-"+kinds[at].Name, true

@@ -55,6 +55,8 @@ type Run struct {
 	digests  map[int]string    // of the slots with keys, at the start of a spread run
 	queue    [queueClients]queueLog
 
+	lastingSince time.Time // just before the lasting keys were stored; see storeLasting
+
 	rate       float64  // answers a second
 	violations []string // what clients observed or nodes did that is wrong
 }
@@ -67,8 +69,8 @@ func NewRun(kinds []Kind, seed uint64, number int, lasts time.Duration) *Run {
 	lasting := coin.IntN(2) == 0
 	ballast := []int{0, 0, 0, 20_000}[coin.IntN(4)]
 	r := &Run{Seed: seed, ballast: ballast, Number: number, Kind: kinds[number%len(kinds)], Duration: lasts,
-		size: 3 + 2*(turn%2), smallLog: turn/2%2 == 0, boltdb: turn%3 == 1, noExpiry: lasting,
-		finals: map[string]string{}}
+		size: 3 + 2*(turn%2), smallLog: turn/2%2 == 0, boltdb: turn%3 == 1, finals: map[string]string{}}
+	r.noExpiry = lasting && !r.Kind.wrongClocks
 	if r.Kind.spread {
 		r.size = []int{3, 5, 6}[(number%len(kinds)+turn)%3]
 		r.clusterMode = coin.IntN(3) == 0 && r.ballast == 0 // the script for the ballast uses many slots
@@ -87,6 +89,10 @@ func (r *Run) Inconclusive() string {
 	switch {
 	case r.history == nil:
 		return "it did not begin"
+	case r.Kind.impatient && len(r.injector.abandoned) == 0:
+		return "no client gave up on a write"
+	case r.Kind.rolling && r.injector.replaced < leastReplacements:
+		return fmt.Sprintf("less than %d replacements", leastReplacements)
 	case !r.Kind.spread && r.rate < leastRate:
 		return fmt.Sprintf("less than %d op/s", leastRate)
 	case r.Kind.spread && (r.rate < leastSpreadRate || r.operator.moves < leastMoves):
@@ -117,6 +123,12 @@ func (r *Run) Verdict() string {
 	if r.cluster.noTCP != nil {
 		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
 	}
+	if r.Kind.impatient {
+		verdict = fmt.Sprintf("%d abandoned writes; %s", len(r.injector.abandoned), verdict)
+	}
+	if r.Kind.rolling {
+		verdict = fmt.Sprintf("%d replacements; %s", r.injector.replaced, verdict)
+	}
 	if r.Kind.spread {
 		moved := r.history.Count(func(e *history.Event) bool { return strings.HasPrefix(e.Answer, "MOVED") })
 		verdict = fmt.Sprintf("%d moves, %d redirections, %d pushes, faults at the steps %v; %s",
@@ -130,7 +142,8 @@ func (r *Run) Verdict() string {
 
 // options returns the nodes' flags and disks.
 func (r *Run) options() clusterOptions {
-	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power, spread: r.Kind.spread}
+	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power, spread: r.Kind.spread,
+		wrongClocks: r.Kind.wrongClocks}
 	if r.Kind.spread {
 		o.clusterMode = r.clusterMode
 		o.args = append(o.args, "--enable-debug-command", "yes", "--loglevel", "debug")
@@ -164,6 +177,11 @@ func (r *Run) Play() error {
 			return err
 		}
 	}
+	if r.Kind.wrongClocks {
+		if err := r.storeLasting(); err != nil {
+			return err
+		}
+	}
 	if r.Kind.spread {
 		if err := r.prepareSpread(); err != nil || len(r.violations) > 0 {
 			return err
@@ -191,6 +209,10 @@ func (r *Run) check() {
 	if !r.addViolation(c.heal()) {
 		r.addViolation(c.agree())
 		time.Sleep(ttlMost + ttlMost/5 + time.Second) // every deadline has passed then
+		if r.Kind.wrongClocks {
+			r.addViolation(r.checkLasting())
+		}
+		r.checkAbandoned()
 		r.readAll()
 		r.violations = append(r.violations, r.history.Check(r.finals, r.Kind.clocks)...)
 		if r.Kind.spread {

@@ -35,9 +35,8 @@ type Node struct {
 	image    string   // its disk, if that is a block device
 	failures []error  // errors of the exits that were not allowed
 
-	clock  string // file with the offset of its wall clock
-	frozen bool   // stopped by Suspend
-	killed bool   // ended by Kill or Dump, or its exit is in failures
+	frozen bool // stopped by Suspend
+	killed bool // ended by Kill or Dump, or its exit is in failures
 	cmd    *exec.Cmd
 	done   chan struct{} // closed when the process has ended
 	err    error         // how it ended
@@ -54,10 +53,9 @@ func (n *Node) Start() error {
 	}
 	defer func() { _ = log.Close() }()
 	n.noteFailure()
-	n.clock = n.Dir + ".clock"
 	cmd := exec.Command(n.Bin, n.Args...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = append(append(os.Environ(), n.Env...), clockVariable+"="+n.clock)
+	cmd.Env = append(append(os.Environ(), n.Env...), clockVariable+"="+n.clockFile())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := n.Launch(cmd); err != nil {
 		return err
@@ -164,12 +162,15 @@ func (n *Node) signal(s syscall.Signal, frozen bool) {
 	}
 }
 
-// SetClock sets the offset of the process's wall clock.
+// clockFile returns the file with the offset of the node's wall clock.
+func (n *Node) clockFile() string { return n.Dir + ".clock" }
+
+// SetClock sets the offset of the node's wall clock, also for later starts.
 func (n *Node) SetClock(offset time.Duration) error {
-	if err := os.WriteFile(n.clock+".new", []byte(offset.String()), 0o600); err != nil {
+	if err := os.WriteFile(n.clockFile()+".new", []byte(offset.String()), 0o600); err != nil {
 		return err
 	}
-	return os.Rename(n.clock+".new", n.clock)
+	return os.Rename(n.clockFile()+".new", n.clockFile())
 }
 
 // AwaitLog waits until the node logs a line with text. It returns false if that does not happen within patience.
