@@ -25,4 +25,6 @@ const (
 	bugLateSnapshot = "late-snapshot"
 	// bugCrashInstalling: after a crash during the installation of a snapshot, the old log is kept.
 	bugCrashInstalling = "crash-installing"
+	// bugOwnClock: the only voter of a group begins at its own wall clock, and the timestamps of every leader lean towards its own.
+	bugOwnClock = "own-clock"
 )

@@ -46,7 +46,7 @@ func (n *Node) ownReport() ([]byte, error) {
 	if id := n.dir.Identity(); id.ClusterID != "" {
 		r.Member, r.Starting = true, len(n.groups()) == 0
 	} else if r.State = id.Founding; n.options.Discovery != nil {
-		r.Expect = n.options.Discovery.Expect
+		r.Expect, r.Clock = n.options.Discovery.Expect, n.options.WallClock().UnixMilli()
 		if seen := n.seen.Load(); seen != nil {
 			r.Seen = *seen
 		}
@@ -136,7 +136,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	n.log.Info("looking for the other nodes, to join their cluster or to found one with them", "expect", expect)
 	waiting := n.newRoundWaiter("this node belongs to no cluster yet")
 	for {
-		before := n.dir.Identity().Founding
+		before, asked := n.dir.Identity().Founding, n.clocks.elapsed()
 		answers := n.askAll(ctx)
 		d := founding.Step(expect, before, answers)
 		if d.State != before {
@@ -148,6 +148,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 		switch {
 		case d.Found:
 			n.log.Info("all expected nodes are there and empty: this node founds the cluster", "nodes", expect)
+			n.clocks.found(answers, asked)
 			if err := n.createCluster(); err != nil {
 				return err
 			}

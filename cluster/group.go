@@ -73,9 +73,10 @@ type group struct {
 	lease    *lease.Holder
 
 	// What the operator is told.
-	names    *names
-	reporter *reporter
-	loads    *loadReporter
+	names        *names
+	reporter     *reporter
+	loads        *loadReporter
+	clockMonitor *clockMonitor // nil in a data group
 
 	// The disk.
 	snapshotter *snapshotter
@@ -101,6 +102,7 @@ func newGroup(base groupBase) *group {
 	g.replacer = newReplacer(g)
 	g.peers = newPeers(g)
 	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loadReporter{group: g}
+	g.clockMonitor = newClockMonitor(g)
 	g.positions = newDetector(g)
 	g.space = newSpaceMonitor(g)
 	g.proposer = newProposer(g)
@@ -144,7 +146,7 @@ func (g *group) watchLeadership() {
 			}
 			if leads && g.raft.LastIndex() >= confirmed {
 				g.space.admission.Reset() // of an earlier leadership
-				g.leadership.Store(proposal.NewLeadership(g.options.WallClock))
+				g.leadership.Store(proposal.BeginLeadership(g.node.clocks))
 				g.lease.Wake()
 				g.space.notify()
 			}

@@ -16,7 +16,8 @@ const (
 )
 
 // housekeeping is what a group does regularly. It ends proposals that take too long, notices a disk that hangs, requests the status
-// of the other nodes, and finds out whether this node is still a member. Without a leader, it looks for members that have moved.
+// of the other nodes, compares their clocks, and finds out whether this node is still a member. Without a leader, it looks for
+// members that have moved.
 type housekeeping struct {
 	group   *group
 	level   levelRaiser
@@ -46,6 +47,9 @@ func (h *housekeeping) run() {
 		g.snapshotter.notifyIfDue()
 		g.members.save(g.spawnChild)
 		g.transport.CloseStuckPipelines()
+		if g.clockMonitor != nil {
+			g.clockMonitor.startIfDue(now)
+		}
 		if d := g.stores.hanging(); d > g.options.diskTimeout {
 			g.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
 				d.Round(time.Millisecond)))

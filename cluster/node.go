@@ -32,6 +32,7 @@ type Node struct {
 	failed          sync.Once
 	joiner          *join.Client
 	moved           movedNodes
+	clocks          *memberClocks
 	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
 
 	trailing atomic.Int64 // set by KeepLog
@@ -84,6 +85,7 @@ func newNode(o Options) (*Node, error) {
 	n.log = o.Log
 	n.snapshotTurn = make(chan struct{}, 1)
 	n.hosted.init()
+	n.clocks = newMemberClocks(n)
 	root := n.rootBase()
 	n.joiner = root.newJoiner(n.findMember(), time.Now())
 	return n, nil

@@ -30,7 +30,7 @@ func (g proposalGroup) Leadership() *proposal.Leadership { return g.leadership.L
 // NotLeader returns the error for a proposal to a node that does not lead.
 func (g proposalGroup) NotLeader() error { return g.notLeader() }
 
-// BeginTerm starts the clock of a leadership, from the newest timestamp that is known and the clocks of the voters. If the log
+// BeginTerm starts the clock of a leadership, from the newest timestamp that is known and the clocks of the members. If the log
 // holds no command at all, the first entry has the items that begin the cluster's history.
 func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err error) {
 	newest := g.machine.Clock()
@@ -42,8 +42,7 @@ func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err er
 	if !found && newest == 0 {
 		items = g.initialItems()
 	}
-	voters := voterClocks(g).read(l)
-	l.StartClock(proposal.InitialTimestamp(newest, g.options.WallClock().UnixMilli(), voters))
+	l.StartClock(g.node.clocks.start(g.group, l, newest))
 	return items, nil
 }
 

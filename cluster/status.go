@@ -59,6 +59,8 @@ type Status struct {
 	Contact time.Duration
 	// Peers are the other members, in the order of the membership.
 	Peers []Peer
+	// Clocks concerns the whole node. It is set only for group 0.
+	Clocks Clocks
 }
 
 // Peer is another member, according to its last status. The leader requests the status of each member every second.
@@ -114,6 +116,9 @@ func (n *Node) Status(number int) Status {
 	}
 	s.Contact = g.sinceLeaderContact()
 	g.fillPeerStatus(&s)
+	if g.clockMonitor != nil {
+		s.Clocks = *g.clockMonitor.result.Load()
+	}
 	return s
 }
 

@@ -144,6 +144,10 @@ type Status struct {
 	// What was applied since the last snapshot; its bytes are those of the entries in the log.
 	SinceEntries uint64
 	SinceBytes   int64
+	// ClockOffset is by how much this node's wall clock is ahead of the other members', and LogClockOffset by how much the timestamps
+	// of a group that it leads are. WrongClocks names the members whose clocks are far from the others. They are set only for group 0.
+	ClockOffset, LogClockOffset time.Duration
+	WrongClocks                 string
 }
 
 // DiskStatus is how much space a group has on this node's disk, in bytes.

@@ -40,6 +40,8 @@ type Report struct {
 	Expect int `json:"expect,omitempty"`
 	// Seen is Decision.Seen of its last round.
 	Seen []string `json:"seen,omitempty"`
+	// Clock is its wall clock, in ms since the epoch, or 0. The protocol does not use it. The founder needs it for its first timestamp.
+	Clock int64 `json:"clock,omitempty"`
 }
 
 // Answer is the result of asking one address in a round. The node's own addresses have no Answer.

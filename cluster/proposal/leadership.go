@@ -12,7 +12,7 @@ import (
 // index is known to cover what earlier leaders acknowledged, and the term is not known for certain. So no read is answered
 // and no lease is requested until then.
 type Leadership struct {
-	wall      func() time.Time
+	clocks    Clocks
 	electedAt time.Time
 	firstSent atomic.Bool // the first entry of the term has been sent
 
@@ -38,9 +38,9 @@ type Reading struct {
 // Now returns the timestamp that is true now: that of the reading and the time that has passed since.
 func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Milliseconds() }
 
-// NewLeadership returns a leadership that begins now. wall returns the time of this node's wall clock.
-func NewLeadership(wall func() time.Time) *Leadership {
-	return &Leadership{wall: wall, electedAt: time.Now(), ready: make(chan struct{}), ended: make(chan struct{})}
+// BeginLeadership returns a leadership that begins now. Its timestamps lean towards the time of clocks.
+func BeginLeadership(clocks Clocks) *Leadership {
+	return &Leadership{clocks: clocks, electedAt: time.Now(), ready: make(chan struct{}), ended: make(chan struct{})}
 }
 
 // ElectedAt returns when the leadership began.
@@ -69,7 +69,7 @@ func (l *Leadership) setTerm(term uint64) {
 	})
 }
 
-// StartClock starts the clock that gives entries their timestamps, at a timestamp from InitialTimestamp. Only Group.BeginTerm
+// StartClock starts the clock that gives entries their timestamps, at base, in ms since the epoch. Only Group.BeginTerm
 // may call it. A second call does nothing.
 func (l *Leadership) StartClock(base int64) {
 	if l.clock == nil {
@@ -81,20 +81,44 @@ func (l *Leadership) StartClock(base int64) {
 // nextTimestamp returns the timestamp of the next entry. Only the proposer's goroutine calls it.
 func (l *Leadership) nextTimestamp() int64 {
 	now := time.Now()
-	timestamp := l.clock.next(now.Sub(l.clockStart), time.Duration(l.wall().UnixNano()))
+	elapsed := now.Sub(l.clockStart)
+	timestamp := l.clock.next(elapsed, l.clocks.Nearest(l.clock.unadjusted(elapsed)))
 	l.last.Store(&Reading{Timestamp: timestamp, At: now})
 	return timestamp
 }
 
-// catchUp moves the clock forward to the machine's, if that is ahead. An item can set the machine's clock, when slots come from a group
-// with a later one. Without catchUp, the machine's time would then stand still. Only the proposer's goroutine calls it.
-func (l *Leadership) catchUp(machine int64) {
-	if l.clock == nil || machine <= l.clock.now.Milliseconds() {
+// catchUp moves the clock forward to a timestamp, if that is ahead. For example, an item sets the machine's clock when slots come from a
+// group with a later one. Without catchUp, the machine's time would then stand still. Only the proposer's goroutine calls it.
+func (l *Leadership) catchUp(timestamp int64) {
+	if l.clock == nil || timestamp <= l.clock.now.Milliseconds() {
 		return
 	}
 	l.nextTimestamp() // so that the time since the last entry is not added afterwards
-	l.clock.now = max(l.clock.now, time.Duration(machine)*time.Millisecond)
+	l.clock.now = max(l.clock.now, time.Duration(timestamp)*time.Millisecond)
 	l.nextTimestamp()
+}
+
+// smallestSkip is the smallest lag that skipLag removes, in ms. Leaning removes a smaller one within seconds.
+const smallestSkip = 1000
+
+// skipLag moves the clock forward to Clocks.SkipTo. Only the proposer's goroutine calls it, and only while nothing has a deadline, since
+// that would pass early.
+func (l *Leadership) skipLag() {
+	if to := l.clocks.SkipTo().Milliseconds(); to != 0 && to-l.Now() >= smallestSkip {
+		l.catchUp(to)
+	}
+}
+
+// Offset returns by how much the timestamp of an entry would now be ahead of the time of Clocks; negative if it would be behind.
+func (l *Leadership) Offset() time.Duration {
+	last := l.last.Load()
+	if last == nil {
+		return 0
+	}
+	c, elapsed := newClock(last.Timestamp), time.Since(last.At)
+	wall := l.clocks.Nearest(c.unadjusted(elapsed))
+	c.next(elapsed, wall)
+	return c.now - wall
 }
 
 // Now returns about what the timestamp of an entry would be now, or 0 if there has been none in this leadership.

@@ -250,8 +250,12 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	sleep = time.Hour
 	tick := false
 	if l != nil && l.firstSent.Load() {
+		due := p.group.Due()
 		l.catchUp(p.group.Clock())
-		tick, sleep = l.tickDue(p.group.Due())
+		if due == 0 {
+			l.skipLag()
+		}
+		tick, sleep = l.tickDue(due)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

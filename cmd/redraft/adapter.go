@@ -142,6 +142,9 @@ func (m *member) Status(group int) server.Status {
 		Snapshots:        s.Snapshots,
 		SinceEntries:     s.SinceEntries,
 		SinceBytes:       s.SinceBytes,
+		ClockOffset:      s.Clocks.Offset,
+		LogClockOffset:   s.Clocks.LogOffset,
+		WrongClocks:      s.Clocks.Wrong,
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -35,5 +36,32 @@ func TestWallClock(t *testing.T) {
 		if got := c.got().Sub(noon); got != c.want {
 			t.Errorf("%s: the offset is %v, want %v", c.name, got, c.want)
 		}
+	}
+}
+
+// TestSpreadWithWrongClock: one node of four is an hour ahead. No key may expire when that node gets slots, or when it passes them on.
+// INFO must name the node.
+func TestSpreadWithWrongClock(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := startUnspread(t, 3)
+	wrong := c.add()
+	wrong.stop()
+	wrong.env = append(wrong.env, clockVariable+"=1h")
+	wrong.start().ready()
+	const keys = 200
+	c.eachKey(c.nodes[0], keys, func(key, value string) ([]string, any) { return []string{"SET", key, value, "EX", "1800"}, "OK" })
+	c.spread()
+	c.verify(c.nodes[0], keys)
+	c.drain(wrong)
+	c.verify(c.nodes[0], keys)
+	for _, p := range c.nodes {
+		eventually(t, p.name+" to name the wrong clock", func() error {
+			got, err := p.status("wrong_clocks")
+			if err == nil && got != wrong.addr {
+				err = fmt.Errorf("it names %q", got)
+			}
+			return err
+		})
 	}
 }

@@ -159,6 +159,7 @@ func serverImports() map[string][]string {
 func clusterImports() map[string][]string {
 	return map[string][]string{
 		"cluster":                     {"cluster/*", "snapshot/meter"},
+		"cluster/internal/clocks":     nil,
 		"cluster/liblog":              nil,
 		"cluster/event":               nil,
 		"cluster/entry":               nil,

@@ -137,3 +137,19 @@ groups:
         annotations:
           summary: "{{ $value }} slots are to move, and none has moved for 15 minutes."
           description: Send RAFT MOVES to the leader of the source, and read the field problem.
+
+      - alert: RedraftClockWrong
+        expr: abs(redraft_clock_offset_seconds) > 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value }} seconds from those of the other nodes."
+          description: Check the synchronisation of time on that host.
+
+      - alert: RedraftLogTimeWrong
+        expr: abs(redraft_log_clock_offset_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The time in the log at {{ $labels.instance }} is {{ $value }} seconds from the nodes' clocks."
+          description: Keys may expire at the wrong time. Check the clocks of all hosts.

@@ -201,3 +201,17 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="RedraftMoveStuck", job="stuck"}', value: 1}
+
+  - name: A clock, or the time in the log, is wrong in either direction.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_clock_offset_seconds{job="redraft", instance="a"}', values: -3600x30}
+      - {series: 'redraft_clock_offset_seconds{job="redraft", instance="b"}', values: 0.5x30}
+      - {series: 'redraft_log_clock_offset_seconds{job="redraft", instance="a"}', values: 0x30}
+      - {series: 'redraft_log_clock_offset_seconds{job="redraft", instance="b"}', values: 60x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftClockWrong", job="redraft", instance="a"}', value: 1}
+          - {labels: '{alertname="RedraftLogTimeWrong", job="redraft", instance="b"}', value: 1}

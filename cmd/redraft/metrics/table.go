@@ -44,6 +44,10 @@ func nodeMetrics() []metric {
 			func(s *sample) bool { return s.raft.LeaderID != "" }),
 		number(counter, "raft_leader_changes_total", "Elections whose winner this node has known, including the first after its start.",
 			func(s *sample) uint64 { return s.raft.LeaderChanges }),
+		number(gauge, "clock_offset_seconds", "By how much this node's wall clock is ahead of the median of the other nodes' clocks.",
+			func(s *sample) float64 { return s.raft.Clocks.Offset.Seconds() }),
+		number(gauge, "log_clock_offset_seconds", "By how much the time in the log is ahead of the nodes' clocks, in the groups that this node leads.",
+			func(s *sample) float64 { return s.raft.Clocks.LogOffset.Seconds() }),
 	}
 }
 

@@ -55,51 +55,51 @@ func TestLeaderWithAnotherClock(t *testing.T) {
 	}
 }
 
-// TestClocksWithoutAnswers: a new leader gets no answers about the clocks of the other voters. It must continue from the last
-// leader's timestamps plus the time that has passed since.
+// TestClocksWithoutAnswers: a new leader gets no answers about the clocks of the other members. It must continue with the time that
+// they have agreed on before.
 func TestClocksWithoutAnswers(t *testing.T) {
 	c, offsets := newClockCluster(t, 3)
-	leader, f := c.leader(), c.followers()[0]
-	index := leader.put("a=1")
-	if err := f.WaitApplied(testContext(t), 0, index); err != nil {
-		t.Fatal(err)
-	}
+	f := c.followers()[0]
+	c.readClocks()
 	for _, off := range []time.Duration{time.Hour, -time.Hour} {
-		offsets[f].Store(int64(off))
 		c.net.cut(f.Addr())
-		l := proposal.NewLeadership(f.options.WallClock)
+		offsets[f].Store(int64(off))
 		began := time.Now()
-		clocks := voterClocks{f.groups()[0]}.read(l)
-		if len(clocks) != 3 || time.Since(began) > testWait/2 {
-			t.Errorf("read returned %d clocks after %v, want 3", len(clocks), time.Since(began))
-		}
-		first := proposal.InitialTimestamp(f.machine.Clock(), f.options.WallClock().UnixMilli(), clocks)
-		base := time.Duration(first-time.Now().UnixMilli()) * time.Millisecond
-		if base.Abs() > time.Minute {
-			t.Errorf("a leader whose clock is off by %v: the first timestamp is %v ahead, want less than a minute", off, base)
+		first := f.clocks.start(f.groups()[0], proposal.BeginLeadership(f.clocks), 0)
+		if base := time.Until(time.UnixMilli(first)); base.Abs() > time.Minute || time.Since(began) > testWait/2 {
+			t.Errorf("a leader whose clock is off by %v: the first timestamp is %v ahead after %v", off, base, time.Since(began))
 		}
 		c.net.heal(f.Addr())
 	}
 }
 
-// TestVoterClocks: a new leader must know the clocks of all voters, and must not wait long for a disconnected one.
-func TestVoterClocks(t *testing.T) {
+// TestMemberClocks: a node must get the clocks of all members, and must not wait long for a disconnected one.
+func TestMemberClocks(t *testing.T) {
 	c, offsets := newClockCluster(t, 3)
 	leader := c.leader()
+	g := leader.groups()[0]
 	for i, f := range c.followers() {
 		offsets[f].Store(int64(time.Duration(i+1) * time.Hour))
 	}
-	l := proposal.NewLeadership(leader.options.WallClock)
-	eventually(t, "the clocks of all voters", func() bool { // if a voter answers late, its previous answer counts
-		seen := map[int64]bool{}
-		for _, clock := range (voterClocks{leader.groups()[0]}).read(l) {
-			seen[(clock-time.Now().UnixMilli()+1000)/time.Hour.Milliseconds()] = true
+	eventually(t, "the clocks of all members", func() bool {
+		seen, r := map[time.Duration]bool{}, leader.clocks.ask(g, g, 3, nil)
+		for _, reading := range r.readings {
+			seen[reading.Ahead(r.readings[0]).Round(time.Hour)] = true
 		}
-		return seen[0] && seen[1] && seen[2]
+		return seen[0] && seen[time.Hour] && seen[2*time.Hour]
 	})
-	l.End()
 	c.net.cut(c.followers()[0].Addr())
-	if n := len((voterClocks{leader.groups()[0]}).read(l)); n != 3 {
-		t.Errorf("read returned %d clocks with a disconnected voter, want 3", n)
+	began := time.Now()
+	if n := len(leader.clocks.ask(g, g, 2, nil).readings); n == 3 || time.Since(began) > testWait/2 {
+		t.Errorf("got %d clocks after %v with a disconnected member", n, time.Since(began))
+	}
+}
+
+// readClocks lets each node compare the clocks of all members now.
+func (c *testCluster) readClocks() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		g := n.groups()[0]
+		eventually(c.t, "all clocks", func() bool { return len(n.clocks.ask(g, g, len(c.nodes), nil).readings) == len(c.nodes) })
 	}
 }

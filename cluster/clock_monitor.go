@@ -1,0 +1,154 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/clocks"
+)
+
+// clockInterval is how often each node compares the members' clocks. After a change of the membership it does so more often.
+const clockInterval = 5 * time.Second
+
+// Clocks says which clocks differ, as of this node's last comparison.
+type Clocks struct {
+	// Offset is by how much this node's wall clock is ahead of the median of the other members' clocks; negative if it is behind.
+	Offset time.Duration
+	// LogOffset is by how much the timestamps of entries are ahead of the time on which the members agree. It is the largest difference
+	// among the groups that this node leads.
+	LogOffset time.Duration
+	// Wrong names the members whose clocks are more than a second from the median of the others, by their addresses for clients.
+	// Commas separate them.
+	Wrong string
+}
+
+// clockMonitor compares the members' clocks regularly, so that the node knows the time when it becomes a leader. It logs one warning
+// when a clock or a group's time is wrong, and one line when it is right again. It belongs to group 0.
+type clockMonitor struct {
+	group  *group
+	busy   atomic.Bool // a comparison is running
+	result atomic.Pointer[Clocks]
+
+	// Only housekeeping uses these.
+	members int           // their number at the last comparison
+	last    time.Time     // when that began
+	pause   time.Duration // until the next one
+
+	// Only the comparison uses these.
+	wrongClocks map[raft.ServerID]string // with the names of the members
+	wrongGroups map[int]bool
+}
+
+// newClockMonitor returns nil for a data group.
+func newClockMonitor(g *group) *clockMonitor {
+	if g.number != 0 {
+		return nil
+	}
+	m := &clockMonitor{group: g, wrongClocks: map[raft.ServerID]string{}}
+	m.result.Store(&Clocks{})
+	return m
+}
+
+// startIfDue begins a comparison if one is due. It does not wait.
+func (m *clockMonitor) startIfDue(now time.Time) {
+	if members := len(m.group.members.all()); members != m.members {
+		m.members, m.pause = members, 0 // a new member may not answer yet, so the pauses grow from here
+	}
+	if now.Sub(m.last) < m.pause || !m.busy.CompareAndSwap(false, true) {
+		return
+	}
+	m.last, m.pause = now, min(2*m.pause+housekeepingInterval/2, clockInterval)
+	m.group.spawnChild(func() {
+		defer m.busy.Store(false)
+		m.compare()
+	})
+}
+
+// compare reads all clocks, and reports those that are wrong.
+func (m *clockMonitor) compare() {
+	g := m.group
+	members := g.members.all()
+	r := g.node.clocks.ask(g, g, len(members), nil)
+	maps.DeleteFunc(m.wrongClocks, func(id raft.ServerID, _ string) bool {
+		_, stays := findServer(members, id)
+		return !stays
+	})
+	for i, member := range r.members {
+		if len(r.members) > 1 { // alone, this node learns nothing
+			m.checkClock(member, clocks.AheadOfOthers(r.readings, i))
+		}
+	}
+	if len(members) == 1 {
+		clear(m.wrongClocks)
+	}
+	m.result.Store(&Clocks{
+		Offset:    clocks.AheadOfOthers(r.readings, 0),
+		LogOffset: m.checkGroups(),
+		Wrong:     strings.Join(slices.Sorted(maps.Values(m.wrongClocks)), ","),
+	})
+}
+
+// checkClock logs whether the clock of a member has become wrong or right.
+func (m *clockMonitor) checkClock(member raft.Server, ahead time.Duration) {
+	g := m.group
+	name := g.names.of(member)
+	_, was := m.wrongClocks[member.ID]
+	switch is := isFarOff(ahead, was); {
+	case is && !was:
+		g.log.Warn(fmt.Sprintf("the clock of %s is %s the other nodes' clocks: check the synchronisation of time on that host",
+			g.reporter.subject(member, name), describeOffset(ahead)))
+		fallthrough
+	case is:
+		m.wrongClocks[member.ID] = name
+	case was:
+		g.log.Info("the clock of " + g.reporter.subject(member, name) + " agrees with the other nodes' clocks again")
+		delete(m.wrongClocks, member.ID)
+	}
+}
+
+// checkGroups logs whether the time of a group that this node leads has become wrong or right. It returns Clocks.LogOffset.
+func (m *clockMonitor) checkGroups() (largest time.Duration) {
+	before := m.wrongGroups
+	m.wrongGroups = map[int]bool{}
+	for _, g := range m.group.node.groups() {
+		l := g.leadership.Load()
+		if l == nil {
+			continue
+		}
+		ahead := l.Offset()
+		if ahead.Abs() > largest.Abs() {
+			largest = ahead
+		}
+		subject := "the time in the log" + event.Of(g.number)
+		switch m.wrongGroups[g.number] = isFarOff(ahead, before[g.number]); {
+		case m.wrongGroups[g.number] && !before[g.number]:
+			g.log.Warn(subject + " is " + describeOffset(ahead) + " the nodes' clocks, so keys may expire at the wrong time: " +
+				"it approaches them by a second every ten seconds")
+			g.proposer.Notify() // it may skip the difference
+		case before[g.number] && !m.wrongGroups[g.number]:
+			g.log.Info(subject + " agrees with the nodes' clocks again")
+		}
+	}
+	return largest
+}
+
+// isFarOff reports whether an offset is too large. For one that was too large before, the limit is lower, so that an offset near the
+// limit does not fill the log.
+func isFarOff(offset time.Duration, was bool) bool {
+	return offset.Abs() > clocks.Tolerance || was && offset.Abs() > clocks.Tolerance/2
+}
+
+// describeOffset returns a text such as "1h0m0s ahead of".
+func describeOffset(ahead time.Duration) string {
+	if ahead < 0 {
+		return (-ahead).Round(100*time.Millisecond).String() + " behind"
+	}
+	return ahead.Round(100*time.Millisecond).String() + " ahead of"
+}

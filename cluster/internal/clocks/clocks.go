@@ -1,0 +1,99 @@
+// Package clocks derives one time from the wall clocks of all members of a cluster, so that a minority of wrong clocks cannot move it.
+//
+// A node asks the members what their clocks show. The answers of a majority enclose the true time, provided that most clocks are right:
+//
+//   - If a majority of the clocks shows at least T, a right one is among them. So it is T or later.
+//   - If a majority shows at most T, it is T or earlier.
+//
+// The narrowest such Range is the median if all members answer and their number is odd. It is wide if the right clocks that answer are
+// no majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the right time when
+// one clock is wrong and another node stops.
+//
+// The package reads no clock. Each time is an offset from the caller's monotonic clock: the time since the epoch, less what that clock
+// shows. Such an offset stays true while time passes.
+package clocks
+
+import (
+	"slices"
+	"time"
+)
+
+// Tolerance is by how much a clock may differ from the others before it counts as wrong.
+const Tolerance = time.Second
+
+// limit bounds all offsets, so that no sum or difference of two overflows. It is about 146 years.
+const limit = time.Duration(1<<62 - 1)
+
+// Range is a time that is known to lie between two offsets.
+type Range struct{ Earliest, Latest time.Duration }
+
+// Unknown returns the Range that contains every time.
+func Unknown() Range { return Range{-limit, limit} }
+
+// Reading returns the Range of a clock that has shown ms since the epoch, at some moment between asked and answered on the monotonic
+// clock.
+func Reading(ms int64, asked, answered time.Duration) Range {
+	shown := time.Duration(min(max(ms, 0), limit.Milliseconds()-1)) * time.Millisecond
+	return Range{Earliest: shown - answered, Latest: shown + time.Millisecond - asked}
+}
+
+// Known reports whether the Range excludes any time.
+func (r Range) Known() bool { return r != Unknown() }
+
+// Nearest returns the time in the Range that is nearest to t.
+func (r Range) Nearest(t time.Duration) time.Duration { return min(max(t, r.Earliest), r.Latest) }
+
+// Within returns the part of r that lies in newer. If there is none, it returns the end of newer that is nearest to r.
+func (r Range) Within(newer Range) Range {
+	return Range{newer.Nearest(r.Earliest), newer.Nearest(r.Latest)}
+}
+
+// Ahead returns by how much r is certainly later than other. It is negative if r is earlier, and 0 if the two overlap.
+func (r Range) Ahead(other Range) time.Duration {
+	return max(0, r.Earliest-other.Latest) + min(0, r.Latest-other.Earliest)
+}
+
+// Majority returns the time on which most of the members agree. readings are those of the members that have answered. If these are no
+// majority, the result is Unknown.
+func Majority(readings []Range, members int) Range {
+	need := members/2 + 1
+	if len(readings) < need {
+		return Unknown()
+	}
+	var earliest, latest []time.Duration
+	for _, r := range readings {
+		earliest, latest = append(earliest, r.Earliest), append(latest, r.Latest)
+	}
+	slices.Sort(earliest)
+	slices.Sort(latest)
+	return Range{earliest[len(earliest)-need], latest[need-1]}
+}
+
+// AheadOfOthers returns by how much readings[i] is ahead of the median of the other readings, or 0 if there are none. Of two clocks that
+// differ, both seem wrong.
+func AheadOfOthers(readings []Range, i int) time.Duration {
+	others := slices.Delete(slices.Clone(readings), i, i+1)
+	return readings[i].Ahead(Majority(others, len(others)))
+}
+
+// stale is by how much a clock has to be behind the newest entry for Start to ignore it. It is far more than a right clock can be,
+// even after the clocks were adjusted.
+const stale = time.Minute
+
+// Start returns the time at which a new leader begins, unless the log has a later one. agreed is what the members have agreed on.
+// readings are the clocks that have just answered. logged is the time of the newest entry, plus what is known to have passed since.
+//
+// If agreed is narrow, it decides. Otherwise the earliest clock does, because a key may expire late, but not early. A clock that is far
+// behind the log is certainly wrong, and does not count: the log's time would lag, and jump forward at a later election.
+func Start(agreed Range, readings []Range, logged time.Duration) time.Duration {
+	var plausible []time.Duration
+	for _, r := range readings {
+		if r.Latest >= logged-stale {
+			plausible = append(plausible, r.Earliest)
+		}
+	}
+	if len(plausible) > 0 {
+		logged = max(logged, slices.Min(plausible))
+	}
+	return agreed.Nearest(logged)
+}

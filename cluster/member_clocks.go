@@ -1,0 +1,200 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/founding"
+	"github.com/redraftdb/redraft/cluster/internal/clocks"
+	"github.com/redraftdb/redraft/cluster/proposal"
+)
+
+const (
+	// clockGracePeriod is how long a new leader waits for the remaining clocks when it has enough of them. Meanwhile Raft brings the
+	// first entry of the term to the disks.
+	clockGracePeriod = 20 * time.Millisecond
+	// clockRetryPause is the pause before a new leader asks again, if no other node has answered.
+	clockRetryPause = 50 * time.Millisecond
+	// newMembersPeriod is for how long after a change of the membership the log may skip to the time of the new majority.
+	newMembersPeriod = time.Minute
+)
+
+// memberClocks finds out the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
+// take their timestamps from it, so a group with one voter is as safe as the cluster. Package clocks has the rules.
+type memberClocks struct {
+	node   *Node
+	origin time.Time // where the monotonic clock shows 0
+
+	agreed    atomic.Pointer[clocks.Range]
+	skipUntil atomic.Int64 // on the monotonic clock; see SkipTo
+
+	mu       sync.Mutex // guards changes of agreed, and the following
+	members  int        // their number at the last round
+	founders int        // the number of nodes that have founded the cluster with this one, until they are all members
+}
+
+// clockRound is the result of asking all members for their clocks.
+type clockRound struct {
+	members  []raft.Server // those that have answered; this node is the first
+	readings []clocks.Range
+}
+
+func newMemberClocks(n *Node) *memberClocks {
+	c, unknown := &memberClocks{node: n, origin: time.Now()}, clocks.Unknown()
+	c.agreed.Store(&unknown)
+	return c
+}
+
+// elapsed returns what the monotonic clock shows.
+func (c *memberClocks) elapsed() time.Duration { return time.Since(c.origin) }
+
+// Nearest implements proposal.Clocks.
+func (c *memberClocks) Nearest(t time.Duration) time.Duration {
+	if bug == bugOwnClock {
+		return time.Duration(c.node.options.WallClock().UnixNano())
+	}
+	now := c.elapsed()
+	return now + c.agreed.Load().Nearest(t-now)
+}
+
+// SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the
+// log may skip when members have joined. At other times it may not, since all clocks may be ahead for a moment.
+func (c *memberClocks) SkipTo() time.Duration {
+	now := c.elapsed()
+	if now >= time.Duration(c.skipUntil.Load()) {
+		return 0
+	}
+	return now + c.agreed.Load().Earliest
+}
+
+// start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest one in its log.
+//
+// A node that has just started may know no clock but its own. Then start waits for another one, or for the end of the leadership.
+func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int64 {
+	root := c.node.groups()
+	if len(root) == 0 {
+		return newest // the node is stopping
+	}
+	if bug == bugOwnClock && g.members.isOnlyVoter() {
+		return max(newest, g.options.WallClock().UnixMilli())
+	}
+	for {
+		r := c.ask(g, root[0], len(g.members.voters())/2+1, l.Ended())
+		if agreed := c.agreed.Load(); agreed.Known() || len(r.readings) > 1 || root[0].members.isOnlyVoter() {
+			logged := newest
+			if last := g.applier.lastClock.Load(); last != nil {
+				logged = max(logged, last.Now())
+			}
+			now := c.elapsed()
+			return max(newest, (now + clocks.Start(*agreed, r.readings, time.Duration(logged)*time.Millisecond-now)).Milliseconds())
+		}
+		select {
+		case <-time.After(clockRetryPause):
+		case <-l.Ended():
+			return newest
+		}
+	}
+}
+
+// ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Only a goroutine of g may call it.
+//
+// It returns when all have answered, the election timeout is over, or stop is closed. If the time is known and it has enough clocks, it
+// returns after clockGracePeriod.
+func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clockRound {
+	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
+	defer cancel()
+	type answer struct {
+		member  raft.Server
+		reading clocks.Range
+		err     error
+	}
+	members, open := root.members.all(), 0
+	answers := make(chan answer, len(members))
+	for _, m := range members {
+		if m.ID != c.node.raftID() {
+			open++
+			g.spawnChild(func() {
+				reading, err := c.read(ctx, root, m)
+				answers <- answer{m, reading, err}
+			})
+		}
+	}
+	r := clockRound{[]raft.Server{{ID: c.node.raftID()}}, []clocks.Range{c.readOwn()}}
+	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
+	current := open < len(members) && (open > 0 || root.leadership.Load() != nil)
+	grace, graceOver := time.After(clockGracePeriod), false
+	for open > 0 && !(graceOver && len(r.readings) >= enough && c.knows(r, len(members))) {
+		select {
+		case a := <-answers:
+			if open--; a.err == nil {
+				r.members, r.readings = append(r.members, a.member), append(r.readings, a.reading)
+			}
+		case <-grace:
+			graceOver = true
+		case <-stop:
+			open = 0
+		case <-ctx.Done():
+			open = 0
+		}
+	}
+	if current {
+		c.agree(r.readings, len(members))
+	}
+	return r
+}
+
+// knows reports whether the time is known, or will be with the readings of a round.
+func (c *memberClocks) knows(r clockRound, members int) bool {
+	return c.agreed.Load().Known() || len(r.readings) > members/2
+}
+
+func (c *memberClocks) readOwn() clocks.Range {
+	asked := c.elapsed()
+	return clocks.Reading(c.node.options.WallClock().UnixMilli(), asked, c.elapsed())
+}
+
+// read asks another member for its clock.
+func (c *memberClocks) read(ctx context.Context, root *group, member raft.Server) (clocks.Range, error) {
+	asked, addr := c.elapsed(), root.locate(member)
+	b, err := root.call(ctx, addr, callStatus, nil)
+	if err != nil {
+		c.node.link.DialAgain(addr) // a more urgent call must not fail because this one has
+		return clocks.Range{}, err
+	}
+	s, err := decodeStatus(b)
+	return clocks.Reading(s.wallClock, asked, c.elapsed()), err
+}
+
+// agree updates the agreed time with the clocks of some of the members.
+func (c *memberClocks) agree(readings []clocks.Range, members int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if members >= c.founders {
+		c.founders = 0
+	}
+	agreed := c.agreed.Load().Within(clocks.Majority(readings, max(members, c.founders)))
+	c.agreed.Store(&agreed)
+	if c.members > 0 && members > c.members {
+		c.skipUntil.Store(int64(c.elapsed() + newMembersPeriod))
+	}
+	c.members = members
+}
+
+// found takes the time from the nodes with which this one founds the cluster. It began to ask them at asked, on the monotonic clock.
+func (c *memberClocks) found(answers []founding.Answer, asked time.Duration) {
+	readings, seen := []clocks.Range{c.readOwn()}, map[string]bool{}
+	for _, a := range answers {
+		if a.Err == nil && a.Report.Clock != 0 && !seen[a.Report.Token] { // a node may have several addresses
+			seen[a.Report.Token] = true
+			readings = append(readings, clocks.Reading(a.Report.Clock, asked, c.elapsed()))
+		}
+	}
+	c.mu.Lock()
+	c.founders = len(readings)
+	c.mu.Unlock()
+	c.agree(readings, 1)
+}

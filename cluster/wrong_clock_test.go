@@ -1,0 +1,163 @@
+package cluster
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// clockSlack is by how much a timestamp may differ from the real time in tests in which it must be right.
+const clockSlack = 100 * time.Millisecond
+
+// expectRightTime writes to a group, and checks that the entry has the real time as its timestamp.
+func expectRightTime(t *testing.T, n *testNode, number int, when string) {
+	t.Helper()
+	g, err := n.group(number)
+	check(t, err)
+	before := time.Now()
+	_, err = n.Propose(testContext(t), number, [][]byte{[]byte("a=1")}, nil)
+	check(t, err)
+	if got := time.UnixMilli(g.machine.Clock()); got.Before(before.Add(-clockSlack)) || got.After(time.Now().Add(clockSlack)) {
+		t.Errorf("%s: the time of group %d is %v ahead", when, number, got.Sub(before))
+	}
+}
+
+// keepDeadline makes the machines of group 0 act as if a key expired in the far future.
+func (c *testCluster) keepDeadline() {
+	for _, n := range c.nodes {
+		n.machine.setDue(time.Now().Add(24 * time.Hour).UnixMilli())
+	}
+}
+
+// TestNewGroupWithWrongClock: a node with a wrong clock creates a data group, and is its only voter. The group must have the time of
+// the other nodes, also after that node has restarted.
+func TestNewGroupWithWrongClock(t *testing.T) {
+	c, offsets := newClockCluster(t, 4)
+	wrong := c.followers()[0]
+	for i, off := range []time.Duration{time.Hour, -time.Hour} {
+		offsets[wrong].Store(int64(off))
+		g := newTestGroup(t, i+1, wrong)
+		expectRightTime(t, g.put(c, "b=1"), g.number, "after its creation")
+		wrong.kill()
+		c.restart(wrong, nil)
+		g.mustOpen(wrong, false)
+		expectRightTime(t, g.put(c, "b=2"), g.number, "after a restart")
+	}
+}
+
+// TestLeaderDoesNotDrift: the timestamps must not move towards the wrong clock of the leader. In a cluster of two, nobody can tell
+// which clock is wrong, so they must not move towards either.
+func TestLeaderDoesNotDrift(t *testing.T) {
+	for nodes, off := range map[int]time.Duration{2: -time.Hour, 3: time.Hour} {
+		t.Run(off.String(), func(t *testing.T) {
+			c, offsets := newClockCluster(t, nodes)
+			c.keepDeadline()
+			offsets[c.leader()].Store(int64(off))
+			c.readClocks()
+			time.Sleep(15 * clockSlack) // a tenth of it is more than the slack
+			expectRightTime(t, c.leader(), 0, "with a wrong leader")
+		})
+	}
+}
+
+// TestNewLeaderIsBehind: a node whose clock is behind must not begin at the time of the last entry. The time would jump forward at
+// the next election, and keys that have got their deadlines meanwhile would expire early.
+func TestNewLeaderIsBehind(t *testing.T) {
+	c, offsets := newClockCluster(t, 3)
+	c.keepDeadline()
+	old := c.leader()
+	c.readClocks()
+	offsets[c.followers()[0]].Store(int64(-time.Hour))
+	old.kill()
+	expectRightTime(t, c.leader(old), 0, "after an election")
+}
+
+// TestRestartWithWrongClock: all nodes stop, and only two of three return, one of them with a wrong clock.
+func TestRestartWithWrongClock(t *testing.T) {
+	for _, off := range []time.Duration{-time.Hour, time.Hour} {
+		t.Run(off.String(), func(t *testing.T) {
+			c, offsets := newClockCluster(t, 3)
+			for _, n := range c.nodes {
+				n.kill()
+			}
+			offsets[c.nodes[0]].Store(int64(off))
+			c.restart(c.nodes[0], nil)
+			c.restart(c.nodes[1], nil)
+			expectRightTime(t, c.leader(), 0, "after the restart")
+		})
+	}
+}
+
+// TestFirstNodeIsBehind: the node that creates a cluster knows only its own clock. When a majority shows a later time, and nothing has
+// a deadline yet, the log must take that time at once.
+func TestFirstNodeIsBehind(t *testing.T) {
+	c := newTestCluster(t, 0, nil)
+	c.add(func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(-time.Hour) } })
+	c.add(nil)
+	c.add(nil)
+	eventually(t, "the right time", func() bool { return c.clockAhead(c.leader()).Abs() < time.Second })
+}
+
+// TestFounderWithWrongClock: three nodes with the same options found a cluster. The one that does so has a wrong clock.
+func TestFounderWithWrongClock(t *testing.T) {
+	f := newFleet(t, time.Minute)
+	var nodes []*starting
+	for i := range 3 {
+		nodes = append(nodes, f.launch(func(o *Options) {
+			var founder atomic.Bool
+			o.onRecoveryStep = func(step string) error {
+				founder.CompareAndSwap(false, step == "founded")
+				return nil
+			}
+			o.ClientAddr = fmt.Sprintf("client-%d:6379", i)
+			o.WallClock = func() time.Time {
+				if founder.Load() {
+					return time.Now().Add(time.Hour)
+				}
+				return time.Now()
+			}
+		}))
+	}
+	f.form(nodes...)
+	if ahead := f.clockAhead(f.leader()); ahead.Abs() > time.Minute {
+		t.Errorf("the time of the cluster is %v ahead", ahead)
+	}
+}
+
+// TestLeaderFollowsMajority: if most clocks are set, the timestamps must approach them slowly, and the leader must say so.
+func TestLeaderFollowsMajority(t *testing.T) {
+	c, offsets := newClockCluster(t, 3)
+	c.keepDeadline()
+	leader := c.leader()
+	for _, f := range c.followers() {
+		offsets[f].Store(int64(time.Hour))
+	}
+	c.readClocks()
+	eventually(t, "later timestamps", func() bool { return c.clockAhead(leader) > clockSlack })
+	eventually(t, "a report", func() bool { return leader.Status(0).Clocks.LogOffset.Round(10*time.Minute) == -time.Hour })
+}
+
+// TestWrongClockIsReported: each node must name a wrong clock in its status and once in its log, until the clock is corrected.
+func TestWrongClockIsReported(t *testing.T) {
+	var offset atomic.Int64
+	warnings := &lineCounter{wanted: "the clock of client-2:6379 is 1h0m0s behind"}
+	c := newTestCluster(t, 1, nil)
+	c.add(func(o *Options) { o.Log = warnings.logger() })
+	offset.Store(int64(-time.Hour))
+	wrong := c.add(func(o *Options) {
+		o.WallClock = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+	})
+	for _, want := range []string{"client-2:6379", ""} {
+		for _, n := range c.nodes {
+			eventually(t, "the wrong clocks "+want, func() bool {
+				s := n.Status(0).Clocks
+				return s.Wrong == want && (s.Offset < -time.Minute) == (n == wrong && want != "") && s.LogOffset.Abs() < time.Second
+			})
+		}
+		offset.Store(0)
+	}
+	if n := warnings.count.Load(); n != 1 {
+		t.Errorf("%d warnings, want 1", n)
+	}
+}
