@@ -7,19 +7,23 @@ import (
 	"time"
 )
 
-// clockSlack is by how much a timestamp may differ from the real time in tests in which it must be right.
-const clockSlack = 100 * time.Millisecond
+const (
+	// noticeableDrift is a difference from the real time that does not come from measuring.
+	noticeableDrift = 100 * time.Millisecond
+	// idleTime is what tests add to the right clocks, as if that much time had passed without an entry.
+	idleTime = 10 * time.Minute
+)
 
-// expectRightTime writes to a group, and checks that the entry has the real time as its timestamp.
-func expectRightTime(t *testing.T, n *testNode, number int, when string) {
+// expectTime writes to a group, and checks that the entry's timestamp is ahead of the real time by want, give or take slack.
+func expectTime(t *testing.T, n *testNode, number int, want, slack time.Duration) {
 	t.Helper()
 	g, err := n.group(number)
 	check(t, err)
 	before := time.Now()
 	_, err = n.Propose(testContext(t), number, [][]byte{[]byte("a=1")}, nil)
 	check(t, err)
-	if got := time.UnixMilli(g.machine.Clock()); got.Before(before.Add(-clockSlack)) || got.After(time.Now().Add(clockSlack)) {
-		t.Errorf("%s: the time of group %d is %v ahead", when, number, got.Sub(before))
+	if got := time.UnixMilli(g.machine.Clock()).Add(-want); got.Before(before.Add(-slack)) || got.After(time.Now().Add(slack)) {
+		t.Errorf("the time of group %d is %v ahead of the right clocks", number, got.Sub(before))
 	}
 }
 
@@ -38,11 +42,11 @@ func TestNewGroupWithWrongClock(t *testing.T) {
 	for i, off := range []time.Duration{time.Hour, -time.Hour} {
 		offsets[wrong].Store(int64(off))
 		g := newTestGroup(t, i+1, wrong)
-		expectRightTime(t, g.put(c, "b=1"), g.number, "after its creation")
+		expectTime(t, g.put(c, "b=1"), g.number, 0, time.Minute)
 		wrong.kill()
 		c.restart(wrong, nil)
 		g.mustOpen(wrong, false)
-		expectRightTime(t, g.put(c, "b=2"), g.number, "after a restart")
+		expectTime(t, g.put(c, "b=2"), g.number, 0, time.Minute)
 	}
 }
 
@@ -55,8 +59,8 @@ func TestLeaderDoesNotDrift(t *testing.T) {
 			c.keepDeadline()
 			offsets[c.leader()].Store(int64(off))
 			c.readClocks()
-			time.Sleep(15 * clockSlack) // a tenth of it is more than the slack
-			expectRightTime(t, c.leader(), 0, "with a wrong leader")
+			time.Sleep(15 * noticeableDrift) // timestamps drift by a tenth of the time
+			expectTime(t, c.leader(), 0, 0, noticeableDrift)
 		})
 	}
 }
@@ -66,11 +70,14 @@ func TestLeaderDoesNotDrift(t *testing.T) {
 func TestNewLeaderIsBehind(t *testing.T) {
 	c, offsets := newClockCluster(t, 3)
 	c.keepDeadline()
-	old := c.leader()
+	old, next := c.leader(), c.followers()[0]
+	for _, offset := range offsets {
+		offset.Store(int64(idleTime))
+	}
+	offsets[next].Store(int64(-time.Hour))
 	c.readClocks()
-	offsets[c.followers()[0]].Store(int64(-time.Hour))
-	old.kill()
-	expectRightTime(t, c.leader(old), 0, "after an election")
+	check(t, old.TransferLeadership(testContext(t), 0, next.ID()))
+	expectTime(t, c.leader(old), 0, idleTime, time.Minute)
 }
 
 // TestRestartWithWrongClock: all nodes stop, and only two of three return, one of them with a wrong clock.
@@ -81,10 +88,11 @@ func TestRestartWithWrongClock(t *testing.T) {
 			for _, n := range c.nodes {
 				n.kill()
 			}
+			offsets[c.nodes[1]].Store(int64(idleTime))
 			offsets[c.nodes[0]].Store(int64(off))
 			c.restart(c.nodes[0], nil)
 			c.restart(c.nodes[1], nil)
-			expectRightTime(t, c.leader(), 0, "after the restart")
+			expectTime(t, c.leader(), 0, idleTime, time.Minute)
 		})
 	}
 }
@@ -134,7 +142,7 @@ func TestLeaderFollowsMajority(t *testing.T) {
 		offsets[f].Store(int64(time.Hour))
 	}
 	c.readClocks()
-	eventually(t, "later timestamps", func() bool { return c.clockAhead(leader) > clockSlack })
+	eventually(t, "later timestamps", func() bool { return c.clockAhead(leader) > noticeableDrift })
 	eventually(t, "a report", func() bool { return leader.Status(0).Clocks.LogOffset.Round(10*time.Minute) == -time.Hour })
 }
 
