@@ -41,7 +41,11 @@ type relayState struct {
 
 // dialMember opens a connection for the relay.Pool.
 func (s *Server) dialMember(ctx context.Context, id string) (net.Conn, error) {
-	return s.cluster().DialSession(ctx, id)
+	c := s.cluster()
+	if c == nil {
+		return nil, errNotReady
+	}
+	return c.DialSession(ctx, id)
 }
 
 // relayRoute returns the members that may run commands for a group, which may be nil. The leader is first.
@@ -112,6 +116,10 @@ type relayed struct {
 // acquire returns a request to a member of a group that is ready to be sent, or has failed.
 func (s *session) acquire(number int) *relayed {
 	r := &relayed{s: s, number: number, began: time.Now()}
+	if s.srv.cluster() == nil { // the map is from a snapshot, and the node has no connections to other nodes yet
+		r.ended, r.err = true, errNotReady
+		return r
+	}
 	g := s.srv.clusterMap().Group(number)
 	if g != nil && !s.pinned {
 		s.worker.Load().HandOff()
@@ -248,13 +256,14 @@ func (r *relayed) awaitData() {
 	}
 }
 
-// failure returns the reply for a command that has got none: slotRefusal if it may be repeated, and otherwise the error for an unknown
-// outcome.
+// failure returns the reply for a command that has got none: slotRefusal if it may be repeated, and otherwise an error.
 func (r *relayed) failure() []byte {
-	if errors.Is(r.err, errWriteDropped) {
+	switch {
+	case errors.Is(r.err, errNotReady):
+		return resp.AppendError(nil, errLoading)
+	case errors.Is(r.err, errWriteDropped):
 		return resp.AppendError(nil, errNoLeader)
-	}
-	if errors.Is(r.err, relay.ErrNotRun) || r.readsOnly && !errors.Is(r.err, relay.ErrOverflow) && !r.s.killed.Load() {
+	case errors.Is(r.err, relay.ErrNotRun), r.readsOnly && !errors.Is(r.err, relay.ErrOverflow) && !r.s.killed.Load():
 		return []byte(slotRefusal)
 	}
 	return resp.AppendError(nil, errUncertain)

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -95,6 +96,8 @@ func (s *session) relayWatch(number int, args [][]byte) (text string, refused bo
 	r.send(s.relayHeader(number), resp.AppendCommand(nil, args))
 	reply := r.take(true)
 	switch text = errorText(reply); {
+	case errors.Is(r.err, errNotReady):
+		return errLoading, false
 	case reply == nil || isRefusal(reply) || text == errSlotMoving:
 		r.close()
 		s.relayUnwatch()

@@ -1,0 +1,180 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// loadSpread gives a node that is loading the state of a spread cluster, as a snapshot of group 0 does. The node has no data group yet.
+// Group 1 has the key bar, and group 2 the key foo.
+func loadSpread(t *testing.T, n *node) *threeGroups {
+	c := &threeGroups{fakeCluster: n.cluster, t: t, srv: n.srv,
+		groups: []*fakeCluster{n.cluster, {m: fsm.NewDataMachine(1)}, {m: fsm.NewDataMachine(2)}}}
+	c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
+	for number := 1; number <= 2; number++ {
+		shared, _ := c.m.SharedItem()
+		c.apply(number, shared)
+		c.change(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", number), Founder: 1}})
+	}
+	c.move(slots.Range(0, 8191), 0, 1)
+	c.move(slots.Range(8192, 16383), 0, 2)
+	return c
+}
+
+// TestKeysOfOtherNodeWhileLoading: these commands are allowed while a node loads, but it cannot reach the group of their keys yet.
+func TestKeysOfOtherNodeWhileLoading(t *testing.T) {
+	n := startLoading(t, "enable-debug-command", "yes")
+	loadSpread(t, n)
+	c := n.dial()
+	for _, line := range []string{"WATCH foo", "DEBUG OBJECT foo", "DEBUG DIGEST-VALUE foo"} {
+		c.expect(line, "-"+errLoading)
+	}
+}
+
+// A phase is a part of the life of a server. enter leads to it from the phase before.
+type phase struct {
+	name  string
+	enter func()
+}
+
+// phasesOf returns the phases of a node that is loading, in their order. In a spread cluster the node gets a copy of group 1 only.
+func phasesOf(t *testing.T, n *node, spread bool) []phase {
+	var cluster Cluster = n.cluster
+	openGroup, dropGroup := func() {}, func() {}
+	if spread {
+		c := loadSpread(t, n)
+		var g *group
+		cluster = c
+		openGroup = func() { g = n.srv.newGroup(1, c.groups[1].m); n.srv.addGroup(g) }
+		dropGroup = func() { n.srv.removeGroup(g) }
+	}
+	return []phase{
+		{"loading", func() {}},
+		{"attached", func() { n.srv.Attach(cluster) }},
+		{"ready", n.srv.Ready},
+		{"with data groups", openGroup},
+		{"stopping", func() { n.srv.stopping.Store(true) }},
+		{"hurrying", func() { n.srv.hurrying.Store(true) }},
+		{"canceled", func() { n.srv.cancel(); dropGroup() }},
+	}
+}
+
+// closedPort returns the port of a listener that closes each connection.
+func closedPort(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			_ = conn.Close()
+		}
+	}()
+	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
+}
+
+// everyCommand returns two calls of each command and subcommand, one with each key. Each host in them is this one, and each port is
+// port. The calls that disconnect other clients or make the node a replica are in last.
+func everyCommand(srv *Server, rnd *rand.Rand, port string) (calls, last [][]string) {
+	specs := srv.commands.table.All()
+	if srv.commands.unlisted != nil {
+		specs = slices.Concat(specs, srv.commands.unlisted.All())
+	}
+	for _, key := range []string{"foo", "bar"} {
+		value := func(a *usage.Argument) []byte {
+			switch {
+			case strings.Contains(a.Name, "port"):
+				return []byte(port)
+			case a.Type == usage.Key:
+				return []byte(key)
+			case a.Type == usage.String:
+				return []byte("127.0.0.1")
+			}
+			return []byte("1")
+		}
+		for _, spec := range specs {
+			if call := callOf(spec, rnd, value); slices.Contains([]string{"client|kill", "replicaof", "slaveof"}, spec.FullName()) {
+				last = append(last, call)
+			} else {
+				calls = append(calls, call)
+			}
+		}
+		for _, v := range debugVerbs() {
+			arg := "1"
+			if strings.Contains(v.usage, "<key>") {
+				arg = key
+			} else if v.name == "sleep" {
+				arg = "0"
+			}
+			calls = append(calls, append([]string{"DEBUG", v.name}, slices.Repeat([]string{arg}, min(v.maxArgs, max(v.minArgs, 1)))...))
+		}
+		calls = append(calls, []string{"EVAL", "return redis.call('incr', KEYS[1])", "1", key}, []string{"CLIENT", "TRACKING", "ON", "BCAST"},
+			[]string{"INFO", "EVERYTHING"})
+	}
+	return calls, last
+}
+
+// callOf returns the words of a random call of a command.
+func callOf(spec *command.Spec, rnd *rand.Rand, value func(*usage.Argument) []byte) (call []string) {
+	for _, word := range spec.Random(rnd.IntN, value) {
+		call = append(call, string(word))
+	}
+	return call
+}
+
+// TestEveryCommandInEveryPhase: no command may crash a node or hang, at any time between its start and its end.
+func TestEveryCommandInEveryPhase(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	port := closedPort(t)
+	for _, spread := range []bool{false, true} {
+		for _, clusterMode := range []string{"no", "yes"} {
+			for i, p := range phasesOf(t, startLoading(t), false) {
+				t.Run(fmt.Sprintf("spread=%v/cluster-enabled=%s/%s", spread, clusterMode, p.name), func(t *testing.T) {
+					n := startLoading(t, "enable-debug-command", "yes", "request-timeout", "10", "cluster-enabled", clusterMode)
+					calls, last := everyCommand(n.srv, rand.New(rand.NewPCG(seed, uint64(i))), port)
+					clients := make([]*client, len(calls)+len(last)) // a node that stops accepts no connections
+					for j := range clients {
+						clients[j] = n.dial()
+					}
+					clients[len(clients)-1].expect("PING", "-"+errLoading)
+					for _, p := range phasesOf(t, n, spread)[:i+1] {
+						p.enter()
+					}
+					if n.srv.ready.Load() { // PFSELFTEST uses nothing of the node, and computes for a second
+						calls = slices.DeleteFunc(calls, func(call []string) bool { return strings.EqualFold(call[0], "pfselftest") })
+					}
+					sendEach(t, clients, calls)
+					sendEach(t, clients[len(calls):], last)
+				})
+			}
+		}
+	}
+}
+
+// sendEach sends each call on a connection of its own, alone and in a transaction, and waits until the sessions have ended.
+func sendEach(t *testing.T, clients []*client, calls [][]string) {
+	for i, call := range calls { // an error means that CLIENT KILL has been faster
+		_, _ = io.WriteString(clients[i].conn, request(call...)+request("MULTI")+request(call...)+request("EXEC"))
+		_ = clients[i].conn.(*net.TCPConn).CloseWrite()
+	}
+	for i, call := range calls {
+		if _, err := io.Copy(io.Discard, clients[i].in); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatalf("%q hangs", call)
+		}
+	}
+}
