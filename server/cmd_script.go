@@ -14,6 +14,9 @@ import (
 	"github.com/redraftdb/redraft/server/running"
 )
 
+// errScriptKilled is the reply to a script that was killed, but has ended for another reason before it noticed that.
+const errScriptKilled = "ERR Script killed by user with SCRIPT KILL..."
+
 // nodeHandlers returns the handlers of commands that package fsm declares with the rest of their family, but that each node
 // answers itself. The keys are the full names of the commands.
 func nodeHandlers() map[string]handler {
@@ -122,11 +125,14 @@ func (s *session) readScript(e *commandInfo, args [][]byte, first bool) (wrote b
 		return false, text
 	}
 	r := s.srv.scripts.Begin(e.spec.Script == command.ByFunction, false, args)
-	defer s.srv.scripts.End(r)
 	calls := []fsm.Call{s.read(e, s.db, args, s.out, s.afterRead(s.remembers()))}
 	calls[0].Interrupted = s.srv.interrupted(r)
 	s.pushesInserted = false
 	s.group.machine.Read(s.group.clockLag(), rand.Uint64(), calls)
+	s.srv.scripts.End(r)
+	if r.Killed() && (calls[0].Abandoned || calls[0].Refused) { // it has not noticed that, and would run again
+		return false, errScriptKilled
+	}
 	if calls[0].Refused {
 		s.out.RefuseSlot()
 		return false, ""
@@ -219,17 +225,16 @@ func (s *Server) overdue() *running.Script { return s.scripts.Overdue(s.settings
 
 // killScripts stops the scripts, or the functions, that exceed busy-reply-threshold. It returns an error text for the client.
 func (s *Server) killScripts(functions bool) string {
-	oldest := s.overdue()
-	switch {
-	case oldest == nil:
+	switch killed, obstacle := s.scripts.TryKill(functions, s.settings.busyLimit()); {
+	case killed:
+		return ""
+	case obstacle == nil:
 		return errNotBusy
-	case oldest.Logged:
+	case obstacle.Logged:
 		return errUnkillable
-	case oldest.Function != functions:
-		return busyText(oldest)
+	default:
+		return busyText(obstacle)
 	}
-	s.scripts.Kill(functions, s.settings.busyLimit())
-	return ""
 }
 
 // interrupted returns a function that reports whether a reading script must stop: it was killed, or the server is closing.

@@ -91,6 +91,32 @@ func (r *Registry) Overdue(limit time.Duration) *Script {
 func (r *Registry) Kill(functions bool, limit time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.kill(functions, limit)
+}
+
+// TryKill calls Kill if that ends what makes the node busy, and reports whether it has. Otherwise obstacle is an overdue script that is
+// part of a log entry, or the oldest one if that is of the other kind, or nil if none is overdue. A limit of 0 is none.
+//
+// TryKill and End exclude each other. So after End, Script.Killed says for good whether the script was killed.
+func (r *Registry) TryKill(functions bool, limit time.Duration) (killed bool, obstacle *Script) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	oldest := r.Overdue(limit)
+	if oldest == nil {
+		return false, nil
+	}
+	if logged := r.first(func(s *Script) bool { return s.Logged && time.Since(s.began) >= limit }); logged != nil {
+		return false, logged
+	}
+	if oldest.Function != functions {
+		return false, oldest
+	}
+	r.kill(functions, limit)
+	return true, nil
+}
+
+// kill is Kill. r.mu is locked.
+func (r *Registry) kill(functions bool, limit time.Duration) {
 	for s := range r.all {
 		if s.Function == functions && !s.Logged && time.Since(s.began) >= limit {
 			s.killed.Store(true)
