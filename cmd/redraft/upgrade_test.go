@@ -32,9 +32,9 @@ func buildOld(t *testing.T, commit string) string {
 	return binary
 }
 
-// TestUpgrade replaces the nodes of an older version one by one, under load. No data may be lost, and all nodes must have the
-// same data. The feature level must rise only when the last node has the new version. From then on, the old version must refuse
-// to run.
+// TestUpgrade replaces the nodes of an older version one by one, under load, in a cluster with one group and in a spread one. No
+// data may be lost, and all nodes must have the same data. The feature level must rise only when the last node has the new version.
+// From then on, the old version must refuse to run.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -48,7 +48,17 @@ func TestUpgrade(t *testing.T) {
 			if level < len(lastOfLevel)-1 && !nightly() {
 				t.Skip("skipped without REDRAFT_NIGHTLY=1: it takes a minute, and is not the previous version")
 			}
-			upgrade(t, fmt.Sprint(level), buildOld(t, commit))
+			old := buildOld(t, commit)
+			t.Run("one group", func(t *testing.T) {
+				t.Parallel()
+				upgrade(t, fmt.Sprint(level), old)
+			})
+			if level >= fsm.LevelGroups {
+				t.Run("spread", func(t *testing.T) {
+					t.Parallel()
+					upgradeSpread(t, level, old)
+				})
+			}
 		})
 	}
 }
