@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/pprof"
 	"net/netip"
 	"slices"
 	"sync"
@@ -37,6 +36,7 @@ type httpServer struct {
 	server    *http.Server
 	listeners *listen.Set
 	metrics   *metrics.Metrics // nil without http-port
+	stopPprof func()           // closes the address of pprof; nil until listen has succeeded
 }
 
 // newHTTPServer returns a server that does not listen yet. running ends when the node begins to shut down.
@@ -72,15 +72,16 @@ func httpFiles(c *config.Config) int {
 	return httpConnections + console.Files
 }
 
-// listen opens http-port on the addresses of bind. It does nothing if the port is 0.
-func (h *httpServer) listen() error {
+// listen opens http-port on the addresses of bind, and the address of pprof, if these are set.
+func (h *httpServer) listen() (err error) {
 	if err := h.listeners.Open(listen.OnPort(h.config, "http-port"), 0); err != nil {
 		return fmt.Errorf("HTTP port: %w%s", err, advice(err, "--http-port"))
 	}
 	if addrs := h.listeners.Addrs(); len(addrs) > 0 {
 		h.log.Info("the HTTP port is open", "url", "http://"+addrs[0].String()+"/")
 	}
-	return nil
+	h.stopPprof, err = servePprof(h.config.Get("pprof"), h.log)
+	return err
 }
 
 // serve serves a listener until close.
@@ -95,6 +96,9 @@ func (h *httpServer) close() {
 	_ = h.server.Close()
 	h.listeners.Close()
 	h.listeners.Wait()
+	if h.stopPprof != nil {
+		h.stopPprof()
+	}
 }
 
 // writeText answers with one line of text.
@@ -129,13 +133,9 @@ func safeToStopHandler(srv *server.Server) http.HandlerFunc {
 	}
 }
 
-// pprofHandler serves Go's profiles to the clients that http-pprof allows. It leaves out the command line, which may contain passwords.
+// pprofHandler serves Go's profiles to the clients that http-pprof allows.
 func pprofHandler(c *config.Config) http.HandlerFunc {
-	profiles := http.NewServeMux()
-	profiles.HandleFunc("/debug/pprof/", pprof.Index)
-	profiles.HandleFunc("/debug/pprof/profile", pprof.Profile)
-	profiles.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
-	profiles.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	profiles := newProfiles()
 	return func(w http.ResponseWriter, r *http.Request) {
 		client, _ := netip.ParseAddrPort(r.RemoteAddr)
 		if who := c.Get("http-pprof"); who == "yes" || who == "local" && client.Addr().IsLoopback() {

@@ -10,5 +10,7 @@ func httpParameters() []*parameter.Spec {
 			Help: "whether http-port serves the web console, which asks for the password of clients; auto serves it at loopback addresses only"},
 		{Name: "http-pprof", Kind: parameter.Enum, Default: "no", Values: []string{"no", "local", "yes"},
 			Help: "who may read Go's profiles at /debug/pprof/ of http-port, without a password: nobody, clients on this machine, everybody"},
+		{Name: "pprof", Flags: parameter.Immutable, Usage: "host:port",
+			Help: "address at which everybody may read Go's profiles, without a password and without http-port; empty for none"},
 	}
 }

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// TestPprofFlag: --pprof must serve profiles at its own address, without http-port, and must not show the flags.
+func TestPprofFlag(t *testing.T) {
+	t.Parallel()
+	addr := "127.0.0.1:" + strconv.Itoa(freePorts(t, 1)[0])
+	newNode(t, "node", "--pprof", addr, "--cluster-secret", "a secret that nobody may see").start().ready()
+	for path, want := range map[string]string{"goroutine?debug=1": "goroutine profile", "symbol": "num_symbols", "cmdline": program} {
+		answer, err := http.Get("http://" + addr + "/debug/pprof/" + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(answer.Body)
+		answer.Body.Close()
+		if err != nil || answer.StatusCode != http.StatusOK || !strings.Contains(string(body), want) || strings.Contains(string(body), "nobody may see") {
+			t.Errorf("%s: got %s, %.200q and error %v, want %q", path, answer.Status, body, err, want)
+		}
+	}
+	refused(t, nodeCommand(t, "--pprof", addr), "in use", "--pprof")
+}
