@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // A silent member or a missing leader is logged after outageAfter, or after outageTimeouts heartbeat timeouts if that is longer. An
@@ -14,6 +16,10 @@ const (
 	outageAfter    = 3 * time.Second
 	outageTimeouts = 5
 )
+
+// absenceAfter is how long a node that runs may be silent in a data group before that is a warning. A new member has to create its files
+// first, and a node that starts opens its groups last.
+const absenceAfter = time.Minute
 
 // outages logs one warning when a member stops answering the leader, and one line when it is back. On the other nodes it does the
 // same when they lose the leader. Only housekeeping uses it.
@@ -28,6 +34,8 @@ type outages struct {
 type outage struct {
 	heard  time.Time
 	logged bool
+	// noted and absent are set when the silence of a node that runs was logged, first as a notice and then as a warning.
+	noted, absent bool
 }
 
 // check is called once a second.
@@ -54,17 +62,28 @@ func (o *outages) check(now time.Time) {
 func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit time.Duration) outage {
 	g := o.group
 	if answered := g.transport.LastAnswer(s.ID); answered.After(last.heard) {
-		if last.logged {
+		if last.logged || last.absent {
 			g.log.Info(g.names.of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
 		}
 		return outage{heard: answered}
 	}
-	if !last.logged && now.Sub(last.heard) >= limit {
+	silence := now.Sub(last.heard)
+	if last.logged || silence < limit {
+		return last
+	}
+	log, err := g.log, g.peers.failure(string(s.ID))
+	if err != nil {
+		log = log.With("error", err)
+	}
+	switch runs := g.number != 0 && (err == nil || errors.Is(err, link.ErrRemote)); {
+	case runs && !last.noted:
+		last.noted = true
+		log.Info(g.names.of(s) + " runs, but takes no part in " + event.Subject(g.number) + " yet")
+	case runs && !last.absent && silence >= absenceAfter:
+		last.absent = true
+		log.Warn(g.names.of(s) + " runs, but still takes no part in " + event.Subject(g.number) + ": see its log")
+	case !runs:
 		last.logged = true
-		log := g.log
-		if err := g.peers.failure(string(s.ID)); err != nil {
-			log = log.With("error", err)
-		}
 		log.Warn(g.names.of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
 	}
 	return last
