@@ -28,12 +28,7 @@ func (s *session) scope(m *clustermap.Map) (scope slots.Set) {
 	if !s.seesOneShard() {
 		return slots.All()
 	}
-	for _, g := range s.srv.hostedGroups() {
-		if mapped := m.Group(g.number); mapped != nil && g.leads() {
-			scope = scope.Union(mapped.Slots)
-		}
-	}
-	if !scope.IsEmpty() {
+	if scope = s.srv.ledSlots(m); !scope.IsEmpty() {
 		return scope
 	}
 	for _, shard := range s.srv.Topology().Groups {
@@ -46,6 +41,16 @@ func (s *session) scope(m *clustermap.Map) (scope slots.Set) {
 	return scope
 }
 
+// ledSlots returns the slots of the groups that this node leads.
+func (s *Server) ledSlots(m *clustermap.Map) (led slots.Set) {
+	for _, g := range s.hostedGroups() {
+		if mapped := m.Group(g.number); mapped != nil && g.leads() {
+			led = led.Union(mapped.Slots)
+		}
+	}
+	return led
+}
+
 // A groupReply is the reply of one group to a read of all keys.
 type groupReply struct {
 	slots slots.Set // those that the reply covers, and no earlier one. It is not empty
@@ -54,7 +59,11 @@ type groupReply struct {
 
 // collectRead is collectReplies for a read of the machine.
 func (s *session) collectRead(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
-	return s.collectReplies(e, args, whole, func() []byte { return s.readHere(e, args) })
+	if text := s.formerMasterRefusal(false); text != "" {
+		return nil, text
+	}
+	found, text := s.collectReplies(e, args, whole, func() []byte { return s.readHere(e, args) })
+	return found, cmp.Or(text, s.formerMasterRefusal(false)) // the node may have lost its groups meanwhile
 }
 
 // readHere executes a read in the group of the session, and returns the reply.

@@ -107,7 +107,11 @@ func (s *session) topologyAfterElection() topology.Map {
 	until, m := time.Now().Add(min(readyTimeout, s.srv.settings.requestTimeout())), s.srv.clusterMap()
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !g.Slots.IsEmpty() && s.srv.hosted(g.Number) != nil {
-			s.untimed(func() string { return s.awaitLeader(g.Number, time.Until(until)) })
+			s.untimed(func() string {
+				text := s.awaitLeader(g.Number, time.Until(until))
+				s.awaitSuccessor(g.Number, until)
+				return text
+			})
 		}
 	}
 	return s.srv.Topology()

@@ -155,7 +155,8 @@ func (s *Server) ownsSlots(m *clustermap.Map) bool {
 }
 
 // takeOverShard is the goal of FAILOVER in a spread cluster: this node is the home and the leader of the group of which it is a replica.
-// The former home becomes a replica. The group's leader hands the leadership to the home node by itself.
+// The former home becomes a replica. The home node then asks for the leadership. So FAILOVER also gives a node that has
+// returned its home group back.
 func (s *Server) takeOverShard() goal {
 	began := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
@@ -170,6 +171,7 @@ func (s *Server) takeOverShard() goal {
 		case number == 0 && home != nil && home.Status.Leader == s.nodeID:
 			return nil, nil
 		case home != nil:
+			s.controller.Load().ClaimHome()
 			return nil, errPending
 		case number == 0 || g == nil || !slices.Contains(g.Members, s.nodeID) || !slices.Contains(g.Status.Voters, s.nodeID):
 			return nil, errors.New(errFailoverNoVote)

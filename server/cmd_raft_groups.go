@@ -2,10 +2,12 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -63,6 +65,7 @@ func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, str
 		if len(steps) == 0 {
 			return refusal
 		}
+		steps = placement.Request(m, steps...)
 		var answer []byte
 		if answer, text = s.proposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})); text != "" {
 			return text
@@ -227,6 +230,10 @@ func raftGroups(s *session, _ [][]byte, out reply.Sink) {
 		return
 	}
 	s.awaitState()
+	waiting := map[int]string{}
+	for _, w := range s.planWaits() {
+		waiting[w.Group] = w.Text
+	}
 	m := s.srv.clusterMap()
 	out.Array(len(m.Groups))
 	for _, g := range m.Groups {
@@ -239,17 +246,35 @@ func raftGroups(s *session, _ [][]byte, out reply.Sink) {
 				}
 			}
 		}
-		s.srv.writeGroup(out, &g)
+		s.srv.writeGroup(out, &g, waiting[g.Number])
 	}
 }
 
+// waitsTimeout is how long planWaits waits for nodes that do not answer.
+const waitsTimeout = 100 * time.Millisecond
+
+// planWaits returns what the unfinished work in the cluster map waits for. If there is any, a follower first finds out who is down.
+func (s *session) planWaits() []placement.Wait {
+	ctl := s.srv.controller.Load()
+	if ctl == nil || len(ctl.Waits()) == 0 && s.srv.clusterMap().Moving().IsEmpty() {
+		return nil
+	}
+	s.srv.askMembers() // only a request with more time shows that a node hangs
+	ctx, cancel := context.WithCancel(s.beginRequest())
+	defer s.deadline.End()
+	defer cancel()
+	defer time.AfterFunc(waitsTimeout, cancel).Stop() // unlike a deadline, this does not make a slow node count as down
+	s.srv.cluster().AskMembers(ctx, rootGroup)
+	return ctl.Waits()
+}
+
 // writeGroup writes an element of the reply to RAFT GROUPS. applied and keys are -1 unless this node has a copy that has caught up.
-func (s *Server) writeGroup(out reply.Sink, g *clustermap.Group) {
+func (s *Server) writeGroup(out reply.Sink, g *clustermap.Group, waiting string) {
 	applied, keys := int64(-1), int64(-1)
 	if hosted := s.hosted(g.Number); hosted != nil {
 		applied, keys = int64(s.cluster().Status(g.Number).Applied), int64(keysOf(hosted.machine.Stats().Databases))
 	}
-	out.Map(12)
+	out.Map(13)
 	writeNumberField(out, "group", int64(g.Number))
 	writeTextField(out, "slots", g.Slots.String())
 	writeTextField(out, "incoming", g.Incoming.String())
@@ -262,6 +287,7 @@ func (s *Server) writeGroup(out reply.Sink, g *clustermap.Group) {
 	writeNumberField(out, "bytes", g.Status.Bytes)
 	writeNumberField(out, "applied", applied)
 	writeNumberField(out, "keys", keys)
+	writeTextField(out, "waiting", waiting)
 }
 
 func writeTextField(out reply.Sink, name, value string) {
@@ -306,6 +332,7 @@ func raftMoves(s *session, _ [][]byte, out reply.Sink) {
 		return
 	}
 	s.awaitState()
+	waits := s.planWaits()
 	m := s.srv.clusterMap()
 	var draining []string
 	for _, role := range m.Roles {
@@ -313,7 +340,7 @@ func raftMoves(s *session, _ [][]byte, out reply.Sink) {
 			draining = append(draining, role.Node)
 		}
 	}
-	out.Map(8)
+	out.Map(9)
 	writeTextField(out, "mode", cmp.Or(string(m.Mode), "single"))
 	writeNumberField(out, "epoch", int64(m.Epoch))
 	out.Text("balancing")
@@ -326,11 +353,16 @@ func raftMoves(s *session, _ [][]byte, out reply.Sink) {
 		s.srv.writeMove(out, move)
 	}
 	writeTextField(out, "failed_slots", m.Failure.Slots.String())
-	writeTextField(out, "failure", m.Failure.Reason)
+	writeTextField(out, "failure", placement.LastFailure(m).Reason)
 	out.Text("abandoned")
 	out.Array(len(m.Unsalvaged()))
 	for _, number := range m.Unsalvaged() {
 		out.Int(int64(number))
+	}
+	out.Text("waiting")
+	out.Array(len(waits))
+	for _, w := range waits {
+		out.Text(w.Text)
 	}
 }
 

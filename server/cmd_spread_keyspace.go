@@ -84,6 +84,10 @@ const cursorSlotShift = 32
 func spreadScan(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		scope := s.scope(s.srv.clusterMap())
+		if text := s.formerMasterRefusal(false); text != "" {
+			s.out.Error(text)
+			return
+		}
 		// skip returns the first cursor in the scope from a cursor on. If there is none, it is one behind all slots.
 		skip := func(text []byte) (cursor []byte, slot int) {
 			n, err := strconv.ParseUint(string(text), 10, 64)
@@ -138,6 +142,9 @@ func spreadFlush(e *commandInfo, all bool) handler {
 // time, and a group answers with the slots that it has flushed. The others are named again, to the groups of a later map.
 func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 	left, applied := s.scope(s.srv.clusterMap()), false
+	if text := s.formerMasterRefusal(true); text != "" {
+		return text
+	}
 	rootName := args[0]
 	for r := (rerouting{}); ; {
 		m, before := r.route(s.srv), left
@@ -161,6 +168,9 @@ func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 			if left, applied = left.Minus(flushed), true; c.group == rootGroup {
 				root, rootName = false, []byte("FLUSHDB") // the other databases are done
 			}
+		}
+		if !left.IsEmpty() && s.formerMasterRefusal(true) != "" {
+			return errPartial + "this node is no longer a master"
 		}
 		switch left = left.Intersect(s.scope(s.srv.clusterMap())); {
 		case left.IsEmpty() && !root:

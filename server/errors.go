@@ -151,6 +151,7 @@ const (
 	errNotJoined      = "CLUSTERDOWN this node has not joined a cluster yet; the command was not applied"
 	errCatchingUp     = "CLUSTERDOWN this node has not caught up with its cluster since its start; the command was not applied"
 	errReadWait       = "CLUSTERDOWN this node could not make sure in time that its data are recent enough"
+	errNoMaster       = "CLUSTERDOWN this node is not a master: reload the list of masters, or send READONLY to read; the command was not applied"
 	errMovingOn       = "TRYAGAIN the leader takes no more commands at the moment; the command was not applied"
 	errUncertain      = "UNCERTAIN the command may or may not have been applied, or may be applied later"
 	errRights         = "TRYAGAIN the user or its permissions have just changed; the command was not applied"

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/placement"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -63,7 +64,7 @@ func (s *Server) reach(ctx context.Context, g goal) error {
 
 // proposeSteps proposes a change of m. It returns errPending, or the reason why the change is not possible.
 func (s *Server) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error {
-	change := clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps}
+	change := clustermap.Change{IfEpoch: new(m.Epoch), Steps: placement.Request(m, steps...)}
 	if !s.machine.HasLevel(fsm.LevelGroups) {
 		return errors.New(errToolsLevel)
 	}

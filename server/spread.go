@@ -26,6 +26,7 @@ func (s *Server) newController(c Cluster) *controller.Controller {
 		NewCopy:         s.newCopy,
 		Propose:         s.proposeTo,
 		Name:            s.nodeName,
+		ClusterMode:     s.anyClusterMode,
 	})
 }
 
@@ -65,12 +66,12 @@ const (
 // viewOf returns the Raft state of a group for the controller.
 func (s *Server) viewOf(number int) controller.View {
 	c := s.cluster()
-	status := c.Status(number)
-	v := controller.View{Term: status.Term, Leader: status.LeaderID, DiskFull: slices.Contains(c.Disk(number).Short, s.nodeID)}
+	status, short := c.Status(number), c.Disk(number).Short
+	v := controller.View{Term: status.Term, Leader: status.LeaderID, DiskFull: slices.Contains(short, s.nodeID)}
 	for _, m := range c.Members(number) {
 		host, _ := splitAddr(m.Addr)
 		v.Members = append(v.Members, controller.Member{ID: m.ID, Host: host, Voter: m.Voter, Down: m.Down,
-			Up: !m.Down && m.Known && m.Contact <= statusAge, Lags: m.Ahead < -voterLag})
+			Up: !m.Down && m.Known && m.Contact <= statusAge, Lags: m.Ahead < -voterLag, DiskFull: slices.Contains(short, m.ID)})
 	}
 	return v
 }

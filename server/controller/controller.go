@@ -2,9 +2,9 @@
 //
 //   - As a host, it creates, joins and drops this node's copies of data groups (host.go).
 //   - For each copy, it lets sessions use it, and runs its mover. While the node leads the group, it reports the group's status, copies the
-//     shared state, and removes members that leave. On the home node it asks for the leadership (hostedcopy.go, leader.go).
+//     shared state, and removes members that leave (hostedcopy.go, leader.go). It asks for the leadership, or passes it on (leadership.go).
 //     Before the node leaves the group, it takes the sessions off the copy (leaving.go).
-//   - While the node leads group 0, it carries out the decisions of package placement (planner.go).
+//   - While the node leads group 0, it carries out the decisions of package placement, and logs what they wait for (planner.go, waits.go).
 //
 // The Controller works in rounds. A round compares the map with what is the case, and takes the next step. It remembers nothing that a
 // successor would need, so a node may stop at any moment. In a cluster that is not spread, the Controller has no timer.
@@ -84,6 +84,7 @@ type Member struct {
 	ID, Host        string
 	Voter, Up, Down bool
 	Lags            bool // it is too far behind to get a vote
+	DiskFull        bool // it has no space for the group's writes
 }
 
 // member returns the member with an ID, or the zero Member.
@@ -117,6 +118,8 @@ type Config struct {
 	Propose func(ctx context.Context, group int, items ...[]byte) (replies []byte, index uint64, err error)
 	// Name returns what the log calls a node.
 	Name func(id string) string
+	// ClusterMode reports whether any node of the cluster has cluster-enabled. It may ask the others. nil stands for no.
+	ClusterMode func(ctx context.Context) bool
 }
 
 // A Controller is the controller of one node. Its methods may be called from any goroutine.
@@ -126,7 +129,10 @@ type Controller struct {
 	rootMover *mover.Mover
 	uploads   atomic.Uint64 // how many items were sent in parts
 	caughtUp  atomic.Bool   // CaughtUp has returned true
-	sawMove   time.Time     // when plan has last seen a planned move; only it uses this
+	planning  planning      // only plan uses it
+
+	homeClaimed atomic.Pointer[time.Time] // when ClaimHome was last called
+	newMaster   atomic.Pointer[time.Time] // when this node last won slots in an election while it had none
 
 	mu     sync.Mutex          // no other lock is taken under it
 	copies map[int]*hostedCopy // by group; only the goroutine of Run changes it

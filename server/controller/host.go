@@ -112,17 +112,38 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 	return h.change(ctx, clustermap.Do(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: h.NodeID, Founder: h.Incarnation}}))
 }
 
-// lost reports whether a group has no slots, and may never have a leader because of this node. There are two such cases:
+// lost reports whether a group has no slots, and may never have a leader because of this node. There are three such cases:
 //
 //   - An earlier process of this node was to create the group's log.
 //   - This node has lost its copy, and the other voters are no majority.
+//   - Half of the voters were removed from the cluster. The planner cannot see that if one had got its vote after the last report.
 //
 // Such a group cannot be sealed. It is dropped without a seal (clustermap.Step.DropUnsealed), and its home node adds another one.
 func (h *host) lost(g *clustermap.Group) bool {
 	if g.Founder != 0 {
 		return g.Home == h.NodeID && g.Founder != h.Incarnation
 	}
-	return g.Slots.IsEmpty() && h.copies[g.Number] == nil && len(g.Status.Voters) < 3 && slices.Contains(g.Status.Voters, h.NodeID)
+	if !g.Slots.IsEmpty() {
+		return false
+	}
+	if hc := h.copies[g.Number]; hc != nil {
+		// Another member may have an older configuration than the map, and a group that needs a seal must not be dropped by mistake.
+		return hc.mover.Load() != nil && (g.Status.Leader == h.NodeID || !g.NeedsSeal()) && h.votersGone(g.Number)
+	}
+	return len(g.Status.Voters) < 3 && slices.Contains(g.Status.Voters, h.NodeID)
+}
+
+// votersGone reports whether an open group has no leader, and at least half of its voters are not members of the cluster.
+func (h *host) votersGone(number int) bool {
+	v, root, voters, gone := h.View(number), h.View(0), 0, 0
+	for _, m := range v.Members {
+		if m.Voter {
+			if voters++; root.member(m.ID).ID == "" {
+				gone++
+			}
+		}
+	}
+	return v.Leader == "" && gone > 0 && 2*gone >= voters
 }
 
 // start starts the goroutine of a copy. With create, this node may create the group's log.

@@ -33,6 +33,7 @@ type hostedCopy struct {
 	copy      Copy
 	reported  time.Time // of the last report
 	claims    claimBackoff
+	election  election
 	vacating  bool // Copy.Vacate is in force
 	leaveWait leaveWait
 }
@@ -149,68 +150,13 @@ func (hc *hostedCopy) withdraw() {
 func (hc *hostedCopy) round(ctx context.Context, g *clustermap.Group, leads bool) error {
 	if leads {
 		hc.claims.leads(time.Now())
-		return errors.Join(hc.copyAndReport(ctx, g), hc.removeOthers(ctx, g))
+		if hc.noteElection(g); hc.awaitsSuccessor(g) {
+			return nil
+		}
+		return errors.Join(hc.copyAndReport(ctx, g), hc.removeOthers(ctx, g), hc.passToMaster(ctx, g))
 	}
 	if m := hc.Map(); rank(m, g, hc.NodeID) > otherRank && hc.served.Load() {
 		return hc.requestLeadership(ctx, m, g)
 	}
 	return nil
-}
-
-// Ranks say which member is to lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
-// Cluster. Other members usually lead a group of their own already.
-const (
-	otherRank = iota
-	replicaRank
-	homeRank
-)
-
-func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
-	switch role := m.Role(id); {
-	case id == g.Home:
-		return homeRank
-	case role.ReplicaOf == g.Number && !role.Draining && slices.Contains(g.Members, id):
-		return replicaRank
-	}
-	return otherRank
-}
-
-// requestLeadership asks a leader of a lower rank to transfer the leadership to this node. This node asks, because only it knows that it is
-// ready for clients.
-func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
-	v := hc.View(hc.number)
-	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
-	if !outranks || !v.member(hc.NodeID).Voter || v.DiskFull || !hc.claims.due(time.Now()) {
-		return nil
-	}
-	if err := hc.catchUp(ctx, hc.number); err != nil { // writes wait while the leader brings this node up to date
-		return err
-	}
-	hc.claims.made(time.Now())
-	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.RequestTransfer(ctx, hc.number, v.Term, hc.NodeID) })
-}
-
-// The pauses between two requests of a node for the leadership.
-const (
-	shortestClaimPause = time.Second
-	longestClaimPause  = time.Minute
-)
-
-// A claimBackoff spaces the requests of a node for the leadership. The pause doubles with each request, so a node that keeps losing the
-// leadership disturbs its group less and less. It is reset when the node still leads longestClaimPause after its last request.
-type claimBackoff struct {
-	at    time.Time
-	pause time.Duration
-}
-
-func (c *claimBackoff) due(now time.Time) bool { return now.Sub(c.at) >= c.pause }
-
-func (c *claimBackoff) made(now time.Time) {
-	c.at, c.pause = now, min(max(2*c.pause, shortestClaimPause), longestClaimPause)
-}
-
-func (c *claimBackoff) leads(now time.Time) {
-	if now.Sub(c.at) >= longestClaimPause {
-		c.pause = 0
-	}
 }

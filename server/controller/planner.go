@@ -12,9 +12,17 @@ import (
 	"github.com/redraftdb/redraft/server/placement"
 )
 
+// planning is what the leader of group 0 remembers between its decisions.
+type planning struct {
+	sawMove time.Time // when the map last had a planned move
+	retries retryPause
+	waits   waitLog
+}
+
 // plan carries out one decision of package placement, if this node leads group 0.
 func (c *Controller) plan(ctx context.Context) error {
 	if !c.Cluster.Leads(0) {
+		c.planning.waits = waitLog{}
 		return nil
 	}
 	m, v := c.Map(), c.View(0)
@@ -23,14 +31,20 @@ func (c *Controller) plan(ctx context.Context) error {
 			return err
 		}
 	}
-	if v.Leader != c.NodeID || slices.ContainsFunc(v.Members, func(n Member) bool { return !n.Up && !n.Down }) {
+	if v.Leader != c.NodeID {
 		return nil
 	}
-	if !m.Moving().IsEmpty() {
-		c.sawMove = time.Now()
+	if i := slices.IndexFunc(v.Members, func(n Member) bool { return !n.Up && !n.Down }); i >= 0 {
+		return fmt.Errorf("%s answers heartbeats, but does not report its status", c.Name(v.Members[i].ID))
 	}
-	sizesKnown := time.Since(c.sawMove) > bytesInterval+2*longestPause // the groups have had time to report after the last move
-	d := placement.Plan(m, nodes(m, v), c.Root.AutoBalance() && sizesKnown)
+	p, now := &c.planning, time.Now()
+	if !m.Moving().IsEmpty() {
+		p.sawMove = now
+	}
+	p.waits.note(c.Log, c.waits(m, v), now)
+	sizesKnown := now.Sub(p.sawMove) > bytesInterval+2*longestPause // the groups have had time to report after the last move
+	o := placement.Options{AutoBalance: c.Root.AutoBalance() && sizesKnown, PauseMoves: p.retries.lasts(&m.Failure, now)}
+	d := o.Plan(m, nodes(m, v))
 	var err error
 	if len(d.Change.Steps) > 0 {
 		err = c.change(ctx, d.Change)

@@ -9,6 +9,9 @@ import (
 // A member is exchanged in two changes. The new node is added first. When it is a voter, the group has one member too many, and the least
 // suitable one is removed. So a group never has fewer copies because of an exchange. Only a member that is gone, or that has no vote, is
 // removed first.
+//
+// The leader of a group keeps a leaving voter until all members are voters, and while the others are no majority. If a node that is down
+// or gone is the cause, the planner must not wait for that voter to leave: only the planner can replace that node.
 
 func (p *planner) setMembers(g *clustermap.Group, home string, members []string) {
 	p.do(clustermap.Step{SetMembers: &clustermap.SetMembers{Group: g.Number, Home: home, Members: members}})
@@ -16,8 +19,14 @@ func (p *planner) setMembers(g *clustermap.Group, home string, members []string)
 
 // changing reports whether the last change of a group's members is still under way. Nobody waits for a node that is down or gone.
 func (p *planner) changing(g *clustermap.Group) bool {
-	return slices.ContainsFunc(g.Leaving, p.up) ||
+	return slices.ContainsFunc(g.Leaving, func(id string) bool { return p.up(id) && !p.kept(g, id) }) ||
 		slices.ContainsFunc(g.Members, func(id string) bool { return p.up(id) && p.usable(id) && !isVoter(g, id) })
+}
+
+// kept reports whether the leader cannot remove a leaving voter because another node is down or gone.
+func (p *planner) kept(g *clustermap.Group, id string) bool {
+	stalled := slices.ContainsFunc(g.Members, func(id string) bool { return !p.up(id) && !isVoter(g, id) })
+	return isVoter(g, id) && (stalled || !p.majorityUp(without(g.Status.Voters, id)))
 }
 
 // canJoin reports whether a node can be added to a group. A former member has to wait for a report without it. Otherwise it would count
@@ -61,6 +70,9 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 	for _, id := range without(g.Members, g.Home) {
 		// The group is not changing, so a member without a vote is down or not usable. The group waits for it only if it has no choice.
 		if p.gone(id) || !isVoter(g, id) && (!p.usable(id) || newcomer != "" || len(g.Members) > p.size) {
+			if newcomer != "" && len(g.Members) <= p.size && slices.ContainsFunc(g.Leaving, p.up) {
+				return with(without(g.Members, id), newcomer) // in one change, so that the leaving voter stays until the newcomer votes
+			}
 			return without(g.Members, id)
 		}
 	}
@@ -91,7 +103,8 @@ func (p *planner) newcomer(g *clustermap.Group) string {
 func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 	loads := p.loads()
 	surplus := cheapest(without(g.Members, g.Home), func(id string) []int {
-		return []int{prefer(!p.usable(id)), prefer(!p.pinned(g, id)), prefer(!p.up(id)), p.sharedHosts(without(g.Members, id)), -loads[id]}
+		return []int{prefer(!p.usable(id)), prefer(!p.pinned(g, id)), prefer(!p.up(id)), prefer(id != g.Status.Leader),
+			p.sharedHosts(without(g.Members, id)), -loads[id]}
 	})
 	members := without(g.Members, surplus)
 	if surplus == "" || !p.majorityUp(filter(members, func(id string) bool { return isVoter(g, id) })) {
@@ -104,19 +117,21 @@ func (p *planner) withoutSurplus(g *clustermap.Group) []string {
 // each copies a group, and changes the loads on which the next one depends.
 //
 // An exchange either puts a group on more hosts, or keeps that number and lowers the sum of the squares of the loads. So exchanges end.
+// The leader is never exchanged: its successor might be a node that clients for Redis Cluster do not know as a master.
 func (p *planner) evenOutMembers() {
 	groups := p.groups()
 	busy := func(g *clustermap.Group) bool {
 		return p.majorityUp(g.Status.Voters) && (p.changing(g) || len(g.Members) != p.size)
 	}
-	if len(p.steps) > 0 || !p.m.Moving().IsEmpty() || p.homesPending() || slices.ContainsFunc(groups, busy) {
+	if len(p.steps) > 0 || p.m.Balancing || !p.m.Moving().IsEmpty() || p.homesPending() || slices.ContainsFunc(groups, busy) {
 		return
 	}
 	var best *clustermap.Group
 	var newcomer string
 	loads, lowest := p.loads(), []int{0, -1}
 	for _, g := range filter(groups, p.healthy) {
-		movable, shared := filter(g.Members, func(id string) bool { return !p.pinned(g, id) }), p.sharedHosts(g.Members)
+		movable := filter(g.Members, func(id string) bool { return !p.pinned(g, id) && id != g.Status.Leader })
+		shared := p.sharedHosts(g.Members)
 		for _, in := range filter(ids(p.nodes), func(id string) bool { return p.canJoin(g, id) }) {
 			for _, out := range movable {
 				cost := []int{p.sharedHosts(with(without(g.Members, out), in)) - shared, loads[in] - loads[out]}

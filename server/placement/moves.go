@@ -9,18 +9,21 @@ import (
 )
 
 // planMoves plans the moves of a spread cluster.
-func (p *planner) planMoves(autoBalance bool) {
+func (p *planner) planMoves() {
 	targets, ready := p.targets()
 	if p.m.Balancing && !ready {
 		return // claims wait too, or the balancing would not know them any more
 	}
 	claimed := p.planClaims()
-	if !ready {
+	if !ready || p.options.PauseMoves && claimed.IsEmpty() {
 		return
 	}
 	if p.m.Balancing {
+		// The request lasts until it is fulfilled, so moves that fail are planned again. But the next call would not know the claims.
 		p.balance(targets, claimed)
-		p.do(clustermap.Step{SetBalancing: new(false)})
+		if !claimed.IsEmpty() || p.m.Moving().IsEmpty() && !slices.ContainsFunc(p.groups(), p.awaitsHome) {
+			p.do(clustermap.Step{SetBalancing: new(false)})
+		}
 		return
 	}
 	var homeless slots.Set
@@ -30,9 +33,19 @@ func (p *planner) planMoves(autoBalance bool) {
 	if homeless = p.failedLast(homeless.Minus(claimed)); !homeless.IsEmpty() {
 		p.distribute(targets, homeless)
 	}
-	if autoBalance && claimed.IsEmpty() {
+	if p.options.AutoBalance && claimed.IsEmpty() {
 		p.autoBalance(targets)
 	}
+}
+
+// awaitsHome reports whether the home node of a group could lead it, and another node does.
+func (p *planner) awaitsHome(g *clustermap.Group) bool {
+	return ledByOther(g) && p.permanent(g) && p.up(g.Home) && p.majorityUp(g.Status.Voters)
+}
+
+// ledByOther reports whether a group with slots has a home node, and another leader.
+func ledByOther(g *clustermap.Group) bool {
+	return !g.Slots.IsEmpty() && g.Home != "" && g.Status.Leader != "" && g.Status.Leader != g.Home
 }
 
 // canTake is CanTake with what is known about the nodes.
@@ -74,7 +87,9 @@ func (p *planner) gather() {
 	if leaving := p.m.Moving().Minus(p.m.Groups[0].Incoming); !leaving.IsEmpty() {
 		p.do(clustermap.Step{CancelMove: &clustermap.CancelMove{Slots: leaving}})
 	}
-	p.move(p.failedLast(slots.All().Minus(p.planned(&p.m.Groups[0]))), 0)
+	if !p.options.PauseMoves {
+		p.move(p.failedLast(slots.All().Minus(p.planned(&p.m.Groups[0]))), 0)
+	}
 }
 
 // failedLast returns the part of s that is to be planned now. An operator waits for these moves, so they are tried again after a failure.

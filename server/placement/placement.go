@@ -8,7 +8,7 @@
 // down keeps its groups and its slots.
 //
 // homes.go has the rules for roles and home groups, members.go for the members of data groups, moves.go and auto.go for slots, and
-// voters.go for the voters of group 0.
+// voters.go for the voters of group 0. waits.go says what a plan waits for, and requests.go how requests of operators end earlier ones.
 package placement
 
 import (
@@ -57,10 +57,25 @@ func (d Decision) IsEmpty() bool {
 // For some seconds after a move, the caller should pass false for autoBalance, until the groups have reported their new sizes. With old
 // sizes the balance still ends, but it may move more slots than is good.
 func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
-	if len(nodes) == 0 || !m.IsSpread() && !autoBalance || len(m.Unsalvaged()) > 0 {
+	return Options{AutoBalance: autoBalance}.Plan(m, nodes)
+}
+
+// Options are what the caller of Plan decides, because it has a clock.
+type Options struct {
+	// AutoBalance is the argument of the function Plan.
+	AutoBalance bool
+	// PauseMoves keeps a balance, a drain and a gathering from planning moves. They try failed moves again, so the caller should set it for
+	// a while after a failure.
+	PauseMoves bool
+}
+
+// Plan is the function Plan with all options.
+func (o Options) Plan(m *clustermap.Map, nodes []Node) Decision {
+	if len(nodes) == 0 || !m.IsSpread() && !o.AutoBalance || len(m.Unsalvaged()) > 0 {
 		return Decision{}
 	}
 	p := newPlanner(m, nodes)
+	p.options = o
 	var d Decision
 	switch m.Mode {
 	case clustermap.Single:
@@ -73,7 +88,7 @@ func Plan(m *clustermap.Map, nodes []Node, autoBalance bool) Decision {
 	case clustermap.Spread:
 		p.cleanUp()
 		p.adopt()
-		p.planMoves(autoBalance)
+		p.planMoves()
 		p.repairMembers()
 		p.evenOutMembers()
 		d.Promote, d.Demote = p.planVoters()
@@ -136,6 +151,8 @@ type planner struct {
 	nodes []Node          // ordered by ID
 	byID  map[string]Node // a node that is gone has the zero value, so it is not up
 	size  int             // the number of members that a data group is to have
+
+	options Options
 }
 
 func newPlanner(m *clustermap.Map, nodes []Node) *planner {

@@ -236,6 +236,11 @@ func (w *world) checkChange(old, g *clustermap.Group) {
 	added := filter(g.Members, func(id string) bool { return !slices.Contains(old.Members, id) })
 	removed := filter(old.Members, func(id string) bool { return !slices.Contains(g.Members, id) })
 	pending := func(id string) bool { return w.up(id) && w.usable(id) && !isVoter(old, id) }
+	// The leader keeps a leaving voter while a member has no vote, or the others are no majority. Then the planner has to go on.
+	stalled := slices.ContainsFunc(old.Members, func(id string) bool { return !w.up(id) && !isVoter(old, id) })
+	departing := func(id string) bool {
+		return w.up(id) && (!isVoter(old, id) || !stalled && w.hasQuorum(without(old.Status.Voters, id)))
+	}
 	voters := filter(g.Members, func(id string) bool { return slices.Contains(w.voters[g.Number], id) })
 	switch {
 	case !g.Incoming.Minus(old.Incoming).IsEmpty() && !CanTake(&clustermap.Map{Groups: []clustermap.Group{*old}}, g.Number):
@@ -243,7 +248,7 @@ func (w *world) checkChange(old, g *clustermap.Group) {
 	case len(added)+len(removed) == 0:
 	case old.Founder != 0, len(added) > 1, len(removed) > 1, len(g.Members) > GroupSize+1:
 		w.fail("group %d had the members %v", g.Number, old.Members)
-	case slices.ContainsFunc(old.Leaving, w.up) || slices.ContainsFunc(old.Members, pending):
+	case slices.ContainsFunc(old.Leaving, departing) || slices.ContainsFunc(old.Members, pending):
 		w.fail("group %d is changed during a change", g.Number)
 	case len(added) == 1 && (!w.up(added[0]) || !w.usable(added[0]) || isVoter(old, added[0])):
 		w.fail("%s is added to group %d", added[0], g.Number)

@@ -1,0 +1,215 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// This file decides which member leads a data group. Without cluster mode that is the home node, whenever it is up.
+//
+// A client for Redis Cluster sends SCAN, FLUSHALL and the like to the masters in its list: the nodes that lead groups with slots. These
+// commands get no MOVED. If the cluster gains a master while those in the list stay masters, the client misses keys and cannot notice.
+// So in cluster mode only an operator adds a master:
+//
+//  1. A node asks for a group with slots only during RAFT SPREAD, or after CLUSTER FAILOVER (requestLeadership).
+//  2. A node that is no master and wins an election passes the group on to a member that is a master, if there is one (passToMaster).
+//  3. In a group with replicas of CLUSTER REPLICATE, one of them or the home takes the place of a master that has failed, as in Redis. It
+//     does so before clients learn of the election (Interim).
+//
+// A node that is no longer a master refuses these commands, which package server does.
+
+// Ranks say which member is to lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
+// Cluster. Other members usually lead a group of their own already.
+const (
+	otherRank = iota
+	replicaRank
+	homeRank
+)
+
+func rank(m *clustermap.Map, g *clustermap.Group, id string) int {
+	switch role := m.Role(id); {
+	case id == g.Home:
+		return homeRank
+	case role.ReplicaOf == g.Number && !role.Draining && slices.Contains(g.Members, id):
+		return replicaRank
+	}
+	return otherRank
+}
+
+// requestLeadership asks a leader of a lower rank to transfer the leadership to this node. This node asks, because only it knows that it is
+// ready for clients.
+func (hc *hostedCopy) requestLeadership(ctx context.Context, m *clustermap.Map, g *clustermap.Group) error {
+	v := hc.View(hc.number)
+	outranks := v.Leader != "" && rank(m, g, hc.NodeID) > rank(m, g, v.Leader)
+	asked, interim := hc.asked(m, g), Interim(m, g, v.Leader, v.Term)
+	hc.claims.hurry(asked || interim)
+	if !outranks || !v.member(hc.NodeID).Voter || v.DiskFull || !hc.claims.due(time.Now()) {
+		return nil
+	}
+	if !asked && !interim && !g.Slots.IsEmpty() && hc.inClusterMode(ctx) {
+		hc.claims.made(time.Now()) // the question to the other nodes is not repeated in each round either
+		if !hc.election.declined {
+			hc.election.declined = true
+			hc.log.Info("this node leaves a group to its present leader, because of cluster mode: RAFT SPREAD balances the leaders again")
+		}
+		return nil
+	}
+	if err := hc.catchUp(ctx, hc.number); err != nil { // writes wait while the leader brings this node up to date
+		return err
+	}
+	hc.claims.made(time.Now())
+	hc.election.claimedIn = v.Term
+	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.RequestTransfer(ctx, hc.number, v.Term, hc.NodeID) })
+}
+
+func (c *Controller) inClusterMode(ctx context.Context) bool {
+	return c.ClusterMode != nil && c.ClusterMode(ctx)
+}
+
+// homeClaimTime is how long a call of ClaimHome has an effect.
+const homeClaimTime = 2 * longestPause
+
+// ClaimHome makes this node ask for the leadership of its home group, also in cluster mode. The caller repeats it until the node leads.
+func (c *Controller) ClaimHome() {
+	if !within(c.homeClaimed.Swap(new(time.Now())), homeClaimTime) {
+		c.Wake()
+	}
+}
+
+// asked reports whether an operator wants this node to lead a group.
+func (hc *hostedCopy) asked(m *clustermap.Map, g *clustermap.Group) bool {
+	return g.Home == hc.NodeID && (m.Balancing || within(hc.homeClaimed.Load(), homeClaimTime))
+}
+
+// within reports whether a time is set, and less than d ago.
+func within(t *time.Time, d time.Duration) bool { return t != nil && time.Since(*t) < d }
+
+// hasReplicas reports whether CLUSTER REPLICATE has assigned a node to a group.
+func hasReplicas(m *clustermap.Map, g *clustermap.Group) bool {
+	return slices.ContainsFunc(g.Members, func(id string) bool { return rank(m, g, id) == replicaRank })
+}
+
+// Interim reports whether the leader of a term may be about to pass a group on to its home or a replica. Clients should not learn of such
+// a leader. It ends when the leader reports to the map, which it does after successorTime at the latest.
+func Interim(m *clustermap.Map, g *clustermap.Group, leader string, term uint64) bool {
+	return term > g.Status.Term && hasReplicas(m, g) && rank(m, g, leader) == otherRank
+}
+
+// An election is the last one that this node has won in a group, and what it has done about the leadership since.
+type election struct {
+	term      uint64
+	at        time.Time
+	pass      bool   // the group is to be passed on to a master
+	claimedIn uint64 // the term in which this node last asked for the leadership
+	declined  bool   // the log says that this node does not ask
+}
+
+const (
+	// successorTime is how long an interim leader waits for the home or a replica to ask for the leadership.
+	successorTime = time.Second
+	// passPause is the time after which the first member of a group passes it on, and the time between two members. By then the map shows
+	// the other elections that the same failure has caused. Two new masters do not exchange their groups, because one comes first.
+	passPause = 500 * time.Millisecond
+	// newMasterTime is how long a node counts as a new master, and tries to pass its groups on.
+	newMasterTime = 10 * time.Second
+)
+
+// noteElection is called in each round of a leader, before its report.
+func (hc *hostedCopy) noteElection(g *clustermap.Group) {
+	m, e, term := hc.Map(), &hc.election, hc.View(hc.number).Term
+	if term == e.term {
+		return
+	}
+	e.term, e.at, e.pass, e.declined = term, time.Now(), false, false
+	wanted := e.claimedIn != 0 && term == e.claimedIn+1 || hc.asked(m, g) || m.Role(g.Status.Leader).Draining ||
+		hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
+	switch {
+	case g.Slots.IsEmpty():
+	case wanted:
+		hc.newMaster.Store(nil)
+	case !hc.isMaster(m, hc.NodeID):
+		hc.newMaster.Store(new(e.at))
+		e.pass = true
+	default:
+		e.pass = within(hc.newMaster.Load(), newMasterTime)
+	}
+}
+
+// isMaster reports whether a node leads a group with slots, as far as the map knows.
+func (c *Controller) isMaster(m *clustermap.Map, id string) bool {
+	return slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool {
+		return !g.Slots.IsEmpty() && (g.Status.Leader == id || g.Number == 0 && c.View(0).Leader == id)
+	})
+}
+
+// awaitsSuccessor reports whether this node is an interim leader, and a member of a higher rank may still ask for the leadership.
+func (hc *hostedCopy) awaitsSuccessor(g *clustermap.Group) bool {
+	m := hc.Map()
+	if !Interim(m, g, hc.NodeID, hc.election.term) || time.Since(hc.election.at) >= successorTime {
+		return false
+	}
+	v := hc.View(hc.number)
+	return slices.ContainsFunc(g.Members, func(id string) bool { return rank(m, g, id) > otherRank && !v.member(id).Down })
+}
+
+// passToMaster transfers the leadership to a member that is a master, if an election has made this node a new one in cluster mode.
+func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) error {
+	m, e := hc.Map(), &hc.election
+	e.pass = e.pass && within(hc.newMaster.Load(), newMasterTime) && !m.Balancing
+	turn := slices.Index(slices.Sorted(slices.Values(g.Members)), hc.NodeID)
+	if !e.pass {
+		return nil
+	} else if wait := time.Until(e.at.Add(time.Duration(1+turn) * passPause)); wait > 0 {
+		time.AfterFunc(wait, hc.wake.raise)
+		return nil
+	}
+	v := hc.View(hc.number)
+	i := slices.IndexFunc(g.Members, func(id string) bool {
+		n := v.member(id)
+		return id != hc.NodeID && n.Up && n.Voter && !n.DiskFull && hc.isMaster(m, id) && !m.Role(id).Draining
+	})
+	if i < 0 {
+		return nil
+	} else if e.pass = hc.inClusterMode(ctx); !e.pass {
+		return nil
+	}
+	hc.log.Info("this node passes a group on to a master, so that the lists of masters that clients have stay complete", "to", hc.Name(g.Members[i]))
+	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, g.Members[i]) })
+}
+
+// The pauses between two requests of a node for the leadership.
+const (
+	shortestClaimPause = time.Second
+	longestClaimPause  = time.Minute
+)
+
+// A claimBackoff spaces the requests of a node for the leadership. The pause doubles with each request, so a node that keeps losing the
+// leadership disturbs its group less and less. It is reset when the node still leads longestClaimPause after its last request.
+type claimBackoff struct {
+	at      time.Time
+	pause   time.Duration
+	hurried bool
+}
+
+// hurry ends the pause when urgent becomes true.
+func (c *claimBackoff) hurry(urgent bool) {
+	if urgent && !c.hurried {
+		c.pause = 0
+	}
+	c.hurried = urgent
+}
+
+func (c *claimBackoff) due(now time.Time) bool { return now.Sub(c.at) >= c.pause }
+
+func (c *claimBackoff) made(now time.Time) {
+	c.at, c.pause = now, min(max(2*c.pause, shortestClaimPause), longestClaimPause)
+}
+
+func (c *claimBackoff) leads(now time.Time) {
+	if now.Sub(c.at) >= longestClaimPause {
+		c.pause = 0
+	}
+}

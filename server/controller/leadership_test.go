@@ -1,0 +1,99 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// masters waits until the elections are over, and returns the nodes that lead groups with slots.
+func (w *world) masters() []string {
+	time.Sleep(newMasterTime + time.Second)
+	var ids []string
+	for _, g := range w.root.ClusterMap().Groups {
+		if !g.Slots.IsEmpty() {
+			ids = append(ids, locked(w, func() string { return w.groups[g.Number].leader }))
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// oldLists are the lists of masters that clients may have.
+type oldLists [][]string
+
+// check adds the present list. Each earlier one must have all masters, or a node that is no master, which answers with an error.
+func (l *oldLists) check(w *world) {
+	w.t.Helper()
+	now := w.masters()
+	for _, old := range *l {
+		if len(old) < len(now) && !slices.ContainsFunc(old, func(id string) bool { return !slices.Contains(now, id) }) {
+			w.fail("a client with the masters %v misses keys: they are %v", old, now)
+		}
+	}
+	*l = append(*l, now)
+}
+
+// TestOldListsOfMasters: in cluster mode, restarts and elections leave no client with a list that lacks a master and looks right.
+// RAFT SPREAD gives each node its group back.
+func TestOldListsOfMasters(t *testing.T) {
+	for _, seed := range seeds(6) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := spreadWorld(t, seed, []int{3, 3, 4, 5}[seed%4])
+				w.clusterMode.Store(true)
+				var lists oldLists
+				order := w.rand.Perm(len(w.nodes))
+				for len(w.nodes) == 3 && len(order) < 8 { // only here each group has a master among its members
+					order = append(order, w.rand.IntN(3))
+				}
+				for _, i := range order {
+					w.kill(w.nodes[i])
+					lists.check(w)
+					w.revive(w.nodes[i])
+					lists.check(w)
+					if len(w.nodes) == 3 {
+						number := 1 + w.rand.IntN(3)
+						w.note("group %d has an election", number)
+						w.mu.Lock()
+						w.groups[number].setLeader("")
+						w.mu.Unlock()
+						lists.check(w)
+					}
+				}
+				w.spread()
+				w.await(w.unfinished)
+				if got := w.masters(); len(got) != len(w.nodes) {
+					w.fail("the masters are %v", got)
+				}
+			})
+		})
+	}
+}
+
+// TestReplicaTakesOver: in cluster mode, a master and its replica take each other's place, and the map never names another member.
+func TestReplicaTakesOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := spreadWorld(t, 1, 3)
+		w.clusterMode.Store(true)
+		master, replica := w.nodes[0], w.join()
+		number := w.root.ClusterMap().HomeGroup(master.id).Number
+		w.request("CLUSTER REPLICATE", clustermap.Step{SetRole: &clustermap.Role{Node: replica.id, ReplicaOf: number}})
+		w.awaitRest()
+		leader := func() string { return w.root.ClusterMap().Group(number).Status.Leader }
+		for range 8 {
+			w.kill(master)
+			w.await(func() string { return missing(leader() != master.id, "there is no election") })
+			first := leader()
+			w.revive(master)
+			if w.masters(); first != replica.id || leader() != replica.id {
+				w.fail("the leader was %s and is %s, want %s", first, leader(), replica.id)
+			}
+			master, replica = replica, master
+		}
+	})
+}

@@ -1,0 +1,75 @@
+package controller
+
+import (
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/placement"
+)
+
+// Waits returns what the unfinished work in the cluster map waits for. It works on any node, and takes a node as up unless it is known
+// to be down.
+func (c *Controller) Waits() []placement.Wait {
+	v := c.View(0)
+	for i := range v.Members {
+		v.Members[i].Up = !v.Members[i].Down
+	}
+	return c.waits(c.Map(), v)
+}
+
+func (c *Controller) waits(m *clustermap.Map, v View) []placement.Wait {
+	return placement.Waits(m, nodes(m, v), c.Name)
+}
+
+// A waitLog warns once of each wait that has lasted for warnAfter.
+type waitLog struct {
+	since  map[placement.Wait]time.Time // the present waits
+	warned []placement.Wait             // since the last time without waits
+}
+
+// note records the present waits.
+func (l *waitLog) note(log *slog.Logger, waits []placement.Wait, now time.Time) {
+	if len(waits) == 0 {
+		*l = waitLog{}
+		return
+	}
+	before := l.since
+	l.since = make(map[placement.Wait]time.Time, len(waits))
+	for _, w := range waits {
+		since, known := before[w]
+		if !known {
+			since = now
+		}
+		if l.since[w] = since; now.Sub(since) >= warnAfter && !slices.Contains(l.warned, w) {
+			l.warned = append(l.warned, w)
+			log.Warn("the groups are not as planned yet", "reason", w.Text)
+		}
+	}
+}
+
+// The pauses after a move has failed. Each attempt may copy keys to a group that is short of space.
+const (
+	shortestRetryPause = time.Second
+	longestRetryPause  = 30 * time.Second
+)
+
+// A retryPause spaces the plans for moves that keep failing. The pause doubles, until an operator's request ends the failure.
+type retryPause struct {
+	failure uint64 // the epoch of the last one
+	pause   time.Duration
+	until   time.Time
+}
+
+// lasts reports whether moves are to wait because of the failure in the map.
+func (r *retryPause) lasts(f *clustermap.Failure, now time.Time) bool {
+	if f.Slots.IsEmpty() {
+		*r = retryPause{}
+	} else if f.Epoch != r.failure && !now.Before(r.until) {
+		r.pause = min(max(2*r.pause, shortestRetryPause), longestRetryPause)
+		r.until = now.Add(r.pause)
+	}
+	r.failure = f.Epoch
+	return now.Before(r.until)
+}

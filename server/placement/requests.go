@@ -1,0 +1,41 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+)
+
+// forgotten is the reason of a failure without slots, which stands for none. No step removes a failure.
+const forgotten = "none since the last request"
+
+// Request returns the steps of an operator's request, followed by those that end what it replaces:
+//
+//   - A request that makes slots move ends the last failure. So a failure in the map is not older than the request.
+//   - A move that is planned or cancelled by hand ends a balance that has begun, which would undo it. The planned moves go on.
+func Request(m *clustermap.Map, steps ...clustermap.Step) []clustermap.Step {
+	var moves, byHand bool
+	for _, s := range steps {
+		byHand = byHand || s.PlanMove != nil || s.CancelMove != nil
+		moves = moves || s.PlanMove != nil || s.SetBalancing != nil && *s.SetBalancing || s.SetRole != nil && s.SetRole.Draining ||
+			s.SetMode != nil && *s.SetMode == clustermap.Gathering
+	}
+	failed := !m.Failure.Slots.IsEmpty()
+	begun := failed || !m.Moving().IsEmpty() || slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return ledByOther(&g) })
+	steps = slices.Clip(steps)
+	if byHand && m.Balancing && begun {
+		steps = append(steps, clustermap.Step{SetBalancing: new(false)})
+	}
+	if moves && failed {
+		steps = append(steps, clustermap.Step{CancelMove: &clustermap.CancelMove{Reason: forgotten}})
+	}
+	return steps
+}
+
+// LastFailure returns the last move that has failed since an operator's last request, or the zero Failure.
+func LastFailure(m *clustermap.Map) clustermap.Failure {
+	if m.Failure.Slots.IsEmpty() {
+		return clustermap.Failure{}
+	}
+	return m.Failure
+}
