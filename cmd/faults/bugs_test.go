@@ -36,6 +36,7 @@ func bugs() []bug {
 		{"damaged-snapshot", "damage", 20 * time.Second},
 		{"emptied-voter", "damage", 40 * time.Second},
 		{"full-disks", "full", 20 * time.Second},
+		{"own-clock", "spread-wrong-clocks", 15 * time.Second},
 		{"last-keys", "spread-step", 10 * time.Second},
 		{"retake-unasked", "spread-step", 30 * time.Second},
 		{"drop-unasked", "spread-step", 30 * time.Second},

@@ -41,6 +41,7 @@ func (i *injector) abandonWrites() {
 	if at := slices.Index(nodes, i.leader()); at >= 0 && i.chance(50) {
 		nodes[0], nodes[at] = nodes[at], nodes[0]
 	}
+	began := time.Now()
 	var faults []activeFault
 	for _, n := range nodes[count:] {
 		faults = append(faults, i.stop(n))
@@ -54,6 +55,7 @@ func (i *injector) abandonWrites() {
 	for _, f := range faults {
 		f.end()
 	}
+	i.outage += time.Since(began)
 	i.wait(i.between(4*time.Second, 7*time.Second))
 }
 

@@ -23,8 +23,9 @@ type injector struct {
 	stepped  map[string]int // the number of faults at each step of a move
 	nextStep int            // see holdNext
 
-	abandoned []string // the keys of writes that must never be applied; see abandonWrites
-	replaced  int      // the number of nodes that replaceInTurn has replaced
+	abandoned []string      // the keys of writes that must never be applied; see abandonWrites
+	outage    time.Duration // for how long abandonWrites has kept a majority down; this time does not count for the rate
+	replaced  int           // the number of nodes that replaceInTurn has replaced
 
 	violations error // what nodes did wrong in the meantime; it ends the run
 }

@@ -194,7 +194,7 @@ func (r *Run) Play() error {
 	err = r.injector.run(r.Kind)
 	stop()
 	answered := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Acknowledged && e.Client < workers })
-	r.rate = float64(answered) / time.Since(began).Seconds()
+	r.rate = float64(answered) / (time.Since(began) - r.injector.outage).Seconds()
 	if err != nil {
 		return err
 	}
