@@ -32,6 +32,7 @@ const (
 	// The answers to these do not end with the newest commit.
 	callTransfer byte = 13 // transfer the leadership; see Node.RequestTransfer
 	callReport   byte = 14 // say whether the node is empty or a member; see package founding
+	callRecall   byte = 15 // the leader has a member at the node's address; see package recall
 )
 
 // unknownCall begins the error for a kind that the called node does not know.
@@ -71,6 +72,8 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	switch {
 	case kind == callReport:
 		return n.ownReport()
+	case kind == callRecall: // it concerns only a node that is about to begin a cluster
+		return nil, nil
 	case err != nil && kind == callMember:
 		if joiner := n.recovering(number); joiner != nil {
 			return joiner.Answer(from, body)

@@ -11,6 +11,7 @@
 //	datagroup.go how a node opens and drops the data groups that it hosts beside group 0
 //	discovery.go how nodes with the same options found a cluster; replacer.go, how they replace members that are gone
 //	firstdata.go how a cluster begins with data
+//	newcluster.go why no cluster begins at the address of a member of a running one
 //	rollback     how the others notice that a node was started with an old copy of its directory
 //	committed    why messages that arrive late destroy nothing
 //	entry        the bytes of an entry

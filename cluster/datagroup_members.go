@@ -62,7 +62,10 @@ func (g *group) askIfRemoved(ctx context.Context) {
 // admit returns an error unless the node of a request may join now.
 func (g memberRequests) admit(ctx context.Context, request *join.Request) error {
 	if g.number == 0 {
-		return g.options.Admit(ctx, request.Client)
+		if err := g.options.Admit(ctx, request.Client); err != nil {
+			return err
+		}
+		return g.checkSettings(request)
 	}
 	if addr, ok := g.node.addressOf(request.ID); !ok || addr != request.Addr {
 		return fmt.Errorf("the leader does not know node %s as a member of the cluster at %s yet", request.Name(), request.Addr)

@@ -60,6 +60,7 @@ type group struct {
 	// The other nodes.
 	members   *membership
 	changes   *memberChanges
+	newcomers newcomers
 	replacer  *replacer // nil without Options.Discovery
 	peers     *peers
 	positions *rollback.Detector

@@ -22,10 +22,11 @@ func (b *groupBase) newJoiner(find func(context.Context) (string, error), starte
 	return &join.Client{
 		Group:            number,
 		NodeID:           n.id,
-		IDGiven:          b.options.NodeID != "",
+		IDGiven:          b.options.NodeID != "" || isRecalled(b.dir.Identity()),
 		Addr:             n.Addr,
 		ClientAddr:       b.options.ClientAddr,
 		Level:            level,
+		Settings:         b.options.JoinSettings,
 		HeartbeatTimeout: b.options.HeartbeatTimeout,
 		ElectionTimeout:  b.options.ElectionTimeout,
 		LeaseTimeout:     b.options.LeaseTimeout,
@@ -48,10 +49,13 @@ func (b *groupBase) storageOptions() storage.Options {
 	return o
 }
 
-// findMember returns the function that finds a member, or nil if there is neither Options.Discovery nor Options.Join.
+// findMember returns the function that finds a member, or nil if the node knows no way to find one.
 func (n *Node) findMember() func(context.Context) (string, error) {
 	if n.options.Discovery != nil {
 		return n.discoverMember
+	}
+	if n.options.Join == nil && isRecalled(n.dir.Identity()) {
+		return n.findKnownMember
 	}
 	if n.options.Join == nil {
 		return nil
@@ -78,7 +82,9 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 	known := n.dir.Identity().ClusterID != ""
 	switch {
 	case known && n.options.joins():
+		stop := n.callMembersMeanwhile(ctx)
 		err := n.joiner.Check(ctx)
+		stop()
 		if errors.Is(err, link.ErrCluster) {
 			return n.giveUpCluster(err)
 		}
@@ -89,6 +95,8 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 		return n.foundOrJoin(ctx)
 	case n.options.Join != nil:
 		return n.joiner.Join(ctx)
+	case isRecalled(n.dir.Identity()):
+		return n.joinRecalled(ctx)
 	default:
 		return n.createCluster()
 	}

@@ -82,13 +82,15 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 			return g.hasNewestMembership(request) && request.Applied+maxVoterLag >= g.raft.CommitIndex() &&
 				g.replacer.mayPromote(ctx, request.ID)
 		})
+	case join.KindWithdraw:
+		err = g.handleWithdraw(ctx, request)
 	case join.KindRemoved:
 		err = g.handleRemoved(ctx, request, response)
 	default:
 		err = fmt.Errorf(join.UnknownKind+" %q", request.Kind)
 	}
 	if err != nil {
-		response.Refused = err.Error()
+		response.Refused, response.Permanent = err.Error(), errors.As(err, new(unfitSettings))
 		for _, permanent := range []error{errMemberID, errMemberAddr, errMemberTimeouts, errMemberRunning} {
 			response.Permanent = response.Permanent || errors.Is(err, permanent)
 		}
@@ -159,6 +161,8 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	if err := g.confirmMajority(ctx, g.options.NodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
+	response.Added = !known
+	g.newcomers.joined(request.ID, response)
 	if known && member.Suffrage == raft.Voter { // a member without a vote may just repeat its request
 		g.logRecovery(request)
 	}

@@ -45,15 +45,21 @@ type Node struct {
 }
 
 // Open starts a node. If Options.Dir belongs to a cluster, the node continues there. Otherwise it joins the cluster of
-// Options.Join, or creates one. It tries to join until it succeeds, ctx ends, or it is refused for good. The caller has to call
-// Close.
+// Options.Join, or creates one; see also Options.FirstWait. It tries to join until it succeeds, ctx ends, or it is refused for good. The
+// caller has to call Close.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	n, err := newNode(o)
 	if err != nil {
 		return nil, err
 	}
 	if err := n.start(ctx); err != nil {
+		if ctx.Err() == nil {
+			n.Withdraw(ctx)
+		}
 		_ = n.stop() // the first error is the cause
+		if errors.Is(err, errRecalled) {
+			return Open(ctx, o)
+		}
 		return nil, err
 	}
 	return n, nil
@@ -75,7 +81,7 @@ func newNode(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := forgetMembership(dir, &o); err != nil {
+	if err := errors.Join(forgetWithdrawn(dir), forgetMembership(dir, &o)); err != nil {
 		dir.Close()
 		return nil, err
 	}
@@ -103,23 +109,16 @@ func (n *Node) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := n.bind(); err != nil {
+	if err := n.openPort(ctx, data); err != nil {
 		return err
 	}
-	root := n.rootBase()
-	if err := root.saveSkipEntries(); err != nil {
-		return err
-	}
-	if err := n.forceNewCluster(); err != nil {
-		return err
-	}
-	if data != nil {
-		err = n.createFromData(ctx, data)
-	} else if err = n.ensureMembership(ctx); err == nil {
-		err = n.joiner.Recover(ctx)
-	}
-	if err != nil {
-		return err
+	if data == nil {
+		if err := n.ensureMembership(ctx); err != nil {
+			return err
+		}
+		if err := n.joiner.Recover(ctx); err != nil {
+			return err
+		}
 	}
 	if err := n.saveLeaseDuration(); err != nil {
 		return err
@@ -128,6 +127,32 @@ func (n *Node) start(ctx context.Context) error {
 		return err
 	}
 	return n.runGroup(n.rootBase())
+}
+
+// openPort opens the cluster port, and calls prepareStores.
+func (n *Node) openPort(ctx context.Context, data *FirstData) error {
+	if n.mustListenFirst(data) {
+		if err := n.beginCluster(ctx, data); err != nil {
+			return err
+		}
+		return n.bind()
+	}
+	if err := n.bind(); err != nil {
+		return err
+	}
+	return n.prepareStores(ctx, data)
+}
+
+// prepareStores creates a cluster from data or from what is left in the directory, if this start is to do that.
+func (n *Node) prepareStores(ctx context.Context, data *FirstData) error {
+	root := n.rootBase()
+	if err := root.saveSkipEntries(); err != nil {
+		return err
+	}
+	if err := n.forceNewCluster(); err != nil || data == nil {
+		return err
+	}
+	return n.createFromData(ctx, data)
 }
 
 // runGroup starts Raft for a group of which this node is a member.
@@ -172,37 +197,44 @@ func (n *Node) startupVoteDelay() time.Duration {
 	return time.Duration(n.dir.Identity().LeaseMS) * time.Millisecond
 }
 
+// portOptions returns the options of the cluster port that do not depend on the node's cluster.
+func (n *Node) portOptions() link.Options {
+	return link.Options{
+		Listen:    n.options.Listen,
+		Advertise: n.advertise(),
+		NodeID:    n.id,
+		Secret:    n.options.Secret,
+		TLS:       n.options.TLS,
+		WrapConn:  n.options.WrapConn,
+		Log:       n.log,
+		Dial:      n.options.dial,
+	}
+}
+
 // bind opens the cluster port.
 func (n *Node) bind() error {
+	o := n.portOptions()
+	o.ClusterID, o.ExpectedID = n.ClusterID, n.expectedID
+	o.Handle, o.HandleSession, o.AdmitSession = n.handleCall, n.options.HandleSession, n.admitsSession
+	o.Priority = func(kind byte) bool { return kind != callForward && kind != callRequest && kind != callMember }
 	var err error
-	n.link, err = link.Listen(link.Options{
-		Listen:     n.options.Listen,
-		Advertise:  n.advertise(),
-		NodeID:     n.id,
-		ClusterID:  func() string { return n.dir.Identity().ClusterID },
-		Secret:     n.options.Secret,
-		TLS:        n.options.TLS,
-		WrapConn:   n.options.WrapConn,
-		Handle:     n.handleCall,
-		ExpectedID: n.expectedID,
-
-		HandleSession: n.options.HandleSession,
-		AdmitSession:  n.admitsSession,
-		Priority: func(kind byte) bool {
-			return kind != callForward && kind != callRequest && kind != callMember
-		},
-		Log:  n.log,
-		Dial: n.options.dial,
-	})
-	if err != nil {
+	if n.link, err = link.Listen(o); err != nil {
 		return err
 	}
 	n.calls = n.link
-	n.addr = n.link.Addr()
-	if n.options.OnBound != nil {
-		n.options.OnBound(n.addr)
-	}
+	n.setAddr(n.link.Addr())
 	return nil
+}
+
+// setAddr records the address of the cluster port when that is opened for the first time.
+func (n *Node) setAddr(addr string) {
+	if n.addr != "" {
+		return
+	}
+	n.addr = addr
+	if n.options.OnBound != nil {
+		n.options.OnBound(addr)
+	}
 }
 
 // advertise returns the address for other nodes, or an empty string for the one that will be bound. A node that listens on all

@@ -78,10 +78,17 @@ type Options struct {
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.
 	Discovery *Discovery
+	// FirstWait is how long a node that begins a cluster first listens for the leader of another one that has a member at its address.
+	// If there is one, an empty node joins it, and for any other node Open waits until its context ends. 0: the node does not listen.
+	FirstWait time.Duration
+	// JoinSettings are sent to the leader when this node joins. There CheckJoinSettings gets them, or nil from an earlier version. Its error
+	// refuses the node for good, before it becomes a member. Both may be nil.
+	JoinSettings      []byte
+	CheckJoinSettings func(settings []byte) error
 	// Admit is called on the leader before a node with an address for clients joins. After an error that node asks again. It may be nil.
 	Admit func(ctx context.Context, clientAddr string) error
-	// MayRemove is called on the leader before it removes a member that is gone (Discovery). After an error the member stays for now. It may
-	// be nil.
+	// MayRemove is called on the leader before it removes a member that is gone (Discovery), or that withdraws. After an error the member
+	// stays for now. It may be nil.
 	MayRemove func(id string) error
 	// IsStandby reports whether a member without a vote is replaced like a voter (Discovery). It must not block. nil: none is.
 	IsStandby func(id string) bool

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // peers requests the status of the other members, and has the last one of each.
@@ -82,6 +84,9 @@ func (p *peers) requestAll() {
 			ctx, cancel := context.WithTimeout(g.ctx, statusInterval)
 			defer cancel()
 			s, err := p.request(ctx, peer)
+			if leads && g.number == 0 && errors.Is(err, link.ErrWrongNode) {
+				g.recallMember(ctx, peer)
+			}
 			if err == nil && !leads {
 				g.members.checkStatus(s)
 			}

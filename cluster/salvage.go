@@ -66,7 +66,7 @@ func (n *Node) forceNewCluster() error {
 	}
 	err = n.dir.Save(func(id *datadir.Identity) {
 		id.ClusterID, id.Loss, id.Members = datadir.RandomID(), nil, nil
-		id.Joining, id.ClusterAddr = false, n.addr
+		id.Joining, id.Unused, id.ClusterAddr = false, true, n.addr
 		id.Confirmed, id.Removed = datadir.Position{}, false // they are about the old cluster
 		id.MarkNewStores()
 	})

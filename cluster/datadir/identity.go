@@ -32,6 +32,11 @@ type Identity struct {
 	Founding founding.State `json:"discovery,omitzero"`
 	// Removed says that the leader has confirmed the removal of this node. With bootstrap-expect, it joins as a new member at its next start.
 	Removed bool `json:"removed,omitempty"`
+	// Withdrawn says that the leader has undone the join of this node. Its next start begins as with an empty directory.
+	Withdrawn bool `json:"withdrawn,omitempty"`
+	// Unused says that the node has created its cluster from data, and has not yet made sure that no other cluster runs with a member at
+	// its address.
+	Unused bool `json:"unused,omitempty"`
 	// LeaseMS is the duration in ms of the longest lease that the node may have granted and that may not be over yet.
 	LeaseMS int64 `json:"lease_ms,omitempty"`
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
@@ -41,7 +46,8 @@ type Identity struct {
 	Confirmed Position `json:"confirmed,omitzero"`
 	// SkipEntries names the entries that this node was told to skip.
 	SkipEntries []string `json:"skip_entries,omitempty"`
-	// Members are the members that this node knew last. The slice is never changed, only replaced.
+	// Members are the members that this node knew last. Without a ClusterID, they are those of a cluster whose leader has called this
+	// node, and which it has to join. The slice is never changed, only replaced.
 	Members []Member `json:"members,omitempty"`
 	// Loss is set while the node is in recovery. It is never changed, only replaced.
 	Loss *Loss `json:"loss,omitempty"`

@@ -28,6 +28,8 @@ type Client struct {
 	ClientAddr string
 	// Level is the newest feature level that this node can apply.
 	Level uint64
+	// Settings are bytes by which the leader may refuse this node when it joins. They may be nil.
+	Settings []byte
 	// HeartbeatTimeout, ElectionTimeout and LeaseTimeout are those of this node.
 	HeartbeatTimeout, ElectionTimeout, LeaseTimeout time.Duration
 	// Dir is this node's data directory, and Storage has the options of its stores.
@@ -45,7 +47,12 @@ type Client struct {
 
 	recovering recoveringNodes // other nodes
 	confirmed  uint64          // see Confirmed
+	addedBy    string          // see AddedBy
 }
+
+// AddedBy returns the cluster address of the leader that has made this node a new member in Join, or "". It may be called when Join has
+// returned, also after an error.
+func (c *Client) AddedBy() string { return c.addedBy }
 
 // Confirmed returns the index of the entry with which the leader has confirmed that this node joins or recovers. It is 0 if the node did
 // neither in this start. It may be called when Join and Recover have returned.
@@ -79,6 +86,9 @@ func (c *Client) Join(ctx context.Context) error {
 	for pause := joinRetryMin; ; pause = min(2*pause, c.longestPause(joinRetryMax)) {
 		response, err := c.requestJoin(ctx)
 		if err == nil {
+			if response.Added {
+				c.addedBy = response.Candidate
+			}
 			// The id may be that of a member that has lost everything, so the stores are made as in a recovery. Until node.json
 			// says that this node belongs to the cluster, a start after a crash begins here again.
 			if err := c.resetStores(response); err != nil {
@@ -161,5 +171,7 @@ func (c *Client) requestJoin(ctx context.Context) (*Response, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposal.Timeout)
 	defer cancel()
-	return c.Send(ctx, addr, c.NewRequest(KindJoin, 0))
+	request := c.NewRequest(KindJoin, 0)
+	request.Settings = c.Settings
+	return c.Send(ctx, addr, request)
 }

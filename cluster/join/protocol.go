@@ -29,6 +29,7 @@ const (
 	KindCheck    = "check"    // find out whether the node's data belong to this cluster
 	KindRecover  = "recover"  // take part again after a loss of data
 	KindRemoved  = "removed"  // find out whether the node's removal from the cluster is committed
+	KindWithdraw = "withdraw" // undo a join, because the node cannot finish its start
 )
 
 // UnknownKind begins the refusal of a node that does not know the kind of a request. It is part of the protocol.
@@ -46,13 +47,15 @@ type Request struct {
 	// Version and Arch are the node's ProtocolVersion and Architecture.
 	Version int    `json:"version"`
 	Arch    string `json:"arch"`
-	// Applied is the last index that the node has applied.
+	// Applied is the last index that the node has applied. For KindWithdraw it is the Index of the response to the join.
 	Applied uint64 `json:"applied,omitempty"`
 	// Heartbeat and Lease are the timeouts of the node in ms.
 	Heartbeat int64 `json:"heartbeat,omitempty"`
 	Lease     int64 `json:"lease,omitempty"`
 	// Level is the newest feature level that the node can apply.
 	Level uint64 `json:"level,omitempty"`
+	// Settings are Client.Settings. They are set for KindJoin.
+	Settings []byte `json:"settings,omitempty"`
 }
 
 // Name returns what the log and errors call the node: its address for clients, or its id if it has none.
@@ -68,6 +71,8 @@ type Response struct {
 	Permanent bool   `json:"final,omitempty"`
 	// Voter says that the node has a vote now.
 	Voter bool `json:"voter,omitempty"`
+	// Added says that the node was no member before it asked to join, so that KindWithdraw can undo that.
+	Added bool `json:"added,omitempty"`
 	// Term and Index are those of an entry that a majority without the asking node has acknowledged. Candidate is the address
 	// under which the leader stood for election in Term. They are set for join and recover. A leader of the previous version
 	// leaves them out.

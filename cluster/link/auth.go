@@ -66,6 +66,9 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	if _, own := l.nonces.Load(theirs.nonce); own {
 		l.nonces.Store(theirs.nonce, true)
 	}
+	if l.options.OnHello != nil {
+		l.options.OnHello(conn.RemoteAddr(), theirs.cluster, theirs.node)
+	}
 	ours := l.newHello(theirs.purpose, theirs.group)
 	if differ(ours.cluster, theirs.cluster) {
 		return peer{}, &refusalError{reason: ErrCluster}

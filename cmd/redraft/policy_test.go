@@ -166,6 +166,7 @@ func clusterImports() map[string][]string {
 		"cluster/lease":               nil,
 		"cluster/diskspace":           nil,
 		"cluster/datadir":             {"cluster/fileutil", "cluster/founding", "cluster/storage"},
+		"cluster/internal/recall":     {"cluster/datadir", "cluster/link"},
 		"cluster/founding":            nil,
 		"cluster/replacement":         nil,
 		"cluster/rollback":            nil,

@@ -1,0 +1,25 @@
+// Package recall finds out whether a running cluster has a member at the address of a node that is about to begin a new cluster. That
+// happens when the directory of a member is emptied, or filled from a backup. If the node went on, clients would have two masters.
+//
+// The node does not know the other members, but they know its address, and keep calling it. So the node listens before it begins.
+//
+// # The steps
+//
+//  1. The node opens its cluster port as a node without a cluster, and refuses every request. It counts for no majority.
+//  2. A caller gives it a hint: the address of a node that may be the leader.
+//  3. The node asks at that address (Options.Ask). Both sides prove that they know the secret. The other node must prove that it leads,
+//     with a majority of the voters. So neither a minority nor a leader that has just lost its majority stops the node.
+//  4. If no leader is found in Options.Wait, the node closes the port with all its connections, and begins its cluster. From then on it
+//     refuses the other cluster in the handshake, and nothing that the other cluster sends has an effect.
+//
+// The callers may be in an election, because this node was their leader. So once any node of a cluster has connected, the wait is longer.
+//
+// # Hints
+//
+// A caller expects the id of its member, and ends the handshake if it finds another one.
+//
+//   - If the node has that id, the leader's AppendEntries has the leader's address.
+//   - If it has another id, the leader sends a Notice.
+//   - A leader of an earlier version sends no Notice. So the node also tries the host from which a connection comes, with its own port.
+//     This does not find such a leader if its cluster port differs.
+package recall

@@ -1,0 +1,231 @@
+package recall
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+const (
+	// patience is how many times Options.Wait the node waits once a node of a cluster has connected. That covers several elections.
+	patience = 6
+	// askTimeout limits a call of Options.Ask.
+	askTimeout = 2 * time.Second
+	// maxGuesses is how many addresses the node tries at a time for callers that have not proved anything.
+	maxGuesses = 16
+)
+
+var errRefused = errors.New("this node belongs to no cluster yet")
+
+// Notice is what a leader sends to the address of a member at which a node with another id answers. It is sent as JSON.
+type Notice struct {
+	// Leader is the cluster address of the sender.
+	Leader string `json:"leader"`
+	// Member is the id of the member.
+	Member string `json:"member"`
+}
+
+// Claim says that a cluster with a leader has a member at this node's address.
+type Claim struct {
+	// Leader is the cluster address of the leader, and Member the id of that member.
+	Leader, Member string
+	// Members are all members. It is empty if the leader does not name them to this node.
+	Members []datadir.Member
+}
+
+// Options configure a Watch. All fields are required.
+type Options struct {
+	// Link describes the cluster port. Its ClusterID, Handle and OnHello are ignored.
+	Link link.Options
+	// NoticeKind is the kind of the call that carries a Notice.
+	NoticeKind byte
+	// Wait is how long the node listens if no node of a cluster connects.
+	Wait time.Duration
+	// Ask returns the members that the node at an address (link.To) knows. It fails unless a majority confirms that this node leads.
+	Ask func(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error)
+}
+
+// Watch is the cluster port of a node that is about to begin a cluster. Its methods may be called from any goroutine.
+type Watch struct {
+	options   Options
+	link      *link.Link
+	transport *raft.NetworkTransport
+	began     time.Time
+	opened    chan struct{} // closed when link is set
+	ctx       context.Context
+	cancel    context.CancelFunc
+	running   sync.WaitGroup
+	caller    atomic.Pointer[string] // the host from which a node of a cluster has last connected
+
+	mu      sync.Mutex
+	asking  map[hint]chan struct{} // each is closed when its question is over
+	claim   *Claim
+	claimed chan struct{} // closed when claim is set
+}
+
+// hint names a node that may be the leader. member is empty in a guess.
+type hint struct{ node, addr, member string }
+
+// Listen opens the port. The caller must call Close.
+func Listen(o Options) (*Watch, error) {
+	w := &Watch{options: o, opened: make(chan struct{}), asking: map[hint]chan struct{}{}, claimed: make(chan struct{})}
+	w.ctx, w.cancel = context.WithCancel(context.Background())
+	o.Link.ClusterID, o.Link.Handle, o.Link.OnHello = nil, w.handleCall, w.noteHello
+	var err error
+	if w.link, err = link.Listen(o.Link); err != nil {
+		w.cancel()
+		return nil, err
+	}
+	w.transport = raft.NewNetworkTransportWithLogger(w.link.Streams(0), 0, askTimeout, hclog.NewNullLogger())
+	w.began = time.Now()
+	close(w.opened)
+	w.running.Go(w.refuseMessages)
+	return w, nil
+}
+
+// Addr returns the address at which other nodes reach this one.
+func (w *Watch) Addr() string { return w.link.Addr() }
+
+// Caller returns the host from which a node of a cluster has last connected, or "".
+func (w *Watch) Caller() string {
+	if host := w.caller.Load(); host != nil {
+		return *host
+	}
+	return ""
+}
+
+// Await returns the first claim, or nil if there is none when the wait is over. The wait counts from Listen, so a second call usually
+// returns at once. It returns an error if ctx ends.
+func (w *Watch) Await(ctx context.Context) (*Claim, error) {
+	err := w.sleep(ctx, w.options.Wait)
+	if err == nil && w.Caller() != "" {
+		err = w.sleep(ctx, patience*w.options.Wait)
+	}
+	w.mu.Lock()
+	pending := slices.Collect(maps.Values(w.asking))
+	w.mu.Unlock()
+	for _, done := range pending { // the answer may be a claim
+		select {
+		case <-done:
+		case <-w.claimed:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.claim, err
+}
+
+// sleep returns when there is a claim, or d has passed since Listen.
+func (w *Watch) sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(time.Until(w.began.Add(d))):
+	case <-w.claimed:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+// Close closes the port and all its connections.
+func (w *Watch) Close() {
+	w.cancel()
+	_ = w.transport.Close() // never fails
+	w.link.Close()
+	w.running.Wait()
+}
+
+// noteHello guesses the address of a node that connects.
+func (w *Watch) noteHello(from net.Addr, clusterID, nodeID string) {
+	if clusterID == "" { // a node that wants to join
+		return
+	}
+	<-w.opened
+	host, _, _ := net.SplitHostPort(from.String())
+	_, port, _ := net.SplitHostPort(w.Addr())
+	w.caller.Store(&host)
+	w.follow(hint{node: nodeID, addr: net.JoinHostPort(host, port)})
+}
+
+// handleCall takes a Notice, and refuses all other calls.
+func (w *Watch) handleCall(_ context.Context, from string, kind byte, _ int, body []byte) ([]byte, error) {
+	if kind != w.options.NoticeKind {
+		return nil, errRefused
+	}
+	var notice Notice
+	if err := json.Unmarshal(body, &notice); err != nil {
+		return nil, err
+	}
+	<-w.opened
+	w.follow(hint{node: from, addr: notice.Leader, member: notice.Member})
+	return nil, nil
+}
+
+// refuseMessages refuses the messages of Raft until Close, and takes the address from those of a leader.
+func (w *Watch) refuseMessages() {
+	for {
+		select {
+		case rpc := <-w.transport.Consumer():
+			if m, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+				w.follow(hint{node: string(m.ID), addr: string(m.Addr), member: w.options.Link.NodeID})
+			}
+			rpc.Respond(nil, errRefused)
+		case <-w.ctx.Done():
+			return
+		}
+	}
+}
+
+// follow asks the node of a hint, unless that is under way or needless. It does not wait. After a failure the caller calls again.
+func (w *Watch) follow(h hint) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.claim != nil || w.asking[h] != nil || h.addr == w.Addr() || h.member == "" && len(w.asking) >= maxGuesses {
+		return
+	}
+	done := make(chan struct{})
+	w.asking[h] = done
+	w.running.Go(func() {
+		defer close(done)
+		claim := w.ask(h)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.asking, h)
+		if claim != nil && w.claim == nil {
+			w.claim = claim
+			close(w.claimed)
+		}
+	})
+}
+
+// ask returns the claim of the node in a hint, or nil if it has none.
+func (w *Watch) ask(h hint) *Claim {
+	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
+	defer cancel()
+	members, err := w.options.Ask(ctx, w.link, link.To(h.node, h.addr))
+	if err != nil {
+		return nil
+	}
+	for _, m := range members {
+		if m.ID == h.member || h.member == "" && m.Addr == w.Addr() {
+			return &Claim{Leader: h.addr, Member: m.ID, Members: members}
+		}
+	}
+	if len(members) == 0 && h.member != "" {
+		return &Claim{Leader: h.addr, Member: h.member}
+	}
+	return nil
+}

@@ -1,0 +1,192 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/recall"
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+// This file keeps a node from beginning a cluster at the address of a member of a running one. Package recall has the protocol.
+//
+// An empty node that a leader claims records the members and the id of its member in node.json. Then it joins them, also after a crash.
+// Any other node stays unready until it is stopped. It does not go on when the calls end, because the other cluster may only be in an
+// election, or cut off.
+
+// errRecalled makes Open begin again, with the identity that rememberClaim has saved.
+var errRecalled = errors.New("a running cluster has a member at this node's address")
+
+// isRecalled reports whether rememberClaim has saved the identity, and the node has not joined since.
+func isRecalled(id datadir.Identity) bool { return id.ClusterID == "" && len(id.Members) > 0 }
+
+// mustListenFirst reports whether this start creates a cluster, or is the first of a cluster that was created from data. data are the
+// result of chooseFirstData.
+func (n *Node) mustListenFirst(data *FirstData) bool {
+	id := n.dir.Identity()
+	switch {
+	case n.options.FirstWait <= 0 || strings.HasSuffix(n.options.Listen, ":0"): // nobody knows a port that the system chooses
+		return false
+	case id.ClusterID != "":
+		return id.Unused && len(id.Members) <= 1 || id.ClusterID == n.options.ForceNewCluster
+	case data != nil:
+		return true
+	}
+	hasStores, _ := fileutil.Exists(n.dir.Stores()) // createCluster refuses them, and reports an error
+	return !n.options.joins() && !isRecalled(id) && !hasStores
+}
+
+// beginCluster creates the cluster unless a leader claims this node. The cluster port is open only until it returns. The node has the id of
+// its own cluster by then, so no connection of another cluster outlasts the wait.
+func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
+	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: callRecall, Wait: n.options.FirstWait, Ask: n.verifyLeader})
+	if err != nil {
+		return err
+	}
+	defer watch.Close()
+	n.setAddr(watch.Addr())
+	empty := data == nil && n.dir.Identity().ClusterID == ""
+	if err := n.awaitClaim(ctx, watch, empty); err != nil {
+		return err
+	}
+	if err := n.prepareStores(ctx, data); err != nil {
+		return err
+	}
+	if err := n.awaitClaim(ctx, watch, empty); err != nil { // loading may have taken long
+		return err
+	}
+	if host := watch.Caller(); host != "" {
+		n.log.Warn("a node of another cluster calls this address, and no leader with this node's secret was found: this node goes on with "+
+			"a new cluster. If it should be a member of the other one, start it with an empty directory and with --join", "from", host)
+	}
+	if empty {
+		return n.createCluster()
+	}
+	return n.dir.Save(func(id *datadir.Identity) { id.Unused = false })
+}
+
+// awaitClaim returns nil if no leader claims this node. Otherwise it returns errRecalled if the node is empty, or waits until ctx ends.
+func (n *Node) awaitClaim(ctx context.Context, watch *recall.Watch, empty bool) error {
+	claim, err := watch.Await(ctx)
+	switch {
+	case err != nil || claim == nil:
+		return err
+	case empty:
+		return n.rememberClaim(claim)
+	}
+	n.log.Error("a running cluster has a member at this address, so this node does not serve a new cluster. To replace that cluster, "+
+		"stop all its nodes, and start this one again. To return to it, start this node with an empty directory, and without --restore",
+		event.Recovery.Attr(), "leader", claim.Leader, "member", claim.Member)
+	<-ctx.Done()
+	return fmt.Errorf("a running cluster has a member at this address: %w", context.Cause(ctx))
+}
+
+// rememberClaim saves what an empty node needs to join, and returns errRecalled. The node takes the id of the member, unless the options
+// name one.
+func (n *Node) rememberClaim(claim *recall.Claim) error {
+	err := n.dir.Save(func(id *datadir.Identity) {
+		id.Joining, id.Members = true, claim.Members
+		if len(id.Members) == 0 {
+			id.Members = []datadir.Member{{Addr: claim.Leader}}
+		}
+		if n.options.NodeID == "" {
+			id.NodeID = claim.Member
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return errRecalled
+}
+
+// joinRecalled joins the members that rememberClaim has saved.
+func (n *Node) joinRecalled(ctx context.Context) error {
+	n.log.Warn("the directory is empty, and a running cluster has a member at this address: this node joins that cluster, and fetches "+
+		"its data. For a new cluster instead, stop all its nodes, and empty the directory again", event.Recovery.Attr())
+	return n.joiner.Join(ctx)
+}
+
+// findKnownMember returns the address of the first member in node.json that answers.
+func (n *Node) findKnownMember(ctx context.Context) (string, error) {
+	failures := []error{errors.New("no member of the cluster that has called this node answers")}
+	for _, m := range n.dir.Identity().Members {
+		if m.Addr == n.addr {
+			continue
+		}
+		soon, cancel := context.WithTimeout(ctx, reachTimeout)
+		_, err := n.calls.Call(soon, link.To(m.ID, m.Addr), callStatus, 0, nil)
+		cancel()
+		if err == nil {
+			return m.Addr, nil
+		}
+		failures = append(failures, err)
+	}
+	return "", errors.Join(failures...)
+}
+
+// verifyLeader implements recall.Options.Ask, with calls that earlier versions know.
+func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error) {
+	answer, err := l.Call(ctx, to, callReadIndex, 0, readStrict)
+	if err != nil {
+		return nil, err
+	}
+	if len(answer) == 0 || answer[0] != replyOK {
+		return nil, decodeNotLeader(answer)
+	}
+	// The request has no address, so that the leader does not take this node for a member that has moved.
+	request, _ := json.Marshal(&join.Request{Kind: join.KindCheck, ID: n.id, Version: join.ProtocolVersion, Arch: join.Architecture,
+		Level: math.MaxUint64}) // cannot fail
+	if answer, err = l.Call(ctx, to, callMember, 0, request); err != nil {
+		return nil, err
+	}
+	var response join.Response
+	err = json.Unmarshal(answer, &response)
+	return response.Members, err
+}
+
+// recallMember tells the node at the address of a member, which has another id, that this node leads a cluster with that member.
+func (g *group) recallMember(ctx context.Context, member raft.Server) {
+	notice, _ := json.Marshal(&recall.Notice{Leader: g.node.addr, Member: string(member.ID)}) // cannot fail
+	addr := g.address(string(member.ID), string(member.Address))
+	_, _ = g.call(ctx, link.To("", addr), callRecall, notice) // it is sent again a second later
+}
+
+// memberCallPause is the pause before each connection of callMembersMeanwhile.
+const memberCallPause = 100 * time.Millisecond
+
+// callMembersMeanwhile connects to each other member in node.json, until that succeeds or stop is called. It is for a member that cannot
+// start Raft yet, because it waits for the node in Options.Join. If that node was emptied, it learns that an election may follow.
+func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var calls sync.WaitGroup
+	for _, m := range n.dir.Identity().Members {
+		calls.Go(func() {
+			for m.ID != n.id {
+				select {
+				case <-time.After(memberCallPause):
+				case <-ctx.Done():
+					return
+				}
+				if _, err := n.link.Identify(ctx, m.Addr); err == nil {
+					return
+				}
+			}
+		})
+	}
+	return func() {
+		cancel()
+		calls.Wait()
+	}
+}
