@@ -132,7 +132,7 @@ type Controller struct {
 	planning  planning      // only plan uses it
 
 	homeClaimed atomic.Pointer[time.Time] // when ClaimHome was last called
-	newMaster   atomic.Pointer[time.Time] // when this node last won slots in an election while it had none
+	promotion   atomic.Pointer[promotion] // nil if there was none, or this node is to stay a master
 
 	mu     sync.Mutex          // no other lock is taken under it
 	copies map[int]*hostedCopy // by group; only the goroutine of Run changes it

@@ -92,10 +92,12 @@ func hasReplicas(m *clustermap.Map, g *clustermap.Group) bool {
 	return slices.ContainsFunc(g.Members, func(id string) bool { return rank(m, g, id) == replicaRank })
 }
 
-// Interim reports whether the leader of a term may be about to pass a group on to its home or a replica. Clients should not learn of such
-// a leader. It ends when the leader reports to the map, which it does after successorTime at the latest.
+// Interim reports whether the leader of a term may be about to pass a group on to its home or a replica: the group has replicas, or an
+// operator removes its last leader. Clients should not learn of such a leader. It ends when the leader reports to the map, which it
+// does after successorTime at the latest.
 func Interim(m *clustermap.Map, g *clustermap.Group, leader string, term uint64) bool {
-	return term > g.Status.Term && hasReplicas(m, g) && rank(m, g, leader) == otherRank
+	inherited := m.Role(g.Status.Leader).Draining && g.Home != "" && !m.Role(g.Home).Draining
+	return term > g.Status.Term && (hasReplicas(m, g) || inherited) && rank(m, g, leader) == otherRank
 }
 
 // An election is the last one that this node has won in a group, and what it has done about the leadership since.
@@ -111,11 +113,20 @@ const (
 	// successorTime is how long an interim leader waits for the home or a replica to ask for the leadership.
 	successorTime = time.Second
 	// passPause is the time after which the first member of a group passes it on, and the time between two members. By then the map shows
-	// the other elections that the same failure has caused. Two new masters do not exchange their groups, because one comes first.
+	// the other elections that the same failure has caused.
 	passPause = 500 * time.Millisecond
 	// newMasterTime is how long a node counts as a new master, and tries to pass its groups on.
 	newMasterTime = 10 * time.Second
 )
+
+// A promotion is an election that has given slots to a node that had none.
+type promotion struct {
+	at    time.Time
+	after string // the last leader of that group
+}
+
+// isRecent reports whether the node is a new master. p may be nil.
+func (p *promotion) isRecent() bool { return p != nil && time.Since(p.at) < newMasterTime }
 
 // noteElection is called in each round of a leader, before its report.
 func (hc *hostedCopy) noteElection(g *clustermap.Group) {
@@ -126,15 +137,18 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 	e.term, e.at, e.pass, e.declined = term, time.Now(), false, false
 	wanted := e.claimedIn != 0 && term == e.claimedIn+1 || hc.asked(m, g) || m.Role(g.Status.Leader).Draining ||
 		hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
-	switch {
+	switch p, last := hc.promotion.Load(), g.Status.Leader; {
 	case g.Slots.IsEmpty():
 	case wanted:
-		hc.newMaster.Store(nil)
+		hc.promotion.Store(nil)
 	case !hc.isMaster(m, hc.NodeID):
-		hc.newMaster.Store(new(e.at))
+		hc.promotion.Store(&promotion{at: e.at, after: last})
 		e.pass = true
+	case p.isRecent() && last != p.after && last < hc.NodeID:
+		// Another new master has passed the group on. The one with the higher ID stays, or the two would exchange groups again and again.
+		hc.promotion.Store(nil)
 	default:
-		e.pass = within(hc.newMaster.Load(), newMasterTime)
+		e.pass = p.isRecent()
 	}
 }
 
@@ -158,7 +172,7 @@ func (hc *hostedCopy) awaitsSuccessor(g *clustermap.Group) bool {
 // passToMaster transfers the leadership to a member that is a master, if an election has made this node a new one in cluster mode.
 func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) error {
 	m, e := hc.Map(), &hc.election
-	e.pass = e.pass && within(hc.newMaster.Load(), newMasterTime) && !m.Balancing
+	e.pass = e.pass && hc.promotion.Load().isRecent() && !m.Balancing
 	turn := slices.Index(slices.Sorted(slices.Values(g.Members)), hc.NodeID)
 	if !e.pass {
 		return nil

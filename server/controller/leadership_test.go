@@ -97,3 +97,24 @@ func TestReplicaTakesOver(t *testing.T) {
 		}
 	})
 }
+
+// TestHeirOfForgottenMaster: CLUSTER FORGET makes the replica of a dead master the home before the election. It gets the group.
+func TestHeirOfForgottenMaster(t *testing.T) {
+	for _, seed := range seeds(6) {
+		synctest.Test(t, func(t *testing.T) {
+			w := spreadWorld(t, seed, 3)
+			w.clusterMode.Store(true)
+			master, heir := w.nodes[0], w.join()
+			number := w.root.ClusterMap().HomeGroup(master.id).Number
+			w.request("CLUSTER REPLICATE", clustermap.Step{SetRole: &clustermap.Role{Node: heir.id, ReplicaOf: number}})
+			w.awaitRest()
+			w.kill(master)
+			w.request("CLUSTER FORGET", clustermap.Step{SetRole: &clustermap.Role{Node: master.id, Draining: true}},
+				clustermap.Step{SetRole: &clustermap.Role{Node: heir.id}},
+				clustermap.Step{SetMembers: &clustermap.SetMembers{Group: number, Home: heir.id, Members: w.root.ClusterMap().Group(number).Members}})
+			if got := w.masters(); !slices.Contains(got, heir.id) {
+				w.fail("the masters are %v", got)
+			}
+		})
+	}
+}
