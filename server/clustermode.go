@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -23,9 +22,8 @@ import (
 
 // clusterMode is what the server needs in cluster mode only.
 type clusterMode struct {
-	plainPort      bool         // some clients may not be in cluster mode
-	electingSince  atomic.Int64 // Unix time in ms since which a group has had no leader; 0 if all have one
-	otherDatabases bool         // databases other than 0 had keys at the last tick; only tick uses it
+	plainPort      bool // some clients may not be in cluster mode
+	otherDatabases bool // databases other than 0 had keys at the last tick; only tick uses it
 }
 
 // hasPlainPort reports whether plain-port is set.
@@ -198,7 +196,7 @@ func (s *Server) leaderOf(number int) (n topology.Node, ok bool) {
 			n.ID = id
 		}
 	} else if g := s.clusterMap().Group(number); g != nil {
-		n.ID = g.Status.Leader
+		n.ID = s.reportedLeader(g)
 	}
 	n.Host, n.Port = hostAndPort(s.clientAddr(n.ID))
 	return n, n.Port != 0
@@ -264,16 +262,12 @@ func (s *session) awaitLeader(number int, limit time.Duration) string {
 
 // watchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns of keys
 // that clients cannot reach. tick calls it every second.
-func (s *Server) watchClusterMode(now time.Time) {
+func (s *Server) watchClusterMode() {
 	mode := s.clusterMode
 	if mode == nil || s.cluster() == nil {
 		return
 	}
-	if isElecting(s.Topology()) {
-		mode.electingSince.CompareAndSwap(0, now.UnixMilli())
-	} else {
-		mode.electingSince.Store(0)
-	}
+	s.rootTopology()
 	warned := mode.otherDatabases
 	mode.otherDatabases = !mode.plainPort && s.ready.Load() && s.machine.UsesOtherDatabases()
 	if mode.otherDatabases && !warned {
@@ -282,16 +276,9 @@ func (s *Server) watchClusterMode(now time.Time) {
 	}
 }
 
-func isElecting(m topology.Map) bool {
-	return slices.ContainsFunc(m.Groups, func(g topology.Group) bool { return g.Electing })
-}
-
-// clusterStateOK reports whether cluster_state is ok. It stays ok for the first request-timeout of an election, because commands wait
-// that long for a leader.
+// clusterStateOK reports whether cluster_state is ok: this node serves clients, and no slot is lost.
 func (s *Server) clusterStateOK(m topology.Map) bool {
-	since := s.clusterMode.electingSince.Load()
-	overdue := isElecting(m) && since != 0 && time.Since(time.UnixMilli(since)) > s.settings.requestTimeout()
-	return s.ready.Load() && !s.removed.Load() && !overdue
+	return s.ready.Load() && !s.removed.Load() && !slices.ContainsFunc(m.Groups, func(g topology.Group) bool { return g.Lost > 0 })
 }
 
 // clusterLinks returns the connections to the other nodes in cluster mode. Otherwise there are none, as in Redis.

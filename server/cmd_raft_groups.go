@@ -245,6 +245,10 @@ func raftGroups(s *session, _ [][]byte, out reply.Sink) {
 					g.Status.Voters = append(g.Status.Voters, n.ID)
 				}
 			}
+		} else if s.srv.isLost(&g) {
+			g.Status.Leader = ""
+		} else if c.Status(rootGroup).LeaderID == "" { // the map gets no reports
+			g.Status.Leader, _ = s.srv.leaderID(&g)
 		}
 		s.srv.writeGroup(out, &g, waiting[g.Number])
 	}

@@ -18,6 +18,8 @@ type SpreadFigures struct {
 	Moves mover.Progress
 	// RelayStreams counts the connections on which members run commands for this node. RelaySessions counts those in the other direction.
 	RelayStreams, RelaySessions int
+	// LostSlots counts the slots whose groups are abandoned, or have had no leader for longer than request-timeout.
+	LostSlots int
 }
 
 // GroupFigures describe one group.
@@ -41,7 +43,7 @@ func (s *Server) spreadFigures(keys map[int]int) *SpreadFigures {
 	if c == nil || !m.IsSpread() {
 		return nil
 	}
-	f := &SpreadFigures{Map: m, RelayStreams: s.relayPool.Streams(), RelaySessions: s.sessions.countPinned()}
+	f := &SpreadFigures{Map: m, RelayStreams: s.relayPool.Streams(), RelaySessions: s.sessions.countPinned(), LostSlots: s.lostSlots(m).Len()}
 	for i := range m.Groups {
 		mapped := &m.Groups[i]
 		g := GroupFigures{Group: mapped, Bytes: s.groupBytes(mapped), Copy: s.copyOf(mapped.Number) != nil,

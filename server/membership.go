@@ -19,6 +19,7 @@ type membership struct {
 
 	controller atomic.Pointer[controller.Controller] // set by Attach, before attached
 	stopChecks stopChecks
+	searches   leaderSearches
 }
 
 // attachment holds the Cluster, so that an atomic pointer can refer to it.

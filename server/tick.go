@@ -76,7 +76,8 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.announcePort()
 		s.keepStreamAlive(now)
 		s.peers.RefreshMembers()
-		s.watchClusterMode(now)
+		s.searchLeaders(now)
+		s.watchClusterMode()
 	}
 	return s.stats.throughput.Rates() != stats.Rates{} || busy || s.removed.Load()
 }

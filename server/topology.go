@@ -17,15 +17,21 @@ import (
 //
 // In a spread cluster the groups of the map are shards, in which each node appears once (topology.Shards).
 func (s *Server) Topology() topology.Map {
-	t := s.rootTopology()
-	if m := s.clusterMap(); m.IsSpread() && len(t.Groups) > 0 {
+	t, m := s.rootTopology(), s.clusterMap()
+	if m.IsSpread() && len(t.Groups) > 0 {
 		t.Groups = topology.Shards(m, t.Groups[0], s.leaderID)
+	}
+	for slot := range s.lostSlots(m).Slots() {
+		if i := t.GroupOf(slot); i >= 0 {
+			t.Groups[i].Lost++
+		}
 	}
 	return t
 }
 
 // leaderID returns the ID of the leader of a group, or of its last one while it is electing. A member of the group knows that from Raft,
-// unless the map has a later term. Other nodes know only what the leader has reported.
+// unless the map has a later term. Other nodes know what the leader has reported, and learn of an election only if the group is
+// lost (leaders.go).
 func (s *Server) leaderID(g *clustermap.Group) (id string, electing bool) {
 	if g.Number == rootGroup {
 		id = s.cluster().Status(rootGroup).LeaderID
@@ -36,7 +42,7 @@ func (s *Server) leaderID(g *clustermap.Group) (id string, electing bool) {
 			return cmp.Or(own.LeaderID, g.Status.Leader), own.LeaderID == ""
 		}
 	}
-	return g.Status.Leader, false
+	return s.reportedLeader(g), s.isLost(g)
 }
 
 // ownShard returns the shard of this node in cluster mode, if the cluster is spread. Otherwise it returns nil, and group 0 decides the

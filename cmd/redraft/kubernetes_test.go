@@ -119,6 +119,7 @@ func TestOperationsKubernetes(t *testing.T) {
 		"each pod announces its own name":     c.Get("announce-host") == "redraft-0."+m.nodes.Name+".default.svc" && spec.ServiceName == m.nodes.Name,
 		"the expected pods start at once":     c.Int("bootstrap-expect") == int64(*spec.Replicas) && spec.PodManagementPolicy == appsv1.ParallelPodManagement,
 		"the probes ask the HTTP port":        probes(container.LivenessProbe, "/healthz") && probes(container.ReadinessProbe, "/readyz"),
+		"a pod waits until it can be stopped": slices.Contains(container.Lifecycle.PreStop.Exec.Command, "--safe-to-stop"),
 		"a disruption leaves a majority":      2*m.budget.Spec.MaxUnavailable.IntValue() < int(*spec.Replicas),
 		"there is a password and a secret":    c.Get("requirepass") != "" && len(o.secret) > 0,
 		"there is time to hand over the lead": *spec.Template.Spec.TerminationGracePeriodSeconds > c.Int("shutdown-timeout"),

@@ -182,7 +182,7 @@ func run(o *options) (err error) {
 	// 2. Open the stores, and become a member.
 	joining, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	c := in.openOptions(giveUp)
+	c := in.openOptions(ctx, giveUp)
 	gates := newStartGates(o, &c)
 	notifier := daemon.NewNotifier(o.config.Get("supervised"), log)
 	stopNotifying := notifyOfStart(&c, notifier)
@@ -253,8 +253,9 @@ func (in *instance) listen() error {
 	return in.http.listen()
 }
 
-// openOptions returns clusterOptions, and what only a running node adds to them. giveUp is called if the node can never join.
-func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options {
+// openOptions returns clusterOptions, and what only a running node adds to them. ctx ends when the node begins to shut down.
+// giveUp is called if the node can never join.
+func (in *instance) openOptions(ctx context.Context, giveUp context.CancelCauseFunc) cluster.Options {
 	o := in.options
 	c := clusterOptions(o, in.machine, in.server, in.log)
 	c.Join = in.findMember(newJoiner(o, in.server.JoinTLS).join(giveUp))
@@ -262,6 +263,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.ChooseFirstData = (&firstDataLoader{o, in.machine, in.server, in.log}).choose
 	c.MayRemove, c.IsStandby = in.server.CheckRemove, in.server.IsStandby
 	c.Fatal = in.end
+	c.Stopping = func() bool { return ctx.Err() != nil }
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)
 	in.backups.addTo(&c, o.config)
 	in.http.metrics.Observe(&c)

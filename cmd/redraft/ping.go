@@ -84,7 +84,10 @@ func (p *pinger) attempt(addr string) error {
 			return err
 		}
 	}
-	if _, err := c.do("RAFT", "SAFETOSTOP"); err != nil {
+	if _, err = c.do("RAFT", "SAFETOSTOP"); err != nil && strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
+		err = p.checkPrevious(ctx, c)
+	}
+	if err != nil {
 		return errors.New("the node is not safe to stop: " + strings.TrimPrefix(err.Error(), "ERR "))
 	}
 	fmt.Println("SAFE TO STOP")

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
 )
 
 // awaitSafeToStop waits with `redraft ping` until a node can be stopped.
@@ -67,4 +69,31 @@ func TestReplaceOneAfterTheOther(t *testing.T) {
 		return err
 	})
 	c.verify(first, keys)
+}
+
+// TestSafeToStopInUpgrade: the signal works at nodes of version 0.1, and at a new node among them.
+func TestSafeToStopInUpgrade(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	old := buildOld(t, lastOfLevel[fsm.LevelGroups])
+	c := &spreadCluster{t: t}
+	for _, name := range []string{"node1", "node2", "node3"} {
+		p := newNode(t, name, avoidElections()...)
+		if p.bin = old; len(c.nodes) > 0 {
+			p.args = append(p.args, "--join", c.nodes[0].addr)
+		}
+		c.nodes = append(c.nodes, p.start().ready())
+	}
+	awaitVoters(t, c.nodes[0], 3)
+	c.spread()
+	first, upgraded := c.nodes[0], c.nodes[2]
+	upgraded.awaitSafeToStop()
+	upgraded.stop()
+	expectRun(t, 1, "ping --safe-to-stop --port "+first.port(), "not safe to stop")
+	upgraded.bin = program
+	upgraded.start()
+	upgraded.awaitSafeToStop()
+	first.awaitSafeToStop()
+	c.nodes[1].kill()
+	expectRun(t, 1, "ping --safe-to-stop --port "+upgraded.port(), "not safe to stop")
 }

@@ -78,7 +78,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      # The wait of preStop, and 30 seconds for the shutdown.
+      terminationGracePeriodSeconds: 330
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534
@@ -126,6 +127,11 @@ spec:
               containerPort: 16379
             - name: http
               containerPort: 9121
+          # A pod that is to end keeps running until every group has a majority without it. After the wait it is stopped anyway.
+          lifecycle:
+            preStop:
+              exec:
+                command: [/redraft, ping, --safe-to-stop, --wait=5m]
           # /healthz answers from the start of the process, also while the node loads its data or waits for the others.
           livenessProbe:
             httpGet:

@@ -54,6 +54,19 @@ func health(n topology.Node) string {
 	return online
 }
 
+// countSlots returns the number of a group's slots.
+func countSlots(g topology.Group) (count int) {
+	for _, r := range g.Slots {
+		count += r.Last - r.First + 1
+	}
+	return count
+}
+
+// hasFailed reports whether a node is the master of lost slots, and is down or has no others.
+func hasFailed(g topology.Group, n topology.Node) bool {
+	return n.ID == g.Leader && g.Lost > 0 && (n.Down || g.Lost == countSlots(g))
+}
+
 // WriteSlots writes the reply to CLUSTER SLOTS: each range of slots with its master, and with the replicas that are online. It leaves out
 // groups whose leader was never known.
 func WriteSlots(out reply.Sink, m topology.Map) {
@@ -104,6 +117,7 @@ func WriteShards(out reply.Sink, m topology.Map) {
 		out.Text("nodes")
 		out.Array(len(g.Nodes))
 		master, _ := g.Node(g.Leader)
+		master.Down = master.Down || hasFailed(g, master)
 		writeShardNode(out, master, "master")
 		for _, n := range replicas(g) {
 			writeShardNode(out, n, "replica")
@@ -197,8 +211,8 @@ func nodeLine(m topology.Map, g topology.Group, n topology.Node, now time.Time) 
 	return fmt.Sprintf("%s %s:%d@%d %s %s 0 %d %d %s%s", n.Name(), n.Host, n.Port, n.PeerPort, flags(m, g, n), master, answered, g.Term, link, slots)
 }
 
-// flags returns the flags of a node in CLUSTER NODES. A master that is down gets "fail?", because "fail" on a master means that the
-// whole cluster is down.
+// flags returns the flags of a node in CLUSTER NODES. A master that is down gets "fail?", because "fail" on a master means that its
+// slots are lost.
 func flags(m topology.Map, g topology.Group, n topology.Node) string {
 	role, down := "slave", "fail"
 	if n.ID == g.Leader {
@@ -208,7 +222,9 @@ func flags(m topology.Map, g topology.Group, n topology.Node) string {
 	if n.ID == m.Self {
 		list = []string{"myself", role}
 	}
-	if n.Down {
+	if hasFailed(g, n) {
+		list = append(list, "fail")
+	} else if n.Down {
 		list = append(list, down)
 	}
 	if !n.Voter {
@@ -224,16 +240,12 @@ func Info(m topology.Map, ok bool) string {
 	var epoch, ownEpoch uint64
 	known := map[string]bool{}
 	for _, g := range m.Groups {
-		slots := 0
-		for _, r := range g.Slots {
-			slots += r.Last - r.First + 1
-		}
+		slots := countSlots(g)
 		assigned += slots
 		size += min(slots, 1)
-		if master, _ := g.Node(g.Leader); !ok {
-			failed += slots
-		} else if master.Down {
-			suspected += slots
+		failed += g.Lost
+		if master, _ := g.Node(g.Leader); master.Down {
+			suspected += slots - g.Lost
 		}
 		epoch = max(epoch, g.Term)
 		for _, n := range g.Nodes {

@@ -28,7 +28,9 @@ type Group struct {
 	Leader string
 	// Electing is set while no leader is known.
 	Electing bool
-	Nodes    []Node // in the order of the membership
+	// Lost is how many of the slots are not available, because their Raft group has had no leader for longer than an election.
+	Lost  int
+	Nodes []Node // in the order of the membership
 }
 
 // A Range is the slots from First to Last, both included.

@@ -27,6 +27,8 @@ func groupMetrics() []metric {
 	return []metric{
 		number(gauge, "cluster_map_epoch", "The number of changes that the cluster map has had.",
 			func(s *sample) uint64 { return s.Spread.Map.Epoch }),
+		number(gauge, "lost_slots", "Slots whose group is abandoned, or has had no leader for longer than request-timeout.",
+			func(s *sample) int { return s.Spread.LostSlots }),
 		perGroup("group_slots", "Slots that the cluster map gives to a data group.", all,
 			func(g *figures) int { return g.Slots.Len() }),
 		perGroup("group_incoming_slots", "Slots that are to move to a data group.", all,

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -83,6 +84,11 @@ func (s *Sample) groupHealth(g group) Cell {
 		return Cell{"members change", Warning}
 	}
 	return Cell{"up", Good}
+}
+
+// lacksCopies reports whether a data group with slots has a member without a vote. That member has not caught up yet.
+func lacksCopies(g group) bool {
+	return g.number != 0 && g.slots != "" && slices.ContainsFunc(g.members, func(name string) bool { return !slices.Contains(g.voters, name) })
 }
 
 // isDown reports whether the member with a name is down.

@@ -33,3 +33,13 @@ func TestGroups(t *testing.T) {
 		t.Errorf("a cluster that is not spread has the table %v", got)
 	}
 }
+
+// TestMissingCopyIsNotHealthy: all nodes are up, but a group has only two copies.
+func TestMissingCopyIsNotHealthy(t *testing.T) {
+	all := []string{"a", "b", "c"}
+	s := &Sample{members: []member{{addr: "a"}, {addr: "b"}, {addr: "c"}},
+		groups: []group{{number: 1, slots: "0-9", members: all, voters: all[:2], info: map[string]string{"leader": "a"}}}}
+	if got := s.Status(); got.Tone != Warning {
+		t.Errorf("the status is %v", got)
+	}
+}

@@ -114,6 +114,8 @@ func (s *Sample) Status() Cell {
 		return Cell{"Writes are refused: the disks are full", Bad}
 	case down > 0:
 		return Cell{fmt.Sprintf("Available, with %d of %d nodes down", down, len(s.members)), Warning}
+	case slices.ContainsFunc(s.groups, lacksCopies):
+		return Cell{"Available, while groups wait for the copies of new members", Warning}
 	case s.membersErr != nil:
 		return Cell{"Available", Good}
 	}

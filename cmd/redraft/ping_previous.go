@@ -1,0 +1,163 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+)
+
+// This file answers `ping --safe-to-stop` for a node of version 0.1, which does not know RAFT SAFETOSTOP. In an upgrade, each node that is to
+// be stopped is such a node. So ping asks all nodes for RAFT GROUPS itself, twice: a voter is current if in the second round it has applied
+// all that any copy had applied in the first.
+
+const (
+	roundTimeout = 1500 * time.Millisecond // for the answers of all nodes
+	roundPause   = 200 * time.Millisecond  // lets followers catch up between the rounds
+)
+
+// groupReport is an element of the reply to RAFT GROUPS. Nodes are named by their addresses for clients.
+type groupReport struct {
+	leader          string
+	members, voters []string
+	applied         int64 // -1 if the node has no copy that is ready
+	hasSlots        bool
+}
+
+// checkPrevious returns nil if the node at the other end of c can be stopped.
+func (p *pinger) checkPrevious(ctx context.Context, c *client) error {
+	password := cmp.Or(p.password, os.Getenv(passwordVariable))
+	if err := c.auth(password); err != nil {
+		return err
+	}
+	if _, err := c.do("RAFT", "READY"); err != nil { // an old cluster map may lack groups
+		return err
+	}
+	self, err := ownAddress(c)
+	if err != nil {
+		return fmt.Errorf("it runs an earlier version, which needs the password in --pass or %s: %w", passwordVariable, err)
+	}
+	groups, err := readGroups(c)
+	if err != nil {
+		return err
+	}
+	first := p.askForGroups(ctx, groups[0].members, password)
+	time.Sleep(roundPause)
+	second := p.askForGroups(ctx, groups[0].members, password)
+	for number, g := range groups {
+		if !g.hasSlots && number != 0 {
+			continue
+		}
+		if err := cluster.CheckMajority(int(number), reportedVoters(number, g, first, second), self); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reportedVoters returns the voters of a group with their states, or none if its leader has not answered.
+func reportedVoters(number int64, g groupReport, first, second map[string]map[int64]groupReport) (voters []cluster.Voter) {
+	if own, ok := first[g.leader][number]; !ok || own.applied < 0 {
+		return nil
+	}
+	var mark int64
+	for _, groups := range first {
+		mark = max(mark, groups[number].applied)
+	}
+	for _, addr := range g.voters {
+		v := cluster.Voter{ID: addr, Name: addr, State: cluster.VoterCurrent}
+		switch own, ok := second[addr][number]; {
+		case !ok:
+			v.State = cluster.VoterSilent
+		case own.applied < 0:
+			v.State = cluster.VoterNoCopy
+		case own.applied < mark:
+			v.State = cluster.VoterBehind
+		}
+		voters = append(voters, v)
+	}
+	return voters
+}
+
+// askForGroups returns the groups as each node sees them, by its address. Nodes that do not answer have none.
+func (p *pinger) askForGroups(ctx context.Context, addrs []string, password string) map[string]map[int64]groupReport {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var requests sync.WaitGroup
+	all := map[string]map[int64]groupReport{}
+	for _, addr := range addrs {
+		requests.Go(func() {
+			c, err := p.dial(ctx, addr)
+			if err != nil {
+				return
+			}
+			defer c.close()
+			if c.auth(password) != nil {
+				return
+			}
+			groups, _ := readGroups(c) // none after an error
+			mu.Lock()
+			defer mu.Unlock()
+			all[addr] = groups
+		})
+	}
+	requests.Wait()
+	return all
+}
+
+// ownAddress returns the address for clients by which the cluster knows a node.
+func ownAddress(c *client) (string, error) {
+	status, err := c.do("RAFT", "STATUS")
+	if err != nil {
+		return "", err
+	}
+	members, err := c.do("RAFT", "MEMBERS")
+	list, _ := members.([]any)
+	for _, m := range list {
+		if addr := replyField[string](m, "client_addr"); addr != "" && replyField[string](m, "id") == replyField[string](status, "node_id") {
+			return addr, nil
+		}
+	}
+	return "", cmp.Or(err, errAnswer)
+}
+
+// readGroups returns the reply to RAFT GROUPS by the groups' numbers. It always has group 0.
+func readGroups(c *client) (map[int64]groupReport, error) {
+	answer, err := c.do("RAFT", "GROUPS")
+	list, _ := answer.([]any)
+	groups := map[int64]groupReport{}
+	for _, g := range list {
+		groups[replyField[int64](g, "group")] = groupReport{leader: replyField[string](g, "leader"), members: replyTexts(g, "members"),
+			voters: replyTexts(g, "voters"), applied: replyField[int64](g, "applied"),
+			hasSlots: replyField[string](g, "slots")+replyField[string](g, "incoming") != ""}
+	}
+	if _, ok := groups[0]; !ok {
+		return nil, cmp.Or(err, errAnswer)
+	}
+	return groups, nil
+}
+
+// replyField returns the value with a name in a reply of names and values, or the zero value.
+func replyField[T string | int64 | []any](reply any, name string) (value T) {
+	list, _ := reply.([]any)
+	for i := 0; i+1 < len(list); i += 2 {
+		if text, _ := list[i].(string); text == name {
+			value, _ = list[i+1].(T)
+		}
+	}
+	return value
+}
+
+// replyTexts is replyField for a list of strings.
+func replyTexts(reply any, name string) (texts []string) {
+	for _, element := range replyField[[]any](reply, name) {
+		text, _ := element.(string)
+		texts = append(texts, text)
+	}
+	return texts
+}
