@@ -67,16 +67,22 @@ func compareUsers(srv *server.Server, log *slog.Logger) {
 // comparePassword returns an error if requirepass in the file or the flags is not the password of the cluster. Somebody may rely on it.
 func comparePassword(c *config.Config, m *fsm.Machine) error {
 	const name = fsm.ParamRequirePass
-	switch present, _ := m.Setting(name); {
-	case !c.Given(name) || c.Get(name) == present:
+	present, _ := m.Setting(name)
+	if !c.Given(name) || c.Get(name) == present {
 		return nil
-	case present == "":
+	}
+	return passwordError(present)
+}
+
+// passwordError returns the error for a node whose requirepass is not present, the password of the cluster.
+func passwordError(present string) error {
+	const name = fsm.ParamRequirePass
+	if present == "" {
 		return fmt.Errorf("%s is set, but the cluster has no such password: set it for all nodes with `CONFIG SET %s PASSWORD` at a node "+
 			"that runs without this setting, and start this node again", name, name)
-	default:
-		return fmt.Errorf("%s differs from the password of the cluster, which comes from the node that has created it, or from a later "+
-			"change: give this node that password, and start it again. Afterwards CONFIG SET %s changes it for all nodes", name, name)
 	}
+	return fmt.Errorf("%s differs from the password of the cluster, which comes from the node that has created it, or from a later "+
+		"change: give this node that password, and start it again. Afterwards CONFIG SET %s changes it for all nodes", name, name)
 }
 
 // compareParameters compares the other replicated parameters in the file and the flags with the values of the cluster, which are in

@@ -61,8 +61,7 @@ func (f *firstDataLoader) checkRestored(origin *cluster.Origin) error {
 	now, err := originOf(path)
 	gone := errors.Is(err, fs.ErrNotExist) || f.isOwnDump(path)
 	if origin != nil && (err == nil && now.Digest == origin.Digest || gone && path == origin.Name) {
-		f.log.Warn("--restore has no effect, because the cluster was created from these data already: leave it out. "+
-			"If the directory is ever lost, it would create another cluster with old data", "restore", path)
+		f.log.Warn("--restore has no effect, because the cluster was created from these data already: leave it out", "restore", path)
 		return nil
 	}
 	return fmt.Errorf("directory %s belongs to a cluster that was not created from what %s has now, and --restore never replaces data: "+

@@ -30,6 +30,9 @@ func TestMain(m *testing.M) {
 	}
 	_ = os.Chmod(dir, 0o755) // a test runs the program as another user
 	program = filepath.Join(dir, "redraft")
+	if _, set := os.LookupEnv(firstWaitVariable); !set {
+		_ = os.Setenv(firstWaitVariable, "0s") // see asInProduction
+	}
 	build := exec.Command("go", "build", "-o", program, "-ldflags", "-X main.version=test")
 	if raceDetector {
 		build.Args = append(build.Args, "-race")

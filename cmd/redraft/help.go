@@ -77,6 +77,7 @@ func helpText() string {
 
   redraft [file] [flags]    run a node; file has the syntax of redis.conf, and flags override it
 `)
+	wrap(w, 8, "The first node creates the cluster. Start every other one with --join HOST:PORT, the address of a member.")
 	for _, s := range subcommands() {
 		fmt.Fprintf(w, "  redraft %s\n", strings.TrimSpace(s.name+" "+s.usage))
 		wrap(w, 8, s.help)

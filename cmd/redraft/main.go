@@ -194,10 +194,10 @@ func run(o *options) (err error) {
 	// 3. Catch up.
 	err = in.becomeReady(ctx, gates)
 	if ctx.Err() != nil {
-		return stopError(ctx)
+		return in.withdrawAfter(stopError(ctx))
 	}
 	if err != nil {
-		return err
+		return in.withdrawAfter(err)
 	}
 
 	// 4. Serve.
@@ -262,6 +262,8 @@ func (in *instance) openOptions(ctx context.Context, giveUp context.CancelCauseF
 	c.Discovery = newDiscovery(o)
 	c.ChooseFirstData = (&firstDataLoader{o, in.machine, in.server, in.log}).choose
 	c.MayRemove, c.IsStandby = in.server.CheckRemove, in.server.IsStandby
+	c.FirstWait = firstWait(c.HeartbeatTimeout, os.Getenv(firstWaitVariable))
+	c.JoinSettings, c.CheckJoinSettings = joinSettings(o.config), in.checkJoinSettings
 	c.Fatal = in.end
 	c.Stopping = func() bool { return ctx.Err() != nil }
 	c.WallClock = wallClock(os.Getenv(clockVariable), time.Now)

@@ -107,7 +107,7 @@ func stepsAfterCreation(o *options) string {
 	}
 	return `Start it with its usual flags, without --join this time.
 Then start the other nodes with empty directories and with --join.
-When they have joined, put --join back in this node's flags. Without it, the node creates an empty cluster if its directory is lost.
+When they have joined, put --join back in this node's flags if it had it.
 `
 }
 

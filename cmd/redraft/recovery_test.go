@@ -54,7 +54,7 @@ func TestEmptyDirectoryWithoutJoin(t *testing.T) {
 	}
 	all := p.args
 	p.args = all[:len(all)-2]
-	p.start().ready().stop()
+	hearingNoCall(p).start().ready().stop()
 	p.args = all
 	p.start()
 	eventually(t, "the node to have the data of the cluster", func() error {
@@ -85,7 +85,7 @@ func TestEmptyDirectoryWithoutID(t *testing.T) {
 	}
 	p.kill()
 	empty()
-	p.start().ready().stop()
+	hearingNoCall(p).start().ready().stop()
 	p.args = append(p.args, "--node-id", id, "--join", nodes[1].addr)
 	refused(t, exec.Command(program, p.args...), "empty the directory first")
 	empty()
