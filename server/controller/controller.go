@@ -24,7 +24,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/mover"
-	"github.com/redraftdb/redraft/server/placement"
 )
 
 // Cluster is what the Controller needs of the replicated logs. server.Cluster explains the methods.
@@ -243,7 +242,7 @@ func (c *Controller) moverConfig(number int, machine *fsm.Machine) mover.Config 
 		Log:              c.Log,
 		Leads:            func() bool { return c.Cluster.Leads(number) },
 		Map:              c.Map,
-		CanTake:          placement.CanTake,
+		CanTake:          c.canTake,
 		WaitLinearizable: func(ctx context.Context, group int) error { return c.Cluster.WaitLinearizable(ctx, group, false) },
 		Propose:          c.Propose,
 		MaxItem:          func() int { return c.MaxItem },

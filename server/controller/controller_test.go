@@ -362,3 +362,22 @@ func TestCheckRemove(t *testing.T) {
 		}
 	}
 }
+
+// TestFirstGroupTakesNoSlotsAlone: just after RAFT SPREAD, the map has the home group of one node, and says nothing of the others. Slots
+// that moved there would be on one disk.
+func TestFirstGroupTakesNoSlotsAlone(t *testing.T) {
+	m := spreadMap(clustermap.Group{Number: 1, Home: "a", Members: []string{"a"}, Status: clustermap.Status{Voters: []string{"a"}}})
+	a := Member{ID: "a", Voter: true, Up: true}
+	for _, c := range []struct {
+		other Member
+		want  bool
+	}{
+		{Member{ID: "b", Voter: true, Up: true}, false},
+		{Member{ID: "b", Up: true}, true}, // a read-only replica gets no copy
+	} {
+		controller := &Controller{Config: Config{Root: fsm.New(), View: func(int) View { return View{Members: []Member{a, c.other}} }}}
+		if got := controller.moverConfig(0, controller.Root).CanTake(m, 1); got != c.want {
+			t.Errorf("with the other node %+v, CanTake is %v", c.other, got)
+		}
+	}
+}

@@ -76,6 +76,16 @@ func nodes(m *clustermap.Map, v View) []placement.Node {
 	return list
 }
 
+// canTake reports whether slots may move into a group. placement.CanTake knows only the nodes in the map, so it takes a cluster that has
+// just been spread for a small one. A group with few members therefore also waits for the nodes that are about to add their home groups.
+func (c *Controller) canTake(m *clustermap.Map, number int) bool {
+	if !placement.CanTake(m, number) {
+		return false
+	}
+	return number == 0 || len(m.Group(number).Members) >= placement.GroupSize ||
+		!slices.ContainsFunc(nodes(m, c.View(0)), func(n placement.Node) bool { return n.Up && placement.WantsHome(m, n) })
+}
+
 // IsPlaced reports whether a node has a role, or a copy of a data group.
 func IsPlaced(m *clustermap.Map, id string) bool {
 	return m.Role(id) != clustermap.Role{Node: id} || len(hostedBy(m, id)) > 0
