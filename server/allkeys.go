@@ -22,14 +22,14 @@ func (s *session) scriptSeesShard(e *commandInfo) bool {
 	return s.seesOneShard() && e.spec.Script != 0 && s.usesMap()
 }
 
-// scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads. If it
-// leads none, they are those of the master that clients see it replicate.
+// scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads, and
+// those of leaderlessSlots. If it leads none, they are those of the master that clients see it replicate.
 func (s *session) scope(m *clustermap.Map) (scope slots.Set) {
 	if !s.seesOneShard() {
 		return slots.All()
 	}
 	if scope = s.srv.ledSlots(m); !scope.IsEmpty() {
-		return scope
+		return scope.Union(s.srv.leaderlessSlots(m))
 	}
 	for _, shard := range s.srv.Topology().Groups {
 		if _, member := shard.Node(s.srv.nodeID); member {
@@ -49,6 +49,19 @@ func (s *Server) ledSlots(m *clustermap.Map) (led slots.Set) {
 		}
 	}
 	return led
+}
+
+// leaderlessSlots returns the slots of the groups that have no leader, and whose last one was this node. Clients still see it as their
+// master and ask no other node, so a command on all keys must wait for these groups or fail.
+func (s *Server) leaderlessSlots(m *clustermap.Map) (leaderless slots.Set) {
+	for _, g := range s.hostedGroups() {
+		if mapped := m.Group(g.number); mapped != nil && mapped.Status.Leader == s.nodeID && !g.leads() {
+			if id, _ := s.leaderID(mapped); id == s.nodeID {
+				leaderless = leaderless.Union(mapped.Slots)
+			}
+		}
+	}
+	return leaderless
 }
 
 // A groupReply is the reply of one group to a read of all keys.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
@@ -109,4 +110,33 @@ func TestAllKeysInScripts(t *testing.T) {
 	g.client.expect("DBSIZE", ":0")
 	g.groups[2].follows.Store(true) // so the script runs in group 0
 	g.expectScriptRefused(call + "0 DBSIZE")
+}
+
+// formerLeader is threeGroups in which the node has lost the leadership of group 1. leader has it now, or is empty.
+type formerLeader struct {
+	*threeGroups
+	leader string
+}
+
+func (c formerLeader) Leads(group int) bool { return group != 1 }
+
+func (c formerLeader) Status(group int) Status {
+	if group == 1 {
+		return Status{NodeID: "n1", Term: 2, LeaderID: c.leader}
+	}
+	return c.threeGroups.Status(group)
+}
+
+// A master has lost one of its two groups. Until another node leads that group, clients ask only this one for its keys.
+func TestAllKeysIncludeLeaderlessGroup(t *testing.T) {
+	for leader, want := range map[string]slots.Set{"": slots.All(), "n3": slots.Range(8192, 16383)} {
+		c := startThreeGroups(t)
+		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n1"}}})
+		c.srv.attached.Store(&attachment{formerLeader{c, leader}})
+		s := &session{srv: c.srv}
+		s.clustered = true
+		if got := s.scope(c.m.ClusterMap()); got != want {
+			t.Errorf("with the leader %q, commands on all keys cover the slots %v, want %v", leader, got, want)
+		}
+	}
 }
