@@ -114,9 +114,10 @@ func openTestNode(t testing.TB, network *testNet, o Options) (*testNode, error) 
 		n.fatal.errs = append(n.fatal.errs, err)
 	}
 	if network != nil {
-		var addr string
-		o.dial = network.dialer(func() string { return addr })
-		o.OnBound = func(a string) { addr = a }
+		var addr atomic.Pointer[string]
+		addr.Store(new(o.Listen)) // a node that is called may dial before OnBound
+		o.dial = network.dialer(func() string { return *addr.Load() })
+		o.OnBound = func(a string) { addr.Store(&a) }
 	}
 	n.options = o
 	if o.Join != nil && (network == nil || !network.joinWhileRunning) {
