@@ -14,9 +14,10 @@ import (
 
 // planning is what the leader of group 0 remembers between its decisions.
 type planning struct {
-	sawMove time.Time // when the map last had a planned move
-	retries retryPause
-	waits   waitLog
+	sawMove   time.Time // when the map last had a planned move
+	retries   retryPause
+	waits     waitLog
+	successor successorWait
 }
 
 // plan carries out one decision of package placement, if this node leads group 0.
@@ -43,8 +44,10 @@ func (c *Controller) plan(ctx context.Context) error {
 	}
 	p.waits.note(c.Log, c.waits(m, v), now)
 	sizesKnown := now.Sub(p.sawMove) > bytesInterval+2*longestPause // the groups have had time to report after the last move
-	o := placement.Options{AutoBalance: c.Root.AutoBalance() && sizesKnown, PauseMoves: p.retries.lasts(&m.Failure, now)}
-	d := o.Plan(m, nodes(m, v))
+	members := nodes(m, v)
+	afterFailure, forSuccessor := p.retries.lasts(&m.Failure, now), p.successor.lasts(m, members, now)
+	o := placement.Options{AutoBalance: c.Root.AutoBalance() && sizesKnown, PauseMoves: afterFailure || forSuccessor}
+	d := o.Plan(m, members)
 	var err error
 	if len(d.Change.Steps) > 0 {
 		err = c.change(ctx, d.Change)
