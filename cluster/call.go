@@ -88,6 +88,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	}
 	switch kind {
 	case callStatus:
+		g.leaderTime.hear(body)
 		return g.ownStatus(from).encode(), nil
 	case callForward:
 		return g.handleForward(ctx, from, body), nil
@@ -158,6 +159,6 @@ func (g *group) sendTimeoutNow(at raft.ServerAddress, term uint64) error {
 func (g *group) ping(at raft.ServerAddress) error {
 	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
-	_, err := g.call(ctx, string(at), callStatus, nil)
+	_, err := g.call(ctx, string(at), callStatus, g.leaderTime.tell(g.leadership.Load()))
 	return err
 }

@@ -56,6 +56,7 @@ type group struct {
 	leadership        atomic.Pointer[proposal.Leadership] // nil while this node does not lead
 	leadershipNotices chan bool                           // from Raft: whether this node leads
 	notices           leaderNotices                       // when this node learns of another leader
+	leaderTime        leaderTime
 
 	// The other nodes.
 	members   *membership
@@ -188,7 +189,11 @@ func (g *group) clockLag() int64 {
 			return max(0, now-g.machine.Clock())
 		}
 	}
-	if last := g.applier.lastClock.Load(); last != nil {
+	last := g.applier.lastClock.Load()
+	if told := g.leaderTime.last(); told != nil && (last == nil || told.Timestamp > last.Timestamp) {
+		return max(0, told.Now()-g.machine.Clock())
+	}
+	if last != nil {
 		return time.Since(last.At).Milliseconds()
 	}
 	return 0

@@ -19,8 +19,8 @@ const (
 	clockGracePeriod = 20 * time.Millisecond
 	// clockRetryPause is the pause before a new leader asks again, if no other node has answered.
 	clockRetryPause = 50 * time.Millisecond
-	// newMembersPeriod is for how long after a change of the membership the log may skip to the time of the new majority.
-	newMembersPeriod = time.Minute
+	// skipPeriod is for how long after a member has joined, or after an election, a log that lags may skip to the agreed time.
+	skipPeriod = time.Minute
 )
 
 // memberClocks finds out the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
@@ -62,7 +62,8 @@ func (c *memberClocks) Nearest(t time.Duration) time.Duration {
 }
 
 // SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the
-// log may skip when members have joined. At other times it may not, since all clocks may be ahead for a moment.
+// log may skip when members have joined, and when a new leader finds that it lags. At other times it may not, since all clocks may be
+// ahead for a moment.
 func (c *memberClocks) SkipTo() time.Duration {
 	now := c.elapsed()
 	if now >= time.Duration(c.skipUntil.Load()) {
@@ -70,6 +71,8 @@ func (c *memberClocks) SkipTo() time.Duration {
 	}
 	return now + c.agreed.Load().Earliest
 }
+
+func (c *memberClocks) allowSkip() { c.skipUntil.Store(int64(c.elapsed() + skipPeriod)) }
 
 // start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest one in its log.
 //
@@ -90,7 +93,8 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 				logged = max(logged, last.Now())
 			}
 			now := c.elapsed()
-			return max(newest, (now + clocks.Start(*agreed, r.readings, time.Duration(logged)*time.Millisecond-now)).Milliseconds())
+			begin := now + clocks.Start(*agreed, r.readings, time.Duration(logged)*time.Millisecond-now)
+			return max(newest, c.keepLag(g, begin.Milliseconds()))
 		}
 		select {
 		case <-time.After(clockRetryPause):
@@ -98,6 +102,17 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 			return newest
 		}
 	}
+}
+
+// keepLag returns the timestamp at which a new leadership in g begins, if the clocks show now. If the last leader's time was behind them,
+// the new one goes on from there: after a jump, keys would expire that much early.
+func (c *memberClocks) keepLag(g *group, now int64) int64 {
+	told := g.leaderTime.last()
+	if told == nil || now-told.Now() <= clocks.Tolerance.Milliseconds() {
+		return now
+	}
+	c.allowSkip()
+	return told.Now()
 }
 
 // ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Only a goroutine of g may call it.
@@ -179,7 +194,7 @@ func (c *memberClocks) agree(readings []clocks.Range, members int) {
 	agreed := c.agreed.Load().Within(clocks.Majority(readings, max(members, c.founders)))
 	c.agreed.Store(&agreed)
 	if c.members > 0 && members > c.members {
-		c.skipUntil.Store(int64(c.elapsed() + newMembersPeriod))
+		c.allowSkip()
 	}
 	c.members = members
 }

@@ -350,7 +350,7 @@ func (n *Node) Leads(number int) bool {
 }
 
 // ClockLag returns by how many ms the Machine's clock is behind, because only entries set it: on the leader according to the clock
-// of its timestamps, elsewhere according to the time since the last entry was applied.
+// of its timestamps, elsewhere according to the last entry or to what the leader has said since.
 func (n *Node) ClockLag(number int) int64 {
 	g, err := n.group(number)
 	if err != nil {

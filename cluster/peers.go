@@ -52,7 +52,7 @@ func newPeers(g *group) *peers {
 func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, error) {
 	g := p.group
 	requestedAt, proposed, applied := time.Now(), g.space.admission.ProposedBytes(), g.progress.index()
-	b, err := g.call(ctx, g.locate(peer), callStatus, nil)
+	b, err := g.call(ctx, g.locate(peer), callStatus, g.leaderTime.tell(g.leadership.Load()))
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
 		p.setFailure(string(peer.ID), err)
 	}

@@ -71,13 +71,52 @@ func TestNewLeaderIsBehind(t *testing.T) {
 	c, offsets := newClockCluster(t, 3)
 	c.keepDeadline()
 	old, next := c.leader(), c.followers()[0]
-	for _, offset := range offsets {
-		offset.Store(int64(idleTime))
-	}
 	offsets[next].Store(int64(-time.Hour))
 	c.readClocks()
+	time.Sleep(5 * noticeableDrift) // without an entry
 	check(t, old.TransferLeadership(testContext(t), 0, next.ID()))
-	expectTime(t, c.leader(old), 0, idleTime, time.Minute)
+	expectTime(t, c.leader(old), 0, 0, noticeableDrift)
+}
+
+// TestElectionKeepsTheTime: after a restart of all nodes, a wrong clock has made the log lag. When a majority is right again, an
+// election must not remove the lag at once, since keys would expire that much early. It does so if no key has a deadline.
+func TestElectionKeepsTheTime(t *testing.T) {
+	for deadlines, want := range map[bool]time.Duration{true: 0, false: idleTime} {
+		t.Run(fmt.Sprint("deadlines=", deadlines), func(t *testing.T) {
+			c, offsets := newClockCluster(t, 3)
+			for _, n := range c.nodes {
+				n.kill()
+			}
+			offsets[c.nodes[1]].Store(int64(idleTime)) // the clock of the first node has stood still
+			offsets[c.nodes[2]].Store(int64(idleTime))
+			c.restart(c.nodes[0], nil)
+			c.restart(c.nodes[1], nil)
+			old, next := c.leader(), c.nodes[2]
+			expectTime(t, old, 0, 0, time.Minute)
+			c.restart(next, nil)
+			if deadlines {
+				c.keepDeadline()
+			}
+			c.readClocks()
+			eventually(t, "the leader's time", func() bool { return next.groups()[0].leaderTime.last() != nil })
+			check(t, old.TransferLeadership(testContext(t), 0, next.ID()))
+			eventually(t, "the expected time", func() bool { return (c.clockAhead(c.leader(old)) - want).Abs() < time.Minute })
+		})
+	}
+}
+
+// TestRestartedFollowerKnowsTheTime: a follower applies old entries again. Its times to live must not count from that moment.
+func TestRestartedFollowerKnowsTheTime(t *testing.T) {
+	const downtime = 20 * noticeableDrift
+	c := newTestCluster(t, 3, nil)
+	f := c.followers()[0]
+	c.leader().put("a=1")
+	f.kill()
+	time.Sleep(downtime)
+	c.restart(f, nil)
+	eventually(t, "the time of the leader", func() bool {
+		return time.Since(time.UnixMilli(f.machine.Clock()+f.ClockLag(0))).Abs() < noticeableDrift
+	})
 }
 
 // TestRestartWithWrongClock: all nodes stop, and only two of three return, one of them with a wrong clock.

@@ -27,7 +27,7 @@ func (p *Proposer) Take(head entry.Head, index uint64) *Batch {
 	if head.Origin == p.origin && head.Incarnation == p.incarnation {
 		if b = p.inFlight[head.Sequence]; b != nil {
 			p.removeLocked(b)
-			b.state = applying
+			b.state, p.applying = applying, true
 		}
 	}
 	p.logAdvancedLocked(index)
@@ -126,6 +126,9 @@ func (p *Proposer) finishLocked(b *Batch, index uint64, err error) {
 		return
 	}
 	p.removeLocked(b)
+	if b.state == applying {
+		p.applying = false
+	}
 	b.state = finished
 	b.index, b.err = index, err
 	b.sinks = nil
@@ -137,6 +140,13 @@ func (p *Proposer) Fail(b *Batch, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.finishLocked(b, 0, err)
+}
+
+// allApplied reports whether the machine has applied every entry before leadership l, and every entry that was sent in it.
+func (p *Proposer) allApplied(l *Leadership) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return l.Term() != 0 && len(p.inFlight) == 0 && !p.applying
 }
 
 func (p *Proposer) removeLocked(b *Batch) {

@@ -267,3 +267,34 @@ func TestBatchSize(t *testing.T) {
 		t.Errorf("the batches have %v items, want %v", got, want)
 	}
 }
+
+// laggingGroup is a testGroup whose leader's timestamps are an hour behind the clocks, and may skip.
+type laggingGroup struct {
+	testGroup
+	leadership *Leadership
+}
+
+func (g *laggingGroup) Leadership() *Leadership               { return g.leadership }
+func (g *laggingGroup) Nearest(t time.Duration) time.Duration { return t }
+func (g *laggingGroup) SkipTo() time.Duration                 { return time.Hour }
+
+// TestSkipWaitsForEntries: an entry that has not been applied may set a deadline, which a skip would bring early.
+func TestSkipWaitsForEntries(t *testing.T) {
+	g := &laggingGroup{}
+	g.leadership = BeginLeadership(g)
+	g.leadership.StartClock(1)
+	p := New(g, g, Options{NodeID: "n1", ElectionTimeout: time.Second})
+	expectSkip := func(want bool, when string) {
+		t.Helper()
+		if p.next(); g.leadership.Now() >= time.Hour.Milliseconds() != want {
+			t.Fatalf("%s, the timestamp is %d", when, g.leadership.Now())
+		}
+	}
+	first, _, _, _ := p.next()
+	expectSkip(false, "while an entry is in flight")
+	p.Take(entry.Head{Origin: p.origin, Incarnation: p.incarnation, Sequence: first.sequence}, 1)
+	g.leadership.setTerm(1)
+	expectSkip(false, "while an entry is applied")
+	p.Finish(first, 1, 1, 0)
+	expectSkip(true, "after the last entry")
+}

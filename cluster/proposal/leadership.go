@@ -98,15 +98,15 @@ func (l *Leadership) catchUp(timestamp int64) {
 	l.nextTimestamp()
 }
 
-// smallestSkip is the smallest lag that skipLag removes, in ms. Leaning removes a smaller one within seconds.
+// smallestSkip is the smallest lag that is skipped, in ms. Leaning removes a smaller one within seconds.
 const smallestSkip = 1000
 
-// skipLag moves the clock forward to Clocks.SkipTo. Only the proposer's goroutine calls it, and only while nothing has a deadline, since
-// that would pass early.
-func (l *Leadership) skipLag() {
-	if to := l.clocks.SkipTo().Milliseconds(); to != 0 && to-l.Now() >= smallestSkip {
-		l.catchUp(to)
+// skipTarget returns Clocks.SkipTo as a timestamp, or 0 if there is no lag to skip.
+func (l *Leadership) skipTarget() int64 {
+	if to := l.clocks.SkipTo().Milliseconds(); to-l.Now() >= smallestSkip {
+		return to
 	}
+	return 0
 }
 
 // Offset returns by how much the timestamp of an entry would now be ahead of the time of Clocks; negative if it would be behind.

@@ -101,6 +101,7 @@ type Proposer struct {
 	queuedBytes   int
 	inFlight      map[uint64]*Batch // sent or in doubt, by sequence
 	inDoubt       int               // how many of inFlight are in doubt
+	applying      bool              // the applier has taken a batch, and has not finished it
 	lastSequence  uint64            // of the last batch that was sent
 	logIndex      uint64            // the last index that came out of the log
 	snapshotIndex uint64            // the last index that came with a snapshot instead
@@ -250,12 +251,12 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	sleep = time.Hour
 	tick := false
 	if l != nil && l.firstSent.Load() {
-		due := p.group.Due()
 		l.catchUp(p.group.Clock())
-		if due == 0 {
-			l.skipLag()
+		// A deadline would pass early, also one that an entry is about to set.
+		if to := l.skipTarget(); to != 0 && p.allApplied(l) && p.group.Due() == 0 {
+			l.catchUp(to)
 		}
-		tick, sleep = l.tickDue(due)
+		tick, sleep = l.tickDue(p.group.Due())
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
