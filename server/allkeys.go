@@ -72,11 +72,19 @@ type groupReply struct {
 
 // collectRead is collectReplies for a read of the machine.
 func (s *session) collectRead(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
-	if text := s.formerMasterRefusal(false); text != "" {
-		return nil, text
+	return s.collectReplies(e, args, whole, func() []byte { return s.readHere(e, args) })
+}
+
+// collectOnce is collectRead for a command whose replies a client adds up, so that no key may be in those of two nodes.
+func (s *session) collectOnce(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
+	if s.isFormerMaster(false) {
+		return nil, errNoMaster
 	}
-	found, text := s.collectReplies(e, args, whole, func() []byte { return s.readHere(e, args) })
-	return found, cmp.Or(text, s.formerMasterRefusal(false)) // the node may have lost its groups meanwhile
+	found, text := s.collectRead(e, args, whole)
+	if text == "" && s.isFormerMaster(false) { // the node has lost its groups meanwhile
+		return nil, errNoMaster
+	}
+	return found, text
 }
 
 // readHere executes a read in the group of the session, and returns the reply.
@@ -94,8 +102,11 @@ func (s *session) readHere(e *commandInfo, args [][]byte) []byte {
 func (s *session) collectReplies(e *commandInfo, args [][]byte, whole bool, ask func() []byte) (found []groupReply, text string) {
 	var covered slots.Set
 	for r := (rerouting{}); ; {
+		scope, ok := s.settledScope()
+		if !ok {
+			return nil, errSlotMoving
+		}
 		m, overlap := r.route(s.srv), false
-		scope := s.scope(m)
 		for _, answer := range s.askGroups(m, scope.Minus(covered), e, args, ask) {
 			if isRefusal(answer) {
 				continue

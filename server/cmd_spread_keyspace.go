@@ -15,7 +15,7 @@ import (
 
 func spreadSize(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		found, text := s.collectRead(e, args, true)
+		found, text := s.collectOnce(e, args, true)
 		if text != "" {
 			s.out.Error(text)
 			return
@@ -30,7 +30,7 @@ func spreadSize(e *commandInfo) handler {
 
 func spreadKeys(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		found, text := s.collectRead(e, args, false)
+		found, text := s.collectOnce(e, args, false)
 		if text != "" {
 			s.out.Error(text)
 			return
@@ -81,12 +81,16 @@ const cursorSlotShift = 32
 
 // spreadScan sends SCAN to the owner of the cursor's slot. That stops at the first slot that it does not own, and returns a cursor for it.
 // All groups order keys in the same way, so a cursor stays valid when its slot moves.
+//
+// A former master scans all slots. A client with an old list then misses no key, and SCAN may return a key twice.
 func spreadScan(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		scope := s.scope(s.srv.clusterMap())
-		if text := s.formerMasterRefusal(false); text != "" {
-			s.out.Error(text)
+		scope, ok := s.settledScope()
+		if !ok {
+			s.out.Error(errSlotMoving)
 			return
+		} else if s.isFormerMaster(false) {
+			scope = slots.All()
 		}
 		// skip returns the first cursor in the scope from a cursor on. If there is none, it is one behind all slots.
 		skip := func(text []byte) (cursor []byte, slot int) {
@@ -141,11 +145,13 @@ func spreadFlush(e *commandInfo, all bool) handler {
 // delete what a client has written after it saw the first. So each group is told which slots to flush, no slot is named to two groups at a
 // time, and a group answers with the slots that it has flushed. The others are named again, to the groups of a later map.
 func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
-	left, applied := s.scope(s.srv.clusterMap()), false
-	if text := s.formerMasterRefusal(true); text != "" {
-		return text
+	left, ok := s.settledScope()
+	if !ok {
+		return errSlotMoving
+	} else if s.isFormerMaster(true) {
+		return errNoMaster
 	}
-	rootName := args[0]
+	rootName, applied := args[0], false
 	for r := (rerouting{}); ; {
 		m, before := r.route(s.srv), left
 		var parts []routedCommand
@@ -169,10 +175,14 @@ func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 				root, rootName = false, []byte("FLUSHDB") // the other databases are done
 			}
 		}
-		if !left.IsEmpty() && s.formerMasterRefusal(true) != "" {
-			return errPartial + "this node is no longer a master"
+		if !left.IsEmpty() {
+			scope, ok := s.settledScope()
+			if !ok || s.isFormerMaster(true) {
+				return errPartial + "this node is no longer the master of all its slots"
+			}
+			left = left.Intersect(scope)
 		}
-		switch left = left.Intersect(s.scope(s.srv.clusterMap())); {
+		switch {
 		case left.IsEmpty() && !root:
 			return ""
 		case left != before:

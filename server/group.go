@@ -36,6 +36,7 @@ type group struct {
 	groupMessages                                 // messages.go
 	use           copyUse                         // leaving.go
 	leaderChange  atomic.Pointer[<-chan struct{}] // see nextLeaderChange
+	keptIn        atomic.Uint64                   // see leaderMayPass
 
 	// For commands that wait in the replicated state (waiters.go).
 	abandoned  abandonedCommands

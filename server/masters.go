@@ -3,9 +3,11 @@ package server
 import (
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/controller"
 )
 
@@ -47,20 +49,70 @@ func (s *Server) anyClusterMode(ctx context.Context) bool {
 	return false
 }
 
-// formerMasterRefusal returns an error text if this node must not run a command on all keys, because the client may take it for a master
-// that it no longer is. It would answer for another master, whose keys the client then counts twice, and miss its former slots.
+// askMayPass is the first byte of a request for HandleAsk. The number of a group follows, in decimal. The answer is not empty if
+// controller.MayPass returns true.
+const askMayPass = 'P'
+
+func (s *Server) answerMayPass(group string) []byte {
+	number, err := strconv.Atoi(group)
+	if ctl := s.controller.Load(); err != nil || ctl == nil || !ctl.MayPass(number) {
+		return nil
+	}
+	return []byte{1}
+}
+
+// settledScope is scope for a client that asks each master in its list. While the winner of an election may pass its group on to a master,
+// old lists lack that group. Then settledScope waits. It returns false if that takes too long.
+func (s *session) settledScope() (_ slots.Set, ok bool) {
+	for r := (rerouting{}); ; {
+		m := r.route(s.srv)
+		scope := s.scope(m)
+		if !s.seesOneShard() || s.srv.ledSlots(m).IsEmpty() {
+			return scope, true
+		}
+		passing := slices.ContainsFunc(s.srv.hostedGroups(), func(g *group) bool { return s.leaderMayPass(m, g) })
+		if !passing && scope == s.scope(m) { // a group may have been passed to this node meanwhile
+			return scope, true
+		}
+		if !s.awaitSlot(&r) {
+			return slots.Set{}, false
+		}
+	}
+}
+
+// leaderMayPass reports whether another node leads a data group with slots, and may yet pass it on. Once a leader has denied that, it is
+// not asked again in its term. A leader that does not answer, or does not know the request, counts as one that keeps the group.
+func (s *session) leaderMayPass(m *clustermap.Map, g *group) bool {
+	if mapped := m.Group(g.number); g.number == rootGroup || mapped == nil || mapped.Slots.IsEmpty() || g.leads() {
+		return false
+	}
+	c := s.srv.cluster()
+	own := c.Status(g.number)
+	if own.LeaderID == s.srv.nodeID { // this node is about to lead
+		ctl := s.srv.controller.Load()
+		return ctl != nil && ctl.MayPass(g.number)
+	} else if own.LeaderID == "" || own.Term == g.keptIn.Load() {
+		return false
+	}
+	defer s.deadline.End()
+	answer, err := c.Ask(s.deadline.Begin(stateTimeout), rootGroup, own.LeaderID, strconv.AppendInt([]byte{askMayPass}, int64(g.number), 10))
+	if err == nil && len(answer) == 0 {
+		g.keptIn.Store(own.Term)
+	}
+	return len(answer) > 0
+}
+
+// isFormerMaster reports whether the client may take this node for a master that it no longer is. If the node answered a command on all
+// keys for its present master, the client would count those keys twice, and could miss the node's former slots.
 //
 // As in Redis, a replica answers if it stays with one master: after CLUSTER REPLICATE, and as a read-only replica. A client that has sent
 // READONLY expects replicas, so it may read.
-func (s *session) formerMasterRefusal(writes bool) string {
+func (s *session) isFormerMaster(writes bool) bool {
 	if !s.seesOneShard() || !writes && s.profile().readOnly {
-		return ""
+		return false
 	}
 	m, id := s.srv.clusterMap(), s.srv.nodeID
-	if !s.srv.ledSlots(m).IsEmpty() || !controller.IsPlaced(m, id) || hasFixedShard(m, id) || s.isMaster() {
-		return ""
-	}
-	return errNoMaster
+	return s.srv.ledSlots(m).IsEmpty() && controller.IsPlaced(m, id) && !hasFixedShard(m, id) && !s.isMaster()
 }
 
 // hasFixedShard reports whether CLUSTER REPLICATE has made a node a replica, or has given its home group one.

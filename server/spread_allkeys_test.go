@@ -1,9 +1,11 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -139,4 +141,40 @@ func TestAllKeysIncludeLeaderlessGroup(t *testing.T) {
 			t.Errorf("with the leader %q, commands on all keys cover the slots %v, want %v", leader, got, want)
 		}
 	}
+}
+
+// passingLeader is threeGroups in which n3 has won an election in group 1. It passes the group on to the node when it has been asked twice.
+type passingLeader struct {
+	*threeGroups
+	asked atomic.Int32
+}
+
+func (c *passingLeader) Leads(group int) bool { return group != 1 || c.asked.Load() >= 2 }
+
+func (c *passingLeader) Status(group int) Status {
+	return formerLeader{c.threeGroups, "n3"}.Status(group)
+}
+
+func (c *passingLeader) Ask(context.Context, int, string, []byte) ([]byte, error) {
+	c.asked.Add(1)
+	return []byte{1}, nil
+}
+
+// A replica has won the election in one of the two groups of a master. Clients do not know it, so the master must wait for the group.
+func TestAllKeysWaitForPassedGroup(t *testing.T) {
+	c := startThreeGroups(t, "cluster-enabled", "yes")
+	passing := &passingLeader{threeGroups: c}
+	c.srv.attached.Store(&attachment{passing})
+	for _, line := range []string{"KEYS *", "SCAN 0 COUNT 1000"} {
+		passing.asked.Store(2)
+		want := c.client.do(line)
+		passing.asked.Store(0)
+		c.client.expect(line, want)
+	}
+	passing.asked.Store(0)
+	c.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+	passing.asked.Store(0)
+	c.client.expect("FLUSHALL", "+OK")
+	passing.asked.Store(2)
+	c.client.expect("DBSIZE", ":0")
 }

@@ -27,17 +27,20 @@ func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, err
 	return o.cluster.Ask(ctx, rootGroup, id, request)
 }
 
-// HandleAsk answers a request of the server on another node, which Cluster.Ask has sent. Requests that do not begin with askRemove,
-// askKeys or askClusterMode are about subscriptions.
+// HandleAsk answers a request of the server on another node, which Cluster.Ask has sent. The first byte says what it is about; by
+// default, subscriptions.
 func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
-	if len(request) > 0 && request[0] == askRemove {
-		return nil, s.removeDrained(ctx, string(request[1:]))
-	}
-	if len(request) > 0 && request[0] == askKeys {
-		return s.answerKeys(string(request[1:]))
-	}
-	if len(request) > 0 && request[0] == askClusterMode {
-		return s.answerClusterMode(), nil
+	if len(request) > 0 {
+		switch rest := request[1:]; request[0] {
+		case askRemove:
+			return nil, s.removeDrained(ctx, string(rest))
+		case askKeys:
+			return s.answerKeys(string(rest))
+		case askClusterMode:
+			return s.answerClusterMode(), nil
+		case askMayPass:
+			return s.answerMayPass(string(rest)), nil
+		}
 	}
 	return s.peers.Answer(ctx, from, request)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -16,8 +17,8 @@ func (c *spreadCluster) masters() (nodes []*process) {
 	return nodes
 }
 
-// TestReturningNodeIsNoMaster: a node that returns leaves its group where it is, if any node has cluster-enabled. It refuses commands on
-// all keys, and takes the group when an operator asks.
+// TestReturningNodeIsNoMaster: a node that returns leaves its group where it is, if any node has cluster-enabled. It scans all keys,
+// refuses the commands whose replies a client adds up, and takes the group when an operator asks.
 func TestReturningNodeIsNoMaster(t *testing.T) {
 	t.Parallel()
 	c := startUnspread(t, 1, "--cluster-enabled", "yes")
@@ -40,13 +41,32 @@ func TestReturningNodeIsNoMaster(t *testing.T) {
 	c.spread()
 
 	restart(clustered)
-	for _, line := range []string{"DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FLUSHALL"} {
+	for _, line := range []string{"DBSIZE", "KEYS *", "FLUSHDB", "FLUSHALL"} {
 		clustered.expectError("this node is not a master", strings.Fields(line)...)
 	}
 	talk := clustered.talk()
 	talk("READONLY", "OK")
 	talk("DBSIZE", "0 <nil>")
+	const keys = 30
+	for i := range keys {
+		plain.must("SET", fmt.Sprint("key", i), "1")
+	}
+	clustered.must("RANDOMKEY")
+	if got := clustered.scanCount(); got != keys {
+		t.Errorf("SCAN at the former master has found %d of %d keys", got, keys)
+	}
 	clustered.must("CLUSTER", "FAILOVER")
 	c.settle()
 	clustered.must("FLUSHALL")
+}
+
+// scanCount returns the number of keys in a full SCAN.
+func (p *process) scanCount() (n int) {
+	for cursor := "0"; ; {
+		page := p.must("SCAN", cursor, "COUNT", "1000").([]any)
+		n += len(sortedTexts(page[1]))
+		if cursor = fmt.Sprint(page[0]); cursor == "0" {
+			return n
+		}
+	}
 }

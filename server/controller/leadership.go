@@ -19,7 +19,7 @@ import (
 //  3. In a group with replicas of CLUSTER REPLICATE, one of them or the home takes the place of a master that has failed, as in Redis. It
 //     does so before clients learn of the election (Interim).
 //
-// A node that is no longer a master refuses these commands, which package server does.
+// Package server does the rest: these commands wait for step 2 (MayPass), and a node that is no longer a master hides no gap.
 
 // Ranks say which member is to lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
 // Cluster. Other members usually lead a group of their own already.
@@ -175,6 +175,7 @@ func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) err
 	e.pass = e.pass && hc.promotion.Load().isRecent() && !m.Balancing
 	turn := slices.Index(slices.Sorted(slices.Values(g.Members)), hc.NodeID)
 	if !e.pass {
+		hc.keptIn.Store(e.term)
 		return nil
 	} else if wait := time.Until(e.at.Add(time.Duration(1+turn) * passPause)); wait > 0 {
 		time.AfterFunc(wait, hc.wake.raise)
@@ -185,13 +186,22 @@ func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) err
 		n := v.member(id)
 		return id != hc.NodeID && n.Up && n.Voter && !n.DiskFull && hc.isMaster(m, id) && !m.Role(id).Draining
 	})
-	if i < 0 {
-		return nil
-	} else if e.pass = hc.inClusterMode(ctx); !e.pass {
+	if i >= 0 {
+		e.pass = hc.inClusterMode(ctx)
+	}
+	if i < 0 || !e.pass {
+		hc.keptIn.Store(e.term)
 		return nil
 	}
 	hc.log.Info("this node passes a group on to a master, so that the lists of masters that clients have stay complete", "to", hc.Name(g.Members[i]))
 	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, g.Members[i]) })
+}
+
+// MayPass reports whether this node, which has won an election in a group, may yet pass the group on to a master. It also returns true if
+// the group is in a later term already.
+func (c *Controller) MayPass(group int) bool {
+	hc := c.copyOf(group)
+	return hc != nil && hc.keptIn.Load() < c.View(group).Term
 }
 
 // The pauses between two requests of a node for the leadership.
