@@ -119,6 +119,9 @@ func takeBackup(args []string) error {
 	if flags.NArg() == 0 {
 		return errors.New("backup: no file given; for example: redraft backup --from 127.0.0.1:6379 backup.rdb")
 	}
+	if *timeout <= 0 {
+		return errors.New("backup: --timeout must be positive, such as 10m")
+	}
 	if flags.Arg(0) == "-" {
 		return errors.New("backup: a backup is read back to check it, so it cannot go to the standard output: name a file")
 	}

@@ -34,7 +34,7 @@ func ping(args []string) error {
 	flags.DurationVar(&p.timeout, "timeout", 5*time.Second, "limit for connecting and the reply")
 	flags.BoolVar(&p.ready, "ready", false, "fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
 	flags.BoolVar(&p.safeToStop, "safe-to-stop", false, "fail unless the node can be stopped now without any group losing its majority")
-	wait := flags.Duration("wait", 0, "after a failure, try again until this much time has passed")
+	wait := flags.Duration("wait", 0, "after a failure, try again until this much time has passed; a wrong password ends it")
 	p.tls = newTLSFlags(flags).config
 	if done, err := parseSub(flags, args, 0); done || err != nil {
 		return err
@@ -42,19 +42,13 @@ func ping(args []string) error {
 	if *wait < 0 {
 		return errors.New("ping: --wait must not be negative")
 	}
+	if p.timeout <= 0 {
+		return errors.New("ping: --timeout must be positive, such as 5s")
+	}
 	if _, err := p.tls(*host); err != nil {
 		return fmt.Errorf("ping: %w", err)
 	}
-	for end, said := time.Now().Add(*wait), ""; ; time.Sleep(pingPause) {
-		err := p.attempt(net.JoinHostPort(*host, strconv.Itoa(*port)))
-		if err == nil || !time.Now().Before(end) {
-			return err
-		}
-		if text := oneLine(err.Error()); text != said {
-			said = text
-			fmt.Fprintln(os.Stderr, "waiting: "+text)
-		}
-	}
+	return p.repeat(net.JoinHostPort(*host, strconv.Itoa(*port)), *wait)
 }
 
 // pinger has the flags of ping that concern one attempt.
@@ -63,6 +57,41 @@ type pinger struct {
 	timeout           time.Duration
 	ready, safeToStop bool
 	tls               func(host string) (*tls.Config, error)
+}
+
+// repeat checks the node at addr until that succeeds, the time has passed, or the node refuses the password for good.
+func (p *pinger) repeat(addr string, wait time.Duration) error {
+	for end, said := time.Now().Add(wait), ""; ; time.Sleep(pingPause) {
+		err := p.attempt(addr)
+		if err == nil || !time.Now().Before(end) {
+			return err
+		}
+		if isPasswordError(err) && !p.mayHaveOldPassword(addr) {
+			if err = p.attempt(addr); err == nil || isPasswordError(err) { // the node may have caught up since the first attempt
+				return err
+			}
+		}
+		if text := oneLine(err.Error()); text != said {
+			said = text
+			fmt.Fprintln(os.Stderr, "waiting: "+text)
+		}
+	}
+}
+
+// isPasswordError reports whether err is a reply that says that the password is wrong or missing.
+func isPasswordError(err error) bool { return hasCode(err, "WRONGPASS", "NOAUTH") }
+
+// mayHaveOldPassword reports whether the node at addr has not caught up or reaches no leader, so that it may not know of a new password.
+func (p *pinger) mayHaveOldPassword(addr string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
+	defer cancel()
+	c, err := p.dial(ctx, addr)
+	if err != nil {
+		return true
+	}
+	defer c.close()
+	_, err = c.do("RAFT", "READY")
+	return hasCode(err, "CLUSTERDOWN")
 }
 
 // attempt checks the node at addr once.
@@ -86,6 +115,9 @@ func (p *pinger) attempt(addr string) error {
 	}
 	if _, err = c.do("RAFT", "SAFETOSTOP"); err != nil && strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
 		err = p.checkPrevious(ctx, c)
+	}
+	if isPasswordError(err) {
+		return fmt.Errorf("the node is not safe to stop: %w", err)
 	}
 	if err != nil {
 		return errors.New("the node is not safe to stop: " + strings.TrimPrefix(err.Error(), "ERR "))
@@ -117,9 +149,8 @@ func probe(c *client, ready bool) error {
 		return nil
 	}
 	answer, err := c.do("PING")
-	var refusal replyError
 	switch {
-	case errors.As(err, &refusal) && refusesClient(refusal):
+	case refusesClient(err):
 	case errors.Is(err, io.EOF):
 		return errors.New("the node closed the connection")
 	case err != nil:
@@ -133,9 +164,16 @@ func probe(c *client, ready bool) error {
 
 // refusesClient reports whether an error reply to PING means that the node runs, and does not admit this client. In protected mode, a node
 // that has not caught up answers CLUSTERDOWN instead of DENIED.
-func refusesClient(refusal replyError) bool {
+func refusesClient(err error) bool { return hasCode(err, "NOAUTH", "DENIED", "CLUSTERDOWN") }
+
+// hasCode reports whether err is an error reply whose first word is one of codes.
+func hasCode(err error, codes ...string) bool {
+	var refusal replyError
+	if !errors.As(err, &refusal) {
+		return false
+	}
 	code, _, _ := strings.Cut(string(refusal), " ")
-	return code == "NOAUTH" || code == "DENIED" || code == "CLUSTERDOWN"
+	return slices.Contains(codes, code)
 }
 
 const snapshotFiles = "the snapshots of a data directory are group-0/snapshots/*/state.bin"

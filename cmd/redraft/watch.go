@@ -47,6 +47,9 @@ func runTop(args []string) error {
 	if done, err := parseSub(flags, args, 0); done || err != nil {
 		return err
 	}
+	if *timeout < 0 {
+		return errors.New("top: --timeout must not be negative")
+	}
 	if _, err := unix.IoctlGetWinsize(int(os.Stdout.Fd()), unix.TIOCGWINSZ); err != nil {
 		return errors.New("top: the output is not a terminal; scripts can use `redis-cli INFO` and `redis-cli RAFT MEMBERS`")
 	}
