@@ -195,6 +195,10 @@ func raftReady(s *session, _ [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
+	if err := s.srv.checkSourceLoaded(); err != nil {
+		out.Error("LOADING " + err.Error())
+		return
+	}
 	out.Status("OK")
 }
 

@@ -27,13 +27,28 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		return errors.New("the node is catching up with the cluster, or waits for the voters of bootstrap-expect")
 	case !s.controller.Load().CaughtUp():
 		return errors.New("the node is catching up with its data groups")
-	case s.machine.Source().Incomplete():
-		return errors.New("the cluster is loading the data of the Redis server that REPLICAOF named")
 	}
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
-	if c.WaitLinearizable(ctx, rootGroup, false) != nil {
+	lagging := c.WaitLinearizable(ctx, rootGroup, false) != nil // first: the migration may just have begun or ended
+	if err := s.checkSourceLoaded(); err != nil {
+		return err
+	}
+	if lagging {
 		return errors.New("the node cannot confirm that its data are current: it lags behind, executes a long command, or is cut off")
 	}
 	return nil
+}
+
+// checkSourceLoaded returns an error while a migration makes reads fail with LOADING. The error names no address.
+//
+// Only probes may depend on it. A node must start, join and stop meanwhile, because the migration needs a leader and may need an operator.
+func (s *Server) checkSourceLoaded() error {
+	switch source := s.machine.Source(); {
+	case !source.Incomplete():
+		return nil
+	case source.Stopped != "":
+		return errors.New("the migration has stopped before the data were complete: INFO migration says why, and REPLICAOF NO ONE ends it")
+	}
+	return errors.New("the cluster is loading the data of the Redis server that REPLICAOF named")
 }

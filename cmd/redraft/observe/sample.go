@@ -102,7 +102,7 @@ func (s *Sample) Status() Cell {
 	case s.info["loading"] == "1" && s.number("loading_total_bytes") > 0:
 		return Cell{fmt.Sprintf("Loading data: %s %%, %s left", Printable(s.info["loading_loaded_perc"]),
 			formatSeconds(s.number("loading_eta_seconds"))), Warning}
-	case s.info["loading"] == "1":
+	case s.info["loading"] == "1" && (s.info["raft_joined"] != "1" || s.readErr == nil): // otherwise the error says more
 		return Cell{"Starting: loading data or joining the cluster", Warning}
 	case s.readErr != nil && s.Name() != "" && s.info["raft_leader_id"] == "":
 		return Cell{"No leader: an election needs a majority of the voters", Bad}

@@ -70,6 +70,7 @@ func TestStatus(t *testing.T) {
 		{"-CLUSTERDOWN no leader", "raft_leader_id:", "No leader"},
 		{"-CLUSTERDOWN removed", "raft_leader_id:a", "Not ready: CLUSTERDOWN removed"},
 		{"-LOADING", "loading:1", "Starting"},
+		{"-LOADING stopped", "loading:1 raft_joined:1 raft_leader_id:b", "Not ready: LOADING stopped"},
 		{"-LOADING", "loading:1 loading_total_bytes:9 loading_loaded_perc:42.00 loading_eta_seconds:70", "Loading data: 42.00 %, 1m 10s left"},
 	} {
 		if got := sampleOf(t, c.ready, c.info, "id=b client_addr=h:2 voter=1").Status().Text; !strings.HasPrefix(got, c.want) {
