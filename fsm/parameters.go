@@ -91,7 +91,7 @@ func Parameters() []*parameter.Spec {
 		{Name: paramLFUDecay, Kind: parameter.Int, Default: "1", Max: most32,
 			Help: "minutes after which the access counter of a key goes down by one; 0 for never"},
 		{Name: ParamMinReplicas, Aliases: []string{"min-slaves-to-write"}, Kind: parameter.Int, Default: "0", Max: most32,
-			Help: "followers that the leader needs contact with, or it refuses writes; 0 for none. A majority of the voters has every write in any case"},
+			Help: "followers with data that the leader needs contact with, or it refuses writes; 0 for none. A majority of the voters has every write in any case"},
 		{Name: ParamMaxLag, Aliases: []string{"min-slaves-max-lag"}, Kind: parameter.Int, Default: "10", Max: most32,
 			Help: "seconds since its last contact within which a follower counts for min-replicas-to-write; 0 to disable min-replicas-to-write"},
 		{Name: paramPingPeriod, Aliases: []string{"repl-ping-slave-period"}, Kind: parameter.Int, Default: "10", Min: 1, Max: most32,

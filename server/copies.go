@@ -13,16 +13,49 @@ func (g *group) disksFull() bool {
 	return c != nil && c.DisksFull(g.number)
 }
 
-// replicaCount caches how many followers the leader has heard from lately. It is counted again after replicaCountAge.
+// replicaCount caches how many followers count for min-replicas-to-write. They are counted again after replicaCountAge.
+//
+// A follower counts only after it has caught up once, like a replica of Redis after its first sync. It may then fall behind, as long as it
+// answers. If it loses its data, it has to catch up again.
 type replicaCount struct {
 	mu sync.Mutex
 	at time.Time
 	n  int
+	// applied has this node's applied index in each of the last seconds, the oldest first. A follower that has the oldest has caught up.
+	// The present index would not do: a follower's status is up to a second old.
+	applied [3]uint64
+	// caughtUp has the followers that have caught up, by ID, with the highest committed index that each is known to have had.
+	caughtUp map[string]uint64
 }
 
 const replicaCountAge = 250 * time.Millisecond
 
-// goodReplicas returns how many followers this node, which leads, has heard from within so many seconds.
+// watchReplicas keeps the state of replicaCount current while there are no writes. tick calls it every second.
+func (g *group) watchReplicas() {
+	cluster := g.srv.cluster()
+	if cluster == nil {
+		return
+	}
+	least, seconds := g.srv.machine.MinReplicas()
+	counts := least > 0 && g.leads()
+	g.replicas.addSecond(cluster.Status(g.number).Applied, counts)
+	if counts {
+		g.goodReplicas(seconds)
+	}
+}
+
+// addSecond records this node's applied index. Unless the node counts its followers, it forgets which of them have caught up.
+func (c *replicaCount) addSecond(applied uint64, counts bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	copy(c.applied[:], c.applied[1:])
+	c.applied[len(c.applied)-1] = applied
+	if !counts {
+		c.caughtUp = nil
+	}
+}
+
+// goodReplicas returns how many followers have caught up, and have answered this node, which leads, within so many seconds.
 func (g *group) goodReplicas(seconds int64) int {
 	c := &g.replicas
 	c.mu.Lock()
@@ -32,11 +65,24 @@ func (g *group) goodReplicas(seconds int64) int {
 		return c.n
 	}
 	c.at, c.n = now, 0
+	caughtUp := map[string]uint64{}
 	for _, other := range g.srv.cluster().Members(g.number) {
-		if !other.Leader && other.Known && other.Contact <= time.Duration(seconds)*time.Second {
+		if other.Leader || !other.Known {
+			continue
+		}
+		needs := c.applied[0]
+		if had, ok := c.caughtUp[other.ID]; ok { // a log that ends before that was lost: committed entries are never taken back
+			needs = had
+		}
+		if other.Last < max(needs, 1) {
+			continue
+		}
+		caughtUp[other.ID] = max(needs, other.Applied)
+		if other.Contact <= time.Duration(seconds)*time.Second {
 			c.n++
 		}
 	}
+	c.caughtUp = caughtUp
 	return c.n
 }
 

@@ -47,12 +47,41 @@ func TestReplicasWith(t *testing.T) {
 }
 
 func TestGoodReplicas(t *testing.T) {
-	heard := func(ago time.Duration) Member { return Member{Known: true, Contact: ago} }
+	heard := func(ago time.Duration) Member { return Member{Known: true, Last: 1, Contact: ago} }
 	m := memberOf(Member{Leader: true, Known: true}, heard(time.Second), heard(5*time.Second), Member{})
 	for seconds, want := range map[int64]int{1: 1, 4: 1, 5: 2} {
 		m.replicas.at = time.Time{} // makes goodReplicas count again
 		if got := m.goodReplicas(seconds); got != want {
 			t.Errorf("goodReplicas(%[2]d) = %[1]d, want %[3]d", got, seconds, want)
+		}
+	}
+}
+
+// TestGoodReplicasCatchUp: a follower counts from when it has caught up, until it loses its data.
+func TestGoodReplicasCatchUp(t *testing.T) {
+	g := memberOf()
+	for _, step := range []struct {
+		what                  string
+		leader, last, applied uint64 // leader is the leader's applied index in the last seconds
+		want                  int
+	}{
+		{"is empty", 100, 0, 0, 0},
+		{"has a part of the log", 100, 60, 50, 0},
+		{"has caught up", 100, 100, 90, 1},
+		{"is slow", 900, 200, 200, 1},
+		{"replays its log after a restart", 900, 200, 10, 1},
+		{"was emptied, and has a part of the log", 900, 150, 150, 0},
+		{"has what it had before", 900, 300, 300, 0},
+		{"has caught up again", 900, 900, 900, 1},
+	} {
+		for range g.replicas.applied {
+			g.replicas.addSecond(step.leader, true)
+		}
+		g.replicas.addSecond(step.leader+1000, true) // the follower's status is older than these entries
+		g.srv.cluster().(*fakeCluster).setMembers(Member{ID: "n2", Known: true, Last: step.last, Applied: step.applied})
+		g.replicas.at = time.Time{}
+		if got := g.goodReplicas(10); got != step.want {
+			t.Errorf("the follower %s: %d good replicas, want %d", step.what, got, step.want)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func TestMinReplicas(t *testing.T) {
 	hear := func(contacts ...time.Duration) {
 		members := []Member{{ID: "n1", Leader: true, Known: true}}
 		for _, d := range contacts {
-			members = append(members, Member{ID: "n", Known: d >= 0, Contact: d})
+			members = append(members, Member{ID: "n", Known: d >= 0, Last: 1000, Contact: d})
 		}
 		n.cluster.set(func(c *fakeCluster) { c.members = members })
 		n.srv.root.replicas.mu.Lock()
@@ -57,5 +57,18 @@ func TestMinReplicas(t *testing.T) {
 	c.expect("set k x", "+OK")
 	if info := c.do("info replication"); strings.Contains(info, "min_slaves_good_slaves") {
 		t.Errorf("INFO replication has min_slaves_good_slaves although the limit is off:\n%s", info)
+	}
+}
+
+// TestMinReplicasWithoutData: a follower that answers, but has no entry yet, does not count.
+func TestMinReplicasWithoutData(t *testing.T) {
+	n := start(t)
+	c := n.dial()
+	c.expect("set k v", "+OK")
+	n.cluster.setMembers(Member{ID: "n1", Leader: true, Known: true}, Member{ID: "emptied", Voter: true, Known: true})
+	c.expect("config set min-replicas-to-write 1", "+OK")
+	c.expect("set k w", "-"+errNoReplicas)
+	if got := c.info("replication")["min_slaves_good_slaves"]; got != "0" {
+		t.Errorf("min_slaves_good_slaves is %s, want 0", got)
 	}
 }

@@ -72,6 +72,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.noteSpread()
 		for _, g := range s.hostedGroups() {
 			g.dropOrphanedWaiters()
+			g.watchReplicas()
 		}
 		s.announcePort()
 		s.keepStreamAlive(now)
