@@ -30,3 +30,20 @@ func warnLeftOut(log *slog.Logger) func(version int, what fsm.LeftOut) {
 		}
 	}
 }
+
+// checkRDBVersion warns if this node's file or flags give rdb-version its default, while the cluster counts it as never set. CONFIG GET shows
+// the same value then, and DUMP does not keep to it. It returns false if it cannot tell yet, and has to be called again.
+//
+// The node does not set the parameter itself. One node's file would then make DUMP drop deadlines in the whole cluster, and could overwrite
+// a CONFIG SET that is on its way.
+func (s *Server) checkRDBVersion() (done bool) {
+	const name = fsm.ParamRDBVersion
+	if !s.ready.Load() || !s.machine.HasLevel(fsm.LevelSafeguards) {
+		return false
+	}
+	if value, _ := s.machine.Setting(name); s.config.Given(name) && s.config.Get(name) == value && !s.machine.WasSet(name) {
+		s.log.Warn(name + " in this node's file or flags has no effect, because the cluster counts it as never set: DUMP and MIGRATE write " +
+			"version 12 for a hash whose fields have deadlines. `CONFIG SET " + name + " " + value + "` makes them leave the deadlines out")
+	}
+	return true
+}

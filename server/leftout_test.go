@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/config"
 )
 
 // TestMigrateFieldDeadlines: MIGRATE keeps the deadlines of fields if rdb-version has a place for them.
@@ -65,5 +66,32 @@ func TestWarnLeftOut(t *testing.T) {
 	warn(9, fsm.LeftOut{FieldDeadlines: 4, Functions: 2})
 	if got := log.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, "deadlines=3") || !strings.Contains(got, "libraries=2") {
 		t.Errorf("got the log\n%s", got)
+	}
+}
+
+// TestCheckRDBVersion: only a node whose own rdb-version looks as if it were in force, and is not, warns of that.
+func TestCheckRDBVersion(t *testing.T) {
+	for _, c := range []struct {
+		own, cluster string // empty for none
+		warns        bool
+	}{{"10", "", true}, {"10", "10", false}, {"10", "12", false}, {"12", "", false}, {"", "", false}} {
+		n := start(t)
+		if c.cluster != "" {
+			n.dial().expect("config set rdb-version "+c.cluster, "+OK")
+		}
+		var log bytes.Buffer
+		s := &Server{machine: n.srv.machine, config: config.New(), log: slog.New(slog.NewTextHandler(&log, nil))}
+		if c.own != "" {
+			if err := s.config.Set(fsm.ParamRDBVersion, c.own); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if s.checkRDBVersion() {
+			t.Error("the check is done before the node has caught up")
+		}
+		s.ready.Store(true)
+		if !s.checkRDBVersion() || strings.Contains(log.String(), "CONFIG SET rdb-version 10") != c.warns {
+			t.Errorf("%+v: got the log %q", c, log.String())
+		}
 	}
 }

@@ -19,6 +19,7 @@ const (
 type tickState struct {
 	lastSecond        int64 // the Unix time of the last run of the work that is done once a second
 	ticksSinceRemoval int   // see noteRemoval
+	checkedRDBVersion bool  // see checkRDBVersion
 }
 
 // tick updates the coarse clock and does the periodic work, until the server closes.
@@ -79,6 +80,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.peers.RefreshMembers()
 		s.searchLeaders(now)
 		s.watchClusterMode()
+		state.checkedRDBVersion = state.checkedRDBVersion || s.checkRDBVersion()
 	}
 	return s.stats.throughput.Rates() != stats.Rates{} || busy || s.removed.Load()
 }
