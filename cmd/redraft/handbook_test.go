@@ -68,7 +68,7 @@ func TestOperationsHandbook(t *testing.T) {
 	if members := r.cli("RAFT MEMBERS"); strings.Contains(members, old) {
 		t.Errorf("the replaced node %s is still a member:\n%s", old, members)
 	}
-	r.follow("Upgrade", "Back up")
+	r.follow("Restart", "Upgrade", "Back up")
 	r.cli("-e FLUSHALL")
 	r.follow("Restore")
 

@@ -2,6 +2,8 @@ package main
 
 import (
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -96,4 +98,32 @@ func TestSafeToStopInUpgrade(t *testing.T) {
 	first.awaitSafeToStop()
 	c.nodes[1].kill()
 	expectRun(t, 1, "ping --safe-to-stop --port "+upgraded.port(), "not safe to stop")
+}
+
+// TestPagesAskBeforeStops: the commands of the pages stop a node only after it has said that this is safe.
+func TestPagesAskBeforeStops(t *testing.T) {
+	// In these sections there is no majority to keep: all nodes stop, the node is alone, or the majority is lost.
+	exempt := []string{"Restore", "Survive a lost majority", "4. Restart"}
+	stop := regexp.MustCompile(`(?m)^.*(systemctl (stop|restart|kill)|docker-compose rm --stop|kubectl delete|SHUTDOWN).*$`)
+	check := func(page, script string) {
+		if line := stop.FindString(script); line != "" && !regexp.MustCompile(`ping .*--safe-to-stop.* && `).MatchString(line) {
+			t.Errorf("%s does not wait for --safe-to-stop: %s", page, line)
+		}
+	}
+	for _, page := range []string{handbook, "docs/tutorial.md"} {
+		for _, s := range pageSteps(t, page, "") {
+			if !slices.Contains(exempt, s.heading) {
+				check(page, s.script)
+			}
+		}
+	}
+	for _, page := range []string{"docs/cluster.md", "docs/containers.md"} {
+		blocks := regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(readRepository(t, page), -1)
+		for _, block := range blocks {
+			check(page, block)
+		}
+		if !slices.ContainsFunc(blocks, func(block string) bool { return strings.Contains(block, "--safe-to-stop") }) {
+			t.Errorf("%s has no command with --safe-to-stop", page)
+		}
+	}
 }

@@ -56,7 +56,9 @@ func (s pageStep) runOn(t *testing.T, hosts []*host) {
 	}
 	for _, h := range hosts {
 		if s.output == nil {
-			h.must(s.script)
+			if out := h.must(s.script); strings.Contains(s.script, "--safe-to-stop") && !strings.Contains(out, "SAFE TO STOP") {
+				t.Fatalf("the node was not stopped:\n%s", out) // the shell goes on after a failure before &&
+			}
 			continue
 		}
 		eventually(t, "the output of this block on "+h.addr+":\n"+s.script, func() error {
