@@ -72,21 +72,6 @@ func phasesOf(t *testing.T, n *node, spread bool) []phase {
 	}
 }
 
-// closedPort returns the port of a listener that closes each connection.
-func closedPort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			_ = conn.Close()
-		}
-	}()
-	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
-}
-
 // everyCommand returns two calls of each command and subcommand, one with each key. Each host in them is this one, and each port is
 // port. The calls that disconnect other clients or make the node a replica are in last.
 func everyCommand(srv *Server, rnd *rand.Rand, port string) (calls, last [][]string) {
@@ -140,7 +125,7 @@ func callOf(spec *command.Spec, rnd *rand.Rand, value func(*usage.Argument) []by
 func TestEveryCommandInEveryPhase(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
-	port := closedPort(t)
+	_, port, _ := strings.Cut(deadAddress(t), " ")
 	for _, spread := range []bool{false, true} {
 		for _, clusterMode := range []string{"no", "yes"} {
 			for i, p := range phasesOf(t, startLoading(t), false) {
