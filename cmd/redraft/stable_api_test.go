@@ -24,8 +24,9 @@ import (
 // A line changes only if a program that uses the name may no longer compile. So it has no names of parameters and no values of
 // constants. An alias is described like the type that it stands for, so a type may move to another package if an alias stays behind.
 type api struct {
-	lines   []string
-	aliases map[string]string // the type that each alias stands for
+	lines     []string
+	aliases   map[string]string // the type that each alias stands for
+	constants []*types.Const
 }
 
 // loadAPI describes all packages of the module in dir that other modules can import. It reads what the compiler has exported.
@@ -79,6 +80,7 @@ func (a *api) addPackage(pkg *types.Package) {
 		switch o := pkg.Scope().Lookup(name).(type) {
 		case *types.Const:
 			a.add(qualify(o), "const "+typeText(o.Type()))
+			a.constants = append(a.constants, o)
 		case *types.Var:
 			a.add(qualify(o), "var "+typeText(o.Type()))
 		case *types.Func:

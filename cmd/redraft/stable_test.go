@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"go/ast"
+	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -90,6 +91,7 @@ func TestStableComparison(t *testing.T) {
 		{"x: default at least 9", "x: default at least 10", false, true},
 		{"x: default at least 9", "x: default at least 8", true, true},
 		{"x: default at least 9", "y: default at least 10", true, true},
+		{"a.Max: at least 9", "a.Max: at least 10", false, true},
 		{"x: minimum at most 1", "x: minimum at most 0", false, true},
 		{"x: minimum at most 1", "x: minimum at most 2", true, true},
 		{"a.F: func(...a.T) *a.T", "a.F: func(...a/b.U) *a/b.U", false, false},
@@ -103,13 +105,41 @@ func TestStableComparison(t *testing.T) {
 	}
 }
 
-// TestStableAPI: the exported names of all packages that other modules can import must stay, with their types.
+// TestStableAPI: the exported names of all packages that other modules can import must stay, with their types. Some constants must
+// also keep their values.
 func TestStableAPI(t *testing.T) {
 	a, err := loadAPI(repository)
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkStable(t, "api.txt", a.lines, a.resolve)
+	checkStable(t, "constants.txt", constantValues(a.constants), nil)
+}
+
+// constantValues describes the constants whose values are seen outside of a process. Their names or their types select them. The others
+// may change: they tune the program, or only tell cases apart in memory.
+func constantValues(constants []*types.Const) (lines []string) {
+	stored := []string{"cluster/archive.Kind", "cluster/entry.*", "cluster/storage.*", "cluster/storage/snapshots.Dir",
+		"cluster/storage/wal.ListFile", "fsm.Level*", "fsm.SourceStage", "fsm.Unblock*", "fsm/clustermap.Mode", "fsm/hll.*",
+		"fsm/keyspace.AuxFields", "fsm/ownership.*", "fsm/value/listpack.HeaderSize", "fsm/value/stream.ReadUnknown", "snapshot.Op",
+		"snapshot.Type", "snapshot.Version*", "snapshot/aof.*"}
+	applied := []string{"fsm/blocked.AwayMost", "fsm/geo.*", "fsm/lua.StepsPerSecond", "fsm/upload.Patience", "fsm/watch.Capacity"}
+	sent := []string{"cluster/join.Kind*", "cluster/join.ProtocolVersion", "cluster/join.UnknownKind", "cluster/transport.CommitSize",
+		"server/consistency.Kind", "server/forward.Outcome"}
+	shown := []string{"cluster/event.Kind", "cmd/redraft/backup.TimeLayout", "cmd/redraft/transfer.By*", "fsm.Param*", "fsm/acl.Default",
+		"fsm/command.Slots", "fsm/slots.Count", "server/config.ClusterPortOffset", "server/stats.Event*"}
+	limits := []string{"fsm.NewestLevel", "fsm/arena.Capacity", "fsm/blocked.KeysMost", "fsm/clustermap.MaxGroups",
+		"fsm/replication.MaxEntryBytes", "fsm/upload.Max*", "fsm/value.MaxDeadline", "fsm/value/listpack.MaxSize"}
+	fixed := slices.Concat(stored, applied, sent, shown)
+	for _, c := range constants {
+		switch name, value := qualify(c), c.Val().ExactString(); {
+		case matches(limits, name):
+			lines = append(lines, name+": at least "+value)
+		case matches(fixed, name) || slices.Contains(fixed, typeText(c.Type())):
+			lines = append(lines, name+": "+value)
+		}
+	}
+	return lines
 }
 
 // TestStableFlags: the subcommands and all flags must stay, with their short forms and defaults. The defaults of the flags that are
@@ -141,6 +171,11 @@ func TestStableFlags(t *testing.T) {
 		}
 		for _, m := range usage.FindAllStringSubmatch(help, -1) {
 			add("redraft "+sub.name, m[2], m[1], m[3])
+		}
+	}
+	for _, hidden := range []string{"import --tls", "compare --tls"} { // the help does not show them
+		if _, _, status := execute(t, nil, program, strings.Fields(hidden+" --help")...); status == 0 {
+			have = append(have, "redraft "+hidden)
 		}
 	}
 	checkStable(t, "flags.txt", have, nil)
