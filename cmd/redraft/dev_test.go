@@ -34,7 +34,7 @@ func newDev(t *testing.T, args ...string) (dev *process, nodes []*process) {
 }
 
 // TestDev: `redraft dev` must run three nodes, stop all of them after one signal, and start them again from the same directory.
-// If one node is killed, the others must keep running.
+// If one node is killed, the others must keep running. An emptied node must return to them.
 func TestDev(t *testing.T) {
 	t.Parallel()
 	dev, nodes := newDev(t)
@@ -69,6 +69,34 @@ func TestDev(t *testing.T) {
 		}
 		return nil
 	})
+	dev.stop()
+	emptyFirstOfDev(t, dev, nodes)
+}
+
+// emptyFirstOfDev empties the node that has no --join, and starts `redraft dev` again. Then it empties that node while the others run, and
+// starts it with the line that dev has printed.
+func emptyFirstOfDev(t *testing.T, dev *process, nodes []*process) {
+	first := nodes[0]
+	first.removeDir()
+	dev.args = append(dev.args, "--http-port", "0") // another test may take the default port while the node is down
+	asInProduction(dev).start()
+	for _, p := range nodes {
+		p.done = dev.done
+	}
+	expectNoWriteAlone(first, nodes[1])
+	first.expect([]string{"key"}, []string{"value"})
+	awaitVoters(t, first, 3)
+
+	const advice = "start it again with: "
+	killChild(t, dev, first)
+	eventually(t, "the line for the first node", dev.logs(advice))
+	_, line, _ := strings.Cut(dev.logText(), advice+program)
+	line, _, _ = strings.Cut(line, "\n")
+	first.removeDir()
+	first.bin, first.args, first.done = program, strings.Fields(line), nil
+	expectNoWriteAlone(asInProduction(first).start(), nodes[1])
+	first.expect([]string{"key"}, []string{"value"})
+	awaitVoters(t, first, 3)
 	dev.stop()
 }
 

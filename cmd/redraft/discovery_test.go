@@ -96,7 +96,7 @@ func TestBootstrapExpect(t *testing.T) {
 	p := nodes[1].ready()
 	nodes[2].ready()
 	kept := p.dir() + ".old"
-	for _, swap := range []func() error{
+	for i, swap := range []func() error{
 		func() error { return os.Rename(p.dir(), kept) },
 		func() error { return errors.Join(os.RemoveAll(p.dir()), os.Rename(kept, p.dir())) },
 	} {
@@ -105,7 +105,10 @@ func TestBootstrapExpect(t *testing.T) {
 		if err := errors.Join(err, swap()); err != nil {
 			t.Fatal(err)
 		}
-		p.start().ready().expect([]string{"key"}, []string{"value"})
+		if asInProduction(p).start(); i == 0 {
+			expectNoWriteAlone(p, nodes[0])
+		}
+		p.ready().expect([]string{"key"}, []string{"value"})
 		if ids, voters, err := memberIDs(p); err != nil || len(ids) != 3 || voters != 3 || slices.Contains(ids, old) {
 			t.Fatalf("after %s was replaced, the members are %q, with %d voters (%v)", old, ids, voters, err)
 		}

@@ -28,10 +28,16 @@ func hearingNoCall(p *process) *process {
 func emptied(p *process) *process {
 	p.t.Helper()
 	p.kill()
+	return asInProduction(p.removeDir())
+}
+
+// removeDir removes the directory of a node that does not run.
+func (p *process) removeDir() *process {
+	p.t.Helper()
 	if err := os.RemoveAll(p.dir()); err != nil {
 		p.t.Fatal(err)
 	}
-	return asInProduction(p)
+	return p
 }
 
 // firstReply sends a command as soon as the port of a starting node is open, and returns the reply.
@@ -46,21 +52,32 @@ func firstReply(p *process, words ...string) (any, error) {
 	return c.do(words...)
 }
 
-// expectReturn empties the first node, and starts it with the same flags. It must come back as the member that it was. If it acknowledges
-// the write that a client sends at once, the other nodes must have that.
+// expectNoWriteAlone writes to an emptied node from the moment at which it starts, until it is ready. The first write that it acknowledges
+// must reach another node.
+func expectNoWriteAlone(p, other *process) {
+	p.t.Helper()
+	_, err := firstReply(p, "SET", "early", p.name)
+	if err != nil && !strings.HasPrefix(err.Error(), "LOADING") {
+		p.t.Errorf("the first write: %v", err)
+	}
+	eventually(p.t, p.name+" to acknowledge a write", func() error {
+		if err != nil {
+			_, err = p.ask("SET", "early", p.name)
+		}
+		return err
+	})
+	p.ready()
+	other.ready().expect([]string{"early"}, []string{p.name})
+	other.must("DEL", "early")
+}
+
+// expectReturn empties the first node, and starts it with the same flags. It must come back as the member that it was.
 func expectReturn(t *testing.T, nodes []*process) {
 	t.Helper()
 	first := nodes[0]
 	first.must("SET", "k", "before")
 	id, _ := first.status("node_id")
-	_, err := firstReply(emptied(first).start(), "SET", "early", "1")
-	if err != nil && !strings.HasPrefix(err.Error(), "LOADING") {
-		t.Errorf("the first write: %v", err)
-	}
-	first.ready()
-	if got := nodes[1].must("GET", "early"); err == nil && got != "1" {
-		t.Errorf("the emptied node has acknowledged a write, and the cluster has %v", got)
-	}
+	expectNoWriteAlone(emptied(first).start(), nodes[1])
 	if got := first.must("GET", "k"); got != "before" {
 		t.Fatalf("k is %v on the emptied node", got)
 	}
@@ -102,6 +119,23 @@ func TestEmptiedFirstNodeOfStoppedCluster(t *testing.T) {
 	for _, p := range nodes {
 		p.ready().expect([]string{"k"}, []string{"before"})
 	}
+}
+
+// TestEmptiedFounder: the nodes have bootstrap-expect and fixed ids, as in Kubernetes. The one that has founded the cluster is emptied.
+func TestEmptiedFounder(t *testing.T) {
+	t.Parallel()
+	nodes := identicalNodes(t)
+	for _, p := range nodes {
+		p.args = append(p.args, avoidElections("--node-id", p.name, "--replace-timeout", "600000")...)
+		p.start()
+	}
+	for _, p := range nodes {
+		p.ready()
+	}
+	awaitVoters(t, nodes[0], 3)
+	founder := leader(t, nodes)
+	nodes[0], nodes[founder] = nodes[founder], nodes[0]
+	expectReturn(t, nodes)
 }
 
 // TestRestoreBesideCluster: a member's directory is filled from a backup while the others run. The node must not serve, however the
