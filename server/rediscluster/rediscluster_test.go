@@ -74,3 +74,26 @@ func TestFormats(t *testing.T) {
 		}
 	}
 }
+
+// TestMasterOfLostSlots: a master has failed if slots of it are lost, and it is down or has no others.
+func TestMasterOfLostSlots(t *testing.T) {
+	for _, c := range []struct {
+		lost          int // of 100
+		down          bool
+		flags, health string
+	}{
+		{0, false, "master", "online"},
+		{40, false, "master", "online"},
+		{100, false, "master,fail", "fail"},
+		{0, true, "master,fail?", "fail"},
+		{40, true, "master,fail", "fail"},
+	} {
+		m := twoGroups()
+		m.Groups = m.Groups[1:]
+		m.Groups[0].Lost, m.Groups[0].Nodes[0].Down = c.lost, c.down
+		_, shard, _ := strings.Cut(record(WriteShards, m), " health ")
+		if flags, health := strings.Fields(Nodes(m, time.Now()))[2], strings.Fields(shard)[0]; flags != c.flags || health != c.health {
+			t.Errorf("%+v: got the flags %s and the health %s", c, flags, health)
+		}
+	}
+}
