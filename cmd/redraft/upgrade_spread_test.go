@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -40,6 +41,13 @@ func upgradeSpread(t *testing.T, level int, old string) {
 			c.moveSome(c.nodes[3], c.nodes[0])
 			c.moveSome(c.nodes[1], c.nodes[2])
 		}
+		c.countThroughAll(fmt.Sprint("upgraded", i))
+		switch i {
+		case 0: // the only new node relays to old ones
+			c.relayDuringElection(p)
+		case 2: // the only old node relays to new ones
+			c.relayDuringElection(c.nodes[3])
+		}
 		expiring.verify(c.nodes[0])
 		expiring.verify(c.nodes[3])
 		c.agree()
@@ -56,6 +64,45 @@ func upgradeSpread(t *testing.T, level int, old string) {
 		c.verifyWrites(w, p)
 	}
 	c.agree()
+}
+
+// countThroughAll increments a new counter in each group through each node. So each node forwards or relays writes to each other one, and
+// the replies show that each is applied once.
+func (c *spreadCluster) countThroughAll(prefix string) {
+	c.t.Helper()
+	for _, home := range c.nodes {
+		key := c.keyAt(home, prefix)
+		for i, p := range c.nodes {
+			conn := relayCase{tag: key}.dial(c.t, p)
+			conn.run("INCR @", fmt.Sprint(2*i+1), "INCR @", fmt.Sprint(2*i+2), "GET @", fmt.Sprint(2*i+2))
+			conn.close()
+		}
+	}
+}
+
+// relayDuringElection kills the leader of the group of which origin has no copy, and sends a write that has to wait at another member.
+// Only from feature level 6 on does a member ask the origin before it proposes such a write, and only such an origin answers.
+func (c *spreadCluster) relayDuringElection(origin *process) {
+	c.t.Helper()
+	home := c.node(c.find("no copy at "+origin.name, func(g groupInfo) bool { return !slices.Contains(g.members, origin.addr) }).home)
+	conn := relayCase{tag: c.keyAt(home, "election")}.dial(c.t, origin)
+	defer conn.close()
+	home.kill()
+	conn.run("RAFT CONSISTENCY stale", "OK", "EXISTS @", "0") // now the origin has a stream to a member that runs
+	var got string
+	eventually(c.t, "the end of the election", func() error {
+		conn.send("INCR @")
+		if got = conn.reply(); got == "CLUSTERDOWN" { // the write was not applied
+			return errors.New(got)
+		}
+		return nil
+	})
+	if got != "1" {
+		c.t.Fatalf("%s: INCR of a new key during an election: got %s", origin.name, got)
+	}
+	home.start().ready()
+	c.settle()
+	conn.run("RAFT CONSISTENCY linearizable", "OK", "GET @", "1")
 }
 
 // moveSome moves a thousand slots from the home group of a node to that of another one.
