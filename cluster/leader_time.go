@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// leaderTime is the time in a group's log, as a leader has last told it. The leader sends it with each callStatus.
+// leaderTime is the time in a group's log, as a leader has last told it. The leader sends it with its regular callStatus.
 //
 // Entries alone do not tell the time: a node that restarts or catches up applies them long after they were made.
 type leaderTime struct {

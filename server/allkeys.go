@@ -75,8 +75,9 @@ func (s *session) collectRead(e *commandInfo, args [][]byte, whole bool) ([]grou
 	return s.collectReplies(e, args, whole, func() []byte { return s.readHere(e, args) })
 }
 
-// collectOnce is collectRead for a command whose replies a client adds up, so that no key may be in those of two nodes.
-func (s *session) collectOnce(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
+// collectAtMaster collects a read whose replies a client adds up over all masters, such as DBSIZE. A former master refuses it, or the client
+// would count keys twice.
+func (s *session) collectAtMaster(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
 	if s.isFormerMaster(false) {
 		return nil, errNoMaster
 	}

@@ -15,7 +15,7 @@ import (
 
 func spreadSize(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		found, text := s.collectOnce(e, args, true)
+		found, text := s.collectAtMaster(e, args, true)
 		if text != "" {
 			s.out.Error(text)
 			return
@@ -30,7 +30,7 @@ func spreadSize(e *commandInfo) handler {
 
 func spreadKeys(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
-		found, text := s.collectOnce(e, args, false)
+		found, text := s.collectAtMaster(e, args, false)
 		if text != "" {
 			s.out.Error(text)
 			return

@@ -54,11 +54,15 @@ func (s *Server) anyClusterMode(ctx context.Context) bool {
 const askMayPass = 'P'
 
 func (s *Server) answerMayPass(group string) []byte {
-	number, err := strconv.Atoi(group)
-	if ctl := s.controller.Load(); err != nil || ctl == nil || !ctl.MayPass(number) {
+	if number, err := strconv.Atoi(group); err != nil || !s.mayPass(number) {
 		return nil
 	}
 	return []byte{1}
+}
+
+func (s *Server) mayPass(group int) bool {
+	ctl := s.controller.Load()
+	return ctl != nil && ctl.MayPass(group)
 }
 
 // settledScope is scope for a client that asks each master in its list. While the winner of an election may pass its group on to a master,
@@ -89,8 +93,7 @@ func (s *session) leaderMayPass(m *clustermap.Map, g *group) bool {
 	c := s.srv.cluster()
 	own := c.Status(g.number)
 	if own.LeaderID == s.srv.nodeID { // this node is about to lead
-		ctl := s.srv.controller.Load()
-		return ctl != nil && ctl.MayPass(g.number)
+		return s.srv.mayPass(g.number)
 	} else if own.LeaderID == "" || own.Term == g.keptIn.Load() {
 		return false
 	}

@@ -252,7 +252,7 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	tick := false
 	if l != nil && l.firstSent.Load() {
 		l.catchUp(p.group.Clock())
-		// A deadline would pass early, also one that an entry is about to set.
+		// A skip would bring deadlines early, including those of entries that have not been applied yet.
 		if to := l.skipTarget(); to != 0 && p.allApplied(l) && p.group.Due() == 0 {
 			l.catchUp(to)
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -43,10 +42,7 @@ func TestPingWaitWrongPassword(t *testing.T) {
 // TestPingWaitPreviousVersion: a node of version 0.1 needs the password for --safe-to-stop.
 func TestPingWaitPreviousVersion(t *testing.T) {
 	skipIfShort(t)
-	if os.Getenv(passwordVariable) != "" {
-		t.Skip("skipped: " + passwordVariable + " is set")
-	}
-	t.Parallel()
+	t.Setenv(passwordVariable, "")
 	p := newNode(t, "node", "--requirepass", "right")
 	p.bin = buildOld(t, lastOfLevel[fsm.LevelGroups])
 	p.start().ready()

@@ -19,7 +19,7 @@ import (
 //  3. In a group with replicas of CLUSTER REPLICATE, one of them or the home takes the place of a master that has failed, as in Redis. It
 //     does so before clients learn of the election (Interim).
 //
-// Package server does the rest: these commands wait for step 2 (MayPass), and a node that is no longer a master hides no gap.
+// Package server does the rest: these commands wait for step 2 (MayPass). A former master scans all slots, and refuses to count or flush.
 
 // Ranks say which member is to lead a group. While the home is down, a node that was sent CLUSTER REPLICATE takes its place, as in Redis
 // Cluster. Other members usually lead a group of their own already.
