@@ -30,6 +30,9 @@ func FuzzUsage(f *testing.F) {
 	for _, c := range redisCommands {
 		f.Add(c.usage, uint32(len(c.usage)))
 	}
+	for seed := range uint32(8) {
+		f.Add("key [key ...] [KEYS key [key ...]]", seed) // only the second list may be empty
+	}
 	f.Fuzz(func(t *testing.T, line string, seed uint32) {
 		if len(line) > 500 {
 			return

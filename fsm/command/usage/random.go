@@ -99,7 +99,9 @@ func (g *generator) argument(a *Argument, paired bool) {
 	case g.count > 0:
 		n, g.count = g.count, 0
 	case keys, a.counted(), paired:
-		n = g.keys
+		if n = g.keys; !a.Optional {
+			n = max(n, 1) // only an optional list may be empty
+		}
 	default:
 		n += g.pick(3)
 	}
