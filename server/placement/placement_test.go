@@ -98,6 +98,20 @@ func TestReplacement(t *testing.T) {
 	}
 }
 
+// TestLeavingVoterIsNeeded checks that a group gets a new member while it needs a leaving voter for its majority. Its leader keeps that voter.
+func TestLeavingVoterIsNeeded(t *testing.T) {
+	w := spreadWorld(t, 3)
+	number := w.m.HomeGroup("n01").Number
+	w.setRole(clustermap.Role{Node: "n02", Draining: true})
+	w.do(clustermap.Step{SetMembers: &clustermap.SetMembers{Group: number, Home: "n01", Members: []string{"n01", "n03"}}})
+	w.node("n03").Up = false
+	id := w.add("")
+	w.plan()
+	if g := w.m.Group(number); !slices.Equal(g.Members, []string{"n01", "n03", id}) || !slices.Equal(g.Leaving, []string{"n02"}) {
+		w.fail("group %d has not got the member %s, and no other change", number, id)
+	}
+}
+
 func TestGroupOfGoneNodeIsEmptied(t *testing.T) {
 	w := spreadWorld(t, 4)
 	w.do(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: "never seen", Founder: 1}})

@@ -252,7 +252,7 @@ func (w *world) checkChange(old, g *clustermap.Group) {
 		w.fail("group %d is changed during a change", g.Number)
 	case len(added) == 1 && (!w.up(added[0]) || !w.usable(added[0]) || isVoter(old, added[0])):
 		w.fail("%s is added to group %d", added[0], g.Number)
-	case w.works(g.Number) && !w.hasQuorum(voters):
+	case len(removed) > 0 && w.works(g.Number) && !w.hasQuorum(voters):
 		w.fail("group %d loses its majority without %v", g.Number, removed)
 	}
 }
