@@ -61,6 +61,9 @@ func (w *directoryWriter) writeSpread(store string) {
 	s.salvage()
 	other := s.join("node3")
 	w.scripts()
+	if w.level >= 6 {
+		w.safeguards()
+	}
 	w.do("ACL", "SETUSER", "bob", "on", "nopass", "%R~b*", "+get")
 	s.moves(other)
 	s.cluster.drain(other)

@@ -44,12 +44,13 @@ var (
 	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
 	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
 	snapshotSinceLevel5 = []string{"redraft-shared"}
+	snapshotSinceLevel6 = []string{"redraft-parameter-migration-one-shard"}
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
 // or by its level if the directories were added in the commit that made the level final.
-var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5}
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -131,14 +132,14 @@ func checkNames(t *testing.T, dir, version, content string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, nil}
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, nil, nil}
 	switch content {
 	case "snapshot":
-		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5}
+		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6}
 	case "spread-log":
-		byLevel = [][]string{5: loggedIfSpread}
+		byLevel = [][]string{5: loggedIfSpread, 6: nil}
 	case "spread-snapshot":
-		byLevel = [][]string{5: snapshotIfSpread}
+		byLevel = [][]string{5: snapshotIfSpread, 6: nil}
 	}
 	for _, name := range slices.Concat(byLevel[:versionLevels[version]+1]...) {
 		if !bytes.Contains(files, []byte(name)) {

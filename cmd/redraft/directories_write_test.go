@@ -76,6 +76,9 @@ func (w *directoryWriter) write(store string) {
 	w.data()
 	w.users()
 	w.scripts()
+	if w.level >= 6 {
+		w.safeguards()
+	}
 	w.otherNode()
 	w.c.close()
 	if w.level >= 1 {
@@ -236,6 +239,12 @@ func (w *directoryWriter) scripts() {
 	w.do("FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('answer', function() return 42 end)")
 }
 
+// safeguards stores results that depend on level 6: the payload of a hash with deadlines, and a parameter. It leaves rdb-version unset.
+func (w *directoryWriter) safeguards() {
+	w.do("EVAL", "return redis.call('set', KEYS[2], redis.call('dump', KEYS[1]))", "2", "small hash", "{small hash} payload")
+	w.do("CONFIG", "SET", "migration-one-shard", "yes")
+}
+
 // otherNode blocks clients at a second node, which is restarted, stopped, and removed.
 func (w *directoryWriter) otherNode() {
 	other := newNode(w.t, "node2", "--join", w.node.addr, "--replica", "yes")
@@ -329,6 +338,11 @@ func (w *directoryWriter) questions() (list []question) {
 	if w.level >= 4 {
 		ask("GET", "migrated")
 		ask("STRLEN", "large")
+	}
+	if w.level >= 6 {
+		ask("GET", "{small hash} payload")
+		ask("DUMP", "small hash")
+		ask("CONFIG", "GET", "migration-one-shard")
 	}
 	ask("PFCOUNT", "hyperloglog")
 	ask("GEOPOS", "places", "Palermo")
