@@ -104,8 +104,9 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 	}
 }
 
-// keepLag returns the timestamp at which a new leadership in g begins, if the clocks show now. If the last leader's time was behind them,
-// the new one goes on from there: after a jump, keys would expire that much early.
+// keepLag returns the timestamp at which a new leadership in g begins. That is usually now, the time of the members' clocks. If the last
+// leader's time is more than clocks.Tolerance behind now, keepLag returns that time instead, because a jump would expire keys early.
+// It then allows a skip, which the proposer makes only while nothing has a deadline.
 func (c *memberClocks) keepLag(g *group, now int64) int64 {
 	told := g.leaderTime.last()
 	if told == nil || now-told.Now() <= clocks.Tolerance.Milliseconds() {

@@ -349,8 +349,8 @@ func (n *Node) Leads(number int) bool {
 	return l != nil && l.Term() != 0
 }
 
-// ClockLag returns by how many ms the Machine's clock is behind, because only entries set it: on the leader according to the clock
-// of its timestamps, elsewhere according to the last entry or to what the leader has said since.
+// ClockLag returns by how many ms the Machine's clock is behind the present time in the log. It lags because only entries set it.
+// The leader knows the present time. Other nodes estimate it from the last entry, or from the leader's last report if that is newer.
 func (n *Node) ClockLag(number int) int64 {
 	g, err := n.group(number)
 	if err != nil {

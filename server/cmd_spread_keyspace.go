@@ -82,7 +82,8 @@ const cursorSlotShift = 32
 // spreadScan sends SCAN to the owner of the cursor's slot. That stops at the first slot that it does not own, and returns a cursor for it.
 // All groups order keys in the same way, so a cursor stays valid when its slot moves.
 //
-// A former master scans all slots. A client with an old list then misses no key, and SCAN may return a key twice.
+// A former master scans all slots, so that a client with an old list of masters misses no key. The client gets some keys twice, which
+// SCAN allows.
 func spreadScan(e *commandInfo) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		scope, ok := s.settledScope()

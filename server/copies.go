@@ -21,8 +21,8 @@ type replicaCount struct {
 	mu sync.Mutex
 	at time.Time
 	n  int
-	// applied has this node's applied index in each of the last seconds, the oldest first. A follower that has the oldest has caught up.
-	// The present index would not do: a follower's status is up to a second old.
+	// applied has this node's applied index in each of the last three seconds, the oldest first. A follower has caught up when its log
+	// reaches applied[0]. The present index would be too strict, because a follower's status is up to a second old.
 	applied [3]uint64
 	// caughtUp has the followers that have caught up, by ID, with the highest committed index that each is known to have had.
 	caughtUp map[string]uint64
@@ -44,7 +44,8 @@ func (g *group) watchReplicas() {
 	}
 }
 
-// addSecond records this node's applied index. Unless the node counts its followers, it forgets which of them have caught up.
+// addSecond records this node's applied index. counts says whether the node leads and min-replicas-to-write is set. If not, addSecond
+// forgets which followers have caught up.
 func (c *replicaCount) addSecond(applied uint64, counts bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,7 +72,7 @@ func (g *group) goodReplicas(seconds int64) int {
 			continue
 		}
 		needs := c.applied[0]
-		if had, ok := c.caughtUp[other.ID]; ok { // a log that ends before that was lost: committed entries are never taken back
+		if had, ok := c.caughtUp[other.ID]; ok { // had was committed, so a shorter log means that the follower has lost data
 			needs = had
 		}
 		if other.Last < max(needs, 1) {

@@ -31,8 +31,9 @@ func warnLeftOut(log *slog.Logger) func(version int, what fsm.LeftOut) {
 	}
 }
 
-// checkRDBVersion warns if this node's file or flags give rdb-version its default, while the cluster counts it as never set. CONFIG GET shows
-// the same value then, and DUMP does not keep to it. It returns false if it cannot tell yet, and has to be called again.
+// checkRDBVersion warns if this node's file or flags set rdb-version to its default, but the cluster counts the parameter as never set.
+// The operator could not notice otherwise: CONFIG GET shows that value, although DUMP may write a higher version.
+// checkRDBVersion returns false if it cannot tell yet, and has to be called again.
 //
 // The node does not set the parameter itself. One node's file would then make DUMP drop deadlines in the whole cluster, and could overwrite
 // a CONFIG SET that is on its way.

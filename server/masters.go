@@ -65,8 +65,11 @@ func (s *Server) mayPass(group int) bool {
 	return ctl != nil && ctl.MayPass(group)
 }
 
-// settledScope is scope for a client that asks each master in its list. While the winner of an election may pass its group on to a master,
-// old lists lack that group. Then settledScope waits. It returns false if that takes too long.
+// settledScope returns the slots that a command on all keys covers at this node (see scope), once no group is about to be passed to it.
+//
+// A replica that wins an election passes its group on to a master. Until then no master in a client's list covers that group, and the
+// client would miss its keys. So in cluster mode a master waits while the leader of one of its groups may still pass that group on.
+// ok is false after request-timeout, or if the session ends.
 func (s *session) settledScope() (_ slots.Set, ok bool) {
 	for r := (rerouting{}); ; {
 		m := r.route(s.srv)
@@ -84,8 +87,11 @@ func (s *session) settledScope() (_ slots.Set, ok bool) {
 	}
 }
 
-// leaderMayPass reports whether another node leads a data group with slots, and may yet pass it on. Once a leader has denied that, it is
-// not asked again in its term. A leader that does not answer, or does not know the request, counts as one that keeps the group.
+// leaderMayPass reports whether the leader of g may still pass the group on to a master. It returns false for group 0, for a group without
+// slots, and for one that this node already leads.
+//
+// It asks the leader. After a no, g.keptIn has the term, and the leader is not asked again in that term. A leader that does not answer, or
+// does not know the request, counts as one that keeps the group.
 func (s *session) leaderMayPass(m *clustermap.Map, g *group) bool {
 	if mapped := m.Group(g.number); g.number == rootGroup || mapped == nil || mapped.Slots.IsEmpty() || g.leads() {
 		return false
@@ -105,11 +111,13 @@ func (s *session) leaderMayPass(m *clustermap.Map, g *group) bool {
 	return len(answer) > 0
 }
 
-// isFormerMaster reports whether the client may take this node for a master that it no longer is. If the node answered a command on all
-// keys for its present master, the client would count those keys twice, and could miss the node's former slots.
+// isFormerMaster reports whether this node is a replica that the client may still have in its list of masters. Such a node must not answer
+// a command on all keys for its present master. The client would count those keys twice, and could miss the node's former slots.
+// writes says whether the command writes.
 //
-// As in Redis, a replica answers if it stays with one master: after CLUSTER REPLICATE, and as a read-only replica. A client that has sent
-// READONLY expects replicas, so it may read.
+// The result is false in two cases, in which a replica answers for its master as in Redis:
+//   - The node stays with one master: CLUSTER REPLICATE has formed its shard, or it is a read-only replica.
+//   - The command only reads, and the client has sent READONLY, so it expects a replica.
 func (s *session) isFormerMaster(writes bool) bool {
 	if !s.seesOneShard() || !writes && s.profile().readOnly {
 		return false
@@ -118,7 +126,7 @@ func (s *session) isFormerMaster(writes bool) bool {
 	return s.srv.ledSlots(m).IsEmpty() && controller.IsPlaced(m, id) && !hasFixedShard(m, id) && !s.isMaster()
 }
 
-// hasFixedShard reports whether CLUSTER REPLICATE has made a node a replica, or has given its home group one.
+// hasFixedShard reports whether a node is in a shard that CLUSTER REPLICATE has formed, as a replica or as the home node.
 func hasFixedShard(m *clustermap.Map, id string) bool {
 	home := m.HomeGroup(id)
 	return slices.ContainsFunc(m.Roles, func(r clustermap.Role) bool {

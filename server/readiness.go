@@ -30,7 +30,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
-	lagging := c.WaitLinearizable(ctx, rootGroup, false) != nil // first: the migration may just have begun or ended
+	lagging := c.WaitLinearizable(ctx, rootGroup, false) != nil // catch up first: a migration may just have begun or ended
 	if err := s.checkSourceLoaded(); err != nil {
 		return err
 	}

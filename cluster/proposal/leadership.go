@@ -98,7 +98,7 @@ func (l *Leadership) catchUp(timestamp int64) {
 	l.nextTimestamp()
 }
 
-// smallestSkip is the smallest lag that is skipped, in ms. Leaning removes a smaller one within seconds.
+// smallestSkip is the smallest lag that is skipped, in ms. A smaller one is gone within ten seconds anyway (see slewShare).
 const smallestSkip = 1000
 
 // skipTarget returns Clocks.SkipTo as a timestamp, or 0 if there is no lag to skip.

@@ -252,7 +252,7 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	tick := false
 	if l != nil && l.firstSent.Load() {
 		l.catchUp(p.group.Clock())
-		// A skip would bring deadlines early, including those of entries that have not been applied yet.
+		// Skip only if nothing has a deadline, which would pass early. An entry that is not applied yet may set one.
 		if to := l.skipTarget(); to != 0 && p.allApplied(l) && p.group.Due() == 0 {
 			l.catchUp(to)
 		}

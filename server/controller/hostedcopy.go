@@ -28,7 +28,7 @@ type hostedCopy struct {
 	served  atomic.Bool // sessions use the copy
 	removed atomic.Bool // Raft has said that this node is no member; it stays set
 	mover   atomic.Pointer[mover.Mover]
-	keptIn  atomic.Uint64 // the last term in which this node has led, and has found no master to pass the group on to
+	keptIn  atomic.Uint64 // the last term in which this node, as the leader, has decided not to pass the group on
 
 	// The goroutine owns the rest until done is closed.
 	copy      Copy
