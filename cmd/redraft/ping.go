@@ -107,6 +107,9 @@ func (p *pinger) attempt(addr string) error {
 		if _, err := c.do("AUTH", "default", p.password); err != nil {
 			return err
 		}
+	} else if p.safeToStop {
+		// The password only adds names to the reason. It may be another user's, so a refusal must not hide the answer.
+		_ = c.auth(os.Getenv(passwordVariable))
 	}
 	if p.ready || !p.safeToStop {
 		if err := probe(c, p.ready); err != nil || !p.safeToStop {

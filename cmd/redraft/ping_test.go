@@ -39,6 +39,19 @@ func TestPingWaitWrongPassword(t *testing.T) {
 	expectRun(t, 0, "ping --wait 3s --ready --pass right --port "+p.port(), "READY")
 }
 
+// TestPingPasswordVariable: with the password in the environment, the reason names nodes. Another user's password there does no harm.
+func TestPingPasswordVariable(t *testing.T) {
+	skipIfShort(t)
+	nodes := startCluster(t, 3)
+	nodes[0].must("ACL", "SETUSER", "default", "resetpass", ">right")
+	question := "ping --safe-to-stop --port " + nodes[0].port()
+	t.Setenv(passwordVariable, "wrong")
+	expectRun(t, 0, question+" --wait 30s", "SAFE TO STOP")
+	nodes[2].kill()
+	t.Setenv(passwordVariable, "right")
+	expectRun(t, 1, question, nodes[2].addr)
+}
+
 // TestPingWaitPreviousVersion: a node of version 0.1 needs the password for --safe-to-stop.
 func TestPingWaitPreviousVersion(t *testing.T) {
 	skipIfShort(t)
