@@ -15,9 +15,13 @@ func (i *injector) damageOne() {
 	n := i.minority()[0]
 	all := node.Damages()
 	d := all[i.rnd.IntN(len(all))]
-	if d.Silent {
+	switch leads := i.leader(); {
+	case d.Silent:
 		i.damageSilently(n, d)
-	} else {
+	case i.chance(50) && leads != nil:
+		n = i.others(leads)[0]
+		i.damageBeforeElection(n, d, leads)
+	default:
 		i.damageAmidFaults(n, d)
 	}
 	err := await(n.ID+" does not come back after "+d.Name, func() error { return i.recovered(n) })
@@ -40,13 +44,7 @@ func (i *injector) damageAmidFaults(n *node.Node, d node.Damage) {
 		before = append(before, i.disturb(others[0]))
 		i.wait(i.between(300*time.Millisecond, 2*time.Second))
 	}
-	stopped := i.stop(n)
-	where, err := n.Damage(d, i.rnd)
-	if err != nil {
-		i.note("no damage: %v", err) // there may be no snapshot yet, or too little log
-	} else {
-		i.note("%s: %s: %s", n.ID, d.Name, where)
-	}
+	stopped := i.stopAndDamage(n, d)
 	if i.chance(40) {
 		after = append(after, i.disturb(others[1]))
 		i.end(before)
@@ -64,6 +62,37 @@ func (i *injector) damageAmidFaults(n *node.Node, d node.Damage) {
 	}
 	i.wait(i.between(100*time.Millisecond, 3*time.Second))
 	i.end(after)
+}
+
+// damageBeforeElection plays the schedule in which a damaged follower must not vote. Random faults seldom bring it about.
+//
+//  1. Another follower gets only short packets from the leader. It lacks the entries that n and the leader acknowledge. But it answers
+//     heartbeats, so the leader keeps its leadership in step 2.
+//  2. n is damaged and starts again. Now it gets only short packets too, so it can talk to the leader, but gets no data.
+//  3. The leader is cut off. With the vote of n, the other follower would win an election.
+func (i *injector) damageBeforeElection(n *node.Node, d node.Damage, leads *node.Node) {
+	lagging := i.rest([]*node.Node{n, leads})[:1]
+	i.note("lose packets from %s to %v: %v", leads.ID, lagging, longPackets())
+	i.recordError(i.network.Drop([]string{leads.ID}, lagging, longPackets()))
+	i.wait(i.between(300*time.Millisecond, time.Second))
+	stopped := i.stopAndDamage(n, d)
+	i.loseEach(leads, longPackets(), network.Loss{})
+	stopped.end()
+	n.AwaitLog("entering follower state", 2*time.Second)
+	cut := i.loseEach(leads, network.Cut(), network.Cut()) // replaces the other losses
+	i.wait(i.between(2*time.Second, 4*time.Second))
+	cut.end()
+}
+
+// stopAndDamage kills a node and damages its files. The end of the fault starts the node.
+func (i *injector) stopAndDamage(n *node.Node, d node.Damage) activeFault {
+	stopped := i.stop(n)
+	if where, err := n.Damage(d, i.rnd); err != nil {
+		i.note("no damage: %v", err) // there may be no snapshot yet, or too little log
+	} else {
+		i.note("%s: %s: %s", n.ID, d.Name, where)
+	}
+	return stopped
 }
 
 // damageSilently does damage that the node cannot detect. The other nodes have all data, and no fault disturbs them until the

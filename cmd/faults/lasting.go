@@ -87,10 +87,13 @@ func (i *injector) drawLoss() network.Loss {
 	case i.chance(40):
 		return network.Cut()
 	case i.chance(60):
-		return network.Loss{Percent: 100, LongerThan: 600}
+		return longPackets()
 	}
 	return network.Loss{Percent: 20 + i.rnd.IntN(60)}
 }
+
+// longPackets returns the loss that lets heartbeats and votes pass, but no batch of entries and no snapshot.
+func longPackets() network.Loss { return network.Loss{Percent: 100, LongerThan: 600} }
 
 // silence begins a fault after which a node sends nothing new. What its kernel has buffered still arrives.
 func (i *injector) silence(n *node.Node) activeFault {
