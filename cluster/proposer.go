@@ -42,6 +42,7 @@ func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err er
 	if !found && newest == 0 {
 		items = g.initialItems()
 	}
+	g.peers.requestAll() // the first writes may depend on the statuses. The answers arrive with those about the clocks
 	l.StartClock(g.node.clocks.start(g.group, l, newest))
 	return items, nil
 }
