@@ -39,8 +39,23 @@ type memberClocks struct {
 
 // clockRound is the result of asking all members for their clocks.
 type clockRound struct {
-	members  []raft.Server // those that have answered; this node is the first
-	readings []clocks.Range
+	members    []raft.Server  // those that have answered; this node is the first
+	readings   []clocks.Range // their wall clocks
+	remembered []clocks.Range // the agreed times of the other members that know one
+}
+
+// clockAnswer is a member's answer in a clockRound.
+type clockAnswer struct {
+	member          raft.Server
+	reading, agreed clocks.Range // agreed is Unknown if the member does not know it
+	err             error
+}
+
+func (r *clockRound) add(a clockAnswer) {
+	r.members, r.readings = append(r.members, a.member), append(r.readings, a.reading)
+	if a.agreed.Known() {
+		r.remembered = append(r.remembered, a.agreed)
+	}
 }
 
 func newMemberClocks(n *Node) *memberClocks {
@@ -51,6 +66,15 @@ func newMemberClocks(n *Node) *memberClocks {
 
 // elapsed returns what the monotonic clock shows.
 func (c *memberClocks) elapsed() time.Duration { return time.Since(c.origin) }
+
+// agreedTime returns the agreed time in ms since the epoch, or 0 if its range is too wide to tell the time.
+func (c *memberClocks) agreedTime() int64 {
+	agreed := c.agreed.Load()
+	if !agreed.Narrow() {
+		return 0
+	}
+	return (c.elapsed() + agreed.Earliest).Milliseconds()
+}
 
 // Nearest implements proposal.Clocks.
 func (c *memberClocks) Nearest(t time.Duration) time.Duration {
@@ -123,23 +147,15 @@ func (c *memberClocks) keepLag(g *group, now int64) int64 {
 func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clockRound {
 	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
-	type answer struct {
-		member  raft.Server
-		reading clocks.Range
-		err     error
-	}
 	members, open := root.members.all(), 0
-	answers := make(chan answer, len(members))
+	answers := make(chan clockAnswer, len(members))
 	for _, m := range members {
 		if m.ID != c.node.raftID() {
 			open++
-			g.spawnChild(func() {
-				reading, err := c.read(ctx, root, m)
-				answers <- answer{m, reading, err}
-			})
+			g.spawnChild(func() { answers <- c.read(ctx, root, m) })
 		}
 	}
-	r := clockRound{[]raft.Server{{ID: c.node.raftID()}}, []clocks.Range{c.readOwn()}}
+	r := clockRound{members: []raft.Server{{ID: c.node.raftID()}}, readings: []clocks.Range{c.readOwn()}}
 	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
 	current := open < len(members) && (open > 0 || root.leadership.Load() != nil)
 	grace, graceOver := time.After(clockGracePeriod), false
@@ -147,7 +163,7 @@ func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clo
 		select {
 		case a := <-answers:
 			if open--; a.err == nil {
-				r.members, r.readings = append(r.members, a.member), append(r.readings, a.reading)
+				r.add(a)
 			}
 		case <-grace:
 			graceOver = true
@@ -158,14 +174,14 @@ func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clo
 		}
 	}
 	if current {
-		c.agree(r.readings, len(members))
+		c.agree(r, len(members))
 	}
 	return r
 }
 
-// knows reports whether the time is known, or will be with the readings of a round.
+// knows reports whether the agreed time is narrow, or will be with the answers of a round.
 func (c *memberClocks) knows(r clockRound, members int) bool {
-	return c.agreed.Load().Known() || len(r.readings) > members/2
+	return clocks.Agree(*c.agreed.Load(), clocks.Majority(r.readings, members), r.remembered).Narrow()
 }
 
 func (c *memberClocks) readOwn() clocks.Range {
@@ -174,25 +190,29 @@ func (c *memberClocks) readOwn() clocks.Range {
 }
 
 // read asks another member for its clock.
-func (c *memberClocks) read(ctx context.Context, root *group, member raft.Server) (clocks.Range, error) {
+func (c *memberClocks) read(ctx context.Context, root *group, member raft.Server) clockAnswer {
 	asked, addr := c.elapsed(), root.locate(member)
 	b, err := root.call(ctx, addr, callStatus, nil)
 	if err != nil {
 		c.node.link.DialAgain(addr) // a more urgent call must not fail because this one has
-		return clocks.Range{}, err
+		return clockAnswer{err: err}
 	}
 	s, err := decodeStatus(b)
-	return clocks.Reading(s.wallClock, asked, c.elapsed()), err
+	a := clockAnswer{member: member, reading: clocks.Reading(s.wallClock, asked, c.elapsed()), agreed: clocks.Unknown(), err: err}
+	if s.agreedTime != 0 {
+		a.agreed = clocks.Reading(s.agreedTime, asked, c.elapsed())
+	}
+	return a
 }
 
 // agree updates the agreed time with the clocks of some of the members.
-func (c *memberClocks) agree(readings []clocks.Range, members int) {
+func (c *memberClocks) agree(r clockRound, members int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if members >= c.founders {
 		c.founders = 0
 	}
-	agreed := c.agreed.Load().Within(clocks.Majority(readings, max(members, c.founders)))
+	agreed := clocks.Agree(*c.agreed.Load(), clocks.Majority(r.readings, max(members, c.founders)), r.remembered)
 	c.agreed.Store(&agreed)
 	if c.members > 0 && members > c.members {
 		c.allowSkip()
@@ -212,5 +232,5 @@ func (c *memberClocks) found(answers []founding.Answer, asked time.Duration) {
 	c.mu.Lock()
 	c.founders = len(readings)
 	c.mu.Unlock()
-	c.agree(readings, 1)
+	c.agree(clockRound{readings: readings}, 1)
 }

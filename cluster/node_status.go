@@ -24,6 +24,7 @@ type nodeStatus struct {
 	skipped        []string // see entrySkipper.list
 	space          diskspace.Report
 	sentinelPort   uint64 // Options.SentinelPort
+	agreedTime     int64  // in ms since the epoch; 0 if it does not know it. See memberClocks.agreedTime
 }
 
 const (
@@ -66,10 +67,14 @@ func (s *nodeStatus) encode() []byte {
 	b = binary.AppendUvarint(b, s.featureLevel)
 	skipped := strings.Join(s.skipped, " ")
 	b = append(binary.AppendUvarint(b, uint64(len(skipped))), skipped...)
-	if s.sentinelPort == 0 {
+	if s.sentinelPort == 0 && s.agreedTime == 0 {
 		return s.space.Append(b)
 	}
-	return binary.AppendUvarint(s.space.OrUnlimited().Append(b), s.sentinelPort)
+	b = binary.AppendUvarint(s.space.OrUnlimited().Append(b), s.sentinelPort)
+	if s.agreedTime == 0 {
+		return b
+	}
+	return binary.AppendVarint(b, s.agreedTime)
 }
 
 // decodeStatus decodes what encode has returned. Bytes that a newer version adds are ignored, and what an older version leaves
@@ -104,9 +109,14 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	skipped, rest, _ := cutString(rest[n:])
 	s.skipped = strings.Fields(skipped)
 	s.space, rest = diskspace.DecodeReport(rest)
-	if port, _ := binary.Uvarint(rest); port <= math.MaxUint16 {
+	port, n := binary.Uvarint(rest)
+	if n <= 0 {
+		return s, nil
+	}
+	if port <= math.MaxUint16 {
 		s.sentinelPort = port
 	}
+	s.agreedTime, _ = binary.Varint(rest[n:])
 	return s, nil
 }
 
@@ -141,5 +151,6 @@ func (g *group) ownStatus(caller string) *nodeStatus {
 		skipped:        g.skipper.list(),
 		space:          g.space.measure().Report(),
 		sentinelPort:   uint64(g.options.SentinelPort),
+		agreedTime:     g.node.clocks.agreedTime(),
 	}
 }

@@ -34,6 +34,18 @@ func TestRequestTransferFromPreviousVersion(t *testing.T) {
 	}
 }
 
+// TestAgreedTimeInStatus: the time follows the port, which a node may not have.
+func TestAgreedTimeInStatus(t *testing.T) {
+	for _, port := range []uint64{0, 26379} {
+		for _, ms := range []int64{0, 1798349924000} {
+			got, err := decodeStatus((&nodeStatus{sentinelPort: port, agreedTime: ms}).encode())
+			if err != nil || got.sentinelPort != port || got.agreedTime != ms {
+				t.Errorf("port %d and time %d were decoded as %+v, %v", port, ms, got, err)
+			}
+		}
+	}
+}
+
 // TestSentinelPortInStatus: the port follows the report about the disk, which a node may not have.
 func TestSentinelPortInStatus(t *testing.T) {
 	for _, space := range []diskspace.Report{{}, {Known: true, Spare: -5, SpareForDeletes: 7}} {

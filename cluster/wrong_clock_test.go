@@ -136,6 +136,24 @@ func TestRestartWithWrongClock(t *testing.T) {
 	}
 }
 
+// TestRestartedNodeLearnsAgreedTime: one node is down, and another restarts with a clock that is a little behind. The two clocks cannot
+// tell it which is right, but the node that has kept running remembers the agreed time.
+func TestRestartedNodeLearnsAgreedTime(t *testing.T) {
+	c, offsets := newClockCluster(t, 3)
+	followers := c.followers()
+	c.readClocks()
+	followers[0].kill()
+	followers[1].kill()
+	offsets[followers[1]].Store(int64(-50 * time.Second))
+	restarted := followers[1]
+	c.restart(restarted, nil)
+	g := restarted.groups()[0]
+	eventually(t, "the other node's clock", func() bool { return len(restarted.clocks.ask(g, g, 2, nil).readings) == 2 })
+	if got := restarted.clocks.Nearest(0) - time.Duration(time.Now().UnixNano()); got.Abs() > 10*time.Second {
+		t.Errorf("the earliest time that the node takes for possible is %v ahead", got)
+	}
+}
+
 // TestFirstNodeIsBehind: the node that creates a cluster knows only its own clock. When a majority shows a later time, and nothing has
 // a deadline yet, the log must take that time at once.
 func TestFirstNodeIsBehind(t *testing.T) {

@@ -7,7 +7,7 @@
 //
 // The narrowest such Range is the median if all members answer and their number is odd. It is wide if the right clocks that answer are
 // no majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the right time when
-// one clock is wrong and another node stops.
+// one clock is wrong and another node stops. A node that has restarted has no previous Range, and takes that of another member.
 //
 // The package reads no clock. Each time is an offset from the caller's monotonic clock: the time since the epoch, less what that clock
 // shows. Such an offset stays true while time passes.
@@ -40,6 +40,9 @@ func Reading(ms int64, asked, answered time.Duration) Range {
 // Known reports whether the Range excludes any time.
 func (r Range) Known() bool { return r != Unknown() }
 
+// Narrow reports whether the Range is no wider than Tolerance, so that it tells the time.
+func (r Range) Narrow() bool { return r.Latest-r.Earliest <= Tolerance }
+
 // Nearest returns the time in the Range that is nearest to t.
 func (r Range) Nearest(t time.Duration) time.Duration { return min(max(t, r.Earliest), r.Latest) }
 
@@ -67,6 +70,18 @@ func Majority(readings []Range, members int) Range {
 	slices.Sort(earliest)
 	slices.Sort(latest)
 	return Range{earliest[len(earliest)-need], latest[need-1]}
+}
+
+// Agree returns a node's next agreed time. previous is its last one, and majority the result of Majority. remembered are the agreed times
+// of other members. They count only if the node cannot tell the time without them, and only where the majority allows them.
+func Agree(previous, majority Range, remembered []Range) Range {
+	agreed := previous.Within(majority)
+	for _, r := range remembered {
+		if !agreed.Narrow() && agreed.Ahead(r) == 0 {
+			agreed = agreed.Within(r)
+		}
+	}
+	return agreed
 }
 
 // AheadOfOthers returns by how much readings[i] is ahead of the median of the other readings, or 0 if there are none. Of two clocks that

@@ -98,6 +98,28 @@ func TestAheadOfOthers(t *testing.T) {
 	}
 }
 
+// TestAgree: the true time is 0.
+func TestAgree(t *testing.T) {
+	now, wide := Range{0, 0}, Range{-hour, 0}
+	for _, c := range []struct {
+		name               string
+		previous, majority Range
+		remembered         []Range
+		want               Range
+	}{
+		{"nobody remembers", Unknown(), wide, nil, wide},
+		{"another member remembers", Unknown(), wide, exact(0), now},
+		{"also without a majority", Unknown(), Unknown(), exact(0), now},
+		{"the node remembers itself", now, wide, exact(-time.Minute), now},
+		{"the majority knows", Unknown(), now, exact(hour), now},
+		{"the majority rules a memory out", Unknown(), wide, exact(hour, 0), now},
+	} {
+		if got := Agree(c.previous, c.majority, c.remembered); got != c.want {
+			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
 // TestStart: the true time is 0.
 func TestStart(t *testing.T) {
 	for _, c := range []struct {
