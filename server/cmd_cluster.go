@@ -103,8 +103,19 @@ func refuseWith(text string) handler {
 
 // topologyAfterElection returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout.
 // A client asks for the map when its master has failed, and most clients give up after a few attempts.
-func (s *session) topologyAfterElection() topology.Map {
-	until, m := time.Now().Add(min(readyTimeout, s.srv.settings.requestTimeout())), s.srv.clusterMap()
+//
+// After a start it also waits until the node has caught up, and current says whether it has. Until then the map may be of any age, and lack
+// masters.
+func (s *session) topologyAfterElection() (_ topology.Map, current bool) {
+	until := time.Now().Add(min(readyTimeout, s.srv.settings.requestTimeout()))
+	if !s.srv.ready.Load() {
+		s.worker.Load().HandOff()
+		select {
+		case <-s.srv.caughtUp:
+		case <-time.After(time.Until(until)):
+		}
+	}
+	current, m := s.srv.ready.Load(), s.srv.clusterMap()
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !g.Slots.IsEmpty() && s.srv.hosted(g.Number) != nil {
 			s.untimed(func() string {
@@ -114,19 +125,28 @@ func (s *session) topologyAfterElection() topology.Map {
 			})
 		}
 	}
-	return s.srv.Topology()
+	return s.srv.Topology(), current
 }
 
 func clusterSlots(s *session, _ [][]byte, out reply.Sink) {
-	rediscluster.WriteSlots(out, s.topologyAfterElection())
+	if m, current := s.topologyAfterElection(); current {
+		rediscluster.WriteSlots(out, m)
+	} else {
+		out.Error(errCatchingUp)
+	}
 }
 
 func clusterShards(s *session, _ [][]byte, out reply.Sink) {
-	rediscluster.WriteShards(out, s.topologyAfterElection())
+	if m, current := s.topologyAfterElection(); current {
+		rediscluster.WriteShards(out, m)
+	} else {
+		out.Error(errCatchingUp)
+	}
 }
 
+// clusterNodes answers also with an old map, because operators use it to look at a node that does not get ready.
 func clusterNodes(s *session, _ [][]byte, out reply.Sink) {
-	m := s.topologyAfterElection()
+	m, _ := s.topologyAfterElection()
 	if s.seesNewNode() && len(m.Groups) == 1 {
 		m.Groups[0].Slots = topology.Ranges(s.srv.tools.claimed())
 	}
@@ -154,7 +174,7 @@ func clusterLinks(s *session, _ [][]byte, out reply.Sink) {
 func clusterSaveConfig(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
 func clusterReplicas(s *session, args [][]byte, out reply.Sink) {
-	m := s.topologyAfterElection()
+	m, _ := s.topologyAfterElection()
 	g, n, ok := rediscluster.Find(m, string(args[2]))
 	switch {
 	case !ok:

@@ -65,20 +65,21 @@ func (s *Server) mayPass(group int) bool {
 	return ctl != nil && ctl.MayPass(group)
 }
 
-// settledScope returns the slots that a command on all keys covers at this node (see scope), once no group is about to be passed to it.
+// settledScope returns the slots that a command on all keys covers at this node (see scope), once its groups have leaders that stay.
 //
-// A replica that wins an election passes its group on to a master. Until then no master in a client's list covers that group, and the
-// client would miss its keys. So in cluster mode a master waits while the leader of one of its groups may still pass that group on.
-// ok is false after request-timeout, or if the session ends.
+// A group may be in an election, or a replica that has won one may be about to pass the group on to a master. Until then no master in a
+// client's list covers that group, and the client would miss its keys. So in cluster mode a master waits for all groups of which it has a
+// copy. ok is false after request-timeout, or if the session ends.
 func (s *session) settledScope() (_ slots.Set, ok bool) {
 	for r := (rerouting{}); ; {
 		m := r.route(s.srv)
 		scope := s.scope(m)
-		if !s.seesOneShard() || s.srv.ledSlots(m).IsEmpty() {
+		// A node is listed as a master from a moment before it leads a group until a moment after.
+		if !s.seesOneShard() || s.srv.ledSlots(m).IsEmpty() && !s.isMaster() {
 			return scope, true
 		}
-		passing := slices.ContainsFunc(s.srv.hostedGroups(), func(g *group) bool { return s.leaderMayPass(m, g) })
-		if !passing && scope == s.scope(m) { // a group may have been passed to this node meanwhile
+		changing := slices.ContainsFunc(s.srv.hostedGroups(), func(g *group) bool { return s.leaderMayChange(m, g) })
+		if !changing && scope == s.scope(m) { // a group may have been passed to this node meanwhile
 			return scope, true
 		}
 		if !s.awaitSlot(&r) {
@@ -87,20 +88,24 @@ func (s *session) settledScope() (_ slots.Set, ok bool) {
 	}
 }
 
-// leaderMayPass reports whether the leader of g may still pass the group on to a master. It returns false for group 0, for a group without
-// slots, and for one that this node already leads.
+// leaderMayChange reports whether g is in an election, or its leader may still pass it on to a master. It returns false for group 0, for a
+// group without slots, and for one that is lost: the other masters go on without that.
 //
 // It asks the leader. After a no, g.keptIn has the term, and the leader is not asked again in that term. A leader that does not answer, or
 // does not know the request, counts as one that keeps the group.
-func (s *session) leaderMayPass(m *clustermap.Map, g *group) bool {
-	if mapped := m.Group(g.number); g.number == rootGroup || mapped == nil || mapped.Slots.IsEmpty() || g.leads() {
+func (s *session) leaderMayChange(m *clustermap.Map, g *group) bool {
+	mapped := m.Group(g.number)
+	if g.number == rootGroup || mapped == nil || mapped.Slots.IsEmpty() {
 		return false
 	}
 	c := s.srv.cluster()
 	own := c.Status(g.number)
-	if own.LeaderID == s.srv.nodeID { // this node is about to lead
+	switch {
+	case own.LeaderID == s.srv.nodeID || g.leads():
 		return s.srv.mayPass(g.number)
-	} else if own.LeaderID == "" || own.Term == g.keptIn.Load() {
+	case own.LeaderID == "":
+		return !s.srv.isLost(mapped) && !m.IsAbandoned(g.number)
+	case own.Term == g.keptIn.Load():
 		return false
 	}
 	defer s.deadline.End()

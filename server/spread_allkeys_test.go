@@ -178,3 +178,34 @@ func TestAllKeysWaitForPassedGroup(t *testing.T) {
 	passing.asked.Store(2)
 	c.client.expect("DBSIZE", ":0")
 }
+
+// electingGroup is threeGroups in which group 1 has no leader. The node wins the election when it has looked at the group a few times.
+type electingGroup struct {
+	*threeGroups
+	looks atomic.Int32
+}
+
+func (c *electingGroup) Leads(group int) bool { return group != 1 || c.looks.Load() >= 5 }
+
+func (c *electingGroup) Status(group int) Status {
+	if group == 1 && c.looks.Add(1) < 5 {
+		return formerLeader{c.threeGroups, ""}.Status(group)
+	}
+	return c.threeGroups.Status(group)
+}
+
+// The only master has failed, and this node has won the first of the elections. It must not answer for that group alone.
+func TestAllKeysWaitForElection(t *testing.T) {
+	c := startThreeGroups(t, "cluster-enabled", "yes")
+	c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}})
+	c.srv.attached.Store(&attachment{&electingGroup{threeGroups: c}})
+	c.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+}
+
+// A node that replays its log may have a cluster map from before the cluster was spread, in which one node is the master of all slots.
+func TestNoListOfMastersBeforeReady(t *testing.T) {
+	c, _ := startBeforeSpread(t, "cluster-enabled", "yes", "request-timeout", "100")
+	c.srv.ready.Store(false)
+	c.client.expect("CLUSTER SLOTS", "-"+errCatchingUp)
+	c.client.expect("CLUSTER SHARDS", "-"+errCatchingUp)
+}
