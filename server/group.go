@@ -36,7 +36,7 @@ type group struct {
 	groupMessages                                 // messages.go
 	use           copyUse                         // leaving.go
 	leaderChange  atomic.Pointer[<-chan struct{}] // see nextLeaderChange
-	keptIn        atomic.Uint64                   // the last term whose leader has said that it keeps the group; see leaderMayPass
+	keptIn        atomic.Uint64                   // the last term whose leader has said that it keeps the group; see leaderMayChange
 
 	// For commands that wait in the replicated state (waiters.go).
 	abandoned  abandonedCommands

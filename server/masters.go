@@ -78,7 +78,7 @@ func (s *session) settledScope() (_ slots.Set, ok bool) {
 		if !s.seesOneShard() || s.srv.ledSlots(m).IsEmpty() && !s.isMaster() {
 			return scope, true
 		}
-		changing := slices.ContainsFunc(s.srv.hostedGroups(), func(g *group) bool { return s.leaderMayChange(m, g) })
+		changing := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return s.leaderMayChange(m, &g) })
 		if !changing && scope == s.scope(m) { // a group may have been passed to this node meanwhile
 			return scope, true
 		}
@@ -88,29 +88,31 @@ func (s *session) settledScope() (_ slots.Set, ok bool) {
 	}
 }
 
-// leaderMayChange reports whether g is in an election, or its leader may still pass it on to a master. It returns false for group 0, for a
-// group without slots, and for one that is lost: the other masters go on without that.
+// leaderMayChange reports whether a group is in an election, or its leader may still pass it on to a master. It returns false for group 0,
+// for a group without slots or without a copy here, and for one that is lost: the other masters go on without that.
 //
-// It asks the leader. After a no, g.keptIn has the term, and the leader is not asked again in that term. A leader that does not answer, or
+// It asks the leader. After a no, group.keptIn has the term, and the leader is not asked again in that term. A leader that does not answer, or
 // does not know the request, counts as one that keeps the group.
-func (s *session) leaderMayChange(m *clustermap.Map, g *group) bool {
-	mapped := m.Group(g.number)
-	if g.number == rootGroup || mapped == nil || mapped.Slots.IsEmpty() {
+func (s *session) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bool {
+	number, id := mapped.Number, s.srv.nodeID
+	g := s.srv.hosted(number) // nil also after a start, until the copy has caught up
+	isVoter := slices.Contains(mapped.Members, id) && slices.Contains(mapped.Status.Voters, id)
+	if number == rootGroup || mapped.Slots.IsEmpty() || g == nil && !isVoter {
 		return false
 	}
 	c := s.srv.cluster()
-	own := c.Status(g.number)
+	own := c.Status(number)
 	switch {
-	case own.LeaderID == s.srv.nodeID || g.leads():
-		return s.srv.mayPass(g.number)
+	case own.LeaderID == id || c.Leads(number):
+		return g == nil || s.srv.mayPass(number)
 	case own.LeaderID == "":
-		return !s.srv.isLost(mapped) && !m.IsAbandoned(g.number)
-	case own.Term == g.keptIn.Load():
+		return !s.srv.isLost(mapped) && !m.IsAbandoned(number)
+	case g != nil && own.Term == g.keptIn.Load():
 		return false
 	}
 	defer s.deadline.End()
-	answer, err := c.Ask(s.deadline.Begin(stateTimeout), rootGroup, own.LeaderID, strconv.AppendInt([]byte{askMayPass}, int64(g.number), 10))
-	if err == nil && len(answer) == 0 {
+	answer, err := c.Ask(s.deadline.Begin(stateTimeout), rootGroup, own.LeaderID, strconv.AppendInt([]byte{askMayPass}, int64(number), 10))
+	if err == nil && len(answer) == 0 && g != nil {
 		g.keptIn.Store(own.Term)
 	}
 	return len(answer) > 0

@@ -209,3 +209,13 @@ func TestNoListOfMastersBeforeReady(t *testing.T) {
 	c.client.expect("CLUSTER SLOTS", "-"+errCatchingUp)
 	c.client.expect("CLUSTER SHARDS", "-"+errCatchingUp)
 }
+
+// All nodes have restarted, and this one has won the first election. It must wait also for a group whose copy has not caught up.
+func TestAllKeysWaitForUnservedGroup(t *testing.T) {
+	c := startThreeGroups(t, "cluster-enabled", "yes", "request-timeout", "100")
+	status := clustermap.Status{Term: 1, Leader: "n2", Voters: []string{"n1", "n2"}}
+	c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: status}})
+	c.srv.attached.Store(&attachment{formerLeader{c, ""}})
+	c.srv.removeGroup(c.srv.hosted(1))
+	c.client.expect("DBSIZE", "-"+errSlotMoving)
+}

@@ -37,8 +37,8 @@ func (s *Server) leaderID(g *clustermap.Group) (id string, electing bool) {
 		id = s.cluster().Status(rootGroup).LeaderID
 		return s.lastKnownLeader(id), id == ""
 	}
-	if s.hosted(g.Number) != nil && slices.Contains(g.Members, s.nodeID) {
-		if own := s.cluster().Status(g.Number); own.Term >= g.Status.Term {
+	if slices.Contains(g.Members, s.nodeID) {
+		if own := s.cluster().Status(g.Number); own.Term >= g.Status.Term && (own.LeaderID != "" || s.hosted(g.Number) != nil) {
 			return cmp.Or(own.LeaderID, g.Status.Leader), own.LeaderID == ""
 		}
 	}
