@@ -89,15 +89,15 @@ func (s *session) settledScope() (_ slots.Set, ok bool) {
 }
 
 // leaderMayChange reports whether a group is in an election, or its leader may still pass it on to a master. It returns false for group 0,
-// for a group without slots or without a copy here, and for one that is lost: the other masters go on without that.
+// for a group without slots or without a copy here, and for one that is lost or abandoned: the other masters go on without that.
 //
-// It asks the leader. After a no, group.keptIn has the term, and the leader is not asked again in that term. A leader that does not answer, or
-// does not know the request, counts as one that keeps the group.
+// It asks the leader. After a no, group.keptIn has the term, and the leader is not asked again in that term. A leader that does not answer,
+// or does not know the request, counts as one that keeps the group.
 func (s *session) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bool {
 	number, id := mapped.Number, s.srv.nodeID
 	g := s.srv.hosted(number) // nil also after a start, until the copy has caught up
 	isVoter := slices.Contains(mapped.Members, id) && slices.Contains(mapped.Status.Voters, id)
-	if number == rootGroup || mapped.Slots.IsEmpty() || g == nil && !isVoter {
+	if number == rootGroup || mapped.Slots.IsEmpty() || m.IsAbandoned(number) || g == nil && !isVoter {
 		return false
 	}
 	c := s.srv.cluster()
@@ -106,7 +106,7 @@ func (s *session) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) b
 	case own.LeaderID == id || c.Leads(number):
 		return g == nil || s.srv.mayPass(number)
 	case own.LeaderID == "":
-		return !s.srv.isLost(mapped) && !m.IsAbandoned(number)
+		return !s.srv.isLost(mapped)
 	case g != nil && own.Term == g.keptIn.Load():
 		return false
 	}
