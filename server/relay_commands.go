@@ -73,7 +73,7 @@ func (s *session) relayOne(number int, e *commandInfo, args [][]byte) {
 		s.appendPushes()
 	}
 	if isRefusal(reply) {
-		if again, _, ok := resp.ParseCommand(r.result.RepeatWith, nil); ok && len(again) > 0 {
+		if again := resp.DecodeCommand(r.result.RepeatWith); again != nil {
 			s.repeatWith = again
 		}
 		s.out.RefuseSlot()

@@ -205,14 +205,3 @@ func parseResult(bulk []byte) (result Result, err error) {
 	}
 	return result, nil
 }
-
-// parseKeys decodes the keys of an invalidation. It returns nil, which stands for all keys, for anything but an array of keys.
-func parseKeys(value []byte) [][]byte {
-	if len(value) == 0 || value[0] != '*' {
-		return nil
-	}
-	if keys, _, ok := resp.ParseCommand(value, nil); ok && len(keys) > 0 {
-		return keys
-	}
-	return nil
-}

@@ -69,6 +69,7 @@ func FuzzMessages(f *testing.F) {
 	f.Add(appendRequest(nil, &Header{Protocol: 2, Prefixes: []string{"p"}}, 0)[frameHeadSize:])
 	f.Add(AppendResult([]byte("+OK\r\n"+noticeChanged+"*1\r\n$1\r\nk\r\n"), Result{Times: []int64{1}}))
 	f.Add([]byte(noticeChanged + "*1\r\n$-1\r\n" + noticeChanged + "*-1\r\n" + noticeResult + ":1\r\n"))
+	f.Add([]byte(noticeChanged + "*1\r\n$-12\r\n"))
 	f.Fuzz(func(_ *testing.T, b []byte) {
 		_, _ = parseRequest(b)
 		s := newStream(nil, nil)

@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 const (
@@ -313,7 +315,7 @@ func (s *Stream) noticed(notice []byte) error {
 		}
 		s.parts = append(s.parts, Part{Kind: Done, Result: result})
 	} else if value, ok := bytes.CutPrefix(notice, []byte(noticeChanged)); ok {
-		s.changed(parseKeys(value))
+		s.changed(resp.DecodeCommand(value)) // anything but an array of keys gives nil, which stands for all keys
 	}
 	switch string(notice) {
 	case noticeWaiting:

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/tidwall/redcon"
@@ -8,9 +9,39 @@ import (
 
 // ParseCommand parses the first command of a batch that Conn.Commands returned. It appends the arguments to buf, without copying
 // their bytes, and returns the rest of the batch. ok is false if the batch does not start with a complete command.
+//
+// It may panic on bytes that a Conn has not checked. Use DecodeCommand for those.
 func ParseCommand(batch []byte, buf [][]byte) (args [][]byte, rest []byte, ok bool) {
 	complete, args, _, rest, err := redcon.ReadNextCommand(batch, buf)
 	return args, rest, complete && err == nil
+}
+
+// DecodeCommand returns the arguments of what AppendCommand has appended, without copying their bytes. It returns nil for any other bytes.
+func DecodeCommand(b []byte) (args [][]byte) {
+	count, b := cutHeader(b, '*')
+	for range count {
+		var n int
+		if n, b = cutHeader(b, '$'); n < 0 || !bytes.HasPrefix(b[n:], []byte("\r\n")) {
+			return nil
+		}
+		args, b = append(args, b[:n:n]), b[n+2:]
+	}
+	if len(b) > 0 {
+		return nil
+	}
+	return args
+}
+
+// cutHeader removes the first line from b, and returns its number. That is -1 if the line is of another kind, or if the number is negative
+// or larger than len(rest).
+func cutHeader(b []byte, kind byte) (n int, rest []byte) {
+	line, rest, _ := bytes.Cut(b, []byte("\r\n"))
+	digits, ok := bytes.CutPrefix(line, []byte{kind})
+	n, err := strconv.Atoi(string(digits))
+	if !ok || err != nil || n < 0 || n > len(rest) {
+		return -1, nil
+	}
+	return n, rest
 }
 
 // AppendCommand appends a command as clients send it: an array of bulk strings.
