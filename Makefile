@@ -78,11 +78,11 @@ test: ## the tests, as a user would run them
 	$(GO_TEST) -p 3 -parallel 3 -timeout 25m ./...
 
 # The sequences run side by side. The first needs most of the processors' time, and the second mostly waits. The third ends with work at a
-# low priority, which takes the time that the others leave.
-CHECK_SEQUENCES ?= 'test race' 'test-operations test-clients faults-short' 'test-interop nice:build-race nice:lint'
+# low priority, which takes the time that the others leave. build-race keeps the first two from compiling the same packages.
+CHECK_SEQUENCES ?= 'test race-packages' 'test-operations test-clients faults-short race-nodes' 'test-interop build-race nice:lint'
 
 .PHONY: check
-check: ## what CI runs: lint, test, race, test-operations, test-clients, test-interop and faults-short, side by side
+check: ## what CI runs: lint, test, race-packages, race-nodes, test-operations, test-clients, test-interop and faults-short, side by side
 	$(GO_SHARED) build ./...
 	@.ci/side-by-side $(CHECK_SEQUENCES)
 
@@ -120,10 +120,24 @@ test-poison: ## the keyspace's tests with freed memory overwritten
 	$(GO_TEST) -tags poison -timeout 25m ./fsm/...
 
 RACE_PACKAGES := ./cluster/... ./cmd/... ./server/... ./snapshot/...
+RACE_TEST     := $(GO_RACE) test -race -vet=off -p 3 -short -timeout 30m
 
 .PHONY: race
 race: ## the tests under the race detector, without the longest and without those of fsm
-	$(GO_RACE) test -race -vet=off -p 3 -short -timeout 30m $(RACE_PACKAGES)
+	$(RACE_TEST) $(RACE_PACKAGES)
+
+# CI runs race in two parts. Of the tests in cmd/redraft, which start processes, it takes one or two for each part of a node.
+RACE_NODE_TESTS := TranscriptsCluster|KilledLeaders|Handovers|SpreadAndGather|SpreadSharedState|Routing|ReturningNodeIsNoMaster
+RACE_NODE_TESTS := $(RACE_NODE_TESTS)|SubscribersEverywhere|Tracking|TLSCluster|SentinelPort|BackupAndRestore|MetricsOfCluster|Console
+RACE_NODE_TESTS := $(RACE_NODE_TESTS)|SafeToStop|EmptiedFirstNode|StopSignals
+
+.PHONY: race-packages
+race-packages:
+	$(RACE_TEST) $$($(GO) list $(RACE_PACKAGES) | grep -v '/cmd/redraft$$')
+
+.PHONY: race-nodes
+race-nodes:
+	$(RACE_TEST) -run '^Test($(RACE_NODE_TESTS))$$' ./cmd/redraft
 
 .PHONY: build-race
 build-race:
@@ -170,15 +184,15 @@ fuzz-short: ## every fuzz target for a thousand inputs, by count: a deadline fai
 	@$(call each-fuzz-target,1000x)
 
 define each-fuzz-target
-set -e; for p in $$($(GO) list ./...); do \
+status=0; for p in $$($(GO) list ./...); do \
   for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
-    echo "fuzz $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(1) -fuzzminimizetime 5x $$p; \
-  done; done
+    echo "fuzz $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(1) -fuzzminimizetime 5x $$p || status=1; \
+  done; done; exit $$status
 endef
 
 .PHONY: nightly
 nightly: ## what CI leaves out: long forms, limits on wall time, more passes over fsm, and fuzzing; needs hours on an idle machine
-	@DETERMINISM_COMMANDS=2000000 .ci/side-by-side 'test-long test-poison race-fsm determinism fuzz'
+	@DETERMINISM_COMMANDS=2000000 .ci/side-by-side 'test-long test-poison race race-fsm determinism fuzz'
 
 .PHONY: test-long
 test-long: ## all tests in their long forms and with their limits on wall time, one at a time
