@@ -42,17 +42,20 @@ type clockRound struct {
 	members    []raft.Server  // those that have answered; this node is the first
 	readings   []clocks.Range // their wall clocks
 	remembered []clocks.Range // the agreed times of the other members that know one
+	logTime    time.Duration  // the latest time that they know of in any log, as an offset; 0 for none
 }
 
 // clockAnswer is a member's answer in a clockRound.
 type clockAnswer struct {
 	member          raft.Server
 	reading, agreed clocks.Range // agreed is Unknown if the member does not know it
+	logTime         time.Duration
 	err             error
 }
 
 func (r *clockRound) add(a clockAnswer) {
 	r.members, r.readings = append(r.members, a.member), append(r.readings, a.reading)
+	r.logTime = max(r.logTime, a.logTime)
 	if a.agreed.Known() {
 		r.remembered = append(r.remembered, a.agreed)
 	}
@@ -118,7 +121,7 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 			}
 			now := c.elapsed()
 			begin := now + clocks.Start(*agreed, r.readings, time.Duration(logged)*time.Millisecond-now)
-			return max(newest, c.keepLag(g, begin.Milliseconds()))
+			return max(newest, c.continueTime(g, begin.Milliseconds(), newest, r))
 		}
 		select {
 		case <-time.After(clockRetryPause):
@@ -128,16 +131,41 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 	}
 }
 
-// keepLag returns the timestamp at which a new leadership in g begins. That is usually now, the time of the members' clocks. If the last
-// leader's time is more than clocks.Tolerance behind now, keepLag returns that time instead, because a jump would expire keys early.
-// It then allows a skip, which the proposer makes only while nothing has a deadline.
-func (c *memberClocks) keepLag(g *group, now int64) int64 {
+// continueTime returns the timestamp at which a new leadership in g begins. That is usually now, the time of the members' clocks. But a log
+// whose time is more than clocks.Tolerance from now goes on as if its last leader had stayed. newest is its newest timestamp.
+//
+//   - If the log is behind, a jump would expire keys early. A skip is allowed, which the proposer makes only while nothing has a deadline.
+//   - If it is ahead, so are the logs of the other groups. A time that stood still during the election would jump when slots come from them.
+//     A node that no leader has told the time takes theirs, from r.
+func (c *memberClocks) continueTime(g *group, now, newest int64, r clockRound) int64 {
+	tolerance := clocks.Tolerance.Milliseconds()
 	told := g.leaderTime.last()
-	if told == nil || now-told.Now() <= clocks.Tolerance.Milliseconds() {
-		return now
+	if told == nil {
+		if newest-now <= tolerance {
+			return now
+		}
+		return max(c.latestLogTime(), (c.elapsed() + r.logTime).Milliseconds())
 	}
-	c.allowSkip()
-	return told.Now()
+	switch continued := told.Continued(c); {
+	case now-continued > tolerance:
+		c.allowSkip()
+		return continued
+	case continued-now > tolerance:
+		return continued
+	}
+	return now
+}
+
+// latestLogTime returns the latest present time in the logs of this node's groups, in ms since the epoch, or 0 if it knows none.
+func (c *memberClocks) latestLogTime() (latest int64) {
+	for _, g := range c.node.groups() {
+		if l := g.leadership.Load(); l != nil {
+			latest = max(latest, l.Present())
+		} else if told := g.leaderTime.last(); told != nil {
+			latest = max(latest, told.Continued(c))
+		}
+	}
+	return latest
 }
 
 // ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Only a goroutine of g may call it.
@@ -199,6 +227,7 @@ func (c *memberClocks) read(ctx context.Context, root *group, member raft.Server
 	}
 	s, err := decodeStatus(b)
 	a := clockAnswer{member: member, reading: clocks.Reading(s.wallClock, asked, c.elapsed()), agreed: clocks.Unknown(), err: err}
+	a.logTime = clocks.Reading(s.logTime, asked, c.elapsed()).Earliest
 	if s.agreedTime != 0 {
 		a.agreed = clocks.Reading(s.agreedTime, asked, c.elapsed())
 	}

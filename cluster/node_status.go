@@ -25,6 +25,7 @@ type nodeStatus struct {
 	space          diskspace.Report
 	sentinelPort   uint64 // Options.SentinelPort
 	agreedTime     int64  // in ms since the epoch; 0 if it does not know it. See memberClocks.agreedTime
+	logTime        int64  // the same for memberClocks.latestLogTime. Only group 0 reports it
 }
 
 const (
@@ -67,14 +68,11 @@ func (s *nodeStatus) encode() []byte {
 	b = binary.AppendUvarint(b, s.featureLevel)
 	skipped := strings.Join(s.skipped, " ")
 	b = append(binary.AppendUvarint(b, uint64(len(skipped))), skipped...)
-	if s.sentinelPort == 0 && s.agreedTime == 0 {
+	if s.sentinelPort == 0 && s.agreedTime == 0 && s.logTime == 0 {
 		return s.space.Append(b)
 	}
 	b = binary.AppendUvarint(s.space.OrUnlimited().Append(b), s.sentinelPort)
-	if s.agreedTime == 0 {
-		return b
-	}
-	return binary.AppendVarint(b, s.agreedTime)
+	return binary.AppendVarint(binary.AppendVarint(b, s.agreedTime), s.logTime)
 }
 
 // decodeStatus decodes what encode has returned. Bytes that a newer version adds are ignored, and what an older version leaves
@@ -116,7 +114,10 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	if port <= math.MaxUint16 {
 		s.sentinelPort = port
 	}
-	s.agreedTime, _ = binary.Varint(rest[n:])
+	rest = rest[n:]
+	if s.agreedTime, n = binary.Varint(rest); n > 0 {
+		s.logTime, _ = binary.Varint(rest[n:])
+	}
 	return s, nil
 }
 
@@ -135,6 +136,10 @@ func (g *group) ownStatus(caller string) *nodeStatus {
 	_, leader := g.leader()
 	_, member := g.members.find(caller)
 	_, level := g.machine.FeatureLevels()
+	var logTime int64
+	if g.number == 0 {
+		logTime = g.node.clocks.latestLogTime()
+	}
 	return &nodeStatus{
 		// The term has to be read first: what is said about the log may be newer than the term, but never older.
 		term:           g.raft.CurrentTerm(),
@@ -152,5 +157,6 @@ func (g *group) ownStatus(caller string) *nodeStatus {
 		space:          g.space.measure().Report(),
 		sentinelPort:   uint64(g.options.SentinelPort),
 		agreedTime:     g.node.clocks.agreedTime(),
+		logTime:        logTime,
 	}
 }

@@ -34,12 +34,12 @@ func TestRequestTransferFromPreviousVersion(t *testing.T) {
 	}
 }
 
-// TestAgreedTimeInStatus: the time follows the port, which a node may not have.
+// TestAgreedTimeInStatus: the times follow the port, which a node may not have.
 func TestAgreedTimeInStatus(t *testing.T) {
 	for _, port := range []uint64{0, 26379} {
 		for _, ms := range []int64{0, 1798349924000} {
-			got, err := decodeStatus((&nodeStatus{sentinelPort: port, agreedTime: ms}).encode())
-			if err != nil || got.sentinelPort != port || got.agreedTime != ms {
+			got, err := decodeStatus((&nodeStatus{sentinelPort: port, agreedTime: ms, logTime: 2 * ms}).encode())
+			if err != nil || got.sentinelPort != port || got.agreedTime != ms || got.logTime != 2*ms {
 				t.Errorf("port %d and time %d were decoded as %+v, %v", port, ms, got, err)
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
 const (
@@ -101,6 +103,32 @@ func TestElectionKeepsTheTime(t *testing.T) {
 			eventually(t, "the leader's time", func() bool { return next.groups()[0].leaderTime.last() != nil })
 			check(t, old.TransferLeadership(testContext(t), 0, next.ID()))
 			eventually(t, "the expected time", func() bool { return (c.clockAhead(c.leader(old)) - want).Abs() < time.Minute })
+		})
+	}
+}
+
+// TestElectionKeepsTimeThatIsAhead: the first node's clock was ahead, so the log is. Its time must go on while the group has no leader.
+// Otherwise it would fall behind that of other groups, and jump forward when slots come from them.
+func TestElectionKeepsTimeThatIsAhead(t *testing.T) {
+	const gap = 2 * time.Second
+	for _, restarted := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarted=", restarted), func(t *testing.T) {
+			c := newTestCluster(t, 0, nil)
+			c.add(func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(time.Hour) } })
+			c.add(nil)
+			c.add(nil)
+			c.readClocks()
+			old, next := c.leader(), c.followers()[0]
+			began, before := time.Now(), c.clockAhead(old)
+			time.Sleep(gap) // without an entry
+			if restarted {
+				next.groups()[0].leaderTime.reading.Store(nil)
+			}
+			first := next.clocks.start(next.groups()[0], proposal.BeginLeadership(next.clocks), old.machine.Clock())
+			lost, leaned := before-time.Until(time.UnixMilli(first)), time.Since(began)/10
+			if (lost - leaned).Abs() > gap/2 {
+				t.Errorf("the time has lost %v, want %v", lost, leaned)
+			}
 		})
 	}
 }

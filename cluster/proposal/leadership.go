@@ -38,6 +38,12 @@ type Reading struct {
 // Now returns the timestamp that is true now: that of the reading and the time that has passed since.
 func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Milliseconds() }
 
+// Continued returns the timestamp that a leader would make now, if its last one was r. Unlike Now, it leans towards the time of clocks.
+func (r *Reading) Continued(clocks Clocks) int64 {
+	c, elapsed := newClock(r.Timestamp), time.Since(r.At)
+	return c.next(elapsed, clocks.Nearest(c.unadjusted(elapsed)))
+}
+
 // BeginLeadership returns a leadership that begins now. Its timestamps lean towards the time of clocks.
 func BeginLeadership(clocks Clocks) *Leadership {
 	return &Leadership{clocks: clocks, electedAt: time.Now(), ready: make(chan struct{}), ended: make(chan struct{})}
@@ -105,6 +111,14 @@ const smallestSkip = 1000
 func (l *Leadership) skipTarget() int64 {
 	if to := l.clocks.SkipTo().Milliseconds(); to-l.Now() >= smallestSkip {
 		return to
+	}
+	return 0
+}
+
+// Present returns the timestamp that an entry would get now, or 0 if there has been none in this leadership.
+func (l *Leadership) Present() int64 {
+	if last := l.last.Load(); last != nil {
+		return last.Continued(l.clocks)
 	}
 	return 0
 }
