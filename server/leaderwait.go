@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/server/config"
-	"github.com/redraftdb/redraft/server/deadline"
 	"github.com/redraftdb/redraft/server/forward"
 )
 
@@ -40,7 +39,7 @@ type leaderWait struct {
 	overdue bool          // the present batch begins before behind
 	dropped bool          // a write was dropped, so no further command runs
 
-	proposal proposalContext
+	proposal *proposalContext // the last result of beginProposal
 }
 
 // noteDelay records that the session has waited from since until now. Waits for several groups may overlap; that time counts once.
@@ -107,13 +106,16 @@ func (s *session) dropsWrite() bool {
 
 // beginProposal is beginRequest for a request that may forward writes. The caller has just called dropsWrite.
 func (s *session) beginProposal() context.Context {
-	s.beginRequest()
-	return &s.leaderWait.proposal
+	w := &s.leaderWait
+	if ctx := s.beginRequest(); w.proposal == nil || w.proposal.Context != ctx {
+		w.proposal = &proposalContext{Context: ctx, session: s}
+	}
+	return w.proposal
 }
 
 // A proposalContext is the context of a session's request to Cluster.Forward.
 type proposalContext struct {
-	*deadline.Context
+	context.Context
 	session *session
 	mu      sync.Mutex // a request may go to several groups, each on a goroutine of its own
 }
@@ -122,7 +124,7 @@ type proposalContext struct {
 func (c *proposalContext) Withdrawn() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.session.noteDelay(c.Began())
+	c.session.noteDelay(c.session.deadline.Began())
 	return c.session.dropsWrite()
 }
 

@@ -70,7 +70,6 @@ type lifecycle struct {
 func newSession(srv *Server, id uint64, conn *clientConn) *session {
 	s := &session{srv: srv, id: id, conn: conn, group: srv.root, clustered: srv.clusterMode != nil && !conn.plain}
 	s.deadline = deadline.New(func() { s.worker.Load().HandOff() }) // while the client waits, others get their turns
-	s.leaderWait.proposal.Context, s.leaderWait.proposal.session = s.deadline, s
 	s.events = srv.loop.Add(s.turn)
 	s.out, s.created = newOutput(2, nil), time.Now()
 	s.outbox, s.subscriber = push.NewOutbox(receiver{s}), pubsub.NewSubscriber(receiver{s})

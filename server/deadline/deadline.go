@@ -7,43 +7,55 @@ import (
 	"time"
 )
 
-// Context is a context.Context for the requests of one session, one after the other. All requests share a timer and mostly a
-// channel, because a context of its own for each would cost more than some requests do.
+// Context provides the contexts for the requests of one session, one after the other. All requests share a timer, and they share a
+// context until one of them times out, because a context of its own for each would cost more than some requests do.
 //
-// The session calls Begin and End around each request. Nobody may use the context after End, until the
-// next Begin. Cancel ends the present request and all later ones; any goroutine may call it.
+// The session calls Begin and End around each request. Cancel ends the present request and all later ones; any goroutine may call it.
+//
+// Pass on the result of Begin, never the Context itself. Its Done and Err describe the present request, so its error can return to nil.
 type Context struct {
 	timer      *time.Timer
 	beforeWait func()
 	began      time.Time // see Began
 
 	mu       sync.Mutex
-	done     chan struct{}
-	err      error
+	current  *shared
 	deadline time.Time // of the present request
 	fires    time.Time // when the timer fires; zero if it is not set
 	idle     bool      // there is no request
 	canceled bool
 }
 
+// shared is the context of consecutive requests. Once it has ended, it never changes. Package context relies on that: it watches the
+// parent of a derived context on a goroutine, which may outlive the request.
+type shared struct {
+	*Context
+	done chan struct{}
+	err  error // guarded by Context.mu
+}
+
 // New returns a Context without a request. Each call of Done calls beforeWait first, because its caller is about to wait. So
 // beforeWait may run on any goroutine.
 func New(beforeWait func()) *Context {
-	c := &Context{beforeWait: beforeWait, done: make(chan struct{}), idle: true}
+	c := &Context{beforeWait: beforeWait, idle: true}
+	c.current = &shared{Context: c, done: make(chan struct{})}
 	c.timer = time.AfterFunc(time.Hour, c.expire)
 	c.timer.Stop()
 	return c
 }
 
-// Begin starts a request with a timeout and returns c.
+// Begin starts a request with a timeout and returns its context. After End, that context may end with a later request.
 //
 // The timer may still be set for an earlier request. Then it stays as it is: when it fires too early, expire sets it again. So
 // most requests do not touch it.
 func (c *Context) Begin(timeout time.Duration) context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.err != nil && !c.canceled {
-		c.done, c.err = make(chan struct{}), nil
+	if c.current.err == context.DeadlineExceeded {
+		c.current = &shared{Context: c, done: make(chan struct{})}
+	}
+	if c.canceled {
+		c.current.end(context.Canceled)
 	}
 	c.began = time.Now()
 	c.idle, c.deadline = false, c.began.Add(timeout)
@@ -51,7 +63,7 @@ func (c *Context) Begin(timeout time.Duration) context.Context {
 		c.fires = c.deadline
 		c.timer.Reset(timeout)
 	}
-	return c
+	return c.current
 }
 
 // Began returns the time of the last call of Begin. It must not run at the same time as Begin.
@@ -70,13 +82,12 @@ func (c *Context) expire() {
 	defer c.mu.Unlock()
 	c.fires = time.Time{}
 	switch left := time.Until(c.deadline); {
-	case c.idle || c.err != nil:
+	case c.idle || c.current.err != nil:
 	case left > 0:
 		c.fires = c.deadline
 		c.timer.Reset(left)
 	default:
-		c.err = context.DeadlineExceeded
-		close(c.done)
+		c.current.end(context.DeadlineExceeded)
 	}
 }
 
@@ -84,10 +95,8 @@ func (c *Context) expire() {
 func (c *Context) Cancel() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.err == nil {
-		close(c.done)
-	}
-	c.err, c.canceled = context.Canceled, true
+	c.current.end(context.Canceled)
+	c.canceled = true
 	c.timer.Stop() // it keeps beforeWait, and with that the session, in memory
 }
 
@@ -103,15 +112,39 @@ func (c *Context) Done() <-chan struct{} {
 	c.beforeWait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.done
+	return c.current.done
 }
 
 // Err implements context.Context.
 func (c *Context) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.err
+	if c.canceled {
+		return context.Canceled
+	}
+	return c.current.err
 }
 
 // Value implements context.Context. There are no values.
 func (c *Context) Value(any) any { return nil }
+
+// Done implements context.Context.
+func (s *shared) Done() <-chan struct{} {
+	s.beforeWait()
+	return s.done
+}
+
+// Err implements context.Context.
+func (s *shared) Err() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err
+}
+
+// end ends the context with err, unless it has ended. The caller holds Context.mu.
+func (s *shared) end(err error) {
+	if s.err == nil {
+		s.err = err
+		close(s.done)
+	}
+}

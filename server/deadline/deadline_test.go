@@ -48,3 +48,18 @@ func TestTimerOfEarlierRequest(t *testing.T) {
 	ctx = c.Begin(time.Millisecond)
 	<-ctx.Done()
 }
+
+// TestEndedContextStaysEnded: package context watches the parent of a derived context on a goroutine, which may run after the next
+// request has begun. It panics if the parent is done and has no error.
+func TestEndedContextStaysEnded(t *testing.T) {
+	c := New(func() {})
+	ctx := c.Begin(time.Millisecond)
+	done := ctx.Done()
+	<-done
+	c.End()
+	for _, next := range []func(){func() { c.Begin(time.Hour) }, c.Cancel} {
+		if next(); ctx.Err() != context.DeadlineExceeded || ctx.Done() != done {
+			t.Errorf("the context of an earlier request has changed: its error is %v", ctx.Err())
+		}
+	}
+}
