@@ -37,6 +37,8 @@ func (c *sinkConn) Write(b []byte) (int, error) {
 type quickCluster struct{ *fakeCluster }
 
 func (q *quickCluster) Propose(_ context.Context, _ int, items [][]byte, local []any) (uint64, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.index++
 	q.m.Apply(q.index, 1, int64(q.index), q.index, items, local)
 	return q.index, nil
