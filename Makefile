@@ -137,6 +137,7 @@ race-packages:
 
 .PHONY: race-nodes
 race-nodes:
+	@for t in $(subst |, ,$(RACE_NODE_TESTS)); do grep -q "^func Test$$t(" cmd/redraft/*_test.go || { echo "there is no Test$$t"; exit 1; }; done
 	$(RACE_TEST) -run '^Test($(RACE_NODE_TESTS))$$' ./cmd/redraft
 
 .PHONY: build-race
