@@ -122,6 +122,7 @@ func (m *clockMonitor) checkGroups() (largest time.Duration) {
 		if l == nil {
 			continue
 		}
+		g.proposer.Notify() // so that the time of an idle log follows the clocks too
 		ahead := l.Offset()
 		if ahead.Abs() > largest.Abs() {
 			largest = ahead
@@ -131,7 +132,6 @@ func (m *clockMonitor) checkGroups() (largest time.Duration) {
 		case m.wrongGroups[g.number] && !before[g.number]:
 			g.log.Warn(subject + " is " + describeOffset(ahead) + " the nodes' clocks, so keys may expire at the wrong time: " +
 				"it approaches them by a second every ten seconds")
-			g.proposer.Notify() // it may skip the difference
 		case before[g.number] && !m.wrongGroups[g.number]:
 			g.log.Info(subject + " agrees with the nodes' clocks again")
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // leaderTime remembers the time in a group's log, as a leader last reported it. The leader sends that time with its regular callStatus.
-// Followers compute times to live from it (group.clockLag), and the next leader may continue from it (memberClocks.continueTime).
+// Followers compute times to live from it (group.clockLag), and the next leader may continue from it (clocks.Continue).
 // Its methods may be called concurrently.
 //
 // Entries alone do not tell the time: a node that restarts or catches up applies them long after they were made.
@@ -37,7 +37,7 @@ func (t *leaderTime) tell(l *proposal.Leadership) []byte {
 	if l == nil || l.Term() == 0 {
 		return nil
 	}
-	now := l.Present()
+	now := l.Now()
 	t.note(now)
 	return binary.BigEndian.AppendUint64(nil, uint64(now))
 }

@@ -90,10 +90,10 @@ func (c *memberClocks) Nearest(t time.Duration) time.Duration {
 
 // SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the
 // log may skip when members have joined, and when a new leader finds that it lags. At other times it may not, since all clocks may be
-// ahead for a moment.
+// ahead for a moment. In a spread cluster it never may, since one group cannot know that no other has a deadline.
 func (c *memberClocks) SkipTo() time.Duration {
 	now := c.elapsed()
-	if now >= time.Duration(c.skipUntil.Load()) {
+	if now >= time.Duration(c.skipUntil.Load()) || c.node.options.IsSpread() {
 		return 0
 	}
 	return now + c.agreed.Load().Earliest
@@ -114,14 +114,8 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 	}
 	for {
 		r := c.ask(g, root[0], len(g.members.voters())/2+1, l.Ended())
-		if agreed := c.agreed.Load(); agreed.Known() || len(r.readings) > 1 || root[0].members.isOnlyVoter() {
-			logged := newest
-			if last := g.applier.lastClock.Load(); last != nil {
-				logged = max(logged, last.Now())
-			}
-			now := c.elapsed()
-			begin := now + clocks.Start(*agreed, r.readings, time.Duration(logged)*time.Millisecond-now)
-			return max(newest, c.continueTime(g, begin.Milliseconds(), newest, r))
+		if c.agreed.Load().Known() || len(r.readings) > 1 || root[0].members.isOnlyVoter() {
+			return max(newest, c.firstTimestamp(g, root[0], newest, r))
 		}
 		select {
 		case <-time.After(clockRetryPause):
@@ -131,44 +125,56 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 	}
 }
 
-// continueTime returns the timestamp at which a new leadership in g begins. That is usually now, the time of the members' clocks. But a log
-// whose time is more than clocks.Tolerance from now goes on as if its last leader had stayed. newest is its newest timestamp.
-//
-//   - If the log is behind, a jump would expire keys early. A skip is allowed, which the proposer makes only while nothing has a deadline.
-//   - If it is ahead, so are the logs of the other groups. A time that stood still during the election would jump when slots come from them.
-//     A node that no leader has told the time takes theirs, from r.
-func (c *memberClocks) continueTime(g *group, now, newest int64, r clockRound) int64 {
-	tolerance := clocks.Tolerance.Milliseconds()
-	told := g.leaderTime.last()
-	if told == nil {
-		if newest-now <= tolerance {
-			return now
-		}
-		return max(c.latestLogTime(), (c.elapsed() + r.logTime).Milliseconds())
+// firstTimestamp returns the present time for a new leadership in g, from the answers in r. root is group 0, and newest is the newest
+// timestamp in the log of g. If the log lags, firstTimestamp allows a skip.
+func (c *memberClocks) firstTimestamp(g, root *group, newest int64, r clockRound) int64 {
+	now := c.elapsed()
+	offset := func(timestamp int64) time.Duration { return max(0, time.Duration(timestamp)*time.Millisecond-now) }
+	logged := offset(newest)
+	if last := g.applier.lastClock.Load(); last != nil {
+		logged = max(logged, offset(last.Now()))
 	}
-	switch continued := told.Continued(c); {
-	case now-continued > tolerance:
+	logs := clocks.Logs{Own: offset(max(newest, c.logTime(g))), Latest: max(r.logTime, offset(c.latestLogTime()))}
+	if newest == 0 { // a new group
+		logs.Own = offset(max(root.machine.Clock(), c.logTime(root)))
+	}
+	start := clocks.Start(*c.agreed.Load(), r.readings, logged)
+	first := clocks.Continue(start, logs)
+	if first < start {
+		first = max(first, min(logged, start)) // the log may have skipped since the last report
 		c.allowSkip()
-		return continued
-	case continued-now > tolerance:
-		return continued
 	}
-	return now
+	return (now + first).Milliseconds()
 }
 
-// latestLogTime returns the latest present time in the logs of this node's groups, in ms since the epoch, or 0 if it knows none.
+// logTime returns the present time in the log of g, in ms since the epoch, or 0 if this node does not know it.
+func (c *memberClocks) logTime(g *group) int64 {
+	if l := g.leadership.Load(); l != nil && l.Now() != 0 {
+		return l.Now()
+	}
+	if told := g.leaderTime.last(); told != nil {
+		return told.Continued(c)
+	}
+	return 0
+}
+
+// latestLogTime returns the latest logTime of this node's groups.
 func (c *memberClocks) latestLogTime() (latest int64) {
 	for _, g := range c.node.groups() {
-		if l := g.leadership.Load(); l != nil {
-			latest = max(latest, l.Present())
-		} else if told := g.leaderTime.last(); told != nil {
-			latest = max(latest, told.Continued(c))
-		}
+		latest = max(latest, c.logTime(g))
 	}
 	return latest
 }
 
-// ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Only a goroutine of g may call it.
+// countNewMember reads the clocks on the leader of g, before a new member gets its vote. So a log that lags skips before the cluster
+// looks complete, and clients give deadlines to keys.
+func (c *memberClocks) countNewMember(g *group) {
+	if g.number == 0 {
+		c.ask(g, g, len(g.members.all()), nil)
+	}
+}
+
+// ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Its requests end with g.
 //
 // It returns when all have answered, the election timeout is over, or stop is closed. If the time is known and it has enough clocks, it
 // returns after clockGracePeriod.
@@ -180,7 +186,7 @@ func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clo
 	for _, m := range members {
 		if m.ID != c.node.raftID() {
 			open++
-			g.spawnChild(func() { answers <- c.read(ctx, root, m) })
+			g.spawn(func() { answers <- c.read(ctx, root, m) })
 		}
 	}
 	r := clockRound{members: []raft.Server{{ID: c.node.raftID()}}, readings: []clocks.Range{c.readOwn()}}
@@ -207,9 +213,10 @@ func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clo
 	return r
 }
 
-// knows reports whether the agreed time is narrow, or will be with the answers of a round.
+// knows reports whether this node knows both the agreed time and the time in the logs, given the answers of a round.
 func (c *memberClocks) knows(r clockRound, members int) bool {
-	return clocks.Agree(*c.agreed.Load(), clocks.Majority(r.readings, members), r.remembered).Narrow()
+	agreed := clocks.Agree(*c.agreed.Load(), clocks.Majority(r.readings, members), r.remembered)
+	return agreed.Narrow() && (r.logTime != 0 || c.latestLogTime() != 0)
 }
 
 func (c *memberClocks) readOwn() clocks.Range {

@@ -156,6 +156,9 @@ type Options struct {
 	// Archive copies entries from the log; see Node.AppliedLog. Those that it has not copied yet stay in the log for longer than
 	// usual, while the disk has space. nil: there is no archive.
 	Archive Archive
+	// IsSpread reports whether data groups may have data. Then no group's time skips forward, since all groups must keep the same time.
+	// It must not block. nil: they have none.
+	IsSpread func() bool
 	// WallClock returns the time of the wall clock, which the timestamps of a leader approach. nil means time.Now.
 	WallClock func() time.Time
 	// Log is the log for the operator. Package event marks the most important lines. nil: nothing is logged.
@@ -264,6 +267,9 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.OnLogWrite == nil {
 		o.OnLogWrite = func(time.Duration) {}
+	}
+	if o.IsSpread == nil {
+		o.IsSpread = func() bool { return false }
 	}
 	if o.WallClock == nil {
 		o.WallClock = time.Now

@@ -113,18 +113,16 @@ func TestElectionKeepsTimeThatIsAhead(t *testing.T) {
 	const gap = 2 * time.Second
 	for _, restarted := range []bool{false, true} {
 		t.Run(fmt.Sprint("restarted=", restarted), func(t *testing.T) {
-			c := newTestCluster(t, 0, nil)
-			c.add(func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(time.Hour) } })
-			c.add(nil)
-			c.add(nil)
+			c := newOffsetCluster(t, time.Hour, nil, nil)
 			c.readClocks()
 			old, next := c.leader(), c.followers()[0]
 			began, before := time.Now(), c.clockAhead(old)
-			time.Sleep(gap) // without an entry
+			newest := old.machine.Clock()
+			time.Sleep(gap)
 			if restarted {
 				next.groups()[0].leaderTime.reading.Store(nil)
 			}
-			first := next.clocks.start(next.groups()[0], proposal.BeginLeadership(next.clocks), old.machine.Clock())
+			first := next.clocks.start(next.groups()[0], proposal.BeginLeadership(next.clocks), newest)
 			lost, leaned := before-time.Until(time.UnixMilli(first)), time.Since(began)/10
 			if (lost - leaned).Abs() > gap/2 {
 				t.Errorf("the time has lost %v, want %v", lost, leaned)
@@ -182,14 +180,67 @@ func TestRestartedNodeLearnsAgreedTime(t *testing.T) {
 	}
 }
 
-// TestFirstNodeIsBehind: the node that creates a cluster knows only its own clock. When a majority shows a later time, and nothing has
-// a deadline yet, the log must take that time at once.
+// newOffsetCluster starts a cluster of three whose first node has a wrong clock. alone is called before the others join.
+func newOffsetCluster(t *testing.T, offset time.Duration, change func(*Options), alone func(*testCluster)) *testCluster {
+	c := newTestCluster(t, 0, change)
+	c.add(func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(offset) } })
+	if alone != nil {
+		alone(c)
+	}
+	c.add(nil)
+	c.add(nil)
+	eventually(t, "three voters", func() bool { return len(c.leader().groups()[0].members.voters()) == 3 })
+	return c
+}
+
+// TestFirstNodeIsBehind: the node that creates a cluster knows only its own clock. When most voters show a later time, and nothing has
+// a deadline yet, the next entry must have that time. It must not depend on the regular comparison of the clocks.
 func TestFirstNodeIsBehind(t *testing.T) {
-	c := newTestCluster(t, 0, nil)
-	c.add(func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(-time.Hour) } })
-	c.add(nil)
-	c.add(nil)
-	eventually(t, "the right time", func() bool { return c.clockAhead(c.leader()).Abs() < time.Second })
+	c := newOffsetCluster(t, -time.Hour, nil, func(c *testCluster) {
+		monitor := c.leader().groups()[0].clockMonitor
+		eventually(t, "the last comparison", func() bool { return monitor.busy.CompareAndSwap(false, true) })
+	})
+	expectTime(t, c.leader(), 0, 0, time.Second)
+}
+
+// TestGroupsShareWrongTime: the first node of a spread cluster had a wrong clock. A new group must have the time of group 0, also after
+// its only voter has restarted. Otherwise keys would expire early when their slots move.
+func TestGroupsShareWrongTime(t *testing.T) {
+	for _, off := range []time.Duration{-time.Hour, time.Hour} {
+		t.Run(off.String(), func(t *testing.T) {
+			c := newOffsetCluster(t, off, func(o *Options) { o.IsSpread = func() bool { return true } }, nil)
+			c.readClocks()
+			n := c.followers()[0]
+			g := newTestGroup(t, 1, n)
+			expectTime(t, g.put(c, "b=1"), g.number, off, time.Minute)
+			n.kill()
+			c.restart(n, nil)
+			g.mustOpen(n, false)
+			expectTime(t, g.put(c, "b=2"), g.number, off, time.Minute)
+			expectTime(t, c.leader(), 0, off, time.Minute)
+		})
+	}
+}
+
+// TestLateReportOfTheTime: a follower was paused, and has then read an old report of the leader's time. As the next leader it must not
+// continue from that.
+func TestLateReportOfTheTime(t *testing.T) {
+	c := newTestCluster(t, 3, nil)
+	c.readClocks()
+	f := c.followers()[0]
+	g, old := f.groups()[0], &proposal.Reading{Timestamp: time.Now().Add(-idleTime).UnixMilli(), At: time.Now()}
+	g.leaderTime.reading.Store(old)
+	if lag := time.Since(time.UnixMilli(f.clocks.start(g, proposal.BeginLeadership(f.clocks), old.Timestamp))); lag > time.Minute {
+		t.Errorf("the first timestamp is %v behind", lag)
+	}
+}
+
+// TestIdleLogRecordsTimeThatIsAhead: after a restart of all nodes, a log that is ahead continues from its last entry. So an idle log
+// must get entries, or it would then be behind the logs of busy groups.
+func TestIdleLogRecordsTimeThatIsAhead(t *testing.T) {
+	m := newOffsetCluster(t, time.Hour, nil, nil).leader().machine
+	later := m.Clock() + 3000
+	eventually(t, "an entry without a write", func() bool { return m.Clock() > later })
 }
 
 // TestFounderWithWrongClock: three nodes with the same options found a cluster. The one that does so has a wrong clock.

@@ -104,19 +104,27 @@ func (l *Leadership) catchUp(timestamp int64) {
 	l.nextTimestamp()
 }
 
-// smallestSkip is the smallest lag that is skipped, in ms. A smaller one is gone within ten seconds anyway (see slewShare).
-const smallestSkip = 1000
+// smallOffset is the largest difference from the time of Clocks that needs no care. It is gone within ten seconds (see slewShare).
+const smallOffset = time.Second
 
 // skipTarget returns Clocks.SkipTo as a timestamp, or 0 if there is no lag to skip.
 func (l *Leadership) skipTarget() int64 {
-	if to := l.clocks.SkipTo().Milliseconds(); to-l.Now() >= smallestSkip {
+	if to := l.clocks.SkipTo().Milliseconds(); to != 0 && to-l.Now() >= smallOffset.Milliseconds() {
 		return to
 	}
 	return 0
 }
 
-// Present returns the timestamp that an entry would get now, or 0 if there has been none in this leadership.
-func (l *Leadership) Present() int64 {
+// advanceIfIdle moves the clock of an idle log up to the present. Otherwise it would lean by a tenth of the whole idle time at once when
+// the wall clocks are set, and differ from the clocks of busy groups. Only the proposer's goroutine calls it.
+func (l *Leadership) advanceIfIdle() {
+	if last := l.last.Load(); last != nil && time.Since(last.At) > time.Second {
+		l.nextTimestamp()
+	}
+}
+
+// Now returns the timestamp that an entry would get now, or 0 if there has been none in this leadership.
+func (l *Leadership) Now() int64 {
 	if last := l.last.Load(); last != nil {
 		return last.Continued(l.clocks)
 	}
@@ -125,23 +133,24 @@ func (l *Leadership) Present() int64 {
 
 // Offset returns by how much the timestamp of an entry would now be ahead of the time of Clocks; negative if it would be behind.
 func (l *Leadership) Offset() time.Duration {
-	last := l.last.Load()
-	if last == nil {
+	now := time.Duration(l.Now()) * time.Millisecond
+	if now == 0 {
 		return 0
 	}
-	c, elapsed := newClock(last.Timestamp), time.Since(last.At)
-	wall := l.clocks.Nearest(c.unadjusted(elapsed))
-	c.next(elapsed, wall)
-	return c.now - wall
+	return now - l.clocks.Nearest(now)
 }
 
-// Now returns about what the timestamp of an entry would be now, or 0 if there has been none in this leadership.
-func (l *Leadership) Now() int64 {
-	last := l.last.Load()
-	if last == nil {
-		return 0
+// recordInterval is the longest time between two entries of a log that is ahead of the wall clocks, in ms. After a restart of all nodes
+// such a log continues from its last entry, so an idle group would fall behind the busy ones.
+const recordInterval = 500
+
+// nextEntry returns when the log needs an entry even if nobody proposes one, or 0 for never. due is when the machine wants one, or 0.
+// last is the time of the last entry. All are timestamps.
+func (l *Leadership) nextEntry(due, last int64) int64 {
+	if record := last + recordInterval; (due == 0 || record < due) && l.Offset() > smallOffset {
+		return record
 	}
-	return last.Now()
+	return due
 }
 
 // tickInterval is how long a tick that changed nothing is not repeated, in ms.

@@ -2,6 +2,7 @@ package proposal
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -112,4 +113,22 @@ func TestClockCatchesUpWithTheMachine(t *testing.T) {
 	if now, next := l.Now(), l.nextTimestamp(); now < ahead || next < ahead || next > ahead+time.Minute.Milliseconds() {
 		t.Errorf("the clock shows %d and then %d, want about %d", now, next, ahead)
 	}
+}
+
+// TestIdleClockDoesNotJump: the wall clocks are set after ten hours without an entry. The timestamps must lean from then on only.
+func TestIdleClockDoesNotJump(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var set time.Duration
+		g := &laggingGroup{leadership: NewLeadership(func() time.Time { return time.Now().Add(set) })}
+		g.leadership.StartClock(time.Now().UnixMilli())
+		g.leadership.nextTimestamp()
+		g.leadership.firstSent.Store(true)
+		time.Sleep(10 * time.Hour)
+		New(g, g, Options{NodeID: "n1", ElectionTimeout: time.Second}).next()
+		set = time.Hour
+		time.Sleep(10 * time.Second)
+		if got := time.Until(time.UnixMilli(g.leadership.nextTimestamp())); got != time.Second {
+			t.Errorf("the timestamp is %v ahead, want 1s", got)
+		}
+	})
 }

@@ -251,12 +251,13 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	sleep = time.Hour
 	tick := false
 	if l != nil && l.firstSent.Load() {
+		l.advanceIfIdle()
 		l.catchUp(p.group.Clock())
 		// Skip only if nothing has a deadline, which would pass early. An entry that is not applied yet may set one.
 		if to := l.skipTarget(); to != 0 && p.allApplied(l) && p.group.Due() == 0 {
 			l.catchUp(to)
 		}
-		tick, sleep = l.tickDue(p.group.Due())
+		tick, sleep = l.tickDue(l.nextEntry(p.group.Due(), p.group.Clock()))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

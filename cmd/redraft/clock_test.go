@@ -65,3 +65,27 @@ func TestSpreadWithWrongClock(t *testing.T) {
 		})
 	}
 }
+
+// TestSpreadWhileLogIsBehind: keys got their deadlines while the first node was alone, and its clock was behind. They must not expire when
+// their slots move, or when the nodes restart one by one.
+func TestSpreadWhileLogIsBehind(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	first := newNode(t, "node1", avoidElections()...)
+	first.env = append(first.env, clockVariable+"=-8h")
+	c := &spreadCluster{t: t, args: avoidElections(), nodes: []*process{first.start().ready()}, added: 1}
+	const keys = 200
+	c.eachKey(first, keys, func(key, value string) ([]string, any) { return []string{"SET", key, value, "EX", "1800"}, "OK" })
+	c.add()
+	c.add()
+	awaitVoters(t, first, 3)
+	c.spread()
+	c.verify(first, keys)
+	for _, p := range c.nodes {
+		p.stop()
+		p.start().ready()
+		c.settle()
+	}
+	c.move("0-16383", c.nodes[1])
+	c.verify(first, keys)
+}

@@ -354,6 +354,7 @@ func clusterOptions(o *options, machine *fsm.Machine, srv *server.Server, log *s
 		OnReceive:        srv.ShowReceive,
 		LevelItem:        fsm.SetLevel,
 		InitialItems:     func() [][]byte { return firstItems(c, srv) },
+		IsSpread:         func() bool { return machine.ClusterMap().IsSpread() },
 		Contents:         func() string { return contents(machine) },
 		Log:              log,
 	}

@@ -112,3 +112,25 @@ func Start(agreed Range, readings []Range, logged time.Duration) time.Duration {
 	}
 	return agreed.Nearest(logged)
 }
+
+// Logs is what a new leader knows of the present time in the logs of the cluster. Each time is a lower bound, or 0 if it is unknown.
+type Logs struct {
+	Own    time.Duration // in the log of its group
+	Latest time.Duration // the latest in any group, according to all members that have answered
+}
+
+// Continue returns the time at which a new leader begins. start is the result of Start.
+//
+// All groups must have the same time, because keys take their deadlines along when their slots move. Usually that is the time of the
+// clocks. If the logs are more than Tolerance from it, the leader continues their time instead:
+//
+//   - If all logs are behind, a jump would expire keys early. One report is no proof of that, since it may have been delayed.
+//   - If its own log is ahead, a time that stood still during the election would fall behind that of the other groups.
+//
+// A log that is right does not follow another one that is ahead, since its keys would expire early.
+func Continue(start time.Duration, logs Logs) time.Duration {
+	if logs.Latest != 0 && (start-logs.Latest > Tolerance || logs.Own-start > Tolerance) {
+		return logs.Latest
+	}
+	return start
+}

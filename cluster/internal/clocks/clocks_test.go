@@ -142,3 +142,19 @@ func TestStart(t *testing.T) {
 		}
 	}
 }
+
+func TestContinue(t *testing.T) {
+	const start = 100 * time.Hour
+	for name, c := range map[string]struct{ own, latest, want time.Duration }{
+		"all nodes have restarted": {start - time.Hour, 0, start},
+		"the logs are right":       {start - Tolerance, start - Tolerance, start},
+		"all logs are behind":      {start - 2*time.Hour, start - time.Hour, start - time.Hour},
+		"one report is old":        {start - time.Hour, start, start},
+		"all logs are ahead":       {start + time.Minute, start + time.Hour, start + time.Hour},
+		"another log is ahead":     {start, start + time.Hour, start},
+	} {
+		if got := Continue(start, Logs{Own: c.own, Latest: c.latest}); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
