@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,18 +17,24 @@ import (
 // leaderSearchTimeout limits one round of such requests.
 const leaderSearchTimeout = 900 * time.Millisecond
 
+// inheritingRounds is for how many rounds after it has caught up a node asks the others whether a group without a leader is lost. It
+// cannot know how long the group has had none before its start.
+const inheritingRounds = 3
+
 // leaderSearches has the results of the last round.
 type leaderSearches struct {
 	running atomic.Bool
+	rounds  atomic.Int64                         // since the node has caught up
 	last    atomic.Pointer[map[int]leaderSearch] // by group; replaced, never changed
 }
 
 // A leaderSearch is the result of a round for one group.
 type leaderSearch struct {
-	id       string // of the leader; empty if none was found
-	term     uint64
-	reported uint64    // the group's term in the cluster map at that time
-	missing  time.Time // since when no leader was found; zero if one was
+	id        string // of the leader; empty if none was found
+	term      uint64
+	reported  uint64    // the group's term in the cluster map at that time
+	missing   time.Time // since when no leader was found; zero if one was
+	inherited bool      // the group was lost before this node had caught up, according to another node
 }
 
 // of returns the last result for a group, or the zero value if there is none or the map has had news since.
@@ -62,6 +69,9 @@ func (s *Server) searchLeaders(now time.Time) {
 		}
 		requests.Wait()
 		s.searches.last.Store(&results)
+		if s.ready.Load() {
+			s.searches.rounds.Add(1)
+		}
 	})
 }
 
@@ -75,14 +85,35 @@ func (s *Server) searchLeader(ctx context.Context, g *clustermap.Group, now time
 		if result.missing = s.searches.of(g).missing; result.missing.IsZero() {
 			result.missing = now
 		}
+		result.inherited = s.searches.of(g).inherited || s.searches.rounds.Load() < inheritingRounds && s.isLostElsewhere(g.Number)
 	}
 	return result
 }
 
 // isLost reports whether a group has had no leader for longer than request-timeout. Until then commands wait for one, and do not fail.
 func (s *Server) isLost(g *clustermap.Group) bool {
-	missing := s.searches.of(g).missing
-	return !missing.IsZero() && time.Since(missing) > s.settings.requestTimeout() && s.cluster().Status(g.Number).LeaderID == ""
+	last := s.searches.of(g)
+	overdue := !last.missing.IsZero() && time.Since(last.missing) > s.settings.requestTimeout()
+	return (overdue || last.inherited) && s.cluster().Status(g.Number).LeaderID == ""
+}
+
+// askLost is the first byte of a request for HandleAsk. The number of a group follows, in decimal. The answer is not empty if that group
+// is lost.
+const askLost = 'L'
+
+func (s *Server) answerLost(group string) []byte {
+	number, err := strconv.Atoi(group)
+	if g := s.clusterMap().Group(number); err != nil || g == nil || !s.isLost(g) {
+		return nil
+	}
+	return []byte{1}
+}
+
+// isLostElsewhere reports whether another node counts a data group as lost.
+func (s *Server) isLostElsewhere(number int) bool {
+	ctx, cancel := context.WithTimeout(s.ctx, leaderSearchTimeout)
+	defer cancel()
+	return number != rootGroup && s.anyConfirms(ctx, strconv.AppendInt([]byte{askLost}, int64(number), 10))
 }
 
 // lostSlots returns the slots of the groups that are lost or abandoned.

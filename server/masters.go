@@ -32,12 +32,18 @@ func (s *Server) anyClusterMode(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
+	return s.anyConfirms(ctx, []byte{askClusterMode})
+}
+
+// anyConfirms sends a request to all other nodes, and reports whether one gives an answer that is not empty. The caller must cancel ctx
+// afterwards, which ends the remaining requests.
+func (s *Server) anyConfirms(ctx context.Context, request []byte) bool {
 	c := s.cluster()
 	others := slices.DeleteFunc(c.Members(rootGroup), func(m Member) bool { return m.ID == s.nodeID })
 	answers := make(chan bool, len(others))
 	for _, m := range others {
 		go func() {
-			answer, err := c.Ask(ctx, rootGroup, m.ID, []byte{askClusterMode})
+			answer, err := c.Ask(ctx, rootGroup, m.ID, request)
 			answers <- err == nil && len(answer) > 0
 		}()
 	}

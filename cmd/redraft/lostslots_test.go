@@ -35,7 +35,8 @@ func TestLostSlots(t *testing.T) {
 
 	first.kill()
 	second.kill()
-	c.awaitLoss(groups)
+	l := c.awaitLoss(groups)
+	c.expectLossAfterRestart(third, l)
 
 	second.args = append(second.args, "--node-id", id, "--join", third.addr)
 	second.removeDir().start()
@@ -44,6 +45,18 @@ func TestLostSlots(t *testing.T) {
 	second.kill()
 	third.kill()
 	c.awaitLoss(groups)
+}
+
+// expectLossAfterRestart checks that a node that restarts learns of a loss from the others, and does not wait for its request-timeout.
+func (c *spreadCluster) expectLossAfterRestart(p *process, l loss) {
+	c.t.Helper()
+	p.kill()
+	args := p.args
+	p.args = append(slices.Clone(args), "--request-timeout", "600000")
+	p.start()
+	eventually(c.t, "the restarted node to report the loss", func() error { return l.checkInfo(p) })
+	p.args = args
+	p.must("CONFIG", "SET", "request-timeout", "2000")
 }
 
 // expectNoRemoval checks that RAFT REMOVE of a dead node is refused, while another voter of one of its data groups is empty. That voter
@@ -69,9 +82,8 @@ type loss struct {
 }
 
 // awaitLoss waits until all running nodes report the loss. groups are the data groups before it.
-func (c *spreadCluster) awaitLoss(groups []groupInfo) {
+func (c *spreadCluster) awaitLoss(groups []groupInfo) (l loss) {
 	c.t.Helper()
-	var l loss
 	nodes := c.running()
 	for _, p := range nodes {
 		l.running = append(l.running, p.addr)
@@ -97,6 +109,7 @@ func (c *spreadCluster) awaitLoss(groups []groupInfo) {
 			return errors.Join(errs...)
 		})
 	}
+	return l
 }
 
 func (l loss) isDead(addr string) bool { return !slices.Contains(l.running, addr) }
