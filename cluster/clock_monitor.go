@@ -76,6 +76,7 @@ func (m *clockMonitor) compare() {
 	g := m.group
 	members := g.members.all()
 	r := g.node.clocks.ask(g, g, len(members), nil)
+	g.node.clocks.storeAheadUntil(r)
 	maps.DeleteFunc(m.wrongClocks, func(id raft.ServerID, _ string) bool {
 		_, stays := findServer(members, id)
 		return !stays

@@ -52,7 +52,7 @@ func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() b
 	if !ready() {
 		return false, nil
 	}
-	c.group.node.clocks.countNewMember(c.group)
+	c.group.node.clocks.readBeforePromotion(c.group)
 	if err := c.addVoter(ctx, s); err != nil {
 		return false, err
 	}

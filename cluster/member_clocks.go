@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/founding"
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -19,7 +20,7 @@ const (
 	clockGracePeriod = 20 * time.Millisecond
 	// clockRetryPause is the pause before a new leader asks again, if no other node has answered.
 	clockRetryPause = 50 * time.Millisecond
-	// skipPeriod is for how long after a member has joined, or after an election, a log that lags may skip to the agreed time.
+	// skipPeriod is how long a log that lags may skip to the agreed time. It begins with a join or an election.
 	skipPeriod = time.Minute
 )
 
@@ -90,7 +91,7 @@ func (c *memberClocks) Nearest(t time.Duration) time.Duration {
 
 // SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the
 // log may skip when members have joined, and when a new leader finds that it lags. At other times it may not, since all clocks may be
-// ahead for a moment. In a spread cluster it never may, since one group cannot know that no other has a deadline.
+// ahead for a moment. Nor may it in a spread cluster, where keys in other groups may have deadlines.
 func (c *memberClocks) SkipTo() time.Duration {
 	now := c.elapsed()
 	if now >= time.Duration(c.skipUntil.Load()) || c.node.options.IsSpread() {
@@ -130,18 +131,20 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 func (c *memberClocks) firstTimestamp(g, root *group, newest int64, r clockRound) int64 {
 	now := c.elapsed()
 	offset := func(timestamp int64) time.Duration { return max(0, time.Duration(timestamp)*time.Millisecond-now) }
-	logged := offset(newest)
+	logged := newest
 	if last := g.applier.lastClock.Load(); last != nil {
-		logged = max(logged, offset(last.Now()))
+		logged = max(logged, last.Now())
 	}
 	logs := clocks.Logs{Own: offset(max(newest, c.logTime(g))), Latest: max(r.logTime, offset(c.latestLogTime()))}
 	if newest == 0 { // a new group
 		logs.Own = offset(max(root.machine.Clock(), c.logTime(root)))
 	}
-	start := clocks.Start(*c.agreed.Load(), r.readings, logged)
+	ahead := clocks.AheadUntil(c.node.dir.Identity().AheadUntil)
+	start := clocks.Start(*c.agreed.Load(), r.readings, offset(ahead.ClockTime(logged)))
+	logs.Stored = offset(ahead.LogTime((now + start).Milliseconds()))
 	first := clocks.Continue(start, logs)
 	if first < start {
-		first = max(first, min(logged, start)) // the log may have skipped since the last report
+		first = max(first, min(offset(logged), start)) // the log may have skipped since the last report
 		c.allowSkip()
 	}
 	return (now + first).Milliseconds()
@@ -166,9 +169,23 @@ func (c *memberClocks) latestLogTime() (latest int64) {
 	return latest
 }
 
-// countNewMember reads the clocks on the leader of g, before a new member gets its vote. So a log that lags skips before the cluster
-// looks complete, and clients give deadlines to keys.
-func (c *memberClocks) countNewMember(g *group) {
+// storeAheadUntil updates clocks.AheadUntil in node.json after a round, if this node knows the time.
+func (c *memberClocks) storeAheadUntil(r clockRound) {
+	log, clock := c.latestLogTime(), c.agreedTime()
+	if r.logTime != 0 {
+		log = max(log, (c.elapsed() + r.logTime).Milliseconds())
+	}
+	if log == 0 || clock == 0 {
+		return
+	}
+	if until := clocks.NewAheadUntil(log, clock); !until.Near(clocks.AheadUntil(c.node.dir.Identity().AheadUntil)) {
+		c.node.dir.TrySave(c.node.log, func(id *datadir.Identity) { id.AheadUntil = int64(until) })
+	}
+}
+
+// readBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. So a log that lags has skipped by the time
+// the cluster has its voters. Later a key may have a deadline, which prevents the skip.
+func (c *memberClocks) readBeforePromotion(g *group) {
 	if g.number == 0 {
 		c.ask(g, g, len(g.members.all()), nil)
 	}

@@ -235,12 +235,48 @@ func TestLateReportOfTheTime(t *testing.T) {
 	}
 }
 
-// TestIdleLogRecordsTimeThatIsAhead: after a restart of all nodes, a log that is ahead continues from its last entry. So an idle log
-// must get entries, or it would then be behind the logs of busy groups.
+// TestIdleLogRecordsTimeThatIsAhead: after a restart of all nodes, the last entry of a log shows whether it is ahead. So an idle log
+// must get entries, or it would then fall behind the logs of busy groups.
 func TestIdleLogRecordsTimeThatIsAhead(t *testing.T) {
 	m := newOffsetCluster(t, time.Hour, nil, nil).leader().machine
 	later := m.Clock() + 3000
 	eventually(t, "an entry without a write", func() bool { return m.Clock() > later })
+}
+
+// TestRestartKeepsTimeThatIsAhead: the time of a log that is ahead must go on while all nodes are down, or groups that have stopped at
+// different moments would differ. One of the two nodes that return has a wrong clock, which must not count.
+func TestRestartKeepsTimeThatIsAhead(t *testing.T) {
+	for _, wrong := range []time.Duration{0, 5 * time.Hour} {
+		t.Run(wrong.String(), func(t *testing.T) {
+			c := newOffsetCluster(t, time.Hour, nil, nil)
+			c.readClocks()
+			for _, n := range c.nodes {
+				monitor := n.groups()[0].clockMonitor
+				eventually(t, "the last comparison", func() bool { return monitor.busy.CompareAndSwap(false, true) })
+				monitor.compare()
+			}
+			for _, n := range c.nodes {
+				n.kill()
+			}
+			for i, off := range []time.Duration{idleTime + wrong, idleTime} {
+				c.restart(c.nodes[i], func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(off) } })
+			}
+			expectTime(t, c.leader(), 0, time.Hour+idleTime*9/10, 20*time.Second)
+		})
+	}
+}
+
+// TestClocksCorrectedDuringRestart: all clocks were set back, so the log seemed to be ahead. Their correction must not count as time
+// that has passed.
+func TestClocksCorrectedDuringRestart(t *testing.T) {
+	c, offsets := newClockCluster(t, 1)
+	n := c.leader()
+	offsets[n].Store(int64(-time.Hour))
+	eventually(t, "a report", func() bool { return n.Status(0).Clocks.LogOffset > time.Minute })
+	n.kill()
+	offsets[n].Store(0)
+	c.restart(n, nil)
+	expectTime(t, c.leader(), 0, 0, time.Minute)
 }
 
 // TestFounderWithWrongClock: three nodes with the same options found a cluster. The one that does so has a wrong clock.

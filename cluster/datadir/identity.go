@@ -39,6 +39,8 @@ type Identity struct {
 	Unused bool `json:"unused,omitempty"`
 	// LeaseMS is the duration in ms of the longest lease that the node may have granted and that may not be over yet.
 	LeaseMS int64 `json:"lease_ms,omitempty"`
+	// AheadUntil is set while the time in the logs is ahead of the clocks. It is when that time will be right, in ms since the epoch.
+	AheadUntil int64 `json:"ahead_until,omitempty"`
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
 	// goes back, so that an old copy of the directory can be told from new stores.
 	StoresCreated int64 `json:"made,omitempty"`

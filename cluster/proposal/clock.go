@@ -1,6 +1,10 @@
 package proposal
 
-import "time"
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/clocks"
+)
 
 // Clocks is the time according to the wall clocks of the cluster's nodes. All times are since the epoch. Any goroutine may call the
 // methods, and they do not wait.
@@ -20,7 +24,7 @@ type clock struct {
 }
 
 // slewShare is the share of the passing time by which timestamps lean towards the wall clocks: one tenth.
-const slewShare = 10
+const slewShare = clocks.SlewShare
 
 func newClock(base int64) *clock {
 	return &clock{now: time.Duration(base) * time.Millisecond}

@@ -140,8 +140,8 @@ func (l *Leadership) Offset() time.Duration {
 	return now - l.clocks.Nearest(now)
 }
 
-// recordInterval is the longest time between two entries of a log that is ahead of the wall clocks, in ms. After a restart of all nodes
-// such a log continues from its last entry, so an idle group would fall behind the busy ones.
+// recordInterval is the longest time between two entries of a log that is ahead of the wall clocks, in ms. After a restart of all nodes,
+// its last entry has to show that it is ahead.
 const recordInterval = 500
 
 // nextEntry returns when the log needs an entry even if nobody proposes one, or 0 for never. due is when the machine wants one, or 0.

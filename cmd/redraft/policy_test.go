@@ -172,7 +172,7 @@ func clusterImports() map[string][]string {
 		"cluster/rollback":            nil,
 		"cluster/join":                {"cluster/datadir", "cluster/event", "cluster/link", "cluster/proposal", "cluster/storage", "cluster/storage/snapshots"},
 		"cluster/committed":           {"cluster/entry", "cluster/storage", "cluster/storage/snapshots"},
-		"cluster/proposal":            {"cluster/entry"},
+		"cluster/proposal":            {"cluster/entry", "cluster/internal/clocks"},
 		"cluster/archive":             {"cluster/fileutil", "cluster/periodic"},
 		"cluster/periodic":            nil,
 		"cluster/link":                {"cluster/periodic"},

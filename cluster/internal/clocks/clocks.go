@@ -9,11 +9,12 @@
 // no majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the right time when
 // one clock is wrong and another node stops. A node that has restarted has no previous Range, and takes that of another member.
 //
-// The package reads no clock. Each time is an offset from the caller's monotonic clock: the time since the epoch, less what that clock
-// shows. Such an offset stays true while time passes.
+// The package reads no clock. Except for AheadUntil, each time is an offset from the caller's monotonic clock: the time since the
+// epoch, less what that clock shows. Such an offset stays true while time passes.
 package clocks
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -117,6 +118,7 @@ func Start(agreed Range, readings []Range, logged time.Duration) time.Duration {
 type Logs struct {
 	Own    time.Duration // in the log of its group
 	Latest time.Duration // the latest in any group, according to all members that have answered
+	Stored time.Duration // the same according to the AheadUntil that this node has stored
 }
 
 // Continue returns the time at which a new leader begins. start is the result of Start.
@@ -124,12 +126,16 @@ type Logs struct {
 // All groups must have the same time, because keys take their deadlines along when their slots move. Usually that is the time of the
 // clocks. If the logs are more than Tolerance from it, the leader continues their time instead:
 //
-//   - If all logs are behind, a jump would expire keys early. One report is no proof of that, since it may have been delayed.
+//   - If all logs are behind, a jump would expire keys early. The latest report counts, since others may have been delayed.
 //   - If its own log is ahead, a time that stood still during the election would fall behind that of the other groups.
 //
-// A log that is right does not follow another one that is ahead, since its keys would expire early.
+// A log that is right does not follow another one that is ahead, since its keys would expire early. Nor does it follow the stored time:
+// the clocks may have been wrong when that was stored.
 func Continue(start time.Duration, logs Logs) time.Duration {
-	if logs.Latest != 0 && (start-logs.Latest > Tolerance || logs.Own-start > Tolerance) {
+	switch {
+	case logs.Own-start > Tolerance:
+		return cmp.Or(logs.Latest, logs.Stored, start)
+	case logs.Latest != 0 && start-logs.Latest > Tolerance:
 		return logs.Latest
 	}
 	return start

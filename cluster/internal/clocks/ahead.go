@@ -1,0 +1,30 @@
+package clocks
+
+// SlewShare is the share of the passing time by which the time of a log approaches the clocks: one tenth.
+const SlewShare = 10
+
+// AheadUntil describes logs that are ahead of the clocks: it is the time at which they will be right. That time stays the same while they
+// approach the clocks, so a node stores it once. After a restart of all nodes, it tells how far the logs have got meanwhile.
+//
+// Zero means that the logs are not ahead. AheadUntil and the times of its methods are in ms since the epoch.
+type AheadUntil int64
+
+// NewAheadUntil returns the AheadUntil of logs that have the time log while the clocks show clock.
+func NewAheadUntil(log, clock int64) AheadUntil {
+	if log-clock <= Tolerance.Milliseconds() {
+		return 0
+	}
+	return AheadUntil(clock + (log-clock)*SlewShare)
+}
+
+// LogTime returns the time of the logs when the clocks show clock.
+func (u AheadUntil) LogTime(clock int64) int64 { return clock + max(0, int64(u)-clock)/SlewShare }
+
+// ClockTime returns what the clocks show when the logs have the time log.
+func (u AheadUntil) ClockTime(log int64) int64 { return log - max(0, int64(u)-log)/(SlewShare-1) }
+
+// Near reports whether u and other differ so little that the cause may be the reading of clocks over the network.
+func (u AheadUntil) Near(other AheadUntil) bool {
+	const noise = 200 // ms of the logs' time
+	return max(u-other, other-u) <= noise*SlewShare
+}
