@@ -26,7 +26,7 @@ type Context struct {
 	canceled bool
 }
 
-// shared is the context of consecutive requests. Once it has ended, it never changes. Package context relies on that: it watches the
+// shared is the context of consecutive requests. Once it has ended, its error stays. Package context relies on that: it watches the
 // parent of a derived context on a goroutine, which may outlive the request.
 type shared struct {
 	*Context
@@ -44,7 +44,7 @@ func New(beforeWait func()) *Context {
 	return c
 }
 
-// Begin starts a request with a timeout and returns its context. After End, that context may end with a later request.
+// Begin starts a request with a timeout and returns its context. Later requests may share that context.
 //
 // The timer may still be set for an earlier request. Then it stays as it is: when it fires too early, expire sets it again. So
 // most requests do not touch it.
