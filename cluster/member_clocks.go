@@ -36,6 +36,7 @@ type memberClocks struct {
 	mu       sync.Mutex // guards changes of agreed, and the following
 	members  int        // their number at the last round
 	founders int        // the number of nodes that have founded the cluster with this one, until they are all members
+	steps    clocks.StepDetector
 }
 
 // clockRound is the result of asking all members for their clocks.
@@ -178,7 +179,13 @@ func (c *memberClocks) storeAheadUntil(r clockRound) {
 	if log == 0 || clock == 0 {
 		return
 	}
-	if until := clocks.NewAheadUntil(log, clock); !until.Near(clocks.AheadUntil(c.node.dir.Identity().AheadUntil)) {
+	until, stored := clocks.NewAheadUntil(log, clock), clocks.AheadUntil(c.node.dir.Identity().AheadUntil)
+	c.mu.Lock()
+	if c.steps.SteppedBack() {
+		until = min(until, stored)
+	}
+	c.mu.Unlock()
+	if !until.Near(stored) {
 		c.node.dir.TrySave(c.node.log, func(id *datadir.Identity) { id.AheadUntil = int64(until) })
 	}
 }
@@ -265,7 +272,9 @@ func (c *memberClocks) agree(r clockRound, members int) {
 	if members >= c.founders {
 		c.founders = 0
 	}
-	agreed := clocks.Agree(*c.agreed.Load(), clocks.Majority(r.readings, max(members, c.founders)), r.remembered)
+	majority := clocks.Majority(r.readings, max(members, c.founders))
+	c.steps.Observe(majority, members)
+	agreed := clocks.Agree(*c.agreed.Load(), majority, r.remembered)
 	c.agreed.Store(&agreed)
 	if c.members > 0 && members > c.members {
 		c.allowSkip()

@@ -267,14 +267,14 @@ func TestRestartKeepsTimeThatIsAhead(t *testing.T) {
 }
 
 // TestClocksCorrectedDuringRestart: all clocks were set back, so the log seemed to be ahead. Their correction must not count as time
-// that has passed.
+// that has passed, even if it leaves them a little behind.
 func TestClocksCorrectedDuringRestart(t *testing.T) {
 	c, offsets := newClockCluster(t, 1)
 	n := c.leader()
 	offsets[n].Store(int64(-time.Hour))
 	eventually(t, "a report", func() bool { return n.Status(0).Clocks.LogOffset > time.Minute })
 	n.kill()
-	offsets[n].Store(0)
+	offsets[n].Store(int64(-20 * time.Second))
 	c.restart(n, nil)
 	expectTime(t, c.leader(), 0, 0, time.Minute)
 }

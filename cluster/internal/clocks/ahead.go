@@ -28,3 +28,22 @@ func (u AheadUntil) Near(other AheadUntil) bool {
 	const noise = 200 // ms of the logs' time
 	return max(u-other, other-u) <= noise*SlewShare
 }
+
+// StepDetector notices that most clocks have been set back. The logs then seem to be ahead, but the clocks may be wrong. If a node stored
+// that AheadUntil, a correction of the clocks during a restart would count as time that has passed. The zero value is ready for use.
+type StepDetector struct {
+	last    Range // the last narrow result of Majority
+	members int   // their number at that time
+	stepped bool
+}
+
+// Observe takes a result of Majority. A change that comes with new members is no step: they have outvoted the first node's clock.
+func (d *StepDetector) Observe(majority Range, members int) {
+	if majority.Narrow() {
+		d.stepped = d.stepped || members == d.members && d.last.Ahead(majority) > Tolerance
+		d.last, d.members = majority, members
+	}
+}
+
+// SteppedBack reports whether most clocks have ever been set back.
+func (d *StepDetector) SteppedBack() bool { return d.stepped }
