@@ -120,11 +120,14 @@ type proposalContext struct {
 	mu      sync.Mutex // a request may go to several groups, each on a goroutine of its own
 }
 
+// Began returns when the request began.
+func (c *proposalContext) Began() time.Time { return c.session.deadline.Began() }
+
 // Withdrawn is dropsWrite for a frame that the cluster is about to send late, or again.
 func (c *proposalContext) Withdrawn() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.session.noteDelay(c.session.deadline.Began())
+	c.session.noteDelay(c.Began())
 	return c.session.dropsWrite()
 }
 
