@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/clocks"
 )
 
 // Leadership is one uninterrupted time in which this node leads a Raft group, according to Raft's notices.
@@ -105,7 +107,7 @@ func (l *Leadership) catchUp(timestamp int64) {
 }
 
 // smallOffset is the largest difference from the time of Clocks that needs no care. It is gone within ten seconds (see slewShare).
-const smallOffset = time.Second
+const smallOffset = clocks.Tolerance
 
 // skipTarget returns Clocks.SkipTo as a timestamp, or 0 if there is no lag to skip.
 func (l *Leadership) skipTarget() int64 {
