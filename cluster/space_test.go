@@ -37,6 +37,9 @@ func TestLogBounded(t *testing.T) {
 			}
 			g := n.groups()[0]
 			eventually(t, "the log to be compacted", func() bool {
+				if errs := n.fatalErrors(); len(errs) > 0 {
+					t.Fatalf("the node has ended: %v", errs)
+				}
 				var held int64
 				var l raft.Log
 				first, _ := g.logs.FirstIndex()

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"io/fs"
 	"sync"
 
@@ -36,9 +37,15 @@ func (c *closable) LastIndex() (index uint64, err error) {
 	return index, err
 }
 
-// GetLog implements raft.LogStore.
+// GetLog implements raft.LogStore. raft-wal may close a segment that it removes while a read is still under way. As the backend is open,
+// a closed file means that the entry was removed, and not that the disk has failed.
 func (c *closable) GetLog(index uint64, e *raft.Log) error {
-	return c.use(func(b Backend) error { return b.GetLog(index, e) })
+	return c.use(func(b Backend) error {
+		if err := b.GetLog(index, e); !errors.Is(err, fs.ErrClosed) {
+			return err
+		}
+		return raft.ErrLogNotFound
+	})
 }
 
 // StoreLog implements raft.LogStore.
