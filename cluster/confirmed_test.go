@@ -59,10 +59,7 @@ func TestEmptiedFounder(t *testing.T) {
 	for _, n := range []*testNode{c.add(nil), c.add(nil)} {
 		eventually(t, "the vote of a new node", func() bool { return n.Status(0).Voter })
 	}
-	eventually(t, "a write", func() bool { // a busy machine may cause an election
-		_, err := c.leader().Propose(testContext(t), 0, [][]byte{[]byte("a=1")}, nil)
-		return err == nil
-	})
+	c.put("a=1")
 	addr, id := first.Addr(), first.ID()
 	first.empty()
 	c.restart(first, func(o *Options) {
@@ -104,7 +101,7 @@ func TestEmptiedVoterWithRemovedNodes(t *testing.T) {
 			return !member
 		})
 	}
-	c.leader().put("a=1")
+	c.put("a=1")
 	id := emptied.ID()
 	emptied.empty()
 	c.restart(emptied, func(o *Options) {
@@ -137,7 +134,7 @@ func TestRemovedVoterJoinsWithOldID(t *testing.T) {
 	n := c.followers()[0]
 	addr, id := n.Addr(), n.ID()
 	for range 2 * maxAppendEntries {
-		c.leader().put("b=1")
+		c.put("b=1")
 	}
 	n.empty()
 	eventually(t, "the removal of the node", func() bool {

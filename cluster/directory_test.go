@@ -84,7 +84,7 @@ func TestRestartJoinsItself(t *testing.T) {
 	n := c.nodes[0]
 	n.kill()
 	c.restart(n, func(o *Options) { o.Join = func(context.Context, AskFunc) (string, error) { return o.Listen, nil } })
-	c.leader().put("a=1")
+	c.put("a=1")
 }
 
 func TestJoinWaitsForTheCluster(t *testing.T) {

@@ -44,7 +44,7 @@ func TestFirstData(t *testing.T) {
 		t.Errorf("the machine has the address %q for the first node", got)
 	}
 	second := c.add(nil)
-	if err := second.WaitApplied(testContext(t), 0, c.leader().put("later=write")); err != nil {
+	if err := second.WaitApplied(testContext(t), 0, c.put("later=write")); err != nil {
 		t.Fatal(err)
 	}
 	first.kill()
@@ -115,7 +115,7 @@ func TestFirstDataThenJoin(t *testing.T) {
 	c := newTestCluster(t, 1, nil)
 	dir := crashedAt(t, "replaced").Dir
 	n := c.add(func(o *Options) { o.Dir = dir })
-	if err := n.WaitApplied(testContext(t), 0, c.leader().put("a=b")); err != nil {
+	if err := n.WaitApplied(testContext(t), 0, c.put("a=b")); err != nil {
 		t.Fatal(err)
 	}
 	if id := n.dir.Identity(); valueOf(n, "first") != "" || id.Loading != nil || id.Origin != nil {

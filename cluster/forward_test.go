@@ -56,7 +56,7 @@ func newRequestCluster(t *testing.T, n int, tune func(*Options), handle func(pro
 // raiseToRequests raises the feature level of the cluster to levelRequests.
 func (c *testCluster) raiseToRequests() {
 	c.t.Helper()
-	c.leader().put(string(testLevelItem(levelRequests)))
+	c.put(string(testLevelItem(levelRequests)))
 	for _, n := range c.nodes {
 		eventually(c.t, "the feature level to rise", n.groups()[0].knowsRequests)
 	}

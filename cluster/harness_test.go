@@ -258,6 +258,23 @@ func (c *testCluster) followers() []*testNode {
 	return out
 }
 
+// put proposes an item on the leader and returns the index of its entry. If a busy machine costs the leader its term, put proposes the
+// item again, so it may be applied twice. Any other error fails the test.
+func (c *testCluster) put(item string) (index uint64) {
+	c.t.Helper()
+	eventually(c.t, "a leader that stays", func() bool {
+		n := c.leader()
+		term := n.Status(0).Term
+		var err error
+		index, err = n.Propose(testContext(c.t), 0, [][]byte{[]byte(item)}, nil)
+		if now := n.Status(0); err != nil && now.Ready && now.Term == term {
+			c.t.Fatalf("proposing %s: %v", item, err)
+		}
+		return err == nil
+	})
+	return index
+}
+
 // put proposes an item on a node and returns the index of its entry. The test fails if the proposal does.
 func (n *testNode) put(item string) uint64 {
 	n.t.Helper()

@@ -25,7 +25,7 @@ func TestSnapshotDamagedOnTheWay(t *testing.T) {
 		}
 	})
 	f := c.followers()[0]
-	last := c.leader().put("acknowledged=1")
+	last := c.put("acknowledged=1")
 	eventually(t, "the follower to apply the write", func() bool { return f.Status(0).Applied >= last })
 	c.requireSnapshot(f)
 	c.net.heal(f.Addr())
@@ -44,7 +44,7 @@ func TestNewestSnapshotDoesNotLoad(t *testing.T) {
 	if err := f.TakeSnapshot(testContext(t), 0); err != nil {
 		t.Fatal(err)
 	}
-	last := c.leader().put("acknowledged=1")
+	last := c.put("acknowledged=1")
 	eventually(t, "the follower to apply the write", func() bool { return f.Status(0).Applied >= last })
 	f.machine.mu.Lock()
 	f.machine.maxLoadable = last

@@ -195,7 +195,7 @@ func TestLeaderStopsInMidSnapshot(t *testing.T) {
 		n.machine.disableHistory()
 	}
 	for i := range 4 {
-		c.leader().put(fmt.Sprintf("large%d=%s", i, strings.Repeat("x", 1<<18)))
+		c.put(fmt.Sprintf("large%d=%s", i, strings.Repeat("x", 1<<18)))
 	}
 	c.requireSnapshot(f)
 	leader := c.leader(f)

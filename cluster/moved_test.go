@@ -31,7 +31,7 @@ func (c *testCluster) checkAddresses() {
 		}
 		return true
 	})
-	c.leader().put("b=2")
+	c.put("b=2")
 	c.checkEqual()
 	for _, n := range c.nodes {
 		if errs := n.fatalErrors(); len(errs) > 0 {
@@ -51,7 +51,7 @@ func TestAllNodesMove(t *testing.T) {
 
 func testAllNodesMove(t *testing.T, size int) {
 	c := newTestCluster(t, size, nil)
-	c.leader().put("a=1")
+	c.put("a=1")
 	c.stopAll()
 	c.net.joinWhileRunning = true
 	last := c.nodes[0]
@@ -74,7 +74,7 @@ func testAllNodesMove(t *testing.T, size int) {
 func TestNodesExchangeAddresses(t *testing.T) {
 	changesAddresses(t)
 	c := newTestCluster(t, 3, nil)
-	c.leader().put("a=1")
+	c.put("a=1")
 	addrs := c.stopAll()
 	for i, n := range c.nodes {
 		c.restart(n, func(o *Options) { o.Listen = addrs[(i+1)%len(addrs)] })

@@ -34,7 +34,7 @@ func (c *testCluster) startWithoutJoin(n *testNode, id string, tune func(*Option
 // as that member.
 func TestRecall(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
-	c.leader().put("a=1")
+	c.put("a=1")
 	for _, keepsID := range []bool{false, true} {
 		for _, pick := range []func() *testNode{func() *testNode { return c.followers()[0] }, func() *testNode { return c.leader() }} {
 			n := pick()
@@ -60,7 +60,7 @@ func TestRecall(t *testing.T) {
 // TestRecallSurvivesCrash: a node that was claimed and has crashed must join at its next start, although it hears no call then.
 func TestRecallSurvivesCrash(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
-	c.leader().put("a=1")
+	c.put("a=1")
 	n, crash := c.followers()[0], errors.New("crash")
 	r := <-c.startWithoutJoin(n, "", func(o *Options) { o.onRecoveryStep = func(string) error { return crash } })
 	if !errors.Is(r.err, crash) {

@@ -264,7 +264,7 @@ func TestAbandonedProposal(t *testing.T) {
 	for _, f := range c.nodes {
 		c.net.heal(f.Addr())
 	}
-	c.leader().put("b=1")
+	c.put("b=1")
 	if got := sink.applied(); len(got) != 0 {
 		t.Errorf("the machine used the sink of an abandoned proposal for %v", got)
 	}

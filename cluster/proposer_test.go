@@ -85,7 +85,7 @@ func TestLongReplay(t *testing.T) {
 	eventually(t, "the first entry of the term to be in flight", p.HasInFlight)
 	p.Expire(time.Now().Add(proposal.Timeout + time.Second))
 	m.applying.Unlock()
-	c.leader().put("b=2")
+	c.put("b=2")
 	if got := c.readFrom(n, "a"); got != "1" {
 		t.Errorf("a = %q after the start, want 1", got)
 	}

@@ -189,7 +189,7 @@ func TestEmptiedLeader(t *testing.T) {
 // as if its directory had been emptied. Otherwise it must refuse to start, and change nothing.
 func TestDamagedIdentity(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
-	c.leader().put("a=1")
+	c.put("a=1")
 	for _, damage := range []func([]byte) []byte{
 		func([]byte) []byte { return []byte{} },
 		func(b []byte) []byte { return make([]byte, len(b)) },
@@ -319,7 +319,7 @@ func TestRecoveredVote(t *testing.T) {
 // TestHealthyStartNeedsNoOthers: a node without signs of damage must start while all other nodes are stopped.
 func TestHealthyStartNeedsNoOthers(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
-	c.leader().put("a=1")
+	c.put("a=1")
 	for _, n := range c.nodes {
 		n.kill()
 	}

@@ -42,7 +42,7 @@ func TestGiveUpCluster(t *testing.T) {
 				corrupt(t, filepath.Join(n.options.Dir, "group-0", "log"), test.damage)
 			}
 			c := newTestCluster(t, 1, nil)
-			c.leader().put("a=1")
+			c.put("a=1")
 			start := func() (*testNode, error) {
 				o := n.options
 				machine := newTestMachine()

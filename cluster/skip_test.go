@@ -67,7 +67,7 @@ func TestSkippedEntry(t *testing.T) {
 	c.restart(c.nodes[0], skip(name))
 	c.restart(c.nodes[1], skip(name))
 	c.restart(c.nodes[2], nil)
-	c.leader().put("b=2")
+	c.put("b=2")
 	c.add(nil)
 	for _, n := range c.nodes {
 		eventually(t, "every node to skip the entry", func() bool { return n.state() == "map[a:1 b:2] ["+name+"]" })
@@ -81,7 +81,7 @@ func TestSkippedEntry(t *testing.T) {
 	for _, n := range c.nodes {
 		c.restart(n, func(o *Options) { o.SkipEntries = nil })
 	}
-	c.leader().put("c=3")
+	c.put("c=3")
 }
 
 // TestSkipNeedsMajority: only one of three nodes is told to skip an entry. The entry must not be skipped.
@@ -132,7 +132,7 @@ func TestSkippedElsewhere(t *testing.T) {
 		t.Errorf("the third node stopped with %v, want an error that names the entry and asks for a restart", err)
 	}
 	third.kill()
-	c.leader().put("b=2")
+	c.put("b=2")
 	c.restart(third, nil)
 	for _, n := range c.nodes {
 		eventually(t, "every node to have the state without the entry", func() bool { return n.state() == "map[a:1 b:2] ["+name+"]" })
@@ -222,7 +222,7 @@ func TestJoinAfterAllVotersWereReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	first.kill()
-	c.leader().put("late=1")
+	c.put("late=1")
 	third := c.add(nil)
 	eventually(t, "the third node to catch up", func() bool { return third.machine.get("late") == "1" })
 }

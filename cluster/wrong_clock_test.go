@@ -136,7 +136,7 @@ func TestRestartedFollowerKnowsTheTime(t *testing.T) {
 	const downtime = 20 * noticeableDrift
 	c := newTestCluster(t, 3, nil)
 	f := c.followers()[0]
-	c.leader().put("a=1")
+	c.put("a=1")
 	f.kill()
 	time.Sleep(downtime)
 	c.restart(f, nil)
