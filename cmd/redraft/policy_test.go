@@ -114,7 +114,8 @@ func allowedImports() map[string][]string {
 		"cmd/faults":           {"cmd/faults/*"}, // it uses the program only from outside
 		"cmd/faults/history":   nil,
 		"cmd/faults/network":   nil,
-		"cmd/faults/node":      {"fsm/redistest"},
+		"cmd/faults/node":      {"cmd/internal/suspend", "fsm/redistest"},
+		"cmd/internal/suspend": nil,
 	}
 	maps.Copy(all, serverImports())
 	maps.Copy(all, clusterImports())

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cmd/internal/suspend"
 )
 
 // TestSubscribersEverywhere runs subscribers and publishers on all nodes. Meanwhile, leadership is transferred, and the leader is
@@ -100,10 +102,14 @@ func TestSubscribeMissesOldMessages(t *testing.T) {
 	}
 }
 
+// sendSignal sends a signal to a node. After SIGSTOP, it waits until the node has stopped.
 func sendSignal(t *testing.T, p *process, s syscall.Signal) {
 	t.Helper()
 	if err := p.cmd.Process.Signal(s); err != nil {
 		t.Fatal(err)
+	}
+	if s == syscall.SIGSTOP {
+		suspend.Await(p.cmd.Process.Pid)
 	}
 }
 

@@ -322,8 +322,8 @@ func (r relayCase) memberHangs(t *testing.T) {
 	watcher.run("WATCH @n", "OK")
 	tracker.run("GET @n", "3")
 	writer.run("WATCH @w", "OK") // so that it has a stream already
-	r.signal(r.home, syscall.SIGSTOP)
-	defer r.signal(r.home, syscall.SIGCONT)
+	sendSignal(t, r.home, syscall.SIGSTOP)
+	defer sendSignal(t, r.home, syscall.SIGCONT)
 	writer.send("INCR @w")
 	reader.run("GET @n", "3")
 	if got := writer.reply(); got != "UNCERTAIN" && got != "1" { // 1 if this test was so slow that the origin knew
@@ -340,12 +340,6 @@ func (r relayCase) memberHangs(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-func (r relayCase) signal(p *process, signal syscall.Signal) {
-	if err := p.cmd.Process.Signal(signal); err != nil {
-		r.t.Error(err)
-	}
 }
 
 // memberDies: the idle streams to a member that was killed must not make the next write uncertain.
@@ -390,7 +384,7 @@ func (r relayCase) memberStops(t *testing.T) {
 	r.settle()
 	c := r.dial(t, r.origin)
 	c.run("INCR @counter", "1")
-	r.signal(r.home, syscall.SIGTERM)
+	sendSignal(t, r.home, syscall.SIGTERM)
 	for i, after := 2, 0; after < 20; i++ {
 		if c.run("INCR @counter", strconv.Itoa(i)); len(r.running()) < len(r.nodes) {
 			after++

@@ -149,7 +149,7 @@ func (n *Node) Dump() {
 	}
 }
 
-// Suspend suspends the process until Thaw.
+// Suspend suspends the process until Resume.
 func (n *Node) Suspend() { n.signal(syscall.SIGSTOP, true) }
 
 // Resume resumes the process.

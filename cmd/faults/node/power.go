@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/redraftdb/redraft/cmd/internal/suspend"
 )
 
 // MountBlockDisk mounts an ext4 file system on a new block device at the data directory, so that the node can lose its power. The
@@ -68,6 +70,9 @@ const (
 // it has overwritten, some sectors are new, chosen by rnd. It needs MountBlockDisk.
 func (n *Node) LosePower(rnd *rand.Rand) error {
 	n.Suspend() // it must not notice that its disk goes away
+	if !n.Ended() {
+		suspend.Await(n.cmd.Process.Pid)
+	}
 	written, err := n.readAll()
 	if err != nil {
 		return err
