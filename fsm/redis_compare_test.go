@@ -13,7 +13,7 @@ import (
 func compareBeforeNextCommand(s *command.Spec) bool {
 	switch s.FullName() {
 	case "scan", "hscan", "sscan", "randomkey", "hrandfield", "hgetall", "hkeys", "hvals", "srandmember",
-		"zscan", "zrandmember":
+		"zscan", "zrandmember", "object|idletime":
 		return true
 	}
 	return false
@@ -22,7 +22,7 @@ func compareBeforeNextCommand(s *command.Spec) bool {
 // compareStep fails the test unless the replies to a command are equivalent.
 func (d *differential) compareStep(c *redisClient, s *step) {
 	d.Helper()
-	if errorLine(s.ours) == errorLine(s.theirs) {
+	if errorLine(s.ours, s.words) == errorLine(s.theirs, s.words) {
 		return
 	}
 	if s.ours[0] != '-' && s.theirs[0] != '-' && d.equivalentReplies(c, s) {
@@ -31,13 +31,18 @@ func (d *differential) compareStep(c *redisClient, s *step) {
 	d.fail(s, "%v: got\n%.1000s\nRedis replies\n%.1000s", s, s.ours, s.theirs)
 }
 
-// errorLine returns a reply, or a normalized error. If redis-server repeats an option in an error, it leaves out
-// what follows a zero byte, and replaces line breaks.
-func errorLine(answer string) string {
+// errorLine returns a reply, or a normalized error. If redis-server repeats one of the words in an error, it leaves out
+// what follows a zero byte in that word, and replaces line breaks.
+func errorLine(answer string, words []string) string {
 	if answer[0] != '-' {
 		return answer
 	}
-	answer, _, _ = strings.Cut(answer, "\x00")
+	for _, word := range words {
+		if head, _, found := strings.Cut(word, "\x00"); found {
+			answer = strings.ReplaceAll(answer, "'"+word+"'", "'"+head+"'")
+		}
+	}
+	answer, _, _ = strings.Cut(answer, "\x00") // a word without quotes ends the error
 	return strings.TrimRight(strings.Map(func(c rune) rune {
 		if c == '\r' || c == '\n' {
 			return ' '
@@ -45,6 +50,9 @@ func errorLine(answer string) string {
 		return c
 	}, answer), " ")
 }
+
+// sharedObject is the reply of redis-server to OBJECT REFCOUNT for a small integer. All keys with that value share one object.
+const sharedObject = ":2147483647\n"
 
 // equivalentReplies compares replies that may differ between two servers with the same data, such as times and random members.
 func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
@@ -54,9 +62,10 @@ func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
 	case "pttl", "pexpiretime":
 		return near(s.ours, s.theirs, 10_000)
 	case "object|idletime":
-		return near(s.ours, s.theirs, 10) // in seconds, by two different clocks
+		// In seconds, by two different clocks. The idle time of a shared object says nothing about the key.
+		return near(s.ours, s.theirs, 10) || s.ours[0] == ':' && c.ask("OBJECT", "REFCOUNT", s.words[2]) == sharedObject
 	case "object|refcount":
-		return s.theirs == ":2147483647\n" && s.ours == ":1\n" // Redis shares the objects of small integers
+		return s.theirs == sharedObject && s.ours == ":1\n"
 	case "dump":
 		return s.ours[0] == '"' && s.theirs[0] == '"' // TestDumpAndRedis compares the values
 	case "memory|usage":

@@ -236,7 +236,7 @@ func (d *differential) compareDatabase(c *redisClient, db int) {
 	d.compareStep(c, &size)
 	for _, line := range elements(d.log.ask("KEYS", "*"), 1) {
 		key, _ := unquote(line)
-		for _, words := range [][]string{{"OBJECT", "ENCODING", key}, {"PTTL", key}, {"GET", key}, {"HGETALL", key}, {"LRANGE", key, "0", "-1"},
+		for _, words := range [][]string{{"OBJECT", "ENCODING", key}, {"PEXPIRETIME", key}, {"GET", key}, {"HGETALL", key}, {"LRANGE", key, "0", "-1"},
 			{"SMEMBERS", key}, {"ZRANGE", key, "0", "-1", "WITHSCORES"}, {"XRANGE", key, "-", "+"},
 			{"XINFO", "STREAM", key, "FULL", "COUNT", "0"}} {
 			s := step{db: db, words: words, spec: d.accepted(words)}
