@@ -38,13 +38,18 @@ func interrupt(srv *Server) *outage {
 }
 
 // during calls send, which causes a request. While that hangs it calls meanwhile, and lets more than testElection pass.
-func (o *outage) during(send, meanwhile func()) {
+func (o *outage) during(t *testing.T, send, meanwhile func()) {
+	t.Helper()
 	ended := make(chan struct{})
 	o.mu.Lock()
 	o.ended = ended
 	o.mu.Unlock()
 	send()
-	<-o.hanging
+	select {
+	case <-o.hanging:
+	case <-time.After(time.Minute):
+		t.Fatal("no request has reached the cluster")
+	}
 	time.Sleep(2 * testElection)
 	meanwhile()
 	o.mu.Lock()
@@ -209,7 +214,7 @@ func TestWriteOfClientThatLeftIsDropped(t *testing.T) {
 			p.leader.expect("RPUSH {foo}list a", ":1")
 			for kind, pipeline := range writes {
 				c, _ := p.connect()
-				p.outage.during(func() { c.write(pipeline, requests("CONFIG SET slowlog-max-len 7", "SET {foo}behind 1")) }, c.closeWrite)
+				p.outage.during(t, func() { c.write(pipeline, requests("CONFIG SET slowlog-max-len 7", "SET {foo}behind 1")) }, c.closeWrite)
 				c.rest()
 				if got := p.leader.do("DEL foo {foo}behind"); got != ":0" || p.srv.config.Int("slowlog-max-len") == 7 {
 					t.Fatalf("%s: commands have run after the client has left: DEL returns %s", kind, got)
@@ -229,7 +234,7 @@ func TestWaitingWriteIsKept(t *testing.T) {
 				for _, limit := range []time.Duration{testElection, time.Hour} {
 					p.srv.settings.election.Store(int64(limit))
 					c, _ := p.connect()
-					p.outage.during(func() { c.write(pipeline, requests("SET {foo}behind 1", "ECHO end")) }, func() {
+					p.outage.during(t, func() { c.write(pipeline, requests("SET {foo}behind 1", "ECHO end")) }, func() {
 						if limit == time.Hour {
 							c.closeWrite()
 						}
@@ -254,7 +259,7 @@ func TestWriteBehindLateCommitIsDropped(t *testing.T) {
 			p.srv.settings.election.Store(int64(testElection))
 			p.outage.applies = true
 			c, _ := p.connect()
-			p.outage.during(func() { c.send("INCR foo", "PING", "INCR foo", "PING") }, c.closeWrite)
+			p.outage.during(t, func() { c.send("INCR foo", "PING", "INCR foo", "PING") }, c.closeWrite)
 			c.expectReplies(":1", "+PONG", "-"+errNoLeader)
 			c.expectClosed()
 			p.leader.expect("GET foo", "1")
@@ -269,7 +274,7 @@ func TestWriteOfKilledClientIsDropped(t *testing.T) {
 			killer := p.dial()
 			for _, first := range []string{"INCR foo", "GET foo"} {
 				c, s := p.connect()
-				p.outage.during(func() { c.send(first, "PING", "INCR foo") }, func() { killer.expect(fmt.Sprint("CLIENT KILL ID ", s.id), ":1") })
+				p.outage.during(t, func() { c.send(first, "PING", "INCR foo") }, func() { killer.expect(fmt.Sprint("CLIENT KILL ID ", s.id), ":1") })
 				eventually(t, "the session to end", func() bool { return p.srv.sessions.get(s.id) == nil })
 				p.leader.expect("EXISTS foo", ":0")
 			}
@@ -293,7 +298,7 @@ func TestLongWaitIsForgotten(t *testing.T) {
 	n := start(t)
 	n.srv.settings.election.Store(int64(testElection))
 	c := n.dial()
-	interrupt(n.srv).during(func() { c.send("INCR a") }, func() {})
+	interrupt(n.srv).during(t, func() { c.send("INCR a") }, func() {})
 	c.expectReplies(":1")
 	n.delayLog(testElection) // so that the end has arrived before the last write
 	c.send("INCR a", "PING", "INCR a")
@@ -310,7 +315,7 @@ func TestEndBehindUnreadCommands(t *testing.T) {
 	limits := *n.srv.connLimits.Load()
 	limits.MaxQuery = 100
 	n.srv.cronPaused.Store(true) // the tick would restore the limits
-	p.outage.during(func() { c.send("INCR a") }, func() {
+	p.outage.during(t, func() { c.send("INCR a") }, func() {
 		n.srv.connLimits.Store(&limits)
 		c.write(strings.Repeat(requests("INCR a"), 1000))
 		c.closeWrite()
