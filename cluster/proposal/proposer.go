@@ -257,7 +257,11 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 		if to := l.skipTarget(); to != 0 && p.allApplied(l) && p.group.Due() == 0 {
 			l.catchUp(to)
 		}
-		tick, sleep = l.tickDue(l.nextEntry(p.group.Due(), p.group.Clock()))
+		recorded := p.group.Clock()
+		if !p.space.HasRoom(0, 0, nil) {
+			recorded = l.Now() // put off an entry that would only record the time, or it would fill the disks
+		}
+		tick, sleep = l.tickDue(l.nextEntry(p.group.Due(), recorded))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
