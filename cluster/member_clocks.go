@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +19,7 @@ const (
 	// clockGracePeriod is how long a new leader waits for the remaining clocks when it has enough of them. Meanwhile Raft brings the
 	// first entry of the term to the disks.
 	clockGracePeriod = 20 * time.Millisecond
-	// clockRetryPause is the pause before a new leader asks again, if no other node has answered.
+	// clockRetryPause is the pause before a new leader asks again, if too few nodes have answered.
 	clockRetryPause = 50 * time.Millisecond
 	// skipPeriod is how long a log that lags may skip to the agreed time. It begins with a join or an election.
 	skipPeriod = time.Minute
@@ -63,6 +64,17 @@ func (r *clockRound) add(a clockAnswer) {
 	}
 }
 
+// hasMostOf reports whether a majority of servers has answered.
+func (r *clockRound) hasMostOf(servers []raft.Server) bool {
+	answered := 0
+	for _, s := range servers {
+		if slices.ContainsFunc(r.members, func(m raft.Server) bool { return m.ID == s.ID }) {
+			answered++
+		}
+	}
+	return answered > len(servers)/2
+}
+
 func newMemberClocks(n *Node) *memberClocks {
 	c, unknown := &memberClocks{node: n, origin: time.Now()}, clocks.Unknown()
 	c.agreed.Store(&unknown)
@@ -105,7 +117,8 @@ func (c *memberClocks) allowSkip() { c.skipUntil.Store(int64(c.elapsed() + skipP
 
 // start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest one in its log.
 //
-// A node that has just started may know no clock but its own. Then start waits for another one, or for the end of the leadership.
+// A node that has just started may not know the agreed time, and the majority of a data group may be a minority with wrong clocks. Then
+// start waits for the clocks of most voters of group 0, without which this node serves no client anyway, or for the end of the leadership.
 func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int64 {
 	root := c.node.groups()
 	if len(root) == 0 {
@@ -116,7 +129,7 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 	}
 	for {
 		r := c.ask(g, root[0], len(g.members.voters())/2+1, l.Ended())
-		if c.agreed.Load().Known() || len(r.readings) > 1 || root[0].members.isOnlyVoter() {
+		if c.agreed.Load().Known() || r.hasMostOf(root[0].members.voters()) {
 			return max(newest, c.firstTimestamp(g, root[0], newest, r))
 		}
 		select {

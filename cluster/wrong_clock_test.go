@@ -162,6 +162,28 @@ func TestRestartWithWrongClock(t *testing.T) {
 	}
 }
 
+// TestWrongClocksStartFirst: two of five nodes have wrong clocks, and are the first to return after all have stopped. They can elect a
+// leader in their data group, but must not set its time.
+func TestWrongClocksStartFirst(t *testing.T) {
+	c, offsets := newClockCluster(t, 5)
+	wrong, right := c.nodes[:2], c.nodes[2:]
+	g := newTestGroup(t, 1, wrong...)
+	for _, n := range c.nodes {
+		n.kill()
+	}
+	for _, n := range wrong {
+		offsets[n].Store(int64(time.Hour))
+		c.restart(n, nil)
+		g.mustOpen(n, false)
+	}
+	eventually(t, "an election", func() bool { return wrong[0].Status(g.number).LeaderID != "" })
+	time.Sleep(3 * heartbeatDefault) // the leader asks for the clocks
+	for _, n := range right {
+		c.restart(n, nil)
+	}
+	expectTime(t, g.put(c, "b=1"), g.number, 0, time.Minute)
+}
+
 // TestRestartedNodeLearnsAgreedTime: one node is down, and another restarts with a clock that is a little behind. The two clocks cannot
 // tell it which is right, but the node that has kept running remembers the agreed time.
 func TestRestartedNodeLearnsAgreedTime(t *testing.T) {
@@ -241,6 +263,23 @@ func TestIdleLogRecordsTimeThatIsAhead(t *testing.T) {
 	m := newOffsetCluster(t, time.Hour, nil, nil).leader().machine
 	later := m.Clock() + 3000
 	eventually(t, "an entry without a write", func() bool { return m.Clock() > later })
+}
+
+// TestTimeIsNotRecordedOnFullDisk: the entries of an idle log that is ahead must pause while the disks are full, or they would end the nodes.
+func TestTimeIsNotRecordedOnFullDisk(t *testing.T) {
+	disk := &testVolume{total: 32 << 20, free: 1 << 40}
+	c := newOffsetCluster(t, time.Hour, func(o *Options) { o.statVolume = disk.stat }, nil)
+	m := c.leader().machine
+	getsEntries := func() bool {
+		before := m.Clock()
+		time.Sleep(1500 * time.Millisecond)
+		return m.Clock() > before
+	}
+	eventually(t, "entries without a write", getsEntries)
+	disk.now.Store(1)
+	eventually(t, "the entries to stop", func() bool { return !getsEntries() })
+	disk.now.Store(0)
+	eventually(t, "the entries to resume", getsEntries)
 }
 
 // TestRestartKeepsTimeThatIsAhead: the time of a log that is ahead must go on while all nodes are down, or groups that have stopped at
