@@ -37,7 +37,7 @@ const (
 
 	// NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 	//
-	// Level 6 is not final: no release has it yet.
+	// Level 6 is final: versions with it are in use. A further change needs level 7.
 	NewestLevel = levelSafeguards
 )
 
