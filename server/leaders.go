@@ -17,8 +17,8 @@ import (
 // leaderSearchTimeout limits one round of such requests.
 const leaderSearchTimeout = 900 * time.Millisecond
 
-// inheritingRounds is for how many rounds after it has caught up a node asks the others whether a group without a leader is lost. It
-// cannot know how long the group has had none before its start.
+// inheritingRounds is the number of rounds in which a node that has just caught up asks the others whether a group is lost. The node
+// itself cannot know how long the group was without a leader before the node started.
 const inheritingRounds = 3
 
 // leaderSearches has the results of the last round.

@@ -37,8 +37,8 @@ func (c *closable) LastIndex() (index uint64, err error) {
 	return index, err
 }
 
-// GetLog implements raft.LogStore. raft-wal may close a segment that it removes while a read is still under way. As the backend is open,
-// a closed file means that the entry was removed, and not that the disk has failed.
+// GetLog implements raft.LogStore. raft-wal may close a segment that it removes while a read is still under way. Close waits for reads,
+// so a closed file can only mean that the entry was removed. It is no failure of the disk.
 func (c *closable) GetLog(index uint64, e *raft.Log) error {
 	return c.use(func(b Backend) error {
 		if err := b.GetLog(index, e); !errors.Is(err, fs.ErrClosed) {

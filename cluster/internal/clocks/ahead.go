@@ -29,11 +29,13 @@ func (u AheadUntil) Near(other AheadUntil) bool {
 	return max(u-other, other-u) <= noise*SlewShare
 }
 
-// StepDetector notices that most clocks have been set back. The logs then seem to be ahead, but the clocks may be wrong. If a node stored
-// that AheadUntil, a correction of the clocks during a restart would count as time that has passed. The zero value is ready for use.
+// StepDetector notices that most clocks have been set back. The logs then seem to be ahead, but the clocks may be wrong. A node must not
+// compute AheadUntil from them: if they were corrected during a restart, the correction would count as time that has passed.
+//
+// The zero value is ready for use.
 type StepDetector struct {
 	last    Range // the last narrow result of Majority
-	members int   // their number at that time
+	members int   // how many members there were then
 	stepped bool
 }
 
@@ -45,5 +47,5 @@ func (d *StepDetector) Observe(majority Range, members int) {
 	}
 }
 
-// SteppedBack reports whether most clocks have ever been set back.
+// SteppedBack reports whether most clocks have been set back by more than Tolerance. Once true, it stays true.
 func (d *StepDetector) SteppedBack() bool { return d.stepped }
