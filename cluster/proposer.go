@@ -33,12 +33,11 @@ func (g proposalGroup) NotLeader() error { return g.notLeader() }
 // BeginTerm starts the clock of a leadership, from the newest timestamp that is known and the clocks of the members. If the log
 // holds no command at all, the first entry has the items that begin the cluster's history.
 func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err error) {
-	newest := g.machine.Clock()
 	last, found, err := g.stores.lastTimestamp()
 	if err != nil {
 		return nil, err
 	}
-	newest = max(newest, last)
+	newest := max(last, g.machine.Clock()) // read after the log, so that it covers the entries that were compacted meanwhile
 	if !found && newest == 0 {
 		items = g.initialItems()
 	}

@@ -78,13 +78,13 @@ func (l *Log) LastCommand() (e raft.Log, ok bool, err error) {
 		return e, false, err
 	}
 	for i := last; i >= max(first, 1); i-- {
-		if err := l.GetLog(i, &e); err != nil {
+		switch err := l.GetLog(i, &e); {
+		case errors.Is(err, raft.ErrLogNotFound): // removed meanwhile
+		case err != nil:
 			return e, false, err
-		}
-		if entry.IsUnreadable(&e) {
+		case entry.IsUnreadable(&e):
 			return e, false, entry.ErrUnreadable
-		}
-		if e.Type == raft.LogCommand {
+		case e.Type == raft.LogCommand:
 			return e, true, nil
 		}
 	}
