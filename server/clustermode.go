@@ -188,14 +188,14 @@ func (s *session) findDestination(number int) destination {
 }
 
 // leaderOf returns the ID and the address for clients of the leader of a group. A node that has no copy of the group knows it from the
-// cluster map. ok is false if either is not known.
+// cluster map. ok is false if either is not known, or the group is lost.
 func (s *Server) leaderOf(number int) (n topology.Node, ok bool) {
 	if s.serving(number) != nil {
 		members := s.cluster().Members(number)
 		if id := s.cluster().Status(number).LeaderID; slices.ContainsFunc(members, func(m Member) bool { return m.ID == id }) {
 			n.ID = id
 		}
-	} else if g := s.clusterMap().Group(number); g != nil {
+	} else if g := s.clusterMap().Group(number); g != nil && !s.isLost(g) {
 		n.ID = s.reportedLeader(g)
 	}
 	n.Host, n.Port = hostAndPort(s.clientAddr(n.ID))

@@ -93,7 +93,7 @@ func (c *spreadCluster) awaitLoss(groups []groupInfo) (l loss) {
 			l.slots = l.slots.Union(g.slots)
 		}
 	}
-	for _, checks := range [][]func(*process) error{{l.checkInfo}, {l.checkMetric, l.checkGroups, l.checkNodes, l.checkShards}} {
+	for _, checks := range [][]func(*process) error{{l.checkInfo}, {l.checkMetric, l.checkGroups, l.checkNodes, l.checkShards, l.checkRead}} {
 		eventually(c.t, "the nodes to report the lost slots "+l.slots.String(), func() error {
 			var requests sync.WaitGroup // side by side, because some commands wait for a leader first
 			errs := make([]error, len(nodes)*len(checks))
@@ -130,6 +130,18 @@ func (l loss) checkMetric(p *process) error {
 		err = fmt.Errorf("the metrics lack %q", want)
 	}
 	return err
+}
+
+// checkRead checks that a client gets CLUSTERDOWN for a lost slot, and is not sent to its last master.
+func (l loss) checkRead(p *process) error {
+	key := "key"
+	for i := 0; !l.slots.Has(keySlot(key)); i++ {
+		key = fmt.Sprint("key", i)
+	}
+	if _, err := p.ask("GET", key); !strings.Contains(fmt.Sprint(err), "CLUSTERDOWN") {
+		return errors.Join(errors.New("a read of a lost slot does not get CLUSTERDOWN"), err)
+	}
+	return nil
 }
 
 // checkGroups checks that RAFT GROUPS names no leader for a lost group, and a running one for each other data group.
