@@ -48,7 +48,7 @@ func (s *Server) HandleSession(from string, conn net.Conn) {
 }
 
 // takesRelays reports whether this node runs commands for other nodes now.
-func (s *Server) takesRelays() bool { return s.ready.Load() && !s.stopping.Load() && !s.removed.Load() }
+func (s *Server) takesRelays() bool { return s.servesClients() && !s.removed.Load() }
 
 func (s *Server) newPinnedSession(id uint64, stream *relay.Conn) *session {
 	ss := newSession(s, id, newClientConn(resp.NewConn(stream, &resp.Options{Limits: &s.connLimits})))

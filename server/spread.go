@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -21,13 +22,35 @@ func (s *Server) newController(c Cluster) *controller.Controller {
 		Root:            s.machine,
 		Log:             s.log,
 		Map:             s.clusterMap,
-		Ready:           func() bool { return s.ready.Load() && !s.stopping.Load() },
+		Ready:           s.servesClients,
+		Unready:         s.isUnready,
 		View:            s.viewOf,
 		NewCopy:         s.newCopy,
 		Propose:         s.proposeTo,
 		Name:            s.nodeName,
 		ClusterMode:     s.anyClusterMode,
 	})
+}
+
+// servesClients implements controller.Config.Ready.
+func (s *Server) servesClients() bool { return s.ready.Load() && !s.stopping.Load() }
+
+// askUnready is a request for HandleAsk. The answer is not empty if the node does not serve clients.
+const askUnready = 'U'
+
+func (s *Server) answerUnready() []byte {
+	if s.servesClients() {
+		return nil
+	}
+	return []byte{1}
+}
+
+// isUnready implements controller.Config.Unready. A node that does not answer in time, or does not know the request, counts as ready.
+func (s *Server) isUnready(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+	defer cancel()
+	answer, err := s.cluster().Ask(ctx, rootGroup, id, []byte{askUnready})
+	return err == nil && len(answer) > 0
 }
 
 // wakeController tells the controller that the cluster map, the shared state or the readiness of the node has changed. It may be called

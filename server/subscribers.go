@@ -38,6 +38,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]
 			return s.answerKeys(string(rest))
 		case askClusterMode:
 			return s.answerClusterMode(), nil
+		case askUnready:
+			return s.answerUnready(), nil
 		case askLost:
 			return s.answerLost(string(rest)), nil
 		case askMayPass:

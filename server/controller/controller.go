@@ -2,8 +2,8 @@
 //
 //   - As a host, it creates, joins and drops this node's copies of data groups (host.go).
 //   - For each copy, it lets sessions use it, and runs its mover. While the node leads the group, it reports the group's status, copies the
-//     shared state, and removes members that leave (hostedcopy.go, leader.go). It asks for the leadership, or passes it on (leadership.go).
-//     Before the node leaves the group, it takes the sessions off the copy (leaving.go).
+//     shared state, and removes members that leave (hostedcopy.go, leader.go). It asks for the leadership, or passes it on (leadership.go,
+//     unready.go). Before the node leaves the group, it takes the sessions off the copy (leaving.go).
 //   - While the node leads group 0, it carries out the decisions of package placement, and logs what they wait for (planner.go, waits.go).
 //
 // The Controller works in rounds. A round compares the map with what is the case, and takes the next step. It remembers nothing that a
@@ -109,6 +109,8 @@ type Config struct {
 	Map func() *clustermap.Map
 	// Ready reports whether this node has applied all that group 0 had committed at its start, serves clients, and is not shutting down.
 	Ready func() bool
+	// Unready asks another node, and reports whether it answers that it is not Ready. nil stands for no.
+	Unready func(ctx context.Context, id string) bool
 	// View returns the state of a group that is open.
 	View func(group int) View
 	// NewCopy prepares a copy of a data group.

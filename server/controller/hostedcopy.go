@@ -37,6 +37,8 @@ type hostedCopy struct {
 	election  election
 	vacating  bool // Copy.Vacate is in force
 	leaveWait leaveWait
+
+	ledUnready time.Time // since when this node has led without being ready; zero if it does not
 }
 
 // run opens the copy, and does its rounds until ctx ends.
@@ -47,7 +49,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 	var moving sync.WaitGroup
 	defer moving.Wait()
 	var p pace
-	var catchingUp, leading, leaving problem
+	var catchingUp, leading, leaving, passing problem
 	for led := false; ctx.Err() == nil; {
 		elected := hc.Cluster.LeaderChanged(hc.number)
 		if hc.Cluster.Removed(hc.number) && !hc.removed.Swap(true) {
@@ -71,6 +73,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 			}
 			leading.note(hc.log, "a group cannot be brought in line with the cluster map", hc.round(ctx, g, led))
 		}
+		passing.note(hc.log, "this node is not ready, and cannot pass a group on", hc.passIfUnready(ctx))
 		p.wait(ctx, hc.wake, elected, true)
 	}
 }

@@ -143,14 +143,18 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 	}
 }
 
-var errNoSuccessor = errors.New("this node is to leave the group, and no other member answers")
+var errNoSuccessor = errors.New("this node is to leave the group, and no other member answers and is ready")
 
 // handOver transfers the leadership to a member, if possible to the home node. The new leader removes this node.
 func (hc *hostedCopy) handOver(ctx context.Context, g *clustermap.Group, v View) error {
 	for _, id := range append([]string{g.Home}, g.Members...) {
-		if v.member(id).Up {
-			return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, id) })
+		if hc.canLead(ctx, v.member(id)) {
+			return hc.transferTo(ctx, id)
 		}
 	}
 	return errNoSuccessor
+}
+
+func (hc *hostedCopy) transferTo(ctx context.Context, id string) error {
+	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, id) })
 }

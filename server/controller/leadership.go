@@ -184,7 +184,7 @@ func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) err
 	v := hc.View(hc.number)
 	i := slices.IndexFunc(g.Members, func(id string) bool {
 		n := v.member(id)
-		return id != hc.NodeID && n.Up && n.Voter && !n.DiskFull && hc.isMaster(m, id) && !m.Role(id).Draining
+		return !n.DiskFull && hc.isMaster(m, id) && !m.Role(id).Draining && hc.canLead(ctx, n)
 	})
 	if i >= 0 {
 		e.pass = hc.inClusterMode(ctx)
@@ -194,7 +194,7 @@ func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) err
 		return nil
 	}
 	hc.log.Info("this node passes a group on to a master, so that the lists of masters that clients have stay complete", "to", hc.Name(g.Members[i]))
-	return withStepTimeout(ctx, func(ctx context.Context) error { return hc.Cluster.TransferLeadership(ctx, hc.number, g.Members[i]) })
+	return hc.transferTo(ctx, g.Members[i])
 }
 
 // MayPass reports whether this node, which has won an election in a group, may yet pass the group on to a master. It also returns true if

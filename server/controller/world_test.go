@@ -67,6 +67,7 @@ type worldNode struct {
 	stored     map[int]bool
 	open       map[int]GroupOptions // empty while the node is down
 	slow       bool                 // it does not catch up with the groups that it joins
+	unready    atomic.Bool
 	controller *Controller
 	clusterMap atomic.Pointer[clustermap.Map]
 	stop       func()
@@ -121,6 +122,10 @@ func (w *world) node(id string) *worldNode {
 		return w.nodes[i]
 	}
 	return nil
+}
+
+func (w *world) unready(_ context.Context, id string) bool {
+	return locked(w, func() bool { return w.runs(id, 0) && w.node(id).unready.Load() })
 }
 
 // runs reports whether a node runs its copy of a group.
@@ -222,7 +227,8 @@ func (n *worldNode) start() {
 	w := n.w
 	c := New(Config{NodeID: n.id, Incarnation: 1 + w.rand.Uint64N(1<<60), MaxItem: 1 << 20, Cluster: n, Root: w.root,
 		Log: slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", n.id),
-		Map: n.clusterMap.Load, Ready: func() bool { return true }, View: n.view, NewCopy: n.newCopy, Propose: n.propose,
+		Map: n.clusterMap.Load, Ready: func() bool { return !n.unready.Load() }, Unready: w.unready,
+		View: n.view, NewCopy: n.newCopy, Propose: n.propose,
 		Name: func(id string) string { return id }, ClusterMode: func(context.Context) bool { return w.clusterMode.Load() }})
 	w.mu.Lock()
 	n.controller, n.open[0] = c, GroupOptions{}
