@@ -135,8 +135,8 @@ func (c *Controller) CheckRemove(id string) error {
 	if n := v.member(id); len(hosted) == 0 || n.ID == "" {
 		return nil
 	} else if !n.Down {
-		return fmt.Errorf("the node has copies of groups %v: send RAFT DRAIN %s first, and wait until RAFT GROUPS lists it only in group 0. "+
-			"If the node has just stopped, try again in a few seconds", hosted, c.Name(id))
+		return fmt.Errorf("the node has copies of groups %v: send RAFT DRAIN %s first, and wait until RAFT GROUPS lists it only in group 0",
+			hosted, c.Name(id))
 	}
 	for _, number := range hosted {
 		g, up := m.Group(number), 0
