@@ -103,10 +103,8 @@ const askLost = 'L'
 
 func (s *Server) answerLost(group string) []byte {
 	number, err := strconv.Atoi(group)
-	if g := s.clusterMap().Group(number); err != nil || g == nil || !s.isLost(g) {
-		return nil
-	}
-	return []byte{1}
+	g := s.clusterMap().Group(number)
+	return yesOrNo(err == nil && g != nil && s.isLost(g))
 }
 
 // isLostElsewhere reports whether another node counts a data group as lost.

@@ -17,13 +17,6 @@ import (
 // askClusterMode is a request for HandleAsk. The answer is not empty if the node has cluster-enabled.
 const askClusterMode = 'C'
 
-func (s *Server) answerClusterMode() []byte {
-	if s.clusterMode == nil {
-		return nil
-	}
-	return []byte{1}
-}
-
 // anyClusterMode implements controller.Config.ClusterMode. A node that does not answer in time, or does not know the request, counts as
 // one without cluster-enabled.
 func (s *Server) anyClusterMode(ctx context.Context) bool {
@@ -60,10 +53,8 @@ func (s *Server) anyConfirms(ctx context.Context, request []byte) bool {
 const askMayPass = 'P'
 
 func (s *Server) answerMayPass(group string) []byte {
-	if number, err := strconv.Atoi(group); err != nil || !s.mayPass(number) {
-		return nil
-	}
-	return []byte{1}
+	number, err := strconv.Atoi(group)
+	return yesOrNo(err == nil && s.mayPass(number))
 }
 
 func (s *Server) mayPass(group int) bool {

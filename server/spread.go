@@ -38,13 +38,6 @@ func (s *Server) servesClients() bool { return s.ready.Load() && !s.stopping.Loa
 // askUnready is a request for HandleAsk. The answer is not empty if the node does not serve clients.
 const askUnready = 'U'
 
-func (s *Server) answerUnready() []byte {
-	if s.servesClients() {
-		return nil
-	}
-	return []byte{1}
-}
-
 // isUnready implements controller.Config.Unready. A node that does not answer in time, or does not know the request, counts as ready.
 func (s *Server) isUnready(ctx context.Context, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)

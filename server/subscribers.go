@@ -37,9 +37,9 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]
 		case askKeys:
 			return s.answerKeys(string(rest))
 		case askClusterMode:
-			return s.answerClusterMode(), nil
+			return yesOrNo(s.clusterMode != nil), nil
 		case askUnready:
-			return s.answerUnready(), nil
+			return yesOrNo(!s.servesClients()), nil
 		case askLost:
 			return s.answerLost(string(rest)), nil
 		case askMayPass:
@@ -47,6 +47,14 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]
 		}
 	}
 	return s.peers.Answer(ctx, from, request)
+}
+
+// yesOrNo encodes an answer of HandleAsk. No is the empty answer.
+func yesOrNo(yes bool) []byte {
+	if yes {
+		return []byte{1}
+	}
+	return nil
 }
 
 // subscriptionsTimeout is how long a client waits at most until the other nodes know of its subscriptions.
