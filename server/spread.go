@@ -23,7 +23,7 @@ func (s *Server) newController(c Cluster) *controller.Controller {
 		Log:             s.log,
 		Map:             s.clusterMap,
 		Ready:           s.servesClients,
-		Unready:         s.isUnready,
+		PeerUnready:     s.peerUnready,
 		View:            s.viewOf,
 		NewCopy:         s.newCopy,
 		Propose:         s.proposeTo,
@@ -38,8 +38,8 @@ func (s *Server) servesClients() bool { return s.ready.Load() && !s.stopping.Loa
 // askUnready is a request for HandleAsk. The answer is not empty if the node does not serve clients.
 const askUnready = 'U'
 
-// isUnready implements controller.Config.Unready. A node that does not answer in time, or does not know the request, counts as ready.
-func (s *Server) isUnready(ctx context.Context, id string) bool {
+// peerUnready implements controller.Config.PeerUnready. A node that does not answer in time, or does not know the request, counts as ready.
+func (s *Server) peerUnready(ctx context.Context, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
 	answer, err := s.cluster().Ask(ctx, rootGroup, id, []byte{askUnready})

@@ -109,8 +109,8 @@ type Config struct {
 	Map func() *clustermap.Map
 	// Ready reports whether this node has applied all that group 0 had committed at its start, serves clients, and is not shutting down.
 	Ready func() bool
-	// Unready asks another node, and reports whether it answers that it is not Ready. nil stands for no.
-	Unready func(ctx context.Context, id string) bool
+	// PeerUnready asks another node, and reports whether it answers that it is not Ready. nil stands for no.
+	PeerUnready func(ctx context.Context, id string) bool
 	// View returns the state of a group that is open.
 	View func(group int) View
 	// NewCopy prepares a copy of a data group.

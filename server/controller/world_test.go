@@ -227,7 +227,7 @@ func (n *worldNode) start() {
 	w := n.w
 	c := New(Config{NodeID: n.id, Incarnation: 1 + w.rand.Uint64N(1<<60), MaxItem: 1 << 20, Cluster: n, Root: w.root,
 		Log: slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", n.id),
-		Map: n.clusterMap.Load, Ready: func() bool { return !n.unready.Load() }, Unready: w.unready,
+		Map: n.clusterMap.Load, Ready: func() bool { return !n.unready.Load() }, PeerUnready: w.unready,
 		View: n.view, NewCopy: n.newCopy, Propose: n.propose,
 		Name: func(id string) string { return id }, ClusterMode: func(context.Context) bool { return w.clusterMode.Load() }})
 	w.mu.Lock()
