@@ -88,7 +88,7 @@ func TestOperationsClusterModeData(t *testing.T) {
 	follower := nodes[(first+1)%3]
 
 	follower.must("REPLICAOF", "127.0.0.1", redis.port())
-	follower.awaitInfo("db0", "keys=2000,expires=0,avg_ttl=0")
+	follower.awaitInfo("migration_stage", "streaming")
 	follower.mustAll("REPLICAOF NO ONE")
 	expectRun(t, 0, "compare --with "+redis.url()+" --to "+follower.url())
 	follower.mustAll("FLUSHALL")
