@@ -169,8 +169,8 @@ func (s *session) redirectionAfterMove(e *commandInfo, args [][]byte) string {
 	return s.redirection(slot, e, args)
 }
 
-// findDestination waits until a group of which this node has a copy has a leader that answers, for at most request-timeout. If this node
-// does not know where clients reach the leader, it accepts the commands itself.
+// findDestination waits until a group of which this node has a copy has a leader that answers, for at most request-timeout. Without a copy,
+// the node refuses the commands of a lost group at once. If it does not know where clients reach the leader, it accepts the commands.
 func (s *session) findDestination(number int) destination {
 	d := destination{group: number}
 	if d.here = s.srv.cluster().Leads(number); d.here {
@@ -180,6 +180,9 @@ func (s *session) findDestination(number int) destination {
 		if d.refusal = s.awaitLeader(number, s.srv.settings.requestTimeout()); d.refusal != "" {
 			return d
 		}
+	} else if g := s.srv.clusterMap().Group(number); g != nil && s.srv.isLost(g) {
+		d.refusal = errNoLeader
+		return d
 	}
 	var known bool
 	d.leader, known = s.srv.leaderOf(number)
@@ -188,14 +191,14 @@ func (s *session) findDestination(number int) destination {
 }
 
 // leaderOf returns the ID and the address for clients of the leader of a group. A node that has no copy of the group knows it from the
-// cluster map. ok is false if either is not known, or the group is lost.
+// cluster map. ok is false if either is not known.
 func (s *Server) leaderOf(number int) (n topology.Node, ok bool) {
 	if s.serving(number) != nil {
 		members := s.cluster().Members(number)
 		if id := s.cluster().Status(number).LeaderID; slices.ContainsFunc(members, func(m Member) bool { return m.ID == id }) {
 			n.ID = id
 		}
-	} else if g := s.clusterMap().Group(number); g != nil && !s.isLost(g) {
+	} else if g := s.clusterMap().Group(number); g != nil {
 		n.ID = s.reportedLeader(g)
 	}
 	n.Host, n.Port = hostAndPort(s.clientAddr(n.ID))

@@ -79,6 +79,7 @@ func (c *spreadCluster) expectNoRemoval(dead *process) {
 type loss struct {
 	running []string // the addresses of the other nodes
 	slots   slots.Set
+	keys    []string // one of each lost group
 }
 
 // awaitLoss waits until all running nodes report the loss. groups are the data groups before it.
@@ -91,6 +92,7 @@ func (c *spreadCluster) awaitLoss(groups []groupInfo) (l loss) {
 	for _, g := range groups {
 		if len(slices.DeleteFunc(slices.Clone(g.voters), l.isDead)) < 2 {
 			l.slots = l.slots.Union(g.slots)
+			l.keys = append(l.keys, c.keyIn(g, "key"))
 		}
 	}
 	for _, checks := range [][]func(*process) error{{l.checkInfo}, {l.checkMetric, l.checkGroups, l.checkNodes, l.checkShards, l.checkRead}} {
@@ -132,14 +134,12 @@ func (l loss) checkMetric(p *process) error {
 	return err
 }
 
-// checkRead checks that a client gets CLUSTERDOWN for a lost slot, and is not sent to its last master.
+// checkRead checks that a client gets CLUSTERDOWN for a lost slot, whether or not a member of its group still runs.
 func (l loss) checkRead(p *process) error {
-	key := "key"
-	for i := 0; !l.slots.Has(keySlot(key)); i++ {
-		key = fmt.Sprint("key", i)
-	}
-	if _, err := p.ask("GET", key); !strings.Contains(fmt.Sprint(err), "CLUSTERDOWN") {
-		return errors.Join(errors.New("a read of a lost slot does not get CLUSTERDOWN"), err)
+	for _, key := range l.keys {
+		if _, err := p.ask("GET", key); !strings.Contains(fmt.Sprint(err), "CLUSTERDOWN") {
+			return errors.Join(fmt.Errorf("a read of the lost slot %d does not get CLUSTERDOWN", keySlot(key)), err)
+		}
 	}
 	return nil
 }

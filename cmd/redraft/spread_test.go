@@ -238,13 +238,18 @@ func (c *spreadCluster) owner(key string) groupInfo {
 // keyAt returns a key that begins with prefix, and belongs to the home group of a node.
 func (c *spreadCluster) keyAt(p *process, prefix string) string {
 	c.t.Helper()
-	g := c.home(p)
+	return c.keyIn(c.home(p), prefix)
+}
+
+// keyIn returns a key that begins with prefix, and belongs to a group.
+func (c *spreadCluster) keyIn(g groupInfo, prefix string) string {
+	c.t.Helper()
 	for i := 0; !g.slots.IsEmpty(); i++ {
 		if key := prefix + strconv.Itoa(i); g.slots.Has(keySlot(key)) {
 			return key
 		}
 	}
-	c.t.Fatalf("the home group of %s has no slots", p.name)
+	c.t.Fatalf("group %d has no slots", g.number)
 	return ""
 }
 
