@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -40,6 +41,29 @@ func newDiskCluster(t *testing.T, n int, tune func(*Options)) (*testCluster, map
 		of[node] = disks[i]
 	}
 	return c, of
+}
+
+// TestStopAwaitsChange: a leader stops during a change of the membership. It must let the change end, because Raft may never answer for it
+// after the stop. It must begin no further change.
+func TestStopAwaitsChange(t *testing.T) {
+	c, disks := newDiskCluster(t, 3, func(o *Options) { o.HeartbeatTimeout = 2 * longHeartbeatTimeout })
+	leader, f := c.leader(), c.followers()
+	f[0].awaitPut(leader, "a=1")
+	disks[f[0]].Hang()
+	g, result := leader.groups()[0], make(chan error, 1)
+	go func() { result <- leader.Demote(testContext(t), 0, f[1].ID()) }()
+	eventually(t, "the change to begin", func() bool { return len(g.members.voters()) == 2 })
+	time.AfterFunc(50*time.Millisecond, disks[f[0]].GoOn)
+	leader.dead = true
+	check(t, leader.stop())
+	check(t, <-result)
+	err := g.changes.change(testContext(t), func() raft.Future {
+		t.Fatal("a change has begun after the stop")
+		return nil
+	})
+	if !isNotLeader(err) {
+		t.Errorf("a change after the stop returned %v", err)
+	}
 }
 
 // TestSlowFollowerDoesNotDeposeTheLeader: a follower's main loop hangs in a disk write. The follower must still answer

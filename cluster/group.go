@@ -212,6 +212,7 @@ func (g *group) transferBeforeStop(ctx context.Context) {
 // stop stops Raft and the group's goroutines, and closes the stores.
 func (g *group) stop() error {
 	g.proposer.Close()
+	g.changes.closed.Store(true)
 	g.drain(time.Second)
 	g.goroutines.end()
 	down := g.raft.Shutdown()
@@ -223,10 +224,10 @@ func (g *group) stop() error {
 	return errors.Join(err, g.stores.close())
 }
 
-// drain waits until no entry is in flight, but not longer than d.
+// drain waits until no proposal, change or transfer is in flight, but not longer than d. Raft may never answer for them once it stops.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
-	for g.proposer.HasInFlight() && time.Now().Before(deadline) {
+	for (g.proposer.HasInFlight() || g.changes.inFlight.Load() > 0) && time.Now().Before(deadline) {
 		time.Sleep(time.Millisecond)
 	}
 }

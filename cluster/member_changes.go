@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,6 +21,9 @@ import (
 type memberChanges struct {
 	group *group
 	mu    sync.Mutex
+
+	closed   atomic.Bool  // the group stops, and no change or transfer begins any more
+	inFlight atomic.Int32 // changes and transfers that the library has not finished
 }
 
 // promote gives a member a vote.
@@ -223,7 +227,7 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 			_, _ = g.proposer.Propose(ctx, nil, nil) // an error means that this node no longer leads, or that there is no majority
 		})
 	})
-	return c.awaitChange(ctx, start())
+	return c.run(ctx, start)
 }
 
 // transferLeadership makes a transfer of the leadership. Before that, it drops the lease and lets the voters vote for another
@@ -233,20 +237,28 @@ func (c *memberChanges) transferLeadership(ctx context.Context, start func() raf
 	g.log.Info("this node transfers its leadership")
 	g.lease.Pause()
 	g.lease.Release(g.ctx)
-	return c.awaitChange(ctx, start())
+	return c.run(ctx, start)
 }
 
-// awaitChange waits until the library has finished a change of the membership or a transfer of the leadership, and translates its
+// run starts a change of the membership or a transfer of the leadership, waits until the library has finished it, and translates its
 // error. The caller has paused the lease. It is resumed when the library has finished, even if ctx ends before.
-func (c *memberChanges) awaitChange(ctx context.Context, future raft.Future) error {
+func (c *memberChanges) run(ctx context.Context, start func() raft.Future) error {
 	g := c.group
+	c.inFlight.Add(1) // before closed is read, so that group.drain sees every change that begins
+	if c.closed.Load() {
+		c.inFlight.Add(-1)
+		return g.notLeader()
+	}
+	future := start()
 	result := make(chan error, 1)
 	waiting := g.spawn(func() {
 		err := future.Error()
 		g.lease.Resume()
 		result <- err
+		c.inFlight.Add(-1)
 	})
 	if !waiting { // the group stops, and needs no lease any more
+		c.inFlight.Add(-1)
 		return g.notLeader()
 	}
 	var err error
