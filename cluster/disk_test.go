@@ -74,7 +74,8 @@ func TestSlowFollowerDoesNotDeposeTheLeader(t *testing.T) {
 }
 
 func testSlowFollower(t *testing.T, idleFor time.Duration) {
-	c, disks := newDiskCluster(t, 3, avoidElections)
+	const timeout = 2 * longHeartbeatTimeout // an idle leader's heartbeats leave only a quarter of it for delays
+	c, disks := newDiskCluster(t, 3, func(o *Options) { o.HeartbeatTimeout = timeout })
 	leader, f := c.leader(), c.followers()
 	time.Sleep(idleFor)
 	c.net.cut(f[0].Addr())
@@ -88,7 +89,7 @@ func testSlowFollower(t *testing.T, idleFor time.Duration) {
 	term := leader.Status(0).Term
 	hanging := f[1].groups()[0].logs
 	eventually(t, "a write to hang for several heartbeat timeouts", func() bool {
-		return hanging.Hanging() > 3*longHeartbeatTimeout
+		return hanging.Hanging() > 3*timeout
 	})
 	if s := leader.Status(0); s.Role != "leader" || s.Term != term {
 		t.Errorf("the leader is now a %s in term %d, want leader in term %d", s.Role, s.Term, term)

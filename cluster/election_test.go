@@ -10,7 +10,7 @@ import (
 // TestDisconnectedNodeDoesNotDeposeLeader: a disconnected node becomes a candidate. When it is connected again, it must follow
 // the leader instead of forcing an election.
 func TestDisconnectedNodeDoesNotDeposeLeader(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	leader, f := c.leaderWithLease(), c.followers()[0]
 	term := leader.Status(0).Term
 	c.net.cut(f.Addr()) // it starts elections, and its vote requests do not arrive
@@ -27,10 +27,11 @@ func TestDisconnectedNodeDoesNotDeposeLeader(t *testing.T) {
 func TestCandidateWithoutEntries(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	for range 3 {
-		old, behind := c.leaderWithLease(), c.followers()[0]
+		behind := c.followers()[0]
 		c.net.cut(behind.Addr())
 		eventually(t, "the disconnected node to become a candidate", func() bool { return behind.Status(0).Role == "candidate" })
-		old.put("a=1")
+		c.put("a=1")
+		old := c.leaderWithLease()
 		c.net.heal(behind.Addr())
 		old.kill()
 		began := time.Now()

@@ -234,6 +234,7 @@ func TestReadsOnFollowers(t *testing.T) {
 func TestForward(t *testing.T) {
 	var c *testCluster
 	c = newTestCluster(t, 3, func(o *Options) {
+		avoidElections(o)
 		o.HandleForward = func(ctx context.Context, _ int, _ string, frame []byte) []byte {
 			if _, err := c.nodes[0].Propose(ctx, 0, [][]byte{frame}, nil); err != nil {
 				return []byte(err.Error())

@@ -41,7 +41,7 @@ func (n *testNode) countQueries() *atomic.Int64 {
 }
 
 func TestLeaseSavesQueries(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	leader := c.leaderWithLease()
 	queries := leader.countQueries()
 	const reads = 20_000
@@ -182,7 +182,7 @@ func TestLeaseAfterFailedTransfer(t *testing.T) {
 
 // TestLeaseAndMembership: a change of the membership ends the lease, and the leader then gets a new one.
 func TestLeaseAndMembership(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	leader := c.leaderWithLease()
 	follower := c.followers()[0]
 	ended := false

@@ -13,6 +13,7 @@ import (
 func newClockCluster(t *testing.T, n int) (*testCluster, map[*testNode]*atomic.Int64) {
 	var offsets []*atomic.Int64
 	c := newTestCluster(t, n, func(o *Options) {
+		avoidElections(o)
 		offset := &atomic.Int64{}
 		offsets = append(offsets, offset)
 		o.WallClock = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }

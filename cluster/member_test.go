@@ -239,7 +239,7 @@ func TestOldMembershipDoesNotRemove(t *testing.T) {
 // TestRemoveKeepsMajority: one of three voters is not running. The other follower must be neither removed nor demoted, because
 // the leader would lose its majority. The node that is not running can be removed.
 func TestRemoveKeepsMajority(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	leader := c.leader()
 	leader.put("a=1")
 	f := c.followers()

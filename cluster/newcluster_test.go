@@ -85,7 +85,7 @@ func TestRecallWithAnotherID(t *testing.T) {
 
 // TestJoinDuringRecall: a node that asks the emptied one meanwhile must end up in the cluster that runs.
 func TestJoinDuringRecall(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	n := c.leader()
 	addr, clusterID := n.Addr(), n.ClusterID()
 	result := c.startWithoutJoin(n, "", nil)

@@ -92,7 +92,7 @@ func TestLossWithLaggingVoter(t *testing.T) {
 				continue // the same as "everything", or does not depend on the store
 			}
 			t.Run(store+" "+name, func(t *testing.T) {
-				c := newTestCluster(t, 3, func(o *Options) { o.LogStore = store })
+				c := newTestCluster(t, 3, func(o *Options) { avoidElections(o); o.LogStore = store })
 				leader, f := c.leader(), c.followers()
 				follower, third := f[0], f[1]
 				c.net.cut(third.Addr())
@@ -239,7 +239,7 @@ func crashAt(step string) func(*Options) {
 // TestRecoveryCrashes: a node crashes during its recovery from a loss of data. Whatever the step, the next start must repeat the
 // recovery. Until the recovery is complete, node.json must have a format that older versions refuse.
 func TestRecoveryCrashes(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	f := c.followers()[0]
 	for step, what := range map[string]string{
 		"noticed": "group", "set aside": "log", "made": "log", "replaced": "term and vote", "done": "term and vote",
@@ -331,10 +331,11 @@ func TestHealthyStartNeedsNoOthers(t *testing.T) {
 
 // TestDuplicateNodeID: a node must be refused if its id is that of a running member, whatever address it has.
 func TestDuplicateNodeID(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	for _, n := range []*testNode{c.leader(), c.followers()[0]} {
 		for name, advertise := range map[string]string{"an address of its own": "", "the same address": n.Addr()} {
 			o := testOptions(t)
+			avoidElections(&o)
 			o.NodeID, o.Join, o.Advertise = n.ID(), c.joinAddr, advertise
 			twin, err := openTestNode(t, c.net, o)
 			if err == nil {
@@ -479,7 +480,7 @@ func TestOldCopy(t *testing.T) {
 }
 
 func testOldCopy(t *testing.T, remade bool) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	leader, f := c.leader(), c.followers()
 	old, third := f[0], f[1]
 	old.awaitPut(leader, "a=0")

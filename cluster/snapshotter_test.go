@@ -9,7 +9,7 @@ import (
 // TestSnapshotAtAnyTime: a node must be able to take a snapshot right after a start and during a change of the membership. raft's
 // own snapshots fail then.
 func TestSnapshotAtAnyTime(t *testing.T) {
-	c := newTestCluster(t, 2, nil)
+	c := newTestCluster(t, 2, avoidElections)
 	leader, f := c.leader(), c.followers()[0]
 	for range 5 {
 		if err := leader.Demote(testContext(t), 0, f.ID()); err != nil {
@@ -25,6 +25,9 @@ func TestSnapshotAtAnyTime(t *testing.T) {
 			t.Errorf("a snapshot after a promotion: %v", err)
 		}
 	}
+	c.awaitMembersSaved(c.add(nil)) // with a third voter, the leader keeps its majority during the restart
+	f.awaitPut(leader, "a=1")
+	check(t, f.TakeSnapshot(testContext(t), 0)) // so the node has nothing to apply after its start
 	f.kill()
 	c.restart(f, nil)
 	eventually(t, "the node to know the leader", func() bool { return f.Status(0).LeaderID != "" })

@@ -177,7 +177,7 @@ func TestWrongClocksStartFirst(t *testing.T) {
 		g.mustOpen(n, false)
 	}
 	eventually(t, "an election", func() bool { return wrong[0].Status(g.number).LeaderID != "" })
-	time.Sleep(3 * heartbeatDefault) // the leader asks for the clocks
+	time.Sleep(3 * longHeartbeatTimeout) // the leader asks for the clocks
 	for _, n := range right {
 		c.restart(n, nil)
 	}
@@ -268,7 +268,7 @@ func TestIdleLogRecordsTimeThatIsAhead(t *testing.T) {
 // TestTimeIsNotRecordedOnFullDisk: the entries of an idle log that is ahead must pause while the disks are full, or they would end the nodes.
 func TestTimeIsNotRecordedOnFullDisk(t *testing.T) {
 	disk := &testVolume{total: 32 << 20, free: 1 << 40}
-	c := newOffsetCluster(t, time.Hour, func(o *Options) { o.statVolume = disk.stat }, nil)
+	c := newOffsetCluster(t, time.Hour, func(o *Options) { avoidElections(o); o.statVolume = disk.stat }, nil)
 	m := c.leader().machine
 	getsEntries := func() bool {
 		before := m.Clock()
