@@ -36,9 +36,8 @@ func TestAnswersTellCommits(t *testing.T) {
 			if err != nil || b != nil && string(b) != "<nil>" { // there is no answer if the follower's log was faster
 				t.Fatalf("forwarding %s: %s, %v", item, b, err)
 			}
-			if err := f.WaitApplied(testContext(t), 0, f.groups()[0].raft.LastIndex()); err != nil {
-				t.Fatalf("the follower has not applied its own write %s: %v", item, err)
-			}
+			// The log may already have a later entry, whose commit no answer tells: the leader proposes one after a promotion.
+			eventually(t, "the follower to apply "+item, func() bool { return f.machine.get(fmt.Sprint("a", n)) == fmt.Sprint(i) })
 			leader.put(fmt.Sprintf("b=%d", i))
 			if err := f.WaitLinearizable(testContext(t), 0, i%2 == 0); err != nil || f.machine.get("b") != fmt.Sprint(i) {
 				t.Fatalf("b = %s, %v, want %d", f.machine.get("b"), err, i)
