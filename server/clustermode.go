@@ -98,6 +98,7 @@ type destination struct {
 // second one executed. The client would then repeat the first one after the second.
 type destinations struct {
 	by      *clustermap.Map // nil before the first decision
+	checked bool            // the node has tried to update its map since it took by
 	decided []destination
 
 	// The node of the last redirection, how many batches were redirected there, and since when; see redirectsTooOften.
@@ -107,7 +108,7 @@ type destinations struct {
 }
 
 // forget begins a new batch.
-func (d *destinations) forget() { d.by, d.decided = nil, d.decided[:0] }
+func (d *destinations) forget() { d.by, d.checked, d.decided = nil, false, d.decided[:0] }
 
 // After maxRedirections batches with a redirection to the same node within redirectionPeriod, the commands of a connection are executed
 // instead, until the period ends. Some clients do not learn from MOVED, or keep a connection busy with it while they reload their map.
@@ -186,8 +187,26 @@ func (s *session) findDestination(number int) destination {
 	}
 	var known bool
 	d.leader, known = s.srv.leaderOf(number)
-	d.here = !known || d.leader.ID == s.srv.nodeID || s.usesMap() && s.destinations.redirectsTooOften(d.leader.ID, time.Now())
+	d.here = !known || d.leader.ID == s.srv.nodeID
+	if !d.here && s.usesMap() {
+		d.here = s.destinations.redirectsTooOften(d.leader.ID, time.Now()) || s.slotsHaveLeft(number)
+	}
 	return d
+}
+
+// slotsHaveLeft updates this node's cluster map, and reports whether a group has given up slots that it has in the map of the batch.
+//
+// Nodes learn of a move at different times. By an old map, the new master would send a client back to the old one, which has just sent it
+// here. Clients follow only a few redirections, and without a pause.
+func (s *session) slotsHaveLeft(number int) bool {
+	all, c := &s.destinations, s.srv.cluster()
+	if !all.checked && c.Status(rootGroup).LeaderID != "" {
+		all.checked, s.delayed = true, true
+		_ = c.WaitLinearizable(s.deadline.Begin(stateTimeout), rootGroup, false) // if that fails, the map is the best that the node has
+		s.deadline.End()
+	}
+	now := s.srv.clusterMap().Group(number)
+	return now == nil || !all.by.Group(number).Slots.Minus(now.Slots).IsEmpty()
 }
 
 // leaderOf returns the ID and the address for clients of the leader of a group. A node that has no copy of the group knows it from the
