@@ -43,6 +43,7 @@ func (n *testNode) dropCachedEntries() {
 func TestDamagedEntryIsNotSent(t *testing.T) {
 	var disks []*flippingDisk
 	c := newTestCluster(t, 3, func(o *Options) {
+		avoidElections(o)
 		d := &flippingDisk{}
 		disks = append(disks, d)
 		o.wrapLog = func(l storage.Backend) storage.Backend { d.Backend = l; return d }

@@ -112,7 +112,7 @@ func TestBlockingClientHangsUp(t *testing.T) {
 
 func TestClientUnblock(t *testing.T) {
 	leader := start(t)
-	leader.cluster.setMembers(Member{ID: "n1", Voter: true})
+	leader.cluster.setMembers(Member{ID: "n1", Voter: true}, Member{ID: "n2"}) // only members may have blocked clients
 	follower := leader.follower()
 	follower.cluster.setMembers(Member{ID: "n1", Voter: true})
 	for name, n := range map[string]*node{"leader": leader, "follower": follower} {

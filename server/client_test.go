@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -151,9 +152,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	big := strings.Repeat("x", 1<<20)
 	c.expect("set k "+big, "+OK")
 	mute := n.dial()
-	for range 64 {
-		mute.send("get k")
-	}
+	mute.send(slices.Repeat([]string{"get k"}, 64)...)
 	c.expect("strlen k", ":1048576")
 	eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
 	c.expect("config set client-output-buffer-limit 'normal 500kb 0 0'", "+OK")

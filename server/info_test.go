@@ -248,10 +248,12 @@ func TestRemovedNode(t *testing.T) {
 	waits.read()
 	n.cluster.removed.Store(true)
 	eventually(t, "the server to notice the removal", n.srv.removed.Load)
+	n.srv.cronPaused.Store(true) // a later tick disconnects c
 	for _, line := range []string{"get a", "set a 2", "publish news x", "subscribe news", "raft ready", "eval_ro 'return 1' 0"} {
 		c.expect(line, "-"+errRemoved)
 	}
 	c.expect("ping", "+PONG")
+	n.srv.cronPaused.Store(false)
 	waits.expectClosed()
 	c = n.dial()
 	c.expect("raft consistency stale", "+OK")

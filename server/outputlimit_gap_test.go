@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -78,7 +79,12 @@ func TestSilentSubscriberLosesNothing(t *testing.T) {
 		return // the client was disconnected
 	}
 	for _, mark := range "123" {
-		got := c.read()
+		got, err := readReply(c.in)
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return // the client was being disconnected
+		} else if err != nil {
+			t.Fatal(err)
+		}
 		if got[len(got)-2] != byte(mark) {
 			t.Fatalf("want message %c, but got message %c: %.40s", mark, got[len(got)-2], got)
 		}

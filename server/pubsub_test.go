@@ -186,7 +186,7 @@ func TestSnapshotDisconnects(t *testing.T) {
 // TestSubscribersComeAndGo: a subscriber that disconnects must no longer count. An idle subscriber must not be disconnected
 // because of the parameter timeout.
 func TestSubscribersComeAndGo(t *testing.T) {
-	n := start(t, "timeout", "1")
+	n := start(t)
 	stays, goes, p := n.dial(), n.dial(), n.dial()
 	for _, c := range []*client{stays, goes} {
 		c.do("subscribe c d")
@@ -203,6 +203,7 @@ func TestSubscribersComeAndGo(t *testing.T) {
 	}
 	_ = goes.conn.Close()
 	eventually(t, "one subscriber to be left", func() bool { return p.do("pubsub numsub c") == "[c :1]" })
+	p.expect("config set timeout 1", "+OK")
 	p.expectClosed()
 	stays.expect("ping", "[pong ]")
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -450,9 +451,7 @@ func TestTLSClientThatDoesNotRead(t *testing.T) {
 	c := n.dial()
 	c.expect("set k "+strings.Repeat("x", 1<<20), "+OK")
 	mute := n.dialTLS(n.config())
-	for range 64 {
-		mute.send("get k")
-	}
+	mute.send(slices.Repeat([]string{"get k"}, 64)...)
 	c.expect("strlen k", ":1048576")
 	eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"io"
 	"net"
-	"strings"
 	"testing"
 	"time"
 
@@ -105,14 +104,31 @@ func TestReadAhead(t *testing.T) {
 // TestReadAheadLimit: a client that goes on sending must not fill the memory while its session waits.
 func TestReadAheadLimit(t *testing.T) {
 	client, conn := newSocketConn(t)
-	go func() { _, _ = io.WriteString(client, strings.Repeat(ping, 3*maxReadAhead/len(ping))) }() // ends when the client is closed
-	for began := time.Now(); len(conn.buf) < maxReadAhead; {
-		if conn.ReadAhead() || time.Since(began) > 20*time.Second {
+	_ = client.SetDeadline(time.Time{})
+	go func() {
+		for commands := bytes.Repeat([]byte(ping), 10_000); ; {
+			if _, err := client.Write(commands); err != nil {
+				return // the test has ended
+			}
+		}
+	}()
+	for progress := time.Now(); len(conn.buf) < maxReadAhead; time.Sleep(time.Millisecond) {
+		before := len(conn.buf)
+		gone := conn.ReadAhead()
+		if len(conn.buf) > before {
+			progress = time.Now()
+		}
+		if gone || time.Since(progress) > 20*time.Second {
 			t.Fatalf("ReadAhead ended after %d bytes", len(conn.buf))
 		}
 	}
+	full := len(conn.buf)
 	for range 100 {
+		time.Sleep(time.Millisecond) // for the client to send more
 		conn.ReadAhead()
+	}
+	if len(conn.buf) != full {
+		t.Errorf("ReadAhead went on from %d to %d bytes", full, len(conn.buf))
 	}
 	if len(conn.buf) > 2*maxReadAhead {
 		t.Errorf("%d bytes were read ahead, want at most %d", len(conn.buf), 2*maxReadAhead)

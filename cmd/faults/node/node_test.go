@@ -44,7 +44,7 @@ func TestFailure(t *testing.T) {
 
 // TestAwaitLog: AwaitLog must find only lines that were written after the call, also if they are written in pieces.
 func TestAwaitLog(t *testing.T) {
-	n := testProcess(t, "echo early; read line < "+os.DevNull+"; sleep 0.2; printf 'a sna'; sleep 0.1; echo pshot; sleep 100")
+	n := testProcess(t, "echo early; while :; do printf 'a sna'; sleep 0.1; echo pshot; done")
 	for till := time.Now().Add(10 * time.Second); time.Now().Before(till); time.Sleep(time.Millisecond) {
 		if log, _ := os.ReadFile(n.Log); len(log) > 0 {
 			break
