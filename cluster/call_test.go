@@ -9,7 +9,7 @@ import (
 
 // TestUnknownCall checks that a node can tell when another node has an earlier version, which does not know a kind of call.
 func TestUnknownCall(t *testing.T) {
-	c := newTestCluster(t, 2, nil)
+	c := newTestCluster(t, 2, avoidElections)
 	g := c.nodes[0].groups()[0]
 	other := c.nodes[1].groups()[0]
 	if _, err := g.call(testContext(t), string(other.transport.LocalAddr()), 255, nil); !isUnknownCall(err) {

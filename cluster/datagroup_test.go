@@ -208,7 +208,7 @@ func TestDataGroupLosses(t *testing.T) {
 
 // TestDataGroupRemoval: a node that is removed while it is down learns of it, and gets in again only with the leader's consent.
 func TestDataGroupRemoval(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	g := newTestGroup(t, 1, c.nodes...)
 	n := c.nodes[2]
 	n.kill()
@@ -234,7 +234,7 @@ func TestDataGroupRemoval(t *testing.T) {
 
 // TestDropGroupInUse drops a group on its leader while proposals, reads and calls are in flight, and opens it again.
 func TestDropGroupInUse(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	g := newTestGroup(t, 1, c.nodes...)
 	ctx, cancel := context.WithCancel(context.Background())
 	var users sync.WaitGroup

@@ -202,7 +202,7 @@ func TestDeposedLeaderServesNoReads(t *testing.T) {
 }
 
 func TestReadsOnFollowers(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	leader := c.leader()
 	for i := range 50 {
 		want := fmt.Sprint(i)

@@ -123,7 +123,7 @@ func TestRemovedNodeNoticesRemoval(t *testing.T) {
 
 // TestRemovedBeforeVote: a node is removed before it has recorded that it has its vote. After a restart it must notice that.
 func TestRemovedBeforeVote(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	f := c.followers()[0]
 	if err := f.dir.Save(func(id *datadir.Identity) { id.Joining = true }); err != nil {
 		t.Fatal(err)
@@ -227,7 +227,7 @@ func TestCloseTransfersLeadership(t *testing.T) {
 // TestOldMembershipDoesNotRemove: a node that starts applies old memberships, from before it joined. It must not conclude that it
 // was removed.
 func TestOldMembershipDoesNotRemove(t *testing.T) {
-	c := newTestCluster(t, 2, nil)
+	c := newTestCluster(t, 2, avoidElections)
 	f := c.followers()[0]
 	alone := raft.Server{ID: raft.ServerID(c.leader().ID()), Address: raft.ServerAddress(c.leader().Addr())}
 	f.groups()[0].members.applied(raft.Configuration{Servers: []raft.Server{alone}})

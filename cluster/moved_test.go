@@ -73,7 +73,7 @@ func testAllNodesMove(t *testing.T, size int) {
 // TestNodesExchangeAddresses: each node comes back with the address of another one.
 func TestNodesExchangeAddresses(t *testing.T) {
 	changesAddresses(t)
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	c.put("a=1")
 	addrs := c.stopAll()
 	for i, n := range c.nodes {

@@ -248,7 +248,7 @@ func TestSnapshotStatus(t *testing.T) {
 }
 
 func TestAbandonedProposal(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	n := c.leader()
 	for _, f := range c.followers() {
 		c.net.cut(f.Addr())

@@ -134,7 +134,7 @@ func TestElectionKeepsTimeThatIsAhead(t *testing.T) {
 // TestRestartedFollowerKnowsTheTime: a follower applies old entries again. Its times to live must not count from that moment.
 func TestRestartedFollowerKnowsTheTime(t *testing.T) {
 	const downtime = 20 * noticeableDrift
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	f := c.followers()[0]
 	c.put("a=1")
 	f.kill()
@@ -218,7 +218,7 @@ func newOffsetCluster(t *testing.T, offset time.Duration, change func(*Options),
 // TestFirstNodeIsBehind: the node that creates a cluster knows only its own clock. When most voters show a later time, and nothing has
 // a deadline yet, the next entry must have that time. It must not depend on the regular comparison of the clocks.
 func TestFirstNodeIsBehind(t *testing.T) {
-	c := newOffsetCluster(t, -time.Hour, nil, func(c *testCluster) {
+	c := newOffsetCluster(t, -time.Hour, avoidElections, func(c *testCluster) {
 		monitor := c.leader().groups()[0].clockMonitor
 		eventually(t, "the last comparison", func() bool { return monitor.busy.CompareAndSwap(false, true) })
 	})
@@ -247,7 +247,7 @@ func TestGroupsShareWrongTime(t *testing.T) {
 // TestLateReportOfTheTime: a follower was paused, and has then read an old report of the leader's time. As the next leader it must not
 // continue from that.
 func TestLateReportOfTheTime(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
+	c := newTestCluster(t, 3, avoidElections)
 	c.readClocks()
 	f := c.followers()[0]
 	g, old := f.groups()[0], &proposal.Reading{Timestamp: time.Now().Add(-idleTime).UnixMilli(), At: time.Now()}
