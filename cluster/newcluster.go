@@ -51,7 +51,8 @@ func (n *Node) mustListenFirst(data *FirstData) bool {
 // beginCluster creates the cluster unless a leader claims this node. The cluster port is open only until it returns. The node has the id of
 // its own cluster by then, so no connection of another cluster outlasts the wait.
 func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
-	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: callRecall, Wait: n.options.FirstWait, Ask: n.verifyLeader})
+	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: callRecall, PingKind: callStatus,
+		Wait: n.options.FirstWait, Ask: n.verifyLeader})
 	if err != nil {
 		return err
 	}
@@ -126,8 +127,11 @@ func (n *Node) findKnownMember(ctx context.Context) (string, error) {
 			continue
 		}
 		soon, cancel := context.WithTimeout(ctx, reachTimeout)
-		_, err := n.calls.Call(soon, link.To(m.ID, m.Addr), callStatus, 0, nil)
+		answer, err := n.calls.Call(soon, link.To(m.ID, m.Addr), callStatus, 0, nil)
 		cancel()
+		if err == nil {
+			_, err = decodeStatus(answer)
+		}
 		if err == nil {
 			return m.Addr, nil
 		}

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // untilClaimed is an Options.FirstWait for tests in which a leader must claim the node, and shortWait one for those in which none does.
@@ -55,6 +57,30 @@ func TestRecall(t *testing.T) {
 		}
 	}
 	c.checkEqual()
+}
+
+// TestRecallAfterUnfinishedStart: the leader waits for a member that has opened its port, and has not started Raft. That start never ends.
+// The member is emptied and started again. The leader must claim it.
+func TestRecallAfterUnfinishedStart(t *testing.T) {
+	c := newTestCluster(t, 3, avoidElections)
+	n := c.followers()[0]
+	clusterID := n.ClusterID()
+	n.kill()
+	var refused atomic.Int32
+	o := n.portOptions()
+	o.Listen, o.ClusterID = n.Addr(), n.ClusterID
+	o.Handle = func(context.Context, string, byte, int, []byte) ([]byte, error) {
+		refused.Add(1)
+		return nil, errors.New("this node is starting")
+	}
+	starting, err := link.Listen(o)
+	check(t, err)
+	eventually(t, "the leader to wait for the node", func() bool { return refused.Load() > 30 })
+	starting.Close()
+	c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait = 5 * time.Second }))
+	if n.ClusterID() != clusterID {
+		t.Error("the node has begun a cluster of its own")
+	}
 }
 
 // TestRecallSurvivesCrash: a node that was claimed and has crashed must join at its next start, although it hears no call then.

@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
 	"strings"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // nodeStatus is what a node says about itself in its answer to callStatus.
@@ -75,9 +77,15 @@ func (s *nodeStatus) encode() []byte {
 	return binary.AppendVarint(binary.AppendVarint(b, s.agreedTime), s.logTime)
 }
 
+// errNoStatus stands for the empty answer of a node that is about to begin a cluster; see package recall. It counts as a refusal.
+var errNoStatus = fmt.Errorf("%w: this node belongs to no cluster yet", link.ErrRemote)
+
 // decodeStatus decodes what encode has returned. Bytes that a newer version adds are ignored, and what an older version leaves
 // out is zero.
 func decodeStatus(b []byte) (nodeStatus, error) {
+	if len(b) == 0 {
+		return nodeStatus{}, errNoStatus
+	}
 	if len(b) < statusFixedSize || b[0] < statusVersion {
 		return nodeStatus{}, errMalformed
 	}

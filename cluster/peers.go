@@ -53,13 +53,13 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	g := p.group
 	requestedAt, proposed, applied := time.Now(), g.space.admission.ProposedBytes(), g.progress.index()
 	b, err := g.call(ctx, g.locate(peer), callStatus, g.leaderTime.tell(g.leadership.Load()))
+	var s nodeStatus
+	if err == nil {
+		s, err = decodeStatus(b)
+	}
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
 		p.setFailure(string(peer.ID), err)
 	}
-	if err != nil {
-		return nodeStatus{}, err
-	}
-	s, err := decodeStatus(b)
 	if err == nil {
 		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed,
 			ahead: entriesAhead(s.applied, applied, g.progress.index())})

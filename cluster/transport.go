@@ -61,7 +61,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		},
 		SendTimeoutNow:     g.sendTimeoutNow,
 		Reach:              g.ping,
-		IsStarting:         func(err error) bool { return errors.Is(err, link.ErrGroup) },
+		IsStarting:         func(err error) bool { return errors.Is(err, link.ErrGroup) || errors.Is(err, link.ErrRemote) },
 		ExchangePositions:  g.mayVoteWith,
 		PositionsExchanged: g.positions.Exchanged,
 		Restart:            func(cause error) { g.fatal(&restartNeeded{cause: cause, immediately: true}) },

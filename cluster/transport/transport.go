@@ -93,7 +93,7 @@ type Options struct {
 	SendTimeoutNow func(at raft.ServerAddress, term uint64) error
 	// Reach returns nil if the node at an address that Locate has returned answers.
 	Reach func(at raft.ServerAddress) error
-	// IsStarting reports whether a message could not be sent because the other node runs, and has not started its Raft yet.
+	// IsStarting reports whether a message or Reach has failed because the other node runs, and has not started its Raft yet.
 	IsStarting func(error) bool
 	// ExchangePositions reports whether a vote may pass between this node and another. Since the start, both must have told each
 	// other how far the members were, see package rollback. It does that if need be, and may wait for the other node.
@@ -326,11 +326,25 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 	limit(args, t.storage.DurableIndex())
 	t.noteEntries(args)
-	send := func() error { return t.NetworkTransport.AppendEntries(id, t.options.Locate(id, target), args, resp) }
-	err := send()
-	if err != nil && (!isHeartbeat(args) || t.options.IsStarting(err)) && t.waitForPeer(id, target, args.Term) {
+	send := func() error {
 		*resp = raft.AppendEntriesResponse{}
-		err = send() // the library would log the failure as an error, and wait before it tries again
+		return t.NetworkTransport.AppendEntries(id, t.options.Locate(id, target), args, resp)
+	}
+	err := send()
+	switch { // the library would log a failure as an error, and wait before it tries again
+	case err == nil:
+	case !isHeartbeat(args):
+		if t.waitForPeer(id, target, args.Term) {
+			err = send()
+		}
+	case t.options.IsStarting(err):
+		// A heartbeat waits only while that start lasts. If the node is emptied next, heartbeats tell it that it has a leader.
+		t.pollPeer(id, target, args.Term, func() bool {
+			if err = t.options.Reach(t.options.Locate(id, target)); !t.options.IsStarting(err) {
+				err = send()
+			}
+			return !t.options.IsStarting(err)
+		})
 	}
 	if err == nil {
 		t.answered.Store(id, time.Now())
@@ -358,10 +372,16 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
 }
 
-// waitForPeer is called after a message could not be sent to a node. It returns true as soon as the node can be reached. It gives
-// up when this node does not lead any more, or the other is no longer a member at that address. After each failure raft doubles its
-// pause, up to ten seconds, in which a node that has returned gets nothing. With this wait, an outage is only one failure.
+// waitForPeer is called after a message could not be sent to a node. It returns true as soon as the node can be reached, and gives up
+// like pollPeer. After each failure raft doubles its pause, up to ten seconds, in which a node that has returned gets nothing. With this
+// wait, an outage is only one failure.
 func (t *Transport) waitForPeer(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
+	return t.pollPeer(id, target, term, func() bool { return t.options.Reach(t.options.Locate(id, target)) == nil })
+}
+
+// pollPeer calls done until it returns true. It gives up, and returns false, when this node does not lead any more, or the other is no
+// longer a member at that address.
+func (t *Transport) pollPeer(id raft.ServerID, target raft.ServerAddress, term uint64, done func() bool) bool {
 	r := t.raft()
 	for t.leadsIn(term) && !t.Silenced() {
 		member := slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
@@ -370,7 +390,7 @@ func (t *Transport) waitForPeer(id raft.ServerID, target raft.ServerAddress, ter
 		if !member {
 			return false
 		}
-		if t.options.Reach(t.options.Locate(id, target)) == nil {
+		if done() {
 			return true
 		}
 		select {

@@ -5,7 +5,7 @@
 //
 // # The steps
 //
-//  1. The node opens its cluster port as a node without a cluster, and refuses every request. It counts for no majority.
+//  1. The node opens its cluster port as a node without a cluster, and executes no request. It counts for no majority.
 //  2. A caller gives it a hint: the address of a node that may be the leader.
 //  3. The node asks at that address (Options.Ask). Both sides prove that they know the secret. The other node must prove that it leads,
 //     with a majority of the voters. So neither a minority nor a leader that has just lost its majority stops the node.
@@ -18,7 +18,8 @@
 //
 // A caller expects the id of its member, and ends the handshake if it finds another one.
 //
-//   - If the node has that id, the leader's AppendEntries has the leader's address.
+//   - If the node has that id, the leader's AppendEntries has the leader's address. A leader that has found the member starting sends
+//     none until its ping succeeds. So pings get an empty answer, which no version takes for a status.
 //   - If it has another id, the leader sends a Notice.
 //   - A leader of an earlier version sends no Notice. So the node also tries the host from which a connection comes, with its own port.
 //     This does not find such a leader if its cluster port differs.

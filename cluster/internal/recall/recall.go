@@ -51,6 +51,8 @@ type Options struct {
 	Link link.Options
 	// NoticeKind is the kind of the call that carries a Notice.
 	NoticeKind byte
+	// PingKind is the kind of the call with which a leader waits for a member that it could not reach.
+	PingKind byte
 	// Wait is how long the node listens if no node of a cluster connects.
 	Wait time.Duration
 	// Ask returns the members that the node at an address (link.To) knows. It fails unless a majority confirms that this node leads.
@@ -160,8 +162,11 @@ func (w *Watch) noteHello(from net.Addr, clusterID, nodeID string) {
 	w.follow(hint{node: nodeID, addr: net.JoinHostPort(host, port)})
 }
 
-// handleCall takes a Notice, and refuses all other calls.
-func (w *Watch) handleCall(_ context.Context, from string, kind byte, _ int, body []byte) ([]byte, error) {
+// handleCall takes a Notice, answers a ping while a hint is needed, and refuses all other calls.
+func (w *Watch) handleCall(_ context.Context, from string, kind byte, group int, body []byte) ([]byte, error) {
+	if kind == w.options.PingKind && group == 0 && w.needsHint() {
+		return nil, nil
+	}
 	if kind != w.options.NoticeKind {
 		return nil, errRefused
 	}
@@ -172,6 +177,13 @@ func (w *Watch) handleCall(_ context.Context, from string, kind byte, _ int, bod
 	<-w.opened
 	w.follow(hint{node: from, addr: notice.Leader, member: notice.Member})
 	return nil, nil
+}
+
+// needsHint reports whether a node of a cluster has connected, and there is no claim yet.
+func (w *Watch) needsHint() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.claim == nil && w.Caller() != ""
 }
 
 // refuseMessages refuses the messages of Raft until Close, and takes the address from those of a leader.
