@@ -212,7 +212,7 @@ conformance-cluster: build ## Redis' own tests of Redis Cluster; REDIS_SRC is th
 	./cmd/redraft/testdata/conformance-cluster.sh $(BIN)
 
 .PHONY: bench
-bench: build ## what docs/performance.md reports, beside redis-server: about a quarter of an hour on an idle machine
+bench: build ## what docs/reference/performance.md reports, beside redis-server: about a quarter of an hour on an idle machine
 	$(GO) run ./cmd/bench throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
 	$(GO) run ./cmd/bench throughput redis-none,redraft R1 R2 M1
 	$(GO) run ./cmd/bench throughput redis-always,redraft-one W2 W4

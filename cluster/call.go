@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// The kinds of calls between nodes. docs/formats/link.md describes each. Their numbers are part of the protocol.
+// The kinds of calls between nodes. docs/internals/formats/link.md describes each. Their numbers are part of the protocol.
 const (
 	callStatus       byte = 1 // return the node's status; see nodeStatus
 	callForward      byte = 2 // handle a frame on the leader; see Node.Forward

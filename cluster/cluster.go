@@ -33,9 +33,9 @@
 //
 // The library's own notion of leadership (State, VerifyLeader, LastContact) is never taken as a proof for a read. Its network
 // transport, log store, stable store and snapshot store are wrapped, and each wrapper closes some of its gaps. Their comments
-// give the reasons, and docs/consensus.md lists all rules with their tests.
+// give the reasons, and docs/internals/consensus.md lists all rules with their tests.
 //
-// docs/threads.md lists the goroutines.
+// docs/internals/threads.md lists the goroutines.
 package cluster
 
 import "io"

@@ -38,7 +38,7 @@ type groupBase struct {
 
 // group is one Raft log with its Machine on this node.
 //
-// Each field is one concern, with its own lock where it needs one. docs/threads.md lists the goroutines.
+// Each field is one concern, with its own lock where it needs one. docs/internals/threads.md lists the goroutines.
 type group struct {
 	groupBase
 	machine Machine

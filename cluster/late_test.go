@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 )
 
-// These tests deliver messages late, twice, or after their sender has stopped. docs/consensus.md has a table of the cases.
+// These tests deliver messages late, twice, or after their sender has stopped. docs/internals/consensus.md has a table of the cases.
 
 // fakeLeader sends Raft messages to a follower in place of a real leader. The test can send them one by one, in any order.
 type fakeLeader struct {

@@ -15,7 +15,7 @@ const (
 )
 
 // A pacedWriter gives the writer of a snapshot about a quarter of a processor while clients write. Without pauses it keeps a processor for
-// whole time slices of the scheduler, and writes wait behind it. docs/performance.md has the figures for pauses of several lengths
+// whole time slices of the scheduler, and writes wait behind it. docs/reference/performance.md has the figures for pauses of several lengths
 // (bench latency).
 type pacedWriter struct {
 	io.Writer

@@ -32,7 +32,7 @@ import (
 //
 // A strict read relies on no clock: it always asks the voters.
 //
-// What the Raft library says about leadership proves nothing here: docs/consensus.md, rule 1.
+// What the Raft library says about leadership proves nothing here: docs/internals/consensus.md, rule 1.
 type reads struct {
 	group         *group
 	voterQueries  coalescer // the leader asks the voters

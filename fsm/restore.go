@@ -32,7 +32,7 @@ func (st *state) snapshotFormat() uint64 {
 // redisVersion is the version of Redis with whose replies and RDB files the machine is compatible.
 const redisVersion = "7.0.15"
 
-// The names of the auxiliary fields. docs/formats/snapshot.md describes them.
+// The names of the auxiliary fields. docs/internals/formats/snapshot.md describes them.
 const (
 	auxFormat    = "redraft-format"
 	auxLevel     = "redraft-level"

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// commandPage returns the content of docs/commands.md.
+// commandPage returns the content of docs/reference/commands.md.
 func commandPage(t *testing.T) string {
 	all, err := newCommands(fsm.Commands(), sessionCommands())
 	if err != nil {
@@ -64,9 +64,9 @@ func commandRow(s *command.Spec) string {
 	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", cell(line), since, cell(about), cell(s.Differs))
 }
 
-// TestCommandPage: docs/commands.md must be what the table of commands generates.
+// TestCommandPage: docs/reference/commands.md must be what the table of commands generates.
 func TestCommandPage(t *testing.T) {
-	const path = "../docs/commands.md"
+	const path = "../docs/reference/commands.md"
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(commandPage(t)), 0o644); err != nil {
 			t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/commands.md")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/commands.md")
 
 func TestConfigCommands(t *testing.T) {
 	n := start(t)

@@ -10,7 +10,7 @@ import (
 
 // This file takes the sessions off this node's copy of a group that the node is to leave. After its removal the copy gets no entries. Reads
 // there would be stale, writes would have no known outcome, and a blocked client could be given an element that it never gets.
-// docs/decisions/relays.md has the steps.
+// docs/internals/decisions/relays.md has the steps.
 
 // copyUse says whether commands may begin in a copy, and counts those that run there.
 type copyUse struct {

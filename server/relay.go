@@ -16,7 +16,7 @@ import (
 )
 
 // This file lets a member of a group run the commands of a session, if this node has no copy of that group. relay_commands.go has the
-// kinds of commands, and relay_member.go the other side. docs/decisions/relays.md says what happens when the member fails.
+// kinds of commands, and relay_member.go the other side. docs/internals/decisions/relays.md says what happens when the member fails.
 
 // relayCheck is the interval at which a session that waits for a member checks whether that still makes sense.
 const relayCheck = 100 * time.Millisecond

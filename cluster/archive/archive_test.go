@@ -109,7 +109,7 @@ func wantEntries(t *testing.T, from, to uint64, dirs ...string) {
 	}
 }
 
-// TestFormat holds the bytes that docs/formats/archive.md describes.
+// TestFormat holds the bytes that docs/internals/formats/archive.md describes.
 func TestFormat(t *testing.T) {
 	const want = "524544524146542d4152434849564531" +
 		"150000008172aa980700000000000000633120333a3030303061626364" +

@@ -1,5 +1,5 @@
 // Package archive keeps the entries that a node has applied in files, and reads them again for point-in-time recovery.
-// docs/formats/archive.md describes the files.
+// docs/internals/formats/archive.md describes the files.
 //
 // The archive of a cluster is a directory with the cluster's id as its name. Each file has consecutive entries. A node appends
 // to a partial file. When that is large or old, the node completes it: it renames the file after its first and last index.

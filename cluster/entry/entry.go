@@ -1,5 +1,5 @@
 // Package entry defines the bytes of a command in the Raft log: a head, a list of items that the package does not look
-// into, and a checksum. docs/formats/entry.md has the layout and its reasons.
+// into, and a checksum. docs/internals/formats/entry.md has the layout and its reasons.
 //
 // The node that leads builds an entry with Append. Every node takes it apart with Decode when it applies it, and verifies
 // it with Check when it is received or read from disk.

@@ -4,7 +4,7 @@
 //   - byte streams for the network transport of hashicorp/raft, separately for each group (Link.Streams);
 //   - byte streams for relayed sessions (Link.DialSession, Options.HandleSession).
 //
-// docs/formats/link.md describes the bytes, and lists the calls that package cluster makes.
+// docs/internals/formats/link.md describes the bytes, and lists the calls that package cluster makes.
 //
 // # Connections
 //

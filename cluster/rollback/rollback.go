@@ -4,7 +4,7 @@
 // Without that, acknowledged writes are lost. Nodes A and B have acknowledged a write, and C has not received it. B is stopped
 // and started on a copy from before the write. Then A ends. B and C elect a leader that does not have the write.
 //
-// A node's position is its applied index and its term. Both are on its disk, and neither ever goes back (docs/consensus.md,
+// A node's position is its applied index and its term. Both are on its disk, and neither ever goes back (docs/internals/consensus.md,
 // rules 6 and 9).
 //
 //  1. Every second the leader exchanges positions with each member: each tells the other all positions that it knows. So every

@@ -17,7 +17,7 @@ import (
 // whose stores were made.
 //
 // It returns nil if there are no signs. An error is one of reading, such as a missing permission, and says nothing about damage.
-// docs/consensus.md lists what is noticed.
+// docs/internals/consensus.md lists what is noticed.
 func FindDamage(dir string, o Options) (*damage.Error, error) {
 	err := o.findDamage(dir)
 	var found *damage.Error

@@ -9,7 +9,7 @@
 //	stable.db    term and vote, in a bolt database with a checksum
 //	snapshots/   the snapshots; see package snapshots
 //
-// docs/formats/log.md has the bytes.
+// docs/internals/formats/log.md has the bytes.
 //
 // # What is durable when
 //

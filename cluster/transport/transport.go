@@ -2,7 +2,7 @@
 //
 // A Transport stands between raft and the library's raft.NetworkTransport, in both directions. The library alone could lose
 // acknowledged writes when messages come late or twice, and a cluster would be without a leader for longer than need be when a
-// node pauses or has a slow disk. docs/consensus.md has the rules that this package follows.
+// node pauses or has a slow disk. docs/internals/consensus.md has the rules that this package follows.
 //
 // Outgoing messages:
 //

@@ -5,7 +5,7 @@
 //	bench [flags] restart|failover|join|idle SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Since load and servers share the processors, only
-// ratios of the same run mean anything, and only if nothing else runs on the machine. docs/performance.md has results.
+// ratios of the same run mean anything, and only if nothing else runs on the machine. docs/reference/performance.md has results.
 package main
 
 import (

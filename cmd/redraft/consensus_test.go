@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// TestConsensusPage: the tests and files that docs/consensus.md names must exist, and the page must have all rules.
+// TestConsensusPage: the tests and files that docs/internals/consensus.md names must exist, and the page must have all rules.
 func TestConsensusPage(t *testing.T) {
-	page := readRepository(t, "docs/consensus.md")
+	page := readRepository(t, "docs/internals/consensus.md")
 	var tests strings.Builder
 	for _, dir := range []string{"cluster", "fsm", "server", "cmd/redraft"} {
 		err := filepath.WalkDir(filepath.Join(repository, dir), func(path string, _ fs.DirEntry, err error) error {
@@ -30,17 +30,17 @@ func TestConsensusPage(t *testing.T) {
 	named := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(page, -1)
 	for _, name := range named {
 		if !strings.Contains(tests.String(), "func "+name+"(t *testing.T)") {
-			t.Errorf("docs/consensus.md names the test %s, which does not exist", name)
+			t.Errorf("docs/internals/consensus.md names the test %s, which does not exist", name)
 		}
 	}
 	for _, name := range regexp.MustCompile(`\b(?:cluster|server|cmd/redraft|fsm)/[\w/]+\.go\b`).FindAllString(page, -1) {
 		if _, err := os.Stat(filepath.Join(repository, name)); err != nil {
-			t.Errorf("docs/consensus.md names the file %s, which does not exist", name)
+			t.Errorf("docs/internals/consensus.md names the file %s, which does not exist", name)
 		}
 	}
 	for rule := 1; rule <= 19; rule++ {
 		if !regexp.MustCompile(`(?m)^\*\*` + regexp.QuoteMeta(strconv.Itoa(rule)) + `\. `).MatchString(page) {
-			t.Errorf("docs/consensus.md lacks rule %d", rule)
+			t.Errorf("docs/internals/consensus.md lacks rule %d", rule)
 		}
 	}
 }

@@ -217,7 +217,7 @@ func TestImports(t *testing.T) {
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]
 		if !known {
-			t.Errorf("package %s is missing in allowedImports; add it there and to docs/architecture.md", p.name())
+			t.Errorf("package %s is missing in allowedImports; add it there and to docs/internals/architecture.md", p.name())
 		}
 		for _, path := range p.Imports {
 			if to, own := strings.CutPrefix(path, module); own {

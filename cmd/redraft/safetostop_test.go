@@ -117,7 +117,7 @@ func TestPagesAskBeforeStops(t *testing.T) {
 			}
 		}
 	}
-	for _, page := range []string{"docs/cluster.md", "docs/containers.md"} {
+	for _, page := range []string{"docs/sharding.md", "docs/containers.md"} {
 		blocks := regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(readRepository(t, page), -1)
 		for _, block := range blocks {
 			check(page, block)

@@ -13,7 +13,7 @@ const timerSlack = 500 * time.Microsecond
 // raiseTimerSlack sets the timer slack of all threads, if the process has two processors. Later threads inherit it.
 //
 // While a node writes its log, threads of Go's runtime sleep for 3 or 20 µs again and again, and waking them costs a fifth of the node's
-// CPU time. docs/decisions/timer-slack.md has the figures, and says why other numbers of processors are left alone.
+// CPU time. docs/internals/decisions/timer-slack.md has the figures, and says why other numbers of processors are left alone.
 func raiseTimerSlack() {
 	if runtime.GOMAXPROCS(0) == 2 {
 		// This fails in a program that is linked with cgo. Such a node is only slower.

@@ -16,7 +16,7 @@ const MaxGroups = 1024
 // A Change is a list of steps that are applied together, or not at all. Its JSON is part of the log.
 //
 // A change may be applied late or twice. Most changes that were derived from a map name its epoch, so that they fail then.
-// docs/formats/cluster-map.md says which steps can do without it.
+// docs/internals/formats/cluster-map.md says which steps can do without it.
 type Change struct {
 	// IfEpoch, if not nil, is the epoch that the map must have. That of a new map is 0.
 	IfEpoch *uint64 `json:"if_epoch,omitempty"`

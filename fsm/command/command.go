@@ -81,7 +81,7 @@ type Spec struct {
 	// prevents the group from adding one.
 	Categories Categories
 
-	// Differs describes, in a sentence or two, how the command differs from the one in Redis. docs/commands.md
+	// Differs describes, in a sentence or two, how the command differs from the one in Redis. docs/reference/commands.md
 	// shows it.
 	Differs string
 

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// docs/formats/entry.md and snapshot.md describe the bytes.
+// docs/internals/formats/entry.md and snapshot.md describe the bytes.
 
 var errFormat = errors.New("it is not the ownership of slots in the form that this version writes")
 

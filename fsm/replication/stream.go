@@ -10,7 +10,7 @@
 //  2. After the item, it calls EndItem. If the item had several effects, they are wrapped in MULTI and EXEC.
 //  3. After the entry, it calls Take, and passes the bytes to the replicas of its node.
 //
-// The bytes are a format; docs/formats/replication.md describes them.
+// The bytes are a format; docs/internals/formats/replication.md describes them.
 package replication
 
 import (

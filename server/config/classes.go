@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// Class says what a node does with a line of its file or with a flag. docs/decisions/redis-conf.md has the reasons.
+// Class says what a node does with a line of its file or with a flag. docs/internals/decisions/redis-conf.md has the reasons.
 type Class int
 
 // The classes. A node does not start with a directive that is Refused or Invalid.

@@ -10,10 +10,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// tablesMark is the line of docs/redis-conf.md after which the page is generated.
+// tablesMark is the line of docs/reference/redis-conf.md after which the page is generated.
 const tablesMark = "<!-- The rest is generated: go test ./server/config -run ConfigurationPage -rewrite -->\n"
 
-// directiveTables returns the generated part of docs/redis-conf.md.
+// directiveTables returns the generated part of docs/reference/redis-conf.md.
 func directiveTables() string {
 	var refusals, ignored strings.Builder
 	var inForce []string
@@ -51,7 +51,7 @@ func actualValue(p *parameter.Spec) string {
 }
 
 func TestConfigurationPageForRedis(t *testing.T) {
-	const path = "../../docs/redis-conf.md"
+	const path = "../../docs/reference/redis-conf.md"
 	text, err := os.ReadFile(path)
 	head, tables, found := strings.Cut(string(text), tablesMark)
 	switch {

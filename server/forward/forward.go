@@ -1,5 +1,5 @@
 // Package forward has the messages with which a follower passes writes on to the leader. A Frame carries a batch of writes there,
-// and an Answer carries the replies back. docs/formats/forward.md describes the bytes, and how they may change.
+// and an Answer carries the replies back. docs/internals/formats/forward.md describes the bytes, and how they may change.
 package forward
 
 import (

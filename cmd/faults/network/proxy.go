@@ -315,7 +315,7 @@ func (n *Proxy) pass(r *relay, from, to string, size int) bool {
 }
 
 // readHello reads the first message of a connection between nodes, and the dialer's node id in it.
-// docs/formats/link.md has its layout.
+// docs/internals/formats/link.md has its layout.
 func readHello(conn net.Conn) (hello []byte, from string, err error) {
 	const head = 4 + 1 + 2
 	hello = make([]byte, head)

@@ -28,7 +28,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The auxiliary fields that describe a backup; see docs/formats/snapshot.md.
+// The auxiliary fields that describe a backup; see docs/internals/formats/snapshot.md.
 const (
 	auxCluster = "redraft-cluster"
 	auxIndex   = "redraft-index"

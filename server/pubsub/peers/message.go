@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/pubsub"
 )
 
-// The messages are described in docs/formats/link.md.
+// The messages are described in docs/internals/formats/link.md.
 
 const version = 1 // the first byte of requests and answers
 
