@@ -1,0 +1,53 @@
+package redistest
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+// Timeout is how long a test waits for something that must happen.
+const Timeout = 30 * time.Second
+
+// The pause between two checks of a condition grows from firstPause to longestPause, so that a long wait costs little.
+const (
+	firstPause   = time.Millisecond
+	longestPause = 10 * time.Millisecond
+)
+
+// Condition is what a test waits for. It holds if it returns true, or no error.
+type Condition interface {
+	func() bool | func() error
+}
+
+// Eventually waits until a condition holds. The test fails after Timeout; what completes the message "timed out waiting for …".
+func Eventually[C Condition](t testing.TB, what string, condition C) {
+	t.Helper()
+	if err := Poll(Timeout, condition); err != nil {
+		t.Fatalf("timed out waiting for %s: %v", what, err)
+	}
+}
+
+// Poll waits until a condition holds. After the timeout it returns the condition's last error.
+func Poll[C Condition](timeout time.Duration, condition C) error {
+	deadline := time.Now().Add(timeout)
+	for pause := firstPause; ; pause = min(pause+pause/8, longestPause) {
+		if err := check(condition); err == nil || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(pause)
+	}
+}
+
+// check returns nil if a condition holds.
+func check[C Condition](condition C) error {
+	switch holds := any(condition).(type) {
+	case func() error:
+		return holds()
+	case func() bool:
+		if holds() {
+			return nil
+		}
+	}
+	return errors.New("the condition does not hold")
+}
