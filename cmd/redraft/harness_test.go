@@ -19,6 +19,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
+const repository = "../.."
+
 // program is the path of the binary that the tests run. TestMain builds it.
 var program string
 

@@ -1,4 +1,4 @@
-package main
+package policy
 
 import (
 	"bufio"
@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	repository = "../.."
+	repository = "../../../.."
 	module     = "github.com/redraftdb/redraft/"
 
 	linesMost    = 700 // the largest number of lines of a file
@@ -117,6 +117,7 @@ func allowedImports() map[string][]string {
 		"cmd/faults/node":      {"cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
 	}
+	maps.Copy(all, testImports())
 	maps.Copy(all, serverImports())
 	maps.Copy(all, clusterImports())
 	return all
@@ -128,6 +129,7 @@ func serverImports() map[string][]string {
 		"server/identity/authority": nil,
 		"server/identity":           nil,
 		"server/socket":             nil,
+		"server/resp/client":        nil,
 		"server/eventloop":          nil,
 		"server/stats":              nil,
 		"server/controller":         {"fsm", "fsm/clustermap", "fsm/slots", "server/mover", "server/placement"},
@@ -185,6 +187,13 @@ func clusterImports() map[string][]string {
 		"cluster/storage/snapshots":   {"cluster/liblog", "cluster/fileutil", "cluster/storage/damage", "snapshot/meter"},
 		"cluster/storage":             {"cluster/entry", "cluster/liblog", "cluster/fileutil", "cluster/storage/*"},
 		"cluster/storage/storagetest": {"cluster/entry"},
+	}
+}
+
+// testImports is allowedImports for the packages that test the whole program.
+func testImports() map[string][]string {
+	return map[string][]string{
+		"cmd/redraft/internal/policy": nil,
 	}
 }
 

@@ -1,4 +1,4 @@
-package main
+package policy
 
 import (
 	"io/fs"
@@ -12,7 +12,11 @@ import (
 
 // TestConsensusPage: the tests and files that docs/internals/consensus.md names must exist, and the page must have all rules.
 func TestConsensusPage(t *testing.T) {
-	page := readRepository(t, "docs/internals/consensus.md")
+	text, err := os.ReadFile(filepath.Join(repository, "docs/internals/consensus.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := string(text)
 	var tests strings.Builder
 	for _, dir := range []string{"cluster", "fsm", "server", "cmd/redraft"} {
 		err := filepath.WalkDir(filepath.Join(repository, dir), func(path string, _ fs.DirEntry, err error) error {

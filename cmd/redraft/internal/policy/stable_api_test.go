@@ -1,4 +1,4 @@
-package main
+package policy
 
 import (
 	"bytes"
@@ -33,7 +33,7 @@ type api struct {
 func loadAPI(dir string) (*api, error) {
 	cmd := exec.Command("go", "list", "-export", "-json=ImportPath,Name,Export", "./...")
 	cmd.Dir, cmd.Stderr = dir, os.Stderr
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as TestMain has built the packages
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as make builds the packages
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
