@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/redraftdb/redraft/cluster/lease"
 )
 
 // coalescer lets many reads share one query to other nodes.
@@ -27,7 +25,7 @@ type coalescer struct {
 type sharedQuery struct {
 	done chan struct{} // closed when the rest is final
 
-	asked time.Duration // just before the query began, on the clock lease.BootTime
+	asked time.Duration // just before the query began, on Options.LeaseClock
 	index uint64        // everything acknowledged before asked is at or below this index
 	err   error
 }
@@ -66,7 +64,7 @@ func (c *coalescer) run() {
 		if current == nil {
 			return
 		}
-		current.asked = lease.BootTime()
+		current.asked = c.group.options.LeaseClock()
 		current.index, current.err = c.query(c.group.ctx)
 		close(current.done)
 	}

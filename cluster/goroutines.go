@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"sync"
-	"time"
 )
 
 // goroutines are the goroutines of a group. They end with ctx.
@@ -40,16 +39,5 @@ func (r *goroutines) end() {
 	r.cancel()
 }
 
-// wait waits until the goroutines have ended, but not longer than d. Raft may never answer for an entry that it was applying when
-// it stopped, and the proposer would wait for that.
-func (r *goroutines) wait(d time.Duration) {
-	ended := make(chan struct{})
-	go func() {
-		r.running.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-	case <-time.After(d):
-	}
-}
+// wait waits until the goroutines have ended.
+func (r *goroutines) wait() { r.running.Wait() }

@@ -97,7 +97,7 @@ func newGroup(base groupBase) *group {
 	}
 	g.goroutines.init()
 	g.progress.stopped = g.ctx.Done()
-	g.ready = make(chan struct{})
+	g.ready, g.down = make(chan struct{}), make(chan struct{})
 	g.members = &membership{library: &g.library, dir: g.dir, number: g.number, self: g.node.raftID(), log: g.log,
 		rejoins: g.options.Discovery != nil}
 	g.changes = &memberChanges{group: g}
@@ -126,7 +126,9 @@ func (g *group) start() {
 	g.spawn(g.snapshotter.run)
 	g.spawn(g.space.run)
 	g.spawn(newHousekeeping(g).run)
-	g.spawn(func() { g.lease.Run(g.ctx) })
+	if !g.options.leaseClockStops {
+		g.spawn(func() { g.lease.Run(g.ctx) })
+	}
 	g.spawn(func() { g.election.run(g.ctx) })
 	g.spawn(registration{g}.run)
 	if g.replacer != nil {
@@ -201,7 +203,7 @@ func (g *group) clockLag() int64 {
 
 // transferBeforeStop transfers the leadership to another voter, if this node leads and there is another voter.
 func (g *group) transferBeforeStop(ctx context.Context) {
-	if g.raft.State() != raft.Leader || len(g.members.voters()) < 2 || ctx.Err() != nil {
+	if g.raft.State() != raft.Leader || len(g.members.voters()) < 2 || g.transport.Silenced() || ctx.Err() != nil {
 		return
 	}
 	if err := g.changes.transfer(ctx, ""); err != nil {
@@ -220,14 +222,16 @@ func (g *group) stop() error {
 	err := down.Error()
 	g.closed.Store(true)
 	g.proposer.Abort()
-	g.goroutines.wait(time.Second)
+	close(g.down)
+	g.goroutines.wait()
 	return errors.Join(err, g.stores.close())
 }
 
 // drain waits until no proposal, change or transfer is in flight, but not longer than d. Raft may never answer for them once it stops.
+// A node that sends nothing any more does not wait.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
-	for (g.proposer.HasInFlight() || g.changes.inFlight.Load() > 0) && time.Now().Before(deadline) {
+	for (g.proposer.HasInFlight() || g.changes.inFlight.Load() > 0) && !g.transport.Silenced() && time.Now().Before(deadline) {
 		time.Sleep(time.Millisecond)
 	}
 }

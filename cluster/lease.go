@@ -14,6 +14,7 @@ type leaseGroup struct{ *group }
 // newLeaseHolder returns the Holder of a group.
 func newLeaseHolder(g *group) *lease.Holder {
 	h := lease.NewHolder(leaseGroup{g}, g.node.id, g.options.LeaseTimeout)
+	h.Now = g.options.LeaseClock
 	h.IgnoreExpiry = bug == bugLease
 	return h
 }

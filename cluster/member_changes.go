@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -20,7 +20,7 @@ import (
 // from it.
 type memberChanges struct {
 	group *group
-	mu    sync.Mutex
+	mu    waitlock.Mutex
 
 	closed   atomic.Bool  // the group stops, and no change or transfer begins any more
 	inFlight atomic.Int32 // changes and transfers that the library has not finished
@@ -249,7 +249,7 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future) error
 		c.inFlight.Add(-1)
 		return g.notLeader()
 	}
-	future := start()
+	future := abandonAt(g.down, start())
 	result := make(chan error, 1)
 	waiting := g.spawn(func() {
 		err := future.Error()
@@ -272,7 +272,9 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future) error
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrRaftShutdown):
+	case errors.Is(err, raft.ErrRaftShutdown):
+		return &proposal.UnknownError{Cause: proposal.ErrStopping}
+	case errors.Is(err, raft.ErrNotLeader):
 		return g.notLeader()
 	case errors.Is(err, raft.ErrLeadershipLost):
 		return &proposal.UnknownError{Cause: proposal.ErrLostLeadership}

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -20,7 +20,7 @@ import (
 
 // Node is the part of this process in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds
 // data groups. A method that is given the number of a group that is not open fails with an error with NotLeader(), or returns a zero
-// value. The methods may be called from any goroutine until Close.
+// value. The methods may be called from any goroutine until Close or Abort.
 type Node struct {
 	options         Options
 	id              string
@@ -40,13 +40,16 @@ type Node struct {
 
 	seen atomic.Pointer[[]string] // founding.Decision.Seen of the last round of foundOrJoin
 
+	stopping waitlock.Mutex // held during stop; guards stopped
+	stopped  bool
+
 	hosted       hostedGroups
 	snapshotTurn chan struct{} // holds a value while a group takes a snapshot that was due
 }
 
 // Open starts a node. If Options.Dir belongs to a cluster, the node continues there. Otherwise it joins the cluster of
 // Options.Join, or creates one; see also Options.FirstWait. It tries to join until it succeeds, ctx ends, or it is refused for good. The
-// caller has to call Close.
+// caller has to call Close or Abort. After an error, nothing of the node is left in the process.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	n, err := newNode(o)
 	if err != nil {
@@ -207,6 +210,7 @@ func (n *Node) portOptions() link.Options {
 		TLS:       n.options.TLS,
 		WrapConn:  n.options.WrapConn,
 		Log:       n.log,
+		Network:   n.options.Network,
 		Dial:      n.options.dial,
 	}
 }
@@ -357,39 +361,4 @@ func (n *Node) ClockLag(number int) int64 {
 		return 0
 	}
 	return g.clockLag()
-}
-
-// Close transfers the leadership of each group that this node leads, and stops the node. ctx limits only the transfers.
-func (n *Node) Close(ctx context.Context) error {
-	var transfers sync.WaitGroup
-	for _, g := range n.groups() {
-		transfers.Go(func() { g.transferBeforeStop(ctx) })
-	}
-	transfers.Wait()
-	return n.stop()
-}
-
-// stop stops everything that start and OpenGroup have started.
-func (n *Node) stop() error {
-	n.hosted.close()
-	groups := n.groups()
-	errs := make([]error, len(groups))
-	var stops sync.WaitGroup
-	for i, g := range groups {
-		stops.Go(func() { errs[i] = g.stop() })
-	}
-	stops.Wait()
-	if n.link != nil {
-		n.link.Close()
-	}
-	for _, g := range groups {
-		if g.number != 0 {
-			g.dir.Close()
-		}
-	}
-	n.dir.Close()
-	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("stopping: %w", err)
-	}
-	return nil
 }

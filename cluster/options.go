@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
@@ -25,6 +26,8 @@ type Options struct {
 	// Listen is the address of the cluster port, and Advertise the one that other nodes connect to. If Advertise is empty, it is
 	// the address that was bound.
 	Listen, Advertise string
+	// Network has the cluster port, and makes all connections to other nodes. nil means TCP.
+	Network Network
 	// ClientAddr is this node's address for clients. The other nodes are told.
 	ClientAddr string
 	// SentinelPort is the port at which this node speaks Sentinel's protocol, or 0 for none. The other nodes are told.
@@ -66,6 +69,12 @@ type Options struct {
 	// LeaseTimeout is the duration of the leases that this node requests and grants, see package lease. 0 means 300 ms. It is
 	// never more than HeartbeatTimeout. A leader whose LeaseTimeout is longer than a voter's gets no lease from that voter.
 	LeaseTimeout time.Duration
+	// LeaseClock returns the time since some moment in the past, for leases and for WaitFresh. It must never go back, and must go on while
+	// the machine sleeps. A node in a bubble of testing/synctest needs one that follows package time.
+	//
+	// nil means lease.BootTime. On a system where that may not count sleep, the node grants leases but holds none, and WaitFresh is
+	// WaitLinearizable.
+	LeaseClock func() time.Duration
 	// CommitTimeout is how long after a commit the leader tells the followers that have not learned of it with later entries. 0 means
 	// 4 ms.
 	CommitTimeout time.Duration
@@ -135,8 +144,8 @@ type Options struct {
 	// LevelItem returns an item that raises the feature level. nil: the level is never raised.
 	LevelItem func(level uint64) []byte
 	// Fatal is called once, when this node can no longer be sure to follow the log. Nothing is applied after that, and the
-	// process has to end. Fatal must not call Close, which would wait for it. If the error has StartAgain(), it is enough to open
-	// the node again with the same Dir.
+	// node has to be ended with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has
+	// StartAgain(), it is enough to open the node again with the same Dir.
 	Fatal func(error)
 	// OnLogWrite is called with the duration of each write of entries to the log on this node's disk, sync included. It may be
 	// nil.
@@ -164,6 +173,8 @@ type Options struct {
 	// Log is the log for the operator. Package event marks the most important lines. nil: nothing is logged.
 	Log *slog.Logger
 
+	leaseClockStops bool // LeaseClock may stand still while the machine sleeps, so no read relies on it
+
 	// For tests only:
 
 	dial       func(ctx context.Context, addr string) (net.Conn, error) // instead of TCP
@@ -176,6 +187,12 @@ type Options struct {
 	onRecoveryStep func(name string) error
 	// newestCall is the newest kind of call that this node knows, as if it had an earlier version. 0 means that it knows all.
 	newestCall byte
+}
+
+// Network is a replacement for TCP, such as that of package memnet. Its methods are those of net.ListenConfig and net.Dialer.
+type Network interface {
+	Listen(ctx context.Context, network, addr string) (net.Listener, error)
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // AskFunc asks the node that listens at a cluster address for its address for clients. Both nodes prove that they know the cluster
@@ -270,6 +287,9 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.IsSpread == nil {
 		o.IsSpread = func() bool { return false }
+	}
+	if o.LeaseClock == nil {
+		o.LeaseClock, o.leaseClockStops = lease.BootTime, !lease.CountsSleep()
 	}
 	if o.WallClock == nil {
 		o.WallClock = time.Now

@@ -22,8 +22,9 @@ func (n *Node) Probe(ctx context.Context, addr string) (clientAddr string, err e
 		Handle: func(context.Context, string, byte, int, []byte) ([]byte, error) {
 			return nil, errors.New("this port takes no calls")
 		},
-		Log:  n.log,
-		Dial: n.options.dial,
+		Log:     n.log,
+		Network: n.options.Network,
+		Dial:    n.options.dial,
 	})
 	if err != nil {
 		return "", err

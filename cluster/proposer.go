@@ -48,7 +48,7 @@ func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err er
 
 // Apply hands an entry to Raft.
 func (g proposalGroup) Apply(data []byte, timeout time.Duration) raft.ApplyFuture {
-	return g.raft.Apply(data, timeout)
+	return abandonAt(g.down, g.raft.Apply(data, timeout))
 }
 
 // NamesTerms reports whether the feature level has entries that name their term.

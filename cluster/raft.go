@@ -13,6 +13,7 @@ type library struct {
 	raft    *raft.Raft                // nil until Raft runs
 	started atomic.Pointer[raft.Raft] // the same, for goroutines that may run before raft is set
 	ready   chan struct{}             // closed when both are set
+	down    chan struct{}             // closed when Raft has shut down
 }
 
 // setRaft is called when Raft has started.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -44,7 +43,7 @@ type reads struct {
 	unanswered map[raft.ServerID]int // by voter: 1 if it has not answered the last question of voterQueries
 }
 
-// freshness says that the state at index is at least as new as the time asked. The time is on the clock lease.BootTime: on one
+// freshness says that the state at index is at least as new as the time asked. The time is on Options.LeaseClock: on a clock
 // that stands still while the machine is suspended, an old state would seem to be new.
 type freshness struct {
 	asked time.Duration
@@ -142,7 +141,7 @@ func (r *reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 	}
 	if bug == bugVerifyLeader {
 		index := g.raft.CommitIndex()
-		return index, g.raft.VerifyLeader().Error()
+		return index, abandonAt(g.down, g.raft.VerifyLeader()).Error()
 	}
 	term := l.Term()
 	voters := g.members.voters()
@@ -275,13 +274,13 @@ func (r *reads) handleReadIndex(ctx context.Context, body []byte) []byte {
 
 // fresh returns when this node's state is at most d old.
 func (r *reads) fresh(ctx context.Context, d time.Duration) error {
-	if r.isFresh(lease.BootTime() - d) {
+	if o := r.group.options; !o.leaseClockStops && r.isFresh(o.LeaseClock()-d) {
 		return nil
 	}
 	return r.linearizable(ctx, false)
 }
 
-// isFresh reports whether this node's state is known to be at least as new as since, on the clock lease.BootTime.
+// isFresh reports whether this node's state is known to be at least as new as since, on Options.LeaseClock.
 func (r *reads) isFresh(since time.Duration) bool {
 	applied := r.group.progress.index()
 	r.mu.Lock()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/join"
-	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -49,7 +48,7 @@ func (g registration) step() bool {
 	}
 	// node.json may record longer leases of before the start. It is lowered when they are over; see Node.saveLeaseDuration.
 	if own := g.options.LeaseTimeout.Milliseconds(); id.LeaseMS > own {
-		if lease.BootTime() < g.voter.StartupEnd() {
+		if g.options.LeaseClock() < g.voter.StartupEnd() {
 			return false
 		}
 		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.LeaseMS = own })

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -48,7 +49,7 @@ type entrySkipper struct {
 	anyListed    atomic.Bool   // skipped or undecided is not empty
 	warned       sync.Once     // about an entry that this node waits for
 
-	mu sync.Mutex // held during a comparison; guards its result:
+	mu waitlock.Mutex // held during a comparison; guards its result:
 	// The names of entries that have not been reached: those that are to be skipped, and those that are not decided yet.
 	skipped, undecided []string
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -43,7 +44,7 @@ type snapshotter struct {
 	// requested says that a snapshot has to be taken even if little was applied.
 	requested atomic.Bool
 	// inProgress is held while a snapshot is taken, and while one from the leader is installed.
-	inProgress sync.Mutex
+	inProgress waitlock.Mutex
 
 	mu      sync.Mutex // guards history
 	history snapshotHistory

@@ -35,12 +35,12 @@ func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
 
 // openTransport starts the transport of a group whose stores are open.
 func (g *group) openTransport(lines hclog.Logger) {
-	g.voter = lease.NewVoter(lease.BootTime, g.options.LeaseTimeout, g.node.startupVoteDelay(), g.log)
+	g.voter = lease.NewVoter(g.options.LeaseClock, g.options.LeaseTimeout, g.node.startupVoteDelay(), g.log)
 	g.committed = committed.New(committed.Options{
 		Log:                g.logs,
 		Snapshots:          g.snapshots,
 		CommitIndex:        g.commitIndex,
-		SnapshotInProgress: &g.snapshotter.inProgress,
+		SnapshotLock:       &g.snapshotter.inProgress,
 		BugInstallLate:     bug == bugLateSnapshot,
 		BugIgnoreChecksums: bug == bugDamagedLog,
 	})

@@ -39,13 +39,15 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// Options are what a Storage needs. All of them are required, except for the two mistakes.
+// Options are what a Storage needs. All of them are required, except for SnapshotInProgress and the two mistakes.
 type Options struct {
 	Log       *storage.Log
 	Snapshots *snapshots.Store
 	// CommitIndex returns Raft's commit index, or 0 before Raft runs.
 	CommitIndex func() uint64
-	// SnapshotInProgress is held while a snapshot is taken or installed.
+	// SnapshotLock is held while a snapshot is taken or installed.
+	SnapshotLock sync.Locker
+	// SnapshotInProgress is used if SnapshotLock is nil.
 	SnapshotInProgress *sync.Mutex
 	// BugInstallLate and BugIgnoreChecksums are mistakes that a build with the tag seededbug can make: committed entries are not
 	// protected, and the checksums of entries are not verified.
@@ -59,7 +61,12 @@ type Storage struct {
 }
 
 // New returns a Storage.
-func New(o Options) *Storage { return &Storage{options: o} }
+func New(o Options) *Storage {
+	if o.SnapshotLock == nil {
+		o.SnapshotLock = o.SnapshotInProgress
+	}
+	return &Storage{options: o}
+}
 
 // Refused returns how many messages were refused because of a damaged entry.
 func (s *Storage) Refused() int64 { return s.refused.Load() }
@@ -129,8 +136,8 @@ func (s *Storage) SkipCommitted(a *raft.AppendEntriesRequest) {
 
 // Install implements transport.Storage. The snapshot store calls incomingSnapshot.check on Raft's main loop.
 func (s *Storage) Install(install func() (answered bool)) (had, diverged bool) {
-	s.options.SnapshotInProgress.Lock()
-	defer s.options.SnapshotInProgress.Unlock()
+	s.options.SnapshotLock.Lock()
+	defer s.options.SnapshotLock.Unlock()
 	incoming := &incomingSnapshot{storage: s}
 	s.options.Snapshots.SetInstallCheck(incoming.check)
 	defer s.options.Snapshots.SetInstallCheck(nil)

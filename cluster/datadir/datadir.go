@@ -246,9 +246,15 @@ func (d *Dir) TrySave(log *slog.Logger, change func(*Identity)) {
 	}
 }
 
-// Close unlocks the directory. Save fails from then on.
+// Close unlocks the directory. It waits for a Save that is under way, and Save fails from then on.
 func (d *Dir) Close() {
-	d.closed.Store(true)
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	if d.closed.Swap(true) {
+		return
+	}
+	// Closing alone would not unlock while a child process, between fork and exec, has a copy of the descriptor.
+	_ = syscall.Flock(int(d.lock.Fd()), syscall.LOCK_UN)
 	_ = d.lock.Close()
 }
 

@@ -68,11 +68,7 @@ func (d *Dir) OpenGroup(number int, log *slog.Logger) (*Dir, error) {
 
 // CloseGroup closes a result of OpenGroup. It waits for a Save that has begun, which could otherwise write to the next directory with
 // the same name.
-func (d *Dir) CloseGroup() {
-	d.saving.Lock()
-	defer d.saving.Unlock()
-	d.Close()
-}
+func (d *Dir) CloseGroup() { d.Close() }
 
 // IsUnused reports whether a result of OpenGroup shows no sign that this node has ever been in the group.
 func (d *Dir) IsUnused() (bool, error) {

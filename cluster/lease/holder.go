@@ -34,7 +34,7 @@ type Peer struct {
 	ID, Addr string
 }
 
-// held is a lease. Until it expires, on the clock BootTime, no other node can have been elected.
+// held is a lease. Until it expires, on the clock Holder.Now, no other node can have been elected.
 type held struct {
 	leadership any
 	term       uint64
@@ -46,12 +46,13 @@ type held struct {
 type Holder struct {
 	// IgnoreExpiry makes a lease valid for ever. Only a build with a mistake made on purpose sets it.
 	IgnoreExpiry bool
+	// Now is the clock, which must count sleep. NewHolder sets it to BootTime. It must not be changed once the Holder is in use.
+	Now func() time.Duration
 
 	group    Group
 	id       string // of this node
 	duration time.Duration
-	now      func() time.Duration // BootTime, except in tests
-	sequence atomic.Uint64        // of the newest request or release
+	sequence atomic.Uint64 // of the newest request or release
 	requests sync.WaitGroup
 
 	wake    chan struct{} // wakes Run; it has room for one
@@ -68,7 +69,7 @@ type Holder struct {
 
 // NewHolder returns a Holder for the node with an id, which requests leases of a duration.
 func NewHolder(group Group, id string, duration time.Duration) *Holder {
-	return &Holder{group: group, id: id, duration: duration, now: BootTime, wake: make(chan struct{}, 1)}
+	return &Holder{group: group, id: id, duration: duration, Now: BootTime, wake: make(chan struct{}, 1)}
 }
 
 // idleAfter is how long Run goes on renewing a lease that no read uses. The next read asks the voters, and makes Run request a new
@@ -116,7 +117,7 @@ func (h *Holder) needsRenewal() bool {
 	if l := h.current.Load(); leadership == nil || l != nil && l.expires == forever && h.isValid(l, leadership) {
 		return false
 	}
-	now := h.now()
+	now := h.Now()
 	if h.used.Swap(false) {
 		h.lastUse = now
 	}
@@ -139,7 +140,7 @@ func (h *Holder) renew(ctx context.Context) {
 	}
 	voters := h.group.Voters()
 	request := Request{Leader: h.id, Term: term, Sequence: h.sequence.Add(1), Duration: h.duration}
-	sent := h.now()
+	sent := h.Now()
 	need := len(voters)/2 + 1
 	others := voters[:0]
 	for _, v := range voters {
@@ -208,7 +209,7 @@ func (h *Holder) Valid(leadership any) bool {
 
 func (h *Holder) isValid(l *held, leadership any) bool {
 	return l != nil && l.leadership == leadership && l.generation == h.generation.Load() &&
-		!h.group.Failed() && h.group.Leads(l.term) && (h.now() < l.expires || h.IgnoreExpiry)
+		!h.group.Failed() && h.group.Leads(l.term) && (h.Now() < l.expires || h.IgnoreExpiry)
 }
 
 // Pause drops the lease. There is none until Resume has been called as often as Pause. Requests that are on their way do not

@@ -40,7 +40,7 @@ func (g *testGroup) Send(context.Context, Peer, []byte) bool {
 func newTestHolder() (*Holder, *testGroup, *testClock) {
 	group, clock := &testGroup{leadership: "first", term: 7, grants: true}, &testClock{time.Hour}
 	h := NewHolder(group, "a", testDuration)
-	h.now = clock.now
+	h.Now = clock.now
 	return h, group, clock
 }
 

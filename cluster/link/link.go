@@ -84,7 +84,7 @@ func Listen(o Options) (*Link, error) {
 	listener := o.listener
 	if listener == nil {
 		var err error
-		if listener, err = net.Listen("tcp", o.Listen); err != nil {
+		if listener, err = o.Network.Listen(context.Background(), "tcp", o.Listen); err != nil {
 			return nil, err
 		}
 	}
@@ -112,6 +112,12 @@ func (l *Link) Addr() string { return string(l.address) }
 
 // Close stops listening, closes all connections and waits for all goroutines of the Link. Calls in progress fail.
 func (l *Link) Close() {
+	l.Disconnect()
+	l.goroutines.Wait()
+}
+
+// Disconnect is the first half of Close: it does not wait for handlers. The caller still has to call Close.
+func (l *Link) Disconnect() {
 	l.mu.Lock()
 	l.closed = true
 	closers := make([]io.Closer, 0, len(l.closers))
@@ -123,7 +129,6 @@ func (l *Link) Close() {
 		_ = c.Close()
 	}
 	l.cancel() // after the connections are closed: what handlers return because of it must not be sent as their answer
-	l.goroutines.Wait()
 }
 
 // start runs f on a goroutine that Close waits for. After Close it does nothing and returns false.

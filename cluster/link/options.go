@@ -54,7 +54,9 @@ type Options struct {
 	TLS func() (listen, dial *tls.Config)
 	// WrapConn, if not nil, replaces each new TCP connection before it is used.
 	WrapConn func(net.Conn) net.Conn
-	// Dial, if not nil, replaces the TCP dialer. Tests use it.
+	// Network has the listener, and makes the connections. nil means TCP.
+	Network Network
+	// Dial, if not nil, replaces the dialer of Network. Tests use it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Log receives what operators should know. nil discards it.
 	Log *slog.Logger
@@ -121,16 +123,13 @@ func (o *Options) setDefaults() error {
 	if o.timeouts == (timeouts{}) {
 		o.timeouts = defaultTimeouts()
 	}
+	if o.Network == nil {
+		o.Network = &tcpNetwork{Dialer: net.Dialer{KeepAliveConfig: tcpKeepAlive()}}
+	}
 	if o.Dial == nil {
-		dialer := &net.Dialer{KeepAliveConfig: tcpKeepAlive()}
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return dialer.DialContext(ctx, "tcp", addr)
+			return o.Network.DialContext(ctx, "tcp", addr)
 		}
 	}
 	return nil
-}
-
-// tcpKeepAlive has the kernel detect a dead peer within about 15 s. Streams for Raft have no pings of their own.
-func tcpKeepAlive() net.KeepAliveConfig {
-	return net.KeepAliveConfig{Enable: true, Idle: 6 * time.Second, Interval: 3 * time.Second, Count: 3}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 )
 
 // pipelineTimeout is how long a message may wait for its place in a pipeline. Answers have messageTimeout, so after a longer wait
@@ -73,7 +74,7 @@ type pipeline struct {
 
 	telling    atomic.Bool               // tellCommit runs
 	told       atomic.Uint64             // the commit index in the last message
-	sending    sync.Mutex                // held while a message is sent
+	sending    waitlock.Mutex            // held while a message is sent
 	next       raft.AppendEntriesRequest // see following; zero before the first message; guarded by sending
 	hadEntries bool                      // the last message had entries; guarded by sending
 

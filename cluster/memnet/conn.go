@@ -1,0 +1,67 @@
+package memnet
+
+import (
+	"errors"
+	"io"
+	"net"
+	"time"
+)
+
+// conn is one end of a connection. It is the reader of one pipe, and the writer of another.
+type conn struct {
+	in, out       *pipe
+	local, remote *net.TCPAddr
+}
+
+// Read waits until data have arrived.
+func (c *conn) Read(b []byte) (int, error) {
+	n, err := c.in.read(b)
+	return n, c.wrap("read", err)
+}
+
+// Write waits only while the buffer is full.
+func (c *conn) Write(b []byte) (int, error) {
+	n, err := c.out.write(b)
+	return n, c.wrap("write", err)
+}
+
+// CloseWrite ends the data that this end sends. It can still read.
+func (c *conn) CloseWrite() error { return c.wrap("close", c.out.change(&c.out.writer, c.out.finish)) }
+
+// Close closes both directions. The other end can still read what was written.
+func (c *conn) Close() error {
+	_ = c.out.change(&c.out.writer, c.out.closeWriter) // the other direction has the same error
+	return c.wrap("close", c.in.change(&c.in.reader, c.in.closeReader))
+}
+
+// LocalAddr implements net.Conn.
+func (c *conn) LocalAddr() net.Addr { return c.local }
+
+// RemoteAddr implements net.Conn.
+func (c *conn) RemoteAddr() net.Addr { return c.remote }
+
+// SetDeadline implements net.Conn.
+func (c *conn) SetDeadline(t time.Time) error {
+	if err := c.SetReadDeadline(t); err != nil {
+		return err
+	}
+	return c.SetWriteDeadline(t)
+}
+
+// SetReadDeadline implements net.Conn.
+func (c *conn) SetReadDeadline(t time.Time) error {
+	return c.wrap("set", c.in.change(&c.in.reader, func() { c.in.reader.deadline = t }))
+}
+
+// SetWriteDeadline implements net.Conn.
+func (c *conn) SetWriteDeadline(t time.Time) error {
+	return c.wrap("set", c.out.change(&c.out.writer, func() { c.out.writer.deadline = t }))
+}
+
+// wrap returns an error in the form that package net gives it.
+func (c *conn) wrap(op string, err error) error {
+	if err == nil || errors.Is(err, io.EOF) {
+		return err
+	}
+	return &net.OpError{Op: op, Net: "tcp", Source: c.local, Addr: c.remote, Err: err}
+}

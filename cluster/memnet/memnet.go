@@ -1,0 +1,144 @@
+// Package memnet is a TCP network in memory, for tests that run several nodes in one process.
+//
+// A Network is like one host that has every IP address. The only name that it knows is "localhost". Addresses are *net.TCPAddr, errors
+// are those of package net, and connections have deadlines, bounded buffers, and a method CloseWrite.
+//
+// The package blocks only in ways that testing/synctest sees, so time passes in a bubble while a goroutine waits for the network. A
+// Network that is used in a bubble must not be used outside of it.
+package memnet
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	defaultLatency = 500 * time.Microsecond
+	// The ports that a Network chooses by itself.
+	firstPort, ports = 32768, 32768
+)
+
+// Network connects its listeners with those who dial them. Its methods may be called from any goroutine.
+type Network struct {
+	// Latency is how long a dial takes, and how long data take to arrive. Without it, simulated time would stand still while a client
+	// sends one request after another. It must not be changed once the Network is in use.
+	Latency time.Duration
+
+	mu        sync.Mutex
+	listeners []*listener
+	chosen    int // how many ports freePort has tried
+}
+
+// New returns a network without listeners, with a Latency of half a millisecond.
+func New() *Network { return &Network{Latency: defaultLatency} }
+
+// Listen is like net.ListenConfig.Listen for TCP. With port 0 it chooses a free port. Without a host, or with an unspecified address,
+// it listens on all addresses.
+func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener, error) {
+	at, err := resolve(network, addr)
+	if err != nil {
+		return nil, &net.OpError{Op: "listen", Net: network, Err: err}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if at.Port == 0 {
+		at.Port = n.freePort()
+	}
+	if at.Port == 0 || n.listenerAt(at) != nil {
+		return nil, &net.OpError{Op: "listen", Net: network, Addr: at, Err: os.NewSyscallError("bind", syscall.EADDRINUSE)}
+	}
+	l := &listener{network: n, addr: at, pending: make(chan *conn, backlog)}
+	n.listeners = append(n.listeners, l)
+	return l, nil
+}
+
+// DialContext is like net.Dialer.DialContext for TCP. The connection comes from the loopback address.
+func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	to, err := resolve(network, addr)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	if to.IP.IsUnspecified() {
+		to.IP = loopback(to.IP)
+	}
+	select {
+	case <-time.After(n.Latency):
+	case <-ctx.Done():
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: err}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := n.listenerAt(to)
+	if l == nil || len(l.pending) == backlog {
+		return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+	}
+	from := &net.TCPAddr{IP: loopback(to.IP), Port: n.freePort()}
+	up, down := newPipe(n.Latency), newPipe(n.Latency)
+	l.pending <- &conn{in: up, out: down, local: to, remote: from}
+	return &conn{in: down, out: up, local: from, remote: to}, nil
+}
+
+// listenerAt returns a listener whose address overlaps with addr, or nil. The caller holds mu.
+func (n *Network) listenerAt(addr *net.TCPAddr) *listener {
+	for _, l := range n.listeners {
+		if l.addr.Port == addr.Port && (l.addr.IP.Equal(addr.IP) || l.addr.IP.IsUnspecified() || addr.IP.IsUnspecified()) {
+			return l
+		}
+	}
+	return nil
+}
+
+// freePort returns a port without a listener, or 0 if there is none. Ports take turns, so a server that restarts finds its port free.
+// The caller holds mu.
+func (n *Network) freePort() int {
+	for range ports {
+		port := firstPort + n.chosen%ports
+		n.chosen++
+		if n.listenerAt(&net.TCPAddr{IP: net.IPv4zero, Port: port}) == nil {
+			return port
+		}
+	}
+	return 0
+}
+
+// resolve parses host:port. It asks no name server.
+func resolve(network, addr string) (*net.TCPAddr, error) {
+	if network != "tcp" && network != "tcp4" && network != "tcp6" {
+		return nil, net.UnknownNetworkError(network)
+	}
+	host, service, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	port, err := strconv.ParseUint(service, 10, 16)
+	if err != nil {
+		return nil, &net.AddrError{Err: "invalid port", Addr: service}
+	}
+	switch host {
+	case "":
+		host = "0.0.0.0"
+	case "localhost":
+		host = "127.0.0.1"
+	}
+	ip, err := netip.ParseAddr(host)
+	if err != nil {
+		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, uint16(port))), nil
+}
+
+// loopback returns the loopback address in the family of ip.
+func loopback(ip net.IP) net.IP {
+	if ip.To4() == nil {
+		return net.IPv6loopback
+	}
+	return net.IP{127, 0, 0, 1}
+}

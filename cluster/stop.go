@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+)
+
+// Close transfers the leadership of each group that this node leads, and stops the node. ctx limits only the transfers.
+//
+// Close ends the node's goroutines, closes its files, and unlocks its directory last. So it waits for callbacks that are running, and for
+// a write to a disk that hangs. It may be called more than once, and after Options.Fatal.
+func (n *Node) Close(ctx context.Context) error {
+	var transfers sync.WaitGroup
+	for _, g := range n.groups() {
+		transfers.Go(func() { g.transferBeforeStop(ctx) })
+	}
+	transfers.Wait()
+	return n.stop()
+}
+
+// Abort ends the node as a crash would: it transfers no leadership, waits for no proposal, and tells the other nodes nothing. It frees
+// all that Close frees. It may be called more than once, during Close, and after Options.Fatal.
+func (n *Node) Abort() {
+	n.hosted.silence()
+	n.link.Disconnect()
+	if err := n.stop(); err != nil {
+		n.log.Warn("the stores could not be closed", "error", err)
+	}
+}
+
+// stop stops everything that start and OpenGroup have started. A second call only waits for the first.
+func (n *Node) stop() error {
+	n.stopping.Lock()
+	defer n.stopping.Unlock()
+	if n.stopped {
+		return nil
+	}
+	n.stopped = true
+	n.hosted.close()
+	groups := n.groups()
+	errs := make([]error, len(groups))
+	var stops sync.WaitGroup
+	for i, g := range groups {
+		stops.Go(func() { errs[i] = g.stop() })
+	}
+	stops.Wait()
+	if n.link != nil {
+		n.link.Close()
+	}
+	for _, g := range groups {
+		if g.number != 0 {
+			g.dir.Close()
+		}
+	}
+	n.dir.Close()
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("stopping: %w", err)
+	}
+	return nil
+}
