@@ -13,5 +13,5 @@
 // In a run of one of [SpreadKinds], the cluster is spread over several groups. An [operator] keeps slots moving, the injector can hold a
 // mover before a [step] of a move, and the checks include the owners and the digests of all slots.
 //
-// docs/internals/testing.md says how to start it, and what each kind of fault can find.
+// docs/internals/faults.md says how to start it, and what each kind of fault can find.
 package faults
