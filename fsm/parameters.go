@@ -118,7 +118,7 @@ func Parameters() []*parameter.Spec {
 		{Name: paramListFill, Aliases: []string{"list-max-ziplist-size"}, Kind: parameter.Int, Default: "-2", Min: -1 << 31, Max: most32,
 			Help: "size of a list's listpacks: entries, or with -1 to -5 a limit of 4, 8, 16, 32 or 64 KB"},
 		{Name: "list-compress-depth", Kind: parameter.Int, Default: "0", Max: most32,
-			Help: "listpacks at each end of a list that are never compressed; 0 compresses none"},
+			Help: "is only stored: lists are never compressed"},
 		{Name: ParamListPacked, Kind: parameter.Memory, Default: "1073741824", Min: 1, Max: 1<<32 - 1<<20, Flags: parameter.Internal,
 			Help: "bytes from which on an element of a list is a node of its own"},
 		{Name: paramIntset, Kind: parameter.Int, Default: "512", Max: most,

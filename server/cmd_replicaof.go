@@ -21,7 +21,7 @@ import (
 const identifyTimeout = 2 * time.Second
 
 func replicaofCommands() []*command.Spec {
-	const own = "The whole cluster follows a Redis or Valkey server, and only if it holds no keys ([migration](migration.md)). " +
+	const own = "The whole cluster follows a Redis or Valkey server, and only if it holds no keys ([migration](../migration.md)). " +
 		"With the address of a member nothing changes. With that of another redraft node it means `--join`. " +
 		"EXEC refuses a transaction that has it, which is how [Redis Sentinel](sentinel.md#switch-redis-sentinel-off) sends it."
 	replicaof := func(name, since string) *command.Spec {

@@ -28,7 +28,9 @@ func TestMetricNames(t *testing.T) {
 	}
 	text := single + spread
 	names := regexp.MustCompile(`\b(redraft|process|go)_[a-z_]+`)
-	for file, least := range map[string]int{"docs/deploy/alerts.yml": 15, "docs/deploy/grafana.json": 40, "docs/monitoring.md": 60} {
+	for file, least := range map[string]int{
+		"docs/deploy/alerts.yml": 15, "docs/deploy/grafana.json": 40, "docs/reference/metrics.md": 60, "docs/monitoring.md": 1,
+	} {
 		found := names.FindAllString(readRepository(t, file), -1)
 		if len(found) < least {
 			t.Errorf("%s names only %d metrics", file, len(found))

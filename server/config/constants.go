@@ -18,8 +18,8 @@ func constants() []*parameter.Spec {
 		constant("lazyfree-lazy-user-flush", parameter.Bool, "yes", lazyFree),
 		constant("activedefrag", parameter.Bool, "no", "there is no defragmentation to enable"),
 		constant("hz", parameter.Int, "10", "periodic work is done ten times a second; a node without active clients may skip every other run"),
-		constant("io-threads", parameter.Int, "1", goroutines),
-		constant("io-threads-do-reads", parameter.Bool, "no", goroutines),
+		constant("io-threads", parameter.Int, "1", ioThreads),
+		constant("io-threads-do-reads", parameter.Bool, "no", ioThreads),
 		constant("bind-source-addr", parameter.String, "", "the system chooses the source address of connections to other nodes"),
 		constant("syslog-enabled", parameter.Bool, "no", noSyslog),
 		constant("enable-protected-configs", parameter.String, "no", "protected parameters cannot be set while the server runs"),
@@ -35,7 +35,7 @@ func constants() []*parameter.Spec {
 // Reasons that several constants share.
 const (
 	lazyFree    = "later entries free the memory of deleted keys"
-	goroutines  = "each client has a goroutine of its own"
+	ioThreads   = "the node chooses how many threads serve its clients"
 	logTruncate = "snapshot-entries and snapshot-bytes say when the log is truncated"
 	logEntries  = "followers receive entries of the log"
 	noAOF       = "there is no append-only file: the log begins where a snapshot ends"

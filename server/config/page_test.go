@@ -32,15 +32,17 @@ The column *Set* says which of them a parameter supports:
 | any time | also CONFIG SET, for this node; the value is lost when the node stops, unless CONFIG REWRITE saves it |
 | cluster | CONFIG SET on any node changes the value on all nodes, permanently. File and flags only count when the cluster is created; later, a different value there is reported in the log, and a different requirepass is an error |
 | fixed cluster | file and flags, when the cluster is created; never changed later |
-| never | a parameter of Redis that has one possible value here. CONFIG SET accepts only that value. In a file or a flag, another value [has no effect or is refused](redis-conf.md) |
 
-In a cluster that was created by a version without feature level 3, each node has its own ` + "`notify-keyspace-events`" + ` until the first
-CONFIG SET of it ([upgrading](upgrading.md#keyspace-events)).
+Parameters of Redis that have no effect here, or are refused, are in [Using a redis.conf](reference/redis-conf.md). Among them are
+` + "`appendonly` and `appendfsync`" + `: every write is logged, and synced before its reply.
 
 This page is generated from the table in the program: ` + "`go test ./server/config -run ConfigurationPage -rewrite`" + `.
 `)
 	group := ""
 	for _, p := range Parameters() {
+		if p.Reason != "" { // directiveTables lists it
+			continue
+		}
 		if p.Group != group {
 			group = p.Group
 			fmt.Fprintf(&b, "\n## %s\n\n| Name | Value | Default | Set | Meaning |\n|---|---|---|---|---|\n", group)
@@ -72,8 +74,6 @@ func valueColumn(p *parameter.Spec) string {
 
 func setColumn(p *parameter.Spec) string {
 	switch {
-	case p.Accepted != nil:
-		return "never"
 	case p.Is(parameter.Replicated) && p.Is(parameter.Immutable):
 		return "fixed cluster"
 	case p.Is(parameter.Replicated):

@@ -122,7 +122,7 @@ func hiddenConstants() []*parameter.Spec {
 	list := []*parameter.Spec{
 		constant("key-load-delay", parameter.Int, "0", "loading is never slowed down"),
 		constant("rdb-key-save-delay", parameter.Int, "0", "snapshots are never slowed down"),
-		constant("loading-process-events-interval-bytes", parameter.Memory, "2097152", goroutines),
+		constant("loading-process-events-interval-bytes", parameter.Memory, "2097152", "other threads answer clients while data are loaded"),
 		constant("use-exit-on-panic", parameter.Bool, "no", forTests),
 		constant("watchdog-period", parameter.Int, "0", "there is no watchdog; pprof shows where the time goes"),
 		constant("cluster-ping-interval", parameter.Int, "0", "heartbeat-timeout says how often the leader sends heartbeats"),

@@ -14,36 +14,32 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the list of metrics in docs/monitoring.md")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/metrics.md")
 
-// TestMonitoringPage: the page must end with the list of metrics.
-func TestMonitoringPage(t *testing.T) {
-	const path, heading = "../../../docs/monitoring.md", "\n## List of metrics\n"
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, _, _ := strings.Cut(string(page), heading)
-	want := text + heading + metricList()
+// TestMetricsPage: docs/reference/metrics.md must be what the table of metrics generates.
+func TestMetricsPage(t *testing.T) {
+	const path = "../../../docs/reference/metrics.md"
 	if *rewrite {
-		err = os.WriteFile(path, []byte(want), 0o644)
-	} else if string(page) != want {
-		t.Errorf("%s is out of date: run this test with -rewrite", path)
+		if err := os.WriteFile(path, []byte(metricsPage()), 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if err != nil {
-		t.Fatal(err)
+	if got, err := os.ReadFile(path); err != nil || string(got) != metricsPage() {
+		t.Errorf("%s is out of date: run this test with -rewrite (%v)", path, err)
 	}
 }
 
-func metricList() string {
-	list := "\nThis list is generated from the table in the program: `go test ./cmd/redraft/metrics -run MonitoringPage -rewrite`.\n"
+func metricsPage() string {
+	page := "# Metrics\n\n" +
+		"A node with `http-port` serves these metrics at `/metrics`. [Monitoring](../monitoring.md) says how to collect and read them.\n\n" +
+		"This page is generated from the table in the program: `go test ./cmd/redraft/metrics -run MetricsPage -rewrite`.\n"
 	for _, section := range table(&observed{}) {
-		list += "\n### " + section.title + "\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n"
+		page += "\n## " + section.title + "\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n"
 		for _, m := range section.metrics {
-			list += fmt.Sprintf("| `%s` | %s | %s | %s |\n", prefix+m.name, m.kind, strings.Join(m.labels, ", "), m.help)
+			page += fmt.Sprintf("| `%s` | %s | %s | %s |\n", prefix+m.name, m.kind, strings.Join(m.labels, ", "), m.help)
 		}
 	}
-	return list
+	return page
 }
 
 // TestSlowValue: while the reading blocks, callers must get the last value, and must not start more readings.
