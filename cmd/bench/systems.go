@@ -28,7 +28,7 @@ type system struct {
 func systems() []system {
 	always := []string{"--appendonly", "yes", "--appendfsync", "always"}
 	return []system{
-		{"redraft", "three nodes; followers read at the level session", 3, 0, nil, false},
+		{"redraft", "three nodes with the default configuration", 3, 0, nil, false},
 		{"redraft-3", "three nodes with a group each; clients send each key to its leader", 3, 0, nil, true},
 		{"redraft-6", "the same with six nodes", 6, 0, nil, true},
 		{"redraft-one", "a cluster of one node", 1, 0, nil, false},
@@ -145,7 +145,7 @@ func (c *cluster) prepare() (*node.Node, error) {
 	if c.redis != nil {
 		n.Args = append(append(n.Args, "--save", ""), c.redis...)
 	} else {
-		n.Args = append(n.Args, "--raft-port", strconv.Itoa(ports[1]), "--read-consistency", "session")
+		n.Args = append(n.Args, "--raft-port", strconv.Itoa(ports[1]))
 	}
 	if len(c.nodes) > 0 {
 		host, port, _ := net.SplitHostPort(c.nodes[0].Addr)
