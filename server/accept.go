@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/resp"
-	"github.com/redraftdb/redraft/server/socket"
 )
 
 // Listen opens the endpoints in the configuration and accepts clients there. If it fails, no endpoint is open.
@@ -25,7 +25,7 @@ func (s *Server) Listen() error {
 	return err
 }
 
-// Serve accepts clients from a listener. It returns at once; Close closes the listener.
+// Serve accepts clients from a listener of any kind of connection. It returns at once; Close closes the listener.
 func (s *Server) Serve(l net.Listener) { s.listeners.Add(listen.Listener{Listener: l}) }
 
 // ServeTLS is Serve for clients that use TLS, which must be configured.
@@ -82,7 +82,7 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 			return
 		}
 		_, usesTLS := conn.Conn.(*tlsConn)
-		s.rejectClient(conn, usesTLS)
+		s.rejectClient(conn.Conn, usesTLS)
 	})
 }
 
@@ -101,13 +101,25 @@ func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serv
 	}
 }
 
+// rejectTimeout is how long a rejected client may take to read the error, if its connection has no buffer.
+const rejectTimeout = 500 * time.Millisecond
+
 // rejectClient closes a connection for which maxclients has no room.
 func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 	s.stats.countRejected(errMaxClients)
-	if !usesTLS { // with TLS the error would take a handshake, while other clients wait
-		_, _ = conn.Write(resp.AppendError(nil, errMaxClients)) // does not block: it fits into the buffer of the socket
+	reject := func() {
+		if !usesTLS { // with TLS the error would take a handshake, while other clients wait
+			_ = conn.SetWriteDeadline(time.Now().Add(rejectTimeout))
+			n, _ := conn.Write(resp.AppendError(nil, errMaxClients))
+			s.stats.netOut.Add(int64(n))
+		}
+		_ = conn.Close()
 	}
-	_ = conn.Close()
+	if _, mayWait := conn.(*pump.Conn); mayWait {
+		s.done.Go(reject)
+	} else {
+		reject() // the error fits into the buffer of a socket
+	}
 }
 
 // hasRoomForClient reports whether maxclients allows another connection. Those at the Sentinel port count too.
@@ -134,7 +146,7 @@ func (l *connections) Accept() (net.Conn, error) {
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: seconds > 0, Idle: time.Duration(seconds) * time.Second,
 			Interval: max(time.Second, time.Duration(seconds)*time.Second/3), Count: 3})
 	}
-	conn = socket.Of(conn)
+	conn = l.srv.forLoop(conn)
 	if !l.TLS {
 		return conn, nil
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -58,35 +58,60 @@ func (c *clientConn) socket() net.Conn {
 // withSocket calls f with the file descriptor of the connection, which is valid until f returns. It does not call f if the connection is
 // closed or has no socket.
 func (c *clientConn) withSocket(f func(fd int)) {
-	if c, ok := c.socket().(syscall.Conn); ok {
+	conn := c.socket()
+	if pumped, ok := conn.(*pump.Conn); ok {
+		conn = pumped.Conn
+	}
+	if c, ok := conn.(syscall.Conn); ok {
 		if raw, err := c.SyscallConn(); err == nil {
 			_ = raw.Control(func(fd uintptr) { f(int(fd)) })
 		}
 	}
 }
 
+// peek reports whether the socket has unread bytes, or else the end of the input. Without a socket both are false.
+func (c *clientConn) peek() (unread, ended bool) {
+	c.withSocket(func(fd int) {
+		n, _, err := syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+		unread, ended = n > 0, n == 0 && err == nil || err == syscall.ECONNRESET
+	})
+	return unread, ended
+}
+
 // received reports whether the client has sent something that has not been read yet.
 func (c *clientConn) received() bool {
-	n := 0
-	c.withSocket(func(fd int) {
-		n, _, _ = syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-	})
-	return n > 0
+	unread, _ := c.peek()
+	pumped, ok := c.socket().(*pump.Conn)
+	return unread || ok && pumped.State().Unread
 }
 
 // hasEnded reports whether the client has closed the connection, or its own side of it. It reads ahead, because the end may be behind
 // commands that wait in the sockets. If there are more of these than ReadAhead takes, the kernel may still know.
-func (c *clientConn) hasEnded() bool {
-	if c.ReadAhead() {
-		return true
+func (c *clientConn) hasEnded() (ended bool) {
+	if pumped, ok := c.socket().(*pump.Conn); ok {
+		ended = c.readAheadOf(pumped)
+	} else {
+		ended = c.ReadAhead()
 	}
-	ended := false
-	c.withSocket(func(fd int) {
-		events := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		n, _ := unix.Poll(events, 0)
-		ended = n > 0
-	})
+	c.withSocket(func(fd int) { ended = ended || peerHasClosed(fd) })
 	return ended
+}
+
+// readAheadOf is ReadAhead for a connection with a pump. It also waits for what has arrived and the pump has not fetched yet.
+func (c *clientConn) readAheadOf(pumped *pump.Conn) (ended bool) {
+	for ; ; time.Sleep(time.Millisecond) {
+		state := pumped.State()
+		_, before := c.Offsets()
+		if c.ReadAhead() || state.Ended {
+			return true
+		}
+		if _, after := c.Offsets(); state.Full && after == before { // ReadAhead has reached its limit
+			return false
+		}
+		if unread, ended := c.peek(); !unread && !state.Full {
+			return ended
+		}
+	}
 }
 
 // unix reports whether the client is connected to the Unix socket.

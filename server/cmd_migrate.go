@@ -3,7 +3,6 @@ package server
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"errors"
 	"math/rand/v2"
 	"net"
@@ -19,6 +18,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/server/deadline"
+	"github.com/redraftdb/redraft/server/internal/dial"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -169,8 +169,7 @@ func (s *session) migrate(m *migration) (status, problem string) {
 		if s.dropsWrite() {
 			return "", errNoLeader
 		}
-		_, secure := s.srv.ClusterTLS()
-		arrived, text := m.send(s.deadline, secure, moving)
+		arrived, text := m.send(s.deadline, s.srv, moving)
 		changed, fault := s.deleteMigrated(m, arrived)
 		switch {
 		case text != "":
@@ -288,10 +287,11 @@ const (
 	migrateLine  = 4 << 10  // longest line of a reply, in bytes
 )
 
-// send sends keys to the other server, with TLS if secure is set. It returns those that were accepted, and an error text if there are others.
-func (m *migration) send(requests *deadline.Context, secure *tls.Config, keys []*migratingKey) (arrived []*migratingKey, problem string) {
+// send sends keys to the other server, with TLS under tls-cluster. It returns those that were accepted, and an error text if there are others.
+func (m *migration) send(requests *deadline.Context, from *Server, keys []*migratingKey) (arrived []*migratingKey, problem string) {
+	_, secure := from.ClusterTLS()
 	ctx := requests.Begin(m.timeout)
-	conn, err := dialMigration(ctx, m.addr, secure)
+	conn, err := dial.TCP(ctx, from.options.Network, m.addr, secure)
 	requests.End()
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -371,11 +371,4 @@ func (l *migrationLink) answer() (refused, fault string) {
 		return errMigrateRefused + strings.TrimRight(string(line[1:]), "\r\n"), ""
 	}
 	return "", ""
-}
-
-func dialMigration(ctx context.Context, addr string, secure *tls.Config) (net.Conn, error) {
-	if secure != nil {
-		return (&tls.Dialer{Config: secure}).DialContext(ctx, "tcp", addr)
-	}
-	return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 }

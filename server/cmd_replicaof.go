@@ -130,17 +130,20 @@ func (s *session) joinOther(addr string, out reply.Sink) {
 func (s *Server) clusterAt(addr string) (string, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, identifyTimeout)
 	defer cancel()
-	wanted := resolve(ctx, addr)
+	wanted := s.resolve(ctx, addr)
 	for _, n := range s.machine.Nodes() {
-		if slices.ContainsFunc(resolve(ctx, n.Addr), func(a string) bool { return slices.Contains(wanted, a) }) {
+		if slices.ContainsFunc(s.resolve(ctx, n.Addr), func(a string) bool { return slices.Contains(wanted, a) }) {
 			return s.clusterID(), nil
 		}
 	}
 	return migrator.Identify(ctx, addr, s.sourceSettings())
 }
 
-// resolve returns host:port, and the same with each address that the host has.
-func resolve(ctx context.Context, addr string) []string {
+// resolve returns host:port, and the same with each address that the host has. The system's resolver knows nothing of a Network.
+func (s *Server) resolve(ctx context.Context, addr string) []string {
+	if s.options.Network != nil {
+		return []string{addr}
+	}
 	host, port := splitAddr(addr)
 	found, _ := net.DefaultResolver.LookupHost(ctx, host) // after an error, only the name is compared
 	all := []string{addr}

@@ -9,7 +9,6 @@ import (
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
-	"github.com/redraftdb/redraft/server/socket"
 )
 
 const (
@@ -57,7 +56,7 @@ func (m *replyMode) set(mode string) (replies, ok bool) {
 
 // run prepares the connection, and adds it to the event loop. From then on, turn serves it.
 func (s *session) run() {
-	if c, ok := s.conn.socket().(*socket.Conn); ok {
+	if c, ok := s.conn.socket().(loopConn); ok {
 		c.OnWriteWait(s.beforeWriteWait)
 	}
 	if s.accept() {

@@ -1,9 +1,10 @@
 package server
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 const (
@@ -15,7 +16,7 @@ const (
 // turnLock is a lock on the fields of a session that only one goroutine may use: the worker that serves its turn, or tick or closeClients
 // in between.
 type turnLock struct {
-	mu     sync.Mutex
+	mu     longlock.Mutex
 	served atomic.Bool // a worker has the lock
 }
 

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 // A Poller is a Cluster that can ask the members of any group about their state, also if this node has no copy of the group. ids are the
@@ -103,18 +105,17 @@ func (s *Server) contactsOf(g *clustermap.Group) (ids []string) {
 
 // stopChecks lets one check run at a time, however many clients ask. Those who ask while it runs share the next one.
 type stopChecks struct {
-	mu    sync.Mutex // held during a check
-	began time.Time  // of the last check
-	err   error      // its result
+	mu    longlock.Mutex // held during a check
+	begun atomic.Uint64  // number of checks that have begun
+	err   error          // the result of the last one
 }
 
 // run returns the result of a call of check that has begun after run was called.
 func (c *stopChecks) run(check func() error) error {
-	asked := time.Now()
+	before := c.begun.Load()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.began.After(asked) {
-		c.began = time.Now()
+	if c.begun.CompareAndSwap(before, before+1) {
 		c.err = check()
 	}
 	return c.err

@@ -30,7 +30,7 @@ func (s *Server) prepareSentinel() (err error) {
 	}
 	p := &s.sentinel
 	ms := func(name string) time.Duration { return time.Duration(s.config.Int(name)) * time.Millisecond }
-	p.srv, p.listeners = s, listen.NewSet(p.acceptFrom)
+	p.srv, p.listeners = s, listen.NewSetOn(s.options.Network, p.acceptFrom)
 	p.protocol, err = sentinel.New(p, sentinel.Options{
 		MasterName:   s.config.Get("sentinel-master-name"),
 		DownAfter:    ms("heartbeat-timeout"),

@@ -83,6 +83,15 @@ type Options struct {
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port and the HTTP port may use. They
 	// are not available for clients.
 	PeerFiles int
+	// Network takes the place of TCP for all listeners, and for MIGRATE and REPLICAOF; nil means the TCP of the system. With a Network
+	// the server does not use epoll.
+	Network Network
+	// Fatal gets the first panic of a goroutine of the server, with its stack. The server has then disconnected its clients, and must be
+	// closed. Fatal must not wait for that. If Fatal is nil, a panic ends the process.
+	Fatal func(error)
+	// SharedProcess says that the process also runs other things, such as a host program or other nodes. The heap that is in use at New
+	// then does not count as used memory, so maxmemory limits only this node's data and the buffers of its clients.
+	SharedProcess bool
 }
 
 // Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
@@ -98,7 +107,7 @@ type Server struct {
 	migrator *migrator.Migrator
 	sentinel sentinelPort
 
-	memoryAtStart int64 // bytes of the heap in use when the server was created
+	memoryAtStart int64 // bytes of the heap in use when the server was created; 0 with Options.SharedProcess
 
 	scripts      running.Registry
 	scriptWrites running.Predictor
@@ -206,7 +215,7 @@ func New(o Options) (*Server, error) {
 	s.settings.maxItem = int(o.Config.Int("max-item-bytes"))
 	s.settings.election.Store(int64(electionLimit(o.Config)))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.listeners = listen.NewSet(s.acceptFrom)
+	s.listeners = listen.NewSetOn(o.Network, s.acceptFrom)
 	s.handshakeTimeout.Store(int64(handshakeTimeout))
 	s.startWait.Store(int64(startWait))
 	s.closeTimes = defaultCloseTimes()
@@ -231,12 +240,14 @@ func New(o Options) (*Server, error) {
 	s.updateLimits()
 	s.startFeed()
 	s.relayHost.Snapshots = func(group int) (io.ReadCloser, int64, error) { return s.openOwnSnapshot(s.ctx, group) }
-	s.memoryAtStart = heapBytes()
+	if !o.SharedProcess {
+		s.memoryAtStart = heapBytes()
+	}
 	s.migrator = s.newMigrator()
 	if err := s.prepareSentinel(); err != nil {
 		return nil, err
 	}
-	if s.loop, err = eventloop.New(); err != nil {
+	if s.loop, err = newLoop(o.Network); err != nil {
 		return nil, err
 	}
 	s.machine.ObserveAccess(s.accessChanged)

@@ -45,7 +45,7 @@ func (s *Server) sourceSettings() migrator.Settings {
 	}
 	host, port := splitAddr(s.clientAddr(s.nodeID))
 	return migrator.Settings{User: current(fsm.ParamSourceUser), Password: current(fsm.ParamSourcePassword), TLS: s.JoinTLS(),
-		Timeout: time.Duration(s.config.Int("repl-timeout")) * time.Second, Host: host, Port: port,
+		Timeout: time.Duration(s.config.Int("repl-timeout")) * time.Second, Host: host, Port: port, Dialer: s.options.Network,
 		SkipUnsupported: current(fsm.ParamSkipUnsupported) == "yes", OneShard: current(fsm.ParamOneShard) == "yes"}
 }
 

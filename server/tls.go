@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/server/resp"
-	"github.com/redraftdb/redraft/server/socket"
 )
 
 // loadTLS reads the files that the TLS parameters name. New connections use them; open ones keep the configuration that they
@@ -74,7 +73,7 @@ type tlsSocket struct {
 // Read implements net.Conn. If nothing has arrived, the error must be syscall.EAGAIN itself: for tls.Conn, any other one, even if it wraps
 // EAGAIN, is the end of the connection.
 func (s *tlsSocket) Read(p []byte) (int, error) {
-	if c, ok := s.Conn.(*socket.Conn); ok && s.now {
+	if c, ok := s.Conn.(loopConn); ok && s.now {
 		return c.ReadNow(p)
 	}
 	return s.Conn.Read(p)

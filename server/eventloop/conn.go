@@ -1,6 +1,9 @@
 package eventloop
 
-import "net"
+import (
+	"net"
+	"os"
+)
 
 // Conn is a connection that a Loop serves, in turns. A turn is one call of the function that Add got.
 type Conn struct {
@@ -36,13 +39,40 @@ func (l *Loop) Add(serve func(w *Worker)) *Conn {
 	return c
 }
 
-// Start registers the socket, and queues the first turn.
+// A Notifier is a connection that reports arrivals itself, so that it need not be polled.
+type Notifier interface {
+	// OnArrival makes the connection call f at once, and then each time something arrives. ended says that nothing more will.
+	OnArrival(f func(ended bool)) error
+}
+
+// Start registers the socket, and queues the first turn. The socket must be a Notifier, or a syscall.Conn if the loop polls sockets.
 func (c *Conn) Start(socket net.Conn) error {
-	if err := c.loop.poller.add(socket, c.id); err != nil {
+	if err := c.register(socket); err != nil {
 		return err
 	}
 	c.Rearm(true)
 	return nil
+}
+
+func (c *Conn) register(socket net.Conn) error {
+	if n, ok := socket.(Notifier); ok {
+		return n.OnArrival(c.arrived)
+	}
+	if !c.loop.PollsSockets() {
+		return os.ErrInvalid
+	}
+	return c.loop.poller.add(socket, c.id)
+}
+
+// arrived handles an event that does not come from the poller.
+func (c *Conn) arrived(disconnected bool) {
+	c.loop.mu.Lock()
+	defer c.loop.mu.Unlock()
+	c.event(disconnected)
+	if !c.loop.PollsSockets() {
+		c.loop.beginRound()
+	}
+	c.loop.wakeWorkerIfNeeded()
 }
 
 // Rearm allows the next turn. There is one when something arrives, or at once if more is true or something has arrived since the turn
@@ -59,12 +89,7 @@ func (c *Conn) Rearm(more bool) {
 }
 
 // Wake causes a turn although nothing may have arrived. Before Start it has no effect, since Start causes one.
-func (c *Conn) Wake() {
-	c.loop.mu.Lock()
-	defer c.loop.mu.Unlock()
-	c.event(false)
-	c.loop.wakeWorkerIfNeeded()
-}
+func (c *Conn) Wake() { c.arrived(false) }
 
 // Remove ends the turns of the connection. It is called instead of Rearm or Start.
 func (c *Conn) Remove() {

@@ -10,6 +10,9 @@
 //
 // A worker whose connection has to wait for something else, such as the log, first hands the loop off to another worker (Worker.HandOff).
 // If a worker takes long without doing so, Loop.watch notices it within two milliseconds.
+//
+// A connection that epoll cannot watch reports its arrivals itself (Notifier), and joins the same queue. Among such connections, Go's
+// scheduler decides the order.
 package eventloop
 
 import (
@@ -28,7 +31,7 @@ const (
 
 // Loop polls connections, and serves those that are ready. Any goroutine may use it.
 type Loop struct {
-	poller     *poller
+	poller     *poller // nil without epoll
 	processors int
 
 	mu       sync.Mutex
@@ -39,7 +42,7 @@ type Loop struct {
 	limit    int       // for the length of active: one worker keeps the order, several are faster
 	idle     []*Worker
 	waking   int         // workers that have been woken, and are going to look for work
-	polling  bool        // a worker polls
+	polling  bool        // a worker polls, or there is no poller
 	round    int         // turns until the next poll if connections are ready: as many as there were after the last one
 	timer    *time.Timer // calls watch
 	watching bool        // the timer is set
@@ -47,20 +50,30 @@ type Loop struct {
 	workers  sync.WaitGroup
 }
 
-// New returns a loop without connections.
+// New returns a loop without connections. It polls sockets if the system has epoll.
 func New() (*Loop, error) {
 	p, err := newPoller()
 	if err != nil {
 		return nil, err
 	}
-	l := &Loop{poller: p, processors: runtime.GOMAXPROCS(0), limit: 1, conns: map[uint64]*Conn{}}
+	return newLoop(p), nil
+}
+
+// NewPortable returns a loop that polls no sockets, and needs nothing from the system. Each of its connections must be a Notifier.
+func NewPortable() *Loop { return newLoop(nil) }
+
+func newLoop(p *poller) *Loop {
+	l := &Loop{poller: p, polling: p == nil, processors: runtime.GOMAXPROCS(0), limit: 1, conns: map[uint64]*Conn{}}
 	l.timer = time.AfterFunc(time.Hour, l.watch)
 	l.timer.Stop()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.wakeWorkerIfNeeded()
-	return l, nil
+	return l
 }
+
+// PollsSockets reports whether the loop can serve a syscall.Conn that is not a Notifier.
+func (l *Loop) PollsSockets() bool { return l.poller != nil }
 
 // Close ends the workers, and waits until they have served the present connections.
 func (l *Loop) Close() {
@@ -71,8 +84,11 @@ func (l *Loop) Close() {
 	}
 	l.idle = nil
 	l.mu.Unlock()
-	l.poller.close()
+	if l.PollsSockets() {
+		l.poller.close()
+	}
 	l.workers.Wait()
+	l.timer.Stop()
 }
 
 // wakeWorkerIfNeeded wakes or starts a worker, if another one may be active, and a connection is ready or nobody polls. If one is on its way
@@ -206,6 +222,11 @@ func (l *Loop) poll() {
 			c.event(disconnected(&events[i]))
 		}
 	}
+	l.beginRound()
+}
+
+// beginRound decides how many workers serve the connections that are ready now. The mutex is locked.
+func (l *Loop) beginRound() {
 	l.round, l.limit = l.ready.length, 1
 	if l.round >= parallelFrom {
 		l.limit = l.processors

@@ -3,6 +3,7 @@
 package listen
 
 import (
+	"context"
 	"io/fs"
 	"net"
 	"os"
@@ -66,11 +67,11 @@ func OnPort(c *config.Config, name string) []Endpoint {
 }
 
 // open listens at the endpoint. A Unix socket gets the permissions mode, or those that the umask leaves if mode is 0.
-func (e Endpoint) open(mode fs.FileMode) (net.Listener, error) {
+func (e Endpoint) open(network Network, mode fs.FileMode) (net.Listener, error) {
 	if e.Network == "unix" {
 		return openUnix(e.Address, mode)
 	}
-	return net.Listen(e.Network, e.Address)
+	return network.Listen(context.Background(), e.Network, e.Address)
 }
 
 // openUnix replaces a socket that another process left behind.

@@ -1,6 +1,7 @@
 package listen
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,10 +16,16 @@ type Listener struct {
 	Endpoint
 }
 
+// Network opens listeners, as net.ListenConfig does.
+type Network interface {
+	Listen(ctx context.Context, network, addr string) (net.Listener, error)
+}
+
 // Set is the set of a server's listeners. Its methods may be called from any goroutine; only one at a time may change the
 // endpoints with Retain and Open.
 type Set struct {
-	serve func(Listener)
+	network Network
+	serve   func(Listener)
 
 	mu      sync.Mutex
 	list    []Listener
@@ -29,7 +36,15 @@ type Set struct {
 
 // NewSet returns an empty Set. It calls serve for each of its listeners, on a goroutine of its own; serve returns when the
 // listener is closed.
-func NewSet(serve func(Listener)) *Set { return &Set{serve: serve} }
+func NewSet(serve func(Listener)) *Set { return NewSetOn(nil, serve) }
+
+// NewSetOn is NewSet for a Set that opens its TCP endpoints on a network. nil means that of the system.
+func NewSetOn(network Network, serve func(Listener)) *Set {
+	if network == nil {
+		network = &net.ListenConfig{}
+	}
+	return &Set{network: network, serve: serve}
+}
 
 // Add serves a listener. After Close it closes the listener instead.
 func (s *Set) Add(l Listener) {
@@ -74,7 +89,7 @@ func (s *Set) Retain(endpoints []Endpoint) {
 // socket; 0 leaves its permissions to the umask.
 func (s *Set) Open(endpoints []Endpoint, mode fs.FileMode) error {
 	missing := slices.DeleteFunc(slices.Clone(endpoints), s.has)
-	opened, err := openAll(missing, mode)
+	opened, err := s.openAll(missing, mode)
 	if err != nil {
 		return fmt.Errorf("Unable to listen on this port: %w", err)
 	}
@@ -93,9 +108,9 @@ func (s *Set) has(e Endpoint) bool {
 	return slices.ContainsFunc(s.list, func(l Listener) bool { return l.Endpoint == e })
 }
 
-func openAll(endpoints []Endpoint, mode fs.FileMode) (opened []Listener, err error) {
+func (s *Set) openAll(endpoints []Endpoint, mode fs.FileMode) (opened []Listener, err error) {
 	for _, e := range endpoints {
-		l, err := e.open(mode)
+		l, err := e.open(s.network, mode)
 		if err == nil {
 			opened = append(opened, Listener{l, e})
 			continue

@@ -72,7 +72,7 @@ func (a *attempt) run(ctx context.Context) error {
 
 // follow connects, loads a snapshot if the source sends one, and applies the stream.
 func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
-	if a.link, err = dial(ctx, a.addr, a.settings); err != nil {
+	if a.link, err = openLink(ctx, a.addr, a.settings); err != nil {
 		return err
 	}
 	a.link.received = &a.received

@@ -3,7 +3,6 @@ package migrator
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -11,9 +10,11 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/dial"
+	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 const (
@@ -31,17 +32,18 @@ type link struct {
 
 	received *atomic.Int64 // counts the bytes that are read; may be nil
 
-	sending sync.Mutex
+	sending longlock.Mutex
 }
 
-// dial connects to a server. The connection is closed when ctx ends.
-func dial(ctx context.Context, addr string, s Settings) (*link, error) {
-	dialer := &net.Dialer{Timeout: s.Timeout}
-	connect := dialer.DialContext
-	if s.TLS != nil {
-		connect = (&tls.Dialer{NetDialer: dialer, Config: s.TLS}).DialContext
+// openLink connects to a server. The connection is closed when ctx ends.
+func openLink(ctx context.Context, addr string, s Settings) (*link, error) {
+	connecting := ctx
+	if s.Timeout > 0 {
+		var cancel context.CancelFunc
+		connecting, cancel = context.WithTimeout(ctx, s.Timeout)
+		defer cancel()
 	}
-	conn, err := connect(ctx, "tcp", addr)
+	conn, err := dial.TCP(connecting, s.Dialer, addr, s.TLS)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +199,7 @@ var ErrStarting = errors.New("that is a redraft node that is still starting")
 func Identify(ctx context.Context, addr string, s Settings) (clusterID string, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	l, err := dial(ctx, addr, s)
+	l, err := openLink(ctx, addr, s)
 	if err != nil {
 		return "", err
 	}

@@ -20,6 +20,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,9 +33,15 @@ import (
 // retryAfter is the time between two attempts to connect, as in Redis.
 const retryAfter = time.Second
 
+// Dialer opens connections, as net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
 // Settings are the parameters for a connection to a source.
 type Settings struct {
 	User, Password  string        // an empty password for none; an empty user for the default one
+	Dialer          Dialer        // nil for the TCP of the system
 	TLS             *tls.Config   // nil for plain TCP
 	Timeout         time.Duration // of connecting, and of each read and write
 	Host, Port      string        // where clients reach this node; the source shows them, and connects there at a FAILOVER

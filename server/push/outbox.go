@@ -3,6 +3,8 @@ package push
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 // Client is the connection that an Outbox belongs to. The Outbox calls all methods but Write with its mutex locked.
@@ -35,8 +37,8 @@ type Outbox struct {
 	client Client
 	active atomic.Bool // see Enable
 
-	writing sync.Mutex   // held while messages or replies are written
-	size    atomic.Int64 // of pending
+	writing longlock.Mutex // held while messages or replies are written
+	size    atomic.Int64   // of pending
 
 	mu      sync.Mutex
 	pending []byte

@@ -3,11 +3,12 @@ package resp
 import (
 	"bytes"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/longlock"
+	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/socket"
 )
 
@@ -95,17 +96,20 @@ type Conn struct {
 	used, free    atomic.Int64               // see QueryBuffer
 	closeErr      atomic.Pointer[CloseError] // set once
 
-	writeMu sync.Mutex   // held during a write
-	timed   bool         // the socket has a write deadline
-	taken   bool         // TakeWrites was called
-	direct  *socket.Conn // the same as Conn if that is a socket; nil with TLS
+	writeMu longlock.Mutex // held during a write
+	timed   bool           // the socket has a write deadline
+	taken   bool           // TakeWrites was called
+	direct  *socket.Conn   // the same as Conn if that is a socket; nil with TLS
 }
 
 // NewConn returns a Conn that reads from and writes to conn. Options must not change afterwards.
 func NewConn(conn net.Conn, options *Options) *Conn {
 	c := &Conn{Conn: conn, options: options, size: minBuffer, read: conn.Read}
-	if s, ok := conn.(*socket.Conn); ok {
+	switch s := conn.(type) {
+	case *socket.Conn:
 		c.direct, c.read = s, s.ReadNow
+	case *pump.Conn:
+		c.read = s.ReadNow
 	}
 	return c
 }

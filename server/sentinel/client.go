@@ -3,10 +3,10 @@ package sentinel
 import (
 	"context"
 	"net"
-	"sync"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/longlock"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -22,7 +22,7 @@ type client struct {
 	ctx        context.Context
 	disconnect context.CancelFunc // closes the connection without waiting
 
-	mu            sync.Mutex // held while commands are executed or events are written; guards the following fields
+	mu            longlock.Mutex // held while commands are executed or events are written; guards the following fields
 	out           resp.Writer
 	authenticated bool
 	sentPassword  bool // unlike authenticated, it is false for a client that connected while there was no password

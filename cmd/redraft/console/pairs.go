@@ -3,12 +3,10 @@ package console
 import (
 	"context"
 	"net"
-	"os"
 	"sync"
-	"syscall"
 )
 
-// PairListener is a net.Listener for connections within the process. Each is a socket pair, so it needs no port, no file and no
+// PairListener is a net.Listener for connections within the process. Each is a net.Pipe, so it needs no port, no file and no
 // certificate. The accepted end reports the addresses that were given to Dial. So the server treats it like a connection from the
 // viewer's machine.
 type PairListener struct {
@@ -44,10 +42,8 @@ func (p *PairListener) Addr() net.Addr { return &net.UnixAddr{Net: "unix", Name:
 // Dial returns a connection whose other end has been accepted. That end seems to come from client, and to have arrived at server. After
 // Close the error is net.ErrClosed.
 func (p *PairListener) Dial(ctx context.Context, client, server net.Addr) (net.Conn, error) {
-	near, far, err := socketPair()
-	if err != nil {
-		return nil, err
-	}
+	near, far := net.Pipe()
+	var err error
 	select {
 	case p.accepted <- addressedConn{far, client, server}:
 		return near, nil
@@ -60,28 +56,9 @@ func (p *PairListener) Dial(ctx context.Context, client, server net.Addr) (net.C
 	return nil, err
 }
 
-func socketPair() (a, b *net.UnixConn, err error) {
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, nil, os.NewSyscallError("socketpair", err)
-	}
-	fileA, fileB := os.NewFile(uintptr(fds[0]), "console"), os.NewFile(uintptr(fds[1]), "console")
-	defer func() { _, _ = fileA.Close(), fileB.Close() }() // FileConn makes copies
-	connA, err := net.FileConn(fileA)
-	if err != nil {
-		return nil, nil, err
-	}
-	connB, err := net.FileConn(fileB)
-	if err != nil {
-		_ = connA.Close()
-		return nil, nil, err
-	}
-	return connA.(*net.UnixConn), connB.(*net.UnixConn), nil
-}
-
-// An addressedConn is a socket that reports the addresses of another connection.
+// An addressedConn is a connection that reports the addresses of another connection.
 type addressedConn struct {
-	*net.UnixConn
+	net.Conn
 	remote, local net.Addr
 }
 

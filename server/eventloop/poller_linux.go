@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package eventloop
 
 import (
@@ -8,11 +10,14 @@ import (
 	"unsafe"
 )
 
+// event says that a socket has received something.
+type event = syscall.EpollEvent
+
 // poller tells which sockets have received something since the last time. It uses an epoll instance of its own.
 type poller struct {
 	file   *os.File // the epoll instance. Go's scheduler waits until it has events
 	raw    syscall.RawConn
-	events [128]syscall.EpollEvent
+	events [128]event
 }
 
 func newPoller() (*poller, error) {
@@ -55,7 +60,7 @@ func (p *poller) add(socket net.Conn, id uint64) error {
 }
 
 // get returns the next events, which are valid until the next call. If there are none, it waits if wait is true. After close there are none.
-func (p *poller) get(wait bool) []syscall.EpollEvent {
+func (p *poller) get(wait bool) []event {
 	n := 0
 	_ = p.raw.Read(func(fd uintptr) bool {
 		n = p.poll(fd)
@@ -74,9 +79,9 @@ func (p *poller) poll(fd uintptr) int {
 }
 
 // id returns the connection's id from the user data of an event, which package syscall splits into Fd and Pad.
-func id(e *syscall.EpollEvent) uint64 { return uint64(uint32(e.Fd)) | uint64(uint32(e.Pad))<<32 }
+func id(e *event) uint64 { return uint64(uint32(e.Fd)) | uint64(uint32(e.Pad))<<32 }
 
 // disconnected reports whether an event says that the client sends nothing more.
-func disconnected(e *syscall.EpollEvent) bool {
+func disconnected(e *event) bool {
 	return e.Events&(syscall.EPOLLRDHUP|syscall.EPOLLHUP|syscall.EPOLLERR) != 0
 }

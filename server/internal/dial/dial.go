@@ -1,0 +1,35 @@
+// Package dial connects to other servers over any network, with or without TLS.
+package dial
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+)
+
+// Dialer opens connections, as net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// TCP connects to addr through d, or through the system if d is nil. If secure is not nil, it also makes a TLS handshake, as tls.Dialer
+// does. ctx limits both steps, and has no effect on the connection afterwards.
+func TCP(ctx context.Context, d Dialer, addr string, secure *tls.Config) (net.Conn, error) {
+	if d == nil {
+		d = &net.Dialer{}
+	}
+	conn, err := d.DialContext(ctx, "tcp", addr)
+	if err != nil || secure == nil {
+		return conn, err
+	}
+	if secure.ServerName == "" {
+		secure = secure.Clone()
+		secure.ServerName, _, _ = net.SplitHostPort(addr) // it has just been dialled
+	}
+	client := tls.Client(conn, secure)
+	if err := client.HandshakeContext(ctx); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return client, nil
+}

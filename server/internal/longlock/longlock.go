@@ -1,0 +1,56 @@
+// Package longlock has a mutex whose holder may wait for time or for the network.
+//
+// The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex. If the holder of that mutex waits for a timeout,
+// both wait for ever. A wait for a sync.Cond does not stop the clock.
+package longlock
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// Mutex is a mutual exclusion lock. Without contention it costs as much as a sync.Mutex. The zero value is unlocked.
+type Mutex struct {
+	users atomic.Int32 // the holder, and those who wait
+
+	mu     sync.Mutex
+	waits  uint64    // how many goroutines have had to wait. They get the lock in that order
+	passes uint64    // how often Unlock has passed the lock to one of them
+	wake   sync.Cond // passes has grown
+}
+
+// Lock waits until the mutex is free, and locks it.
+func (m *Mutex) Lock() {
+	if m.users.Add(1) > 1 {
+		m.wait()
+	}
+}
+
+// TryLock locks the mutex if it is free, and reports whether it was.
+func (m *Mutex) TryLock() bool { return m.users.CompareAndSwap(0, 1) }
+
+// Unlock unlocks the mutex, which must be locked.
+func (m *Mutex) Unlock() {
+	if m.users.Add(-1) > 0 {
+		m.pass()
+	}
+}
+
+func (m *Mutex) wait() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.wake.L == nil {
+		m.wake.L = &m.mu
+	}
+	m.waits++
+	for turn := m.waits; m.passes < turn; {
+		m.wake.Wait()
+	}
+}
+
+func (m *Mutex) pass() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.passes++
+	m.wake.Broadcast()
+}
