@@ -120,6 +120,7 @@ func allowedImports() map[string][]string {
 	maps.Copy(all, testImports())
 	maps.Copy(all, serverImports())
 	maps.Copy(all, clusterImports())
+	maps.Copy(all, nodeImports())
 	return all
 }
 
@@ -159,6 +160,22 @@ func serverImports() map[string][]string {
 		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot", "snapshot/bigcopy", "snapshot/meter", "server/internal/*"},
 		"server/running":            {"server/stats"},
 		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "fsm/slots", "fsm/clustermap", "fsm/ownership", "server/*", "snapshot/meter"},
+	}
+}
+
+// nodeImports is allowedImports for the packages that put a whole node together. Of those below server, only they know package cluster.
+func nodeImports() map[string][]string {
+	const setup = "server/node/internal/setup"
+	return map[string][]string{
+		"server/node": {"cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
+			"server/*", "snapshot"},
+		setup: {"server/config"},
+		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
+			"snapshot/meter"},
+		"server/node/internal/httpport": {setup, "cmd/redraft/console", "cmd/redraft/metrics", "server", "server/config", "server/listen"},
+		"server/node/internal/joining":  {"server/node/internal/*", "cluster", "cluster/link", "server/config", "server/resp/client"},
+		"server/node/nodetest":          {"fsm/redistest", "server/config", "server/node"},
+		"cmd/redraft/internal/cmdline":  {"cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
 	}
 }
 
@@ -215,7 +232,7 @@ func libraryUsers() map[string][]string {
 		"github.com/prometheus/client_golang": {"cmd/redraft/metrics"},
 		"charm.land/bubbletea/v2":             {"cmd/redraft/top"},
 		"github.com/charmbracelet/x/ansi":     {"cmd/redraft/top"},
-		"github.com/spf13/pflag":              {"cmd/redraft"},
+		"github.com/spf13/pflag":              {"cmd/redraft", "cmd/redraft/internal/cmdline"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"k8s.io/api":                          nil, // only for tests

@@ -1,0 +1,196 @@
+// Package cmdline turns the command line, the configuration file and the environment of the command redraft into the options of a node.
+package cmdline
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/fsm/parameter"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node"
+)
+
+// Line is the content of a command line, and of the file that it names.
+type Line struct {
+	Node       node.Options  // without a log until OpenLog
+	Directives config.Report // the lines of the file and the flags that are parameters, classified
+
+	Help, Version, Check bool // --help, --version and --check-config
+
+	flags []config.Flag // the flags that are parameters, and the unknown ones
+}
+
+func newLine() *Line { return &Line{Node: node.Options{Config: config.New()}} }
+
+// Flags returns the flags of a node, for help.
+func Flags() *pflag.FlagSet { return newFlags(newLine()) }
+
+// parameterFlag is the flag of a parameter, under one of its names. It implements pflag.Value. It keeps the values until the file
+// has been read, because flags override the file.
+type parameterFlag struct {
+	*parameter.Spec
+	name  string
+	given *[]config.Flag
+}
+
+// String returns the default, for help.
+func (f *parameterFlag) String() string { return f.Default }
+
+// Type returns the word for the value in help.
+func (f *parameterFlag) Type() string { return f.Usage }
+
+// Set keeps a value. It is checked later, together with all others.
+func (f *parameterFlag) Set(value string) error {
+	*f.given = append(*f.given, config.Flag{Name: f.name, Value: value})
+	return nil
+}
+
+// newFlags returns the flags of a node: one for each name and alias of each parameter, and a few others.
+func newFlags(l *Line) *pflag.FlagSet {
+	flags := pflag.NewFlagSet("redraft", pflag.ContinueOnError)
+	flags.Usage = func() {}
+	flags.SetOutput(io.Discard)
+	flags.BoolVarP(&l.Help, "help", "h", false, "print help and exit")
+	flags.BoolVarP(&l.Version, "version", "v", false, "print the version and exit")
+	flags.BoolVar(&l.Check, "check-config", false,
+		"say of each line of the file and each flag whether it is in force, has no effect or is refused, and exit")
+	flags.StringSliceVar(&l.Node.SkipEntries, "skip-entry", nil,
+		"skip an `entry` of the log that stops every node, if a majority of the nodes has this flag; the log message names the entry")
+	flags.StringVar(&l.Node.Restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file, the AOF "+
+		"directory of Redis 7 or later, or a single AOF; only for the first node, and never beside existing data")
+	flags.BoolVar(&l.Node.RestoreSkipUnsupported, "restore-skip-unsupported", false,
+		"when a cluster is created from a file, leave out and count what cannot be loaded: keys of modules, and commands of an AOF that fail")
+	for _, p := range l.Node.Config.Parameters() {
+		for _, name := range p.Names() {
+			flags.Var(&parameterFlag{p, name, &l.flags}, name, p.Help)
+		}
+	}
+	return flags
+}
+
+// Parse reads the command line of a node, the configuration file that it names, and the environment. If lines or flags
+// are refused, it returns the Line with the error, so that --check-config can print Line.Directives.
+func Parse(args []string, getenv func(string) string) (*Line, error) {
+	l := newLine()
+	flags := newFlags(l)
+	if err := flags.Parse(l.withoutUnknown(joinWords(args, l.Node.Config), flags)); err != nil {
+		return nil, fmt.Errorf("%w; `redraft --help` lists the flags", err)
+	}
+	if l.Help || l.Version {
+		return l, nil
+	}
+	if flags.NArg() > 1 {
+		return nil, fmt.Errorf("unexpected argument %q: there can be one configuration file, before the flags", flags.Arg(1))
+	}
+	reader := l.Node.Config.NewReader()
+	if flags.NArg() == 1 {
+		if err := l.load(reader, flags.Arg(0)); err != nil {
+			return nil, err
+		}
+	}
+	reader.Flags(l.flags)
+	contradiction := l.Node.Config.AdjustTimeouts()
+	l.Directives = reader.Classify()
+	if err := cmp.Or(l.Directives.Err(), contradiction); err != nil {
+		return l, err
+	}
+	l.readEnvironment(getenv)
+	l.Node.Process.Reload = func() (*config.Config, error) {
+		again, err := Parse(args, getenv)
+		if err != nil {
+			return nil, err
+		}
+		return again.Node.Config, nil
+	}
+	return l, nil
+}
+
+// withoutUnknown returns args without the unknown long flags and their values. It adds the names of these flags to l.flags, so that they
+// are reported together with all other mistakes.
+func (l *Line) withoutUnknown(args []string, flags *pflag.FlagSet) []string {
+	var known []string
+	dropping := false
+	for i, arg := range args {
+		if arg == "--" {
+			return append(known, args[i:]...)
+		}
+		if long, dashed := strings.CutPrefix(arg, "--"); dashed {
+			name, _, _ := strings.Cut(long, "=")
+			if dropping = flags.Lookup(name) == nil; dropping {
+				l.flags = append(l.flags, config.Flag{Name: name})
+			}
+		}
+		if !dropping {
+			known = append(known, arg)
+		}
+	}
+	return known
+}
+
+// load reads the configuration file.
+func (l *Line) load(reader *config.Reader, path string) error {
+	err := reader.File(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s is neither a file nor a subcommand; `redraft help` lists the subcommands", path)
+	case errors.Is(err, config.ErrNotText) || (filepath.Ext(path) == ".rdb" || filepath.Ext(path) == ".aof") && reader.Classify().Err() != nil:
+		return fmt.Errorf("%s is not a configuration file; to create a cluster from its data, use --restore %s", path, path)
+	case err != nil:
+		return err
+	}
+	l.Node.Process.ConfigFile, err = filepath.Abs(path)
+	return err
+}
+
+// joinWords joins each flag and its value to one word, by the rules of redis-server: a list extends up to the next flag
+// (`--save 900 1`, `--replicaof host port`), and a flag for yes or no may have no value.
+func joinWords(args []string, c *config.Config) []string {
+	var out []string
+	for i := 0; i < len(args); i++ {
+		name, dashed := strings.CutPrefix(args[i], "--")
+		if dashed && name == "" {
+			return append(out, args[i:]...)
+		}
+		p, known := c.Lookup(name)
+		if !dashed || !known {
+			out = append(out, args[i])
+			continue
+		}
+		words := valueWords(p, name, args[i+1:])
+		switch {
+		case len(words) > 0:
+			out = append(out, args[i]+"="+strings.Join(words, " "))
+		case p.Kind == parameter.Bool:
+			out = append(out, args[i]+"=yes")
+		default:
+			out = append(out, args[i])
+		}
+		i += len(words)
+	}
+	return out
+}
+
+// valueWords returns the words after a flag that are its value.
+func valueWords(p *parameter.Spec, name string, rest []string) []string {
+	most := 1
+	if p.Line != nil || p.Is(parameter.MultiArg) || p.Is(parameter.AliasMultiArg) && slices.Contains(p.Aliases, strings.ToLower(name)) {
+		most = len(rest)
+	}
+	n := 0
+	for n < most && n < len(rest) {
+		another := strings.HasPrefix(rest[n], "--")
+		if another && (most > 1 || p.Kind == parameter.Bool) {
+			break
+		}
+		n++
+	}
+	return rest[:n]
+}

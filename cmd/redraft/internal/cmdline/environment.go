@@ -1,0 +1,45 @@
+package cmdline
+
+import (
+	"cmp"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// Environment variables for tests.
+const (
+	// ClockVariable has the offset of the node's wall clock, as a duration such as -1h, or the path of a file with the offset, which may
+	// change at any time. A file without a duration means 0.
+	ClockVariable = "REDRAFT_CLOCK_OFFSET"
+	// FirstWaitVariable has the duration for which a node listens for an earlier cluster of its own before it creates one.
+	FirstWaitVariable = "REDRAFT_FIRST_WAIT"
+)
+
+// readEnvironment takes the cluster secret, unless a parameter gives one, and the settings for tests.
+func (l *Line) readEnvironment(getenv func(string) string) {
+	if c := l.Node.Config; c.Get("cluster-secret") == "" && c.Get("cluster-secret-file") == "" {
+		c.Adjust("cluster-secret", getenv(config.SecretVariable))
+	}
+	l.Node.Testing.WallClock = wallClock(getenv(ClockVariable), time.Now)
+	if d, err := time.ParseDuration(getenv(FirstWaitVariable)); err == nil {
+		l.Node.Testing.FirstWait = cmp.Or(d, -1) // there 0 means the default
+	}
+}
+
+// wallClock returns the wall clock for the cluster package: now, plus the offset that a test may set.
+func wallClock(offset string, now func() time.Time) func() time.Time {
+	if offset == "" {
+		return now
+	}
+	if d, err := time.ParseDuration(offset); err == nil {
+		return func() time.Time { return now().Add(d) }
+	}
+	return func() time.Time {
+		b, _ := os.ReadFile(offset)
+		d, _ := time.ParseDuration(strings.TrimSpace(string(b)))
+		return now().Add(d)
+	}
+}

@@ -1,0 +1,24 @@
+package cmdline
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// ErrorText returns what the command prints for an error: one line, or one for each mistake in the configuration.
+func ErrorText(err error) string {
+	problems, ok := errors.AsType[config.Problems](err)
+	if !ok {
+		return "redraft: " + OneLine(err.Error()) + "\n"
+	}
+	var text strings.Builder
+	for _, p := range problems {
+		text.WriteString(ErrorText(p))
+	}
+	return text.String()
+}
+
+// OneLine replaces the line breaks in a text by spaces.
+func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }

@@ -1,0 +1,22 @@
+package config
+
+import (
+	"errors"
+	"io/fs"
+	"syscall"
+)
+
+// Advice says what to do about an error of the operating system, as a text to append. flags are the flags that avoid it.
+func Advice(err error, flags string) string {
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return ": another process uses it; stop that one, or choose another with " + flags
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return ": this machine does not have that address; choose another with " + flags
+	case errors.Is(err, fs.ErrPermission):
+		return ": give this user the right to use it, or choose another with " + flags
+	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOTDIR), errors.Is(err, fs.ErrNotExist):
+		return ": choose another with " + flags
+	}
+	return ""
+}

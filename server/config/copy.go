@@ -1,0 +1,32 @@
+package config
+
+import (
+	"errors"
+	"maps"
+	"slices"
+)
+
+// SecretVariable is the environment variable from which the command redraft takes the cluster secret, if no parameter gives one.
+const SecretVariable = "REDRAFT_CLUSTER_SECRET"
+
+// FromMap returns a Config with values for some parameters, by name, as Set takes them. The error names each value that is refused.
+func FromMap(values map[string]string) (*Config, error) {
+	c := New()
+	var problems []error
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		problems = append(problems, c.Set(name, values[name]))
+	}
+	if err := errors.Join(problems...); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// Clone returns a Config with the same values, but without the registered functions and the cluster.
+func (c *Config) Clone() *Config {
+	clone := New()
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	clone.values, clone.given = maps.Clone(c.values), maps.Clone(c.given)
+	return clone
+}

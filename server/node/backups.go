@@ -1,0 +1,99 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// archiveTimeout is how long a node that shuts down waits for its archive.
+const archiveTimeout = 5 * time.Second
+
+// nodeBackups are the backups, the archive and the dump.rdb of a node.
+type nodeBackups struct {
+	*backup.Service
+	dump *backup.Dump
+}
+
+var _ server.Backups = nodeBackups{}
+
+// newNodeBackups returns the backups of a node. srv is called only after Start.
+func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.Server, log *slog.Logger) nodeBackups {
+	for _, warning := range scheduleWarnings(c) {
+		log.Warn(warning)
+	}
+	service := backup.NewService(backup.Options{
+		BackupDir:  c.Get("backup-dir"),
+		ArchiveDir: c.Get("archive-dir"),
+		LastDue: func(now time.Time) time.Time {
+			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // its value has been checked
+			return schedule.Last(now)
+		},
+		KeepBackups:     func() int { return int(c.Int("backup-keep")) },
+		KeepArchive:     func() time.Duration { return time.Duration(c.Int("archive-keep")) * 24 * time.Hour },
+		CheckNotLoading: func() error { return machine.Source().CheckNotLoading() },
+		Map:             machine.ClusterMap,
+		OpenGroup: func(ctx context.Context, number int) (io.ReadCloser, int64, error) {
+			return srv().OpenGroupSnapshot(ctx, number)
+		},
+		Log: log,
+	})
+	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
+}
+
+// scheduleWarnings returns a warning if the configuration sets a schedule for backups, but no directory.
+func scheduleWarnings(c *config.Config) []string {
+	if c.Given("backup-schedule") && c.Get("backup-schedule") != "" && c.Get("backup-dir") == "" {
+		return []string{"backup-schedule is set, but no backups are written: set backup-dir too"}
+	}
+	return nil
+}
+
+// addTo sets the options with which the cluster reports new snapshots, and keeps entries for the archive.
+func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
+	o.OnSnapshot = b.dump.Update
+	if c.Get("archive-dir") != "" {
+		o.Archive = b.Service
+	}
+}
+
+// Status implements server.Backups.
+func (b nodeBackups) Status() server.BackupStatus {
+	s := b.Service.Status()
+	return server.BackupStatus{
+		DumpFile:      b.dump.State(),
+		BackupRunning: s.Backups.Running,
+		LastBackup:    s.Backups.Newest,
+		BackupErr:     s.Backups.Err,
+		Archived:      s.Archive.Last,
+		ArchiveGaps:   s.Archive.Gaps,
+		LastBase:      s.Bases.Newest,
+		ArchiveErr:    errors.Join(s.Archive.Err, s.Bases.Err),
+	}
+}
+
+// NoteSpread implements server.Backups.
+func (b nodeBackups) NoteSpread() {
+	b.dump.Withdraw()
+	b.WarnOfArchive()
+}
+
+// close archives the last entries.
+func (b nodeBackups) close(log *slog.Logger) error {
+	ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
+	defer cancel()
+	if err := b.Close(ctx); err != nil {
+		log.Warn("the archive or a backup did not finish in time; the node goes on with them at its next start")
+		return fmt.Errorf("waiting for the archive and the backups: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/node/internal/firstdata"
+	"github.com/redraftdb/redraft/server/node/internal/joining"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/socket"
+	"github.com/redraftdb/redraft/server/stats"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// clusterOptions returns the options of the cluster package that follow from the configuration.
+func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, log *slog.Logger) cluster.Options {
+	c := o.Config
+	ms := func(name string) time.Duration { return time.Duration(c.Int(name)) * time.Millisecond }
+	store := "" // the one that the directory has, unless the configuration asks for another
+	if c.Given("log-store") {
+		store = c.Get("log-store")
+	}
+	return cluster.Options{
+		Dir:              c.Get("dir"),
+		NodeID:           c.Get("node-id"),
+		Listen:           o.Addresses.Listen,
+		Advertise:        o.Addresses.Advertise,
+		ClientAddr:       o.Addresses.Client,
+		SentinelPort:     int(c.Int("sentinel-port")),
+		Secret:           o.Secret,
+		TLS:              srv.ClusterTLS,
+		Network:          o.Network,
+		LeaseClock:       o.LeaseClock,
+		WrapConn:         socket.Of,
+		LogStore:         store,
+		MaxItemBytes:     int(c.Int("max-item-bytes")),
+		QueueBytes:       int(c.Int("queue-bytes")),
+		SnapshotEntries:  uint64(c.Int("snapshot-entries")),
+		SnapshotBytes:    c.Int("snapshot-bytes"),
+		MaxLogBytes:      c.Int("max-log-bytes"),
+		DataBytes:        machine.Used,
+		NeedsSpace:       machine.NeedsSpace,
+		VerifySnapshot:   snapshot.Verify,
+		HeartbeatTimeout: ms("heartbeat-timeout"),
+		ElectionTimeout:  ms("election-timeout"),
+		LeaseTimeout:     ms("lease-timeout"),
+		CommitTimeout:    ms("commit-timeout"),
+		ForceNewCluster:  c.Get("force-new-cluster"),
+		Replica:          c.Bool("replica"),
+		SkipEntries:      o.SkipEntries,
+		Machine:          machine,
+		HandleForward:    srv.HandleForward,
+		HandleAsk:        srv.HandleAsk,
+		HandleSession:    srv.HandleSession,
+		OnLogWrite:       func(took time.Duration) { srv.Took(stats.EventLogSync, took) },
+		NodeItem:         fsm.SetNode,
+		ForgetItem:       fsm.ForgetNode,
+		ClientAddrOf:     machine.ClientAddr,
+		SavedKeys:        func() (done, total int64) { s := machine.Stats(); return s.KeysSaved, s.KeysToSave },
+		OnLoad:           srv.ShowLoad,
+		OnReceive:        srv.ShowReceive,
+		LevelItem:        fsm.SetLevel,
+		InitialItems:     func() [][]byte { return firstdata.Items(c, srv) },
+		IsSpread:         func() bool { return machine.ClusterMap().IsSpread() },
+		Contents:         func() string { return contents(machine) },
+		Log:              log,
+	}
+}
+
+// openOptions returns clusterOptions, and what only a running node adds to them. giveUp is called if the node can never join.
+func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options {
+	o, given := in.options, in.owner.options
+	c := clusterOptions(o, in.machine, in.server, in.log)
+	c.Join = reportFailures(in.findMember(joining.NewFunc(o, in.server.JoinTLS, giveUp)), given.Process.OnWaiting)
+	c.Discovery = joining.NewDiscovery(o)
+	c.ChooseFirstData = firstdata.NewLoader(o, in.machine, in.server, in.log).Choose
+	c.MayRemove, c.IsStandby = in.server.CheckRemove, in.server.IsStandby
+	c.FirstWait = max(0, cmp.Or(given.Testing.FirstWait, firstWait(c.HeartbeatTimeout)))
+	c.JoinSettings, c.CheckJoinSettings = joinSettings(o.Config), in.checkJoinSettings
+	c.Fatal = in.end
+	c.Stopping = func() bool { return in.ctx.Err() != nil }
+	c.WallClock = o.WallClock
+	c.OnBound = func(string) {
+		in.bound.Store(true)
+		in.owner.publish(in)
+	}
+	in.backups.addTo(&c, o.Config)
+	in.http.Metrics.Observe(&c)
+	return c
+}
+
+// reportFailures returns a function that calls find, and passes its errors to onWaiting. Both may be nil.
+func reportFailures(find joining.Func, onWaiting func(why string)) joining.Func {
+	if find == nil || onWaiting == nil {
+		return find
+	}
+	return func(ctx context.Context, ask cluster.AskFunc) (string, error) {
+		addr, err := find(ctx, ask)
+		if err != nil {
+			onWaiting("waiting to reach its cluster: " + setup.OneLine(err.Error()))
+		}
+		return addr, err
+	}
+}
+
+// firstWaitMargin is the part of firstWait that allows for the network and for a busy machine.
+const firstWaitMargin = 300 * time.Millisecond
+
+// firstWait returns cluster.Options.FirstWait. A leader calls a missing member about once in a heartbeat timeout. If that member was the
+// leader, the others call it when they stand for election, after 4/3 of the timeout at the latest.
+func firstWait(heartbeatTimeout time.Duration) time.Duration {
+	return heartbeatTimeout*3/2 + firstWaitMargin
+}

@@ -1,0 +1,38 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// contents says what the machine holds, as cluster.Options.Contents. Parameters and the default user do not count.
+func contents(m *fsm.Machine) string { return strings.Join(contentsOf(m), ", ") }
+
+// contentsOf is contents with a text for each kind of data. A data group counts even if it is empty: its keys are not in this machine.
+func contentsOf(m *fsm.Machine) []string {
+	keys := 0
+	for _, db := range m.Stats().Databases {
+		keys += int(db.Keys)
+	}
+	libraries, _ := m.FunctionCounts()
+	var parts []string
+	for _, p := range []struct {
+		n    int
+		what string
+	}{{keys, "keys"}, {len(m.Access().Users.All()) - 1, "users"}, {libraries, "function libraries"},
+		{len(m.ClusterMap().Groups) - 1, "data groups"}} {
+		if p.n > 0 {
+			parts = append(parts, fmt.Sprintf("%s (%d)", p.what, p.n))
+		}
+	}
+	return parts
+}
+
+// isAlone reports whether a node is the only member of its cluster.
+func isAlone(node *cluster.Node) bool {
+	members := node.Members(0)
+	return len(members) == 1 && members[0].ID == node.ID()
+}

@@ -1,0 +1,38 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node/internal/joining"
+)
+
+// openError returns the reason for err, the error of cluster.Open: a shutdown, a permanent failure to join, or err itself with
+// advice. opening is the context that Open was given.
+func openError(ctx, opening context.Context, err error) error {
+	var permanent *joining.Error
+	switch {
+	case ctx.Err() != nil:
+		return stopError(ctx)
+	case errors.As(context.Cause(opening), &permanent):
+		return permanent
+	}
+	var network *net.OpError
+	if errors.As(err, &network) {
+		return fmt.Errorf("cluster port: %w%s", err, config.Advice(err, "--raft-port or --bind"))
+	}
+	return fmt.Errorf("%w%s", err, config.Advice(err, "--dir"))
+}
+
+// listenError adds advice to an error of Server.Listen.
+func listenError(err error) error {
+	flags := "--port or --bind"
+	var network *net.OpError
+	if errors.As(err, &network) && network.Net == "unix" {
+		flags = "--unixsocket"
+	}
+	return fmt.Errorf("%w%s", err, config.Advice(err, flags))
+}

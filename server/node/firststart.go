@@ -1,0 +1,135 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+	"unicode"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/node/internal/joining"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+)
+
+// This file is for nodes that are set up like Redis servers (docs/tutorial.md). Each of them first runs alone, and so creates an empty
+// cluster without a password. Then their files get bind, requirepass and replicaof, and they are restarted in any order.
+
+// startGates delay two changes of the membership during this node's start: that another node joins, and that this one gets its vote.
+type startGates struct {
+	options      *setup.Options
+	awaitsMaster atomic.Bool // awaitMaster has not returned yet, and may wait
+	passwordFits atomic.Bool // requirepass will not end this node
+}
+
+// newStartGates returns the gates, and adds them to c.
+func newStartGates(o *setup.Options, c *cluster.Options) *startGates {
+	g := &startGates{options: o}
+	g.awaitsMaster.Store(hasMaster(o))
+	c.Admit, c.WantsVote = g.admit, g.passwordFits.Load
+	return g
+}
+
+// hasMaster reports whether replicaof or --join names a node to wait for. With bootstrap-expect, package cluster does the waiting.
+func hasMaster(o *setup.Options) bool {
+	return o.Config.Get("join") != "" && o.Config.Int("bootstrap-expect") == 0
+}
+
+// admit lets no node join while this one waits for its master, because the two would be a second cluster. The master itself may join:
+// otherwise each would wait for the other.
+func (g *startGates) admit(ctx context.Context, clientAddr string) error {
+	targets := g.options.Config.Get("join")
+	isJoiner := func(target string) bool { return isSameAddress(ctx, target, clientAddr) }
+	if g.awaitsMaster.Load() && !slices.ContainsFunc(strings.Split(targets, ","), isJoiner) {
+		return fmt.Errorf("that node waits for its own master, %s: start that one, or start that node without replicaof and --join", targets)
+	}
+	return nil
+}
+
+// isSameAddress reports whether two addresses, host:port, have the same port and an IP address in common.
+func isSameAddress(ctx context.Context, a, b string) bool {
+	hostA, portA, _ := net.SplitHostPort(a)
+	hostB, portB, _ := net.SplitHostPort(b)
+	if portA != portB {
+		return false
+	}
+	ipsA, _ := net.DefaultResolver.LookupHost(ctx, hostA) // after an error the other node asks again
+	ipsB, _ := net.DefaultResolver.LookupHost(ctx, hostB)
+	return slices.ContainsFunc(ipsA, func(ip string) bool { return slices.Contains(ipsB, ip) })
+}
+
+// checkPassword lets this node, which has caught up, ask for its vote, unless its requirepass is going to end it. If it ended as a voter,
+// the cluster could lose its majority.
+func (g *startGates) checkPassword(machine *fsm.Machine, wasAlone bool) error {
+	if !mayAdoptPassword(g.options, machine, wasAlone) {
+		if err := comparePassword(g.options.Config, machine); err != nil {
+			return err
+		}
+	}
+	g.passwordFits.Store(true)
+	return nil
+}
+
+const (
+	masterPause    = 500 * time.Millisecond // between two attempts of awaitMaster
+	masterLogPause = 10 * time.Second       // between two log messages with the same error
+)
+
+// awaitMaster waits while this node is the only member of an empty cluster, and the node in replicaof does not answer. Clients get
+// -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could not join any more.
+//
+// If that node answers and belongs to another cluster, awaitMaster calls end to restart this node. The next start gives up the empty
+// cluster, and joins the other one. With bootstrap-expect, awaitMaster returns at once: package cluster does the waiting.
+func awaitMaster(ctx context.Context, o *setup.Options, m *member, machine *fsm.Machine, end context.CancelCauseFunc, log *slog.Logger) {
+	if !hasMaster(o) || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
+		return
+	}
+	last, logged := "", time.Time{}
+	for isAlone(m.Node) {
+		if held := contents(machine); held != "" {
+			log.Warn("this node is the only member of a cluster that holds "+held+", so it goes on alone. To give these data up and join, "+
+				"start it with an empty directory", "replicaof", o.Config.Get("join"), "dir", o.Config.Get("dir"))
+			return
+		}
+		err := m.CheckJoin(ctx)
+		switch {
+		case errors.Is(err, link.ErrCluster):
+			end(masterRestart{})
+			return
+		case err == nil || errors.Is(err, joining.ErrOwnAddress):
+			return
+		case ctx.Err() == nil && (withoutDigits(err) != last || time.Since(logged) >= masterLogPause):
+			last, logged = withoutDigits(err), time.Now()
+			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
+				"error", setup.OneLine(err.Error()))
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(masterPause):
+		}
+	}
+}
+
+// withoutDigits returns the text of an error without the ports and durations, which change with each attempt.
+func withoutDigits(err error) string {
+	return strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "")
+}
+
+// masterRestart is the error with which awaitMaster makes the node start again.
+type masterRestart struct{}
+
+func (masterRestart) Error() string { return "the node in replicaof or --join answers now" }
+
+// StartAgain returns true; see Node.next.
+func (masterRestart) StartAgain() bool { return true }
+
+// AtOnce returns true; see Node.next.
+func (masterRestart) AtOnce() bool { return true }

@@ -1,0 +1,198 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cmd/redraft/console"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node/internal/httpport"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+)
+
+// instance holds the parts of a node from one start to its end.
+type instance struct {
+	owner   *Node
+	options *setup.Options
+	meeting *meeting // the CLUSTER MEET that this start completes; nil for none
+	log     *slog.Logger
+	ctx     context.Context         // ends when the instance begins to shut down
+	end     context.CancelCauseFunc // ends ctx
+
+	machine *fsm.Machine
+	backups nodeBackups
+	server  *server.Server
+	local   *console.PairListener // for clients within the process
+	http    *httpport.Port
+	node    *cluster.Node // nil until the stores are open
+
+	bound   atomic.Bool   // the directory is locked, and all ports are open
+	ready   atomic.Bool   // the node has caught up, and serves all commands
+	dialed  atomic.Uint32 // counts the calls of dial
+	invited sync.Map      // IDs of the clusters whose node this one is asking to join; see invite
+}
+
+// run runs the instance until it is asked to stop, or fails.
+func (in *instance) run() (err error) {
+	events := new(event.Journal)
+	in.log = events.Watch(in.owner.options.Log)
+	defer func() { logEnd(in.log, in.options.Config, err) }()
+	in.ctx, in.end = context.WithCancelCause(in.owner.running)
+	defer in.end(nil)
+	if err := in.build(events); err != nil {
+		return err
+	}
+	in.owner.publish(in)
+	defer in.owner.publish(nil)
+	err = in.serve()
+	in.owner.closeErr = errors.Join(in.owner.closeErr, in.close())
+	return err
+}
+
+// serve takes the steps that the package comment lists, and returns when the instance has to stop.
+func (in *instance) serve() (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			in.log.Error("this node ends because of a bug", "panic", cause, "stack", string(debug.Stack()))
+			err = fmt.Errorf("panic: %v", cause)
+			in.end(err)
+		}
+	}()
+	ctx, o := in.ctx, in.options
+
+	// 1. Open the ports.
+	if err := in.listen(); err != nil {
+		return err
+	}
+	in.log.Info("redraft is starting", "version", o.Version, "pid", os.Getpid(), "clients", o.Addresses.Client,
+		"nodes", o.Addresses.Listen, "dir", o.Config.Get("dir"))
+
+	// 2. Open the stores, and become a member.
+	opening, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	c := in.openOptions(giveUp)
+	gates := newStartGates(o, &c)
+	if in.node, err = cluster.Open(opening, c); err != nil {
+		return openError(ctx, opening, err)
+	}
+
+	// 3. Catch up.
+	err = in.becomeReady(ctx, gates)
+	if ctx.Err() != nil {
+		return in.withdrawAfter(stopError(ctx))
+	}
+	if err != nil {
+		return in.withdrawAfter(err)
+	}
+
+	// 4. Serve.
+	in.server.Ready()
+	in.resume()
+	in.log.Info("ready for clients", "node", in.node.ID(), "cluster", in.node.ClusterID())
+	in.owner.publish(in)
+	<-ctx.Done()
+	logShutdown(in.log, context.Cause(ctx))
+	return stopError(ctx)
+}
+
+// build makes the parts of the instance. It opens no port and no store.
+func (in *instance) build(events *event.Journal) (err error) {
+	o, given := in.options, in.owner.options
+	in.machine = fsm.New()
+	in.backups = newNodeBackups(o.Config, in.machine, func() *server.Server { return in.server }, in.log)
+	in.server, err = server.New(server.Options{
+		Machine:       in.machine,
+		Config:        o.Config,
+		Network:       o.Network,
+		Log:           in.log,
+		LogLevel:      given.LogLevel,
+		Version:       o.Version,
+		RunID:         randomHex(20),
+		ConfigFile:    o.ConfigFile,
+		Supervisor:    given.Process.Supervisor,
+		SharedProcess: !given.Process.Exclusive,
+		Shutdown: func(save, now bool) error {
+			in.end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
+			return nil
+		},
+		Fatal:     in.end,
+		Backups:   in.backups,
+		Events:    events.Each,
+		Join:      joinInstead(in.machine, in.end),
+		Meet:      in.meet,
+		PeerFiles: link.MaxHandshakes() + httpport.Files(o.Config),
+	})
+	if err != nil {
+		return err
+	}
+	in.local = console.NewPairListener()
+	in.server.Serve(in.local)
+	in.http = httpport.New(in.ctx, httpport.Options{Setup: o, Server: in.server, Local: in.local, Profiles: given.Profiles, Log: in.log})
+	return nil
+}
+
+// listen opens all ports but the cluster port, which cluster.Open opens.
+func (in *instance) listen() error {
+	if err := in.server.Listen(); err != nil {
+		return listenError(err)
+	}
+	if err := in.server.ListenSentinel(); err != nil {
+		return fmt.Errorf("sentinel-port: %w%s", err, config.Advice(err, "--sentinel-port"))
+	}
+	if err := in.http.Listen(); err != nil {
+		return err
+	}
+	if notify := in.owner.options.Process.OnListen; notify != nil {
+		notify()
+	}
+	return nil
+}
+
+// becomeReady connects the server to the cluster, and waits until the node may serve all commands. It returns early if ctx ends.
+func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
+	member, wasAlone := newMember(in.node), isAlone(in.node)
+	awaitMaster(ctx, in.options, member, in.machine, in.end, in.log)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	gates.awaitsMaster.Store(false)
+	if err := in.backups.Start(in.node); err != nil {
+		return err
+	}
+	in.server.Attach(member)
+	in.http.Metrics.Attach(in.node)
+	if err := member.catchUp(ctx, in.log); err != nil {
+		return err
+	}
+	if err := gates.checkPassword(in.machine, wasAlone); err != nil {
+		return err
+	}
+	if err := in.node.AwaitVoters(ctx); err != nil {
+		return err
+	}
+	member.caughtUp.Store(true)
+	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
+}
+
+// isServing reports whether the instance is ready, and has not begun to shut down.
+func (in *instance) isServing() bool { return in.ready.Load() && in.ctx.Err() == nil }
+
+// dial connects a client within the process. Each gets a port number of its own, because CLIENT KILL tells clients apart by their addresses.
+func (in *instance) dial(ctx context.Context) (net.Conn, error) {
+	const ports = 32767 // below those that the system gives to real connections
+	loopback := net.IPv4(127, 0, 0, 1)
+	from := &net.TCPAddr{IP: loopback, Port: int(in.dialed.Add(1)%ports) + 1}
+	return in.local.Dial(ctx, from, &net.TCPAddr{IP: loopback, Port: int(in.options.Config.AnnouncedPort())})
+}

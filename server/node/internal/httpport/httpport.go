@@ -1,0 +1,157 @@
+// Package httpport serves the HTTP port of a node: probes, metrics, profiles and the console.
+package httpport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/console"
+	"github.com/redraftdb/redraft/cmd/redraft/metrics"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/listen"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+)
+
+// Limits of the HTTP port. A handler that streams has to extend its write deadline, with http.ResponseController.
+const (
+	httpConnections  = 64
+	httpHeaderBytes  = 32 << 10
+	httpReadTimeout  = 10 * time.Second // for a whole request
+	httpWriteTimeout = 30 * time.Second // for a whole response
+	httpIdleTimeout  = 2 * time.Minute  // longer than the usual intervals of scrapes
+)
+
+// Port serves http-port, from before the node loads its data until it has closed its stores.
+type Port struct {
+	config    *config.Config
+	log       *slog.Logger
+	mux       *http.ServeMux
+	server    *http.Server
+	listeners *listen.Set
+	Metrics   *metrics.Metrics // nil without http-port
+}
+
+// Options are the parts of a node that the HTTP port shows.
+type Options struct {
+	Setup    *setup.Options
+	Server   *server.Server
+	Local    *console.PairListener // a listener of Server, for the viewers of the console
+	Profiles http.Handler          // of /debug/pprof/; nil for none
+	Log      *slog.Logger
+}
+
+// New returns a Port that does not listen yet. running ends when the node begins to shut down.
+func New(running context.Context, o Options) *Port {
+	c, srv, log := o.Setup.Config, o.Server, o.Log
+	h := &Port{config: c, log: log, mux: http.NewServeMux()}
+	h.listeners = listen.NewSetOn(o.Setup.Network, h.serve)
+	h.server = &http.Server{
+		Handler:        h.mux,
+		MaxHeaderBytes: httpHeaderBytes,
+		ReadTimeout:    httpReadTimeout,
+		WriteTimeout:   httpWriteTimeout,
+		IdleTimeout:    httpIdleTimeout,
+		ConnState:      (&connectionLimit{limit: httpConnections}).track,
+		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+	}
+	h.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
+	h.mux.Handle("GET /readyz", readyHandler(running, srv))
+	h.mux.Handle("GET /safe-to-stop", safeToStopHandler(srv))
+	if c.Int("http-port") != 0 {
+		h.Metrics = metrics.New(srv, o.Setup.Version, log)
+		h.mux.Handle("GET /metrics", h.Metrics.Handler())
+	}
+	if o.Profiles != nil {
+		h.mux.Handle("GET /debug/pprof/", pprofHandler(c, o.Profiles))
+	}
+	h.mux.Handle("/", console.New(console.Options{
+		Dial:          o.Local.Dial,
+		Mode:          func() string { return c.Get("http-console") },
+		HasNoPassword: srv.HasNoPassword,
+		HasPlainPort:  func() bool { return c.Int("port") != 0 },
+	}))
+	return h
+}
+
+// Files returns how many open files the connections to the HTTP port may use.
+func Files(c *config.Config) int {
+	if c.Int("http-port") == 0 {
+		return 0
+	}
+	return httpConnections + console.Files
+}
+
+// Listen opens http-port on the addresses of bind, if it is set.
+func (h *Port) Listen() error {
+	if err := h.listeners.Open(listen.OnPort(h.config, "http-port"), 0); err != nil {
+		return fmt.Errorf("HTTP port: %w%s", err, config.Advice(err, "--http-port"))
+	}
+	if addrs := h.listeners.Addrs(); len(addrs) > 0 {
+		h.log.Info("the HTTP port is open", "url", "http://"+addrs[0].String()+"/")
+	}
+	return nil
+}
+
+// serve serves a listener until Close.
+func (h *Port) serve(l listen.Listener) {
+	if err := h.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		h.log.Error("the HTTP port accepts no more connections; restart the node to open it again", "address", l.Address, "error", err)
+	}
+}
+
+// Close closes the listeners and the connections, which ends the contexts of the requests.
+func (h *Port) Close() {
+	_ = h.server.Close()
+	h.listeners.Close()
+	h.listeners.Wait()
+}
+
+// writeText answers with one line of text.
+func writeText(w http.ResponseWriter, status int, text string) {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(status)
+	_, _ = fmt.Fprintln(w, text)
+}
+
+// readyHandler answers 200 if clients should use this node, and otherwise 503 with the reason.
+func readyHandler(running context.Context, srv *server.Server) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if running.Err() != nil {
+			writeText(w, http.StatusServiceUnavailable, "not ready: the node is shutting down")
+		} else if err := srv.CheckReady(r.Context()); err != nil {
+			writeText(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
+		} else {
+			writeText(w, http.StatusOK, "ready")
+		}
+	}
+}
+
+// safeToStopHandler answers 200 if no group needs this node for its majority, and otherwise 503 with the reason.
+func safeToStopHandler(srv *server.Server) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if err := srv.CheckSafeToStop(); err != nil {
+			writeText(w, http.StatusServiceUnavailable, "not safe to stop: "+setup.OneLine(err.Error()))
+		} else {
+			writeText(w, http.StatusOK, "safe to stop")
+		}
+	}
+}
+
+// pprofHandler serves Go's profiles to the clients that http-pprof allows.
+func pprofHandler(c *config.Config, profiles http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		client, _ := netip.ParseAddrPort(r.RemoteAddr)
+		if who := c.Get("http-pprof"); who == "yes" || who == "local" && client.Addr().IsLoopback() {
+			profiles.ServeHTTP(w, r)
+			return
+		}
+		writeText(w, http.StatusForbidden, "profiles are off for this client; CONFIG SET http-pprof local allows them on the node's machine")
+	}
+}

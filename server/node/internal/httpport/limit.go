@@ -1,0 +1,35 @@
+package httpport
+
+import (
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+)
+
+// connectionLimit limits the number of connections. To make room for a new one, it closes the one whose last request began or ended
+// longest ago. If new connections had to wait instead, idle ones could keep probes out, and a supervisor would end the node.
+type connectionLimit struct {
+	limit int
+
+	mu   sync.Mutex
+	open []net.Conn // in the order of their last change of state
+}
+
+// track is the hook http.Server.ConnState.
+func (l *connectionLimit) track(conn net.Conn, state http.ConnState) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i := slices.Index(l.open, conn); i >= 0 {
+		l.open = slices.Delete(l.open, i, i+1)
+	} else if state != http.StateNew {
+		return // it was closed to make room
+	}
+	if state == http.StateClosed || state == http.StateHijacked {
+		return
+	}
+	if l.open = append(l.open, conn); len(l.open) > l.limit {
+		_ = l.open[0].Close()
+		l.open = slices.Delete(l.open, 0, 1)
+	}
+}

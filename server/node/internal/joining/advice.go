@@ -1,0 +1,74 @@
+package joining
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"syscall"
+
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// setupAdvice says what the operator should change, here or at target, after joining has failed with err. It returns "" for no advice.
+func setupAdvice(o *setup.Options, target string, err error) string {
+	const bind = "the first address in its `bind` must be one that this machine can reach, such as 0.0.0.0"
+	var refusal client.Error
+	switch clientAdvice := joinAdvice(err); {
+	case err == nil:
+		return ""
+	case errors.Is(err, ErrOwnAddress):
+		return "the first node of a cluster must be started without replicaof and --join"
+	case isNotRedraft(err):
+		return clientAdvice
+	case setup.IsRemote(target) && setup.OnLoopback(o.Addresses.Advertise):
+		return "other machines cannot reach this node: " + o.HowToSet("bind", "0.0.0.0")
+	case errors.Is(err, link.ErrSecret):
+		return o.HowToSet("cluster-secret", "SECRET") + ", with the secret of that node, or restart that node with the secret of this one"
+	case errors.Is(err, ErrNoClusterYet):
+		return "if all nodes wait for each other, start the first one without replicaof and --join, or all of them with bootstrap-expect"
+	case !errors.As(err, &refusal) && (errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, client.ErrProtocol)):
+		return "check that the address has the port for clients, and not the cluster port; a TLS port needs tls-replication"
+	case errors.Is(err, errLoopbackMember):
+		return bind
+	case clientAdvice != "" && !setup.OnLoopback(target):
+		return fmt.Sprintf("%s, and a firewall must admit its port plus %d. Otherwise, %s", bind, config.ClusterPortOffset, clientAdvice)
+	case errors.Is(err, syscall.ECONNREFUSED) && !errors.As(err, &refusal) && !setup.OnLoopback(target):
+		return "that node does not run, or listens only on a loopback address: " +
+			"start it with the lines `bind 0.0.0.0` and `cluster-secret SECRET` in its file"
+	default:
+		return clientAdvice
+	}
+}
+
+// joinAdvice says what to do about an error reply at the client port. It returns "" if trying again may help.
+func joinAdvice(err error) string {
+	const port = "; or, if that node has another --raft-port, start this one with the same"
+	var refusal client.Error
+	if !errors.As(err, &refusal) {
+		return ""
+	}
+	switch code, _, _ := strings.Cut(string(refusal), " "); code {
+	case "NOAUTH":
+		return "give the cluster's password with --masterauth" + port
+	case "WRONGPASS":
+		return "give the cluster's present password with --masterauth" + port
+	case "DENIED":
+		return "that node is in protected mode; give its cluster a password with CONFIG SET requirepass" + port
+	case "ERR":
+		if isNotRedraft(err) {
+			return "this is not a redraft node; --join and replicaof need the client address of one. To migrate from Redis or Valkey, " +
+				"start without them, and send the command REPLICAOF (docs/migration.md)"
+		}
+	}
+	return ""
+}
+
+// isNotRedraft reports whether err is the reply of another kind of server to the command RAFT.
+func isNotRedraft(err error) bool {
+	var refusal client.Error
+	return errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR unknown command")
+}

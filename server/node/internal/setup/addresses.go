@@ -1,0 +1,134 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// Addresses are the addresses of a node, host:port.
+type Addresses struct {
+	Listen    string // where it listens for other nodes
+	Advertise string // where other nodes reach it
+	Client    string // where clients reach it
+}
+
+// findAddresses derives the addresses from the configuration. The node listens for other nodes at the first address of bind. If
+// other machines can reach that address, there must be a cluster secret or certificates.
+func findAddresses(o *Options) (Addresses, error) {
+	c := o.Config
+	port, nodePort := c.AnnouncedPort(), c.Int("raft-port")
+	if nodePort == 0 {
+		nodePort = cmp.Or(c.Int("port"), port) + config.ClusterPortOffset
+	}
+	switch {
+	case port == 0 && c.Int("raft-port") == 0:
+		return Addresses{}, errors.New("port and tls-port are 0, so --raft-port is needed: the port for the other nodes")
+	case nodePort > 65535:
+		return Addresses{}, fmt.Errorf("the port for the other nodes would be %d (port + %d), which is too high: choose one with --raft-port",
+			nodePort, config.ClusterPortOffset)
+	}
+	if err := checkPlainPort(o, nodePort); err != nil {
+		return Addresses{}, err
+	}
+	host := firstHost(c.Get("bind"))
+	if !isLoopback(host) && len(o.Secret) == 0 && !c.Bool("tls-cluster") {
+		return Addresses{}, missingSecret(o)
+	}
+	known := c.Get("announce-host")
+	switch {
+	case known != "":
+	case isWildcard(host):
+		known = ownHost(c.Get("join"))
+	default:
+		known = host
+	}
+	at := func(host string, port int64) string { return net.JoinHostPort(host, strconv.FormatInt(port, 10)) }
+	return Addresses{Listen: at(host, nodePort), Advertise: at(known, nodePort), Client: at(known, port)}, nil
+}
+
+// checkPlainPort returns an error if plain-port does not fit the other options.
+func checkPlainPort(o *Options, nodePort int64) error {
+	c := o.Config
+	switch plain := c.Int("plain-port"); {
+	case plain == 0:
+	case !c.Bool("cluster-enabled"):
+		return errors.New("plain-port needs cluster-enabled yes. Without it, port and tls-port already serve clients of a single " +
+			"server: remove plain-port, or add cluster-enabled yes")
+	case c.AnnouncedPort() == 0:
+		return errors.New("plain-port needs port or tls-port, which say whether it uses TLS")
+	case plain == c.Int("port") || plain == c.Int("tls-port") || plain == nodePort:
+		return fmt.Errorf("plain-port must differ from port, tls-port and the port for the other nodes (%d)", nodePort)
+	}
+	return nil
+}
+
+// firstHost returns the first address of bind, or "" for all addresses.
+func firstHost(bind string) string {
+	addresses := strings.Fields(bind)
+	if len(addresses) == 0 {
+		return ""
+	}
+	switch host := strings.TrimPrefix(addresses[0], "-"); host {
+	case "*":
+		return ""
+	case "::*":
+		return "::"
+	default:
+		return host
+	}
+}
+
+func isWildcard(host string) bool {
+	ip := net.ParseIP(host)
+	return host == "" || ip != nil && ip.IsUnspecified()
+}
+
+func isLoopback(host string) bool {
+	ip := net.ParseIP(host)
+	return host == "localhost" || ip != nil && ip.IsLoopback()
+}
+
+// ownHost returns the address of this machine from which it would connect to the nodes to join, or else its first address that
+// other machines can reach. It sends nothing.
+func ownHost(join string) string {
+	for _, target := range strings.Split(join, ",") {
+		conn, err := net.Dial("udp", target)
+		if err != nil {
+			continue
+		}
+		addr := conn.LocalAddr()
+		_ = conn.Close()
+		if udp, ok := addr.(*net.UDPAddr); ok {
+			return udp.IP.String()
+		}
+	}
+	const loopback = "127.0.0.1"
+	addresses, err := net.InterfaceAddrs()
+	if err != nil {
+		return loopback
+	}
+	for _, a := range addresses {
+		if n, ok := a.(*net.IPNet); ok && n.IP.To4() != nil && n.IP.IsGlobalUnicast() {
+			return n.IP.String()
+		}
+	}
+	return loopback
+}
+
+// IsRemote reports whether addr, host:port, has an IP address that is not a loopback address.
+func IsRemote(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	return net.ParseIP(host) != nil && !isLoopback(host) && !isWildcard(host)
+}
+
+// OnLoopback reports whether addr, host:port, can be reached only from its own machine.
+func OnLoopback(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	return isLoopback(host)
+}

@@ -1,0 +1,132 @@
+// Package setup checks the options of a node, and derives its secret and its addresses from them.
+package setup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// Network opens listeners and connections, as net.ListenConfig and net.Dialer do.
+type Network interface {
+	Listen(ctx context.Context, network, addr string) (net.Listener, error)
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// Options are the settings for one start of a node. node.Options explains them.
+type Options struct {
+	Config          *config.Config // belongs to this start
+	ConfigFile      string
+	Version         string
+	Network         Network // nil for TCP
+	Restore         string
+	SkipUnsupported bool
+	SkipEntries     []string
+	WallClock       func() time.Time
+	LeaseClock      func() time.Duration
+
+	// Complete sets these.
+	Secret    []byte
+	Addresses Addresses
+}
+
+// Complete derives the timeouts, the absolute paths, the secret and the addresses.
+func (o *Options) Complete() (err error) {
+	if o.WallClock == nil {
+		o.WallClock = time.Now
+	}
+	if err := cmp.Or(o.Config.AdjustTimeouts(), o.makePathsAbsolute(), o.readSecret()); err != nil {
+		return err
+	}
+	o.Addresses, err = findAddresses(o)
+	return err
+}
+
+// CheckServing returns an error if a node could not serve with these options: they do not fit together, or the certificates cannot be used.
+func (o *Options) CheckServing() error {
+	if err := checkDiscovery(o); err != nil {
+		return err
+	}
+	_, err := o.Config.TLS()
+	return err
+}
+
+// checkDiscovery returns an error if bootstrap-expect does not fit the other options.
+func checkDiscovery(o *Options) error {
+	c := o.Config
+	switch expect := c.Int("bootstrap-expect"); {
+	case expect == 0:
+		return nil
+	case expect == 1:
+		return errors.New("--bootstrap-expect 1 would let each new node found a cluster of its own: " +
+			"for a single node, leave out --bootstrap-expect and --join")
+	case c.Get("join") == "":
+		return errors.New("--bootstrap-expect needs --join with a DNS name that has the addresses of all nodes, or with a list of them")
+	case c.Bool("replica"):
+		return errors.New("--bootstrap-expect is for voters: start a node with --replica with --join alone")
+	case o.Restore != "" || c.Get("force-new-cluster") != "":
+		return errors.New("--bootstrap-expect founds only empty clusters: create the cluster on one node without --bootstrap-expect " +
+			"and --join, and then start all nodes with both (docs/containers.md)")
+	}
+	return nil
+}
+
+// makePathsAbsolute makes the paths of the data directory and of --restore absolute.
+func (o *Options) makePathsAbsolute() error {
+	dir, err := filepath.Abs(o.Config.Get("dir"))
+	if err == nil && o.Restore != "" {
+		o.Restore, err = filepath.Abs(o.Restore)
+	}
+	if err != nil {
+		return err
+	}
+	return o.Config.Set("dir", dir)
+}
+
+// readSecret sets the cluster secret from the parameter or the file. It empties the parameter, so that nothing can show the secret.
+func (o *Options) readSecret() error {
+	given, file := o.Config.Get("cluster-secret"), o.Config.Get("cluster-secret-file")
+	switch {
+	case given != "" && file != "":
+		return errors.New("--cluster-secret and --cluster-secret-file are both given; use one of them")
+	case given != "":
+		o.Secret = []byte(given)
+		o.Config.Adjust("cluster-secret", "")
+	case file != "":
+		b, err := os.ReadFile(file)
+		if err != nil {
+			return fmt.Errorf("cluster secret: %w%s", err, config.Advice(err, "--cluster-secret-file"))
+		}
+		if o.Secret = bytes.TrimSpace(b); len(o.Secret) == 0 {
+			return fmt.Errorf("cluster secret: %s is empty; it needs the same secret on all nodes", file)
+		}
+	}
+	return nil
+}
+
+// HowToSet says how an operator gives this node a parameter: with a line in its file, or with a flag if it has no file.
+func (o *Options) HowToSet(name, value string) string {
+	if o.ConfigFile == "" {
+		return fmt.Sprintf("start this node with `--%s %s`", name, value)
+	}
+	return fmt.Sprintf("put the line `%s %s` into %s", name, value, o.ConfigFile)
+}
+
+// missingSecret returns the error for a node that has no cluster secret although other machines can reach it.
+func missingSecret(o *Options) error {
+	return fmt.Errorf("other machines can reach the cluster port of this node, so it needs a secret: %s, with the same SECRET on all nodes; "+
+		"`openssl rand -hex 32` makes one. --cluster-secret-file, %s, or certificates with --tls-cluster do as well",
+		o.HowToSet("cluster-secret", "SECRET"), config.SecretVariable)
+}
+
+// OneLine replaces the line breaks in a text by spaces.
+func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }

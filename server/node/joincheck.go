@@ -1,0 +1,50 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// This file keeps nodes that cannot start out of the membership. The leader refuses a node whose requirepass would end it. A node that
+// ends for another reason undoes its join.
+
+// passwordDigest returns what a request to join has in place of a password.
+func passwordDigest(password string) []byte {
+	digest := sha256.Sum256([]byte("redraft join\x00" + password))
+	return digest[:]
+}
+
+// joinSettings returns cluster.Options.JoinSettings: the digest of requirepass, or nil if the configuration does not set it.
+func joinSettings(c *config.Config) []byte {
+	if !c.Given(fsm.ParamRequirePass) {
+		return nil
+	}
+	return passwordDigest(c.Get(fsm.ParamRequirePass))
+}
+
+// checkJoinSettings implements cluster.Options.CheckJoinSettings, with the rules of startGates.checkPassword. A leader that is not ready
+// refuses nobody, because it may be about to give the cluster its own password.
+func (in *instance) checkJoinSettings(digest []byte) error {
+	present, _ := in.machine.Setting(fsm.ParamRequirePass)
+	if len(digest) == 0 || !in.ready.Load() || bytes.Equal(digest, passwordDigest(present)) {
+		return nil
+	}
+	if present == "" && lacksPassword(in.machine) && contents(in.machine) == "" { // the cluster gets the password of that node
+		return nil
+	}
+	return passwordError(present)
+}
+
+// withdrawAfter undoes the join of a node whose start ends with err, unless err is nil or the node starts again. It returns err.
+func (in *instance) withdrawAfter(err error) error {
+	var again interface{ AtOnce() bool }
+	if err != nil && !errors.As(err, &again) {
+		in.node.Withdraw(context.Background())
+	}
+	return err
+}

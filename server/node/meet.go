@@ -1,0 +1,206 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/node/internal/joining"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// This file implements CLUSTER MEET. Of the two nodes, one must be the only member of an empty cluster. That one gives its cluster up, and
+// joins the other. It does so without a new process, so that its clients stay connected (server.Handover).
+
+// handoverTimeout is how long clients stay connected to a node that has not managed to join. The node itself keeps trying.
+const handoverTimeout = 30 * time.Second
+
+// A meeting is the error with which a node ends to join another cluster in the same process, and what the next start needs for that.
+type meeting struct {
+	addr, clusterAddr string // of a member: for clients, and for nodes
+	failed            bool   // the node has not given up its cluster after all, and starts without joining
+
+	mu       sync.Mutex
+	handover *server.Handover // nil after take
+}
+
+func (m *meeting) Error() string {
+	return "after CLUSTER MEET this node joins the cluster of " + m.addr
+}
+
+// AtOnce returns true; see logEnd.
+func (*meeting) AtOnce() bool { return true }
+
+// take returns the handover to the first caller, and nil to the others.
+func (m *meeting) take() (h *server.Handover) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h, m.handover = m.handover, nil
+	return h
+}
+
+// disconnect closes the connections of the clients that wait for the node to join. A nil meeting has none.
+func (m *meeting) disconnect() {
+	if m == nil {
+		return
+	}
+	if h := m.take(); h != nil {
+		h.Close()
+	}
+}
+
+// findMember returns a function for cluster.Options.Join. Until the node is ready it returns the address that MEET has checked, so
+// that joining needs no password. Later it calls find.
+func (in *instance) findMember(find joining.Func) joining.Func {
+	m := in.meeting
+	if m == nil || m.failed {
+		return find
+	}
+	return func(ctx context.Context, ask cluster.AskFunc) (string, error) {
+		if in.ready.Load() {
+			return find(ctx, ask)
+		}
+		return m.clusterAddr, nil
+	}
+}
+
+// handOver keeps the clients of the server, which is closed, if the node ends to join another cluster. cause says why it ends.
+func (in *instance) handOver(cause error) {
+	if wanted := new(shutdownRequest); errors.As(cause, &wanted) && wanted.meeting != nil {
+		wanted.meeting.handover = in.server.Handover()
+	}
+}
+
+// resume passes the clients of the last start on to the server, which must be ready.
+func (in *instance) resume() {
+	in.ready.Store(true)
+	if m := in.meeting; m != nil {
+		if m.failed {
+			in.log.Warn("CLUSTER MEET has failed, because this node has got data or another member meanwhile", "other", m.addr)
+		}
+		if h := m.take(); h != nil {
+			in.server.Resume(h)
+		}
+	}
+}
+
+var errNeitherEmpty = errors.New("both nodes have data or other members, and two clusters cannot be merged")
+
+// meet implements server.Options.Meet.
+func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave func(), err error) {
+	peer, err := in.dialPeer(ctx, addr, clusterAddr)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = peer.Close() }()
+	status, err := peer.Do("RAFT", "STATUS")
+	if err != nil {
+		return nil, err
+	}
+	other, _ := client.Field(status, "cluster_id").(string)
+	if other == in.node.ClusterID() {
+		return nil, nil
+	}
+	if isAlone(in.node) && !in.machine.Source().Following() {
+		if err := in.dropCopiedFunctions(ctx, peer); err != nil {
+			return nil, err
+		}
+		if contents(in.machine) == "" {
+			m := &meeting{addr: addr, clusterAddr: clusterAddr}
+			return func() { in.end(&shutdownRequest{why: "a client sent CLUSTER MEET", now: true, meeting: m}) }, in.checkOwnPassword(peer)
+		}
+	}
+	return nil, in.invite(peer, other)
+}
+
+// dialPeer connects to another node as a client. It sends a password only after that node has proved that it knows the cluster secret.
+func (in *instance) dialPeer(ctx context.Context, addr, clusterAddr string) (*client.Conn, error) {
+	probe, cancel := context.WithTimeout(ctx, joining.Timeout)
+	defer cancel()
+	announced, err := in.node.Probe(probe, clusterAddr)
+	_, port, _ := net.SplitHostPort(addr)
+	switch {
+	case errors.Is(err, link.ErrRemote):
+		return nil, joining.ErrNoClusterYet
+	case err != nil:
+		return nil, fmt.Errorf("cluster port %s: %w", clusterAddr, err)
+	case !strings.HasSuffix(announced, ":"+port):
+		return nil, fmt.Errorf("the node with the cluster port %s has the address %s", clusterAddr, announced)
+	case setup.IsRemote(addr) && setup.OnLoopback(in.options.Addresses.Advertise):
+		return nil, errors.New("other machines cannot reach this node: " + in.options.HowToSet("bind", "0.0.0.0"))
+	}
+	peer, err := client.Dial(ctx, in.options.Network, addr, in.server.JoinTLS())
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = peer.Close() })
+	own, _ := in.machine.Setting(fsm.ParamRequirePass)
+	if err := peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), own)); err != nil {
+		_ = peer.Close()
+		return nil, err
+	}
+	return peer, nil
+}
+
+// checkOwnPassword returns an error if this node was started with a requirepass that the cluster of peer does not have. The node would
+// end after joining; see comparePassword.
+func (in *instance) checkOwnPassword(peer *client.Conn) error {
+	c := in.options.Config
+	if !c.Given(fsm.ParamRequirePass) {
+		return nil
+	}
+	answer, err := peer.Do("CONFIG", "GET", fsm.ParamRequirePass)
+	if err == nil && client.Field(answer, fsm.ParamRequirePass) != c.Get(fsm.ParamRequirePass) {
+		return errors.New("the nodes have different values of requirepass")
+	}
+	return err
+}
+
+// dropCopiedFunctions deletes the function libraries of this node, if peer has the same and there are no other data. redis-cli copies
+// them to a new node before it sends MEET.
+func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client.Conn) error {
+	if libraries, _ := in.machine.FunctionCounts(); libraries == 0 || len(contentsOf(in.machine)) > 1 {
+		return nil
+	}
+	theirs, err := peer.Do("FUNCTION", "DUMP")
+	if err != nil || theirs != string(in.machine.DumpFunctions()) {
+		return err
+	}
+	if err := in.checkOwnPassword(peer); err != nil {
+		return err
+	}
+	_, err = in.node.Propose(ctx, 0, [][]byte{fsm.FlushFunctions()}, nil)
+	return err
+}
+
+// invite asks peer, a node of the cluster other, to join this node's cluster, and waits until it has. If peer has data too, it
+// invites this node in turn. instance.invited detects that, and both commands fail.
+func (in *instance) invite(peer *client.Conn, other string) error {
+	answer, err := peer.Do("RAFT", "MEMBERS")
+	if err != nil {
+		return err
+	}
+	if members, _ := answer.([]any); len(members) != 1 {
+		return errNeitherEmpty
+	}
+	if _, busy := in.invited.LoadOrStore(other, true); busy {
+		return errNeitherEmpty
+	}
+	defer in.invited.Delete(other)
+	host, port, _ := net.SplitHostPort(in.options.Addresses.Client)
+	_, clusterPort, _ := net.SplitHostPort(in.node.Addr())
+	if _, err = peer.Do("CLUSTER", "MEET", host, port, clusterPort); err != nil && strings.HasSuffix(err.Error(), errNeitherEmpty.Error()) {
+		return errNeitherEmpty
+	}
+	return err
+}

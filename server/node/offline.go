@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/node/internal/firstdata"
+	"github.com/redraftdb/redraft/server/node/internal/joining"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+)
+
+// Offline works on the directory of a node that does not run, as `redraft recover` and `redraft restore` do. It serves no clients. Only
+// one of Recover and Create may be called, and only once.
+type Offline struct {
+	options *setup.Options
+	machine *fsm.Machine
+	server  *server.Server // scripts in the log ask it which commands there are
+	cluster cluster.Options
+}
+
+// NewOffline returns an Offline for the node that runs with these options. It does not touch the directory. The caller must call Close.
+func NewOffline(given Options) (*Offline, error) {
+	given = given.withDefaults()
+	o, err := given.setup()
+	if err != nil {
+		return nil, err
+	}
+	secure, err := o.Config.TLS()
+	if err != nil {
+		return nil, err
+	}
+	machine := fsm.New()
+	srv, err := server.New(server.Options{Machine: machine, Config: o.Config, Network: o.Network, Log: given.Log, Version: o.Version,
+		RunID: randomHex(20), Shutdown: func(bool, bool) error { return nil }})
+	if err != nil {
+		return nil, err
+	}
+	c := clusterOptions(o, machine, srv, given.Log)
+	c.ForceNewCluster = ""
+	if o.Config.Bool("tls-cluster") {
+		c.TLS = func() (accept, dial *tls.Config) { return secure.Nodes, secure.Connector }
+	}
+	var joinTLS func() *tls.Config
+	if o.Config.Bool("tls-replication") {
+		joinTLS = func() *tls.Config { return secure.Connector }
+	}
+	c.Join = joining.NewFunc(o, joinTLS, func(error) {})
+	return &Offline{o, machine, srv, c}, nil
+}
+
+// Close frees what NewOffline has made.
+func (f *Offline) Close() { _ = closeServer(f.cluster.Log, f.server) } // without clients there is nothing to wait for
+
+// Machine returns the state of group 0. It is empty until Recover or Create fills it.
+func (f *Offline) Machine() *fsm.Machine { return f.machine }
+
+// Survey finds out how much this node and the other members have left. It changes nothing.
+func (f *Offline) Survey(ctx context.Context) (*cluster.Survey, error) {
+	survey, err := cluster.TakeSurvey(ctx, f.cluster)
+	if err != nil {
+		return nil, openError(context.Background(), ctx, err)
+	}
+	return survey, nil
+}
+
+// Recover makes the node, a member of the cluster lostID, a new cluster of its own, and returns the new id. Writes that only other nodes
+// had are lost, also acknowledged ones; see docs/recovery.md.
+func (f *Offline) Recover(ctx context.Context, lostID string) (clusterID string, err error) {
+	f.cluster.ForceNewCluster = lostID
+	return f.openAndClose(ctx)
+}
+
+// Create creates a cluster from a file, as Options.Restore does, and returns its id. The directory must not belong to a cluster. origin
+// says in a few words where the data come from, and progress gets the messages about loading them.
+//
+// prepare is called when the directory is locked, and marked so that no node creates an empty cluster in it. It has to call load once, with
+// the path of an RDB file or an AOF.
+func (f *Offline) Create(ctx context.Context, origin string, progress *slog.Logger,
+	prepare func(ctx context.Context, load func(path string) error) error) (clusterID string, err error) {
+	loader := firstdata.NewLoader(f.options, f.machine, f.server, progress)
+	f.cluster.ChooseFirstData = func(s cluster.Start) (*cluster.FirstData, error) {
+		if s.Member {
+			return nil, fmt.Errorf("directory %s belongs to a cluster already: choose an empty --dir", f.cluster.Dir)
+		}
+		return &cluster.FirstData{Origin: cluster.Origin{Name: origin}, Load: func(ctx context.Context) error {
+			return prepare(ctx, func(path string) error { return loader.Load(ctx, path) })
+		}}, nil
+	}
+	return f.openAndClose(ctx)
+}
+
+// openAndClose lets package cluster open the directory as a cluster of its own.
+func (f *Offline) openAndClose(ctx context.Context) (clusterID string, err error) {
+	f.cluster.Join = nil
+	opened, err := cluster.Open(ctx, f.cluster)
+	if err != nil {
+		return "", openError(context.Background(), ctx, err)
+	}
+	return opened.ClusterID(), opened.Close(ctx)
+}

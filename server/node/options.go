@@ -1,0 +1,118 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+)
+
+// Version is the version of redraft that INFO shows, unless Process.Version names another.
+const Version = "0.2.0-dev"
+
+// Options are the settings of a node. Most programs set only Config and Log.
+type Options struct {
+	// Config has the parameters; nil means the defaults. The node works with a copy. It ignores the parameters that concern a whole process:
+	// daemonize, logfile, pidfile, pprof and supervised.
+	Config *config.Config
+	// Log gets the messages for the operator; nil means no log.
+	Log *slog.Logger
+	// LogLevel, if not nil, follows the parameter loglevel. It is meant for the handler of Log.
+	LogLevel *slog.LevelVar
+	// Network carries all connections of the node; nil means TCP.
+	Network Network
+	// Profiles serves /debug/pprof/ at http-port, to the clients that http-pprof allows; nil means no profiles. This package does not
+	// import net/http/pprof, which would add the profiles to the program's http.DefaultServeMux.
+	Profiles http.Handler
+
+	// Restore is the path of an RDB file or an AOF from which a new cluster is created, as with --restore.
+	Restore string
+	// RestoreSkipUnsupported leaves out what cannot be loaded from such a file, as with --restore-skip-unsupported.
+	RestoreSkipUnsupported bool
+	// SkipEntries names entries of the log that stop every node, as with --skip-entry.
+	SkipEntries []string
+
+	Process Process
+	Testing Testing
+}
+
+// Network opens listeners and connections, as net.ListenConfig and net.Dialer do. Package cluster/memnet has one in memory.
+type Network interface {
+	Listen(ctx context.Context, network, addr string) (net.Listener, error)
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// Process is for a program that is nothing but one node, such as the command redraft. Every field may be empty.
+type Process struct {
+	// Exclusive says that the node has the process to itself. Then the heap that is in use at its start counts towards maxmemory.
+	Exclusive bool
+
+	Version    string // for INFO and the log
+	ConfigFile string // the absolute path that INFO shows and CONFIG REWRITE writes
+	Supervisor string // process_supervised in INFO, such as "systemd"
+
+	// Reload returns the parameters for a node that starts again within the process. nil: Options.Config is used again.
+	Reload func() (*config.Config, error)
+	// Exec replaces the process when the node has ended with cause, and has to start again. join is a new value for the parameter join, or
+	// empty. Exec returns only if it fails. nil: the node starts again within the process.
+	Exec func(cause error, join string) error
+	// OnListen is called whenever the node has opened its ports for clients.
+	OnListen func()
+	// OnWaiting is called with one line of text whenever the node has failed to reach its cluster.
+	OnWaiting func(why string)
+}
+
+// Testing has settings that only tests may use. Each can break a guarantee of the cluster.
+type Testing struct {
+	// WallClock replaces time.Now as the source of the timestamps in the log.
+	WallClock func() time.Time
+	// LeaseClock replaces the system's clock for leases. Under testing/synctest it must be set, and follow the simulated time.
+	LeaseClock func() time.Duration
+	// FirstWait is how long a node listens for an earlier cluster of its own before it creates one. 0 means a time that follows from
+	// heartbeat-timeout. With a negative value the node does not wait.
+	FirstWait time.Duration
+}
+
+// Check returns the error with which a node would refuse these options, and the warnings that it would log. It opens no port and no store.
+func (o Options) Check() (warnings []string, err error) {
+	s, err := o.setup()
+	if err != nil {
+		return nil, err
+	}
+	return scheduleWarnings(s.Config), cmp.Or(s.CheckServing(), server.CheckUsers(s.Config))
+}
+
+// withDefaults returns options that have a log, and a Config of their own.
+func (o Options) withDefaults() Options {
+	if o.Config == nil {
+		o.Config = config.New()
+	} else {
+		o.Config = o.Config.Clone()
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	return o
+}
+
+// setup returns the settings for one start.
+func (o Options) setup() (*setup.Options, error) {
+	s := &setup.Options{
+		Config:          o.withDefaults().Config,
+		ConfigFile:      o.Process.ConfigFile,
+		Version:         cmp.Or(o.Process.Version, Version),
+		Network:         o.Network,
+		Restore:         o.Restore,
+		SkipUnsupported: o.RestoreSkipUnsupported,
+		SkipEntries:     o.SkipEntries,
+		WallClock:       o.Testing.WallClock,
+		LeaseClock:      o.Testing.LeaseClock,
+	}
+	return s, s.Complete()
+}

@@ -1,0 +1,135 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+)
+
+// restartAfter is how long a node must have run before it restarts itself after an error. An error that comes back sooner needs
+// an operator, unless the error says that it cannot come back (AtOnce).
+const restartAfter = time.Minute
+
+// A startPlan says how a start of the node differs from the first one.
+type startPlan struct {
+	again   bool     // this is not the first start
+	join    string   // replaces the parameter join after REPLICAOF; empty for no change
+	meeting *meeting // the CLUSTER MEET that this start completes; nil for none
+}
+
+// An outcome says how a start of the node has ended.
+type outcome struct {
+	err      error // nil after an ordinary shutdown
+	ran      time.Duration
+	wasReady bool
+}
+
+// run starts the node until it ends for good, and returns the error for Wait.
+func (n *Node) run() error {
+	var plan startPlan
+	defer func() { plan.meeting.disconnect() }()
+	for {
+		in, err := n.prepare(plan)
+		if err != nil {
+			return err
+		}
+		began := time.Now()
+		if err = in.run(); err == nil {
+			return nil
+		}
+		if plan, err = n.next(plan, outcome{err, time.Since(began), in.ready.Load()}); err != nil || n.running.Err() != nil {
+			return err
+		}
+	}
+}
+
+// prepare returns the instance for a start.
+func (n *Node) prepare(plan startPlan) (_ *instance, err error) {
+	o := n.options
+	if reload := o.Process.Reload; plan.again && reload != nil {
+		if o.Config, err = reload(); err != nil {
+			return nil, err
+		}
+	}
+	join := plan.join
+	if m := plan.meeting; m != nil && !m.failed {
+		join = m.addr
+	}
+	if join != "" {
+		o.Config = o.Config.Clone()
+		if err := o.Config.Set("join", join); err != nil {
+			return nil, err
+		}
+	}
+	s, err := o.setup()
+	if err != nil {
+		return nil, err
+	}
+	return &instance{owner: n, options: s, meeting: plan.meeting}, s.CheckServing()
+}
+
+// next returns the plan for the start that follows an error, or the error with which the node ends for good.
+//
+// A node on its way into another cluster (CLUSTER MEET) always stays in the process, so that its clients stay connected. Any other node
+// starts again only if the error has the method StartAgain.
+func (n *Node) next(plan startPlan, last outcome) (startPlan, error) {
+	plan.again = true
+	isMeeting := plan.meeting != nil && !plan.meeting.failed && !last.wasReady
+	switch {
+	case errors.As(last.err, &plan.meeting):
+		time.AfterFunc(handoverTimeout, plan.meeting.disconnect)
+		return plan, nil
+	case isMeeting && errors.Is(last.err, link.ErrCluster): // it has got data or a member at the last moment
+		plan.meeting.failed = true
+		return plan, nil
+	case isMeeting && isPlanned(last.err):
+		return plan, nil
+	case !errors.As(last.err, new(interface{ StartAgain() bool })):
+		return plan, last.err
+	}
+	manual := fmt.Errorf("%w: start this node again", last.err)
+	if last.ran < restartAfter && !isPlanned(last.err) {
+		return plan, manual
+	}
+	join, _ := errors.AsType[joinRestart](last.err)
+	if exec := n.options.Process.Exec; exec != nil && n.running.Err() == nil {
+		return plan, errors.Join(manual, exec(last.err, string(join)))
+	}
+	n.options.Log.Warn(setup.OneLine(last.err.Error()) + "; this node restarts by itself")
+	plan.meeting.disconnect()
+	return startPlan{again: true, join: cmp.Or(string(join), plan.join)}, nil
+}
+
+// isPlanned reports whether a node that has ended with err may start again at once, because the error cannot come back.
+func isPlanned(err error) bool {
+	var planned interface{ AtOnce() bool }
+	return errors.As(err, &planned) && planned.AtOnce()
+}
+
+// joinInstead returns the function for server.Options.Join. It ends the node with end, so that it starts again with --join.
+func joinInstead(m *fsm.Machine, end context.CancelCauseFunc) func(addr string) error {
+	return func(addr string) error {
+		if held := contents(m); held != "" {
+			return errors.New("this one holds " + held)
+		}
+		end(&shutdownRequest{why: "a client sent REPLICAOF", now: true, join: addr})
+		return nil
+	}
+}
+
+// joinRestart is the error with which a node ends to start again with --join and this address.
+type joinRestart string
+
+func (j joinRestart) Error() string { return "after REPLICAOF this node needs --join " + string(j) }
+
+// StartAgain returns true; see Node.next.
+func (joinRestart) StartAgain() bool { return true }
+
+// AtOnce returns true; see Node.next.
+func (joinRestart) AtOnce() bool { return true }

@@ -1,0 +1,140 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
+)
+
+// Timeouts of the steps of an orderly shutdown.
+const (
+	clientsTimeout  = 5 * time.Second
+	snapshotTimeout = 5 * time.Second // for the snapshot of SHUTDOWN SAVE
+	storesTimeout   = 5 * time.Second // after the transfer of the leadership
+)
+
+// shutdownRequest is the cause of a context that ends because of the program or a client.
+type shutdownRequest struct {
+	why  string
+	save bool   // take a snapshot first
+	now  bool   // do not wait until another node leads
+	kill bool   // end as in a crash
+	join string // start again, and join the cluster of the node with this client address; empty for an ordinary shutdown
+
+	meeting *meeting // like join, but in the same process; nil for none
+}
+
+func (r *shutdownRequest) Error() string { return r.why }
+
+// stopError returns the error that ended ctx, or nil after a shutdownRequest that asks for no restart.
+func stopError(ctx context.Context) error {
+	cause := context.Cause(ctx)
+	var wanted *shutdownRequest
+	switch {
+	case !errors.As(cause, &wanted):
+		return cause
+	case wanted.meeting != nil:
+		return wanted.meeting
+	case wanted.join != "":
+		return joinRestart(wanted.join)
+	}
+	return nil
+}
+
+// close stops the parts of the node. The cause of the instance's context says why. The error says that a part may still run.
+func (in *instance) close() error {
+	in.end(&shutdownRequest{}) // a start that has failed without a fatal error ends like an ordinary shutdown
+	cause := context.Cause(in.ctx)
+	serverErr := closeServer(in.log, in.server)
+	in.handOver(cause)
+	backupsErr := in.backups.close(in.log)
+	clusterErr := in.closeCluster(cause)
+	in.http.Close() // last, so that /readyz can say that the node shuts down
+	return errors.Join(serverErr, backupsErr, clusterErr)
+}
+
+// closeServer disconnects the clients.
+func closeServer(log *slog.Logger, srv *server.Server) error {
+	ctx, cancel := context.WithTimeout(context.Background(), clientsTimeout)
+	defer cancel()
+	if err := srv.Close(ctx); err != nil {
+		log.Warn("some commands of clients did not finish in time", "error", err)
+		return fmt.Errorf("waiting for the commands of clients: %w", err)
+	}
+	return nil
+}
+
+// closeCluster transfers the leadership within shutdown-timeout, and closes the stores. SHUTDOWN NOW does not wait for the transfer. After
+// a fatal error the node cannot be trusted any more: it only frees what it holds, and the other nodes elect a leader.
+func (in *instance) closeCluster(cause error) error {
+	if in.node == nil {
+		return nil
+	}
+	wanted, ok := errors.AsType[*shutdownRequest](cause)
+	if !ok || wanted.kill {
+		return in.closeWithin(storesTimeout, func() error { in.node.Abort(); return nil })
+	}
+	if wanted.save {
+		in.takeSnapshots()
+	}
+	timeout := time.Duration(in.options.Config.Int("shutdown-timeout")) * time.Second
+	if wanted.now {
+		timeout = 0
+	}
+	ctx, cancel := context.WithTimeout(in.owner.grace, timeout)
+	defer cancel()
+	return in.closeWithin(timeout+storesTimeout, func() error { return in.node.Close(ctx) })
+}
+
+// takeSnapshots takes a snapshot of each group, for SHUTDOWN SAVE.
+func (in *instance) takeSnapshots() {
+	ctx, cancel := context.WithTimeout(in.owner.grace, snapshotTimeout)
+	defer cancel()
+	for _, group := range append([]int{0}, in.node.StoredGroups()...) {
+		if err := in.node.TakeSnapshot(ctx, group); err != nil {
+			in.log.Warn("the snapshot before the shutdown failed; the log has every write", "group", group, "error", err)
+		}
+	}
+}
+
+// closeWithin calls closeStores, and leaves it running after the timeout, because a disk may hang for ever.
+func (in *instance) closeWithin(timeout time.Duration, closeStores func() error) error {
+	closed := make(chan error, 1)
+	go func() { closed <- closeStores() }()
+	select {
+	case err := <-closed:
+		if err != nil {
+			in.log.Warn("the node did not close cleanly", "error", err)
+		}
+		return err
+	case <-time.After(timeout):
+		in.log.Warn("the node did not close in time")
+		return fmt.Errorf("closing the stores: %w", context.DeadlineExceeded)
+	}
+}
+
+// logShutdown logs why the node shuts down, if somebody has asked for it. An error has its own line.
+func logShutdown(log *slog.Logger, cause error) {
+	if wanted := new(shutdownRequest); errors.As(cause, &wanted) {
+		log.Info("this node is shutting down", "reason", wanted.why)
+	}
+}
+
+// logEnd logs that the node has stopped. It logs an error only to a log file, because the program gets it from Wait, and prints it.
+func logEnd(log *slog.Logger, c *config.Config, err error) {
+	switch {
+	case err == nil:
+		log.Info("ended")
+	case c.Get("logfile") == "":
+	case isPlanned(err):
+		log.Info("this node restarts by itself", "reason", setup.OneLine(err.Error()))
+	default:
+		log.Error("ended", "error", setup.OneLine(err.Error()))
+	}
+}
