@@ -71,6 +71,7 @@ image: build ## build the container image from the binary
 GO_SHARED := CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
 GO_RACE   := CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
 GO_TEST   := $(GO_SHARED) test -vet=off
+E2E       := ./cmd/redraft/internal/e2e
 
 # Most tests of nodes wait, so more of them run at once than a small machine has cores.
 .PHONY: test
@@ -105,15 +106,15 @@ endef
 
 .PHONY: test-clients
 test-clients: ## client libraries and job queues against three nodes (Debian: python3-celery, python3-rq, ruby-sidekiq)
-	REDRAFT_CLIENTS=1 $(GO_TEST) -count 1 -run TestClients -v -timeout 20m ./cmd/redraft
+	REDRAFT_CLIENTS=1 $(GO_TEST) -count 1 -run TestClients -v -timeout 20m $(E2E)/clients
 
 .PHONY: test-interop
 test-interop: ## data to and from redis-server: files, replicas, migration, backups
-	REDRAFT_INTEROP=1 $(GO_TEST) -count 1 -run TestInterop -v -timeout 20m ./cmd/redraft
+	REDRAFT_INTEROP=1 $(GO_TEST) -count 1 -run TestInterop -v -timeout 20m $(E2E)/interop
 
 .PHONY: test-operations
 test-operations: ## stock clients through failovers, the tutorial, the handbook, packages, metrics and the console; needs root
-	REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -count 1 -run TestOperations -v -timeout 30m ./cmd/redraft
+	REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -count 1 -run TestOperations -v -timeout 30m ./cmd/redraft $(E2E)/...
 
 .PHONY: test-poison
 test-poison: ## the keyspace's tests with freed memory overwritten
@@ -133,12 +134,12 @@ RACE_NODE_TESTS := $(RACE_NODE_TESTS)|SafeToStop|EmptiedFirstNode|StopSignals
 
 .PHONY: race-packages
 race-packages:
-	$(RACE_TEST) $$($(GO) list $(RACE_PACKAGES) | grep -v '/cmd/redraft$$')
+	$(RACE_TEST) $$($(GO) list $(RACE_PACKAGES) | grep -v /e2e/)
 
 .PHONY: race-nodes
 race-nodes:
-	@for t in $(subst |, ,$(RACE_NODE_TESTS)); do grep -q "^func Test$$t(" cmd/redraft/*_test.go || { echo "there is no Test$$t"; exit 1; }; done
-	$(RACE_TEST) -run '^Test($(RACE_NODE_TESTS))$$' ./cmd/redraft
+	@for t in $(subst |, ,$(RACE_NODE_TESTS)); do grep -q "^func Test$$t(" $(E2E)/*/*_test.go || { echo "there is no Test$$t"; exit 1; }; done
+	$(RACE_TEST) -run '^Test($(RACE_NODE_TESTS))$$' $(E2E)/...
 
 .PHONY: build-race
 build-race:
@@ -201,7 +202,7 @@ test-long: ## all tests in their long forms and with their limits on wall time, 
 
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers
-	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m ./cmd/redraft
+	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m $(E2E)/cluster
 
 .PHONY: conformance
 conformance: build ## Redis' own test suite; REDIS_SRC is its source, else apt-get source fetches it; UNITS="unit/sort …" NODES=3

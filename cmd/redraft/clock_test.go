@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -37,55 +36,4 @@ func TestWallClock(t *testing.T) {
 			t.Errorf("%s: the offset is %v, want %v", c.name, got, c.want)
 		}
 	}
-}
-
-// TestSpreadWithWrongClock: one node of four is an hour ahead. No key may expire when that node gets slots, or when it passes them on.
-// INFO must name the node.
-func TestSpreadWithWrongClock(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	c := startUnspread(t, 3)
-	wrong := c.add()
-	wrong.stop()
-	wrong.env = append(wrong.env, clockVariable+"=1h")
-	wrong.start().ready()
-	const keys = 200
-	c.eachKey(c.nodes[0], keys, func(key, value string) ([]string, any) { return []string{"SET", key, value, "EX", "1800"}, "OK" })
-	c.spread()
-	c.verify(c.nodes[0], keys)
-	c.drain(wrong)
-	c.verify(c.nodes[0], keys)
-	for _, p := range c.nodes {
-		eventually(t, p.name+" to name the wrong clock", func() error {
-			got, err := p.status("wrong_clocks")
-			if err == nil && got != wrong.addr {
-				err = fmt.Errorf("it names %q", got)
-			}
-			return err
-		})
-	}
-}
-
-// TestSpreadWhileLogIsBehind: keys got their deadlines while the first node was alone, and its clock was behind. They must not expire when
-// their slots move, or when the nodes restart one by one.
-func TestSpreadWhileLogIsBehind(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	first := newNode(t, "node1", avoidElections()...)
-	first.env = append(first.env, clockVariable+"=-8h")
-	c := &spreadCluster{t: t, args: avoidElections(), nodes: []*process{first.start().ready()}, added: 1}
-	const keys = 200
-	c.eachKey(first, keys, func(key, value string) ([]string, any) { return []string{"SET", key, value, "EX", "1800"}, "OK" })
-	c.add()
-	c.add()
-	awaitVoters(t, first, 3)
-	c.spread()
-	c.verify(first, keys)
-	for _, p := range c.nodes {
-		p.stop()
-		p.start().ready()
-		c.settle()
-	}
-	c.move("0-16383", c.nodes[1])
-	c.verify(first, keys)
 }

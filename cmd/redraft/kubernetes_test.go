@@ -87,11 +87,10 @@ func (m *manifest) commandLine(t *testing.T) []string {
 // TestOperationsKubernetes: the manifest has only fields that Kubernetes knows, redraft accepts its arguments, and its objects fit
 // together.
 func TestOperationsKubernetes(t *testing.T) {
-	operationsOnly(t)
 	m := readManifest(t)
 	args := m.commandLine(t)
-	if out, errs, status := execute(t, nil, program, append(args, "--check-config")...); status != 0 {
-		t.Fatalf("%q: %s%s", args, out, errs)
+	if out, status := printed(t, append(args, "--check-config")...); status != 0 {
+		t.Fatalf("%q: %s", args, out)
 	}
 	o, err := parseArgs(args, func(string) string { return "" })
 	if err != nil {
@@ -128,4 +127,13 @@ func TestOperationsKubernetes(t *testing.T) {
 			t.Errorf("it is not true that %s", what)
 		}
 	}
+}
+
+func readRepository(t *testing.T, name string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join("../..", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
 }

@@ -1,0 +1,140 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// StartCluster starts n nodes that form a cluster, and waits until all of them are voters.
+func (t *T) StartCluster(n int, args ...string) []*Node {
+	t.Helper()
+	nodes := []*Node{t.NewNode("node1", args...).Start()}
+	for i := 2; i <= n; i++ {
+		more := append([]string{"--join", nodes[0].Addr}, args...)
+		nodes = append(nodes, t.NewNode("node"+strconv.Itoa(i), more...).Start())
+	}
+	for _, p := range nodes {
+		p.Ready()
+	}
+	AwaitVoters(t, nodes[0], n)
+	return nodes
+}
+
+// StartAlone starts nodes in cluster mode, each with a cluster of its own.
+func (t *T) StartAlone(n int, args ...string) (nodes []*Node) {
+	t.Helper()
+	for i := range n {
+		flags := append(AvoidElections("--cluster-enabled", "yes"), args...)
+		nodes = append(nodes, t.NewNode(fmt.Sprint("node", i+1), flags...).Start())
+	}
+	for _, p := range nodes {
+		p.Ready()
+	}
+	return nodes
+}
+
+// IdenticalNodes returns three nodes whose flags differ only in the address that they bind. They are not started.
+func (t *T) IdenticalNodes() []*Node {
+	ports := t.FreePorts(2)
+	port, hosts := strconv.Itoa(ports[0]), []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
+	join := strings.Join(hosts, ":"+port+",") + ":" + port
+	var nodes []*Node
+	for i, host := range hosts {
+		p := t.NewNode("node"+strconv.Itoa(i+1), "--port", port, "--raft-port", strconv.Itoa(ports[1]), "--bind", host,
+			"--bootstrap-expect", "3", "--join", join, "--replace-timeout", "1000")
+		p.Addr = host + ":" + port
+		nodes = append(nodes, p)
+	}
+	return nodes
+}
+
+// PatientFlags set long timeouts, so that a busy machine does not cause elections.
+var PatientFlags = []string{"--profile", "wan"}
+
+// AvoidElections adds a heartbeat timeout to flags, which a busy machine does not exceed. A spread cluster has many leaders, and an
+// election
+// in any group may rightly cost a client an error, or a subscriber a message.
+func AvoidElections(args ...string) []string {
+	timeout := "1500"
+	if RaceDetector {
+		timeout = "3000"
+	}
+	return append([]string{"--heartbeat-timeout", timeout}, args...)
+}
+
+// AwaitVoters waits until a node reports n voters.
+func AwaitVoters(t *T, p *Node, n int) {
+	t.Helper()
+	redistest.Eventually(t, fmt.Sprintf("%d voters", n), func() error {
+		members, err := p.Ask("RAFT", "MEMBERS")
+		if err != nil {
+			return err
+		}
+		voters := 0
+		for _, m := range members.([]any) {
+			if client.Field(m, "voter") == int64(1) {
+				voters++
+			}
+		}
+		if voters != n {
+			return fmt.Errorf("there are %d voters", voters)
+		}
+		return nil
+	})
+}
+
+// Leader waits until the nodes agree on a leader that answers clients. It returns the leader's index in nodes.
+func Leader(t *T, nodes []*Node) int {
+	t.Helper()
+	at := -1
+	redistest.Eventually(t, "a leader", func() error {
+		addr := ""
+		for _, p := range nodes {
+			a, err := p.Status("leader_addr")
+			if err != nil {
+				return err
+			}
+			if a == "" || addr != "" && a != addr {
+				return fmt.Errorf("the nodes report the leaders %q and %q", addr, a)
+			}
+			addr = a
+		}
+		for i, p := range nodes {
+			if p.Addr == addr {
+				at = i
+				_, err := p.Ask("GET", "any")
+				return err
+			}
+		}
+		return errors.New("the leader is another node: " + addr)
+	})
+	return at
+}
+
+// Agree checks that all nodes have the same data. It makes all of them calculate a digest at the same entry.
+func Agree(t *T, nodes []*Node) {
+	t.Helper()
+	lead := Leader(t, nodes)
+	answer, ok := nodes[lead].Must("RAFT", "DIGEST").([]any)
+	if !ok || len(answer) != 2 {
+		t.Fatalf("RAFT DIGEST returned %v", answer)
+	}
+	index, digest := fmt.Sprint(answer[0]), answer[1]
+	for _, p := range nodes {
+		redistest.Eventually(t, p.Name+" to calculate the digest at entry "+index, func() error {
+			at, err := p.Status("digest_index")
+			if err == nil && at != index {
+				err = errors.New("the last digest is of entry " + at)
+			}
+			return err
+		})
+		if got, err := p.Status("digest"); err != nil || got != digest {
+			t.Errorf("%s has digest %s at entry %s, and %s has %s", p.Name, got, index, nodes[lead].Name, digest)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package harness
+
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// AsInProduction lets a node wait at its first start for as long as it does outside of tests.
+func AsInProduction(p *Node) *Node {
+	p.Env = append(p.Env, "REDRAFT_FIRST_WAIT=")
+	return p
+}
+
+// Emptied kills a node, and removes its directory.
+func Emptied(p *Node) *Node {
+	p.T.Helper()
+	p.Kill()
+	return AsInProduction(p.RemoveDir())
+}
+
+// FirstReply sends a command as soon as the port of a starting node is open, and returns the reply.
+func FirstReply(p *Node, words ...string) (any, error) {
+	p.T.Helper()
+	var c *client.Conn
+	redistest.Eventually(p.T, p.Name+" to listen", func() (err error) {
+		c, err = p.Connect()
+		return err
+	})
+	defer func() { _ = c.Close() }()
+	return c.Do(words...)
+}
+
+// ExpectNoWriteAlone writes to an emptied node from the moment at which it starts, until it is ready. The first write that it acknowledges
+// must reach another node.
+func ExpectNoWriteAlone(p, other *Node) {
+	p.T.Helper()
+	_, err := FirstReply(p, "SET", "early", p.Name)
+	if err != nil && !strings.HasPrefix(err.Error(), "LOADING") {
+		p.T.Errorf("the first write: %v", err)
+	}
+	redistest.Eventually(p.T, p.Name+" to acknowledge a write", func() error {
+		if err != nil {
+			_, err = p.Ask("SET", "early", p.Name)
+		}
+		return err
+	})
+	p.Ready()
+	other.Ready().Expect([]string{"early"}, []string{p.Name})
+	other.Must("DEL", "early")
+}

@@ -1,0 +1,74 @@
+package harness
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// Repository is the top directory of the repository, seen from a package of tests.
+const Repository = "../../../../.."
+
+// ReadRepository returns the content of a file in the repository.
+func (t *T) ReadRepository(name string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(Repository, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// WriteFile writes a file in a new temporary directory, and returns its path.
+func (t *T) WriteFile(name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// RDBWith returns an RDB file of another server, in which the key k has a value.
+func RDBWith(value string) string {
+	var b strings.Builder
+	out := snapshot.NewWriter(&b)
+	out.Header()
+	out.Key(snapshot.TypeString, []byte("k"))
+	out.Text(value)
+	_ = out.Close()
+	return b.String()
+}
+
+// PutFile writes a file into the data directory of a node, and returns its path.
+func (p *Node) PutFile(name, content string) string {
+	p.T.Helper()
+	path := filepath.Join(p.Dir(), name)
+	if err := os.MkdirAll(p.Dir(), 0o700); err != nil {
+		p.T.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		p.T.Fatal(err)
+	}
+	return path
+}
+
+// RemoveDir removes the directory of a node that does not run.
+func (p *Node) RemoveDir() *Node {
+	p.T.Helper()
+	if err := os.RemoveAll(p.Dir()); err != nil {
+		p.T.Fatal(err)
+	}
+	return p
+}
+
+// WantStart starts a node, and checks the value of the key k and a text in the log.
+func (p *Node) WantStart(value any, logged string) *Node {
+	p.T.Helper()
+	if got := p.Start().Ready().Must("GET", "k"); got != value || !strings.Contains(p.LogText(), logged) {
+		p.T.Fatalf("k is %v, want %v, and %q in the log", got, value, logged)
+	}
+	return p
+}

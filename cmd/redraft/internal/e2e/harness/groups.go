@@ -1,0 +1,104 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// Group is an element of the reply to RAFT GROUPS. Nodes are named by their addresses for clients.
+type Group struct {
+	Number                   int
+	Slots, Incoming          slots.Set
+	Home, Leader             string
+	Members, Voters, Leaving []string
+	Term, Applied, Keys      int64 // applied and keys are -1 if the node has no copy
+}
+
+// String describes the group for the message of a failure.
+func (g Group) String() string {
+	return fmt.Sprintf("{group %d, slots %q, incoming %q, home %s, leader %s, members %v, voters %v, leaving %v, keys %d}",
+		g.Number, g.Slots.String(), g.Incoming.String(), g.Home, g.Leader, g.Members, g.Voters, g.Leaving, g.Keys)
+}
+
+// Groups returns the groups as a node sees them, beginning with group 0.
+func (p *Node) Groups() (groups []Group, err error) {
+	answer, err := p.Ask("RAFT", "GROUPS")
+	list, _ := answer.([]any)
+	for _, one := range list {
+		g := Group{Number: int(client.Field(one, "group").(int64)), Home: client.Field(one, "home").(string),
+			Leader:  client.Field(one, "leader").(string),
+			Members: SortedTexts(client.Field(one, "members")), Voters: SortedTexts(client.Field(one, "voters")),
+			Leaving: SortedTexts(client.Field(one, "leaving")),
+			Term:    client.Field(one, "term").(int64), Applied: client.Field(one, "applied").(int64), Keys: client.Field(one, "keys").(int64)}
+		err = errors.Join(err, g.Slots.UnmarshalText([]byte(client.Field(one, "slots").(string))),
+			g.Incoming.UnmarshalText([]byte(client.Field(one, "incoming").(string))))
+		groups = append(groups, g)
+	}
+	return groups, err
+}
+
+// Groups returns the groups as the first running node sees them.
+func (c *SpreadCluster) Groups() []Group {
+	c.T.Helper()
+	groups, err := c.Running()[0].Groups()
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	return groups
+}
+
+// Find returns the first group that matches. what completes the message "no group has ...".
+func (c *SpreadCluster) Find(what string, match func(Group) bool) Group {
+	c.T.Helper()
+	groups := c.Groups()
+	i := slices.IndexFunc(groups, match)
+	if i < 0 {
+		c.T.Fatalf("no group has %s: %v", what, groups)
+	}
+	return groups[i]
+}
+
+// Home returns the home group of a node.
+func (c *SpreadCluster) Home(p *Node) Group {
+	c.T.Helper()
+	return c.Find("the home "+p.Name, func(g Group) bool { return g.Home == p.Addr })
+}
+
+// ForeignHome returns a node whose home group has no copy at p.
+func (c *SpreadCluster) ForeignHome(p *Node) *Node {
+	c.T.Helper()
+	return c.Node(c.Find("no copy at "+p.Name, func(g Group) bool { return !slices.Contains(g.Members, p.Addr) }).Home)
+}
+
+// Owner returns the group that has the slot of a key.
+func (c *SpreadCluster) Owner(key string) Group {
+	c.T.Helper()
+	return c.Find("the key "+key, func(g Group) bool { return g.Slots.Has(KeySlot(key)) })
+}
+
+// KeyAt returns a key that begins with prefix, and belongs to the home group of a node.
+func (c *SpreadCluster) KeyAt(p *Node, prefix string) string {
+	c.T.Helper()
+	return c.KeyIn(c.Home(p), prefix)
+}
+
+// KeyIn returns a key that begins with prefix, and belongs to a group.
+func (c *SpreadCluster) KeyIn(g Group, prefix string) string {
+	c.T.Helper()
+	for i := 0; !g.Slots.IsEmpty(); i++ {
+		if key := prefix + strconv.Itoa(i); g.Slots.Has(KeySlot(key)) {
+			return key
+		}
+	}
+	c.T.Fatalf("group %d has no slots", g.Number)
+	return ""
+}
+
+// KeySlot returns the slot of a key.
+func KeySlot(key string) int { return int(command.Slot([]byte(key))) }

@@ -1,0 +1,52 @@
+package harness
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// FreePorts returns n consecutive ports that belong to the test, as do the ports 10000 above them.
+func (t *T) FreePorts(n int) (ports []int) {
+	t.Helper()
+	first := redistest.FreePorts(t, n)
+	for i := range n {
+		ports = append(ports, first+i)
+	}
+	return ports
+}
+
+// FreePort returns one port from FreePorts, as text.
+func (t *T) FreePort() string {
+	t.Helper()
+	return strconv.Itoa(t.FreePorts(1)[0])
+}
+
+// DialContext opens a connection in the network of the test, as net.Dialer does.
+func (t *T) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, network, addr)
+}
+
+// Dial opens a TCP connection in the network of the test.
+func (t *T) Dial(addr string) (net.Conn, error) {
+	return t.DialContext(context.Background(), "tcp", addr)
+}
+
+// Connect connects a client to a server. The connection times out after redistest.Timeout.
+func (t *T) Connect(addr string) (*client.Conn, error) { return connect(t, addr, nil) }
+
+func connect(dialer client.Dialer, addr string, secure *tls.Config) (*client.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), redistest.Timeout)
+	defer cancel()
+	return client.Dial(ctx, dialer, addr, secure)
+}
+
+// HTTP returns a client for the network of the test. It opens a new connection for each request.
+func (t *T) HTTP() *http.Client {
+	return &http.Client{Timeout: redistest.Timeout, Transport: &http.Transport{DialContext: t.DialContext, DisableKeepAlives: true}}
+}

@@ -1,0 +1,174 @@
+package harness
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/internal/suspend"
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// Node is a node of redraft, or another program that runs beside a test. Only the goroutine of the test may start or stop it, and change
+// its fields. Any goroutine may connect to it.
+type Node struct {
+	T       *T
+	Name    string
+	Bin     string // the program; empty for a node of this version, which the runner of the test starts
+	Args    []string
+	Env     []string    // variables in addition to those of the test
+	WorkDir string      // empty for that of the test
+	Addr    string      // the address for clients
+	TLS     *tls.Config // for the test's clients; nil without TLS
+	Log     string      // the file that gets the output
+	On      Machine     // where its process runs; nil for the machine of the test
+	Parent  *Node       // the program that starts this node, if the test does not
+
+	run  *run  // the latest one; nil before the first start
+	from int64 // the offset in Log at which the output of that run begins
+}
+
+// A run is the time from a start of a node to its end.
+type run struct {
+	pid    int
+	signal func(os.Signal) error
+	done   chan struct{} // is closed at the end
+	status int           // the exit status, or -1 after a kill; valid when done is closed
+}
+
+// NewNode returns a node with its own directory and free ports. The node is not started.
+func (t *T) NewNode(name string, args ...string) *Node {
+	t.Helper()
+	dir, port := filepath.Join(t.TempDir(), name), t.FreePort()
+	base := []string{"--port", port, "--raft-port", t.FreePort(), "--dir", dir}
+	return &Node{T: t, Name: name, Args: append(base, args...), Addr: "127.0.0.1:" + port, Log: dir + ".log"}
+}
+
+// Port returns the port for clients.
+func (p *Node) Port() string { return p.Addr[strings.LastIndex(p.Addr, ":")+1:] }
+
+// Dir returns the data directory.
+func (p *Node) Dir() string { return strings.TrimSuffix(p.Log, ".log") }
+
+// Start starts the node, and does not wait until it is ready. The node is killed at the end of the test.
+func (p *Node) Start() *Node {
+	p.T.Helper()
+	log, err := os.OpenFile(p.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	if p.run == nil {
+		p.T.Cleanup(p.review)
+	}
+	p.T.Cleanup(func() { _ = log.Close() })
+	p.from, _ = log.Seek(0, io.SeekEnd)
+	p.run = p.launch(p.Args, log, log)
+	return p
+}
+
+// launch begins a run, which ends with the test at the latest.
+func (p *Node) launch(args []string, stdout, stderr io.Writer) *run {
+	p.T.Helper()
+	r := p.startProcess(args, stdout, stderr)
+	p.T.Cleanup(func() {
+		_ = r.signal(os.Kill) // it may have ended
+		<-r.done
+	})
+	return r
+}
+
+// Ready waits until the node serves clients.
+func (p *Node) Ready() *Node {
+	p.T.Helper()
+	redistest.Eventually(p.T, p.Name+" to be ready", func() error {
+		p.ExpectRunning()
+		info, err := p.Ask("INFO", "raft")
+		if err != nil && strings.HasPrefix(err.Error(), "NOAUTH") && strings.Contains(p.LogText(), "ready for clients") {
+			return nil
+		}
+		if err == nil && strings.Contains(fmt.Sprint(info), "raft_joined:0") {
+			err = errors.New("the node has not caught up")
+		}
+		return err
+	})
+	return p
+}
+
+// Exited reports whether the node, or its Parent, was started and has ended.
+func (p *Node) Exited() bool {
+	if p.run == nil {
+		return p.Parent != nil && p.Parent.Exited()
+	}
+	select {
+	case <-p.run.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// ExpectRunning ends the test if the node has exited.
+func (p *Node) ExpectRunning() {
+	p.T.Helper()
+	if p.Exited() {
+		p.T.Fatalf("%s has exited:\n%s", p.Name, p.LogText())
+	}
+}
+
+// Wait waits until the node has ended, and returns its exit status. That is -1 if the node was killed.
+func (p *Node) Wait() (status int) {
+	p.T.Helper()
+	return p.await(p.run)
+}
+
+func (p *Node) await(r *run) (status int) {
+	p.T.Helper()
+	select {
+	case <-r.done:
+	case <-time.After(redistest.Timeout):
+		p.T.Fatalf("%s does not exit", p.Name)
+	}
+	return r.status
+}
+
+// Signal sends a signal to the node. After SIGSTOP, it waits until the process has stopped.
+func (p *Node) Signal(s os.Signal) {
+	p.T.Helper()
+	if err := p.run.signal(s); err != nil {
+		p.T.Fatalf("%s: %v", p.Name, err)
+	}
+	if s == syscall.SIGSTOP {
+		suspend.Await(p.Pid())
+	}
+}
+
+// Kill ends the node as a crash does, and waits for that.
+func (p *Node) Kill() {
+	p.T.Helper()
+	p.Signal(os.Kill)
+	p.Wait()
+}
+
+// Stop shuts the node down with SIGTERM. The test fails unless the node exits with status 0.
+func (p *Node) Stop() {
+	p.T.Helper()
+	p.Signal(syscall.SIGTERM)
+	if status := p.Wait(); status != 0 {
+		p.T.Fatalf("%s has exited with status %d:\n%s", p.Name, status, p.LogText())
+	}
+}
+
+// Connect connects a client to the node. The connection times out after redistest.Timeout.
+func (p *Node) Connect() (*client.Conn, error) {
+	if p.On != nil {
+		return connect(p.On, p.Addr, p.TLS)
+	}
+	return connect(p.T, p.Addr, p.TLS)
+}

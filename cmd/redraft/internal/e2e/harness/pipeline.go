@@ -1,0 +1,111 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// Pipeline is a connection. In the commands that it sends, @ stands for the hash tag, and _ for a space within an argument.
+type Pipeline struct {
+	*client.Conn
+	t   *T
+	Tag string
+}
+
+// NewPipeline connects to a node until the end of the test.
+func NewPipeline(t *T, p *Node, tag string) Pipeline {
+	t.Helper()
+	conn, err := p.Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return Pipeline{conn, t, tag}
+}
+
+// Send sends inline commands in one write.
+func (c Pipeline) Send(lines ...string) {
+	c.t.Helper()
+	_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
+	var b strings.Builder
+	for _, line := range lines {
+		words := strings.Split(strings.ReplaceAll(line, "@", c.Tag), " ")
+		fmt.Fprintf(&b, "*%d\r\n", len(words))
+		for _, w := range words {
+			fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), strings.ReplaceAll(w, "_", " "))
+		}
+	}
+	if _, err := io.WriteString(c, b.String()); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// Reply returns the next reply as text. Of an error it returns the first word, and "closed" if the connection has ended.
+func (c Pipeline) Reply() string {
+	_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
+	answer, err := c.Receive()
+	var refusal client.Error
+	switch {
+	case errors.As(err, &refusal):
+		word, _, _ := strings.Cut(string(refusal), " ")
+		return word
+	case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET):
+		return "closed"
+	case err != nil:
+		return err.Error()
+	}
+	return strings.ReplaceAll(fmt.Sprint(answer), c.Tag, "@")
+}
+
+// Expect checks the next replies.
+func (c Pipeline) Expect(replies ...string) {
+	c.t.Helper()
+	for _, want := range replies {
+		if got := c.Reply(); got != want {
+			c.t.Fatalf("got %.200q, want %.200q", got, want)
+		}
+	}
+}
+
+// Run sends commands at once, and checks their replies. Commands and replies alternate.
+func (c Pipeline) Run(pairs ...string) {
+	c.t.Helper()
+	var lines, replies []string
+	for pair := range slices.Chunk(pairs, 2) {
+		lines, replies = append(lines, pair[0]), append(replies, pair[1])
+	}
+	c.Send(lines...)
+	c.Expect(replies...)
+}
+
+// Check is Run for any goroutine. A command with the reply "" gets none.
+func (c Pipeline) Check(pairs ...string) error {
+	var lines []string
+	for pair := range slices.Chunk(pairs, 2) {
+		lines = append(lines, pair[0])
+	}
+	c.Send(lines...)
+	for pair := range slices.Chunk(pairs, 2) {
+		if pair[1] == "" {
+			continue
+		}
+		if got := c.Reply(); got != pair[1] {
+			return fmt.Errorf("%.100s: got %.200q, want %.200q", pair[0], got, pair[1])
+		}
+	}
+	return nil
+}
+
+// ID returns the id of the client.
+func (c Pipeline) ID() string {
+	c.Send("CLIENT ID")
+	return c.Reply()
+}

@@ -1,0 +1,86 @@
+package harness
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// Machine is a place for processes that has a network of its own.
+type Machine interface {
+	client.Dialer
+	// Start starts a process there.
+	Start(*exec.Cmd) error
+}
+
+// startProcess runs the node as a process, in a process group of its own.
+func (p *Node) startProcess(args []string, stdout, stderr io.Writer) *run {
+	p.T.Helper()
+	bin, start := p.Bin, (*exec.Cmd).Start
+	if bin == "" {
+		bin = p.T.Program()
+	}
+	if p.On != nil {
+		start = p.On.Start
+	}
+	cmd := p.T.Command(bin, args...)
+	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = stdout, stderr, p.WorkDir, append(cmd.Env, p.Env...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := start(cmd); err != nil {
+		p.T.Fatal(err)
+	}
+	r := &run{pid: cmd.Process.Pid, signal: cmd.Process.Signal, done: make(chan struct{})}
+	go func() {
+		defer close(r.done)
+		_ = cmd.Wait()
+		r.status = cmd.ProcessState.ExitCode()
+	}()
+	return r
+}
+
+// Pid returns the id of the node's process.
+func (p *Node) Pid() int {
+	p.T.Helper()
+	if p.run == nil || p.run.pid == 0 {
+		p.T.Fatalf("%s has no process", p.Name)
+	}
+	return p.run.pid
+}
+
+// Command is exec.Command with the environment of the test.
+func (t *T) Command(name string, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.Command(name, args...)
+	cmd.Env = append(os.Environ(), t.env...)
+	return cmd
+}
+
+// Execute runs a program, and returns its output and its exit status.
+func (t *T) Execute(stdin []byte, name string, args ...string) (stdout, stderr string, status int) {
+	t.Helper()
+	cmd := t.Command(name, args...)
+	cmd.Stdin = bytes.NewReader(stdin)
+	return t.output(cmd, 2*time.Minute)
+}
+
+// output runs a command to its end, or kills it after a timeout.
+func (t *T) output(cmd *exec.Cmd, timeout time.Duration) (stdout, stderr string, status int) {
+	t.Helper()
+	var out, errs strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer time.AfterFunc(timeout, func() { _ = cmd.Process.Kill() }).Stop()
+	if err := cmd.Wait(); err != nil && !errors.As(err, new(*exec.ExitError)) {
+		t.Fatalf("%s: %v", cmd.Path, err)
+	}
+	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
+}

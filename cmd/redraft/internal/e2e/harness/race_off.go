@@ -1,0 +1,6 @@
+//go:build !race
+
+package harness
+
+// RaceDetector reports whether the tests, and the nodes that they start, run under the race detector.
+const RaceDetector = false

@@ -1,0 +1,88 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// SettleTimeout is how long Settle waits.
+const SettleTimeout = 2 * redistest.Timeout
+
+// Settle waits until the controllers have nothing left to do, and all running nodes have the same map:
+//
+//   - No slots are to move. In a spread cluster, group 0 has none.
+//   - Each running node has a home group and leads it, or is drained and in no data group. This does not hold for read-only replicas.
+//   - Each data group has a running leader. Its voters are its members, three if possible, and those that run have caught up.
+func (c *SpreadCluster) Settle() {
+	c.T.Helper()
+	for deadline := time.Now().Add(SettleTimeout); ; time.Sleep(25 * time.Millisecond) {
+		err := c.Unsettled()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			groups, _ := c.Running()[0].Groups()
+			moves, _ := c.Running()[0].Ask("RAFT", "MOVES")
+			c.T.Fatalf("the cluster does not settle: %v\n%v\n%v", err, groups, moves)
+		}
+	}
+}
+
+// Unsettled returns what Settle waits for, or nil.
+func (c *SpreadCluster) Unsettled() error {
+	var epoch any
+	running := c.Running()
+	for _, p := range append(running, running[0]) { // the first one again, so that the map has not changed meanwhile
+		moves, err := p.Ask("RAFT", "MOVES")
+		if err != nil {
+			return fmt.Errorf("%s: %w", p.Name, err)
+		}
+		if epoch == nil {
+			epoch = client.Field(moves, "epoch")
+		}
+		if client.Field(moves, "epoch") != epoch || client.Field(moves, "mode") == "gathering" || client.Field(moves, "balancing") != int64(0) ||
+			len(client.Field(moves, "moves").([]any)) > 0 {
+			return fmt.Errorf("%s: epoch %v is not final: %v", p.Name, epoch, moves)
+		}
+		if client.Field(moves, "mode") == "single" {
+			continue
+		}
+		if err := c.unsettledAt(p, SortedTexts(client.Field(moves, "draining"))); err != nil {
+			return fmt.Errorf("%s: %w", p.Name, err)
+		}
+	}
+	return nil
+}
+
+// unsettledAt is Unsettled for one node of a spread cluster.
+func (c *SpreadCluster) unsettledAt(p *Node, draining []string) error {
+	groups, err := p.Groups()
+	if err != nil {
+		return err
+	}
+	isUsable := func(p *Node) bool {
+		return p != nil && !slices.Contains(draining, p.Addr) && !slices.Contains(p.Args, "--replica")
+	}
+	runs := func(addr string) bool { return slices.Contains(c.Running(), c.Node(addr)) }
+	usable := len(slices.DeleteFunc(c.Running(), func(p *Node) bool { return !isUsable(p) }))
+	if !groups[0].Slots.IsEmpty() || isUsable(p) != slices.ContainsFunc(groups, func(g Group) bool { return g.Home == p.Addr }) {
+		return errors.New("group 0 has slots, or the node's home group is yet to be added or dropped")
+	}
+	for _, g := range groups[1:] {
+		switch {
+		case len(g.Leaving) > 0 || !slices.Equal(g.Members, g.Voters) || len(g.Members) < min(3, usable),
+			slices.ContainsFunc(g.Members, func(addr string) bool { return !isUsable(c.Node(addr)) }):
+			return fmt.Errorf("the members of %v are changing", g)
+		case !runs(g.Leader) || g.Home == "" || runs(g.Home) && g.Leader != g.Home:
+			return fmt.Errorf("%v is not led by its home", g)
+		case slices.Contains(g.Members, p.Addr) != (g.Applied >= 0):
+			return fmt.Errorf("the copy of %v is yet to catch up, or to be dropped", g)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// SpreadCluster is a cluster that is spread over several groups, or is going to be. Only the goroutine of the test may use it.
+type SpreadCluster struct {
+	T     *T
+	Args  []string // the flags of every node
+	Nodes []*Node  // the members, also those that do not run
+	Added int      // how many nodes there have been
+}
+
+// StartUnspread starts a cluster of n nodes with flags, which has only group 0.
+func (t *T) StartUnspread(n int, args ...string) *SpreadCluster {
+	t.Helper()
+	args = AvoidElections(args...)
+	return &SpreadCluster{T: t, Args: args, Nodes: t.StartCluster(n, args...), Added: n}
+}
+
+// StartSpread starts a cluster of n nodes with flags, and spreads it.
+func (t *T) StartSpread(n int, args ...string) *SpreadCluster {
+	t.Helper()
+	c := t.StartUnspread(n, args...)
+	c.Spread()
+	return c
+}
+
+// Running returns the nodes that run.
+func (c *SpreadCluster) Running() []*Node {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), (*Node).Exited)
+}
+
+// Node returns the node with an address for clients, or nil.
+func (c *SpreadCluster) Node(addr string) *Node {
+	if i := slices.IndexFunc(c.Nodes, func(p *Node) bool { return p.Addr == addr }); i >= 0 {
+		return c.Nodes[i]
+	}
+	return nil
+}
+
+// Admin sends a command to a node until it succeeds. It must do no harm if it is executed twice.
+func (c *SpreadCluster) Admin(words ...string) {
+	c.T.Helper()
+	redistest.Eventually(c.T, fmt.Sprint(words), func() error {
+		_, err := c.Running()[0].Ask(words...)
+		return err
+	})
+}
+
+// Spread spreads the cluster or balances it again, and waits until it has settled. All nodes must run, and none may be drained.
+func (c *SpreadCluster) Spread() {
+	c.T.Helper()
+	c.Admin("RAFT", "SPREAD")
+	c.Settle()
+	c.awaitEvenMembers()
+	c.Settle()
+}
+
+// awaitEvenMembers waits until each node is in three groups, or in all if there are fewer. The planner exchanges members only after the
+// last move, so the cluster seems to have settled for a moment before each exchange.
+func (c *SpreadCluster) awaitEvenMembers() {
+	c.T.Helper()
+	for _, p := range c.Nodes {
+		redistest.Eventually(c.T, p.Name+" to be in its share of the groups", func() error {
+			groups := slices.DeleteFunc(c.Groups()[1:], func(g Group) bool { return !slices.Contains(g.Members, p.Addr) })
+			if len(groups) != min(3, len(c.Nodes)) {
+				return fmt.Errorf("it is in %v", groups)
+			}
+			return nil
+		})
+	}
+}
+
+// Gather moves all slots back to group 0, and waits until that is the only group.
+func (c *SpreadCluster) Gather() {
+	c.T.Helper()
+	c.Admin("RAFT", "GATHER")
+	c.Settle()
+}
+
+// Add starts a node that joins, with more flags, and waits until it is ready. It does not wait for its groups.
+func (c *SpreadCluster) Add(args ...string) *Node {
+	c.T.Helper()
+	c.Added++
+	p := c.T.NewNode("node"+strconv.Itoa(c.Added), slices.Concat([]string{"--join", c.Running()[0].Addr}, c.Args, args)...).Start().Ready()
+	c.Nodes = append(c.Nodes, p)
+	return p
+}
+
+// Move moves slots such as "0-99,200" to the home group of a node, and waits until the cluster has settled.
+func (c *SpreadCluster) Move(set string, to *Node) {
+	c.T.Helper()
+	c.Admin("RAFT", "MOVE", set, "TO", to.Addr)
+	c.Settle()
+	if want, err := slots.Parse(set); err != nil || !want.Minus(c.Home(to).Slots).IsEmpty() {
+		c.T.Fatalf("slots %s have not moved to %s: %v", set, to.Name, to.Must("RAFT", "MOVES"))
+	}
+}
+
+// Drain waits until a node has left all data groups.
+func (c *SpreadCluster) Drain(p *Node) {
+	c.T.Helper()
+	c.Admin("RAFT", "DRAIN", p.Addr)
+	c.Settle()
+}
+
+// Remove removes a node that is drained or does not run, and waits until the cluster has settled.
+func (c *SpreadCluster) Remove(p *Node) {
+	c.T.Helper()
+	redistest.Eventually(c.T, p.Name+" to be removed", func() error {
+		_, err := c.RootLeader().Ask("RAFT", "REMOVE", p.Addr)
+		return err
+	})
+	c.Nodes = slices.DeleteFunc(c.Nodes, func(other *Node) bool { return other == p })
+	c.Settle()
+}
+
+// RootLeader returns the leader of group 0.
+func (c *SpreadCluster) RootLeader() (p *Node) {
+	c.T.Helper()
+	redistest.Eventually(c.T, "a leader of group 0", func() error {
+		for _, p = range c.Running() {
+			if addr, _ := p.Status("leader_addr"); addr == p.Addr {
+				return nil
+			}
+		}
+		return errors.New("no node leads")
+	})
+	return p
+}
+
+// Salvage sends RAFT SALVAGE until it succeeds.
+func (p *Node) Salvage(group int, words ...string) (answer any) {
+	p.T.Helper()
+	redistest.Eventually(p.T, "the salvage of group "+strconv.Itoa(group), func() (err error) {
+		answer, err = p.Ask(append([]string{"RAFT", "SALVAGE", strconv.Itoa(group)}, words...)...)
+		return err
+	})
+	return answer
+}

@@ -1,0 +1,153 @@
+package membership
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/identity/authority"
+)
+
+// hearingNoCall lets a node create a cluster at once, as one that is cut off from its old cluster does after its wait.
+func hearingNoCall(p *harness.Node) *harness.Node {
+	p.Env = append(p.Env, "REDRAFT_FIRST_WAIT=0s")
+	return p
+}
+
+// expectReturn empties the first node, and starts it with the same flags. It must come back as the member that it was.
+func expectReturn(t *harness.T, nodes []*harness.Node) {
+	t.Helper()
+	first := nodes[0]
+	first.Must("SET", "k", "before")
+	id, _ := first.Status("node_id")
+	harness.ExpectNoWriteAlone(harness.Emptied(first).Start(), nodes[1])
+	if got := first.Must("GET", "k"); got != "before" {
+		t.Fatalf("k is %v on the emptied node", got)
+	}
+	if now, _ := first.Status("node_id"); now != id {
+		t.Errorf("the node has the id %s, and had %s", now, id)
+	}
+	harness.AwaitVoters(t, first, len(nodes))
+}
+
+// TestEmptiedFirstNode: the first node has no --join. It leads when it is emptied, so the others are in an election when it starts.
+func TestEmptiedFirstNode(t *testing.T) { harness.Processes(t, testEmptiedFirstNode) }
+
+func testEmptiedFirstNode(t *harness.T) {
+	nodes := t.StartCluster(3, "--cluster-secret", "secret")
+	expectReturn(t, nodes)
+	harness.Agree(t, nodes)
+}
+
+// TestEmptiedFirstNodeOfStoppedCluster: all nodes start at the same time, as those of `redraft dev` do. The others first ask the emptied
+// node, and elect a leader only afterwards.
+func TestEmptiedFirstNodeOfStoppedCluster(t *testing.T) {
+	harness.Processes(t, testEmptiedFirstNodeOfStoppedCluster)
+}
+
+func testEmptiedFirstNodeOfStoppedCluster(t *harness.T) {
+	nodes := t.StartCluster(3)
+	nodes[0].Must("SET", "k", "before")
+	harness.Agree(t, nodes)
+	for _, p := range nodes[1:] {
+		redistest.Eventually(t, p.Name+" to save the members", func() error {
+			if b, _ := os.ReadFile(filepath.Join(p.Dir(), "node.json")); strings.Count(string(b), `"voter"`) != len(nodes) {
+				return errors.New(string(b))
+			}
+			return nil
+		})
+	}
+	nodes[1].Kill()
+	nodes[2].Kill()
+	harness.Emptied(nodes[0])
+	for _, p := range nodes {
+		p.Start()
+	}
+	for _, p := range nodes {
+		p.Ready().Expect([]string{"k"}, []string{"before"})
+	}
+}
+
+// TestEmptiedFounder: the nodes have bootstrap-expect and fixed ids, as in Kubernetes. The one that has founded the cluster is emptied.
+func TestEmptiedFounder(t *testing.T) { harness.Processes(t, testEmptiedFounder) }
+
+func testEmptiedFounder(t *harness.T) {
+	nodes := t.IdenticalNodes()
+	for _, p := range nodes {
+		p.Args = append(p.Args, harness.AvoidElections("--node-id", p.Name, "--replace-timeout", "600000")...)
+		p.Start()
+	}
+	for _, p := range nodes {
+		p.Ready()
+	}
+	harness.AwaitVoters(t, nodes[0], 3)
+	founder := harness.Leader(t, nodes)
+	nodes[0], nodes[founder] = nodes[founder], nodes[0]
+	expectReturn(t, nodes)
+}
+
+// TestRestoreBesideCluster: a member's directory is filled from a backup while the others run. The node must not serve, however the
+// backup gets there. When only a minority is left, it must.
+func TestRestoreBesideCluster(t *testing.T) { harness.Processes(t, testRestoreBesideCluster) }
+
+func testRestoreBesideCluster(t *harness.T) {
+	nodes := t.StartCluster(3)
+	first, file := nodes[0], filepath.Join(t.TempDir(), "backup.rdb")
+	tool := func(args ...string) {
+		t.Helper()
+		if _, errs, status := t.Execute(nil, t.Program(), args...); status != 0 {
+			t.Fatalf("%q: %s", args, errs)
+		}
+	}
+	first.Must("SET", "k", "old")
+	tool("backup", "--from", first.Addr, file)
+	first.Must("SET", "k", "new")
+	usual := first.Args
+
+	first.Args = slices.Concat(usual, []string{"--restore", file})
+	if answer, err := harness.FirstReply(harness.Emptied(first).Start(), "SET", "k", "lost"); err == nil ||
+		!strings.HasPrefix(err.Error(), "LOADING") {
+		t.Fatalf("a write to the restored node: %v, %v, want LOADING", answer, err)
+	}
+	redistest.Eventually(t, "the advice", first.Logs("stop all its nodes"))
+	if _, _, status := t.Execute(nil, t.Program(), "ping", "--port", first.Port(), "--ready"); status == 0 {
+		t.Error("the restored node is ready")
+	}
+	first.Stop()
+
+	first.Args = usual
+	tool(slices.Concat([]string{"restore", "--from", file, "--to-latest"}, usual)...)
+	redistest.Eventually(t, "the advice after redraft restore", first.Start().Logs("stop all its nodes"))
+	first.Stop()
+
+	nodes[1].Expect([]string{"k"}, []string{"new"})
+	nodes[2].Kill()
+	first.Start().Ready().Expect([]string{"k"}, []string{"old"})
+}
+
+// TestEmptiedFirstNodeOverTLS: the nodes have certificates instead of a secret.
+func TestEmptiedFirstNodeOverTLS(t *testing.T) { harness.Processes(t, testEmptiedFirstNodeOverTLS) }
+
+func testEmptiedFirstNodeOverTLS(t *harness.T) {
+	ca := authority.New(t)
+	cert, key := ca.Issue(authority.Leaf{Name: "node"})
+	expectReturn(t, t.StartCluster(3, "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--tls-cluster", "yes"))
+}
+
+// TestEmptiedFirstNodeOfSpreadCluster: the node must also return to its data groups.
+func TestEmptiedFirstNodeOfSpreadCluster(t *testing.T) {
+	harness.Processes(t, testEmptiedFirstNodeOfSpreadCluster)
+}
+
+func testEmptiedFirstNodeOfSpreadCluster(t *harness.T) {
+	c := t.StartSpread(3)
+	c.Fill(100)
+	expectReturn(t, c.Running())
+	c.Settle()
+	c.Verify(c.Running()[0], 100)
+}

@@ -1,0 +1,220 @@
+//go:build operations
+
+package monitoring
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+	"github.com/redraftdb/redraft/fsm/redistest"
+)
+
+var imageDir = flag.String("console.images", "", "directory to which TestOperationsConsole and TestOperationsTop write pictures; "+
+	"each then takes two minutes, to fill its charts")
+
+// A browser is a tab of headless Chromium.
+type browser struct {
+	t   *harness.T
+	ctx context.Context
+}
+
+func startBrowser(t *harness.T) *browser {
+	t.Helper()
+	harness.RequirePrograms(t, "chromium")
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox,
+		chromedp.StartTimeout(2*time.Minute), chromedp.Flag("disable-lcd-text", true),
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")) // the browser must not reach other machines
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	t.Cleanup(cancel)
+	ctx, cancel = chromedp.NewExecAllocator(ctx, options...)
+	t.Cleanup(cancel)
+	ctx, cancel = chromedp.NewContext(ctx)
+	t.Cleanup(cancel)
+	b := &browser{t, ctx}
+	b.do(chromedp.EmulateViewport(1200, 600))
+	return b
+}
+
+func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	if err := chromedp.Do(b.ctx, steps...); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// evaluate returns the value of an expression of JavaScript as a text, or the error. All white space becomes one space.
+func (b *browser) evaluate(expression string) string {
+	time.Sleep(50 * time.Millisecond)
+	text, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("String("+expression+")"))
+	if err != nil {
+		return "failed: " + err.Error()
+	}
+	return strings.Join(strings.Fields(text), " ")
+}
+
+// expect waits until the value of an expression contains all of want.
+func (b *browser) expect(expression string, want ...string) {
+	b.t.Helper()
+	redistest.Eventually(b.t, expression, func() error { return harness.ContainsEach(b.evaluate(expression), want...) })
+}
+
+// see waits until an element shows all of want.
+func (b *browser) see(selector string, want ...string) {
+	b.t.Helper()
+	b.expect(fmt.Sprintf("document.querySelector(%q).innerText", selector), want...)
+}
+
+// click clicks on an element. It finds and clicks in one step, since a live page replaces its elements.
+func (b *browser) click(selector string) {
+	b.t.Helper()
+	b.expect(fmt.Sprintf("document.querySelector(%q).click() ?? 'clicked'", selector), "clicked")
+}
+
+// save writes a picture of the page in a colour scheme, if pictures are wanted.
+func (b *browser) save(name, scheme string) {
+	b.t.Helper()
+	if *imageDir == "" {
+		return
+	}
+	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia,
+		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(*imageDir, name), png, 0o644)
+	}
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// fillCharts lets half of the time of a chart pass, if pictures are wanted.
+func fillCharts() {
+	if *imageDir != "" {
+		time.Sleep(observe.Window / 2)
+	}
+}
+
+// startWatched starts three nodes with a console each, and a light load at the last. The first node leads.
+func startWatched(t *harness.T) []*harness.Node {
+	t.Helper()
+	nodes := t.MonitoredCluster()
+	var load sync.WaitGroup
+	t.Cleanup(load.Wait)
+	for range 4 {
+		load.Go(func() { lightLoad(t.Context(), nodes[2]) })
+	}
+	return nodes
+}
+
+// leaderBesidesLast returns the index of the leader, after it has made sure that this is not the last node.
+func leaderBesidesLast(t *harness.T, nodes []*harness.Node) (at int) {
+	t.Helper()
+	redistest.Eventually(t, "another leader", func() error {
+		if at = harness.Leader(t, nodes); at < len(nodes)-1 {
+			return nil
+		}
+		_, err := nodes[at].Ask("RAFT", "TRANSFER")
+		return fmt.Errorf("the last node leads; the transfer says: %v", err)
+	})
+	return at
+}
+
+// awaitOverview waits until an overview shows the present leader of the running nodes, its election, and all of want.
+func awaitOverview(t *harness.T, running []*harness.Node, overview func() string, want ...string) {
+	t.Helper()
+	redistest.Eventually(t, "the overview", func() error {
+		elected := running[harness.Leader(t, running)]
+		term, _ := elected.Status("term")
+		return harness.ContainsEach(overview(), append(want, elected.Addr+" leader up", "election "+elected.Addr, "term "+term)...)
+	})
+}
+
+// lightLoad reads and writes at a rate that slowly changes, until ctx ends.
+func lightLoad(ctx context.Context, p *harness.Node) {
+	for began := time.Now(); ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		c, err := p.Connect()
+		if err != nil {
+			continue
+		}
+		for i := 0; err == nil && ctx.Err() == nil && i < 5000; i++ {
+			if key := fmt.Sprint("session:", rand.IntN(20000)); i%5 == 0 {
+				_, err = c.Do("SET", key, strings.Repeat("x", 1000), "EX", "3600")
+				time.Sleep(time.Duration((20 + 6*math.Sin(time.Since(began).Seconds()/7)) * float64(time.Millisecond)))
+			} else {
+				_, err = c.Do("GET", key)
+			}
+		}
+		c.Close()
+	}
+}
+
+// TestOperationsConsole opens the console of a follower in Chromium, and kills the leader. The page must show the failover without a
+// reload. Then it browses keys, and kills the node of the console too.
+func TestOperationsConsole(t *testing.T) { harness.Processes(t, testOperationsConsole) }
+
+func testOperationsConsole(t *harness.T) {
+	harness.RequireOperations(t)
+	b := startBrowser(t)
+	nodes := startWatched(t)
+	watched, overview := nodes[2], func() string { return b.evaluate("document.querySelector('main').innerText") }
+	b.do(chromedp.Navigate("http://" + watched.MonitoredAt()))
+	awaitOverview(t, nodes, overview, "Healthy")
+	b.expect("window.loadedOnce = 'yes'", "yes")
+	fillCharts()
+
+	old := leaderBesidesLast(t, nodes)
+	nodes[old].Kill()
+	awaitOverview(t, []*harness.Node{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].Addr+" voter down")
+	b.expect("[...document.querySelectorAll('.chart')].map(c => [...c.querySelectorAll('.line')].some(l => l.getBBox().width > 0))",
+		"true,true,true,true")
+	b.expect("window.loadedOnce", "yes")
+	b.expect("performance.getEntriesByType('resource').every(r => r.name.startsWith(location.origin))", "true")
+	fillCharts()
+	b.save("console.png", "light")
+
+	browseKeys(b, watched)
+	b.click("nav a[href$=clients]")
+	b.see("#view", "redraft-console")
+	watched.Kill()
+	b.see("#notice", "does not answer")
+	watched.Start()
+	b.expect("document.getElementById('notice').hidden", "true")
+}
+
+// browseKeys finds and opens a key whose name and value would be a script if they were not escaped.
+func browseKeys(b *browser, p *harness.Node) {
+	const attack = "<img src=x onerror=alert(1)>"
+	redistest.Eventually(b.t, "a write", func() error {
+		_, err := p.Ask("HSET", "odd:\xff"+attack, "field", strings.Repeat(attack, 200))
+		return err
+	})
+	b.click("nav a[href$='/keys']")
+	b.see("#view", "Keys of database 0")
+	b.do(chromedp.SendKeys(chromedp.CSS("input[name=match]"), "odd:*"))
+	b.click("form.search button")
+	b.expect("location.search", "odd")
+	b.see("#view", `odd:\xff`+attack+" hash 1")
+	b.click("#view td a")
+	b.see("#view", "Type: hash", "field "+attack)
+	b.click("nav a[href$=bigkeys]")
+	b.see("form.search", "Find big keys")
+	b.click("form.search button")
+	b.see("#view tbody tr", attack)
+}

@@ -1,0 +1,2 @@
+// Package monitoring tests the probes, the metrics, the console and `redraft top`.
+package monitoring

@@ -1,0 +1,240 @@
+package program
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/identity/authority"
+)
+
+// newDev returns the process of `redraft dev`, and its three nodes. The test connects to the nodes, but `redraft dev` starts
+// them.
+func newDev(t *harness.T, args ...string) (dev *harness.Node, nodes []*harness.Node) {
+	t.Helper()
+	first := t.FreePorts(3)[0]
+	dir := t.TempDir()
+	dev = &harness.Node{T: t, Name: "dev", Bin: t.Program(), Log: filepath.Join(dir, "dev.log"),
+		Args: append([]string{"dev", "--nodes", "3", "--port", strconv.Itoa(first), "--dir", filepath.Join(dir, "nodes")}, args...)}
+	for i := range 3 {
+		name := "node" + strconv.Itoa(i+1)
+		nodes = append(nodes, &harness.Node{T: t, Name: name, Parent: dev, Addr: "127.0.0.1:" + strconv.Itoa(first+i),
+			Log: filepath.Join(dir, "nodes", name+".log")})
+	}
+	return dev, nodes
+}
+
+// TestDev: `redraft dev` must run three nodes, stop all of them after one signal, and start them again from the same directory.
+// If one node is killed, the others must keep running. An emptied node must return to them.
+func TestDev(t *testing.T) { harness.Processes(t, testDev) }
+
+func testDev(t *harness.T) {
+	dev, nodes := newDev(t)
+	dev.Start()
+	for _, p := range nodes {
+		p.Ready()
+	}
+	harness.AwaitVoters(t, nodes[0], 3)
+	nodes[1].Must("SET", "key", "value")
+	dev.Stop()
+	for _, line := range []string{"node1 | ", "node3 | ", "dev   | " + t.Program() + " --port"} {
+		if !strings.Contains(dev.LogText(), line) {
+			t.Errorf("the output of dev lacks %q:\n%s", line, dev.LogText())
+		}
+	}
+
+	dev.Start()
+	for _, p := range nodes {
+		p.Ready()
+		p.Expect([]string{"key"}, []string{"value"})
+	}
+	lead := harness.Leader(t, nodes)
+	killChild(t, dev, nodes[lead])
+	rest := []*harness.Node{nodes[(lead+1)%3], nodes[(lead+2)%3]}
+	harness.Leader(t, rest)
+	rest[0].Expect([]string{"key"}, []string{"value"})
+	redistest.Eventually(t, "the message of dev that a node has ended", func() error {
+		if !strings.Contains(dev.LogText(), "start it again with: "+t.Program()+" --port "+nodes[lead].Port()) {
+			return errors.New("it has not happened yet")
+		}
+		return nil
+	})
+	dev.Stop()
+	emptyFirstOfDev(t, dev, nodes)
+}
+
+// emptyFirstOfDev empties the node that has no --join, and starts `redraft dev` again. Then it empties that node while the others run, and
+// starts it with the line that dev has printed.
+func emptyFirstOfDev(t *harness.T, dev *harness.Node, nodes []*harness.Node) {
+	first := nodes[0]
+	first.RemoveDir()
+	dev.Args = append(dev.Args, "--http-port", "0") // another test may take the default port while the node is down
+	harness.AsInProduction(dev).Start()
+	harness.ExpectNoWriteAlone(first, nodes[1])
+	first.Expect([]string{"key"}, []string{"value"})
+	harness.AwaitVoters(t, first, 3)
+
+	const advice = "start it again with: "
+	killChild(t, dev, first)
+	redistest.Eventually(t, "the line for the first node", dev.Logs(advice))
+	_, line, _ := strings.Cut(dev.LogText(), advice+t.Program())
+	line, _, _ = strings.Cut(line, "\n")
+	first.RemoveDir()
+	first.Args = strings.Fields(line)
+	harness.ExpectNoWriteAlone(harness.AsInProduction(first).Start(), nodes[1])
+	first.Expect([]string{"key"}, []string{"value"})
+	harness.AwaitVoters(t, first, 3)
+	dev.Stop()
+}
+
+// killChild kills a node that `redraft dev` runs. It gets the process id from the node.
+func killChild(t *harness.T, dev, node *harness.Node) {
+	t.Helper()
+	for _, line := range strings.Split(node.Must("INFO", "server").(string), "\r\n") {
+		if text, ok := strings.CutPrefix(line, "process_id:"); ok {
+			pid, err := strconv.Atoi(text)
+			if err != nil || pid == dev.Pid() {
+				t.Fatalf("INFO has the process_id %s, want that of a child of dev", text)
+			}
+			if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+				t.Fatal(err)
+			}
+			return
+		}
+	}
+	t.Fatal("INFO has no process_id")
+}
+
+// TestDevRefused: if one node cannot start, `redraft dev` must stop all nodes and exit.
+func TestDevRefused(t *testing.T) { harness.Processes(t, testDevRefused) }
+
+func testDevRefused(t *harness.T) {
+	dev, nodes := newDev(t)
+	l, err := net.Listen("tcp", nodes[2].Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	dev.Start()
+	status := dev.Wait()
+	if said := dev.LogText(); status == 0 || !strings.Contains(said, "node3 | redraft: ") || !strings.Contains(said, "\nredraft: dev: node3") {
+		t.Errorf("dev must exit with an error that names node3, got %v\n%s", status, said)
+	}
+	for _, p := range nodes[:2] {
+		if c, err := p.Connect(); err == nil {
+			c.Close()
+			t.Errorf("%s is still running", p.Name)
+		}
+	}
+	for _, args := range [][]string{{"dev", "--nodes", "0"}, {"dev", "extra"}, {"dev", "--no-such"}} {
+		_, errs, status := t.Execute(nil, t.Program(), args...)
+		if status != 1 || strings.Count(errs, "\n") != 1 {
+			t.Errorf("%q: status %d\n%s", args, status, errs)
+		}
+	}
+}
+
+// TestPing: `redraft ping` must succeed only for a node that is running and belongs to a cluster.
+func TestPing(t *testing.T) { harness.Processes(t, testPing) }
+
+func testPing(t *harness.T) {
+	port := t.FreePorts(1)[0]
+	_, errs, status := t.Execute(nil, t.Program(), "ping", "--port", strconv.Itoa(port))
+	if status != 1 || strings.Count(errs, "\n") != 1 {
+		t.Errorf("ping without a node: status %d\n%s", status, errs)
+	}
+	lonely := t.NewNode("lonely", "--join", "127.0.0.1:"+strconv.Itoa(port)).Start()
+	redistest.Eventually(t, "the node to start", func() error {
+		_, err := lonely.Ask("ECHO", "x")
+		if err != nil && strings.HasPrefix(err.Error(), "LOADING") {
+			return nil
+		}
+		return err
+	})
+	if _, errs, status = t.Execute(nil, t.Program(), "ping", "--port", lonely.Port()); status != 1 || !strings.Contains(errs, "LOADING") {
+		t.Errorf("ping of a node that has not joined: status %d\n%s", status, errs)
+	}
+	if role, err := lonely.Ask("INFO", "replication"); err != nil || strings.Contains(role.(string), "role:master") ||
+		strings.Contains(role.(string), "master_link_status:up") {
+		t.Errorf("INFO replication of a node that has not joined: %v, %v", role, err)
+	}
+	lonely.Stop() // the node is still trying to join
+	p := t.NewNode("node", "--requirepass", "pass").Start().Ready()
+	if out, errs, status := t.Execute(nil, t.Program(), "ping", "--port", p.Port()); status != 0 || out != "PONG\n" {
+		t.Errorf("ping of a node with a password: status %d\n%s", status, errs)
+	}
+	// -p and -a are the flags of redis-cli.
+	t.ExpectRun(0, "ping -p "+p.Port()+" -a pass --ready", "READY")
+	t.ExpectRun(1, "ping -p "+p.Port()+" -a wrong", "WRONGPASS")
+	t.ExpectRun(1, "top -p "+p.Port()+" -a pass", "not a terminal")
+}
+
+func TestDevSpread(t *testing.T) { harness.Processes(t, testDevSpread) }
+
+func testDevSpread(t *harness.T) {
+	harness.SkipIfShort(t)
+	dev, nodes := newDev(t, append([]string{"--spread", "--"}, harness.AvoidElections()...)...)
+	dev.Start()
+	redistest.Eventually(t, "RAFT SPREAD", dev.Logs("the slots are being spread"))
+	c := &harness.SpreadCluster{T: t, Nodes: nodes}
+	c.Settle()
+	if groups := c.Groups(); len(groups) != 4 {
+		t.Errorf("the groups are %v", groups)
+	}
+	dev.Stop()
+}
+
+// TestDevHTTP: `redraft dev` must give its nodes HTTP ports and print their URLs. A node whose port is taken must run without one.
+func TestDevHTTP(t *testing.T) { harness.Processes(t, testDevHTTP) }
+
+func testDevHTTP(t *harness.T) {
+	first := t.FreePorts(3)[0]
+	taken, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(first+1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	dev, nodes := newDev(t, "--http-port", strconv.Itoa(first))
+	dev.Start()
+	for i, p := range nodes {
+		p.Args = []string{"--http-port", strconv.Itoa(first + i)}
+		p.Ready()
+	}
+	nodes[0].AwaitPath("/readyz", http.StatusOK, "ready")
+	nodes[2].AwaitPath("/readyz", http.StatusOK, "ready")
+	dev.Stop()
+	for _, line := range []string{"node3 serves http://" + nodes[2].MonitoredAt() + "/", "node2 runs without an HTTP port"} {
+		if !strings.Contains(dev.LogText(), line) {
+			t.Errorf("the output of dev lacks %q:\n%s", line, dev.LogText())
+		}
+	}
+}
+
+// TestDevTLS: `redraft dev --tls-port` must give each node a TLS port.
+func TestDevTLS(t *testing.T) { harness.Processes(t, testDevTLS) }
+
+func testDevTLS(t *harness.T) {
+	ca := authority.New(t)
+	cert, key := ca.Issue(authority.Leaf{Name: "dev"})
+	dev, nodes := newDev(t, "--tls-port", fmt.Sprint(t.FreePorts(3)[0]), "--",
+		"--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no")
+	dev.Start()
+	for _, p := range nodes {
+		p.Ready()
+		words := strings.Fields(fmt.Sprint(p.Must("CONFIG", "GET", "tls-port")))
+		port := strings.TrimRight(words[len(words)-1], "]")
+		out, errs, status := t.Execute(nil, t.Program(), "ping", "--tls", "--cacert", ca.File, "--port", port)
+		if status != 0 {
+			t.Errorf("redraft ping of %s at the TLS port %s failed: %q %q", p.Name, port, out, errs)
+		}
+	}
+	dev.Stop()
+}

@@ -1,0 +1,2 @@
+// Package program tests the command redraft as a process: its configuration, signals, limits and TLS, and the subcommands dev and ping.
+package program

@@ -1,0 +1,228 @@
+package spread
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
+)
+
+// clusterTool runs redis-cli --cluster once, and fails the test unless it succeeds without a warning or an error.
+func clusterTool(t *harness.T, args ...string) string {
+	t.Helper()
+	began := time.Now()
+	stdout, stderr, status := t.Execute(nil, "redis-cli", strings.Fields("--cluster "+strings.Join(args, " ")+" --cluster-yes")...)
+	all := stdout + stderr
+	if status != 0 || strings.Contains(all, "[ERR]") || strings.Contains(all, "WARNING: ") {
+		t.Fatalf("redis-cli --cluster %s: status %d:\n%s", args, status, all)
+	}
+	t.Logf("redis-cli --cluster %s: status %d after %v", strings.Join(args, " "), status, time.Since(began).Round(time.Millisecond))
+	return stdout
+}
+
+func clusterName(p *harness.Node) string { return p.Must("CLUSTER", "MYID").(string) }
+
+// layout describes the CLUSTER NODES of a node: for each of nodes its slots, or the name of its master. It checks that no node is listed
+// twice, and that the masters have different epochs.
+func layout(p *harness.Node, nodes []*harness.Node) string {
+	p.T.Helper()
+	lines, names, epochs := map[string][]string{}, map[string]string{}, map[string]bool{}
+	for line := range strings.Lines(p.Must("CLUSTER", "NODES").(string)) {
+		f := strings.Fields(line)
+		addr, _, _ := strings.Cut(f[1], "@")
+		if lines[addr] != nil || f[3] == "-" && epochs[f[6]] {
+			p.T.Fatalf("%s repeats a node or an epoch: %s", p.Name, line)
+		}
+		lines[addr], epochs[f[6]] = f, true
+		names[f[0]] = strconv.Itoa(slices.IndexFunc(nodes, func(n *harness.Node) bool { return n.Addr == addr }))
+	}
+	var texts []string
+	for _, n := range nodes {
+		switch f := lines[n.Addr]; {
+		case f == nil:
+			texts = append(texts, "gone")
+		case f[3] == "-":
+			texts = append(texts, fmt.Sprint(f[8:]))
+		default:
+			texts = append(texts, "of "+names[f[3]])
+		}
+	}
+	return strings.Join(texts, ", ")
+}
+
+// awaitLayout waits until all nodes that are not gone describe the same layout, and call themselves what it says.
+func awaitLayout(t *harness.T, nodes []*harness.Node, want string) {
+	t.Helper()
+	for i, own := range strings.Split(want, ", ") {
+		if own == "gone" {
+			continue
+		}
+		p, role := nodes[i], map[bool]string{true: "master", false: "slave"}[own[0] == '[']
+		redistest.Eventually(t, "the layout at "+p.Name, func() error {
+			got, said := layout(p, nodes), p.Must("ROLE").([]any)[0]
+			if got != want || said != role {
+				return fmt.Errorf("%s as %s, want %s", got, said, want)
+			}
+			return nil
+		})
+	}
+}
+
+// createdLayout is the layout after createWithReplicas.
+const createdLayout = "[0-5460], [5461-10922], [10923-16383], of 0, of 1, of 2"
+
+// TestClusterTools takes a cluster of six processes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
+func TestClusterTools(t *testing.T) { harness.Processes(t, testClusterTools) }
+
+func testClusterTools(t *harness.T) {
+	harness.SkipIfShort(t)
+	harness.RequirePrograms(t, "redis-cli", "redis-server")
+	nodes := createWithReplicas(t, t.StartAlone(6))
+	seed := nodes[0].Addr
+	clusterTool(t, "check", nodes[5].Addr)
+
+	source := t.StartRedis()
+	const keys = 30
+	for i := range keys {
+		source.Must("SET", fmt.Sprint([]string{"{k596}", "", ""}[i%3], i), "v")
+	}
+	clusterTool(t, "import", seed, "--cluster-from", source.Addr)
+	nodes[0].Must("FUNCTION", "LOAD",
+		"#!lua name=l\nredis.register_function{function_name='f', callback=function() return 7 end, flags={'no-writes'}}")
+
+	addAnew(t, nodes[3], seed)
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
+	addAnew(t, nodes[4], seed, "--cluster-slave --cluster-master-id", clusterName(nodes[1]))
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
+	testReshardAndRebalance(t, nodes)
+
+	nodes[4].Must("CLUSTER", "FAILOVER")
+	awaitLayout(t, nodes, "[0-5460], of 4, [10923-16383], [], [5461-10922], of 2")
+	testSlotCommands(t, nodes)
+	awaitLayout(t, nodes, "[100-5460], of 4, [0-99 10923-16383], [], [5461-10922], of 2")
+	for tool, want := range map[string]string{"check": "All 16384 slots covered", "fix": "All 16384 slots covered",
+		"info": fmt.Sprint(keys, " keys in 4 masters")} {
+		if out := clusterTool(t, tool, seed); !strings.Contains(out, want) {
+			t.Errorf("%s does not say %q:\n%s", tool, want, out)
+		}
+	}
+	if out := clusterTool(t, "call", seed, "fcall f 0"); strings.Count(out, ": 7") != len(nodes) {
+		t.Errorf("call says:\n%s", out)
+	}
+	deleteNode(t, nodes[3], seed)
+	testLostMasters(t, nodes)
+}
+
+// createWithReplicas creates a cluster of six nodes, and compares it with what the tool has announced. It returns the three masters,
+// and then their replicas in the same order.
+func createWithReplicas(t *harness.T, nodes []*harness.Node) []*harness.Node {
+	var addrs []string
+	for _, p := range nodes {
+		addrs = append(addrs, p.Addr)
+	}
+	out := clusterTool(t, "create", strings.Join(addrs, " "), "--cluster-replicas 1")
+	plan, _, _ := strings.Cut(out, ">>> Nodes configuration updated")
+	sorted := slices.Clone(nodes[:3])
+	for _, master := range nodes[:3] {
+		replicates := "\n   replicates " + clusterName(master)
+		i := slices.IndexFunc(nodes, func(p *harness.Node) bool { return strings.Contains(plan, p.Addr+replicates) })
+		if i < 0 {
+			t.Fatalf("create has planned no replica for %s:\n%s", master.Name, plan)
+		}
+		sorted = append(sorted, nodes[i])
+	}
+	if got := layout(sorted[0], sorted); got != createdLayout {
+		t.Fatalf("create has left %s, want %s", got, createdLayout)
+	}
+	awaitLayout(t, sorted, createdLayout)
+	return sorted
+}
+
+// deleteNode runs del-node, and waits until the node has exited.
+func deleteNode(t *harness.T, p *harness.Node, seed string) {
+	t.Helper()
+	clusterTool(t, "del-node", seed, clusterName(p))
+	if status := p.Wait(); status != 0 {
+		t.Fatalf("%s has exited with status %d", p.Name, status)
+	}
+}
+
+// addAnew deletes a node, starts it with an empty directory, and runs add-node with some options.
+func addAnew(t *harness.T, p *harness.Node, seed string, options ...string) {
+	t.Helper()
+	deleteNode(t, p, seed)
+	if err := os.RemoveAll(p.Dir()); err != nil {
+		t.Fatal(err)
+	}
+	p.Start().Ready()
+	clusterTool(t, append([]string{"add-node", p.Addr, seed}, options...)...)
+}
+
+// testReshardAndRebalance moves three slots to the empty master nodes[3], and back.
+func testReshardAndRebalance(t *harness.T, nodes []*harness.Node) {
+	seed := nodes[0].Addr
+	clusterTool(t, "reshard", seed, "--cluster-from", clusterName(nodes[0]), "--cluster-to", clusterName(nodes[3]), "--cluster-slots 3")
+	awaitLayout(t, nodes, "[3-5460], [5461-10922], [10923-16383], [0-2], of 1, of 2")
+	nodes[3].Talk()("EXISTS {k596}0 {k596}27", "2 <nil>")
+	args := []string{"rebalance", seed, "--cluster-use-empty-masters --cluster-threshold 0.001 --cluster-weight"}
+	for i, weight := range []string{"5461", "5462", "5461", "0"} {
+		args = append(args, clusterName(nodes[i])+"="+weight)
+	}
+	clusterTool(t, args...)
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
+}
+
+// testSlotCommands sends what the tools do not. It leaves the slots 0 to 99 at nodes[2].
+func testSlotCommands(t *harness.T, nodes []*harness.Node) {
+	say, replica, target := nodes[0].Talk(), clusterName(nodes[1]), clusterName(nodes[2])
+	say("CLUSTER ADDSLOTS 6000", "Slot 6000 is already busy")
+	say("CLUSTER ADDSLOTS 0", "Slot 0 is already busy")
+	say("CLUSTER DELSLOTS 0", "without an owner")
+	say("CLUSTER FLUSHSLOTS", "without an owner")
+	say("CLUSTER RESET", "cannot be reset")
+	say("CLUSTER FAILOVER", "to a replica")
+	say("CLUSTER BUMPEPOCH", "BUMPED")
+	say("CLUSTER REPLICATE "+target, "must be empty")
+	say("CLUSTER SETSLOT 0 NODE "+replica, "not a master")
+	say("CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 NODE "+target+" SLOTSRANGE 6000 6001 NODE "+target, "not the owner of hash slot 6000")
+	say("CLUSTER MIGRATESLOTS SLOTSRANGE 0 1 2 NODE "+target, "syntax")
+	say("CLUSTER GETKEYSINSLOT 0 1", "{k596}")
+	say("CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 10 98 NODE "+target, "OK")
+	say("CLUSTER GETKEYSINSLOT 0 1", "[] <nil>")
+	nodes[3].Talk()("CLUSTER SETSLOT 99 NODE "+target, "OK")
+	say("CLUSTER SETSLOT 0 NODE "+target, "OK")
+	say("CLUSTER GETKEYSINSLOT 0 1", "[] <nil>")
+	say("CLUSTER CANCELSLOTMIGRATIONS", "OK")
+}
+
+// testLostMasters lets replicas take the place of a master that is forgotten, and of one that is down. FAILOVER makes the latter last.
+func testLostMasters(t *harness.T, nodes []*harness.Node) {
+	awaitLayout(t, nodes, "[100-5460], of 4, [0-99 10923-16383], gone, [5461-10922], of 2")
+	name := clusterName(nodes[2])
+	nodes[2].Kill()
+	redistest.Eventually(t, "FORGET to succeed", func() error { // group 0 may have to elect a leader
+		_, err := nodes[0].Ask("CLUSTER", "FORGET", name)
+		return err
+	})
+	awaitLayout(t, nodes, "[100-5460], of 4, gone, gone, [5461-10922], [0-99 10923-16383]")
+
+	nodes[4].Kill()
+	redistest.Eventually(t, "the replica to lead", func() error {
+		if role := nodes[1].Must("ROLE").([]any)[0]; role != "master" {
+			return fmt.Errorf("its role is %s", role)
+		}
+		return nil
+	})
+	redistest.Eventually(t, "FAILOVER to succeed", func() error {
+		_, err := nodes[1].Ask("CLUSTER", "FAILOVER")
+		return err
+	})
+	nodes[4].Start().Ready()
+	awaitLayout(t, nodes, "[100-5460], [5461-10922], gone, gone, of 1, [0-99 10923-16383]")
+}

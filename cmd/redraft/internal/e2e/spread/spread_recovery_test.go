@@ -1,0 +1,121 @@
+package spread
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// TestSalvageGroup: two of five nodes fail. The groups that they leave without a majority must be served again, from a copy or empty. A
+// member that comes back must keep its copy, and must not serve it.
+func TestSalvageGroup(t *testing.T) { harness.Processes(t, testSalvageGroup) }
+
+func testSalvageGroup(t *harness.T) {
+	harness.SkipIfShort(t)
+	const keys = 200
+	c := t.StartSpread(5, "--request-timeout", "2000")
+	harness.AwaitVoters(t, c.Nodes[0], 5)
+	c.Fill(keys / 2)
+	group := c.Groups()[1]
+	survivor, dead := c.Node(group.Members[0]), []*harness.Node{c.Node(group.Members[1]), c.Node(group.Members[2])}
+	survivor.Must("SAVE") // so the copy has a snapshot, and entries after it
+	c.Fill(keys)
+	c.Verify(survivor, keys)
+	survivor.ExpectError("has a majority", "RAFT", "ABANDON", strconv.Itoa(group.Number))
+	survivor.ExpectError("no abandoned group", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "COPY")
+	lost := slices.DeleteFunc(c.Groups()[1:], func(g harness.Group) bool {
+		return !slices.Contains(g.Members, dead[0].Addr) || !slices.Contains(g.Members, dead[1].Addr)
+	})
+	abandon := []string{"RAFT", "ABANDON"}
+	for _, g := range lost {
+		abandon = append(abandon, strconv.Itoa(g.Number))
+		for _, addr := range g.Members {
+			c.Verify(c.Node(addr), keys) // a member that lags would lack writes
+		}
+	}
+	dead[0].Kill()
+	dead[1].Kill()
+	c.Admin(abandon...)
+	t.MustRefuse("abandoned", "backup", "--from", survivor.Addr, filepath.Join(t.TempDir(), "backup.rdb"))
+
+	var emptied slots.Set
+	for slot := range group.Slots.Slots() {
+		if emptied.Add(slot); emptied.Len() == 500 {
+			break
+		}
+	}
+	survivor.ExpectError("does not have all of these slots", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "EMPTY", "0-16383")
+	survivor.Salvage(group.Number, "EMPTY", emptied.String())
+	for _, g := range lost {
+		for _, p := range c.Running() {
+			if has := client.Field(p.Salvage(g.Number), "copy") != ""; has != slices.Contains(g.Members, p.Addr) {
+				t.Errorf("%s has a copy of group %d: %v", p.Name, g.Number, has)
+			}
+		}
+		holder := c.Running()[slices.IndexFunc(c.Running(), func(p *harness.Node) bool { return slices.Contains(g.Members, p.Addr) })]
+		if answer := holder.Salvage(g.Number, "COPY"); client.Field(answer, "left") != "" {
+			t.Errorf("group %d: %v", g.Number, answer)
+		}
+	}
+
+	dead[0].Start().Ready()
+	c.Remove(dead[1])
+	c.EachKey(dead[0], keys, func(key, value string) ([]string, any) {
+		if emptied.Has(harness.KeySlot(key)) {
+			return []string{"EXISTS", key}, int64(0)
+		}
+		return []string{"GET", key}, value
+	})
+	if kept, _ := filepath.Glob(filepath.Join(dead[0].Dir(), "group-*.abandoned-*", "raft")); len(kept) != len(lost) {
+		t.Errorf("the member that is back has kept %v of %d groups", kept, len(lost))
+	}
+}
+
+// TestRecoverSpread: two of four nodes are left. The new cluster must get the groups of the first, and the group that only the other has.
+func TestRecoverSpread(t *testing.T) { harness.Processes(t, testRecoverSpread) }
+
+func testRecoverSpread(t *harness.T) {
+	harness.SkipIfShort(t)
+	const keys = 200
+	c := t.StartSpread(4, "--request-timeout", "2000")
+	c.Fill(keys)
+	first, second, groups := c.Nodes[0], c.Nodes[1], c.Groups()[1:]
+	c.Verify(first, keys)
+	c.Verify(second, keys)
+	id, _ := first.Status("cluster_id")
+	for _, p := range c.Nodes {
+		p.Kill()
+	}
+	out := t.MustRun(slices.Concat([]string{"recover"}, first.Args, []string{"--force-new-cluster", id})...)
+	_, abandon, _ := strings.Cut(out, "    RAFT ABANDON ")
+	abandon, _, _ = strings.Cut(abandon, "\n")
+	if len(strings.Fields(abandon)) != len(groups) {
+		t.Fatalf("the command does not name the groups: %s", out)
+	}
+	c.Nodes = c.Nodes[:2]
+	first.Start()
+	c.Admin(strings.Fields("RAFT ABANDON " + abandon)...)
+	for _, name := range []string{"node.json", "group-0"} {
+		if err := os.RemoveAll(filepath.Join(second.Dir(), name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	second.Start().Ready()
+	for _, g := range groups {
+		if slices.Contains(g.Members, first.Addr) {
+			first.Salvage(g.Number, "COPY")
+		} else {
+			first.ExpectError("has no copy", "RAFT", "SALVAGE", strconv.Itoa(g.Number), "COPY")
+			second.Salvage(g.Number, "COPY")
+		}
+	}
+	c.Settle()
+	c.Verify(second, keys)
+}

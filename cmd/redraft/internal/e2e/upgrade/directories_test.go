@@ -1,0 +1,212 @@
+package upgrade
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/bzip2"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
+)
+
+// directories has data directories that earlier versions have written. The files have names of the form
+// VERSION-STORE-CONTENT.tar.bz2. CONTENT is "log" if all data are in the log, and "snapshot" if the last action was a snapshot.
+// Since level 5 there are also "spread-log" and "spread-snapshot", which directories_spread_test.go describes.
+// Each archive contains the directory as "data". Its file "answers.json" has commands, and the old version's replies to them.
+//
+// TestWriteDirectories in directories_write_test.go writes the archives.
+const directories = harness.Repository + "/cmd/redraft/testdata/directories"
+
+// These are names that earlier versions have written to logs and snapshots. They are part of the formats, so they must not
+// change.
+var (
+	loggedNames = []string{"redraft-parameters", "redraft-node", "redraft-forget", "redraft-digest", "redraft-transaction",
+		"redraft-evict", "redraft-starved", "redraft-user", "redraft-deluser", "redraft-users", "redraft-blocking",
+		"redraft-unblock", "redraft-drop", "redraft-script", "redraft-keep-script"}
+	loggedSinceLevel1 = []string{"redraft-level", "redraft-nospace"}
+	loggedSinceLevel3 = []string{"redraft-away", "redraft-return"}
+	loggedSinceLevel4 = []string{"redraft-part", "redraft-run-parts", "redraft-start-replication", "redraft-ping-replicas", "redraft-follow",
+		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
+	loggedIfSpread = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
+		"redraft-move-abort", "redraft-move-give", "redraft-move-drop", "redraft-move-arrive", "redraft-move-take",
+		"redraft-move-cancel", "redraft-move-keys", "redraft-move-fence", "redraft-deleted"}
+
+	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
+		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
+		"redraft-waiting", "redraft-recent", "redraft-script", "redraft-fields"}
+	snapshotSinceLevel1 = []string{"redraft-level", "redraft-skipped", "redraft-library"}
+	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
+	snapshotSinceLevel5 = []string{"redraft-shared"}
+	snapshotSinceLevel6 = []string{"redraft-parameter-migration-one-shard"}
+	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
+)
+
+// versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
+// or by its level if the directories were added in the commit that made the level final.
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6}
+
+// question is a command and its reply, in the form that asText returns.
+type question struct {
+	Command []string `json:"command"`
+	Answer  string   `json:"answer"`
+}
+
+// TestOldDirectories opens each of the old data directories with this version. The replies must be those of the old version.
+func TestOldDirectories(t *testing.T) { harness.Processes(t, testOldDirectories) }
+
+func testOldDirectories(t *harness.T) {
+	archives, err := filepath.Glob(filepath.Join(directories, "*.tar.bz2"))
+	want := 0
+	for _, level := range versionLevels {
+		if want += 4; level >= 5 { // 2 stores with 2 or 4 contents
+			want += 4
+		}
+	}
+	if err != nil || len(archives) != want {
+		t.Fatalf("found %d archives, want %d (error %v)", len(archives), want, err)
+	}
+	for _, archive := range archives {
+		name := strings.TrimSuffix(filepath.Base(archive), ".tar.bz2")
+		t.Run(name, func(t *harness.T) {
+			t.Parallel()
+			version, rest, _ := strings.Cut(name, "-")
+			_, content, _ := strings.Cut(rest, "-")
+			p := t.NewNode("node1")
+			questions := unpack(t, archive, p.Dir())
+			checkNames(t, p.Dir(), version, content)
+			p.Start().Ready()
+			compareAnswers(t, p, questions)
+			p.Must("SET", "number", "42") // writes the value that the key already has
+			p.Must("RAFT", "SNAPSHOT")
+			p.Stop()
+			p.Start().Ready() // this start reads the snapshot that this version has written
+			compareAnswers(t, p, questions)
+			if strings.HasPrefix(content, "spread") {
+				finishGathering(t, p)
+				compareAnswers(t, p, questions)
+			}
+		})
+	}
+}
+
+func compareAnswers(t *harness.T, p *harness.Node, questions []question) {
+	t.Helper()
+	if len(questions) < 20 {
+		t.Errorf("the archive has %d commands, want at least 20", len(questions))
+	}
+	redistest.Eventually(t, "all groups to answer", func() error {
+		_, err := p.Ask("DBSIZE")
+		return err
+	})
+	for _, q := range questions {
+		got, err := p.Ask(q.Command...)
+		if err != nil {
+			t.Errorf("%q: %v", q.Command, err)
+		} else if harness.AsText(got) != q.Answer {
+			t.Errorf("%q returned\n%.2000s\nand from the old version\n%.2000s", q.Command, harness.AsText(got), q.Answer)
+		}
+	}
+}
+
+// checkNames checks that a directory contains every name that its version can write. Otherwise the test would not cover all of
+// them.
+func checkNames(t *harness.T, dir, version, content string) {
+	t.Helper()
+	var files []byte
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() || strings.HasSuffix(content, "snapshot") != strings.Contains(path, "snapshots") {
+			return err
+		}
+		b, err := os.ReadFile(path)
+		files = append(files, b...)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, nil, nil}
+	switch content {
+	case "snapshot":
+		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6}
+	case "spread-log":
+		byLevel = [][]string{5: loggedIfSpread, 6: nil}
+	case "spread-snapshot":
+		byLevel = [][]string{5: snapshotIfSpread, 6: nil}
+	}
+	for _, name := range slices.Concat(byLevel[:versionLevels[version]+1]...) {
+		if !bytes.Contains(files, []byte(name)) {
+			t.Errorf("the %s does not contain the name %s", content, name)
+		}
+	}
+}
+
+// unpack extracts the data directory of an archive to dir, and returns the commands and replies.
+func unpack(t *harness.T, archive, dir string) (questions []question) {
+	t.Helper()
+	f, err := os.Open(archive)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	for in := tar.NewReader(bzip2.NewReader(f)); ; {
+		h, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			return questions
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		b, err := io.ReadAll(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		path := filepath.Join(dir, strings.TrimPrefix(filepath.Clean(h.Name), "data"))
+		switch {
+		case h.Name == "answers.json":
+			err = json.Unmarshal(b, &questions)
+		case h.Typeflag == tar.TypeDir:
+			err = os.MkdirAll(path, 0o700)
+		default:
+			err = os.WriteFile(path, b, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// finishGathering lets the stalled move of an old directory finish.
+func finishGathering(t *harness.T, p *harness.Node) {
+	t.Helper()
+	c := &harness.SpreadCluster{T: t, Nodes: []*harness.Node{p}}
+	if groups := c.Groups(); len(groups) != 2 || !groups[1].Slots.Has(harness.KeySlot(ballastTag)) {
+		t.Fatalf("the move is not in progress: %v", groups)
+	}
+	c.Admin("CONFIG", "SET", "cluster-move-rate", "0")
+	c.Settle()
+	if groups := c.Groups(); len(groups) != 1 {
+		t.Errorf("the cluster has not gathered: %v", groups)
+	}
+}
+
+// TestNamesNotInOldDirectories checks the items that writeSpread cannot leave in a log. One needs a failure at the right moment, and the
+// other is deleted with its group.
+func TestNamesNotInOldDirectories(t *testing.T) {
+	for name, item := range map[string][]byte{"redraft-move-retake": fsm.Retake(fsm.Attempt{}), "redraft-move-seal": fsm.Seal()} {
+		if !bytes.Contains(item, []byte(name)) {
+			t.Errorf("the item %q does not contain the name %s", item, name)
+		}
+	}
+}
+
+// ballastTag is the hash tag of keys that need several items to move. So a low cluster-move-rate stalls their attempt.
+const ballastTag = "{ballast}"

@@ -1,0 +1,123 @@
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
+)
+
+// lastOfLevel[n] is the last commit whose newest feature level is n.
+var lastOfLevel = [fsm.NewestLevel]string{"c8b68ba", "5f3b941", "f4f78e3", "4d8ce32", "a5cfb1f", "1fcac00"}
+
+// TestUpgrade replaces the nodes of an older version one by one, under load, in a cluster with one group and in a spread one. No
+// data may be lost, and all nodes must have the same data. The feature level must rise only when the last node has the new version.
+// From then on, the old version must refuse to run.
+func TestUpgrade(t *testing.T) { harness.Processes(t, testUpgrade) }
+
+func testUpgrade(t *harness.T) {
+	harness.SkipIfShort(t)
+	for level, commit := range lastOfLevel {
+		if commit == "" {
+			t.Fatalf("lastOfLevel lacks the last commit that does not support level %d", level+1)
+		}
+		t.Run(fmt.Sprint("from level ", level), func(t *harness.T) {
+			if level < len(lastOfLevel)-1 && !harness.Nightly() {
+				t.Skip("skipped without REDRAFT_NIGHTLY=1: it takes a minute, and is not the previous version")
+			}
+			old := t.OldProgram(commit)
+			t.Run("one group", func(t *harness.T) {
+				t.Parallel()
+				upgrade(t, fmt.Sprint(level), old)
+			})
+			if level >= fsm.LevelGroups {
+				t.Run("spread", func(t *harness.T) {
+					t.Parallel()
+					upgradeSpread(t, level, old)
+				})
+			}
+		})
+	}
+}
+
+// upgrade upgrades a cluster from the binary old, which does not support feature levels above level.
+func upgrade(t *harness.T, level, old string) {
+	nodes := []*harness.Node{t.NewNode("node1"), t.NewNode("node2"), t.NewNode("node3")}
+	for i, p := range nodes {
+		p.Bin = old
+		p.Args = append(p.Args, "--notify-keyspace-events", "Ex")
+		if i > 0 {
+			p.Args = append(p.Args, "--join", nodes[0].Addr)
+		}
+		p.Start().Ready()
+	}
+	harness.AwaitVoters(t, nodes[0], 3)
+	w := harness.StartWriters(nodes, 4)
+	for i, p := range nodes {
+		w.Await(t, w.Count()+500)
+		p.Stop()
+		p.Bin = ""
+		p.Start().Ready()
+		w.Await(t, w.Count()+500)
+		if i < len(nodes)-1 {
+			time.Sleep(1500 * time.Millisecond) // longer than the interval at which the leader requests the status of the nodes
+			if got, err := p.Status("feature_level"); err != nil || got != level {
+				t.Errorf("the feature level is %s, %v with %d of 3 nodes upgraded, want the old one", got, err, i+1)
+			}
+		}
+	}
+	for _, p := range nodes {
+		redistest.Eventually(t, p.Name+" to have the new feature level", func() error {
+			got, err := p.Status("feature_level")
+			if err == nil && got != fmt.Sprint(fsm.NewestLevel) {
+				err = fmt.Errorf("the feature level is %s", got)
+			}
+			return err
+		})
+	}
+	keepsEvents(t, nodes)
+	w.Await(t, w.Count()+500)
+	w.Stop(t)
+	for _, p := range nodes {
+		w.Verify(t, p)
+	}
+	harness.Agree(t, nodes)
+	tryDowngrade(t, nodes[1], old)
+	w.Verify(t, nodes[1])
+	harness.Agree(t, nodes)
+}
+
+// keepsEvents checks that each node still publishes the keyspace events of its flags, and that CONFIG SET then changes them on all.
+func keepsEvents(t *harness.T, nodes []*harness.Node) {
+	t.Helper()
+	for _, want := range []string{"xE", "gE"} {
+		for _, p := range nodes {
+			redistest.Eventually(t, "notify-keyspace-events "+want+" on "+p.Name, func() error {
+				got, err := p.Ask("CONFIG", "GET", "notify-keyspace-events")
+				if err == nil && harness.AsText(got) != "[notify-keyspace-events "+want+"]" {
+					err = fmt.Errorf("got %s", harness.AsText(got))
+				}
+				return err
+			})
+		}
+		nodes[1].Must("CONFIG", "SET", "notify-keyspace-events", "Eg")
+	}
+}
+
+// tryDowngrade starts a node with the old version, which must exit by itself, and then again with the new version.
+func tryDowngrade(t *harness.T, p *harness.Node, old string) {
+	t.Helper()
+	p.Stop()
+	p.Bin = old
+	p.Start()
+	t.Logf("the old version exited with status %d", p.Wait())
+	if err := os.Truncate(p.Log, 0); err != nil { // the old version may have panicked, which review must not report
+		t.Fatal(err)
+	}
+	p.Bin = ""
+	p.Start().Ready()
+}
