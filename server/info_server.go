@@ -5,7 +5,8 @@ import (
 	"os"
 	"runtime"
 	"strconv"
-	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 func serverFields() []infoField {
@@ -41,8 +42,9 @@ func serverFields() []infoField {
 
 // kernel returns the name, release and architecture of the operating system.
 func kernel() string {
-	release, _ := os.ReadFile("/proc/sys/kernel/osrelease")
-	return "Linux " + strings.TrimSpace(string(release)) + " " + runtime.GOARCH
+	var name unix.Utsname
+	_ = unix.Uname(&name) // it fails only for a bad pointer
+	return unix.ByteSliceToString(name.Sysname[:]) + " " + unix.ByteSliceToString(name.Release[:]) + " " + runtime.GOARCH
 }
 
 func clientFields() []infoField {

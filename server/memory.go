@@ -1,12 +1,9 @@
 package server
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"os"
 	"runtime/metrics"
-	"strconv"
-	"syscall"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -132,16 +129,8 @@ func (s *Server) readMemory(machine fsm.Stats) memory {
 	metrics.Read(sample)
 	at := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
 	m.allocated, m.active, m.mapped = at(0), at(0)+at(1), at(2)-at(3)
-	if b, err := os.ReadFile("/proc/self/statm"); err == nil {
-		if f := bytes.Fields(b); len(f) > 1 {
-			pages, _ := strconv.ParseInt(string(f[1]), 10, 64)
-			m.resident = pages * int64(os.Getpagesize())
-		}
-	}
-	var info syscall.Sysinfo_t
-	if syscall.Sysinfo(&info) == nil {
-		m.total = int64(info.Totalram) * int64(info.Unit)
-	}
+	resident, total := systemMemory()
+	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // without a figure from the system, an estimate
 	return m
 }
 

@@ -2,10 +2,32 @@
 
 package server
 
-import "golang.org/x/sys/unix"
+import (
+	"bytes"
+	"os"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
 
 // peerHasClosed reports whether the other end of a socket sends nothing more, even if there are unread bytes.
 func peerHasClosed(fd int) bool {
 	n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
 	return n > 0
+}
+
+// systemMemory returns the resident set size of the process and the memory of the computer, in bytes; 0 if unknown.
+func systemMemory() (resident, total int64) {
+	if b, err := os.ReadFile("/proc/self/statm"); err == nil {
+		if f := bytes.Fields(b); len(f) > 1 {
+			pages, _ := strconv.ParseInt(string(f[1]), 10, 64)
+			resident = pages * int64(os.Getpagesize())
+		}
+	}
+	var info syscall.Sysinfo_t
+	if syscall.Sysinfo(&info) == nil {
+		total = int64(info.Totalram) * int64(info.Unit)
+	}
+	return resident, total
 }

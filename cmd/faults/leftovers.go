@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
 // rootPrefix begins the name of the directory to which a cluster writes. The id of this process follows.
@@ -39,7 +41,7 @@ func unmountBelow(dir string) error {
 		if len(fields) < 2 || !strings.HasPrefix(fields[1], dir+"/") {
 			continue
 		}
-		failed := syscall.Unmount(fields[1], syscall.MNT_DETACH)
+		failed := linux.Detach(fields[1])
 		if failed != nil && !errors.Is(failed, syscall.EINVAL) && !errors.Is(failed, syscall.ENOENT) { // or another process was first
 			err = errors.Join(err, fmt.Errorf("unmounting %s: %w", fields[1], failed))
 		}

@@ -48,8 +48,6 @@ func FreeAddr(t testing.TB) string {
 }
 
 // claimRange claims all of some ports or none. The error is EADDRINUSE if one is claimed or in use.
-//
-// A claim is a Unix socket with an abstract name. Like a port, it belongs to a network namespace and ends with its process.
 func claimRange(first, count int) (release func(), err error) {
 	var claims []int
 	release = func() {
@@ -59,7 +57,7 @@ func claimRange(first, count int) (release func(), err error) {
 		claims = nil
 	}
 	for port := first; port < first+count; port++ {
-		fd, err := bind(syscall.AF_UNIX, &syscall.SockaddrUnix{Name: "@redraft-test-port-" + strconv.Itoa(port)})
+		fd, err := claim(port)
 		if err == nil {
 			claims = append(claims, fd)
 			err = errors.Join(probe(port), probe(port+clusterPortOffset))
@@ -84,7 +82,7 @@ func probe(port int) error {
 
 // bind returns a stream socket that is bound to an address.
 func bind(family int, addr syscall.Sockaddr) (fd int, err error) {
-	if fd, err = syscall.Socket(family, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0); err != nil {
+	if fd, err = newSocket(family); err != nil {
 		return 0, err
 	}
 	if err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err == nil {
@@ -95,4 +93,14 @@ func bind(family int, addr syscall.Sockaddr) (fd int, err error) {
 		return 0, err
 	}
 	return fd, nil
+}
+
+// newSocket returns a stream socket that child processes do not inherit.
+func newSocket(family int) (fd int, err error) {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if fd, err = syscall.Socket(family, syscall.SOCK_STREAM, 0); err == nil {
+		syscall.CloseOnExec(fd)
+	}
+	return fd, err
 }

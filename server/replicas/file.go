@@ -32,7 +32,7 @@ func (h *Hub) writeFile(ctx context.Context, e *export, s Snapshot) (err error) 
 
 // createUnnamed creates a file without a name in a directory. The system deletes it when it is closed, or the process ends.
 func createUnnamed(dir string) (*os.File, error) {
-	if f, err := os.OpenFile(dir, os.O_RDWR|unix.O_TMPFILE, 0o600); err == nil {
+	if f, err := openTmpfile(dir); err == nil {
 		return f, nil
 	}
 	f, err := os.CreateTemp(dir, "export-*.tmp") // not every file system has O_TMPFILE

@@ -7,8 +7,6 @@ package load
 
 import (
 	"errors"
-	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/redraftdb/redraft/server/stats"
@@ -55,39 +53,10 @@ type Result struct {
 // Rate returns the successful commands in a second.
 func (r *Result) Rate() float64 { return float64(r.Commands) / r.Duration.Seconds() }
 
-// Run runs a load until it is complete. An error means that a connection could not be opened, or has broken.
+// Run runs a load until it is complete. An error means that a connection could not be opened, or has broken. Run needs Linux.
 func Run(o Options) (*Result, error) {
 	if o.Connections < 1 || o.Pipeline < 1 || o.Keys < 1 || len(o.Addrs) == 0 || len(o.Mix) == 0 {
 		return nil, errors.New("load: connections, pipeline, keys, addresses and commands are required")
 	}
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	l, err := newLoop(o)
-	if err != nil {
-		return nil, err
-	}
-	defer l.close()
-	started := time.Now()
-	l.measureFrom, l.end = started.Add(WarmUp), started.Add(WarmUp+o.Duration)
-	if o.Fill {
-		l.measureFrom, l.end = started, started.Add(time.Hour)
-	}
-	finished := make(chan error, 1)
-	if o.While == nil {
-		finished <- nil
-	} else {
-		l.end = started.Add(time.Hour)
-		time.AfterFunc(WarmUp, func() {
-			finished <- o.While()
-			l.stop.Store(true)
-		})
-	}
-	if err := errors.Join(l.run(), <-finished); err != nil {
-		return nil, fmt.Errorf("load: %w", err)
-	}
-	r := &Result{Commands: l.succeeded, Duration: l.end.Sub(l.measureFrom), Latency: l.latency.Snapshot(), Errors: l.errors}
-	if o.Fill {
-		r.Duration = time.Since(started)
-	}
-	return r, nil
+	return run(o)
 }

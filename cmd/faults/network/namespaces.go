@@ -10,9 +10,8 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
 // Namespaces is a network of real TCP between kernels: each node has its own network namespace, and a bridge in another one
@@ -110,7 +109,7 @@ func (n *Namespaces) connect(i int, id, rate string) error {
 // newNamespace starts a thread in a new network namespace.
 func newNamespace() (*thread, error) {
 	t := newThread()
-	if err := t.do(func() error { return syscall.Unshare(syscall.CLONE_NEWNET) }); err != nil {
+	if err := t.do(linux.NewNetwork); err != nil {
 		t.close()
 		return nil, err
 	}
@@ -143,7 +142,7 @@ func (n *Namespaces) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	go func() {
 		defer close(done)
 		runtime.LockOSThread() // never unlocked: the thread is in the other namespace, and ends with this goroutine
-		if err = unix.Setns(int(n.inside.Fd()), unix.CLONE_NEWNET); err == nil {
+		if err = linux.EnterNetwork(n.inside); err == nil {
 			conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
 	}()

@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"runtime"
 	"syscall"
+
+	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
 // thread is a thread of this process that runs only what do is given. A process that it has started is killed when the thread
@@ -19,7 +21,7 @@ func newThread() *thread {
 	started := make(chan struct{})
 	go func() {
 		runtime.LockOSThread() // and never unlocked: the thread ends with this goroutine
-		t.id = syscall.Gettid()
+		t.id = linux.ThreadID()
 		close(started)
 		for f := range t.calls {
 			f()
@@ -41,7 +43,7 @@ func (t *thread) start(cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}
-	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	linux.DieWithThread(cmd.SysProcAttr)
 	return t.do(cmd.Start)
 }
 

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
 // filler is the name of the file that takes up the free space of a disk.
@@ -27,7 +29,7 @@ func mountMemory(dir, options string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	if err := syscall.Mount("redraft-faults", dir, "tmpfs", 0, options); err != nil {
+	if err := linux.MountTmpfs("redraft-faults", dir, options); err != nil {
 		return fmt.Errorf("mounting a tmpfs: %w", err)
 	}
 	return nil
@@ -37,7 +39,7 @@ func mountMemory(dir, options string) error {
 func (n *Node) Unmount() error {
 	var failed error
 	for _, dir := range slices.Backward(n.mounts) {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
+		if err := linux.Detach(dir); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("unmounting %s: %w", dir, err))
 		}
 	}

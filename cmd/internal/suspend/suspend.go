@@ -1,16 +1,6 @@
 // Package suspend lets tests and their harnesses wait for a process that they suspend.
 package suspend
 
-import (
-	"errors"
-
-	"golang.org/x/sys/unix"
-)
-
 // Await waits until a child process that was sent SIGSTOP has stopped, or has ended. One thread takes the signal and stops the
 // others. On a busy machine these can serve whole requests before that.
-func Await(pid int) {
-	var info unix.Siginfo
-	for errors.Is(unix.Waitid(unix.P_PID, pid, &info, unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil), unix.EINTR) {
-	}
-}
+func Await(pid int) { await(pid) }

@@ -22,6 +22,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -146,7 +148,7 @@ func discardStderr() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(syscall.Dup3(int(null.Fd()), syscall.Stderr, 0), null.Close())
+	return errors.Join(unix.Dup2(int(null.Fd()), syscall.Stderr), null.Close())
 }
 
 // notify sends systemd one assignment. Package net takes a leading @ for an abstract socket, as systemd does.

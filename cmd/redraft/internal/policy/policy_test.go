@@ -111,10 +111,11 @@ func allowedImports() map[string][]string {
 		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm/*"},
 		"cmd/bench":            {"cmd/bench/load", "cmd/faults/node", "fsm/command", "fsm/slots"},
 		"cmd/bench/load":       {"server/stats"},
-		"cmd/faults":           {"cmd/faults/*"}, // it uses the program only from outside
+		"cmd/faults":           {"cmd/internal/linux", "cmd/faults/*"}, // it uses the program only from outside
 		"cmd/faults/history":   nil,
-		"cmd/faults/network":   nil,
-		"cmd/faults/node":      {"cmd/internal/suspend", "fsm/redistest"},
+		"cmd/faults/network":   {"cmd/internal/linux"},
+		"cmd/internal/linux":   nil,
+		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
 	}
 	maps.Copy(all, testImports())

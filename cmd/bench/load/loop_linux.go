@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,40 @@ type connection struct {
 	replies  int    // still awaited, that of WAIT included
 	waits    bool   // the last reply is that of WAIT
 	sent     time.Time
+}
+
+// run is Run for valid options.
+func run(o Options) (*Result, error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	l, err := newLoop(o)
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	started := time.Now()
+	l.measureFrom, l.end = started.Add(WarmUp), started.Add(WarmUp+o.Duration)
+	if o.Fill {
+		l.measureFrom, l.end = started, started.Add(time.Hour)
+	}
+	finished := make(chan error, 1)
+	if o.While == nil {
+		finished <- nil
+	} else {
+		l.end = started.Add(time.Hour)
+		time.AfterFunc(WarmUp, func() {
+			finished <- o.While()
+			l.stop.Store(true)
+		})
+	}
+	if err := errors.Join(l.run(), <-finished); err != nil {
+		return nil, fmt.Errorf("load: %w", err)
+	}
+	r := &Result{Commands: l.succeeded, Duration: l.end.Sub(l.measureFrom), Latency: l.latency.Snapshot(), Errors: l.errors}
+	if o.Fill {
+		r.Duration = time.Since(started)
+	}
+	return r, nil
 }
 
 func newLoop(o Options) (*loop, error) {
