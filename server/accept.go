@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/resp"
@@ -88,6 +89,7 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 
 // acceptEach calls serve for each connection, until the listener is closed.
 func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serve func(*resp.Conn)) {
+	defer guard.Recover(s.options.Fatal)
 	l := resp.NewListener(&connections{listener, s}, options)
 	for {
 		conn, err := l.AcceptConn()
@@ -163,11 +165,12 @@ func (s *Server) startSession(conn *clientConn) {
 	if s.ctx.Err() != nil { // Close may have listed the sessions just before
 		ss.kill()
 	}
-	go ss.run()
+	s.done.Go(ss.run)
 }
 
 // end ends the session, and releases what it holds in the server. It is called in the last turn, or by run if there are none.
 func (s *session) end() {
+	defer s.srv.sessions.remove(s)
 	s.kill()
 	s.events.Remove()
 	s.unwatch()
@@ -179,7 +182,6 @@ func (s *session) end() {
 	s.untrack()
 	s.download.close()
 	s.outbox.Close()
-	s.srv.sessions.remove(s)
 }
 
 // protectedMode returns the error for a client that protected mode refuses, or "".

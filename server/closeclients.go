@@ -26,11 +26,11 @@ func defaultCloseTimes() closeTimes {
 //     not receive.
 //  4. A replica is sent the rest of the stream first.
 //
-// closeClients returns after one second at most, even if sessions are left.
+// closeClients returns after one second at most, or when the shutdown is aborted, even if sessions are left.
 func (s *Server) closeClients() {
 	began := time.Now()
 	s.stopping.Store(true)
-	for {
+	for s.shutdown.grace.Err() == nil {
 		passed := time.Since(began)
 		if passed > s.closeTimes.hurry {
 			s.hurrying.Store(true)

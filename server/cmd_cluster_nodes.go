@@ -326,7 +326,11 @@ func (s *Server) leave(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	result := make(chan error, 1)
-	go func() { result <- s.removeNode(ctx, s.nodeID) }()
+	s.done.Go(func() {
+		err := errPanicked
+		defer func() { result <- err }()
+		err = s.removeNode(ctx, s.nodeID)
+	})
 	for {
 		select {
 		case err := <-result:

@@ -117,7 +117,7 @@ func (m *monitors) disconnect() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, s := range m.list {
-		go s.kill() // it may take long, and the machine's lock is held
+		s.srv.done.Go(s.kill) // it may take long, and the machine's lock is held
 	}
 	m.list = nil
 	m.count.Store(0)

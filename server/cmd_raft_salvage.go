@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/mover"
 )
 
@@ -65,7 +66,8 @@ func (s *Server) checkLost(steps []clustermap.Step) string {
 	alive := make([]bool, len(steps))
 	for i, step := range steps {
 		if number := *step.Abandon; !m.IsAbandoned(number) {
-			asking.Go(func() { alive[i] = s.isAlive(ctx, number) })
+			alive[i] = true // after a panic
+			asking.Go(guard.Func(s.options.Fatal, func() { alive[i] = s.isAlive(ctx, number) }))
 		}
 	}
 	asking.Wait()

@@ -125,6 +125,7 @@ func (s feedNode) Export(ctx context.Context, content replicas.Content, before f
 // startFeed makes the node keep the replication stream in its backlog, including that of the entries which it applies at its start.
 func (s *Server) startFeed() {
 	s.feed = replicas.NewHub(feedNode{s}, s.config.Get("dir"), s.log)
+	s.feed.Fatal = s.options.Fatal
 	s.configureFeed()
 	s.pinged.Store(s.stats.started.Unix())
 	s.machine.OnReplication(func(from fsm.ReplicationPosition, data []byte) {

@@ -1,10 +1,16 @@
 package server
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
+)
 
 // goroutines counts running goroutines. Unlike a sync.WaitGroup, it allows Go at any time, also while Wait returns. The machines need
 // that: they apply entries, and call the server's hooks, until the node is closed after the server.
 type goroutines struct {
+	fatal func(error) // gets their panics; see guard.Recover
+
 	mu      sync.Mutex
 	running int
 	idle    chan struct{} // closed when running falls to 0; nil before the first Go
@@ -19,6 +25,7 @@ func (g *goroutines) Go(f func()) {
 	}
 	go func() {
 		defer g.ended()
+		defer guard.Recover(g.fatal)
 		f()
 	}()
 }

@@ -287,7 +287,7 @@ func (g *group) tryItem(item []byte) bool {
 
 // proposeOnce is tryItem for several items, which are proposed together, and with a time-out.
 func (g *group) proposeOnce(timeout time.Duration, items ...[]byte) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(g.srv.shutdown.grace, timeout)
 	defer cancel()
 	if g.leads() {
 		_, err := g.srv.cluster().Propose(ctx, g.number, items, nil)

@@ -35,10 +35,12 @@ func (s *Server) anyConfirms(ctx context.Context, request []byte) bool {
 	others := slices.DeleteFunc(c.Members(rootGroup), func(m Member) bool { return m.ID == s.nodeID })
 	answers := make(chan bool, len(others))
 	for _, m := range others {
-		go func() {
+		s.done.Go(func() {
+			confirms := false
+			defer func() { answers <- confirms }()
 			answer, err := c.Ask(ctx, rootGroup, m.ID, request)
-			answers <- err == nil && len(answer) > 0
-		}()
+			confirms = err == nil && len(answer) > 0
+		})
 	}
 	for range others {
 		if <-answers {

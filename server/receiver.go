@@ -40,7 +40,7 @@ func (r receiver) Closed() bool { return r.killed.Load() }
 func (r receiver) Overflows(n int) bool { return r.overLimit(r.waiting() + int64(n)) }
 
 // CutOff implements push.Client.
-func (r receiver) CutOff() { go r.cutOff() }
+func (r receiver) CutOff() { r.srv.done.Go(r.cutOff) }
 
 // Push implements pubsub.Client.
 func (r receiver) Push(m *push.Message) {

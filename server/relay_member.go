@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/tracking"
@@ -33,6 +34,7 @@ type memberSession struct {
 
 // HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
 func (s *Server) HandleSession(from string, conn net.Conn) {
+	defer guard.Recover(s.options.Fatal)
 	s.relayHost.Serve(from, conn, func(stream *relay.Conn) relay.Session {
 		ss := s.sessions.add(func(id uint64) *session {
 			if !s.takesRelays() { // under the lock of the list, so that Close finds the session
@@ -59,6 +61,9 @@ func (s *Server) newPinnedSession(id uint64, stream *relay.Conn) *session {
 
 // Run implements relay.Session.
 func (m *memberSession) Run() {
+	if m.srv.options.Fatal != nil {
+		defer guard.Recover(m.panicked)
+	}
 	for request, ok := m.stream.Next(); ok && m.serve(&request); request, ok = m.stream.Next() {
 	}
 	if m.release != nil {
@@ -83,11 +88,11 @@ func (m *memberSession) Unblock(withError bool) {
 	case b.origin == nil:
 		b.finish(why)
 	default:
-		go func() {
+		m.srv.done.Go(func() {
 			for m.blocked.Load() == b && !b.group.tryItem(fsm.Unblock(*b.origin, how)) {
 				time.Sleep(retryPause)
 			}
-		}()
+		})
 	}
 }
 
@@ -163,7 +168,7 @@ func (m *memberSession) pinTo(g *group) {
 		m.release()
 	}
 	m.untrack()
-	m.group, m.release = g, context.AfterFunc(g.ctx, m.endSoon)
+	m.group, m.release = g, context.AfterFunc(g.ctx, func() { m.srv.done.Go(m.endSoon) })
 }
 
 // endSoon ends the session as soon as it waits for data or has answered its request.

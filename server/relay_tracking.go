@@ -51,10 +51,10 @@ func (s *session) relayBroadcast() {
 	ctx, cancel := context.WithCancel(s.srv.ctx)
 	done := make(chan struct{})
 	s.stopBroadcast = func() { cancel(); <-done }
-	go func() {
+	s.srv.done.Go(func() {
 		defer close(done)
 		s.srv.followBroadcast(ctx, client, h)
-	}()
+	})
 }
 
 // followBroadcast keeps a client with BCAST subscribed to the groups of foreignRoutes until ctx ends.

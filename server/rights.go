@@ -262,7 +262,7 @@ func (s *Server) accessChanged(earlier, now *fsm.Access) {
 		}
 		if gone && !p.configuredUser && !ss.changesUsers.Load() {
 			ss.ended.Store(true)
-			go ss.kill() // in the background, since a log entry is waiting
+			s.done.Go(ss.kill) // in the background, since a log entry is waiting
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
@@ -81,7 +82,8 @@ func (s *Server) checkGroups(m *clustermap.Map, check func(*clustermap.Group) er
 	var checks sync.WaitGroup
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !m.IsAbandoned(g.Number) {
-			checks.Go(func() { errs[i] = check(g) })
+			errs[i] = errPanicked
+			checks.Go(guard.Func(s.options.Fatal, func() { errs[i] = check(g) }))
 		}
 	}
 	checks.Wait()

@@ -40,6 +40,7 @@ func (s *Server) prepareSentinel() (err error) {
 		RunID:        s.options.RunID,
 		Port:         int(s.config.Int("sentinel-port")),
 		Log:          s.log,
+		Fatal:        s.options.Fatal,
 	})
 	return err
 }

@@ -28,7 +28,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -167,7 +166,7 @@ type messaging struct {
 type background struct {
 	ctx          context.Context // ends with Close
 	cancel       context.CancelFunc
-	close        sync.Once
+	shutdown     shutdown
 	done         goroutines
 	stopping     atomic.Bool // Close was called; no command begins to wait any more
 	hurrying     atomic.Bool // sessions end after their next replies, see closeClients
@@ -214,7 +213,7 @@ func New(o Options) (*Server, error) {
 	s.caughtUp = make(chan struct{})
 	s.settings.maxItem = int(o.Config.Int("max-item-bytes"))
 	s.settings.election.Store(int64(electionLimit(o.Config)))
-	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.prepareShutdown()
 	s.listeners = listen.NewSetOn(o.Network, s.acceptFrom)
 	s.handshakeTimeout.Store(int64(handshakeTimeout))
 	s.startWait.Store(int64(startWait))
@@ -227,6 +226,7 @@ func New(o Options) (*Server, error) {
 	s.tracking = tracking.New(tracking.Config{Log: s.log, Session: s.receiver, Local: s.localAuthor})
 	s.relayHost.Patience = time.Duration(o.Config.Int("heartbeat-timeout")) * time.Millisecond
 	s.relayPool, s.relayedUpTo = relay.NewPool(s.relayHost.Patience, s.dialMember), map[int]uint64{}
+	s.peers.Fatal, s.relayHost.Fatal, s.relayPool.Fatal = s.options.Fatal, s.options.Fatal, s.options.Fatal
 	s.root = s.newGroup(rootGroup, s.machine)
 	s.config.ReplicatedFrom(s.machine)
 	s.registerParameters(s.config)
@@ -297,33 +297,3 @@ func (s *Server) clientAddr(id string) string { return s.machine.ClientAddr(id) 
 
 // nodeName returns what the log calls a node: its address for clients, or its ID if that is not known.
 func (s *Server) nodeName(id string) string { return cmp.Or(s.clientAddr(id), id) }
-
-// Close closes the listeners, ends all sessions, and waits for their goroutines until ctx ends. Commands that are being executed have a
-// second to finish, so that their clients get the replies; see closeClients.
-func (s *Server) Close(ctx context.Context) error {
-	s.close.Do(func() {
-		s.listeners.Close()
-		s.sentinel.close()
-		s.closeClients()
-		s.cancel()
-		for _, ss := range s.sessions.all() {
-			ss.kill()
-		}
-	})
-	ended := make(chan struct{})
-	go func() {
-		s.listeners.Wait()
-		s.sessions.wait.Wait()
-		s.relayPool.Close()
-		s.loop.Close()
-		s.feed.Wait()
-		s.done.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

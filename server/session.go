@@ -73,6 +73,7 @@ func newSession(srv *Server, id uint64, conn *clientConn) *session {
 	s.events = srv.loop.Add(s.turn)
 	s.out, s.created = newOutput(2, nil), time.Now()
 	s.outbox, s.subscriber = push.NewOutbox(receiver{s}), pubsub.NewSubscriber(receiver{s})
+	s.outbox.Fatal = srv.options.Fatal
 	s.subscriber.Clustered, s.listedOnly = s.clustered, !s.clustered
 	s.out.overLimit = s.overLimit
 	s.shouldFlush = func() bool { return len(s.out.Buf) >= flushBytes }
@@ -133,7 +134,7 @@ func (s *session) hangUp() {
 // killSoon is kill for callers that must not wait: ending millions of subscriptions takes seconds.
 func (s *session) killSoon() {
 	s.killed.Store(true)
-	go s.kill()
+	s.srv.done.Go(s.kill)
 }
 
 // sessions holds the connected sessions.

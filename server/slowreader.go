@@ -1,6 +1,10 @@
 package server
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
+)
 
 // slowReader is the state of a session whose client does not read its replies as fast as they are made.
 //
@@ -44,18 +48,20 @@ func (s *session) beforeWriteWait() {
 	defer s.slow.mu.Unlock()
 	if s.slow.writing && s.slow.stop == nil {
 		s.worker.Load().HandOff()
-		s.slow.stop = make(chan struct{})
-		go s.readAheadUntil(s.slow.stop)
+		stop := make(chan struct{})
+		s.slow.stop = stop
+		s.srv.done.Go(func() { s.readAheadUntil(stop) })
 	}
 }
 
 // readAheadUntil reads what the client sends until stop gets a value.
 func (s *session) readAheadUntil(stop <-chan struct{}) {
+	read := guard.Func(s.srv.options.Fatal, func() { s.conn.ReadAhead() }) // even after a panic, the session waits to send to stop
 	arrivals := s.events.Arrivals()
 	for {
 		select {
 		case <-arrivals:
-			s.conn.ReadAhead() // a client that has only closed its side of the connection still gets its replies
+			read() // a client that has only closed its side of the connection still gets its replies
 		case <-stop:
 			return
 		}

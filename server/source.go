@@ -18,6 +18,7 @@ func (s *Server) newMigrator() *migrator.Migrator {
 	return migrator.New(migrator.Config{
 		Machine:  s.machine,
 		Log:      s.log,
+		Fatal:    s.options.Fatal,
 		MaxItem:  s.settings.maxItem,
 		Settings: s.sourceSettings,
 		ShowLoad: s.ShowLoad,

@@ -21,6 +21,7 @@ func (s *Server) newController(c Cluster) *controller.Controller {
 		Cluster:         c,
 		Root:            s.machine,
 		Log:             s.log,
+		Fatal:           s.options.Fatal,
 		Map:             s.clusterMap,
 		Ready:           s.servesClients,
 		PeerUnready:     s.peerUnready,

@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 // others is the cluster as package peers sees it.
@@ -29,7 +31,9 @@ func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, err
 
 // HandleAsk answers a request of the server on another node, which Cluster.Ask has sent. The first byte says what it is about; by
 // default, subscriptions.
-func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
+func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (answer []byte, err error) {
+	err = errPanicked
+	defer guard.Recover(s.options.Fatal)
 	if len(request) > 0 {
 		switch rest := request[1:]; request[0] {
 		case askRemove:

@@ -23,6 +23,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/mover"
 )
 
@@ -121,6 +122,8 @@ type Config struct {
 	Name func(id string) string
 	// ClusterMode reports whether any node of the cluster has cluster-enabled. It may ask the others. nil stands for no.
 	ClusterMode func(ctx context.Context) bool
+	// Fatal gets a panic of a goroutine that the Controller has started; nil means that the panic goes on.
+	Fatal func(error)
 }
 
 // A Controller is the controller of one node. Its methods may be called from any goroutine.
@@ -204,6 +207,7 @@ func (c *Controller) CaughtUp() bool {
 func (c *Controller) Run(ctx context.Context) {
 	h := &host{Controller: c}
 	defer h.running.Wait()
+	defer guard.Recover(c.Fatal) // before the wait, which lasts until ctx ends
 	for _, number := range c.Cluster.StoredGroups() {
 		h.start(ctx, number, false)
 	}

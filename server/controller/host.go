@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/placement"
 )
 
@@ -26,7 +27,7 @@ type host struct {
 func (h *host) round(ctx context.Context) {
 	if !h.moverStarted {
 		h.moverStarted = true
-		h.running.Go(func() { h.rootMover.Run(ctx) })
+		h.running.Go(guard.Func(h.Fatal, func() { h.rootMover.Run(ctx) }))
 	}
 	m := h.Map()
 	h.dropping.note(h.Log, "a copy of a group cannot be deleted", h.dropCopies(m))
@@ -154,8 +155,8 @@ func (h *host) start(ctx context.Context, number int, create bool) {
 	h.mu.Lock()
 	h.copies[number] = hc
 	h.mu.Unlock()
-	h.running.Go(func() {
+	h.running.Go(guard.Func(h.Fatal, func() {
 		defer close(hc.done)
 		hc.run(ctx)
-	})
+	}))
 }

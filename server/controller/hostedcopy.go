@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/mover"
 )
 
@@ -48,6 +49,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 	}
 	var moving sync.WaitGroup
 	defer moving.Wait()
+	defer guard.Recover(hc.Fatal) // before the wait, which lasts until ctx ends
 	var p pace
 	var catchingUp, leading, leaving, passing problem
 	for led := false; ctx.Err() == nil; {
@@ -65,7 +67,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 		if g := hc.group(); g != nil && hc.Ready() {
 			if hc.mover.Load() == nil {
 				hc.mover.Store(hc.newMover(hc.number, hc.copy.Machine))
-				moving.Go(func() { hc.mover.Load().Run(ctx) })
+				moving.Go(guard.Func(hc.Fatal, func() { hc.mover.Load().Run(ctx) }))
 			}
 			if leads := hc.Cluster.Leads(hc.number); leads != led {
 				led = leads

@@ -65,14 +65,19 @@ func New(c Config) *Evictor {
 // much as memory may exceed its limit, and enough for several log entries.
 func (ev *Evictor) mostChosen() int64 { return max(256<<10, ev.c.Machine.MaxMemory()>>8) }
 
+// chooseForWrite calls choose with the time limit of a write. It also returns the fields bytes and progress as they are then.
+func (ev *Evictor) chooseForWrite(started time.Time) (enough bool, bytes int64, progress <-chan struct{}) {
+	ev.mu.Lock()
+	defer ev.mu.Unlock()
+	enough = ev.choose(started, ev.timeLimit())
+	return enough, ev.bytes, ev.progress
+}
+
 // MakeRoom chooses victims until memory is within its limit again. It returns false if evicting keys cannot achieve that. If it
 // takes longer than a write may wait, it returns true, and the goroutine of Run continues.
 func (ev *Evictor) MakeRoom(ctx context.Context) bool {
 	for started := time.Now(); ; {
-		ev.mu.Lock()
-		enough := ev.choose(started, ev.timeLimit())
-		bytes, progress := ev.bytes, ev.progress
-		ev.mu.Unlock()
+		enough, bytes, progress := ev.chooseForWrite(started)
 		switch {
 		case enough && bytes <= ev.mostChosen():
 			return true

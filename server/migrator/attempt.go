@@ -11,6 +11,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 const (
@@ -57,7 +58,7 @@ func (a *attempt) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer a.helpers.Wait()
 	defer cancel(nil)
-	a.helpers.Go(func() { cancel(a.watch(ctx)) })
+	a.helpers.Go(guard.Func(a.c.Fatal, func() { cancel(a.watch(ctx)) }))
 
 	err := a.follow(ctx, from)
 	var stop permanentError

@@ -64,6 +64,8 @@ type Config struct {
 	// Propose proposes an item, and waits until this node has applied it and written its reply to out. After an error, the item may be
 	// applied or not.
 	Propose func(ctx context.Context, item []byte, out reply.Sink) error
+	// Fatal gets a panic of a goroutine that the Migrator has started; nil means that the panic goes on.
+	Fatal func(error)
 }
 
 // A Migrator does the leader's work in a migration. Its methods may be called from any goroutine.

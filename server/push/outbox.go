@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
@@ -34,6 +35,9 @@ type Client interface {
 //
 // A session that waits, for example in BLPOP, has called Release. Then the goroutine that makes the reply calls Fence.
 type Outbox struct {
+	// Fatal gets a panic of a goroutine that the Outbox has started; nil means that the panic goes on. Set it before the first use.
+	Fatal func(error)
+
 	client Client
 	active atomic.Bool // see Enable
 
@@ -194,6 +198,7 @@ func (o *Outbox) startSending() {
 
 // send sends messages until there are none, or the session holds them.
 func (o *Outbox) send() {
+	defer guard.Recover(o.Fatal)
 	o.writing.Lock()
 	defer o.writing.Unlock()
 	for {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 const (
@@ -27,6 +29,9 @@ type Session interface {
 
 // A Host serves the connections of origins at a member. The zero Host is ready to use, from any goroutine.
 type Host struct {
+	// Fatal gets a panic of a goroutine that the Host has started; nil means that the panic goes on. Set it before the first use.
+	Fatal func(error)
+
 	// Snapshots opens a snapshot for an origin that takes a backup. If it is nil, such connections are closed.
 	Snapshots OpenFunc
 
@@ -99,7 +104,7 @@ func (h *Host) serveStream(o origin, conn net.Conn, start func(*Conn) Session) {
 		session = start(c)
 	}
 	var reader sync.WaitGroup
-	reader.Go(func() { c.read(session) })
+	reader.Go(guard.Func(h.Fatal, func() { c.read(session) }))
 	if session != nil {
 		session.Run()
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 const (
@@ -22,6 +24,9 @@ var errUnreachable = errors.New("no member of the group can be reached")
 
 // A Pool has the connections of an origin to other nodes. Its methods may be called from any goroutine.
 type Pool struct {
+	// Fatal gets a panic of a goroutine that the Pool has started; nil means that the panic goes on. Set it before the first use.
+	Fatal func(error)
+
 	dial     func(ctx context.Context, id string) (net.Conn, error)
 	interval time.Duration // of heartbeats
 	idleTime time.Duration
@@ -121,7 +126,7 @@ func (p *Pool) peer(id string) *peer {
 	m := &peer{id: id, token: rand.Uint64(), ready: make(chan struct{}), streams: map[*Stream]struct{}{}, usedAt: time.Now()}
 	m.ctx, m.cancel = context.WithCancel(p.ctx)
 	p.peers[id] = m
-	p.done.Go(func() { p.watch(m) })
+	p.done.Go(guard.Func(p.Fatal, func() { p.watch(m) }))
 	return m
 }
 
@@ -196,12 +201,12 @@ func (p *Pool) add(m *peer, conn net.Conn) *Stream {
 	}
 	s := newStream(m, conn)
 	m.streams[s] = struct{}{}
-	p.done.Go(func() {
+	p.done.Go(guard.Func(p.Fatal, func() {
 		s.read()
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		delete(m.streams, s)
-	})
+	}))
 	return s
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 // Settings are the parameters of a Hub that may change.
@@ -36,6 +38,9 @@ var (
 // Hub holds the backlog and the replicas of a node. Its methods may be called from any goroutine. It never calls its Node with its
 // mutex locked, so Append may be called under a lock that the Node needs.
 type Hub struct {
+	// Fatal gets a panic of a goroutine that the Hub has started; nil means that the panic goes on. Set it before the first use.
+	Fatal func(error)
+
 	node Node
 	dir  string
 	log  *slog.Logger
@@ -104,7 +109,7 @@ func (h *Hub) Attach(conn Conn, q Request) *Replica {
 		r.state = Online
 		h.counters.Partial++
 		id := publicID(h.backlog.id)
-		h.done.Go(func() { r.end(r.resume(id)) })
+		h.done.Go(guard.Func(h.Fatal, func() { r.end(r.resume(id)) }))
 		return r
 	}
 	h.counters.Full++
@@ -112,7 +117,7 @@ func (h *Hub) Attach(conn Conn, q Request) *Replica {
 		h.counters.PartialRefused++
 	}
 	h.joinExport(r)
-	h.done.Go(func() { r.end(r.synchronize(publicID)) })
+	h.done.Go(guard.Func(h.Fatal, func() { r.end(r.synchronize(publicID)) }))
 	return r
 }
 

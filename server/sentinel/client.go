@@ -47,6 +47,7 @@ func (c *client) run() {
 	context.AfterFunc(c.ctx, func() { _ = c.socket.Close() })
 	defer func() {
 		c.disconnect()
+		_ = c.socket.Close() // before Server.Close returns
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.unsubscribeAll()

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 // checkInterval is how often the publisher looks for members that have joined, failed or returned. It learns of a new leader at once.
@@ -39,7 +41,7 @@ func (p *publisher) openFeed(overflow func()) *feed {
 	if len(p.feeds) == 0 {
 		var ctx context.Context
 		ctx, p.stop = context.WithCancel(p.srv.ctx)
-		p.srv.running.Go(func() { p.watch(ctx, now) })
+		p.srv.running.Go(guard.Func(p.srv.options.Fatal, func() { p.watch(ctx, now) }))
 	}
 	p.feeds[f] = true
 	return f

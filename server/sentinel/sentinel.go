@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -68,6 +69,8 @@ type Options struct {
 	Port                         int
 	// Log is required.
 	Log *slog.Logger
+	// Fatal gets a panic of a goroutine that the Server has started; nil means that the panic goes on.
+	Fatal func(error)
 }
 
 // Limits of a connection. The commands of Sentinel are short, and by default anybody may send them.
@@ -119,10 +122,10 @@ func New(node Node, o Options) (*Server, error) {
 func (s *Server) Serve(conn net.Conn) {
 	c := newClient(s, conn, s.accepted.Add(1))
 	s.clients.Add(1)
-	s.running.Go(func() {
+	s.running.Go(guard.Func(s.options.Fatal, func() {
 		defer s.clients.Add(-1)
 		c.run()
-	})
+	}))
 }
 
 // Clients returns the number of open connections.

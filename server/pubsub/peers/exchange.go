@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 )
@@ -40,6 +41,9 @@ type Cluster interface {
 
 // Exchange exchanges subscriptions with the other nodes. New returns one. Its methods may be called from any goroutine.
 type Exchange struct {
+	// Fatal gets a panic of a goroutine that the Exchange has started; nil means that the panic goes on. Set it before the first use.
+	Fatal func(error)
+
 	hub     *pubsub.Hub
 	log     *slog.Logger
 	run     uint64                  // a random number, which tells the starts of this node apart
@@ -73,11 +77,12 @@ func New(hub *pubsub.Hub, log *slog.Logger) *Exchange {
 func (e *Exchange) Run(ctx context.Context, c Cluster) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
+	defer guard.Recover(e.Fatal) // before the wait, which lasts until ctx ends
 	for first := true; ; first = false {
 		for _, p := range e.list(c.Others()) {
 			own, end := context.WithCancel(ctx)
 			p.end = end
-			asking.Go(func() { e.ask(own, c, p) })
+			asking.Go(guard.Func(e.Fatal, func() { e.ask(own, c, p) }))
 		}
 		if first {
 			close(e.listed)

@@ -1,0 +1,113 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/server/internal/guard"
+)
+
+// This file ends a Server: by Close, or by a panic.
+//
+// Every goroutine that runs the server's code defers guard.Recover with Server.options.Fatal. After a panic nothing in the server can be
+// trusted. So its clients are disconnected before those who wait for the goroutine go on, and none gets a reply made of half a result.
+
+// abortWait is how long Close waits for goroutines after it has cancelled all that they wait for. They need that long only if they are stuck,
+// for example at a lock that a panic has left locked.
+const abortWait = 2 * time.Second
+
+// errPanicked is the result of work that a panic has cut short.
+var errPanicked = errors.New("the server has failed with a panic")
+
+// shutdown is the state of Close.
+type shutdown struct {
+	begin sync.Once
+	grace context.Context    // ends when nothing is finished for clients any more: with the context of Close, or with a panic
+	abort context.CancelFunc // ends grace
+	ended chan struct{}      // closed when all goroutines have ended
+}
+
+// prepareShutdown makes the contexts of a new server, and puts halt in front of Options.Fatal.
+func (s *Server) prepareShutdown() {
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.shutdown.grace, s.shutdown.abort = context.WithCancel(context.Background())
+	s.shutdown.ended = make(chan struct{})
+	if fatal := s.options.Fatal; fatal != nil {
+		var first sync.Once
+		s.options.Fatal = func(err error) {
+			first.Do(func() {
+				s.halt()
+				fatal(err)
+			})
+		}
+	}
+	s.done.fatal = s.options.Fatal
+}
+
+// halt stops serving after a panic. Unlike session.kill, it needs none of the locks that the panic may have left locked.
+func (s *Server) halt() {
+	s.stopping.Store(true)
+	s.listeners.Close()
+	for _, ss := range s.sessions.all() {
+		ss.ended.Store(true)
+		_ = ss.conn.socket().Close()
+		ss.deadline.Cancel()
+	}
+	s.shutdown.abort()
+	s.cancel()
+}
+
+// panicked reports a panic of the goroutine that owns the session, and ends the session in its place.
+func (s *session) panicked(err error) {
+	defer guard.Recover(s.srv.options.Fatal)
+	s.srv.options.Fatal(err)
+	s.closing = true
+	s.end()
+}
+
+// Close closes the listeners, ends all sessions, and waits for all goroutines. Commands that are being executed have a second to finish,
+// so that their clients get the replies; see closeClients.
+//
+// If ctx ends first, or has ended, Close disconnects the clients at once, and returns the error of ctx. It still waits for the goroutines,
+// but for two seconds at most. That limit also holds after a panic.
+func (s *Server) Close(ctx context.Context) error {
+	if ctx.Err() != nil {
+		s.shutdown.abort()
+	}
+	s.shutdown.begin.Do(func() { go s.shutDown() })
+	select {
+	case <-s.shutdown.ended:
+		return nil
+	case <-s.shutdown.grace.Done():
+	case <-ctx.Done():
+		s.shutdown.abort()
+	}
+	select {
+	case <-s.shutdown.ended:
+		return ctx.Err()
+	case <-time.After(abortWait):
+		return cmp.Or(ctx.Err(), errors.New("some goroutines of the server have not ended"))
+	}
+}
+
+// shutDown does the work of Close.
+func (s *Server) shutDown() {
+	defer guard.Recover(s.options.Fatal)
+	s.listeners.Close()
+	s.sentinel.close()
+	s.closeClients()
+	s.cancel()
+	for _, ss := range s.sessions.all() {
+		ss.kill()
+	}
+	s.listeners.Wait()
+	s.sessions.wait.Wait()
+	s.relayPool.Close()
+	s.loop.Close()
+	s.feed.Wait()
+	s.done.Wait()
+	close(s.shutdown.ended)
+}
