@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 	"os/signal"
@@ -14,96 +13,14 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/transfer"
-	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server"
-	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/resp/client"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-const (
-	// archiveTimeout is how long a node that shuts down waits for its archive.
-	archiveTimeout = 5 * time.Second
-	// passwordVariable is the environment variable that may hold a client's password, as for redis-cli.
-	passwordVariable = "REDISCLI_AUTH"
-)
-
-// nodeBackups are the backups, the archive and the dump.rdb of a node.
-type nodeBackups struct {
-	*backup.Service
-	dump *backup.Dump
-}
-
-var _ server.Backups = nodeBackups{}
-
-// newNodeBackups returns the backups of a node. srv is called only after Start.
-func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.Server, log *slog.Logger) nodeBackups {
-	warnOfSchedule(c, log.Warn)
-	service := backup.NewService(backup.Options{
-		BackupDir:  c.Get("backup-dir"),
-		ArchiveDir: c.Get("archive-dir"),
-		LastDue: func(now time.Time) time.Time {
-			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // its value has been checked
-			return schedule.Last(now)
-		},
-		KeepBackups:     func() int { return int(c.Int("backup-keep")) },
-		KeepArchive:     func() time.Duration { return time.Duration(c.Int("archive-keep")) * 24 * time.Hour },
-		CheckNotLoading: func() error { return machine.Source().CheckNotLoading() },
-		Map:             machine.ClusterMap,
-		OpenGroup: func(ctx context.Context, number int) (io.ReadCloser, int64, error) {
-			return srv().OpenGroupSnapshot(ctx, number)
-		},
-		Log: log,
-	})
-	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
-}
-
-// warnOfSchedule warns if the configuration sets a schedule for backups, but no directory.
-func warnOfSchedule(c *config.Config, warn func(text string, _ ...any)) {
-	if c.Given("backup-schedule") && c.Get("backup-schedule") != "" && c.Get("backup-dir") == "" {
-		warn("backup-schedule is set, but no backups are written: set backup-dir too")
-	}
-}
-
-// addTo sets the options with which the cluster reports new snapshots, and keeps entries for the archive.
-func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
-	o.OnSnapshot = b.dump.Update
-	if c.Get("archive-dir") != "" {
-		o.Archive = b.Service
-	}
-}
-
-// Status implements server.Backups.
-func (b nodeBackups) Status() server.BackupStatus {
-	s := b.Service.Status()
-	return server.BackupStatus{
-		DumpFile:      b.dump.State(),
-		BackupRunning: s.Backups.Running,
-		LastBackup:    s.Backups.Newest,
-		BackupErr:     s.Backups.Err,
-		Archived:      s.Archive.Last,
-		ArchiveGaps:   s.Archive.Gaps,
-		LastBase:      s.Bases.Newest,
-		ArchiveErr:    errors.Join(s.Archive.Err, s.Bases.Err),
-	}
-}
-
-// NoteSpread implements server.Backups.
-func (b nodeBackups) NoteSpread() {
-	b.dump.Withdraw()
-	b.WarnOfArchive()
-}
-
-// close archives the last entries.
-func (b nodeBackups) close(log *slog.Logger) {
-	ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
-	defer cancel()
-	if err := b.Close(ctx); err != nil {
-		log.Warn("the archive or a backup did not finish in time; the node goes on with them at its next start")
-	}
-}
+// passwordVariable is the environment variable that may hold a client's password, as for redis-cli.
+const passwordVariable = "REDISCLI_AUTH"
 
 // takeBackup fetches a backup from a node, and writes it to a file.
 func takeBackup(args []string) error {
@@ -143,7 +60,7 @@ func takeBackup(args []string) error {
 // download reads a backup from a node.
 type download struct {
 	user, password string
-	client         *client
+	client         *client.Conn
 	timeout        time.Duration // of each reply
 	piece          string        // received and not read yet
 }
@@ -157,8 +74,8 @@ func (d *download) run(addr string, tlsFlags *tlsFlags, path string) error {
 		err = d.connect(ctx, addr, tlsFlags)
 	}
 	if err == nil {
-		defer d.client.close()
-		context.AfterFunc(ctx, d.client.close)
+		defer func() { _ = d.client.Close() }()
+		context.AfterFunc(ctx, func() { _ = d.client.Close() })
 		err = d.save(path)
 	}
 	if err != nil && ctx.Err() != nil {
@@ -178,16 +95,16 @@ func (d *download) connect(ctx context.Context, addr string, tlsFlags *tlsFlags)
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, 10*time.Second))
 	defer cancel()
-	d.client, err = dialClient(ctx, addr, secure)
+	d.client, err = client.Dial(ctx, nil, addr, secure)
 	return err
 }
 
 // do sends a command, and waits for its reply within the timeout.
 func (d *download) do(words ...string) (any, error) {
-	if err := d.client.conn.SetDeadline(time.Now().Add(d.timeout)); err != nil {
+	if err := d.client.SetDeadline(time.Now().Add(d.timeout)); err != nil {
 		return nil, err
 	}
-	answer, err := d.client.do(words...)
+	answer, err := d.client.Do(words...)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // which must not look like the end of the backup
 		err = errors.New("the node closed the connection")
 	}
@@ -204,7 +121,7 @@ func (d *download) save(path string) error {
 	began := time.Now()
 	fmt.Fprintln(os.Stderr, "waiting for a snapshot of the node")
 	answer, err := d.do("RAFT", "BACKUP", "BEGIN")
-	switch refusal, _ := errors.AsType[replyError](err); {
+	switch refusal, _ := errors.AsType[client.Error](err); {
 	case strings.HasPrefix(string(refusal), "NOAUTH"):
 		return fmt.Errorf("%w Give the password with --pass, or in %s", err, passwordVariable)
 	case strings.HasPrefix(string(refusal), "ERR unknown command"):
@@ -214,7 +131,7 @@ func (d *download) save(path string) error {
 	}
 	size, ok := answer.(int64)
 	if !ok || size <= 0 {
-		return errAnswer
+		return client.ErrProtocol
 	}
 	data, stop := printProgress(io.LimitReader(d, size), size, "receiving")
 	info, err := backup.Write(path, data)

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // devNodesMost is the largest number of nodes that dev starts.
@@ -93,12 +95,12 @@ func devSpread(ctx context.Context, port, nodes int, out *prefixed) {
 	send := func(port int, words ...string) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
-		c, err := dialClient(ctx, "127.0.0.1:"+strconv.Itoa(port), nil)
+		c, err := client.Dial(ctx, nil, "127.0.0.1:"+strconv.Itoa(port), nil)
 		if err != nil {
 			return err
 		}
-		defer c.close()
-		_, err = c.do(words...)
+		defer func() { _ = c.Close() }()
+		_, err = c.Do(words...)
 		return err
 	}
 	for i := range nodes {
@@ -154,7 +156,7 @@ func devHTTP(i, first int, out *prefixed) []string {
 func startChild(name, program string, words []string, out *prefixed) (*child, error) {
 	c := &child{name: name, cmd: exec.Command(program, words...), gone: make(chan struct{})}
 	c.line = os.Args[0] + " " + strings.Join(words, " ") // the program need not be in PATH
-	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	c.cmd.SysProcAttr = childAttributes()
 	r, w := io.Pipe()
 	c.cmd.Stdout, c.cmd.Stderr = w, w
 	if err := c.cmd.Start(); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/server/config"
 )
@@ -83,8 +84,7 @@ func helpText() string {
 		wrap(w, 8, s.help)
 	}
 	fmt.Fprintln(w, "\nFlags:")
-	o := &options{config: config.New()}
-	flags := newFlags(o)
+	flags := cmdline.Flags()
 	for _, name := range []string{"help", "version", "check-config", "restore", "restore-skip-unsupported"} {
 		value, usage := pflag.UnquoteUsage(flags.Lookup(name))
 		fmt.Fprintln(w, strings.TrimRight("  --"+name+" "+value, " "))
@@ -92,7 +92,7 @@ func helpText() string {
 	}
 	fmt.Fprintln(w, "\nParameters, as flags or as lines of the file without the dashes:")
 	group := ""
-	for _, p := range o.config.Parameters() {
+	for _, p := range config.Parameters() {
 		if p.Group != group {
 			group = p.Group
 			fmt.Fprintf(w, "\n%s\n", group)

@@ -16,6 +16,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 )
 
 // manifest has the objects of docs/deploy/kubernetes.yaml.
@@ -92,11 +94,11 @@ func TestOperationsKubernetes(t *testing.T) {
 	if out, status := printed(t, append(args, "--check-config")...); status != 0 {
 		t.Fatalf("%q: %s", args, out)
 	}
-	o, err := parseArgs(args, func(string) string { return "" })
+	line, err := cmdline.Parse(args, func(string) string { return "" })
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec, c := m.set.Spec, o.config
+	spec, c := m.set.Spec, line.Node.Config
 	container := spec.Template.Spec.Containers[0]
 	ports := map[string]int64{}
 	for _, p := range container.Ports {
@@ -120,7 +122,7 @@ func TestOperationsKubernetes(t *testing.T) {
 		"the probes ask the HTTP port":        probes(container.LivenessProbe, "/healthz") && probes(container.ReadinessProbe, "/readyz"),
 		"a pod waits until it can be stopped": slices.Contains(container.Lifecycle.PreStop.Exec.Command, "--safe-to-stop"),
 		"a disruption leaves a majority":      2*m.budget.Spec.MaxUnavailable.IntValue() < int(*spec.Replicas),
-		"there is a password and a secret":    c.Get("requirepass") != "" && len(o.secret) > 0,
+		"there is a password and a secret":    c.Get("requirepass") != "" && c.Get("cluster-secret") != "",
 		"there is time to hand over the lead": *spec.Template.Spec.TerminationGracePeriodSeconds > c.Int("shutdown-timeout"),
 	} {
 		if !holds {

@@ -17,6 +17,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/server/resp/client"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -71,7 +73,7 @@ func (p *pinger) repeat(addr string, wait time.Duration) error {
 				return err
 			}
 		}
-		if text := oneLine(err.Error()); text != said {
+		if text := cmdline.OneLine(err.Error()); text != said {
 			said = text
 			fmt.Fprintln(os.Stderr, "waiting: "+text)
 		}
@@ -89,8 +91,8 @@ func (p *pinger) mayHaveOldPassword(addr string) bool {
 	if err != nil {
 		return true
 	}
-	defer c.close()
-	_, err = c.do("RAFT", "READY")
+	defer func() { _ = c.Close() }()
+	_, err = c.Do("RAFT", "READY")
 	return hasCode(err, "CLUSTERDOWN")
 }
 
@@ -102,21 +104,21 @@ func (p *pinger) attempt(addr string) error {
 	if err != nil {
 		return err
 	}
-	defer c.close()
+	defer func() { _ = c.Close() }()
 	if p.password != "" {
-		if _, err := c.do("AUTH", "default", p.password); err != nil {
+		if _, err := c.Do("AUTH", "default", p.password); err != nil {
 			return err
 		}
 	} else if p.safeToStop {
 		// The password only adds names to the reason. It may be another user's, so a refusal must not hide the answer.
-		_ = c.auth(os.Getenv(passwordVariable))
+		_ = c.Auth(os.Getenv(passwordVariable))
 	}
 	if p.ready || !p.safeToStop {
 		if err := probe(c, p.ready); err != nil || !p.safeToStop {
 			return err
 		}
 	}
-	if _, err = c.do("RAFT", "SAFETOSTOP"); err != nil && strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
+	if _, err = c.Do("RAFT", "SAFETOSTOP"); err != nil && strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
 		err = p.checkPrevious(ctx, c)
 	}
 	if isPasswordError(err) {
@@ -130,7 +132,7 @@ func (p *pinger) attempt(addr string) error {
 }
 
 // dial connects to the node at addr.
-func (p *pinger) dial(ctx context.Context, addr string) (*client, error) {
+func (p *pinger) dial(ctx context.Context, addr string) (*client.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
@@ -139,19 +141,19 @@ func (p *pinger) dial(ctx context.Context, addr string) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dialClient(ctx, addr, secure)
+	return client.Dial(ctx, nil, addr, secure)
 }
 
 // probe prints PONG if the node runs. With ready, it prints READY if the node can serve clients.
-func probe(c *client, ready bool) error {
+func probe(c *client.Conn, ready bool) error {
 	if ready {
-		if _, err := c.do("RAFT", "READY"); err != nil {
+		if _, err := c.Do("RAFT", "READY"); err != nil {
 			return fmt.Errorf("the node is not ready: %w", err)
 		}
 		fmt.Println("READY")
 		return nil
 	}
-	answer, err := c.do("PING")
+	answer, err := c.Do("PING")
 	switch {
 	case refusesClient(err):
 	case errors.Is(err, io.EOF):
@@ -159,7 +161,7 @@ func probe(c *client, ready bool) error {
 	case err != nil:
 		return err
 	case answer != "PONG":
-		return errAnswer
+		return client.ErrProtocol
 	}
 	fmt.Println("PONG")
 	return nil
@@ -171,7 +173,7 @@ func refusesClient(err error) bool { return hasCode(err, "NOAUTH", "DENIED", "CL
 
 // hasCode reports whether err is an error reply whose first word is one of codes.
 func hasCode(err error, codes ...string) bool {
-	var refusal replyError
+	var refusal client.Error
 	if !errors.As(err, &refusal) {
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // This file answers `ping --safe-to-stop` for a node of version 0.1, which does not know RAFT SAFETOSTOP. In an upgrade, each node that is to
@@ -29,12 +30,12 @@ type groupReport struct {
 }
 
 // checkPrevious returns nil if the node at the other end of c can be stopped.
-func (p *pinger) checkPrevious(ctx context.Context, c *client) error {
+func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
 	password := cmp.Or(p.password, os.Getenv(passwordVariable))
-	if err := c.auth(password); err != nil {
+	if err := c.Auth(password); err != nil {
 		return err
 	}
-	if _, err := c.do("RAFT", "READY"); err != nil { // an old cluster map may lack groups
+	if _, err := c.Do("RAFT", "READY"); err != nil { // an old cluster map may lack groups
 		return err
 	}
 	self, err := ownAddress(c)
@@ -96,8 +97,8 @@ func (p *pinger) askForGroups(ctx context.Context, addrs []string, password stri
 			if err != nil {
 				return
 			}
-			defer c.close()
-			if c.auth(password) != nil {
+			defer func() { _ = c.Close() }()
+			if c.Auth(password) != nil {
 				return
 			}
 			groups, _ := readGroups(c) // none after an error
@@ -111,24 +112,24 @@ func (p *pinger) askForGroups(ctx context.Context, addrs []string, password stri
 }
 
 // ownAddress returns the address for clients by which the cluster knows a node.
-func ownAddress(c *client) (string, error) {
-	status, err := c.do("RAFT", "STATUS")
+func ownAddress(c *client.Conn) (string, error) {
+	status, err := c.Do("RAFT", "STATUS")
 	if err != nil {
 		return "", err
 	}
-	members, err := c.do("RAFT", "MEMBERS")
+	members, err := c.Do("RAFT", "MEMBERS")
 	list, _ := members.([]any)
 	for _, m := range list {
 		if addr := replyField[string](m, "client_addr"); addr != "" && replyField[string](m, "id") == replyField[string](status, "node_id") {
 			return addr, nil
 		}
 	}
-	return "", cmp.Or(err, errAnswer)
+	return "", cmp.Or(err, client.ErrProtocol)
 }
 
 // readGroups returns the reply to RAFT GROUPS by the groups' numbers. It always has group 0.
-func readGroups(c *client) (map[int64]groupReport, error) {
-	answer, err := c.do("RAFT", "GROUPS")
+func readGroups(c *client.Conn) (map[int64]groupReport, error) {
+	answer, err := c.Do("RAFT", "GROUPS")
 	list, _ := answer.([]any)
 	groups := map[int64]groupReport{}
 	for _, g := range list {
@@ -137,7 +138,7 @@ func readGroups(c *client) (map[int64]groupReport, error) {
 			hasSlots: replyField[string](g, "slots")+replyField[string](g, "incoming") != ""}
 	}
 	if _, ok := groups[0]; !ok {
-		return nil, cmp.Or(err, errAnswer)
+		return nil, cmp.Or(err, client.ErrProtocol)
 	}
 	return groups, nil
 }

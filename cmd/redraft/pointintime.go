@@ -19,7 +19,9 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/node"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
@@ -97,19 +99,17 @@ func splitArgs(flags *pflag.FlagSet, args []string) (own, others []string) {
 }
 
 // nodeOptions reads the file and the flags of the new node.
-func (p *pointInTime) nodeOptions() (*options, error) {
-	o, err := parseArgs(p.nodeArgs, os.Getenv)
-	if errors.Is(err, syscall.EISDIR) {
-		return nil, fmt.Errorf("%w; each directory with backups or archives needs its own --from", err)
+func (p *pointInTime) nodeOptions() (node.Options, error) {
+	line, err := cmdline.Parse(p.nodeArgs, os.Getenv)
+	switch {
+	case errors.Is(err, syscall.EISDIR):
+		return node.Options{}, fmt.Errorf("%w; each directory with backups or archives needs its own --from", err)
+	case err != nil:
+		return node.Options{}, err
+	case line.Node.Restore != "" || line.Version || line.Check:
+		return node.Options{}, errors.New("--restore, --version and --check-config are not for this subcommand; --from names a backup")
 	}
-	if err != nil {
-		return nil, err
-	}
-	if o.restore != "" || o.version || o.check {
-		return nil, errors.New("--restore, --version and --check-config are not for this subcommand; --from names a backup")
-	}
-	o.addresses, err = findAddresses(o)
-	return o, err
+	return line.Node, nil
 }
 
 // run writes the old state to a snapshot in the data directory, and creates the cluster from that. Meanwhile the directory is
@@ -119,17 +119,22 @@ func (p *pointInTime) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	offline, err := newOffline(o)
+	if err != nil {
+		return err
+	}
+	defer offline.Close()
 	catalog, err := p.findCatalog(o)
 	if err != nil {
 		return err
 	}
 	var reached backup.Result
-	log := newLog(os.Stderr, slog.LevelInfo)
-	origin := cluster.Origin{Name: "the backups of cluster " + catalog.Cluster}
-	id, err := createOffline(ctx, o, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
-		path := filepath.Join(o.config.Get("dir"), "restore.tmp")
+	log := cmdline.NewLog(os.Stderr, slog.LevelInfo)
+	origin := "the backups of cluster " + catalog.Cluster
+	id, err := offline.Create(ctx, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
+		path := filepath.Join(o.Config.Get("dir"), "restore.tmp")
 		defer func() { _ = os.Remove(path) }() // it may not exist
-		if reached, err = p.replay(ctx, catalog, path); err != nil {
+		if reached, err = p.replay(ctx, o, catalog, path); err != nil {
 			return fmt.Errorf("no cluster was created: %v", err) // without %w, which would get advice about the data directory
 		}
 		runtime.GC() // the memory of the old state is free for the new one
@@ -143,15 +148,15 @@ func (p *pointInTime) run(ctx context.Context) error {
 		base = reached.Base.Path
 	}
 	fmt.Printf("Restored cluster %s up to entry %d of %s: %s, and %d entries.\nThis node is cluster %s now. %s", catalog.Cluster,
-		reached.Index, reached.Time.Format(backup.TimeLayout), base, reached.Index-reached.Base.Index, id, stepsAfterCreation(o))
+		reached.Index, reached.Time.Format(backup.TimeLayout), base, reached.Index-reached.Base.Index, id, stepsAfterCreation(o.Config))
 	return nil
 }
 
 // findCatalog finds the backups and archives.
-func (p *pointInTime) findCatalog(o *options) (*backup.Catalog, error) {
+func (p *pointInTime) findCatalog(o node.Options) (*backup.Catalog, error) {
 	from := p.from
 	if len(from) == 0 {
-		from = slices.DeleteFunc([]string{o.config.Get("backup-dir"), o.config.Get("archive-dir")}, func(dir string) bool { return dir == "" })
+		from = slices.DeleteFunc([]string{o.Config.Get("backup-dir"), o.Config.Get("archive-dir")}, func(dir string) bool { return dir == "" })
 	}
 	if len(from) == 0 {
 		return nil, errors.New("name the directories with backups and archives with --from")
@@ -160,19 +165,16 @@ func (p *pointInTime) findCatalog(o *options) (*backup.Catalog, error) {
 }
 
 // replay brings a temporary machine to the target state, and writes its snapshot to path.
-func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path string) (backup.Result, error) {
-	o, err := p.nodeOptions() // a second copy: the options of run would keep this server and its machine in memory
+func (p *pointInTime) replay(ctx context.Context, o node.Options, catalog *backup.Catalog, path string) (backup.Result, error) {
+	temporary, err := newOffline(o)
 	if err != nil {
 		return backup.Result{}, err
 	}
-	_, f, err := offlineOptions(o)
-	if err != nil {
-		return backup.Result{}, err
-	}
-	defer closeServer(f.log, f.server)
+	defer temporary.Close()
+	machine := temporary.Machine()
 	printed, stop := time.Now(), func() {}
 	defer func() { stop() }()
-	replay := backup.Replay{Catalog: catalog, Target: p.target, Machine: f.machine, Skip: o.skip,
+	replay := backup.Replay{Catalog: catalog, Target: p.target, Machine: machine, Skip: o.SkipEntries,
 		Reading: func(base backup.Info, r io.Reader, size int64) io.Reader {
 			fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
 			stop() // the base before this one was damaged
@@ -182,7 +184,7 @@ func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path 
 		Applied: func(index uint64) {
 			if now := time.Now(); now.Sub(printed) >= meter.Interval {
 				printed = now
-				fmt.Fprintf(os.Stderr, "applied entry %d of %s\n", index, time.UnixMilli(f.machine.Clock()).UTC().Format(backup.TimeLayout))
+				fmt.Fprintf(os.Stderr, "applied entry %d of %s\n", index, time.UnixMilli(machine.Clock()).UTC().Format(backup.TimeLayout))
 			}
 		},
 		Warn: func(err error) { fmt.Fprintln(os.Stderr, "warning: a file is damaged or cannot be read:", err) },
@@ -191,11 +193,11 @@ func (p *pointInTime) replay(ctx context.Context, catalog *backup.Catalog, path 
 	if err != nil {
 		return reached, err
 	}
-	if f.machine.Ownership().Owned != slots.All() {
+	if machine.Ownership().Owned != slots.All() {
 		return reached, fmt.Errorf("the cluster was spread at entry %d, and the archive has only group 0: choose a target before "+
 			"RAFT SPREAD, or load a backup with `redraft --restore FILE`", reached.Index)
 	}
-	return reached, writeSnapshot(f.machine, path)
+	return reached, writeSnapshot(machine, path)
 }
 
 // writeSnapshot writes a snapshot of a machine to a file. It does not sync it.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +8,15 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"os"
+	"time"
+
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// Timeouts of connections to the address of --pprof.
+const (
+	pprofHeaderTimeout = 10 * time.Second
+	pprofIdleTimeout   = 2 * time.Minute
 )
 
 // newProfiles returns a handler for Go's profiles at /debug/pprof/. It leaves out the command line, which may contain passwords.
@@ -21,31 +29,24 @@ func newProfiles() *http.ServeMux {
 	return profiles
 }
 
-// servePprof serves the profiles at addr, the value of --pprof, to everybody until stop is called. It does nothing if addr is empty.
-func servePprof(addr string, log *slog.Logger) (stop func(), err error) {
+// servePprof serves the profiles at addr, the value of --pprof, to everybody until the process ends. It does nothing if addr is empty.
+func servePprof(addr string, log *slog.Logger) error {
 	if addr == "" {
-		return func() {}, nil
+		return nil
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, fmt.Errorf("pprof: %w%s", err, advice(err, "--pprof"))
+		return fmt.Errorf("pprof: %w%s", err, config.Advice(err, "--pprof"))
 	}
 	profiles := newProfiles()
 	profiles.HandleFunc("/debug/pprof/cmdline", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, os.Args[0]) // tools want the name of the program; its flags may contain passwords
 	})
-	server := &http.Server{Handler: profiles, ReadHeaderTimeout: httpReadTimeout, IdleTimeout: httpIdleTimeout,
+	server := &http.Server{Handler: profiles, ReadHeaderTimeout: pprofHeaderTimeout, IdleTimeout: pprofIdleTimeout,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
-	ended := make(chan struct{})
 	go func() {
-		defer close(ended)
-		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("the address of --pprof accepts no more connections; restart the node to open it again", "error", err)
-		}
+		log.Error("the address of --pprof accepts no more connections; restart the node to open it again", "error", server.Serve(l))
 	}()
 	log.Info("profiles are served", "url", "http://"+l.Addr().String()+"/debug/pprof/")
-	return func() {
-		_ = server.Close()
-		<-ended // Serve closes the listener, which the next start in this process opens again
-	}, nil
+	return nil
 }

@@ -6,12 +6,17 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster"
+	"golang.org/x/sys/unix"
+
 	"github.com/redraftdb/redraft/cmd/redraft/daemon"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/server/config"
 )
 
@@ -46,32 +51,58 @@ func detach() error {
 // when the directory and all ports are open. After it the start counts as a success: a node may wait for other nodes for any time.
 const startTimeout = 3 * time.Second
 
-// notifyOfStart adds hooks to c that tell the notifier how the start goes. The caller calls stop before it closes the node.
-func notifyOfStart(c *cluster.Options, notifier *daemon.Notifier) (stop func()) {
-	timer := time.AfterFunc(time.Hour, notifier.Started)
-	timer.Stop() // OnBound starts it
-	c.OnBound = func(string) { timer.Reset(startTimeout) }
-	if find := c.Join; find != nil {
-		c.Join = func(ctx context.Context, ask cluster.AskFunc) (string, error) {
-			addr, err := find(ctx, ask)
-			if err != nil {
-				notifier.Waiting("waiting to reach its cluster: " + oneLine(err.Error()))
-			}
-			return addr, err
-		}
-	}
-	return func() { timer.Stop() }
+// untilSignal returns a context that ends with the first SIGTERM or SIGINT. The second one ends the process.
+func untilSignal() context.Context {
+	ctx, end := context.WithCancelCause(context.Background())
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
+	go func() {
+		end(errors.New("received " + unix.SignalName((<-signals).(syscall.Signal))))
+		<-signals
+		fmt.Fprintln(os.Stderr, "redraft: a second signal: ended at once")
+		os.Exit(1)
+	}()
+	return ctx
 }
 
-// writePidfile writes the id of this process to a file, and returns a function that removes the file. It does nothing if path
-// is empty. A failure is only a warning, as in Redis: the stock redis.conf names a path that only root can write.
-func writePidfile(path string, log *slog.Logger) (remove func()) {
-	if path == "" {
-		return func() {}
+// restartWith returns the function for node.Process.Exec. exec is syscall.Exec.
+func restartWith(exec func(program string, args, environment []string) error) func(cause error, join string) error {
+	return func(cause error, join string) error {
+		program, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(os.Stderr, "redraft: "+cmdline.OneLine(cause.Error())+"; this node restarts by itself")
+		args := slices.Clone(os.Args)
+		if join != "" {
+			args = append(args, "--join", join)
+		}
+		return exec(program, args, os.Environ())
 	}
-	if err := os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644); err != nil {
-		log.Warn("the node runs without a pidfile; set pidfile to a path that it can write", "error", err)
-		return func() {}
+}
+
+// pidfile is the file with the id of this process.
+type pidfile struct {
+	path    string // empty for none
+	log     *slog.Logger
+	written bool
+}
+
+// write writes the file. A failure is only a warning, as in Redis: the stock redis.conf names a path that only root can write.
+func (p *pidfile) write() {
+	if p.path == "" {
+		return
 	}
-	return func() { _ = os.Remove(path) }
+	if err := os.WriteFile(p.path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644); err != nil {
+		p.log.Warn("the node runs without a pidfile; set pidfile to a path that it can write", "error", err)
+		return
+	}
+	p.written = true
+}
+
+// remove removes the file if this process has written it, and no successor has replaced it since.
+func (p *pidfile) remove() {
+	if content, _ := os.ReadFile(p.path); p.written && string(content) == strconv.Itoa(os.Getpid())+"\n" {
+		_ = os.Remove(p.path)
+	}
 }

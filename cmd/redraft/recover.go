@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,40 +11,38 @@ import (
 	"text/tabwriter"
 
 	"github.com/redraftdb/redraft/cluster"
-	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/fsm/clustermap"
-	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node"
 )
 
 // recoverCluster makes a node a cluster of its own when a majority of the voters is lost for good. args are the flags with which the
 // node runs. First it shows what is left of the cluster. It changes nothing unless --force-new-cluster names the cluster.
 func recoverCluster(args []string) error {
-	o, err := parseArgs(args, os.Getenv)
+	line, err := cmdline.Parse(args, os.Getenv)
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
-	if o.help {
+	if line.Help {
 		fmt.Println("redraft recover: takes the flags with which the node runs; docs/recovery.md describes the steps")
 		return nil
 	}
-	if o.addresses, err = findAddresses(o); err != nil {
-		return fmt.Errorf("recover: %w", err)
-	}
-	confirmed := o.config.Get("force-new-cluster")
-	options, loader, err := offlineOptions(o)
+	confirmed := line.Node.Config.Get("force-new-cluster")
+	offline, err := newOffline(line.Node)
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
-	ctx := context.Background()
-	survey, err := cluster.TakeSurvey(ctx, options)
+	defer offline.Close()
+	survey, err := offline.Survey(context.Background())
 	if err != nil {
-		return fmt.Errorf("recover: %w", openError(ctx, ctx, err))
+		return fmt.Errorf("recover: %w", err)
 	}
 	fmt.Print(surveyText(survey))
 	if err := refuseRecovery(survey); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
-	advice, nextSteps := recoveryAdvice, stepsAfterCreation(o)
+	advice, nextSteps := recoveryAdvice, stepsAfterCreation(line.Node.Config)
 	if len(survey.Members) == 1 {
 		advice, nextSteps = onlyNodeAdvice, "Start it with its usual flags.\n"
 	}
@@ -57,14 +54,13 @@ func recoverCluster(args []string) error {
 	default:
 		return fmt.Errorf("recover: --force-new-cluster names cluster %s, and this node belongs to %s", confirmed, survey.ClusterID)
 	}
-	options.Join, options.ForceNewCluster = nil, confirmed
-	node, err := cluster.Open(ctx, options)
+	id, err := offline.Recover(context.Background(), confirmed)
 	if err != nil {
-		return fmt.Errorf("recover: %w", openError(ctx, ctx, err))
+		return fmt.Errorf("recover: %w", err)
 	}
-	fmt.Printf("\nThis node is cluster %s now. %s", node.ClusterID(), nextSteps)
-	fmt.Print(stepsForGroups(loader.machine.ClusterMap()))
-	return node.Close(ctx)
+	fmt.Printf("\nThis node is cluster %s now. %s", id, nextSteps)
+	fmt.Print(stepsForGroups(offline.Machine().ClusterMap()))
+	return nil
 }
 
 // stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. It is empty if there are none.
@@ -101,8 +97,8 @@ To do it, repeat this command with --force-new-cluster %s
 `
 
 // stepsAfterCreation is the last output of a command that has made this node a new cluster, which others are to join.
-func stepsAfterCreation(o *options) string {
-	if o.config.Int("bootstrap-expect") != 0 { // it needs --join, and never creates a cluster alone
+func stepsAfterCreation(c *config.Config) string {
+	if c.Int("bootstrap-expect") != 0 { // it needs --join, and never creates a cluster alone
 		return "Start it and the other nodes with their usual flags, the others with empty directories.\n"
 	}
 	return `Start it with its usual flags, without --join this time.
@@ -111,31 +107,10 @@ When they have joined, put --join back in this node's flags if it had it.
 `
 }
 
-// offlineOptions returns the options for a node that serves no clients, and a firstDataLoader for its machine. The server is needed
-// because scripts in the log ask it which commands there are.
-func offlineOptions(o *options) (cluster.Options, *firstDataLoader, error) {
-	machine := fsm.New()
-	log, level := newLog(os.Stderr, slog.LevelError), new(slog.LevelVar)
-	srv, err := server.New(server.Options{Machine: machine, Config: o.config, Log: log, LogLevel: level, Version: version,
-		RunID: randomHex(20), Shutdown: func(bool, bool) error { return nil }})
-	if err != nil {
-		return cluster.Options{}, nil, err
-	}
-	secure, err := o.config.TLS()
-	if err != nil {
-		return cluster.Options{}, nil, err
-	}
-	options := clusterOptions(o, machine, srv, log)
-	options.ForceNewCluster = ""
-	if o.config.Bool("tls-cluster") {
-		options.TLS = func() (accept, dial *tls.Config) { return secure.Nodes, secure.Connector }
-	}
-	j := newJoiner(o, nil)
-	if o.config.Bool("tls-replication") {
-		j.secure = func() *tls.Config { return secure.Connector }
-	}
-	options.Join = j.join(func(error) {})
-	return options, &firstDataLoader{o, machine, srv, log}, nil
+// newOffline returns the node.Offline of a command line. It logs only errors.
+func newOffline(o node.Options) (*node.Offline, error) {
+	o.Log, o.Process.Version = cmdline.NewLog(os.Stderr, slog.LevelError), version
+	return node.NewOffline(o)
 }
 
 // refuseRecovery returns an error if no new cluster is needed, or if another node has more data than this one.
@@ -176,7 +151,7 @@ func surveyText(s *cluster.Survey) string {
 			notes = append(notes, "no vote")
 		}
 		if m.Problem != "" {
-			notes = append(notes, oneLine(m.Problem))
+			notes = append(notes, cmdline.OneLine(m.Problem))
 		}
 		term, last := "?", "?"
 		if m.Last > 0 {

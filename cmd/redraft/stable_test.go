@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/policy"
 	"github.com/redraftdb/redraft/server/config"
 )
@@ -29,9 +30,10 @@ func TestStableFlags(t *testing.T) {
 			have = append(have, command+" --"+name+": default "+value)
 		}
 	}
-	newFlags(&options{config: config.New()}).VisitAll(func(f *pflag.Flag) {
+	parameters := config.New()
+	cmdline.Flags().VisitAll(func(f *pflag.Flag) {
 		value := f.DefValue
-		if _, ok := f.Value.(*parameterFlag); ok {
+		if _, ok := parameters.Lookup(f.Name); ok {
 			value = ""
 		}
 		add("redraft", f.Name, f.Shorthand, value)
@@ -65,7 +67,10 @@ func printed(t *testing.T, args ...string) (stdout string, status int) {
 	defer file.Close()
 	usual := os.Stdout
 	os.Stdout = file
-	status = dispatch(args)
+	if err := dispatch(args); err != nil {
+		t.Log(err)
+		status = 1
+	}
 	os.Stdout = usual
 	text, err := os.ReadFile(file.Name())
 	if err != nil {

@@ -7,33 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/redraftdb/redraft/cmd/redraft/console"
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 	"github.com/redraftdb/redraft/cmd/redraft/top"
-	"github.com/redraftdb/redraft/server"
-	"github.com/redraftdb/redraft/server/config"
 )
-
-// newConsole returns the handler of the web console. Its viewers are clients of srv.
-func newConsole(c *config.Config, srv *server.Server) http.Handler {
-	listener := console.NewPairListener()
-	if c.Int("http-port") != 0 {
-		srv.Serve(listener)
-	}
-	return console.New(console.Options{
-		Dial:          listener.Dial,
-		Mode:          func() string { return c.Get("http-console") },
-		HasNoPassword: srv.HasNoPassword,
-		HasPlainPort:  func() bool { return c.Int("port") != 0 },
-	})
-}
 
 // runTop shows a node and its cluster in the terminal.
 func runTop(args []string) error {

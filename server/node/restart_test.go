@@ -1,10 +1,8 @@
-package main
+package node
 
 import (
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +17,7 @@ type faultThatIsNoted struct{ faultOfRaft }
 
 func (faultThatIsNoted) AtOnce() bool { return true }
 
-// TestRestart: after an error that allows it, a node must restart itself with the same arguments. If it has run only for a short
+// TestRestart: after an error that allows it, a node must restart itself. If it has run only for a short
 // time, the error must also allow a restart at once.
 func TestRestart(t *testing.T) {
 	t.Parallel()
@@ -34,16 +32,17 @@ func TestRestart(t *testing.T) {
 		"fault at once": {fault, time.Second, false},
 		"noted fault":   {fmt.Errorf("ended: %w", faultThatIsNoted{}), time.Second, true},
 		"other error":   {other, time.Hour, false},
-		"shutdown":      {nil, time.Hour, false},
 	} {
 		started := false
-		left := restart(c.err, c.ran, func(program string, args, environment []string) error {
+		n := &Node{options: Options{}.withDefaults(), running: t.Context()}
+		if _, err := n.next(startPlan{}, outcome{err: c.err, ran: c.ran}); (err == nil) != c.starts {
+			t.Errorf("%s: within the process the result is %v, want a restart: %v", name, err, c.starts)
+		}
+		n.options.Process.Exec = func(error, string) error {
 			started = true
-			if own, _ := os.Executable(); program != own || !slices.Equal(args, os.Args) || !slices.Equal(environment, os.Environ()) {
-				t.Errorf("%s: the node starts %s with the arguments %q, want its own", name, program, args)
-			}
 			return errors.New("no exec in a test")
-		})
+		}
+		_, left := n.next(startPlan{}, outcome{err: c.err, ran: c.ran})
 		if asks := strings.Contains(fmt.Sprint(left), "start this node again"); asks != errors.As(c.err, new(interface{ StartAgain() bool })) {
 			t.Errorf("%s: the node ends with %q, want a request for a restart exactly if that helps", name, left)
 		}

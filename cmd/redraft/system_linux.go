@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package main
 
 import (
@@ -19,4 +21,9 @@ func raiseTimerSlack() {
 		// This fails in a program that is linked with cgo. Such a node is only slower.
 		_, _, _ = syscall.AllThreadsSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, uintptr(timerSlack.Nanoseconds()), 0)
 	}
+}
+
+// childAttributes gives a node of `redraft dev` its own process group, and makes the system stop it if its parent is killed.
+func childAttributes() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 }

@@ -1,8 +1,9 @@
-package main
+package httpport
 
 import (
 	"net/http"
 	"net/http/httptest"
+	"net/http/pprof"
 	"testing"
 
 	"github.com/redraftdb/redraft/server/config"
@@ -16,7 +17,7 @@ func TestPprofFromOtherMachine(t *testing.T) {
 		if err := c.Set("http-pprof", value); err != nil {
 			t.Fatal(err)
 		}
-		pprofHandler(c)(answer, httptest.NewRequest(http.MethodGet, path, nil)) // from 192.0.2.1
+		pprofHandler(c, http.HandlerFunc(pprof.Index))(answer, httptest.NewRequest(http.MethodGet, path, nil)) // from 192.0.2.1
 		if answer.Code != want {
 			t.Errorf("with http-pprof %s, another machine gets %d, want %d", value, answer.Code, want)
 		}

@@ -1,0 +1,13 @@
+//go:build !linux || portable
+
+package main
+
+import (
+	"syscall"
+)
+
+// raiseTimerSlack does nothing: only Linux has this setting.
+func raiseTimerSlack() {}
+
+// childAttributes gives a node of `redraft dev` its own process group. The node outlives a parent that is killed with SIGKILL.
+func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
