@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-var rewrite = flag.Bool("rewrite", false, "add the missing lines to testdata/stable/flags.txt; no line is ever removed")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/cli.md, and add the missing lines to testdata/stable/flags.txt")
 
 // TestStableFlags: the subcommands and all flags must stay, with their short forms and defaults. The defaults of the flags that are
 // parameters are left to TestStableParameters.
