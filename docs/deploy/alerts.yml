@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/monitoring.md says what to do for each alert, and alerts_test.yml has the tests.
+# Alert rules for Prometheus. docs/alerts.md says what to do for each alert, and alerts_test.yml has the tests.
 # Each cluster needs a job of its own, whose name begins with "redraft".
 groups:
   - name: redraft
