@@ -16,7 +16,7 @@ import (
 // value with a list or a sorted set, because Redis 7.0 does not serve blocked clients then.
 //
 // If several keys become ready at once, Redis serves them in the order in which they were created, redraft in the
-// order in which they were first written (docs/compatibility.md). The difference is visible only if a key is
+// order in which they were first written (docs/reference/differences.md). The difference is visible only if a key is
 // written, removed and created again. The test avoids such keys in two ways. Transactions satisfy keepsTypes. And
 // blocking commands that move elements are used only without transactions, and only move elements to keys with a
 // higher name, never back.

@@ -21,7 +21,8 @@ func dumpCommands() []*command.Spec {
 			Summary: "Return the serialized value of a key, for RESTORE here or in Redis", Flags: command.ReadOnly,
 			Tips: []string{"nondeterministic_output"}, Keys: command.OneKey(command.RO | command.Access), Handler: handler(dumpCommand),
 			Differs: "Strings are not compressed. The parameter `rdb-version` chooses the version of the payload. " +
-				"While it was [never set](../migration.md#what-a-version-leaves-out), that is 12 for a hash whose fields have deadlines, and otherwise 10."},
+				"While it was [never set](rdb-versions.md#what-a-version-leaves-out), that is 12 for a hash whose fields have deadlines, " +
+				"and otherwise 10."},
 		{Name: "restore", Usage: usage, Group: "generic", Since: "2.6.0", Complexity: cost,
 			Summary: "Create a key from a serialized value that DUMP returned, here or in Redis", Flags: flags, Categories: command.CatDangerous,
 			Keys: keys, Check: checker(checkRestore), Handler: handler(restoreCommand),

@@ -27,7 +27,7 @@ func commandPage(t *testing.T) string {
 
 All commands, with their arguments in the notation of Redis' documentation, the version of Redis that introduced them ("redraft" for
 redraft's own), and how they differ from Redis 7.0.15. Differences that concern several commands are in
-[compatibility](../compatibility.md).
+[the list of differences](differences.md).
 
 This page is generated from the table in the program: ` + "`go test ./server -run CommandPage -rewrite`" + `.
 `)

@@ -144,7 +144,7 @@ const errDenied = "DENIED Redis is running in protected mode because protected m
 
 // These are the errors of the cluster. CLUSTERDOWN and TRYAGAIN guarantee that the command was not and will not be applied.
 // UNCERTAIN is the only reply to a write that guarantees nothing; clients do not retry by themselves after this prefix.
-// docs/consistency.md has the table.
+// docs/errors.md has the table.
 const (
 	errRemoved        = "CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied"
 	errNoLeader       = "CLUSTERDOWN the cluster has no leader that this node can reach; the command was not applied"

@@ -3,7 +3,7 @@
 // whose directory was emptied.
 //
 // The package is the part of the node that asks the leader, before it starts Raft. The leader's part is memberRequests in package
-// cluster. docs/recovery.md is for operators.
+// cluster. docs/damaged-node.md and docs/recovery.md are for operators.
 //
 // Raft relies on each voter to keep what it has acknowledged. A voter that has lost it, and votes all the same, loses writes:
 //

@@ -48,7 +48,7 @@ library_licenses() {
 # build_tree installs the program for $arch into $tree, as `make install` does, and adds the documents.
 build_tree() {
 	GOOS=linux GOARCH=$arch make --no-print-directory install VERSION="$version" BIN="$work/$arch/redraft" DESTDIR= PREFIX="$tree"
-	install -m 644 LICENSE README.md docs/changelog.md docs/tutorial.md "$work/library-licenses.txt" "$tree"
+	install -m 644 LICENSE README.md docs/changelog.md docs/install.md docs/troubleshooting.md docs/tutorial.md "$work/library-licenses.txt" "$tree"
 }
 
 build_archive() {
@@ -63,7 +63,7 @@ build_package() {
 	install -D -m 644 docs/deploy/redraft@.service "$root/lib/systemd/system/redraft@.service"
 	cat LICENSE "$work/library-licenses.txt" >"$doc/copyright"
 	gzip -9n <docs/changelog.md >"$doc/changelog.gz"
-	install -m 644 docs/tutorial.md "$doc"
+	install -m 644 docs/install.md docs/troubleshooting.md docs/tutorial.md "$doc"
 	install -m 755 docs/deploy/debian/postinst docs/deploy/debian/prerm docs/deploy/debian/postrm "$root/DEBIAN"
 	(cd "$root" && find lib usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
 	kib=$(find "$root/lib" "$root/usr" -type f -printf '%s\n' | awk '{ n += int(($1 + 1023) / 1024) } END { print n }')

@@ -1,4 +1,4 @@
-// Package consistency names the levels of consistency that a read can have. docs/consistency.md says what each level promises.
+// Package consistency names the levels of consistency that a read can have. docs/reads.md says what each level promises.
 package consistency
 
 import (

@@ -42,7 +42,7 @@ func NewNamespaces(ids []string, rate string) (*Namespaces, error) {
 const (
 	bridgeSetup = `link set lo up
 link add bridge type bridge
-addr add 10.0.0.254/24 dev bridge
+addr add 192.0.2.254/24 dev bridge
 link set bridge up
 `
 	filterSetup = `table bridge faults {
@@ -85,7 +85,7 @@ func (n *Namespaces) connect(i int, id, rate string) error {
 	if err != nil {
 		return err
 	}
-	n.nodes[id], n.hosts[id] = t, "10.0.0."+strconv.Itoa(i+1)
+	n.nodes[id], n.hosts[id] = t, "192.0.2."+strconv.Itoa(i+1)
 	port := "port" + strconv.Itoa(i+1)
 	err = n.bridge.run(fmt.Sprintf("link add %s type veth peer name eth0 netns %d\nlink set %s master bridge up\n", port, t.id, port),
 		"ip", "-batch", "-")

@@ -1,6 +1,6 @@
 // Package metrics serves the metrics of a node in the format of Prometheus.
 //
-// Each metric is declared once, in table.go or groups.go. The list in docs/monitoring.md is generated from there.
+// Each metric is declared once, in table.go or groups.go. The list in docs/reference/metrics.md is generated from there.
 //
 // A scrape takes one sample of what the server and the cluster count anyway, and each metric reads its value from the sample. So commands
 // do no work for the metrics. Only four histograms about the log get their values earlier: the cluster adds them for each entry.

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server"
 )
 
-// table returns all metrics, in the order of docs/monitoring.md. It creates the histograms of o.
+// table returns all metrics, in the order of docs/reference/metrics.md. It creates the histograms of o.
 func table(o *observed) []section {
 	attached := func(s *sample) bool { return s.attached }
 	return []section{

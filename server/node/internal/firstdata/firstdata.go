@@ -33,7 +33,7 @@ func Items(c *config.Config, srv *server.Server) [][]byte {
 }
 
 // Loader decides whether a node creates its cluster from files, and loads them. The files are those that --restore names, or
-// dbfilename in the data directory. docs/migration.md has the rules.
+// dbfilename in the data directory. docs/reference/startup.md has the rules.
 type Loader struct {
 	options *setup.Options
 	machine *fsm.Machine

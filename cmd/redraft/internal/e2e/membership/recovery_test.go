@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestLostData: nodes that have lost files must recover their data if they are started as docs/recovery.md describes.
+// TestLostData: nodes that have lost files must recover their data if they are started as docs/damaged-node.md describes.
 func TestLostData(t *testing.T) { harness.Processes(t, testLostData) }
 
 func testLostData(t *harness.T) {

@@ -36,6 +36,7 @@ func testMetricNames(t *harness.T) {
 	names := regexp.MustCompile(`\b(redraft|process|go)_[a-z_]+`)
 	for file, least := range map[string]int{
 		"docs/deploy/alerts.yml": 15, "docs/deploy/grafana.json": 40, "docs/reference/metrics.md": 60, "docs/monitoring.md": 1,
+		"docs/alerts.md": 1,
 	} {
 		found := names.FindAllString(t.ReadRepository(file), -1)
 		if len(found) < least {
@@ -69,10 +70,10 @@ func TestAlertRules(t *testing.T) { harness.Processes(t, testAlertRules) }
 
 func testAlertRules(t *harness.T) {
 	const deploy = harness.Repository + "/docs/deploy/"
-	tests, page := t.ReadRepository("docs/deploy/alerts_test.yml"), t.ReadRepository("docs/monitoring.md")
+	tests, page := t.ReadRepository("docs/deploy/alerts_test.yml"), t.ReadRepository("docs/alerts.md")
 	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(t.ReadRepository("docs/deploy/alerts.yml"), -1) {
 		if !strings.Contains(tests, `alertname="`+m[1]+`"`) || !strings.Contains(page, "\n| "+m[1]+" |") {
-			t.Errorf("the alert %s needs a test in alerts_test.yml and a line in monitoring.md", m[1])
+			t.Errorf("the alert %s needs a test in alerts_test.yml and a line in alerts.md", m[1])
 		}
 	}
 	promtool(t, "", "check", "config", deploy+"prometheus.yml")

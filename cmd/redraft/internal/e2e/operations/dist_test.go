@@ -62,8 +62,8 @@ func testOperationsDist(t *harness.T) {
 func checkArchive(h *host, dist, name, arch string) {
 	h.t.Helper()
 	archive := filepath.Join(dist, name+".tar.gz")
-	want := "LICENSE README.md bin/redraft changelog.md library-licenses.txt share/redraft/install_server.sh share/redraft/redraft.conf " +
-		"share/redraft/redraft@.service tutorial.md"
+	want := "LICENSE README.md bin/redraft changelog.md install.md library-licenses.txt share/redraft/install_server.sh " +
+		"share/redraft/redraft.conf share/redraft/redraft@.service troubleshooting.md tutorial.md"
 	if got := strings.Join(strings.Fields(h.must("tar -tf "+archive+" | grep -v '/$' | sed 's|^"+name+"/||'")), " "); got != want {
 		h.t.Errorf("%s has %s, want %s", archive, got, want)
 	}

@@ -14,21 +14,27 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-const handbook = "docs/operations.md"
+// handbookSteps returns all blocks of the handbook: the guides whose commands operate the cluster of the tutorial.
+func handbookSteps(t *harness.T) (steps []pageStep) {
+	for _, name := range []string{"operations", "load-balancer", "membership", "upgrading", "backups", "disk-space", "recovery"} {
+		steps = append(steps, pageSteps(t, "docs/"+name+".md", "")...)
+	}
+	return steps
+}
 
-// handbookReader follows docs/operations.md on four hosts.
+// handbookReader follows the handbook on four hosts.
 type handbookReader struct {
 	t         *harness.T
 	hosts     []*host
 	clusterID string          // stands for CLUSTER-ID on the page
-	followed  map[string]bool // by heading
+	followed  map[string]bool // by page and heading
 }
 
 // follow runs the commands of some sections.
-func (r *handbookReader) follow(headings ...string) {
+func (r *handbookReader) follow(page string, headings ...string) {
 	r.t.Helper()
-	for _, s := range pageSteps(r.t, handbook, headings...) {
-		r.followed[s.heading] = true
+	for _, s := range pageSteps(r.t, page, headings...) {
+		r.followed[s.page+s.heading] = true
 		s.script = "export REDISCLI_AUTH=PASSWORD\n" + strings.ReplaceAll(s.script, "CLUSTER-ID", r.clusterID)
 		s.runOn(r.t, r.hosts)
 	}
@@ -51,7 +57,7 @@ func (r *handbookReader) awaitMembers(n int) {
 	})
 }
 
-// TestOperationsHandbook runs every block of docs/operations.md. Between the sections it causes the trouble that they are about.
+// TestOperationsHandbook runs every block of the handbook. Between the sections it causes the trouble that they are about.
 func TestOperationsHandbook(t *testing.T) { harness.Processes(t, testOperationsHandbook) }
 
 func testOperationsHandbook(t *harness.T) {
@@ -62,30 +68,36 @@ func testOperationsHandbook(t *harness.T) {
 	for _, h := range r.hosts { // they share bin/, so only the first `make` has work to do
 		h.must("mkdir -p bin /var/lib/redraft; mount --bind " + bin + " bin; mount -t tmpfs -o size=160m,mode=755 disk /var/lib/redraft")
 	}
-	r.follow("Install")
-	r.follow("Configure and secure", "Watch", "Find the leader", "Put HAProxy in front", "Add a node")
+	r.follow("docs/tutorial.md", "1.")
+	for _, s := range pageSteps(t, "docs/tutorial.md", "2.", "3.", "4.") {
+		s.runOn(t, r.hosts[:3])
+	}
+	r.follow("docs/operations.md", "Find the leader", "Change a parameter", "Restart", "Watch")
+	r.follow("docs/load-balancer.md", "Use the leader")
+	r.follow("docs/membership.md", "Add a node")
 	r.awaitMembers(4)
-	r.follow("Remove a node")
+	r.follow("docs/membership.md", "Remove a node")
 	r.awaitMembers(3)
 
-	old := regexp.MustCompile(`raft_node_id:(\w+)`).FindStringSubmatch(r.cli("-h 10.0.0.3 INFO raft"))[1]
-	r.follow("Replace a node")
+	old := regexp.MustCompile(`raft_node_id:(\w+)`).FindStringSubmatch(r.cli("-h 192.0.2.3 INFO raft"))[1]
+	r.follow("docs/membership.md", "Replace a node")
 	r.awaitMembers(3)
 	if members := r.cli("RAFT MEMBERS"); strings.Contains(members, old) {
 		t.Errorf("the replaced node %s is still a member:\n%s", old, members)
 	}
-	r.follow("Restart", "Upgrade", "Back up")
+	r.follow("docs/upgrading.md", "Upgrade each node")
+	r.follow("docs/backups.md", "Take a backup")
 	r.cli("-e FLUSHALL")
-	r.follow("Restore")
+	r.follow("docs/backups.md", "Restore a backup")
 
 	r.fillDisks()
-	r.follow("Survive a full disk")
+	r.follow("docs/disk-space.md", "What to do")
 	r.loseMajority()
-	r.follow("Survive a lost majority")
+	r.follow("docs/recovery.md", "Too few voters are left")
 	r.awaitMembers(3)
-	for _, s := range pageSteps(t, handbook, "") {
-		if !r.followed[s.heading] {
-			t.Errorf("the test does not follow the section %q", s.heading)
+	for _, s := range handbookSteps(t) {
+		if !r.followed[s.page+s.heading] {
+			t.Errorf("the test does not follow the section %q of %s", s.heading, s.page)
 		}
 	}
 }
@@ -112,7 +124,7 @@ func (r *handbookReader) loseMajority() {
 // startHAProxy starts HAProxy with the configuration of the handbook, in front of three nodes on this machine.
 func startHAProxy(t *harness.T, nodes []*harness.Node) *harness.Node {
 	t.Helper()
-	_, text, _ := strings.Cut(pageSteps(t, handbook, "Put HAProxy in front")[0].script, "<<'EOF'\n")
+	_, text, _ := strings.Cut(pageSteps(t, "docs/load-balancer.md", "Use the leader")[0].script, "<<'EOF'\n")
 	text, _, _ = strings.Cut(text, "    server ")
 	addr, file := "127.0.0.1:"+t.FreePort(), filepath.Join(t.TempDir(), "haproxy.cfg")
 	text = strings.Replace(text, ":6380", addr, 1)

@@ -25,7 +25,7 @@ type host struct {
 	source string // the absolute path of the repository
 }
 
-// newHosts starts n hosts, with the addresses 10.0.0.1, 10.0.0.2 and so on. It skips the test without root.
+// newHosts starts n hosts, with the addresses 192.0.2.1, 192.0.2.2 and so on. It skips the test without root.
 func newHosts(t *harness.T, n int) []*host {
 	t.Helper()
 	harness.RequirePrograms(t, "nsenter", "setpriv", "runuser", "useradd", "/usr/bin/python3", "systemd-analyze", "redis-cli")

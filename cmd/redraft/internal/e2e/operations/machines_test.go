@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -25,7 +24,7 @@ type machine struct {
 	id      string
 }
 
-// newMachines connects n machines, with the addresses 10.0.0.1, 10.0.0.2 and so on. The clients of the test are on another one. It
+// newMachines connects n machines, with the addresses 192.0.2.1, 192.0.2.2 and so on. The clients of the test are on another one. It
 // skips the test if that is not permitted.
 func newMachines(t *harness.T, n int) []*machine {
 	t.Helper()
@@ -73,16 +72,16 @@ func newMachineNode(t *harness.T, m *machine, command string) *harness.Node {
 	return &harness.Node{T: t, Name: name, Args: args, On: m, Addr: net.JoinHostPort(m.host(), "6379"), Log: filepath.Join(dir, "log")}
 }
 
-// TestSeveralMachines runs the commands of README.md for several machines, once as they are, and once without a password, so that
+// TestSeveralMachines uses the flags of docs/tutorial.md on three machines, once as they are, and once without a password, so that
 // protected mode refuses clients from other machines. The nodes that join are started first: they have to wait. No node may log an
 // error.
 func TestSeveralMachines(t *testing.T) { harness.Processes(t, testSeveralMachines) }
 
 func testSeveralMachines(t *harness.T) {
 	harness.RequirePrograms(t, "openssl")
-	commands := regexp.MustCompile(`(?m)^    (redraft --dir data --cluster-secret-file .*)$`).FindAllStringSubmatch(t.ReadRepository("README.md"), -1)
+	commands := pageCommands(t, "docs/tutorial.md", "### With flags instead of a file")
 	if len(commands) != 3 {
-		t.Fatalf("README.md has %d commands for several machines, want 3", len(commands))
+		t.Fatalf("docs/tutorial.md has %d commands for several machines, want 3", len(commands))
 	}
 	for _, password := range []string{"PASSWORD", ""} {
 		t.Run("password "+password, func(t *harness.T) {
@@ -90,7 +89,7 @@ func testSeveralMachines(t *harness.T) {
 			secret, _, _ := t.Execute(nil, "openssl", "rand", "-hex", "32")
 			var nodes []*harness.Node
 			for i, m := range machines {
-				command := commands[i][1]
+				command := commands[i]
 				if password == "" {
 					command = strings.Replace(command, " --requirepass PASSWORD", "", 1)
 				}
@@ -145,12 +144,12 @@ func checkClients(t *harness.T, nodes []*harness.Node, password string) {
 	}
 }
 
-// TestNewAddresses runs the commands of docs/recovery.md for nodes that have new addresses: three nodes move to other machines.
+// TestNewAddresses runs the commands of docs/membership.md for nodes that have new addresses: three nodes move to other machines.
 func TestNewAddresses(t *testing.T) { harness.Processes(t, testNewAddresses) }
 
 func testNewAddresses(t *harness.T) {
 	harness.ChangesAddresses(t)
-	commands := pageCommands(t, "docs/recovery.md", "## All nodes have new addresses")
+	commands := pageCommands(t, "docs/membership.md", "## All nodes have new addresses")
 	if len(commands) != 3 {
 		t.Fatalf("the section has the commands %q, want 3", commands)
 	}

@@ -36,12 +36,12 @@ func pageCommands(t *harness.T, page, heading string) []string {
 	return commands
 }
 
-// TestHealthPage runs the commands of docs/recovery.md that say whether a node is healthy: on one that is, on one that was removed,
+// TestHealthPage runs the commands of docs/monitoring.md that say whether a node is healthy: on one that is, on one that was removed,
 // and on one that is left alone.
 func TestHealthPage(t *testing.T) { harness.Processes(t, testHealthPage) }
 
 func testHealthPage(t *harness.T) {
-	commands := pageCommands(t, "docs/recovery.md", "## Is a node healthy?")
+	commands := pageCommands(t, "docs/monitoring.md", "## Is a node healthy?")
 	if len(commands) != 2 {
 		t.Fatalf("the section has the commands %q, want 2", commands)
 	}
@@ -91,9 +91,10 @@ func testHealthPage(t *harness.T) {
 func TestRecoverPage(t *testing.T) { harness.Processes(t, testRecoverPage) }
 
 func testRecoverPage(t *harness.T) {
-	commands := pageCommands(t, "docs/recovery.md", "## Too few voters are left")
-	if len(commands) != 4 {
-		t.Fatalf("the section has the commands %q, want 4", commands)
+	const file = "/etc/redraft/6379.conf"
+	commands := regexp.MustCompile("redraft recover "+file+".*").FindAllString(t.ReadRepository("docs/recovery.md"), -1)
+	if len(commands) != 2 {
+		t.Fatalf("the page has the commands %q, want 2", commands)
 	}
 	nodes := t.StartCluster(4)
 	best, behind := nodes[0], nodes[3]
@@ -105,8 +106,8 @@ func testRecoverPage(t *harness.T) {
 	nodes[harness.Leader(t, nodes[:3])].Must("SET", "a", "1")
 	run := func(i int, p *harness.Node) (out, errs string, status int) {
 		t.Helper()
-		command := strings.Replace(commands[i], "--port 7001 --dir node1", strings.Join(p.Args, " "), 1)
-		command = strings.Replace(command, "7399413b6d79e298b3deecf3d5a3f7785b0a1664", id, 1)
+		command := strings.Replace(commands[i], file, strings.Join(p.Args, " "), 1)
+		command = strings.Replace(command, "CLUSTER-ID", id, 1)
 		return t.Execute(nil, t.Program(), strings.Fields(command)[1:]...)
 	}
 	if out, errs, status := run(0, behind); status != 1 || !strings.Contains(errs, "a majority of the voters is left") {
@@ -134,14 +135,11 @@ func testRecoverPage(t *harness.T) {
 	if !strings.Contains(out, "put --join back") {
 		t.Errorf("the output does not say to put --join back:\n%s", out)
 	}
-	if want := "redraft --port 7001 --dir node1"; commands[2] != want {
-		t.Fatalf("the third command is %q, want %q", commands[2], want)
-	}
 	best.Start().Ready()
 	if got := best.Must("GET", "a"); got != "1" {
 		t.Errorf("a = %v in the new cluster, want 1", got)
 	}
-	next := t.NewNode("next", strings.Fields(strings.Replace(commands[3], "127.0.0.1:7001", best.Addr, 1))[5:]...).Start().Ready()
+	next := t.NewNode("next", "--join", best.Addr).Start().Ready()
 	harness.AwaitVoters(t, next, 2)
 	best.Stop()
 	best.Args = append(best.Args, "--join", next.Addr)
@@ -209,6 +207,8 @@ func testConsoleViewer(t *harness.T) {
 		p.Must(words...)
 		harness.ExpectConsolePage(t, home+"keys?key="+words[1], 200, ">v")
 	}
+	p.Must("RAFT", "SPREAD")
+	harness.ExpectConsolePage(t, home, 200, `id="groups"`)
 	if refused := p.Must("ACL", "LOG"); fmt.Sprint(refused) != "[]" {
 		t.Errorf("the node has refused commands: %v", refused)
 	}
@@ -231,18 +231,16 @@ func TestPagesAskBeforeStops(t *testing.T) { harness.Processes(t, testPagesAskBe
 
 func testPagesAskBeforeStops(t *harness.T) {
 	// In these sections there is no majority to keep: all nodes stop, the node is alone, or the majority is lost.
-	exempt := []string{"Restore", "Survive a lost majority", "4. Restart"}
+	exempt := []string{"Restore a backup", "Too few voters are left", "4. Restart"}
 	stop := regexp.MustCompile(`(?m)^.*(systemctl (stop|restart|kill)|docker-compose rm --stop|kubectl delete|SHUTDOWN).*$`)
 	check := func(page, script string) {
 		if line := stop.FindString(script); line != "" && !regexp.MustCompile(`ping .*--safe-to-stop.* && `).MatchString(line) {
 			t.Errorf("%s does not wait for --safe-to-stop: %s", page, line)
 		}
 	}
-	for _, page := range []string{handbook, "docs/tutorial.md"} {
-		for _, s := range pageSteps(t, page, "") {
-			if !slices.Contains(exempt, s.heading) {
-				check(page, s.script)
-			}
+	for _, s := range append(handbookSteps(t), pageSteps(t, "docs/tutorial.md", "")...) {
+		if !slices.Contains(exempt, s.heading) {
+			check(s.page, s.script)
 		}
 	}
 	for _, page := range []string{"docs/sharding.md", "docs/containers.md"} {

@@ -94,9 +94,9 @@ func testOperationsReadme(t *harness.T) {
 	await("redis-cli -p 7001 GET greeting", "welcome")
 
 	h.must("sudo make install")
-	h.must(strings.Join(pageCommands(t, "README.md", "## Administration"), "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader",
-		"TRANSFER")
+	everyday := pageCommands(t, "docs/operations.md", "## Commands to remember")
+	h.must(strings.Join(everyday, "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader", "TRANSFER")
 
-	h.must(pageCommands(t, "README.md", "## Other ways to start")[0] + " >/run/run.log 2>&1 &")
+	h.must("(" + pageCommands(t, "README.md", "## Run one node, or the tests")[0] + "\n) >/run/run.log 2>&1 &")
 	await("redis-cli PING", "PONG")
 }

@@ -14,18 +14,18 @@ import (
 	"github.com/redraftdb/redraft/server/identity"
 )
 
-// TestSecurityPage runs the commands that docs/security.md contains.
+// TestSecurityPage runs the commands that docs/tls.md contains.
 func TestSecurityPage(t *testing.T) { harness.Processes(t, testSecurityPage) }
 
 func testSecurityPage(t *harness.T) {
 	harness.RequirePrograms(t, "openssl", "redis-cli")
-	page := t.ReadRepository("docs/security.md")
+	page := t.ReadRepository("docs/tls.md")
 	blocks := map[string][]string{}
 	for _, m := range regexp.MustCompile("(?s)```(sh|conf)\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		blocks[m[1]] = append(blocks[m[1]], m[2])
 	}
 	if len(blocks["sh"]) != 2 || len(blocks["conf"]) != 1 {
-		t.Fatalf("docs/security.md has %d blocks of commands and %d of configuration, want 2 and 1", len(blocks["sh"]), len(blocks["conf"]))
+		t.Fatalf("docs/tls.md has %d blocks of commands and %d of configuration, want 2 and 1", len(blocks["sh"]), len(blocks["conf"]))
 	}
 	dir := t.TempDir()
 	inDir := func(script string) string {

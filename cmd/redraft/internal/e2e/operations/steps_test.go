@@ -13,6 +13,7 @@ import (
 
 // pageStep is a block of commands on a page such as docs/tutorial.md.
 type pageStep struct {
+	page    string
 	heading string   // of its section, without the # signs
 	where   string   // its first line, which names the hosts
 	script  string   // the whole block
@@ -29,7 +30,7 @@ func pageSteps(t *harness.T, page string, prefixes ...string) []pageStep {
 		switch m[2] {
 		case "sh":
 			where, _, _ := strings.Cut(m[3], "\n")
-			all = append(all, pageStep{heading: heading, where: where, script: m[3]})
+			all = append(all, pageStep{page: page, heading: heading, where: where, script: m[3]})
 		case "text":
 			all[len(all)-1].output = strings.FieldsFunc(m[3], func(r rune) bool { return r == '\n' || r == '…' })
 		default:

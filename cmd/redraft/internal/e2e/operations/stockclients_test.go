@@ -152,7 +152,7 @@ type acknowledgedWrite struct {
 }
 
 // staysWithDeadNode marks a library that does not ask for the slots again when a connection fails, so that no server can tell it of
-// the new leader. It must write again when the killed node is back. docs/clients.md says what its users can do.
+// the new leader. It must write again when the killed node is back. docs/client-libraries.md says what its users can do.
 func (a *application) staysWithDeadNode() *application {
 	a.stays = true
 	return a

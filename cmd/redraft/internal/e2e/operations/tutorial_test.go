@@ -30,7 +30,7 @@ func testOperationsTutorial(t *harness.T) {
 		}
 	}
 	for name, sections := range map[string][]string{
-		"sample": {"2.", "3.", "4.", "5.", "6.", "7.", "Without questions"},
+		"sample": {"2.", "3.", "4.", "5.", "6.", "7."},
 		"Debian": {"2.", "With the redis.conf of Debian", "3.", "4.", "5.", "6.", "7."},
 	} {
 		t.Run(name, func(t *harness.T) {
@@ -38,6 +38,9 @@ func testOperationsTutorial(t *harness.T) {
 			hosts := newHosts(t, 3)
 			build(t, hosts)
 			for _, s := range pageSteps(t, "docs/tutorial.md", sections...) {
+				s.runOn(t, hosts)
+			}
+			for _, s := range pageSteps(t, "docs/install.md", "Set up a service") {
 				s.runOn(t, hosts)
 			}
 			hosts[0].verifyUnit("redraft@6379.service")
