@@ -139,8 +139,8 @@ func TestFrequency(t *testing.T) {
 func TestRestoreAccess(t *testing.T) {
 	l := newLog(t)
 	l.ask("SET", "k", "v")
-	ref, _ := l.m.state.databases[0].Find([]byte("k"))
-	payload := string(l.m.state.databases[0].AppendPayload(nil, ref, 10))
+	ref, _ := l.m.state.Databases[0].Find([]byte("k"))
+	payload := string(l.m.state.Databases[0].AppendPayload(nil, ref, 10))
 	for _, step := range []struct{ policy, option, value, asked, want string }{
 		{"allkeys-lru", "IDLETIME", "1000", "IDLETIME", ":1000\n"},
 		{"allkeys-lru", "FREQ", "100", "IDLETIME", ":0\n"},

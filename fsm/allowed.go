@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -13,10 +14,10 @@ import (
 // Because a user may have many rules, the check counts as work. If work is greater than most, the check was stopped without a
 // decision.
 func (ctx *commandContext) allowed(spec *command.Spec, args [][]byte, most int64) (v acl.Decision, problem string, work int64) {
-	if ctx.state.foreign {
+	if ctx.state.Foreign {
 		return v, "", 0
 	}
-	if !ctx.countsAll() {
+	if !ctx.CountsAll() {
 		left := acl.Unlimited
 		v, problem = ctx.checkScript(spec, args, &left)
 		return v, problem, 0
@@ -28,7 +29,7 @@ func (ctx *commandContext) allowed(spec *command.Spec, args [][]byte, most int64
 
 // checkScript compares a command of a script with its user's rules, as the feature level demands.
 func (ctx *commandContext) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) (v acl.Decision, problem string) {
-	if ctx.state.level < levelSafeguards {
+	if ctx.state.Level < call.LevelSafeguards {
 		return ctx.state.users.CheckScriptInexact(ctx.user, spec, args, left)
 	}
 	return ctx.state.users.CheckScript(ctx.user, spec, args, left)
@@ -44,7 +45,7 @@ func (h *scripting) denied(spec *command.Spec, args [][]byte, out lua.CommandRep
 		h.inner.again = ctx.retries
 		return errTooMuchWork
 	}
-	if hook := ctx.machine.scripts.Denied; hook != nil && v.Reason != acl.Allowed && ctx.out != reply.Discard {
+	if hook := ctx.machine.scripts.Denied; hook != nil && v.Reason != acl.Allowed && ctx.Out != reply.Discard {
 		hook(ctx.user, v, spec, args)
 	}
 	return problem

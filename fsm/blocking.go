@@ -2,16 +2,13 @@ package fsm
 
 import (
 	"fmt"
-	"math"
-	"slices"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/fsm/value/number"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -40,9 +37,9 @@ func blockingCommands() []*command.Spec {
 			Hooks: internalHooks{check: func(_ *Machine, args [][]byte) error { return checkOrigin(args[1]) }}},
 		{Name: nameDrop, Usage: "node incarnation", Group: "generic",
 			Summary: "End the waiting of a node's commands", Flags: flags, Handler: handler(dropCommand)},
-		{Name: nameAway, Usage: "node", Group: "generic", Level: levelFailover,
+		{Name: nameAway, Usage: "node", Group: "generic", Level: call.LevelFailover,
 			Summary: "Serve no commands of a node's clients until it returns", Flags: flags, Handler: handler(awayCommand)},
-		{Name: nameReturn, Usage: "node incarnation", Group: "generic", Level: levelFailover,
+		{Name: nameReturn, Usage: "node incarnation", Group: "generic", Level: call.LevelFailover,
 			Summary: "Serve the commands of a node's clients again", Flags: flags, Handler: handler(returnCommand)},
 	}
 }
@@ -57,7 +54,7 @@ func Blocking(o logitem.Origin, db int, args [][]byte) []byte {
 const (
 	UnblockTimeout = "timeout" // the same as after its timeout
 	UnblockError   = "error"   // the error of CLIENT UNBLOCK … ERROR
-	UnblockRefusal = "refusal" // a refusal (SlotRefuser); before levelGroups the same as UnblockTimeout
+	UnblockRefusal = "refusal" // a refusal (SlotRefuser); before call.LevelGroups the same as UnblockTimeout
 )
 
 // Unblock returns the item that ends the waiting of an origin's command. It answers 1 if the command was waiting, and 0
@@ -87,22 +84,22 @@ func NodeReturned(node string, incarnation uint64) []byte {
 func (m *Machine) NeedsReturn(node string, incarnation uint64) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	b := m.state.blocked
-	return m.state.level >= levelFailover && (b.IsAway(node, incarnation) || b.HasNode(node, incarnation))
+	b := m.state.Blocked
+	return m.state.Level >= call.LevelFailover && (b.IsAway(node, incarnation) || b.HasNode(node, incarnation))
 }
 
 // Served returns the nodes that have waiting commands and are not marked as away.
 func (m *Machine) Served() []string {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.state.blocked.Present()
+	return m.state.Blocked.Present()
 }
 
 // Waits reports whether there are commands that DropWaiting would end.
 func (m *Machine) Waits(node string, except uint64) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.state.blocked.HasNode(node, except)
+	return m.state.Blocked.HasNode(node, except)
 }
 
 // Deadlines returns how many commands of a node's clients wait with a timeout.
@@ -110,7 +107,7 @@ func (m *Machine) Deadlines(node string) int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	n := 0
-	m.state.blocked.Each(func(c *blocked.Command) bool {
+	m.state.Blocked.Each(func(c *blocked.Command) bool {
 		if c.Deadline != 0 && c.Origin.Node == node {
 			n++
 		}
@@ -156,104 +153,104 @@ func (m *Machine) checkMayWait(databases int, item []byte) error {
 
 // checkBlocked checks the blocked commands of a snapshot. One that cannot be run would stop the node when it is served.
 func (m *Machine) checkBlocked(st *state) (err error) {
-	st.blocked.Each(func(c *blocked.Command) bool {
-		err = m.checkMayWait(len(st.databases), c.Item)
+	st.Blocked.Each(func(c *blocked.Command) bool {
+		err = m.checkMayWait(len(st.Databases), c.Item)
 		return err == nil
 	})
 	return err
 }
 
 func blockingCommand(ctx *commandContext) {
-	origin, _ := readOrigin(ctx.args[1])
+	origin, _ := readOrigin(ctx.Args[1])
 	m := ctx.machine
 	m.author = &origin
-	ctx.applyInner(ctx.args[2], uint64(ctx.random), m.waiters.sink(origin), &origin)
-	if c := ctx.state.blocked.Of(origin); c == nil {
+	ctx.applyInner(ctx.Args[2], uint64(ctx.Random), m.waiters.sink(origin), &origin)
+	if c := ctx.state.Blocked.Of(origin); c == nil {
 		m.waiters.answered(origin)
 	} else if w := m.waiters.byOrigin[origin]; w != nil {
 		w.blocked = true
 		if c.Deadline != 0 {
-			w.timeout = c.Deadline - ctx.now
+			w.timeout = c.Deadline - ctx.Now
 		}
 	} else if m.waiters.unawaited != nil {
 		m.waiters.unawaited(origin)
 	}
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 func unblockCommand(ctx *commandContext) {
-	origin, _ := readOrigin(ctx.args[1])
-	c := ctx.state.blocked.Of(origin)
+	origin, _ := readOrigin(ctx.Args[1])
+	c := ctx.state.Blocked.Of(origin)
 	if c == nil {
-		ctx.out.Int(0)
+		ctx.Out.Int(0)
 		return
 	}
-	switch how := string(ctx.args[2]); {
+	switch how := string(ctx.Args[2]); {
 	case how == UnblockError:
-		ctx.state.blocked.Remove(c)
+		ctx.state.Blocked.Remove(c)
 		ctx.machine.waiters.sink(origin).Error(errUnblocked)
 		ctx.machine.waiters.answered(origin)
-	case how == UnblockRefusal && ctx.state.level >= levelGroups:
+	case how == UnblockRefusal && ctx.state.Level >= call.LevelGroups:
 		ctx.machine.refuseWaiter(c)
 	default:
 		ctx.machine.timeOut(c)
 	}
-	ctx.out.Int(1)
+	ctx.Out.Int(1)
 }
 
 func dropCommand(ctx *commandContext) {
-	except, _ := strconv.ParseUint(string(ctx.args[2]), 10, 64)
-	ctx.machine.dropSelected(ofNode(string(ctx.args[1]), except))
-	ctx.out.Status("OK")
+	except, _ := strconv.ParseUint(string(ctx.Args[2]), 10, 64)
+	ctx.machine.dropSelected(ofNode(string(ctx.Args[1]), except))
+	ctx.Out.Status("OK")
 }
 
 func awayCommand(ctx *commandContext) {
-	ctx.machine.markAway(string(ctx.args[1]))
-	ctx.out.Status("OK")
+	ctx.machine.markAway(string(ctx.Args[1]))
+	ctx.Out.Status("OK")
 }
 
 func returnCommand(ctx *commandContext) {
-	node := string(ctx.args[1])
-	incarnation, _ := strconv.ParseUint(string(ctx.args[2]), 10, 64)
+	node := string(ctx.Args[1])
+	incarnation, _ := strconv.ParseUint(string(ctx.Args[2]), 10, 64)
 	ctx.machine.dropSelected(ofNode(node, incarnation))
 	ctx.machine.returned(node, incarnation)
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 // drop ends the waiting of a command without an answer.
 func (m *Machine) drop(c *blocked.Command) {
-	m.state.blocked.Remove(c)
+	m.state.Blocked.Remove(c)
 	m.waiters.lost(c.Origin)
 }
 
 // timeOut ends the waiting of a command with the answer to a timeout.
 func (m *Machine) timeOut(c *blocked.Command) {
-	m.state.blocked.Remove(c)
+	m.state.Blocked.Remove(c)
 	m.waiters.sink(c.Origin).NullArray()
 	m.waiters.answered(c.Origin)
 }
 
 // refuseWaiter ends the waiting of a command with a refusal.
 func (m *Machine) refuseWaiter(c *blocked.Command) {
-	m.state.blocked.Remove(c)
+	m.state.Blocked.Remove(c)
 	refuseSlot(m.waiters.sink(c.Origin))
 	m.waiters.answered(c.Origin)
 }
 
 // dropSelected drops the commands whose origin a condition selects.
 func (m *Machine) dropSelected(selects func(*logitem.Origin) bool) {
-	for _, c := range m.state.blocked.Select(selects) {
+	for _, c := range m.state.Blocked.Select(selects) {
 		m.drop(c)
 	}
 }
 
 // setTerm sets the term of the entry that is applied. In a new term, it is not certain which nodes are there, until each of them says
-// so. Before levelFailover, all waiting commands end instead.
+// so. Before call.LevelFailover, all waiting commands end instead.
 func (m *Machine) setTerm(term uint64) {
 	switch {
 	case term == m.state.term:
 		return
-	case m.state.level >= levelFailover:
+	case m.state.Level >= call.LevelFailover:
 		m.markAway("")
 	default:
 		m.dropSelected(func(*logitem.Origin) bool { return true })
@@ -263,13 +260,13 @@ func (m *Machine) setTerm(term uint64) {
 
 // markAway marks a node as away, or all nodes if node is empty. If this one is among them, it has to say that it is there.
 func (m *Machine) markAway(node string) {
-	m.state.blocked.MarkAway(node)
-	m.waiters.checkAway(m.state.blocked)
+	m.state.Blocked.MarkAway(node)
+	m.waiters.checkAway(m.state.Blocked)
 }
 
 // returned lets the commands of a node's clients be served again.
 func (m *Machine) returned(node string, incarnation uint64) {
-	for _, c := range m.state.blocked.Return(node, incarnation) {
+	for _, c := range m.state.Blocked.Return(node, incarnation) {
 		for _, key := range c.Keys {
 			m.state.signal(key)
 		}
@@ -278,12 +275,12 @@ func (m *Machine) returned(node string, incarnation uint64) {
 
 // signal marks a key as ready if commands wait for it and it may have something for them. serveReady serves these commands.
 func (st *state) signal(key blocked.Key) {
-	if !st.blocked.Awaited(key) {
+	if !st.Blocked.Awaited(key) {
 		return
 	}
-	ref, found := st.databases[key.DB].Find([]byte(key.Name))
-	if found && canUnblock(ref.Type()) || st.blocked.Needed(key) {
-		st.blocked.Ready.Add(key)
+	ref, found := st.Databases[key.DB].Find([]byte(key.Name))
+	if found && canUnblock(ref.Type()) || st.Blocked.Needed(key) {
+		st.Blocked.Ready.Add(key)
 	}
 }
 
@@ -293,21 +290,21 @@ func canUnblock(t keyspace.Type) bool {
 }
 
 // signalAll is signal for all keys of a database.
-func (st *state) signalAll(db int) { st.blocked.EachKey(db, st.signal) }
+func (st *state) signalAll(db int) { st.Blocked.EachKey(db, st.signal) }
 
 // serveReady serves the commands that wait for ready keys, until no key is ready. It takes the keys in the order in which they
 // became ready. Of the commands that wait for a key, it serves the one first that has waited for the longest time.
 func (m *Machine) serveReady() {
-	ready := &m.state.blocked.Ready
+	ready := &m.state.Blocked.Ready
 	if ready.Len() > 0 {
-		m.inner.budget = m.state.itemWork() // for all of them together
-		m.worked += m.inner.budget
+		m.inner.Budget = m.state.itemWork() // for all of them together
+		m.worked += m.inner.Budget
 		for ready.Len() > 0 {
 			for _, key := range ready.Take() {
 				m.serveKey(key)
 			}
 		}
-		m.worked -= m.inner.budget
+		m.worked -= m.inner.Budget
 	}
 	if m.tails.ready.Len() > 0 {
 		m.serveTails()
@@ -317,10 +314,10 @@ func (m *Machine) serveReady() {
 func (m *Machine) serveKey(key blocked.Key) {
 	st := m.state
 	m.deleteIfExpired(key)
-	for c := st.blocked.Next(key, nil); c != nil; c = st.blocked.Next(key, c) {
-		ref, found := st.databases[key.DB].Find([]byte(key.Name))
-		found = found && !st.hasExpired(ref)
-		if !found && !st.blocked.Needed(key) {
+	for c := st.Blocked.Next(key, nil); c != nil; c = st.Blocked.Next(key, c) {
+		ref, found := st.Databases[key.DB].Find([]byte(key.Name))
+		found = found && !st.HasExpired(ref)
+		if !found && !st.Blocked.Needed(key) {
 			return
 		}
 		if found || c.NeedsKey {
@@ -329,15 +326,15 @@ func (m *Machine) serveKey(key blocked.Key) {
 	}
 }
 
-// deleteIfExpired deletes a ready key that has expired, as Redis does. Before levelMigration it was left to active expiry.
+// deleteIfExpired deletes a ready key that has expired, as Redis does. Before call.LevelMigration it was left to active expiry.
 func (m *Machine) deleteIfExpired(key blocked.Key) {
 	st, name := m.state, []byte(key.Name)
-	db := st.databases[key.DB]
-	if ref, found := db.Find(name); found && st.hasExpired(ref) && !db.Paused(ref) &&
-		st.level >= levelMigration && !st.onlySourceMayWrite() {
-		m.expiring(key.DB, name)
+	db := st.Databases[key.DB]
+	if ref, found := db.Find(name); found && st.HasExpired(ref) && !db.Paused(ref) &&
+		st.Level >= call.LevelMigration && !st.onlySourceMayWrite() {
+		m.keyChanged(key.DB, name, call.Expired)
 		db.Delete(ref)
-		st.replication.EndItem()
+		st.Replication.EndItem()
 	}
 }
 
@@ -346,75 +343,7 @@ func (m *Machine) serve(c *blocked.Command, key blocked.Key) {
 	m.author = &c.Origin
 	defer func() { m.author = nil }()
 	if m.applyReady(c.Item, m.waiters.sink(c.Origin), []byte(key.Name)) {
-		m.state.blocked.Remove(c)
+		m.state.Blocked.Remove(c)
 		m.waiters.answered(c.Origin)
 	}
-}
-
-// A wait says what a blocking command waits for.
-type wait struct {
-	keys     [][]byte
-	typ      keyspace.Type         // of the values that it can use
-	timeout  int64                 // ms; 0 for none
-	serve    func(key []byte) bool // answers the command and returns true, or returns false if the key has nothing for it
-	needsKey bool                  // see blocked.Command
-	empty    func(out reply.Sink)  // answers a command that must not wait; nil for NullArray
-}
-
-// await answers a blocking command from the first key that has something for it. If there is none, the command waits. A command
-// that has waited is run again when one of its keys is ready; then await looks only at this key (ctx.ready).
-func (ctx *commandContext) await(w wait) {
-	if ctx.ready != nil {
-		ref, found := ctx.lookupWrite(ctx.ready)
-		ctx.served = found && ref.Type() == w.typ && w.serve(ctx.ready)
-		return
-	}
-	for _, key := range w.keys {
-		if w.serve(key) {
-			return
-		}
-	}
-	ctx.block(w)
-}
-
-// block lets a blocking command wait. If it must not wait, block answers it.
-func (ctx *commandContext) block(w wait) {
-	if ctx.origin == nil {
-		if w.empty != nil {
-			w.empty(ctx.out)
-		} else {
-			ctx.out.NullArray()
-		}
-		return
-	}
-	if ctx.countsAll() {
-		if !ctx.state.blocked.HasRoom(len(w.keys), len(ctx.item)) {
-			ctx.out.Error(errManyWait)
-			return
-		}
-		ctx.spend(workStore * int64(len(w.keys)))
-	}
-	c := &blocked.Command{Origin: *ctx.origin, Item: slices.Clone(ctx.item), NeedsKey: w.needsKey}
-	for _, key := range w.keys {
-		c.Keys = append(c.Keys, blocked.Key{DB: ctx.number, Name: string(key)})
-	}
-	if w.timeout > 0 {
-		c.Deadline = ctx.now + min(w.timeout, math.MaxInt64-ctx.now)
-	}
-	ctx.state.blocked.Add(c)
-}
-
-// timeout parses a timeout in seconds and returns it in ms. If that is not possible, it answers with an error.
-func (ctx *commandContext) timeout(arg []byte) (ms int64, ok bool) {
-	seconds, numeric := number.ParseFloat(arg)
-	ceiling := math.Ceil(seconds * 1000)
-	switch {
-	case !numeric:
-		ctx.out.Error(errTimeout)
-	case ceiling < 0 || ceiling >= 1<<63: // Redis has -2^63 where the conversion overflows
-		ctx.out.Error(errTimeoutNegative)
-	default:
-		return int64(ceiling), true
-	}
-	return 0, false
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -158,13 +159,13 @@ func TestBlockingOfTheWrongType(t *testing.T) {
 	a, b := l.client(1), l.client(2)
 	l.ask("SET", "s", "1")
 	a.ask("BLPOP", "s", "0")
-	a.want("-" + errWrongType + "\n")
+	a.want("-" + call.ErrWrongType + "\n")
 	a.ask("BLPOP", "k", "0")
 	l.ask("SET", "k", "1")
 	a.want("")
 	b.ask("BLMOVE", "from", "k", "LEFT", "LEFT", "0")
 	l.ask("RPUSH", "from", "x")
-	b.want("-" + errWrongType + "\n")
+	b.want("-" + call.ErrWrongType + "\n")
 	if got := l.ask("LRANGE", "from", "0", "-1"); got != "*1\n  \"x\"\n" {
 		t.Fatalf("the element was removed: LRANGE returned %s", got)
 	}
@@ -231,12 +232,12 @@ func TestBlockingEnds(t *testing.T) {
 	}
 }
 
-// TestBlockingEndsWithTheTerm checks that a new term ends all blocking commands before levelFailover, whether Apply or Advance reports
+// TestBlockingEndsWithTheTerm checks that a new term ends all blocking commands before call.LevelFailover, whether Apply or Advance reports
 // it first.
 func TestBlockingEndsWithTheTerm(t *testing.T) {
 	for _, skip := range []bool{false, true} {
 		l := newLog(t)
-		l.apply(nil, SetLevel(levelFailover-1))
+		l.apply(nil, SetLevel(call.LevelFailover-1))
 		a := l.client(1)
 		a.ask("BLPOP", "list", "0")
 		a.want("")
@@ -261,7 +262,7 @@ func (l *testLog) nextTerm(membership bool) {
 func TestBlockingAcrossTerms(t *testing.T) {
 	for _, membership := range []bool{false, true} {
 		l := newLog(t)
-		l.apply(nil, SetLevel(levelFailover))
+		l.apply(nil, SetLevel(call.LevelFailover))
 		a, b, gone, c := l.client(1), l.client(2), l.client(3), l.client(4)
 		a.origin.Node, c.origin.Node, gone.origin.Incarnation = "n2", "n2", 6
 		told := 0
@@ -293,7 +294,7 @@ func TestBlockingAcrossTerms(t *testing.T) {
 // TestBlockingWithoutNode checks that a node that does not answer gets nothing, and that its clients stop waiting after a while.
 func TestBlockingWithoutNode(t *testing.T) {
 	l := newLog(t)
-	l.apply(nil, SetLevel(levelFailover))
+	l.apply(nil, SetLevel(call.LevelFailover))
 	a, b := l.client(1), l.client(2)
 	a.origin.Node = "n2"
 	a.ask("BLPOP", "list", "0")
@@ -450,7 +451,7 @@ func TestManyAwaitedKeys(t *testing.T) {
 	a.ask(blpop...)
 	b.ask(blpop...)
 	c.ask("BLPOP", "k", "0")
-	c.want("-" + errManyWait + "\n")
+	c.want("-" + call.ErrManyWait + "\n")
 	l.ask("SET", "k", "1")
 	parameters := l.m.state.parameters
 	l.m.state.parameters.commandWork, l.m.state.parameters.luaSteps = blocked.KeysMost, 0

@@ -3,14 +3,15 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
 const nameMap = "redraft-map"
 
 func mapCommands() []*command.Spec {
 	return []*command.Spec{
-		{Name: nameMap, Usage: "change", Group: "server", Level: levelGroups, Summary: "Change the cluster map",
-			Flags: command.Write | command.Internal, Handler: inGroup0(mapCommand)},
+		{Name: nameMap, Usage: "change", Group: "server", Level: call.LevelGroups, Summary: "Change the cluster map",
+			Flags: command.Write | command.Internal, Handler: inGroup0(handler(mapCommand))},
 	}
 }
 
@@ -19,25 +20,25 @@ func mapCommands() []*command.Spec {
 func ChangeMap(c clustermap.Change) []byte { return item(nameMap, string(c.Encode())) }
 
 func mapCommand(ctx *commandContext) {
-	change, err := clustermap.DecodeChange(ctx.args[1])
+	change, err := clustermap.DecodeChange(ctx.Args[1])
 	next := ctx.state.clusterMap
 	if err == nil {
 		next, err = next.Apply(change)
 	}
 	if err != nil {
-		ctx.out.Error("ERR " + err.Error())
+		ctx.Out.Error("ERR " + err.Error())
 		return
 	}
 	if next.IsSpread() && ctx.state.source.Following() {
-		ctx.out.Error(errSpreadFollows)
+		ctx.Out.Error(errSpreadFollows)
 		return
 	}
-	if next.IsSpread() && ctx.state.replication.On() {
-		ctx.state.replication.Stop() // it would lack the writes of the data groups, so no replica may continue it later
+	if next.IsSpread() && ctx.state.Replication.On() {
+		ctx.state.Replication.Stop() // it would lack the writes of the data groups, so no replica may continue it later
 	}
 	ctx.state.clusterMap = next
 	ctx.machine.publishMap()
-	ctx.out.Int(int64(next.Epoch))
+	ctx.Out.Int(int64(next.Epoch))
 }
 
 // ClusterMap returns the cluster map after the last entry. Only that of group 0 is in use. It takes no lock.

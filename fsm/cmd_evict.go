@@ -28,25 +28,25 @@ func Evict(db int, keys [][]byte) []byte {
 
 func evictCommand(ctx *commandContext) {
 	if ctx.state.onlySourceMayWrite() {
-		ctx.out.Int(0)
+		ctx.Out.Int(0)
 		return
 	}
 	n := 0
-	for _, key := range ctx.args[1:] {
-		if !ctx.state.serves(ctx.number, key, true) {
+	for _, key := range ctx.Args[1:] {
+		if !ctx.state.serves(ctx.DBNumber, key, true) {
 			continue
 		}
-		ref, found := ctx.lookupWrite(key)
-		if !found || ctx.state.parameters.eviction.Policy.Protects(ref) {
+		ref, found := ctx.LookupWrite(key)
+		if !found || ctx.state.parameters.data.Eviction.Policy.Protects(ref) {
 			continue
 		}
-		ctx.db.Delete(ref)
+		ctx.DB.Delete(ref)
 		ctx.state.evicted++
-		ctx.touchedIn(ctx.number, key)
-		ctx.event(EventEvicted, "evicted", key)
+		ctx.TouchedIn(ctx.DBNumber, key)
+		ctx.Event(EventEvicted, "evicted", key)
 		n++
 	}
-	ctx.out.Int(int64(n))
+	ctx.Out.Int(int64(n))
 }
 
 // Victim is a key chosen for eviction.
@@ -63,5 +63,5 @@ func (m *Machine) Choose(ev *Eviction, elapsed int64, seed uint64, need int64) (
 	if m.state.source.Following() {
 		return nil
 	}
-	return ev.Choose(m.state.databases, m.state.parameters.eviction, m.state.clock+elapsed, seed, need)
+	return ev.Choose(m.state.Databases, m.state.parameters.data.Eviction, m.state.Clock+elapsed, seed, need)
 }

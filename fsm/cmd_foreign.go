@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -96,14 +97,11 @@ func (m *Machine) foreignItem(level uint64, db int, args [][]byte) ([]byte, erro
 	switch {
 	case !spec.Accepts(len(args)):
 		return nil, fmt.Errorf("command %q with %d arguments, which is not a form that is known here", spec.FullName(), len(args)-1)
-	case !mayChange(spec):
+	case !call.MayChange(spec):
 		return nil, nil
 	}
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), db, args), nil
 }
-
-// mayChange reports whether a command can have an effect that a server sends to its replicas.
-func mayChange(spec *command.Spec) bool { return spec.Flags&(command.Write|command.MayReplicate) != 0 }
 
 // withoutNewOptions removes options of later servers that make no difference on a replica. It does not change args.
 func withoutNewOptions(spec *command.Spec, args [][]byte) [][]byte {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/glob"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/scripts"
@@ -14,16 +15,18 @@ import (
 
 func functionCommands() []*command.Spec {
 	const (
-		call  = command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys
+		calls = command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys
 		usage = "function numkeys [key [key ...]] [arg [arg ...]]"
 		most  = "Depends on the function that is executed."
 	)
 	return []*command.Spec{
 		{Name: "fcall", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: most, Summary: "Call a function of a library",
-			Flags: call | command.MayReplicate, Keys: command.KeyNum(2, command.RW|command.Access|command.Update), Handler: handler(fcallCommand), Script: command.ByFunction,
+			Flags: calls | command.MayReplicate, Keys: command.KeyNum(2, command.RW|command.Access|command.Update),
+			Handler: handler(fcallCommand), Script: command.ByFunction,
 			Differs: "The library is loaded again before each call, so its variables do not keep what earlier calls have set."},
 		{Name: "fcall_ro", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: most, Summary: "Call a function that does not write",
-			Flags: call | command.ReadOnly, Keys: command.KeyNum(2, command.RO|command.Access), Handler: handler(fcallCommand), Script: command.ByFunction},
+			Flags: calls | command.ReadOnly, Keys: command.KeyNum(2, command.RO|command.Access), Handler: handler(fcallCommand),
+			Script: command.ByFunction},
 		{Name: "function", Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.",
 			Summary: "Manage libraries of functions", Sub: functionSubcommands()},
 	}
@@ -38,12 +41,12 @@ func functionSubcommands() []*command.Spec {
 	everywhere := []string{all, "response_policy:all_succeeded"}
 	return []*command.Spec{
 		{Name: "delete", Usage: "library-name", Since: "7.0.0", Complexity: "O(1)", Summary: "Delete a library and its functions",
-			Flags: write, Tips: everywhere, Handler: handler(functionDeleteCommand), Replicate: replicator(onlySince70),
+			Flags: write, Tips: everywhere, Handler: handler(functionDeleteCommand), Replicate: call.Replicator(call.OnlySince70),
 			Hooks: internalHooks{repeated: repeatedDelete}},
 		{Name: "dump", Since: "7.0.0", Complexity: "O(N) for N functions", Summary: "Return all libraries in serialized form",
 			Flags: flags, Handler: handler(functionDumpCommand)},
 		{Name: "flush", Usage: "[ASYNC | SYNC]", Since: "7.0.0", Complexity: "O(N) for N functions", Summary: "Delete all libraries",
-			Flags: write, Tips: everywhere, Handler: handler(functionFlushCommand), Replicate: replicator(onlySince70)},
+			Flags: write, Tips: everywhere, Handler: handler(functionFlushCommand), Replicate: call.Replicator(call.OnlySince70)},
 		{Name: "kill", Since: "7.0.0", Complexity: "O(1)", Summary: "Stop a function that has been running for too long",
 			Flags: flags | command.AllowBusy, Tips: []string{all, "response_policy:one_succeeded"}, Handler: handler(nodeOnlyCommand)},
 		{Name: "list", Usage: "[LIBRARYNAME library-name-pattern:string] [WITHCODE]", Since: "7.0.0", Complexity: "O(N) for N functions",
@@ -51,50 +54,50 @@ func functionSubcommands() []*command.Spec {
 			Handler: handler(functionListCommand)},
 		{Name: "load", Usage: "[REPLACE] function-code:string", Since: "7.0.0", Complexity: "O(1), and what the library takes to run",
 			Summary: "Load a library", Flags: write | command.DenyOOM, Tips: everywhere,
-			Check: checker(checkFunctionLoad), Handler: handler(functionLoadCommand), Replicate: replicator(onlySince70),
+			Check: checker(checkFunctionLoad), Handler: handler(functionLoadCommand), Replicate: call.Replicator(call.OnlySince70),
 			Hooks: internalHooks{repeated: repeatedLoad}},
 		{Name: "restore", Usage: "serialized-value:string policy=[FLUSH | APPEND | REPLACE]", Since: "7.0.0", Complexity: "O(N) for N functions of the payload",
 			Summary: "Load libraries that FUNCTION DUMP returned", Flags: write | command.DenyOOM, Tips: everywhere,
 			Check: checker(checkFunctionRestore), Handler: handler(functionRestoreCommand), Hooks: internalHooks{repeated: repeatedRestore}},
 		{Name: "stats", Since: "7.0.0", Complexity: "O(1)", Summary: "Return the function that is running, and the number of functions and libraries",
 			Flags: flags | command.AllowBusy, Tips: []string{"nondeterministic_output", all, "response_policy:special"}, Handler: handler(nodeOnlyCommand)},
-		command.HelpSub("7.0.0", handler(helpCommand)),
+		command.HelpSub("7.0.0", call.Handler(call.Help)),
 	}
 }
 
 // fcallCommand calls a function.
 func fcallCommand(ctx *commandContext) {
-	f, ok := ctx.state.functions.Find(ctx.args[1])
+	f, ok := ctx.state.functions.Find(ctx.Args[1])
 	if !ok {
-		ctx.out.Error(errNoFunction)
+		ctx.Out.Error(errNoFunction)
 		return
 	}
 	numkeys, ok := ctx.scriptKeys(errKeysNumber)
 	if !ok {
 		return
 	}
-	readOnly, flags := ctx.spec.IsRead(), f.Flags
+	readOnly, flags := ctx.Spec.IsRead(), f.Flags
 	if readOnly && !flags.NoWrites {
-		ctx.out.Error(errScriptWrites)
+		ctx.Out.Error(errScriptWrites)
 		return
 	}
 	flags.Declared = true // a library's first line does
 	ctx.runLua(true, readOnly, flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
-		return e.CallFunction(f.Library, f.Name, c, ctx.out)
+		return e.CallFunction(f.Library, f.Name, c, ctx.Out)
 	})
 }
 
 // loadOptions parses the options of FUNCTION LOAD and the source behind them. If they are invalid, problem is the error to
 // answer with.
 func (ctx *commandContext) loadOptions() (replace bool, source []byte, problem string) {
-	last := len(ctx.args) - 1
-	for _, word := range ctx.args[2:last] {
+	last := len(ctx.Args) - 1
+	for _, word := range ctx.Args[2:last] {
 		if !command.IsWord(word, "REPLACE") {
-			return false, nil, "ERR Unknown option given: " + quoted(word)
+			return false, nil, "ERR Unknown option given: " + call.Quoted(word)
 		}
 		replace = true
 	}
-	return replace, ctx.args[last], ""
+	return replace, ctx.Args[last], ""
 }
 
 // checkFunctionLoad keeps a library that cannot be loaded out of the log.
@@ -120,31 +123,31 @@ func functionLoadCommand(ctx *commandContext) {
 		})
 	}
 	if problem != "" {
-		ctx.out.Error(problem)
+		ctx.Out.Error(problem)
 		return
 	}
 	ctx.setFunctions(libraries)
-	ctx.out.Text(loaded.Name)
+	ctx.Out.Text(loaded.Name)
 }
 
 // loadLibrary returns the libraries to with the one that a source defines, and counts the work: compiling the source, running it,
 // and copying the set.
 func (ctx *commandContext) loadLibrary(e *lua.Engine, to *scripts.Libraries, source []byte, replace bool, log func(level int, text string)) (*scripts.Libraries, *lua.Library, error) {
-	limitSteps := ctx.state.level >= levelAllWork
-	ctx.spend(workCompile(len(source)) + 2*copyWork(to))
+	limitSteps := ctx.state.Level >= call.LevelAllWork
+	ctx.Spend(workCompile(len(source)) + 2*copyWork(to))
 	e.ResetSteps() // of earlier scripts: a source that is refused does not run
 	with, loaded, err := to.Load(e, source, replace, limitSteps, log)
 	if limitSteps {
-		ctx.spend(e.CompileSteps())
+		ctx.Spend(e.CompileSteps())
 	}
-	ctx.spend(e.StepsUsed())
+	ctx.Spend(e.StepsUsed())
 	return with, loaded, err
 }
 
 // copyWork returns the work of making a changed copy of a set of libraries.
 func copyWork(ls *scripts.Libraries) int64 {
 	libraries, functions := ls.Counts()
-	return int64(libraries+functions) * workFind
+	return int64(libraries+functions) * call.WorkFind
 }
 
 // onEngine calls do with an engine. If do fails, problem is the error to answer with.
@@ -160,7 +163,7 @@ func (ctx *commandContext) onEngine(do func(e *lua.Engine) error) (problem strin
 
 // setFunctions replaces the libraries of group 0, if the command writes.
 func (ctx *commandContext) setFunctions(f *scripts.Libraries) {
-	if ctx.writing {
+	if ctx.Writing {
 		ctx.replaceFunctions(f)
 		ctx.state.sharedChanged()
 	}
@@ -169,31 +172,31 @@ func (ctx *commandContext) setFunctions(f *scripts.Libraries) {
 // replaceFunctions replaces the libraries, and notes that for replicas.
 func (ctx *commandContext) replaceFunctions(f *scripts.Libraries) {
 	ctx.state.functions = f
-	ctx.machine.unsent.functions = ctx.state.replicating()
-	ctx.changes++
+	ctx.machine.unsent.functions = ctx.state.Replicating()
+	ctx.Result.Changes++
 }
 
 func functionDeleteCommand(ctx *commandContext) {
-	name := string(ctx.args[2])
+	name := string(ctx.Args[2])
 	if !ctx.state.functions.Has(name) {
-		ctx.out.Error(errNoLibrary)
+		ctx.Out.Error(errNoLibrary)
 		return
 	}
-	ctx.spend(copyWork(ctx.state.functions))
+	ctx.Spend(copyWork(ctx.state.functions))
 	ctx.setFunctions(ctx.state.functions.Without(name))
 	ctx.machine.deletedLibraries.add(name)
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 func functionFlushCommand(ctx *commandContext) {
 	switch {
-	case len(ctx.args) > 3:
-		ctx.out.Error(ctx.errSubcommand())
-	case len(ctx.args) == 3 && !command.IsWord(ctx.args[2], "ASYNC") && !command.IsWord(ctx.args[2], "SYNC"):
-		ctx.out.Error(errFunctionFlush)
+	case len(ctx.Args) > 3:
+		ctx.Out.Error(call.ErrSubcommand(&ctx.Context))
+	case len(ctx.Args) == 3 && !command.IsWord(ctx.Args[2], "ASYNC") && !command.IsWord(ctx.Args[2], "SYNC"):
+		ctx.Out.Error(errFunctionFlush)
 	default:
 		ctx.setFunctions(new(scripts.Libraries))
-		ctx.out.Status("OK")
+		ctx.Out.Status("OK")
 	}
 }
 
@@ -206,14 +209,14 @@ func (m *Machine) DumpFunctions() []byte {
 func FlushFunctions() []byte { return item("function", "flush") }
 
 func functionDumpCommand(ctx *commandContext) {
-	ctx.spendBytes(4 * ctx.state.functions.Bytes())
-	ctx.out.Bulk(snapshot.AppendFunctions(nil, ctx.state.functions.Sources()))
+	ctx.SpendBytes(4 * ctx.state.functions.Bytes())
+	ctx.Out.Bulk(snapshot.AppendFunctions(nil, ctx.state.functions.Sources()))
 }
 
 // checkFunctionRestore keeps a payload that is damaged, or whose libraries cannot be loaded, out of the log.
 func checkFunctionRestore(ctx *commandContext) string {
 	return ctx.onEngine(func(e *lua.Engine) error {
-		_, err := ctx.loadPayload(e, ctx.args[2])
+		_, err := ctx.loadPayload(e, ctx.Args[2])
 		return err
 	})
 }
@@ -221,37 +224,37 @@ func checkFunctionRestore(ctx *commandContext) string {
 func functionRestoreCommand(ctx *commandContext) {
 	policy := "APPEND"
 	switch {
-	case len(ctx.args) > 4:
-		ctx.out.Error(ctx.errSubcommand())
+	case len(ctx.Args) > 4:
+		ctx.Out.Error(call.ErrSubcommand(&ctx.Context))
 		return
-	case len(ctx.args) == 4 && command.IsWord(ctx.args[3], "REPLACE"):
+	case len(ctx.Args) == 4 && command.IsWord(ctx.Args[3], "REPLACE"):
 		policy = "REPLACE"
-	case len(ctx.args) == 4 && command.IsWord(ctx.args[3], "FLUSH"):
+	case len(ctx.Args) == 4 && command.IsWord(ctx.Args[3], "FLUSH"):
 		policy = "FLUSH"
-	case len(ctx.args) == 4 && !command.IsWord(ctx.args[3], policy):
-		ctx.out.Error(errRestorePolicy)
+	case len(ctx.Args) == 4 && !command.IsWord(ctx.Args[3], policy):
+		ctx.Out.Error(errRestorePolicy)
 		return
 	}
 	var libraries *scripts.Libraries
 	problem := ctx.onEngine(func(e *lua.Engine) (err error) {
-		if libraries, err = ctx.loadPayload(e, ctx.args[2]); err == nil && policy != "FLUSH" {
+		if libraries, err = ctx.loadPayload(e, ctx.Args[2]); err == nil && policy != "FLUSH" {
 			libraries, err = ctx.addLibraries(libraries, policy == "REPLACE")
 		}
 		return err
 	})
 	if problem != "" {
-		ctx.out.Error(problem)
+		ctx.Out.Error(problem)
 		return
 	}
 	ctx.setFunctions(libraries)
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 // loadPayload returns the libraries of a payload of FUNCTION DUMP.
 func (ctx *commandContext) loadPayload(e *lua.Engine, payload []byte) (*scripts.Libraries, error) {
 	libraries := new(scripts.Libraries)
 	err := snapshot.ErrPayload
-	if ctx.acceptsVersion(payload) {
+	if ctx.AcceptsVersion(payload) {
 		err = snapshot.EachFunction(payload, func(source []byte) (err error) {
 			libraries, _, err = ctx.loadLibrary(e, libraries, source, false, nil)
 			return err
@@ -281,11 +284,11 @@ func (ctx *commandContext) addLibraries(others *scripts.Libraries, replace bool)
 		if !replace {
 			return nil, fmt.Errorf("Library %s already exists", l.Name) //nolint:staticcheck // Redis' words
 		}
-		ctx.spend(copyWork(all))
+		ctx.Spend(copyWork(all))
 		all = all.Without(l.Name)
 	}
 	for _, l := range others.All() {
-		ctx.spend(copyWork(all))
+		ctx.Spend(copyWork(all))
 		var err error
 		if all, err = all.With(l); err != nil {
 			return nil, err
@@ -313,7 +316,7 @@ func (o *listOptions) read(args [][]byte) (problem string) {
 			}
 			o.named, o.pattern = true, args[i]
 		default:
-			return "ERR Unknown argument " + quoted(args[i])
+			return "ERR Unknown argument " + call.Quoted(args[i])
 		}
 	}
 	return ""
@@ -321,8 +324,8 @@ func (o *listOptions) read(args [][]byte) (problem string) {
 
 func functionListCommand(ctx *commandContext) {
 	var o listOptions
-	if problem := o.read(ctx.args[2:]); problem != "" {
-		ctx.out.Error(problem)
+	if problem := o.read(ctx.Args[2:]); problem != "" {
+		ctx.Out.Error(problem)
 		return
 	}
 	var listed []*lua.Library
@@ -331,19 +334,19 @@ func functionListCommand(ctx *commandContext) {
 			listed = append(listed, l)
 		}
 	}
-	ctx.spend(2*copyWork(ctx.state.functions) + int64(ctx.state.functions.Bytes()/bytesPerUnit))
-	ctx.out.Array(len(listed))
+	ctx.Spend(2*copyWork(ctx.state.functions) + int64(ctx.state.functions.Bytes()/call.BytesPerUnit))
+	ctx.Out.Array(len(listed))
 	for _, l := range listed {
-		describeLibrary(ctx.out, l, o.withCode)
+		describeLibrary(ctx.Out, l, o.withCode)
 	}
 }
 
 // matchesFold is matches without regard to the case of letters.
 func (ctx *commandContext) matchesFold(pattern, name []byte) bool {
-	if !ctx.countsAll() {
+	if !ctx.CountsAll() {
 		return glob.MatchFold(pattern, name)
 	}
-	return ctx.spendMatching(func(limit int) (bool, int) { return glob.MatchFoldWithin(pattern, name, limit) })
+	return ctx.SpendMatching(func(limit int) (bool, int) { return glob.MatchFoldWithin(pattern, name, limit) })
 }
 
 func describeLibrary(out reply.Sink, l *lua.Library, withCode bool) {

@@ -20,7 +20,9 @@ func (m *Machine) AnswerRepeated(spec *command.Spec, args [][]byte, out reply.Si
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return repeated(&commandContext{state: m.state, machine: m, spec: spec, args: args, out: out})
+	ctx := newContext(m)
+	ctx.begin(m.state, &Call{Spec: spec, Args: args, Out: out}, 0)
+	return repeated(ctx)
 }
 
 func repeatedLoad(ctx *commandContext) bool {
@@ -29,32 +31,32 @@ func repeatedLoad(ctx *commandContext) bool {
 	if problem != "" || l == nil {
 		return false
 	}
-	ctx.out.Text(l.Name)
+	ctx.Out.Text(l.Name)
 	return true
 }
 
 func repeatedRestore(ctx *commandContext) bool {
-	if len(ctx.args) > 4 || len(ctx.args) == 4 && !command.IsWord(ctx.args[3], "APPEND") {
+	if len(ctx.Args) > 4 || len(ctx.Args) == 4 && !command.IsWord(ctx.Args[3], "APPEND") {
 		return false
 	}
 	same := true
-	err := snapshot.EachFunction(ctx.args[2], func(source []byte) error {
+	err := snapshot.EachFunction(ctx.Args[2], func(source []byte) error {
 		same = same && ctx.state.functions.Identical(source) != nil
 		return nil
 	})
 	if err != nil || !same {
 		return false
 	}
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 	return true
 }
 
 func repeatedDelete(ctx *commandContext) bool {
-	name := string(ctx.args[2])
+	name := string(ctx.Args[2])
 	if ctx.state.functions.Has(name) || !slices.Contains(ctx.machine.deletedLibraries, name) {
 		return false
 	}
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/wire"
@@ -31,7 +32,7 @@ const (
 func moveCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
 	step := func(name, summary string, do moveStep) *command.Spec {
-		return &command.Spec{Name: name, Usage: "step", Group: "server", Level: levelGroups, Summary: summary, Flags: flags,
+		return &command.Spec{Name: name, Usage: "step", Group: "server", Level: call.LevelGroups, Summary: summary, Flags: flags,
 			Handler: handler(do.handle), Hooks: internalHooks{unlimited: true}}
 	}
 	return []*command.Spec{
@@ -44,11 +45,13 @@ func moveCommands() []*command.Spec {
 		step(nameArrive, "Prepare for the keys of slots that arrive", arriveStep),
 		step(nameTake, "Own the slots that have arrived, or refuse them", takeStep),
 		step(nameCancelArrival, "Refuse the slots that arrive", plainStep((*Ownership).CancelArrival)),
-		{Name: nameFence, Usage: "step", Group: "server", Level: levelGroups, Summary: "Refuse all attempts of a group that was abandoned",
-			Flags: flags, Handler: handler(fenceCommand), Hooks: internalHooks{unlimited: true}},
-		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: levelGroups, Summary: "Store keys of slots that arrive",
-			Flags: flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
-		{Name: nameSeal, Group: "server", Level: levelGroups, Summary: "Refuse all slots for ever", Flags: flags,
+		{Name: nameFence, Usage: "step", Group: "server", Level: call.LevelGroups,
+			Summary: "Refuse all attempts of a group that was abandoned",
+			Flags:   flags, Handler: handler(fenceCommand), Hooks: internalHooks{unlimited: true}},
+		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: call.LevelGroups,
+			Summary: "Store keys of slots that arrive",
+			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+		{Name: nameSeal, Group: "server", Level: call.LevelGroups, Summary: "Refuse all slots for ever", Flags: flags,
 			Handler: handler(sealCommand), Hooks: internalHooks{unlimited: true}},
 	}
 }
@@ -92,7 +95,7 @@ func Seal() []byte { return item(nameSeal) }
 func sealCommand(ctx *commandContext) {
 	answer := ownership.Invalid
 	ctx.machine.changeOwnership(func(o *Ownership) { answer = o.Seal() })
-	ctx.out.Status(answer.String())
+	ctx.Out.Status(answer.String())
 }
 
 // A moveStep applies one of the items that have an attempt as their argument.
@@ -101,14 +104,14 @@ type moveStep func(m *Machine, a Attempt, r Receipt) ownership.Answer
 func (do moveStep) handle(ctx *commandContext) {
 	st := ctx.state
 	answer, index := ownership.Invalid, uint64(0)
-	a, r, ok := ownership.DecodeStep(ctx.args[1])
-	if ok && st.level >= levelGroups {
+	a, r, ok := ownership.DecodeStep(ctx.Args[1])
+	if ok && st.Level >= call.LevelGroups {
 		answer = do(ctx.machine, a, r)
 	}
 	if answer == ownership.Taken {
 		index = st.ownership.ArrivalFrom(a.From).Index
 	}
-	ctx.out.Status(answer.Status(index))
+	ctx.Out.Status(answer.Status(index))
 }
 
 // plainStep returns a step that concerns nothing but the ownership.
@@ -127,7 +130,7 @@ func leaveStep(m *Machine, a Attempt, r Receipt) ownership.Answer {
 }
 
 func giveStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
-	r.Keys, r.Clock = m.state.keysIn(a.Slots), m.state.clock
+	r.Keys, r.Clock = m.state.keysIn(a.Slots), m.state.Clock
 	m.changeOwnership(func(o *Ownership) { answer = o.Give(a, r) })
 	return answer
 }
@@ -136,7 +139,7 @@ func dropStep(m *Machine, a Attempt, r Receipt) ownership.Answer {
 	if answer := plainStep((*Ownership).Drop)(m, a, r); answer != ownership.OK {
 		return answer
 	}
-	m.worked += sweepPerEntry * workStore
+	m.worked += sweepPerEntry * call.WorkStore
 	if m.sweep(); m.state.ownership.Stage == ownership.Dropping {
 		return ownership.Pending
 	}
@@ -157,12 +160,9 @@ func takeStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
 	if st.ownership.Owned == owned {
 		return answer
 	}
-	st.clock = max(st.clock, r.Clock) // otherwise a key that has expired at the source could appear again
+	st.Clock = max(st.Clock, r.Clock) // otherwise a key that has expired at the source could appear again
 	st.updateAccessTime()
-	if st.ownership.LastAttempt > 0 {
-		// The slots may have been here before, and have changed elsewhere since. A transaction that has watched them here must fail.
-		st.recent.DatabaseSwapped(st.index, 0)
-	}
+	m.slotsGained()
 	return answer
 }
 
@@ -182,7 +182,7 @@ func digestKeys(before uint64, file, access []byte) uint64 {
 }
 
 func moveKeysCommand(ctx *commandContext) {
-	head, file, access := wire.NewReader(ctx.args[1]), ctx.args[2], ctx.args[3]
+	head, file, access := wire.NewReader(ctx.Args[1]), ctx.Args[2], ctx.Args[3]
 	source, number, sequence, before, after := head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint()
 	answer := ownership.Invalid
 	if head.Done() && source <= math.MaxInt32 && digestKeys(before, file, access) == after {
@@ -192,12 +192,12 @@ func moveKeysCommand(ctx *commandContext) {
 				return
 			}
 			a := o.ArrivalFrom(int(source))
-			keys, err := ctx.state.databases[0].ReadBatch(file, access, &a.Slots, ctx.state.parameters.limits)
-			ctx.overspend(int64(keys) * workStore)
+			keys, err := ctx.state.Databases[0].ReadBatch(file, access, &a.Slots, ctx.state.parameters.data.Limits)
+			ctx.Overspend(int64(keys) * call.WorkStore)
 			if err != nil {
 				answer = o.CancelArrival(a.Attempt)
 			}
 		})
 	}
-	ctx.out.Status(answer.Status(0))
+	ctx.Out.Status(answer.Status(0))
 }

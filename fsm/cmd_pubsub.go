@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -33,24 +34,24 @@ const publicationsPerEntry = 500
 
 func publishCommand(ctx *commandContext) {
 	ctx.publish(false)
-	asIs(ctx)
+	call.AsIs(&ctx.Context)
 }
 
 func spublishCommand(ctx *commandContext) {
 	ctx.publish(true)
-	onlySince70(ctx)
+	call.OnlySince70(&ctx.Context)
 }
 
 // publish answers with the number of subscribers that receive the message. In a script it answers with 0, because a script must have
 // the same result on all nodes, and each node knows only approximately how many subscribers the others have.
 func (ctx *commandContext) publish(shard bool) {
-	if ctx.state.level >= levelAllWork {
+	if ctx.state.Level >= call.LevelAllWork {
 		ctx.machine.worked += ctx.state.entryWork() / publicationsPerEntry
 	}
-	n := ctx.machine.announce(Publication{Channel: ctx.args[1], Message: ctx.args[2], Shard: shard,
-		Counted: !ctx.scripted && ctx.out != reply.Discard})
-	if ctx.scripted {
+	n := ctx.machine.announce(Publication{Channel: ctx.Args[1], Message: ctx.Args[2], Shard: shard,
+		Counted: !ctx.Scripted && ctx.Out != reply.Discard})
+	if ctx.Scripted {
 		n = 0
 	}
-	ctx.out.Int(int64(n))
+	ctx.Out.Int(int64(n))
 }

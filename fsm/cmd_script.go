@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/scripts"
@@ -62,12 +63,12 @@ func scriptSubcommands() []*command.Spec {
 		{Name: "load", Usage: "script", Since: "2.6.0", Complexity: "O(N) for N bytes of the script",
 			Summary: "Add a script to the script cache", Flags: write | command.Stale, Check: checker(checkScriptLoad),
 			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: handler(scriptLoadCommand)},
-		command.HelpSub("5.0.0", handler(helpCommand)),
+		command.HelpSub("5.0.0", call.Handler(call.Help)),
 	}
 }
 
 // nodeOnlyCommand is the handler of subcommands that a node answers without its machine.
-func nodeOnlyCommand(ctx *commandContext) { ctx.out.Error(errNodes) }
+func nodeOnlyCommand(ctx *commandContext) { ctx.Out.Error(errNodes) }
 
 // ForScript returns an item that executes item, a command that runs a script, with the rights of a user.
 func ForScript(user string, item []byte) []byte {
@@ -115,7 +116,7 @@ func WithSource(spec *command.Spec, args [][]byte, source string) [][]byte {
 
 // scriptCommand executes the item in its arguments; see ForScript.
 func scriptCommand(ctx *commandContext) {
-	spec, args, h, err := ctx.machine.readItem(ctx.args[2], nil)
+	spec, args, h, err := ctx.machine.readItem(ctx.Args[2], nil)
 	if err != nil {
 		panic("fsm: " + err.Error())
 	}
@@ -123,9 +124,9 @@ func scriptCommand(ctx *commandContext) {
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.user, ctx.partial = string(ctx.args[1]), h.Partial
-	ctx.spec, ctx.args, ctx.number, ctx.db = spec, args, h.DB, ctx.state.databases[h.DB]
-	spec.Handler.(handler)(ctx)
+	ctx.user, ctx.partial = string(ctx.Args[1]), h.Partial
+	ctx.Spec, ctx.Args, ctx.DBNumber, ctx.DB = spec, args, h.DB, ctx.state.Databases[h.DB]
+	spec.Handler.(call.Handler)(&ctx.Context)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
 		m.tracker.Read(m.author, spec, args)
 	}
@@ -142,36 +143,36 @@ func (m *Machine) checkScript(args [][]byte) error {
 }
 
 func keepScriptCommand(ctx *commandContext) {
-	s, err := ctx.compile(ctx.args[1])
+	s, err := ctx.compile(ctx.Args[1])
 	if err != nil {
-		ctx.out.Error("ERR " + err.Error())
+		ctx.Out.Error("ERR " + err.Error())
 		return
 	}
-	ctx.state.scripts.AddEvaluated(s, ctx.countsAll())
-	ctx.out.Status("OK")
+	ctx.state.scripts.AddEvaluated(s, ctx.CountsAll())
+	ctx.Out.Status("OK")
 }
 
 // evalCommand runs a script and keeps its source in the cache.
 func evalCommand(ctx *commandContext) {
-	numkeys, ok := ctx.scriptKeys(errNotInteger)
+	numkeys, ok := ctx.scriptKeys(call.ErrNotInteger)
 	if !ok {
 		return
 	}
-	source := ctx.args[1]
+	source := ctx.Args[1]
 	s := ctx.state.scripts.Find([]byte(lua.Digest(source)))
 	if s == nil {
 		var err error
 		if s, err = ctx.compile(source); err != nil {
-			ctx.out.Error("ERR " + err.Error())
+			ctx.Out.Error("ERR " + err.Error())
 			return
 		}
-		if ctx.writing {
-			ctx.state.scripts.AddEvaluated(s, ctx.countsAll())
+		if ctx.Writing {
+			ctx.state.scripts.AddEvaluated(s, ctx.CountsAll())
 		} else {
-			ctx.unfinished = true
+			ctx.Result.Unfinished = true
 		}
 	}
-	if ctx.state.foreign { // the server will send EVALSHA, so the script must stay in the cache
+	if ctx.state.Foreign { // the server will send EVALSHA, so the script must stay in the cache
 		ctx.state.scripts.AddLoaded(s, true)
 	}
 	ctx.evaluate(s, numkeys)
@@ -179,17 +180,17 @@ func evalCommand(ctx *commandContext) {
 
 // evalshaCommand runs a script of the cache.
 func evalshaCommand(ctx *commandContext) {
-	if len(ctx.args[1]) != 40 {
-		ctx.out.Error(errNoScript)
+	if len(ctx.Args[1]) != 40 {
+		ctx.Out.Error(errNoScript)
 		return
 	}
-	numkeys, ok := ctx.scriptKeys(errNotInteger)
+	numkeys, ok := ctx.scriptKeys(call.ErrNotInteger)
 	if !ok {
 		return
 	}
-	s := ctx.state.scripts.Find(ctx.args[1])
+	s := ctx.state.scripts.Find(ctx.Args[1])
 	if s == nil {
-		ctx.out.Error(errNoScript)
+		ctx.Out.Error(errNoScript)
 		return
 	}
 	ctx.evaluate(s, numkeys)
@@ -197,10 +198,10 @@ func evalshaCommand(ctx *commandContext) {
 
 // compile compiles a script and counts the work.
 func (ctx *commandContext) compile(source []byte) (*lua.Script, error) {
-	ctx.spend(workCompile(len(source)))
+	ctx.Spend(workCompile(len(source)))
 	return lua.CompileCounted(source, ctx.bounded(), func(steps int64) {
-		if ctx.countsAll() {
-			ctx.spend(steps)
+		if ctx.CountsAll() {
+			ctx.Spend(steps)
 		}
 	})
 }
@@ -211,72 +212,72 @@ func workCompile(size int) int64 { return 500 + 20*int64(size) }
 // scriptKeys parses the number of a script's arguments that are keys, or answers with an error: with notNumber if it is not
 // an integer.
 func (ctx *commandContext) scriptKeys(notNumber string) (int, bool) {
-	n, ok := number.ParseInt(ctx.args[2])
+	n, ok := number.ParseInt(ctx.Args[2])
 	switch {
 	case !ok:
-		ctx.out.Error(notNumber)
+		ctx.Out.Error(notNumber)
 		return 0, false
-	case n > int64(len(ctx.args)-3):
-		ctx.out.Error(errTooManyKeys)
+	case n > int64(len(ctx.Args)-3):
+		ctx.Out.Error(call.ErrTooManyKeys)
 		return 0, false
 	case n < 0:
-		ctx.out.Error(errNegativeKeys)
+		ctx.Out.Error(errNegativeKeys)
 		return 0, false
 	}
 	return int(n), true
 }
 
 func (ctx *commandContext) evaluate(s *lua.Script, numkeys int) {
-	readOnly := ctx.spec.IsRead()
+	readOnly := ctx.Spec.IsRead()
 	if readOnly && s.Flags.Declared && !s.Flags.NoWrites {
-		ctx.out.Error(errScriptWrites)
+		ctx.Out.Error(errScriptWrites)
 		return
 	}
 	ctx.runScript(s, readOnly, numkeys)
 }
 
 func scriptExistsCommand(ctx *commandContext) {
-	ctx.out.Array(len(ctx.args) - 2)
-	for _, digest := range ctx.args[2:] {
+	ctx.Out.Array(len(ctx.Args) - 2)
+	for _, digest := range ctx.Args[2:] {
 		if ctx.state.scripts.Find(digest) != nil {
-			ctx.out.Int(1)
+			ctx.Out.Int(1)
 		} else {
-			ctx.out.Int(0)
+			ctx.Out.Int(0)
 		}
 	}
 }
 
 func scriptFlushCommand(ctx *commandContext) {
-	if len(ctx.args) > 3 || len(ctx.args) == 3 && !command.IsWord(ctx.args[2], "ASYNC") && !command.IsWord(ctx.args[2], "SYNC") {
-		ctx.out.Error(errScriptFlush)
+	if len(ctx.Args) > 3 || len(ctx.Args) == 3 && !command.IsWord(ctx.Args[2], "ASYNC") && !command.IsWord(ctx.Args[2], "SYNC") {
+		ctx.Out.Error(errScriptFlush)
 		return
 	}
-	if ctx.writing {
+	if ctx.Writing {
 		ctx.state.scripts = scripts.Cache{}
-		if ctx.state.level >= levelGroups {
+		if ctx.state.Level >= call.LevelGroups {
 			ctx.state.shared.scriptFlushes++
 			ctx.state.sharedChanged()
 		}
 	}
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 // checkScriptLoad keeps a source that does not compile out of the log.
 func checkScriptLoad(ctx *commandContext) string {
-	if _, err := ctx.compile(ctx.args[2]); err != nil {
+	if _, err := ctx.compile(ctx.Args[2]); err != nil {
 		return "ERR " + err.Error()
 	}
 	return ""
 }
 
 func scriptLoadCommand(ctx *commandContext) {
-	s, err := ctx.compile(ctx.args[2])
+	s, err := ctx.compile(ctx.Args[2])
 	switch {
 	case err != nil:
-		ctx.out.Error("ERR " + err.Error())
-	case !ctx.state.scripts.AddLoaded(s, ctx.countsAll()):
-		ctx.out.Error(errScriptsFull)
+		ctx.Out.Error("ERR " + err.Error())
+	case !ctx.state.scripts.AddLoaded(s, ctx.CountsAll()):
+		ctx.Out.Error(errScriptsFull)
 	default:
-		ctx.out.Text(s.SHA)
+		ctx.Out.Text(s.SHA)
 	}
 }

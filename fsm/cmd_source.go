@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -41,7 +42,7 @@ func sourceCommands() []*command.Spec {
 		{Name: nameSourceStop, Usage: "generation offset reason", Summary: "Stop the migration", Handler: stepHandler(sourceStopCommand)},
 	}
 	for _, spec := range list {
-		spec.Group, spec.Level, spec.Flags = "server", levelMigration, command.Write|command.Internal
+		spec.Group, spec.Level, spec.Flags = "server", call.LevelMigration, command.Write|command.Internal
 	}
 	return list
 }
@@ -97,11 +98,11 @@ func LoadedKey(db int, key, payload []byte, deadline, idle int64, freq int) []by
 	if deadline >= 0 {
 		at = max(deadline, 1)
 	}
-	args := [][]byte{[]byte("RESTORE"), key, decimal(at), payload, []byte("ABSTTL")}
+	args := [][]byte{[]byte("RESTORE"), key, call.Decimal(at), payload, []byte("ABSTTL")}
 	if idle >= 0 {
-		args = append(args, []byte("IDLETIME"), decimal(idle))
+		args = append(args, []byte("IDLETIME"), call.Decimal(idle))
 	} else if freq >= 0 {
-		args = append(args, []byte("FREQ"), decimal(freq))
+		args = append(args, []byte("FREQ"), call.Decimal(freq))
 	}
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), db, args)
 }
@@ -113,31 +114,31 @@ func LoadedLibrary(source []byte) []byte { return item("FUNCTION", "LOAD", strin
 func LoadedScript(source []byte) []byte { return item("SCRIPT", "LOAD", string(source)) }
 
 func followCommand(ctx *commandContext) {
-	st, addr := ctx.state, string(ctx.args[1])
+	st, addr := ctx.state, string(ctx.Args[1])
 	same := st.source.Following() && st.source.Addr == addr
 	switch {
-	case st.level < levelMigration:
-		ctx.out.Error(errReplicaofLevel)
-	case st.guarded || st.clusterMap.IsSpread():
-		ctx.out.Error(errFollowSpread)
+	case st.Level < call.LevelMigration:
+		ctx.Out.Error(errReplicaofLevel)
+	case st.Guarded || st.clusterMap.IsSpread():
+		ctx.Out.Error(errFollowSpread)
 	case same && st.source.Stopped == "":
-		ctx.out.Status("OK Already connected to specified master")
+		ctx.Out.Status("OK Already connected to specified master")
 	case same:
 		st.source.Generation, st.source.ID, st.source.Stopped = st.index, "", ""
-		ctx.out.Status("OK")
+		ctx.Out.Status("OK")
 	case st.keys() > 0:
-		ctx.out.Error(errFollowKeys)
+		ctx.Out.Error(errFollowKeys)
 	default:
 		st.source = Source{SourcePosition: SourcePosition{Generation: st.index}, Stage: SourceWaiting, Addr: addr}
 		ctx.machine.refuseBlocked()
-		ctx.out.Status("OK")
+		ctx.Out.Status("OK")
 	}
 }
 
 // refuseBlocked unblocks all blocked commands with an error. Otherwise they would pop elements that the source still has.
 func (m *Machine) refuseBlocked() {
-	for _, c := range m.state.blocked.Select(func(*logitem.Origin) bool { return true }) {
-		m.state.blocked.Remove(c)
+	for _, c := range m.state.Blocked.Select(func(*logitem.Origin) bool { return true }) {
+		m.state.Blocked.Remove(c)
 		m.waiters.sink(c.Origin).Error(errBecameReplica)
 		m.waiters.answered(c.Origin)
 	}
@@ -150,7 +151,7 @@ func unfollowCommand(ctx *commandContext) {
 	if ctx.state.source.Following() {
 		ctx.state.source = Source{}
 	}
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 // deleteForSource deletes all keys and functions.
@@ -159,21 +160,21 @@ func (ctx *commandContext) deleteForSource() {
 }
 
 func cutOverCommand(ctx *commandContext) {
-	s, id := &ctx.state.source, string(ctx.args[1])
-	offset, ok := number.ParseInt(ctx.args[2])
+	s, id := &ctx.state.source, string(ctx.Args[1])
+	offset, ok := number.ParseInt(ctx.Args[2])
 	sameID := id != "" && id == s.ID
 	switch {
 	case !ok:
-		ctx.out.Error(errNotInteger)
+		ctx.Out.Error(call.ErrNotInteger)
 	case !s.Following() && (!sameID || offset != s.Offset):
-		ctx.out.Error(errFailoverToMaster)
+		ctx.Out.Error(errFailoverToMaster)
 	case !sameID:
-		ctx.out.Error(errCutOverID)
+		ctx.Out.Error(errCutOverID)
 	case offset != s.Offset || s.Stopped != "":
-		ctx.out.Error(fmt.Sprintf("%s: it has the stream up to offset %d, and the server is at %d", errCutOverBehind, s.Offset, offset))
+		ctx.Out.Error(fmt.Sprintf("%s: it has the stream up to offset %d, and the server is at %d", errCutOverBehind, s.Offset, offset))
 	default:
 		*s = Source{SourcePosition: SourcePosition{Offset: offset}, ID: id}
-		ctx.out.Status("OK")
+		ctx.Out.Status("OK")
 	}
 }
 
@@ -196,22 +197,22 @@ func (a *stepArguments) count() int64 { return int64(a.number(63)) }
 
 func (a *stepArguments) db(st *state) int {
 	n := int(a.number(31))
-	a.failed = a.failed || n >= len(st.databases)
+	a.failed = a.failed || n >= len(st.Databases)
 	return n
 }
 
 // stepHandler returns the handler of a step. It calls do with the remaining arguments if the machine is at the expected position.
 // do reports whether they were valid.
-func stepHandler(do func(ctx *commandContext, s *Source, a *stepArguments) bool) handler {
-	return func(ctx *commandContext) {
-		s, a := &ctx.state.source, &stepArguments{rest: ctx.args[1:]}
+func stepHandler(do func(ctx *commandContext, s *Source, a *stepArguments) bool) call.Handler {
+	return handler(func(ctx *commandContext) {
+		s, a := &ctx.state.source, &stepArguments{rest: ctx.Args[1:]}
 		expected := SourcePosition{a.generation(), a.count()}
 		if !a.failed && s.Following() && s.Stopped == "" && s.SourcePosition == expected && do(ctx, s, a) {
-			ctx.out.Int(1)
+			ctx.Out.Int(1)
 			return
 		}
-		ctx.out.Int(0)
-	}
+		ctx.Out.Int(0)
+	})
 }
 
 func sourceLoadCommand(ctx *commandContext, s *Source, a *stepArguments) bool {
@@ -229,7 +230,7 @@ func sourceApplyCommand(ctx *commandContext, s *Source, a *stepArguments) bool {
 	if a.failed || end <= s.Offset || s.Stage == SourceWaiting {
 		return false
 	}
-	if err := ctx.machine.applyForeign(a.rest, uint64(ctx.random)); err != nil {
+	if err := ctx.machine.applyForeign(a.rest, uint64(ctx.Random)); err != nil {
 		s.Stopped = err.Error()
 		return true
 	}
@@ -244,7 +245,7 @@ func (m *Machine) checkSourceApply(args [][]byte) error {
 		if err != nil {
 			return err
 		}
-		if spec.Is(command.Internal) || !mayChange(spec) || !m.Introduced(spec) {
+		if spec.Is(command.Internal) || !call.MayChange(spec) || !m.Introduced(spec) {
 			return errNested
 		}
 	}

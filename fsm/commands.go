@@ -4,45 +4,27 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/types/hash"
+	"github.com/redraftdb/redraft/fsm/internal/types/keys"
+	"github.com/redraftdb/redraft/fsm/internal/types/list"
+	"github.com/redraftdb/redraft/fsm/internal/types/set"
+	"github.com/redraftdb/redraft/fsm/internal/types/streams"
+	"github.com/redraftdb/redraft/fsm/internal/types/strings"
+	"github.com/redraftdb/redraft/fsm/internal/types/zset"
 )
 
 // Commands lists the commands that the machine executes, by data type. The last ones are internal (command.Internal): clients
 // cannot send them.
 func Commands() []*command.Spec {
 	return keepInGroup0(slices.Concat(
-		genericCommands(),
-		dumpCommands(),
-		sortCommands(),
-		scanCommands(),
-		expireCommands(),
-		stringCommands(),
-		lcsCommands(),
-		counterCommands(),
-		bitCommands(),
-		bitfieldCommands(),
-		hllCommands(),
-		hashCommands(),
-		hexpireCommands(),
-		hgetexCommands(),
-		listCommands(),
-		listBlockingCommands(),
-		setCommands(),
-		setAlgebraCommands(),
-		zsetCommands(),
-		zrangeCommands(),
-		zremrangeCommands(),
-		zpopCommands(),
-		zsetBlockingCommands(),
-		zrandmemberCommands(),
-		zcombineCommands(),
-		geoCommands(),
-		streamCommands(),
-		streamReadCommands(),
-		streamGroupCommands(),
-		streamClaimCommands(),
-		streamInfoCommands(),
+		keys.Commands(),
+		strings.Commands(),
+		hash.Commands(),
+		list.Commands(),
+		set.Commands(),
+		zset.Commands(),
+		streams.Commands(),
 		databaseCommands(),
-		memoryCommands(),
 		scriptCommands(),
 		functionCommands(),
 		pubsubCommands(),

@@ -1,77 +1,67 @@
 package fsm
 
 import (
-	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
-	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/random"
-	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A commandContext gives the handler of a command everything that it needs: the arguments, the data, and the sink for the reply.
-// It is valid until the handler returns. A keyspace.Ref that its methods return is valid until the handler changes the database.
+// A commandContext is a call.Context together with what only the machine and the commands of this package may use.
 type commandContext struct {
-	state   *state
-	db      *keyspace.Database
-	number  int // of the database
-	spec    *command.Spec
-	args    [][]byte // the command's name first
-	out     reply.Sink
-	now     int64 // the machine's clock, ms since the epoch
-	elapsed int64 // ms that have passed on this node since then; 0 in an entry
-	writing bool  // the command is an item of an entry; otherwise it must not change anything
+	call.Context
 	machine *Machine
-	random  random.Source // the same on all nodes
+	state   *state
 
-	scripted bool // a script has called the command, so the answer must be the same on all nodes
-	partial  bool // see logitem.Header.Partial
-
-	// For blocking commands; see await.
-	item   []byte          // the command's item
-	origin *logitem.Origin // the client that may wait; nil if the command must not wait
-	ready  []byte          // for a command that has waited: the only key to look at
-	served bool            // the key had something for the command
-	tail   *Tail           // the client that may wait for new entries of streams; nil if the command must not wait
-
-	accessTime keyspace.Access // of keys that the command uses
-	lfuRandom  random.Source   // for the LFU counter, on which no answer depends
-	noTouch    bool            // the command leaves access times as they are
-
-	changedStreams [][]byte // keys of streams that the command may have changed; see updateStreamSizes
+	partial bool  // see logitem.Header.Partial
+	reads   bool  // see Call.Reads; begin sets it from the command's flags, and a command that runs others must update it
+	retries bool  // a command that exceeds the budget is not answered with an error: the caller runs it again with a larger one
+	again   bool  // the last command exceeded the budget and must be run again
+	tail    *Tail // the client that may wait for new entries of streams; nil if the command must not wait
 
 	// For commands that run scripts.
 	user        string      // the ACL user
 	interrupted func() bool // reports whether to stop the script; nil for never
 	abandoned   bool        // see Call.Abandoned
 
-	hits, misses uint64 // keys that were looked up for reading
-	changes      uint64 // what INFO calls changes since the last save
-	unfinished   bool   // see Call.Unfinished
-	reads        bool   // see Call.Reads; begin sets it from the command's flags, and a command that runs others must update it
-
-	digits  [24]byte // room for the digits of an integer
-	scratch []byte
-	parts   []part // see answerParts
-	meter
-	scratchDB  *keyspace.Database // see readPayload; nil before the first payload
 	prefetcher keyspace.Prefetcher
 }
 
-// A handler runs a command. It writes exactly one reply to ctx.out. The handler of a command that only reads changes nothing.
-type handler func(ctx *commandContext)
+// newContext returns a context for commands on a machine.
+func newContext(m *Machine) *commandContext {
+	ctx := &commandContext{machine: m}
+	ctx.Host = host{ctx}
+	return ctx
+}
 
-// A checker checks the arguments of a command without looking at the data (command.Spec.Check). It returns the error to answer
-// with, or an empty string.
-type checker func(ctx *commandContext) (problem string)
+// contextOf returns the commandContext of which c is a part.
+func contextOf(c *call.Context) *commandContext { return c.Host.(host).ctx }
+
+// handler returns the call.Handler for a command of this package.
+func handler(do func(ctx *commandContext)) call.Handler {
+	return func(c *call.Context) { do(contextOf(c)) }
+}
+
+// checker returns the call.Checker for a command of this package.
+func checker(check func(ctx *commandContext) (problem string)) call.Checker {
+	return func(c *call.Context) string { return check(contextOf(c)) }
+}
+
+// setState sets the state on which commands run.
+func (ctx *commandContext) setState(st *state) {
+	ctx.state, ctx.State, ctx.Parameters = st, &st.State, &st.parameters.data
+}
 
 // begin prepares the context for a command.
-func (ctx *commandContext) begin(st *state, c Call, seed uint64) {
-	ctx.state, ctx.spec, ctx.number, ctx.args, ctx.out = st, c.Spec, c.DB, c.Args, c.Out
-	ctx.db = st.databases[c.DB]
-	ctx.now, ctx.elapsed = st.clock, 0
-	ctx.random, ctx.lfuRandom = random.Source(seed), random.Source(^seed)
-	ctx.accessTime, ctx.noTouch = st.accessTime, false
-	ctx.changes, ctx.unfinished, ctx.scripted = 0, false, false
+func (ctx *commandContext) begin(st *state, c *Call, seed uint64) {
+	if ctx.state != st {
+		ctx.setState(st)
+	}
+	ctx.Spec, ctx.DBNumber, ctx.Args, ctx.Out = c.Spec, c.DB, c.Args, c.Out
+	ctx.DB = st.Databases[c.DB]
+	ctx.Now, ctx.Elapsed = st.Clock, 0
+	ctx.Random, ctx.Access.Random = random.Source(seed), random.Source(^seed)
+	ctx.Access.Time, ctx.Access.NoTouch = st.accessTime, false
+	ctx.Result.Changes, ctx.Result.Unfinished, ctx.Scripted = 0, false, false
 	ctx.user, ctx.interrupted, ctx.abandoned = c.User, c.Interrupted, false
 	ctx.reads, ctx.partial = c.Spec.IsRead(), c.Partial
 }
@@ -85,175 +75,9 @@ func (ctx *commandContext) then(c *Call) {
 
 // end removes references to memory of the caller, so that the context can be reused.
 func (ctx *commandContext) end() {
-	ctx.out, ctx.hits, ctx.misses = nil, 0, 0
-	ctx.item, ctx.origin, ctx.ready, ctx.tail = nil, nil, nil, nil
-	ctx.interrupted = nil
-	if ctx.writing {
-		clear(ctx.args) // this slice belongs to the machine
-	} else {
-		ctx.args = nil
-	}
-	const keep, keepParts = 64 << 10, 1 << 10
-	if cap(ctx.scratch) > keep {
-		ctx.scratch = nil
-	}
-	if clear(ctx.parts); cap(ctx.parts) > keepParts {
-		ctx.parts = nil
-	}
+	ctx.Release()
+	ctx.tail, ctx.interrupted = nil, nil
 }
-
-// name returns the command's full name, as error texts show it.
-func (ctx *commandContext) name() string { return ctx.spec.FullName() }
-
-// lookup finds a key for reading, and updates its access time. An expired key is not found, and is deleted if this is an entry.
-func (ctx *commandContext) lookup(key []byte) (keyspace.Ref, bool) {
-	ref, ok := ctx.lookupNoTouch(key)
-	if ok {
-		ctx.touch(ref)
-	}
-	return ref, ok
-}
-
-// lookupNoTouch is lookup without updating the access time. It is for commands such as TTL, which ask about a key but do not use
-// its value.
-func (ctx *commandContext) lookupNoTouch(key []byte) (keyspace.Ref, bool) {
-	ref, ok := ctx.db.Find(key)
-	if ctx.state.guarded {
-		ctx.requireSlot(ctx.db, ref, ctx.writing && mayChange(ctx.spec)) // XREADGROUP changes what it looks up for reading
-	}
-	if ok && ctx.hasExpired(ref) {
-		ctx.deleteExpired(ref)
-		ref, ok = keyspace.Ref{}, false
-	}
-	ctx.countLookup(key, ok)
-	return ref, ok
-}
-
-// countLookup counts a hit or a miss for a key that was looked up for reading.
-func (ctx *commandContext) countLookup(key []byte, found bool) {
-	if found {
-		ctx.hits++
-		return
-	}
-	ctx.misses++
-	ctx.machine.event(EventMiss, "keymiss", ctx.number, key)
-}
-
-// peek finds a key in any database. Unlike lookup it has no side effects.
-func (ctx *commandContext) peek(db *keyspace.Database, key []byte) (keyspace.Ref, bool) {
-	ref, ok := db.Find(key)
-	if ctx.state.guarded {
-		ctx.requireSlot(db, ref, false)
-	}
-	return ref, ok && !ctx.hasExpired(ref)
-}
-
-// deleteExpired deletes an expired key. A read must not do that. Instead it sets Call.Unfinished, so that an entry is proposed,
-// unless active expiry proposes one anyway. In a migration the key stays until the source deletes it. In a frozen slot it
-// stays, too.
-func (ctx *commandContext) deleteExpired(ref keyspace.Ref) {
-	if ctx.state.onlySourceMayWrite() || ctx.db.Paused(ref) {
-		return
-	}
-	if ctx.writing {
-		ctx.machine.expiring(ctx.number, ctx.db.Key(ref))
-		ctx.db.Delete(ref)
-		return
-	}
-	ctx.unfinished = ctx.unfinished || !ctx.state.parameters.activeExpire
-}
-
-// lookupWrite finds a key for writing. An expired key is deleted first.
-func (ctx *commandContext) lookupWrite(key []byte) (keyspace.Ref, bool) {
-	return ctx.lookupWriteIn(ctx.number, key)
-}
-
-// lookupWriteIn is lookupWrite in any database.
-func (ctx *commandContext) lookupWriteIn(number int, key []byte) (keyspace.Ref, bool) {
-	db := ctx.state.databases[number]
-	ref, ok := db.Find(key)
-	if ctx.state.guarded {
-		ctx.requireSlot(db, ref, true)
-	}
-	if ok && ctx.hasExpired(ref) {
-		ctx.machine.expiring(number, key)
-		db.Delete(ref)
-		return keyspace.Ref{}, false
-	}
-	if ok {
-		ctx.touch(ref)
-	}
-	return ref, ok
-}
-
-// hasExpired reports whether a key has expired. Commands treat it as absent.
-func (ctx *commandContext) hasExpired(ref keyspace.Ref) bool { return ctx.state.hasExpired(ref) }
-
-func (st *state) hasExpired(ref keyspace.Ref) bool {
-	at := ref.Deadline()
-	return at != 0 && at <= st.clock && !st.foreign
-}
-
-// lookupTyped finds a key for reading or writing, depending on the command. If the key has another type, lookupTyped answers with
-// an error and returns false for ok.
-func (ctx *commandContext) lookupTyped(key []byte, typ keyspace.Type) (ref keyspace.Ref, found, ok bool) {
-	if ctx.spec.IsRead() {
-		return ctx.lookupTypedForRead(key, typ)
-	}
-	ref, found = ctx.lookupWrite(key)
-	return ref, found, ctx.hasType(ref, found, typ)
-}
-
-// lookupTypedForRead is lookupTyped for a key that the command only reads, although it may write others.
-func (ctx *commandContext) lookupTypedForRead(key []byte, typ keyspace.Type) (ref keyspace.Ref, found, ok bool) {
-	ref, found = ctx.lookup(key)
-	return ref, found, ctx.hasType(ref, found, typ)
-}
-
-// hasType reports whether a key has the given type or does not exist. Otherwise it answers with an error.
-func (ctx *commandContext) hasType(ref keyspace.Ref, found bool, typ keyspace.Type) bool {
-	if found && ref.Type() != typ {
-		ctx.out.Error(errWrongType)
-		return false
-	}
-	return true
-}
-
-// touched informs everything that depends on a key. A handler calls it once for each key, after it has changed the key. If Redis
-// counts several changes of the key, as SADD does for several members, the handler calls touchedN instead.
-func (ctx *commandContext) touched(key []byte) {
-	ctx.changes++
-	ctx.touchedIn(ctx.number, key)
-}
-
-// touchedN is touched for a command whose changes of a key Redis counts as n. If n is 0, the key has been written
-// nevertheless.
-func (ctx *commandContext) touchedN(key []byte, n int) {
-	ctx.touched(key)
-	ctx.changes += uint64(n) - 1
-}
-
-// touchedNCompat is touchedN for commands that called touched for each of their n changes in earlier versions. At an earlier
-// feature level it remembers the key n times as they did, because what is remembered is replicated state.
-func (ctx *commandContext) touchedNCompat(key []byte, n int) {
-	ctx.touchedN(key, n)
-	if ctx.state.level < levelAllWork {
-		ctx.state.recent.Repeat(n - 1)
-	}
-}
-
-// emptied publishes the event of a deleted key if its value has no elements left.
-func (ctx *commandContext) emptied(key []byte, length int) {
-	if length == 0 {
-		ctx.event(EventGeneric, "del", key)
-	}
-}
-
-// touchedIn is touched for a key of any database. INFO does not count the change.
-func (ctx *commandContext) touchedIn(number int, key []byte) { ctx.machine.changed(number, key) }
-
-// text returns the string at ref. It is valid until the next call of text or change of the database.
-func (ctx *commandContext) text(ref keyspace.Ref) []byte { return ctx.db.StringAt(ref, ctx.digits[:0]) }
 
 // itemSeed returns the seed for the i-th item of an entry, given the seed of the entry.
 func itemSeed(seed uint64, i int) uint64 {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/hll"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/snapshot"
@@ -26,7 +27,7 @@ func (m *Machine) DebugDigestPart() []byte {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	var part keyspace.Digest
-	m.state.databases[0].AddTo(&part)
+	m.state.Databases[0].AddTo(&part)
 	return part[:]
 }
 
@@ -50,7 +51,7 @@ func (m *Machine) DebugDigestWith(parts [][]byte) string {
 // DebugDigestValue returns the digest of the value at a key, as DEBUG DIGEST-VALUE does: zeros if the key does not exist.
 func (m *Machine) DebugDigestValue(db int, key []byte) string {
 	var s keyspace.Digest
-	m.look(db, key, func(ctx *commandContext, ref keyspace.Ref) { s = ctx.db.DigestValue(ref) })
+	m.look(db, key, func(in *keyspace.Database, ref keyspace.Ref) { s = in.DigestValue(ref) })
 	return hex.EncodeToString(s[:])
 }
 
@@ -58,10 +59,10 @@ func (m *Machine) DebugDigestValue(db int, key []byte) string {
 // address is the position of the record in this node's arena. lru has the format of Redis: seconds since the epoch in 24 bits or,
 // with an LFU policy, minutes in 16 bits and the counter in 8.
 func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, found bool) {
-	found = m.look(db, key, func(ctx *commandContext, ref keyspace.Ref) {
+	found = m.look(db, key, func(in *keyspace.Database, ref keyspace.Ref) {
 		const tail = 2 + 8 // bytes at the end of a payload that Redis does not count
-		size := len(ctx.db.AppendPayload(nil, ref, snapshot.Version)) - tail - 1
-		now := ctx.now + elapsed
+		size := len(in.AppendPayload(nil, ref, snapshot.Version)) - tail - 1
+		now := m.state.Clock + elapsed
 		idle := ref.Access().Idle(now)
 		lru := uint64(now-idle) / 1000 & (1<<24 - 1)
 		if word := ref.Access(); word.IsLFU() {
@@ -75,13 +76,13 @@ func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, f
 
 // look calls visit with a key, under the read lock, and reports whether the key exists. An expired key exists until it is
 // deleted. INFO does not count the lookup.
-func (m *Machine) look(db int, key []byte, visit func(ctx *commandContext, ref keyspace.Ref)) (found bool) {
+func (m *Machine) look(db int, key []byte, visit func(in *keyspace.Database, ref keyspace.Ref)) (found bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	ctx := commandContext{state: m.state, db: m.state.databases[db], now: m.state.clock, meter: meter{budget: unboundedWork}}
-	ref, found := ctx.db.Find(key)
-	if found = found && !ctx.db.Hidden(ref); found {
-		visit(&ctx, ref)
+	in := m.state.Databases[db]
+	ref, found := in.Find(key)
+	if found = found && !in.Hidden(ref); found {
+		visit(in, ref)
 	}
 	return found
 }
@@ -125,7 +126,7 @@ func (m *Machine) Reload(keep bool) error {
 
 // isEmpty reports whether there are neither keys nor function libraries.
 func (st *state) isEmpty() bool {
-	for _, db := range st.databases {
+	for _, db := range st.Databases {
 		if db.Len() > 0 {
 			return false
 		}
@@ -174,4 +175,9 @@ func writeCount(out reply.Sink, n int) {
 	for i := range n {
 		out.Int(int64(i))
 	}
+}
+
+// TestSketches executes PFSELFTEST with elements that depend on seed. The error is the answer.
+func (m *Machine) TestSketches(seed uint64) error {
+	return hll.SelfTest(seed, m.parameters.Load().data.HLLSparse)
 }

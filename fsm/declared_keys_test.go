@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -175,7 +176,7 @@ func TestHandlersUseOnlyDeclaredKeys(t *testing.T) {
 		specs = append(append(specs, spec), spec.Sub...)
 	}
 	for _, spec := range specs {
-		if _, ours := spec.Handler.(handler); !ours || spec.Container() || usesAllKeys(spec, 0) || !spec.HasKeys() {
+		if _, ours := spec.Handler.(call.Handler); !ours || spec.Container() || usesAllKeys(spec, 0) || !spec.HasKeys() {
 			continue
 		}
 		tries, worked := 40, spec.Group == "scripting" // each command of a script has its own keys
@@ -218,7 +219,7 @@ func checkSameKeys(t *testing.T, spec *command.Spec, args [][]byte) {
 	}
 }
 
-// TestScriptKeysByLevel checks which keys the ACL rules of a script's user are compared with. Below levelSafeguards a node must decide
+// TestScriptKeysByLevel checks which keys the ACL rules of a script's user are compared with. Below LevelSafeguards a node must decide
 // as the nodes of earlier versions do.
 func TestScriptKeysByLevel(t *testing.T) {
 	for _, call := range []string{
@@ -226,13 +227,13 @@ func TestScriptKeysByLevel(t *testing.T) {
 		`'XREADGROUP', 'COUNT', '1', 'GROUP', 'streams', 'stream1', 'STREAMS', 'secret', '>'`,
 		`'PFMERGE', 'counter'`,
 	} {
-		for _, level := range []uint64{levelGroups, levelSafeguards} {
+		for _, level := range []uint64{LevelGroups, LevelSafeguards} {
 			l := newLog(t)
 			l.apply(nil, SetLevel(level), SetUser("default", []string{"resetkeys", "~stream*", "~STREAMS"}))
 			l.do(reply.Discard, "XGROUP", "CREATE", "secret", "g", "0", "MKSTREAM")
 			l.do(reply.Discard, "XGROUP", "CREATE", "secret", "streams", "0")
 			got := l.ask("EVAL", "return redis.call("+call+")", "0")
-			denied := level >= levelSafeguards
+			denied := level >= LevelSafeguards
 			if strings.Contains(got, "can't access at least one of the keys") != denied || strings.HasPrefix(got, "-") != denied {
 				t.Errorf("level %d, %s: got %s", level, call, got)
 			}

@@ -77,8 +77,8 @@ func TestDeterminism(t *testing.T) {
 	compare(t, a, b)
 	a.check()
 	b.check()
-	t.Logf("%d keys at the end, %d blocked commands, %d commands stopped by the work limit", a.m.state.databases[0].Len(),
-		a.m.state.blocked.Len(), stopped)
+	t.Logf("%d keys at the end, %d blocked commands, %d commands stopped by the work limit", a.m.state.Databases[0].Len(),
+		a.m.state.Blocked.Len(), stopped)
 	if stopped == 0 {
 		t.Error("the work limit did not stop any command")
 	}

@@ -19,9 +19,9 @@ func digestCommand(ctx *commandContext) {
 		s.Mix([]byte(source))
 	}
 	ctx.state.digest = digest{ctx.state.index, hex.EncodeToString(s[:])}
-	ctx.out.Array(2)
-	ctx.out.Int(int64(ctx.state.digest.index))
-	ctx.out.Text(ctx.state.digest.hex)
+	ctx.Out.Array(2)
+	ctx.Out.Int(int64(ctx.state.digest.index))
+	ctx.Out.Text(ctx.state.digest.hex)
 }
 
 // Digest returns the result of the last RAFT DIGEST: the index of its entry, 0 if there was none, and the digest.
@@ -36,7 +36,7 @@ func (st *state) sum() keyspace.Digest { return st.sumFrom(0, keyspace.Digest{})
 
 // sumFrom adds the keys of the databases from first on to a digest.
 func (st *state) sumFrom(first int, all keyspace.Digest) keyspace.Digest {
-	for i, db := range st.databases {
+	for i, db := range st.Databases {
 		if i >= first && db.Len() > 0 {
 			all.Mix(binary.BigEndian.AppendUint32(nil, uint32(i)))
 			db.AddTo(&all)

@@ -9,14 +9,18 @@
 //
 // Each Raft group has a Machine of its own. In a spread cluster, a Machine refuses commands on slots that its group does not own.
 //
+// The commands on keys are in the packages below internal/types, one for each data type. They know the machine only through package
+// internal/call.
+//
 // # Files
 //
 //	machine.go                     Machine, which applies entries
 //	reading.go                     Machine.Read, and how long entries wait for reads
 //	state.go                       the replicated state
 //	view.go, restore.go            write it to a snapshot, and read it
-//	context.go                     commandContext, with which the handlers of commands work
-//	cmd_*.go                       commands, each declared next to its handler
+//	context.go, host.go            what the machine adds to the context of a command
+//	changes.go                     announces every change of keys
+//	cmd_*.go                       commands on databases, scripts and the machine, each declared next to its handler
 //	work.go                        limits the work of a command
 //	blocking.go, waiter.go         blocking commands, such as BLPOP
 //	tail.go                        XREAD BLOCK, which needs no entry

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/snapshot"
@@ -54,9 +55,9 @@ func TestDumpAndRedis(t *testing.T) {
 		if got := back.ask("RESTORE", key, "0", theirs); got != "+OK\n" {
 			t.Fatalf("got an error for Redis' payload %.100q of %.80q: %s", theirs, key, got)
 		}
-		ref, _ := l.m.state.databases[0].Find([]byte(key))
-		f, _ := back.m.state.databases[0].Find([]byte(key))
-		want, got := l.m.state.databases[0].DigestValue(ref), back.m.state.databases[0].DigestValue(f)
+		ref, _ := l.m.state.Databases[0].Find([]byte(key))
+		f, _ := back.m.state.Databases[0].Find([]byte(key))
+		want, got := l.m.state.Databases[0].DigestValue(ref), back.m.state.Databases[0].DigestValue(f)
 		if want != got {
 			t.Fatalf("%.80q: the value has changed", key)
 		}
@@ -65,7 +66,7 @@ func TestDumpAndRedis(t *testing.T) {
 		}
 	}
 	back.check()
-	for i, db := range back.m.state.databases {
+	for i, db := range back.m.state.Databases {
 		back.db = i
 		if db.Len() > 0 && back.ask("FLUSHDB") != "+OK\n" {
 			t.Fatal("FLUSHDB failed")
@@ -75,10 +76,10 @@ func TestDumpAndRedis(t *testing.T) {
 
 // keySample returns about n keys of database 0, including all large ones.
 func keySample(l *testLog, n int) (keys []string) {
-	every := max(1, l.m.state.databases[0].Len()/n)
+	every := max(1, l.m.state.Databases[0].Len()/n)
 	i := 0
-	l.m.state.databases[0].Each(func(ref keyspace.Ref) {
-		key := string(l.m.state.databases[0].Key(ref))
+	l.m.state.Databases[0].Each(func(ref keyspace.Ref) {
+		key := string(l.m.state.Databases[0].Key(ref))
 		if i++; i%every == 0 || strings.HasPrefix(key, "big") || len(key) > 1000 {
 			keys = append(keys, key)
 		}
@@ -144,9 +145,9 @@ func TestRestoreSinceLevel4(t *testing.T) {
 	} {
 		l := newLog(t)
 		for i, want := range []string{c.before, c.since} {
-			l.apply(nil, SetLevel(levelFailover+uint64(i)))
+			l.apply(nil, SetLevel(call.LevelFailover+uint64(i)))
 			if got := l.ask("RESTORE", "k", "0", c.payload); got != want+"\n" {
-				t.Errorf("level %d, payload %q: got %s, want %s", levelFailover+i, c.payload, got, want)
+				t.Errorf("level %d, payload %q: got %s, want %s", call.LevelFailover+i, c.payload, got, want)
 			}
 		}
 	}

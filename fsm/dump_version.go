@@ -3,23 +3,15 @@ package fsm
 import (
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/parameter"
-	"github.com/redraftdb/redraft/snapshot"
 )
 
-// From levelSafeguards on, it matters whether rdb-version was ever set (parameter.Explicit). Until then it has no value, and snapshots
+// From call.LevelSafeguards on, it matters whether rdb-version was ever set (parameter.Explicit). Until then it has no value, and snapshots
 // and the shared state leave it out.
 //
 // Below that level, a cluster has a value for every parameter from its creation on, so its default says nothing. It counts as never set
 // when the level is raised, and when a backup of such a cluster is loaded.
-
-// dumpVersion returns the version of the payload of DUMP for a value with so many deadlines of fields.
-func (st *state) dumpVersion(deadlines int) int {
-	if deadlines > 0 && st.level >= levelSafeguards && !st.parameters.rdbVersionSet {
-		return snapshot.VersionFieldDeadlines
-	}
-	return st.parameters.rdbVersion
-}
 
 // isExplicitDefault reports whether value is the default of a parameter with the flag parameter.Explicit.
 func isExplicitDefault(name, value string) bool {
@@ -46,5 +38,5 @@ func (p parameters) withoutDefaults() parameters {
 func (m *Machine) WasSet(name string) bool {
 	p := m.parameters.Load()
 	i := slices.IndexFunc(Parameters(), func(d *parameter.Spec) bool { return d.Name == name })
-	return i >= 0 && p.values[i] != notSet && (m.HasLevel(levelSafeguards) || !isExplicitDefault(name, p.values[i]))
+	return i >= 0 && p.values[i] != notSet && (m.HasLevel(call.LevelSafeguards) || !isExplicitDefault(name, p.values[i]))
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -29,7 +30,7 @@ func (l *testLog) expectDumpVersions(when string, plain, timed int) {
 // TestDumpKeepsFieldDeadlines: while rdb-version was never set, DUMP and RESTORE lose nothing.
 func TestDumpKeepsFieldDeadlines(t *testing.T) {
 	l := newLog(t)
-	l.apply(nil, SetLevel(levelSafeguards))
+	l.apply(nil, SetLevel(call.LevelSafeguards))
 	l.m.OnLeftOut(func(version int, what LeftOut) { t.Errorf("version %d has left out %+v", version, what) })
 	l.withHashes().do(reply.Discard, "RESTORE", "copy", "0", string((&workload{testLog: l}).dump("timed")))
 	l.line("EVAL redis.call('restore','scripted',0,redis.call('dump','timed')) 0")
@@ -49,23 +50,23 @@ func TestDumpVersion(t *testing.T) {
 		name         string
 		level        uint64
 		set          string
-		plain, timed int // at levelSafeguards
+		plain, timed int // at call.LevelSafeguards
 	}{
-		{"never set", levelSafeguards, "", 10, 12},
-		{"set to the default", levelSafeguards, "10", 10, 10},
-		{"set lower", levelSafeguards, "9", 9, 9},
-		{"set higher", levelSafeguards, "80", 80, 80},
-		{"created before the parameter", levelFailover, "", 10, 12},
-		{"created by an earlier version", levelGroups, "10", 10, 12}, // which sets every parameter
-		{"set with an earlier version", levelGroups, "11", 11, 11},
+		{"never set", call.LevelSafeguards, "", 10, 12},
+		{"set to the default", call.LevelSafeguards, "10", 10, 10},
+		{"set lower", call.LevelSafeguards, "9", 9, 9},
+		{"set higher", call.LevelSafeguards, "80", 80, 80},
+		{"created before the parameter", call.LevelFailover, "", 10, 12},
+		{"created by an earlier version", call.LevelGroups, "10", 10, 12}, // which sets every parameter
+		{"set with an earlier version", call.LevelGroups, "11", 11, 11},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := newLog(t)
 			if l.apply(nil, SetLevel(c.level)); c.set != "" {
 				l.config(ParamRDBVersion, c.set)
 			}
-			l.apply(nil, SetLevel(levelGroups))
-			if l.withHashes(); c.level < levelSafeguards {
+			l.apply(nil, SetLevel(call.LevelGroups))
+			if l.withHashes(); c.level < call.LevelSafeguards {
 				l.expectDumpVersions("before the upgrade", c.plain, c.plain)
 				if !bytes.Contains(l.image(), []byte(ParamRDBVersion)) {
 					t.Error("the snapshot lacks the parameter, which that of an earlier version has")
@@ -74,10 +75,10 @@ func TestDumpVersion(t *testing.T) {
 			backup, late := l.image(), *l // late is a node that gets a snapshot
 			late.restart()
 			for _, node := range []*testLog{l, &late} {
-				node.apply(nil, SetLevel(levelSafeguards))
+				node.apply(nil, SetLevel(call.LevelSafeguards))
 				node.expectDumpVersions("at the level", c.plain, c.timed)
 				node.restart()
-				node.apply(nil, SetLevel(levelSafeguards))
+				node.apply(nil, SetLevel(call.LevelSafeguards))
 				node.expectDumpVersions("after a snapshot", c.plain, c.timed)
 			}
 			if got := string(l.exportFile()[:9]); c.plain == 10 && got != "REDIS0010" {
@@ -87,7 +88,7 @@ func TestDumpVersion(t *testing.T) {
 			group := newCopyLog(t)
 			group.copyFrom(partsLog{l})
 			group.restart()
-			if got := group.m.state.dumpVersion(1); got != c.timed {
+			if got := group.m.state.parameters.data.DumpVersion(group.m.state.Level, 1); got != c.timed {
 				t.Errorf("a data group has version %d", got)
 			}
 
@@ -129,7 +130,7 @@ func TestStreamReportsLeftOutDeadlines(t *testing.T) {
 		l, got := newStreamLog(t, c.settings...), int64(0)
 		l.m.OnLeftOut(func(_ int, what LeftOut) { got += what.FieldDeadlines })
 		l.withHashes()
-		db := l.m.state.databases[0]
+		db := l.m.state.Databases[0]
 		ref, _ := db.Find([]byte("timed"))
 		l.do(reply.Discard, "RESTORE", "copy", "0", string(db.AppendPayload(nil, ref, snapshot.VersionFieldDeadlines)))
 		if sent := l.sent(); got != c.want || strings.Contains(sent, "v12") != (c.want == 0) {

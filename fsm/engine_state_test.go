@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -156,11 +157,11 @@ for i = 1, 60000 do redis.register_function('f' .. i, function() return i end) e
 // find the old name.
 func TestComputedFunctionNames(t *testing.T) {
 	l := newLog(t)
-	l.apply(nil, SetLevel(levelBoundedWork))
+	l.apply(nil, SetLevel(call.LevelBoundedWork))
 	l.ask("FUNCTION", "LOAD", `#!lua name=a
 local name = ('f%.17g'):format(2^0.8):gsub('%.', '_')
 redis.register_function(name, function() return 1 end)`)
-	l.apply(nil, SetLevel(levelAllWork))
+	l.apply(nil, SetLevel(call.LevelAllWork))
 	l.ask("FUNCTION", "LOAD", `#!lua name=b
 local name = ('g%.17g'):format(2^0.8):gsub('%.', '_')
 redis.register_function(name, function() return 1 end)`)

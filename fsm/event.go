@@ -1,21 +1,23 @@
 package fsm
 
+import "github.com/redraftdb/redraft/fsm/internal/call"
+
 // EventClass is a class of keyspace events. The letters are those of notify-keyspace-events.
-type EventClass byte
+type EventClass = call.EventClass
 
 // The classes of events.
 const (
-	EventGeneric EventClass = 'g' // of any type: del, expire, rename_from, …
-	EventString  EventClass = '$'
-	EventList    EventClass = 'l'
-	EventSet     EventClass = 's'
-	EventHash    EventClass = 'h'
-	EventZSet    EventClass = 'z'
-	EventStream  EventClass = 't'
-	EventExpired EventClass = 'x' // a key has expired
-	EventEvicted EventClass = 'e' // a key was evicted
-	EventNew     EventClass = 'n' // a key was added
-	EventMiss    EventClass = 'm' // a read did not find a key
+	EventGeneric = call.EventGeneric // of any type: del, expire, rename_from, …
+	EventString  = call.EventString
+	EventList    = call.EventList
+	EventSet     = call.EventSet
+	EventHash    = call.EventHash
+	EventZSet    = call.EventZSet
+	EventStream  = call.EventStream
+	EventExpired = call.EventExpired // a key has expired
+	EventEvicted = call.EventEvicted // a key was evicted
+	EventNew     = call.EventNew     // a key was added
+	EventMiss    = call.EventMiss    // a read did not find a key
 )
 
 // Observer is called for each keyspace event when it happens, under the machine's lock. The key is valid during the call. Several
@@ -53,21 +55,10 @@ func (m *Machine) reportAdded() {
 	if m.observer == nil {
 		return
 	}
-	for i := len(m.added); i < len(m.state.databases); i++ {
+	for i := len(m.added); i < len(m.state.Databases); i++ {
 		m.added = append(m.added, func(key []byte) { m.event(EventNew, "new", i, key) })
 	}
-	for i, db := range m.state.databases {
+	for i, db := range m.state.Databases {
 		db.OnAdd(m.added[i])
 	}
-}
-
-// event reports a keyspace event of the command's database to the observer. Handlers call it after touched, once for each
-// event that Redis publishes, in the same order.
-func (ctx *commandContext) event(class EventClass, event string, key []byte) {
-	ctx.machine.event(class, event, ctx.number, key)
-}
-
-// eventIn is event for a key of any database.
-func (ctx *commandContext) eventIn(number int, class EventClass, event string, key []byte) {
-	ctx.machine.event(class, event, number, key)
 }

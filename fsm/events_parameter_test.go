@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -32,9 +33,9 @@ func TestEventsParameter(t *testing.T) {
 	observe(l.m)
 	set := SetParameters(Setting{ParamEvents, "EKA"})
 	var out reply.Recorder
-	l.apply([]reply.Sink{nil, &out}, SetLevel(levelFailover-1), set, item("SET", "a", "1"))
+	l.apply([]reply.Sink{nil, &out}, SetLevel(call.LevelFailover-1), set, item("SET", "a", "1"))
 	check("below the level", `"",false set a`)
-	l.apply([]reply.Sink{nil, nil, &out}, SetLevel(levelFailover), item("SET", "b", "1"), set, item("SET", "c", "1"))
+	l.apply([]reply.Sink{nil, nil, &out}, SetLevel(call.LevelFailover), item("SET", "b", "1"), set, item("SET", "c", "1"))
 	check("at the level", `"",false set b`, `"AKE",true set c`)
 	const refused = "-ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events') - unknown replicated parameter"
 	if want := refused + " \"notify-keyspace-events\"\n+OK\n"; out.String() != want {

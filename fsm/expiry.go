@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"github.com/redraftdb/redraft/fsm/blocked"
-	"github.com/redraftdb/redraft/fsm/watch"
-)
+import "github.com/redraftdb/redraft/fsm/internal/call"
 
 // expirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
 const expirePerEntry = 1000
@@ -11,9 +8,9 @@ const expirePerEntry = 1000
 // expire drops abandoned uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
 // have expired.
 func (m *Machine) expire() {
-	now := m.state.clock
+	now := m.state.Clock
 	m.state.uploads.Expire(now)
-	for c := m.state.blocked.Expired(now); c != nil; c = m.state.blocked.Expired(now) {
+	for c := m.state.Blocked.Expired(now); c != nil; c = m.state.Blocked.Expired(now) {
 		if w := m.waiters.byOrigin[c.Origin]; w != nil {
 			w.TimedOut = w.timeout
 		}
@@ -23,10 +20,10 @@ func (m *Machine) expire() {
 		return
 	}
 	left := expirePerEntry
-	for i, db := range m.state.databases {
+	for i, db := range m.state.Databases {
 		left -= db.Expire(now, left, func(key []byte) {
-			m.expiring(i, key)
-			m.state.replication.EndItem()
+			m.keyChanged(i, key, call.Expired)
+			m.state.Replication.EndItem()
 		})
 	}
 	if left <= 0 {
@@ -35,30 +32,11 @@ func (m *Machine) expire() {
 	m.expireFields(left)
 }
 
-// expiring must be called before a key is deleted because it has expired. It counts the key, and informs everything that depends
-// on it.
-func (m *Machine) expiring(db int, key []byte) {
-	m.state.expired++
-	m.changedForSenders(db, key)
-	m.state.replication.Command(db, "DEL", key)
-	m.state.recent.KeyExpired(m.state.index, m.state.seed, db, key)
-	if m.tracker != nil {
-		m.tracker.Changed(nil, key)
-	}
-	if m.watchers.Any() {
-		m.watchers.KeyExpired(watch.Key{DB: db, Name: string(key)})
-	}
-	if m.state.blocked.Len() > 0 {
-		m.state.signal(blocked.Key{DB: db, Name: string(key)})
-	}
-	m.event(EventExpired, "expired", db, key)
-}
-
 // expireFields deletes fields of hashes that have expired, at most limit of them. The next entry continues.
 func (m *Machine) expireFields(limit int) {
-	for i, db := range m.state.databases {
-		limit -= db.ExpireFields(m.state.clock, limit, func(key []byte, fields [][]byte, deleted bool) {
-			m.changed(i, key)
+	for i, db := range m.state.Databases {
+		limit -= db.ExpireFields(m.state.Clock, limit, func(key []byte, fields [][]byte, deleted bool) {
+			m.keyChanged(i, key, call.Written)
 			m.sendExpiredFields(i, key, fields)
 			m.event(EventHash, "hexpired", i, key)
 			if deleted {

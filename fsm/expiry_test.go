@@ -46,7 +46,7 @@ func TestExpiryIsBounded(t *testing.T) {
 			n := min(left[i], budget)
 			left[i] -= n
 			budget -= n
-			db := a.m.state.databases[i]
+			db := a.m.state.Databases[i]
 			if db.Len() != left[i] {
 				t.Fatalf("database %d: got %d keys after an entry, want %d", i, db.Len(), left[i])
 			}
@@ -68,7 +68,7 @@ func TestExpiryOrder(t *testing.T) {
 	}
 	l.stamp += 1_000_000
 	l.apply(nil)
-	db := l.m.state.databases[0]
+	db := l.m.state.Databases[0]
 	for i := range keys {
 		if _, ok := db.Find([]byte(strconv.Itoa(i))); ok != (i >= expirePerEntry) {
 			t.Fatalf("key %d exists: %v", i, ok)
@@ -89,7 +89,7 @@ func TestDueKeysAreAbsent(t *testing.T) {
 	}
 	l.stamp += 5000
 	l.apply(nil)
-	db := func() *keyspace.Database { return l.m.state.databases[0] }
+	db := func() *keyspace.Database { return l.m.state.Databases[0] }
 	var key, hash string
 	db().Each(func(ref keyspace.Ref) {
 		if ref.Type() == keyspace.TypeHash {
@@ -133,7 +133,7 @@ func TestDueKeysAreAbsent(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", line, got, want)
 		}
 		for _, k := range words[1:] {
-			if ref, found := copied.m.state.databases[0].Find([]byte(k)); found && ref.Deadline() != 0 {
+			if ref, found := copied.m.state.Databases[0].Find([]byte(k)); found && ref.Deadline() != 0 {
 				t.Errorf("%s: %s still has the deadline %d", line, k, ref.Deadline())
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -48,8 +49,8 @@ func (m *Machine) Export() (*Export, error) {
 		return nil, err
 	}
 	m.setFrozen(st.freezeData())
-	return &Export{Position: st.replication.Position(), machine: m, view: m.frozen, clock: st.clock, used: m.Used(),
-		Selected: st.replication.Selected(), Version: st.parameters.rdbVersion, Partial: st.clusterMap.IsSpread()}, nil
+	return &Export{Position: st.Replication.Position(), machine: m, view: m.frozen, clock: st.Clock, used: m.Used(),
+		Selected: st.Replication.Selected(), Version: st.parameters.data.RDBVersion, Partial: st.clusterMap.IsSpread()}, nil
 }
 
 // Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the
@@ -59,12 +60,12 @@ func (e *Export) Write(w io.Writer, o ExportOptions) error {
 	out.Header()
 	out.Aux("redis-ver", []byte(redisVersion))
 	out.Aux("redis-bits", []byte("64"))
-	out.Aux("ctime", decimal(e.clock/1000))
-	out.Aux("used-mem", decimal(e.used))
+	out.Aux("ctime", call.Decimal(e.clock/1000))
+	out.Aux("used-mem", call.Decimal(e.used))
 	if o.ReplicationID != "" {
 		out.Aux("repl-stream-db", []byte(strconv.Itoa(max(0, e.Selected))))
 		out.Aux("repl-id", []byte(o.ReplicationID))
-		out.Aux("repl-offset", decimal(e.Position.Offset))
+		out.Aux("repl-offset", call.Decimal(e.Position.Offset))
 	}
 	if !o.NoFunctions {
 		e.view.writeFunctions(out)

@@ -60,8 +60,8 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 		for _, key := range []string{"small", "large"} {
 			fields += asInt(t, l.ask("HLEN", key))
 		}
-		if fields != left+1 || l.m.state.databases[0].Len() != 1 {
-			t.Fatalf("round %d: got %d fields, want %d; got %d keys, want 1", round, fields, left+1, l.m.state.databases[0].Len())
+		if fields != left+1 || l.m.state.Databases[0].Len() != 1 {
+			t.Fatalf("round %d: got %d fields, want %d; got %d keys, want 1", round, fields, left+1, l.m.state.Databases[0].Len())
 		}
 		for line, want := range map[string]string{
 			"HGETALL large": "%1\n  \"stays\"\n  \"1\"\n", "HKEYS large": "*1\n  \"stays\"\n", "HVALS large": "*1\n  \"1\"\n",

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
@@ -37,8 +38,8 @@ func TestFlushOfSomeSlots(t *testing.T) {
 	v.give().finish()
 	flush(b, second.String(), "FLUSHDB", both.String())
 	b.says(":0", "DBSIZE")
-	b.expect(errSyntax, item("FLUSHALL", "ASYNC", "0"), partialItem("FLUSHALL", "ASYNC"))
-	a.expect(errSyntax, ForScript("default", partialItem("EVAL", "return redis.call('FLUSHALL', '0')", "0")))
+	b.expect(call.ErrSyntax, item("FLUSHALL", "ASYNC", "0"), partialItem("FLUSHALL", "ASYNC"))
+	a.expect(call.ErrSyntax, ForScript("default", partialItem("EVAL", "return redis.call('FLUSHALL', '0')", "0")))
 	a.says(":1", "DBSIZE")
 }
 

@@ -3,11 +3,12 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // A foreign command comes from another server: from its replication stream, or from its append-only file. It has run there already, and
-// must have the same effect here. So it runs as on a Redis replica, while state.foreign is set:
+// must have the same effect here. So it runs as on a Redis replica, while state.Foreign is set:
 //
 //   - No key or field has expired, and a deadline in the past is stored. The other server sends DEL or HDEL when its own clock says so.
 //   - ACL rules, maxmemory and max-command-work do not apply.
@@ -24,12 +25,12 @@ func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	st, level := m.state, m.state.level
-	st.clock, st.level = max(st.clock, now), NewestLevel
+	st, level := m.state, m.state.Level
+	st.Clock, st.Level = max(st.Clock, now), NewestLevel
 	st.updateAccessTime()
 	err = m.applyForeign(items, uint64(now))
-	st.level = level
-	for _, db := range st.databases {
+	st.Level = level
+	for _, db := range st.Databases {
 		db.FreeSome(freePerEntry)
 	}
 	m.publish()
@@ -38,38 +39,23 @@ func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {
 
 // applyForeign runs items that Translate has returned, until one fails. Their work counts for the entry, but is not limited.
 func (m *Machine) applyForeign(items [][]byte, seed uint64) error {
-	ctx, out := &m.foreign, new(reply.ErrorCatcher)
-	m.state.foreign = true
+	ctx, out := m.foreign, new(reply.ErrorCatcher)
+	m.state.Foreign = true
 	defer func() {
-		m.state.foreign = false
+		m.state.Foreign = false
 		ctx.end()
 	}()
 	for i, item := range items {
-		ctx.budget, *out = unboundedWork, reply.ErrorCatcher{}
+		ctx.Budget, *out = call.UnboundedWork, reply.ErrorCatcher{}
 		m.apply(ctx, item, itemSeed(seed, i), out)
-		m.worked += unboundedWork - ctx.budget
+		m.worked += call.UnboundedWork - ctx.Budget
 		if out.Caught == "" {
 			continue
 		}
-		if len(ctx.args) < 2 {
-			return fmt.Errorf("command %q has failed: %.300s", ctx.name(), out.Caught)
+		if len(ctx.Args) < 2 {
+			return fmt.Errorf("command %q has failed: %.300s", ctx.Name(), out.Caught)
 		}
-		return fmt.Errorf("command %q with the first argument %.64q has failed: %.300s", ctx.name(), ctx.args[1], out.Caught)
+		return fmt.Errorf("command %q with the first argument %.64q has failed: %.300s", ctx.Name(), ctx.Args[1], out.Caught)
 	}
 	return nil
-}
-
-// hasPassed reports whether a deadline that a command sets has passed, so that the key or the field is deleted instead. A deadline
-// before 1970 cannot be stored.
-func (ctx *commandContext) hasPassed(at int64) bool {
-	return at <= ctx.now && !(ctx.state.foreign && at > 0)
-}
-
-// fieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 for a foreign command, so that no field has
-// expired; see value.Hash.HideExpired.
-func (ctx *commandContext) fieldExpiryTime() int64 {
-	if ctx.state.foreign {
-		return 0
-	}
-	return ctx.now
 }

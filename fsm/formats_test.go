@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -168,7 +169,7 @@ func payloadOf(version int, value string) string {
 // pass CheckItem here, as if a newer node had proposed them.
 func TestFormatsBelowTheLevel(t *testing.T) {
 	l := newLog(t)
-	l.apply(nil, SetLevel(levelMigration-1))
+	l.apply(nil, SetLevel(call.LevelMigration-1))
 	refused := func(want string, words ...string) {
 		t.Helper()
 		var out reply.Recorder
@@ -186,7 +187,7 @@ func TestFormatsBelowTheLevel(t *testing.T) {
 	}
 	refused(errBadData, restoreWords("module", payloadOf(snapshot.Version, "\x07"+moduleID+moduleParts))...)
 	l.apply(nil, SetParameters(Setting{ParamRDBVersion, "12"}))
-	if l.m.parameters.Load().rdbVersion != snapshot.Version || bytes.Contains(l.image(), []byte(ParamRDBVersion)) {
+	if l.m.parameters.Load().data.RDBVersion != snapshot.Version || bytes.Contains(l.image(), []byte(ParamRDBVersion)) {
 		t.Errorf("the parameter %s exists below its level", ParamRDBVersion)
 	}
 }

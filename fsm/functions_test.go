@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -247,7 +248,7 @@ func TestFunctionsSlow(t *testing.T) {
 	const refused = "-ERR the libraries of functions take more than 100000000 instructions to load, all together\n"
 	l := newLog(t)
 	l.ask("FUNCTION", "LOAD", slow("early")) // before the feature level that counts the time
-	l.apply(nil, SetLevel(levelAllWork))
+	l.apply(nil, SetLevel(call.LevelAllWork))
 	for _, name := range []string{"a", "b", "c", "d"} {
 		if got := l.ask("FUNCTION", "LOAD", slow(name)); got != fmt.Sprintf("%q\n", name) {
 			t.Fatalf("FUNCTION LOAD: got %s", got)

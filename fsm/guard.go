@@ -2,37 +2,27 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/watch"
 )
 
-// While state.guarded is set, a command is checked twice:
+// While state.Guarded is set, a command is checked twice:
 //
 //  1. Before it runs, by the keys that it declares. If one is not served, the whole item or call is refused (refusal.go).
-//  2. At each lookup (requireSlot). That finds the keys that are not declared, such as those of SORT BY, and those in another
+//  2. At each lookup of package call. That finds the keys that are not declared, such as those of SORT BY, and those in another
 //     database. The command answers with an error, because sending it to another group would not help.
 //
 // A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose map is
 // out of date sends it to group 0. So once slots have left, group 0 refuses it in an item or a transaction. In a script the command answers
 // with an error, in every group. Neither applies to an item that is meant for one group (logitem.Header.Partial).
 
-// slotHooks say how a command without keys depends on slots (command.Spec.Hooks).
-type slotHooks struct {
-	// slot returns the slot of database 0 that the command begins to read at, or command.NoSlot. Scripts do not need to own it.
-	slot func(args [][]byte) int
-	// allKeys reports whether the command uses all keys of database 0 when it runs in the database db.
-	allKeys func(db int) bool
-}
-
-func inDatabase0(db int) bool { return db == 0 }
-
 // usesAllKeys reports whether a command uses all keys of database 0 when it runs in the database db.
 func usesAllKeys(spec *command.Spec, db int) bool {
-	h, _ := spec.Hooks.(slotHooks)
-	return h.allKeys != nil && h.allKeys(db)
+	h, _ := spec.Hooks.(call.SlotHooks)
+	return h.AllKeys != nil && h.AllKeys(db)
 }
 
 // hasAllKeys reports whether this is group 0, and has all slots.
@@ -78,16 +68,16 @@ func (f *footprint) addSlot(slot int, write bool) {
 
 // addCommand adds a command that is not internal.
 func (f *footprint) addCommand(spec *command.Spec, db int, args [][]byte) {
-	write := f.writing && mayChange(spec)
+	write := f.writing && call.MayChange(spec)
 	spec.EachKey(args, func(key []byte, channel bool) {
 		if db == 0 || channel {
 			f.addSlot(int(command.Slot(key)), write && !channel)
 		}
 	})
 	f.refused = f.refused || !f.state.hasDatabase(db) && !spec.Is(command.PubSub) || f.earlier != nil && f.earlier.all
-	h, _ := spec.Hooks.(slotHooks)
-	if h.slot != nil && db == 0 && !f.scripted {
-		if slot := h.slot(args); slot != command.NoSlot {
+	h, _ := spec.Hooks.(call.SlotHooks)
+	if h.Slot != nil && db == 0 && !f.scripted {
+		if slot := h.Slot(args); slot != command.NoSlot {
 			f.addSlot(slot, false)
 		}
 	}
@@ -152,7 +142,7 @@ func (h *scripting) nonLocal(spec *command.Spec, args [][]byte) string {
 	if usesAllKeys(spec, h.db) && !st.hasAllKeys() && (!h.ctx.partial || st.ownership.Owned.IsEmpty()) {
 		return errScriptAllKeys
 	}
-	f := footprint{state: st, writing: h.ctx.writing, scripted: true, partial: true}
+	f := footprint{state: st, writing: h.ctx.Writing, scripted: true, partial: true}
 	switch f.addCommand(spec, h.db, args); {
 	case !f.refused:
 		return ""
@@ -160,12 +150,4 @@ func (h *scripting) nonLocal(spec *command.Spec, args [][]byte) string {
 		return errSlotRefused
 	}
 	return errScriptNonLocal
-}
-
-// requireSlot stops the handler unless it may read a key or, if write is set, change it. ref is a result of db.Find.
-func (ctx *commandContext) requireSlot(db *keyspace.Database, ref keyspace.Ref, write bool) {
-	if db.Paused(ref) && (write || db.Hidden(ref)) {
-		ctx.nonLocal = true
-		ctx.stop()
-	}
 }

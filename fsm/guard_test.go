@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -82,7 +83,7 @@ func TestRefusedItems(t *testing.T) {
 	v.give()
 	a.says(errNonLocal, "SORT list GET {x}string:* STORE y")
 	a.says(":0", "EXISTS y")
-	a.says(errOtherGroup, "SWAPDB 0 1")
+	a.says(call.ErrOtherGroup, "SWAPDB 0 1")
 	a.expect(errSlotRefused, item("SPUBLISH", "x", "m"), partialItem("FLUSHALL"), Transaction(nil, nil, [][]byte{item("FLUSHDB")}),
 		ForScript("default", partialItem("EVAL", "return redis.call('FLUSHALL')", "0")))
 	a.db = 1
@@ -90,8 +91,8 @@ func TestRefusedItems(t *testing.T) {
 	a.says(errNonLocal, "MOVE x 0")
 	a.says("OK", "FLUSHDB")
 	v.finish()
-	b.says(errOtherGroup, "MOVE {x}set:0 1")
-	b.says(errOtherGroup, "COPY {x}set:0 x DB 1")
+	b.says(call.ErrOtherGroup, "MOVE {x}set:0 1")
+	b.says(call.ErrOtherGroup, "COPY {x}set:0 x DB 1")
 	selects := &command.Spec{Name: "select", Usage: "index", Group: "connection", Since: "1.0.0", Complexity: "O(1)", Summary: "Select",
 		Handler: "of the server", InScript: SelectInScript}
 	table, err := command.NewTable(append(Commands(), selects)...)
@@ -99,7 +100,7 @@ func TestRefusedItems(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.m.SetCommandTable(table)
-	b.expect(errOtherGroup, scriptItem("return redis.call('SELECT', 1)"))
+	b.expect(call.ErrOtherGroup, scriptItem("return redis.call('SELECT', 1)"))
 	b.db = 1
 	b.says(errSlotRefused, "SET x 1")
 }
@@ -262,8 +263,8 @@ func TestFlushEndsAttempts(t *testing.T) {
 	v := beginMove(a, b, slotsOf("x")).freeze().give()
 	b.says("OK", "FLUSHALL")
 	b.step(ownership.Refused, v.take())
-	if b.m.Due() == 0 || b.m.state.databases[0].Stored() != 2*sweepPerEntry {
-		t.Errorf("%d leftover keys are due at %d", b.m.state.databases[0].Stored(), b.m.Due())
+	if b.m.Due() == 0 || b.m.state.Databases[0].Stored() != 2*sweepPerEntry {
+		t.Errorf("%d leftover keys are due at %d", b.m.state.Databases[0].Stored(), b.m.Due())
 	}
 	for b.m.Due() != 0 {
 		b.apply(nil)

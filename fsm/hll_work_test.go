@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -35,7 +36,7 @@ func TestLongSketch(t *testing.T) {
 	if got := newLongSketch(t, NewestLevel, longest).ask("PFDEBUG", "ENCODING", "k"); got != "+sparse\n" {
 		t.Errorf("sketch of the maximum length: got %.100s", got)
 	}
-	if got := newLongSketch(t, levelBoundedWork, "100000").ask("PFDEBUG", "DECODE", "k"); !strings.HasPrefix(got, `"z:1 z:1 `) {
+	if got := newLongSketch(t, call.LevelBoundedWork, "100000").ask("PFDEBUG", "DECODE", "k"); !strings.HasPrefix(got, `"z:1 z:1 `) {
 		t.Errorf("below the feature level that refuses it: got %.100s, want runs as in earlier versions", got)
 	}
 }
@@ -43,7 +44,7 @@ func TestLongSketch(t *testing.T) {
 // TestStoppedPFADDCopiesNothing runs a PFADD that the work limit stops. The command must not copy the value
 // before. Copying does not count as work, and an entry could contain any number of such commands.
 func TestStoppedPFADDCopiesNothing(t *testing.T) {
-	l := newLongSketch(t, levelBoundedWork, "16000000")
+	l := newLongSketch(t, call.LevelBoundedWork, "16000000")
 	l.apply(nil, SetParameters(Setting{paramWork, "10000"}, Setting{paramLuaSteps, "10000"}))
 	add := item("PFADD", "k", "a")
 	var before, after runtime.MemStats

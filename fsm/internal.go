@@ -85,9 +85,9 @@ func TakeDigest() []byte { return item(nameDigest) }
 
 func parametersCommand(ctx *commandContext) {
 	next := ctx.state.parameters
-	for i := 1; i+1 < len(ctx.args); i += 2 {
-		if err := next.setAt(ctx.state.level, string(ctx.args[i]), string(ctx.args[i+1])); err != nil {
-			ctx.out.Error("ERR CONFIG SET failed (possibly related to argument '" + string(ctx.args[i]) + "') - " + err.Error())
+	for i := 1; i+1 < len(ctx.Args); i += 2 {
+		if err := next.setAt(ctx.state.Level, string(ctx.Args[i]), string(ctx.Args[i+1])); err != nil {
+			ctx.Out.Error("ERR CONFIG SET failed (possibly related to argument '" + string(ctx.Args[i]) + "') - " + err.Error())
 			return
 		}
 	}
@@ -98,7 +98,7 @@ func parametersCommand(ctx *commandContext) {
 	}
 	ctx.setParameters(next)
 	ctx.state.sharedChanged()
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 // setParameters replaces the replicated parameters.
@@ -112,20 +112,20 @@ func (ctx *commandContext) setParameters(next parameters) {
 type NodeAddr struct{ ID, Addr string }
 
 func nodeCommand(ctx *commandContext) {
-	n := NodeAddr{string(ctx.args[1]), string(ctx.args[2])}
+	n := NodeAddr{string(ctx.Args[1]), string(ctx.Args[2])}
 	nodes := slices.DeleteFunc(slices.Clone(ctx.state.nodes), n.sameID)
 	at, _ := slices.BinarySearchFunc(nodes, n, func(a, b NodeAddr) int { return strings.Compare(a.ID, b.ID) })
 	ctx.state.nodes = slices.Insert(nodes, at, n)
 	ctx.machine.publishNodes(ctx.state.nodes)
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 func forgetCommand(ctx *commandContext) {
-	n := NodeAddr{ID: string(ctx.args[1])}
+	n := NodeAddr{ID: string(ctx.Args[1])}
 	ctx.state.nodes = slices.DeleteFunc(slices.Clone(ctx.state.nodes), n.sameID)
 	ctx.machine.publishNodes(ctx.state.nodes)
 	ctx.machine.dropSelected(ofNode(n.ID, 0))
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 func (n NodeAddr) sameID(o NodeAddr) bool { return n.ID == o.ID }

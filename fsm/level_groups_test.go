@@ -3,6 +3,8 @@ package fsm
 import (
 	"bytes"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
 // TestLevelOfDataGroups: a data group must get a new feature level with the shared state, and keep it through a snapshot and through
@@ -15,7 +17,7 @@ func TestLevelOfDataGroups(t *testing.T) {
 			t.Fatalf("the data group has level %d, want %d", got, want)
 		}
 	}
-	root.apply(nil, SetLevel(levelGroups))
+	root.apply(nil, SetLevel(call.LevelGroups))
 	data.copyFrom(root)
 	late, _ := root.m.SharedItem()
 	root.apply(nil, SetLevel(NewestLevel))
@@ -27,7 +29,7 @@ func TestLevelOfDataGroups(t *testing.T) {
 		moveSlots(way[0], way[1], slotsOf("k"))
 		way[1].says("9999999999999", "HPEXPIRETIME k FIELDS 1 field")
 		way[1].says("9999999999998", "PEXPIRETIME k")
-		expectLevel(data.m, levelGroups)
+		expectLevel(data.m, call.LevelGroups)
 	}
 
 	data.copyFrom(root)

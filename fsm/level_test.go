@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
 // TestFeatureLevel raises the feature level. It must be in snapshots, and change their format, so that earlier
@@ -125,8 +126,8 @@ func TestContainerLevel(t *testing.T) {
 	table, err := command.NewTable(append(Commands(), &command.Spec{Name: "new", Group: "generic", Since: "7.0.0", Summary: "A container",
 		Level: NewestLevel, Sub: []*command.Spec{
 			{Name: "sub", Since: "7.0.0", Summary: "A command", Complexity: "O(1)", Flags: command.ReadOnly,
-				Handler: handler(func(ctx *commandContext) { ctx.out.Status("OK") })},
-			command.HelpSub("7.0.0", handler(helpCommand)),
+				Handler: handler(func(ctx *commandContext) { ctx.Out.Status("OK") })},
+			command.HelpSub("7.0.0", call.Handler(call.Help)),
 		}})...)
 	if err != nil {
 		t.Fatal(err)
@@ -134,7 +135,10 @@ func TestContainerLevel(t *testing.T) {
 	l := newLog(t)
 	l.m.SetCommandTable(table)
 	calls := []string{"'new'", "'new', 'sub'", "'new', 'help'"}
-	for _, want := range [][]string{{errScriptUnknown, errScriptUnknown, errScriptUnknown}, {errScriptArity, "OK", errScriptForbidden}} {
+	for _, want := range [][]string{
+		{errScriptUnknown, errScriptUnknown, errScriptUnknown},
+		{errScriptArity, "OK", call.ErrScriptForbidden},
+	} {
 		for i, words := range calls {
 			if got := l.ask("EVAL", "return redis.call("+words+")", "0"); !strings.HasPrefix(got[1:], want[i]) {
 				t.Errorf("redis.call(%s) at level %d: %s, want %s", words, l.m.level.Load(), got, want[i])
@@ -151,10 +155,10 @@ func TestLoopOverArguments(t *testing.T) {
 		level       uint64
 		limit, want string
 	}{
-		{levelMigration, "7", ":16"},
-		{levelMigration, " 0x7 ", ":16"},
-		{levelMigration, "seven", "'for' limit must be a number"},
-		{levelFailover, "7", "'for' initial value must be a number"},
+		{call.LevelMigration, "7", ":16"},
+		{call.LevelMigration, " 0x7 ", ":16"},
+		{call.LevelMigration, "seven", "'for' limit must be a number"},
+		{call.LevelFailover, "7", "'for' initial value must be a number"},
 	} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(c.level))
@@ -168,11 +172,11 @@ func TestLoopOverArguments(t *testing.T) {
 func TestLibraryOfValkey(t *testing.T) {
 	const source = "#!lua name=l\nfor i = '1', '2' do server.register_function('f' .. i, function() return server.call('incr', 'n') end) end"
 	l := newLog(t)
-	l.apply(nil, SetLevel(levelFailover))
+	l.apply(nil, SetLevel(call.LevelFailover))
 	if got := l.ask("EVAL", "return server", "0"); !strings.Contains(got, "nonexistent global variable 'server'") {
 		t.Errorf("at level 3: got %s", got)
 	}
-	l.apply(nil, SetLevel(levelMigration))
+	l.apply(nil, SetLevel(call.LevelMigration))
 	l.ask("FUNCTION", "LOAD", source)
 	l.restart()
 	if got := l.ask("FCALL", "f2", "0") + l.ask("EVAL", "return server.call('incr', 'n')", "0"); got != ":1\n:2\n" {

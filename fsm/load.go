@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -74,7 +75,7 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 	l := &Loader{target: m, scratch: New(), options: o, engine: lua.NewEngine()}
 	l.scratch.callable = m.callable
 	st := l.scratch.state
-	st.level, st.term = NewestLevel, 1
+	st.Level, st.term = NewestLevel, 1
 	st.begin(1, o.Now, o.Seed)
 	for _, s := range o.Settings {
 		if err := st.readNamed(auxParameter+s.Name, s.Value); err != nil {
@@ -143,7 +144,7 @@ func (l *Loader) readEntry(rd *snapshot.Reader, e snapshot.Entry) (err error) {
 
 // database returns the selected database, or an error that says how to get it.
 func (l *Loader) database() (*keyspace.Database, error) {
-	all := l.scratch.state.databases
+	all := l.scratch.state.Databases
 	if l.db >= len(all) {
 		return nil, fmt.Errorf("it is in database %d, and the parameter %s is %d: start with --%[2]s %[4]d or more",
 			l.db, ParamDatabases, len(all), l.db+1)
@@ -225,7 +226,8 @@ func (l *Loader) readParameter(name, value string) error {
 		return errors.New("it comes after a key")
 	}
 	l.summary.Own = true
-	if name != ParamRequirePass && slices.Contains(l.options.Fixed, name) || l.level < levelSafeguards && isExplicitDefault(name, value) {
+	if name != ParamRequirePass && slices.Contains(l.options.Fixed, name) ||
+		l.level < call.LevelSafeguards && isExplicitDefault(name, value) {
 		return nil
 	}
 	defer l.scratch.publish() // for Run
@@ -275,9 +277,9 @@ func (l *Loader) Finish() (LoadSummary, error) {
 		return LoadSummary{}, err
 	}
 	st, s := l.scratch.state, &l.summary
-	for _, db := range st.databases {
-		s.ExpiredKeys += db.Expire(st.clock, math.MaxInt, func([]byte) {})
-		s.ExpiredFields += db.ExpireFields(st.clock, math.MaxInt, func(_ []byte, _ [][]byte, deleted bool) {
+	for _, db := range st.Databases {
+		s.ExpiredKeys += db.Expire(st.Clock, math.MaxInt, func([]byte) {})
+		s.ExpiredFields += db.ExpireFields(st.Clock, math.MaxInt, func(_ []byte, _ [][]byte, deleted bool) {
 			if deleted {
 				s.ExpiredKeys++
 			}

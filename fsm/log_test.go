@@ -90,7 +90,7 @@ func sumOf(items [][]byte) (sum uint32) {
 // check fails the test if a database violates its invariants.
 func (l *testLog) check() {
 	l.t.Helper()
-	for i, db := range l.m.state.databases {
+	for i, db := range l.m.state.Databases {
 		if err := db.Check(); err != nil {
 			l.t.Errorf("database %d: %v", i, err)
 		}

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm/acl"
-	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
@@ -45,9 +45,9 @@ type Machine struct {
 	// The entry that is applied.
 	applying bool            // there is one
 	worked   int64           // its work so far, in units
-	writer   commandContext  // for its items; reused because of its buffers
-	inner    commandContext  // for items that are arguments of other items, and for blocking commands that are served
-	foreign  commandContext  // for commands of another server
+	writer   *commandContext // for its items; reused because of its buffers
+	inner    *commandContext // for items that are arguments of other items, and for blocking commands that are served
+	foreign  *commandContext // for commands of another server
 	shortage shortage        // what the leader was short of when it proposed the present item
 	unsent   unsent          // what the present command has changed, for replicas
 	refusals refusals        // see guard.go
@@ -113,7 +113,8 @@ func New() *Machine {
 		panic(err) // a command is declared wrongly; every test finds it
 	}
 	m := &Machine{table: table, state: newState()}
-	m.readers.New = func() any { return new(commandContext) }
+	m.writer, m.inner, m.foreign = newContext(m), newContext(m), newContext(m)
+	m.readers.New = func() any { return newContext(m) }
 	m.engines.New = func() any { return lua.NewEngine() }
 	m.callable = table
 	m.users.Store(&Access{Users: m.state.users})
@@ -125,7 +126,7 @@ func New() *Machine {
 // NewDataMachine returns an empty machine for the data group with a number. It owns no slot until slots move to it.
 func NewDataMachine(group int) *Machine {
 	m := New()
-	m.group, m.state.level = group, levelGroups
+	m.group, m.state.Level = group, call.LevelGroups
 	m.state.setOwnership(ownership.New(group))
 	m.publish()
 	return m
@@ -179,10 +180,10 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.setTerm(term)
 	m.applying = true
 	m.state.begin(index, stamp, seed)
-	for _, c := range m.state.blocked.Gone(m.state.clock) {
+	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
 		m.drop(c)
 	}
-	if due := m.state.nextDue(); due != 0 && due <= m.state.clock {
+	if due := m.state.nextDue(); due != 0 && due <= m.state.Clock {
 		m.expireNanos.Add(uint64(m.timing.timeExpire(m.expire)))
 	}
 	if m.state.sweeping {
@@ -202,7 +203,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 			m.refusals.all = true
 		}
 		if i%keyspace.PrefetchBatch == 0 && len(items)-i >= prefetchLeast {
-			prefetchItems(&m.writer.prefetcher, m.state.databases[0], items[i:min(len(items), i+keyspace.PrefetchBatch)])
+			prefetchItems(&m.writer.prefetcher, m.state.Databases[0], items[i:min(len(items), i+keyspace.PrefetchBatch)])
 		}
 		var out reply.Sink = reply.Discard
 		if i < len(local) && local[i] != nil {
@@ -210,11 +211,11 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		}
 		item, m.shortage = unwrapShortage(item)
 		m.timing.start(out)
-		m.writer.budget = m.state.itemWork()
-		m.worked += m.writer.budget
-		m.apply(&m.writer, item, itemSeed(seed, i), out)
-		m.worked -= m.writer.budget
-		m.state.replication.EndItem()
+		m.writer.Budget = m.state.itemWork()
+		m.worked += m.writer.Budget
+		m.apply(m.writer, item, itemSeed(seed, i), out)
+		m.worked -= m.writer.Budget
+		m.state.Replication.EndItem()
 		m.timing.lap(out)
 		m.serveReady()
 	}
@@ -227,7 +228,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		m.tracker.Applied()
 	}
 	m.applying = false
-	for _, db := range m.state.databases {
+	for _, db := range m.state.Databases {
 		m.lazyFreed += uint64(db.FreeSome(freePerEntry))
 		db.Defragment(defragPerEntry)
 	}
@@ -238,12 +239,12 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 // apply runs an item. ended is false if the handler was stopped because of too much work (see handle), or if the item is
 // refused. apply panics if this version cannot run the item.
 func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply.Sink) (ended bool) {
-	spec, args, h, err := m.readItem(item, ctx.args[:0])
+	spec, args, h, err := m.readItem(item, ctx.Args[:0])
 	if err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", m.state.index, err))
 	}
 	// A command that waits is not checked again: Freeze has ended those that must not run.
-	if (m.state.guarded || m.refusals.any) && ctx.ready == nil && m.refusesItem(spec, h, args) {
+	if (m.state.Guarded || m.refusals.any) && ctx.Waiting.Ready == nil && m.refusesItem(spec, h, args) {
 		refuseSlot(out)
 		return false
 	}
@@ -251,16 +252,16 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.begin(m.state, Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial}, seed)
-	ctx.writing, ctx.machine, ctx.item = true, m, item
+	ctx.begin(m.state, &Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial}, seed)
+	ctx.Writing, ctx.Waiting.Item = true, item
 	m.reportAdded()
 	if spec.Is(command.Internal) && hooksOf(spec).unlimited {
 		ended = ctx.handleUnlimited(m.state.handlerOf(spec), len(item))
 	} else {
 		ended = ctx.handleAndReplicate(m.state.handlerOf(spec), len(item))
 	}
-	ctx.updateStreamSizes()
-	m.changes.Add(ctx.changes)
+	ctx.UpdateSizes()
+	m.changes.Add(ctx.Result.Changes)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
 		m.tracker.Read(m.author, spec, args)
 	}
@@ -271,19 +272,19 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 // applyInner runs an item that is an argument of the one that ctx runs. Its work counts as work of ctx. A blocking command may
 // wait if origin is not nil.
 func (ctx *commandContext) applyInner(item []byte, seed uint64, out reply.Sink, origin *logitem.Origin) {
-	inner := &ctx.machine.inner
-	inner.origin, inner.ready, inner.budget = origin, nil, ctx.budget
+	inner := ctx.machine.inner
+	inner.Waiting.Origin, inner.Waiting.Ready, inner.Budget = origin, nil, ctx.Budget
 	ctx.machine.apply(inner, item, seed, out)
-	ctx.budget = inner.budget
+	ctx.Budget = inner.Budget
 }
 
 // applyReady runs a waiting blocking command again, but lets it look at only one of its keys. It reports whether the command was
 // answered.
 func (m *Machine) applyReady(item []byte, out reply.Sink, key []byte) bool {
-	m.inner.origin, m.inner.ready, m.inner.served = nil, key, false
-	ended := m.apply(&m.inner, item, itemSeed(m.state.seed, int(m.state.index)), out)
-	m.state.replication.EndItem()
-	return m.inner.served || !ended
+	m.inner.Waiting.Origin, m.inner.Waiting.Ready, m.inner.Waiting.Served = nil, key, false
+	ended := m.apply(m.inner, item, itemSeed(m.state.Seed, int(m.state.index)), out)
+	m.state.Replication.EndItem()
+	return m.inner.Waiting.Served || !ended
 }
 
 // readItem decodes an item and finds its command, which may be one that only reads. It appends the arguments to room. It returns
@@ -326,42 +327,20 @@ func (m *Machine) CheckItem(item []byte) error {
 // data. It returns the error to answer with, or an empty string. Handlers must check the same, because Check is not called for
 // the commands of scripts and transactions.
 func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
-	check, ok := spec.Check.(checker)
+	check, ok := spec.Check.(call.Checker)
 	if !ok {
 		return ""
 	}
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)
-	ctx.state = &state{parameters: *m.parameters.Load(), level: m.level.Load()}
-	ctx.spec, ctx.args, ctx.machine, ctx.budget = spec, args, m, ctx.state.itemWork()
-	if spec.Is(command.Large) && ctx.state.level >= levelMigration {
-		ctx.budget = ctx.state.workLimitOfUpload(logitem.Size(args))
+	ctx.setState(&state{State: call.State{Level: m.level.Load()}, parameters: *m.parameters.Load()})
+	ctx.Spec, ctx.Args, ctx.Budget = spec, args, ctx.state.itemWork()
+	if spec.Is(command.Large) && ctx.state.Level >= call.LevelMigration {
+		ctx.Budget = ctx.state.workLimitOfUpload(logitem.Size(args))
 	}
 	problem = ctx.runCheck(check)
-	ctx.state, ctx.args = nil, nil
+	ctx.Args = nil
 	return problem
-}
-
-// changed is called after a command has changed a key. It informs everything that depends on the key: transactions, blocking
-// commands, and clients of this node.
-func (m *Machine) changed(db int, key []byte) {
-	m.state.recent.KeyChanged(m.state.index, m.state.seed, db, key)
-	m.changedForReplicas(db, key)
-	if len(m.senders) > 0 {
-		m.changedForSenders(db, key)
-	}
-	if m.tracker != nil {
-		m.tracker.Changed(m.author, key)
-	}
-	if m.watchers.Any() {
-		m.watchers.KeyChanged(watch.Key{DB: db, Name: string(key)})
-	}
-	if m.state.blocked.Len() > 0 {
-		m.state.signal(blocked.Key{DB: db, Name: string(key)})
-	}
-	if len(m.tails.all) > 0 {
-		m.tails.touched(blocked.Key{DB: db, Name: string(key)})
-	}
 }
 
 // Advance sets the index and the term of an entry that has no items, such as a change of the cluster's configuration.
@@ -376,9 +355,9 @@ func (m *Machine) Advance(index, term uint64) {
 // publish updates the atomic copies of the state, which are read without the lock, and passes on the replication stream.
 func (m *Machine) publish() {
 	m.sendReplication()
-	m.clock.Store(m.state.clock)
+	m.clock.Store(m.state.Clock)
 	m.due.Store(m.state.nextDue())
-	m.level.Store(m.state.level)
+	m.level.Store(m.state.Level)
 	if p := m.skipped.Load(); p == nil || !slices.Equal(*p, m.state.skipped) {
 		skipped := m.state.skipped
 		m.skipped.Store(&skipped)

@@ -11,7 +11,7 @@ type MemoryUse = keyspace.MemoryUse
 // memory returns how much memory the databases take. Uploads count as data.
 func (st *state) memory() MemoryUse {
 	u := MemoryUse{Data: st.uploads.Bytes()}
-	for _, db := range st.databases {
+	for _, db := range st.Databases {
 		u.Add(db.MemoryUse())
 	}
 	return u
@@ -20,7 +20,7 @@ func (st *state) memory() MemoryUse {
 // measure updates the values that Used and Tidy read without the lock.
 func (m *Machine) measure() {
 	untidy := false
-	for _, db := range m.state.databases {
+	for _, db := range m.state.Databases {
 		untidy = untidy || db.Unfreed() > 0 || db.Fragmented()
 	}
 	m.used.Store(m.state.memory().Used())
@@ -35,7 +35,7 @@ func (m *Machine) Used() int64 { return m.used.Load() }
 func (m *Machine) MaxMemory() int64 { return m.parameters.Load().maxMemory }
 
 // EvictionPolicy returns maxmemory-policy.
-func (m *Machine) EvictionPolicy() eviction.Policy { return m.parameters.Load().eviction.Policy }
+func (m *Machine) EvictionPolicy() eviction.Policy { return m.parameters.Load().data.Eviction.Policy }
 
 // Tenacity returns maxmemory-eviction-tenacity.
 func (m *Machine) Tenacity() int { return m.parameters.Load().tenacity }
@@ -48,7 +48,7 @@ func (m *Machine) Tidy(cells int) (more bool) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, db := range m.state.databases {
+	for _, db := range m.state.Databases {
 		m.lazyFreed += uint64(db.FreeSome(cells))
 		db.Defragment(min(cells, defragPerEntry*8))
 		more = more || db.Unfreed() > 0

@@ -39,7 +39,7 @@ func taggedCommand(rnd *rand.Rand, spec *command.Spec, tag func() string) [][]by
 
 // exactly describes the keys of a slot with all that a snapshot has of them.
 func (l partsLog) exactly(set slots.Set) string {
-	db, b := l.m.state.databases[0], keyspace.NewBatch()
+	db, b := l.m.state.Databases[0], keyspace.NewBatch()
 	for slot := range set.Slots() {
 		db.ScanSlot(uint16(slot), 0, 1<<30, func(ref keyspace.Ref) { b.Add(db, ref) })
 	}
@@ -140,7 +140,7 @@ func TestMovesWithRandomWrites(t *testing.T) {
 			if g.check(); g.exactly(owned) != w.plain.exactly(owned) || g.m.DigestSlots(owned) != w.plain.m.DigestSlots(owned) {
 				t.Fatalf("group %d has other keys than the plain machine", i)
 			}
-			if db := g.m.state.databases[0]; db.Stored() != db.Len() {
+			if db := g.m.state.Databases[0]; db.Stored() != db.Len() {
 				t.Fatalf("group %d has %d leftover keys", i, db.Stored()-db.Len())
 			}
 		}

@@ -163,7 +163,7 @@ func TestMoveOfOneSlot(t *testing.T) {
 	v.finish()
 	b.says(":1", "DBSIZE")
 	b.says("two!", "GET {x}2")
-	if o := a.m.Ownership(); o.Stage != ownership.None || o.Owned.Len() != slots.Count-1 || a.m.state.databases[0].Stored() != 1 {
+	if o := a.m.Ownership(); o.Stage != ownership.None || o.Owned.Len() != slots.Count-1 || a.m.state.Databases[0].Stored() != 1 {
 		t.Errorf("the source is %v with %d slots", o.Stage, o.Owned.Len())
 	}
 	a.check()

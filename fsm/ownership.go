@@ -8,7 +8,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
-	"github.com/redraftdb/redraft/fsm/watch"
 )
 
 // Which slots of database 0 a machine owns is replicated state (package ownership). cmd_move.go has the items that change it, and
@@ -52,21 +51,21 @@ func (m *Machine) publishOwnership() {
 
 // setOwnership replaces the ownership. Nobody may change o afterwards.
 func (st *state) setOwnership(o *Ownership) {
-	st.ownership, st.guarded, st.sweeping = o, !o.Whole(), !o.Leftover.IsEmpty()
+	st.ownership, st.Guarded, st.sweeping = o, !o.Whole(), !o.Leftover.IsEmpty()
 	st.restrict()
 }
 
 // restrict passes the ownership on to database 0. It must be called when that has been replaced.
 func (st *state) restrict() {
-	if st.guarded {
-		st.databases[0].Partition() // it visits all deadlines, which must not happen at Freeze, when writes wait
+	if st.Guarded {
+		st.Databases[0].Partition() // it visits all deadlines, which must not happen at Freeze, when writes wait
 	}
-	st.databases[0].Restrict(st.ownership.Owned, st.ownership.Writable())
+	st.Databases[0].Restrict(st.ownership.Owned, st.ownership.Writable())
 }
 
 // hasMoved reports whether the ownership differs from the first one of group 0.
 func (st *state) hasMoved() bool {
-	return st.guarded || st.ownership.LastAttempt > 0 || len(st.ownership.Arrivals) > 0
+	return st.Guarded || st.ownership.LastAttempt > 0 || len(st.ownership.Arrivals) > 0
 }
 
 func (st *state) readOwnership(text string) error {
@@ -91,18 +90,14 @@ func (m *Machine) changeOwnership(change func(o *Ownership)) {
 		m.refuseWaiting()
 	}
 	if !old.Owned.Minus(next.Owned).IsEmpty() {
-		m.refuseForeignTails()
-		m.markForeignWatchers()
-		if m.tracker != nil {
-			m.tracker.Flushed(nil) // clients also cache that a key does not exist
-		}
+		m.slotsLost()
 	}
 }
 
 // refuseWaiting ends the blocking commands that name a key which they must not change.
 func (m *Machine) refuseWaiting() {
 	var refused []*blocked.Command
-	m.state.blocked.Each(func(c *blocked.Command) bool {
+	m.state.Blocked.Each(func(c *blocked.Command) bool {
 		f := footprint{state: m.state, writing: true}
 		if spec, args, h, err := m.readItem(c.Item, nil); err == nil {
 			f.addCommand(spec, h.DB, args) // c.Keys lacks the destination of BLMOVE
@@ -117,14 +112,9 @@ func (m *Machine) refuseWaiting() {
 	}
 }
 
-// markForeignWatchers marks the watchers of keys that the machine does not own, because it would not see their changes.
-func (m *Machine) markForeignWatchers() {
-	m.watchers.MarkIf(func(key watch.Key) bool { return !m.state.serves(key.DB, []byte(key.Name), false) })
-}
-
 // sweep deletes up to sweepPerEntry keys of leftover slots. Nobody learns of that, because the keys are hidden.
 func (m *Machine) sweep() {
-	db, left := m.state.databases[0], sweepPerEntry
+	db, left := m.state.Databases[0], sweepPerEntry
 	var empty slots.Set
 	for slot := range m.state.ownership.Leftover.Slots() {
 		if left -= db.Clear(slot, left); db.StoredIn(slot) == 0 {
@@ -137,7 +127,7 @@ func (m *Machine) sweep() {
 // keysIn returns the number of keys of database 0 in a set of slots, hidden ones included.
 func (st *state) keysIn(set slots.Set) (n uint64) {
 	for slot := range set.Slots() {
-		n += uint64(st.databases[0].StoredIn(slot))
+		n += uint64(st.Databases[0].StoredIn(slot))
 	}
 	return n
 }
@@ -147,18 +137,18 @@ func (st *state) serves(db int, key []byte, write bool) bool {
 	if db != 0 {
 		return st.hasDatabase(db)
 	}
-	return !st.guarded || st.ownership.Serves(int(command.Slot(key)), write)
+	return !st.Guarded || st.ownership.Serves(int(command.Slot(key)), write)
 }
 
 // hasDatabase reports whether a database is in this group. A data group has only database 0.
-func (st *state) hasDatabase(db int) bool { return db == 0 || !st.guarded || st.ownership.Group == 0 }
+func (st *state) hasDatabase(db int) bool { return db == 0 || !st.Guarded || st.ownership.Group == 0 }
 
 // SlotBytes returns the number of keys in a slot of database 0, and an estimate of their memory in bytes. The estimate comes from a
 // few of the keys. Both are 0 for a slot that is not owned.
 func (m *Machine) SlotBytes(slot int) (keys int, bytes int64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return estimateSlot(m.state.databases[0], slot)
+	return estimateSlot(m.state.Databases[0], slot)
 }
 
 func estimateSlot(db *keyspace.Database, slot int) (keys int, bytes int64) {
@@ -176,7 +166,7 @@ func (m *Machine) DigestSlots(set slots.Set) string {
 	defer m.mu.RUnlock()
 	var d keyspace.Digest
 	for slot := range set.Slots() {
-		m.state.databases[0].AddSlotTo(&d, slot)
+		m.state.Databases[0].AddSlotTo(&d, slot)
 	}
 	return hex.EncodeToString(d[:])
 }

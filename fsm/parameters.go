@@ -5,10 +5,9 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/eviction"
-	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/fsm/value/number"
-	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
 // Names of the replicated parameters to which code refers.
@@ -95,19 +94,19 @@ func Parameters() []*parameter.Spec {
 		{Name: ParamMaxLag, Aliases: []string{"min-slaves-max-lag"}, Kind: parameter.Int, Default: "10", Max: most32,
 			Help: "seconds since its last contact within which a follower counts for min-replicas-to-write; 0 to disable min-replicas-to-write"},
 		{Name: paramPingPeriod, Aliases: []string{"repl-ping-slave-period"}, Kind: parameter.Int, Default: "10", Min: 1, Max: most32,
-			Level: levelMigration, Help: "seconds between two PINGs to replicas that are Redis servers"},
-		{Name: paramBacklogTTL, Kind: parameter.Int, Default: "3600", Max: most32, Level: levelMigration,
+			Level: call.LevelMigration, Help: "seconds between two PINGs to replicas that are Redis servers"},
+		{Name: paramBacklogTTL, Kind: parameter.Int, Default: "3600", Max: most32, Level: call.LevelMigration,
 			Help: "seconds for which a replica that is a Redis server can come back without a full sync, if it was the last; 0 for no limit"},
-		{Name: paramReplVersion, Kind: parameter.Enum, Default: "7.0", Values: []string{"6.2", "7.0", "7.4"}, Level: levelMigration,
+		{Name: paramReplVersion, Kind: parameter.Enum, Default: "7.0", Values: []string{"6.2", "7.0", "7.4"}, Level: call.LevelMigration,
 			Help: "oldest version of the replicas that are Redis servers; they get only commands that it has"},
-		{Name: paramAutoBalance, Kind: parameter.Bool, Default: "no", Level: levelGroups,
+		{Name: paramAutoBalance, Kind: parameter.Bool, Default: "no", Level: call.LevelGroups,
 			Help: "spread the slots over several groups, and balance them whenever nodes come or go"},
-		{Name: paramMoveRate, Kind: parameter.Memory, Default: "33554432", Max: most, Level: levelGroups,
+		{Name: paramMoveRate, Kind: parameter.Memory, Default: "33554432", Max: most, Level: call.LevelGroups,
 			Help: "bytes a second that a group sends while slots move to another one; 0 for no limit"},
-		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: levelFailover, Usage: "letters",
+		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: call.LevelFailover, Usage: "letters",
 			Help: "keyspace events that are published to subscribers, in Redis' letters: K and E for the channels, and classes such as A for nearly all; empty for none"},
-		{Name: ParamRDBVersion, Kind: parameter.Enum, Default: "10", Values: []string{"9", "10", "11", "12", "80"}, Level: levelMigration,
-			Flags: parameter.Explicit,
+		{Name: ParamRDBVersion, Kind: parameter.Enum, Default: "10", Values: []string{"9", "10", "11", "12", "80"},
+			Level: call.LevelMigration, Flags: parameter.Explicit,
 			Help: "version of RDB for DUMP, MIGRATE, exports and replicas: 9 for Redis 5 and 6, 10 for 7.0, 11 for 7.2 and Valkey 8, " +
 				"12 for Redis 7.4, 80 for Valkey 9. Only 12 and 80 keep the deadlines of hash fields. " +
 				"While this was never set, DUMP and MIGRATE use 12 for a hash that has some"},
@@ -133,9 +132,9 @@ func Parameters() []*parameter.Spec {
 			Help: "bytes of a stream's listpack; 0 for no limit"},
 		{Name: paramStreamEntries, Kind: parameter.Int, Default: "100", Max: most,
 			Help: "entries of a stream's listpack; 0 for no limit"},
-		{Name: paramWork, Kind: parameter.Int, Default: "100000000", Min: 1000, Max: 1 << 60, Level: levelBoundedWork,
+		{Name: paramWork, Kind: parameter.Int, Default: "100000000", Min: 1000, Max: 1 << 60, Level: call.LevelBoundedWork,
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},
-		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: levelMigration,
+		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: call.LevelMigration,
 			Help: "bytes of all values together that are on their way into the cluster in parts, because they are longer than max-item-bytes"},
 		{Name: paramLuaSteps, Kind: parameter.Int, Default: "100000000", Min: 1000, Max: 1 << 60,
 			Help: "instructions that a script may execute as part of an entry"},
@@ -153,14 +152,10 @@ func ParseInt(b []byte) (int64, bool) { return number.ParseInt(b) }
 
 // parameters holds the values of all replicated parameters, as text and in the form that commands need.
 type parameters struct {
-	version      uint64   // grows with each change
-	values       []string // in the order of Parameters
+	version      uint64          // grows with each change
+	values       []string        // in the order of Parameters
+	data         call.Parameters // for the commands on data
 	databases    int
-	limits       keyspace.Limits // of the compact encodings
-	hllSparse    int
-	activeExpire bool
-	streamNode   stream.Limits // of a node of a stream
-	protoMaxBulk int64
 	requirePass  string
 	allowScripts bool
 	commandWork  int64 // units; see work.go
@@ -169,19 +164,14 @@ type parameters struct {
 	luaMemory    int64
 	allChannels  bool // new users may use all channels
 	maxMemory    int64
-	eviction     eviction.Config
 	tenacity     int
-	rdbVersion   int
 	minReplicas  int
 	maxLag       int64 // seconds
 	autoBalance  bool
 	moveRate     int64 // bytes a second
 
-	rdbVersionSet bool // see dumpVersion
-
 	// For replicas that are Redis servers.
 	pingPeriod, backlogTTL int64 // seconds
-	replicaVersion         int   // such as redis70
 }
 
 // Setting is the name and the value of a parameter.
@@ -231,7 +221,7 @@ func (p *parameters) derive() {
 		case ParamDatabases:
 			p.databases = int(n)
 		case ParamProtoMaxBulk:
-			p.protoMaxBulk = n
+			p.data.ProtoMaxBulk = n
 		case ParamRequirePass:
 			p.requirePass = p.values[i]
 		case ParamChannels:
@@ -239,19 +229,19 @@ func (p *parameters) derive() {
 		case ParamMaxMemory:
 			p.maxMemory = n
 		case ParamPolicy:
-			p.eviction.Policy = eviction.ParsePolicy(p.values[i])
+			p.data.Eviction.Policy = eviction.ParsePolicy(p.values[i])
 		case paramSamples:
-			p.eviction.Samples = int(n)
+			p.data.Eviction.Samples = int(n)
 		case paramTenacity:
 			p.tenacity = int(n)
 		case paramLFUFactor:
-			p.eviction.LFU.LogFactor = n
+			p.data.Eviction.LFU.LogFactor = n
 		case paramLFUDecay:
-			p.eviction.LFU.DecayMinutes = n
+			p.data.Eviction.LFU.DecayMinutes = n
 		case ParamMinReplicas:
 			p.minReplicas = int(n)
 		case ParamRDBVersion:
-			p.rdbVersion, p.rdbVersionSet = int(n), p.values[i] != notSet
+			p.data.RDBVersion, p.data.RDBVersionSet = int(n), p.values[i] != notSet
 		case ParamMaxLag:
 			p.maxLag = n
 		case paramPingPeriod:
@@ -259,33 +249,33 @@ func (p *parameters) derive() {
 		case paramBacklogTTL:
 			p.backlogTTL = n
 		case paramReplVersion:
-			p.replicaVersion = parseRedisVersion(p.values[i])
+			p.data.ReplicaVersion = parseRedisVersion(p.values[i])
 		case paramAutoBalance:
 			p.autoBalance = p.values[i] == "yes"
 		case paramMoveRate:
 			p.moveRate = n
 		case paramIntset:
-			p.limits.Intset = int(n)
+			p.data.Limits.Intset = int(n)
 		case paramListFill:
-			p.limits.List.Fill = int(n)
+			p.data.Limits.List.Fill = int(n)
 		case ParamListPacked:
-			p.limits.List.Packed = int(n)
+			p.data.Limits.List.Packed = int(n)
 		case paramHashEntries:
-			p.limits.Hash.Entries = int(n)
+			p.data.Limits.Hash.Entries = int(n)
 		case paramHashValue:
-			p.limits.Hash.Value = int(n)
+			p.data.Limits.Hash.Value = int(n)
 		case ParamActiveExpire:
-			p.activeExpire = n == 1
+			p.data.ActiveExpire = n == 1
 		case paramHLLSparse:
-			p.hllSparse = int(n)
+			p.data.HLLSparse = int(n)
 		case paramZSetEntries:
-			p.limits.ZSet.Entries = int(n)
+			p.data.Limits.ZSet.Entries = int(n)
 		case paramZSetValue:
-			p.limits.ZSet.Value = int(n)
+			p.data.Limits.ZSet.Value = int(n)
 		case paramStreamBytes:
-			p.streamNode.Bytes = int(n)
+			p.data.StreamNode.Bytes = int(n)
 		case paramStreamEntries:
-			p.streamNode.Entries = n
+			p.data.StreamNode.Entries = n
 		case ParamAllowScripts:
 			p.allowScripts = n == 1
 		case paramUpload:
@@ -313,7 +303,7 @@ func (p *parameters) settings(level uint64) []Setting {
 	var settings []Setting
 	for i, d := range Parameters() {
 		value := p.values[i]
-		if level < levelSafeguards {
+		if level < call.LevelSafeguards {
 			value = p.inForce(i, d)
 		}
 		if d.Level <= level && value != notSet {
@@ -360,7 +350,7 @@ func (m *Machine) MinReplicas() (least int, seconds int64) {
 }
 
 // ProtoMaxBulk returns the maximum length of a string in a request, in bytes.
-func (m *Machine) ProtoMaxBulk() int64 { return m.parameters.Load().protoMaxBulk }
+func (m *Machine) ProtoMaxBulk() int64 { return m.parameters.Load().data.ProtoMaxBulk }
 
 // AllChannels reports whether new users may use all channels.
 func (m *Machine) AllChannels() bool { return m.parameters.Load().allChannels }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/upload"
 	"github.com/redraftdb/redraft/fsm/value/number"
@@ -34,11 +35,11 @@ func partCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
 	grows := internalHooks{countsAs: command.Write | command.DenyOOM, neverInParts: true}
 	return []*command.Spec{
-		{Name: namePart, Usage: "id size offset data", Group: "server", Level: levelMigration,
+		{Name: namePart, Usage: "id size offset data", Group: "server", Level: call.LevelMigration,
 			Summary: "Add a part to an upload", Flags: flags, Handler: handler(partCommand), Hooks: grows},
-		{Name: nameRunParts, Usage: "id checksum", Group: "server", Level: levelMigration,
+		{Name: nameRunParts, Usage: "id checksum", Group: "server", Level: call.LevelMigration,
 			Summary: "Apply the item that an upload contains", Flags: flags, Handler: handler(runPartsCommand), Hooks: grows},
-		{Name: nameDropParts, Usage: "id", Group: "server", Level: levelMigration,
+		{Name: nameDropParts, Usage: "id", Group: "server", Level: call.LevelMigration,
 			Summary: "Drop an upload", Flags: flags, Handler: handler(dropPartsCommand), Hooks: internalHooks{neverInParts: true}},
 	}
 }
@@ -77,44 +78,45 @@ func uploadChecksum(whole []byte) string {
 }
 
 func partCommand(ctx *commandContext) {
-	size, isSize := number.ParseInt(ctx.args[2])
-	offset, isOffset := number.ParseInt(ctx.args[3])
+	size, isSize := number.ParseInt(ctx.Args[2])
+	offset, isOffset := number.ParseInt(ctx.Args[3])
 	err := upload.ErrInvalid
-	if isSize && isOffset && ctx.state.level >= levelMigration {
-		p := upload.Part{ID: string(ctx.args[1]), Size: size, Offset: offset, Data: ctx.args[4]}
+	if isSize && isOffset && ctx.state.Level >= call.LevelMigration {
+		p := upload.Part{ID: string(ctx.Args[1]), Size: size, Offset: offset, Data: ctx.Args[4]}
 		limit := ctx.state.parameters.maxUpload
 		if offset == 0 && ctx.machine.group != 0 && beginsSharedItem(p.Data) { // otherwise a data group could not even get a higher limit
 			limit = math.MaxInt64
 		}
-		err = ctx.state.uploads.Add(p, ctx.now, limit)
+		err = ctx.state.uploads.Add(p, ctx.Now, limit)
 	}
 	switch {
 	case err == nil:
-		ctx.out.Status("OK")
+		ctx.Out.Status("OK")
 	case errors.Is(err, upload.ErrMissing):
-		ctx.out.Error(errPartsMissing)
+		ctx.Out.Error(errPartsMissing)
 	case errors.Is(err, upload.ErrTooLarge):
-		ctx.out.Error(errUploadLength)
+		ctx.Out.Error(errUploadLength)
 	case errors.Is(err, upload.ErrFull):
-		ctx.out.Error(errUploadsFull)
+		ctx.Out.Error(errUploadsFull)
 	default:
-		ctx.out.Error(errPartsInvalid)
+		ctx.Out.Error(errPartsInvalid)
 	}
 }
 
 func runPartsCommand(ctx *commandContext) {
-	whole := ctx.state.uploads.Take(string(ctx.args[1]))
+	whole := ctx.state.uploads.Take(string(ctx.Args[1]))
 	switch {
 	case whole == nil:
-		ctx.out.Error(errPartsMissing)
-	case uploadChecksum(whole) != string(ctx.args[2]) || !ctx.machine.mayRunUpload(whole):
-		ctx.out.Error(errPartsInvalid)
+		ctx.Out.Error(errPartsMissing)
+	case uploadChecksum(whole) != string(ctx.Args[2]) || !ctx.machine.mayRunUpload(whole):
+		ctx.Out.Error(errPartsInvalid)
 	default:
 		// A context of its own, because the item may contain others, which run in Machine.inner.
 		limit := ctx.state.workLimitOfUpload(len(whole))
-		own := &commandContext{meter: meter{budget: limit}}
-		ctx.machine.apply(own, whole, uint64(ctx.random), ctx.out)
-		ctx.overspend(limit - own.budget)
+		own := newContext(ctx.machine)
+		own.Budget = limit
+		ctx.machine.apply(own, whole, uint64(ctx.Random), ctx.Out)
+		ctx.Overspend(limit - own.Budget)
 	}
 }
 
@@ -130,13 +132,13 @@ func (m *Machine) mayRunUpload(whole []byte) bool {
 }
 
 func dropPartsCommand(ctx *commandContext) {
-	ctx.state.uploads.Drop(string(ctx.args[1]))
-	ctx.out.Status("OK")
+	ctx.state.uploads.Drop(string(ctx.Args[1]))
+	ctx.Out.Status("OK")
 }
 
 // workLimitOfUpload returns the work limit for an item of size bytes that comes in parts: the usual limit times size / bytesPerWorkLimit,
 // rounded up.
 func (st *state) workLimitOfUpload(size int) int64 {
 	times := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))
-	return min(st.itemWork(), unboundedWork/times) * times
+	return min(st.itemWork(), call.UnboundedWork/times) * times
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/upload"
 )
@@ -109,7 +110,7 @@ func TestInvalidParts(t *testing.T) {
 	}
 
 	old := partsLog{newLog(t)}
-	old.apply(nil, SetLevel(levelMigration-1))
+	old.apply(nil, SetLevel(call.LevelMigration-1))
 	old.expect(errPartsInvalid, nested[0])
 }
 

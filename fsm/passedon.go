@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
@@ -18,7 +19,7 @@ const (
 
 func passedOnCommands() []*command.Spec {
 	return []*command.Spec{
-		{Name: namePassOn, Usage: "group index kind channel message", Group: "pubsub", Level: levelGroups,
+		{Name: namePassOn, Usage: "group index kind channel message", Group: "pubsub", Level: call.LevelGroups,
 			Summary: "Pass a message of a data group on to the nodes that are not its members",
 			Flags:   command.Write | command.Internal, Handler: handler(passOnCommand)},
 	}
@@ -37,11 +38,11 @@ func PassOn(p Publication) []byte {
 }
 
 func passOnCommand(ctx *commandContext) {
-	from, _ := number.ParseInt(ctx.args[1])
-	index, _ := number.ParseInt(ctx.args[2])
-	kind := string(ctx.args[3])
+	from, _ := number.ParseInt(ctx.Args[1])
+	index, _ := number.ParseInt(ctx.Args[2])
+	kind := string(ctx.Args[3])
 	ctx.machine.worked += ctx.state.entryWork() / publicationsPerEntry
-	ctx.machine.announce(Publication{Channel: ctx.args[4], Message: ctx.args[5], Shard: kind == kindShard, Event: kind == kindEvent,
+	ctx.machine.announce(Publication{Channel: ctx.Args[4], Message: ctx.Args[5], Shard: kind == kindShard, Event: kind == kindEvent,
 		From: int(from), Index: uint64(index)})
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }

@@ -72,7 +72,7 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	for b.done < len(calls) {
 		m.mu.RLock()
 		if b.done == 0 {
-			b.now = m.state.clock + elapsed
+			b.now = m.state.Clock + elapsed
 		}
 		m.readSome(&b, false)
 		m.mu.RUnlock()
@@ -109,8 +109,8 @@ func (m *Machine) readSome(b *readBatch, large bool) {
 	}
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)
-	ctx.budget, ctx.retries = budget, !large
-	elapsed := max(0, b.now-m.state.clock)
+	ctx.Budget, ctx.retries = budget, !large
+	elapsed := max(0, b.now-m.state.Clock)
 	n, refused := m.read(ctx, elapsed, b.seed+uint64(b.done), calls)
 	b.done += n
 	b.tooLarge, b.refused = n == 0 && !refused, refused
@@ -119,24 +119,24 @@ func (m *Machine) readSome(b *readBatch, large bool) {
 // read runs commands, which share the budget of ctx, and returns how many were answered. If ctx.retries is set, it stops at the
 // first command that needs more than is left, and does not answer it. It also stops at a command that is refused.
 func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []Call) (answered int, refused bool) {
-	stamp := m.state.parameters.accessedAt(m.state.clock + elapsed)
+	stamp := m.state.parameters.data.AccessedAt(m.state.Clock + elapsed)
 	answered = len(calls)
 	for i := range calls {
-		if ctx.retries && ctx.budget <= 0 {
+		if ctx.retries && ctx.Budget <= 0 {
 			answered = i
 			break
 		}
 		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= prefetchLeast {
-			prefetchCalls(&ctx.prefetcher, m.state.databases[calls[i].DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
+			prefetchCalls(&ctx.prefetcher, m.state.Databases[calls[i].DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
 		}
 		c := &calls[i]
-		if c.Refused = m.state.guarded && m.state.refusesCall(c, false); c.Refused {
+		if c.Refused = m.state.Guarded && m.state.refusesCall(c, false); c.Refused {
 			answered, refused = i, true
 			break
 		}
-		ctx.begin(m.state, *c, itemSeed(seed, i))
-		ctx.writing, ctx.machine, ctx.elapsed = false, m, elapsed
-		ctx.accessTime, ctx.noTouch = stamp, c.NoTouch
+		ctx.begin(m.state, c, itemSeed(seed, i))
+		ctx.Writing, ctx.Elapsed = false, elapsed
+		ctx.Access.Time, ctx.Access.NoTouch = stamp, c.NoTouch
 		if !m.readCall(ctx, c) {
 			answered = i
 			break
@@ -146,15 +146,15 @@ func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []
 			break
 		}
 	}
-	m.hits.Add(ctx.hits)
-	m.misses.Add(ctx.misses)
+	m.hits.Add(ctx.Result.Hits)
+	m.misses.Add(ctx.Result.Misses)
 	ctx.end()
 	return answered, refused
 }
 
 // readCall runs one command. It returns false if the command must start again as a large one.
 func (m *Machine) readCall(ctx *commandContext, c *Call) bool {
-	hits, misses := ctx.hits, ctx.misses
+	hits, misses := ctx.Result.Hits, ctx.Result.Misses
 	if !m.timing.measures(c.Spec) {
 		ctx.handle(m.state.handlerOf(c.Spec), 0)
 	} else {
@@ -163,10 +163,10 @@ func (m *Machine) readCall(ctx *commandContext, c *Call) bool {
 		c.Took = m.timing.now() - from
 	}
 	if ctx.again {
-		ctx.again, ctx.hits, ctx.misses = false, hits, misses
+		ctx.again, ctx.Result.Hits, ctx.Result.Misses = false, hits, misses
 		return false
 	}
-	c.Unfinished, c.Abandoned = ctx.unfinished, ctx.abandoned
+	c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.abandoned
 	ctx.then(c)
 	return true
 }
@@ -175,7 +175,7 @@ func (m *Machine) readCall(ctx *commandContext, c *Call) bool {
 // scripts that are part of an entry.
 func (h *scripting) overdue() bool {
 	m := h.ctx.machine
-	if h.ctx.writing || m.timing.now == nil || !m.entryWaits.Load() {
+	if h.ctx.Writing || m.timing.now == nil || !m.entryWaits.Load() {
 		return false
 	}
 	now := m.timing.now()

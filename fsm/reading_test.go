@@ -59,9 +59,9 @@ func TestEntriesPassReaders(t *testing.T) {
 	for i := range scripts {
 		running.Add(1)
 		begun := sync.OnceFunc(running.Done)
-		call := w.callOf(&scripts[i], "EVAL_RO", "while true do redis.call('get', 'number') end", "0")
-		call.Interrupted = func() bool { begun(); return false }
-		readers.Go(func() { w.m.Read(0, 1, []Call{call}) })
+		c := w.callOf(&scripts[i], "EVAL_RO", "while true do redis.call('get', 'number') end", "0")
+		c.Interrupted = func() bool { begun(); return false }
+		readers.Go(func() { w.m.Read(0, 1, []Call{c}) })
 	}
 	for range 4 {
 		readers.Go(func() { w.m.Read(0, 1, []Call{w.callOf(reply.Discard, large...)}) })

@@ -187,7 +187,7 @@ func (r *testReplica) compare() {
 // deadlines of fields, and when consumers were seen.
 func describeKeys(m *Machine) map[string]string {
 	all := map[string]string{}
-	for number, db := range m.state.databases {
+	for number, db := range m.state.Databases {
 		db.Each(func(ref keyspace.Ref) {
 			all[fmt.Sprintf("%q of database %d", db.Key(ref), number)] = fmt.Sprintf("deadline %d, %s", ref.Deadline(), describeValue(db, ref))
 		})

@@ -28,7 +28,7 @@ func TestDamagedStreamsAndRedis(t *testing.T) {
 	for range 5000 {
 		b := damagedStream(rnd, valid)
 		l := newLog(t)
-		db := l.m.state.databases[0]
+		db := l.m.state.Databases[0]
 		s, err := stream.Decode(snapshot.NewReader(bytes.NewReader(b), snapshot.Limits{}), snapshot.TypeStreamListpacks2, db.Memory())
 		if err != nil {
 			continue
@@ -91,7 +91,7 @@ func TestOldStream(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := newLog(t)
-		db := l.m.state.databases[0]
+		db := l.m.state.Databases[0]
 		s, err := stream.Decode(snapshot.NewReader(bytes.NewReader(b.Bytes()), snapshot.Limits{}), snapshot.TypeStreamListpacks, db.Memory())
 		if err != nil {
 			t.Fatal(err)
@@ -183,7 +183,7 @@ func validStream(t *testing.T) []byte {
 	l.ask("XREADGROUP", "GROUP", "g", "c", "COUNT", "3", "STREAMS", "s", ">")
 	l.ask("XREADGROUP", "GROUP", "g", "d", "COUNT", "2", "STREAMS", "s", ">")
 	l.ask("XGROUP", "CREATE", "s", "h", "$")
-	db := l.m.state.databases[0]
+	db := l.m.state.Databases[0]
 	ref, _ := db.Find([]byte("s"))
 	var b bytes.Buffer
 	w := snapshot.NewWriter(&b)

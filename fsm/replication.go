@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/replication"
 )
 
@@ -15,9 +16,10 @@ const (
 func replicationCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
 	return []*command.Spec{
-		{Name: nameStartReplication, Group: "server", Summary: "Switch the replication stream on", Level: levelMigration,
+		{Name: nameStartReplication, Group: "server", Summary: "Switch the replication stream on", Level: call.LevelMigration,
 			Flags: flags, Handler: handler(startReplicationCommand)},
-		{Name: namePingReplicas, Group: "server", Summary: "Keep the replication stream on, and send PING in it", Level: levelMigration,
+		{Name: namePingReplicas, Group: "server", Summary: "Keep the replication stream on, and send PING in it",
+			Level: call.LevelMigration,
 			Flags: flags, Handler: handler(pingReplicasCommand)},
 	}
 }
@@ -36,34 +38,34 @@ func (m *Machine) ReplicaPingPeriod() int64 { return m.parameters.Load().pingPer
 
 func startReplicationCommand(ctx *commandContext) {
 	if ctx.state.clusterMap.IsSpread() {
-		ctx.out.Error(ErrSpreadSync)
+		ctx.Out.Error(ErrSpreadSync)
 		return
 	}
-	s := &ctx.state.replication
+	s := &ctx.state.Replication
 	if !s.On() {
-		s.PingedAt = ctx.now
+		s.PingedAt = ctx.Now
 	}
-	s.Start(ctx.random.Uint64())
-	s.NeededAt = ctx.now
-	ctx.out.Status("OK")
+	s.Start(ctx.Random.Uint64())
+	s.NeededAt = ctx.Now
+	ctx.Out.Status("OK")
 }
 
 func pingReplicasCommand(ctx *commandContext) {
-	if s := &ctx.state.replication; s.On() {
-		s.NeededAt = ctx.now
-		if ctx.now-s.PingedAt >= ctx.state.parameters.pingPeriod*1000/2 {
-			s.PingedAt = ctx.now
+	if s := &ctx.state.Replication; s.On() {
+		s.NeededAt = ctx.Now
+		if ctx.Now-s.PingedAt >= ctx.state.parameters.pingPeriod*1000/2 {
+			s.PingedAt = ctx.Now
 			s.Command(replication.AnyDB, "PING")
 		}
 	}
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 // stopUnusedReplication switches the replication stream off if no node has had a replica for repl-backlog-ttl. It waits for at least
 // three periods of PingReplicas, so that a short repl-backlog-ttl does not disconnect live replicas.
 func (st *state) stopUnusedReplication() {
 	p := &st.parameters
-	if s := &st.replication; s.On() && p.backlogTTL > 0 && st.clock-s.NeededAt > max(p.backlogTTL, 3*p.pingPeriod)*1000 {
+	if s := &st.Replication; s.On() && p.backlogTTL > 0 && st.Clock-s.NeededAt > max(p.backlogTTL, 3*p.pingPeriod)*1000 {
 		s.Stop()
 	}
 }
@@ -75,7 +77,7 @@ type ReplicationPosition = replication.Position
 func (m *Machine) Replication() ReplicationPosition {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.state.replication.Position()
+	return m.state.Replication.Position()
 }
 
 // OnReplication sets the function that gets the replication stream. It is called under the machine's lock: now, after each entry that
@@ -85,7 +87,7 @@ func (m *Machine) Replication() ReplicationPosition {
 func (m *Machine) OnReplication(send func(from ReplicationPosition, data []byte)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.replicas = replicas{send: send, sent: m.state.replication.Position()}
+	m.replicas = replicas{send: send, sent: m.state.Replication.Position()}
 	send(m.replicas.sent, nil)
 }
 
@@ -97,9 +99,9 @@ type replicas struct {
 
 // sendReplication passes on what has happened to the replication stream since the last call.
 func (m *Machine) sendReplication() {
-	from, data := m.state.replication.Take()
+	from, data := m.state.Replication.Take()
 	if r := &m.replicas; r.send != nil && (len(data) > 0 || from != r.sent) {
-		r.sent = m.state.replication.Position()
+		r.sent = m.state.Replication.Position()
 		r.send(from, data)
 	}
 }

@@ -187,7 +187,7 @@ func TestReadyKeyThatHasExpiredIsDeleted(t *testing.T) {
 	l.apply(nil, Blocking(logitem.Origin{Node: "n", Session: 1, Request: 1}, 1, bytes.Fields([]byte("BRPOP l 0"))))
 	l.expect(`RPUSH l a; PEXPIRE l 1; +1 → SELECT 0; rpush l a; PEXPIREAT l 1700000000001
 		SWAPDB 0 1 → swapdb 0 1; SELECT 1; DEL l`)
-	if n := l.m.state.blocked.Len(); n != 1 {
+	if n := l.m.state.Blocked.Len(); n != 1 {
 		t.Errorf("%d commands wait, want 1", n)
 	}
 }

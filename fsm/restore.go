@@ -24,9 +24,9 @@ const newestSnapshotFormat = 1 + NewestLevel
 // snapshotFormat returns the version of the redraft-* fields in a snapshot of this state.
 func (st *state) snapshotFormat() uint64 {
 	if len(st.skipped) > 0 {
-		return max(1+st.level, formatSkipped)
+		return max(1+st.Level, formatSkipped)
 	}
-	return 1 + st.level
+	return 1 + st.Level
 }
 
 // redisVersion is the version of Redis with whose replies and RDB files the machine is compatible.
@@ -74,36 +74,6 @@ func (m *Machine) Restore(r io.Reader) error {
 	return nil
 }
 
-// replaceState makes st the state, and informs everything that depends on the old one.
-func (m *Machine) replaceState(st *state) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	st.parameters.version = m.state.parameters.version + 1
-	if m.tracker != nil {
-		m.tracker.Flushed(nil)
-	}
-	m.watchersRestored(m.state, st)
-	m.waiters.restored(st)
-	m.state = st
-	m.loaded.Store(st.keys())
-	m.publishNodes(st.nodes)
-	m.publishMap()
-	m.giveAccess(st.users)
-	m.updateObserver()
-	if m.replaced != nil {
-		m.replaced()
-	}
-	if m.publishOwnership(); st.guarded {
-		m.refuseForeignTails()
-		m.markForeignWatchers()
-	}
-	m.tails.touchedAll()
-	m.tails.budget = m.state.readWork()
-	m.serveTails()
-	m.changes.Store(0)
-	m.publish()
-}
-
 // readState reads a snapshot. It keeps keys that have expired, because only entries of the log delete them.
 func readState(in io.Reader) (*state, error) {
 	const longest = 2 * listpack.MaxSize // a listpack of the largest entry of a stream, with room to spare
@@ -117,15 +87,15 @@ func readState(in io.Reader) (*state, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading a snapshot: %w", err)
 		}
-		if db >= len(st.databases) {
-			return nil, fmt.Errorf("reading a snapshot: it has a database %d, and there are %d", db, len(st.databases))
+		if db >= len(st.Databases) {
+			return nil, fmt.Errorf("reading a snapshot: it has a database %d, and there are %d", db, len(st.Databases))
 		}
 		switch e.Op {
 		case snapshot.OpEOF:
 			return st, readRest(in)
 		case snapshot.OpAux:
 			if string(e.Key) == keyspace.AuxFields {
-				err = st.databases[db].ReadFieldDeadlines(last, e.Value)
+				err = st.Databases[db].ReadFieldDeadlines(last, e.Value)
 			} else {
 				err = st.readAux(string(e.Key), string(e.Value))
 			}
@@ -143,7 +113,7 @@ func readState(in io.Reader) (*state, error) {
 			db = e.DB
 		case snapshot.OpKey:
 			last = append(last[:0], e.Key...)
-			if err := st.databases[db].ReadKey(rd, e, st.readOptions()); err != nil {
+			if err := st.Databases[db].ReadKey(rd, e, st.readOptions()); err != nil {
 				return nil, fmt.Errorf("reading a snapshot: %w", err)
 			}
 		case snapshot.OpCommand:
@@ -173,7 +143,7 @@ func (st *state) readAux(name, text string) (err error) {
 			return fmt.Errorf("format %d is of a newer version than this one, which knows %d", st.format, newestSnapshotFormat)
 		}
 	case auxLevel:
-		st.level = number()
+		st.Level = number()
 	case auxSkipped:
 		st.skipped = append(st.skipped, text)
 	case auxIndex:
@@ -181,17 +151,17 @@ func (st *state) readAux(name, text string) (err error) {
 	case auxTerm:
 		st.term = number()
 	case auxClock:
-		st.clock = int64(number())
+		st.Clock = int64(number())
 		st.updateAccessTime()
 	case auxExpired:
 		st.expired = number()
 	case auxEvicted:
 		st.evicted = number()
 	case auxSeed:
-		if st.seed != 0 {
+		if st.Seed != 0 {
 			return errors.New("it comes twice")
 		}
-		st.seed = number()
+		st.Seed = number()
 		st.clear()
 	case auxDigest:
 		var index string
@@ -199,7 +169,7 @@ func (st *state) readAux(name, text string) (err error) {
 		text = index
 		st.digest.index = number()
 	case auxReplication:
-		st.replication, err = replication.Decode(text)
+		st.Replication, err = replication.Decode(text)
 	case auxMap:
 		st.clusterMap, err = clustermap.Decode([]byte(text))
 	case auxOwnership:
@@ -230,14 +200,14 @@ func (st *state) readAux(name, text string) (err error) {
 
 // readWaiting reads a blocking command.
 func (st *state) readWaiting(text string) error {
-	c, err := blocked.Read([]byte(text), len(st.databases))
+	c, err := blocked.Read([]byte(text), len(st.Databases))
 	if err != nil {
 		return err
 	}
-	if st.blocked.Of(c.Origin) != nil {
+	if st.Blocked.Of(c.Origin) != nil {
 		return errors.New("it comes twice")
 	}
-	st.blocked.Add(c)
+	st.Blocked.Add(c)
 	return nil
 }
 
@@ -264,5 +234,5 @@ func (st *state) readNamed(name, text string) error {
 
 // readOptions returns the options for reading the values of the snapshot.
 func (st *state) readOptions() keyspace.ReadOptions {
-	return keyspace.ReadOptions{Limits: st.parameters.limits, Foreign: st.format == 0}
+	return keyspace.ReadOptions{Limits: st.parameters.data.Limits, Foreign: st.format == 0}
 }

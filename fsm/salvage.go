@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
@@ -17,14 +18,14 @@ func Fence(source, to int, known uint64) []byte {
 }
 
 func fenceCommand(ctx *commandContext) {
-	a, _, ok := ownership.DecodeStep(ctx.args[1])
-	if !ok || ctx.state.level < levelGroups || a.To != ctx.state.ownership.Group {
-		ctx.out.Status(ownership.Invalid.String())
+	a, _, ok := ownership.DecodeStep(ctx.Args[1])
+	if !ok || ctx.state.Level < call.LevelGroups || a.To != ctx.state.ownership.Group {
+		ctx.Out.Status(ownership.Invalid.String())
 		return
 	}
 	var last ownership.Arrival
 	ctx.machine.changeOwnership(func(o *Ownership) { last = o.Fence(a.From, a.Number-1) })
-	ctx.out.Status(fmt.Sprintf("%v %d %d %s", last.Outcome, last.Number, last.Index, last.Slots.String()))
+	ctx.Out.Status(fmt.Sprintf("%v %d %d %s", last.Outcome, last.Number, last.Index, last.Slots.String()))
 }
 
 // ParseFenced reads the status of the item of Fence. The result has no From and To. Its outcome is Invalid for any other text.
@@ -46,7 +47,7 @@ func (m *Machine) SendSalvaged(a Attempt) (s *Sender, end Receipt, err error) {
 	m.mu.Lock()
 	st := m.state
 	st.setOwnership(&Ownership{Group: a.From, Owned: a.Slots, Outgoing: a, Stage: ownership.Frozen, LastAttempt: a.Number})
-	end = Receipt{Keys: st.keysIn(a.Slots), Clock: st.clock}
+	end = Receipt{Keys: st.keysIn(a.Slots), Clock: st.Clock}
 	m.mu.Unlock()
 	s, err = m.Send(a)
 	return s, end, err

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -31,7 +32,7 @@ type scripting struct {
 // runScript runs a script and answers with its result. Its first numkeys arguments are keys.
 func (ctx *commandContext) runScript(s *lua.Script, readOnly bool, numkeys int) {
 	ctx.runLua(false, readOnly, s.Flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
-		return e.Run(s, c, ctx.out)
+		return e.Run(s, c, ctx.Out)
 	})
 }
 
@@ -40,27 +41,27 @@ func (ctx *commandContext) runScript(s *lua.Script, readOnly bool, numkeys int) 
 // only with no-writes.
 func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numkeys int, do func(*lua.Engine, lua.Call) lua.Outcome) {
 	short := noShortage
-	if ctx.writing && (!flags.AllowOOM || ctx.machine.shortage == outOfSpace && ctx.countsAll()) {
+	if ctx.Writing && (!flags.AllowOOM || ctx.machine.shortage == outOfSpace && ctx.CountsAll()) {
 		short = ctx.machine.shortage
 	}
 	if short != noShortage && flags.Declared && !flags.NoWrites {
-		ctx.out.Error(short.text())
+		ctx.Out.Error(short.text())
 		return
 	}
 	ctx.reads = false // until the script calls a command that reads
-	h := &scripting{ctx: ctx, inner: &commandContext{}, table: ctx.machine.callable, db: ctx.number, readOnly: readOnly || flags.NoWrites,
-		shortage: short}
-	if hooks := ctx.machine.scripts; ctx.writing && hooks.Began != nil {
-		hooks.Began(function, ctx.args)
+	h := &scripting{ctx: ctx, inner: newContext(ctx.machine), table: ctx.machine.callable, db: ctx.DBNumber,
+		readOnly: readOnly || flags.NoWrites, shortage: short}
+	if hooks := ctx.machine.scripts; ctx.Writing && hooks.Began != nil {
+		hooks.Began(function, ctx.Args)
 		defer hooks.Ended()
 	}
 	engine := ctx.machine.engines.Get().(*lua.Engine)
 	defer ctx.machine.engines.Put(engine)
-	keys, args := ctx.args[3:3+numkeys], ctx.args[3+numkeys:]
-	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: ctx.scriptLimits(), Seed: ctx.random.Uint64()})
+	keys, args := ctx.Args[3:3+numkeys], ctx.Args[3+numkeys:]
+	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: ctx.scriptLimits(), Seed: ctx.Random.Uint64()})
 	h.inner.end()
 	if ctx.bounded() {
-		ctx.budget -= engine.StepsUsed() // may be a little more than was left
+		ctx.Budget -= engine.StepsUsed() // may be a little more than was left
 	}
 	ctx.abandoned, ctx.again = outcome == lua.Abandoned && !h.inner.again, h.inner.again
 }
@@ -72,18 +73,18 @@ func (ctx *commandContext) scriptLimits() lua.Limits {
 	l := ctx.scriptRules()
 	l.Steps, l.Memory = p.luaSteps, p.luaMemory
 	switch {
-	case !ctx.writing:
+	case !ctx.Writing:
 		l.Steps = 1 << 62
 	case ctx.bounded():
-		l.Steps = max(0, min(l.Steps, ctx.budget))
+		l.Steps = max(0, min(l.Steps, ctx.Budget))
 	}
 	return l
 }
 
 // scriptRules returns limits whose fields are set according to the feature level, except for Steps and Memory.
 func (ctx *commandContext) scriptRules() lua.Limits {
-	return lua.Limits{CountAll: ctx.bounded(), CountRest: ctx.countsAll(), Portable: ctx.state.level >= levelAllWork,
-		Lenient: ctx.state.level >= levelMigration}
+	return lua.Limits{CountAll: ctx.bounded(), CountRest: ctx.CountsAll(), Portable: ctx.state.Level >= call.LevelAllWork,
+		Lenient: ctx.state.Level >= call.LevelMigration}
 }
 
 // Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must
@@ -102,7 +103,7 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 	if text == "" {
 		text = h.ctx.state.refuses(spec)
 	}
-	if text == "" && h.ctx.state.guarded {
+	if text == "" && h.ctx.state.Guarded {
 		text = h.nonLocal(spec, args)
 	}
 	if text == "" && h.shortage != noShortage && !h.wrote && spec.Is(command.DenyOOM) {
@@ -113,7 +114,7 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 		out.Error(text)
 		h.reportCall(spec, h.db, args, true, text)
 		return true
-	case writes && !h.ctx.writing:
+	case writes && !h.ctx.Writing:
 		return false
 	}
 	h.wrote, h.answer = h.wrote || writes, out
@@ -131,14 +132,14 @@ func (h *scripting) reportCall(spec *command.Spec, db int, args [][]byte, reject
 	if hook := h.ctx.machine.scripts.Executed; hook != nil && !rejected {
 		hook(spec, db, args)
 	}
-	if hook := h.ctx.machine.scripts.Called; hook != nil && h.ctx.out != reply.Discard {
+	if hook := h.ctx.machine.scripts.Called; hook != nil && h.ctx.Out != reply.Discard {
 		hook(spec, rejected, failed)
 	}
 }
 
 // ErrorRepeated is called when the script answers with the error of a command that it has called.
 func (h *scripting) ErrorRepeated(text string) {
-	if hook := h.ctx.machine.scripts.Repeated; hook != nil && h.ctx.out != reply.Discard {
+	if hook := h.ctx.machine.scripts.Repeated; hook != nil && h.ctx.Out != reply.Discard {
 		hook(text)
 	}
 }
@@ -154,7 +155,7 @@ func (h *scripting) find(args [][]byte) (spec *command.Spec, problem string) {
 	case !spec.Accepts(len(args)):
 		return spec, errScriptArity
 	case spec.Is(command.NoScript) && (!h.ctx.state.parameters.allowScripts || spec.Group == "scripting"):
-		return spec, errScriptForbidden
+		return spec, call.ErrScriptForbidden
 	}
 	return spec, ""
 }
@@ -162,26 +163,26 @@ func (h *scripting) find(args [][]byte) (spec *command.Spec, problem string) {
 // execute runs a command that has passed the checks.
 func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandReply) {
 	ctx := h.inner
-	ctx.begin(h.ctx.state, Call{Spec: spec, DB: h.db, Args: args, Out: out}, h.ctx.random.Uint64())
-	ctx.writing, ctx.machine, ctx.elapsed, ctx.user = h.ctx.writing, h.ctx.machine, h.ctx.elapsed, h.ctx.user
-	ctx.scripted, ctx.accessTime, ctx.noTouch = true, h.ctx.accessTime, h.ctx.noTouch
+	ctx.begin(h.ctx.state, &Call{Spec: spec, DB: h.db, Args: args, Out: out}, h.ctx.Random.Uint64())
+	ctx.Writing, ctx.Elapsed, ctx.user = h.ctx.Writing, h.ctx.Elapsed, h.ctx.user
+	ctx.Scripted, ctx.Access.Time, ctx.Access.NoTouch = true, h.ctx.Access.Time, h.ctx.Access.NoTouch
 	h.ctx.reads = h.ctx.reads || spec.IsRead()
-	ctx.budget, ctx.retries, ctx.again = h.callWork(out), h.ctx.retries, false
-	before := ctx.budget
-	if do, ok := spec.Handler.(handler); ok {
+	ctx.Budget, ctx.retries, ctx.again = h.callWork(out), h.ctx.retries, false
+	before := ctx.Budget
+	if do, ok := spec.Handler.(call.Handler); ok {
 		ctx.handleAndReplicate(do, 0)
 	} else if do, ok := spec.InScript.(func(*scripting, *commandContext)); ok {
 		do(h, ctx)
 	} else {
-		out.Error(errScriptForbidden)
+		out.Error(call.ErrScriptForbidden)
 	}
 	if h.ctx.bounded() {
-		out.Work(before - ctx.budget)
+		out.Work(before - ctx.Budget)
 	}
-	ctx.updateStreamSizes()
-	h.ctx.changes += ctx.changes
-	h.ctx.hits, h.ctx.misses = h.ctx.hits+ctx.hits, h.ctx.misses+ctx.misses
-	ctx.hits, ctx.misses = 0, 0
+	ctx.UpdateSizes()
+	h.ctx.Result.Changes += ctx.Result.Changes
+	h.ctx.Result.Hits, h.ctx.Result.Misses = h.ctx.Result.Hits+ctx.Result.Hits, h.ctx.Result.Misses+ctx.Result.Misses
+	ctx.Result.Hits, ctx.Result.Misses = 0, 0
 }
 
 // Log writes a line to this node's log, if the script runs for a client of this node.
@@ -193,7 +194,7 @@ func (h *scripting) Log(level int, text string) {
 
 // scriptLog returns this node's log, or nil if the script does not run for a client of this node.
 func (ctx *commandContext) scriptLog() func(level int, text string) {
-	if ctx.out == reply.Discard {
+	if ctx.Out == reply.Discard {
 		return nil
 	}
 	return ctx.machine.scripts.Log

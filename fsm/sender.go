@@ -59,7 +59,7 @@ func (m *Machine) changedForSenders(db int, key []byte) {
 }
 
 func (s *Sender) keyChanged(key []byte) {
-	ref, _ := s.state.databases[0].Find(key)
+	ref, _ := s.state.Databases[0].Find(key)
 	if at := ref.Cursor(); at < s.cursor && s.attempt.Slots.Has(int(at>>32)) && !s.queued[string(key)] {
 		name := string(key)
 		s.queued[name], s.changed = true, append(s.changed, name)
@@ -113,7 +113,7 @@ func (s *Sender) fill(maxBytes int64) (page, error) {
 	if s.rounds > 0 && s.left == 0 {
 		s.left = len(s.changed)
 	}
-	if db := s.state.databases[0]; s.addUnsent(db, &p) {
+	if db := s.state.Databases[0]; s.addUnsent(db, &p) {
 		if s.addChanged(db, &p); s.left == 0 {
 			s.rounds++
 		}
@@ -182,7 +182,7 @@ func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 	if s.ended() {
 		return 0, 0, ""
 	}
-	db, largest, first := s.state.databases[0], int64(0), int(s.cursor>>32)
+	db, largest, first := s.state.Databases[0], int64(0), int(s.cursor>>32)
 	for slot := range s.attempt.Slots.Minus(slots.Range(0, first-1)).Slots() {
 		n, size := estimateSlot(db, slot)
 		if slot == first && n > 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
@@ -25,7 +26,7 @@ const nameRefused = "redraft-refused"
 func refusalCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: nameRefused, Usage: "reason", Group: "server", Summary: "Answer with the error of a command that was refused",
-			Level: levelFailover, Flags: command.Write | command.Internal, Handler: handler(refusedCommand)},
+			Level: call.LevelFailover, Flags: command.Write | command.Internal, Handler: handler(refusedCommand)},
 	}
 }
 
@@ -38,11 +39,11 @@ func Refusal(disks bool) []byte {
 }
 
 func refusedCommand(ctx *commandContext) {
-	if string(ctx.args[1]) == "disks" {
-		ctx.out.Error(errDisksFull)
+	if string(ctx.Args[1]) == "disks" {
+		ctx.Out.Error(errDisksFull)
 		return
 	}
-	ctx.out.Error(errOOM)
+	ctx.Out.Error(errOOM)
 }
 
 // A shortage says what the leader was short of when it proposed an item.

@@ -14,7 +14,7 @@ func (m *Machine) Skip(index, term uint64, name string) {
 	m.setTerm(term)
 	m.state.index = index
 	m.state.skipped = append(slices.Clip(m.state.skipped), name)
-	m.state.replication.Break(name)
+	m.state.Replication.Break(name)
 	m.publish()
 }
 

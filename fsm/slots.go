@@ -13,7 +13,7 @@ import (
 func (m *Machine) CountKeysInSlot(slot uint16) int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.state.databases[0].SlotLen(slot)
+	return m.state.Databases[0].SlotLen(slot)
 }
 
 // slotPage is about how many keys KeysInSlot copies under one lock.
@@ -24,7 +24,7 @@ const slotPage = 1024
 func (m *Machine) KeysInSlot(slot uint16, limit int) (keys []string) {
 	for from, more := uint32(0), true; more && len(keys) < limit; {
 		m.mu.RLock()
-		db := m.state.databases[0]
+		db := m.state.Databases[0]
 		from, more = db.ScanSlot(slot, from, min(slotPage, limit-len(keys)), func(ref keyspace.Ref) { keys = append(keys, string(db.Key(ref))) })
 		m.mu.RUnlock()
 	}
@@ -35,5 +35,5 @@ func (m *Machine) KeysInSlot(slot uint16, limit int) (keys []string) {
 func (m *Machine) UsesOtherDatabases() bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return slices.ContainsFunc(m.state.databases[1:], func(db *keyspace.Database) bool { return db.Len() > 0 })
+	return slices.ContainsFunc(m.state.Databases[1:], func(db *keyspace.Database) bool { return db.Len() > 0 })
 }

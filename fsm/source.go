@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/fsm/wire"
@@ -30,15 +31,15 @@ const (
 
 func sourceParameters() []*parameter.Spec {
 	return []*parameter.Spec{
-		{Name: ParamSourceUser, Flags: parameter.OwnFirst, Level: levelMigration, Usage: "user",
+		{Name: ParamSourceUser, Flags: parameter.OwnFirst, Level: call.LevelMigration, Usage: "user",
 			Help: "user as which the cluster logs in at the server that it follows after REPLICAOF; empty for the default user"},
-		{Name: ParamSourcePassword, Flags: parameter.Sensitive | parameter.OwnFirst, Level: levelMigration, Usage: "password",
+		{Name: ParamSourcePassword, Flags: parameter.Sensitive | parameter.OwnFirst, Level: call.LevelMigration, Usage: "password",
 			Help: "password for the server that the cluster follows after REPLICAOF; a new node also uses its own value to ask the members in " +
 				"join as a client, if it does not find their cluster port; empty for none"},
-		{Name: ParamSkipUnsupported, Kind: parameter.Bool, Default: "no", Level: levelMigration,
+		{Name: ParamSkipUnsupported, Kind: parameter.Bool, Default: "no", Level: call.LevelMigration,
 			Help: "after REPLICAOF: leave out and count the keys of the other server that have no data type here, instead of stopping"},
 		// With OwnFirst it can be set for a migration that runs while the cluster is upgraded to its level.
-		{Name: ParamOneShard, Kind: parameter.Bool, Default: "no", Flags: parameter.OwnFirst, Level: levelSafeguards,
+		{Name: ParamOneShard, Kind: parameter.Bool, Default: "no", Flags: parameter.OwnFirst, Level: call.LevelSafeguards,
 			Help: "after REPLICAOF: follow a node of a Redis Cluster that does not have all slots, and copy only its shard, instead of stopping"},
 	}
 }
@@ -122,27 +123,29 @@ func (s *Source) Refuses(spec *command.Spec) string {
 
 // refuses is Source.Refuses for the command that is about to run. It never refuses a command that comes from the source.
 func (st *state) refuses(spec *command.Spec) string {
-	if st.foreign {
+	if st.Foreign {
 		return ""
 	}
 	return st.source.Refuses(spec)
 }
 
 // handlerOf returns the handler of a command, or one that refuses it because of the migration.
-func (st *state) handlerOf(spec *command.Spec) handler {
+func (st *state) handlerOf(spec *command.Spec) call.Handler {
 	if st.source.Following() && st.refuses(spec) != "" {
 		return refusedByMigration
 	}
-	return spec.Handler.(handler)
+	return spec.Handler.(call.Handler)
 }
 
-func refusedByMigration(ctx *commandContext) { ctx.out.Error(ctx.state.refuses(ctx.spec)) }
+func refusedByMigration(c *call.Context) { c.Out.Error(contextOf(c).state.refuses(c.Spec)) }
 
 // onlySourceMayWrite reports whether the running command must not change the data: it is not foreign, and the cluster has a source.
-func (st *state) onlySourceMayWrite() bool { return st.source.Following() && !st.foreign }
+func (st *state) onlySourceMayWrite() bool { return st.source.Following() && !st.Foreign }
 
 // expiresActively reports whether entries delete the keys and fields that have expired.
-func (st *state) expiresActively() bool { return st.parameters.activeExpire && !st.source.Following() }
+func (st *state) expiresActively() bool {
+	return st.parameters.data.ActiveExpire && !st.source.Following()
+}
 
 // auxSource is the auxiliary field of a snapshot that stores the Source. It is left out for the zero value.
 const auxSource = "redraft-source"
@@ -162,7 +165,7 @@ func (st *state) readSource(text string) error {
 	r := wire.NewReader([]byte(text))
 	stage, generation, offset, db, total, skipped := r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
 	addr, id, stopped := r.Bytes(), r.Bytes(), r.Bytes()
-	if !r.Done() || stage > uint64(SourceStreaming) || db >= uint64(len(st.databases)) || max(offset, total, skipped) > math.MaxInt64 {
+	if !r.Done() || stage > uint64(SourceStreaming) || db >= uint64(len(st.Databases)) || max(offset, total, skipped) > math.MaxInt64 {
 		return errors.New("it is not the state of a migration")
 	}
 	st.source = Source{SourcePosition: SourcePosition{generation, int64(offset)}, Stage: SourceStage(stage), Addr: string(addr),
@@ -172,7 +175,7 @@ func (st *state) readSource(text string) error {
 
 // ForeignReadOptions returns the options with which the values in a snapshot of another server are read.
 func (m *Machine) ForeignReadOptions() keyspace.ReadOptions {
-	return keyspace.ReadOptions{Limits: m.parameters.Load().limits, Foreign: true}
+	return keyspace.ReadOptions{Limits: m.parameters.Load().data.Limits, Foreign: true}
 }
 
 // MaxUpload returns the value of max-upload-bytes: no item can be longer.

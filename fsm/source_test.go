@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
 )
@@ -252,7 +253,7 @@ func TestForeignCommandsThatAreRefused(t *testing.T) {
 		t.Error("a step may contain an internal command")
 	}
 	l := newLog(t)
-	if got := replies(l, [][]byte{SetLevel(levelFailover), FollowSource("old:1")}); !strings.Contains(got, errReplicaofLevel) {
+	if got := replies(l, [][]byte{SetLevel(call.LevelFailover), FollowSource("old:1")}); !strings.Contains(got, errReplicaofLevel) {
 		t.Errorf("at feature level 3: %s", got)
 	}
 }

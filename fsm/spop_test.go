@@ -62,7 +62,7 @@ func TestSpop(t *testing.T) {
 		for range 10 {
 			l.apply(nil)
 		}
-		if cells := l.m.state.databases[0].Memory().Arena.Stats().Cells; cells != 0 {
+		if cells := l.m.state.Databases[0].Memory().Arena.Stats().Cells; cells != 0 {
 			t.Fatalf("there are still %d cells after the set was deleted", cells)
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/ownership"
-	"github.com/redraftdb/redraft/fsm/replication"
 	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/fsm/upload"
 	"github.com/redraftdb/redraft/fsm/watch"
@@ -15,33 +15,26 @@ import (
 // state is the replicated state. It is the same on all nodes that have applied the same entries. A snapshot contains all of it,
 // and Restore replaces all of it.
 type state struct {
+	call.State // the databases, and what else the commands on data use
+
 	index, term uint64          // of the last entry applied, configuration entries included
-	clock       int64           // the last entry's timestamp, ms since the epoch
-	level       uint64          // the feature level; see level.go
 	skipped     []string        // entries that were not applied, by Machine.Skip
-	seed        uint64          // of all hashes: that of the first entry, or 0 before there is one
 	expired     uint64          // keys deleted because they had expired
 	evicted     uint64          // keys evicted
 	accessTime  keyspace.Access // of keys that are used now; not replicated
-	databases   []*keyspace.Database
 	parameters  parameters
 	shared      sharedCounters
 	users       *acl.Users // always includes the default user
 	nodes       []NodeAddr
 	clusterMap  *clustermap.Map
 	ownership   *Ownership // immutable; see setOwnership
-	guarded     bool       // commands must be checked against ownership
 	sweeping    bool       // ownership has leftover slots
 	digest      digest
 	source      Source        // the server that the cluster follows
 	recent      watch.Changes // the latest changes of keys, for transactions with watched keys
-	blocked     *blocked.Commands
 	scripts     scripts.Cache
 	functions   *scripts.Libraries
-	uploads     upload.Set         // items that come in parts; see parts.go
-	replication replication.Stream // for replicas that are Redis servers
-
-	foreign bool // a command of another server is running (foreign.go); not replicated
+	uploads     upload.Set // items that come in parts; see parts.go
 
 	// These are used only while a snapshot is read.
 	librarySteps map[string]int64 // lua.Library.Steps by the name of the library
@@ -49,43 +42,44 @@ type state struct {
 }
 
 func newState() *state {
-	st := &state{parameters: defaultParameters(), users: acl.New(), blocked: blocked.New(), functions: new(scripts.Libraries),
+	st := &state{parameters: defaultParameters(), users: acl.New(), functions: new(scripts.Libraries),
 		clusterMap: clustermap.New(), ownership: ownership.New(0), librarySteps: map[string]int64{}}
+	st.Blocked = blocked.New()
 	st.clear()
 	return st
 }
 
 // clear replaces all databases by empty ones.
 func (st *state) clear() {
-	st.databases = make([]*keyspace.Database, st.parameters.databases)
-	for i := range st.databases {
-		st.databases[i] = st.newDatabase()
+	st.Databases = make([]*keyspace.Database, st.parameters.databases)
+	for i := range st.Databases {
+		st.Databases[i] = st.newDatabase()
 	}
 	st.restrict()
 }
 
 // newDatabase returns an empty database.
 func (st *state) newDatabase() *keyspace.Database {
-	db := keyspace.New(st.seed)
+	db := keyspace.New(st.Seed)
 	db.SetAccessTime(st.accessTime)
 	return db
 }
 
 // resize adds or removes databases until there are as many as the parameters say.
 func (st *state) resize() {
-	for len(st.databases) < st.parameters.databases {
-		st.databases = append(st.databases, st.newDatabase())
+	for len(st.Databases) < st.parameters.databases {
+		st.Databases = append(st.Databases, st.newDatabase())
 	}
-	st.databases = st.databases[:st.parameters.databases]
+	st.Databases = st.Databases[:st.parameters.databases]
 }
 
 // begin must be called before an entry is applied. It sets the index and the clock and, if this is the first entry, the seed.
 func (st *state) begin(index uint64, stamp int64, seed uint64) {
 	st.index = index
-	st.clock = max(st.clock, stamp)
+	st.Clock = max(st.Clock, stamp)
 	st.updateAccessTime()
 	st.stopUnusedReplication()
-	if st.seed == 0 {
+	if st.Seed == 0 {
 		st.reseed(seed | 1)
 	}
 }
@@ -93,11 +87,11 @@ func (st *state) begin(index uint64, stamp int64, seed uint64) {
 // reseed sets the seed of all hashes. If there are keys already, they come from an RDB file of another server, which contains no
 // seed. They are copied, because their order depends on the seed.
 func (st *state) reseed(seed uint64) {
-	old := st.databases
-	st.seed = seed
+	old := st.Databases
+	st.Seed = seed
 	st.clear()
 	for i, from := range old {
-		from.Each(func(ref keyspace.Ref) { st.databases[i].PutCopy(from.Key(ref), from, ref) })
+		from.Each(func(ref keyspace.Ref) { st.Databases[i].PutCopy(from.Key(ref), from, ref) })
 	}
 }
 
@@ -105,19 +99,19 @@ func (st *state) reseed(seed uint64) {
 // If active expiry is off, it ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once.
 func (st *state) nextDue() int64 {
 	if st.sweeping {
-		return max(1, st.clock)
+		return max(1, st.Clock)
 	}
 	var at int64
 	from := int64(0)
 	if !st.expiresActively() {
-		from = st.clock
+		from = st.Clock
 	}
-	for _, db := range st.databases {
+	for _, db := range st.Databases {
 		if d := db.NextDeadline(from); d != 0 && (at == 0 || d < at) {
 			at = d
 		}
 	}
-	for _, d := range [...]int64{st.blocked.NextDeadline(), st.uploads.NextDeadline()} {
+	for _, d := range [...]int64{st.Blocked.NextDeadline(), st.uploads.NextDeadline()} {
 		if d != 0 && (at == 0 || d < at) {
 			at = d
 		}
@@ -127,7 +121,7 @@ func (st *state) nextDue() int64 {
 
 // keys returns the number of keys of all databases.
 func (st *state) keys() (n uint64) {
-	for _, db := range st.databases {
+	for _, db := range st.Databases {
 		n += uint64(db.Len())
 	}
 	return n
@@ -136,7 +130,7 @@ func (st *state) keys() (n uint64) {
 // freeze returns a view of the whole state.
 func (st *state) freeze() *view {
 	v := &view{functions: st.functions}
-	for i, db := range st.databases {
+	for i, db := range st.Databases {
 		if db.Stored() > 0 {
 			v.databases = append(v.databases, numberedView{i, db.Freeze()})
 			v.keys += int64(db.Stored())
@@ -149,11 +143,19 @@ func (st *state) freeze() *view {
 // freezeData returns a view of the keys that are not hidden, and of the functions.
 func (st *state) freezeData() *view {
 	v := &view{functions: st.functions}
-	for i, db := range st.databases {
+	for i, db := range st.Databases {
 		if db.Len() > 0 {
 			v.databases = append(v.databases, numberedView{i, db.FreezeVisible()})
 			v.keys += int64(db.Len())
 		}
 	}
 	return v
+}
+
+// updateAccessTime makes the machine's clock the access time of keys that are added from now on.
+func (st *state) updateAccessTime() {
+	st.accessTime = st.parameters.data.AccessedAt(st.Clock)
+	for _, db := range st.Databases {
+		db.SetAccessTime(st.accessTime)
+	}
 }

@@ -45,14 +45,14 @@ func (m *Machine) Stats() Stats {
 	if v := m.frozen; v != nil {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}
-	for i, db := range st.databases {
+	for i, db := range st.Databases {
 		a := db.Memory().Arena.Stats()
 		s.Mapped += a.Mapped
 		s.Live += a.Live
-		s.ExpiredStale += db.CountExpired(st.clock)
+		s.ExpiredStale += db.CountExpired(st.Clock)
 		s.LazyPending += uint64(db.Unfreed())
 		if db.Len() > 0 {
-			s.Databases = append(s.Databases, DatabaseStats{i, db.Len(), db.Expires(), db.AverageTTL(st.clock), db.MemoryUse()})
+			s.Databases = append(s.Databases, DatabaseStats{i, db.Len(), db.Expires(), db.AverageTTL(st.Clock), db.MemoryUse()})
 		}
 	}
 	return s

@@ -93,7 +93,7 @@ func TestTrimTime(t *testing.T) {
 	const nodes = 50_000
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
-	l.m.state.parameters.streamNode.Entries = 1
+	l.m.state.parameters.data.StreamNode.Entries = 1
 	items := make([][]byte, nodes)
 	for i := range items {
 		items[i] = l.itemOf("XADD", "s", fmt.Sprint(i+1, "-1"), "f", "v")
@@ -112,7 +112,7 @@ func TestFirstEntryOfPayload(t *testing.T) {
 	for i := range 9 {
 		l.ask("XADD", "s", fmt.Sprintf("%d-0", i+1), "a", "b")
 	}
-	db := l.m.state.databases[0]
+	db := l.m.state.Databases[0]
 	ref, _ := db.Find([]byte("s"))
 	db.StreamAt(ref).FirstID = stream.ID{MS: 5}
 	payload, _ := bulk(l.ask("DUMP", "s"))

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
-	"github.com/redraftdb/redraft/fsm/value/stream"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
 // A Tail is a client of this node that waits for new entries of streams with XREAD BLOCK. XREAD changes no data, so it needs no
@@ -17,13 +17,13 @@ type Tail struct {
 	Call Call
 	Wake func() // called once, under the machine's lock, after the answer has been written
 
-	reader *streamReader // what the client waits for; nil if it does not wait
+	reader call.Reader // what the client waits for; nil if it does not wait
 }
 
 // tails are the Tails of this node that wait.
 type tails struct {
 	all    []*Tail
-	byKey  map[blocked.Key]map[*Tail]int // the clients that wait for a key, each with the key's index in streamReader.keys
+	byKey  map[blocked.Key]map[*Tail]int // the clients that wait for a key, each with the key's index in call.Reader.Keys
 	ready  blocked.Keys                  // keys that have changed
 	every  bool                          // ready contains all keys that clients wait for
 	budget int64                         // the work, in units, that the present entry may still spend on answering clients
@@ -34,7 +34,7 @@ func (l *tails) add(t *Tail) {
 	if l.byKey == nil {
 		l.byKey = map[blocked.Key]map[*Tail]int{}
 	}
-	for i, k := range t.reader.keys {
+	for i, k := range t.reader.Keys() {
 		key := blocked.Key{DB: t.Call.DB, Name: string(k)}
 		order := l.byKey[key]
 		if order == nil {
@@ -54,7 +54,7 @@ func (l *tails) remove(t *Tail) bool {
 		return false
 	}
 	l.all = slices.Delete(l.all, i, i+1)
-	for _, k := range t.reader.keys {
+	for _, k := range t.reader.Keys() {
 		key := blocked.Key{DB: t.Call.DB, Name: string(k)}
 		delete(l.byKey[key], t)
 		if len(l.byKey[key]) == 0 {
@@ -81,7 +81,7 @@ func (m *Machine) Follow(t *Tail, elapsed int64, seed uint64) (timeout int64, wa
 	if t.reader == nil {
 		return 0, false
 	}
-	return t.reader.block, true
+	return t.reader.Timeout(), true
 }
 
 // follow is Follow for a caller that has locked Machine.follows, or Machine.large if large is set. It returns true if the command
@@ -90,16 +90,16 @@ func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t.reader = nil
-	if t.Call.Refused = m.state.guarded && m.state.refusesCall(&t.Call, false); t.Call.Refused {
+	if t.Call.Refused = m.state.Guarded && m.state.refusesCall(&t.Call, false); t.Call.Refused {
 		return false
 	}
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)
-	ctx.begin(m.state, t.Call, seed)
-	ctx.writing, ctx.machine, ctx.elapsed, ctx.tail = false, m, elapsed, t
-	ctx.budget, ctx.retries = readAtOnce, !large
+	ctx.begin(m.state, &t.Call, seed)
+	ctx.Writing, ctx.Elapsed, ctx.tail = false, elapsed, t
+	ctx.Budget, ctx.retries = readAtOnce, !large
 	if large {
-		ctx.budget = m.state.readWork()
+		ctx.Budget = m.state.readWork()
 	}
 	ctx.handle(m.state.handlerOf(t.Call.Spec), 0)
 	if again, ctx.again = ctx.again, false; !again {
@@ -133,15 +133,11 @@ func (m *Machine) refuseForeignTails() {
 
 func (m *Machine) refuseTailsIf(selects func(db int, key []byte) bool) {
 	for _, t := range slices.Clone(m.tails.all) {
-		if !slices.ContainsFunc(t.reader.keys, func(key []byte) bool { return selects(t.Call.DB, key) }) {
+		if !slices.ContainsFunc(t.reader.Keys(), func(key []byte) bool { return selects(t.Call.DB, key) }) {
 			continue
 		}
 		m.tails.remove(t)
-		args := slices.Clone(t.Call.Args)
-		for i, id := range t.reader.after {
-			args[len(args)-len(t.reader.after)+i] = stream.AppendID(nil, id)
-		}
-		t.Call.Args, t.Call.Refused = args, true
+		t.Call.Args, t.Call.Refused = t.reader.Resume(t.Call.Args), true
 		refuseSlot(t.Call.Out)
 		t.Wake()
 	}
@@ -161,7 +157,7 @@ func (l *tails) touchedAll() {
 	}
 	l.every = true
 	for _, t := range l.all {
-		for _, key := range t.reader.keys {
+		for _, key := range t.reader.Keys() {
 			l.ready.Add(blocked.Key{DB: t.Call.DB, Name: string(key)})
 		}
 	}
@@ -185,21 +181,15 @@ func (m *Machine) serveTails() {
 func (m *Machine) serveTail(t *Tail, i int) bool {
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)
-	ctx.begin(m.state, t.Call, 0)
-	ctx.args = nil // they were parsed, and their work was counted, before
-	ctx.writing, ctx.machine, ctx.budget, ctx.retries = false, m, m.tails.budget, false
+	ctx.begin(m.state, &t.Call, 0)
+	ctx.Args = nil // they were parsed, and their work was counted, before
+	ctx.Writing, ctx.Budget, ctx.retries = false, m.tails.budget, false
 	defer func() {
-		m.tails.budget = ctx.budget
+		m.tails.budget = ctx.Budget
 		ctx.end()
 	}()
 	answered := false
-	ended := ctx.handle(func(ctx *commandContext) {
-		ctx.spendServe(t.reader, i, 0)
-		if a, ok := ctx.serve(t.reader, i); ok {
-			ctx.answerReader(t.reader, []streamResult{a})
-			answered = true
-		}
-	}, 0)
+	ended := ctx.handle(func(c *call.Context) { answered = t.reader.Serve(c, i) }, 0)
 	if answered || !ended {
 		t.Wake()
 	}

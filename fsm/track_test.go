@@ -76,13 +76,13 @@ func TestTrackerHearsEveryChange(t *testing.T) {
 	}
 }
 
-// allKeys returns the type, value and deadline of each key as text. It leaves out keys that have expired.
+// AllKeys returns the type, value and deadline of each key as text. It leaves out keys that have expired.
 func (d *differential) allKeys() map[string]string {
 	all := map[string]string{}
 	st := d.log.m.state
-	for i, db := range st.databases[:differentialDatabases] {
+	for i, db := range st.Databases[:differentialDatabases] {
 		db.Each(func(ref keyspace.Ref) {
-			if !st.hasExpired(ref) {
+			if !st.HasExpired(ref) {
 				all[fmt.Sprintf("%d %s", i, db.Key(ref))] = fmt.Sprintf("%x %d", db.DigestKey(ref), ref.Deadline())
 			}
 		})

@@ -40,19 +40,19 @@ func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte 
 const workWatched = 40
 
 func transactionCommand(ctx *commandContext) {
-	if ctx.countsAll() {
-		ctx.spend(int64(watch.CountKeys(ctx.args[1])) * workWatched)
+	if ctx.CountsAll() {
+		ctx.Spend(int64(watch.CountKeys(ctx.Args[1])) * workWatched)
 	}
-	watched, _ := ctx.state.readWatched(ctx.args[1])
+	watched, _ := ctx.state.readWatched(ctx.Args[1])
 	if !watched.Unchanged(&ctx.state.recent, ctx.state.lookup) {
-		ctx.out.NullArray()
+		ctx.Out.NullArray()
 		return
 	}
-	items := ctx.args[2:]
-	ctx.out.Array(len(items))
+	items := ctx.Args[2:]
+	ctx.Out.Array(len(items))
 	for i, item := range items {
-		ctx.applyInner(item, itemSeed(uint64(ctx.random), i), ctx.out, nil)
-		ctx.machine.timing.lap(ctx.out)
+		ctx.applyInner(item, itemSeed(uint64(ctx.Random), i), ctx.Out, nil)
+		ctx.machine.timing.lap(ctx.Out)
 	}
 }
 
@@ -88,14 +88,14 @@ func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls
 	if !w.Unchanged(m.state.lookup) {
 		return false
 	}
-	for i := 0; m.state.guarded && i < len(calls); i++ {
+	for i := 0; m.state.Guarded && i < len(calls); i++ {
 		if calls[0].Refused = m.state.refusesCall(&calls[i], true); calls[0].Refused {
 			return true
 		}
 	}
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)
-	ctx.budget, ctx.retries = m.state.readWork(), false // for all of them together
+	ctx.Budget, ctx.retries = m.state.readWork(), false // for all of them together
 	m.read(ctx, elapsed, seed, calls)
 	return true
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
@@ -51,31 +52,31 @@ func ReplaceUsers(users *acl.Users) []byte {
 
 // spendWords counts the work of converting words to rules. It must be called before that.
 func (ctx *commandContext) spendWords(b []byte) {
-	if ctx.countsAll() {
-		ctx.spend(int64(acl.CountWords(b))*workStore + int64(len(b)/bytesPerUnit))
+	if ctx.CountsAll() {
+		ctx.Spend(int64(acl.CountWords(b))*call.WorkStore + int64(len(b)/call.BytesPerUnit))
 	}
 }
 
 // spendUser counts the work of copying the list of all users, and the user that is about to be changed. u is nil for a new user.
 func (ctx *commandContext) spendUser(u *acl.User) {
-	if !ctx.countsAll() {
+	if !ctx.CountsAll() {
 		return
 	}
 	const usersPerUnit = 8
-	ctx.spend(int64(len(ctx.state.users.All()) / usersPerUnit))
+	ctx.Spend(int64(len(ctx.state.users.All()) / usersPerUnit))
 	if u != nil {
 		rules, bytes := u.Size()
-		ctx.spend(int64(rules)*workCopy + int64(bytes/bytesPerUnit))
+		ctx.Spend(int64(rules)*call.WorkCopy + int64(bytes/call.BytesPerUnit))
 	}
 }
 
 func checkSetUser(ctx *commandContext) (problem string) {
-	ctx.spendWords(ctx.args[2])
-	words, err := acl.ReadWords(ctx.args[2])
+	ctx.spendWords(ctx.Args[2])
+	words, err := acl.ReadWords(ctx.Args[2])
 	if err == nil {
 		err = acl.Validate(words)
 	}
-	if err == nil && !acl.ValidName(string(ctx.args[1])) {
+	if err == nil && !acl.ValidName(string(ctx.Args[1])) {
 		err = errUserName
 	}
 	if err != nil {
@@ -86,51 +87,51 @@ func checkSetUser(ctx *commandContext) (problem string) {
 
 func setUserCommand(ctx *commandContext) {
 	if problem := checkSetUser(ctx); problem != "" {
-		ctx.out.Error(problem)
+		ctx.Out.Error(problem)
 		return
 	}
-	name, channels := string(ctx.args[1]), ctx.state.parameters.allChannels
+	name, channels := string(ctx.Args[1]), ctx.state.parameters.allChannels
 	u := ctx.state.users.Named(name)
-	ctx.spendWords(ctx.args[2])
+	ctx.spendWords(ctx.Args[2])
 	ctx.spendUser(u)
-	words, _ := acl.ReadWords(ctx.args[2])
+	words, _ := acl.ReadWords(ctx.Args[2])
 	if u == nil {
-		u = acl.NewUser(name, ctx.random.Uint64(), channels)
+		u = acl.NewUser(name, ctx.Random.Uint64(), channels)
 	}
 	u, err := u.Change(words, channels)
 	if err != nil {
-		ctx.out.Error("ERR " + err.Error())
+		ctx.Out.Error("ERR " + err.Error())
 		return
 	}
 	ctx.setUsers(ctx.state.users.With(u))
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 func deleteUserCommand(ctx *commandContext) {
-	if ctx.countsAll() {
-		ctx.spend(int64(len(ctx.state.users.All())))
+	if ctx.CountsAll() {
+		ctx.Spend(int64(len(ctx.state.users.All())))
 	}
 	var names []string
-	for _, a := range ctx.args[1:] {
+	for _, a := range ctx.Args[1:] {
 		names = append(names, string(a))
 	}
 	users, n := ctx.state.users.Without(names...)
 	if n > 0 {
 		ctx.setUsers(users)
 	}
-	ctx.out.Int(int64(n))
+	ctx.Out.Int(int64(n))
 }
 
 // readUsers returns the users in the arguments of redraft-users. All but the default user get the given generation.
 func (ctx *commandContext) readUsers(generation uint64) (*acl.Users, error) {
 	users := acl.New()
-	for i := 1; i+1 < len(ctx.args); i += 2 {
-		name, its := string(ctx.args[i]), generation
+	for i := 1; i+1 < len(ctx.Args); i += 2 {
+		name, its := string(ctx.Args[i]), generation
 		if name == acl.Default {
 			its = users.Named(name).Generation()
 		}
-		ctx.spendWords(ctx.args[i+1])
-		u, err := acl.ReadUser(name, its, ctx.args[i+1])
+		ctx.spendWords(ctx.Args[i+1])
+		u, err := acl.ReadUser(name, its, ctx.Args[i+1])
 		if err != nil {
 			return nil, err
 		}
@@ -147,13 +148,13 @@ func checkUsers(ctx *commandContext) (problem string) {
 }
 
 func usersCommand(ctx *commandContext) {
-	users, err := ctx.readUsers(ctx.random.Uint64())
+	users, err := ctx.readUsers(ctx.Random.Uint64())
 	if err != nil {
-		ctx.out.Error("ERR " + err.Error())
+		ctx.Out.Error("ERR " + err.Error())
 		return
 	}
 	ctx.setUsers(users)
-	ctx.out.Status("OK")
+	ctx.Out.Status("OK")
 }
 
 // appendUser appends a user in the format of a snapshot: its generation, which distinguishes it from earlier users with the same

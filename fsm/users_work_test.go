@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -21,7 +22,7 @@ func manyPatterns(n int) []string {
 // feature level that introduced this, the change must succeed as in earlier versions, because their nodes apply
 // the same log.
 func TestUserWork(t *testing.T) {
-	for level, refused := range map[uint64]bool{levelBoundedWork: false, levelAllWork: true} {
+	for level, refused := range map[uint64]bool{call.LevelBoundedWork: false, call.LevelAllWork: true} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(level), SetParameters(Setting{paramWork, "100000"}, Setting{paramLuaSteps, "100000"}))
 		l.setUser("small", "on", "~a", "+get")
@@ -47,7 +48,7 @@ func TestUserWork(t *testing.T) {
 // TestPermissionChecksCount runs scripts for a user with many rules. Each command of the script compares its keys
 // with these rules, which must count as work.
 func TestPermissionChecksCount(t *testing.T) {
-	for level, refused := range map[uint64]bool{levelBoundedWork: false, levelAllWork: true} {
+	for level, refused := range map[uint64]bool{call.LevelBoundedWork: false, call.LevelAllWork: true} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(level), SetParameters(Setting{paramWork, "1000000"}, Setting{paramLuaSteps, "1000000"}))
 		words := manyPatterns(10_000)

@@ -66,22 +66,22 @@ func (st *state) aux() [][2]string {
 		{auxFormat, num(st.snapshotFormat())},
 		{auxIndex, num(st.index)},
 		{auxTerm, num(st.term)},
-		{auxClock, num(uint64(st.clock))},
-		{auxSeed, num(st.seed)},
+		{auxClock, num(uint64(st.Clock))},
+		{auxSeed, num(st.Seed)},
 		{auxExpired, num(st.expired)},
 		{auxEvicted, num(st.evicted)},
 		{auxDigest, num(st.digest.index) + " " + st.digest.hex},
 	}
-	if st.level > 0 {
-		out = append(out, [2]string{auxLevel, num(st.level)})
+	if st.Level > 0 {
+		out = append(out, [2]string{auxLevel, num(st.Level)})
 	}
-	if text := st.replication.Encode(); text != "" {
+	if text := st.Replication.Encode(); text != "" {
 		out = append(out, [2]string{auxReplication, text})
 	}
 	for _, name := range st.skipped {
 		out = append(out, [2]string{auxSkipped, name})
 	}
-	for _, s := range st.parameters.settings(st.level) { // an earlier version refuses what it does not know
+	for _, s := range st.parameters.settings(st.Level) { // an earlier version refuses what it does not know
 		out = append(out, [2]string{auxParameter + s.Name, s.Value})
 	}
 	for _, u := range st.users.All() {
@@ -102,7 +102,7 @@ func (st *state) aux() [][2]string {
 	if st.source != (Source{}) {
 		out = append(out, [2]string{auxSource, st.source.encode()})
 	}
-	st.blocked.Each(func(c *blocked.Command) bool {
+	st.Blocked.Each(func(c *blocked.Command) bool {
 		out = append(out, [2]string{auxWaiting, string(c.Append(nil))})
 		return true
 	})

@@ -23,7 +23,7 @@ type Waiter struct {
 
 	timeout  int64  // of the command, in ms; 0 for none
 	index    uint64 // of the command's entry; 0 if it is not known yet
-	blocked  bool   // the command is one of state.blocked
+	blocked  bool   // the command is one of state.Blocked
 	answered bool
 }
 
@@ -135,11 +135,11 @@ func (l *waiters) failMissed(w *Waiter, applied uint64) {
 func (l *waiters) restored(now *state) {
 	for _, w := range slices.Clone(l.all) {
 		was := w.blocked
-		w.blocked = now.blocked.Of(w.Origin) != nil
+		w.blocked = now.Blocked.Of(w.Origin) != nil
 		if was && !w.blocked {
 			w.index = now.index
 		}
 		l.failMissed(w, now.index)
 	}
-	l.checkAway(now.blocked)
+	l.checkAway(now.Blocked)
 }

@@ -46,38 +46,18 @@ func (m *Machine) Vouch(w *watch.Watcher) (watched []byte, same bool) {
 
 // lookup implements watch.Lookup.
 func (st *state) lookup(db int, name []byte) (exists, expired bool) {
-	if db >= len(st.databases) {
+	if db >= len(st.Databases) {
 		return false, false
 	}
-	return st.lookupIn(st.databases[db], name)
+	return st.lookupIn(st.Databases[db], name)
 }
 
 func (st *state) lookupIn(db *keyspace.Database, name []byte) (exists, expired bool) {
 	ref, exists := db.Find(name)
-	return exists, exists && st.hasExpired(ref)
+	return exists, exists && st.HasExpired(ref)
 }
 
 // readWatched reads the watched keys of a transaction.
 func (st *state) readWatched(b []byte) (watch.Keys, bool) {
-	return watch.ReadKeys(b, len(st.databases), st.seed)
-}
-
-// databaseReplaced marks the watchers of keys that change when the content of a database is replaced by that of another, or
-// deleted if with is nil.
-func (m *Machine) databaseReplaced(db int, with *keyspace.Database) {
-	m.watchers.DatabaseReplaced(db, m.state.lookup, func(_ int, name []byte) (exists, expired bool) {
-		if with == nil {
-			return false, false
-		}
-		return m.state.lookupIn(with, name)
-	})
-}
-
-// watchersRestored marks the watchers of keys that have changed, or may have changed, between the state old and the state now,
-// which replaces it.
-func (m *Machine) watchersRestored(old, now *state) {
-	m.watchers.StateReplaced(func(w *watch.Watcher) bool {
-		keys, ok := now.readWatched(w.AppendKeys(nil, old.index, old.lookup))
-		return ok && keys.Unchanged(&now.recent, now.lookup)
-	})
+	return watch.ReadKeys(b, len(st.Databases), st.Seed)
 }

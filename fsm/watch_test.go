@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/watch"
 )
@@ -90,7 +91,7 @@ func TestWatchExpiredKey(t *testing.T) {
 		l.apply(nil)
 		left := ""
 		for i := range expirePerEntry + 1 {
-			if _, found := l.m.state.databases[0].Find(fmt.Append(nil, "k", i)); found {
+			if _, found := l.m.state.Databases[0].Find(fmt.Append(nil, "k", i)); found {
 				left = fmt.Sprint("k", i)
 			}
 		}
@@ -261,7 +262,7 @@ func TestWatchedKeysCount(t *testing.T) {
 		}
 		return l.m.worked
 	}
-	if without, with := work(nil), work(l.vouch(names...)); with < without+keys*workFind {
+	if without, with := work(nil), work(l.vouch(names...)); with < without+keys*call.WorkFind {
 		t.Errorf("got %d units of work without watched keys, and %d with %d of them", without, with, keys)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -101,7 +102,7 @@ func TestRepliesCount(t *testing.T) {
 		if failed != "" || size < len(long) {
 			t.Errorf("%q: got a reply of %d bytes, want at least the long element; got the error %q", words, size, failed)
 		}
-		if units < int64(size/bytesPerUnit) {
+		if units < int64(size/call.BytesPerUnit) {
 			t.Errorf("%q: counted %d units of work for a reply of %d bytes", words, units, size)
 		}
 	}
@@ -134,7 +135,7 @@ func TestRepeatedElementsInReply(t *testing.T) {
 // member, which is hashed and compared each time. That must count as work. With a million names and a member of 15
 // MB it would take most of an hour, on every node.
 func TestLookupsOfLongMembersCount(t *testing.T) {
-	for _, level := range []uint64{levelBoundedWork, NewestLevel} {
+	for _, level := range []uint64{call.LevelBoundedWork, NewestLevel} {
 		l, long := newUnevenValues(t, level)
 		l.ask("SADD", "numbers", "1", "2", "3")
 		l.ask("ZADD", "one", "1", long)
@@ -151,8 +152,8 @@ func TestLookupsOfLongMembersCount(t *testing.T) {
 			{"ZDIFFSTORE d 21 one", "numbers", 12737},
 		} {
 			_, failed, units := replySize(l, append(strings.Fields(c.words), slices.Repeat([]string{c.again}, 20)...)...)
-			least, most := int64(20*len(long)/bytesPerUnit), int64(1<<62)
-			if level == levelBoundedWork {
+			least, most := int64(20*len(long)/call.BytesPerUnit), int64(1<<62)
+			if level == call.LevelBoundedWork {
 				least, most = c.released, c.released
 			}
 			if failed != "" || units < least || units > most {

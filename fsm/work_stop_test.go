@@ -38,7 +38,7 @@ func TestStoppedCommandChangesNothing(t *testing.T) {
 
 // digestOf returns a text with the number of keys, and with the digests and deadlines of the keys among args.
 func (w *workload) digestOf(args [][]byte) string {
-	text := strconv.Itoa(w.m.state.databases[0].Len())
+	text := strconv.Itoa(w.m.state.Databases[0].Len())
 	for i, arg := range args {
 		if i == 0 || string(arg) != string(args[i-1]) {
 			text += w.m.DebugDigestValue(0, arg) + strconv.FormatInt(w.ttl(arg), 10)
@@ -49,7 +49,7 @@ func (w *workload) digestOf(args [][]byte) string {
 
 // ttl returns the deadline of a key, or 0.
 func (w *workload) ttl(key []byte) int64 {
-	ref, _ := w.m.state.databases[0].Find(key)
+	ref, _ := w.m.state.Databases[0].Find(key)
 	return ref.Deadline()
 }
 

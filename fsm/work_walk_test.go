@@ -19,6 +19,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -298,7 +299,7 @@ func (w *workload) invoke(rnd *rand.Rand, spec *command.Spec) [][]byte {
 // measuredCommands returns all commands on data, except scripts and internal commands.
 func measuredCommands(table *command.Table) (list []*command.Spec) {
 	for _, spec := range table.Public() {
-		_, ours := spec.Handler.(handler)
+		_, ours := spec.Handler.(call.Handler)
 		if ours && !spec.Container() && spec.Group != "scripting" && !spec.Is(command.Internal) {
 			list = append(list, spec)
 		}

@@ -62,7 +62,20 @@ func listPackages(t *testing.T) []*goPackage {
 
 // allowedImports returns, for each package, the packages of the module that it may import. "fsm/*" means all packages below fsm.
 func allowedImports() map[string][]string {
+	family := func(more ...string) []string { // the commands of a data type know neither the machine nor each other
+		return append(more, "fsm/internal/call", "fsm/command", "fsm/keyspace", "fsm/value", "fsm/value/*", "fsm/random", "fsm/reply")
+	}
 	all := map[string][]string{
+		"fsm/internal/call": {"fsm/blocked", "fsm/command", "fsm/eviction", "fsm/glob", "fsm/keyspace", "fsm/logitem", "fsm/random", "fsm/replication",
+			"fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
+		"fsm/internal/types/hash":    family("snapshot"),
+		"fsm/internal/types/keys":    family("snapshot"),
+		"fsm/internal/types/list":    family(),
+		"fsm/internal/types/set":     family(),
+		"fsm/internal/types/streams": family(),
+		"fsm/internal/types/strings": family("fsm/hll"),
+		"fsm/internal/types/zset":    family("fsm/geo"),
+
 		"fsm/command":          {"fsm/command/usage"},
 		"fsm/command/usage":    nil,
 		"fsm/reply":            nil,

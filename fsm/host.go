@@ -1,0 +1,52 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// host connects the context of a command to the machine. It implements call.Host, which describes the methods.
+type host struct{ ctx *commandContext }
+
+// KeyChanged implements call.Host.
+func (h host) KeyChanged(db int, key []byte, how call.Change) { h.ctx.machine.keyChanged(db, key, how) }
+
+// RepeatChange implements call.Host.
+func (h host) RepeatChange(n int) { h.ctx.state.recent.Repeat(n) }
+
+// Event implements call.Host.
+func (h host) Event(class EventClass, event string, db int, key []byte) {
+	h.ctx.machine.event(class, event, db, key)
+}
+
+// HasDatabase implements call.Host.
+func (h host) HasDatabase(db int) bool { return h.ctx.state.hasDatabase(db) }
+
+// OnlySourceMayWrite implements call.Host.
+func (h host) OnlySourceMayWrite() bool { return h.ctx.state.onlySourceMayWrite() }
+
+// Follow implements call.Host.
+func (h host) Follow(r call.Reader) bool {
+	if h.ctx.tail == nil {
+		return false
+	}
+	h.ctx.tail.reader = r
+	return true
+}
+
+// FirstChanged implements call.Host.
+func (h host) FirstChanged() []byte { return h.ctx.machine.unsent.keys[0].name }
+
+// SendKey implements call.Host.
+func (h host) SendKey(db int, key []byte) { h.ctx.machine.sendKey(db, key) }
+
+// AppendPayload implements call.Host.
+func (h host) AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte {
+	return h.ctx.machine.appendPayload(dst, db, ref, version)
+}
+
+// ReportLeftOut implements call.Host.
+func (h host) ReportLeftOut(version int, what LeftOut) { h.ctx.machine.reportLeftOut(version, what) }
+
+// CountPayloadCheck implements call.Host.
+func (h host) CountPayloadCheck() { h.ctx.machine.payloadChecks.Add(1) }

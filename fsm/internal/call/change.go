@@ -1,0 +1,54 @@
+package call
+
+// A Change says how a key has changed, and so who learns of it. fsm/changes.go has the table.
+type Change uint8
+
+// The kinds of changes.
+const (
+	Written Change = iota // the key was set, changed, deleted or evicted, or fields of it have expired
+	Expired               // the key is about to be deleted, because it has expired
+	Failed                // a command has changed a part of the value and then failed; as in Redis, clients do not learn of that
+	InPlace               // the value may have changed in a way that only a copy of it shows; see Context.ChangesInPlace
+)
+
+// Touched informs everything that depends on a key. A handler calls it once for each key, after it has changed the key. If Redis
+// counts several changes of the key, as SADD does for several members, the handler calls TouchedN instead.
+func (ctx *Context) Touched(key []byte) {
+	ctx.Result.Changes++
+	ctx.TouchedIn(ctx.DBNumber, key)
+}
+
+// TouchedN is Touched for a command whose changes of a key Redis counts as n. If n is 0, the key has been written
+// nevertheless.
+func (ctx *Context) TouchedN(key []byte, n int) {
+	ctx.Touched(key)
+	ctx.Result.Changes += uint64(n) - 1
+}
+
+// TouchedNCompat is TouchedN for commands that called Touched for each of their n changes in earlier versions. At an earlier
+// feature level it remembers the key n times as they did, because what is remembered is replicated state.
+func (ctx *Context) TouchedNCompat(key []byte, n int) {
+	ctx.TouchedN(key, n)
+	if ctx.State.Level < LevelAllWork {
+		ctx.Host.RepeatChange(n - 1)
+	}
+}
+
+// TouchedIn is Touched for a key of any database. INFO does not count the change.
+func (ctx *Context) TouchedIn(number int, key []byte) { ctx.Host.KeyChanged(number, key, Written) }
+
+// ChangesInPlace notes that the command may change the value of a key without storing it again. That does not replace Touched, but it
+// is enough for changes that WATCH ignores, such as those of a stream's groups.
+func (ctx *Context) ChangesInPlace(key []byte) { ctx.inPlace = append(ctx.inPlace, key) }
+
+// UpdateSizes announces the keys of ChangesInPlace, and counts their memory again. The machine calls it after the handler.
+func (ctx *Context) UpdateSizes() {
+	for i, key := range ctx.inPlace {
+		ctx.Host.KeyChanged(ctx.DBNumber, key, InPlace)
+		if ref, found := ctx.DB.Find(key); found {
+			ctx.DB.Resized(ref)
+		}
+		ctx.inPlace[i] = nil
+	}
+	ctx.inPlace = ctx.inPlace[:0]
+}

@@ -1,0 +1,71 @@
+package call
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// HasExpired reports whether a key has expired. Commands treat it as absent.
+func (ctx *Context) HasExpired(ref keyspace.Ref) bool { return ctx.State.HasExpired(ref) }
+
+// HasPassed reports whether a deadline that a command sets has passed, so that the key or the field is deleted instead. A deadline
+// before 1970 cannot be stored.
+func (ctx *Context) HasPassed(at int64) bool {
+	return at <= ctx.Now && !(ctx.State.Foreign && at > 0)
+}
+
+// FieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 for a foreign command, so that no field has
+// expired; see value.Hash.HideExpired.
+func (ctx *Context) FieldExpiryTime() int64 {
+	if ctx.State.Foreign {
+		return 0
+	}
+	return ctx.Now
+}
+
+// RemainingTTL returns the ms until a deadline by this node's clock. It is never negative, because the key still exists.
+func (ctx *Context) RemainingTTL(at int64) int64 { return max(0, at-ctx.Now-ctx.Elapsed) }
+
+// TimeUnit returns the option EX, PX, EXAT or PXAT in upper case, or an empty string if word is none of them.
+func TimeUnit(word []byte) string {
+	for _, u := range []string{"EX", "PX", "EXAT", "PXAT"} {
+		if command.IsWord(word, u) {
+			return u
+		}
+	}
+	return ""
+}
+
+// ExpireOptions are the conditions NX, XX, GT and LT.
+type ExpireOptions struct{ nx, xx, gt, lt bool }
+
+// Parse parses the options. If they are invalid, problem is the error to answer with.
+func (o *ExpireOptions) Parse(args [][]byte) (problem string) {
+	for _, a := range args {
+		switch {
+		case command.IsWord(a, "NX"):
+			o.nx = true
+		case command.IsWord(a, "XX"):
+			o.xx = true
+		case command.IsWord(a, "GT"):
+			o.gt = true
+		case command.IsWord(a, "LT"):
+			o.lt = true
+		default:
+			return "ERR Unsupported option " + string(a)
+		}
+	}
+	if o.nx && (o.xx || o.gt || o.lt) {
+		return "ERR NX and XX, GT or LT options at the same time are not compatible"
+	}
+	if o.gt && o.lt {
+		return "ERR GT and LT options at the same time are not compatible"
+	}
+	return ""
+}
+
+// Allow reports whether the conditions allow to change a deadline from old to at. old is 0 for a key without a deadline,
+// which counts as later than any.
+func (o *ExpireOptions) Allow(old, at int64) bool {
+	return !(o.nx && old != 0 || o.xx && old == 0 || o.gt && (old == 0 || at <= old) || o.lt && old != 0 && at >= old)
+}

@@ -1,0 +1,43 @@
+package call
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/random"
+)
+
+// MostDrawn is the maximum number of elements that a command may draw with repetition. It limits the size of the answer.
+const MostDrawn = 1 << 24
+
+// WorkNth returns the work of finding one of n elements by its number in canonical order.
+func WorkNth(n int) int64 { return 60 + int64(n/3000) }
+
+// SpendSample counts the work of random.Sample.
+func SpendSample(ctx *Context, n, count int) {
+	if random.FindsEach(n, count) {
+		ctx.Spend(int64(count) * WorkNth(n))
+	} else {
+		ctx.Spend(int64(n) * WorkVisit)
+	}
+}
+
+// ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). with is set
+// if the word was given. If the arguments are invalid, ParseDraw answers with an error.
+func ParseDraw(ctx *Context, word string) (count int64, with, ok bool) {
+	if count, ok = ctx.Integer(ctx.Args[2]); !ok {
+		return 0, false, false
+	}
+	with = len(ctx.Args) == 4 && command.IsWord(ctx.Args[3], word)
+	switch {
+	case count == math.MinInt64:
+		ctx.Out.Error(ErrBetween(-math.MaxInt64, math.MaxInt64))
+	case len(ctx.Args) > 4 || len(ctx.Args) == 4 && !with:
+		ctx.Out.Error(ErrSyntax)
+	case count < -MostDrawn || with && count > math.MaxInt64/2:
+		ctx.Out.Error(ErrOutOfRange)
+	default:
+		return count, with, true
+	}
+	return 0, false, false
+}

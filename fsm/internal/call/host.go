@@ -1,0 +1,35 @@
+package call
+
+import (
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// A Host is the machine as a command sees it. Its methods run under the machine's lock, and keep no key that they are given.
+type Host interface {
+	// KeyChanged informs everything that depends on a key. Handlers usually call it through Context.Touched.
+	KeyChanged(db int, key []byte, how Change)
+	// RepeatChange remembers the last change n more times; see Context.TouchedNCompat.
+	RepeatChange(n int)
+	// Event publishes a keyspace event.
+	Event(class EventClass, event string, db int, key []byte)
+
+	// HasDatabase reports whether a database is in the machine's group.
+	HasDatabase(db int) bool
+	// OnlySourceMayWrite reports whether the command must not change the data, because the cluster follows another server.
+	OnlySourceMayWrite() bool
+	// Follow lets the client of a command that only reads wait. It returns false if the client must not wait.
+	Follow(r Reader) bool
+
+	// FirstChanged returns the first key that the command has changed. Only a Replicator may call it.
+	FirstChanged() []byte
+	// SendKey sends the value of a key with its deadline to the replicas, or that the key does not exist.
+	SendKey(db int, key []byte)
+
+	// AppendPayload appends the payload of the value at ref, and reports what the version of RDB has no place for.
+	AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte
+	// ReportLeftOut tells this node's operator what a version of RDB had no place for.
+	ReportLeftOut(version int, what snapshot.LeftOut)
+	// CountPayloadCheck counts a payload that is validated, for INFO.
+	CountPayloadCheck()
+}

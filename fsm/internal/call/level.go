@@ -1,0 +1,38 @@
+package call
+
+import "github.com/redraftdb/redraft/snapshot"
+
+// The feature level determines how Apply behaves. It is part of the replicated state. When every member runs a version of the
+// program that knows a new level, an entry of the log raises the level (cluster/level.go). So all nodes change their behaviour at
+// the same index. Code that changes the state, or replies, differently from an earlier version must depend on State.Level.
+//
+// A node whose version does not know a level stops at the entry that raises it, and refuses snapshots taken after that. fsm.NewestLevel
+// says whether the last level is final.
+const (
+	// LevelBoundedWork limits the work of a command, and of an entry.
+	LevelBoundedWork = 1
+	// LevelAllWork also counts work that LevelBoundedWork does not count, such as that on the rules of users. The limit for an
+	// entry is lower, so that clients do not wait for several expensive commands of others. Scripts calculate powers, sines and
+	// the like with package elementary. All changes of a key by one command are remembered as one change.
+	LevelAllWork = 2
+	// LevelFailover lets applications go on while the leader changes: their blocking commands go on waiting, and
+	// notify-keyspace-events is a replicated parameter.
+	LevelFailover = 3
+	// LevelMigration lets data come from other servers and go to them: RESTORE takes the payloads of all versions, and values that
+	// are larger than an entry. The cluster can follow a Redis server, and Redis servers can follow the cluster.
+	LevelMigration = 4
+
+	// LevelGroups lets a cluster spread its slots over several groups: it has a cluster map, slots can move, and the shared state
+	// has a version. A data group begins with this level.
+	LevelGroups = 5
+	// LevelSafeguards closes ways in which a command lost data or passed its user's rights.
+	//   - ACL rules see all keys of the commands that a script calls.
+	//   - DUMP keeps the deadlines of fields while rdb-version was never set (DumpVersion).
+	//   - migration-one-shard is a replicated parameter.
+	LevelSafeguards = 6
+)
+
+// AcceptsVersion reports whether the feature level allows the version of a payload of DUMP or FUNCTION DUMP.
+func (ctx *Context) AcceptsVersion(payload []byte) bool {
+	return ctx.State.Level >= 4 || snapshot.PayloadVersion(payload) <= snapshot.Version
+}

@@ -1,0 +1,134 @@
+package call
+
+import (
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/random"
+)
+
+// Access says how lookups update the access words of keys, by which eviction chooses its victims.
+type Access struct {
+	Time    keyspace.Access // of keys that the command uses
+	Random  random.Source   // for the LFU counter, on which no answer depends
+	NoTouch bool            // the command leaves access times as they are
+}
+
+// Lookup finds a key for reading, and updates its access time. An expired key is not found, and is deleted if this is an entry.
+func (ctx *Context) Lookup(key []byte) (keyspace.Ref, bool) {
+	ref, ok := ctx.LookupNoTouch(key)
+	if ok {
+		ctx.touch(ref)
+	}
+	return ref, ok
+}
+
+// LookupNoTouch is Lookup without updating the access time. It is for commands such as TTL, which ask about a key but do not use
+// its value.
+func (ctx *Context) LookupNoTouch(key []byte) (keyspace.Ref, bool) {
+	ref, ok := ctx.DB.Find(key)
+	if ctx.State.Guarded {
+		ctx.requireSlot(ctx.DB, ref, ctx.Writing && MayChange(ctx.Spec)) // XREADGROUP changes what it looks up for reading
+	}
+	if ok && ctx.HasExpired(ref) {
+		ctx.DeleteExpired(ref)
+		ref, ok = keyspace.Ref{}, false
+	}
+	ctx.CountLookup(key, ok)
+	return ref, ok
+}
+
+// CountLookup counts a hit or a miss for a key that was looked up for reading.
+func (ctx *Context) CountLookup(key []byte, found bool) {
+	if found {
+		ctx.Result.Hits++
+		return
+	}
+	ctx.Result.Misses++
+	ctx.Host.Event(EventMiss, "keymiss", ctx.DBNumber, key)
+}
+
+// Peek finds a key in any database. Unlike Lookup it has no side effects.
+func (ctx *Context) Peek(db *keyspace.Database, key []byte) (keyspace.Ref, bool) {
+	ref, ok := db.Find(key)
+	if ctx.State.Guarded {
+		ctx.requireSlot(db, ref, false)
+	}
+	return ref, ok && !ctx.HasExpired(ref)
+}
+
+// DeleteExpired deletes an expired key. A read must not do that. Instead it sets Result.Unfinished, so that an entry is proposed,
+// unless active expiry proposes one anyway. In a migration the key stays until the source deletes it. In a frozen slot it
+// stays, too.
+func (ctx *Context) DeleteExpired(ref keyspace.Ref) {
+	if ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref) {
+		return
+	}
+	if ctx.Writing {
+		ctx.Host.KeyChanged(ctx.DBNumber, ctx.DB.Key(ref), Expired)
+		ctx.DB.Delete(ref)
+		return
+	}
+	ctx.Result.Unfinished = ctx.Result.Unfinished || !ctx.Parameters.ActiveExpire
+}
+
+// LookupWrite finds a key for writing. An expired key is deleted first.
+func (ctx *Context) LookupWrite(key []byte) (keyspace.Ref, bool) {
+	return ctx.LookupWriteIn(ctx.DBNumber, key)
+}
+
+// LookupWriteIn is LookupWrite in any database.
+func (ctx *Context) LookupWriteIn(number int, key []byte) (keyspace.Ref, bool) {
+	db := ctx.State.Databases[number]
+	ref, ok := db.Find(key)
+	if ctx.State.Guarded {
+		ctx.requireSlot(db, ref, true)
+	}
+	if ok && ctx.HasExpired(ref) {
+		ctx.Host.KeyChanged(number, key, Expired)
+		db.Delete(ref)
+		return keyspace.Ref{}, false
+	}
+	if ok {
+		ctx.touch(ref)
+	}
+	return ref, ok
+}
+
+// LookupTyped finds a key for reading or writing, depending on the command. If the key has another type, LookupTyped answers with
+// an error and returns false for ok.
+func (ctx *Context) LookupTyped(key []byte, typ keyspace.Type) (ref keyspace.Ref, found, ok bool) {
+	if ctx.Spec.IsRead() {
+		return ctx.LookupTypedForRead(key, typ)
+	}
+	ref, found = ctx.LookupWrite(key)
+	return ref, found, ctx.hasType(ref, found, typ)
+}
+
+// LookupTypedForRead is LookupTyped for a key that the command only reads, although it may write others.
+func (ctx *Context) LookupTypedForRead(key []byte, typ keyspace.Type) (ref keyspace.Ref, found, ok bool) {
+	ref, found = ctx.Lookup(key)
+	return ref, found, ctx.hasType(ref, found, typ)
+}
+
+// hasType reports whether a key has the given type or does not exist. Otherwise it answers with an error.
+func (ctx *Context) hasType(ref keyspace.Ref, found bool, typ keyspace.Type) bool {
+	if found && ref.Type() != typ {
+		ctx.Out.Error(ErrWrongType)
+		return false
+	}
+	return true
+}
+
+// touch updates the access word of a key that the command uses.
+func (ctx *Context) touch(ref keyspace.Ref) {
+	was := ref.Access()
+	word := ctx.Access.Time
+	if word.IsLFU() {
+		word = was.Hit(word, ctx.Parameters.Eviction.LFU, ctx.Access.Random.Uint64())
+	}
+	if word != was && !ctx.Access.NoTouch {
+		ref.SetAccess(word)
+	}
+}
+
+// Text returns the string at ref. It is valid until the next call of Text or change of the database.
+func (ctx *Context) Text(ref keyspace.Ref) []byte { return ctx.DB.StringAt(ref, ctx.Digits[:0]) }

@@ -1,0 +1,53 @@
+package call
+
+import (
+	"github.com/redraftdb/redraft/fsm/eviction"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value/stream"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// Parameters are the values of the replicated parameters that the commands on data use. fsm/parameters.go declares and sets them.
+type Parameters struct {
+	Limits         keyspace.Limits // of the compact encodings
+	StreamNode     stream.Limits   // of a node of a stream
+	HLLSparse      int             // bytes up to which a HyperLogLog is sparse
+	ProtoMaxBulk   int64           // bytes of the longest string
+	ActiveExpire   bool            // entries delete the keys that have expired
+	Eviction       eviction.Config
+	RDBVersion     int
+	RDBVersionSet  bool // see DumpVersion
+	ReplicaVersion int  // of the replicas that are Redis servers, such as Redis70
+}
+
+// AccessedAt returns the access word of a key that is used at a time, in ms since the epoch. An access word contains the access
+// time or, with an LFU policy, the access counter.
+func (p *Parameters) AccessedAt(ms int64) keyspace.Access {
+	return keyspace.AccessedAt(ms, p.Eviction.Policy.LFU())
+}
+
+// StreamRDBVersion returns the version of the payloads in the stream: rdb-version, or a lower one if repl-redis-version cannot read that.
+func (p *Parameters) StreamRDBVersion() int {
+	const ofRedis62, ofRedis70 = 9, 10
+	switch {
+	case p.ReplicaVersion < Redis70:
+		return ofRedis62
+	case p.ReplicaVersion < Redis74:
+		return min(p.RDBVersion, ofRedis70)
+	}
+	return p.RDBVersion
+}
+
+// Versions of Redis that the stream can be made for, as major version × 100 + minor version; see repl-redis-version.
+const (
+	Redis70 = 700
+	Redis74 = 704
+)
+
+// DumpVersion returns the version of the payload of DUMP, at a feature level, for a value with so many deadlines of fields.
+func (p *Parameters) DumpVersion(level uint64, deadlines int) int {
+	if deadlines > 0 && level >= LevelSafeguards && !p.RDBVersionSet {
+		return snapshot.VersionFieldDeadlines
+	}
+	return p.RDBVersion
+}

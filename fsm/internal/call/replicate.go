@@ -1,0 +1,87 @@
+package call
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// A replica must arrive at the same data as the cluster, although it has another clock, other random numbers, and perhaps another
+// version. So each command that writes declares how it is sent to replicas (command.Spec.Replicate):
+//
+//   - AsIs, if the command has the same effect on every replica
+//   - a Replicator that rewrites it; EXPIRE, for example, is sent as PEXPIREAT
+//   - ByHandler, if only the handler knows what to send, such as the members that SPOP has drawn
+//   - nil, to send the new values of the keys that it has changed. That is always right, but expensive if a small command
+//     changes a large value.
+//
+// What is sent for a command is a format. All nodes must produce the same bytes, so a change needs a feature level. Sending costs no
+// work (work.go): a command has the same result whether the cluster has replicas or not. replication.MaxEntryBytes limits it instead.
+
+// A Replicator sends a command to the replicas. It is called after the handler, if that has changed something. It must not change
+// anything itself, so it does not use the lookup methods of the context.
+type Replicator func(ctx *Context)
+
+// Send sends a command for the selected database to the replicas, if the stream is on.
+func (ctx *Context) Send(name string, args ...[]byte) {
+	ctx.State.Replication.Command(ctx.DBNumber, name, args...)
+}
+
+// SendOwnKey sends the value of the command's first key.
+func (ctx *Context) SendOwnKey() {
+	ctx.Host.SendKey(ctx.DBNumber, ctx.Args[ctx.Spec.FirstKey()])
+}
+
+// Decimal returns the digits of an integer, as an argument of Send.
+func Decimal[T int | int64](n T) []byte { return strconv.AppendInt(nil, int64(n), 10) }
+
+// AsIs sends a command with its own arguments.
+func AsIs(ctx *Context) {
+	if ctx.State.Replicating() {
+		spec := cmp.Or(ctx.Spec.Parent(), ctx.Spec)
+		ctx.Send(spec.Name, ctx.Args[1:]...)
+	}
+}
+
+// ByHandler is for a command whose handler sends its effects.
+func ByHandler(*Context) {}
+
+// AsDeadline sends the deadline of the command's key, or that the key was deleted.
+func AsDeadline(ctx *Context) {
+	key := ctx.Args[1]
+	switch ref, found := ctx.DB.Find(key); {
+	case !found:
+		ctx.Send("DEL", key)
+	case ref.Deadline() == 0:
+		ctx.Send("PERSIST", key)
+	default:
+		ctx.Send("PEXPIREAT", key, Decimal(ref.Deadline()))
+	}
+}
+
+// AsPop returns a replicator for a command that pops from the first of several keys that has elements. It sends the command with the
+// given name for that key.
+func AsPop(name string) Replicator {
+	return func(ctx *Context) { ctx.Send(name, ctx.Host.FirstChanged()) }
+}
+
+// AsMultiPop is AsPop for a command that has a count, and says at which end it pops: LMPOP, ZMPOP, and their blocking forms.
+func AsMultiPop(ctx *Context) {
+	end := ctx.Args[len(ctx.Args)-1]
+	if last := end[len(end)-1]; '0' <= last && last <= '9' {
+		end = ctx.Args[len(ctx.Args)-3] // COUNT and a number follow it
+	}
+	for _, pop := range [][2]string{{"LEFT", "LPOP"}, {"RIGHT", "RPOP"}, {"MIN", "ZPOPMIN"}, {"MAX", "ZPOPMAX"}} {
+		if command.IsWord(end, pop[0]) {
+			ctx.Send(pop[1], ctx.Host.FirstChanged(), Decimal(int(ctx.Result.Changes)))
+		}
+	}
+}
+
+// OnlySince70 is AsIs for a command of a feature that Redis 6.2 does not have. For that version, nothing is sent.
+func OnlySince70(ctx *Context) {
+	if ctx.Parameters.ReplicaVersion >= Redis70 {
+		AsIs(ctx)
+	}
+}

@@ -1,0 +1,104 @@
+package call
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/glob"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// ScanOptions are the options of SCAN, SSCAN, HSCAN and ZSCAN.
+type ScanOptions struct {
+	Count   int
+	Pattern []byte // nil for all
+	Type    []byte // nil for all; an option of SCAN only
+}
+
+// ParseScan parses the options, or answers with an error.
+func ParseScan(ctx *Context, args [][]byte, withType bool) (o ScanOptions, ok bool) {
+	o.Count = 10
+	for i := 0; i < len(args); i += 2 {
+		switch {
+		case i+1 == len(args):
+			ctx.Out.Error(ErrSyntax)
+			return o, false
+		case command.IsWord(args[i], "COUNT"):
+			n, ok := ctx.Integer(args[i+1])
+			if !ok {
+				return o, false
+			}
+			if n < 1 {
+				ctx.Out.Error(ErrSyntax)
+				return o, false
+			}
+			o.Count = int(n)
+		case command.IsWord(args[i], "MATCH"):
+			o.Pattern = args[i+1]
+		case command.IsWord(args[i], "TYPE") && withType:
+			o.Type = args[i+1]
+		default:
+			ctx.Out.Error(ErrSyntax)
+			return o, false
+		}
+	}
+	return o, true
+}
+
+// Matches reports whether a name matches a pattern. It counts the work, which can be the product of their lengths.
+func Matches(ctx *Context, pattern, name []byte) bool {
+	return ctx.SpendMatching(func(limit int) (bool, int) { return glob.MatchWithin(pattern, name, limit) })
+}
+
+// ParseCursor parses the cursor of a scan, or answers with an error.
+func ParseCursor(ctx *Context, arg []byte) (uint64, bool) {
+	n, err := strconv.ParseUint(string(arg), 10, 64)
+	if err != nil {
+		ctx.Out.Error(errCursor)
+	}
+	return n, err == nil
+}
+
+// Scanner scans a value from a cursor on, over about count positions. It calls show with the parts of the answer for each
+// element, first the name that a pattern is compared with. It returns the next cursor, 0 at the end.
+type Scanner func(cursor uint32, count int, show func(name value.Value, rest ...value.Value)) uint32
+
+// ScanValue executes a scan of a value's elements. open looks up the value; its results are like those of Context.LookupTyped.
+func ScanValue(ctx *Context, open func(key []byte) (scan Scanner, found, ok bool)) {
+	cursor, ok := ParseCursor(ctx, ctx.Args[2])
+	if !ok {
+		return
+	}
+	scan, there, ok := open(ctx.Args[1])
+	if !ok {
+		return
+	}
+	var o ScanOptions
+	if there { // as in Redis, options are not checked for a key that does not exist
+		if o, ok = ParseScan(ctx, ctx.Args[3:], false); !ok {
+			return
+		}
+	}
+	var found []value.Value
+	next := uint32(0)
+	if there && cursor <= math.MaxUint32 {
+		next = scan(uint32(cursor), o.Count, func(name value.Value, rest ...value.Value) {
+			ctx.Visit(name)
+			if o.Pattern == nil || Matches(ctx, o.Pattern, name.Bytes(ctx.Digits[:])) {
+				found = append(append(found, name), rest...)
+			}
+		})
+	}
+	size := 0
+	for _, v := range found {
+		size += v.Len()
+	}
+	ctx.Spend(int64(len(found)*WorkVisit + size/BytesPerUnit))
+	ctx.Out.Array(2)
+	ctx.Out.Bulk(strconv.AppendUint(ctx.Digits[:0], uint64(next), 10))
+	ctx.Out.Array(len(found))
+	for _, v := range found {
+		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
+	}
+}

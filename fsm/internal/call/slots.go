@@ -1,0 +1,27 @@
+package call
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// SlotHooks say how a command without keys depends on slots (command.Spec.Hooks).
+type SlotHooks struct {
+	// Slot returns the slot of database 0 that the command begins to read at, or command.NoSlot. Scripts do not need to own it.
+	Slot func(args [][]byte) int
+	// AllKeys reports whether the command uses all keys of database 0 when it runs in the database db.
+	AllKeys func(db int) bool
+}
+
+// InDatabase0 is SlotHooks.AllKeys for a command on all keys of the selected database.
+func InDatabase0(db int) bool { return db == 0 }
+
+// requireSlot stops the handler unless it may read a key or, if write is set, change it. ref is a result of db.Find.
+func (ctx *Context) requireSlot(db *keyspace.Database, ref keyspace.Ref, write bool) {
+	if db.Paused(ref) && (write || db.Hidden(ref)) {
+		ctx.stop(NonLocal)
+	}
+}
+
+// MayChange reports whether a command can have an effect that a server sends to its replicas.
+func MayChange(spec *command.Spec) bool { return spec.Flags&(command.Write|command.MayReplicate) != 0 }

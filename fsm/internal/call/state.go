@@ -1,0 +1,29 @@
+package call
+
+import (
+	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/replication"
+)
+
+// State is the part of the machine's state that the commands on data use. The machine owns it. Handlers change the contents of the
+// databases, and set no field.
+type State struct {
+	Databases   []*keyspace.Database
+	Clock       int64              // the last entry's timestamp, ms since the epoch
+	Level       uint64             // the feature level; see level.go
+	Seed        uint64             // of all hashes: that of the first entry, or 0 before there is one
+	Blocked     *blocked.Commands  // the blocking commands that wait
+	Replication replication.Stream // for replicas that are Redis servers
+	Guarded     bool               // commands must be checked against the ownership of slots (fsm/guard.go)
+	Foreign     bool               // a command of another server is running (fsm/foreign.go); not replicated
+}
+
+// HasExpired reports whether a key has expired.
+func (st *State) HasExpired(ref keyspace.Ref) bool {
+	at := ref.Deadline()
+	return at != 0 && at <= st.Clock && !st.Foreign
+}
+
+// Replicating reports whether changes are sent to replicas.
+func (st *State) Replicating() bool { return st.Replication.Open() }

@@ -1,0 +1,100 @@
+package call
+
+import (
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// Waiting is what the machine and a blocking command tell each other; see Context.Await.
+type Waiting struct {
+	Item   []byte          // the command's item
+	Origin *logitem.Origin // the client that may wait; nil if the command must not wait
+	Ready  []byte          // for a command that has waited: the only key to look at
+	Served bool            // the key had something for the command
+}
+
+// A Reader is a command that waits and changes no data, such as XREAD BLOCK. Only the client's node knows of it; see Host.Follow.
+type Reader interface {
+	// Keys returns the keys that the command waits for.
+	Keys() [][]byte
+	// Timeout returns how long the command waits, in ms; 0 for no limit.
+	Timeout() int64
+	// Serve answers the command from its i-th key and returns true, or returns false if the key has nothing for it.
+	Serve(ctx *Context, i int) bool
+	// Resume returns a copy of the command's arguments with which it can be sent again without missing anything.
+	Resume(args [][]byte) [][]byte
+}
+
+// A Wait says what a blocking command waits for.
+type Wait struct {
+	Keys     [][]byte
+	Type     keyspace.Type         // of the values that it can use
+	Timeout  int64                 // ms; 0 for none
+	Serve    func(key []byte) bool // answers the command and returns true, or returns false if the key has nothing for it
+	NeedsKey bool                  // see blocked.Command
+	Empty    func(out reply.Sink)  // answers a command that must not wait; nil for NullArray
+}
+
+// Await answers a blocking command from the first key that has something for it. If there is none, the command waits. A command
+// that has waited is run again when one of its keys is ready; then Await looks only at this key (ctx.Waiting.Ready).
+func (ctx *Context) Await(w Wait) {
+	if ctx.Waiting.Ready != nil {
+		ref, found := ctx.LookupWrite(ctx.Waiting.Ready)
+		ctx.Waiting.Served = found && ref.Type() == w.Type && w.Serve(ctx.Waiting.Ready)
+		return
+	}
+	for _, key := range w.Keys {
+		if w.Serve(key) {
+			return
+		}
+	}
+	ctx.Block(w)
+}
+
+// Block lets a blocking command wait. If it must not wait, Block answers it.
+func (ctx *Context) Block(w Wait) {
+	if ctx.Waiting.Origin == nil {
+		if w.Empty != nil {
+			w.Empty(ctx.Out)
+		} else {
+			ctx.Out.NullArray()
+		}
+		return
+	}
+	if ctx.CountsAll() {
+		if !ctx.State.Blocked.HasRoom(len(w.Keys), len(ctx.Waiting.Item)) {
+			ctx.Out.Error(ErrManyWait)
+			return
+		}
+		ctx.Spend(WorkStore * int64(len(w.Keys)))
+	}
+	c := &blocked.Command{Origin: *ctx.Waiting.Origin, Item: slices.Clone(ctx.Waiting.Item), NeedsKey: w.NeedsKey}
+	for _, key := range w.Keys {
+		c.Keys = append(c.Keys, blocked.Key{DB: ctx.DBNumber, Name: string(key)})
+	}
+	if w.Timeout > 0 {
+		c.Deadline = ctx.Now + min(w.Timeout, math.MaxInt64-ctx.Now)
+	}
+	ctx.State.Blocked.Add(c)
+}
+
+// Timeout parses a timeout in seconds and returns it in ms. If that is not possible, it answers with an error.
+func (ctx *Context) Timeout(arg []byte) (ms int64, ok bool) {
+	seconds, numeric := number.ParseFloat(arg)
+	ceiling := math.Ceil(seconds * 1000)
+	switch {
+	case !numeric:
+		ctx.Out.Error(errTimeout)
+	case ceiling < 0 || ceiling >= 1<<63: // Redis has -2^63 where the conversion overflows
+		ctx.Out.Error(ErrTimeoutNegative)
+	default:
+		return int64(ceiling), true
+	}
+	return 0, false
+}

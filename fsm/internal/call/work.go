@@ -1,0 +1,145 @@
+package call
+
+import (
+	"math"
+	"math/bits"
+
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// Work is an estimate of the time that a command takes, in units. A unit is about 20 ns. That is the time of one instruction of a
+// script (lua.StepsPerSecond), and enough to copy or compare 64 bytes. The work of one command is limited, because all nodes
+// apply the command, and apply it again after a restart.
+//
+// A command must reach the limit at the same point on every node. So work is calculated from numbers of elements and bytes, never
+// from time. What differs between nodes does not count: copies for a snapshot, caches, the layout of memory.
+//
+// A handler calls Spend before it changes or answers anything. So a command that exceeds the limit has no effect.
+const (
+	BytesPerUnit  = 64 // bytes that are copied or compared in a unit
+	DigitsPerUnit = 8  // digits of a long number that are parsed in a unit
+
+	// The work, in units, of
+	WorkCommand = 10 // any command
+	WorkWord    = 8  // each of its arguments, because a key or a member is looked up
+	WorkVisit   = 4  // visiting an element in order, and answering with it
+	WorkFind    = 10 // looking up an element
+	WorkKey     = 10 // visiting a key
+	WorkCopy    = 15 // copying an element together with all others
+	WorkStore   = 40 // adding an element to a value, or removing one
+)
+
+// UnboundedWork stands for no limit.
+const UnboundedWork = 1 << 62
+
+// A Meter limits the work of one command, or of several that share it.
+type Meter struct {
+	Budget  int64 // units left
+	Stopped Stop  // why the stack is unwinding; the machine resets it
+}
+
+// A Stop is the reason for which a handler was stopped.
+type Stop uint8
+
+// The reasons.
+const (
+	NotStopped Stop = iota
+	OverBudget      // it needs more work than is left
+	NonLocal        // it has looked up a key of a slot that the machine does not serve
+)
+
+// Spend counts n units of work that the command is about to do. If that is more than is left, Spend does not return, and the
+// command answers with an error.
+func (m *Meter) Spend(n int64) {
+	m.Afford(n)
+	m.Budget -= n
+}
+
+// Afford checks whether n units are left, like Spend, but does not count them. The caller counts them as it does the work.
+func (m *Meter) Afford(n int64) {
+	if n > m.Budget {
+		m.stop(OverBudget)
+	}
+}
+
+// Overspend counts n units of work without stopping the command. It is for work that is already done, and for a command that has
+// begun to write its answer. The commands that follow have less left.
+func (m *Meter) Overspend(n int64) { m.Budget -= n }
+
+// SpendBytes is Spend for n bytes that are copied or compared.
+func (m *Meter) SpendBytes(n int) { m.Spend(int64(n / BytesPerUnit)) }
+
+// Visit counts the work of visiting an element, and returns its size in bytes.
+func (m *Meter) Visit(v value.Value) (size int) {
+	size = v.Len()
+	m.Spend(WorkVisit + int64(size/BytesPerUnit))
+	return size
+}
+
+// SpendSorting counts the work of sorting n elements that have size bytes together: each is compared about log n times.
+func (m *Meter) SpendSorting(n, size int) {
+	m.Spend(int64(n+size/BytesPerUnit) * int64(bits.Len(uint(n))))
+}
+
+// stop stops the handler by a panic, from which the machine recovers.
+func (m *Meter) stop(why Stop) {
+	m.Stopped = why
+	panic("fsm: a command is over the limit of work, and the panic that stops it was not recovered")
+}
+
+// CountsAll reports whether the command counts all of its work: also that which counts only from LevelAllWork on.
+func (ctx *Context) CountsAll() bool { return !ctx.Writing || ctx.State.Level >= LevelAllWork }
+
+// WorkFinding returns the work of finding an element of size bytes in a value. The bytes are hashed, and compared with those of
+// the element that is found.
+func (ctx *Context) WorkFinding(size int) int64 {
+	if size < BytesPerUnit || !ctx.CountsAll() {
+		return WorkFind
+	}
+	return WorkFind + int64(size/BytesPerUnit)
+}
+
+// longElement is the size in bytes from which on Long counts an element.
+const longElement = 1 << 10
+
+// Long counts the work of answering with an element if the element is long, and returns the element. For short elements the
+// average size is enough, which SpendElements counts. But one element may have most of the bytes, and a transaction may ask for
+// it many times.
+func (ctx *Context) Long(b []byte) []byte {
+	if len(b) >= longElement && ctx.CountsAll() {
+		ctx.Overspend(int64(len(b) / BytesPerUnit))
+	}
+	return b
+}
+
+// SpendLookups counts the work of looking up the command's arguments in a packed value, such as a listpack, where each lookup
+// reads all bytes. In a large value a lookup costs no more than WorkWord, which is counted for every argument anyway.
+func (ctx *Context) SpendLookups(packed []byte) {
+	ctx.Spend(int64(len(packed)/BytesPerUnit) * int64(max(1, len(ctx.Args)-2)))
+}
+
+// SpendElements counts the work on n elements of the value at ref, which has size elements: each units for every element, and the
+// bytes of an average element.
+func (ctx *Context) SpendElements(ref keyspace.Ref, n, size int, each int64) {
+	if n > 0 {
+		ctx.Spend(int64(n) * (each + ctx.DB.Size(ref)/int64(max(size, 1))/BytesPerUnit))
+	}
+}
+
+// SpendGrowth counts the work of making a string longer. New memory costs several times as much as a copy.
+func (ctx *Context) SpendGrowth(from, to int) { ctx.SpendBytes(8 * max(0, to-from)) }
+
+// SpendMatching calls match and counts its work. match gives up after limit tries, and returns how many it has made.
+func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bool {
+	const triesPerUnit = 4
+	affordable := min(max(ctx.Budget, 0), math.MaxInt/triesPerUnit-1)
+	ok, tries := match(triesPerUnit*int(affordable) + triesPerUnit - 1)
+	if !ctx.CountsAll() {
+		ctx.Spend(int64(tries / triesPerUnit)) // which does not change the budget if that was more than is left
+		return ok
+	}
+	ctx.Overspend(int64(tries / triesPerUnit))
+	ctx.Spend(0)
+	return ok
+}

@@ -1,0 +1,350 @@
+package hash
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+func hashCommands() []*command.Spec {
+	const (
+		w = command.Write | command.DenyOOM | command.Fast
+		r = command.ReadOnly
+		f = command.ReadOnly | command.Fast
+	)
+	read := command.OneKey(command.RO | command.Access)
+	look := command.OneKey(command.RO)
+	update := command.OneKey(command.RW | command.Update)
+	modify := command.OneKey(command.RW | command.Access | command.Update)
+	order := []string{"nondeterministic_output_order"}
+	return []*command.Spec{
+		{Name: "hset", Usage: "key field value [field value ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
+			Summary: "Set fields of a hash, and return the number of new ones", Flags: w, Keys: update, Handler: call.Handler(hsetCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "hmset", Usage: "key field value [field value ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
+			Summary: "Set fields of a hash", Flags: w, Keys: update, Deprecated: "4.0.0",
+			ReplacedBy: "`HSET` with multiple field-value pairs", Handler: call.Handler(hmsetCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "hsetnx", Usage: "key field value", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
+			Summary: "Set a field of a hash unless it exists", Flags: w,
+			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(hsetnxCommand), Replicate: call.Replicator(asField)},
+		{Name: "hget", Usage: "key field", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
+			Summary: "Return the value of a field", Flags: f, Keys: read, Handler: call.Handler(hgetCommand)},
+		{Name: "hmget", Usage: "key field [field ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
+			Summary: "Return the values of several fields", Flags: f, Keys: read, Handler: call.Handler(hmgetCommand)},
+		{Name: "hgetall", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: order,
+			Summary: "Return all fields of a hash with their values", Flags: r, Keys: read, Handler: call.Handler(hgetallCommand)},
+		{Name: "hkeys", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: order,
+			Summary: "Return all fields of a hash", Flags: r, Keys: read, Handler: call.Handler(hkeysCommand)},
+		{Name: "hvals", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields", Tips: order,
+			Summary: "Return all values of a hash", Flags: r, Keys: read, Handler: call.Handler(hvalsCommand)},
+		{Name: "hdel", Usage: "key field [field ...]", Group: "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
+			Summary: "Delete fields of a hash", Flags: command.Write | command.Fast,
+			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(hdelCommand),
+			Replicate: call.Replicator(asDeletedFields)},
+		{Name: "hlen", Usage: "key", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
+			Summary: "Return the number of fields", Flags: f, Keys: look, Handler: call.Handler(hlenCommand)},
+		{Name: "hstrlen", Usage: "key field", Group: "hash", Since: "3.2.0", Complexity: "O(1)",
+			Summary: "Return the length of the value of a field, in bytes", Flags: f, Keys: look, Handler: call.Handler(hstrlenCommand)},
+		{Name: "hexists", Usage: "key field", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
+			Summary: "Check whether a field exists", Flags: f, Keys: look, Handler: call.Handler(hexistsCommand)},
+		{Name: "hincrby", Usage: "key field increment", Group: "hash", Since: "2.0.0", Complexity: "O(1)",
+			Summary: "Add to the integer in a field; a missing field counts as 0", Flags: w, Keys: modify,
+			Handler:   call.Handler(hincrbyCommand),
+			Replicate: call.Replicator(asField)},
+		{Name: "hincrbyfloat", Usage: "key field increment:double", Group: "hash", Since: "2.6.0", Complexity: "O(1)",
+			Summary: "Add to the floating-point number in a field; a missing field counts as 0", Flags: w, Keys: modify,
+			Handler: call.Handler(hincrbyfloatCommand), Replicate: call.Replicator(asField)},
+		{Name: "hscan", Usage: "key cursor [MATCH pattern] [COUNT count]", Group: "hash", Since: "2.8.0",
+			Complexity: "O(1) for a call, O(N) for all N fields", Flags: r, Keys: read, Tips: []string{"nondeterministic_output"},
+			Summary: "Iterate over the fields of a hash",
+			Handler: call.Handler(hscanCommand),
+			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
+		{Name: "hrandfield", Usage: "key [count [WITHVALUES]]", Group: "hash", Since: "6.2.0", Complexity: "O(N) for N fields returned",
+			Summary: "Return random fields", Flags: r, Keys: read, Tips: []string{"nondeterministic_output"},
+			Handler: call.Handler(hrandfieldCommand),
+			Differs: "A count below -16777216 is out of range, so that the reply cannot take any amount of memory."},
+	}
+}
+
+func hsetCommand(ctx *call.Context) {
+	if added, ok := setFields(ctx); ok {
+		ctx.Out.Int(int64(added))
+	}
+}
+
+func hmsetCommand(ctx *call.Context) {
+	if _, ok := setFields(ctx); ok {
+		ctx.Out.Status("OK")
+	}
+}
+
+// setFields executes HSET and HMSET up to the answer. If ok is false, it has answered with an error.
+func setFields(ctx *call.Context) (added int, ok bool) {
+	if len(ctx.Args)%2 != 0 {
+		ctx.Out.Error(call.ErrArity(ctx.Name()))
+		return 0, false
+	}
+	key := ctx.Args[1]
+	h, ref, ok := lookupHash(ctx, key)
+	if !ok {
+		return 0, false
+	}
+	limits := ctx.Parameters.Limits.Hash
+	for i := 2; i < len(ctx.Args); i += 2 {
+		if h.Set(ctx.Args[i], ctx.Args[i+1], limits) {
+			added++
+		}
+	}
+	ctx.DB.PutHash(key, h, ref.Deadline())
+	ctx.TouchedNCompat(key, len(ctx.Args)/2-1)
+	ctx.Event(call.EventHash, "hset", key)
+	return added, true
+}
+
+func hsetnxCommand(ctx *call.Context) {
+	key, field := ctx.Args[1], ctx.Args[2]
+	h, ref, ok := lookupHash(ctx, key)
+	switch {
+	case !ok:
+		return
+	case h.Exists(field):
+		ctx.Out.Int(0)
+		return
+	}
+	setField(ctx, key, h, ref, field, ctx.Args[3], "hset")
+	ctx.Out.Int(1)
+}
+
+// setField sets one field of the hash h, which lookupHash returned with ref, and publishes an event.
+func setField(ctx *call.Context, key []byte, h value.Hash, ref keyspace.Ref, field, v []byte, event string) {
+	h.Update(field, v, ctx.Parameters.Limits.Hash)
+	ctx.DB.PutHash(key, h, ref.Deadline())
+	ctx.Touched(key)
+	ctx.Event(call.EventHash, event, key)
+}
+
+// valueOrNull answers with the value of a field, or null if it does not exist.
+func valueOrNull(ctx *call.Context, h *value.Hash, ref keyspace.Ref, field []byte) {
+	if ref.Found() {
+		if v, ok := h.Get(field); ok {
+			ctx.Overspend(int64(v.Len() / call.BytesPerUnit))
+			ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
+			return
+		}
+	}
+	ctx.Out.Null()
+}
+
+func hgetCommand(ctx *call.Context) {
+	if h, ref, ok := lookupHash(ctx, ctx.Args[1]); ok {
+		valueOrNull(ctx, &h, ref, ctx.Args[2])
+	}
+}
+
+func hmgetCommand(ctx *call.Context) {
+	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	ctx.Parts = ctx.Parts[:0]
+	for _, field := range ctx.Args[2:] {
+		var p call.Part
+		if ref.Found() {
+			p.Value, p.There = h.Get(field)
+		}
+		ctx.Parts = append(ctx.Parts, p)
+	}
+	ctx.AnswerParts()
+}
+
+func hgetallCommand(ctx *call.Context) {
+	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Map(0)
+		return
+	}
+	ctx.SpendElements(ref, h.Len(), h.Len(), 2*call.WorkVisit)
+	ctx.Out.Map(h.LiveLen())
+	h.Each(func(field, v value.Value) bool {
+		ctx.Out.Bulk(field.Bytes(ctx.Digits[:]))
+		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
+		return true
+	})
+}
+
+func hkeysCommand(ctx *call.Context) {
+	listHash(ctx, func(field, _ value.Value) value.Value { return field })
+}
+func hvalsCommand(ctx *call.Context) { listHash(ctx, func(_, v value.Value) value.Value { return v }) }
+
+// listHash answers with the fields, the values, or both.
+func listHash(ctx *call.Context, part func(field, v value.Value) value.Value) {
+	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Array(0)
+		return
+	}
+	ctx.SpendElements(ref, h.Len(), h.Len(), 2*call.WorkVisit)
+	ctx.Out.Array(h.LiveLen())
+	h.Each(func(field, v value.Value) bool {
+		ctx.Out.Bulk(part(field, v).Bytes(ctx.Digits[:]))
+		return true
+	})
+}
+
+func hdelCommand(ctx *call.Context) {
+	key := ctx.Args[1]
+	h, ref, ok := lookupHash(ctx, key)
+	if !ok {
+		return
+	}
+	n := 0
+	if ref.Found() {
+		for _, field := range ctx.Args[2:] {
+			if h.Delete(field) {
+				n++
+			}
+		}
+	}
+	if n > 0 {
+		ctx.DB.PutHash(key, h, ref.Deadline())
+		ctx.TouchedNCompat(key, n)
+		ctx.Event(call.EventHash, "hdel", key)
+		ctx.Emptied(key, h.Len())
+	}
+	ctx.Out.Int(int64(n))
+}
+
+func hlenCommand(ctx *call.Context) {
+	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	switch {
+	case !ok:
+	case !ref.Found():
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(int64(h.Len()))
+	}
+}
+
+// lookupField returns the value of a field of the command's hash. If ok is false, it has answered.
+func lookupField(ctx *call.Context) (v value.Value, found, ok bool) {
+	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	if ok && ref.Found() {
+		v, found = h.Get(ctx.Args[2])
+	}
+	return v, found, ok
+}
+
+func hstrlenCommand(ctx *call.Context) {
+	v, found, ok := lookupField(ctx)
+	switch {
+	case !ok:
+	case !found:
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(int64(v.Len()))
+	}
+}
+
+func hexistsCommand(ctx *call.Context) {
+	_, found, ok := lookupField(ctx)
+	switch {
+	case !ok:
+	case found:
+		ctx.Out.Int(1)
+	default:
+		ctx.Out.Int(0)
+	}
+}
+
+func hincrbyCommand(ctx *call.Context) {
+	by, ok := ctx.Integer(ctx.Args[3])
+	if !ok {
+		return
+	}
+	key, field := ctx.Args[1], ctx.Args[2]
+	h, ref, ok := lookupHash(ctx, key)
+	if !ok {
+		return
+	}
+	var n int64
+	if v, found := h.Get(field); found {
+		if n, ok = number.ParseInt(v.Bytes(ctx.Digits[:])); !ok {
+			ctx.Out.Error(errHashInteger)
+			return
+		}
+	}
+	if by < 0 && n < math.MinInt64-by || by > 0 && n > math.MaxInt64-by {
+		ctx.Out.Error(call.ErrOverflow)
+		return
+	}
+	setField(ctx, key, h, ref, field, strconv.AppendInt(ctx.Digits[:0], n+by, 10), "hincrby")
+	ctx.Out.Int(n + by)
+}
+
+func hincrbyfloatCommand(ctx *call.Context) {
+	key, field := ctx.Args[1], ctx.Args[2]
+	switch by, ok := number.ParseLongDouble(ctx.Args[3]); {
+	case !ok:
+		ctx.Out.Error(call.ErrNotFloat)
+		return
+	case by.IsInf():
+		ctx.Out.Error(errInfinite)
+		return
+	}
+	h, ref, ok := lookupHash(ctx, key)
+	if !ok {
+		return
+	}
+	old := number.NewLongDouble(0)
+	if v, found := h.Get(field); found {
+		if old, ok = number.ParseLongDouble(v.Bytes(ctx.Digits[:])); !ok {
+			ctx.Out.Error(errHashFloat)
+			return
+		}
+	}
+	sum, ok := ctx.AddFloat(old, ctx.Args[3])
+	if !ok {
+		return
+	}
+	setField(ctx, key, h, ref, field, sum, "hincrbyfloat")
+	ctx.Out.Bulk(sum)
+}
+
+func hscanCommand(ctx *call.Context) {
+	call.ScanValue(ctx, func(key []byte) (call.Scanner, bool, bool) {
+		h, ref, ok := lookupHash(ctx, key)
+		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
+			return h.Scan(cursor, count, func(field, v value.Value) { show(field, v) })
+		}, ref.Found(), ok
+	})
+}
+
+// lookupHash looks up a hash, for reading or writing as the command does. For a key that does not exist it returns a new hash to
+// a command that writes. Fields that have expired are absent. If the key has another type, lookupHash answers with an error
+// and ok is false.
+func lookupHash(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, ok bool) {
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeHash)
+	switch {
+	case !ok:
+	case found:
+		h = ctx.DB.HashAt(ref)
+		ctx.SpendLookups(h.Small())
+		h.HideExpired(ctx.FieldExpiryTime())
+	case ctx.Writing:
+		h = value.NewHash(ctx.DB.Memory())
+	}
+	return h, ref, ok
+}

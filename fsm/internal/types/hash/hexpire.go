@@ -1,0 +1,250 @@
+package hash
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// hexpireCommands returns the commands for the deadlines of fields, which Redis has from 7.4 on.
+func hexpireCommands() []*command.Spec {
+	const (
+		w      = command.Write | command.DenyOOM | command.Fast
+		r      = command.ReadOnly | command.Fast
+		when   = " condition=[NX | XX | GT | LT]" + namedFields
+		cost   = "O(N) for N fields"
+		since  = "7.4.0"
+		family = "hash"
+	)
+	update := command.OneKey(command.RW | command.Update)
+	read := command.OneKey(command.RO | command.Access)
+	open := []string{"nondeterministic_output"}
+	return []*command.Spec{
+		{Name: "hexpire", Usage: "key seconds" + when, Group: family, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire after some seconds", Flags: w, Keys: update, Handler: call.Handler(hexpireCommand),
+			Replicate: call.Replicator(asFieldDeadlines)},
+		{Name: "hpexpire", Usage: "key milliseconds" + when, Group: family, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire after some milliseconds", Flags: w, Keys: update, Handler: call.Handler(hpexpireCommand),
+			Replicate: call.Replicator(asFieldDeadlines)},
+		{Name: "hexpireat", Usage: "key unix-time-seconds" + when, Group: family, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire at a time in seconds since the epoch", Flags: w, Keys: update,
+			Handler: call.Handler(hexpireatCommand), Replicate: call.Replicator(asFieldDeadlines)},
+		{Name: "hpexpireat", Usage: "key unix-time-milliseconds" + when, Group: family, Since: since, Complexity: cost,
+			Summary: "Let fields of a hash expire at a time in milliseconds since the epoch", Flags: w, Keys: update,
+			Handler: call.Handler(hpexpireatCommand), Replicate: call.Replicator(asFieldDeadlines)},
+		{Name: "hpersist", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
+			Summary: "Remove the expiration times of fields", Flags: command.Write | command.Fast, Keys: update,
+			Handler:   call.Handler(hpersistCommand),
+			Replicate: call.Replicator(asFieldDeadlines)},
+		{Name: "httl", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost, Tips: open,
+			Summary: "Return the time until fields expire, in seconds", Flags: r, Keys: read, Handler: call.Handler(httlCommand)},
+		{Name: "hpttl", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost, Tips: open,
+			Summary: "Return the time until fields expire, in milliseconds", Flags: r, Keys: read, Handler: call.Handler(hpttlCommand)},
+		{Name: "hexpiretime", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
+			Summary: "Return when fields expire, in seconds since the epoch", Flags: r, Keys: read,
+			Handler: call.Handler(hexpiretimeCommand)},
+		{Name: "hpexpiretime", Usage: "key" + namedFields, Group: family, Since: since, Complexity: cost,
+			Summary: "Return when fields expire, in milliseconds since the epoch", Flags: r, Keys: read,
+			Handler: call.Handler(hpexpiretimeCommand)},
+	}
+}
+
+// namedFields is the end of the usage lines of commands on named fields.
+const namedFields = " fields=FIELDS numfields field [field ...]"
+
+// The answers of commands on deadlines, for each field.
+const (
+	fieldMissing = -2
+	fieldNever   = -1 // it has no deadline
+	fieldRefused = 0  // NX, XX, GT or LT does not allow it
+	fieldDone    = 1
+	fieldDeleted = 2 // the time has passed
+)
+
+// fieldList parses the arguments from an index on: FIELDS, a number, and as many fields. If they are invalid, it answers
+// with an error: with wrong if the number is not positive.
+func fieldList(ctx *call.Context, from int, wrong string) (list [][]byte, ok bool) {
+	switch {
+	case !command.IsWord(ctx.Args[from], "FIELDS"):
+		ctx.Out.Error(errFields)
+		return nil, false
+	case from+1 == len(ctx.Args):
+		ctx.Out.Error(call.ErrArity(ctx.Name()))
+		return nil, false
+	}
+	n, ok := number.ParseInt(ctx.Args[from+1])
+	list = ctx.Args[from+2:]
+	switch {
+	case !ok || n < 1:
+		ctx.Out.Error(wrong)
+		return nil, false
+	case n != int64(len(list)):
+		ctx.Out.Error(errNumFieldsMatch)
+		return nil, false
+	}
+	return list, true
+}
+
+// fieldsOf parses the arguments of a command on a hash and named fields of it, and begins an answer of one part for each
+// field. If the arguments are invalid, it answers with an error.
+func fieldsOf(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, list [][]byte, ok bool) {
+	if h, ref, ok = lookupHash(ctx, key); !ok {
+		return h, ref, nil, false
+	}
+	if list, ok = fieldList(ctx, 2, errNumFields); ok {
+		ctx.Out.Array(len(list))
+	}
+	return h, ref, list, ok
+}
+
+// fieldDeadline parses a time in units of unit ms that counts from base, or answers with an error.
+func fieldDeadline(ctx *call.Context, text []byte, unit, base int64) (at int64, ok bool) {
+	n, ok := ctx.Integer(text)
+	switch {
+	case !ok:
+		return 0, false
+	case n < 0:
+		ctx.Out.Error(errFieldTime)
+		return 0, false
+	case n > value.MaxDeadline/unit || n*unit > value.MaxDeadline-base:
+		ctx.Out.Error(call.ErrExpire(ctx.Name()))
+		return 0, false
+	}
+	return n*unit + base, true
+}
+
+func hexpireCommand(ctx *call.Context)    { expireFields(ctx, 1000, ctx.Now) }
+func hpexpireCommand(ctx *call.Context)   { expireFields(ctx, 1, ctx.Now) }
+func hexpireatCommand(ctx *call.Context)  { expireFields(ctx, 1000, 0) }
+func hpexpireatCommand(ctx *call.Context) { expireFields(ctx, 1, 0) }
+
+// expireFields executes the commands of the HEXPIRE family. Their time is in units of unit ms and counts from base.
+func expireFields(ctx *call.Context, unit, base int64) {
+	key := ctx.Args[1]
+	h, ref, ok := lookupHash(ctx, key)
+	if !ok {
+		return
+	}
+	at, ok := fieldDeadline(ctx, ctx.Args[2], unit, base)
+	if !ok {
+		return
+	}
+	var o call.ExpireOptions
+	from := 3
+	if o.Parse(ctx.Args[from:from+1]) == "" {
+		from++
+	}
+	list, ok := fieldList(ctx, from, errNumFieldsExpire)
+	if !ok {
+		return
+	}
+	ctx.Out.Array(len(list))
+	n := 0
+	for _, field := range list {
+		result := expireField(ctx, &h, field, at, o)
+		if result > fieldRefused {
+			n++
+		}
+		ctx.Out.Int(int64(result))
+	}
+	if n > 0 {
+		changedFields(ctx, key, h, ref, n, expireEvent(ctx, at))
+	}
+}
+
+// expireField sets the deadline of a field, or deletes the field if the time has passed. It returns the answer for the
+// field.
+func expireField(ctx *call.Context, h *value.Hash, field []byte, at int64, o call.ExpireOptions) int {
+	old, found := h.Deadline(field)
+	switch {
+	case !found:
+		return fieldMissing
+	case !o.Allow(old, at):
+		return fieldRefused
+	case ctx.HasPassed(at):
+		h.Delete(field)
+		return fieldDeleted
+	}
+	h.SetDeadline(field, at)
+	return fieldDone
+}
+
+// expireEvent returns the event of fields whose deadline was set.
+func expireEvent(ctx *call.Context, at int64) string {
+	if ctx.HasPassed(at) {
+		return "hdel"
+	}
+	return "hexpire"
+}
+
+// changedFields stores the hash h, which lookupHash returned with ref, after n changes, and publishes events.
+func changedFields(ctx *call.Context, key []byte, h value.Hash, ref keyspace.Ref, n int, events ...string) {
+	ctx.DB.PutHash(key, h, ref.Deadline())
+	ctx.TouchedN(key, n)
+	for _, event := range events {
+		ctx.Event(call.EventHash, event, key)
+	}
+	ctx.Emptied(key, h.Len())
+}
+
+func hpersistCommand(ctx *call.Context) {
+	key := ctx.Args[1]
+	h, ref, list, ok := fieldsOf(ctx, key)
+	if !ok {
+		return
+	}
+	changed := false
+	for _, field := range list {
+		switch at, found := h.Deadline(field); {
+		case !found:
+			ctx.Out.Int(fieldMissing)
+		case at == 0:
+			ctx.Out.Int(fieldNever)
+		default:
+			h.SetDeadline(field, 0)
+			changed = true
+			ctx.Out.Int(fieldDone)
+		}
+	}
+	if changed {
+		changedFields(ctx, key, h, ref, 1, "hpersist")
+	}
+}
+
+func httlCommand(ctx *call.Context) {
+	answerFieldDeadlines(ctx, func(at int64) int64 { return (ctx.RemainingTTL(at) + 999) / 1000 })
+}
+
+func hpttlCommand(ctx *call.Context) { answerFieldDeadlines(ctx, ctx.RemainingTTL) }
+
+func hexpiretimeCommand(ctx *call.Context) {
+	answerFieldDeadlines(ctx, func(at int64) int64 { return (at + 999) / 1000 })
+}
+
+func hpexpiretimeCommand(ctx *call.Context) {
+	answerFieldDeadlines(ctx, func(at int64) int64 { return at })
+}
+
+// answerFieldDeadlines answers with show(deadline) for each field.
+func answerFieldDeadlines(ctx *call.Context, show func(at int64) int64) {
+	h, ref, list, ok := fieldsOf(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	for _, field := range list {
+		at, found := int64(0), false
+		if ref.Found() {
+			at, found = h.Deadline(field)
+		}
+		switch {
+		case !found:
+			ctx.Out.Int(fieldMissing)
+		case at == 0:
+			ctx.Out.Int(fieldNever)
+		default:
+			ctx.Out.Int(show(at))
+		}
+	}
+}

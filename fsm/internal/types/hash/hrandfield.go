@@ -1,0 +1,114 @@
+package hash
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/random"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+func hrandfieldCommand(ctx *call.Context) {
+	if len(ctx.Args) > 2 {
+		randomFields(ctx)
+		return
+	}
+	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	switch {
+	case !ok:
+	case !ref.Found():
+		ctx.Out.Null()
+	case h.LiveLen() == 0:
+		ctx.Out.Null()
+	default:
+		ctx.Spend(call.WorkNth(h.Len()))
+		live := listLive(ctx, &h)
+		field, _ := live.nth(&h, ctx.Random.IntN(h.LiveLen()))
+		ctx.Out.Bulk(ctx.Long(field.Bytes(ctx.Digits[:])))
+	}
+}
+
+// liveFields are the fields of a hash that have not expired, with their values. It is nil if no field has expired, which is
+// the case unless more expire than entries can delete.
+type liveFields [][2]value.Value
+
+func listLive(ctx *call.Context, h *value.Hash) liveFields {
+	n := h.LiveLen()
+	if n == h.Len() {
+		return nil
+	}
+	ctx.Spend(int64(h.Len()) * call.WorkVisit)
+	live := make(liveFields, 0, n)
+	h.Each(func(field, v value.Value) bool {
+		live = append(live, [2]value.Value{field, v})
+		return true
+	})
+	return live
+}
+
+// nth returns the n-th field of h that has not expired.
+func (l liveFields) nth(h *value.Hash, n int) (field, v value.Value) {
+	if l == nil {
+		return h.Nth(n)
+	}
+	return l[n][0], l[n][1]
+}
+
+// randomFields is HRANDFIELD with a count.
+func randomFields(ctx *call.Context) {
+	count, with, ok := call.ParseDraw(ctx, "WITHVALUES")
+	if !ok {
+		return
+	}
+	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	if !ref.Found() || count == 0 || h.LiveLen() == 0 {
+		ctx.Out.Array(0)
+		return
+	}
+	n, live := h.LiveLen(), listLive(ctx, &h)
+	if count < 0 {
+		ctx.SpendElements(ref, int(-count), h.Len(), call.WorkNth(n))
+		show := beginFields(ctx, int(-count), with)
+		for range -count {
+			show(live.nth(&h, ctx.Random.IntN(n)))
+		}
+		return
+	}
+	most := int(min(count, int64(n)))
+	call.SpendSample(ctx, n, most)
+	ctx.SpendElements(ref, most, h.Len(), call.WorkVisit)
+	show := beginFields(ctx, most, with)
+	if most == n {
+		h.Each(func(field, v value.Value) bool { show(field, v); return true })
+		return
+	}
+	type pair struct{ field, v value.Value }
+	for _, p := range random.Sample(&ctx.Random, n, most, func(i int) pair {
+		field, v := live.nth(&h, i)
+		return pair{field, v}
+	}, func(visit func(p pair) bool) {
+		h.Each(func(field, v value.Value) bool { return visit(pair{field, v}) })
+	}) {
+		show(p.field, p.v)
+	}
+}
+
+// beginFields begins an answer of n fields, with or without values, and returns a function that writes each of them.
+func beginFields(ctx *call.Context, n int, with bool) (show func(field, v value.Value)) {
+	nested := with && ctx.Out.RESP3()
+	if with && !nested {
+		ctx.Out.Array(2 * n)
+	} else {
+		ctx.Out.Array(n)
+	}
+	return func(field, v value.Value) {
+		if nested {
+			ctx.Out.Array(2)
+		}
+		ctx.Out.Bulk(ctx.Long(field.Bytes(ctx.Digits[:])))
+		if with {
+			ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package hash
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// asField sends the field that the command names after its key.
+func asField(ctx *call.Context) {
+	h := storedHash(ctx)
+	sendFieldValues(ctx, &h, ctx.Args[2:3])
+	sendFieldDeadlines(ctx, &h, ctx.Args[2:3], false)
+}
+
+// asDeletedFields sends HDEL.
+func asDeletedFields(ctx *call.Context) {
+	h := storedHash(ctx)
+	sendMissingFields(ctx, &h, ctx.Args[2:])
+}
+
+// asFieldDeadlines sends the deadlines of the fields that the command names after FIELDS, or that the fields were deleted.
+func asFieldDeadlines(ctx *call.Context) {
+	h, fields := storedHash(ctx), afterFieldCount(ctx)
+	sendFieldDeadlines(ctx, &h, fields, true)
+	sendMissingFields(ctx, &h, fields)
+}
+
+// asFields sends the fields of HSETEX. It sends HSET before HDEL. Otherwise the hash could become empty on the replica, which would delete
+// the key and lose its deadline.
+func asFields(ctx *call.Context) {
+	h, pairs := storedHash(ctx), afterFieldCount(ctx)
+	fields := make([][]byte, len(pairs)/2)
+	for i := range fields {
+		fields[i] = pairs[2*i]
+	}
+	sendFieldValues(ctx, &h, fields)
+	sendFieldDeadlines(ctx, &h, fields, false)
+	sendMissingFields(ctx, &h, fields)
+}
+
+// storedHash returns the hash at the command's key as a replica has it: with the fields that have expired and are not deleted yet.
+func storedHash(ctx *call.Context) value.Hash {
+	if ref, found := ctx.DB.Find(ctx.Args[1]); found {
+		return ctx.DB.HashAt(ref)
+	}
+	return value.NewHash(ctx.DB.Memory())
+}
+
+// afterFieldCount returns the arguments after FIELDS and its number. The handler has checked that they are there.
+func afterFieldCount(ctx *call.Context) [][]byte {
+	at := 2
+	for !command.IsWord(ctx.Args[at], "FIELDS") {
+		at++
+	}
+	return ctx.Args[at+2:]
+}
+
+// sendFieldValues sends HSET for those of the fields that exist. That removes their deadlines.
+func sendFieldValues(ctx *call.Context, h *value.Hash, fields [][]byte) {
+	args := [][]byte{ctx.Args[1]}
+	for _, field := range fields {
+		if v, ok := h.Get(field); ok {
+			args = append(args, field, v.Bytes(nil))
+		}
+	}
+	if len(args) > 1 {
+		ctx.Send("HSET", args...)
+	}
+}
+
+// sendMissingFields sends HDEL for those of the fields that do not exist.
+func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
+	args := [][]byte{ctx.Args[1]}
+	for _, field := range fields {
+		if !h.Exists(field) {
+			args = append(args, field)
+		}
+	}
+	if len(args) > 1 {
+		ctx.Send("HDEL", args...)
+	}
+}
+
+// sendFieldDeadlines sends the deadlines of those of the fields that exist. With persist, it also sends that a field has none.
+//
+// Below Redis 7.4 the stream has no deadlines of fields, only HDEL when a field has expired. But a replica of a newer version may have got
+// a deadline with its full sync. With persist, HSET is sent to remove that deadline.
+func sendFieldDeadlines(ctx *call.Context, h *value.Hash, fields [][]byte, persist bool) {
+	if ctx.Parameters.ReplicaVersion < call.Redis74 {
+		var lost snapshot.LeftOut
+		for _, field := range fields {
+			if at, _ := h.Deadline(field); at != 0 {
+				lost.FieldDeadlines++
+			}
+		}
+		ctx.Host.ReportLeftOut(ctx.Parameters.StreamRDBVersion(), lost)
+		if persist {
+			sendFieldValues(ctx, h, fields)
+		}
+		return
+	}
+	key := ctx.Args[1]
+	for _, field := range fields {
+		switch at, found := h.Deadline(field); {
+		case at != 0:
+			ctx.Send("HPEXPIREAT", key, call.Decimal(at), []byte("FIELDS"), []byte("1"), field)
+		case found && persist:
+			sendFieldValues(ctx, h, [][]byte{field}) // a replica ignores HPERSIST if the old deadline has passed by its clock
+		}
+	}
+}

@@ -1,0 +1,237 @@
+package keys
+
+import (
+	"errors"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+func dumpCommands() []*command.Spec {
+	const (
+		usage = "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]"
+		cost  = "O(N) for a value of N bytes"
+		flags = command.Write | command.DenyOOM | command.Large
+	)
+	keys := command.OneKey(command.OW | command.Update)
+	return []*command.Spec{
+		{Name: "dump", Usage: "key", Group: "generic", Since: "2.6.0", Complexity: cost,
+			Summary: "Return the serialized value of a key, for RESTORE here or in Redis", Flags: command.ReadOnly,
+			Tips: []string{"nondeterministic_output"}, Keys: command.OneKey(command.RO | command.Access),
+			Handler: call.Handler(dumpCommand),
+			Differs: "Strings are not compressed. The parameter `rdb-version` chooses the version of the payload. " +
+				"While it was [never set](rdb-versions.md#what-a-version-leaves-out), that is 12 for a hash whose fields have deadlines, " +
+				"and otherwise 10."},
+		{Name: "restore", Usage: usage, Group: "generic", Since: "2.6.0", Complexity: cost,
+			Summary: "Create a key from a serialized value that DUMP returned, here or in Redis", Flags: flags,
+			Categories: command.CatDangerous,
+			Keys:       keys, Check: call.Checker(checkRestore), Handler: call.Handler(restoreCommand),
+			Differs: "The payload is checked as with `sanitize-dump-payload yes`. IDLETIME and FREQ apply to all nodes."},
+		{Name: "restore-asking", Usage: usage, Group: "server", Since: "3.0.0", Complexity: cost,
+			Summary:    "The same as RESTORE; nodes of Redis Cluster send it when they move slots",
+			Flags:      flags | command.Asking | command.SysCmd,
+			Categories: command.CatDangerous | command.CatKeyspace, Keys: keys, Check: call.Checker(checkRestore),
+			Handler: call.Handler(restoreCommand)},
+	}
+}
+
+func dumpCommand(ctx *call.Context) {
+	ref, found := ctx.Lookup(ctx.Args[1])
+	if !found {
+		ctx.Out.Null()
+		return
+	}
+	const factor = 5 // more expensive than a copy, because of the checksum
+	spendCopy(ctx, ref)
+	ctx.Spend(factor * ctx.DB.Size(ref) / call.BytesPerUnit)
+	deadlines := ctx.DB.FieldDeadlines(ref)
+	version := ctx.Parameters.DumpVersion(ctx.State.Level, deadlines)
+	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && deadlines > 0 {
+		const bytesConverted = 8 // bytes in a unit of work, if each element gets another form
+		ctx.Spend(ctx.DB.Size(ref) / bytesConverted)
+	}
+	ctx.Scratch = ctx.Host.AppendPayload(ctx.Scratch[:0], ctx.DB, ref, version)
+	ctx.Out.Bulk(ctx.Scratch)
+}
+
+// restoreOptions are the options of RESTORE.
+type restoreOptions struct {
+	replace, absolute bool
+	idle, freq        int64 // seconds, and the LFU counter; -1 if not given
+}
+
+// parse parses the options. If they are invalid, problem is the error to answer with.
+func (o *restoreOptions) parse(args [][]byte) (problem string) {
+	o.idle, o.freq = -1, -1
+	for i := 0; i < len(args); i++ {
+		switch word, more := args[i], i+1 < len(args); {
+		case command.IsWord(word, "REPLACE"):
+			o.replace = true
+		case command.IsWord(word, "ABSTTL"):
+			o.absolute = true
+		case command.IsWord(word, "IDLETIME") && more && o.freq < 0:
+			i++
+			if problem := checkBetween(args[i], -1, errIdleTime); problem != "" {
+				return problem
+			}
+			o.idle, _ = number.ParseInt(args[i])
+		case command.IsWord(word, "FREQ") && more && o.idle < 0:
+			i++
+			if problem := checkBetween(args[i], 255, errFreq); problem != "" {
+				return problem
+			}
+			o.freq, _ = number.ParseInt(args[i])
+		default:
+			return call.ErrSyntax
+		}
+	}
+	return ""
+}
+
+// checkBetween checks that an integer is from 0 to most, or any positive one if most is negative. If it is not, problem is
+// the error to answer with.
+func checkBetween(arg []byte, most int64, outside string) (problem string) {
+	n, ok := number.ParseInt(arg)
+	switch {
+	case !ok:
+		return call.ErrNotInteger
+	case n < 0 || most >= 0 && n > most:
+		return outside
+	}
+	return ""
+}
+
+// checkRestore checks a RESTORE without looking at the keys. A damaged payload must not get into the log, because every node
+// would read it.
+func checkRestore(ctx *call.Context) (problem string) {
+	var o restoreOptions
+	if problem = o.parse(ctx.Args[4:]); problem == "" {
+		if problem = checkBetween(ctx.Args[2], -1, errTTL); problem == "" {
+			problem = readPayload(ctx, ctx.Args[3], nil)
+		}
+	}
+	return problem
+}
+
+func restoreCommand(ctx *call.Context) {
+	var o restoreOptions
+	if problem := o.parse(ctx.Args[4:]); problem != "" {
+		ctx.Out.Error(problem)
+		return
+	}
+	key := ctx.Args[1]
+	if _, taken := ctx.LookupWrite(key); taken && !o.replace {
+		ctx.Out.Error(errBusyKey)
+		return
+	}
+	if problem := checkBetween(ctx.Args[2], -1, errTTL); problem != "" {
+		ctx.Out.Error(problem)
+		return
+	}
+	at, _ := number.ParseInt(ctx.Args[2])
+	if at != 0 && !o.absolute {
+		at += ctx.Now // an overflow makes it negative, so it has passed, as in Redis
+	}
+	ctx.Host.CountPayloadCheck()
+	problem := readPayload(ctx, ctx.Args[3], func(scratch *keyspace.Database, ref keyspace.Ref) {
+		restore(ctx, key, scratch, ref, at, o)
+	})
+	if problem != "" {
+		ctx.Out.Error(problem)
+		return
+	}
+	ctx.Out.Status("OK")
+}
+
+// restore makes the value at ref, in a scratch database, the value of key, which expires at a time in ms since the epoch, 0 for
+// never. If that time has passed, it deletes the key.
+func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref, at int64, o restoreOptions) {
+	old, found := ctx.DB.Find(key)
+	if found {
+		ctx.DB.Delete(old)
+	}
+	event := "restore"
+	switch past := at != 0 && ctx.HasPassed(at); {
+	case past && !found:
+		return
+	case past:
+		event = "del"
+	default:
+		ctx.DB.PutCopy(key, scratch, ref)
+		if at != 0 {
+			ref, _ := ctx.DB.Find(key)
+			ctx.DB.SetDeadline(ref, at)
+		}
+		setAccessInfo(ctx, key, o)
+	}
+	ctx.Touched(key)
+	ctx.Event(call.EventGeneric, event, key)
+}
+
+// setAccessInfo sets the access time or the LFU counter of a restored key according to the options IDLETIME and FREQ. An option
+// that does not belong to the eviction policy has no effect.
+func setAccessInfo(ctx *call.Context, key []byte, o restoreOptions) {
+	word := ctx.Access.Time
+	switch counts := ctx.Parameters.Eviction.Policy.LFU(); {
+	case counts && o.freq >= 0:
+		word = word.WithCount(uint8(o.freq))
+	case !counts && o.idle >= 0:
+		word = ctx.Parameters.AccessedAt(ctx.Now - min(o.idle, ctx.Now/1000)*1000)
+	default:
+		return
+	}
+	ref, _ := ctx.DB.Find(key)
+	ref.SetAccess(word)
+}
+
+// maxScratchDB is the most memory in bytes that a scratch database keeps between two payloads.
+const maxScratchDB = 1 << 20
+
+// readPayload reads the payload of a RESTORE into a scratch database, and calls use, if that is not nil, with a reference to the
+// value. The value gets the encoding that Redis would give it, like values from the file of another server. If the payload is
+// damaged, problem is the error to answer with, and nothing outside the scratch database has changed.
+func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.Database, ref keyspace.Ref)) (problem string) {
+	const bytesSummed = 16 // bytes of the checksum in a unit of work
+	ctx.Spend(int64(len(payload) / bytesSummed))
+	in, t, ok := snapshot.OpenPayload(payload)
+	if !ok || !ctx.AcceptsVersion(payload) {
+		return errPayload
+	}
+	const bytesParsed = 8 // bytes in a unit of work
+	in.Progress(func(bytes int) { ctx.Spend(call.WorkStore + int64(bytes/bytesParsed)) })
+	if ctx.ScratchDB == nil || ctx.ScratchDB.Memory().Seed != ctx.State.Seed {
+		ctx.ScratchDB = keyspace.New(ctx.State.Seed)
+	}
+	scratch := ctx.ScratchDB
+	ctx.ScratchDB = nil // a database with a partly read value is not used again
+	e := snapshot.Entry{Op: snapshot.OpKey, Type: t}
+	if err := scratch.ReadKey(in, e, keyspace.ReadOptions{Limits: ctx.Parameters.Limits, Foreign: true}); err != nil {
+		return payloadProblem(ctx, err)
+	}
+	ref, ok := scratch.Find(e.Key)
+	if !ok {
+		return errBadData
+	}
+	if use != nil {
+		use(scratch, ref)
+	}
+	scratch.Delete(ref)
+	scratch.FreeAll()
+	if scratch.Memory().Arena.Stats().Mapped <= maxScratchDB {
+		ctx.ScratchDB = scratch
+	}
+	return ""
+}
+
+// payloadProblem returns the error to answer with for a payload whose value cannot be read. For a damaged one it is Redis' text.
+// For a type that redraft does not have, it also says which.
+func payloadProblem(ctx *call.Context, err error) string {
+	var unsupported *snapshot.UnsupportedError
+	if ctx.State.Level < call.LevelMigration || !errors.As(err, &unsupported) {
+		return errBadData
+	}
+	return errBadData + ": redraft has no place for " + unsupported.What
+}

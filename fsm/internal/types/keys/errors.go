@@ -1,0 +1,24 @@
+package keys
+
+// errSameObject is the error of COPY and MOVE to the same key.
+const errSameObject = "ERR source and destination objects are the same"
+
+// errSortScore is the error of a numeric SORT by something that is not a number.
+const errSortScore = "ERR One or more scores can't be converted into double"
+
+// Errors of OBJECT FREQ and OBJECT IDLETIME.
+const (
+	errNotCounted = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. " + errAdjusting
+	errNotTimed   = "ERR An LFU maxmemory policy is selected, idle time not tracked. " + errAdjusting
+	errAdjusting  = "Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
+)
+
+// Errors of DUMP and RESTORE.
+const (
+	errBusyKey  = "BUSYKEY Target key name already exists."
+	errTTL      = "ERR Invalid TTL value, must be >= 0"
+	errIdleTime = "ERR Invalid IDLETIME value, must be >= 0"
+	errFreq     = "ERR Invalid FREQ value, must be >= 0 and <= 255"
+	errPayload  = "ERR DUMP payload version or checksum are wrong"
+	errBadData  = "ERR Bad data format"
+)

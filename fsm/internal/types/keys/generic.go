@@ -1,0 +1,304 @@
+package keys
+
+import (
+	"bytes"
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+func genericCommands() []*command.Spec {
+	const (
+		w = command.Write
+		r = command.ReadOnly
+		f = command.Fast
+	)
+	sum := []string{"request_policy:multi_shard", "response_policy:agg_sum"}
+	return []*command.Spec{
+		{Name: "del", Usage: "key [key ...]", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
+			Summary: "Delete keys", Flags: w, Tips: sum,
+			Keys: command.KeyRange(1, -1, 1, command.RM|command.Delete), Handler: call.Handler(delCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "unlink", Usage: "key [key ...]", Group: "generic", Since: "4.0.0", Complexity: "O(N) for N keys",
+			Summary: "Delete keys, as DEL does. Both free large values in the background", Flags: w | f, Tips: sum,
+			Keys: command.KeyRange(1, -1, 1, command.RM|command.Delete), Handler: call.Handler(delCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "exists", Usage: "key [key ...]", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
+			Summary: "Count how many of the keys exist", Flags: r | f, Tips: sum,
+			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: call.Handler(existsCommand)},
+		{Name: "touch", Usage: "key [key ...]", Group: "generic", Since: "3.2.1", Complexity: "O(N) for N keys",
+			Summary: "Update the access times of keys, and count those that exist", Flags: r | f | command.AlwaysTouch, Tips: sum,
+			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: call.Handler(touchCommand)},
+		{Name: "type", Usage: "key", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Return the type of a key's value", Flags: r | f,
+			Keys: command.OneKey(command.RO), Handler: call.Handler(typeCommand)},
+		{Name: "rename", Usage: "key newkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Rename a key; a key that has the new name is replaced", Flags: w,
+			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.OW|command.Update)),
+			Handler: call.Handler(renameCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "renamenx", Usage: "key newkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Rename a key unless the new name exists", Flags: w | f,
+			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.OW|command.Insert)),
+			Handler: call.Handler(renamenxCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "copy", Usage: "source destination [DB destination-db] [REPLACE]", Group: "generic", Since: "6.2.0",
+			Complexity: "O(N) for N elements", Summary: "Copy a key with its value and expiration time",
+			Flags:   w | command.DenyOOM,
+			Keys:    command.Keys(command.OneKey(command.RO|command.Access), command.KeyAt(2, command.OW|command.Update)),
+			Handler: call.Handler(copyCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "move", Usage: "key db", Group: "generic", Since: "1.0.0", Complexity: "O(1), O(N) for a large value of N elements",
+			Summary: "Move a key to another database", Flags: w | f,
+			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: call.Handler(moveCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "object", Group: "generic", Since: "2.2.3",
+			Summary: "A container for commands about the storage of values", Sub: objectCommands()},
+	}
+}
+
+func objectCommands() []*command.Spec {
+	const ownAccess = "It is about this node: each counts the reads that it serves, and the writes of all. In a script it is 0."
+	key := command.KeyAt(2, command.RO)
+	return []*command.Spec{
+		{Name: "encoding", Usage: "key", Group: "generic", Since: "2.2.3", Complexity: "O(1)",
+			Summary: "Return the encoding of a value", Flags: command.ReadOnly,
+			Tips: []string{"nondeterministic_output"}, Keys: key, Handler: call.Handler(objectEncodingCommand)},
+		{Name: "refcount", Usage: "key", Group: "generic", Since: "2.2.3", Complexity: "O(1)",
+			Summary: "Return the number of references to a value, which is always 1", Flags: command.ReadOnly,
+			Tips: []string{"nondeterministic_output"}, Keys: key, Handler: call.Handler(objectRefcountCommand),
+			Differs: "Redis returns 2147483647 for integers that it shares. Here no values are shared."},
+		{Name: "idletime", Usage: "key", Group: "generic", Since: "2.2.3", Complexity: "O(1)",
+			Summary: "Return the time since the last access to a key, in seconds; not available with an LFU policy",
+			Flags:   command.ReadOnly,
+			Tips:    []string{"nondeterministic_output"}, Keys: key, Handler: call.Handler(objectIdletimeCommand), Differs: ownAccess},
+		{Name: "freq", Usage: "key", Group: "generic", Since: "4.0.0", Complexity: "O(1)",
+			Summary: "Return the access frequency of a key; only available with an LFU policy", Flags: command.ReadOnly,
+			Tips: []string{"nondeterministic_output"}, Keys: key, Handler: call.Handler(objectFreqCommand), Differs: ownAccess},
+		command.HelpSub("6.2.0", call.Handler(call.Help)),
+	}
+}
+
+func delCommand(ctx *call.Context) {
+	n := 0
+	for _, key := range ctx.Args[1:] {
+		if ref, found := ctx.LookupWrite(key); found {
+			ctx.DB.Delete(ref)
+			ctx.Touched(key)
+			ctx.Event(call.EventGeneric, "del", key)
+			n++
+		}
+	}
+	ctx.Out.Int(int64(n))
+}
+
+func existsCommand(ctx *call.Context) { countExisting(ctx, ctx.LookupNoTouch) }
+
+func touchCommand(ctx *call.Context) {
+	ctx.Access.NoTouch = false
+	countExisting(ctx, ctx.Lookup)
+}
+
+// countExisting answers with the number of the command's keys that look finds.
+func countExisting(ctx *call.Context, look func(key []byte) (keyspace.Ref, bool)) {
+	n := 0
+	for _, key := range ctx.Args[1:] {
+		if _, found := look(key); found {
+			n++
+		}
+	}
+	ctx.Out.Int(int64(n))
+}
+
+func typeCommand(ctx *call.Context) {
+	ref, found := ctx.LookupNoTouch(ctx.Args[1])
+	if !found {
+		ctx.Out.Status("none")
+		return
+	}
+	ctx.Out.Status(ref.Type().String())
+}
+
+func renameCommand(ctx *call.Context) {
+	if rename(ctx, true) {
+		ctx.Out.Status("OK")
+	}
+}
+
+func renamenxCommand(ctx *call.Context) {
+	if !rename(ctx, false) {
+		return
+	}
+	ctx.Out.Int(1)
+}
+
+// rename renames the command's first key to its second one, and reports whether it did. If not, it has already answered with an
+// error or another result.
+func rename(ctx *call.Context, replace bool) bool {
+	from, to := ctx.Args[1], ctx.Args[2]
+	ref, found := ctx.LookupWrite(from)
+	if !found {
+		ctx.Out.Error(call.ErrNoSuchKey)
+		return false
+	}
+	same := bytes.Equal(from, to)
+	if !replace {
+		if _, taken := ctx.LookupWrite(to); taken || same {
+			ctx.Out.Int(0)
+			return false
+		}
+		ref, _ = ctx.DB.Find(from)
+	}
+	if same {
+		return true
+	}
+	ctx.DB.Rename(ref, to)
+	ctx.Touched(from)
+	ctx.TouchedIn(ctx.DBNumber, to)
+	ctx.Event(call.EventGeneric, "rename_from", from)
+	ctx.Event(call.EventGeneric, "rename_to", to)
+	return true
+}
+
+func copyCommand(ctx *call.Context) {
+	number, replace := ctx.DBNumber, false
+	for i := 3; i < len(ctx.Args); i++ {
+		switch {
+		case command.IsWord(ctx.Args[i], "REPLACE"):
+			replace = true
+		case command.IsWord(ctx.Args[i], "DB") && i+1 < len(ctx.Args):
+			i++
+			var ok bool
+			if number, ok = databaseNumber(ctx, ctx.Args[i]); !ok {
+				return
+			}
+		default:
+			ctx.Out.Error(call.ErrSyntax)
+			return
+		}
+	}
+	from, to, other := ctx.Args[1], ctx.Args[2], ctx.State.Databases[number]
+	if number == ctx.DBNumber && bytes.Equal(from, to) {
+		ctx.Out.Error(errSameObject)
+		return
+	}
+	ref, found := ctx.Lookup(from)
+	if !found {
+		ctx.Out.Int(0)
+		return
+	}
+	spendCopy(ctx, ref)
+	if old, taken := ctx.LookupWriteIn(number, to); taken && !replace {
+		ctx.Out.Int(0)
+		return
+	} else if taken {
+		other.Delete(old) // the copy is a new key, which does not inherit the access time
+	}
+	ref, _ = ctx.DB.Find(from)
+	other.PutCopy(to, ctx.DB, ref)
+	ctx.Result.Changes++
+	ctx.TouchedIn(number, to)
+	ctx.EventIn(number, call.EventGeneric, "copy_to", to)
+	ctx.Out.Int(1)
+}
+
+// databaseNumber parses the number of a database, or answers with an error.
+func databaseNumber(ctx *call.Context, arg []byte) (int, bool) {
+	n, ok := ctx.Integer(arg)
+	if !ok {
+		return 0, false
+	}
+	if n < math.MinInt32 || n > math.MaxInt32 {
+		ctx.Out.Error(call.ErrBetween(math.MinInt32, math.MaxInt32))
+		return 0, false
+	}
+	if n < 0 || int(n) >= len(ctx.State.Databases) {
+		ctx.Out.Error(call.ErrDBIndex)
+		return 0, false
+	}
+	if !ctx.Host.HasDatabase(int(n)) {
+		ctx.Out.Error(call.ErrOtherGroup)
+		return 0, false
+	}
+	return int(n), true
+}
+
+func moveCommand(ctx *call.Context) {
+	number, ok := databaseNumber(ctx, ctx.Args[2])
+	if !ok {
+		return
+	}
+	key, other := ctx.Args[1], ctx.State.Databases[number]
+	if number == ctx.DBNumber {
+		ctx.Out.Error(errSameObject)
+		return
+	}
+	ref, found := ctx.LookupWrite(key)
+	if !found {
+		ctx.Out.Int(0)
+		return
+	}
+	if _, taken := ctx.LookupWriteIn(number, key); taken {
+		ctx.Out.Int(0)
+		return
+	}
+	spendCopy(ctx, ref)
+	other.PutCopy(key, ctx.DB, ref)
+	moved, _ := other.Find(key)
+	moved.SetAccess(ref.Access())
+	ctx.DB.Delete(ref)
+	ctx.Touched(key)
+	ctx.TouchedIn(number, key)
+	ctx.Event(call.EventGeneric, "move_from", key)
+	ctx.EventIn(number, call.EventGeneric, "move_to", key)
+	ctx.Out.Int(1)
+}
+
+func objectEncodingCommand(ctx *call.Context) {
+	if ref, found := ctx.Peek(ctx.DB, ctx.Args[2]); found {
+		ctx.Out.Text(ref.Encoding().String())
+	} else {
+		ctx.Out.Null()
+	}
+}
+
+func objectRefcountCommand(ctx *call.Context) {
+	if _, found := ctx.Peek(ctx.DB, ctx.Args[2]); found {
+		ctx.Out.Int(1)
+	} else {
+		ctx.Out.Null()
+	}
+}
+
+func objectFreqCommand(ctx *call.Context) {
+	ref, found := ctx.Peek(ctx.DB, ctx.Args[2])
+	switch {
+	case !found:
+		ctx.Out.Null()
+	case !ctx.Parameters.Eviction.Policy.LFU():
+		ctx.Out.Error(errNotCounted)
+	case ctx.Scripted:
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(int64(ref.Access().Count(ctx.Access.Time, ctx.Parameters.Eviction.LFU)))
+	}
+}
+
+func objectIdletimeCommand(ctx *call.Context) {
+	ref, found := ctx.Peek(ctx.DB, ctx.Args[2])
+	switch {
+	case !found:
+		ctx.Out.Null()
+	case ctx.Parameters.Eviction.Policy.LFU():
+		ctx.Out.Error(errNotTimed)
+	case ctx.Scripted:
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(ref.Access().Idle(ctx.Now+ctx.Elapsed) / 1000)
+	}
+}
+
+// spendCopy counts the work of copying the value at ref.
+func spendCopy(ctx *call.Context, ref keyspace.Ref) {
+	ctx.SpendGrowth(0, int(ctx.DB.Size(ref)))
+	ctx.Spend(int64(ctx.DB.LargeLen(ref)) * call.WorkCopy)
+}

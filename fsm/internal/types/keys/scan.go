@@ -1,0 +1,129 @@
+package keys
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+func scanCommands() []*command.Spec {
+	const r = command.ReadOnly
+	return []*command.Spec{
+		{Name: "scan", Usage: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Group: "generic", Since: "2.8.0",
+			Complexity: "O(1) for a call, O(N) for all N keys", Flags: r,
+			Summary: "Iterate over the keys of a database",
+			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: call.Handler(scanCommand),
+			Hooks:   call.SlotHooks{Slot: cursorSlot, AllKeys: call.InDatabase0},
+			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
+		{Name: "keys", Usage: "pattern", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the database",
+			Summary: "Return all keys that match a pattern", Flags: r, Categories: command.CatDangerous,
+			Tips: []string{"request_policy:all_shards", "nondeterministic_output_order"}, Handler: call.Handler(keysCommand),
+			Hooks: call.SlotHooks{AllKeys: call.InDatabase0}, Differs: "The order is the same on all nodes."},
+		{Name: "randomkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Return a random key", Flags: r, Hooks: call.SlotHooks{AllKeys: call.InDatabase0},
+			Tips: []string{"request_policy:all_shards", "nondeterministic_output"}, Handler: call.Handler(randomkeyCommand)},
+	}
+}
+
+// cursorSlot returns the slot that the cursor of a SCAN points into, or command.NoSlot.
+func cursorSlot(args [][]byte) int {
+	cursor, err := strconv.ParseUint(string(args[1]), 10, 64)
+	if err != nil || cursor>>32 >= command.Slots {
+		return command.NoSlot
+	}
+	return int(cursor >> 32)
+}
+
+func scanCommand(ctx *call.Context) {
+	cursor, ok := call.ParseCursor(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	o, ok := call.ParseScan(ctx, ctx.Args[2:], true)
+	if !ok {
+		return
+	}
+	var keys, due [][]byte
+	typ := string(o.Type)       // converted once, because it may be long
+	scan := ctx.DB.ScanToHidden // the server goes on at the group that owns the next slot
+	if ctx.Scripted {
+		scan = ctx.DB.Scan
+	}
+	next := scan(cursor, o.Count, func(ref keyspace.Ref) {
+		key := ctx.DB.Key(ref)
+		ctx.Spend(call.WorkKey)
+		if ctx.HasExpired(ref) {
+			due = append(due, key)
+			return
+		}
+		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) || o.Type != nil && !strings.EqualFold(typ, ref.Type().String()) {
+			return
+		}
+		keys = append(keys, key)
+	})
+	spendKeys(ctx, keys...)
+	ctx.Out.Array(2)
+	ctx.Out.Bulk(strconv.AppendUint(ctx.Digits[:0], next, 10))
+	bulks(ctx, keys)
+	for _, key := range due {
+		if ref, found := ctx.DB.Find(key); found {
+			ctx.DeleteExpired(ref)
+		}
+	}
+}
+
+// spendKeys counts the bytes of keys before they are returned. The command that added a long key counted them once, but the
+// key may be returned any number of times.
+func spendKeys(ctx *call.Context, keys ...[]byte) {
+	if !ctx.CountsAll() {
+		return
+	}
+	size := 0
+	for _, key := range keys {
+		size += len(key)
+	}
+	ctx.SpendBytes(size)
+}
+
+// bulks answers with an array of strings.
+func bulks(ctx *call.Context, all [][]byte) {
+	ctx.Out.Array(len(all))
+	for _, b := range all {
+		ctx.Out.Bulk(b)
+	}
+}
+
+func keysCommand(ctx *call.Context) {
+	pattern := ctx.Args[1]
+	all := string(pattern) == "*"
+	var keys [][]byte
+	const tables = 1000 // work of looking at every slot
+	ctx.Spend(tables + int64(ctx.DB.Len())*call.WorkKey)
+	ctx.DB.Each(func(ref keyspace.Ref) {
+		key := ctx.DB.Key(ref)
+		if (all || call.Matches(ctx, pattern, key)) && !ctx.HasExpired(ref) {
+			keys = append(keys, key)
+		}
+	})
+	spendKeys(ctx, keys...)
+	bulks(ctx, keys)
+}
+
+func randomkeyCommand(ctx *call.Context) {
+	const tries = 100 // in case most keys have expired
+	for range tries {
+		if ctx.DB.Len() == 0 {
+			break
+		}
+		if ref := ctx.DB.Nth(ctx.Random.IntN(ctx.DB.Len())); !ctx.HasExpired(ref) {
+			key := ctx.DB.Key(ref)
+			spendKeys(ctx, key)
+			ctx.Out.Bulk(key)
+			return
+		}
+	}
+	ctx.Out.Null()
+}

@@ -1,0 +1,383 @@
+package keys
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+func sortCommands() []*command.Spec {
+	const (
+		usage      = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] sorting=[ALPHA]"
+		cost       = "O(N log N) for N elements, O(N) for N returned of a list or sorted set that is not sorted"
+		categories = command.CatDangerous | command.CatList | command.CatSet | command.CatSortedSet | command.CatOnly
+	)
+	return []*command.Spec{
+		{Name: "sort", Usage: usage + " [STORE destination]", Group: "generic", Since: "1.0.0", Complexity: cost,
+			Summary:    "Sort the elements of a list, set or sorted set, and return or store them or the values of keys that belong to them",
+			Categories: categories,
+			Flags:      command.Write | command.DenyOOM, Keys: command.SortKeys(), Handler: call.Handler(sortCommand),
+			Differs: "A sorted set keeps its encoding. Sorting is stable. ALPHA compares bytes, independent of the locale."},
+		{Name: "sort_ro", Usage: usage, Group: "generic", Since: "7.0.0", Complexity: cost,
+			Summary:    "Sort the elements of a list, set or sorted set, and return them or the values of keys that belong to them",
+			Categories: categories,
+			Flags:      command.ReadOnly, Keys: command.SortROKeys(), Handler: call.Handler(sortroCommand),
+			Differs: "The same as for SORT."},
+	}
+}
+
+func sortCommand(ctx *call.Context)   { runSort(ctx, true) }
+func sortroCommand(ctx *call.Context) { runSort(ctx, false) }
+
+// sortOptions are the options of SORT.
+type sortOptions struct {
+	desc, alpha   bool
+	offset, count int64 // of LIMIT; a negative count selects all
+	by            *sortPattern
+	constant      bool // the pattern of BY has no star, so nothing is sorted
+	get           []sortPattern
+	store         []byte // nil for none
+}
+
+// parseSort parses the options, or answers with an error.
+func parseSort(ctx *call.Context, args [][]byte, stores bool) (o sortOptions, ok bool) {
+	o.count = -1
+	for len(args) > 0 {
+		used := 2
+		switch word, more := args[0], len(args)-1; {
+		case command.IsWord(word, "ASC"):
+			o.desc, used = false, 1
+		case command.IsWord(word, "DESC"):
+			o.desc, used = true, 1
+		case command.IsWord(word, "ALPHA"):
+			o.alpha, used = true, 1
+		case command.IsWord(word, "LIMIT") && more >= 2:
+			if o.offset, ok = ctx.Integer(args[1]); !ok {
+				return o, false
+			}
+			if o.count, ok = ctx.Integer(args[2]); !ok {
+				return o, false
+			}
+			used = 3
+		case command.IsWord(word, "STORE") && more >= 1 && stores:
+			o.store = args[1]
+		case command.IsWord(word, "BY") && more >= 1:
+			p := parseSortPattern(args[1])
+			o.by, o.constant = &p, o.constant || !p.star
+		case command.IsWord(word, "GET") && more >= 1:
+			o.get = append(o.get, parseSortPattern(args[1]))
+		default:
+			ctx.Out.Error(call.ErrSyntax)
+			return o, false
+		}
+		args = args[used:]
+	}
+	return o, true
+}
+
+// window returns the range of n elements that LIMIT selects. to is excluded.
+func (o *sortOptions) window(n int) (from, to int) {
+	from = int(min(max(o.offset, 0), int64(n)))
+	if o.count < 0 {
+		return from, n
+	}
+	return from, from + int(min(o.count, int64(n-from)))
+}
+
+// runSort executes SORT and SORT_RO.
+func runSort(ctx *call.Context, stores bool) {
+	o, ok := parseSort(ctx, ctx.Args[2:], stores)
+	if !ok {
+		return
+	}
+	elements, ok := sortable(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	if o.constant && !elements.ordered && (o.store != nil || ctx.Scripted) {
+		o.constant, o.alpha, o.by = false, true, nil // so that the order depends on nothing but the members
+	}
+	from, to := o.window(elements.n)
+	var items []sortItem
+	if o.constant && elements.ordered {
+		items = collect(ctx, elements, from, to-from, o.desc)
+	} else {
+		items = collect(ctx, elements, 0, elements.n, false)
+		if !o.constant && !sortItems(ctx, items, &o) {
+			ctx.Out.Error(errSortScore)
+			return
+		}
+		items = items[from:to]
+	}
+	sorted(ctx, items, &o)
+	if o.store != nil {
+		storeSorted(ctx, o.store)
+		return
+	}
+	ctx.AnswerParts()
+}
+
+// sortable looks up a value whose elements can be sorted. For a key that does not exist it returns an empty one. If the key
+// has another type, it answers with an error.
+func sortable(ctx *call.Context, key []byte) (elements sortSource, ok bool) {
+	ref, found := ctx.Lookup(key)
+	if !found {
+		return sortSource{ordered: true, each: func(int, bool, func(value.Value) bool) {}}, true
+	}
+	switch ref.Type() {
+	case keyspace.TypeList:
+		return listRow(ctx.DB.ListAt(ref, value.ListLimits{})), true
+	case keyspace.TypeSet:
+		return setRow(ctx.DB.SetAt(ref, 0)), true
+	case keyspace.TypeZSet:
+		return zsetRow(ctx.DB.ZSetAt(ref)), true
+	default:
+		ctx.Out.Error(call.ErrWrongType)
+		return sortSource{}, false
+	}
+}
+
+// collect returns n elements, beginning with the one at an index.
+func collect(ctx *call.Context, elements sortSource, from, n int, reverse bool) []sortItem {
+	ctx.Spend(int64(n) * call.WorkVisit) // before there is room for them
+	items := make([]sortItem, 0, n)
+	if n == 0 {
+		return items
+	}
+	elements.each(from, reverse, func(v value.Value) bool {
+		ctx.Visit(v)
+		items = append(items, sortItem{element: v.Bytes(nil)})
+		return len(items) < n
+	})
+	return items
+}
+
+// sortItems sorts items in place. It returns false if a numeric sort finds something that is not a number.
+func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
+	numbers := true
+	size := 0 // bytes that are compared
+	for i := range items {
+		it := &items[i]
+		text, found := it.element, true
+		if o.by != nil {
+			text, found = resolvePattern(ctx, o.by, it.element)
+		}
+		it.by, it.found = text, found
+		size += len(it.by) + len(it.element)
+		if o.alpha || !found {
+			continue
+		}
+		if ctx.CountsAll() {
+			ctx.Spend(int64(len(text) / call.DigitsPerUnit)) // BY may lead from many elements to the same long text
+		}
+		var ok bool
+		it.score, ok = sortScore(text)
+		numbers = numbers && ok
+	}
+	if !numbers {
+		return false
+	}
+	ctx.SpendSorting(len(items), size)
+	compare := compareNumbers
+	switch {
+	case o.alpha && o.by != nil:
+		compare = compareBy
+	case o.alpha:
+		compare = compareElements
+	}
+	slices.SortStableFunc(items, func(a, b sortItem) int {
+		if o.desc {
+			return compare(b, a)
+		}
+		return compare(a, b)
+	})
+	return true
+}
+
+// sorted collects the parts of the answer: the elements, or what the GET patterns lead to from each.
+func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
+	n := len(items) * max(1, len(o.get))
+	ctx.Spend(int64(n) * call.WorkVisit) // before there is room for them
+	ctx.Parts = slices.Grow(ctx.Parts[:0], n)
+	for i := range items {
+		if len(o.get) == 0 {
+			ctx.Parts = append(ctx.Parts, call.Part{Value: value.Text(items[i].element), There: true})
+		}
+		for g := range o.get {
+			text, found := resolvePattern(ctx, &o.get[g], items[i].element)
+			ctx.Parts = append(ctx.Parts, call.Part{Value: value.Text(text), There: found})
+		}
+	}
+}
+
+// storeSorted stores the parts of the answer as a list. A part that does not exist becomes an empty string.
+func storeSorted(ctx *call.Context, key []byte) {
+	n := len(ctx.Parts)
+	size := 0
+	for i := range ctx.Parts {
+		size += ctx.Parts[i].Len()
+	}
+	ctx.Spend(int64(n)*call.WorkFind + int64(size/call.BytesPerUnit))
+	if ctx.CountsAll() {
+		ctx.SpendGrowth(0, size) // a text is stored once for each element that leads to it
+	}
+	ctx.Out.Int(int64(n))
+	if n == 0 {
+		if ref, found := ctx.LookupWrite(key); found {
+			ctx.DB.Delete(ref)
+			ctx.Touched(key)
+			ctx.Event(call.EventGeneric, "del", key)
+		}
+		return
+	}
+	l := value.NewList(ctx.DB.Memory(), ctx.Parameters.Limits.List)
+	for i := range ctx.Parts {
+		l.Push(ctx.Parts[i].Bytes(ctx.Digits[:]), false)
+	}
+	ctx.DB.PutList(key, l, 0)
+	ctx.TouchedN(key, n)
+	ctx.Event(call.EventList, "sortstore", key)
+}
+
+// sortSource is a list, a set or a sorted set as SORT sees it.
+type sortSource struct {
+	n int
+	// ordered is false for a set, whose elements have no order.
+	ordered bool
+	// each visits the elements from an index on until visit returns false. With reverse it counts and visits from the end.
+	each func(from int, reverse bool, visit func(v value.Value) bool)
+}
+
+func listRow(l value.List) sortSource {
+	return sortSource{l.Len(), true, func(from int, reverse bool, visit func(v value.Value) bool) {
+		if reverse {
+			from = l.Len() - 1 - from
+		}
+		l.Each(from, reverse, visit)
+	}}
+}
+
+func zsetRow(z value.ZSet) sortSource {
+	return sortSource{z.Len(), true, func(from int, reverse bool, visit func(v value.Value) bool) {
+		to := z.Len()
+		if reverse {
+			from, to = 0, to-from
+		}
+		z.Range(from, to, reverse, func(member value.Value, _ float64) bool { return visit(member) })
+	}}
+}
+
+func setRow(set value.Set) sortSource {
+	return sortSource{set.Len(), false, func(from int, _ bool, visit func(v value.Value) bool) {
+		set.Each(func(v value.Value) bool {
+			if from > 0 {
+				from--
+				return true
+			}
+			return visit(v)
+		})
+	}}
+}
+
+// sortPattern is the pattern of BY or GET. The element replaces the first star, which gives a key. A part behind "->" is a
+// field of a hash at that key.
+type sortPattern struct {
+	self           bool // "#": the element itself
+	star           bool
+	before, behind []byte
+	field          []byte // nil for none
+}
+
+func parseSortPattern(b []byte) (p sortPattern) {
+	p.self = string(b) == "#"
+	if p.before, p.behind, p.star = bytes.Cut(b, []byte("*")); !p.star {
+		return p
+	}
+	if key, field, ok := bytes.Cut(p.behind, []byte("->")); ok && len(field) > 0 {
+		p.behind, p.field = key, field
+	}
+	return p
+}
+
+// resolvePattern returns the string that a pattern leads to from an element. It is valid until a key changes.
+func resolvePattern(ctx *call.Context, p *sortPattern, element []byte) (text []byte, found bool) {
+	switch {
+	case p.self:
+		return element, true
+	case !p.star:
+		return nil, false
+	}
+	ctx.Spend(call.WorkFind)
+	if ctx.CountsAll() {
+		ctx.SpendBytes(len(p.before) + len(element) + len(p.behind) + len(p.field))
+	}
+	ctx.Scratch = append(append(append(ctx.Scratch[:0], p.before...), element...), p.behind...)
+	ref, found := ctx.Peek(ctx.DB, ctx.Scratch) // peek does not delete expired keys, so the result stays valid
+	ctx.CountLookup(ctx.Scratch, found)
+	switch {
+	case !found:
+		return nil, false
+	case p.field == nil && ref.Type() == keyspace.TypeString:
+		if text = ctx.Text(ref); ref.IsInt() {
+			text = bytes.Clone(text) // the context has a buffer for one integer only
+		}
+		return text, true
+	case p.field != nil && ref.Type() == keyspace.TypeHash:
+		h := ctx.DB.HashAt(ref)
+		if ctx.CountsAll() {
+			ctx.SpendBytes(len(h.Small()))
+		}
+		h.HideExpired(ctx.FieldExpiryTime())
+		v, ok := h.Get(p.field)
+		if !ok {
+			return nil, false
+		}
+		return v.Bytes(nil), true
+	}
+	return nil, false
+}
+
+// sortItem is an element with the value by which it is sorted.
+type sortItem struct {
+	element []byte
+	score   float64 // for a numeric sort; 0 if BY leads to no key
+	by      []byte  // for an alphabetic sort with BY
+	found   bool    // whether BY leads to a key
+}
+
+// sortScore parses a number like C's strtod. Nothing may follow the number. An empty string is 0.
+func sortScore(text []byte) (score float64, ok bool) {
+	if text, _, _ = bytes.Cut(text, []byte{0}); len(text) == 0 {
+		return 0, true
+	}
+	return number.ParseFloat(bytes.TrimLeft(text, " \t\n\v\f\r"))
+}
+
+// compareNumbers is the order of a numeric sort: by score, then by the elements' bytes.
+func compareNumbers(a, b sortItem) int {
+	return cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.element, b.element))
+}
+
+// compareBy is the order of an alphabetic sort with BY. Elements for which BY leads to no key come first.
+func compareBy(a, b sortItem) int {
+	if a.found && b.found {
+		return bytes.Compare(a.by, b.by)
+	}
+	return cmp.Compare(boolInt(a.found), boolInt(b.found))
+}
+
+// compareElements is the order of an alphabetic sort without BY.
+func compareElements(a, b sortItem) int { return bytes.Compare(a.element, b.element) }
+
+func boolInt(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

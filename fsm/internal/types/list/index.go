@@ -1,0 +1,333 @@
+package list
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+func llenCommand(ctx *call.Context) {
+	l, ref, ok := lookupList(ctx, ctx.Args[1])
+	switch {
+	case !ok:
+	case !ref.Found():
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(int64(l.Len()))
+	}
+}
+
+// parseBounds parses the indexes of a range, or answers with an error. Negative ones count from the end. among converts them to a
+// range in a list of n elements.
+func parseBounds(ctx *call.Context, start, stop []byte) (among func(n int) (from, count int), ok bool) {
+	a, ok := ctx.Integer(start)
+	if !ok {
+		return nil, false
+	}
+	b, ok := ctx.Integer(stop)
+	if !ok {
+		return nil, false
+	}
+	return func(n int) (from, count int) {
+		if a < 0 {
+			a = max(a+int64(n), 0)
+		}
+		if b < 0 {
+			b += int64(n)
+		}
+		if b = min(b, int64(n-1)); a > b {
+			return 0, 0
+		}
+		return int(a), int(b - a + 1)
+	}, true
+}
+
+func lrangeCommand(ctx *call.Context) {
+	among, ok := parseBounds(ctx, ctx.Args[2], ctx.Args[3])
+	if !ok {
+		return
+	}
+	l, ref, ok := lookupList(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Array(0)
+		return
+	}
+	from, count := among(l.Len())
+	ctx.SpendElements(ref, count, l.Len(), call.WorkVisit)
+	ctx.Out.Array(count)
+	if count == 0 {
+		return
+	}
+	l.Each(from, false, func(v value.Value) bool {
+		ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
+		count--
+		return count > 0
+	})
+}
+
+// parseIndex parses the index of an element in a list of n, or answers with an error. It returns -1 if there is no such element.
+func parseIndex(ctx *call.Context, arg []byte, n int) (int, bool) {
+	i, ok := ctx.Integer(arg)
+	if i < 0 {
+		i += int64(n)
+	}
+	if i < 0 || i >= int64(n) {
+		i = -1
+	}
+	return int(i), ok
+}
+
+func lindexCommand(ctx *call.Context) {
+	l, ref, ok := lookupList(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Null()
+		return
+	}
+	i, ok := parseIndex(ctx, ctx.Args[2], l.Len())
+	if !ok {
+		return
+	}
+	ctx.SpendBytes(l.BytesAround(i))
+	if v, found := l.At(i); found {
+		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
+	} else {
+		ctx.Out.Null()
+	}
+}
+
+func lsetCommand(ctx *call.Context) {
+	key := ctx.Args[1]
+	l, ref, ok := lookupList(ctx, key)
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Error(call.ErrNoSuchKey)
+		return
+	}
+	i, ok := parseIndex(ctx, ctx.Args[2], l.Len())
+	switch {
+	case !ok:
+	case i < 0:
+		ctx.Out.Error(errIndex)
+	default:
+		ctx.SpendBytes(2 * l.BytesAround(i))
+		l.Set(i, ctx.Args[3])
+		ctx.DB.PutList(key, l, ref.Deadline())
+		ctx.Touched(key)
+		ctx.Event(call.EventList, "lset", key)
+		ctx.Out.Status("OK")
+	}
+}
+
+func linsertCommand(ctx *call.Context) {
+	after := command.IsWord(ctx.Args[2], "AFTER")
+	if !after && !command.IsWord(ctx.Args[2], "BEFORE") {
+		ctx.Out.Error(call.ErrSyntax)
+		return
+	}
+	key := ctx.Args[1]
+	l, ref, ok := lookupList(ctx, key)
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Int(0)
+		return
+	}
+	i := findElement(ctx, &l, ctx.Args[3])
+	if i < 0 {
+		ctx.Out.Int(-1)
+		return
+	}
+	ctx.SpendBytes(2 * l.BytesAround(i))
+	l.Insert(i, after, ctx.Args[4])
+	ctx.DB.PutList(key, l, ref.Deadline())
+	ctx.Touched(key)
+	ctx.Event(call.EventList, "linsert", key)
+	ctx.Out.Int(int64(l.Len()))
+}
+
+// findElement returns the index of the first element of a list that equals v, or -1.
+func findElement(ctx *call.Context, l *value.List, v []byte) int {
+	if found := (positions{rank: 1, count: 1}).find(&ctx.Meter, l, v); len(found) > 0 {
+		return found[0]
+	}
+	return -1
+}
+
+func lremCommand(ctx *call.Context) {
+	count, ok := ctx.Integer(ctx.Args[2])
+	if !ok {
+		return
+	}
+	key := ctx.Args[1]
+	l, ref, ok := lookupList(ctx, key)
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Int(0)
+		return
+	}
+	backwards := count < 0
+	if backwards {
+		count = -count
+	}
+	if count <= 0 { // 0 is all; so is the least integer, whose negation overflows
+		count = math.MaxInt
+	}
+	spendRemoval(ctx, &l, ctx.Args[3], int(count), backwards)
+	removed := l.Remove(ctx.Args[3], int(count), backwards)
+	if removed > 0 {
+		ctx.DB.PutList(key, l, ref.Deadline())
+		ctx.TouchedN(key, removed)
+		ctx.Event(call.EventList, "lrem", key)
+		ctx.Emptied(key, l.Len())
+	}
+	ctx.Out.Int(int64(removed))
+}
+
+// spendRemoval counts the work of removing up to count elements that equal v from a list.
+func spendRemoval(ctx *call.Context, l *value.List, v []byte, count int, backwards bool) {
+	same := value.Matcher(v)
+	at := 0
+	if backwards {
+		at = l.Len() - 1
+	}
+	l.Each(at, backwards, func(e value.Value) bool {
+		ctx.Visit(e)
+		if same(e) {
+			ctx.Spend(call.WorkFind)
+			count--
+		}
+		return count > 0
+	})
+}
+
+func ltrimCommand(ctx *call.Context) {
+	among, ok := parseBounds(ctx, ctx.Args[2], ctx.Args[3])
+	if !ok {
+		return
+	}
+	key := ctx.Args[1]
+	l, ref, ok := lookupList(ctx, key)
+	if !ok {
+		return
+	}
+	if ref.Found() {
+		before := l.Len()
+		from, count := among(before)
+		ctx.SpendBytes(2 * (l.BytesAround(from) + l.BytesAround(from+count)))
+		ctx.Spend(int64(before - count))
+		if rest := before - from - count; rest > 0 {
+			l.Delete(from+count, rest)
+		}
+		if from > 0 {
+			l.Delete(0, from)
+		}
+		if count < before {
+			ctx.DB.PutList(key, l, ref.Deadline())
+		}
+		ctx.TouchedN(key, before-count)
+		ctx.Event(call.EventList, "ltrim", key)
+		ctx.Emptied(key, count)
+	}
+	ctx.Out.Status("OK")
+}
+
+// positions are the options of LPOS.
+type positions struct {
+	rank   int64 // of the first match to return, from the end if it is negative
+	count  int   // matches to return; 0 for all, -1 for one without an array around it
+	length int   // elements to compare; 0 for all
+}
+
+func parsePositions(ctx *call.Context, args [][]byte) (p positions, ok bool) {
+	p = positions{rank: 1, count: -1}
+	for i := 0; i < len(args); i += 2 {
+		if i+1 == len(args) {
+			ctx.Out.Error(call.ErrSyntax)
+			return p, false
+		}
+		switch v := args[i+1]; {
+		case command.IsWord(args[i], "RANK"):
+			if p.rank, ok = ctx.Integer(v); ok && p.rank == 0 {
+				ctx.Out.Error(errRank)
+				return p, false
+			}
+		case command.IsWord(args[i], "COUNT"):
+			p.count, ok = ctx.AtLeast(0, v, errCountNegative)
+		case command.IsWord(args[i], "MAXLEN"):
+			p.length, ok = ctx.AtLeast(0, v, errMaxLen)
+		default:
+			ctx.Out.Error(call.ErrSyntax)
+			return p, false
+		}
+		if !ok {
+			return p, false
+		}
+	}
+	return p, true
+}
+
+func lposCommand(ctx *call.Context) {
+	p, ok := parsePositions(ctx, ctx.Args[3:])
+	if !ok {
+		return
+	}
+	l, ref, ok := lookupList(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	var found []int
+	if ref.Found() {
+		found = p.find(&ctx.Meter, &l, ctx.Args[2])
+	}
+	switch {
+	case p.count >= 0:
+		ctx.Out.Array(len(found))
+		for _, i := range found {
+			ctx.Out.Int(int64(i))
+		}
+	case len(found) == 0:
+		ctx.Out.Null()
+	default:
+		ctx.Out.Int(int64(found[0]))
+	}
+}
+
+// find returns the indexes of the elements that equal v, as the options select them.
+func (p positions) find(m *call.Meter, l *value.List, v []byte) (found []int) {
+	skip, at, step := p.rank-1, 0, 1
+	if p.rank < 0 {
+		skip, at, step = -(p.rank + 1), l.Len()-1, -1
+	}
+	if p.rank == math.MinInt64 {
+		skip = 0 // the negation of the least integer overflows; Redis returns the last match
+	}
+	wanted := max(p.count, -p.count)
+	looked := 0
+	same := value.Matcher(v)
+	l.Each(at, step < 0, func(e value.Value) bool {
+		m.Visit(e)
+		if same(e) {
+			if skip == 0 {
+				found = append(found, at)
+			}
+			skip = max(skip-1, 0)
+		}
+		at += step
+		looked++
+		return (wanted == 0 || len(found) < wanted) && (p.length == 0 || looked < p.length)
+	})
+	return found
+}

@@ -1,0 +1,268 @@
+package set
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+func setAlgebraCommands() []*command.Spec {
+	const (
+		w = command.Write | command.DenyOOM
+		r = command.ReadOnly
+	)
+	all := command.AllKeys(command.RO | command.Access)
+	rest := command.KeyRange(2, -1, 1, command.RO|command.Access)
+	store := command.Keys(command.OneKey(command.OW|command.Update), rest)
+	order := []string{"nondeterministic_output_order"}
+	const product, sum = "O(N*M) for N members of the smallest of M sets", "O(N) for N members of all sets"
+	return []*command.Spec{
+		{Name: "sinter", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: product, Tips: order,
+			Summary: "Return the intersection of sets", Flags: r, Keys: all, Handler: call.Handler(sinterCommand)},
+		{Name: "sinterstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: product,
+			Summary: "Store the intersection of sets", Flags: w,
+			Keys: command.Keys(command.OneKey(command.RW|command.Update), rest), Handler: call.Handler(sinterstoreCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "sintercard", Usage: "numkeys key [key ...] [LIMIT limit]", Group: "set", Since: "7.0.0", Complexity: product,
+			Summary: "Return the size of the intersection of sets, up to a limit", Flags: r,
+			Keys: command.KeyNum(1, command.RO|command.Access), Handler: call.Handler(sintercardCommand)},
+		{Name: "sunion", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum, Tips: order,
+			Summary: "Return the union of sets", Flags: r, Keys: all, Handler: call.Handler(sunionCommand)},
+		{Name: "sunionstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum,
+			Summary: "Store the union of sets", Flags: w, Keys: store, Handler: call.Handler(sunionstoreCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "sdiff", Usage: "key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum, Tips: order,
+			Summary: "Return the members of a set that are in none of the others", Flags: r, Keys: all,
+			Handler: call.Handler(sdiffCommand)},
+		{Name: "sdiffstore", Usage: "destination key [key ...]", Group: "set", Since: "1.0.0", Complexity: sum,
+			Summary: "Store the members of a set that are in none of the others", Flags: w, Keys: store,
+			Handler:   call.Handler(sdiffstoreCommand),
+			Replicate: call.Replicator(call.AsIs)},
+	}
+}
+
+// operation calls visit with the members of the intersection, the union or the difference of sets, until visit returns
+// false, and counts the work. Sets that do not exist are nil. A member may be visited more than once.
+type operation func(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool)
+
+// lookupOperands looks up the sets at keys, nil for a key that does not exist. If a key has another type, it answers with an
+// error.
+func lookupOperands(ctx *call.Context, keys [][]byte) (sets []*value.Set, ok bool) {
+	for _, key := range keys {
+		s, ref, ok := sourceSet(ctx, key)
+		switch {
+		case !ok:
+			return nil, false
+		case ref.Found():
+			sets = append(sets, &s)
+		default:
+			sets = append(sets, nil)
+		}
+	}
+	return sets, true
+}
+
+// intersect is the operation that visits the members which are in all sets.
+func intersect(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool) {
+	if slices.Contains(sets, nil) {
+		return
+	}
+	slices.SortStableFunc(sets, func(a, b *value.Set) int { return a.Len() - b.Len() })
+	sets[0].Each(func(v value.Value) bool {
+		find := ctx.WorkFinding(ctx.Visit(v))
+		for _, s := range sets[1:] {
+			ctx.Spend(find)
+			if !s.Has(v) {
+				return true
+			}
+		}
+		return visit(v)
+	})
+}
+
+// unite is the operation that visits the members of all sets.
+func unite(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool) {
+	going := true
+	for _, s := range sets {
+		if s != nil && going {
+			s.Each(func(v value.Value) bool {
+				ctx.Visit(v)
+				going = visit(v)
+				return going
+			})
+		}
+	}
+}
+
+// subtract is the operation that visits the members of the first set which are in no other. It looks up the members of the
+// first set in the others, or those of the others in the first, whichever is less work.
+func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool) {
+	first := sets[0]
+	if first == nil {
+		return
+	}
+	others := slices.DeleteFunc(slices.Clone(sets[1:]), func(s *value.Set) bool { return s == nil })
+	slices.SortStableFunc(others, func(a, b *value.Set) int { return b.Len() - a.Len() })
+	members := first.Len()
+	for _, s := range others {
+		members += s.Len()
+	}
+	if first.Len()*(len(others)+1)/2 > members {
+		subtractEach(ctx, first, others, visit)
+		return
+	}
+	first.Each(func(v value.Value) bool {
+		find := ctx.WorkFinding(ctx.Visit(v))
+		for _, s := range others {
+			ctx.Spend(find)
+			if s.Has(v) {
+				return true
+			}
+		}
+		return visit(v)
+	})
+}
+
+// subtractEach is subtract by looking up the members of the other sets in the first one.
+func subtractEach(ctx *call.Context, first *value.Set, others []*value.Set, visit func(v value.Value) bool) {
+	gone := map[string]bool{}
+	unite(ctx, others, func(v value.Value) bool {
+		ctx.Spend(ctx.WorkFinding(v.Len()))
+		if first.Has(v) {
+			gone[v.String()] = true
+		}
+		return len(gone) < first.Len()
+	})
+	first.Each(func(v value.Value) bool {
+		ctx.Spend(ctx.WorkFinding(ctx.Visit(v)))
+		var digits [20]byte
+		return gone[string(v.Bytes(digits[:]))] || visit(v)
+	})
+}
+
+func sinterCommand(ctx *call.Context) { showResult(ctx, intersect, false) }
+func sunionCommand(ctx *call.Context) { showResult(ctx, unite, true) }
+func sdiffCommand(ctx *call.Context)  { showResult(ctx, subtract, false) }
+
+// showResult answers with the result of an operation on the command's sets. repeats says that the operation may visit a
+// member more than once.
+func showResult(ctx *call.Context, do operation, repeats bool) {
+	sets, ok := lookupOperands(ctx, ctx.Args[1:])
+	if !ok {
+		return
+	}
+	repeats = repeats && len(sets) > 1
+	var members []value.Value
+	seen := map[string]bool{}
+	do(ctx, sets, func(v value.Value) bool {
+		ctx.Spend(call.WorkFind)
+		if repeats {
+			b := v.Bytes(ctx.Digits[:])
+			if seen[string(b)] {
+				return true
+			}
+			seen[string(b)] = true
+		}
+		members = append(members, v)
+		return true
+	})
+	sortIntegers(ctx, members)
+	ctx.Out.Set(len(members))
+	for _, v := range members {
+		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
+	}
+}
+
+// sortIntegers sorts members numerically if they would fit into an intset, which keeps them in that order.
+func sortIntegers(ctx *call.Context, members []value.Value) {
+	if len(members) > ctx.Parameters.Limits.Intset {
+		return
+	}
+	for i, v := range members {
+		n, ok := number.ParseInt(v.Bytes(ctx.Digits[:]))
+		if !ok {
+			return
+		}
+		members[i] = value.Number(n)
+	}
+	slices.SortFunc(members, func(a, b value.Value) int {
+		x, _ := a.Int()
+		y, _ := b.Int()
+		return cmp.Compare(x, y)
+	})
+}
+
+func sinterstoreCommand(ctx *call.Context) { storeResult(ctx, intersect, "sinterstore") }
+func sunionstoreCommand(ctx *call.Context) { storeResult(ctx, unite, "sunionstore") }
+func sdiffstoreCommand(ctx *call.Context)  { storeResult(ctx, subtract, "sdiffstore") }
+
+// storeResult stores the result of an operation on the command's sets at the destination key.
+func storeResult(ctx *call.Context, do operation, event string) {
+	sets, ok := lookupOperands(ctx, ctx.Args[2:])
+	if !ok {
+		return
+	}
+	result := value.NewSet(ctx.DB.Memory(), ctx.Parameters.Limits.Intset)
+	defer func() { dropUnfinished(ctx, result.Large()) }()
+	do(ctx, sets, func(v value.Value) bool {
+		if result.Add(v) {
+			ctx.Spend(call.WorkStore)
+		} else {
+			ctx.Spend(call.WorkFind)
+		}
+		return true
+	})
+	key := ctx.Args[1]
+	_, found := ctx.LookupWrite(key)
+	ctx.DB.PutSet(key, result, 0)
+	if n := result.Len(); n > 0 {
+		ctx.Touched(key)
+		ctx.Event(call.EventSet, event, key)
+	} else if found {
+		ctx.Touched(key)
+		ctx.Event(call.EventGeneric, "del", key)
+	}
+	ctx.Out.Int(int64(result.Len()))
+}
+
+func sintercardCommand(ctx *call.Context) {
+	n, ok := ctx.AtLeast(1, ctx.Args[1], call.ErrNumKeys)
+	if !ok {
+		return
+	}
+	if n > len(ctx.Args)-2 {
+		ctx.Out.Error(call.ErrTooManyKeys)
+		return
+	}
+	limit := 0
+	for options := ctx.Args[n+2:]; len(options) > 0; options = options[2:] {
+		if len(options) < 2 || !command.IsWord(options[0], "LIMIT") {
+			ctx.Out.Error(call.ErrSyntax)
+			return
+		}
+		if limit, ok = ctx.AtLeast(0, options[1], call.ErrLimit); !ok {
+			return
+		}
+	}
+	sets, ok := lookupOperands(ctx, ctx.Args[2:n+2])
+	if !ok {
+		return
+	}
+	count := 0
+	intersect(ctx, sets, func(value.Value) bool {
+		count++
+		return count != limit
+	})
+	ctx.Out.Int(int64(count))
+}
+
+// dropUnfinished frees a value that a command was building when Spend stopped the command. It must be deferred.
+func dropUnfinished(ctx *call.Context, l value.Large) {
+	if ctx.Stopped != call.NotStopped && l != nil {
+		ctx.DB.FreeLater(l)
+	}
+}

@@ -1,0 +1,168 @@
+package set
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/random"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+func spopCommand(ctx *call.Context) {
+	switch len(ctx.Args) {
+	case 2:
+		popMember(ctx)
+	case 3:
+		popMembers(ctx)
+	default:
+		ctx.Out.Error(call.ErrSyntax)
+	}
+}
+
+func popMember(ctx *call.Context) {
+	key := ctx.Args[1]
+	s, ref, ok := lookupSet(ctx, key)
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Null()
+		return
+	}
+	ctx.Spend(call.WorkNth(s.Len()))
+	v := s.Nth(ctx.Random.IntN(s.Len()))
+	ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
+	sendRemoved(ctx, key, v)
+	s.Remove(v)
+	popped(ctx, key, s, ref, 1)
+}
+
+// popped stores a set from which n members were popped, and publishes the events.
+func popped(ctx *call.Context, key []byte, s value.Set, ref keyspace.Ref, n int) {
+	ctx.DB.PutSet(key, s, ref.Deadline())
+	ctx.TouchedN(key, n)
+	ctx.Event(call.EventSet, "spop", key)
+	ctx.Emptied(key, s.Len())
+}
+
+// spopRebuildRatio is how many times as many members SPOP must remove as it leaves, so that it copies the remaining
+// members to a new set.
+const spopRebuildRatio = 5
+
+// popMembers is SPOP with a count.
+func popMembers(ctx *call.Context) {
+	count, ok := ctx.AtLeast(0, ctx.Args[2], call.ErrNotPositive)
+	if !ok {
+		return
+	}
+	key := ctx.Args[1]
+	s, ref, ok := lookupSet(ctx, key)
+	if !ok {
+		return
+	}
+	if !ref.Found() || count == 0 {
+		ctx.Out.Set(0)
+		return
+	}
+	n := min(count, s.Len())
+	call.SpendSample(ctx, s.Len(), n)
+	ctx.SpendElements(ref, n, s.Len(), call.WorkStore)
+	if s.Large() != nil && (s.Len()-n)*spopRebuildRatio <= n {
+		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // renewSet
+	}
+	picked := random.Sample(&ctx.Random, s.Len(), n, s.Nth, s.Each)
+	ctx.Out.Set(n)
+	for i, v := range picked {
+		ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
+		picked[i] = value.Text(v.AppendValue(nil)) // a removal may overwrite the bytes of another member
+	}
+	for _, v := range picked {
+		s.Remove(v)
+	}
+	sendRemoved(ctx, key, picked...)
+	at := ref.Deadline()
+	popped(ctx, key, s, ref, n)
+	if s.Large() != nil && s.Len() > 0 && s.Len()*spopRebuildRatio <= n {
+		renewSet(ctx, key, at)
+	}
+}
+
+// renewSet replaces a large set by a new one with the same members, which may be an intset.
+func renewSet(ctx *call.Context, key []byte, deadline int64) {
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
+	s, _, _ := setAt(ctx, ref, found, ok)
+	anew := value.NewSet(ctx.DB.Memory(), ctx.Parameters.Limits.Intset)
+	s.Each(func(v value.Value) bool {
+		anew.Add(v)
+		return true
+	})
+	ctx.DB.PutSet(key, anew, deadline)
+}
+
+func srandmemberCommand(ctx *call.Context) {
+	switch len(ctx.Args) {
+	case 2:
+		s, ref, ok := lookupSet(ctx, ctx.Args[1])
+		switch {
+		case !ok:
+		case !ref.Found():
+			ctx.Out.Null()
+		default:
+			ctx.Spend(call.WorkNth(s.Len()))
+			ctx.Out.Bulk(ctx.Long(s.Nth(ctx.Random.IntN(s.Len())).Bytes(ctx.Digits[:])))
+		}
+	case 3:
+		randomMembers(ctx)
+	default:
+		ctx.Out.Error(call.ErrSyntax)
+	}
+}
+
+// randomMembers is SRANDMEMBER with a count.
+func randomMembers(ctx *call.Context) {
+	count, ok := ctx.Integer(ctx.Args[2])
+	if !ok {
+		return
+	}
+	if count == math.MinInt64 {
+		ctx.Out.Error(call.ErrBetween(-math.MaxInt64, math.MaxInt64))
+		return
+	}
+	if count < -call.MostDrawn {
+		ctx.Out.Error(call.ErrOutOfRange)
+		return
+	}
+	s, ref, ok := lookupSet(ctx, ctx.Args[1])
+	switch {
+	case !ok:
+	case !ref.Found() || count == 0:
+		ctx.Out.Array(0)
+	case count < 0:
+		ctx.SpendElements(ref, int(-count), s.Len(), call.WorkNth(s.Len()))
+		ctx.Out.Array(int(-count))
+		for range -count {
+			ctx.Out.Bulk(ctx.Long(s.Nth(ctx.Random.IntN(s.Len())).Bytes(ctx.Digits[:])))
+		}
+	default:
+		n := int(min(count, int64(s.Len())))
+		call.SpendSample(ctx, s.Len(), n)
+		ctx.SpendElements(ref, n, s.Len(), call.WorkVisit)
+		picked := random.Sample(&ctx.Random, s.Len(), n, s.Nth, s.Each)
+		ctx.Out.Array(len(picked))
+		for _, v := range picked {
+			ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
+		}
+	}
+}
+
+// sendRemoved sends SREM for members of the set at key.
+func sendRemoved(ctx *call.Context, key []byte, members ...value.Value) {
+	if s := &ctx.State.Replication; s.Open() {
+		s.Begin(ctx.DBNumber, "SREM", 1+len(members))
+		s.Argument(key)
+		for _, v := range members {
+			s.Argument(v.Bytes(ctx.Digits[:]))
+		}
+	}
+}

@@ -1,0 +1,217 @@
+package set
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+func setCommands() []*command.Spec {
+	const (
+		w = command.Write
+		r = command.ReadOnly
+		f = command.Fast
+	)
+	read := command.OneKey(command.RO | command.Access)
+	look := command.OneKey(command.RO)
+	order, chance := []string{"nondeterministic_output_order"}, []string{"nondeterministic_output"}
+	const each = "O(N) for N members named or returned"
+	return []*command.Spec{
+		{Name: "sadd", Usage: "key member [member ...]", Group: "set", Since: "1.0.0", Complexity: each,
+			Summary: "Add members to a set, and return the number of new ones", Flags: w | command.DenyOOM | f,
+			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(saddCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "srem", Usage: "key member [member ...]", Group: "set", Since: "1.0.0", Complexity: each,
+			Summary: "Remove members from a set", Flags: w | f,
+			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(sremCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "smove", Usage: "source destination member", Group: "set", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Move a member from one set to another", Flags: w | f,
+			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.RW|command.Insert)),
+			Handler: call.Handler(smoveCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "spop", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: each, Tips: chance,
+			Summary: "Remove and return random members", Flags: w | f,
+			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: call.Handler(spopCommand),
+			Replicate: call.Replicator(call.ByHandler)},
+		{Name: "srandmember", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: each, Tips: chance,
+			Summary: "Return random members", Flags: r, Keys: read, Handler: call.Handler(srandmemberCommand),
+			Differs: "A count below -16777216 is out of range, so that the reply cannot take any amount of memory."},
+		{Name: "scard", Usage: "key", Group: "set", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Return the number of members", Flags: r | f, Keys: look, Handler: call.Handler(scardCommand)},
+		{Name: "sismember", Usage: "key member", Group: "set", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Check whether a set has a member", Flags: r | f, Keys: look, Handler: call.Handler(sismemberCommand)},
+		{Name: "smismember", Usage: "key member [member ...]", Group: "set", Since: "6.2.0", Complexity: each,
+			Summary: "Check which of several members a set has", Flags: r | f, Keys: read, Handler: call.Handler(smismemberCommand)},
+		{Name: "smembers", Usage: "key", Group: "set", Since: "1.0.0", Complexity: each, Tips: order,
+			Summary: "Return all members", Flags: r, Keys: read, Handler: call.Handler(smembersCommand)},
+		{Name: "sscan", Usage: "key cursor [MATCH pattern] [COUNT count]", Group: "set", Since: "2.8.0",
+			Complexity: "O(1) for a call, O(N) for all N members", Flags: r, Keys: read, Tips: chance,
+			Summary: "Iterate over the members of a set",
+			Handler: call.Handler(sscanCommand),
+			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
+	}
+}
+
+func saddCommand(ctx *call.Context) {
+	key := ctx.Args[1]
+	s, ref, ok := lookupSet(ctx, key)
+	if !ok {
+		return
+	}
+	added := 0
+	for _, member := range ctx.Args[2:] {
+		if s.Add(value.Text(member)) {
+			added++
+		}
+	}
+	if added > 0 {
+		ctx.DB.PutSet(key, s, ref.Deadline())
+		ctx.TouchedN(key, added)
+		ctx.Event(call.EventSet, "sadd", key)
+	}
+	ctx.Out.Int(int64(added))
+}
+
+func sremCommand(ctx *call.Context) {
+	key := ctx.Args[1]
+	s, ref, ok := lookupSet(ctx, key)
+	if !ok {
+		return
+	}
+	removed := 0
+	if ref.Found() {
+		for _, member := range ctx.Args[2:] {
+			if s.Remove(value.Text(member)) {
+				removed++
+			}
+		}
+	}
+	if removed > 0 {
+		ctx.DB.PutSet(key, s, ref.Deadline())
+		ctx.TouchedN(key, removed)
+		ctx.Event(call.EventSet, "srem", key)
+		ctx.Emptied(key, s.Len())
+	}
+	ctx.Out.Int(int64(removed))
+}
+
+func smoveCommand(ctx *call.Context) {
+	from, to, member := ctx.Args[1], ctx.Args[2], value.Text(ctx.Args[3])
+	source, ref, ok := lookupSet(ctx, from)
+	if !ok {
+		return
+	}
+	if !ref.Found() {
+		ctx.Out.Int(0)
+		return
+	}
+	_, into, ok := lookupSet(ctx, to)
+	switch {
+	case !ok:
+		return
+	case !source.Has(member):
+		ctx.Out.Int(0)
+		return
+	case into.Found() && into.Same(ref):
+		ctx.Out.Int(1)
+		return
+	}
+	source.Remove(member)
+	ctx.DB.PutSet(from, source, ref.Deadline())
+	ctx.Touched(from)
+	ctx.Event(call.EventSet, "srem", from)
+	ctx.Emptied(from, source.Len())
+	ref, found, ok := ctx.LookupTyped(to, keyspace.TypeSet)
+	if target, into, _ := setAt(ctx, ref, found, ok); target.Add(member) {
+		ctx.DB.PutSet(to, target, into.Deadline())
+		ctx.Touched(to)
+		ctx.Event(call.EventSet, "sadd", to)
+	}
+	ctx.Out.Int(1)
+}
+
+func scardCommand(ctx *call.Context) {
+	s, ref, ok := lookupSet(ctx, ctx.Args[1])
+	switch {
+	case !ok:
+	case !ref.Found():
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(int64(s.Len()))
+	}
+}
+
+func sismemberCommand(ctx *call.Context)  { areMembers(ctx, func(int) {}) }
+func smismemberCommand(ctx *call.Context) { areMembers(ctx, ctx.Out.Array) }
+
+// areMembers answers for each member whether it is in the set. It calls announce with their number first.
+func areMembers(ctx *call.Context, announce func(n int)) {
+	s, ref, ok := lookupSet(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	announce(len(ctx.Args) - 2)
+	for _, member := range ctx.Args[2:] {
+		if ref.Found() && s.Has(value.Text(member)) {
+			ctx.Out.Int(1)
+		} else {
+			ctx.Out.Int(0)
+		}
+	}
+}
+
+func smembersCommand(ctx *call.Context) {
+	s, ref, ok := lookupSet(ctx, ctx.Args[1])
+	switch {
+	case !ok:
+	case !ref.Found():
+		ctx.Out.Set(0)
+	default:
+		ctx.SpendElements(ref, s.Len(), s.Len(), call.WorkVisit)
+		ctx.Out.Set(s.Len())
+		showSet(ctx, &s)
+	}
+}
+
+// showSet answers with the members of a set. The caller has begun the answer.
+func showSet(ctx *call.Context, s *value.Set) {
+	s.Each(func(v value.Value) bool {
+		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
+		return true
+	})
+}
+
+func sscanCommand(ctx *call.Context) {
+	call.ScanValue(ctx, func(key []byte) (call.Scanner, bool, bool) {
+		s, ref, ok := lookupSet(ctx, key)
+		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
+			return s.Scan(cursor, count, func(member value.Value) { show(member) })
+		}, ref.Found(), ok
+	})
+}
+
+// lookupSet looks up a set, for reading or writing as the command does. For a key that does not exist it returns a new set to a
+// command that writes. If the key has another type, lookupSet answers with an error and ok is false.
+func lookupSet(ctx *call.Context, key []byte) (s value.Set, ref keyspace.Ref, ok bool) {
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
+	s, ref, ok = setAt(ctx, ref, found, ok)
+	ctx.SpendLookups(s.Small())
+	return s, ref, ok
+}
+
+// sourceSet is like lookupSet, for a key that the command only reads.
+func sourceSet(ctx *call.Context, key []byte) (s value.Set, ref keyspace.Ref, ok bool) {
+	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeSet)
+	return setAt(ctx, ref, found, ok)
+}
+
+func setAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (value.Set, keyspace.Ref, bool) {
+	var s value.Set
+	switch limit := ctx.Parameters.Limits.Intset; {
+	case !ok:
+	case found:
+		s = ctx.DB.SetAt(ref, limit)
+	case ctx.Writing:
+		s = value.NewSet(ctx.DB.Memory(), limit)
+	}
+	return s, ref, ok
+}

@@ -1,0 +1,266 @@
+package streams
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/fsm/value/stream"
+)
+
+func streamClaimCommands() []*command.Spec {
+	const flags = command.Write | command.Fast
+	tips := []string{"nondeterministic_output"}
+	return []*command.Spec{
+		{Name: "xclaim", Group: "stream", Since: "5.0.0", Complexity: "O(log(N)) for each id, N being pending",
+			Usage: "key group consumer min-idle-time:string id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] " +
+				"[FORCE] [JUSTID] [LASTID id]",
+			Summary: "Change the owner of pending entries", Flags: flags, Tips: tips,
+			Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(xclaimCommand),
+			Replicate: call.Replicator(call.ByHandler)},
+		{Name: "xautoclaim", Usage: "key group consumer min-idle-time:string start:string [COUNT count] [JUSTID]", Group: "stream",
+			Since: "6.2.0", Complexity: "O(log(N)) for each entry looked at of N that are pending",
+			Summary: "Change the owner of entries that have been pending for some time", Flags: flags, Tips: tips,
+			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(xautoclaimCommand),
+			Replicate: call.Replicator(call.ByHandler),
+			Differs:   "A large count needs no memory. Redis allocates memory for it, and can reply `ERR Insufficient memory, …`."},
+	}
+}
+
+// claim is the state of an XCLAIM or XAUTOCLAIM.
+type claim struct {
+	key    []byte
+	stream *stream.Stream
+	group  *stream.Group
+	name   []byte           // of the consumer
+	member *stream.Consumer // nil before the first entry is claimed
+	idle   int64            // ms since the last delivery, at least
+
+	delivered int64 // the new time of delivery
+	retries   int64 // the new number of deliveries; -1 adds one
+	force     bool  // claim entries that are not pending, too
+	justID    bool  // answer with ids only, and do not count a delivery
+
+	claimed []stream.Entry
+}
+
+// beginClaim looks up the group of the command's first arguments, or answers with an error.
+func beginClaim(ctx *call.Context, c *claim) bool {
+	c.key, c.name = ctx.Args[1], ctx.Args[3]
+	s, ok := sourceStream(ctx, c.key)
+	if !ok {
+		return false
+	}
+	if s == nil || s.Group(ctx.Args[2]) == nil {
+		ctx.Out.Error(errNoGroup(c.key, ctx.Args[2]))
+		return false
+	}
+	c.stream = writableStream(ctx, c.key, s)
+	c.group = c.stream.WritableGroup(ctx.DB.Memory(), ctx.Args[2])
+	return true
+}
+
+// claimOne claims an entry. If the stream does not have the entry any more, gone is true and the entry is not pending any
+// more.
+func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
+	p, pending := c.group.PendingEntry(id)
+	e, there := c.stream.Entry(id)
+	switch {
+	case !there && pending:
+		c.group.Ack(ctx.DB.Memory(), id)
+		ctx.Send("XACK", c.key, ctx.Args[2], stream.AppendID(ctx.Digits[:0], id))
+		countChange(ctx)
+		return true
+	case !there || !pending && !c.force:
+		return false
+	case !pending:
+		p = stream.Pending{ID: id, DeliveryCount: 1}
+	case !mayClaim(ctx, c, &p):
+		return false
+	}
+	if c.member == nil {
+		_, c.member = groupConsumer(ctx, c.key, c.stream, ctx.Args[2], c.name)
+	}
+	p.DeliveryTime = c.delivered
+	switch {
+	case c.retries >= 0:
+		p.DeliveryCount = uint64(c.retries)
+	case !c.justID:
+		p.DeliveryCount++
+	}
+	c.group.Assign(ctx.DB.Memory(), c.member, p)
+	sendPending(ctx, c.key, ctx.Args[2], c.name, p)
+	c.claimed = append(c.claimed, e)
+	countChange(ctx)
+	return false
+}
+
+// mayClaim reports whether the last delivery of an entry was long enough ago.
+func mayClaim(ctx *call.Context, c *claim, p *stream.Pending) bool {
+	return c.idle == 0 || idleSince(ctx, p.DeliveryTime) >= c.idle
+}
+
+// answerClaimed answers with the claimed entries.
+func answerClaimed(ctx *call.Context, c *claim) {
+	ctx.Out.Array(len(c.claimed))
+	for i := range c.claimed {
+		if c.justID {
+			streamID(ctx, c.claimed[i].ID)
+		} else {
+			streamEntry(ctx, &c.claimed[i])
+		}
+	}
+}
+
+// claimInteger parses an integer, or answers with an error.
+func claimInteger(ctx *call.Context, arg []byte, failure string) (int64, bool) {
+	n, ok := number.ParseInt(arg)
+	if !ok {
+		ctx.Out.Error(failure)
+	}
+	return n, ok
+}
+
+func xclaimCommand(ctx *call.Context) {
+	c := claim{delivered: ctx.Now, retries: -1}
+	if !beginClaim(ctx, &c) {
+		return
+	}
+	idle, ok := claimInteger(ctx, ctx.Args[4], errClaimIdle)
+	if !ok {
+		return
+	}
+	c.idle = max(idle, 0)
+	var ids []stream.ID
+	at := 5
+	for ; at < len(ctx.Args); at++ {
+		id, ok := stream.ParseID(ctx.Args[at], 0, nil)
+		if !ok {
+			break
+		}
+		ids = append(ids, id)
+	}
+	last, ok := parseClaim(ctx, &c, ctx.Args[at:])
+	if !ok {
+		return
+	}
+	spendEntries(ctx, c.stream, ids, workDeliver)
+	moved, before := last.Compare(c.group.LastID) > 0, ctx.Result.Changes
+	if moved {
+		c.group.LastID = last
+		sendGroupPosition(ctx, c.key, ctx.Args[2], c.group)
+	}
+	for _, id := range ids {
+		claimOne(ctx, &c, id)
+	}
+	if moved && ctx.Result.Changes == before {
+		countChange(ctx)
+	}
+	answerClaimed(ctx, &c)
+}
+
+// parseClaim parses the options of XCLAIM, or answers with an error. LASTID takes effect here.
+func parseClaim(ctx *call.Context, c *claim, args [][]byte) (last stream.ID, ok bool) {
+	for ; len(args) > 0; args = args[1:] {
+		ok = true
+		more := len(args) > 1
+		switch {
+		case command.IsWord(args[0], "FORCE"):
+			c.force = true
+		case command.IsWord(args[0], "JUSTID"):
+			c.justID = true
+		case command.IsWord(args[0], "IDLE") && more:
+			args = args[1:]
+			c.delivered, ok = claimInteger(ctx, args[0], errClaimIdleOption)
+			c.delivered = ctx.Now - c.delivered
+		case command.IsWord(args[0], "TIME") && more:
+			args = args[1:]
+			c.delivered, ok = claimInteger(ctx, args[0], errClaimTimeOption)
+		case command.IsWord(args[0], "RETRYCOUNT") && more:
+			args = args[1:]
+			c.retries, ok = claimInteger(ctx, args[0], errClaimRetryOption)
+		case command.IsWord(args[0], "LASTID") && more:
+			args = args[1:]
+			last, ok = parseID(ctx, args[0])
+		default:
+			ctx.Out.Error(errClaimOption(args[0]))
+			ok = false
+		}
+		if !ok {
+			return last, false
+		}
+	}
+	if c.delivered < 0 || c.delivered > ctx.Now && !ctx.State.Foreign { // the clock of another server may be ahead
+		c.delivered = ctx.Now
+	}
+	return last, true
+}
+
+func xautoclaimCommand(ctx *call.Context) {
+	c := claim{delivered: ctx.Now, retries: -1}
+	idle, ok := claimInteger(ctx, ctx.Args[4], errAutoclaimIdle)
+	if !ok {
+		return
+	}
+	c.idle = max(idle, 0)
+	from, ok := parseBound(ctx, ctx.Args[5], false)
+	if !ok {
+		return
+	}
+	count, ok := parseAutoclaim(ctx, &c)
+	if !ok || !beginClaim(ctx, &c) {
+		return
+	}
+	const tries = 10 // pending entries to look at for each that may be returned
+	attempts := count * tries
+	spendAutoclaim(ctx, &c, from, attempts, count)
+	var missing []stream.ID
+	p, more := c.group.NextPending(from)
+	for ; more && attempts > 0 && count > 0; attempts-- {
+		claimed := len(c.claimed)
+		if claimOne(ctx, &c, p.ID) {
+			missing = append(missing, p.ID)
+			count--
+		}
+		count -= int64(len(c.claimed) - claimed)
+		if from, more = stream.NextID(p.ID); more {
+			p, more = c.group.NextPending(from)
+		}
+	}
+	if !more {
+		p.ID = stream.ID{}
+	}
+	ctx.Out.Array(3)
+	streamID(ctx, p.ID)
+	answerClaimed(ctx, &c)
+	ctx.Out.Array(len(missing))
+	for _, id := range missing {
+		streamID(ctx, id)
+	}
+}
+
+// parseAutoclaim parses the options of XAUTOCLAIM, or answers with an error.
+func parseAutoclaim(ctx *call.Context, c *claim) (count int64, ok bool) {
+	const most = math.MaxInt64 / 16
+	count = 100
+	for i := 6; i < len(ctx.Args); i++ {
+		switch {
+		case command.IsWord(ctx.Args[i], "COUNT") && i+1 < len(ctx.Args):
+			i++
+			if count, ok = claimInteger(ctx, ctx.Args[i], errAutoclaimCount); !ok {
+				return 0, false
+			}
+			if count < 1 || count > most {
+				ctx.Out.Error(errAutoclaimCount)
+				return 0, false
+			}
+		case command.IsWord(ctx.Args[i], "JUSTID"):
+			c.justID = true
+		default:
+			ctx.Out.Error(call.ErrSyntax)
+			return 0, false
+		}
+	}
+	return count, true
+}

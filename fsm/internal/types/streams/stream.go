@@ -1,0 +1,350 @@
+package streams
+
+import (
+	"bytes"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/stream"
+)
+
+func streamCommands() []*command.Spec {
+	const (
+		w = command.Write
+		r = command.ReadOnly
+		f = command.Fast
+	)
+	read := command.OneKey(command.RO | command.Access)
+	update := command.OneKey(command.RW | command.Update)
+	remove := command.OneKey(command.RW | command.Delete)
+	return []*command.Spec{
+		{Name: "xadd", Group: "stream", Since: "5.0.0", Complexity: "O(1), O(N) for N entries that are trimmed",
+			Usage: "key [NOMKSTREAM] trim=[<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> " +
+				"field value [field value ...]",
+			Summary: "Add an entry to a stream", Flags: w | command.DenyOOM | f, Keys: update,
+			Tips: []string{"nondeterministic_output"}, Handler: call.Handler(xaddCommand), Replicate: call.Replicator(call.ByHandler)},
+		{Name: "xdel", Usage: "key id [id ...]", Group: "stream", Since: "5.0.0", Complexity: "O(1) for each entry",
+			Summary: "Remove entries from a stream", Flags: w | f, Keys: remove, Handler: call.Handler(xdelCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "xlen", Usage: "key", Group: "stream", Since: "5.0.0", Complexity: "O(1)",
+			Summary: "Return the number of entries of a stream", Flags: r | f, Keys: command.OneKey(command.RO),
+			Handler: call.Handler(xlenCommand)},
+		{Name: "xrange", Usage: "key start:string end:string [COUNT count]", Group: "stream", Since: "5.0.0",
+			Complexity: "O(log(N) + M) for M entries returned of N", Summary: "Return the entries of a range of IDs",
+			Flags: r, Keys: read, Handler: call.Handler(xrangeCommand)},
+		{Name: "xrevrange", Usage: "key end:string start:string [COUNT count]", Group: "stream", Since: "5.0.0",
+			Complexity: "O(log(N) + M) for M entries returned of N", Summary: "Return the entries of a range of IDs, in reverse order",
+			Flags: r, Keys: read, Handler: call.Handler(xrevrangeCommand)},
+		{Name: "xsetid", Usage: "key last-id [ENTRIESADDED entries_added] [MAXDELETEDID max_deleted_entry_id]", Group: "stream",
+			Since: "5.0.0", Complexity: "O(1)", Summary: "Set the last ID of a stream, and its counters",
+			Flags: w | command.DenyOOM | f, Keys: update, Handler: call.Handler(xsetidCommand), Replicate: call.Replicator(call.ByHandler),
+			Differs: "Of a stream without entries it drops what is left of trimmed ones behind the id. Redis keeps that: " +
+				"what is added next may come out of order there, and some of it to no reader of a group."},
+		{Name: "xtrim", Usage: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", Group: "stream", Since: "5.0.0",
+			Complexity: "O(N) for N entries that are removed", Summary: "Remove entries from the beginning of a stream",
+			Flags: w, Keys: remove, Tips: []string{"nondeterministic_output"}, Handler: call.Handler(xtrimCommand),
+			Replicate: call.Replicator(asTrim)},
+	}
+}
+
+func xlenCommand(ctx *call.Context) {
+	s, ok := lookupStream(ctx, ctx.Args[1])
+	switch {
+	case !ok:
+	case s == nil:
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(int64(s.Len()))
+	}
+}
+
+func xrangeCommand(ctx *call.Context)    { rangeOfStream(ctx, ctx.Args[2], ctx.Args[3], false) }
+func xrevrangeCommand(ctx *call.Context) { rangeOfStream(ctx, ctx.Args[3], ctx.Args[2], true) }
+
+func rangeOfStream(ctx *call.Context, start, end []byte, reverse bool) {
+	from, ok := parseBound(ctx, start, false)
+	if !ok {
+		return
+	}
+	to, ok := parseBound(ctx, end, true)
+	if !ok {
+		return
+	}
+	count := int64(-1)
+	for i := 4; i < len(ctx.Args); i += 2 {
+		if !command.IsWord(ctx.Args[i], "COUNT") || i+1 == len(ctx.Args) {
+			ctx.Out.Error(call.ErrSyntax)
+			return
+		}
+		if count, ok = ctx.Integer(ctx.Args[i+1]); !ok {
+			return
+		}
+		count = max(count, 0)
+	}
+	switch s, ok := lookupStream(ctx, ctx.Args[1]); {
+	case !ok:
+	case s == nil:
+		ctx.Out.Array(0)
+	case count == 0:
+		ctx.Out.NullArray()
+	default:
+		spendRange(ctx, s, from, to, max(count, 0), reverse, workEntry)
+		streamRange(ctx, s, from, to, max(count, 0), reverse)
+	}
+}
+
+func xdelCommand(ctx *call.Context) {
+	key := ctx.Args[1]
+	s, ok := lookupStream(ctx, key)
+	if !ok {
+		return
+	}
+	if s == nil {
+		ctx.Out.Int(0)
+		return
+	}
+	ids, ok := parseIDs(ctx, ctx.Args[2:])
+	if !ok {
+		return
+	}
+	spendEntries(ctx, s, ids, call.WorkFind)
+	s = writableStream(ctx, key, s)
+	deleted := 0
+	for _, id := range ids {
+		if s.Delete(ctx.DB.Memory(), id) {
+			deleted++
+			ctx.Touched(key)
+		}
+	}
+	if deleted > 0 {
+		ctx.Event(call.EventStream, "xdel", key)
+	}
+	ctx.Out.Int(int64(deleted))
+}
+
+func xsetidCommand(ctx *call.Context) {
+	o, ok := parseSetID(ctx)
+	if !ok {
+		return
+	}
+	key := ctx.Args[1]
+	s, ok := lookupStream(ctx, key)
+	if !ok {
+		return
+	}
+	if s == nil {
+		ctx.Out.Error(call.ErrNoSuchKey)
+		return
+	}
+	spendEnd(ctx, s, true)
+	if newest, any := s.LastEntryID(); any {
+		switch {
+		case o.id.Compare(newest) < 0:
+			ctx.Out.Error(errSetIDTop)
+			return
+		case o.added != -1 && uint64(s.Len()) > uint64(o.added):
+			ctx.Out.Error(errSetIDLength)
+			return
+		}
+	}
+	s = writableStream(ctx, key, s)
+	belowDeleted := o.id.Compare(s.MaxDeletedID) < 0
+	s.SetLastID(o.id)
+	if o.added != -1 {
+		s.EntriesAdded = uint64(o.added)
+	}
+	if o.deleted != (stream.ID{}) {
+		s.MaxDeletedID = o.deleted
+	}
+	countChange(ctx)
+	sendLastID(ctx, s, belowDeleted)
+	ctx.Event(call.EventStream, "xsetid", key)
+	ctx.Out.Status("OK")
+}
+
+// setID are the arguments of XSETID.
+type setID struct {
+	id, deleted stream.ID
+	added       int64 // -1 if not given
+}
+
+func parseSetID(ctx *call.Context) (o setID, ok bool) {
+	o.added = -1
+	if o.id, ok = parseID(ctx, ctx.Args[2]); !ok {
+		return o, false
+	}
+	for i := 3; i < len(ctx.Args); i += 2 {
+		switch {
+		case i+1 == len(ctx.Args):
+			ctx.Out.Error(call.ErrSyntax)
+			return o, false
+		case command.IsWord(ctx.Args[i], "ENTRIESADDED"):
+			if o.added, ok = ctx.Integer(ctx.Args[i+1]); ok && o.added < 0 {
+				ctx.Out.Error(errEntriesAdded)
+				return o, false
+			}
+		case command.IsWord(ctx.Args[i], "MAXDELETEDID"):
+			if o.deleted, ok = parseID(ctx, ctx.Args[i+1]); ok && o.id.Compare(o.deleted) < 0 {
+				ctx.Out.Error(errMaxDeleted)
+				return o, false
+			}
+		default:
+			ctx.Out.Error(call.ErrSyntax)
+			return o, false
+		}
+		if !ok {
+			return o, false
+		}
+	}
+	return o, true
+}
+
+// lookupStream looks up a stream for reading. It returns nil for a key that does not exist. If the key has another type, stream
+// answers with an error and ok is false.
+func lookupStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeStream)
+	return streamAt(ctx, ref, found, ok)
+}
+
+// sourceStream is lookupStream for a command that reads the key before it changes anything.
+func sourceStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
+	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeStream)
+	return streamAt(ctx, ref, found, ok)
+}
+
+func streamAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (s *stream.Stream, _ bool) {
+	if found && ok {
+		s = ctx.DB.StreamAt(ref)
+		if ctx.Writing {
+			ctx.Spend(int64(s.Groups() / 2)) // UpdateSizes visits them
+		}
+	}
+	return s, ok
+}
+
+// writableStream returns the stream s, which lookupStream returned for key, in a form that may be changed. That is the key's value from
+// then on.
+func writableStream(ctx *call.Context, key []byte, s *stream.Stream) *stream.Stream {
+	ctx.ChangesInPlace(key)
+	w := s.Writable(ctx.DB.Memory())
+	if w != s {
+		ref, _ := ctx.DB.Find(key)
+		ctx.DB.PutStream(key, w, ref.Deadline())
+	}
+	return w
+}
+
+// putStream makes a new stream, which the command may still change, the value of a key that does not exist.
+func putStream(ctx *call.Context, key []byte, s *stream.Stream) {
+	ctx.ChangesInPlace(key)
+	ctx.DB.PutStream(key, s, 0)
+}
+
+// countChange counts a change that does not affect WATCH, because the entries of the stream are the same.
+func countChange(ctx *call.Context) { ctx.Result.Changes++ }
+
+// idleSince returns how many ms have passed since a time.
+func idleSince(ctx *call.Context, since int64) int64 { return ctx.Now + ctx.Elapsed - since }
+
+// streamID answers with an id.
+func streamID(ctx *call.Context, id stream.ID) {
+	ctx.Scratch = stream.AppendID(ctx.Scratch[:0], id)
+	ctx.Out.Bulk(ctx.Scratch)
+}
+
+// streamEntry answers with an entry.
+func streamEntry(ctx *call.Context, e *stream.Entry) {
+	ctx.Out.Array(2)
+	streamID(ctx, e.ID)
+	ctx.Out.Array(2 * e.Len())
+	e.Each(func(field, v value.Value) {
+		ctx.Out.Bulk(field.Bytes(ctx.Digits[:]))
+		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
+	})
+}
+
+// fewEntries is the number of entries up to which streamRange collects them before it answers.
+const fewEntries = 128
+
+// streamRange answers with the entries of a range, at most count of them unless that is 0. An answer begins with the number
+// of entries. A few are collected first; many are counted first and then written, which is faster.
+func streamRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool) {
+	if count > 0 && count <= fewEntries {
+		entries := make([]stream.Entry, 0, count)
+		s.Range(from, to, reverse, func(e *stream.Entry) bool {
+			entries = append(entries, *e)
+			return len(entries) < cap(entries)
+		})
+		ctx.Out.Array(len(entries))
+		for i := range entries {
+			streamEntry(ctx, &entries[i])
+		}
+		return
+	}
+	n := s.Count(from, to, int(count))
+	ctx.Out.Array(n)
+	if n == 0 {
+		return
+	}
+	s.Range(from, to, reverse, func(e *stream.Entry) bool {
+		streamEntry(ctx, e)
+		n--
+		return n > 0
+	})
+}
+
+// parseID parses an id, or answers with an error. The second number is 0 if it is missing.
+func parseID(ctx *call.Context, arg []byte) (stream.ID, bool) { return parseIDOr(ctx, arg, 0, nil) }
+
+func parseIDOr(ctx *call.Context, arg []byte, missing uint64, auto *bool) (stream.ID, bool) {
+	id, ok := stream.ParseID(arg, missing, auto)
+	if !ok {
+		ctx.Out.Error(errStreamID)
+	}
+	return id, ok
+}
+
+// parseBound parses the start or the end of a range of ids, or answers with an error. It is an id, "-" for the least one,
+// "+" for the greatest one, or "(" and an id that is excluded.
+func parseBound(ctx *call.Context, arg []byte, end bool) (id stream.ID, ok bool) {
+	var missing uint64
+	step, failure := stream.NextID, errStreamStart
+	if end {
+		missing, step, failure = ^uint64(0), stream.PrevID, errStreamEnd
+	}
+	if len(arg) < 2 || arg[0] != '(' {
+		return parseLooseID(ctx, arg, missing)
+	}
+	if id, ok = parseIDOr(ctx, arg[1:], missing, nil); !ok {
+		return id, false
+	}
+	if id, ok = step(id); !ok {
+		ctx.Out.Error(failure)
+	}
+	return id, ok
+}
+
+// parseLooseID parses an id, "-" or "+".
+func parseLooseID(ctx *call.Context, arg []byte, missing uint64) (id stream.ID, ok bool) {
+	switch text, _, _ := bytes.Cut(arg, []byte{0}); {
+	case string(text) == "-":
+		return stream.ID{}, true
+	case string(text) == "+":
+		return stream.MaxID(), true
+	}
+	return parseIDOr(ctx, arg, missing, nil)
+}
+
+// parseIDs parses ids, or answers with an error.
+func parseIDs(ctx *call.Context, args [][]byte) ([]stream.ID, bool) {
+	ids := make([]stream.ID, len(args))
+	for i, arg := range args {
+		var ok bool
+		if ids[i], ok = parseID(ctx, arg); !ok {
+			return nil, false
+		}
+	}
+	return ids, true
+}

@@ -1,0 +1,211 @@
+package streams
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value/stream"
+)
+
+// This file counts the work of commands on streams. Most nodes of a stream have some hundred small entries, but a single entry
+// may have any number of fields. So a command counts each node that it reads by its size. At feature levels before call.LevelAllWork
+// it counts the average size.
+
+const (
+	workEntry   = 15  // of returning an entry
+	workDeliver = 150 // of delivering an entry to a consumer
+)
+
+// nodeWork returns the work of looking for an entry in a node, and of returning it.
+func nodeWork(n stream.NodeSize) int64 {
+	const elements = 4 // in a unit
+	return n.Elements/elements + n.Bytes/call.BytesPerUnit
+}
+
+// spendEntries counts the work of looking up entries by their ids, and for every entry the units each.
+func spendEntries(ctx *call.Context, s *stream.Stream, ids []stream.ID, each int64) {
+	if !ctx.CountsAll() {
+		ctx.Spend(int64(len(ids)) * (each + 2*s.AverageNode()/call.BytesPerUnit))
+		return
+	}
+	for _, id := range ids {
+		ctx.Spend(each + nodeWork(s.NodeAt(id)))
+	}
+}
+
+// spendRange counts the work of visiting the first count entries of a range, or all if count is 0, and for every entry the units
+// each.
+func spendRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool, each int64) {
+	if !ctx.CountsAll() {
+		ctx.Spend(int64(countRange(ctx, s, from, to, count)) * (each + s.AverageEntry()/call.BytesPerUnit))
+		return
+	}
+	if from.Compare(s.LastID) > 0 {
+		return
+	}
+	spendNodes(ctx, s, from, to, count, reverse)
+	ctx.Spend(int64(countRange(ctx, s, from, to, count)) * each)
+}
+
+// spendNodes counts the nodes that contain the first count entries of a range, or all entries if count is 0.
+func spendNodes(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool) {
+	outside := from != stream.ID{} // the first node may have entries before the range
+	if reverse {
+		outside = to != stream.MaxID()
+	}
+	left := count
+	s.EachNode(from, to, reverse, func(n stream.NodeSize) bool {
+		ctx.Spend(call.WorkVisit + nodeWork(n))
+		if !outside {
+			left -= n.Entries
+		}
+		outside = false
+		return count == 0 || left > 0
+	})
+}
+
+// spendEnd counts the work of finding the first entry, or the last, and of returning it.
+func spendEnd(ctx *call.Context, s *stream.Stream, last bool) {
+	if ctx.CountsAll() {
+		spendNodes(ctx, s, stream.ID{}, stream.MaxID(), 1, last)
+	}
+}
+
+// countRange returns the number of entries in a range. If count is not 0, it stops counting at count or a few entries later.
+func countRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64) int {
+	if count > 0 && count <= fewEntries {
+		return int(min(count, int64(s.Len())))
+	}
+	n := s.Count(from, to, int(count))
+	const counted = 16 // in a unit
+	ctx.Overspend(int64(n / counted))
+	return n
+}
+
+// spendReader counts the work of serve for all streams of a reader, and of the answer.
+func spendReader(ctx *call.Context, q *streamReader) {
+	if q.group == nil || len(q.keys) == 1 || !ctx.CountsAll() {
+		for i := range q.keys {
+			spendServe(ctx, q, i, 0)
+		}
+		return
+	}
+	// If a stream is given twice, the second read finds more pending entries, and later new ones.
+	before := map[string]int64{}
+	for i, key := range q.keys {
+		spendServe(ctx, q, i, before[string(key)])
+		if q.after[i] == newEntries() {
+			before[string(key)]++
+		}
+	}
+}
+
+// spendServe counts the work of serve for the i-th stream of a reader, and of the answer. before is the number of times that the
+// same command has already read new entries of this stream.
+func spendServe(ctx *call.Context, q *streamReader, i int, before int64) {
+	ref, found := ctx.DB.Find(q.keys[i])
+	if !found || ref.Type() != keyspace.TypeStream {
+		return
+	}
+	s := ctx.DB.StreamAt(ref)
+	spendEnd(ctx, s, true)
+	if q.group == nil {
+		from, _ := stream.NextID(q.after[i])
+		spendRange(ctx, s, from, stream.MaxID(), q.count, false, workEntry)
+		return
+	}
+	g := s.Group(q.group)
+	if g == nil {
+		return
+	}
+	if q.after[i] == newEntries() {
+		before++
+	} else {
+		spendPending(ctx, s, g, g.Consumer(q.consumer), q.after[i], q.count)
+	}
+	if before > 0 {
+		count := q.count
+		if before > 1 {
+			count = before * min(count, int64(s.Len()))
+		}
+		from, _ := stream.NextID(g.LastID)
+		spendRange(ctx, s, from, stream.MaxID(), count, false, workDeliver)
+	}
+}
+
+// spendPending counts the work of returning up to count entries, 0 for all, that are pending for a consumer behind an id.
+func spendPending(ctx *call.Context, s *stream.Stream, g *stream.Group, c *stream.Consumer, after stream.ID, count int64) {
+	if c == nil {
+		return
+	}
+	if !ctx.CountsAll() {
+		n := int64(c.PendingCount())
+		if count > 0 {
+			n = min(n, count)
+		}
+		ctx.Spend(n * (workDeliver + s.AverageEntry()/call.BytesPerUnit))
+		return
+	}
+	from, _ := stream.NextID(after)
+	g.EachPending(c, from, func(p stream.Pending) bool {
+		ctx.Spend(workDeliver + nodeWork(s.NodeAt(p.ID)))
+		count--
+		return count != 0
+	})
+}
+
+// spendTrim counts the work of trimming a stream. XADD adds an entry first.
+func spendTrim(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
+	if !ctx.CountsAll() {
+		spendTrimAverage(ctx, s, t)
+		return
+	}
+	most := int64(s.Len()) + 1 - t.Max // the most entries to remove
+	if t.ByID {
+		most = int64(s.Len())
+	}
+	if most <= 0 {
+		return
+	}
+	if t.Limit > 0 {
+		most = min(most, t.Limit)
+	}
+	// The trim also looks at the first node that stays.
+	s.EachNode(stream.ID{}, stream.MaxID(), false, func(n stream.NodeSize) bool {
+		ctx.Spend(call.WorkFind + nodeWork(n))
+		most -= n.Entries
+		return most >= 0 && !(t.ByID && n.ID.Compare(t.Min) >= 0)
+	})
+}
+
+// spendTrimAverage is spendTrim before the feature level call.LevelAllWork. It counts the entries to remove before it counts the
+// work for them.
+func spendTrimAverage(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
+	n := int64(s.Len()) - t.Max
+	if t.ByID {
+		n = int64(s.Count(stream.ID{}, t.Min, 0))
+	}
+	if t.Limit > 0 {
+		n = min(n, t.Limit)
+	}
+	const dropped = 4 // entries in a unit
+	ctx.Spend(max(0, n)/dropped + 4*s.AverageNode()/call.BytesPerUnit)
+}
+
+// spendAutoclaim counts the work of looking at up to attempts pending entries from an id on, until count of them are
+// claimed.
+func spendAutoclaim(ctx *call.Context, c *claim, from stream.ID, attempts, count int64) {
+	if !ctx.CountsAll() {
+		pending := int64(c.group.PendingCount())
+		ctx.Spend(min(attempts, pending)*(call.WorkFind+c.stream.AverageNode()/call.BytesPerUnit) + min(count, pending)*workDeliver)
+		return
+	}
+	c.group.EachPending(nil, from, func(p stream.Pending) bool {
+		ctx.Spend(call.WorkStore + nodeWork(c.stream.NodeAt(p.ID))) // deleted entries are removed from the pending ones
+		if mayClaim(ctx, c, &p) {
+			ctx.Spend(workDeliver)
+			count--
+		}
+		attempts--
+		return attempts > 0 && count > 0
+	})
+}

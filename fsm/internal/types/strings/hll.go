@@ -1,0 +1,292 @@
+package strings
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/hll"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+func hllCommands() []*command.Spec {
+	const w = command.Write | command.DenyOOM
+	return []*command.Spec{
+		{Name: "pfadd", Usage: "key [element [element ...]]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1) for each element",
+			Summary: "Add elements to a HyperLogLog", Flags: w | command.Fast,
+			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(pfaddCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "pfcount", Usage: "key [key ...]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1) for a key, O(N) for N of them",
+			Summary: "Return the approximate number of distinct elements in one or several HyperLogLogs",
+			Flags:   command.ReadOnly | command.MayReplicate,
+			Keys: withNote(command.KeyRange(1, -1, 1, command.RW|command.Access),
+				"RW because the count of a single key is kept in its value"),
+			Handler: call.Handler(pfcountCommand), Replicate: call.Replicator(call.AsIs),
+			Differs: "Only the leader caches the count in the value of the key, as Redis does."},
+		{Name: "pfmerge", Usage: "destkey [sourcekey [sourcekey ...]]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(N) for N keys",
+			Summary: "Merge HyperLogLogs into one", Flags: w, Handler: call.Handler(pfmergeCommand), Replicate: call.Replicator(call.AsIs),
+			Keys: command.Keys(command.OneKey(command.RW|command.Access|command.Insert),
+				command.KeyRange(2, -1, 1, command.RO|command.Access))},
+		{Name: "pfdebug", Usage: "subcommand key", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1)",
+			Summary: "Show the internals of a HyperLogLog, for tests", Flags: w | command.Admin | command.SysCmd,
+			Keys: command.KeyAt(2, command.RW|command.Access), Handler: call.Handler(pfdebugCommand),
+			Differs: "A sparse sketch that is longer than any with 16384 registers is `INVALIDOBJ` for all commands. Redis decodes it, and `PFADD` may change it."},
+	}
+}
+
+// withNote adds a note to the first key spec.
+func withNote(keys []command.KeySpec, note string) []command.KeySpec {
+	keys[0].Notes = note
+	return keys
+}
+
+// workSketch is the work of visiting all registers of a HyperLogLog.
+const workSketch = 2000
+
+// lookupSketch looks up a HyperLogLog. It returns nil for a key that does not exist. The result is valid as long as that of ctx.Text.
+// If the key has another value, lookupSketch answers with an error and ok is false.
+func lookupSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok bool) {
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
+	return sketchAt(ctx, ref, found, ok)
+}
+
+// sourceSketch is lookupSketch for a key that the command only reads.
+func sourceSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok bool) {
+	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeString)
+	return sketchAt(ctx, ref, found, ok)
+}
+
+func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ keyspace.Ref, _ bool) {
+	if !ok || !found {
+		return nil, ref, ok
+	}
+	switch b = ctx.Text(ref); {
+	case !hll.IsSketch(b):
+		ctx.Out.Error(errNoSketch)
+		return nil, ref, false
+	case hll.TooLong(b) && ctx.CountsAll(): // the work of commands is counted for the longest valid sketch
+		ctx.Out.Error(errSketch)
+		return nil, ref, false
+	}
+	return b, ref, true
+}
+
+// ownSketch returns the sketch b, which lookupSketch returned with ref, as bytes that the command may change and append to before it
+// calls putSketch. The bytes of a dense sketch are the value itself, which changes in place. Those of a sparse sketch are a copy,
+// whose work the caller has counted.
+func ownSketch(ctx *call.Context, b []byte, ref keyspace.Ref) []byte {
+	if b == nil {
+		return nil
+	}
+	if own, private := ctx.DB.MutableBytes(ref); private && hll.IsDense(b) {
+		return own
+	}
+	ctx.Scratch = append(ctx.Scratch[:0], b...)
+	return ctx.Scratch
+}
+
+// putSketch makes b the value of key, after a change of the bytes that ownSketch returned.
+func putSketch(ctx *call.Context, key []byte, ref keyspace.Ref, b []byte) {
+	if ref.Found() {
+		if own, private := ctx.DB.MutableBytes(ref); private && sameBytes(own, b) {
+			ref.SetRaw()
+			return
+		}
+	}
+	ctx.DB.PutRaw(key, b, ref.Deadline())
+}
+
+func sameBytes(a, b []byte) bool { return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0] }
+
+func pfaddCommand(ctx *call.Context) {
+	key := ctx.Args[1]
+	b, ref, ok := lookupSketch(ctx, key)
+	if !ok {
+		return
+	}
+	ctx.SpendLookups(b)
+	b = ownSketch(ctx, b, ref)
+	updated := 0
+	if b == nil {
+		b = hll.New()
+		updated++
+	}
+	for _, element := range ctx.Args[2:] {
+		var changed bool
+		var err error
+		if b, changed, err = hll.Add(b, element, ctx.Parameters.HLLSparse); err != nil {
+			putSketch(ctx, key, ref, b)
+			ctx.Host.KeyChanged(ctx.DBNumber, key, call.Failed)
+			ctx.Out.Error(errSketch)
+			return
+		}
+		if changed {
+			updated++
+		}
+	}
+	if updated > 0 {
+		hll.InvalidateCount(b)
+	}
+	putSketch(ctx, key, ref, b)
+	if updated == 0 {
+		ctx.Out.Int(0)
+		return
+	}
+	ctx.TouchedNCompat(key, updated)
+	ctx.Event(call.EventString, "pfadd", key)
+	ctx.Out.Int(1)
+}
+
+// pfcountCommand stores the count of a single key in its value, if it is not stored there yet. A read cannot do that: it
+// gives the same answer and leaves the change to an entry (call.Result.Unfinished).
+func pfcountCommand(ctx *call.Context) {
+	if len(ctx.Args) > 2 {
+		countUnion(ctx)
+		return
+	}
+	key := ctx.Args[1]
+	b, ref, ok := lookupSketch(ctx, key)
+	switch {
+	case !ok:
+		return
+	case b == nil:
+		ctx.Out.Int(0)
+		return
+	}
+	n, cached := hll.CachedCount(b)
+	if !cached {
+		ctx.Spend(workSketch)
+		var err error
+		if n, err = hll.Count(b); err != nil {
+			ctx.Out.Error(errSketch)
+			return
+		}
+	}
+	ctx.Out.Int(int64(n))
+	if cached && ref.IsRaw() || ctx.Host.OnlySourceMayWrite() {
+		return
+	}
+	if !ctx.Writing {
+		ctx.Result.Unfinished = true
+		return
+	}
+	b, ref, _ = lookupSketch(ctx, key)
+	b = ownSketch(ctx, b, ref)
+	hll.SetCachedCount(b, n)
+	putSketch(ctx, key, ref, b)
+	if !cached {
+		ctx.Touched(key)
+	}
+}
+
+// countUnion is PFCOUNT of several keys.
+func countUnion(ctx *call.Context) {
+	var u hll.Union
+	if _, ok := mergeSketches(ctx, &u, ctx.Args[1:]); ok {
+		ctx.Out.Int(int64(u.Count()))
+	}
+}
+
+// mergeSketches adds the sketches of the keys that exist to u, or answers with an error. dense reports whether one of them is dense.
+func mergeSketches(ctx *call.Context, u *hll.Union, keys [][]byte) (dense, ok bool) {
+	for _, key := range keys {
+		b, _, ok := sourceSketch(ctx, key)
+		if !ok {
+			return false, false
+		}
+		if b == nil {
+			continue
+		}
+		ctx.Spend(workSketch)
+		dense = dense || hll.IsDense(b)
+		if u.Merge(b) != nil {
+			ctx.Out.Error(errSketch)
+			return false, false
+		}
+	}
+	return dense, true
+}
+
+func pfmergeCommand(ctx *call.Context) {
+	var u hll.Union
+	dense, ok := mergeSketches(ctx, &u, ctx.Args[1:])
+	if !ok {
+		return
+	}
+	key := ctx.Args[1]
+	b, ref, _ := lookupSketch(ctx, key)
+	ctx.Spend(workSketch)
+	if b = ownSketch(ctx, b, ref); b == nil {
+		b = hll.New()
+	}
+	if dense {
+		b, _ = hll.ToDense(b) // cannot fail, because union has read it
+	}
+	for i, n := range u {
+		if n == 0 {
+			continue
+		}
+		var err error
+		if b, _, err = hll.RaiseRegister(b, i, n, ctx.Parameters.HLLSparse); err != nil {
+			break // the sketch ends within a run of registers; what was merged by then counts
+		}
+	}
+	hll.InvalidateCount(b)
+	putSketch(ctx, key, ref, b)
+	ctx.Touched(key)
+	ctx.Event(call.EventString, "pfadd", key)
+	ctx.Out.Status("OK")
+}
+
+func pfdebugCommand(ctx *call.Context) {
+	key := ctx.Args[2]
+	if _, found := ctx.LookupWrite(key); !found {
+		ctx.Out.Error(errNoKeyHere)
+		return
+	}
+	b, ref, ok := lookupSketch(ctx, key)
+	if !ok {
+		return
+	}
+	ctx.Spend(workSketch)
+	b = ownSketch(ctx, b, ref)
+	putSketch(ctx, key, ref, b)
+	switch word := ctx.Args[1]; {
+	case command.IsWord(word, "GETREG"):
+		if b, ok = makeDense(ctx, key, b); ok {
+			values := hll.RegisterValues(b)
+			ctx.Out.Array(len(values))
+			for _, n := range values {
+				ctx.Out.Int(int64(n))
+			}
+		}
+	case command.IsWord(word, "DECODE"):
+		if hll.IsDense(b) {
+			ctx.Out.Error(errNotSparse)
+			return
+		}
+		ctx.Out.Bulk(hll.DecodeRuns(b))
+	case command.IsWord(word, "ENCODING"):
+		ctx.Out.Status(map[bool]string{true: "dense", false: "sparse"}[hll.IsDense(b)])
+	case command.IsWord(word, "TODENSE"):
+		was := hll.IsDense(b)
+		if _, ok = makeDense(ctx, key, b); ok {
+			ctx.Out.Int(map[bool]int64{true: 0, false: 1}[was])
+		}
+	default:
+		ctx.Out.Error("ERR Unknown PFDEBUG subcommand '" + string(word) + "'")
+	}
+}
+
+// makeDense gives the sketch at key the dense representation, or answers with an error.
+func makeDense(ctx *call.Context, key, b []byte) ([]byte, bool) {
+	if hll.IsDense(b) {
+		return b, true
+	}
+	d, err := hll.ToDense(b)
+	if err != nil {
+		ctx.Out.Error(errSketch)
+		return nil, false
+	}
+	ref, _ := ctx.DB.Find(key)
+	putSketch(ctx, key, ref, d)
+	ctx.Touched(key)
+	return d, true
+}

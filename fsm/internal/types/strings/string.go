@@ -1,0 +1,483 @@
+package strings
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+func stringCommands() []*command.Spec {
+	const (
+		w  = command.Write | command.DenyOOM
+		wf = w | command.Fast
+		r  = command.ReadOnly
+	)
+	read := command.OneKey(command.RO | command.Access)
+	modify := command.OneKey(command.RW | command.Access | command.Update)
+	replace := command.OneKey(command.OW | command.Update)
+	return []*command.Spec{
+		{Name: "set", Group: "string", Since: "1.0.0", Complexity: "O(1)", Flags: w, Handler: call.Handler(setCommand),
+			Replicate: call.Replicator(asSet),
+			Usage:     "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+			Summary:   "Set the string value of a key",
+			Keys:      command.SetKey()},
+		{Name: "get", Usage: "key", Group: "string", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Return the string value of a key", Flags: r | command.Fast, Keys: read, Handler: call.Handler(getCommand)},
+		{Name: "getset", Usage: "key value", Group: "string", Since: "1.0.0", Complexity: "O(1)",
+			Deprecated: "6.2.0", ReplacedBy: "`SET` with the `!GET` argument",
+			Summary: "Set the string value of a key, and return the old one", Flags: wf, Keys: modify, Handler: call.Handler(getsetCommand),
+			Replicate: call.Replicator(asSet)},
+		{Name: "getdel", Usage: "key", Group: "string", Since: "6.2.0", Complexity: "O(1)",
+			Summary: "Return the string value of a key, and delete the key", Flags: command.Write | command.Fast,
+			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: call.Handler(getdelCommand),
+			Replicate: call.Replicator(call.AsDeadline)},
+		{Name: "getex", Group: "string", Since: "6.2.0", Complexity: "O(1)",
+			Usage:   "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]",
+			Summary: "Return the string value of a key, and set or remove its expiration time", Flags: command.Write | command.Fast,
+			Keys: modify, Handler: call.Handler(getexCommand), Replicate: call.Replicator(call.AsDeadline)},
+		{Name: "setnx", Usage: "key value", Group: "string", Since: "1.0.0", Complexity: "O(1)",
+			Summary: "Set the string value of a key unless the key exists", Flags: wf,
+			Keys: command.OneKey(command.OW | command.Insert), Handler: call.Handler(setnxCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "setex", Usage: "key seconds value", Group: "string", Since: "2.0.0", Complexity: "O(1)",
+			Summary: "Set the string value of a key that expires after some seconds", Flags: w, Keys: replace,
+			Handler:   call.Handler(setexCommand),
+			Replicate: call.Replicator(asSet)},
+		{Name: "psetex", Usage: "key milliseconds value", Group: "string", Since: "2.6.0", Complexity: "O(1)",
+			Summary: "Set the string value of a key that expires after some milliseconds", Flags: w, Keys: replace,
+			Handler:   call.Handler(psetexCommand),
+			Replicate: call.Replicator(asSet)},
+		{Name: "mget", Usage: "key [key ...]", Group: "string", Since: "1.0.0", Complexity: "O(N) for N keys",
+			Summary: "Return the string values of several keys", Flags: r | command.Fast, Tips: []string{"request_policy:multi_shard"},
+			Keys: command.KeyRange(1, -1, 1, command.RO|command.Access), Handler: call.Handler(mgetCommand)},
+		{Name: "mset", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
+			Summary: "Set the string values of several keys", Flags: w,
+			Tips: []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
+			Keys: command.KeyRange(1, -1, 2, command.OW|command.Update), Handler: call.Handler(msetCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "msetnx", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
+			Summary: "Set the string values of several keys if none of them exists", Flags: w,
+			Tips: []string{"request_policy:multi_shard", "response_policy:agg_min"},
+			Keys: command.KeyRange(1, -1, 2, command.OW|command.Insert), Handler: call.Handler(msetnxCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "strlen", Usage: "key", Group: "string", Since: "2.2.0", Complexity: "O(1)",
+			Summary: "Return the length of a string in bytes", Flags: r | command.Fast,
+			Keys: command.OneKey(command.RO), Handler: call.Handler(strlenCommand)},
+		{Name: "append", Usage: "key value", Group: "string", Since: "2.0.0", Complexity: "O(1) amortized",
+			Summary: "Append to a string; a missing key counts as an empty string", Flags: wf,
+			Keys: command.OneKey(command.RW | command.Insert), Handler: call.Handler(appendCommand), Replicate: call.Replicator(call.AsIs)},
+		{Name: "getrange", Usage: "key start end", Group: "string", Since: "2.4.0", Complexity: "O(N) for N bytes returned",
+			Summary: "Return a part of a string", Flags: r, Keys: read, Handler: call.Handler(getrangeCommand)},
+		{Name: "substr", Usage: "key start end", Group: "string", Since: "1.0.0", Complexity: "O(N) for N bytes returned",
+			Summary: "Return a part of a string", Flags: r, Keys: read,
+			Deprecated: "2.0.0", ReplacedBy: "`GETRANGE`", Handler: call.Handler(getrangeCommand)},
+		{Name: "setrange", Usage: "key offset value", Group: "string", Since: "2.2.0", Complexity: "O(N) for a string of N bytes",
+			Summary: "Overwrite a part of a string", Flags: w,
+			Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(setrangeCommand),
+			Replicate: call.Replicator(call.AsIs)},
+	}
+}
+
+// setOptions are the options of SET and GETEX.
+type setOptions struct {
+	nx, xx, get, keepTTL, persist bool
+	unit                          string // EX, PX, EXAT or PXAT; empty for none
+	time                          []byte
+}
+
+// parse parses the options. GETEX has some of those of SET, and PERSIST.
+func (o *setOptions) parse(args [][]byte, getex bool) bool {
+	for i := 0; i < len(args); i++ {
+		switch word := args[i]; {
+		case command.IsWord(word, "NX") && !o.xx && !getex:
+			o.nx = true
+		case command.IsWord(word, "XX") && !o.nx && !getex:
+			o.xx = true
+		case command.IsWord(word, "GET") && !getex:
+			o.get = true
+		case command.IsWord(word, "KEEPTTL") && !getex && o.unit == "":
+			o.keepTTL = true
+		case command.IsWord(word, "PERSIST") && getex && o.unit == "":
+			o.persist = true
+		default:
+			unit := call.TimeUnit(word)
+			if unit == "" || o.unit != "" && o.unit != unit || o.keepTTL || o.persist || i+1 == len(args) {
+				return false
+			}
+			i++
+			o.unit, o.time = unit, args[i]
+		}
+	}
+	return true
+}
+
+// parseDeadline returns the deadline that EX, PX, EXAT or PXAT stands for, in ms since the epoch, 0 without one. If the time is
+// invalid, it answers with an error.
+func parseDeadline(ctx *call.Context, unit string, text []byte) (at int64, ok bool) {
+	if unit == "" {
+		return 0, true
+	}
+	n, ok := ctx.Integer(text)
+	if !ok {
+		return 0, false
+	}
+	if (unit == "EX" || unit == "EXAT") && n > 0 {
+		if n > math.MaxInt64/1000 {
+			n = 0
+		}
+		n *= 1000
+	}
+	if (unit == "EX" || unit == "PX") && n > 0 {
+		if n > math.MaxInt64-ctx.Now {
+			n = 0
+		} else {
+			n += ctx.Now
+		}
+	}
+	if n <= 0 {
+		ctx.Out.Error(call.ErrExpire(ctx.Name()))
+		return 0, false
+	}
+	return n, true
+}
+
+func setCommand(ctx *call.Context) {
+	var o setOptions
+	if len(ctx.Args) > 3 && !o.parse(ctx.Args[3:], false) {
+		ctx.Out.Error(call.ErrSyntax)
+		return
+	}
+	at, ok := parseDeadline(ctx, o.unit, o.time)
+	if !ok {
+		return
+	}
+	key, v := ctx.Args[1], ctx.Args[2]
+	ref, found := ctx.LookupWrite(key)
+	if o.get {
+		if found && ref.Type() != keyspace.TypeString {
+			ctx.Out.Error(call.ErrWrongType)
+			return
+		}
+		bulkOrNull(ctx, ref, found)
+	}
+	if o.nx && found || o.xx && !found {
+		if !o.get {
+			ctx.Out.Null()
+		}
+		return
+	}
+	if o.keepTTL && found {
+		at = ref.Deadline()
+	}
+	ctx.DB.PutString(key, v, at)
+	wasSet(ctx, key, o.unit != "")
+	if !o.get {
+		ctx.Out.Status("OK")
+	}
+}
+
+// wasSet counts and announces that a string was set, with a deadline or without.
+func wasSet(ctx *call.Context, key []byte, deadline bool) {
+	ctx.Touched(key)
+	ctx.Event(call.EventString, "set", key)
+	if deadline {
+		ctx.Event(call.EventGeneric, "expire", key)
+	}
+}
+
+// bulkOrNull answers with the string at ref if found is set, and with null otherwise.
+func bulkOrNull(ctx *call.Context, ref keyspace.Ref, found bool) {
+	if found {
+		text := ctx.Text(ref)
+		ctx.SpendBytes(len(text))
+		ctx.Out.Bulk(text)
+	} else {
+		ctx.Out.Null()
+	}
+}
+
+func getCommand(ctx *call.Context) {
+	if ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString); ok {
+		bulkOrNull(ctx, ref, found)
+	}
+}
+
+func getsetCommand(ctx *call.Context) {
+	ref, found, ok := ctx.LookupTypedForRead(ctx.Args[1], keyspace.TypeString)
+	if !ok {
+		return
+	}
+	bulkOrNull(ctx, ref, found)
+	ctx.DB.PutString(ctx.Args[1], ctx.Args[2], 0)
+	wasSet(ctx, ctx.Args[1], false)
+}
+
+func getdelCommand(ctx *call.Context) {
+	ref, found, ok := ctx.LookupTypedForRead(ctx.Args[1], keyspace.TypeString) // as Redis does: it counts as a hit or a miss
+	if !ok {
+		return
+	}
+	bulkOrNull(ctx, ref, found)
+	if found {
+		ctx.DB.Delete(ref)
+		ctx.Touched(ctx.Args[1])
+		ctx.Event(call.EventGeneric, "del", ctx.Args[1])
+	}
+}
+
+func getexCommand(ctx *call.Context) {
+	var o setOptions
+	if !o.parse(ctx.Args[2:], true) {
+		ctx.Out.Error(call.ErrSyntax)
+		return
+	}
+	ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString)
+	if !ok {
+		return
+	}
+	if !found {
+		ctx.Out.Null()
+		return
+	}
+	at, ok := parseDeadline(ctx, o.unit, o.time)
+	if !ok {
+		return
+	}
+	bulkOrNull(ctx, ref, found)
+	event := "expire"
+	switch {
+	case at != 0 && ctx.HasPassed(at):
+		event = "del"
+		ctx.DB.Delete(ref)
+	case at != 0:
+		ctx.DB.SetDeadline(ref, at)
+	case o.persist && ref.Deadline() != 0:
+		event = "persist"
+		ctx.DB.SetDeadline(ref, 0)
+	default:
+		return
+	}
+	ctx.Touched(ctx.Args[1])
+	ctx.Event(call.EventGeneric, event, ctx.Args[1])
+}
+
+func setnxCommand(ctx *call.Context) {
+	if _, found := ctx.LookupWrite(ctx.Args[1]); found {
+		ctx.Out.Int(0)
+		return
+	}
+	ctx.DB.PutString(ctx.Args[1], ctx.Args[2], 0)
+	wasSet(ctx, ctx.Args[1], false)
+	ctx.Out.Int(1)
+}
+
+func setexCommand(ctx *call.Context)  { setFor(ctx, "EX") }
+func psetexCommand(ctx *call.Context) { setFor(ctx, "PX") }
+
+// setFor executes SETEX and PSETEX.
+func setFor(ctx *call.Context, unit string) {
+	at, ok := parseDeadline(ctx, unit, ctx.Args[2])
+	if !ok {
+		return
+	}
+	touchReplaced(ctx, ctx.Args[1])
+	ctx.DB.PutString(ctx.Args[1], ctx.Args[3], at)
+	wasSet(ctx, ctx.Args[1], true)
+	ctx.Out.Status("OK")
+}
+
+func mgetCommand(ctx *call.Context) {
+	ctx.Parts = ctx.Parts[:0]
+	for _, key := range ctx.Args[1:] {
+		var p call.Part
+		if ref, found := ctx.Lookup(key); found && ref.Type() == keyspace.TypeString {
+			p = call.Part{Value: ctx.DB.ValueAt(ref), There: true}
+		}
+		ctx.Parts = append(ctx.Parts, p)
+	}
+	ctx.AnswerParts()
+}
+
+func msetCommand(ctx *call.Context) {
+	if len(ctx.Args)%2 == 0 {
+		ctx.Out.Error(call.ErrArity("mset"))
+		return
+	}
+	setPairs(ctx)
+	ctx.Out.Status("OK")
+}
+
+func msetnxCommand(ctx *call.Context) {
+	if len(ctx.Args)%2 == 0 {
+		ctx.Out.Error(call.ErrArity("msetnx"))
+		return
+	}
+	for i := 1; i < len(ctx.Args); i += 2 {
+		if _, found := ctx.LookupWrite(ctx.Args[i]); found {
+			ctx.Out.Int(0)
+			return
+		}
+	}
+	setPairs(ctx)
+	ctx.Out.Int(1)
+}
+
+func setPairs(ctx *call.Context) {
+	for i := 1; i < len(ctx.Args); i += 2 {
+		touchReplaced(ctx, ctx.Args[i])
+		ctx.DB.PutString(ctx.Args[i], ctx.Args[i+1], 0)
+		wasSet(ctx, ctx.Args[i], false)
+	}
+}
+
+func strlenCommand(ctx *call.Context) {
+	ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString)
+	switch {
+	case !ok:
+	case !found:
+		ctx.Out.Int(0)
+	default:
+		ctx.Out.Int(int64(len(ctx.Text(ref))))
+	}
+}
+
+func appendCommand(ctx *call.Context) {
+	key, tail := ctx.Args[1], ctx.Args[2]
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
+	if !ok {
+		return
+	}
+	if !found {
+		ctx.DB.PutString(key, tail, 0)
+		ctx.Touched(key)
+		ctx.Event(call.EventString, "append", key)
+		ctx.Out.Int(int64(len(tail)))
+		return
+	}
+	old := ctx.Text(ref)
+	if !lengthAllowed(ctx, int64(len(old)), int64(len(tail))) {
+		return
+	}
+	ctx.Out.Int(int64(len(old) + len(tail)))
+	splice(ctx, ref, key, old, len(old), tail)
+	ctx.Touched(key)
+	ctx.Event(call.EventString, "append", key)
+}
+
+// lengthAllowed reports whether a string may have a+b bytes. If not, it answers with an error.
+func lengthAllowed(ctx *call.Context, a, b int64) bool {
+	if a > math.MaxInt64-b || a+b > ctx.Parameters.ProtoMaxBulk {
+		ctx.Out.Error(errTooLong)
+		return false
+	}
+	return true
+}
+
+// splice writes v into the string at key, beginning at offset. old is the present value. A gap is filled with zero bytes.
+func splice(ctx *call.Context, ref keyspace.Ref, key, old []byte, offset int, v []byte) {
+	if ctx.DB.Splice(ref, offset, v) {
+		return
+	}
+	ctx.Scratch = value.Splice(append(ctx.Scratch[:0], old...), offset, v)
+	ctx.DB.PutRaw(key, ctx.Scratch, ref.Deadline())
+}
+
+func setrangeCommand(ctx *call.Context) {
+	key, v := ctx.Args[1], ctx.Args[3]
+	offset, ok := ctx.Integer(ctx.Args[2])
+	if !ok {
+		return
+	}
+	if offset < 0 {
+		ctx.Out.Error(errOffset)
+		return
+	}
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
+	if !ok {
+		return
+	}
+	var old []byte
+	if found {
+		old = ctx.Text(ref)
+	}
+	if len(v) == 0 {
+		ctx.Out.Int(int64(len(old)))
+		return
+	}
+	if !lengthAllowed(ctx, offset, int64(len(v))) {
+		return
+	}
+	ctx.SpendGrowth(len(old), int(offset)+len(v))
+	ctx.Out.Int(max(int64(len(old)), offset+int64(len(v))))
+	if found {
+		splice(ctx, ref, key, old, int(offset), v)
+	} else {
+		ctx.DB.PutRaw(key, value.Splice(nil, int(offset), v), 0)
+	}
+	ctx.Touched(key)
+	ctx.Event(call.EventString, "setrange", key)
+}
+
+func getrangeCommand(ctx *call.Context) {
+	start, ok := ctx.Integer(ctx.Args[2])
+	if !ok {
+		return
+	}
+	end, ok := ctx.Integer(ctx.Args[3])
+	if !ok {
+		return
+	}
+	ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString)
+	if !ok {
+		return
+	}
+	if !found {
+		ctx.Out.Text("")
+		return
+	}
+	s := substring(ctx.Text(ref), start, end)
+	ctx.SpendBytes(len(s))
+	ctx.Out.Bulk(s)
+}
+
+// substring returns the part of s between two indexes, both included. Negative ones count from the end.
+func substring(s []byte, start, end int64) []byte {
+	n := int64(len(s))
+	if start < 0 && end < 0 && start > end {
+		return nil
+	}
+	if start < 0 {
+		start = max(0, n+start)
+	}
+	if end < 0 {
+		end = max(0, n+end)
+	}
+	end = min(end, n-1)
+	if start > end || n == 0 {
+		return nil
+	}
+	return s[start : end+1]
+}
+
+// touchReplaced counts an access to a key that the command sets without having looked it up. Only LFU needs this. Otherwise the
+// new value has the present time anyway.
+func touchReplaced(ctx *call.Context, key []byte) {
+	if ctx.Access.Time.IsLFU() {
+		ctx.LookupWrite(key)
+	}
+}
+
+// asSet sends the string at the command's key, with its deadline as an absolute time.
+func asSet(ctx *call.Context) {
+	key := ctx.Args[1]
+	switch ref, found := ctx.DB.Find(key); {
+	case !found:
+		ctx.Send("DEL", key)
+	case ref.Deadline() == 0:
+		ctx.Send("SET", key, ctx.Text(ref))
+	default:
+		ctx.Send("SET", key, ctx.Text(ref), []byte("PXAT"), call.Decimal(ref.Deadline()))
+	}
+}

@@ -1,0 +1,344 @@
+package zset
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/geo"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// geosearch is a query of GEOSEARCH or one of the older commands.
+type geosearch struct {
+	geo.Shape
+	source []byte
+	zset   value.ZSet
+	found  bool // the source exists
+
+	modern   bool // GEOSEARCH or GEOSEARCHSTORE, whose shape is an option
+	canStore bool // GEORADIUS or GEORADIUSBYMEMBER, which store as an option
+
+	fromMember, fromPlace, byRadius, byBox bool // options that were given, if modern is set
+
+	withCoord, withDist, withHash bool
+
+	order     int   // 1 for the nearest first, -1 for the farthest
+	count     int64 // places at most; 0 for all
+	any       bool  // ANY: the first count places found, not the nearest
+	store     []byte
+	storeDist bool
+}
+
+// geoPoint is a result of a search.
+type geoPoint struct {
+	geo.Point
+	member   []byte
+	score    float64
+	distance float64 // in meters
+}
+
+func geosearchCommand(ctx *call.Context) {
+	q := geosearch{source: ctx.Args[1], modern: true}
+	if geoSource(ctx, &q) && geoOptions(ctx, &q, ctx.Args[2:]) {
+		searchPoints(ctx, &q)
+	}
+}
+
+func geosearchstoreCommand(ctx *call.Context) {
+	q := geosearch{source: ctx.Args[2], modern: true, store: ctx.Args[1]}
+	if geoSource(ctx, &q) && geoOptions(ctx, &q, ctx.Args[3:]) {
+		searchPoints(ctx, &q)
+	}
+}
+
+func georadiusCommand(ctx *call.Context)           { georadius(ctx, true) }
+func georadiusroCommand(ctx *call.Context)         { georadius(ctx, false) }
+func georadiusbymemberCommand(ctx *call.Context)   { georadiusbymember(ctx, true) }
+func georadiusbymemberroCommand(ctx *call.Context) { georadiusbymember(ctx, false) }
+
+func georadius(ctx *call.Context, canStore bool) {
+	q := geosearch{source: ctx.Args[1], canStore: canStore}
+	if !geoSource(ctx, &q) {
+		return
+	}
+	var ok bool
+	if q.Center, ok = parsePoint(ctx, ctx.Args[2:]); !ok {
+		return
+	}
+	if geoRadius(ctx, &q, ctx.Args[4:]) && geoOptions(ctx, &q, ctx.Args[6:]) {
+		searchPoints(ctx, &q)
+	}
+}
+
+func georadiusbymember(ctx *call.Context, canStore bool) {
+	q := geosearch{source: ctx.Args[1], canStore: canStore}
+	if !geoSource(ctx, &q) {
+		return
+	}
+	// If the source does not exist, the member and the radius are not checked, as in Redis.
+	if q.found && !(geoMember(ctx, &q, ctx.Args[2]) && geoRadius(ctx, &q, ctx.Args[3:])) {
+		return
+	}
+	if geoOptions(ctx, &q, ctx.Args[5:]) {
+		searchPoints(ctx, &q)
+	}
+}
+
+// geoSource looks up the sorted set to search. This function and the next ones return false after they have answered with an
+// error.
+func geoSource(ctx *call.Context, q *geosearch) bool {
+	z, ref, ok := sourceZSet(ctx, q.source)
+	q.zset, q.found = z, ref.Found()
+	return ok
+}
+
+// geoMember makes the place of a member the center of the search.
+func geoMember(ctx *call.Context, q *geosearch, member []byte) (ok bool) {
+	if q.Center, ok = memberPlace(&q.zset, member); !ok {
+		ctx.Out.Error(errGeoMember)
+	}
+	return ok
+}
+
+// geoRadius parses a radius and its unit.
+func geoRadius(ctx *call.Context, q *geosearch, args [][]byte) (ok bool) {
+	if q.Radius, ok = number.ParseFloat(args[0]); !ok {
+		ctx.Out.Error(errRadius)
+		return false
+	}
+	if q.Radius < 0 {
+		ctx.Out.Error(errRadiusSign)
+		return false
+	}
+	q.Unit, ok = parseUnit(ctx, args[1])
+	return ok
+}
+
+// geoBox parses the width, the height and the unit of a box.
+func geoBox(ctx *call.Context, q *geosearch, args [][]byte) (ok bool) {
+	if q.Width, ok = number.ParseFloat(args[0]); !ok {
+		ctx.Out.Error(errWidth)
+		return false
+	}
+	if q.Height, ok = number.ParseFloat(args[1]); !ok {
+		ctx.Out.Error(errHeight)
+		return false
+	}
+	if q.Width < 0 || q.Height < 0 {
+		ctx.Out.Error(errBoxSign)
+		return false
+	}
+	q.Unit, ok = parseUnit(ctx, args[2])
+	return ok
+}
+
+// geoOptions parses the options and checks that they fit together.
+func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
+	for len(args) > 0 {
+		n := q.flag(args)
+		if n == 0 {
+			var ok bool
+			if n, ok = geoOption(ctx, q, args); !ok {
+				return false
+			}
+		}
+		args = args[n:]
+	}
+	name := "STORE option in GEORADIUS"
+	if q.modern {
+		name = "GEOSEARCHSTORE"
+	}
+	switch {
+	case q.store != nil && (q.withDist || q.withHash || q.withCoord):
+		ctx.Out.Error("ERR " + name + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
+	case q.modern && !q.fromMember && !q.fromPlace:
+		ctx.Out.Error("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + string(ctx.Args[0]))
+	case q.modern && !q.byRadius && !q.byBox:
+		ctx.Out.Error("ERR exactly one of BYRADIUS and BYBOX can be specified for " + string(ctx.Args[0]))
+	case q.any && q.count == 0:
+		ctx.Out.Error(errGeoAny)
+	default:
+		return true
+	}
+	return false
+}
+
+// flag parses an option that has no invalid form. It returns the number of its words, 0 if it is another option.
+func (q *geosearch) flag(args [][]byte) (words int) {
+	switch word := args[0]; {
+	case command.IsWord(word, "WITHDIST"):
+		q.withDist = true
+	case command.IsWord(word, "WITHHASH"):
+		q.withHash = true
+	case command.IsWord(word, "WITHCOORD"):
+		q.withCoord = true
+	case command.IsWord(word, "ANY"):
+		q.any = true
+	case command.IsWord(word, "ASC"):
+		q.order = 1
+	case command.IsWord(word, "DESC"):
+		q.order = -1
+	case q.canStore && len(args) > 1 && (command.IsWord(word, "STORE") || command.IsWord(word, "STOREDIST")):
+		q.store, q.storeDist = args[1], command.IsWord(word, "STOREDIST")
+		return 2
+	case q.modern && q.store != nil && command.IsWord(word, "STOREDIST"):
+		q.storeDist = true
+	default:
+		return 0
+	}
+	return 1
+}
+
+// geoOption parses any other option and returns the number of its words.
+func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bool) {
+	switch word := args[0]; {
+	case command.IsWord(word, "COUNT") && len(args) > 1:
+		if q.count, ok = ctx.Integer(args[1]); ok && q.count <= 0 {
+			ctx.Out.Error(errGeoCount)
+			ok = false
+		}
+		return 2, ok
+	case !q.modern:
+	case command.IsWord(word, "FROMMEMBER") && len(args) > 1 && !q.fromPlace:
+		q.fromMember = true
+		return 2, !q.found || geoMember(ctx, q, args[1])
+	case command.IsWord(word, "FROMLONLAT") && len(args) > 2 && !q.fromMember:
+		q.fromPlace = true
+		q.Center, ok = parsePoint(ctx, args[1:])
+		return 3, ok
+	case command.IsWord(word, "BYRADIUS") && len(args) > 2 && !q.byBox:
+		q.byRadius = true
+		return 3, geoRadius(ctx, q, args[1:])
+	case command.IsWord(word, "BYBOX") && len(args) > 3 && !q.byRadius:
+		q.byBox, q.Box = true, true
+		return 4, geoBox(ctx, q, args[1:])
+	}
+	ctx.Out.Error(call.ErrSyntax)
+	return 0, false
+}
+
+// searchPoints executes the query and answers with the result, or stores it.
+func searchPoints(ctx *call.Context, q *geosearch) {
+	if !q.found {
+		if q.store != nil {
+			storeZSet(ctx, q.store, value.NewZSet(ctx.DB.Memory()), "")
+		} else {
+			ctx.Out.Array(0)
+		}
+		return
+	}
+	if q.count != 0 && q.order == 0 && !q.any {
+		q.order = 1
+	}
+	found := q.points(&ctx.Meter)
+	ctx.SpendSorting(len(found), 0)
+	wanted := len(found)
+	if q.count > 0 {
+		wanted = int(min(q.count, int64(wanted)))
+	}
+	if q.order != 0 {
+		sortPoints(ctx, found, q.order, wanted)
+	}
+	found = found[:wanted]
+	if q.store != nil {
+		storePoints(ctx, q, found)
+		return
+	}
+	ctx.Spend(int64(len(found)) * geoAnswer)
+	ctx.Out.Array(len(found))
+	for i := range found {
+		answerPoint(ctx, q, &found[i])
+	}
+}
+
+// sortPoints moves the nearest results to the front, or the farthest if order is -1: as many as the command returns.
+func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
+	nearer := func(a, b *geoPoint) int { return order * cmp.Compare(a.distance, b.distance) }
+	if wanted == len(found) {
+		slices.SortStableFunc(found, func(a, b geoPoint) int { return nearer(&a, &b) })
+		return
+	}
+	// A client can choose places for which Redis' quicksort needs a quadratic number of comparisons.
+	compared, counts := 0, ctx.CountsAll()
+	partialSort(found, func(a, b *geoPoint) int {
+		if compared++; compared%geoCompares == 0 && counts {
+			ctx.Spend(1)
+		}
+		return nearer(a, b)
+	}, 0, wanted-1)
+}
+
+// geoCompares is how many comparisons of distances are a unit.
+const geoCompares = 8
+
+// The work for a place, in units: to compute its distance, and to format it.
+const (
+	geoVisit  = 15
+	geoAnswer = 30
+)
+
+// points returns the places in the shape, in the order of the cells of the geohash that contain them.
+func (q *geosearch) points(m *call.Meter) (found []geoPoint) {
+	enough := func() bool { return q.any && int64(len(found)) >= q.count }
+	for _, scores := range q.Ranges() {
+		if enough() {
+			break
+		}
+		from, to := q.zset.Find(value.ScoreInterval{Min: float64(scores.Low), Max: float64(scores.High), MaxExclusive: true})
+		q.zset.Range(from, to, false, func(member value.Value, score float64) bool {
+			m.Visit(member)
+			m.Spend(geoVisit)
+			p := geo.Decode(geo.BitsOfScore(score))
+			if d, ok := q.Contains(p); ok {
+				found = append(found, geoPoint{p, member.Bytes(nil), score, d})
+			}
+			return !enough()
+		})
+	}
+	return found
+}
+
+// answerPoint answers with one result.
+func answerPoint(ctx *call.Context, q *geosearch, p *geoPoint) {
+	parts := 1
+	for _, with := range []bool{q.withDist, q.withHash, q.withCoord} {
+		if with {
+			parts++
+		}
+	}
+	if parts > 1 {
+		ctx.Out.Array(parts)
+	}
+	ctx.Out.Bulk(p.member)
+	if q.withDist {
+		bulkDistance(ctx, p.distance/q.Unit)
+	}
+	if q.withHash {
+		ctx.Out.Int(int64(p.score))
+	}
+	if q.withCoord {
+		writePoint(ctx, p.Point)
+	}
+}
+
+// storePoints stores the results as a sorted set, with their geohashes or their distances as scores.
+func storePoints(ctx *call.Context, q *geosearch, found []geoPoint) {
+	all := make([]combined, len(found))
+	for i := range found {
+		all[i] = combined{found[i].member, found[i].score}
+		if q.storeDist {
+			all[i].score = found[i].distance / q.Unit
+		}
+	}
+	event := "georadiusstore"
+	if q.modern {
+		event = "geosearchstore"
+	}
+	storeMembers(ctx, q.store, all, event)
+	if more := len(found) - 1; more > 0 {
+		ctx.TouchedNCompat(q.store, more) // as Redis does, each place counts as a change
+	}
+}

@@ -1,0 +1,259 @@
+package zset
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// unequalScores says how commands on a range of members' bytes differ from Redis.
+const unequalScores = "Where scores are not equal, which Redis leaves open, the range is the ranks between the places of the two strings."
+
+func zrangeCommands() []*command.Spec {
+	const (
+		g    = "sorted-set"
+		r    = command.ReadOnly
+		some = "O(log N + M) for M members of N"
+		old  = "6.2.0"
+	)
+	read := command.OneKey(command.RO | command.Access)
+	return []*command.Spec{
+		{Name: "zrange", Usage: "key start:string stop:string [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]", Group: g,
+			Since: "1.2.0", Complexity: some, Summary: "Return a range of members by rank, by score or in lexicographic order", Flags: r,
+			Keys: read, Handler: call.Handler(zrangeCommand)},
+		{Name: "zrevrange", Usage: "key start stop [WITHSCORES]", Group: g, Since: "1.2.0", Complexity: some, Deprecated: old,
+			ReplacedBy: "`ZRANGE` with the `REV` argument", Flags: r, Keys: read,
+			Summary: "Return a range of members by rank, in reverse order", Handler: call.Handler(zrevrangeCommand)},
+		{Name: "zrangebyscore", Usage: "key min:double max:double [WITHSCORES] [LIMIT offset count]", Group: g, Since: "1.0.5",
+			Complexity: some, Deprecated: old, ReplacedBy: "`ZRANGE` with the `BYSCORE` argument", Flags: r, Keys: read,
+			Summary: "Return the members with scores in a range", Handler: call.Handler(zrangebyscoreCommand)},
+		{Name: "zrevrangebyscore", Usage: "key max:double min:double [WITHSCORES] [LIMIT offset count]", Group: g, Since: "2.2.0",
+			Complexity: some, Deprecated: old, ReplacedBy: "`ZRANGE` with the `REV` and `BYSCORE` arguments", Flags: r, Keys: read,
+			Summary: "Return the members with scores in a range, in reverse order", Handler: call.Handler(zrevrangebyscoreCommand)},
+		{Name: "zrangebylex", Usage: "key min max [LIMIT offset count]", Group: g, Since: "2.8.9", Complexity: some, Deprecated: old,
+			ReplacedBy: "`ZRANGE` with the `BYLEX` argument", Flags: r, Keys: read,
+			Summary: "Return the members in a lexicographic range, if all scores are equal",
+			Differs: unequalScores, Handler: call.Handler(zrangebylexCommand)},
+		{Name: "zrevrangebylex", Usage: "key max min [LIMIT offset count]", Group: g, Since: "2.8.9", Complexity: some, Deprecated: old,
+			ReplacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments", Flags: r, Keys: read,
+			Summary: "Return the members in a lexicographic range in reverse order, if all scores are equal",
+			Differs: unequalScores, Handler: call.Handler(zrevrangebylexCommand)},
+		{Name: "zrangestore", Usage: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]", Group: g, Since: "6.2.0",
+			Complexity: some, Summary: "Store a range of members as another sorted set", Flags: command.Write | command.DenyOOM,
+			Keys:    command.Keys(command.OneKey(command.OW|command.Update), command.KeyAt(2, command.RO|command.Access)),
+			Handler: call.Handler(zrangestoreCommand)},
+	}
+}
+
+// order says what selects the members of a range.
+type order int
+
+const (
+	anyOrder order = iota // the options of the command decide
+	byRank
+	byScore
+	byLex
+)
+
+// zrange is a range of members, as a command asks for it.
+type zrange struct {
+	by         order
+	reverse    bool
+	withScores bool
+	limited    bool
+	offset     int64
+	count      int64 // the most members to return; negative for all
+
+	start, stop int64          // by rank
+	in          value.Interval // by score or by the members' bytes
+}
+
+func zrangeCommand(ctx *call.Context)           { runZrange(ctx, zrange{}) }
+func zrevrangeCommand(ctx *call.Context)        { runZrange(ctx, zrange{by: byRank, reverse: true}) }
+func zrangebyscoreCommand(ctx *call.Context)    { runZrange(ctx, zrange{by: byScore}) }
+func zrevrangebyscoreCommand(ctx *call.Context) { runZrange(ctx, zrange{by: byScore, reverse: true}) }
+func zrangebylexCommand(ctx *call.Context)      { runZrange(ctx, zrange{by: byLex}) }
+func zrevrangebylexCommand(ctx *call.Context)   { runZrange(ctx, zrange{by: byLex, reverse: true}) }
+
+// runZrange is ZRANGE and the older commands that fix some of its options.
+func runZrange(ctx *call.Context, q zrange) {
+	if !parseZrange(ctx, &q, ctx.Args[2:], false) {
+		return
+	}
+	z, ref, ok := lookupZSet(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	from, to := 0, 0
+	if ref.Found() {
+		from, to = q.ranks(&z)
+		ctx.SpendElements(ref, to-from, z.Len(), call.WorkVisit)
+	}
+	show := beginMembers(ctx, to-from, q.withScores)
+	z.Range(from, to, q.reverse, func(member value.Value, score float64) bool {
+		show(member, score)
+		return true
+	})
+}
+
+func zrangestoreCommand(ctx *call.Context) {
+	var q zrange
+	if !parseZrange(ctx, &q, ctx.Args[3:], true) {
+		return
+	}
+	from, ref, ok := sourceZSet(ctx, ctx.Args[2])
+	if !ok {
+		return
+	}
+	first, last, known := 0, 0, 0
+	if ref.Found() {
+		first, last = q.ranks(&from)
+		ctx.SpendElements(ref, last-first, from.Len(), call.WorkStore)
+	}
+	if q.by == byRank {
+		known = last - first
+	}
+	to := newZSet(ctx, known, 0)
+	if ref.Found() {
+		from.Range(first, last, q.reverse, func(member value.Value, score float64) bool {
+			to.Set(member.Bytes(ctx.Digits[:]), score, ctx.Parameters.Limits.ZSet)
+			return true
+		})
+	}
+	storeZSet(ctx, ctx.Args[1], to, "zrangestore")
+}
+
+// storeZSet stores a result, or deletes the key if the result is empty, and answers with the number of members.
+func storeZSet(ctx *call.Context, key []byte, z value.ZSet, event string) {
+	_, found := ctx.LookupWrite(key)
+	n := z.Len()
+	ctx.DB.PutZSet(key, z, 0)
+	if n > 0 {
+		ctx.Touched(key)
+		ctx.Event(call.EventZSet, event, key)
+	} else if found {
+		ctx.Touched(key)
+		ctx.Event(call.EventGeneric, "del", key)
+	}
+	ctx.Out.Int(int64(n))
+}
+
+// parseZrange parses the two bounds of a range and the options behind them, or answers with an error.
+func parseZrange(ctx *call.Context, q *zrange, args [][]byte, store bool) bool {
+	if !parseZrangeOptions(ctx, q, args[2:], store) {
+		return false
+	}
+	if q.by == anyOrder {
+		q.by = byRank
+	}
+	switch {
+	case q.limited && q.count != -1 && q.by == byRank:
+		ctx.Out.Error(errRankLimit)
+		return false
+	case q.withScores && q.by == byLex:
+		ctx.Out.Error(errLexScores)
+		return false
+	}
+	low, high := args[0], args[1]
+	var ok bool
+	if q.by == byRank {
+		if q.start, ok = ctx.Integer(low); ok {
+			q.stop, ok = ctx.Integer(high)
+		}
+		return ok
+	}
+	if q.reverse {
+		low, high = high, low
+	}
+	q.in, ok = parseInterval(ctx, q.by, low, high)
+	return ok
+}
+
+func parseZrangeOptions(ctx *call.Context, q *zrange, args [][]byte, store bool) (ok bool) {
+	fixed := q.by != anyOrder
+	q.count = -1
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case command.IsWord(arg, "WITHSCORES") && !store:
+			q.withScores = true
+		case command.IsWord(arg, "LIMIT") && i+2 < len(args):
+			if q.offset, ok = ctx.Integer(args[i+1]); !ok {
+				return false
+			}
+			if q.count, ok = ctx.Integer(args[i+2]); !ok {
+				return false
+			}
+			q.limited = true
+			i += 2
+		case command.IsWord(arg, "REV") && !fixed && !q.reverse:
+			q.reverse = true
+		case command.IsWord(arg, "BYLEX") && q.by == anyOrder:
+			q.by = byLex
+		case command.IsWord(arg, "BYSCORE") && q.by == anyOrder:
+			q.by = byScore
+		default:
+			ctx.Out.Error(call.ErrSyntax)
+			return false
+		}
+	}
+	return true
+}
+
+// parseInterval parses the bounds of an interval, or answers with an error.
+func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Interval, ok bool) {
+	text := errScoreRange
+	if by == byScore {
+		in, ok = value.ParseScoreInterval(low, high)
+	} else {
+		in, ok = value.ParseLexInterval(low, high)
+		text = errLexRange
+	}
+	if !ok {
+		ctx.Out.Error(text)
+	}
+	return in, ok
+}
+
+// ranks returns the range of ranks that the command selects. to is excluded.
+func (q *zrange) ranks(z *value.ZSet) (from, to int) {
+	if q.by == byRank {
+		from, to = clampRanks(q.start, q.stop, z.Len())
+		if q.reverse {
+			from, to = z.Len()-to, z.Len()-from
+		}
+		return from, to
+	}
+	from, to = z.Find(q.in)
+	n := int64(to - from)
+	if !q.limited {
+		return from, to
+	}
+	if q.offset < 0 || q.offset >= n {
+		return from, from
+	}
+	n -= q.offset
+	if q.count >= 0 {
+		n = min(n, q.count)
+	}
+	if q.reverse {
+		to -= int(q.offset)
+		return to - int(n), to
+	}
+	from += int(q.offset)
+	return from, from + int(n)
+}
+
+// clampRanks converts a start and a stop, both included and counted from the end if they are negative, to a range of ranks.
+func clampRanks(start, stop int64, n int) (from, to int) {
+	if start < 0 {
+		start = max(0, start+int64(n))
+	}
+	if stop < 0 {
+		stop += int64(n)
+	}
+	stop = min(stop, int64(n)-1)
+	if start > stop {
+		return 0, 0
+	}
+	return int(start), int(stop) + 1
+}
