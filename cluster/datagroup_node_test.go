@@ -10,101 +10,113 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestSkippedEntryOfDataGroup: a panic in a data group ends the node. The name of the entry, with the number of the group, lets it go on.
 func TestSkippedEntryOfDataGroup(t *testing.T) {
-	c := newTestCluster(t, 1, nil)
-	n := c.nodes[0]
-	g := newTestGroup(t, 3, n)
-	g.put(c, "k=v")
-	var unknown *proposal.UnknownError
-	if _, err := n.Propose(testContext(t), 3, [][]byte{[]byte("!boom")}, nil); !errors.As(err, &unknown) {
-		t.Fatalf("the entry that panics has returned %v", err)
-	}
-	eventually(t, "the node to end", func() bool { return len(n.fatalErrors()) > 0 })
-	if err := n.fatalErrors()[0]; !strings.HasPrefix(err.Error(), "group 3: ") || !n.groups()[0].transport.Silenced() {
-		t.Errorf("the error is %q; group 0 is silenced: %v", err, n.groups()[0].transport.Silenced())
-	}
-	l, _, err := n.groups()[1].logs.LastCommand()
-	check(t, err)
-	name := n.groups()[1].qualified(entry.Name(l.Index, l.Data))
-	n.kill()
-	c.restart(n, skip(name))
-	g.mustOpen(n, false)
-	g.expect(n, "k", "v")
-	if names := n.dir.Identity().SkipEntries; len(names) > 0 {
-		t.Errorf("group 0 is to skip %v", names)
-	}
-	for _, wrong := range []string{"x/1:00000000", "-1/1:00000000", "3/", "1/2/3:00000000"} {
-		if _, err := skipEntriesOf(0, []string{wrong}); err == nil {
-			t.Errorf("%q is taken for a name", wrong)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		n := c.nodes[0]
+		g := newTestGroup(t, 3, n)
+		g.put(c, "k=v")
+		var unknown *proposal.UnknownError
+		if _, err := n.Propose(testContext(t), 3, [][]byte{[]byte("!boom")}, nil); !errors.As(err, &unknown) {
+			t.Fatalf("the entry that panics has returned %v", err)
 		}
-	}
+		redistest.Eventually(t, "the node to end", func() bool { return len(n.fatalErrors()) > 0 })
+		if err := n.fatalErrors()[0]; !strings.HasPrefix(err.Error(), "group 3: ") || !n.groups()[0].transport.Silenced() {
+			t.Errorf("the error is %q; group 0 is silenced: %v", err, n.groups()[0].transport.Silenced())
+		}
+		l, _, err := n.groups()[1].logs.LastCommand()
+		check(t, err)
+		name := n.groups()[1].qualified(entry.Name(l.Index, l.Data))
+		n.kill()
+		c.restart(n, skip(name))
+		g.mustOpen(n, false)
+		g.expect(n, "k", "v")
+		if names := n.dir.Identity().SkipEntries; len(names) > 0 {
+			t.Errorf("group 0 is to skip %v", names)
+		}
+		for _, wrong := range []string{"x/1:00000000", "-1/1:00000000", "3/", "1/2/3:00000000"} {
+			if _, err := skipEntriesOf(0, []string{wrong}); err == nil {
+				t.Errorf("%q is taken for a name", wrong)
+			}
+		}
+	})
 }
 
 // TestGroupsShareTheDisk: together the groups may write no more than one group could, and their snapshots take turns.
 func TestGroupsShareTheDisk(t *testing.T) {
-	const free, maxLog = 1 << 30, 64 << 20
-	c := newTestCluster(t, 1, func(o *Options) {
-		o.MaxLogBytes = maxLog
-		o.statVolume = func(string) (int64, int64, error) { return free, 2 * free, nil }
-	})
-	n := c.nodes[0]
-	newTestGroup(t, 1, n).put(c, "k=v")
-	eventually(t, "the groups to divide the spare space", func() bool {
-		a, b := n.groups()[0].space.measure(), n.groups()[1].space.measure()
-		return a.Spare() > 0 && 2*(a.Spare()+b.Spare())+a.Need()+b.Need() <= free
-	})
-	if sum := n.Disk(0).MaxLog + n.Disk(1).MaxLog; sum != maxLog {
-		t.Errorf("the logs may have %d bytes together, want %d", sum, maxLog)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		const free, maxLog = 1 << 30, 64 << 20
+		c := newTestCluster(t, 1, func(o *Options) {
+			o.MaxLogBytes = maxLog
+			o.statVolume = func(string) (int64, int64, error) { return free, 2 * free, nil }
+		})
+		n := c.nodes[0]
+		newTestGroup(t, 1, n).put(c, "k=v")
+		redistest.Eventually(t, "the groups to divide the spare space", func() bool {
+			a, b := n.groups()[0].space.measure(), n.groups()[1].space.measure()
+			return a.Spare() > 0 && 2*(a.Spare()+b.Spare())+a.Need()+b.Need() <= free
+		})
+		if sum := n.Disk(0).MaxLog + n.Disk(1).MaxLog; sum != maxLog {
+			t.Errorf("the logs may have %d bytes together, want %d", sum, maxLog)
+		}
 
-	n.snapshotTurn <- struct{}{} // as another group does
-	n.groups()[1].snapshotter.request()
-	for range 20 {
-		n.put("time=passes")
-	}
-	if s := n.Status(1); s.Snapshots > 0 || !s.SnapshotBegan.IsZero() {
-		t.Error("a snapshot was taken out of turn")
-	}
-	<-n.snapshotTurn
-	eventually(t, "the snapshot", func() bool { return n.Status(1).Snapshots == 1 })
+		n.snapshotTurn <- struct{}{} // as another group does
+		n.groups()[1].snapshotter.request()
+		for range 20 {
+			n.put("time=passes")
+		}
+		if s := n.Status(1); s.Snapshots > 0 || !s.SnapshotBegan.IsZero() {
+			t.Error("a snapshot was taken out of turn")
+		}
+		<-n.snapshotTurn
+		redistest.Eventually(t, "the snapshot", func() bool { return n.Status(1).Snapshots == 1 })
+	})
 }
 
 // TestOldRemovalIsIgnored: a node that has joined a data group again passes its earlier removal while it catches up.
 func TestOldRemovalIsIgnored(t *testing.T) {
-	c := newTestCluster(t, 1, nil)
-	n := c.nodes[0]
-	newTestGroup(t, 1, n)
-	g := n.groups()[1]
-	for _, caughtUp := range []bool{false, true} {
-		check(t, g.dir.Save(func(id *datadir.Identity) {
-			if id.Confirmed.Index = 1000; caughtUp {
-				id.Confirmed.Index = 1
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		n := c.nodes[0]
+		newTestGroup(t, 1, n)
+		g := n.groups()[1]
+		for _, caughtUp := range []bool{false, true} {
+			check(t, g.dir.Save(func(id *datadir.Identity) {
+				if id.Confirmed.Index = 1000; caughtUp {
+					id.Confirmed.Index = 1
+				}
+			}))
+			m := &membership{library: &g.library, dir: g.dir, number: 1, self: "another", log: g.log}
+			m.wasMember.Store(true)
+			m.applied(raft.Configuration{Servers: m.all()})
+			if m.removed.Load() != caughtUp {
+				t.Errorf("caught up: %v, removed: %v", caughtUp, m.removed.Load())
 			}
-		}))
-		m := &membership{library: &g.library, dir: g.dir, number: 1, self: "another", log: g.log}
-		m.wasMember.Store(true)
-		m.applied(raft.Configuration{Servers: m.all()})
-		if m.removed.Load() != caughtUp {
-			t.Errorf("caught up: %v, removed: %v", caughtUp, m.removed.Load())
 		}
-	}
+	})
 }
 
 // TestDemotedNodeDoesNotAsk: a node that gets its vote and loses it again before it has noticed stops asking. A replica says what it is.
 func TestDemotedNodeDoesNotAsk(t *testing.T) {
-	c := newTestCluster(t, 1, avoidElections)
-	leader, ctx := c.leader(), testContext(t)
-	n := c.add(func(o *Options) { o.WantsVote = func() bool { return false } })
-	eventually(t, "the promotion", func() bool { return leader.Promote(ctx, 0, n.ID()) == nil })
-	eventually(t, "the demotion", func() bool { return leader.Demote(ctx, 0, n.ID()) == nil })
-	eventually(t, "the node to stop asking", func() bool { return !n.dir.Identity().Joining })
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, avoidElections)
+		leader, ctx := c.leader(), testContext(t)
+		n := c.add(func(o *Options) { o.WantsVote = func() bool { return false } })
+		redistest.Eventually(t, "the promotion", func() bool { return leader.Promote(ctx, 0, n.ID()) == nil })
+		redistest.Eventually(t, "the demotion", func() bool { return leader.Demote(ctx, 0, n.ID()) == nil })
+		redistest.Eventually(t, "the node to stop asking", func() bool { return !n.dir.Identity().Joining })
 
-	replica := c.add(func(o *Options) { o.Replica = true })
-	eventually(t, "the leader to know which node is a replica", func() bool {
-		return !slices.ContainsFunc(leader.Status(0).Peers, func(p Peer) bool { return !p.Known || p.Replica != (p.ID == replica.ID()) })
+		replica := c.add(func(o *Options) { o.Replica = true })
+		redistest.Eventually(t, "the leader to know which node is a replica", func() bool {
+			return !slices.ContainsFunc(leader.Status(0).Peers, func(p Peer) bool {
+				return !p.Known || p.Replica != (p.ID == replica.ID())
+			})
+		})
 	})
 }

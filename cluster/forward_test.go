@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // newRequestCluster starts a cluster whose feature level has requests. A forwarded frame consists of one item. handle gets the frame and
 // a function that proposes the item on the node that has received it; nil means that it is just proposed.
-func newRequestCluster(t *testing.T, n int, tune func(*Options), handle func(propose func() error) error) *testCluster {
+func newRequestCluster(t *simtest.T, n int, tune func(*Options), handle func(propose func() error) error) *testCluster {
 	if handle == nil {
 		handle = func(propose func() error) error { return propose() }
 	}
@@ -58,7 +60,7 @@ func (c *testCluster) raiseToRequests() {
 	c.t.Helper()
 	c.put(string(testLevelItem(levelRequests)))
 	for _, n := range c.nodes {
-		eventually(c.t, "the feature level to rise", n.groups()[0].knowsRequests)
+		redistest.Eventually(c.t, "the feature level to rise", n.groups()[0].knowsRequests)
 	}
 }
 
@@ -98,69 +100,75 @@ func (n *testNode) times(item string) int {
 // TestLostAnswer: the leader applies a forwarded item, and cannot answer. The sender must learn from its log that it was applied, and get
 // the replies from its own machine.
 func TestLostAnswer(t *testing.T) {
-	unknown := &proposal.UnknownError{Cause: errors.New("the answer is too long")}
-	c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
-		return errors.Join(propose(), unknown)
+	simtest.Run(t, func(t *simtest.T) {
+		unknown := &proposal.UnknownError{Cause: errors.New("the answer is too long")}
+		c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
+			return errors.Join(propose(), unknown)
+		})
+		sink := &testSink{}
+		answer, index, err := c.followers()[0].Forward(testContext(t), 0, []byte("a=1"), 1, []any{sink})
+		if err != nil || answer != nil || index == 0 || len(sink.applied()) != 1 {
+			t.Errorf("Forward returned %q, %d, %v, and the sink got %q", answer, index, err, sink.applied())
+		}
+		if n := c.leader().times("a=1"); n != 1 {
+			t.Errorf("the item was applied %d times", n)
+		}
 	})
-	sink := &testSink{}
-	answer, index, err := c.followers()[0].Forward(testContext(t), 0, []byte("a=1"), 1, []any{sink})
-	if err != nil || answer != nil || index == 0 || len(sink.applied()) != 1 {
-		t.Errorf("Forward returned %q, %d, %v, and the sink got %q", answer, index, err, sink.applied())
-	}
-	if n := c.leader().times("a=1"); n != 1 {
-		t.Errorf("the item was applied %d times", n)
-	}
 }
 
 // TestLostRefusal: the leader refuses a request, and the answer is lost. It must refuse each later copy too, although the reason is gone.
 func TestLostRefusal(t *testing.T) {
-	var refused atomic.Bool
-	c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
-		if !refused.Swap(true) {
-			return proposal.ErrDisksFull
+	simtest.Run(t, func(t *simtest.T) {
+		var refused atomic.Bool
+		c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
+			if !refused.Swap(true) {
+				return proposal.ErrDisksFull
+			}
+			return propose()
+		})
+		leader, g := c.leader(), c.followers()[0].groups()[0]
+		r, id := g.proposer.Requests().Begin(g.currentTerm(), 1, nil)
+		defer r.End()
+		s := sender{g, leader.ID(), leader.Addr(), id, []byte("a=1")}
+		for i := range 3 {
+			if got := s.send(testContext(t), i == 0); !got.final || string(got.answer) != "refused" {
+				t.Errorf("copy %d has the result %+v, want a refusal", i+1, got)
+			}
 		}
-		return propose()
+		if err := c.followers()[0].write(testContext(t), "a=1"); err != nil || leader.times("a=1") != 1 {
+			t.Errorf("a new request returned %v, and the item was applied %d times", err, leader.times("a=1"))
+		}
 	})
-	leader, g := c.leader(), c.followers()[0].groups()[0]
-	r, id := g.proposer.Requests().Begin(g.currentTerm(), 1, nil)
-	defer r.End()
-	s := sender{g, leader.ID(), leader.Addr(), id, []byte("a=1")}
-	for i := range 3 {
-		if got := s.send(testContext(t), i == 0); !got.final || string(got.answer) != "refused" {
-			t.Errorf("copy %d has the result %+v, want a refusal", i+1, got)
-		}
-	}
-	if err := c.followers()[0].write(testContext(t), "a=1"); err != nil || leader.times("a=1") != 1 {
-		t.Errorf("a new request returned %v, and the item was applied %d times", err, leader.times("a=1"))
-	}
 }
 
 // TestLostRequest: the leader receives a request and does nothing. After that it ends. The sender must find out that the item was not
 // applied, so that it can be sent to the next leader.
 func TestLostRequest(t *testing.T) {
-	var hang atomic.Bool
-	hang.Store(true)
-	c := newRequestCluster(t, 3, nil, func(propose func() error) error {
-		if hang.Load() {
-			return &proposal.UnknownError{Cause: errors.New("nothing was proposed")}
+	simtest.Run(t, func(t *simtest.T) {
+		var hang atomic.Bool
+		hang.Store(true)
+		c := newRequestCluster(t, 3, nil, func(propose func() error) error {
+			if hang.Load() {
+				return &proposal.UnknownError{Cause: errors.New("nothing was proposed")}
+			}
+			return propose()
+		})
+		old, f := c.leader(), c.followers()[0]
+		failed := make(chan error, 1)
+		go func() {
+			_, _, err := f.Forward(testContext(t), 0, []byte("a=1"), 1, nil)
+			failed <- err
+		}()
+		time.Sleep(10 * time.Millisecond) // the test is right, but pointless, if the request is sent later
+		hang.Store(false)
+		old.kill()
+		if err := <-failed; !isNotLeader(err) {
+			t.Errorf("Forward returned %v, want a certain failure", err)
 		}
-		return propose()
+		if err := f.write(testContext(t), "a=1"); err != nil || c.leader().times("a=1") != 1 {
+			t.Errorf("the second attempt returned %v, and the item was applied %d times", err, c.leader().times("a=1"))
+		}
 	})
-	old, f := c.leader(), c.followers()[0]
-	failed := make(chan error, 1)
-	go func() {
-		_, _, err := f.Forward(testContext(t), 0, []byte("a=1"), 1, nil)
-		failed <- err
-	}()
-	time.Sleep(10 * time.Millisecond) // the test is right, but pointless, if the request is sent later
-	hang.Store(false)
-	old.kill()
-	if err := <-failed; !isNotLeader(err) {
-		t.Errorf("Forward returned %v, want a certain failure", err)
-	}
-	if err := f.write(testContext(t), "a=1"); err != nil || c.leader().times("a=1") != 1 {
-		t.Errorf("the second attempt returned %v, and the item was applied %d times", err, c.leader().times("a=1"))
-	}
 }
 
 // withdrawable is a context for Forward whose request is withdrawn once the flag is set.
@@ -173,93 +181,99 @@ func (w withdrawable) Withdrawn() bool { return w.withdrawn.Load() }
 
 // TestWithdrawnRequest: the first copy of a request is lost, and its client leaves. The request must not be sent again.
 func TestWithdrawnRequest(t *testing.T) {
-	var withdrawn atomic.Bool
-	c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
-		if !withdrawn.Swap(true) {
-			return &proposal.UnknownError{Cause: errors.New("nothing was proposed")}
+	simtest.Run(t, func(t *simtest.T) {
+		var withdrawn atomic.Bool
+		c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
+			if !withdrawn.Swap(true) {
+				return &proposal.UnknownError{Cause: errors.New("nothing was proposed")}
+			}
+			return propose()
+		})
+		_, _, err := c.followers()[0].Forward(withdrawable{testContext(t), &withdrawn}, 0, []byte("a=1"), 1, nil)
+		if n := c.leader().times("a=1"); !errors.Is(err, errWithdrawn) || n != 0 {
+			t.Errorf("Forward returned %v, and the item was applied %d times", err, n)
 		}
-		return propose()
 	})
-	_, _, err := c.followers()[0].Forward(withdrawable{testContext(t), &withdrawn}, 0, []byte("a=1"), 1, nil)
-	if n := c.leader().times("a=1"); !errors.Is(err, errWithdrawn) || n != 0 {
-		t.Errorf("Forward returned %v, and the item was applied %d times", err, n)
-	}
 }
 
 // TestEntryOfAnotherTerm: Raft puts an entry into the log in a later term than that in which it was proposed. No node may apply its items.
 func TestEntryOfAnotherTerm(t *testing.T) {
-	c := newRequestCluster(t, 3, avoidElections, nil)
-	leader := c.leader()
-	g := leader.groups()[0]
-	for _, late := range []uint64{1, 0} {
-		term := g.leadership.Load().Term() - late
-		data := entry.Append(nil, entry.Head{Origin: 1, Sequence: 1, Term: term}, [][]byte{fmt.Appendf(nil, "late%d=1", late)})
-		if err := g.raft.Apply(data, testWait).Error(); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newRequestCluster(t, 3, avoidElections, nil)
+		leader := c.leader()
+		g := leader.groups()[0]
+		for _, late := range []uint64{1, 0} {
+			term := g.leadership.Load().Term() - late
+			data := entry.Append(nil, entry.Head{Origin: 1, Sequence: 1, Term: term}, [][]byte{fmt.Appendf(nil, "late%d=1", late)})
+			if err := g.raft.Apply(data, testWait).Error(); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	c.checkEqual()
-	if leader.machine.get("late1") != "" || leader.machine.get("late0") != "1" {
-		t.Errorf("the items of an earlier term were applied, or those of this term were not: %v", leader.machine.history())
-	}
+		c.checkEqual()
+		if leader.machine.get("late1") != "" || leader.machine.get("late0") != "1" {
+			t.Errorf("the items of an earlier term were applied, or those of this term were not: %v", leader.machine.history())
+		}
+	})
 }
 
 // TestExactlyOnce writes through all nodes while the leader changes and connections break or are held back. Every item must be applied
 // once, and no outcome may be unknown.
 func TestExactlyOnce(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 1))
-	c := newRequestCluster(t, 3, nil, nil)
-	end := time.Now().Add(5 * time.Second)
-	var clients sync.WaitGroup
-	var mu sync.Mutex
-	var done []string
-	for i := range 9 {
-		n := c.nodes[i%len(c.nodes)]
-		clients.Go(func() {
-			for j := 0; time.Now().Before(end); j++ {
-				item := fmt.Sprintf("%d.%d=1", i, j)
-				err := n.write(testContext(t), item)
-				mu.Lock()
-				if done = append(done, item); err != nil {
-					t.Errorf("%s: %v", item, err)
+	simtest.Run(t, func(t *simtest.T) {
+		seed := rand.Uint64()
+		t.Logf("seed %d", seed)
+		rnd := rand.New(rand.NewPCG(seed, 1))
+		c := newRequestCluster(t, 3, nil, nil)
+		end := time.Now().Add(5 * time.Second)
+		var clients sync.WaitGroup
+		var mu sync.Mutex
+		var done []string
+		for i := range 9 {
+			n := c.nodes[i%len(c.nodes)]
+			clients.Go(func() {
+				for j := 0; time.Now().Before(end); j++ {
+					item := fmt.Sprintf("%d.%d=1", i, j)
+					err := n.write(testContext(t), item)
+					mu.Lock()
+					if done = append(done, item); err != nil {
+						t.Errorf("%s: %v", item, err)
+					}
+					mu.Unlock()
 				}
-				mu.Unlock()
+			})
+		}
+		for time.Now().Before(end) {
+			n := c.nodes[rnd.IntN(len(c.nodes))]
+			pause := time.Duration(rnd.IntN(600)) * time.Millisecond
+			switch rnd.IntN(4) {
+			case 0:
+				_ = c.leader().TransferLeadership(testContext(t), 0, "")
+			case 1:
+				c.net.cut(n.Addr())
+				time.Sleep(pause)
+				c.net.heal(n.Addr())
+			case 2:
+				c.net.holdBack(n.Addr(), holdAll)
+				time.Sleep(pause)
+				c.net.holdBack(n.Addr(), holdNothing)
+			case 3:
+				c.net.holdBack(n.Addr(), holdAnswers)
+				time.Sleep(pause)
+				c.net.holdBack(n.Addr(), holdNothing)
 			}
-		})
-	}
-	for time.Now().Before(end) {
-		n := c.nodes[rnd.IntN(len(c.nodes))]
-		pause := time.Duration(rnd.IntN(600)) * time.Millisecond
-		switch rnd.IntN(4) {
-		case 0:
-			_ = c.leader().TransferLeadership(testContext(t), 0, "")
-		case 1:
-			c.net.cut(n.Addr())
-			time.Sleep(pause)
-			c.net.heal(n.Addr())
-		case 2:
-			c.net.holdBack(n.Addr(), holdAll)
-			time.Sleep(pause)
-			c.net.holdBack(n.Addr(), holdNothing)
-		case 3:
-			c.net.holdBack(n.Addr(), holdAnswers)
-			time.Sleep(pause)
-			c.net.holdBack(n.Addr(), holdNothing)
+			time.Sleep(time.Duration(rnd.IntN(100)) * time.Millisecond)
 		}
-		time.Sleep(time.Duration(rnd.IntN(100)) * time.Millisecond)
-	}
-	clients.Wait()
-	c.checkEqual()
-	applied := map[string]int{}
-	for _, e := range c.leader().machine.history() {
-		applied[e.Item]++
-	}
-	for _, item := range done {
-		if applied[item] != 1 {
-			t.Errorf("%s was applied %d times", item, applied[item])
+		clients.Wait()
+		c.checkEqual()
+		applied := map[string]int{}
+		for _, e := range c.leader().machine.history() {
+			applied[e.Item]++
 		}
-	}
-	t.Logf("%d items, in term %d at the end", len(done), c.leader().Status(0).Term)
+		for _, item := range done {
+			if applied[item] != 1 {
+				t.Errorf("%s was applied %d times", item, applied[item])
+			}
+		}
+		t.Logf("%d items, in term %d at the end", len(done), c.leader().Status(0).Term)
+	})
 }

@@ -14,8 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -47,28 +46,22 @@ func (n *testNode) fatalErrors() []error {
 
 // testCluster is a cluster of nodes in this process.
 type testCluster struct {
-	t     testing.TB
+	t     *simtest.T
 	net   *testNet
 	nodes []*testNode
 	tune  func(*Options) // changes the options of every new node; may be nil
 }
 
-// newTestCluster starts a cluster of n voters. It stops the nodes at the end of the test, and then checks that no goroutine is
-// left.
-func newTestCluster(t testing.TB, n int, tune func(*Options)) *testCluster {
+// newTestCluster starts a cluster of n voters. It stops the nodes at the end of the test.
+func newTestCluster(t *simtest.T, n int, tune func(*Options)) *testCluster {
 	t.Helper()
-	t.TempDir() // created first, so that it is removed last, after the nodes have stopped
-	leaks := goleak.IgnoreCurrent()
-	c := &testCluster{t: t, net: newTestNet(), tune: tune}
-	t.Cleanup(func() {
-		c.close()
-		goleak.VerifyNone(t, leaks)
-	})
+	c := &testCluster{t: t, net: newTestNet(t.Network), tune: tune}
+	t.Cleanup(c.close)
 	for range n {
 		c.add(nil)
 	}
 	for _, node := range c.nodes {
-		eventually(t, "every node to be a voter", func() bool { return node.Status(0).Voter })
+		redistest.Eventually(t, "every node to be a voter", func() bool { return node.Status(0).Voter })
 		c.awaitMembersSaved(node) // otherwise a node that loses its log now would not know whom to ask
 	}
 	return c
@@ -83,13 +76,17 @@ func testLog() *slog.Logger {
 }
 
 // testOptions returns options for a node with its own directory and a port that stays its own while it is stopped.
-func testOptions(t testing.TB) Options {
+func testOptions(t *simtest.T) Options {
 	dir := t.TempDir()
 	return Options{
-		Dir:    dir,
-		Listen: redistest.FreeAddr(t),
-		Secret: []byte("secret"),
-		Log:    testLog().With("node", filepath.Base(dir)),
+		Dir:        dir,
+		Listen:     t.FreeAddr(),
+		Network:    t.Network,
+		LeaseClock: t.LeaseClock,
+		Secret:     []byte("secret"),
+		Log:        testLog().With("node", filepath.Base(dir)),
+		// A small disk that never fills. Its log has small segments, which saves time: each start reads the last one to its end.
+		statVolume: (&testVolume{total: 64 << 20, free: 1 << 40}).stat,
 	}
 }
 
@@ -116,7 +113,7 @@ func openTestNode(t testing.TB, network *testNet, o Options) (*testNode, error) 
 	if network != nil {
 		var addr atomic.Pointer[string]
 		addr.Store(new(o.Listen)) // a node that is called may dial before OnBound
-		o.dial = network.dialer(func() string { return *addr.Load() })
+		o.Network = nodeNet{network, func() string { return *addr.Load() }}
 		o.OnBound = func(a string) { addr.Store(&a) }
 	}
 	n.options = o
@@ -195,8 +192,7 @@ func (c *testCluster) restart(n *testNode, tune func(*Options)) {
 func (n *testNode) kill() {
 	n.t.Helper()
 	n.dead = true
-	n.link.Close()
-	if err := n.stop(); err != nil {
+	if err := n.abort(); err != nil {
 		n.t.Error(err)
 	}
 }
@@ -262,7 +258,7 @@ func (c *testCluster) followers() []*testNode {
 // item again, so it may be applied twice. Any other error fails the test.
 func (c *testCluster) put(item string) (index uint64) {
 	c.t.Helper()
-	eventually(c.t, "a leader that stays", func() bool {
+	redistest.Eventually(c.t, "a leader that stays", func() bool {
 		n := c.leader()
 		term := n.Status(0).Term
 		var err error
@@ -287,23 +283,8 @@ func (n *testNode) put(item string) uint64 {
 	return index
 }
 
-// eventually waits until holds returns true. The test fails after testWait; what completes the message "timed out waiting for …".
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	if !becomes(holds) {
-		t.Fatalf("timed out waiting for %s", what)
-	}
-}
-
 // becomes waits until holds returns true. It returns false after testWait.
-func becomes(holds func() bool) bool {
-	for deadline := time.Now().Add(testWait); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			return false
-		}
-	}
-	return true
-}
+func becomes(holds func() bool) bool { return redistest.Poll(testWait, holds) == nil }
 
 // testContext returns a context that expires after testWait.
 func testContext(t testing.TB) context.Context {

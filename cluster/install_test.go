@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // trailingEntries is how many entries compact leaves in the log.
@@ -52,7 +54,7 @@ func (n *testNode) writeAndCompact() bool {
 func (c *testCluster) requireSnapshot(f *testNode) {
 	c.t.Helper()
 	c.net.cut(f.Addr())
-	eventually(c.t, "the log to be compacted", func() bool {
+	redistest.Eventually(c.t, "the log to be compacted", func() bool {
 		for _, n := range c.nodes {
 			if n != f && n.Status(0).First <= f.Status(0).Last+1 {
 				_ = c.leader(f).writeAndCompact()
@@ -77,137 +79,145 @@ func (c *testCluster) sendingSnapshot() bool {
 // TestInstallWhileTheLeaderCompacts: while a follower receives a snapshot, the leader keeps writing, taking new snapshots and
 // removing entries from its log. The follower must still catch up.
 func TestInstallWhileTheLeaderCompacts(t *testing.T) {
-	c := newTestCluster(t, 3, func(o *Options) { avoidElections(o); o.SnapshotBytes = 1 << 50 })
-	f := c.followers()[0]
-	c.requireSnapshot(f)
-	leader := c.leader(f)
-	l := newLoad(c, 4)
-	stop := make(chan struct{})
-	var compacting sync.WaitGroup
-	compacting.Go(func() {
-		for {
-			select {
-			case <-stop:
-				return
-			default:
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, func(o *Options) { avoidElections(o); o.SnapshotBytes = 1 << 50 })
+		f := c.followers()[0]
+		c.requireSnapshot(f)
+		leader := c.leader(f)
+		l := newLoad(c, 4)
+		stop := make(chan struct{})
+		var compacting sync.WaitGroup
+		compacting.Go(func() {
+			for {
+				select {
+				case <-stop:
+					return
+				default:
+				}
+				leader.writeAndCompact()
 			}
-			leader.writeAndCompact()
+		})
+		f.machine.restoring.Lock()
+		c.net.heal(f.Addr())
+		redistest.Eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
+		from := leader.Status(0).First
+		redistest.Eventually(t, "the log to be compacted meanwhile", func() bool { return leader.Status(0).First > from+2*trailingEntries })
+		f.machine.restoring.Unlock()
+		redistest.Eventually(t, "the follower to almost catch up", func() bool {
+			s := leader.Status(0)
+			return f.Status(0).Applied+maxVoterLag > s.Applied
+		})
+		close(stop)
+		close(l.stop)
+		compacting.Wait()
+		l.all.Wait()
+		c.checkEqual()
+		if got := f.fatalErrors(); len(got) > 0 {
+			t.Errorf("the follower reported fatal errors: %v", got)
 		}
 	})
-	f.machine.restoring.Lock()
-	c.net.heal(f.Addr())
-	eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
-	from := leader.Status(0).First
-	eventually(t, "the log to be compacted meanwhile", func() bool { return leader.Status(0).First > from+2*trailingEntries })
-	f.machine.restoring.Unlock()
-	eventually(t, "the follower to almost catch up", func() bool {
-		s := leader.Status(0)
-		return f.Status(0).Applied+maxVoterLag > s.Applied
-	})
-	close(stop)
-	close(l.stop)
-	compacting.Wait()
-	l.all.Wait()
-	c.checkEqual()
-	if got := f.fatalErrors(); len(got) > 0 {
-		t.Errorf("the follower reported fatal errors: %v", got)
-	}
 }
 
 // TestInterruptedInstalls: the connection breaks several times while a snapshot is sent, and the receiver restarts during the
 // last transfer. The receiver must never use an incomplete snapshot.
 func TestInterruptedInstalls(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
-	c := newTestCluster(t, 3, func(o *Options) { avoidElections(o); o.SnapshotBytes = 1 << 50 })
-	leader, f := c.leader(), c.followers()[0]
-	for _, n := range c.nodes {
-		n.machine.disableHistory()
-	}
-	for i := range 4 {
-		leader.put(fmt.Sprintf("large%d=%s", i, strings.Repeat("x", 1<<18)))
-	}
-	c.requireSnapshot(f)
-	c.net.slowDown(f.Addr(), 32*time.Millisecond) // a MiB takes about half a second
-	for range 4 {
+	simtest.Run(t, func(t *simtest.T) {
+		seed := rand.Uint64()
+		t.Logf("seed %d", seed)
+		random := rand.New(rand.NewPCG(seed, 0))
+		c := newTestCluster(t, 3, func(o *Options) { avoidElections(o); o.SnapshotBytes = 1 << 50 })
+		leader, f := c.leader(), c.followers()[0]
+		for _, n := range c.nodes {
+			n.machine.disableHistory()
+		}
+		for i := range 4 {
+			leader.put(fmt.Sprintf("large%d=%s", i, strings.Repeat("x", 1<<18)))
+		}
+		c.requireSnapshot(f)
+		c.net.slowDown(f.Addr(), 32*time.Millisecond) // a MiB takes about half a second
+		for range 4 {
+			c.net.heal(f.Addr())
+			redistest.Eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
+			time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
+			c.net.cut(f.Addr())
+			redistest.Eventually(t, "the transfer to fail", func() bool { return !c.sendingSnapshot() })
+		}
 		c.net.heal(f.Addr())
-		eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
-		time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
-		c.net.cut(f.Addr())
-		eventually(t, "the transfer to fail", func() bool { return !c.sendingSnapshot() })
-	}
-	c.net.heal(f.Addr())
-	eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
-	f.kill()
-	c.restart(f, func(o *Options) {
-		m := newTestMachine()
-		m.disableHistory()
-		o.Machine = m
+		redistest.Eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
+		f.kill()
+		c.restart(f, func(o *Options) {
+			m := newTestMachine()
+			m.disableHistory()
+			o.Machine = m
+		})
+		c.net.slowDown(f.Addr(), 0)
+		c.checkEqual()
+		if s := f.Status(0); s.Snapshot == 0 || len(f.fatalErrors()) > 0 {
+			t.Errorf("the follower has a snapshot at index %d, want one after 0; fatal errors: %v", s.Snapshot, f.fatalErrors())
+		}
 	})
-	c.net.slowDown(f.Addr(), 0)
-	c.checkEqual()
-	if s := f.Status(0); s.Snapshot == 0 || len(f.fatalErrors()) > 0 {
-		t.Errorf("the follower has a snapshot at index %d, want one after 0; fatal errors: %v", s.Snapshot, f.fatalErrors())
-	}
 }
 
 // TestInstallDoesNotDeposeLeader: two of three nodes run, and one of them takes a long time to install a snapshot. It must still
 // answer heartbeats and grant leases, so that the leader keeps its majority.
 func TestInstallDoesNotDeposeLeader(t *testing.T) {
-	c := newTestCluster(t, 3, func(o *Options) { avoidElections(o); o.SnapshotBytes = 1 << 50 })
-	f := c.followers()[0]
-	c.requireSnapshot(f)
-	leader := c.leader(f)
-	eventually(t, "the disconnected node to become a candidate", func() bool { return f.Status(0).Role == "candidate" })
-	third := c.nodes[slices.IndexFunc(c.nodes, func(n *testNode) bool { return n != f && n != leader })]
-	term := leader.Status(0).Term
-	f.machine.restoring.Lock()
-	c.net.heal(f.Addr())
-	eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
-	third.kill()
-	began := time.Now()
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		leader.put("a=1") // this needs the node that installs the snapshot
-	}()
-	eventually(t, "several heartbeat timeouts to pass", func() bool { return time.Since(began) > 3*longHeartbeatTimeout })
-	if s := leader.Status(0); s.Role != "leader" || s.Term != term {
-		t.Errorf("the leader is now a %s in term %d, want leader in term %d", s.Role, s.Term, term)
-	}
-	eventually(t, "the leader to get a lease while the follower installs a snapshot", leader.hasLease)
-	f.machine.restoring.Unlock()
-	<-written
-	if got := leader.Status(0).Term; got != term {
-		t.Errorf("the term is %d after the installation, want %d", got, term)
-	}
-	c.restart(third, nil)
-	c.checkEqual()
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, func(o *Options) { avoidElections(o); o.SnapshotBytes = 1 << 50 })
+		f := c.followers()[0]
+		c.requireSnapshot(f)
+		leader := c.leader(f)
+		redistest.Eventually(t, "the disconnected node to become a candidate", func() bool { return f.Status(0).Role == "candidate" })
+		third := c.nodes[slices.IndexFunc(c.nodes, func(n *testNode) bool { return n != f && n != leader })]
+		term := leader.Status(0).Term
+		f.machine.restoring.Lock()
+		c.net.heal(f.Addr())
+		redistest.Eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
+		third.kill()
+		began := time.Now()
+		written := make(chan struct{})
+		go func() {
+			defer close(written)
+			leader.put("a=1") // this needs the node that installs the snapshot
+		}()
+		redistest.Eventually(t, "several heartbeat timeouts to pass", func() bool { return time.Since(began) > 3*longHeartbeatTimeout })
+		if s := leader.Status(0); s.Role != "leader" || s.Term != term {
+			t.Errorf("the leader is now a %s in term %d, want leader in term %d", s.Role, s.Term, term)
+		}
+		redistest.Eventually(t, "the leader to get a lease while the follower installs a snapshot", leader.hasLease)
+		f.machine.restoring.Unlock()
+		<-written
+		if got := leader.Status(0).Term; got != term {
+			t.Errorf("the term is %d after the installation, want %d", got, term)
+		}
+		c.restart(third, nil)
+		c.checkEqual()
+	})
 }
 
 // TestLeaderStopsInMidSnapshot: a leader stops responding while it sends a snapshot, but its connection stays open. The receiver
 // must not wait for the rest: it and the third node elect a new leader.
 func TestLeaderStopsInMidSnapshot(t *testing.T) {
-	c := newTestCluster(t, 3, func(o *Options) { o.SnapshotBytes = 1 << 50 })
-	f := c.followers()[0]
-	for _, n := range c.nodes {
-		n.machine.disableHistory()
-	}
-	for i := range 4 {
-		c.put(fmt.Sprintf("large%d=%s", i, strings.Repeat("x", 1<<18)))
-	}
-	c.requireSnapshot(f)
-	leader := c.leader(f)
-	c.net.slowDown(f.Addr(), 32*time.Millisecond) // a MiB takes about half a second
-	c.net.heal(f.Addr())
-	eventually(t, "a part of the snapshot to arrive", func() bool { return f.groups()[0].snapshots.Written() > 0 })
-	c.net.holdBack(leader.Addr(), holdAll)
-	if f.groups()[0].snapshots.Newest().Index != 0 {
-		t.Error("the snapshot arrived completely before the leader stopped, so this run tests nothing")
-	}
-	c.net.slowDown(f.Addr(), 0)
-	c.leader(leader).put("a=1")
-	c.net.holdBack(leader.Addr(), holdNothing)
-	c.checkEqual()
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, func(o *Options) { o.SnapshotBytes = 1 << 50 })
+		f := c.followers()[0]
+		for _, n := range c.nodes {
+			n.machine.disableHistory()
+		}
+		for i := range 4 {
+			c.put(fmt.Sprintf("large%d=%s", i, strings.Repeat("x", 1<<18)))
+		}
+		c.requireSnapshot(f)
+		leader := c.leader(f)
+		c.net.slowDown(f.Addr(), 32*time.Millisecond) // a MiB takes about half a second
+		c.net.heal(f.Addr())
+		redistest.Eventually(t, "a part of the snapshot to arrive", func() bool { return f.groups()[0].snapshots.Written() > 0 })
+		c.net.holdBack(leader.Addr(), holdAll)
+		if f.groups()[0].snapshots.Newest().Index != 0 {
+			t.Error("the snapshot arrived completely before the leader stopped, so this run tests nothing")
+		}
+		c.net.slowDown(f.Addr(), 0)
+		c.leader(leader).put("a=1")
+		c.net.holdBack(leader.Addr(), holdNothing)
+		c.checkEqual()
+	})
 }

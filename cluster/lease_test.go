@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/lease"
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -24,7 +24,7 @@ func (n *testNode) hasLease() bool {
 func (c *testCluster) leaderWithLease() *testNode {
 	c.t.Helper()
 	leader := c.leader()
-	eventually(c.t, "the leader to get a lease", leader.hasLease)
+	redistest.Eventually(c.t, "the leader to get a lease", leader.hasLease)
 	return leader
 }
 
@@ -32,7 +32,7 @@ func (c *testCluster) leaderWithLease() *testNode {
 func (n *testNode) countQueries() *atomic.Int64 {
 	var count atomic.Int64
 	c := &n.groups()[0].reads.voterQueries
-	eventually(n.t, "running queries to complete", func() bool { c.mu.Lock(); defer c.mu.Unlock(); return !c.running })
+	redistest.Eventually(n.t, "running queries to complete", func() bool { c.mu.Lock(); defer c.mu.Unlock(); return !c.running })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ask := c.query
@@ -41,202 +41,219 @@ func (n *testNode) countQueries() *atomic.Int64 {
 }
 
 func TestLeaseSavesQueries(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	leader := c.leaderWithLease()
-	queries := leader.countQueries()
-	const reads = 20_000
-	for range reads {
-		if err := leader.WaitLinearizable(testContext(t), 0, false); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		leader := c.leaderWithLease()
+		queries := leader.countQueries()
+		const reads = 20_000
+		for range reads {
+			if err := leader.WaitLinearizable(testContext(t), 0, false); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if got := queries.Load(); got > reads/100 {
-		t.Errorf("%d queries for %d reads", got, reads)
-	}
-	before := queries.Load()
-	for _, n := range c.nodes { // reads on followers, too
-		if err := n.WaitLinearizable(testContext(t), 0, true); err != nil {
-			t.Fatal(err)
+		if got := queries.Load(); got > reads/100 {
+			t.Errorf("%d queries for %d reads", got, reads)
 		}
-	}
-	if got := queries.Load() - before; got != 3 {
-		t.Errorf("%d queries for 3 strict reads", got)
-	}
+		before := queries.Load()
+		for _, n := range c.nodes { // reads on followers, too
+			if err := n.WaitLinearizable(testContext(t), 0, true); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := queries.Load() - before; got != 3 {
+			t.Errorf("%d queries for 3 strict reads", got)
+		}
+	})
 }
 
 // TestLeaseOfDeposedLeader: a leader is disconnected, and another leader takes over. Until its lease expires, the old leader may
 // answer reads, but they must include every write that was acknowledged before they began. After that, it must not answer any
 // read.
 func TestLeaseOfDeposedLeader(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
-	c := newTestCluster(t, 3, avoidElections)
-	for range 4 {
-		old := c.leaderWithLease()
-		var written atomic.Int64
-		written.Store(int64(old.put("a=1")))
-		var readers sync.WaitGroup
-		var answered atomic.Int64
-		stop := make(chan struct{})
-		for range 2 {
-			readers.Go(func() {
-				for {
-					select {
-					case <-stop:
-						return
-					default:
+	simtest.Run(t, func(t *simtest.T) {
+		seed := rand.Uint64()
+		t.Logf("seed %d", seed)
+		random := rand.New(rand.NewPCG(seed, 0))
+		c := newTestCluster(t, 3, avoidElections)
+		for range 4 {
+			old := c.leaderWithLease()
+			var written atomic.Int64
+			written.Store(int64(old.put("a=1")))
+			var readers sync.WaitGroup
+			var answered atomic.Int64
+			stop := make(chan struct{})
+			for range 2 {
+				readers.Go(func() {
+					for {
+						select {
+						case <-stop:
+							return
+						case <-time.After(time.Millisecond):
+						}
+						least := written.Load()
+						ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
+						err := old.WaitLinearizable(ctx, 0, false)
+						cancel()
+						if applied, _ := old.machine.Applied(); err == nil && int64(applied) < least {
+							t.Errorf("a read returned the state at index %d, but the write at index %d was acknowledged before",
+								applied, least)
+						}
+						if err == nil {
+							answered.Add(1)
+						}
 					}
-					least := written.Load()
-					ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
-					err := old.WaitLinearizable(ctx, 0, false)
-					cancel()
-					if applied, _ := old.machine.Applied(); err == nil && int64(applied) < least {
-						t.Errorf("a read returned the state at index %d, but the write at index %d was acknowledged before", applied, least)
-					}
-					if err == nil {
-						answered.Add(1)
-					}
-				}
-			})
+				})
+			}
+			for range random.IntN(20) {
+				written.Store(int64(old.put("a=2")))
+			}
+			c.net.cut(old.Addr())
+			fresh := c.leader(old)
+			if old.hasLease() {
+				t.Error("the old leader still has a lease after the election of another leader")
+			}
+			for range 20 + random.IntN(50) {
+				written.Store(int64(fresh.put("a=3")))
+			}
+			before := answered.Load()
+			for range 20 {
+				fresh.put("a=4")
+			}
+			if got := answered.Load(); got != before {
+				t.Errorf("the old leader answered %d reads without a lease", got-before)
+			}
+			close(stop)
+			readers.Wait()
+			c.net.heal(old.Addr())
+			redistest.Eventually(t, "the old leader to follow the new one", func() bool { return old.Status(0).LeaderID == fresh.ID() })
 		}
-		for range random.IntN(20) {
-			written.Store(int64(old.put("a=2")))
-		}
-		c.net.cut(old.Addr())
-		fresh := c.leader(old)
-		if old.hasLease() {
-			t.Error("the old leader still has a lease after the election of another leader")
-		}
-		for range 20 + random.IntN(50) {
-			written.Store(int64(fresh.put("a=3")))
-		}
-		before := answered.Load()
-		for range 20 {
-			fresh.put("a=4")
-		}
-		if got := answered.Load(); got != before {
-			t.Errorf("the old leader answered %d reads without a lease", got-before)
-		}
-		close(stop)
-		readers.Wait()
-		c.net.heal(old.Addr())
-		eventually(t, "the old leader to follow the new one", func() bool { return old.Status(0).LeaderID == fresh.ID() })
-	}
+	})
 }
 
 // TestVoterRefusesDuringLease: a voter that has granted a lease must refuse vote requests, even those that are marked as a
 // transfer of leadership.
 func TestVoterRefusesDuringLease(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	leader := c.leaderWithLease()
-	followers := c.followers()
-	voter := followers[0].groups()[0]
-	eventually(t, "the voter to grant a lease", func() bool {
-		return voter.voter.CampaignDelay(voter.node.id) > leaseDefault/2
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		leader := c.leaderWithLease()
+		followers := c.followers()
+		voter := followers[0].groups()[0]
+		redistest.Eventually(t, "the voter to grant a lease", func() bool {
+			return voter.voter.CampaignDelay(voter.node.id) > leaseDefault/2
+		})
+		term := voter.raft.CurrentTerm()
+		answer := make(chan raft.RPCResponse, 1)
+		voter.transport.Receive(raft.RPC{RespChan: answer, Command: &raft.RequestVoteRequest{
+			RPCHeader: followers[1].header(), Term: term + 1, LastLogIndex: 1 << 40, LastLogTerm: term, LeadershipTransfer: true,
+		}})
+		got := (<-answer).Response.(*raft.RequestVoteResponse)
+		if got.Granted || got.Term != term || voter.raft.CurrentTerm() != term || !leader.Status(0).Ready {
+			t.Errorf("the voter answered %+v and is in term %d, want a refusal and an unchanged term", got, term)
+		}
 	})
-	term := voter.raft.CurrentTerm()
-	answer := make(chan raft.RPCResponse, 1)
-	voter.transport.Receive(raft.RPC{RespChan: answer, Command: &raft.RequestVoteRequest{
-		RPCHeader: followers[1].header(), Term: term + 1, LastLogIndex: 1 << 40, LastLogTerm: term, LeadershipTransfer: true,
-	}})
-	got := (<-answer).Response.(*raft.RequestVoteResponse)
-	if got.Granted || got.Term != term || voter.raft.CurrentTerm() != term || !leader.Status(0).Ready {
-		t.Errorf("the voter answered %+v and is in term %d, want a refusal and an unchanged term", got, term)
-	}
 }
 
 func TestLeaseAndTransfer(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	for range 3 {
-		old := c.leaderWithLease()
-		start := time.Now()
-		if err := old.TransferLeadership(testContext(t), 0, ""); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		for range 3 {
+			old := c.leaderWithLease()
+			start := time.Now()
+			if err := old.TransferLeadership(testContext(t), 0, ""); err != nil {
+				t.Fatal(err)
+			}
+			fresh := c.leader(old)
+			if took := time.Since(start); took >= time.Second {
+				t.Errorf("the transfer took %v, want at most 1s", took)
+			}
+			if old.hasLease() {
+				t.Error("the old leader still has a lease after the transfer")
+			}
+			fresh.put("a=1")
 		}
-		fresh := c.leader(old)
-		if took := time.Since(start); redistest.TooSlow(took, time.Second) {
-			t.Errorf("the transfer took %v, want at most 1s", took)
-		}
-		if old.hasLease() {
-			t.Error("the old leader still has a lease after the transfer")
-		}
-		fresh.put("a=1")
-	}
-	c.leaderWithLease()
+		c.leaderWithLease()
+	})
 }
 
 // TestLeaseAfterFailedTransfer: a leader gives up its lease for a transfer of leadership. When the transfer fails, it must get a
 // new lease.
 func TestLeaseAfterFailedTransfer(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	leader := c.leaderWithLease()
-	target := c.followers()[0]
-	c.net.cut(target.Addr())
-	if err := leader.TransferLeadership(testContext(t), 0, target.ID()); err == nil {
-		t.Error("leadership was transferred to a node that is disconnected")
-	}
-	eventually(t, "the leader to get a lease", leader.hasLease)
-	c.net.heal(target.Addr())
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		leader := c.leaderWithLease()
+		target := c.followers()[0]
+		c.net.cut(target.Addr())
+		if err := leader.TransferLeadership(testContext(t), 0, target.ID()); err == nil {
+			t.Error("leadership was transferred to a node that is disconnected")
+		}
+		redistest.Eventually(t, "the leader to get a lease", leader.hasLease)
+		c.net.heal(target.Addr())
+	})
 }
 
 // TestLeaseAndMembership: a change of the membership ends the lease, and the leader then gets a new one.
 func TestLeaseAndMembership(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	leader := c.leaderWithLease()
-	follower := c.followers()[0]
-	ended := false
-	for range 5 { // the new lease can begin right after the change, so one attempt may not see the end of the old one
-		if err := leader.Demote(testContext(t), 0, follower.ID()); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		leader := c.leaderWithLease()
+		follower := c.followers()[0]
+		ended := false
+		for range 5 { // the new lease can begin right after the change, so one attempt may not see the end of the old one
+			if err := leader.Demote(testContext(t), 0, follower.ID()); err != nil {
+				t.Fatal(err)
+			}
+			ended = ended || !leader.hasLease()
+			redistest.Eventually(t, "the leader to get a lease", leader.hasLease)
+			if err := leader.Promote(testContext(t), 0, follower.ID()); err != nil {
+				t.Fatal(err)
+			}
+			ended = ended || !leader.hasLease()
+			redistest.Eventually(t, "the leader to get a lease", leader.hasLease)
 		}
-		ended = ended || !leader.hasLease()
-		eventually(t, "the leader to get a lease", leader.hasLease)
-		if err := leader.Promote(testContext(t), 0, follower.ID()); err != nil {
-			t.Fatal(err)
+		if !ended {
+			t.Error("no change of the membership ended the lease")
 		}
-		ended = ended || !leader.hasLease()
-		eventually(t, "the leader to get a lease", leader.hasLease)
-	}
-	if !ended {
-		t.Error("no change of the membership ended the lease")
-	}
+	})
 }
 
 func TestNoVoteAfterRestart(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	c.leaderWithLease()
-	voter := c.followers()[0]
-	voter.kill()
-	before := lease.BootTime()
-	c.restart(voter, nil)
-	v := voter.groups()[0].voter
-	// For some time, the startup delay, or a lease that was granted after it, prevents a vote.
-	for v.CampaignDelay(voter.ID()) > leaseDefault/2 {
-		if lease.BootTime()-before < leaseDefault && v.AdmitVote("somebody") {
-			t.Fatal("the node voted before its startup delay was over")
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		c.leaderWithLease()
+		voter := c.followers()[0]
+		voter.kill()
+		before := t.LeaseClock()
+		c.restart(voter, nil)
+		v := voter.groups()[0].voter
+		// For some time, the startup delay, or a lease that was granted after it, prevents a vote.
+		for v.CampaignDelay(voter.ID()) > leaseDefault/2 {
+			if t.LeaseClock()-before < leaseDefault && v.AdmitVote("somebody") {
+				t.Fatal("the node voted before its startup delay was over")
+			}
+			time.Sleep(time.Millisecond)
 		}
-	}
-	if end := v.StartupEnd(); end < before+leaseDefault {
-		t.Errorf("the startup delay ends at %v, want at least one lease duration after the start at %v", end, before)
-	}
-	c.leaderWithLease()
+		if end := v.StartupEnd(); end < before+leaseDefault {
+			t.Errorf("the startup delay ends at %v, want at least one lease duration after the start at %v", end, before)
+		}
+		c.leaderWithLease()
+	})
 }
 
 func TestFailoverTime(t *testing.T) {
-	redistest.SkipUnlessTimed(t)
-	c := newTestCluster(t, 3, nil)
-	for range 3 {
-		old := c.leaderWithLease()
-		old.kill()
-		start := time.Now()
-		c.leader(old).put("a=1")
-		took := time.Since(start)
-		t.Logf("the new leader completed a write after %v", took)
-		if redistest.TooSlow(took, 1500*time.Millisecond) {
-			t.Errorf("the new leader completed a write after %v, want at most 1.5s", took)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		for range 3 {
+			old := c.leaderWithLease()
+			old.kill()
+			start := time.Now()
+			c.leader(old).put("a=1")
+			took := time.Since(start)
+			t.Logf("the new leader completed a write after %v", took)
+			if took >= 1500*time.Millisecond {
+				t.Errorf("the new leader completed a write after %v, want at most 1.5s", took)
+			}
+			c.restart(old, nil)
+			redistest.Eventually(t, "the old leader to follow the new one", func() bool { return old.Status(0).LeaderID != "" })
 		}
-		c.restart(old, nil)
-		eventually(t, "the old leader to follow the new one", func() bool { return old.Status(0).LeaderID != "" })
-	}
+	})
 }

@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // withLevel returns options for a node whose machine supports feature levels up to newest.
@@ -25,55 +27,60 @@ func levelOf(n *testNode) uint64 {
 
 // TestFeatureLevelWaitsForAll: the cluster's feature level must not rise while a member does not support it, or is not running.
 func TestFeatureLevelWaitsForAll(t *testing.T) {
-	c := newTestCluster(t, 0, nil)
-	old := c.add(withLevel(0))
-	leader := c.add(withLevel(2))
-	c.add(withLevel(2))
-	eventually(t, "the node with level 2 to lead", func() bool {
-		_ = c.leader().TransferLeadership(testContext(t), 0, leader.ID()) // fails if the node has no vote yet, or leads already
-		return leader.Status(0).Ready
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 0, nil)
+		old := c.add(withLevel(0))
+		leader := c.add(withLevel(2))
+		c.add(withLevel(2))
+		redistest.Eventually(t, "the node with level 2 to lead", func() bool {
+			_ = c.leader().TransferLeadership(testContext(t), 0, leader.ID()) // fails if the node has no vote yet, or leads already
+			return leader.Status(0).Ready
+		})
+		redistest.Eventually(t, "the leader to get the status of the old node", func() bool {
+			_, ok := leader.groups()[0].peers.last(old.ID())
+			return ok
+		})
+		for range 3 {
+			leader.put("a=b")
+			(&levelRaiser{group: leader.groups()[0]}).check()
+		}
+		if got := levelOf(leader); got != 0 {
+			t.Fatalf("the cluster has level %d, but a member supports only level 0", got)
+		}
+		old.kill()
+		leader = c.leader()
+		time.Sleep(10 * time.Millisecond)
+		if got := levelOf(leader); got != 0 {
+			t.Fatalf("the cluster has level %d, but a member is not running", got)
+		}
+		c.restart(old, withLevel(1))
+		for _, n := range c.nodes {
+			redistest.Eventually(t, "every node to have level 1", func() bool { return levelOf(n) == 1 })
+		}
 	})
-	eventually(t, "the leader to get the status of the old node", func() bool {
-		_, ok := leader.groups()[0].peers.last(old.ID())
-		return ok
-	})
-	for range 3 {
-		leader.put("a=b")
-		(&levelRaiser{group: leader.groups()[0]}).check()
-	}
-	if got := levelOf(leader); got != 0 {
-		t.Fatalf("the cluster has level %d, but a member supports only level 0", got)
-	}
-	old.kill()
-	leader = c.leader()
-	time.Sleep(10 * time.Millisecond)
-	if got := levelOf(leader); got != 0 {
-		t.Fatalf("the cluster has level %d, but a member is not running", got)
-	}
-	c.restart(old, withLevel(1))
-	for _, n := range c.nodes {
-		eventually(t, "every node to have level 1", func() bool { return levelOf(n) == 1 })
-	}
 }
 
 // TestOldVersionDoesNotJoin: a node that does not support the cluster's feature level must be refused permanently when it joins.
 func TestOldVersionDoesNotJoin(t *testing.T) {
-	c := newTestCluster(t, 0, nil)
-	first := c.add(withLevel(1))
-	eventually(t, "level 1", func() bool { return levelOf(first) == 1 })
-	o := testOptions(t)
-	o.Join = c.joinAddr
-	n, err := openTestNode(t, c.net, o)
-	if join.Permanent(err) == nil {
-		if err == nil {
-			_ = n.Close(context.Background())
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 0, nil)
+		first := c.add(withLevel(1))
+		redistest.Eventually(t, "level 1", func() bool { return levelOf(first) == 1 })
+		o := testOptions(t)
+		o.Join = c.joinAddr
+		n, err := openTestNode(t, c.net, o)
+		if join.Permanent(err) == nil {
+			if err == nil {
+				_ = n.Close(context.Background())
+			}
+			t.Fatalf("joining with an old version: %v, want a permanent refusal", err)
 		}
-		t.Fatalf("joining with an old version: %v, want a permanent refusal", err)
-	}
+	})
 }
 
 // TestStatusWithoutLevel decodes the status from a version without feature levels.
 func TestStatusWithoutLevel(t *testing.T) {
+	t.Parallel()
 	b := (&nodeStatus{term: 3, clientAddr: "c", featureLevel: 5}).encode()
 	s, err := decodeStatus(b)
 	if err != nil || s.featureLevel != 5 {

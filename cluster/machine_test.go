@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 )
 
 // testMachine is a Machine that keeps a map and the history of its changes. An item has the form KEY=VALUE. An item that begins
@@ -25,7 +27,7 @@ type testMachine struct {
 	neverPanics bool // items that begin with "!" are applied
 	maxItems    int  // how many items of an entry Apply applies; 0 means all
 
-	applying, restoring sync.RWMutex // while the test has locked one, Apply or Restore waits
+	applying, restoring waitlock.Mutex // while the test has locked one, Apply or Restore waits
 }
 
 type testState struct {
@@ -66,8 +68,8 @@ func newTestMachine() *testMachine {
 }
 
 func (m *testMachine) Apply(index, term uint64, timestamp int64, _ uint64, items [][]byte, local []any) int {
-	m.applying.RLock()
-	defer m.applying.RUnlock()
+	m.applying.Lock()
+	defer m.applying.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.step(index, term)
@@ -170,8 +172,8 @@ func (m *testMachine) Snapshot() (write func(io.Writer) error, release func(), e
 }
 
 func (m *testMachine) Restore(r io.Reader) error {
-	m.restoring.RLock()
-	defer m.restoring.RUnlock()
+	m.restoring.Lock()
+	defer m.restoring.Unlock()
 	raw, err := io.ReadAll(r)
 	if err != nil {
 		return err

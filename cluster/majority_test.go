@@ -6,6 +6,7 @@ import (
 )
 
 func TestCheckMajority(t *testing.T) {
+	t.Parallel()
 	states := map[rune]VoterState{'+': VoterCurrent, '-': VoterSilent, '0': VoterNoCopy, '<': VoterBehind, 'x': VoterStopping}
 	for _, test := range []struct{ voters, without, want string }{ // the voters are called a, b, c and so on
 		{"+++", "a", ""},
@@ -37,6 +38,7 @@ func TestCheckMajority(t *testing.T) {
 }
 
 func TestStateOfVoter(t *testing.T) {
+	t.Parallel()
 	mark := leaderMark{id: "a", term: 5, last: 100}
 	for _, test := range []struct {
 		id     string

@@ -10,288 +10,315 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 func TestReplicaAndRoles(t *testing.T) {
-	c := newTestCluster(t, 1, nil)
-	leader := c.leader()
-	r := c.add(func(o *Options) { o.Replica = true })
-	index := leader.put("a=1")
-	if err := r.WaitApplied(testContext(t), 0, index); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the replica to finish joining", func() bool { return !r.dir.Identity().Joining })
-	if r.Status(0).Voter {
-		t.Error("a replica is a voter")
-	}
-	var nl interface{ NotLeader() string }
-	if err := r.Promote(testContext(t), 0, r.ID()); !errors.As(err, &nl) {
-		t.Errorf("promoting on a follower: %v, want an error that names the leader", err)
-	}
-	if err := r.RemoveMember(testContext(t), 0, "nobody"); !errors.As(err, &nl) {
-		t.Errorf("removing on a follower: %v, want an error that names the leader", err)
-	}
-	if err := leader.TransferLeadership(testContext(t), 0, r.ID()); !errors.Is(err, errTargetNotVoter) {
-		t.Errorf("transferring leadership to a non-voter: %v", err)
-	}
-	if err := leader.TransferLeadership(testContext(t), 0, ""); !errors.Is(err, errNoOtherVoter) {
-		t.Errorf("transferring leadership without another voter: %v", err)
-	}
-	if err := leader.Promote(testContext(t), 0, r.ID()); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the replica to become a voter", func() bool { return r.Status(0).Voter })
-	if err := leader.TransferLeadership(testContext(t), 0, r.ID()); err != nil {
-		t.Fatal(err)
-	}
-	if got := c.leader(leader); got != r {
-		t.Error("leadership was transferred to another node")
-	}
-	if err := r.Demote(testContext(t), 0, leader.ID()); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Demote(testContext(t), 0, r.ID()); !errors.Is(err, errMemberLast) {
-		t.Errorf("demoting the last voter: %v", err)
-	}
-	if err := r.RemoveMember(testContext(t), 0, r.ID()); !errors.Is(err, errMemberLast) {
-		t.Errorf("removing the last voter: %v", err)
-	}
-	eventually(t, "the leader to get the status of the other node", func() bool {
-		p := r.Status(0).Peers
-		return len(p) == 1 && p[0].Known && p[0].Client == "client-0:6379" && !p[0].Voter
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		leader := c.leader()
+		r := c.add(func(o *Options) { o.Replica = true })
+		index := leader.put("a=1")
+		if err := r.WaitApplied(testContext(t), 0, index); err != nil {
+			t.Fatal(err)
+		}
+		redistest.Eventually(t, "the replica to finish joining", func() bool { return !r.dir.Identity().Joining })
+		if r.Status(0).Voter {
+			t.Error("a replica is a voter")
+		}
+		var nl interface{ NotLeader() string }
+		if err := r.Promote(testContext(t), 0, r.ID()); !errors.As(err, &nl) {
+			t.Errorf("promoting on a follower: %v, want an error that names the leader", err)
+		}
+		if err := r.RemoveMember(testContext(t), 0, "nobody"); !errors.As(err, &nl) {
+			t.Errorf("removing on a follower: %v, want an error that names the leader", err)
+		}
+		if err := leader.TransferLeadership(testContext(t), 0, r.ID()); !errors.Is(err, errTargetNotVoter) {
+			t.Errorf("transferring leadership to a non-voter: %v", err)
+		}
+		if err := leader.TransferLeadership(testContext(t), 0, ""); !errors.Is(err, errNoOtherVoter) {
+			t.Errorf("transferring leadership without another voter: %v", err)
+		}
+		if err := leader.Promote(testContext(t), 0, r.ID()); err != nil {
+			t.Fatal(err)
+		}
+		redistest.Eventually(t, "the replica to become a voter", func() bool { return r.Status(0).Voter })
+		if err := leader.TransferLeadership(testContext(t), 0, r.ID()); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.leader(leader); got != r {
+			t.Error("leadership was transferred to another node")
+		}
+		if err := r.Demote(testContext(t), 0, leader.ID()); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.Demote(testContext(t), 0, r.ID()); !errors.Is(err, errMemberLast) {
+			t.Errorf("demoting the last voter: %v", err)
+		}
+		if err := r.RemoveMember(testContext(t), 0, r.ID()); !errors.Is(err, errMemberLast) {
+			t.Errorf("removing the last voter: %v", err)
+		}
+		redistest.Eventually(t, "the leader to get the status of the other node", func() bool {
+			p := r.Status(0).Peers
+			return len(p) == 1 && p[0].Known && p[0].Client == "client-0:6379" && !p[0].Voter
+		})
 	})
 }
 
 func TestAddRefusals(t *testing.T) {
-	c := newTestCluster(t, 1, nil)
-	n := c.leader()
-	ctx := testContext(t)
-	if err := n.AddMember(ctx, 0, "x", "127.0.0.1:1"); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.AddMember(ctx, 0, "x", "127.0.0.1:1"); err != nil {
-		t.Errorf("adding a member again: %v", err)
-	}
-	if err := n.AddMember(ctx, 0, "x", "127.0.0.1:2"); !errors.Is(err, errMemberID) {
-		t.Errorf("adding a member's id with another address: %v", err)
-	}
-	if err := n.AddMember(ctx, 0, "y", "127.0.0.1:1"); !errors.Is(err, errMemberAddr) {
-		t.Errorf("adding a member's address with another id: %v", err)
-	}
-	for what, err := range map[string]error{
-		"remove": n.RemoveMember(ctx, 0, "z"), "promote": n.Promote(ctx, 0, "z"),
-		"demote": n.Demote(ctx, 0, "z"), "transfer": n.TransferLeadership(ctx, 0, "z"),
-	} {
-		if !errors.Is(err, errMemberUnknown) {
-			t.Errorf("%s of an unknown id: %v", what, err)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		n := c.leader()
+		ctx := testContext(t)
+		if err := n.AddMember(ctx, 0, "x", "127.0.0.1:1"); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := n.TransferLeadership(ctx, 0, n.ID()); !errors.Is(err, errAlreadyLeader) {
-		t.Errorf("transferring leadership to the leader: %v", err)
-	}
-	if err := n.RemoveMember(ctx, 0, "x"); err != nil {
-		t.Fatal(err)
-	}
-	if got := n.Members(0); len(got) != 1 || got[0].ID != n.ID() || !got[0].Voter {
-		t.Errorf("the members are %+v, want only the first node as a voter", got)
-	}
-	if _, err := n.Propose(ctx, 3, nil, nil); !errors.Is(err, errNoGroup) {
-		t.Errorf("proposing to an unknown group: %v", err)
-	}
+		if err := n.AddMember(ctx, 0, "x", "127.0.0.1:1"); err != nil {
+			t.Errorf("adding a member again: %v", err)
+		}
+		if err := n.AddMember(ctx, 0, "x", "127.0.0.1:2"); !errors.Is(err, errMemberID) {
+			t.Errorf("adding a member's id with another address: %v", err)
+		}
+		if err := n.AddMember(ctx, 0, "y", "127.0.0.1:1"); !errors.Is(err, errMemberAddr) {
+			t.Errorf("adding a member's address with another id: %v", err)
+		}
+		for what, err := range map[string]error{
+			"remove": n.RemoveMember(ctx, 0, "z"), "promote": n.Promote(ctx, 0, "z"),
+			"demote": n.Demote(ctx, 0, "z"), "transfer": n.TransferLeadership(ctx, 0, "z"),
+		} {
+			if !errors.Is(err, errMemberUnknown) {
+				t.Errorf("%s of an unknown id: %v", what, err)
+			}
+		}
+		if err := n.TransferLeadership(ctx, 0, n.ID()); !errors.Is(err, errAlreadyLeader) {
+			t.Errorf("transferring leadership to the leader: %v", err)
+		}
+		if err := n.RemoveMember(ctx, 0, "x"); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.Members(0); len(got) != 1 || got[0].ID != n.ID() || !got[0].Voter {
+			t.Errorf("the members are %+v, want only the first node as a voter", got)
+		}
+		if _, err := n.Propose(ctx, 3, nil, nil); !errors.Is(err, errNoGroup) {
+			t.Errorf("proposing to an unknown group: %v", err)
+		}
+	})
 }
 
 func TestRemovedNodeNoticesRemoval(t *testing.T) {
-	c := newTestCluster(t, 3, func(o *Options) {
-		o.ForgetItem = func(id string) []byte { return []byte("forget=" + id) }
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, func(o *Options) {
+			o.ForgetItem = func(id string) []byte { return []byte("forget=" + id) }
+		})
+		f := c.followers()
+		leader := c.leader()
+		c.net.cut(f[0].Addr()) // so it does not receive the entry that removes it
+		if err := leader.RemoveMember(testContext(t), 0, f[0].ID()); err != nil {
+			t.Fatal(err)
+		}
+		c.net.heal(f[0].Addr())
+		redistest.Eventually(t, "the removed node to learn of its removal", func() bool { return f[0].Status(0).Removed })
+		if got := c.leader().machine.get("forget"); got != f[0].ID() {
+			t.Errorf("forget = %q, want the id of the removed node", got)
+		}
+		if f[1].Status(0).Removed {
+			t.Error("a remaining member believes that it was removed")
+		}
 	})
-	f := c.followers()
-	leader := c.leader()
-	c.net.cut(f[0].Addr()) // so it does not receive the entry that removes it
-	if err := leader.RemoveMember(testContext(t), 0, f[0].ID()); err != nil {
-		t.Fatal(err)
-	}
-	c.net.heal(f[0].Addr())
-	eventually(t, "the removed node to learn of its removal", func() bool { return f[0].Status(0).Removed })
-	if got := c.leader().machine.get("forget"); got != f[0].ID() {
-		t.Errorf("forget = %q, want the id of the removed node", got)
-	}
-	if f[1].Status(0).Removed {
-		t.Error("a remaining member believes that it was removed")
-	}
 }
 
 // TestRemovedBeforeVote: a node is removed before it has recorded that it has its vote. After a restart it must notice that.
 func TestRemovedBeforeVote(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	f := c.followers()[0]
-	if err := f.dir.Save(func(id *datadir.Identity) { id.Joining = true }); err != nil {
-		t.Fatal(err)
-	}
-	f.kill()
-	if err := c.leader().RemoveMember(testContext(t), 0, f.ID()); err != nil {
-		t.Fatal(err)
-	}
-	c.restart(f, nil)
-	eventually(t, "the removed node to learn of its removal", func() bool { return f.Status(0).Removed })
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		f := c.followers()[0]
+		if err := f.dir.Save(func(id *datadir.Identity) { id.Joining = true }); err != nil {
+			t.Fatal(err)
+		}
+		f.kill()
+		if err := c.leader().RemoveMember(testContext(t), 0, f.ID()); err != nil {
+			t.Fatal(err)
+		}
+		c.restart(f, nil)
+		redistest.Eventually(t, "the removed node to learn of its removal", func() bool { return f.Status(0).Removed })
+	})
 }
 
 func TestLeaderRemovesItself(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	old := c.leader()
-	if err := old.RemoveMember(testContext(t), 0, old.ID()); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the old leader to learn of its removal", func() bool { return old.Status(0).Removed })
-	c.leader(old).put("a=1")
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		old := c.leader()
+		if err := old.RemoveMember(testContext(t), 0, old.ID()); err != nil {
+			t.Fatal(err)
+		}
+		redistest.Eventually(t, "the old leader to learn of its removal", func() bool { return old.Status(0).Removed })
+		c.leader(old).put("a=1")
+	})
 }
 
 func TestLateJoinerGetsASnapshot(t *testing.T) {
-	c := newTestCluster(t, 1, func(o *Options) { o.SnapshotBytes = 1 << 50 })
-	n := c.leader()
-	for i := range 2 * trailingEntries {
-		n.put(fmt.Sprintf("k%d=%d", i, i))
-	}
-	if err := n.compact(); err != nil {
-		t.Fatal(err)
-	}
-	if s := n.Status(0); s.First < 2 {
-		t.Fatalf("the log begins at %d, want a compacted log", s.First)
-	}
-	late := c.add(nil)
-	c.checkEqual()
-	if s := late.Status(0); s.Snapshot == 0 {
-		t.Error("the joiner was not sent a snapshot")
-	}
-	eventually(t, "the node to become a voter", func() bool { return late.Status(0).Voter })
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, func(o *Options) { o.SnapshotBytes = 1 << 50 })
+		n := c.leader()
+		for i := range 2 * trailingEntries {
+			n.put(fmt.Sprintf("k%d=%d", i, i))
+		}
+		if err := n.compact(); err != nil {
+			t.Fatal(err)
+		}
+		if s := n.Status(0); s.First < 2 {
+			t.Fatalf("the log begins at %d, want a compacted log", s.First)
+		}
+		late := c.add(nil)
+		c.checkEqual()
+		if s := late.Status(0); s.Snapshot == 0 {
+			t.Error("the joiner was not sent a snapshot")
+		}
+		redistest.Eventually(t, "the node to become a voter", func() bool { return late.Status(0).Voter })
+	})
 }
 
 func TestMovedNodeAnnouncesItself(t *testing.T) {
-	changesAddresses(t)
-	c := newTestCluster(t, 3, func(o *Options) {
-		o.NodeItem = func(id, client string) []byte { return []byte(id + "=" + client) }
+	simtest.Run(t, func(t *simtest.T) {
+		changesAddresses(t)
+		c := newTestCluster(t, 3, func(o *Options) {
+			o.NodeItem = func(id, client string) []byte { return []byte(id + "=" + client) }
+		})
+		f := c.followers()[0]
+		f.kill()
+		c.restart(f, func(o *Options) { o.Listen, o.ClientAddr = t.FreeAddr(), "moved:6379" })
+		leader := c.leader(f)
+		redistest.Eventually(t, "the new address to be known", func() bool {
+			return leader.machine.get(f.ID()) == "moved:6379"
+		})
+		index := leader.put("a=1")
+		if err := f.WaitApplied(testContext(t), 0, index); err != nil {
+			t.Fatal(err)
+		}
+		redistest.Eventually(t, "node.json to have the new address", func() bool { return f.dir.Identity().ClusterAddr == f.Addr() })
+		if s, ok := leader.groups()[0].members.find(f.ID()); !ok || string(s.Address) != f.Addr() {
+			t.Errorf("the membership has the old address %s", s.Address)
+		}
 	})
-	f := c.followers()[0]
-	f.kill()
-	c.restart(f, func(o *Options) { o.Listen, o.ClientAddr = redistest.FreeAddr(t), "moved:6379" })
-	leader := c.leader(f)
-	eventually(t, "the new address to be known", func() bool {
-		return leader.machine.get(f.ID()) == "moved:6379"
-	})
-	index := leader.put("a=1")
-	if err := f.WaitApplied(testContext(t), 0, index); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "node.json to have the new address", func() bool { return f.dir.Identity().ClusterAddr == f.Addr() })
-	if s, ok := leader.groups()[0].members.find(f.ID()); !ok || string(s.Address) != f.Addr() {
-		t.Errorf("the membership has the old address %s", s.Address)
-	}
 }
 
 func TestSingleNodeMoves(t *testing.T) {
-	c := newTestCluster(t, 1, nil)
-	n := c.leader()
-	n.put("a=1")
-	n.kill()
-	c.restart(n, func(o *Options) { o.Listen = redistest.FreeAddr(t) })
-	eventually(t, "the membership to have the new address", func() bool {
-		m := n.groups()[0].members.all()
-		return len(m) == 1 && string(m[0].Address) == n.Addr()
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		n := c.leader()
+		n.put("a=1")
+		n.kill()
+		c.restart(n, func(o *Options) { o.Listen = t.FreeAddr() })
+		redistest.Eventually(t, "the membership to have the new address", func() bool {
+			m := n.groups()[0].members.all()
+			return len(m) == 1 && string(m[0].Address) == n.Addr()
+		})
+		c.add(nil).checkRead(t)
 	})
-	c.add(nil).checkRead(t)
 }
 
 // checkRead waits until n can answer reads, and checks that key a has the value 1.
-func (n *testNode) checkRead(t *testing.T) {
+func (n *testNode) checkRead(t testing.TB) {
 	t.Helper()
-	eventually(t, "the node to answer reads", func() bool { return n.WaitLinearizable(testContext(t), 0, false) == nil })
+	redistest.Eventually(t, "the node to answer reads", func() bool { return n.WaitLinearizable(testContext(t), 0, false) == nil })
 	if got := n.machine.get("a"); got != "1" {
 		t.Errorf("a = %q, want 1", got)
 	}
 }
 
 func TestCloseTransfersLeadership(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	old := c.leader()
-	old.put("a=1")
-	start := time.Now()
-	old.dead = true
-	if err := old.Close(testContext(t)); err != nil {
-		t.Fatal(err)
-	}
-	next := c.leader(old)
-	next.put("a=2")
-	t.Logf("the new leader completed a write after %v", time.Since(start))
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		old := c.leader()
+		old.put("a=1")
+		start := time.Now()
+		old.dead = true
+		if err := old.Close(testContext(t)); err != nil {
+			t.Fatal(err)
+		}
+		next := c.leader(old)
+		next.put("a=2")
+		t.Logf("the new leader completed a write after %v", time.Since(start))
+	})
 }
 
 // TestOldMembershipDoesNotRemove: a node that starts applies old memberships, from before it joined. It must not conclude that it
 // was removed.
 func TestOldMembershipDoesNotRemove(t *testing.T) {
-	c := newTestCluster(t, 2, avoidElections)
-	f := c.followers()[0]
-	alone := raft.Server{ID: raft.ServerID(c.leader().ID()), Address: raft.ServerAddress(c.leader().Addr())}
-	f.groups()[0].members.applied(raft.Configuration{Servers: []raft.Server{alone}})
-	if f.Status(0).Removed {
-		t.Error("the node believes that it was removed")
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 2, avoidElections)
+		f := c.followers()[0]
+		alone := raft.Server{ID: raft.ServerID(c.leader().ID()), Address: raft.ServerAddress(c.leader().Addr())}
+		f.groups()[0].members.applied(raft.Configuration{Servers: []raft.Server{alone}})
+		if f.Status(0).Removed {
+			t.Error("the node believes that it was removed")
+		}
+	})
 }
 
 // TestRemoveKeepsMajority: one of three voters is not running. The other follower must be neither removed nor demoted, because
 // the leader would lose its majority. The node that is not running can be removed.
 func TestRemoveKeepsMajority(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	leader := c.leader()
-	leader.put("a=1")
-	f := c.followers()
-	f[0].kill()
-	for what, change := range map[string]func(context.Context, int, string) error{"remove": leader.RemoveMember, "demote": leader.Demote} {
-		if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, errNoMajorityLeft) {
-			t.Errorf("%s of a voter that the majority needs: %v", what, err)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		leader := c.leader()
+		leader.put("a=1")
+		f := c.followers()
+		f[0].kill()
+		for what, change := range map[string]func(context.Context, int, string) error{"remove": leader.RemoveMember, "demote": leader.Demote} {
+			if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, errNoMajorityLeft) {
+				t.Errorf("%s of a voter that the majority needs: %v", what, err)
+			}
 		}
-	}
-	if err := leader.RemoveMember(testContext(t), 0, f[0].ID()); err != nil {
-		t.Error(err)
-	}
-	leader.put("b=1")
+		if err := leader.RemoveMember(testContext(t), 0, f[0].ID()); err != nil {
+			t.Error(err)
+		}
+		leader.put("b=1")
+	})
 }
 
 // TestMembersKnownFromSetRaft checks that the members are known as soon as setRaft has published Raft: from then on a vote request of
 // another node may need them.
 func TestMembersKnownFromSetRaft(t *testing.T) {
-	n := newTestCluster(t, 1, nil).leader()
-	g := newGroup(n.rootBase())
-	defer g.cancel()
-	g.setRaft(n.groups()[0].raft)
-	if members := g.members.all(); len(members) != 1 {
-		t.Errorf("the members are %v, want one", members)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		n := newTestCluster(t, 1, nil).leader()
+		g := newGroup(n.rootBase())
+		defer g.cancel()
+		g.setRaft(n.groups()[0].raft)
+		if members := g.members.all(); len(members) != 1 {
+			t.Errorf("the members are %v, want one", members)
+		}
+	})
 }
 
 // TestMembershipAppliedBeforeStart checks that a membership without this node may be applied before setRaft was called. It is an old
 // one from the log, and this node joined later. Whether it is still a member is known when Raft is set.
 func TestMembershipAppliedBeforeStart(t *testing.T) {
-	n := newTestCluster(t, 1, nil).leader()
-	running := n.groups()[0]
-	base, options := n.rootBase(), n.Node.options
-	options.Machine, base.options = newTestMachine(), &options
-	g := newGroup(base)
-	defer g.cancel()
-	g.stores = running.stores
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		g.applier.StoreConfiguration(1, raft.Configuration{Servers: []raft.Server{{ID: "another"}}})
-	}()
-	select {
-	case <-done:
-		t.Error("StoreConfiguration has not waited for Raft")
-	case <-time.After(50 * time.Millisecond):
-	}
-	g.setRaft(running.raft)
-	<-done
-	if errs := n.fatalErrors(); len(errs) > 0 || g.members.removed.Load() {
-		t.Errorf("fatal errors: %v; removed: %v", errs, g.members.removed.Load())
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		n := newTestCluster(t, 1, nil).leader()
+		running := n.groups()[0]
+		base, options := n.rootBase(), n.Node.options
+		options.Machine, base.options = newTestMachine(), &options
+		g := newGroup(base)
+		defer g.cancel()
+		g.stores = running.stores
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			g.applier.StoreConfiguration(1, raft.Configuration{Servers: []raft.Server{{ID: "another"}}})
+		}()
+		select {
+		case <-done:
+			t.Error("StoreConfiguration has not waited for Raft")
+		case <-time.After(50 * time.Millisecond):
+		}
+		g.setRaft(running.raft)
+		<-done
+		if errs := n.fatalErrors(); len(errs) > 0 || g.members.removed.Load() {
+			t.Errorf("fatal errors: %v; removed: %v", errs, g.members.removed.Load())
+		}
+	})
 }
 
 // nextEntry is a change of the membership that is committed only with the next entry.
@@ -311,9 +338,11 @@ func (f nextEntry) Error() error {
 // TestChangeNeedsNextEntry: the library may miss that a new voter has acknowledged the change that made it a voter. The change must
 // be committed all the same, although no client writes.
 func TestChangeNeedsNextEntry(t *testing.T) {
-	g := newTestCluster(t, 1, nil).leader().groups()[0]
-	change := nextEntry{raft: g.raft, last: g.raft.LastIndex()}
-	if err := g.changes.change(testContext(t), func() raft.Future { return change }); err != nil {
-		t.Error(err)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		g := newTestCluster(t, 1, nil).leader().groups()[0]
+		change := nextEntry{raft: g.raft, last: g.raft.LastIndex()}
+		if err := g.changes.change(testContext(t), func() raft.Future { return change }); err != nil {
+			t.Error(err)
+		}
+	})
 }

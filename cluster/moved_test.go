@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -23,7 +24,7 @@ func (c *testCluster) stopAll() []string {
 // checkAddresses waits until the membership has the present address of every node, and checks that writes work.
 func (c *testCluster) checkAddresses() {
 	c.t.Helper()
-	eventually(c.t, "the membership to have the new addresses", func() bool {
+	redistest.Eventually(c.t, "the membership to have the new addresses", func() bool {
 		for _, n := range c.nodes {
 			if s, ok := c.leader().groups()[0].members.find(n.ID()); !ok || string(s.Address) != n.Addr() {
 				return false
@@ -43,13 +44,16 @@ func (c *testCluster) checkAddresses() {
 // TestAllNodesMove: all nodes come back with new addresses at the same time. Each of them is given the address of one other node,
 // which starts last.
 func TestAllNodesMove(t *testing.T) {
+	t.Parallel()
 	changesAddresses(t)
 	for _, size := range []int{3, 5} {
-		t.Run(fmt.Sprint(size), func(t *testing.T) { testAllNodesMove(t, size) })
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			simtest.Run(t, func(t *simtest.T) { testAllNodesMove(t, size) })
+		})
 	}
 }
 
-func testAllNodesMove(t *testing.T, size int) {
+func testAllNodesMove(t *simtest.T, size int) {
 	c := newTestCluster(t, size, nil)
 	c.put("a=1")
 	c.stopAll()
@@ -63,7 +67,7 @@ func testAllNodesMove(t *testing.T, size int) {
 		return *addr.Load(), nil
 	}
 	for i := size - 1; i >= 0; i-- {
-		c.restart(c.nodes[i], func(o *Options) { o.Listen, o.Join = redistest.FreeAddr(t), join })
+		c.restart(c.nodes[i], func(o *Options) { o.Listen, o.Join = t.FreeAddr(), join })
 	}
 	at := last.Addr()
 	addr.Store(&at)
@@ -72,19 +76,21 @@ func testAllNodesMove(t *testing.T, size int) {
 
 // TestNodesExchangeAddresses: each node comes back with the address of another one.
 func TestNodesExchangeAddresses(t *testing.T) {
-	changesAddresses(t)
-	c := newTestCluster(t, 3, avoidElections)
-	c.put("a=1")
-	addrs := c.stopAll()
-	for i, n := range c.nodes {
-		c.restart(n, func(o *Options) { o.Listen = addrs[(i+1)%len(addrs)] })
-	}
-	c.checkAddresses()
+	simtest.Run(t, func(t *simtest.T) {
+		changesAddresses(t)
+		c := newTestCluster(t, 3, avoidElections)
+		c.put("a=1")
+		addrs := c.stopAll()
+		for i, n := range c.nodes {
+			c.restart(n, func(o *Options) { o.Listen = addrs[(i+1)%len(addrs)] })
+		}
+		c.checkAddresses()
+	})
 }
 
 // changesAddresses skips a test under the race detector. hashicorp/raft reads the record of a member without its lock, while a change of
 // the member's address writes it. `make test` runs the test.
-func changesAddresses(t *testing.T) {
+func changesAddresses(t testing.TB) {
 	t.Helper()
 	if raceDetector {
 		t.Skip("skipped with the race detector: raft reads a member's record without a lock while its address changes")

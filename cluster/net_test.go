@@ -12,6 +12,8 @@ import (
 // testNet is the network between the nodes of a test. It can disconnect a node, hold back its traffic, limit its bandwidth,
 // and damage messages.
 type testNet struct {
+	Network // without faults
+
 	mu           sync.Mutex
 	change       sync.Cond
 	disconnected map[string]bool          // by cluster address
@@ -49,33 +51,36 @@ func isAppend(b []byte) bool {
 	return found && len(value) > 0 && value[0] != 0
 }
 
-func newTestNet() *testNet {
-	n := &testNet{disconnected: map[string]bool{}, heldBack: map[string]hold{}, slow: map[string]time.Duration{},
+func newTestNet(network Network) *testNet {
+	n := &testNet{Network: network, disconnected: map[string]bool{}, heldBack: map[string]hold{}, slow: map[string]time.Duration{},
 		conns: map[*testConn]struct{}{}}
 	n.change.L = &n.mu
 	return n
 }
 
-// dialer returns a function for Options.dial. from returns the address of the node that uses it.
-func (n *testNet) dialer(from func() string) func(context.Context, string) (net.Conn, error) {
-	return func(ctx context.Context, addr string) (net.Conn, error) {
-		if err := n.connected(addr, from()); err != nil {
-			return nil, err
-		}
-		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-		if err != nil {
-			return nil, err
-		}
-		c := &testConn{Conn: conn, net: n, from: from(), to: addr}
-		n.mu.Lock()
-		n.conns[c] = struct{}{}
-		n.mu.Unlock()
-		if err := n.connected(c.to, c.from); err != nil { // cut did not see a connection that was just being opened
-			_ = c.Close()
-			return nil, err
-		}
-		return c, nil
+// nodeNet is a testNet as one node sees it.
+type nodeNet struct {
+	*testNet
+	from func() string // returns the address of the node
+}
+
+func (n nodeNet) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	if err := n.connected(addr, n.from()); err != nil {
+		return nil, err
 	}
+	conn, err := n.Network.DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	c := &testConn{Conn: conn, net: n.testNet, from: n.from(), to: addr}
+	n.mu.Lock()
+	n.conns[c] = struct{}{}
+	n.mu.Unlock()
+	if err := n.connected(c.to, c.from); err != nil { // cut did not see a connection that was just being opened
+		_ = c.Close()
+		return nil, err
+	}
+	return c, nil
 }
 
 // connected returns an error if the test has disconnected one of the two nodes.

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // untilClaimed is an Options.FirstWait for tests in which a leader must claim the node, and shortWait one for those in which none does.
@@ -23,7 +25,7 @@ func (c *testCluster) startWithoutJoin(n *testNode, id string, tune func(*Option
 	if !n.dead {
 		n.kill()
 	}
-	losses()["everything"](c.t.(*testing.T), n)
+	losses()["everything"](c.t, n)
 	return c.reopen(n, func(o *Options) {
 		o.NodeID, o.FirstWait = id, untilClaimed
 		if tune != nil {
@@ -35,91 +37,101 @@ func (c *testCluster) startWithoutJoin(n *testNode, id string, tune func(*Option
 // TestRecall: an emptied member is started without Options.Join. With its id or without, as a follower or as the leader, it must come back
 // as that member.
 func TestRecall(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	c.put("a=1")
-	for _, keepsID := range []bool{false, true} {
-		for _, pick := range []func() *testNode{func() *testNode { return c.followers()[0] }, func() *testNode { return c.leader() }} {
-			n := pick()
-			id, clusterID, given := n.ID(), n.ClusterID(), ""
-			if keepsID {
-				given = id
-			}
-			c.replaceNode(n, <-c.startWithoutJoin(n, given, nil))
-			if n.ID() != id || n.ClusterID() != clusterID {
-				t.Fatalf("it is node %s of cluster %s, and was node %s of %s", n.ID(), n.ClusterID(), id, clusterID)
-			}
-			if n.dir.Identity().Confirmed.Index == 0 {
-				t.Error("the node takes part without the confirmation of a majority")
-			}
-			if got := c.readFrom(n, "a"); got != "1" {
-				t.Fatalf("a = %q, want 1", got)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		c.put("a=1")
+		for _, keepsID := range []bool{false, true} {
+			for _, pick := range []func() *testNode{func() *testNode { return c.followers()[0] }, func() *testNode { return c.leader() }} {
+				n := pick()
+				id, clusterID, given := n.ID(), n.ClusterID(), ""
+				if keepsID {
+					given = id
+				}
+				c.replaceNode(n, <-c.startWithoutJoin(n, given, nil))
+				if n.ID() != id || n.ClusterID() != clusterID {
+					t.Fatalf("it is node %s of cluster %s, and was node %s of %s", n.ID(), n.ClusterID(), id, clusterID)
+				}
+				if n.dir.Identity().Confirmed.Index == 0 {
+					t.Error("the node takes part without the confirmation of a majority")
+				}
+				if got := c.readFrom(n, "a"); got != "1" {
+					t.Fatalf("a = %q, want 1", got)
+				}
 			}
 		}
-	}
-	c.checkEqual()
+		c.checkEqual()
+	})
 }
 
 // TestRecallAfterUnfinishedStart: the leader waits for a member that has opened its port, and has not started Raft. That start never ends.
 // The member is emptied and started again. The leader must claim it.
 func TestRecallAfterUnfinishedStart(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	n := c.followers()[0]
-	clusterID := n.ClusterID()
-	n.kill()
-	var refused atomic.Int32
-	o := n.portOptions()
-	o.Listen, o.ClusterID = n.Addr(), n.ClusterID
-	o.Handle = func(context.Context, string, byte, int, []byte) ([]byte, error) {
-		refused.Add(1)
-		return nil, errors.New("this node is starting")
-	}
-	starting, err := link.Listen(o)
-	check(t, err)
-	eventually(t, "the leader to wait for the node", func() bool { return refused.Load() > 30 })
-	starting.Close()
-	c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait = 5 * time.Second }))
-	if n.ClusterID() != clusterID {
-		t.Error("the node has begun a cluster of its own")
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		n := c.followers()[0]
+		clusterID := n.ClusterID()
+		n.kill()
+		var refused atomic.Int32
+		o := n.portOptions()
+		o.Listen, o.ClusterID = n.Addr(), n.ClusterID
+		o.Handle = func(context.Context, string, byte, int, []byte) ([]byte, error) {
+			refused.Add(1)
+			return nil, errors.New("this node is starting")
+		}
+		starting, err := link.Listen(o)
+		check(t, err)
+		redistest.Eventually(t, "the leader to wait for the node", func() bool { return refused.Load() > 30 })
+		starting.Close()
+		c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait = 5 * time.Second }))
+		if n.ClusterID() != clusterID {
+			t.Error("the node has begun a cluster of its own")
+		}
+	})
 }
 
 // TestRecallSurvivesCrash: a node that was claimed and has crashed must join at its next start, although it hears no call then.
 func TestRecallSurvivesCrash(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	c.put("a=1")
-	n, crash := c.followers()[0], errors.New("crash")
-	r := <-c.startWithoutJoin(n, "", func(o *Options) { o.onRecoveryStep = func(string) error { return crash } })
-	if !errors.Is(r.err, crash) {
-		t.Fatalf("the start ends with %v", r.err)
-	}
-	c.replaceNode(n, <-c.reopen(n, func(o *Options) { o.NodeID, o.FirstWait = "", time.Nanosecond }))
-	if got := c.readFrom(n, "a"); got != "1" {
-		t.Errorf("a = %q, want 1", got)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		c.put("a=1")
+		n, crash := c.followers()[0], errors.New("crash")
+		r := <-c.startWithoutJoin(n, "", func(o *Options) { o.onRecoveryStep = func(string) error { return crash } })
+		if !errors.Is(r.err, crash) {
+			t.Fatalf("the start ends with %v", r.err)
+		}
+		c.replaceNode(n, <-c.reopen(n, func(o *Options) { o.NodeID, o.FirstWait = "", time.Nanosecond }))
+		if got := c.readFrom(n, "a"); got != "1" {
+			t.Errorf("a = %q, want 1", got)
+		}
+	})
 }
 
 // TestRecallWithAnotherID: a node that is given another id than that of the member must not start, and must name that id.
 func TestRecallWithAnotherID(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	n := c.followers()[0]
-	if r := <-c.startWithoutJoin(n, "another", nil); r.err == nil || !strings.Contains(r.err.Error(), n.ID()) {
-		t.Fatalf("the start ends with %v", r.err)
-	}
-	c.replaceNode(n, <-c.reopen(n, nil))
-	c.checkEqual()
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		n := c.followers()[0]
+		if r := <-c.startWithoutJoin(n, "another", nil); r.err == nil || !strings.Contains(r.err.Error(), n.ID()) {
+			t.Fatalf("the start ends with %v", r.err)
+		}
+		c.replaceNode(n, <-c.reopen(n, nil))
+		c.checkEqual()
+	})
 }
 
 // TestJoinDuringRecall: a node that asks the emptied one meanwhile must end up in the cluster that runs.
 func TestJoinDuringRecall(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	n := c.leader()
-	addr, clusterID := n.Addr(), n.ClusterID()
-	result := c.startWithoutJoin(n, "", nil)
-	added := c.add(func(o *Options) { o.Join = func(context.Context, AskFunc) (string, error) { return addr, nil } })
-	c.replaceNode(n, <-result)
-	if added.ClusterID() != clusterID {
-		t.Errorf("the node has joined cluster %s, want %s", added.ClusterID(), clusterID)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		n := c.leader()
+		addr, clusterID := n.Addr(), n.ClusterID()
+		result := c.startWithoutJoin(n, "", nil)
+		added := c.add(func(o *Options) { o.Join = func(context.Context, AskFunc) (string, error) { return addr, nil } })
+		c.replaceNode(n, <-result)
+		if added.ClusterID() != clusterID {
+			t.Errorf("the node has joined cluster %s, want %s", added.ClusterID(), clusterID)
+		}
+	})
 }
 
 // errorSignal is a log that closes a channel at its first error.
@@ -154,94 +166,102 @@ func (c membersCounter) Read(b []byte) (int, error) {
 
 // TestClaimWhileLoading: the leader reaches a node only while that loads its first data. Neither this start nor the next one may succeed.
 func TestClaimWhileLoading(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	n := c.followers()[0]
-	n.kill()
-	losses()["everything"](t, n)
-	c.net.cut(n.Addr())
-	expectRefusal := func(o Options) {
-		t.Helper()
-		log := &errorSignal{Handler: slog.DiscardHandler, logged: make(chan struct{})}
-		o.Log, o.Join = slog.New(log), nil
-		ctx, cancel := context.WithCancel(testContext(t))
-		defer cancel()
-		go func() {
-			select {
-			case <-log.logged:
-				cancel()
-			case <-ctx.Done():
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		n := c.followers()[0]
+		n.kill()
+		losses()["everything"](t, n)
+		c.net.cut(n.Addr())
+		expectRefusal := func(o Options) {
+			t.Helper()
+			log := &errorSignal{Handler: slog.DiscardHandler, logged: make(chan struct{})}
+			o.Log, o.Join = slog.New(log), nil
+			ctx, cancel := context.WithCancel(testContext(t))
+			defer cancel()
+			go func() {
+				select {
+				case <-log.logged:
+					cancel()
+				case <-ctx.Done():
+				}
+			}()
+			node, err := Open(ctx, o)
+			if err == nil {
+				t.Fatalf("the node has started (%v)", node.stop())
 			}
-		}()
-		node, err := Open(ctx, o)
-		if err == nil {
-			t.Fatalf("the node has started (%v)", node.stop())
+			if !log.once.Load() || !strings.Contains(err.Error(), "a running cluster has a member at this address") {
+				t.Fatalf("the start ends with %v", err)
+			}
 		}
-		if !log.once.Load() || !strings.Contains(err.Error(), "a running cluster has a member at this address") {
-			t.Fatalf("the start ends with %v", err)
-		}
-	}
-	var answers atomic.Int32 // that the node gets from the leader
-	o := withFirstData(n.options, func() error {
-		c.net.heal(n.Addr())
-		eventually(t, "the node to ask the leader", func() bool { return answers.Load() > 0 })
-		return nil
+		var answers atomic.Int32 // that the node gets from the leader
+		o := withFirstData(n.options, func() error {
+			c.net.heal(n.Addr())
+			redistest.Eventually(t, "the node to ask the leader", func() bool { return answers.Load() > 0 })
+			return nil
+		})
+		o.FirstWait = time.Nanosecond
+		o.WrapConn = func(conn net.Conn) net.Conn { return membersCounter{conn, &answers} }
+		expectRefusal(o)
+		o = n.options
+		o.Machine, o.FirstWait = newTestMachine(), untilClaimed
+		expectRefusal(o)
 	})
-	o.FirstWait = time.Nanosecond
-	o.WrapConn = func(conn net.Conn) net.Conn { return membersCounter{conn, &answers} }
-	expectRefusal(o)
-	o = n.options
-	o.Machine, o.FirstWait = newTestMachine(), untilClaimed
-	expectRefusal(o)
 }
 
 // TestMinorityDoesNotRecall: the leader has just lost its majority, and does not know yet. The emptied node must create its cluster. When
 // the old one has a leader again, that must have no effect on the node, although it has the id of the member.
 func TestMinorityDoesNotRecall(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	old, followers := c.leader(), c.followers()
-	old.put("a=old")
-	n, other := followers[0], followers[1]
-	other.kill()
-	c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait = shortWait }))
-	if n.ClusterID() == old.ClusterID() {
-		t.Fatal("the node has joined the old cluster")
-	}
-	eventually(t, "the node to lead", func() bool { return n.Leads(0) })
-	n.put("a=new")
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		old, followers := c.leader(), c.followers()
+		old.put("a=old")
+		n, other := followers[0], followers[1]
+		other.kill()
+		c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait = shortWait }))
+		if n.ClusterID() == old.ClusterID() {
+			t.Fatal("the node has joined the old cluster")
+		}
+		redistest.Eventually(t, "the node to lead", func() bool { return n.Leads(0) })
+		n.put("a=new")
 
-	c.restart(other, nil)
-	g, _ := c.leader(n).group(0)
-	eventually(t, "the old leader to be refused", func() bool {
-		err := g.peers.failure(n.ID())
-		return err != nil && strings.Contains(err.Error(), "another cluster")
+		c.restart(other, nil)
+		g, _ := c.leader(n).group(0)
+		redistest.Eventually(t, "the old leader to be refused", func() bool {
+			err := g.peers.failure(n.ID())
+			return err != nil && strings.Contains(err.Error(), "another cluster")
+		})
+		n.put("b=new")
+		if errs := n.fatalErrors(); len(errs) > 0 || valueOf(n, "a") != "new" {
+			t.Errorf("a = %q, fatal errors: %v", valueOf(n, "a"), errs)
+		}
 	})
-	n.put("b=new")
-	if errs := n.fatalErrors(); len(errs) > 0 || valueOf(n, "a") != "new" {
-		t.Errorf("a = %q, fatal errors: %v", valueOf(n, "a"), errs)
-	}
 }
 
 // TestOtherSecretDoesNotRecall: the calls of a leader count only if it has the node's secret.
 func TestOtherSecretDoesNotRecall(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	n := c.followers()[0]
-	old := n.ClusterID()
-	c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait, o.Secret = shortWait, []byte("another") }))
-	if n.ClusterID() == old {
-		t.Error("the node has joined the old cluster")
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		n := c.followers()[0]
+		old := n.ClusterID()
+		c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait, o.Secret = shortWait, []byte("another") }))
+		if n.ClusterID() == old {
+			t.Error("the node has joined the old cluster")
+		}
+	})
 }
 
 // TestOnlyFirstStartWaits: a node waits before the first use of a cluster that was created from data, and never afterwards.
 func TestOnlyFirstStartWaits(t *testing.T) {
-	c := newTestCluster(t, 0, nil)
-	n := c.add(func(o *Options) { *o = withFirstData(*o, loads) })
-	n.kill()
-	began := time.Now()
-	c.restart(n, func(o *Options) { o.FirstWait = shortWait })
-	if took := time.Since(began); took < shortWait {
-		t.Errorf("the first start has taken only %v", took)
-	}
-	n.kill()
-	c.restart(n, func(o *Options) { o.FirstWait = 2 * testWait })
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 0, nil)
+		n := c.add(func(o *Options) { *o = withFirstData(*o, loads) })
+		n.kill()
+		began := time.Now()
+		c.restart(n, func(o *Options) { o.FirstWait = shortWait })
+		if took := time.Since(began); took < shortWait {
+			t.Errorf("the first start has taken only %v", took)
+		}
+		n.kill()
+		c.restart(n, func(o *Options) { o.FirstWait = 2 * testWait })
+	})
 }

@@ -211,7 +211,6 @@ func (n *Node) portOptions() link.Options {
 		WrapConn:  n.options.WrapConn,
 		Log:       n.log,
 		Network:   n.options.Network,
-		Dial:      n.options.dial,
 	}
 }
 

@@ -177,10 +177,9 @@ type Options struct {
 
 	// For tests only:
 
-	dial       func(ctx context.Context, addr string) (net.Conn, error) // instead of TCP
-	wrapLog    func(storage.Backend) storage.Backend                    // stands between the log and its disk
-	wrapFiles  func(types.VFS) types.VFS                                // the file system of the log
-	statVolume func(dir string) (free, total int64, err error)          // instead of diskspace.Stat
+	wrapLog    func(storage.Backend) storage.Backend           // stands between the log and its disk
+	wrapFiles  func(types.VFS) types.VFS                       // the file system of the log
+	statVolume func(dir string) (free, total int64, err error) // instead of diskspace.Stat
 	// diskTimeout is how long a write of the log, a term or a vote may hang before the node ends.
 	diskTimeout time.Duration
 	// onRecoveryStep is called after each step of a recovery. An error ends the node there, like a crash.

@@ -7,6 +7,7 @@ import (
 )
 
 func TestSnapshotPausesOnlyWhileBusy(t *testing.T) {
+	t.Parallel()
 	var file bytes.Buffer
 	var pauses []time.Duration
 	busy := false

@@ -3,10 +3,14 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestPeerLag: entries that were applied after a recent request must not count as lag. They must count if the member stops reporting.
 func TestPeerLag(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		reported uint64
 		age      time.Duration
@@ -21,6 +25,7 @@ func TestPeerLag(t *testing.T) {
 
 // TestEntriesAhead: what this node applies while it waits for a member's status counts neither as lead nor as lag.
 func TestEntriesAhead(t *testing.T) {
+	t.Parallel()
 	for applied, want := range map[uint64]int64{90: -10, 100: 0, 105: 0, 110: 0, 117: 7} {
 		if got := entriesAhead(applied, 100, 110); got != want {
 			t.Errorf("a member at %d while this node went from 100 to 110: got %d, want %d", applied, got, want)
@@ -30,29 +35,31 @@ func TestEntriesAhead(t *testing.T) {
 
 // TestNewLeaderKnowsPeers: min-replicas-to-write depends on the followers' statuses, so a new leader must not wait for its regular request.
 func TestNewLeaderKnowsPeers(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	var slow int
-	const transfers = 6
-	for range transfers {
-		next := c.followers()[0]
-		began := time.Now()
-		check(t, c.leader().TransferLeadership(testContext(t), 0, next.ID()))
-		eventually(t, "the new leader", func() bool { return next.Status(0).Ready })
-		ready := time.Now()
-		var requested time.Time
-		eventually(t, "new statuses", func() bool {
-			for _, p := range next.Status(0).Peers {
-				if requested = time.Now().Add(-p.Age); !p.Known || requested.Before(began) {
-					return false
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		var slow int
+		const transfers = 6
+		for range transfers {
+			next := c.followers()[0]
+			began := time.Now()
+			check(t, c.leader().TransferLeadership(testContext(t), 0, next.ID()))
+			redistest.Eventually(t, "the new leader", func() bool { return next.Status(0).Ready })
+			ready := time.Now()
+			var requested time.Time
+			redistest.Eventually(t, "new statuses", func() bool {
+				for _, p := range next.Status(0).Peers {
+					if requested = time.Now().Add(-p.Age); !p.Known || requested.Before(began) {
+						return false
+					}
 				}
+				return true
+			})
+			if requested.Sub(ready) > statusInterval/10 {
+				slow++
 			}
-			return true
-		})
-		if requested.Sub(ready) > statusInterval/10 {
-			slow++
 		}
-	}
-	if slow > 1 { // the test itself may be held up for longer than the interval
-		t.Errorf("%d of %d leaders have asked for the statuses only after they were ready", slow, transfers)
-	}
+		if slow > 1 { // the test itself may be held up for longer than the interval
+			t.Errorf("%d of %d leaders have asked for the statuses only after they were ready", slow, transfers)
+		}
+	})
 }

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // startEmptied starts a follower again with an empty directory. It answers and has its vote, but gets no data until c.net.damage("").
@@ -23,20 +26,22 @@ func (c *testCluster) startEmptied(n *testNode) {
 // TestEmptiedVoterDoesNotCount: of three voters, one has lost its data and has not got them back. Another one must be neither removed nor
 // demoted until it has.
 func TestEmptiedVoterDoesNotCount(t *testing.T) {
-	c := newTestCluster(t, 3, avoidElections)
-	leader, f := c.leader(), c.followers()
-	c.startEmptied(f[0])
-	for what, change := range map[string]func(context.Context, int, string) error{"remove": leader.RemoveMember, "demote": leader.Demote} {
-		if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, errNoMajorityLeft) {
-			t.Fatalf("%s of a voter that the majority needs: %v", what, err)
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		leader, f := c.leader(), c.followers()
+		c.startEmptied(f[0])
+		for what, change := range map[string]func(context.Context, int, string) error{"remove": leader.RemoveMember, "demote": leader.Demote} {
+			if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, errNoMajorityLeft) {
+				t.Fatalf("%s of a voter that the majority needs: %v", what, err)
+			}
 		}
-	}
-	c.net.damage("")
-	eventually(t, "the removal", func() bool { return leader.RemoveMember(testContext(t), 0, f[1].ID()) == nil })
+		c.net.damage("")
+		redistest.Eventually(t, "the removal", func() bool { return leader.RemoveMember(testContext(t), 0, f[1].ID()) == nil })
+	})
 }
 
 // awaitVerdict waits until CheckWithout at a node returns an error that contains want, or none if want is empty.
-func awaitVerdict(t *testing.T, at *testNode, number int, ids []string, without *testNode, want string) {
+func awaitVerdict(t testing.TB, at *testNode, number int, ids []string, without *testNode, want string) {
 	t.Helper()
 	var err error
 	if !becomes(func() bool {
@@ -53,29 +58,31 @@ func awaitVerdict(t *testing.T, at *testNode, number int, ids []string, without 
 
 // TestCheckWithout asks about a data group at a node that is not a member of it.
 func TestCheckWithout(t *testing.T) {
-	var stopping atomic.Bool
-	c := newTestCluster(t, 3, avoidElections)
-	outsider, a, b := c.nodes[0], c.nodes[1], c.nodes[2]
-	last := c.add(func(o *Options) { o.Stopping = stopping.Load })
-	g := newTestGroup(t, 1, a, b, last)
-	awaitVerdict(t, outsider, 1, g.ids, a, "")
-	awaitVerdict(t, outsider, 2, g.ids, a, "group 2 has no leader")
+	simtest.Run(t, func(t *simtest.T) {
+		var stopping atomic.Bool
+		c := newTestCluster(t, 3, avoidElections)
+		outsider, a, b := c.nodes[0], c.nodes[1], c.nodes[2]
+		last := c.add(func(o *Options) { o.Stopping = stopping.Load })
+		g := newTestGroup(t, 1, a, b, last)
+		awaitVerdict(t, outsider, 1, g.ids, a, "")
+		awaitVerdict(t, outsider, 2, g.ids, a, "group 2 has no leader")
 
-	stopping.Store(true)
-	awaitVerdict(t, outsider, 1, g.ids, a, "client-3:6379 is shutting down")
-	stopping.Store(false)
+		stopping.Store(true)
+		awaitVerdict(t, outsider, 1, g.ids, a, "client-3:6379 is shutting down")
+		stopping.Store(false)
 
-	g.put(c, "a=withheld")
-	check(t, last.DropGroup(1))
-	awaitVerdict(t, outsider, 1, g.ids, b, "client-3:6379 has not loaded its data")
-	c.net.damage("withheld")
-	g.mustOpen(last, false)
-	awaitVerdict(t, outsider, 1, g.ids, b, "client-3:6379 has not caught up")
-	awaitVerdict(t, outsider, 1, g.ids, last, "")
-	c.net.damage("")
-	awaitVerdict(t, outsider, 1, g.ids, b, "")
+		g.put(c, "a=withheld")
+		check(t, last.DropGroup(1))
+		awaitVerdict(t, outsider, 1, g.ids, b, "client-3:6379 has not loaded its data")
+		c.net.damage("withheld")
+		g.mustOpen(last, false)
+		awaitVerdict(t, outsider, 1, g.ids, b, "client-3:6379 has not caught up")
+		awaitVerdict(t, outsider, 1, g.ids, last, "")
+		c.net.damage("")
+		awaitVerdict(t, outsider, 1, g.ids, b, "")
 
-	last.kill()
-	awaitVerdict(t, outsider, 1, g.ids, b, "client-3:6379 does not answer")
-	awaitVerdict(t, outsider, 1, g.ids, outsider, "")
+		last.kill()
+		awaitVerdict(t, outsider, 1, g.ids, b, "client-3:6379 does not answer")
+		awaitVerdict(t, outsider, 1, g.ids, outsider, "")
+	})
 }

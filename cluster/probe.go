@@ -24,7 +24,6 @@ func (n *Node) Probe(ctx context.Context, addr string) (clientAddr string, err e
 		},
 		Log:     n.log,
 		Network: n.options.Network,
-		Dial:    n.options.dial,
 	})
 	if err != nil {
 		return "", err

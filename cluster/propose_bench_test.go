@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 )
 
 // BenchmarkPropose proposes items of 64 bytes on one node, and on three nodes in one process, with fsync. Run it with
@@ -17,10 +19,10 @@ func BenchmarkPropose(b *testing.B) {
 	for _, nodes := range []int{1, 3} {
 		for _, proposers := range []int{1, 50, 200} {
 			b.Run(fmt.Sprintf("nodes=%d/proposers=%d", nodes, proposers), func(b *testing.B) {
-				c := newTestCluster(b, nodes, func(o *Options) {
+				c := newTestCluster(simtest.RealTime(b), nodes, func(o *Options) {
 					m := newTestMachine()
 					m.noHistory = true
-					o.Machine = m
+					o.Machine, o.statVolume = m, nil
 				})
 				benchPropose(b, c.leader(), proposers)
 			})

@@ -7,12 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestGiveUpCluster: a node was started without Options.Join at first, and has a cluster of its own. It can join another cluster if
 // nobody else is in its own, and nothing is in there.
 func TestGiveUpCluster(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		prepare func(alone *testCluster)
 		damage  string // text in the log that is damaged after the node has stopped
@@ -29,49 +32,51 @@ func TestGiveUpCluster(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			alone := newTestCluster(t, 1, nil)
-			n := alone.leader()
-			test.prepare(alone)
-			if len(alone.nodes) > 1 {
-				eventually(t, "node.json to have both members", func() bool { return len(n.dir.Identity().Members) == 2 })
-			}
-			for _, n := range alone.nodes {
-				n.kill()
-			}
-			if test.damage != "" {
-				corrupt(t, filepath.Join(n.options.Dir, "group-0", "log"), test.damage)
-			}
-			c := newTestCluster(t, 1, nil)
-			c.put("a=1")
-			start := func() (*testNode, error) {
-				o := n.options
-				machine := newTestMachine()
-				o.Machine, o.Join, o.Contents = machine, c.joinAddr, machine.contents
-				return openTestNode(t, c.net, o)
-			}
-			_, err := start()
-			if test.want != "" {
-				if !errors.Is(err, join.ErrOtherCluster) || !strings.Contains(err.Error(), test.want) {
-					t.Errorf("the node returned %v, want a refusal with %q", err, test.want)
+			simtest.Run(t, func(t *simtest.T) {
+				alone := newTestCluster(t, 1, nil)
+				n := alone.leader()
+				test.prepare(alone)
+				if len(alone.nodes) > 1 {
+					redistest.Eventually(t, "node.json to have both members", func() bool { return len(n.dir.Identity().Members) == 2 })
 				}
-				return
-			}
-			var again *restartNeeded
-			if !errors.As(err, &again) || !again.AtOnce() {
-				t.Fatalf("the node returned %v, want a restart", err)
-			}
-			if strings.Contains(err.Error(), "started again") {
-				t.Errorf("%q asks for a restart, which is automatic", err)
-			}
-			joined, err := start()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer joined.kill()
-			joined.checkRead(t)
-			if joined.ClusterID() != c.leader().ClusterID() || joined.ID() != n.ID() {
-				t.Error("the node is in another cluster, or has another id")
-			}
+				for _, n := range alone.nodes {
+					n.kill()
+				}
+				if test.damage != "" {
+					corrupt(t, filepath.Join(n.options.Dir, "group-0", "log"), test.damage)
+				}
+				c := newTestCluster(t, 1, nil)
+				c.put("a=1")
+				start := func() (*testNode, error) {
+					o := n.options
+					machine := newTestMachine()
+					o.Machine, o.Join, o.Contents = machine, c.joinAddr, machine.contents
+					return openTestNode(t, c.net, o)
+				}
+				_, err := start()
+				if test.want != "" {
+					if !errors.Is(err, join.ErrOtherCluster) || !strings.Contains(err.Error(), test.want) {
+						t.Errorf("the node returned %v, want a refusal with %q", err, test.want)
+					}
+					return
+				}
+				var again *restartNeeded
+				if !errors.As(err, &again) || !again.AtOnce() {
+					t.Fatalf("the node returned %v, want a restart", err)
+				}
+				if strings.Contains(err.Error(), "started again") {
+					t.Errorf("%q asks for a restart, which is automatic", err)
+				}
+				joined, err := start()
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer joined.kill()
+				joined.checkRead(t)
+				if joined.ClusterID() != c.leader().ClusterID() || joined.ID() != n.ID() {
+					t.Error("the node is in another cluster, or has another id")
+				}
+			})
 		})
 	}
 }

@@ -16,6 +16,8 @@ const (
 	// spare space it does so ten times as often, and every waitInterval while a proposal waits for space.
 	spaceInterval = time.Second
 	waitInterval  = 10 * time.Millisecond
+	// retryPause is the shortest time between two checks while proposals wait. Each check wakes them, and they ask for the next at once.
+	retryPause = time.Millisecond
 	// minFree is how many bytes a snapshot always leaves free, for the small files that hold the term and the list of segments.
 	// It is more than what a snapshot writes between two measurements.
 	minFree = 2 * snapshots.CheckBytes
@@ -146,7 +148,11 @@ func (s *spaceMonitor) run() {
 		case <-s.group.ctx.Done():
 			return
 		}
+		waited := s.admission.HasWaiting()
 		s.check(time.Now())
+		if waited {
+			time.Sleep(retryPause)
+		}
 		pause := spaceInterval
 		switch {
 		case s.admission.HasWaiting():

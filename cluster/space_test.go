@@ -19,63 +19,69 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestLogBounded: the log must stay within its limit, with either store, and with small and large entries.
 func TestLogBounded(t *testing.T) {
-	const limit = 8 << 20
-	for _, store := range []string{storage.WAL, storage.BoltDB} {
-		for _, size := range []int{1 << 20, 64 << 10} {
-			lines := &lineCounter{wanted: "compacting logs"}
-			c := newTestCluster(t, 1, func(o *Options) { o.MaxLogBytes, o.LogStore, o.Log = limit, store, lines.logger() })
-			n, value := c.leader(), strings.Repeat("x", size)
-			for range 3 * limit / size {
-				n.put("key=" + value)
-			}
-			g := n.groups()[0]
-			eventually(t, "the log to be compacted", func() bool {
-				if errs := n.fatalErrors(); len(errs) > 0 {
-					t.Fatalf("the node has ended: %v", errs)
+	simtest.Run(t, func(t *simtest.T) {
+		const limit = 8 << 20
+		for _, store := range []string{storage.WAL, storage.BoltDB} {
+			for _, size := range []int{1 << 20, 64 << 10} {
+				lines := &lineCounter{wanted: "compacting logs"}
+				c := newTestCluster(t, 1, func(o *Options) { o.MaxLogBytes, o.LogStore, o.Log = limit, store, lines.logger() })
+				n, value := c.leader(), strings.Repeat("x", size)
+				for range 3 * limit / size {
+					n.put("key=" + value)
 				}
-				var held int64
-				var l raft.Log
-				first, _ := g.logs.FirstIndex()
-				last, _ := g.logs.LastIndex()
-				for i := first; i <= last && g.logs.GetLog(i, &l) == nil; i++ {
-					held += int64(len(l.Data))
+				g := n.groups()[0]
+				redistest.Eventually(t, "the log to be compacted", func() bool {
+					if errs := n.fatalErrors(); len(errs) > 0 {
+						t.Fatalf("the node has ended: %v", errs)
+					}
+					var held int64
+					var l raft.Log
+					first, _ := g.logs.FirstIndex()
+					last, _ := g.logs.LastIndex()
+					for i := first; i <= last && g.logs.GetLog(i, &l) == nil; i++ {
+						held += int64(len(l.Data))
+					}
+					return held <= limit && (store == storage.BoltDB || n.LogBytes(0) <= limit+limit/8)
+				})
+				if lines.count.Load() == 0 {
+					t.Error("the compaction did not log the line for which cmd/faults waits")
 				}
-				return held <= limit && (store == storage.BoltDB || n.LogBytes(0) <= limit+limit/8)
-			})
-			if lines.count.Load() == 0 {
-				t.Error("the compaction did not log the line for which cmd/faults waits")
+				c.close()
 			}
-			c.close()
 		}
-	}
+	})
 }
 
 // TestLogCompactedAtStart: a node that starts with little free space must compact a log that is too long.
 func TestLogCompactedAtStart(t *testing.T) {
-	c := newTestCluster(t, 1, func(o *Options) {
-		o.SnapshotBytes = 1 << 50
-		o.statVolume = (&testVolume{total: 32 << 20, free: 1 << 40}).stat
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, func(o *Options) {
+			o.SnapshotBytes = 1 << 50
+			o.statVolume = (&testVolume{total: 32 << 20, free: 1 << 40}).stat
+		})
+		n := c.leader()
+		for range 30 {
+			n.put("key=" + strings.Repeat("x", 1<<20))
+		}
+		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Fatal(err)
+		}
+		if first := n.Status(0).First; first > 2 {
+			t.Fatalf("the log already begins at %d, want an uncompacted log", first)
+		}
+		n.kill()
+		c.restart(n, func(o *Options) { o.statVolume = (&testVolume{total: 32 << 20, free: 4 << 20}).stat })
+		redistest.Eventually(t, "the log to be compacted", func() bool { return n.Status(0).First > 20 })
 	})
-	n := c.leader()
-	for range 30 {
-		n.put("key=" + strings.Repeat("x", 1<<20))
-	}
-	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
-		t.Fatal(err)
-	}
-	if first := n.Status(0).First; first > 2 {
-		t.Fatalf("the log already begins at %d, want an uncompacted log", first)
-	}
-	n.kill()
-	c.restart(n, func(o *Options) { o.statVolume = (&testVolume{total: 32 << 20, free: 4 << 20}).stat })
-	eventually(t, "the log to be compacted", func() bool { return n.Status(0).First > 20 })
 }
 
 // testVolume is a file system whose free space the test sets.
@@ -94,6 +100,7 @@ func (v *testVolume) stat(string) (free, total int64, err error) {
 }
 
 func TestSpaceInStatus(t *testing.T) {
+	t.Parallel()
 	want := nodeStatus{term: 3, clientAddr: "c", featureLevel: 7, space: diskspace.Report{Known: true, Spare: -5, SpareForDeletes: 1 << 40}}
 	got, err := decodeStatus(want.encode())
 	if err != nil || got.space != want.space || got.featureLevel != want.featureLevel || got.clientAddr != want.clientAddr {
@@ -107,7 +114,7 @@ func TestSpaceInStatus(t *testing.T) {
 
 // newSmallDiskCluster starts a cluster of n nodes with disks of 32 MiB. It returns the disk of each node, whose free space the
 // test can then set.
-func newSmallDiskCluster(t *testing.T, n int) (*testCluster, map[*testNode]*testVolume) {
+func newSmallDiskCluster(t *simtest.T, n int) (*testCluster, map[*testNode]*testVolume) {
 	var volumes []*testVolume
 	c := newTestCluster(t, n, func(o *Options) {
 		avoidElections(o)
@@ -125,35 +132,39 @@ func newSmallDiskCluster(t *testing.T, n int) (*testCluster, map[*testNode]*test
 // TestShortDisks: writes must be accepted while a majority of the disks has space. Otherwise they must be refused until there is
 // space again, except small proposals that do not need space.
 func TestShortDisks(t *testing.T) {
-	c, disks := newSmallDiskCluster(t, 3)
-	leader, f := c.leader(), c.followers()
-	large := "large=" + strings.Repeat("x", 2*diskspace.SmallProposal)
-	const full = 3 << 19 // one and a half segments of the log
-	disks[f[0]].now.Store(full)
-	eventually(t, "the leader to know that the first follower's disk is short", func() bool { return slices.Equal(leader.Disk(0).Short, []string{f[0].ID()}) })
-	leader.put(large)
-	if leader.DisksFull(0) {
-		t.Error("writes are refused although only one of three disks is short")
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c, disks := newSmallDiskCluster(t, 3)
+		leader, f := c.leader(), c.followers()
+		large := "large=" + strings.Repeat("x", 2*diskspace.SmallProposal)
+		const full = 3 << 19 // one and a half segments of the log
+		disks[f[0]].now.Store(full)
+		redistest.Eventually(t, "the leader to know that the first follower's disk is short", func() bool {
+			return slices.Equal(leader.Disk(0).Short, []string{f[0].ID()})
+		})
+		leader.put(large)
+		if leader.DisksFull(0) {
+			t.Error("writes are refused although only one of three disks is short")
+		}
 
-	disks[f[1]].now.Store(full)
-	eventually(t, "writes to be refused", func() bool { return leader.DisksFull(0) })
-	leader.put("small=1")
-	_, err := leader.Propose(testContext(t), 0, [][]byte{[]byte(large)}, nil)
-	var disksFull interface{ DisksFull() bool }
-	if !errors.As(err, &disksFull) || !disksFull.DisksFull() {
-		t.Errorf("a large write on short disks: %v, want an error with DisksFull", err)
-	}
-	if short := leader.Disk(0).Short; len(short) != 2 || !slices.Contains(short, f[0].ID()) || !slices.Contains(short, f[1].ID()) {
-		t.Errorf("the leader reports the short disks %v, want those of both followers", short)
-	}
-	if f[0].DisksFull(0) || !slices.Equal(f[0].Disk(0).Short, []string{f[0].ID()}) {
-		t.Errorf("the follower reports %+v, want only its own disk as short", f[0].Disk(0))
-	}
+		disks[f[1]].now.Store(full)
+		redistest.Eventually(t, "writes to be refused", func() bool { return leader.DisksFull(0) })
+		leader.put("small=1")
+		_, err := leader.Propose(testContext(t), 0, [][]byte{[]byte(large)}, nil)
+		var disksFull interface{ DisksFull() bool }
+		if !errors.As(err, &disksFull) || !disksFull.DisksFull() {
+			t.Errorf("a large write on short disks: %v, want an error with DisksFull", err)
+		}
+		if short := leader.Disk(0).Short; len(short) != 2 || !slices.Contains(short, f[0].ID()) || !slices.Contains(short, f[1].ID()) {
+			t.Errorf("the leader reports the short disks %v, want those of both followers", short)
+		}
+		if f[0].DisksFull(0) || !slices.Equal(f[0].Disk(0).Short, []string{f[0].ID()}) {
+			t.Errorf("the follower reports %+v, want only its own disk as short", f[0].Disk(0))
+		}
 
-	disks[f[0]].now.Store(0)
-	eventually(t, "writes to be accepted again", func() bool { return !leader.DisksFull(0) })
-	leader.put(large)
+		disks[f[0]].now.Store(0)
+		redistest.Eventually(t, "writes to be accepted again", func() bool { return !leader.DisksFull(0) })
+		leader.put(large)
+	})
 }
 
 // realVolume returns a function for Options.statVolume. It simulates a file system of the given size that contains only the
@@ -177,136 +188,148 @@ func realVolume(total int64) func(dir string) (free, _ int64, err error) {
 // TestFastWriter: small values are written as fast as possible until writes are refused. There must still be space for a snapshot
 // then. After most values are deleted, writes must be accepted again.
 func TestFastWriter(t *testing.T) {
-	m := newTestMachine()
-	m.disableHistory()
-	c := newTestCluster(t, 1, func(o *Options) {
-		o.Machine, o.statVolume = m, realVolume(32<<20)
-		o.DataBytes = func() (bytes int64) {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			for key, value := range m.state.Values {
-				bytes += int64(len(key) + len(value) + 8)
-			}
-			return bytes
-		}
-		o.NeedsSpace = func(item []byte) bool { return !bytes.HasSuffix(item, []byte("=")) }
-	})
-	n, value := c.leader(), strings.Repeat("x", 10000)
-	var written atomic.Int64
-	var writers sync.WaitGroup
-	for range 4 {
-		writers.Go(func() {
-			for {
-				item := fmt.Sprintf("%d=%s", written.Add(1), value)
-				if _, err := n.Propose(testContext(t), 0, [][]byte{[]byte(item)}, nil); err != nil {
-					if !errors.Is(err, proposal.ErrDisksFull) {
-						t.Error(err)
-					}
-					return
+	simtest.Run(t, func(t *simtest.T) {
+		m := newTestMachine()
+		m.disableHistory()
+		c := newTestCluster(t, 1, func(o *Options) {
+			o.Machine, o.statVolume = m, realVolume(32<<20)
+			o.DataBytes = func() (bytes int64) {
+				m.mu.Lock()
+				defer m.mu.Unlock()
+				for key, value := range m.state.Values {
+					bytes += int64(len(key) + len(value) + 8)
 				}
+				return bytes
 			}
+			o.NeedsSpace = func(item []byte) bool { return !bytes.HasSuffix(item, []byte("=")) }
 		})
-	}
-	writers.Wait()
-	t.Logf("writes of %d MB were accepted", written.Load()*int64(len(value))>>20)
-	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
-		t.Errorf("a snapshot while writes are refused: %v", err)
-	}
-	for key := range written.Load() / 2 {
-		n.put(fmt.Sprintf("%d=", key))
-	}
-	eventually(t, "writes to be accepted again", func() bool { return !n.DisksFull(0) })
-	n.put("last=" + value)
+		n, value := c.leader(), strings.Repeat("x", 10000)
+		var written atomic.Int64
+		var writers sync.WaitGroup
+		for range 4 {
+			writers.Go(func() {
+				for {
+					item := fmt.Sprintf("%d=%s", written.Add(1), value)
+					if _, err := n.Propose(testContext(t), 0, [][]byte{[]byte(item)}, nil); err != nil {
+						if !errors.Is(err, proposal.ErrDisksFull) {
+							t.Error(err)
+						}
+						return
+					}
+				}
+			})
+		}
+		writers.Wait()
+		t.Logf("writes of %d MB were accepted", written.Load()*int64(len(value))>>20)
+		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Errorf("a snapshot while writes are refused: %v", err)
+		}
+		for key := range written.Load() / 2 {
+			n.put(fmt.Sprintf("%d=", key))
+		}
+		redistest.Eventually(t, "writes to be accepted again", func() bool { return !n.DisksFull(0) })
+		n.put("last=" + value)
+	})
 }
 
 // TestSmallDisk: a node starts on a disk that is too small for its data. It must log this once, and refuse writes.
 func TestSmallDisk(t *testing.T) {
-	c := newTestCluster(t, 1, nil)
-	n := c.leader()
-	n.put("key=" + strings.Repeat("x", 4<<20))
-	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
-		t.Fatal(err)
-	}
-	n.kill()
-	lines := &lineCounter{wanted: "the disk is too small"}
-	c.restart(n, func(o *Options) {
-		o.Log, o.statVolume = lines.logger(), (&testVolume{total: 8 << 20, free: 1 << 20}).stat
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		n := c.leader()
+		n.put("key=" + strings.Repeat("x", 4<<20))
+		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Fatal(err)
+		}
+		n.kill()
+		lines := &lineCounter{wanted: "the disk is too small"}
+		c.restart(n, func(o *Options) {
+			o.Log, o.statVolume = lines.logger(), (&testVolume{total: 8 << 20, free: 1 << 20}).stat
+		})
+		redistest.Eventually(t, "the message that the disk is too small", func() bool { return lines.count.Load() == 1 })
+		redistest.Eventually(t, "writes to be refused", func() bool { return n.DisksFull(0) })
 	})
-	eventually(t, "the message that the disk is too small", func() bool { return lines.count.Load() == 1 })
-	eventually(t, "writes to be refused", func() bool { return n.DisksFull(0) })
 }
 
 // TestShortLeaderRequestsStatus: when a leader's disk is short, the other disks may have filled up at the same time. So the
 // leader must request the status of the others with each measurement of its own disk. With older reports it would still accept
 // writes.
 func TestShortLeaderRequestsStatus(t *testing.T) {
-	c, disks := newSmallDiskCluster(t, 3)
-	leader, follower := c.leader(), c.followers()[0]
-	space := leader.groups()[0].space
-	disks[leader].now.Store(1 << 19)
-	before, began := disks[follower].statCalls.Load(), time.Now()
-	for range 100 {
-		space.notify()
-		time.Sleep(5 * time.Millisecond)
-	}
-	// Without these requests, the follower's disk is measured twice a second: once for the leader, and once for the follower
-	// itself.
-	if statCalls := disks[follower].statCalls.Load() - before; statCalls < 20+3*int64(time.Since(began)/time.Second) {
-		t.Errorf("the follower's disk was measured only %d times, so the leader did not request it each time", statCalls)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c, disks := newSmallDiskCluster(t, 3)
+		leader, follower := c.leader(), c.followers()[0]
+		space := leader.groups()[0].space
+		disks[leader].now.Store(1 << 19)
+		before, began := disks[follower].statCalls.Load(), time.Now()
+		for range 100 {
+			space.notify()
+			time.Sleep(5 * time.Millisecond)
+		}
+		// Without these requests, the follower's disk is measured twice a second: once for the leader, and once for the follower
+		// itself.
+		if statCalls := disks[follower].statCalls.Load() - before; statCalls < 20+3*int64(time.Since(began)/time.Second) {
+			t.Errorf("the follower's disk was measured only %d times, so the leader did not request it each time", statCalls)
+		}
+	})
 }
 
 // TestShortLeader: a leader must transfer its leadership if only its own disk is short.
 func TestShortLeader(t *testing.T) {
-	c, disks := newSmallDiskCluster(t, 3)
-	old := c.leader()
-	disks[old].now.Store(3 << 19)
-	eventually(t, "another leader", func() bool {
-		for _, n := range c.nodes {
-			if n != old && n.Status(0).Ready {
-				return true
+	simtest.Run(t, func(t *simtest.T) {
+		c, disks := newSmallDiskCluster(t, 3)
+		old := c.leader()
+		disks[old].now.Store(3 << 19)
+		redistest.Eventually(t, "another leader", func() bool {
+			for _, n := range c.nodes {
+				if n != old && n.Status(0).Ready {
+					return true
+				}
 			}
-		}
-		return false
+			return false
+		})
+		c.leader(old).put("a=" + strings.Repeat("x", 2*diskspace.SmallProposal))
 	})
-	c.leader(old).put("a=" + strings.Repeat("x", 2*diskspace.SmallProposal))
 }
 
 // TestEarlySnapshot: when space is short, the node must take a snapshot long before the log has snapshot-bytes, and then remove
 // the older snapshot.
 func TestEarlySnapshot(t *testing.T) {
-	c, disks := newSmallDiskCluster(t, 1)
-	n := c.leader()
-	n.machine.disableHistory() // with a history, each write would make the snapshot larger
-	disks[n].now.Store(16 << 20)
-	for range 20 {
-		n.put("key=" + strings.Repeat("x", 1<<20))
-	}
-	eventually(t, "at least two snapshots", func() bool { return n.Status(0).Snapshots > 1 })
-	eventually(t, "the older snapshots to be removed", func() bool { return len(snapshotFiles(t, n)) == 1 })
+	simtest.Run(t, func(t *simtest.T) {
+		c, disks := newSmallDiskCluster(t, 1)
+		n := c.leader()
+		n.machine.disableHistory() // with a history, each write would make the snapshot larger
+		disks[n].now.Store(16 << 20)
+		for range 20 {
+			n.put("key=" + strings.Repeat("x", 1<<20))
+		}
+		redistest.Eventually(t, "at least two snapshots", func() bool { return n.Status(0).Snapshots > 1 })
+		redistest.Eventually(t, "the older snapshots to be removed", func() bool { return len(snapshotFiles(t, n)) == 1 })
+	})
 }
 
 // TestPartialSnapshot: a snapshot is being written, and little of it is left to write. The node must not conclude from this that
 // the next snapshot would be small, and take it at once.
 func TestPartialSnapshot(t *testing.T) {
-	c, disks := newSmallDiskCluster(t, 1)
-	n := c.leader()
-	n.put("key=" + strings.Repeat("x", 4<<20))
-	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
-		t.Fatal(err)
-	}
-	n.put("small=1")
-	g := n.groups()[0]
-	defer g.writeSnapshot(t, g.snapshots.Newest().Size)()
-	disks[n].now.Store(4 << 20)
-	g.space.measure()
-	if g.space.snapshotPays() {
-		t.Error("the node wants another snapshot while one is being written")
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c, disks := newSmallDiskCluster(t, 1)
+		n := c.leader()
+		n.put("key=" + strings.Repeat("x", 4<<20))
+		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Fatal(err)
+		}
+		n.put("small=1")
+		g := n.groups()[0]
+		defer g.writeSnapshot(t, g.snapshots.Newest().Size)()
+		disks[n].now.Store(4 << 20)
+		g.space.measure()
+		if g.space.snapshotPays() {
+			t.Error("the node wants another snapshot while one is being written")
+		}
+	})
 }
 
 // writeSnapshot begins a snapshot, and writes the given number of bytes to it. cancel removes the snapshot.
-func (g *group) writeSnapshot(t *testing.T, bytes int64) (cancel func()) {
+func (g *group) writeSnapshot(t testing.TB, bytes int64) (cancel func()) {
 	t.Helper()
 	sink, err := g.snapshots.Create(1, math.MaxInt64, 1, raft.Configuration{}, 1, nil)
 	if err != nil {
@@ -317,7 +340,7 @@ func (g *group) writeSnapshot(t *testing.T, bytes int64) (cancel func()) {
 }
 
 // snapshotFiles returns the names of the files in the directory of snapshots.
-func snapshotFiles(t *testing.T, n *testNode) []string {
+func snapshotFiles(t testing.TB, n *testNode) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(n.options.Dir, "group-0", snapshots.Dir, "*"))
 	if err != nil {
@@ -328,58 +351,63 @@ func snapshotFiles(t *testing.T, n *testNode) []string {
 
 // TestFailedSnapshotLeavesNothing: a snapshot that fails must leave neither files nor open file descriptors.
 func TestFailedSnapshotLeavesNothing(t *testing.T) {
-	c, disks := newSmallDiskCluster(t, 1)
-	n := c.leader()
-	n.put("key=" + strings.Repeat("x", 2<<20))
-	disks[n].now.Store(1) // not enough for a snapshot, nor for the log
-	if err := n.TakeSnapshot(testContext(t), 0); err == nil || !strings.Contains(err.Error(), snapshots.ErrNoSpace.Error()) {
-		t.Errorf("a snapshot without free space: %v, want ErrNoSpace", err)
-	}
-	// The node may also be in the middle of a snapshot of its own, which fails as well.
-	eventually(t, "the files of the failed snapshots to be removed", func() bool { return len(snapshotFiles(t, n)) == 0 })
-	eventually(t, "the temporary files to be closed", func() bool { return len(openFiles(t, ".tmp")) == 0 })
-	disks[n].now.Store(0)
-	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
-		t.Errorf("a snapshot after space was freed: %v", err)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		c, disks := newSmallDiskCluster(t, 1)
+		n := c.leader()
+		n.put("key=" + strings.Repeat("x", 2<<20))
+		disks[n].now.Store(1) // not enough for a snapshot, nor for the log
+		if err := n.TakeSnapshot(testContext(t), 0); err == nil || !strings.Contains(err.Error(), snapshots.ErrNoSpace.Error()) {
+			t.Errorf("a snapshot without free space: %v, want ErrNoSpace", err)
+		}
+		// The node may also be in the middle of a snapshot of its own, which fails as well.
+		redistest.Eventually(t, "the files of the failed snapshots to be removed", func() bool { return len(snapshotFiles(t, n)) == 0 })
+		redistest.Eventually(t, "the temporary files to be closed", func() bool { return len(openFiles(t, ".tmp")) == 0 })
+		disks[n].now.Store(0)
+		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Errorf("a snapshot after space was freed: %v", err)
+		}
+	})
 }
 
 // TestSnapshotMakesRoom: a snapshot that fits completely may use the space that is reserved for the next segment of the log,
 // because the log can only be truncated after a snapshot. A snapshot that turns out larger than expected must leave that space
 // free.
 func TestSnapshotMakesRoom(t *testing.T) {
-	c, disks := newSmallDiskCluster(t, 1)
-	n := c.leader()
-	n.machine.disableHistory() // with a history, the snapshot would contain each value twice
-	n.put("key=" + strings.Repeat("x", 300<<10))
-	g := n.groups()[0]
-	segment, expected := g.space.segmentBytes(), g.snapshotter.expectedSize()
-	for _, test := range []struct {
-		free, written int64
-		want          bool
-	}{
-		{segment + 1, 0, true},
-		{expected + minFree + 1, 0, true},
-		{expected + minFree, 0, false},
-		{expected/2 + minFree + 1, expected - expected/2, true},
-		{segment, expected, false},
-		{segment + 1, expected, true},
-	} {
-		disks[n].now.Store(test.free)
-		cancel := g.writeSnapshot(t, test.written)
-		if got := g.space.allowsSnapshot(); got != test.want {
-			t.Errorf("allowsSnapshot with %d bytes free, %d of %d expected bytes written, and segments of %d bytes: %v, want %v", test.free, test.written, expected, segment, got, test.want)
+	simtest.Run(t, func(t *simtest.T) {
+		c, disks := newSmallDiskCluster(t, 1)
+		n := c.leader()
+		n.machine.disableHistory() // with a history, the snapshot would contain each value twice
+		n.put("key=" + strings.Repeat("x", 300<<10))
+		g := n.groups()[0]
+		segment, expected := g.space.segmentBytes(), g.snapshotter.expectedSize()
+		for _, test := range []struct {
+			free, written int64
+			want          bool
+		}{
+			{segment + 1, 0, true},
+			{expected + minFree + 1, 0, true},
+			{expected + minFree, 0, false},
+			{expected/2 + minFree + 1, expected - expected/2, true},
+			{segment, expected, false},
+			{segment + 1, expected, true},
+		} {
+			disks[n].now.Store(test.free)
+			cancel := g.writeSnapshot(t, test.written)
+			if got := g.space.allowsSnapshot(); got != test.want {
+				t.Errorf("allowsSnapshot with %d bytes free, %d of %d expected bytes written, and segments of %d bytes: %v, want %v",
+					test.free, test.written, expected, segment, got, test.want)
+			}
+			cancel()
 		}
-		cancel()
-	}
-	disks[n].now.Store(expected + minFree + 1)
-	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
-		t.Error(err)
-	}
+		disks[n].now.Store(expected + minFree + 1)
+		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // openFiles returns the paths of the files that this process has open and that contain the given word.
-func openFiles(t *testing.T, word string) []string {
+func openFiles(t testing.TB, word string) []string {
 	t.Helper()
 	fds, err := filepath.Glob("/proc/self/fd/*")
 	if err != nil {
@@ -397,33 +425,37 @@ func openFiles(t *testing.T, word string) []string {
 // TestReportOfFormerLeader: a node that refused writes as the leader, and no longer leads, must not log that writes are accepted
 // again.
 func TestReportOfFormerLeader(t *testing.T) {
-	c, _ := newSmallDiskCluster(t, 1)
-	running := c.leader().groups()[0]
-	for _, leads := range []bool{false, true} {
-		var log bytes.Buffer
-		s := &spaceMonitor{group: &group{groupBase: groupBase{log: slog.New(slog.NewTextHandler(&log, nil))}, snapshotter: running.snapshotter},
-			admission: diskspace.NewAdmission(nil, nil, nil)}
-		if leads {
-			s.admission.Update(time.Now(), nil, 1, 0, 0)
+	simtest.Run(t, func(t *simtest.T) {
+		c, _ := newSmallDiskCluster(t, 1)
+		running := c.leader().groups()[0]
+		for _, leads := range []bool{false, true} {
+			var log bytes.Buffer
+			s := &spaceMonitor{group: &group{groupBase: groupBase{log: slog.New(slog.NewTextHandler(&log, nil))}, snapshotter: running.snapshotter},
+				admission: diskspace.NewAdmission(nil, nil, nil)}
+			if leads {
+				s.admission.Update(time.Now(), nil, 1, 0, 0)
+			}
+			f := &diskspace.Usage{Free: 1 << 40}
+			s.usage.Store(f)
+			now := time.Now()
+			s.stages.refusing.Change(true, now.Add(-time.Minute))
+			s.logStages(now, f)
+			if said := strings.Contains(log.String(), "writes are accepted"); said != leads {
+				t.Errorf("leader %v: the log is %q, want the message that writes are accepted only from a leader", leads, log.String())
+			}
 		}
-		f := &diskspace.Usage{Free: 1 << 40}
-		s.usage.Store(f)
-		now := time.Now()
-		s.stages.refusing.Change(true, now.Add(-time.Minute))
-		s.logStages(now, f)
-		if said := strings.Contains(log.String(), "writes are accepted"); said != leads {
-			t.Errorf("leader %v: the log is %q, want the message that writes are accepted only from a leader", leads, log.String())
-		}
-	}
+	})
 }
 
 // TestUnknownDiskSize: some file systems, like ramfs, do not report their size. Writes must be accepted there.
 func TestUnknownDiskSize(t *testing.T) {
-	c := newTestCluster(t, 1, func(o *Options) {
-		o.statVolume = func(string) (free, total int64, err error) { return 0, 0, nil }
-		o.NeedsSpace = func([]byte) bool { return true }
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, func(o *Options) {
+			o.statVolume = func(string) (free, total int64, err error) { return 0, 0, nil }
+			o.NeedsSpace = func([]byte) bool { return true }
+		})
+		if _, err := c.leader().Propose(testContext(t), 0, [][]byte{[]byte("a=1")}, nil); err != nil {
+			t.Error(err)
+		}
 	})
-	if _, err := c.leader().Propose(testContext(t), 0, [][]byte{[]byte("a=1")}, nil); err != nil {
-		t.Error(err)
-	}
 }

@@ -23,11 +23,15 @@ func (n *Node) Close(ctx context.Context) error {
 // Abort ends the node as a crash would: it transfers no leadership, waits for no proposal, and tells the other nodes nothing. It frees
 // all that Close frees. It may be called more than once, during Close, and after Options.Fatal.
 func (n *Node) Abort() {
-	n.hosted.silence()
-	n.link.Disconnect()
-	if err := n.stop(); err != nil {
+	if err := n.abort(); err != nil {
 		n.log.Warn("the stores could not be closed", "error", err)
 	}
+}
+
+func (n *Node) abort() error {
+	n.hosted.silence()
+	n.link.Disconnect()
+	return n.stop()
 }
 
 // stop stops everything that start and OpenGroup have started. A second call only waits for the first.

@@ -12,6 +12,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // testProxy forwards connections to a target, and can change the data.
@@ -24,9 +27,9 @@ type testProxy struct {
 
 // newTestProxy starts a proxy. If change is not nil, the proxy calls it for all data, and it may modify b. offset is the position
 // of b in its direction. The two directions call change from different goroutines.
-func newTestProxy(t *testing.T, target string, change func(fromDialer bool, offset int, b []byte)) *testProxy {
+func newTestProxy(t *simtest.T, target string, change func(fromDialer bool, offset int, b []byte)) *testProxy {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := t.Listen()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +55,7 @@ func newTestProxy(t *testing.T, target string, change func(fromDialer bool, offs
 			if err != nil {
 				return
 			}
-			far, err := net.Dial("tcp", target)
+			far, err := t.Dial(target)
 			if err != nil {
 				_ = near.Close()
 				continue
@@ -122,7 +125,7 @@ func (c *faultyConn) Read(b []byte) (int, error) {
 
 // startFaultyLink starts a client whose connections are faultyConns. The returned pointer leads to the latest one. Once its
 // writes are limited, the client cannot open another connection.
-func startFaultyLink(t *testing.T, change ...func(*Options)) (*Link, *atomic.Pointer[faultyConn]) {
+func startFaultyLink(t *simtest.T, change ...func(*Options)) (*Link, *atomic.Pointer[faultyConn]) {
 	t.Helper()
 	var latest atomic.Pointer[faultyConn]
 	hook := func(o *Options) {
@@ -130,7 +133,7 @@ func startFaultyLink(t *testing.T, change ...func(*Options)) (*Link, *atomic.Poi
 			if former := latest.Load(); former != nil && former.limited.Load() {
 				return nil, errors.New("the test allows no further connection")
 			}
-			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+			conn, err := o.Network.DialContext(ctx, "tcp", addr)
 			if err != nil {
 				return nil, err
 			}
@@ -145,49 +148,50 @@ func startFaultyLink(t *testing.T, change ...func(*Options)) (*Link, *atomic.Poi
 // TestCutWhileSending: a connection fails after a random number of bytes. A call whose request was sent in part must return
 // ErrUnknown, and a call whose request was not sent at all must return ErrNotSent.
 func TestCutWhileSending(t *testing.T) {
-	checkLeaks(t)
-	rng := testRand(t)
-	server := startLink(t, "server", func(o *Options) {
-		o.Handle = func(ctx context.Context, _ string, kind byte, _ int, body []byte) ([]byte, error) {
-			if kind == 1 {
-				<-ctx.Done()
+	simtest.Run(t, func(t *simtest.T) {
+		rng := testRand(t)
+		server := startLink(t, "server", func(o *Options) {
+			o.Handle = func(ctx context.Context, _ string, kind byte, _ int, body []byte) ([]byte, error) {
+				if kind == 1 {
+					<-ctx.Done()
+				}
+				return body[:min(len(body), 4)], nil
 			}
-			return body[:min(len(body), 4)], nil
+		})
+		for range 40 {
+			client, latest := startFaultyLink(t)
+			ctx := testContext(t)
+			if _, err := client.Call(ctx, server.Addr(), 0, 0, []byte("warm")); err != nil {
+				t.Fatal(err)
+			}
+			conn := latest.Load()
+			conn.left = int(rng.Uint32N(20000))
+			conn.limited.Store(true)
+			const calls = 64
+			results := make([]error, calls)
+			var waiting sync.WaitGroup
+			for i := range calls {
+				kind, body := byte(rng.Uint32N(2)), make([]byte, 4+rng.Uint32N(700))
+				binary.BigEndian.PutUint32(body, uint32(i))
+				waiting.Go(func() { _, results[i] = client.Call(ctx, server.Addr(), kind, 0, body) })
+			}
+			redistest.Eventually(t, "the connection to fail", func() bool {
+				conn.mu.Lock()
+				defer conn.mu.Unlock()
+				return conn.left == 0
+			})
+			client.Close()
+			waiting.Wait()
+			checkOutcomes(t, results, conn.sent)
+			if t.Failed() {
+				return
+			}
 		}
 	})
-	for range 40 {
-		client, latest := startFaultyLink(t)
-		ctx := testContext(t)
-		if _, err := client.Call(ctx, server.Addr(), 0, 0, []byte("warm")); err != nil {
-			t.Fatal(err)
-		}
-		conn := latest.Load()
-		conn.left = int(rng.Uint32N(20000))
-		conn.limited.Store(true)
-		const calls = 64
-		results := make([]error, calls)
-		var waiting sync.WaitGroup
-		for i := range calls {
-			kind, body := byte(rng.Uint32N(2)), make([]byte, 4+rng.Uint32N(700))
-			binary.BigEndian.PutUint32(body, uint32(i))
-			waiting.Go(func() { _, results[i] = client.Call(ctx, server.Addr(), kind, 0, body) })
-		}
-		eventually(t, "the connection to fail", func() bool {
-			conn.mu.Lock()
-			defer conn.mu.Unlock()
-			return conn.left == 0
-		})
-		client.Close()
-		waiting.Wait()
-		checkOutcomes(t, results, conn.sent)
-		if t.Failed() {
-			return
-		}
-	}
 }
 
 // checkOutcomes compares the results of the calls with the bytes that were sent. Call i has the number i in its body.
-func checkOutcomes(t *testing.T, results []error, sent []byte) {
+func checkOutcomes(t testing.TB, results []error, sent []byte) {
 	t.Helper()
 	began := map[int]bool{}
 	unnamed := 0 // 1 if a request was cut before the number in its body, else 0
@@ -227,43 +231,44 @@ func checkOutcomes(t *testing.T, results []error, sent []byte) {
 // TestCutWhileWaiting: the connection breaks while as many calls as possible are in flight, and others wait to be sent. Calls in
 // flight must return ErrUnknown, and the others ErrNotSent.
 func TestCutWhileWaiting(t *testing.T) {
-	checkLeaks(t)
-	var running atomic.Int64
-	server := startLink(t, "server", func(o *Options) {
-		o.Handle = func(ctx context.Context, _ string, _ byte, _ int, _ []byte) ([]byte, error) {
-			running.Add(1)
-			<-ctx.Done()
-			return nil, nil
+	simtest.Run(t, func(t *simtest.T) {
+		var running atomic.Int64
+		server := startLink(t, "server", func(o *Options) {
+			o.Handle = func(ctx context.Context, _ string, _ byte, _ int, _ []byte) ([]byte, error) {
+				running.Add(1)
+				<-ctx.Done()
+				return nil, nil
+			}
+		})
+		proxy := newTestProxy(t, server.Addr(), nil)
+		client := startLink(t, "client")
+		ctx := testContext(t)
+		const extra = 50
+		results := make(chan error, maxInFlight+extra)
+		for range cap(results) {
+			go func() {
+				_, err := client.Call(ctx, proxy.addr(), 0, 0, []byte("x"))
+				results <- err
+			}()
+		}
+		redistest.Eventually(t, "the limit of calls in flight to be reached", func() bool { return running.Load() == maxInFlight })
+		redistest.Eventually(t, "the other calls to wait", func() bool { return queueLength(client, proxy.addr()) == extra })
+		proxy.close()
+		var unknown, notSent int
+		for range cap(results) {
+			switch err := <-results; {
+			case errors.Is(err, ErrUnknown):
+				unknown++
+			case errors.Is(err, ErrNotSent):
+				notSent++
+			default:
+				t.Fatalf("a call returned %v, want ErrUnknown or ErrNotSent", err)
+			}
+		}
+		if unknown != maxInFlight || notSent != extra {
+			t.Errorf("%d calls have an unknown outcome and %d were not sent, want %d and %d", unknown, notSent, maxInFlight, extra)
 		}
 	})
-	proxy := newTestProxy(t, server.Addr(), nil)
-	client := startLink(t, "client")
-	ctx := testContext(t)
-	const extra = 50
-	results := make(chan error, maxInFlight+extra)
-	for range cap(results) {
-		go func() {
-			_, err := client.Call(ctx, proxy.addr(), 0, 0, []byte("x"))
-			results <- err
-		}()
-	}
-	eventually(t, "the limit of calls in flight to be reached", func() bool { return running.Load() == maxInFlight })
-	eventually(t, "the other calls to wait", func() bool { return queueLength(client, proxy.addr()) == extra })
-	proxy.close()
-	var unknown, notSent int
-	for range cap(results) {
-		switch err := <-results; {
-		case errors.Is(err, ErrUnknown):
-			unknown++
-		case errors.Is(err, ErrNotSent):
-			notSent++
-		default:
-			t.Fatalf("a call returned %v, want ErrUnknown or ErrNotSent", err)
-		}
-	}
-	if unknown != maxInFlight || notSent != extra {
-		t.Errorf("%d calls have an unknown outcome and %d were not sent, want %d and %d", unknown, notSent, maxInFlight, extra)
-	}
 }
 
 // queueLength returns the number of calls to addr that wait to be sent.
@@ -283,119 +288,124 @@ func queueLength(l *Link, addr string) int {
 
 // TestHalfOpen: a connection stays open, but no data arrives any more. The ping timeout must detect this.
 func TestHalfOpen(t *testing.T) {
-	checkLeaks(t)
-	limits := testTimeouts()
-	limits.ping = 60 * time.Millisecond
-	server := startLink(t, "server")
-	client, latest := startFaultyLink(t, func(o *Options) { o.timeouts = limits })
-	ctx := testContext(t)
-	if _, err := client.Call(ctx, server.Addr(), 0, 0, nil); err != nil {
-		t.Fatal(err)
-	}
-	conn := latest.Load()
-	conn.deaf.Store(true)
-	_, err := client.Call(ctx, server.Addr(), 0, 0, []byte("lost"))
-	wantErrors(t, err, ErrUnknown, errPingTimeout, errLost)
-	eventually(t, "a call over a new connection to succeed", func() bool {
-		_, err := client.Call(ctx, server.Addr(), 0, 0, nil)
-		return err == nil
+	simtest.Run(t, func(t *simtest.T) {
+		limits := testTimeouts()
+		limits.ping = 60 * time.Millisecond
+		server := startLink(t, "server")
+		client, latest := startFaultyLink(t, func(o *Options) { o.timeouts = limits })
+		ctx := testContext(t)
+		if _, err := client.Call(ctx, server.Addr(), 0, 0, nil); err != nil {
+			t.Fatal(err)
+		}
+		conn := latest.Load()
+		conn.deaf.Store(true)
+		_, err := client.Call(ctx, server.Addr(), 0, 0, []byte("lost"))
+		wantErrors(t, err, ErrUnknown, errPingTimeout, errLost)
+		redistest.Eventually(t, "a call over a new connection to succeed", func() bool {
+			_, err := client.Call(ctx, server.Addr(), 0, 0, nil)
+			return err == nil
+		})
+		if latest.Load() == conn {
+			t.Error("the client used the dead connection again")
+		}
 	})
-	if latest.Load() == conn {
-		t.Error("the client used the dead connection again")
-	}
 }
 
 // TestPeerReadsNothing: a peer authenticates and then reads nothing, so that writes to it block. All calls must return
 // nevertheless.
 func TestPeerReadsNothing(t *testing.T) {
-	checkLeaks(t)
-	limits := testTimeouts()
-	limits.ping = 500 * time.Millisecond
-	server := startLink(t, "server")
-	release := make(chan struct{})
-	addr := impostor(t, func(conn net.Conn) {
-		_, _ = server.serverHandshake(conn)
-		<-release
-	})
-	client := startLink(t, "client", func(o *Options) { o.timeouts = limits })
-	results := make(chan error, 64)
-	for range cap(results) {
-		go func() {
-			_, err := client.Call(testContext(t), addr, 0, 0, make([]byte, 512<<10))
-			results <- err
-		}()
-	}
-	var unknown, notSent int
-	for range cap(results) {
-		err := <-results
-		wantErrors(t, err, errPingTimeout)
-		if errors.Is(err, ErrUnknown) {
-			unknown++
-		} else {
-			notSent++
+	simtest.Run(t, func(t *simtest.T) {
+		limits := testTimeouts()
+		limits.ping = 500 * time.Millisecond
+		server := startLink(t, "server")
+		release := make(chan struct{})
+		addr := impostor(t, func(conn net.Conn) {
+			_, _ = server.serverHandshake(conn)
+			<-release
+		})
+		client := startLink(t, "client", func(o *Options) { o.timeouts = limits })
+		results := make(chan error, 64)
+		for range cap(results) {
+			go func() {
+				_, err := client.Call(testContext(t), addr, 0, 0, make([]byte, 512<<10))
+				results <- err
+			}()
 		}
-	}
-	close(release)
-	if unknown == 0 || notSent == 0 {
-		t.Errorf("%d calls have an unknown outcome and %d were not sent, want some of both", unknown, notSent)
-	}
+		var unknown, notSent int
+		for range cap(results) {
+			err := <-results
+			wantErrors(t, err, errPingTimeout)
+			if errors.Is(err, ErrUnknown) {
+				unknown++
+			} else {
+				notSent++
+			}
+		}
+		close(release)
+		if unknown == 0 || notSent == 0 {
+			t.Errorf("%d calls have an unknown outcome and %d were not sent, want some of both", unknown, notSent)
+		}
+	})
 }
 
 // TestIdlePeer: a server must close the connection of an authenticated peer that sends nothing.
 func TestIdlePeer(t *testing.T) {
-	checkLeaks(t)
-	limits := testTimeouts()
-	limits.idle = 60 * time.Millisecond
-	server := startLink(t, "server", func(o *Options) { o.timeouts = limits })
-	client := startLink(t, "client")
-	conn, _, err := client.dial(testContext(t), server.Addr(), purposeCalls, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = conn.Close() }()
-	_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
-	if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
-		t.Fatalf("reading returned %v, want io.EOF", err)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		limits := testTimeouts()
+		limits.idle = 60 * time.Millisecond
+		server := startLink(t, "server", func(o *Options) { o.timeouts = limits })
+		client := startLink(t, "client")
+		conn, _, err := client.dial(testContext(t), server.Addr(), purposeCalls, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = conn.Close() }()
+		_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
+		if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
+			t.Fatalf("reading returned %v, want io.EOF", err)
+		}
+	})
 }
 
 // TestBadFrames: a server must close a connection on which it receives an invalid frame. Other connections must keep working.
 func TestBadFrames(t *testing.T) {
-	checkLeaks(t)
-	server := startLink(t, "server", func(o *Options) { o.maxFrame = 1 << 20 })
-	client := startLink(t, "client")
-	ctx := testContext(t)
-	for name, b := range map[string][]byte{
-		"too long":  append(binary.BigEndian.AppendUint32(nil, 1<<20), make([]byte, 64)...),
-		"too short": make([]byte, 64),
-	} {
-		conn, _, err := client.dial(ctx, server.Addr(), purposeCalls, 0)
-		if err != nil {
+	simtest.Run(t, func(t *simtest.T) {
+		server := startLink(t, "server", func(o *Options) { o.maxFrame = 1 << 20 })
+		client := startLink(t, "client")
+		ctx := testContext(t)
+		for name, b := range map[string][]byte{
+			"too long":  append(binary.BigEndian.AppendUint32(nil, 1<<20), make([]byte, 64)...),
+			"too short": make([]byte, 64),
+		} {
+			conn, _, err := client.dial(ctx, server.Addr(), purposeCalls, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = conn.Write(b)
+			_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
+			if n, err := conn.Read(make([]byte, 1)); n > 0 || err == nil || errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("%s: the connection is still open (%v)", name, err)
+			}
+			_ = conn.Close()
+		}
+		if _, err := client.Call(ctx, server.Addr(), 0, 0, nil); err != nil {
 			t.Fatal(err)
 		}
-		_, _ = conn.Write(b)
-		_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
-		if n, err := conn.Read(make([]byte, 1)); n > 0 || err == nil || errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%s: the connection is still open (%v)", name, err)
-		}
-		_ = conn.Close()
-	}
-	if _, err := client.Call(ctx, server.Addr(), 0, 0, nil); err != nil {
-		t.Fatal(err)
-	}
+	})
 }
 
 // TestStrayAnswer: an answer whose number belongs to no request must break the connection.
 func TestStrayAnswer(t *testing.T) {
-	checkLeaks(t)
-	server := startLink(t, "server")
-	handshake := len(listenerHello(hello{cluster: "cluster-1", node: "server"})) + 33
-	proxy := newTestProxy(t, server.Addr(), func(fromDialer bool, offset int, b []byte) {
-		if !fromDialer && offset >= handshake && b[11] != 0 {
-			b[11]++ // the last byte of the request's number
-		}
+	simtest.Run(t, func(t *simtest.T) {
+		server := startLink(t, "server")
+		handshake := len(listenerHello(hello{cluster: "cluster-1", node: "server"})) + 33
+		proxy := newTestProxy(t, server.Addr(), func(fromDialer bool, offset int, b []byte) {
+			if !fromDialer && offset >= handshake && b[11] != 0 {
+				b[11]++ // the last byte of the request's number
+			}
+		})
+		client := startLink(t, "client", func(o *Options) { o.timeouts.check = time.Hour })
+		_, err := client.Call(testContext(t), proxy.addr(), 0, 0, []byte("x"))
+		wantErrors(t, err, ErrUnknown, errProtocol)
 	})
-	client := startLink(t, "client", func(o *Options) { o.timeouts.check = time.Hour })
-	_, err := client.Call(testContext(t), proxy.addr(), 0, 0, []byte("x"))
-	wantErrors(t, err, ErrUnknown, errProtocol)
 }

@@ -8,51 +8,60 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
 // TestPeersDuringFlood: an attacker opens 2,700 connections a second from the address of the peers. Peers with a long round-trip
 // time must still be able to connect, whatever the attacker sends.
 func TestPeersDuringFlood(t *testing.T) {
+	t.Parallel()
 	if MaxHandshakes() < 2048 {
 		t.Skip("skipped: the limit on open files allows too few unauthenticated connections")
 	}
-	ca := authority.New(t)
-	node := testTLS(t, ca, ca, authority.Leaf{Name: "node"})
-	secured := func(o *Options) { o.TLS = node }
-	plain := func(*Options) {}
 	for _, c := range []struct {
 		name   string
-		change func(*Options)
+		secure bool
 		sends  []byte // what the attacker sends on each connection
 	}{
-		{"silent", plain, nil},
-		{"silent with TLS", secured, nil},
-		{"hello without proof", plain, (&hello{purpose: purposeCalls, node: "attacker"}).encode()},
-		{"garbage", plain, []byte("GET / HTTP/1.1\r\n\r\n")},
+		{"silent", false, nil},
+		{"silent with TLS", true, nil},
+		{"hello without proof", false, (&hello{purpose: purposeCalls, node: "attacker"}).encode()},
+		{"garbage", false, []byte("GET / HTTP/1.1\r\n\r\n")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			checkLeaks(t)
-			server := startLink(t, "server", c.change)
-			flood := newConnFlood(t, server.Addr(), c.sends)
-			eventually(t, "more connections than the limit allows", func() bool { return flood.opened.Load() > floodStart })
-			var peers sync.WaitGroup
-			for i := range 20 {
-				roundTrip := 50 * time.Millisecond
-				if i%2 == 1 {
-					roundTrip = 200 * time.Millisecond
+			simtest.Run(t, func(t *simtest.T) {
+				t.Network = &memnet.Network{}                 // without latency, which would slow the flood down
+				t.Cleanup(func() { time.Sleep(time.Second) }) // until delayCopy has passed on the end of each connection
+				change := func(*Options) {}
+				if c.secure {
+					ca := authority.New(t)
+					node := testTLS(t, ca, ca, authority.Leaf{Name: "node"})
+					change = func(o *Options) { o.TLS = node }
 				}
-				peers.Go(func() {
-					time.Sleep(time.Duration(i) * 10 * time.Millisecond) // the peers connect at different moments of the flood
-					peer := startLink(t, "peer", c.change, distantPeers(roundTrip))
-					if _, err := peer.Call(testContext(t), server.Addr(), 0, 0, nil); err != nil {
-						t.Errorf("a peer with a round trip of %v: %v", roundTrip, err)
+				server := startLink(t, "server", change)
+				flood := newConnFlood(t, server.Addr(), c.sends)
+				redistest.Eventually(t, "more connections than the limit allows", func() bool { return flood.opened.Load() > floodStart })
+				var peers sync.WaitGroup
+				for i := range 20 {
+					roundTrip := 50 * time.Millisecond
+					if i%2 == 1 {
+						roundTrip = 200 * time.Millisecond
 					}
-				})
-			}
-			peers.Wait()
-			flood.stop()
-			t.Logf("the attacker opened %d connections in %v", flood.opened.Load(), time.Since(flood.began))
+					peers.Go(func() {
+						time.Sleep(time.Duration(i) * 10 * time.Millisecond) // the peers connect at different moments of the flood
+						peer := startLink(t, "peer", change, distantPeers(roundTrip))
+						if _, err := peer.Call(testContext(t), server.Addr(), 0, 0, nil); err != nil {
+							t.Errorf("a peer with a round trip of %v: %v", roundTrip, err)
+						}
+					})
+				}
+				peers.Wait()
+				flood.stop()
+				t.Logf("the attacker opened %d connections in %v", flood.opened.Load(), time.Since(flood.began))
+			})
 		})
 	}
 }
@@ -60,7 +69,7 @@ func TestPeersDuringFlood(t *testing.T) {
 // floodStart is how many connections a flood opens at first, as fast as possible.
 const floodStart = 2100
 
-// connFlood opens connections to an address: first floodStart of them, then 2,700 a second, if the machine is fast enough.
+// connFlood opens connections to an address: first floodStart of them, then 2,700 a second.
 type connFlood struct {
 	began  time.Time
 	opened atomic.Int64
@@ -69,21 +78,20 @@ type connFlood struct {
 }
 
 // newConnFlood starts a flood. Each connection sends the given bytes. The latest 3,000 connections stay open.
-func newConnFlood(t *testing.T, addr string, sends []byte) *connFlood {
+func newConnFlood(t *simtest.T, addr string, sends []byte) *connFlood {
 	t.Helper()
 	ctx, end := context.WithCancel(t.Context())
 	f := &connFlood{began: time.Now(), end: end, ended: make(chan struct{})}
-	go f.run(ctx, addr, sends)
+	go f.run(ctx, t.Network, addr, sends)
 	t.Cleanup(f.stop)
 	return f
 }
 
-func (f *connFlood) run(ctx context.Context, addr string, sends []byte) {
+func (f *connFlood) run(ctx context.Context, network Network, addr string, sends []byte) {
 	defer close(f.ended)
 	held := make([]net.Conn, 3000)
 	leave := func(conn net.Conn) {
 		if conn != nil {
-			_ = conn.(*net.TCPConn).SetLinger(0) // closes with a reset, so that no port remains in TIME_WAIT
 			_ = conn.Close()
 		}
 	}
@@ -96,12 +104,12 @@ func (f *connFlood) run(ctx context.Context, addr string, sends []byte) {
 	defer ticker.Stop()
 	for next, many := 0, floodStart; ; many = 27 {
 		select {
-		case <-ticker.C: // a late tick is dropped, so a pause is not followed by a burst
+		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
 		for range many {
-			conn, err := net.DialTimeout("tcp", addr, time.Second)
+			conn, err := network.DialContext(ctx, "tcp", addr)
 			if err != nil {
 				continue
 			}
@@ -124,7 +132,7 @@ func (f *connFlood) stop() {
 func distantPeers(roundTrip time.Duration) func(*Options) {
 	return func(o *Options) {
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			conn, err := o.Network.DialContext(ctx, "tcp", addr)
 			if err != nil {
 				return nil, err
 			}

@@ -32,6 +32,7 @@ func (c *fakeConn) Close() error {
 // TestHandshakesFromOneSource: many connections from one source must not cause the connections of a source with few of them to be
 // closed.
 func TestHandshakesFromOneSource(t *testing.T) {
+	t.Parallel()
 	for name, attacker := range map[string]func(i int) string{
 		"one address":             func(int) string { return "203.0.113.1" },
 		"one network of IPv6":     func(i int) string { return fmt.Sprintf("2001:db8::%x:%x", i>>16, i&0xffff) },
@@ -61,6 +62,7 @@ func TestHandshakesFromOneSource(t *testing.T) {
 // authenticated before must stay open. One from another address may be closed, but only after as many newer ones as the limit
 // allows.
 func TestHandshakesFromManySources(t *testing.T) {
+	t.Parallel()
 	h := newHandshakes(100)
 	if !h.finish(h.add(newFakeConn("192.0.2.1")), true) {
 		t.Error("the only connection was closed")
@@ -88,6 +90,7 @@ func TestHandshakesFromManySources(t *testing.T) {
 
 // TestHandshakesModel performs random operations, and compares the connection that is closed with the result of a linear search.
 func TestHandshakesModel(t *testing.T) {
+	t.Parallel()
 	rng := testRand(t)
 	for range 200 {
 		h := newHandshakes(1 + rng.IntN(30))

@@ -24,7 +24,8 @@ const (
 	firstPort, ports = 32768, 32768
 )
 
-// Network connects its listeners with those who dial them. Its methods may be called from any goroutine.
+// Network connects its listeners with those who dial them. Its methods may be called from any goroutine. The zero value is a
+// network without latency.
 type Network struct {
 	// Latency is how long a dial takes, and how long data take to arrive. Without it, simulated time would stand still while a client
 	// sends one request after another. It must not be changed once the Network is in use.

@@ -9,6 +9,7 @@ import (
 // TestBacktrack: a leader must find the last entry that two logs have in common in at most 9 messages. It must not send more than
 // about four times as many entries as differ.
 func TestBacktrack(t *testing.T) {
+	t.Parallel()
 	const last = 12000 // the last index of both logs
 	for _, common := range []uint64{0, 1, 100, 1999, 2000, 11000, 11998, 11999, 12000} {
 		messages, next := 0, uint64(last+1)
@@ -32,6 +33,7 @@ func TestBacktrack(t *testing.T) {
 // TestBacktrackChangesRefusalsOnly: backtrack must change only the refusal of a message whose previous entry the follower lacks.
 // It must not go below the first entry of the leader's log before that was tried, because the leader would send a snapshot.
 func TestBacktrackChangesRefusalsOnly(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		prev uint64
 		resp raft.AppendEntriesResponse

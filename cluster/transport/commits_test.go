@@ -8,6 +8,7 @@ import (
 
 // TestDamagedCommit: a Commit must not be accepted if any of its bits was changed, or if bytes are missing.
 func TestDamagedCommit(t *testing.T) {
+	t.Parallel()
 	want := Commit{Term: 5, Index: 1 << 40, EntryTerm: 4}
 	b := want.Append([]byte("before"))[len("before"):]
 	if got, ok := DecodeCommit(b); !ok || got != want {
@@ -29,6 +30,7 @@ func TestDamagedCommit(t *testing.T) {
 
 // TestCommitWithMessages: the newest Commit must reach raft in whatever order it and the message with its entry arrive.
 func TestCommitWithMessages(t *testing.T) {
+	t.Parallel()
 	bring := func(first, last uint64) *raft.AppendEntriesRequest {
 		a := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: first - 1, LeaderCommitIndex: 1}
 		for i := first; i <= last; i++ {

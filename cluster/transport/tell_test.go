@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // recordingPipeline keeps the messages that are sent.
@@ -54,45 +57,47 @@ func (durableStorage) DurableIndex() uint64 { return 1 << 60 }
 // TestTellCommits: after a commit, a leader must send a message without entries, unless the follower knows the commit index, or this node
 // does not lead in the term of the pipeline any more.
 func TestTellCommits(t *testing.T) {
-	leader, follower := startRafts(t)
-	eventually(t, "a committed entry", func() bool { return leader.CommitIndex() > 0 })
-	commit, term := leader.CommitIndex(), leader.CurrentTerm()
-	entries := []*raft.Log{{Index: commit, Term: term, Data: []byte("a")}, {Index: commit + 1, Term: term, Data: []byte("b")}}
-	for _, c := range []struct {
-		name string
-		raft *raft.Raft
-		term uint64
-		told uint64 // the commit index in the message with the entries
-		want bool
-	}{
-		{"the follower does not know", leader, term, commit - 1, true},
-		{"the follower knows", leader, term, commit, false},
-		{"this node follows", follower, term, commit - 1, false},
-		{"the term is over", leader, term - 1, commit - 1, false},
-	} {
-		tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: time.Now()}
-		inner := &recordingPipeline{}
-		p := &pipeline{AppendPipeline: inner, transport: tr}
-		tr.TellCommits() // there is no pipeline yet
-		tr.pipelines.add(p)
-		first := &raft.AppendEntriesRequest{Term: c.term, Entries: entries, PrevLogEntry: commit - 1, LeaderCommitIndex: c.told}
-		if _, err := p.AppendEntries(first, nil); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *simtest.T) {
+		leader, follower := startRafts(t)
+		redistest.Eventually(t, "a committed entry", func() bool { return leader.CommitIndex() > 0 })
+		commit, term := leader.CommitIndex(), leader.CurrentTerm()
+		entries := []*raft.Log{{Index: commit, Term: term, Data: []byte("a")}, {Index: commit + 1, Term: term, Data: []byte("b")}}
+		for _, c := range []struct {
+			name string
+			raft *raft.Raft
+			term uint64
+			told uint64 // the commit index in the message with the entries
+			want bool
+		}{
+			{"the follower does not know", leader, term, commit - 1, true},
+			{"the follower knows", leader, term, commit, false},
+			{"this node follows", follower, term, commit - 1, false},
+			{"the term is over", leader, term - 1, commit - 1, false},
+		} {
+			tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: time.Now()}
+			inner := &recordingPipeline{}
+			p := &pipeline{AppendPipeline: inner, transport: tr}
+			tr.TellCommits() // there is no pipeline yet
+			tr.pipelines.add(p)
+			first := &raft.AppendEntriesRequest{Term: c.term, Entries: entries, PrevLogEntry: commit - 1, LeaderCommitIndex: c.told}
+			if _, err := p.AppendEntries(first, nil); err != nil {
+				t.Fatal(err)
+			}
+			for range 3 {
+				tr.TellCommits()
+				redistest.Eventually(t, "the timer to fire", func() bool { return !tr.teller.armed.Load() })
+			}
+			if c.want {
+				redistest.Eventually(t, "another message", func() bool { return len(inner.messages()) > 1 })
+			}
+			redistest.Eventually(t, "the message to be sent", func() bool { return !p.telling.Load() })
+			sent := inner.messages()[1:]
+			if !c.want && len(sent) > 0 || len(sent) > 1 {
+				t.Errorf("%s: %d messages were sent: %+v", c.name, len(sent), sent)
+			}
+			if c.want && (len(sent[0].Entries) > 0 || sent[0].PrevLogEntry != commit+1 || sent[0].PrevLogTerm != term || sent[0].LeaderCommitIndex != commit) {
+				t.Errorf("%s: the message is %+v, want one that follows entry %d and tells %d", c.name, sent[0], commit+1, commit)
+			}
 		}
-		for range 3 {
-			tr.TellCommits()
-			eventually(t, "the timer to fire", func() bool { return !tr.teller.armed.Load() })
-		}
-		if c.want {
-			eventually(t, "another message", func() bool { return len(inner.messages()) > 1 })
-		}
-		eventually(t, "the message to be sent", func() bool { return !p.telling.Load() })
-		sent := inner.messages()[1:]
-		if !c.want && len(sent) > 0 || len(sent) > 1 {
-			t.Errorf("%s: %d messages were sent: %+v", c.name, len(sent), sent)
-		}
-		if c.want && (len(sent[0].Entries) > 0 || sent[0].PrevLogEntry != commit+1 || sent[0].PrevLogTerm != term || sent[0].LeaderCommitIndex != commit) {
-			t.Errorf("%s: the message is %+v, want one that follows entry %d and tells %d", c.name, sent[0], commit+1, commit)
-		}
-	}
+	})
 }

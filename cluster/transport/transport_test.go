@@ -11,12 +11,15 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/lease"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestLimit: limit must reduce a message to a maximum size. It must reduce the commit index to the last entry that remains, and
 // to the last entry on disk.
 func TestLimit(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		prev, commit, durable uint64
 		sizes                 []int
@@ -74,6 +77,7 @@ func (p *stuckPipeline) Close() error {
 // TestStuckPipeline: AppendEntries must return an error when a stuck pipeline is closed, by the check for stuck pipelines or by a
 // shutdown.
 func TestStuckPipeline(t *testing.T) {
+	t.Parallel()
 	for name, free := range map[string]func(*pipelines){
 		"watched":  func(l *pipelines) { l.closeStuck(5 * time.Millisecond) },
 		"shutdown": func(l *pipelines) { l.closeAll() },
@@ -86,7 +90,7 @@ func TestStuckPipeline(t *testing.T) {
 			_, err := p.AppendEntries(&raft.AppendEntriesRequest{}, nil)
 			back <- err
 		}()
-		eventually(t, "the message to be stuck", func() bool { return p.isStuck(5 * time.Millisecond) })
+		redistest.Eventually(t, "the message to be stuck", func() bool { return p.isStuck(5 * time.Millisecond) })
 		tr.pipelines.closeStuck(time.Hour)
 		if len(back) > 0 {
 			t.Errorf("%s: AppendEntries returned before the pipeline was closed", name)
@@ -101,17 +105,8 @@ func TestStuckPipeline(t *testing.T) {
 	}
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // startRafts starts two voters that communicate in memory, and returns the leader and the follower.
-func startRafts(t *testing.T) (leader, follower *raft.Raft) {
+func startRafts(t *simtest.T) (leader, follower *raft.Raft) {
 	t.Helper()
 	var members raft.Configuration
 	var transports []*raft.InmemTransport
@@ -137,7 +132,7 @@ func startRafts(t *testing.T) (leader, follower *raft.Raft) {
 		t.Cleanup(func() { _ = r.Shutdown().Error() })
 		rafts = append(rafts, r)
 	}
-	eventually(t, "a leader that its follower knows", func() bool {
+	redistest.Eventually(t, "a leader that its follower knows", func() bool {
 		for i, r := range rafts {
 			other := rafts[1-i]
 			if addr, _ := other.LeaderWithID(); r.State() == raft.Leader && addr == members.Servers[i].Address {
@@ -153,31 +148,34 @@ func startRafts(t *testing.T) (leader, follower *raft.Raft) {
 // TestIgnoreSilentLeader: a follower must ignore its leader for a vote only if it has received nothing from it for some time. The
 // leader itself must not do this.
 func TestIgnoreSilentLeader(t *testing.T) {
-	leader, follower := startRafts(t)
-	addr, _ := leader.LeaderWithID()
-	for _, c := range []struct {
-		name      string
-		raft      *raft.Raft
-		heartbeat time.Duration
-		want      bool
-	}{
-		{"recent heartbeat", follower, time.Hour, false},
-		{"no recent heartbeat", follower, 1, true},
-		{"the leader itself", leader, 1, false},
-	} {
-		tr := &Transport{heartbeat: c.heartbeat, began: time.Now().Add(-time.Minute), raft: func() *raft.Raft { return c.raft }}
-		time.Sleep(time.Millisecond) // longer than the second heartbeat timeout
-		vote, pre := &raft.RequestVoteRequest{}, &raft.RequestPreVoteRequest{}
-		tr.ignoreSilentLeader(vote)
-		tr.ignoreSilentLeader(pre)
-		if vote.LeadershipTransfer != c.want || (string(pre.RPCHeader.Addr) == string(addr)) != c.want {
-			t.Errorf("%s: the vote request is %+v, the pre-vote request %+v", c.name, vote, pre)
+	simtest.Run(t, func(t *simtest.T) {
+		leader, follower := startRafts(t)
+		addr, _ := leader.LeaderWithID()
+		for _, c := range []struct {
+			name      string
+			raft      *raft.Raft
+			heartbeat time.Duration
+			want      bool
+		}{
+			{"recent heartbeat", follower, time.Hour, false},
+			{"no recent heartbeat", follower, 1, true},
+			{"the leader itself", leader, 1, false},
+		} {
+			tr := &Transport{heartbeat: c.heartbeat, began: time.Now().Add(-time.Minute), raft: func() *raft.Raft { return c.raft }}
+			time.Sleep(time.Millisecond) // longer than the second heartbeat timeout
+			vote, pre := &raft.RequestVoteRequest{}, &raft.RequestPreVoteRequest{}
+			tr.ignoreSilentLeader(vote)
+			tr.ignoreSilentLeader(pre)
+			if vote.LeadershipTransfer != c.want || (string(pre.RPCHeader.Addr) == string(addr)) != c.want {
+				t.Errorf("%s: the vote request is %+v, the pre-vote request %+v", c.name, vote, pre)
+			}
 		}
-	}
+	})
 }
 
 // TestDamagedEntriesAreRefused: the transport must refuse a message with a damaged entry, and not pass it to raft.
 func TestDamagedEntriesAreRefused(t *testing.T) {
+	t.Parallel()
 	damaged := errors.New("damaged")
 	tr := &Transport{storage: damagedStorage{err: damaged}, options: Options{Log: slog.New(slog.DiscardHandler), Name: strings.ToUpper}}
 	answer := make(chan raft.RPCResponse, 1)
@@ -196,29 +194,32 @@ func (s damagedStorage) CheckEntries([]*raft.Log) error { return s.err }
 
 // TestBoundNodeRefusesVotes: a node that has granted a lease must refuse to vote for other nodes.
 func TestBoundNodeRefusesVotes(t *testing.T) {
-	_, follower := startRafts(t)
-	now := func() time.Duration { return time.Hour }
-	tr := &Transport{
-		voter: lease.NewVoter(now, time.Second, 0, slog.New(slog.DiscardHandler)),
-		raft:  func() *raft.Raft { return follower },
-		options: Options{
-			PositionsExchanged: func(string) bool { return true },
-		},
-	}
-	request := lease.Request{Leader: "leader", Term: follower.CurrentTerm(), Sequence: 1, Duration: time.Second}
-	if !tr.GrantLease(request) {
-		t.Fatal("the node did not grant the lease")
-	}
-	answer := make(chan raft.RPCResponse, 1)
-	vote := &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}, Term: 100, LeadershipTransfer: true}
-	tr.Receive(raft.RPC{Command: vote, RespChan: answer})
-	if a := (<-answer).Response.(*raft.RequestVoteResponse); a.Granted || a.Term != follower.CurrentTerm() {
-		t.Errorf("the response is %+v, want a refusal with an unchanged term", a)
-	}
+	simtest.Run(t, func(t *simtest.T) {
+		_, follower := startRafts(t)
+		now := func() time.Duration { return time.Hour }
+		tr := &Transport{
+			voter: lease.NewVoter(now, time.Second, 0, slog.New(slog.DiscardHandler)),
+			raft:  func() *raft.Raft { return follower },
+			options: Options{
+				PositionsExchanged: func(string) bool { return true },
+			},
+		}
+		request := lease.Request{Leader: "leader", Term: follower.CurrentTerm(), Sequence: 1, Duration: time.Second}
+		if !tr.GrantLease(request) {
+			t.Fatal("the node did not grant the lease")
+		}
+		answer := make(chan raft.RPCResponse, 1)
+		vote := &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}, Term: 100, LeadershipTransfer: true}
+		tr.Receive(raft.RPC{Command: vote, RespChan: answer})
+		if a := (<-answer).Response.(*raft.RequestVoteResponse); a.Granted || a.Term != follower.CurrentTerm() {
+			t.Errorf("the response is %+v, want a refusal with an unchanged term", a)
+		}
+	})
 }
 
 // TestNoVoteBeforeRaftRuns: a node that is still opening its stores must not vote.
 func TestNoVoteBeforeRaftRuns(t *testing.T) {
+	t.Parallel()
 	tr := &Transport{
 		raft: func() *raft.Raft { return nil },
 		options: Options{ExchangePositions: func(raft.ServerID, raft.ServerAddress) bool {

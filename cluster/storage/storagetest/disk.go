@@ -3,10 +3,11 @@ package storagetest
 import (
 	"errors"
 	"io"
-	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 )
 
 // Backend is a storage.Backend.
@@ -19,7 +20,7 @@ type Backend interface {
 type Disk struct {
 	Backend             // what the writes go to
 	Broken  atomic.Bool // writes fail
-	hold    sync.RWMutex
+	hold    waitlock.Mutex
 	held    atomic.Bool
 }
 
@@ -38,8 +39,8 @@ func (d *Disk) GoOn() {
 
 // StoreLogs writes entries, unless the disk hangs or is broken.
 func (d *Disk) StoreLogs(logs []*raft.Log) error {
-	d.hold.RLock()
-	defer d.hold.RUnlock()
+	d.hold.Lock()
+	defer d.hold.Unlock()
 	if d.Broken.Load() {
 		return errors.New("input/output error")
 	}

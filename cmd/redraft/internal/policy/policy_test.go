@@ -212,6 +212,7 @@ func clusterImports() map[string][]string {
 		"cluster/committed":           {"cluster/entry", "cluster/storage", "cluster/storage/snapshots"},
 		"cluster/proposal":            {"cluster/entry", "cluster/internal/clocks"},
 		"cluster/archive":             {"cluster/fileutil", "cluster/periodic"},
+		"cluster/internal/simtest":    {"cluster/memnet"},
 		"cluster/memnet":              nil,
 		"cluster/internal/waitlock":   nil,
 		"cluster/periodic":            nil,
@@ -223,7 +224,7 @@ func clusterImports() map[string][]string {
 		"cluster/storage/wal":         {"cluster/entry", "cluster/fileutil", "cluster/storage/boltfile", "cluster/storage/damage"},
 		"cluster/storage/snapshots":   {"cluster/liblog", "cluster/fileutil", "cluster/storage/damage", "snapshot/meter"},
 		"cluster/storage":             {"cluster/entry", "cluster/liblog", "cluster/fileutil", "cluster/storage/*"},
-		"cluster/storage/storagetest": {"cluster/entry"},
+		"cluster/storage/storagetest": {"cluster/entry", "cluster/internal/waitlock"},
 	}
 }
 
@@ -265,7 +266,8 @@ func libraryUsers() map[string][]string {
 // TestImports: a package may import only what allowedImports and libraryUsers permit.
 func TestImports(t *testing.T) {
 	allowed := allowedImports()
-	forTests := []string{"cluster/storage/storagetest", "fsm/transcript", "fsm/redistest", "server/identity/authority"}
+	forTests := []string{"cluster/internal/simtest", "cluster/storage/storagetest",
+		"fsm/transcript", "fsm/redistest", "server/identity/authority"}
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]
 		if !known {
