@@ -115,7 +115,8 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 		if err != nil || len(list) == 0 {
 			t.Fatal(list, err)
 		}
-		storagetest.Change(t, filepath.Join(leader.options.Dir, "group-0", snapshots.Dir, list[0].ID, "state.bin"), func(b []byte) []byte { return storagetest.Flip(len(b) / 2)(b) })
+		storagetest.Change(t, filepath.Join(leader.options.Dir, "group-0", snapshots.Dir, list[0].ID, "state.bin"),
+			func(b []byte) []byte { return storagetest.Flip(len(b) / 2)(b) })
 		c.net.heal(f.Addr())
 		redistest.Eventually(t, "the follower to apply the last write", func() bool { return f.machine.get("last") == "1" })
 		c.checkEqual()

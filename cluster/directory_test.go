@@ -77,7 +77,8 @@ func TestJoinRefusals(t *testing.T) {
 		if err := join(func(o *Options) { o.NodeID = "twin" }); err != nil {
 			t.Fatal(err)
 		}
-		if err := join(func(o *Options) { o.NodeID, o.Listen = "twin", "127.0.0.2:0" }); err == nil || !strings.Contains(err.Error(), errMemberID.Error()) {
+		if err := join(func(o *Options) { o.NodeID, o.Listen = "twin", "127.0.0.2:0" }); err == nil ||
+			!strings.Contains(err.Error(), errMemberID.Error()) {
 			t.Errorf("joining with the id of another member: %v", err)
 		}
 		leads := c.nodes[0].ID()
@@ -138,7 +139,8 @@ func TestIncompatibleNode(t *testing.T) {
 		}
 		request := n.joiner.NewRequest(join.KindJoin, 0)
 		request.ID, request.Addr = "far", "192.0.2.1:7000"
-		if response := (memberRequests{g}).handle(testContext(t), request); !strings.Contains(response.Refused, "loopback") || response.Permanent {
+		if response := (memberRequests{g}).handle(testContext(t), request); !strings.Contains(response.Refused, "loopback") ||
+			response.Permanent {
 			t.Errorf("a remote node joins a leader on the loopback interface: %+v, want a temporary refusal", response)
 		}
 	})

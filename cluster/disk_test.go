@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -215,7 +216,8 @@ func TestFailedSync(t *testing.T) {
 // during a system call.
 func TestDiskHangsInIdentity(test *testing.T) {
 	t := simtest.RealTime(test)
-	t.Network = memnet.New() // for a member that does not exist
+	t.Network = memnet.New()      // for a member that does not exist
+	t.LeaseClock = lease.BootTime // so that there are leases on every system
 	c, disks := newDiskCluster(t, 3, func(o *Options) { o.diskTimeout = 4 * heartbeatDefault })
 	old := c.leaderWithLease()
 	old.put("a=1")

@@ -34,7 +34,8 @@ func TestInstallIsShown(t *testing.T) {
 		c.net.heal(f.Addr())
 		shown := becomes(func() bool { return load.Load() != nil && receive.Load() != nil })
 		if size := f.Status(0).SnapshotBytes; shown {
-			if got, loaded := receive.Load().At(time.Now()), load.Load().At(time.Now()); got.Done != size || got.Total != size || loaded.Total != size {
+			if got, loaded := receive.Load().At(time.Now()), load.Load().At(time.Now()); got.Done != size || got.Total != size ||
+				loaded.Total != size {
 				t.Errorf("of %d bytes, the node has received %#v, and loaded %#v", size, got, loaded)
 			}
 		}

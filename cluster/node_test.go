@@ -245,7 +245,8 @@ func TestSnapshotStatus(t *testing.T) {
 		if err := n.TakeSnapshot(testContext(t), 0); err == nil {
 			t.Error("Snapshot returned no error although the machine refuses snapshots")
 		}
-		if got := n.Status(0); !got.SnapshotFailed || got.SnapshotFailures != 1 || got.Snapshots != 1 || !got.SnapshotAt.Equal(s.SnapshotAt) || !got.SnapshotBegan.IsZero() {
+		if got := n.Status(0); !got.SnapshotFailed || got.SnapshotFailures != 1 || got.Snapshots != 1 ||
+			!got.SnapshotAt.Equal(s.SnapshotAt) || !got.SnapshotBegan.IsZero() {
 			t.Errorf("the status after a failed snapshot: %+v", got)
 		}
 		n.machine.setFailSnapshots(false)

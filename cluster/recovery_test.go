@@ -320,7 +320,8 @@ func TestRecoveredVote(t *testing.T) {
 			t.Errorf("the recovered term is %d (error %v), want at least the leader's term %d", current, err, term)
 		}
 		candidate, _ := s.Get([]byte("LastVoteCand"))
-		if voted, err := s.GetUint64([]byte("LastVoteTerm")); err != nil || voted != current || (voted == term && string(candidate) != leader.Addr()) {
+		if voted, err := s.GetUint64([]byte("LastVoteTerm")); err != nil || voted != current ||
+			(voted == term && string(candidate) != leader.Addr()) {
 			t.Errorf("the recovered vote is for %s in term %d (error %v), want one for the leader in the current term",
 				candidate, voted, err)
 		}

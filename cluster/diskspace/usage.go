@@ -50,7 +50,8 @@ func Stat(dir string) (free, total int64, err error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, 0, err
 	}
-	return int64(st.Bavail) * st.Bsize, int64(st.Blocks) * st.Bsize, nil
+	block := uint64(st.Bsize) // its type depends on the system
+	return int64(st.Bavail * block), int64(st.Blocks * block), nil
 }
 
 // Report is what a node tells others about its Usage.

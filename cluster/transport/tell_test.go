@@ -95,7 +95,8 @@ func TestTellCommits(t *testing.T) {
 			if !c.want && len(sent) > 0 || len(sent) > 1 {
 				t.Errorf("%s: %d messages were sent: %+v", c.name, len(sent), sent)
 			}
-			if c.want && (len(sent[0].Entries) > 0 || sent[0].PrevLogEntry != commit+1 || sent[0].PrevLogTerm != term || sent[0].LeaderCommitIndex != commit) {
+			if c.want && (len(sent[0].Entries) > 0 || sent[0].PrevLogEntry != commit+1 || sent[0].PrevLogTerm != term ||
+				sent[0].LeaderCommitIndex != commit) {
 				t.Errorf("%s: the message is %+v, want one that follows entry %d and tells %d", c.name, sent[0], commit+1, commit)
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"syscall"
 
 	"github.com/hashicorp/raft-wal/types"
-	"golang.org/x/sys/unix"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
@@ -126,7 +125,7 @@ func (s *segmentFile) pad(p []byte, offset int64) []byte {
 	return s.buffer
 }
 
-// Sync makes the segment durable. From the second time on it syncs only the data, not the file's times.
+// Sync makes the segment durable. From the second time on only the data have to be synced.
 func (s *segmentFile) Sync() (err error) {
 	if s.synced && s.raw != nil {
 		err = s.syncData()
@@ -138,17 +137,4 @@ func (s *segmentFile) Sync() (err error) {
 	}
 	s.synced = true
 	return nil
-}
-
-func (s *segmentFile) syncData() error {
-	var failed error
-	err := s.raw.Control(func(fd uintptr) {
-		for failed = unix.EINTR; failed == unix.EINTR; {
-			failed = unix.Fdatasync(int(fd))
-		}
-	})
-	if err != nil {
-		return err
-	}
-	return failed
 }
