@@ -15,8 +15,8 @@ const (
 )
 
 // A pacedWriter gives the writer of a snapshot about a quarter of a processor while clients write. Without pauses it keeps a processor for
-// whole time slices of the scheduler, and writes wait behind it. docs/reference/performance.md has the figures for pauses of several lengths
-// (bench latency).
+// whole time slices of the scheduler, and writes wait behind it. Longer pauses delay writes less, and make the snapshot take longer;
+// `bench latency` measures both.
 type pacedWriter struct {
 	io.Writer
 	busy    func() bool // reports whether to pause

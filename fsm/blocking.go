@@ -326,7 +326,7 @@ func (m *Machine) serveKey(key blocked.Key) {
 	}
 }
 
-// deleteIfExpired deletes a ready key that has expired, as Redis does. Before call.LevelMigration it was left to active expiry.
+// deleteIfExpired deletes a ready key that has expired, as Redis does. Below call.LevelMigration it leaves that to active expiry.
 func (m *Machine) deleteIfExpired(key blocked.Key) {
 	st, name := m.state, []byte(key.Name)
 	db := st.Databases[key.DB]

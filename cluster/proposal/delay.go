@@ -3,7 +3,7 @@ package proposal
 import "time"
 
 // batchDelay is a short wait before an entry is sent, so that more proposals get into it. Most of what an entry costs does not
-// depend on the number of its items, so one full entry is cheaper than two half full ones (docs/reference/performance.md).
+// depend on the number of its items, so one full entry is cheaper than two half full ones.
 //
 // Without it, sessions that write all the time split into two groups: one group's proposals are in the entry on its way while
 // the other's wait for the next entry, and each entry carries one of the groups.

@@ -24,9 +24,8 @@
 // A step is the time of an average instruction. cost.go has the costs, and TestEverythingCounts measures them. When the
 // counted memory reaches the limit, memory.go determines how much of it is still reachable.
 //
-// Earlier versions counted less, and a cluster of mixed versions must count alike. So the costs that were added later have
-// methods of their own, which count only from a feature level on: countStepsLevel1 and countStepsLevel2. What countSteps
-// counts must never change.
+// A cluster of mixed versions must count alike. So the costs that count only from a feature level on have
+// methods of their own: countStepsLevel1 and countStepsLevel2. What countSteps counts must never change.
 //
 // # Libraries
 //

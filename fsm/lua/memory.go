@@ -23,8 +23,8 @@ type memoryWalk struct {
 // Shorter ones count for each reference, since remembering them would cost more.
 const largeString = 64
 
-// copyPart returns a copy of a part of a string. Without Limits.CountRest a large part is not copied: versions
-// before feature level 2 counted it once, however often it was taken.
+// copyPart returns a copy of a part of a string. Without Limits.CountRest a large part is not copied: below
+// feature level 2 it counts once, however often it is taken.
 func (e *Engine) copyPart(s string) lua.LString {
 	if len(s) < largeString || e.limits.CountRest {
 		s = strings.Clone(s)

@@ -4,7 +4,8 @@
 // group and Incoming at another one. It also cancels what attempts of other groups have left in its own.
 //
 // A Mover keeps nothing that safety depends on. Each step is an item of a log, which does no harm if it comes late or twice. After a
-// failure, the Mover or its successor reads the state of the group, and goes on from there. docs/internals/decisions/slot-moves.md has the protocol.
+// failure, the Mover or its successor reads the state of the group, and goes on from there.
+// docs/internals/decisions/slot-moves.md has the protocol.
 package mover
 
 import (

@@ -1,6 +1,6 @@
 // Package relay lets a node that has no copy of a group run its clients' commands at a member of that group. The node of the client is
-// the origin. The package moves commands and replies, and does not know what they mean. docs/internals/formats/relay.md describes the bytes, and
-// docs/internals/decisions/relays.md says what clients see when a member fails.
+// the origin. The package moves commands and replies, and does not know what they mean. docs/internals/formats/relay.md describes
+// the bytes, and docs/internals/decisions/relays.md says what happens when a member fails.
 //
 // The origin has a Pool of Streams, and a Client for each session that relays. The member has a Host, which starts a session for each
 // stream. A stream carries one request at a time: a Header that describes the client, and some commands. The member answers with a reply

@@ -4,7 +4,7 @@
 // another thread, and does when the call takes long; on a node under load it takes long because the thread itself
 // waits for a processor, and a good part of what a short command costs is then such changes of threads. But a
 // socket that does not block is read and written at once, or not at all. So nobody is told here
-// (docs/reference/performance.md has the figures).
+// (see docs/internals/decisions/sockets.md).
 package socket
 
 import (

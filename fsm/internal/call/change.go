@@ -25,8 +25,8 @@ func (ctx *Context) TouchedN(key []byte, n int) {
 	ctx.Result.Changes += uint64(n) - 1
 }
 
-// TouchedNCompat is TouchedN for commands that called Touched for each of their n changes in earlier versions. At an earlier
-// feature level it remembers the key n times as they did, because what is remembered is replicated state.
+// TouchedNCompat is TouchedN for commands whose n changes count one by one below LevelAllWork. There it remembers the key
+// n times, because what is remembered is replicated state.
 func (ctx *Context) TouchedNCompat(key []byte, n int) {
 	ctx.TouchedN(key, n)
 	if ctx.State.Level < LevelAllWork {
