@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/guarded"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
@@ -55,6 +57,7 @@ var (
 // Apply applies a committed entry to the Machine. If this node has proposed the entry, the sessions that wait for it get the
 // outcome.
 func (a *applier) Apply(l *raft.Log) any {
+	defer panics.Catch(a.group.node.fatal, nil)
 	if a.stopped.Load() {
 		return nil
 	}
@@ -218,7 +221,8 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 }
 
 // Snapshot freezes the Machine's state.
-func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
+func (a *applier) Snapshot() (_ raft.FSMSnapshot, err error) {
+	defer panics.Catch(a.group.node.fatal, &err)
 	if a.stopped.Load() {
 		return nil, errors.New("this node has stopped applying entries")
 	}
@@ -231,6 +235,7 @@ func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
 		release:       release,
 		paced:         a.paced,
 		report:        a.group.loads.writing,
+		fatal:         a.group.node.fatal,
 		sinceSnapshot: &a.sinceSnapshot,
 		entries:       a.sinceSnapshot.entries.Load(),
 		bytes:         a.sinceSnapshot.bytes.Load(),
@@ -296,6 +301,7 @@ type machineSnapshot struct {
 	release func()
 	paced   func(io.Writer) io.Writer
 	report  func() (stop func())
+	fatal   func(error)
 
 	sinceSnapshot *replayCost
 	// What was applied between the last snapshot and this one, and the size of the data in this one.
@@ -305,10 +311,14 @@ type machineSnapshot struct {
 }
 
 // Persist writes the snapshot. The library closes the sink.
-func (s *machineSnapshot) Persist(sink raft.SnapshotSink) error {
+func (s *machineSnapshot) Persist(sink raft.SnapshotSink) (err error) {
+	defer panics.Catch(s.fatal, &err)
 	defer s.report()()
 	if err := s.write(s.paced(sink)); err != nil {
 		return err
+	}
+	if outer, ok := sink.(guarded.Sink); ok {
+		sink = outer.SnapshotSink
 	}
 	if sink, ok := sink.(*snapshots.Sink); ok {
 		sink.OnComplete(s.completed)
@@ -325,4 +335,7 @@ func (s *machineSnapshot) completed() {
 }
 
 // Release lets the Machine reuse the memory that the snapshot held.
-func (s *machineSnapshot) Release() { s.release() }
+func (s *machineSnapshot) Release() {
+	defer panics.Catch(s.fatal, nil)
+	s.release()
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 // coalescer lets many reads share one query to other nodes.
@@ -64,8 +66,14 @@ func (c *coalescer) run() {
 		if current == nil {
 			return
 		}
-		current.asked = c.group.options.LeaseClock()
-		current.index, current.err = c.query(c.group.ctx)
-		close(current.done)
+		c.answer(current)
 	}
+}
+
+// answer makes one query.
+func (c *coalescer) answer(q *sharedQuery) {
+	defer close(q.done)
+	defer panics.Catch(c.group.node.fatal, &q.err)
+	q.asked = c.group.options.LeaseClock()
+	q.index, q.err = c.query(c.group.ctx)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -26,11 +27,11 @@ func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 	var requests sync.WaitGroup
 	for i, id := range ids {
 		if addr, ok := n.addressOf(id); ok && id != n.id {
-			requests.Go(func() {
+			requests.Go(panics.Guard(n.fatal, func() {
 				if answer, err := n.calls.Call(ctx, link.To(id, addr), callStatus, b.number, nil); err == nil {
 					statuses[i], _ = decodeStatus(answer) // after an error it names no leader
 				}
-			})
+			}))
 		}
 	}
 	requests.Wait()

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/founding"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -79,17 +81,19 @@ func (n *Node) askReport(ctx context.Context, addr string) (r founding.Report, e
 // askAll makes one round of requests, and returns the answers in the order of the addresses. If a leader answers, it returns
 // that answer alone, at once.
 func (n *Node) askAll(ctx context.Context) []founding.Answer {
+	var requests sync.WaitGroup
+	defer requests.Wait()
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	addrs, err := n.options.Discovery.Addresses(ctx)
 	addrs = slices.DeleteFunc(slices.Sorted(slices.Values(addrs)), func(addr string) bool { return addr == n.addr })
 	answers, arrived := make([]founding.Answer, len(addrs)), make(chan int, len(addrs))
 	for i, addr := range addrs {
-		go func() {
-			report, err := n.askReport(ctx, addr)
-			answers[i] = founding.Answer{Addr: addr, Report: report, Err: err}
-			arrived <- i
-		}()
+		answers[i] = founding.Answer{Addr: addr, Err: errNoAnswer}
+		requests.Go(panics.Guard(n.fatal, func() {
+			defer func() { arrived <- i }()
+			answers[i].Report, answers[i].Err = n.askReport(ctx, addr)
+		}))
 	}
 	for range addrs {
 		if a := answers[<-arrived]; a.Err == nil && a.Report.Leads {

@@ -160,6 +160,7 @@ func (n *Node) writeFirstSnapshot(dir string, index, term uint64) error {
 	if err != nil {
 		return err
 	}
+	defer func() { _ = sink.Cancel() }() // for a panic; otherwise it does nothing
 	n.log.Info("writing the first snapshot of the cluster")
 	if err := write(sink); err != nil {
 		return errors.Join(err, sink.Cancel())

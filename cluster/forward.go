@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -100,7 +101,7 @@ func (g *group) forwardRequest(ctx context.Context, r *proposal.Request, s sende
 	first := true // no copy of the request has been sent
 	start := func(step func(ctx context.Context, first bool) sendResult) {
 		isFirst := first
-		if !g.spawn(func() { answers <- step(calling, isFirst) }) { // the group stops
+		if !g.spawn(panics.Reply(answers, sendResult{}, func() sendResult { return step(calling, isFirst) })) { // the group stops
 			answers <- sendResult{final: isFirst, err: g.notLeader()}
 		}
 	}

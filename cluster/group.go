@@ -95,7 +95,7 @@ func newGroup(base groupBase) *group {
 		progress:          newProgress(),
 		leadershipNotices: make(chan bool, 16),
 	}
-	g.goroutines.init()
+	g.goroutines.init(g.node.fatal)
 	g.progress.stopped = g.ctx.Done()
 	g.ready, g.down = make(chan struct{}), make(chan struct{})
 	g.members = &membership{library: &g.library, dir: g.dir, number: g.number, self: g.node.raftID(), log: g.log,
@@ -224,6 +224,8 @@ func (g *group) stop() error {
 	g.proposer.Abort()
 	close(g.down)
 	g.goroutines.wait()
+	g.snapshotter.inProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
+	defer g.snapshotter.inProgress.Unlock()
 	return errors.Join(err, g.stores.close())
 }
 

@@ -101,10 +101,14 @@ func avoidElections(o *Options) { o.HeartbeatTimeout = longHeartbeatTimeout }
 func openTestNode(t testing.TB, network *testNet, o Options) (*testNode, error) {
 	t.Helper()
 	n := &testNode{t: t, machine: newTestMachine(), fatal: &errorList{}}
-	if m, ok := o.Machine.(*testMachine); ok {
+	switch m := o.Machine.(type) {
+	case *testMachine:
 		n.machine = m
+	case *faultyCallbacks:
+		n.machine = m.testMachine
+	default:
+		o.Machine = n.machine
 	}
-	o.Machine = n.machine
 	o.Fatal = func(err error) {
 		n.fatal.mu.Lock()
 		defer n.fatal.mu.Unlock()

@@ -19,7 +19,7 @@ type hostedGroups struct {
 	mu       sync.Mutex
 	changes  map[int]*groupChange
 	stopped  map[int]time.Time // when a data group was last dropped; this node may have voted in it until then
-	silenced bool              // the node has met a fatal error
+	silenced bool              // the node has met a fatal error, or is aborted
 	closed   bool              // the node stops
 }
 
@@ -69,6 +69,13 @@ func (h *hostedGroups) silence() {
 	for _, g := range h.all() {
 		g.transport.Silence()
 	}
+}
+
+// isSilenced reports whether silence was called.
+func (h *hostedGroups) isSilenced() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.silenced
 }
 
 // noteStop records that the Raft of a group has stopped now.

@@ -14,7 +14,7 @@ type leaseGroup struct{ *group }
 // newLeaseHolder returns the Holder of a group.
 func newLeaseHolder(g *group) *lease.Holder {
 	h := lease.NewHolder(leaseGroup{g}, g.node.id, g.options.LeaseTimeout)
-	h.Now = g.options.LeaseClock
+	h.Now, h.Fatal = g.options.LeaseClock, g.node.fatal
 	h.IgnoreExpiry = bug == bugLease
 	return h
 }

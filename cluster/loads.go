@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
@@ -28,6 +29,7 @@ func (l *loadReporter) writing() (stop func()) {
 		return func() {}
 	}
 	return meter.New(0, "keys").Report(func(r meter.Reading) {
+		defer panics.Catch(l.group.node.fatal, nil)
 		r.Done, r.Total = saved()
 		l.group.log.Info("writing a snapshot", "progress", r.String())
 	})

@@ -126,7 +126,7 @@ func TestFailingTransferIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	lines := &lineCounter{wanted: "failed"}
 	g := &group{groupBase: groupBase{log: lines.logger()}}
-	g.init()
+	g.init(nil)
 	defer g.cancel()
 	l, full := &loadReporter{group: g}, errors.New("the disk is full")
 	for _, err := range []error{full, full, full, nil, full} {

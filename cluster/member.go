@@ -75,8 +75,9 @@ func (n *Node) TransferLeadership(ctx context.Context, number int, id string) er
 	return g.changes.transfer(ctx, id)
 }
 
-// BetweenSnapshots calls f while no snapshot is being taken or installed, and returns its error. Snapshots wait for f, so it must not
-// wait for a client or for another node. If ctx ends before f can begin, BetweenSnapshots returns that error.
+// BetweenSnapshots calls f while no snapshot is being taken or installed, and returns its error. Snapshots, Close and Abort wait
+// for f, so it must not wait for a client or for another node.
+// If ctx ends before f can begin, BetweenSnapshots returns that error.
 //
 // f gets a function that wraps a writer, so that it pauses while clients write, like the writer of a snapshot.
 func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced func(io.Writer) io.Writer) error) error {
@@ -88,6 +89,9 @@ func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced fu
 	defer g.snapshotter.inProgress.Unlock()
 	if err := ctx.Err(); err != nil {
 		return err
+	}
+	if g.ctx.Err() != nil {
+		return errNoGroup
 	}
 	return f(g.applier.paced)
 }

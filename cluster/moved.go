@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -162,7 +163,7 @@ func (s *memberSearch) run(ctx context.Context) {
 		requests := 0
 		request := func(f func() []string) {
 			requests++
-			g.spawnChild(func() { answers <- f() })
+			g.spawnChild(panics.Reply(answers, nil, f))
 		}
 		for _, addr := range next {
 			if !asked[addr] {

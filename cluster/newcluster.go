@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/internal/recall"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -176,7 +177,7 @@ func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var calls sync.WaitGroup
 	for _, m := range n.dir.Identity().Members {
-		calls.Go(func() {
+		calls.Go(panics.Guard(n.fatal, func() {
 			for m.ID != n.id {
 				select {
 				case <-time.After(memberCallPause):
@@ -187,7 +188,7 @@ func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 					return
 				}
 			}
-		})
+		}))
 	}
 	return func() {
 		cancel()

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -107,7 +108,8 @@ func (n *Node) rootBase() groupBase {
 
 // start opens the cluster port, makes sure that this node is a member, recovers from a loss of data if there was one, and starts
 // group 0.
-func (n *Node) start(ctx context.Context) error {
+func (n *Node) start(ctx context.Context) (err error) {
+	defer panics.Catch(n.fatal, &err)
 	data, err := n.chooseFirstData()
 	if err != nil {
 		return err
@@ -210,6 +212,7 @@ func (n *Node) portOptions() link.Options {
 		TLS:       n.options.TLS,
 		WrapConn:  n.options.WrapConn,
 		Log:       n.log,
+		Fatal:     n.fatal,
 		Network:   n.options.Network,
 	}
 }
@@ -288,10 +291,16 @@ func (n *Node) group(number int) (*group, error) {
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.id) }
 
-// fatal ends this node's part in the cluster for good. The process may take a while to end, but this node stops leading at once:
+// fatal ends this node's part in the cluster for good. It may take a while until it is closed, but it stops leading at once:
 // it sends nothing to followers any more, and holds no lease. Only the first call reports its error.
 func (n *Node) fatal(err error) {
 	n.hosted.silence()
+	if p, ok := errors.AsType[*panics.Error](err); ok {
+		for _, g := range n.groups() {
+			g.applier.stopped.Store(true) // the Machine may be in any state
+		}
+		n.log.Error("an invariant is broken, this node stops", "cause", p.Cause, "stack", p.Stack)
+	}
 	n.failed.Do(func() {
 		n.log.Error("this node cannot go on", "error", err)
 		n.options.Fatal(err)

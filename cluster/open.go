@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/guarded"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/liblog"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -28,19 +30,22 @@ func openGroup(base groupBase) (*group, error) {
 	g := newGroup(base)
 	if err := g.open(); err != nil {
 		g.cancel()
+		if g.transport != nil {
+			_ = g.transport.Close()
+		}
 		_ = g.stores.close()
 		return nil, err
 	}
 	return g, nil
 }
 
-func (g *group) open() error {
+func (g *group) open() (err error) {
+	defer panics.Catch(g.node.fatal, &err)
 	dir := g.dir.Stores()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	lines := liblog.New(g.log, "raft")
-	var err error
 	if g.stable, err = storage.OpenStable(dir, g.fatal); err != nil {
 		return err
 	}
@@ -61,7 +66,6 @@ func (g *group) open() error {
 		g.reporter.members = []raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}}
 	}
 	if err := g.startRaft(config); err != nil {
-		_ = g.transport.Close()
 		return fmt.Errorf("starting raft: %w", err)
 	}
 	g.election = &electionTimer{raft: g.raft, transport: g.transport, timeout: g.options.HeartbeatTimeout, log: g.log}
@@ -121,9 +125,17 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 		}
 	}()
 	logs := notifyingLog{Log: g.logs, transport: g.transport, confirmed: g.dir.Identity().Confirmed}
-	r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)
+	start := func() (*raft.Raft, error) {
+		fatal := g.node.fatal
+		return raft.NewRaft(config, g.applier,
+			&guarded.Log{Store: logs, Fatal: fatal, Failed: g.node.hosted.isSilenced},
+			&guarded.Stable{Store: g.stable, Fatal: fatal},
+			guarded.Snapshots{Store: g.snapshots, Fatal: fatal},
+			g.transport)
+	}
+	r, err = start()
 	if err != nil && g.snapshotsNotNeeded() {
-		r, err = raft.NewRaft(config, g.applier, logs, g.stable, g.snapshots, g.transport)
+		r, err = start()
 	}
 	if cause := g.applier.loadError; err != nil && cause != nil {
 		err = fmt.Errorf("%w: %w; if another version of this program can load the snapshot, start that one", err, cause)

@@ -146,6 +146,9 @@ type Options struct {
 	// Fatal is called once, when this node can no longer be sure to follow the log. Nothing is applied after that, and the
 	// node has to be ended with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has
 	// StartAgain(), it is enough to open the node again with the same Dir.
+	//
+	// A panic on a goroutine of the node or in Open, also in the Machine or a function of these options, is such an error. Log gets the
+	// stack. A panic on a goroutine that has called a method of Node is left to that caller.
 	Fatal func(error)
 	// OnLogWrite is called with the duration of each write of entries to the log on this node's disk, sync included. It may be
 	// nil.

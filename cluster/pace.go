@@ -34,9 +34,23 @@ func (w *pacedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// abortableWriter fails once its group has stopped or is being aborted, so that the end of a node does not wait for a long snapshot.
+type abortableWriter struct {
+	io.Writer
+	group *group
+}
+
+// Write implements io.Writer.
+func (w abortableWriter) Write(b []byte) (int, error) {
+	if g := w.group; g.closed.Load() || g.ctx.Err() != nil && g.node.hosted.isSilenced() {
+		return 0, errNoGroup
+	}
+	return w.Writer.Write(b)
+}
+
 // paced returns a writer that writes to w, and pauses while clients write.
 func (a *applier) paced(w io.Writer) io.Writer {
-	return &pacedWriter{Writer: w, busy: a.yieldsToWrites, pause: time.Sleep}
+	return &pacedWriter{Writer: abortableWriter{w, a.group}, busy: a.yieldsToWrites, pause: time.Sleep}
 }
 
 // yieldsToWrites reports whether a snapshot is to be written with pauses: entries are being applied, and the disk does not need the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -105,7 +106,7 @@ func (p *peers) ask(ctx context.Context) {
 		if last, ok := p.last(string(peer.ID)); peer.ID == p.group.node.raftID() || ok && time.Since(last.requestedAt) < statusInterval {
 			continue
 		}
-		requests.Go(func() { _, _ = p.request(ctx, peer) }) // without an answer, the last one stays
+		requests.Go(panics.Guard(p.group.node.fatal, func() { _, _ = p.request(ctx, peer) })) // without an answer, the last one stays
 	}
 	requests.Wait()
 }

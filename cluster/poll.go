@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -32,13 +33,12 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 	answers, late := make(chan leaderMark, len(ids)), time.After(askAgainPause)
 	for open, atOnce := 0, min(1, len(ids)); open > 0 || len(ids) > 0; atOnce = len(ids) {
 		for _, id := range ids[:atOnce] {
-			requests.Go(func() {
-				var m leaderMark
+			requests.Go(panics.Guard(n.fatal, panics.Reply(answers, leaderMark{}, func() leaderMark {
 				if s, err := n.askStatus(ctx, number, id); err == nil && s.isLeader && s.leaderID == id {
-					m = leaderMark{id: id, term: s.term}
+					return leaderMark{id: id, term: s.term}
 				}
-				answers <- m
-			})
+				return leaderMark{}
+			})))
 		}
 		open, ids = open+atOnce, ids[atOnce:]
 		select {
@@ -100,20 +100,22 @@ func (n *Node) pollUntil(ctx context.Context, number int, mark leaderMark, ids [
 		voters[i] = Voter{ID: id, Name: n.nameOf(id)}
 	}
 	result := check(voters)
-	for i, id := range ids {
-		requests.Go(func() {
-			for ok := true; ok; ok = pauseUnlessDone(ctx, askAgainPause) {
-				state := n.askState(ctx, number, mark, id)
-				mu.Lock()
-				if ctx.Err() == nil { // a request that was cut short shows nothing
-					voters[i].State = state
-					if result = check(voters); result == nil {
-						cancel()
-					}
-				}
-				mu.Unlock()
+	record := func(i int, state VoterState) {
+		mu.Lock()
+		defer mu.Unlock()
+		if ctx.Err() == nil { // a request that was cut short shows nothing
+			voters[i].State = state
+			if result = check(voters); result == nil {
+				cancel()
 			}
-		})
+		}
+	}
+	for i, id := range ids {
+		requests.Go(panics.Guard(n.fatal, func() {
+			for ok := true; ok; ok = pauseUnlessDone(ctx, askAgainPause) {
+				record(i, n.askState(ctx, number, mark, id))
+			}
+		}))
 	}
 	requests.Wait()
 	return result

@@ -23,6 +23,7 @@ func (n *Node) Probe(ctx context.Context, addr string) (clientAddr string, err e
 			return nil, errors.New("this port takes no calls")
 		},
 		Log:     n.log,
+		Fatal:   n.fatal,
 		Network: n.options.Network,
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -186,10 +187,10 @@ func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 		for ; len(voters) > 0 && (all || open < need); voters, open = voters[1:], open+1 {
 			v := voters[0]
 			r.setUnanswered(v.ID, 1)
-			g.spawnChild(func() {
+			g.spawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
 				s, err := g.peers.request(ctx, v)
-				votes <- vote{v.ID, err == nil && s.term <= term}
-			})
+				return vote{v.ID, err == nil && s.term <= term}
+			}))
 		}
 		select {
 		case v := <-votes:
@@ -233,7 +234,7 @@ func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*r.group.options.ElectionTimeout)
 	defer cancel()
-	defer time.AfterFunc(leaderCheckDelay, func() { r.cancelWhenDeposed(ctx, cancel, id) }).Stop()
+	defer time.AfterFunc(leaderCheckDelay, panics.Guard(r.group.node.fatal, func() { r.cancelWhenDeposed(ctx, cancel, id) })).Stop()
 	b, err := r.group.callLeader(ctx, id, addr, callReadIndexCommit, body)
 	if isUnknownCall(err) {
 		b, err = r.group.call(ctx, link.To(id, addr), callReadIndex, body)

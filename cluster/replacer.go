@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/periodic"
@@ -122,7 +123,7 @@ func (r *replacer) silent(ctx context.Context, members []raft.Server) []raft.Ser
 	var requests sync.WaitGroup
 	for i, s := range members {
 		if s.ID != g.node.raftID() {
-			requests.Go(func() { _, errs[i] = g.call(ctx, g.locate(s), callStatus, nil) })
+			requests.Go(panics.Guard(g.node.fatal, func() { _, errs[i] = g.call(ctx, g.locate(s), callStatus, nil) }))
 		}
 	}
 	requests.Wait()

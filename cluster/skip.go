@@ -14,6 +14,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -244,13 +245,13 @@ func (s *entrySkipper) collectLists(voters []raft.Server) []voterSkipList {
 			answers <- &voterSkipList{names: s.list(), applied: applied}
 			continue
 		}
-		asking := g.spawn(func() {
-			if status, err := g.peers.request(ctx, v); err == nil {
-				answers <- &voterSkipList{names: status.skipped, applied: status.applied}
-			} else {
-				answers <- nil
+		asking := g.spawn(panics.Reply(answers, nil, func() *voterSkipList {
+			status, err := g.peers.request(ctx, v)
+			if err != nil {
+				return nil
 			}
-		})
+			return &voterSkipList{names: status.skipped, applied: status.applied}
+		}))
 		if !asking { // the group stops
 			answers <- nil
 		}

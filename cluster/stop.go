@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 // Close transfers the leadership of each group that this node leads, and stops the node. ctx limits only the transfers.
@@ -14,7 +16,7 @@ import (
 func (n *Node) Close(ctx context.Context) error {
 	var transfers sync.WaitGroup
 	for _, g := range n.groups() {
-		transfers.Go(func() { g.transferBeforeStop(ctx) })
+		transfers.Go(panics.Guard(n.fatal, func() { g.transferBeforeStop(ctx) }))
 	}
 	transfers.Wait()
 	return n.stop()
@@ -47,11 +49,18 @@ func (n *Node) stop() error {
 	errs := make([]error, len(groups))
 	var stops sync.WaitGroup
 	for i, g := range groups {
-		stops.Go(func() { errs[i] = g.stop() })
+		stops.Go(func() {
+			defer panics.Catch(n.fatal, &errs[i])
+			errs[i] = g.stop()
+		})
 	}
 	stops.Wait()
 	if n.link != nil {
 		n.link.Close()
+	}
+	err := errors.Join(errs...)
+	if errors.As(err, new(*panics.Error)) { // that group may still write
+		return fmt.Errorf("the directory stays locked: %w", err)
 	}
 	for _, g := range groups {
 		if g.number != 0 {
@@ -59,7 +68,7 @@ func (n *Node) stop() error {
 		}
 	}
 	n.dir.Close()
-	if err := errors.Join(errs...); err != nil {
+	if err != nil {
 		return fmt.Errorf("stopping: %w", err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -156,7 +157,7 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 				tried[m] = true
 				s := &Survivor{Member: Member{ID: m.ID, Addr: m.Addr}}
 				asked = append(asked, s)
-				requests.Go(func() { n.survey(ctx, s) })
+				requests.Go(panics.Guard(n.fatal, func() { n.survey(ctx, s) }))
 			}
 		}
 		requests.Wait()

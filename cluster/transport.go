@@ -65,6 +65,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		ExchangePositions:  g.mayVoteWith,
 		PositionsExchanged: g.positions.Exchanged,
 		Restart:            func(cause error) { g.fatal(&restartNeeded{cause: cause, immediately: true}) },
+		Fatal:              g.node.fatal,
 		Observer:           g.loads,
 		Name:               g.names.ofID,
 		Log:                g.log,

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 // releaseTimeout bounds the wait for voters to confirm a release. A voter that is not reached votes a little later.
@@ -48,6 +50,8 @@ type Holder struct {
 	IgnoreExpiry bool
 	// Now is the clock, which must count sleep. NewHolder sets it to BootTime. It must not be changed once the Holder is in use.
 	Now func() time.Duration
+	// Fatal gets a panic of a goroutine that the Holder has started. nil: the panic goes on.
+	Fatal func(error)
 
 	group    Group
 	id       string // of this node
@@ -165,11 +169,11 @@ func (h *Holder) collectGrants(ctx context.Context, voters []Peer, request *Requ
 	grants := make(chan bool, len(voters))
 	body := request.encode(opRequest)
 	for _, v := range voters {
-		h.requests.Go(func() {
+		h.requests.Go(panics.Guard(h.Fatal, panics.Reply(grants, false, func() bool {
 			ctx, cancel := context.WithTimeout(ctx, h.duration/2)
 			defer cancel()
-			grants <- h.group.Send(ctx, v, body)
-		})
+			return h.group.Send(ctx, v, body)
+		})))
 	}
 	for open := len(voters); open > 0 && need > 0; open-- {
 		if <-grants {
@@ -244,7 +248,7 @@ func (h *Holder) Release(ctx context.Context) {
 			h.group.Release(request)
 			continue
 		}
-		sent.Go(func() { h.group.Send(ctx, v, body) })
+		sent.Go(panics.Guard(h.Fatal, func() { h.group.Send(ctx, v, body) }))
 	}
 	sent.Wait()
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 // Call sends a request to a node and returns the answer of its Options.Handle. to is the node's address, or what To has returned.
@@ -118,17 +120,17 @@ func (l *Link) newClientConn(to target, id string, conn net.Conn) (*clientConn, 
 
 // run starts the writer, and is the reader itself.
 func (c *clientConn) run() {
-	writerDone := make(chan struct{})
-	go func() {
-		defer close(writerDone)
+	defer c.link.untrack(c)
+	defer c.failPending()
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(panics.Guard(c.link.fatal, func() {
 		if err := c.writer.run(); err != nil {
 			c.fail(err)
 		}
-	}()
+	}))
+	defer panics.Catch(c.link.fatal, nil) // ends the writer before the wait for it
 	c.fail(c.read())
-	<-writerDone
-	c.failPending()
-	c.link.untrack(c)
 }
 
 // read receives answers until the connection breaks.

@@ -160,6 +160,8 @@ func (c *connector) connOrDial() (*dialAttempt, *clientConn, error) {
 
 // dial makes the attempt. It has a goroutine of its own, not that of the first call, whose context may end while others wait.
 func (c *connector) dial(attempt *dialAttempt) {
+	defer close(attempt.done)
+	attempt.err = errClosed // the result after a panic
 	timeouts := c.link.options.timeouts
 	ctx, cancel := context.WithTimeout(c.link.ctx, timeouts.dial)
 	defer cancel()
@@ -178,5 +180,4 @@ func (c *connector) dial(attempt *dialAttempt) {
 		c.backoff = min(max(2*c.backoff, timeouts.minBackoff), timeouts.maxBackoff)
 		c.retryAt = time.Now().Add(c.backoff)
 	}
-	close(attempt.done)
 }

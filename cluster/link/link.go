@@ -51,6 +51,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/periodic"
 )
 
@@ -63,9 +64,10 @@ type Link struct {
 	ctx        context.Context // ends with Close
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
-	calls      sync.Pool // of *pendingCall
-	connectors sync.Map  // target → *connector
-	nonces     sync.Map  // nonce of each outgoing handshake in progress → whether this Link's own listener has received it
+	fatal      func(error) // calls Options.Fatal and disconnects; nil without Options.Fatal
+	calls      sync.Pool   // of *pendingCall
+	connectors sync.Map    // target → *connector
+	nonces     sync.Map    // nonce of each outgoing handshake in progress → whether this Link's own listener has received it
 
 	received, sent atomic.Int64 // see StreamBytes
 
@@ -99,6 +101,12 @@ func Listen(o Options) (*Link, error) {
 	}
 	if l.address == "" {
 		l.address = address(listener.Addr().String())
+	}
+	if o.Fatal != nil {
+		l.fatal = func(err error) {
+			o.Fatal(err)
+			l.Disconnect()
+		}
 	}
 	l.calls.New = func() any { return &pendingCall{done: make(chan struct{}, 1)} }
 	l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -138,7 +146,7 @@ func (l *Link) start(f func()) bool {
 	if l.closed {
 		return false
 	}
-	l.goroutines.Go(f)
+	l.goroutines.Go(panics.Guard(l.fatal, f))
 	return true
 }
 

@@ -58,6 +58,9 @@ type Options struct {
 	Network Network
 	// Dial, if not nil, replaces the dialer of Network. Tests use it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// Fatal gets a panic of a goroutine of the Link, such as that of a handler. Then the Link disconnects, so the outcome of the call is
+	// unknown to the peer. nil: the panic goes on.
+	Fatal func(error)
 	// Log receives what operators should know. nil discards it.
 	Log *slog.Logger
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 // serverConn is the accepting end of a connection for calls. It receives requests and sends the answers.
@@ -48,17 +50,17 @@ func (l *Link) serve(conn net.Conn, from string) {
 	if !tracked {
 		s.fail()
 	}
+	defer l.untrack(s)
 	var running sync.WaitGroup
-	running.Go(func() {
+	defer running.Wait()
+	defer s.fail()
+	running.Go(panics.Guard(s.link.fatal, func() {
 		_ = s.writer.run() // the peer notices that the connection ends
 		s.fail()
-	})
+	}))
 	if err := s.read(&running); l.ctx.Err() == nil {
 		l.options.Log.Debug("cluster connection ended", "node", from, "reason", err)
 	}
-	s.fail()
-	running.Wait()
-	l.untrack(s)
 }
 
 // read receives requests until the connection breaks, and handles each on a goroutine of running.
@@ -78,7 +80,7 @@ func (s *serverConn) read(running *sync.WaitGroup) error {
 		case <-s.ctx.Done():
 			return s.ctx.Err()
 		}
-		running.Go(func() { s.handle(request) })
+		running.Go(panics.Guard(s.link.fatal, func() { s.handle(request) }))
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 //   - Only commands are written asynchronously: the library acts at once upon a membership that it regards as committed.
 //   - One write is under way at most. Whatever else is done to the log waits for it.
 //
-// An asynchronous write that fails ends the process, as every other does.
+// An asynchronous write that fails ends the node, as every other does.
 type asyncWrites struct {
 	leads   func() bool                   // see Options.Leads
 	durable atomic.Uint64                 // the last index that is on disk
@@ -35,7 +35,7 @@ func (a *asyncWrites) allowed(logs []*raft.Log) bool {
 	return a.leads() && !slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type != raft.LogCommand })
 }
 
-// start calls write on a goroutine of its own.
+// start calls write on a goroutine of its own. write must not panic.
 func (a *asyncWrites) start(write func()) {
 	ended := make(chan struct{})
 	a.running.Store(&ended)

@@ -9,7 +9,7 @@ import (
 var errWriteFailed = errors.New("a write to this disk has failed before")
 
 // failStop guards the writes of a store. After a write has failed it refuses all others, and reports the failure, which ends
-// the process. That may take a moment. Until then the library, which tries again, must not be told that an entry behind a
+// the node. That may take a moment. Until then the library, which tries again, must not be told that an entry behind a
 // lost one is on disk.
 //
 // It also knows for how long a write has been hanging. Housekeeping asks for that, and ends the node if it is too long.
@@ -54,13 +54,18 @@ func (s *failStop) end(number uint64) {
 	delete(s.writes, number)
 }
 
-// fail refuses all writes from now on, reports err, and returns it.
+// fail calls abort, and returns err.
 func (s *failStop) fail(err error) error {
+	s.abort(err)
+	return err
+}
+
+// abort refuses all writes from now on, and reports err.
+func (s *failStop) abort(err error) {
 	s.mu.Lock()
 	s.failed = true
 	s.mu.Unlock()
 	s.fatal(err)
-	return err
 }
 
 func (s *failStop) hasFailed() bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 	"github.com/redraftdb/redraft/cluster/storage/wal"
 )
@@ -110,6 +111,7 @@ func (l *Log) open(o *Options) error {
 	if l.reached, err = openReached(l.dir, last); err != nil {
 		return err
 	}
+	l.reached.fatal = l.guard.abort
 	l.compacted.Store(max(first, 1) - 1)
 	l.async.durable.Store(last)
 	return nil
@@ -181,8 +183,9 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// store writes entries to the disk.
-func (l *Log) store(entries []*raft.Log) error {
+// store writes entries to the disk. A panic counts as a failed write.
+func (l *Log) store(entries []*raft.Log) (err error) {
+	defer panics.Catch(l.guard.abort, &err)
 	started := time.Now()
 	if err := l.guard.write(func() error { return l.backend.StoreLogs(entries) }); err != nil {
 		return l.guard.fail(fmt.Errorf("writing entry %d to the log: %w", entries[0].Index, err))

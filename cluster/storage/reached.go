@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 const (
@@ -30,6 +31,7 @@ const (
 type reachedMark struct {
 	index atomic.Uint64 // the last one noted
 	timed atomic.Bool   // a timer will write it
+	fatal func(error)   // gets a panic of that timer
 
 	mu      sync.Mutex // guards the rest
 	file    *os.File   // nil: there is no mark
@@ -58,10 +60,10 @@ func openReached(dir string, last uint64) (*reachedMark, error) {
 func (r *reachedMark) note(index uint64) {
 	r.index.Store(index)
 	if r.timed.CompareAndSwap(false, true) {
-		time.AfterFunc(reachedInterval, func() {
+		time.AfterFunc(reachedInterval, panics.Guard(r.fatal, func() {
 			r.timed.Store(false)
 			_ = r.write()
-		})
+		}))
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 var errDiverged = errors.New("a snapshot has replaced a log that differed from the leader's")
@@ -23,11 +25,10 @@ type SnapshotObserver interface {
 
 // InstallSnapshot sends a snapshot.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
-	resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	resp *raft.InstallSnapshotResponse, data io.Reader) (err error) {
+	defer panics.Catch(t.options.Fatal, &err)
 	data, ended := t.options.Observer.Sending(id, args, data)
-	t.sending.Add(1)
-	err := t.NetworkTransport.InstallSnapshot(id, t.options.Locate(id, target), args, resp, data)
-	t.sending.Add(-1)
+	err = t.sendSnapshot(id, target, args, resp, data)
 	if err == nil && !resp.Success {
 		ended(errRefused)
 	} else {
@@ -37,6 +38,15 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		t.waitForPeer(id, target, args.Term)
 	}
 	return err
+}
+
+// sendSnapshot is the transfer itself. It returns a panic as an error, so that the observer learns of the end.
+func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader) (err error) {
+	defer panics.Catch(t.options.Fatal, &err)
+	t.sending.Add(1)
+	defer t.sending.Add(-1)
+	return t.NetworkTransport.InstallSnapshot(id, t.options.Locate(id, target), args, resp, data)
 }
 
 // install handles a snapshot that a leader sends:
@@ -65,9 +75,9 @@ func (t *Transport) install(rpc raft.RPC) {
 		return min(silence, t.leaderSilence()) > maxSilence*t.heartbeat
 	})
 	a, diverged := t.installByRaft(raft.RPC{Command: request, Reader: data})
-	ended(a.Error)
 	_ = data.Close() // raft may not have read everything
-	<-data.ended     // after the answer to this message, others are read from the stream
+	ended(a.Error)
+	<-data.ended // after the answer to this message, others are read from the stream
 	rpc.Respond(a.Response, a.Error)
 	if a.Error == nil && diverged { // without an answer, raft may still be installing
 		t.options.Restart(fmt.Errorf("%w from index %d on", errDiverged, request.LastLogIndex))
@@ -76,6 +86,7 @@ func (t *Transport) install(rpc raft.RPC) {
 
 // installByRaft has raft install a snapshot and returns its answer. That is success if the node has the state already.
 func (t *Transport) installByRaft(rpc raft.RPC) (a raft.RPCResponse, diverged bool) {
+	defer panics.Catch(t.options.Fatal, &a.Error)
 	answer := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answer
 	had, diverged := t.storage.Install(func() bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 )
 
@@ -83,7 +84,8 @@ type pipeline struct {
 }
 
 // AppendEntriesPipeline opens a pipeline to another node.
-func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (_ raft.AppendPipeline, err error) {
+	defer panics.Catch(t.options.Fatal, &err)
 	if t.Silenced() {
 		return nil, errSilenced
 	}
@@ -104,7 +106,8 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 }
 
 // AppendEntries sends entries, or a message without entries. After a message without entries, it may block in sleepWhileIdle.
-func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (_ raft.AppendFuture, err error) {
+	defer panics.Catch(p.transport.options.Fatal, &err)
 	p.sending.Lock()
 	future, err := p.send(args, resp)
 	p.sending.Unlock()
@@ -129,7 +132,8 @@ func (p *pipeline) emptyMessage() *raft.AppendEntriesRequest {
 }
 
 // send sends a message. The caller holds sending.
-func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (_ raft.AppendFuture, err error) {
+	defer panics.Catch(p.transport.options.Fatal, &err)
 	if p.transport.Silenced() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
 		return nil, errSilenced
 	}
@@ -146,7 +150,7 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 	p.hadEntries = len(args.Entries) > 0
 	if err == nil && len(args.Entries) == 0 {
 		p.unaccepted.Add(1)
-		go p.noteAnswer(future)
+		go panics.Guard(p.transport.options.Fatal, func() { p.noteAnswer(future) })()
 	}
 	return future, err
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"sync/atomic"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 // maxSilence is the number of heartbeat timeouts without a message from the leader after which a node gives up a snapshot that
@@ -28,7 +30,7 @@ func (t *Transport) readSnapshot(from io.Reader, abandon func(silence time.Durat
 	r, w := io.Pipe()
 	s := &snapshotReader{PipeReader: r, ended: make(chan struct{})}
 	var waiting atomic.Int64 // since when for data, in ns after t.began; 0 while raft has not taken what has arrived
-	t.goroutines.Go(func() {
+	t.goroutines.Go(panics.Guard(t.options.Fatal, func() {
 		defer close(s.ended)
 		buffer := make([]byte, 64<<10)
 		for {
@@ -45,8 +47,8 @@ func (t *Transport) readSnapshot(from io.Reader, abandon func(silence time.Durat
 				return
 			}
 		}
-	})
-	t.goroutines.Go(func() {
+	}))
+	t.goroutines.Go(panics.Guard(t.options.Fatal, func() {
 		ticker := time.NewTicker(max(t.heartbeat, time.Millisecond))
 		defer ticker.Stop()
 		for {
@@ -62,6 +64,6 @@ func (t *Transport) readSnapshot(from io.Reader, abandon func(silence time.Durat
 				return
 			}
 		}
-	})
+	}))
 	return s
 }

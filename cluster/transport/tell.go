@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 )
 
 // The library tells followers the commit index with the next entries, or with a message without entries after CommitTimeout. If that time
@@ -33,7 +35,7 @@ func (t *Transport) TellCommits() {
 	defer c.mu.Unlock()
 	c.due = t.raft().CommitIndex()
 	if c.timer == nil {
-		c.timer = time.AfterFunc(c.delay, t.tellCommitsNow)
+		c.timer = time.AfterFunc(c.delay, panics.Guard(t.options.Fatal, t.tellCommitsNow))
 	} else {
 		c.timer.Reset(c.delay)
 	}
@@ -66,7 +68,7 @@ func (t *Transport) tellBehind(due uint64) (later bool) {
 		case told >= due:
 			later = later || told < t.raft().CommitIndex()
 		case p.telling.CompareAndSwap(false, true):
-			t.goroutines.Go(p.tellCommit)
+			t.goroutines.Go(panics.Guard(t.options.Fatal, p.tellCommit))
 		}
 	}
 	return later

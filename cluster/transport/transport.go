@@ -47,6 +47,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/lease"
 )
 
@@ -73,7 +74,7 @@ var (
 	errClosed     = errors.New("the transport is closed")
 )
 
-// Options configure a Transport. All fields are required.
+// Options configure a Transport. All fields but Fatal are required.
 type Options struct {
 	Streams          raft.StreamLayer
 	ID               raft.ServerID      // of this node
@@ -102,6 +103,8 @@ type Options struct {
 	PositionsExchanged func(id string) bool
 	// Restart is called when this node has to start again, with the reason.
 	Restart func(error)
+	// Fatal gets a panic of a goroutine of the Transport, or of a method that raft calls. nil: the panic goes on.
+	Fatal func(error)
 
 	// Observer is told about each snapshot that is sent or received. It must not be nil.
 	Observer SnapshotObserver
@@ -189,7 +192,7 @@ func New(o Options) *Transport {
 		stop:       make(chan struct{}),
 	}
 	t.NetworkTransport.SetHeartbeatHandler(t.receiveHeartbeat)
-	t.goroutines.Go(t.run)
+	t.goroutines.Go(panics.Guard(t.options.Fatal, t.run))
 	return t
 }
 
@@ -257,7 +260,7 @@ func (t *Transport) Receive(rpc raft.RPC) {
 		t.storage.SkipCommitted(request)
 		t.Deliver(rpc)
 	case *raft.InstallSnapshotRequest:
-		t.goroutines.Go(func() { t.install(rpc) })
+		t.goroutines.Go(panics.Guard(t.options.Fatal, func() { t.install(rpc) }))
 	case *raft.RequestVoteRequest:
 		t.receiveVote(rpc, request.ID, refuseVote)
 	case *raft.RequestPreVoteRequest:
@@ -279,6 +282,7 @@ func (t *Transport) Deliver(rpc raft.RPC) bool {
 
 // receiveHeartbeat answers a heartbeat. It runs on the goroutine of the stream on which the heartbeat came.
 func (t *Transport) receiveHeartbeat(rpc raft.RPC) {
+	defer panics.Catch(t.options.Fatal, nil)
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	if !ok || !t.isRoutine(request) {
 		if !t.Deliver(rpc) {
@@ -317,7 +321,8 @@ func (t *Transport) header() raft.RPCHeader {
 
 // AppendEntries sends entries or a heartbeat.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
-	resp *raft.AppendEntriesResponse) error {
+	resp *raft.AppendEntriesResponse) (err error) {
+	defer panics.Catch(t.options.Fatal, &err)
 	if isHeartbeat(args) && !t.delayHeartbeat(id, args.Term) {
 		return nil // the library ignores the answer
 	}
@@ -330,7 +335,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		*resp = raft.AppendEntriesResponse{}
 		return t.NetworkTransport.AppendEntries(id, t.options.Locate(id, target), args, resp)
 	}
-	err := send()
+	err = send()
 	switch { // the library would log a failure as an error, and wait before it tries again
 	case err == nil:
 	case !isHeartbeat(args):

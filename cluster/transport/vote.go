@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/lease"
 )
 
@@ -21,7 +22,7 @@ const (
 // refusal.
 func (t *Transport) receiveVote(rpc raft.RPC, from []byte, refusal func(raft.RPCHeader, uint64) any) {
 	if !t.options.PositionsExchanged(string(from)) {
-		t.goroutines.Go(func() { t.exchangeFirst(rpc, from, refusal) })
+		t.goroutines.Go(panics.Guard(t.options.Fatal, func() { t.exchangeFirst(rpc, from, refusal) }))
 		return
 	}
 	if t.lacksConfirmed(rpc.Command) {
@@ -32,7 +33,7 @@ func (t *Transport) receiveVote(rpc raft.RPC, from []byte, refusal func(raft.RPC
 		t.ignoreSilentLeader(rpc.Command)
 		t.ignoreMembership(rpc.Command)
 		t.nameCandidate(rpc.Command, from)
-		t.goroutines.Go(func() { t.passVote(rpc) })
+		t.goroutines.Go(panics.Guard(t.options.Fatal, func() { t.passVote(rpc) }))
 		return
 	}
 	if _, pre := rpc.Command.(*raft.RequestPreVoteRequest); pre {
@@ -165,7 +166,8 @@ func refusePreVote(h raft.RPCHeader, term uint64) any {
 // RequestVote requests a vote, after this node's lease grant to another leader has ended. raft has changed its term before,
 // so this node grants no further lease in the old term meanwhile.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
-	resp *raft.RequestVoteResponse) error {
+	resp *raft.RequestVoteResponse) (err error) {
+	defer panics.Catch(t.options.Fatal, &err)
 	for {
 		wait := t.voter.CampaignDelay(string(t.options.ID))
 		if wait == 0 && !t.exchangePositions(id, target) {
@@ -188,7 +190,8 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 // little longer, or may have heard the leader a little later than this one. So the request is repeated while it is still of use,
 // but not for longer than the shortest time that raft waits for the answer.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
-	resp *raft.RequestPreVoteResponse) error {
+	resp *raft.RequestPreVoteResponse) (err error) {
+	defer panics.Catch(t.options.Fatal, &err)
 	end := time.Now().Add(t.heartbeat)
 	for pause := preVotePause; ; pause = min(2*pause, maxPreVotePause) {
 		*resp = raft.RequestPreVoteResponse{}
@@ -257,7 +260,8 @@ func (t *Transport) CampaignDelay(patience time.Duration) time.Duration {
 
 // TimeoutNow asks another node to stand for election, because this one transfers its leadership.
 func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, _ *raft.TimeoutNowRequest,
-	_ *raft.TimeoutNowResponse) error {
+	_ *raft.TimeoutNowResponse) (err error) {
+	defer panics.Catch(t.options.Fatal, &err)
 	r := t.raft()
 	term := r.CurrentTerm()
 	// If the term is the same before and after the look at the state, this node led in that term.

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -93,7 +94,7 @@ func Listen(o Options) (*Watch, error) {
 	w.transport = raft.NewNetworkTransportWithLogger(w.link.Streams(0), 0, askTimeout, hclog.NewNullLogger())
 	w.began = time.Now()
 	close(w.opened)
-	w.running.Go(w.refuseMessages)
+	w.running.Go(panics.Guard(w.options.Link.Fatal, w.refuseMessages))
 	return w, nil
 }
 
@@ -210,7 +211,7 @@ func (w *Watch) follow(h hint) {
 	}
 	done := make(chan struct{})
 	w.asking[h] = done
-	w.running.Go(func() {
+	w.running.Go(panics.Guard(w.options.Link.Fatal, func() {
 		defer close(done)
 		claim := w.ask(h)
 		w.mu.Lock()
@@ -220,7 +221,7 @@ func (w *Watch) follow(h hint) {
 			w.claim = claim
 			close(w.claimed)
 		}
-	})
+	}))
 }
 
 // ask returns the claim of the node in a hint, or nil if it has none.

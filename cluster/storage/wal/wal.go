@@ -73,10 +73,17 @@ func (o Options) fill() *Options {
 func Open(dir string, options Options) (*raftwal.WAL, error) {
 	o := options.fill()
 	list := &listStore{MetaStore: &metadb.BoltMetaDB{}, options: o, sizes: segmentSizes{next: o.SegmentBytes}}
-	files := segment.NewFiler(dir, &fileSystem{VFS: o.files, fail: o.Fail, list: list})
-	return raftwal.Open(dir,
+	opened := &openedFiles{VFS: &fileSystem{VFS: o.files, fail: o.Fail, list: list}}
+	files := segment.NewFiler(dir, opened)
+	log, err := raftwal.Open(dir,
 		raftwal.WithSegmentSize(MaxSegment),
 		raftwal.WithLogger(o.Logger),
 		raftwal.WithSegmentFiler(&segmentFiler{files, &list.sizes, o.SegmentCreated}),
 		raftwal.WithMetaStore(list))
+	if all := opened.take(); err != nil { // raft-wal closes nothing then, and the list would stay locked
+		for _, f := range append(all, list) {
+			_ = f.Close()
+		}
+	}
+	return log, err
 }

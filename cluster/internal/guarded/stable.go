@@ -1,0 +1,56 @@
+package guarded
+
+import (
+	"runtime"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/internal/panics"
+)
+
+// Stable is a raft.StableStore for one call of raft.NewRaft. All exported fields are required.
+type Stable struct {
+	// Store has to end the node when a write fails.
+	Store raft.StableStore
+	// Fatal ends the node.
+	Fatal func(error)
+
+	started atomic.Bool // NewRaft has written the term; each later write comes from the library's main loop
+}
+
+// SetUint64 implements raft.StableStore. If the main loop cannot write a term, SetUint64 ends that goroutine. After an error the library
+// would panic, and without one it would act in a term that a restart forgets. Its deferred calls run, so Raft.Shutdown still works.
+//
+// NewRaft gets the error, since its caller can recover.
+func (s *Stable) SetUint64(key []byte, value uint64) error {
+	onMainLoop := s.started.Swap(true)
+	err := s.write(key, value)
+	if err != nil && onMainLoop {
+		runtime.Goexit()
+	}
+	return err
+}
+
+func (s *Stable) write(key []byte, value uint64) (err error) {
+	defer panics.Catch(s.Fatal, &err)
+	return s.Store.SetUint64(key, value)
+}
+
+// Set implements raft.StableStore.
+func (s *Stable) Set(key, value []byte) (err error) {
+	defer panics.Catch(s.Fatal, &err)
+	return s.Store.Set(key, value)
+}
+
+// Get implements raft.StableStore.
+func (s *Stable) Get(key []byte) (value []byte, err error) {
+	defer panics.Catch(s.Fatal, &err)
+	return s.Store.Get(key)
+}
+
+// GetUint64 implements raft.StableStore.
+func (s *Stable) GetUint64(key []byte) (value uint64, err error) {
+	defer panics.Catch(s.Fatal, &err)
+	return s.Store.GetUint64(key)
+}

@@ -1,0 +1,56 @@
+// Package panics turns a panic into an error that ends one node, so that the program around the node goes on.
+//
+// The rules:
+//
+//  1. Each goroutine that a node starts runs a result of Guard, or defers Catch.
+//  2. Each method that a goroutine of a library calls defers Catch.
+//  3. What others wait for happens in a deferred call, or through Reply. Otherwise the node could not stop after a panic.
+package panics
+
+import (
+	"fmt"
+	"runtime/debug"
+)
+
+// Error is a panic that was caught.
+type Error struct {
+	// Cause is the argument of panic.
+	Cause any
+	// Stack is the stack of the goroutine at that moment.
+	Stack string
+}
+
+// Error describes the cause, without the stack.
+func (e *Error) Error() string { return fmt.Sprintf("panic: %v", e.Cause) }
+
+// Catch ends a panic, and calls fatal with an *Error. It also stores that in *result, unless result is nil. Catch has to be deferred
+// directly. If fatal is nil, the panic goes on.
+func Catch(fatal func(error), result *error) {
+	if fatal == nil {
+		return
+	}
+	if cause := recover(); cause != nil {
+		err := &Error{Cause: cause, Stack: string(debug.Stack())}
+		if result != nil {
+			*result = err
+		}
+		fatal(err)
+	}
+}
+
+// Guard returns a function that calls f, and passes its panic to fatal as Catch does.
+func Guard(fatal func(error), f func()) func() {
+	return func() {
+		defer Catch(fatal, nil)
+		f()
+	}
+}
+
+// Reply returns a function that sends the result of f. If f panics, it sends failure instead, and the panic goes on.
+func Reply[T any](to chan<- T, failure T, f func() T) func() {
+	return func() {
+		result := failure
+		defer func() { to <- result }()
+		result = f()
+	}
+}
