@@ -222,50 +222,50 @@ func TestSnapshotAndRestart(t *testing.T) {
 
 // TestSnapshotStatus: Status describes the last snapshot, whether the node took it by itself or on request. It also reports
 // failures. After a restart, it describes the snapshot on disk.
-func TestSnapshotStatus(t *testing.T) {
-	simtest.Run(t, func(t *simtest.T) {
-		c := newTestCluster(t, 1, func(o *Options) { o.SnapshotEntries = 50 })
-		n := c.leader()
-		if s := n.Status(0); !s.SnapshotAt.IsZero() || s.Snapshots != 0 || s.SnapshotTook != -1 || s.SnapshotFailed || !s.SnapshotBegan.IsZero() {
-			t.Errorf("the status before the first snapshot: %+v", s)
-		}
-		began := time.Now()
-		time.Sleep(storagetest.FileTimeStep)
-		for i := range 60 {
-			n.put(fmt.Sprintf("k%d=%d", i, i))
-		}
-		redistest.Eventually(t, "an automatic snapshot", func() bool {
-			return n.Status(0).Snapshots == 1 && n.Status(0).SnapshotBegan.IsZero()
-		})
-		s := n.Status(0)
-		if s.SnapshotFailed || s.SnapshotTook < 0 || s.SnapshotAt.Before(began) || s.SnapshotBytes == 0 || n.LogBytes(0) == 0 {
-			t.Errorf("the status after an automatic snapshot: %+v, with %d bytes of log", s, n.LogBytes(0))
-		}
-		n.machine.setFailSnapshots(true)
-		if err := n.TakeSnapshot(testContext(t), 0); err == nil {
-			t.Error("Snapshot returned no error although the machine refuses snapshots")
-		}
-		if got := n.Status(0); !got.SnapshotFailed || got.SnapshotFailures != 1 || got.Snapshots != 1 ||
-			!got.SnapshotAt.Equal(s.SnapshotAt) || !got.SnapshotBegan.IsZero() {
-			t.Errorf("the status after a failed snapshot: %+v", got)
-		}
-		n.machine.setFailSnapshots(false)
-		n.put("a=1")
-		time.Sleep(storagetest.FileTimeStep)
-		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
-			t.Error(err)
-		}
-		last := n.Status(0)
-		if last.SnapshotFailed || last.SnapshotFailures != 0 || last.Snapshots != 2 || !last.SnapshotAt.After(s.SnapshotAt) {
-			t.Errorf("the status after the second snapshot: %+v", last)
-		}
-		n.kill()
-		c.restart(n, nil)
-		if got := n.Status(0); got.Snapshots != 0 || got.SnapshotTook != -1 || last.SnapshotAt.Sub(got.SnapshotAt).Abs() > time.Second ||
-			got.Snapshot != last.Snapshot || got.SnapshotBytes != last.SnapshotBytes {
-			t.Errorf("the status after a restart is %+v, before it was %+v", got, last)
-		}
+// It runs in real time, because a snapshot has the time of its file.
+func TestSnapshotStatus(test *testing.T) {
+	t := simtest.RealTime(test)
+	c := newTestCluster(t, 1, func(o *Options) { o.SnapshotEntries = 50 })
+	n := c.leader()
+	if s := n.Status(0); !s.SnapshotAt.IsZero() || s.Snapshots != 0 || s.SnapshotTook != -1 || s.SnapshotFailed || !s.SnapshotBegan.IsZero() {
+		t.Errorf("the status before the first snapshot: %+v", s)
+	}
+	began := time.Now()
+	time.Sleep(storagetest.FileTimeStep)
+	for i := range 60 {
+		n.put(fmt.Sprintf("k%d=%d", i, i))
+	}
+	redistest.Eventually(t, "an automatic snapshot", func() bool {
+		return n.Status(0).Snapshots == 1 && n.Status(0).SnapshotBegan.IsZero()
 	})
+	s := n.Status(0)
+	if s.SnapshotFailed || s.SnapshotTook < 0 || s.SnapshotAt.Before(began) || s.SnapshotBytes == 0 || n.LogBytes(0) == 0 {
+		t.Errorf("the status after an automatic snapshot: %+v, with %d bytes of log", s, n.LogBytes(0))
+	}
+	n.machine.setFailSnapshots(true)
+	if err := n.TakeSnapshot(testContext(t), 0); err == nil {
+		t.Error("Snapshot returned no error although the machine refuses snapshots")
+	}
+	if got := n.Status(0); !got.SnapshotFailed || got.SnapshotFailures != 1 || got.Snapshots != 1 ||
+		!got.SnapshotAt.Equal(s.SnapshotAt) || !got.SnapshotBegan.IsZero() {
+		t.Errorf("the status after a failed snapshot: %+v", got)
+	}
+	n.machine.setFailSnapshots(false)
+	n.put("a=1")
+	time.Sleep(storagetest.FileTimeStep)
+	if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+		t.Error(err)
+	}
+	last := n.Status(0)
+	if last.SnapshotFailed || last.SnapshotFailures != 0 || last.Snapshots != 2 || !last.SnapshotAt.After(s.SnapshotAt) {
+		t.Errorf("the status after the second snapshot: %+v", last)
+	}
+	n.kill()
+	c.restart(n, nil)
+	if got := n.Status(0); got.Snapshots != 0 || got.SnapshotTook != -1 || last.SnapshotAt.Sub(got.SnapshotAt).Abs() > time.Second ||
+		got.Snapshot != last.Snapshot || got.SnapshotBytes != last.SnapshotBytes {
+		t.Errorf("the status after a restart is %+v, before it was %+v", got, last)
+	}
 }
 
 func TestAbandonedProposal(t *testing.T) {
