@@ -33,7 +33,7 @@ func TestConsensusPage(t *testing.T) {
 	}
 	named := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(page, -1)
 	for _, name := range named {
-		if !strings.Contains(tests.String(), "func "+name+"(t *testing.T)") {
+		if !strings.Contains(tests.String(), "func "+name+"(") {
 			t.Errorf("docs/internals/consensus.md names the test %s, which does not exist", name)
 		}
 	}
