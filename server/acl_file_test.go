@@ -30,6 +30,7 @@ var aclFiles = map[string]string{
 // TestACLFiles loads the same ACL files with redraft and redis-server, and compares the replies, the resulting users, and the
 // files that ACL SAVE writes.
 func TestACLFiles(t *testing.T) {
+	t.Parallel()
 	ours, theirs := filepath.Join(t.TempDir(), "users.acl"), filepath.Join(t.TempDir(), "users.acl")
 	for _, path := range []string{ours, theirs} {
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
@@ -69,6 +70,7 @@ func TestACLFiles(t *testing.T) {
 // TestACLFileUnmatched loads a file with an unmatched parenthesis. It is not compared with redis-server, because version 7.0.15
 // crashes.
 func TestACLFileUnmatched(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "users.acl")
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -84,6 +86,7 @@ func TestACLFileUnmatched(t *testing.T) {
 // TestACLSaveQuotes: ACL SAVE must write rules with quotes and backslashes, in selectors too, so that ACL LOAD restores the same
 // users.
 func TestACLSaveQuotes(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "users.acl")
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -101,6 +104,7 @@ func TestACLSaveQuotes(t *testing.T) {
 
 // TestACLLoadDisconnects: ACL LOAD must disconnect the clients of all users in the file, even if their rules have not changed.
 func TestACLLoadDisconnects(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "users.acl")
 	if err := os.WriteFile(path, []byte("user a on nopass +@all\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -117,6 +121,7 @@ func TestACLLoadDisconnects(t *testing.T) {
 }
 
 func TestConfiguredUsers(t *testing.T) {
+	t.Parallel()
 	config := func(lines string) *config.Config {
 		path := filepath.Join(t.TempDir(), "redraft.conf")
 		if err := os.WriteFile(path, []byte(lines), 0o600); err != nil {
@@ -160,6 +165,7 @@ func TestConfiguredUsers(t *testing.T) {
 
 // TestACLCat compares the categories of those commands that both redraft and Redis have.
 func TestACLCat(t *testing.T) {
+	t.Parallel()
 	theirs := redistest.StartTCP(t)
 	n := start(t)
 	conn := dialTCP(t, theirs)

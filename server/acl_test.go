@@ -14,6 +14,7 @@ import (
 // TestRevocationReachesFollowers: a follower has not applied a change of a user yet, and accepts a write that the change forbids.
 // The leader must return the write, and the follower must check it again when it has applied the change.
 func TestRevocationReachesFollowers(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	f.dial().expect("config set read-consistency stale", "+OK") // so that only the leader's refusal makes the follower catch up
@@ -49,6 +50,7 @@ func TestRevocationReachesFollowers(t *testing.T) {
 // TestForwardedPermissions: the leader must check permissions of forwarded commands only if ACL users have changed since the
 // sender checked them. A node's own proposals are never checked.
 func TestForwardedPermissions(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.dial().expect("acl setuser u on", "+OK")
 	for index, want := range map[uint64]forward.Outcome{0: forward.StaleACL, n.srv.machine.Access().Index: forward.Applied, math.MaxUint64: forward.Applied} {
@@ -62,6 +64,7 @@ func TestForwardedPermissions(t *testing.T) {
 
 // TestPasswordsAreHashed: a password must not appear in the log.
 func TestPasswordsAreHashed(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.dial().expect("acl setuser u on >sesame", "+OK")
 	n.cluster.mu.Lock()
@@ -77,6 +80,7 @@ func TestPasswordsAreHashed(t *testing.T) {
 
 // TestDeletedUserIsDisconnectedEverywhere: the deletion of a user must disconnect its clients on all nodes.
 func TestDeletedUserIsDisconnectedEverywhere(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	n.dial().expect("acl setuser u on nopass +@all", "+OK")
@@ -93,6 +97,7 @@ func TestDeletedUserIsDisconnectedEverywhere(t *testing.T) {
 // TestSnapshotDisconnectsUsers: a node installs a snapshot. Clients of a user that is a different one in the snapshot must be
 // disconnected. Clients of an unchanged user must stay connected.
 func TestSnapshotDisconnectsUsers(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.dial().expect("acl setuser stays on nopass +@all", "+OK")
 	n.dial().expect("acl setuser goes on nopass +@all", "+OK")
@@ -127,6 +132,7 @@ func (n *node) image() string {
 // TestStartWithUsers: clients log in before the node has applied all of its log. When it has caught up, it must check again
 // whether their users exist and their passwords are valid.
 func TestStartWithUsers(t *testing.T) {
+	t.Parallel()
 	n := startLoading(t)
 	apply := func(items ...[]byte) {
 		n.cluster.set(func(f *fakeCluster) {
@@ -153,6 +159,7 @@ func TestStartWithUsers(t *testing.T) {
 // TestPipelineChangesItsUser: a pipeline changes the permissions of its own user. Each command must be checked with the
 // permissions that are valid at its position.
 func TestPipelineChangesItsUser(t *testing.T) {
+	t.Parallel()
 	for name, n := range map[string]*node{"leader": start(t), "follower": start(t).follower()} {
 		c := n.dial()
 		c.expect("acl setuser u on nopass +@all ~*", "+OK")
@@ -168,6 +175,7 @@ func TestPipelineChangesItsUser(t *testing.T) {
 }
 
 func TestProtectedModeAndUsers(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	outside := func() string { return n.srv.protectedMode(remoteConn{}.RemoteAddr()) }
 	if text := outside(); text != errDenied {
@@ -196,6 +204,7 @@ func TestProtectedModeAndUsers(t *testing.T) {
 // TestUserChangesBeforeProposal: a user changes after its command was checked, and before the leader proposes it. The leader must
 // check the command again.
 func TestUserChangesBeforeProposal(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	s := newSession(n.srv, 99, nil)
 	set := logitem.Append(nil, 0, [][]byte{[]byte("set"), []byte("a"), []byte("1")})

@@ -37,7 +37,7 @@ func (b *fakeBackups) awaitClosed(t *testing.T) {
 }
 
 // startWithBackups returns a connection to a server with one backup.
-func startWithBackups(t *testing.T, r io.Reader) (*client, *fakeBackups) {
+func startWithBackups(t testing.TB, r io.Reader) (*client, *fakeBackups) {
 	n, b := startLoading(t), newFakeBackups(r)
 	n.srv.options.Backups = b
 	n.srv.Attach(n.cluster)
@@ -46,6 +46,7 @@ func startWithBackups(t *testing.T, r io.Reader) (*client, *fakeBackups) {
 }
 
 func TestRaftBackup(t *testing.T) {
+	t.Parallel()
 	c, b := startWithBackups(t, iotest.OneByteReader(strings.NewReader("abc")))
 	c.expect("raft backup next", "-"+errNoBackup)
 	c.expect("raft backup all", "-"+errSyntax)
@@ -62,6 +63,7 @@ func TestRaftBackup(t *testing.T) {
 
 // TestBackupIsClosed: an error, the end of the connection, and a client that stops asking must all close the file.
 func TestBackupIsClosed(t *testing.T) {
+	t.Parallel()
 	c, b := startWithBackups(t, io.MultiReader(strings.NewReader("a"), iotest.ErrReader(io.ErrUnexpectedEOF)))
 	c.expect("raft backup begin", ":3")
 	if got := c.do("raft backup next"); !strings.HasPrefix(got, "-ERR the backup cannot be read") {

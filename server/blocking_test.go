@@ -9,13 +9,14 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 )
 
 // waitBlocked waits until the given number of the node's clients are blocked.
 func (n *node) waitBlocked(want int) {
 	n.t.Helper()
-	eventually(n.t, fmt.Sprintf("%d blocked clients", want), func() bool { return n.srv.blocked.Load() == int64(want) })
+	redistest.Eventually(n.t, fmt.Sprintf("%d blocked clients", want), func() bool { return n.srv.blocked.Load() == int64(want) })
 }
 
 // applyTicks makes the fake cluster apply an empty entry whenever something is due, as a real leader does.
@@ -38,6 +39,7 @@ func (n *node) applyTicks() {
 }
 
 func TestBlockingOnLeaderAndFollower(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	leader.applyTicks()
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
@@ -73,6 +75,7 @@ func TestBlockingOnLeaderAndFollower(t *testing.T) {
 // TestBlockingClientHangsUp: a client disconnects or is killed while it is blocked. What it waited for must remain for other
 // clients, and the rest of its pipeline must not be executed.
 func TestBlockingClientHangsUp(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -92,10 +95,10 @@ func TestBlockingClientHangsUp(t *testing.T) {
 				if i == 1 {
 					other.conn.Close()
 					other = nil
-					eventually(t, "one session to be left", func() bool { return n.srv.sessions.count() == 1 })
+					redistest.Eventually(t, "one session to be left", func() bool { return n.srv.sessions.count() == 1 })
 				}
 				leave(c)
-				eventually(t, "the command to stop waiting", func() bool { return !leader.cluster.m.Waits(n.srv.nodeID, 0) })
+				redistest.Eventually(t, "the command to stop waiting", func() bool { return !leader.cluster.m.Waits(n.srv.nodeID, 0) })
 				n.waitBlocked(0)
 				if other == nil {
 					other = leader.dial()
@@ -105,12 +108,13 @@ func TestBlockingClientHangsUp(t *testing.T) {
 				other.expect("get never", "(nil)")
 			}
 			other.conn.Close() // otherwise the leader would have one session too many in the next subtest
-			eventually(t, "all sessions to end", func() bool { return leader.srv.sessions.count() == 0 })
+			redistest.Eventually(t, "all sessions to end", func() bool { return leader.srv.sessions.count() == 0 })
 		})
 	}
 }
 
 func TestClientUnblock(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	leader.cluster.setMembers(Member{ID: "n1", Voter: true}, Member{ID: "n2"}) // only members may have blocked clients
 	follower := leader.follower()
@@ -145,6 +149,7 @@ func TestClientUnblock(t *testing.T) {
 
 // TestBlockingAcrossTerms: blocked commands must go on waiting when the leader changes.
 func TestBlockingAcrossTerms(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	n := leader.follower()
 	c, d := n.dial(), leader.dial()
@@ -155,7 +160,7 @@ func TestBlockingAcrossTerms(t *testing.T) {
 	for term := uint64(2); term < 5; term++ {
 		leader.cluster.set(func(f *fakeCluster) { f.status.Term = term })
 		leader.dial().expect("incr other", fmt.Sprint(":", term-1))
-		eventually(t, "both nodes to say that they are there", func() bool { return len(leader.cluster.m.Served()) == 2 })
+		redistest.Eventually(t, "both nodes to say that they are there", func() bool { return len(leader.cluster.m.Served()) == 2 })
 	}
 	leader.dial().expect("rpush list x y z", ":3")
 	c.expectReplies("[list x]")
@@ -165,6 +170,7 @@ func TestBlockingAcrossTerms(t *testing.T) {
 
 // TestTimeoutIsNotEarly: a new leader's clock is an hour ahead. A blocked command must wait for as long as the client wants.
 func TestTimeoutIsNotEarly(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	began := time.Now()
@@ -183,6 +189,7 @@ func TestTimeoutIsNotEarly(t *testing.T) {
 // TestClientLeavesWithoutLeader: a client that waits disconnects while there is no leader. Its node knows that, so nothing must be given to
 // the client when there is a leader again.
 func TestClientLeavesWithoutLeader(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	n := leader.follower()
 	gone, c := n.dial(), n.dial()
@@ -192,7 +199,7 @@ func TestClientLeavesWithoutLeader(t *testing.T) {
 	n.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{} })
 	gone.conn.Close()
 	n.waitBlocked(1)
-	eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
 	leader.cluster.set(func(f *fakeCluster) { f.status.Term = 2 })
 	d := leader.dial()
 	d.expect("rpush list x", ":1")
@@ -204,6 +211,7 @@ func TestClientLeavesWithoutLeader(t *testing.T) {
 
 // TestNodeAway: a node does not answer the leader. Its clients must be passed over, and served when it is back.
 func TestNodeAway(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	n := leader.follower()
 	c, other := n.dial(), leader.dial()
@@ -211,7 +219,7 @@ func TestNodeAway(t *testing.T) {
 	n.waitBlocked(1)
 	n.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{} })
 	leader.cluster.setMembers(Member{ID: "n1"}, Member{ID: "n2", Silent: true})
-	eventually(t, "the node to be away", func() bool { return len(leader.cluster.m.Served()) == 0 })
+	redistest.Eventually(t, "the node to be away", func() bool { return len(leader.cluster.m.Served()) == 0 })
 	other.expect("rpush list x", ":1")
 	other.expect("llen list", ":1")
 	leader.cluster.set(func(f *fakeCluster) { f.members = nil })
@@ -221,6 +229,7 @@ func TestNodeAway(t *testing.T) {
 
 // TestBlockingStop: a server stops. Its waiting clients must have left the log before their connections are closed, and get no reply.
 func TestBlockingStop(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	n := leader.follower()
 	c := n.dial()
@@ -237,6 +246,7 @@ func TestBlockingStop(t *testing.T) {
 
 // TestHalfClosedWait: a client closes its side of the connection while it waits. It must get the end of the stream, and no reply.
 func TestHalfClosedWait(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.cluster.setMembers(Member{ID: "n1", Voter: true})
 	for _, command := range []string{"blpop list 0", "bzpopmin set 0", "xread block 0 streams s $", "wait 3 0"} {
@@ -255,38 +265,43 @@ func TestHalfClosedWait(t *testing.T) {
 // TestBlockingUncertain: the outcome of a proposed blocking command is unknown. The connection must be closed, and the command must not
 // remain blocked in the log.
 func TestBlockingUncertain(t *testing.T) {
-	n := start(t, "request-timeout", "10")
-	c := n.dial()
-	n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{unknown: true}, true })
-	c.send("echo first", "blpop list 0")
-	c.expectReplies("first")
-	c.expectClosed()
-	n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = nil, false })
-	eventually(t, "the command to stop waiting", func() bool { return !n.cluster.m.Waits("n1", 0) })
-	n.dial().expect("rpush list x", ":1")
-	n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{unknown: true}, true })
-	c = n.dial()
-	c.expect("blpop list 0", "[list x]") // the command was applied nevertheless, so its reply is known
-	n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{queueFull: true}, false })
-	c.expect("blpop list 0", "-"+errMovingOn)
-	n.cluster.set(func(f *fakeCluster) { f.propose = nil })
-	c.expect("get list", "(nil)")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t, "request-timeout", "10")
+		c := n.dial()
+		n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{unknown: true}, true })
+		c.send("echo first", "blpop list 0")
+		c.expectReplies("first")
+		c.expectClosed()
+		n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = nil, false })
+		redistest.Eventually(t, "the command to stop waiting", func() bool { return !n.cluster.m.Waits("n1", 0) })
+		n.dial().expect("rpush list x", ":1")
+		n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{unknown: true}, true })
+		c = n.dial()
+		c.expect("blpop list 0", "[list x]") // the command was applied nevertheless, so its reply is known
+		n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{queueFull: true}, false })
+		c.expect("blpop list 0", "-"+errMovingOn)
+		n.cluster.set(func(f *fakeCluster) { f.propose = nil })
+		c.expect("get list", "(nil)")
+	})
 }
 
 // TestAbandonedBlockingCommands: the log contains a blocked command of a client that is gone, because its node has restarted. The node
 // must remove it.
 func TestAbandonedBlockingCommands(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	item := fsm.Blocking(logitem.Origin{Node: "n1", Incarnation: 1}, 0, [][]byte{[]byte("BLPOP"), []byte("list"), []byte("0")})
 	if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{item}, nil); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the command of the node's previous run to be removed", func() bool { return !n.cluster.m.Waits("n1", 0) })
+	redistest.Eventually(t, "the command of the node's previous run to be removed", func() bool { return !n.cluster.m.Waits("n1", 0) })
 }
 
 // TestSilentNode: a member has been silent for long, and the feature level is too early for NodeAway. The commands of its clients must be
 // removed.
 func TestSilentNode(t *testing.T) {
+	t.Parallel()
 	n := startAtLevel(t, config.New(), 2)
 	n.cluster.setMembers(Member{ID: "n1"}, Member{ID: "n2", Known: true, Contact: time.Hour})
 	n.srv.Attach(n.cluster)
@@ -295,47 +310,55 @@ func TestSilentNode(t *testing.T) {
 	if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{item}, nil); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the command to be removed", func() bool { return !n.cluster.m.Waits("n2", 0) })
+	redistest.Eventually(t, "the command to be removed", func() bool { return !n.cluster.m.Waits("n2", 0) })
 }
 
 // TestLateBlockingCommand: a blocking command reaches the log after its session has given it up. It must not remain there.
 func TestLateBlockingCommand(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	item := fsm.Blocking(n.srv.origin(99, 1), 0, [][]byte{[]byte("BLPOP"), []byte("list"), []byte("0")})
 	if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{item}, nil); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the command to be removed", func() bool { return !n.cluster.m.Waits("n1", 0) })
+	redistest.Eventually(t, "the command to be removed", func() bool { return !n.cluster.m.Waits("n1", 0) })
 }
 
 func TestBlockingWithoutALeader(t *testing.T) {
-	n := start(t, "request-timeout", "1000")
-	c := n.dial()
-	c.send("blpop list 0")
-	n.waitBlocked(1)
-	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "" })
-	c.expectClosed()
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t, "request-timeout", "1000")
+		c := n.dial()
+		c.send("blpop list 0")
+		n.waitBlocked(1)
+		n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "" })
+		c.expectClosed()
+	})
 }
 
 func TestBlockingIsRefused(t *testing.T) {
-	leader := start(t)
-	n := leader.follower()
-	c := n.dial()
-	c.expect("config set replica-writes readonly", "+OK")
-	c.expect("blpop list 0", "-"+errReadOnly)
-	c.expect("multi", "+OK")
-	c.expect("set a 1", "-"+errReadOnly)
-	c.expect("exec", "-"+errExecAbort)
-	c.expect("multi", "+OK")
-	c.expect("get a", "+QUEUED")
-	c.expect("exec", "[(nil)]")
-	c.expect("config set replica-writes moved request-timeout 10", "+OK")
-	c.expect("blpop list 0", "-"+errNoLeader)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		n := leader.follower()
+		c := n.dial()
+		c.expect("config set replica-writes readonly", "+OK")
+		c.expect("blpop list 0", "-"+errReadOnly)
+		c.expect("multi", "+OK")
+		c.expect("set a 1", "-"+errReadOnly)
+		c.expect("exec", "-"+errExecAbort)
+		c.expect("multi", "+OK")
+		c.expect("get a", "+QUEUED")
+		c.expect("exec", "[(nil)]")
+		c.expect("config set replica-writes moved request-timeout 10", "+OK")
+		c.expect("blpop list 0", "-"+errNoLeader)
+	})
 }
 
 // TestBlockingXread: XREAD BLOCK must wait on the client's node without an entry in the log, and return as soon as this node has
 // applied a matching XADD.
 func TestBlockingXread(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -372,6 +395,7 @@ func TestBlockingXread(t *testing.T) {
 
 // TestClientLeavesBeforeRetry: a blocking command must not be sent to the next leader if its client has left meanwhile.
 func TestClientLeavesBeforeRetry(t *testing.T) {
+	t.Parallel()
 	n := start(t, "request-timeout", "600000")
 	n.dial().expect("rpush jobs one", ":1")
 	n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })

@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 )
 
 func TestClientList(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	a, b := n.dial(), n.dial()
 	a.expect("client setname alice", "+OK")
@@ -57,6 +59,7 @@ func TestClientList(t *testing.T) {
 }
 
 func TestMaxclients(t *testing.T) {
+	t.Parallel()
 	n := start(t, "maxclients", "1")
 	a := n.dial()
 	a.expect("ping", "+PONG")
@@ -71,41 +74,50 @@ func TestMaxclients(t *testing.T) {
 }
 
 func TestIdleClientsAreClosed(t *testing.T) {
-	n := start(t, "timeout", "1")
-	c := n.dial()
-	c.expect("ping", "+PONG")
-	started := time.Now()
-	c.expectClosed()
-	if d := time.Since(started); d < 900*time.Millisecond {
-		t.Errorf("an idle client was closed after %v, want 1s", d)
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t, "timeout", "1")
+		c := n.dial()
+		c.expect("ping", "+PONG")
+		started := time.Now()
+		c.expectClosed()
+		if d := time.Since(started); d < 900*time.Millisecond {
+			t.Errorf("an idle client was closed after %v, want 1s", d)
+		}
+	})
 }
 
 // TestSlowCommandIsNotIdle: a client has waited for a reply for longer than the parameter timeout. It must not be closed after the reply.
 func TestSlowCommandIsNotIdle(t *testing.T) {
-	n := start(t, "timeout", "2")
-	c := n.dial()
-	n.delayLog(2500 * time.Millisecond)
-	c.expect("set key value", "+OK")
-	ticks := n.srv.now.Load()
-	eventually(t, "the server to look for idle clients", func() bool { return n.srv.now.Load() > ticks+200 })
-	c.expect("ping", "+PONG")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t, "timeout", "2")
+		c := n.dial()
+		n.delayLog(2500 * time.Millisecond)
+		c.expect("set key value", "+OK")
+		ticks := n.srv.now.Load()
+		redistest.Eventually(t, "the server to look for idle clients", func() bool { return n.srv.now.Load() > ticks+200 })
+		c.expect("ping", "+PONG")
+	})
 }
 
 // TestTimeoutExceptions: clients that are subscribed or blocked must not be closed because of the parameter timeout, as in Redis.
 func TestTimeoutExceptions(t *testing.T) {
-	n := start(t, "timeout", "1")
-	subscriber, blocked, idle := n.dial(), n.dial(), n.dial()
-	subscriber.expect("subscribe news", "[subscribe news :1]")
-	blocked.send("blpop list 0")
-	n.waitBlocked(1)
-	idle.expect("ping", "+PONG")
-	idle.expectClosed()
-	other := n.dial()
-	other.expect("publish news hello", ":1")
-	subscriber.expectReplies("[message news hello]")
-	other.expect("rpush list a", ":1")
-	blocked.expectReplies("[list a]")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t, "timeout", "1")
+		subscriber, blocked, idle := n.dial(), n.dial(), n.dial()
+		subscriber.expect("subscribe news", "[subscribe news :1]")
+		blocked.send("blpop list 0")
+		n.waitBlocked(1)
+		idle.expect("ping", "+PONG")
+		idle.expectClosed()
+		other := n.dial()
+		other.expect("publish news hello", ":1")
+		subscriber.expectReplies("[message news hello]")
+		other.expect("rpush list a", ":1")
+		blocked.expectReplies("[list a]")
+	})
 }
 
 // remoteConn is a connection whose client seems to be on another machine.
@@ -127,6 +139,7 @@ func (f remoteListener) Accept() (net.Conn, error) {
 }
 
 func TestProtectedMode(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -147,6 +160,7 @@ func TestProtectedMode(t *testing.T) {
 // TestClientThatDoesNotRead: a client that does not read its replies must be disconnected. Meanwhile, the server must answer
 // other clients.
 func TestClientThatDoesNotRead(t *testing.T) {
+	t.Parallel()
 	n := start(t, "client-output-buffer-limit", "normal 0 200kb 1")
 	c := n.dial()
 	big := strings.Repeat("x", 1<<20)
@@ -154,13 +168,14 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	mute := n.dial()
 	mute.send(slices.Repeat([]string{"get k"}, 64)...)
 	c.expect("strlen k", ":1048576")
-	eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
 	c.expect("config set client-output-buffer-limit 'normal 500kb 0 0'", "+OK")
 	c.send("get k")
 	c.expectClosed()
 }
 
 func TestListen(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "s.sock")
 	config := config.New()
 	for name, value := range map[string]string{"port": "0", "unixsocket": path, "unixsocketperm": "700"} {
@@ -172,6 +187,7 @@ func TestListen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	srv.startWait.Store(0)
 	if err := srv.Listen(); err != nil {
 		t.Fatal(err)
 	}
@@ -199,6 +215,7 @@ func TestListen(t *testing.T) {
 }
 
 func TestShutdown(t *testing.T) {
+	t.Parallel()
 	asked := make(chan [2]bool, 1)
 	n := start(t)
 	n.srv.options.Shutdown = func(save, now bool) error { asked <- [2]bool{save, now}; return nil }
@@ -212,6 +229,7 @@ func TestShutdown(t *testing.T) {
 
 // TestClientNoTouch: after CLIENT NO-TOUCH ON, reading a key must not change its access frequency, except with TOUCH.
 func TestClientNoTouch(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	for _, step := range [][2]string{
 		{"config set maxmemory-policy allkeys-lfu lfu-log-factor 0", "+OK"}, // every access increases the frequency

@@ -11,6 +11,7 @@ import (
 // TestClientMemoryParameter: CONFIG SET maxmemory-clients must accept the same values as redis-server, and return the same
 // errors.
 func TestClientMemoryParameter(t *testing.T) {
+	t.Parallel()
 	failed := "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-clients') - "
 	ask := func(t *testing.T, c *client) {
 		for _, step := range []struct{ set, answer, get string }{
@@ -37,6 +38,7 @@ func TestClientMemoryParameter(t *testing.T) {
 // TestClientEviction: when clients together use more than maxmemory-clients, those that use most must be disconnected, except
 // those with CLIENT NO-EVICT ON.
 func TestClientEviction(t *testing.T) {
+	t.Parallel()
 	const mb = 1 << 20
 	n := start(t)
 	c := n.dial()
@@ -53,21 +55,21 @@ func TestClientEviction(t *testing.T) {
 	shielded.expect("multi", "+OK")
 	shielded.expect("set k "+strings.Repeat("x", 8*mb), "+QUEUED")
 	held := func() int64 { return n.srv.clientMemory.Load() }
-	eventually(t, "the memory of the clients to be measured", func() bool { return held() > 19*mb })
+	redistest.Eventually(t, "the memory of the clients to be measured", func() bool { return held() > 19*mb })
 
 	c.expect(fmt.Sprint("config set maxmemory-clients ", 16*mb), "+OK")
 	large.expectClosed()
-	eventually(t, "the largest client to be disconnected", func() bool { return held() < 16*mb })
+	redistest.Eventually(t, "the largest client to be disconnected", func() bool { return held() < 16*mb })
 	c.expect("config set maxmemory 1gb maxmemory-clients 1%", "+OK")
 	middle.expectClosed()
-	eventually(t, "the next client to be disconnected", func() bool { return held() < 12*mb })
+	redistest.Eventually(t, "the next client to be disconnected", func() bool { return held() < 12*mb })
 	small.expect("exec", "[+OK]")
 	if got := c.info("stats")["evicted_clients"]; got != "2" {
 		t.Errorf("evicted_clients is %s, want 2", got)
 	}
 	c.expect("config set maxmemory-clients 1", "+OK")
 	small.expectClosed()
-	eventually(t, "all clients without protection to be disconnected", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "all clients without protection to be disconnected", func() bool { return n.srv.sessions.count() == 2 })
 	shielded.expect("exec", "[+OK]")
 	c.expect("config resetstat", "+OK")
 	if got := c.info("stats")["evicted_clients"]; got != "0" {

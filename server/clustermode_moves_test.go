@@ -32,7 +32,7 @@ func (c *lateMap) WaitLinearizable(_ context.Context, group int, _ bool) error {
 	return nil
 }
 
-func startWithLateMap(t *testing.T) *lateMap {
+func startWithLateMap(t testing.TB) *lateMap {
 	c, spread := startBeforeSpread(t, "cluster-enabled", "yes")
 	spread()
 	c.setMembers(Member{ID: "n1", Voter: true}, Member{ID: "n2", Voter: true})
@@ -43,6 +43,7 @@ func startWithLateMap(t *testing.T) *lateMap {
 // TestNoRedirectionByOldMap: the old master of a slot learns of its move first, and sends a client to the new one. That must not send the
 // client back, or it runs out of redirections.
 func TestNoRedirectionByOldMap(t *testing.T) {
+	t.Parallel()
 	c := startWithLateMap(t)
 	c.catchUp = sync.OnceValue(func() error {
 		c.move(slots.Range(12182, 12182), 2, 1)
@@ -56,6 +57,7 @@ func TestNoRedirectionByOldMap(t *testing.T) {
 
 // TestRedirectionWithoutRoot: a node that cannot update its map redirects by the one that it has.
 func TestRedirectionWithoutRoot(t *testing.T) {
+	t.Parallel()
 	c := startWithLateMap(t)
 	c.catchUp = func() error { return &fakeError{} }
 	c.srv.attached.Store(&attachment{c})

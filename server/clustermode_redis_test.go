@@ -38,10 +38,10 @@ func startShardPair(t *testing.T) *shardPair {
 	_, port := splitAddr(p.addrs[0])
 	servers[0].expect("cluster addslotsrange 0 16383", "+OK")
 	servers[1].expect("cluster meet 127.0.0.1 "+port+" "+bus[0], "+OK")
-	eventually(t, "the replica to know its master", func() bool { return servers[1].do("cluster replicate "+p.theirs[0]) == "+OK" })
+	redistest.Eventually(t, "the replica to know its master", func() bool { return servers[1].do("cluster replicate "+p.theirs[0]) == "+OK" })
 	for _, c := range servers {
-		eventually(t, "the cluster to be up", func() bool { return strings.Contains(c.do("cluster info"), "cluster_state:ok") })
-		eventually(t, "the replica to be online", func() bool { return strings.Contains(c.do("cluster slots"), p.theirs[1]) })
+		redistest.Eventually(t, "the cluster to be up", func() bool { return strings.Contains(c.do("cluster info"), "cluster_state:ok") })
+		redistest.Eventually(t, "the replica to be online", func() bool { return strings.Contains(c.do("cluster slots"), p.theirs[1]) })
 	}
 	p.nodes[0], p.nodes[1] = startShard(t, p.addrs)
 	return p
@@ -71,6 +71,7 @@ func (p *shardPair) compare(pair *rawPair, line string, varying *regexp.Regexp) 
 
 // TestClusterModeReplies compares the bytes of replies with those of Redis Cluster, at the master and at its replica, in RESP2 and RESP3.
 func TestClusterModeReplies(t *testing.T) {
+	t.Parallel()
 	p := startShardPair(t)
 	script, err := os.ReadFile("testdata/clustermode.txt")
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -20,7 +21,7 @@ import (
 const movedFoo = "-MOVED 12182 127.0.0.1:7001"
 
 // startShard starts the leader n1 and the follower n2 in cluster mode. Their map has the addresses for clients in addrs.
-func startShard(t *testing.T, addrs [2]string, settings ...string) (leader, follower *node) {
+func startShard(t testing.TB, addrs [2]string, settings ...string) (leader, follower *node) {
 	settings = append([]string{"cluster-enabled", "yes"}, settings...)
 	leader, follower = start(t, settings...), startLoading(t, settings...)
 	follower.cluster.follows.Store(true)
@@ -38,7 +39,7 @@ func startShard(t *testing.T, addrs [2]string, settings ...string) (leader, foll
 	return leader, follower
 }
 
-func startUsualShard(t *testing.T, settings ...string) (leader, follower *node) {
+func startUsualShard(t testing.TB, settings ...string) (leader, follower *node) {
 	return startShard(t, [2]string{"127.0.0.1:7001", "127.0.0.1:7002"}, settings...)
 }
 
@@ -50,36 +51,40 @@ func (f *fakeCluster) waits() (n int) {
 
 // TestClusterModeElection: while the leader does not answer, a follower must not name it. It waits, and cluster_state stays ok.
 func TestClusterModeElection(t *testing.T) {
-	for _, believed := range []string{"n1", ""} {
-		_, f := startUsualShard(t, "request-timeout", "600000")
-		c, other := f.dial(), f.dial()
-		other.do("cluster nodes")
-		f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID, f.read = &fakeError{}, believed, nil })
-		c.send("set foo 1", "get foo")
-		eventually(t, "the command to wait", func() bool { return f.cluster.waits() > 3 })
-		if got := other.do("cluster info"); !strings.HasPrefix(got, "cluster_state:ok\r\n") {
-			t.Errorf("CLUSTER INFO during an election:\n%s", got)
-		}
-		if believed == "" {
-			if got := other.do("cluster slots"); !strings.HasPrefix(got, "[[:0 :16383 [127.0.0.1 :7001 ") {
-				t.Errorf("CLUSTER SLOTS during an election: %s", got)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		for _, believed := range []string{"n1", ""} {
+			_, f := startUsualShard(t, "request-timeout", "600000")
+			c, other := f.dial(), f.dial()
+			other.do("cluster nodes")
+			f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID, f.read = &fakeError{}, believed, nil })
+			c.send("set foo 1", "get foo")
+			redistest.Eventually(t, "the command to wait", func() bool { return f.cluster.waits() > 3 })
+			if got := other.do("cluster info"); !strings.HasPrefix(got, "cluster_state:ok\r\n") {
+				t.Errorf("CLUSTER INFO during an election:\n%s", got)
 			}
+			if believed == "" {
+				if got := other.do("cluster slots"); !strings.HasPrefix(got, "[[:0 :16383 [127.0.0.1 :7001 ") {
+					t.Errorf("CLUSTER SLOTS during an election: %s", got)
+				}
+			}
+			f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = nil, "n2" })
+			f.cluster.follows.Store(false)
+			c.expectReplies("+OK", "1")
 		}
-		f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = nil, "n2" })
-		f.cluster.follows.Store(false)
-		c.expectReplies("+OK", "1")
-	}
+	})
 }
 
 // TestClusterModeWithoutLeader: after request-timeout commands fail, a pipeline after one wait, and cluster_state says so.
 func TestClusterModeWithoutLeader(t *testing.T) {
+	t.Parallel()
 	_, f := startUsualShard(t, "request-timeout", "100")
 	c := f.dial()
 	f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = &fakeError{}, "" })
 	c.send(slices.Repeat([]string{"get foo"}, 1000)...) // one wait for each would take longer than the client waits
 	c.expectReplies(slices.Repeat([]string{"-" + errNoLeader}, 1000)...)
 	c.expect("cluster failover force", "-"+errFailoverNoLeader)
-	eventually(t, "the state fail", func() bool { return strings.HasPrefix(c.do("cluster info"), "cluster_state:fail") })
+	redistest.Eventually(t, "the state fail", func() bool { return strings.HasPrefix(c.do("cluster info"), "cluster_state:fail") })
 
 	// A follower that is far behind cannot read, but it hears the leader.
 	f.cluster.set(func(f *fakeCluster) {
@@ -93,6 +98,7 @@ func TestClusterModeWithoutLeader(t *testing.T) {
 
 // TestClusterModeLeaderChanges: commands that a node has taken must be executed correctly when it no longer leads.
 func TestClusterModeLeaderChanges(t *testing.T) {
+	t.Parallel()
 	leader, f := startUsualShard(t, "read-consistency", "stale")
 	f.cluster.follows.Store(false)
 	f.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n2" })
@@ -100,7 +106,7 @@ func TestClusterModeLeaderChanges(t *testing.T) {
 	transaction.send("multi", "incr foo")
 	transaction.expectReplies("+OK", "+QUEUED")
 	c.send("xread block 0 streams {foo}s $", "set foo 1", "get foo")
-	eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
 
 	f.cluster.follows.Store(true)
 	f.cluster.set(func(f *fakeCluster) { f.status.LeaderID, f.read = "n1", nil })
@@ -117,11 +123,12 @@ func TestClusterModeLeaderChanges(t *testing.T) {
 
 // TestClusterModeKeepsOrder: once a write of a batch is redirected, the later ones must be too, even if the node has become the leader.
 func TestClusterModeKeepsOrder(t *testing.T) {
+	t.Parallel()
 	_, f := startUsualShard(t)
 	c, other := f.dial(), f.dial()
 	id := c.do("client id")[1:]
 	c.send("set foo 1", "wait 9 0", "set foo 2")
-	eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
 	f.cluster.follows.Store(false)
 	other.expect("client unblock "+id, ":1")
 	c.expectReplies(movedFoo, ":1", movedFoo)
@@ -130,6 +137,7 @@ func TestClusterModeKeepsOrder(t *testing.T) {
 
 // TestClusterModeAtFollower has what a replica of Redis Cluster does not do.
 func TestClusterModeAtFollower(t *testing.T) {
+	t.Parallel()
 	leader, f := startUsualShard(t, "read-consistency", "stale")
 	leader.dial().expect("set foo 1", "+OK")
 	c := f.dial()
@@ -155,6 +163,7 @@ func TestClusterModeAtFollower(t *testing.T) {
 
 // The subcommands of CLUSTER must not spread a cluster that RAFT SPREAD would refuse to.
 func TestClusterToolsKeepTheArchiveComplete(t *testing.T) {
+	t.Parallel()
 	leader, _ := startUsualShard(t, "archive-dir", t.TempDir())
 	leader.dial().expect("cluster setslot 0 migrating "+topology.Node{ID: "n2"}.Name(),
 		"-ERR a spread cluster has no point-in-time recovery: restart the nodes without archive-dir first")
@@ -165,6 +174,7 @@ func TestClusterToolsKeepTheArchiveComplete(t *testing.T) {
 
 // TestClusterModeLeavesApplyAlone: scripts and ACL rules must do the same on nodes with and without cluster mode.
 func TestClusterModeLeavesApplyAlone(t *testing.T) {
+	t.Parallel()
 	with, without := start(t, "cluster-enabled", "yes").dial(), start(t).dial()
 	for _, line := range []string{
 		`eval "return redis.call('asking')" 0`, `eval "return redis.call('failover')" 0`, "acl setuser u +asking", "acl cat connection",
@@ -192,6 +202,7 @@ func (w *warningCounter) Handle(_ context.Context, r slog.Record) error {
 }
 
 func TestClusterModeWarnsOfOtherDatabases(t *testing.T) {
+	t.Parallel()
 	m, c, log := fsm.New(), config.New(), &warningCounter{Handler: slog.DiscardHandler}
 	cluster := newFakeCluster(m, fsm.NewestLevel)
 	c.Adjust("cluster-enabled", "yes")
@@ -203,11 +214,12 @@ func TestClusterModeWarnsOfOtherDatabases(t *testing.T) {
 	srv.Attach(cluster)
 	srv.Ready()
 	srv.root.tryItem(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
-	eventually(t, "the warning", func() bool { return log.count.Load() == 1 })
+	redistest.Eventually(t, "the warning", func() bool { return log.count.Load() == 1 })
 }
 
 // TestClusterFailover: the reply is OK only if the node leads afterwards.
 func TestClusterFailover(t *testing.T) {
+	t.Parallel()
 	_, f := startUsualShard(t)
 	c := f.dial()
 	c.expect("cluster failover", "-"+errFailoverFailed+"this node has not won the election; try again")

@@ -20,6 +20,7 @@ func withFile(t *testing.T, text string) (n *node, path string) {
 }
 
 func TestConfigRewrite(t *testing.T) {
+	t.Parallel()
 	n, path := withFile(t, "# my node\n\nport   6379\ntimeout 10\n  maxclients 77 \nsave 900 1\nsave 300 10\nhash-max-ziplist-entries 20\n"+
 		"cluster-secret hush\n# the end")
 	c := n.dial()
@@ -74,6 +75,7 @@ func TestConfigRewrite(t *testing.T) {
 
 // TestConfigRewriteFails: if CONFIG REWRITE fails, the file must not change.
 func TestConfigRewriteFails(t *testing.T) {
+	t.Parallel()
 	n, path := withFile(t, "timeout 10\n")
 	n.srv.options.ConfigFile = filepath.Join(path, "nosuch")
 	c := n.dial()

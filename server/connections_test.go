@@ -7,11 +7,16 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestOrderOfArrival: two clients begin to wait for the same list, one right after the other. The first one must get the first element.
 func TestOrderOfArrival(t *testing.T) {
 	n := start(t)
+	if !n.srv.loop.PollsSockets() {
+		t.Skip("only epoll knows the order of arrival")
+	}
 	first, second, other := n.dial(), n.dial(), n.dial()
 	wrong := 0
 	for range 1000 {
@@ -31,19 +36,21 @@ func TestOrderOfArrival(t *testing.T) {
 // TestGoneBehindData: a client sends BLPOP and more data than fit into the buffers of its socket, and disconnects. The server must notice that,
 // and must not give it an element.
 func TestGoneBehindData(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	gone, c := n.dial(), n.dial()
 	c.expect("ping", "+PONG")
 	gone.expect("ping", "+PONG") // both sessions have begun
 	gone.send("blpop list 0", "echo "+strings.Repeat("x", 2<<20))
 	_ = gone.conn.Close()
-	eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 && !n.cluster.m.Waits("n1", 0) })
+	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 && !n.cluster.m.Waits("n1", 0) })
 	c.expect("rpush list a", ":1")
 	c.expect("llen list", ":1")
 }
 
 // TestDeafSubscriber: a subscriber reads nothing until the write timeout has passed. Its session must end.
 func TestDeafSubscriber(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.srv.cronPaused.Store(true) // tick would reset the limits
 	limits := *n.srv.connLimits.Load()
@@ -54,11 +61,12 @@ func TestDeafSubscriber(t *testing.T) {
 	for range 20 {
 		c.do("publish channel " + strings.Repeat("x", 1<<20))
 	}
-	eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
 }
 
 // TestLongPipeline: a client sends a pipeline that is longer than the buffers of the sockets before it reads a reply, as redis-py does.
 func TestLongPipeline(t *testing.T) {
+	t.Parallel()
 	const commands = 20_000
 	value := strings.Repeat("x", 1000)
 	c := start(t).dial()
@@ -73,14 +81,17 @@ func TestLongPipeline(t *testing.T) {
 
 // TestSlowUploadIsNotIdle: the parameter timeout must not disconnect a client that is still sending its command.
 func TestSlowUploadIsNotIdle(t *testing.T) {
-	c := start(t, "timeout", "2").dial()
-	for _, b := range []byte(request("set", "key", "value")) {
-		if _, err := c.conn.Write([]byte{b}); err != nil {
-			t.Fatal(err)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := start(t, "timeout", "2").dial()
+		for _, b := range []byte(request("set", "key", "value")) {
+			if _, err := c.conn.Write([]byte{b}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(80 * time.Millisecond)
 		}
-		time.Sleep(80 * time.Millisecond)
-	}
-	c.expectReplies("+OK")
+		c.expectReplies("+OK")
+	})
 }
 
 // TestEndedSessionIsFreed: nothing may keep a session that has waited without a time limit.
@@ -101,7 +112,7 @@ func TestEndedSessionIsFreed(t *testing.T) {
 	for _, c := range conns {
 		_ = c.conn.Close()
 	}
-	eventually(t, "most sessions to be freed", func() bool { // the runtime keeps some stopped timers for a while
+	redistest.Eventually(t, "most sessions to be freed", func() bool { // the runtime keeps some stopped timers for a while
 		runtime.GC()
 		return freed.Load() > clients/2
 	})
@@ -109,6 +120,7 @@ func TestEndedSessionIsFreed(t *testing.T) {
 
 // TestErrorsAreSentEarly: the errors for a long batch of refused commands must not pile up in memory.
 func TestErrorsAreSentEarly(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("ping", "+PONG")

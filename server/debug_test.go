@@ -8,6 +8,7 @@ import (
 
 // TestDebugData creates, inspects and reloads data with DEBUG.
 func TestDebugData(t *testing.T) {
+	t.Parallel()
 	c := start(t, "enable-debug-command", "yes").dial()
 	c.expect("debug populate 1000", "+OK")
 	c.expect("debug populate 3 other 20", "+OK")
@@ -35,6 +36,7 @@ func TestDebugData(t *testing.T) {
 
 // TestReloadDuringSnapshot: DEBUG RELOAD must wait until a running snapshot is complete.
 func TestReloadDuringSnapshot(t *testing.T) {
+	t.Parallel()
 	n := start(t, "enable-debug-command", "yes")
 	c := n.dial()
 	c.expect("set k v", "+OK")
@@ -54,6 +56,7 @@ func TestReloadDuringSnapshot(t *testing.T) {
 
 // TestActiveExpire: without active expiry, DBSIZE must count expired keys until a command accesses them.
 func TestActiveExpire(t *testing.T) {
+	t.Parallel()
 	c := start(t, "enable-debug-command", "yes").dial()
 	c.expect("debug set-active-expire 0", "+OK")
 	c.expect("set other value", "+OK")
@@ -73,6 +76,7 @@ func TestActiveExpire(t *testing.T) {
 
 // TestRestoreInvalidPayload: RESTORE with an invalid payload must not be proposed, and must return the same errors as Redis.
 func TestRestoreInvalidPayload(t *testing.T) {
+	t.Parallel()
 	h := start(t)
 	c := h.dial()
 	c.expect("set key value", "+OK")

@@ -12,6 +12,7 @@ import (
 
 // TestKeywordsHideNoKey sends commands in which an ACL rule's key is easy to miss. Redis 7.0 runs them.
 func TestKeywordsHideNoKey(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	admin, user := n.dial(), n.dial()
 	admin.expect("acl setuser u on >p ~stream* ~STREAMS +@all", "+OK")
@@ -35,6 +36,7 @@ func TestKeywordsHideNoKey(t *testing.T) {
 
 // TestServerUsesOnlyDeclaredKeys is TestHandlersUseOnlyDeclaredKeys of package fsm for the commands with keys that the server runs itself.
 func TestServerUsesOnlyDeclaredKeys(t *testing.T) {
+	t.Parallel()
 	table := start(t).srv.commands.table
 	for _, spec := range table.Public() {
 		if _, own := spec.Handler.(handler); own && spec.HasKeys() && spec.Name != "migrate" && spec.Name != "watch" { // WATCH has only keys

@@ -8,6 +8,7 @@ import (
 // TestDisksFull: when the disks are nearly full, commands that need space must be refused, on the leader and through a follower.
 // All other commands must work.
 func TestDisksFull(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	us, them := n.dial(), n.follower().dial()
 	n.raiseLevel()
@@ -47,6 +48,7 @@ func TestDisksFull(t *testing.T) {
 
 // TestDisksFillUp: the disks fill up after commands were queued. EXEC must refuse the transaction.
 func TestDisksFillUp(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("multi", "+OK")
@@ -67,6 +69,7 @@ func (noSpaceError) DisksFull() bool { return true }
 
 // TestMaxLog: max-log-bytes must be passed to the cluster, and INFO must describe the disk.
 func TestMaxLog(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("config set max-log-bytes 64mb", "+OK")

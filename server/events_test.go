@@ -8,6 +8,7 @@ import (
 
 // TestEventsOfCluster: CONFIG SET notify-keyspace-events at one node must make all nodes publish the events.
 func TestEventsOfCluster(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	atLeader, atFollower, c := n.dial(), f.dial(), f.dial()
@@ -27,6 +28,7 @@ func TestEventsOfCluster(t *testing.T) {
 // TestEventsOfNode: until the cluster has a value of notify-keyspace-events, that of the node's configuration counts, as before
 // level 3. CONFIG SET then replaces it.
 func TestEventsOfNode(t *testing.T) {
+	t.Parallel()
 	n := start(t, "notify-keyspace-events", "Es")
 	s, c := n.dial(), n.dial()
 	s.expect("psubscribe __key*", "[psubscribe __key* :1]")

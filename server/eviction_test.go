@@ -3,18 +3,21 @@ package server
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestEvictionBoundsMemory writes several times as much as maxmemory allows, through a leader and a follower, with each policy.
 // Memory may exceed the limit only by writes that are in flight. Keys that the policy does not evict must remain, and both nodes
 // must have the same keys.
 func TestEvictionBoundsMemory(t *testing.T) {
+	t.Parallel()
 	for _, policy := range []string{"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random"} {
 		t.Run(policy, func(t *testing.T) {
 			const slack = (256 + 100) << 10
@@ -47,7 +50,7 @@ func TestEvictionBoundsMemory(t *testing.T) {
 					t.Fatalf("used memory is %d bytes after round %d, %d more than the limit", used, i, used-limit)
 				}
 			}
-			eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
+			redistest.Eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
 			if volatile {
 				us.expect("get stays", "here")
 				for i := 0; i < 400; i += 20 {
@@ -56,7 +59,7 @@ func TestEvictionBoundsMemory(t *testing.T) {
 			}
 			// Another eviction may have been proposed before memory was within its limit.
 			var evicted uint64
-			eventually(t, "both nodes to have evicted the same", func() bool {
+			redistest.Eventually(t, "both nodes to have evicted the same", func() bool {
 				evicted = n.srv.machine.Stats().Evicted
 				return f.srv.machine.Stats().Evicted == evicted && n.srv.machine.DebugDigest() == f.srv.machine.DebugDigest() &&
 					strings.Contains(us.do("info stats"), "evicted_keys:"+strconv.FormatUint(evicted, 10)+"\r\n")
@@ -70,6 +73,7 @@ func TestEvictionBoundsMemory(t *testing.T) {
 
 // TestEvictionByItself: keys must also be evicted when the limit is lowered and no client writes.
 func TestEvictionByItself(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	for i := range 2000 {
@@ -80,7 +84,7 @@ func TestEvictionByItself(t *testing.T) {
 	}
 	limit := n.srv.usedMemory() - 100<<10
 	c.expect(fmt.Sprintf("config set maxmemory-policy allkeys-lru maxmemory %d maxmemory-eviction-tenacity 0", limit), "+OK")
-	eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
+	redistest.Eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
 	evicted := n.srv.machine.Stats().Evicted
 	if evicted == 0 || evicted > 1500 {
 		t.Errorf("%d keys were evicted, want 1 to 1500", evicted)
@@ -91,7 +95,7 @@ func TestEvictionByItself(t *testing.T) {
 	}
 	// An empty server needs more than this limit. So all keys must be evicted, and then writes must be refused.
 	c.expect("config set maxmemory 1", "+OK")
-	eventually(t, "all keys to be evicted", func() bool { return c.do("dbsize") == ":0" })
+	redistest.Eventually(t, "all keys to be evicted", func() bool { return c.do("dbsize") == ":0" })
 	c.expect("set k v", "-"+errOOM)
 	c.expect("config set maxmemory 0", "+OK")
 	c.expect("set k v", "+OK")
@@ -99,6 +103,7 @@ func TestEvictionByItself(t *testing.T) {
 
 // TestEvictionOnLeaderOnly: a follower must not evict keys, even if it exceeds its limit.
 func TestEvictionOnLeaderOnly(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("set k v", "+OK")
@@ -120,6 +125,7 @@ func TestEvictionOnLeaderOnly(t *testing.T) {
 // TestRefusedAmongForwarded: a follower forwards a pipeline, and the leader refuses some of the commands because memory is full.
 // Each command must get its own reply.
 func TestRefusedAmongForwarded(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.follower().dial()
 	c.expect("set a 1", "+OK")
@@ -135,6 +141,23 @@ func TestRefusedAmongForwarded(t *testing.T) {
 	for range 2 {
 		if got := c.read(); got != oom {
 			t.Errorf("got %s, want %s", got, oom)
+		}
+	}
+}
+
+// TestHeapOfTheHost: the heap at the start must count as used memory only if the server has the process to itself.
+func TestHeapOfTheHost(t *testing.T) {
+	t.Parallel()
+	host := make([]byte, 2<<20)
+	defer runtime.KeepAlive(host)
+	for shared, want := range map[bool]string{true: "+OK", false: "-OOM"} {
+		n := startWith(t, Options{SharedProcess: shared}, fsm.NewestLevel)
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+		c := n.dial()
+		c.expect("config set maxmemory 1mb", "+OK")
+		if got := c.do("set k v"); !strings.HasPrefix(got, want) {
+			t.Errorf("with SharedProcess %v: got %s, want %s", shared, got, want)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,8 +20,10 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/dial"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -322,19 +325,23 @@ func startConfigured(t testing.TB, c *config.Config) *node {
 // startAtLevel is startConfigured for a cluster with a feature level.
 func startAtLevel(t testing.TB, c *config.Config, level uint64) *node {
 	t.Helper()
+	return startWith(t, Options{Config: c, SharedProcess: true}, level)
+}
+
+// startWith is startAtLevel with options. It sets the machine, the network and the versions itself.
+func startWith(t testing.TB, o Options, level uint64) *node {
+	t.Helper()
 	m := fsm.New()
-	srv, err := New(Options{Machine: m, Config: c, Version: "1.2.3", RunID: strings.Repeat("a", 40)})
+	o.Machine, o.Network, o.Version, o.RunID = m, networkOf(t), "1.2.3", strings.Repeat("a", 40)
+	srv, err := New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := listenLocal(t)
 	srv.startWait.Store(0)
 	srv.Serve(l)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), redistest.Timeout)
 		defer cancel()
 		if err := srv.Close(ctx); err != nil {
 			t.Errorf("closing: %v", err)
@@ -345,6 +352,9 @@ func startAtLevel(t testing.TB, c *config.Config, level uint64) *node {
 
 // delayLog makes every entry take d until it is applied.
 func (n *node) delayLog(d time.Duration) { n.cluster.set(func(f *fakeCluster) { f.applyDelay = d }) }
+
+// clientTimeout is how long a client waits for the server, counted from the last time that it has sent something.
+const clientTimeout = time.Minute
 
 // client is a connection to a server. It sends commands and reads replies.
 type client struct {
@@ -360,12 +370,12 @@ func (n *node) dial() *client {
 
 func dialAddr(t testing.TB, addr string) *client {
 	t.Helper()
-	conn, err := net.Dial("tcp", addr)
+	conn, err := dial.TCP(context.Background(), networkOf(t), addr, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(60 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(clientTimeout))
 	return &client{t: t, conn: conn, in: bufio.NewReader(conn)}
 }
 
@@ -399,7 +409,14 @@ func (c *client) send(lines ...string) {
 	for _, l := range lines {
 		b.WriteString(request(words(l)...))
 	}
-	if _, err := io.WriteString(c.conn, b.String()); err != nil {
+	c.write(b.String())
+}
+
+// write sends encoded commands.
+func (c *client) write(requests ...string) {
+	c.t.Helper()
+	_ = c.conn.SetDeadline(time.Now().Add(clientTimeout))
+	if _, err := io.WriteString(c.conn, strings.Join(requests, "")); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -490,21 +507,18 @@ func readReply(in *bufio.Reader) (string, error) {
 	return string(kind) + text, nil
 }
 
-// eventually waits until holds returns true. The test fails after 10 seconds; what completes the message "timed out waiting for
-// …".
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // raiseLevel sets the feature level to the newest one.
 func (n *node) raiseLevel() {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
 	n.cluster.index++
 	n.cluster.applyLocked([][]byte{fsm.SetLevel(fsm.NewestLevel)}, nil)
+}
+
+// randomRounds returns how many rounds a random test has: more with REDRAFT_NIGHTLY=1.
+func randomRounds(usual, nightly int) int {
+	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
+		return nightly
+	}
+	return usual
 }

@@ -26,6 +26,7 @@ const endless = `"#!lua name=endless\nredis.register_function('loop', function()
 // TestFunctionKill: FUNCTION KILL must stop a function that runs forever, and SCRIPT KILL a script. While either runs, the other
 // command and commands of other clients must return -BUSY.
 func TestFunctionKill(t *testing.T) {
+	t.Parallel()
 	f := start(t, "busy-reply-threshold", "10")
 	c := f.dial()
 	c.expect("function kill", "-NOTBUSY No scripts in execution right now.")
@@ -57,6 +58,7 @@ func TestFunctionKill(t *testing.T) {
 
 // TestFunctionCounts: INFO must show the number of libraries and functions.
 func TestFunctionCounts(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	for i := range 3 {
 		c.expect(fmt.Sprintf(`function load "#!lua name=l%[1]d\nlocal f = redis.register_function f('a%[1]d', f) f('b%[1]d', f)"`, i), fmt.Sprintf("l%d", i))
@@ -75,6 +77,7 @@ func TestFunctionCounts(t *testing.T) {
 
 // TestFunctionReload: DEBUG RELOAD NOFLUSH must fail if a library exists already, unless MERGE is given.
 func TestFunctionReload(t *testing.T) {
+	t.Parallel()
 	c := start(t, "enable-debug-command", "yes").dial()
 	c.expect("debug reload noflush", "+OK")
 	c.expect("function load "+endless, "endless")

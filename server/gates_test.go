@@ -10,10 +10,12 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/consistency"
 )
 
 func TestErrorTexts(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	for _, step := range []struct{ line, want string }{
 		{"FOO bar baz", "-ERR unknown command 'FOO', with args beginning with: 'bar' 'baz' "},
@@ -80,6 +82,7 @@ func TestErrorTexts(t *testing.T) {
 }
 
 func TestAuthentication(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	before := n.dial()
 	before.expect("config set requirepass sesame", "+OK")
@@ -110,6 +113,7 @@ func TestAuthentication(t *testing.T) {
 }
 
 func TestLoading(t *testing.T) {
+	t.Parallel()
 	n := startLoading(t)
 	c := n.dial()
 	c.expect("get a", "-"+errLoading)
@@ -128,7 +132,7 @@ func TestLoading(t *testing.T) {
 }
 
 // startBehind starts a node that has loaded its data from disk, and has not caught up with the cluster. There is no leader.
-func startBehind(t *testing.T, settings ...string) *node {
+func startBehind(t testing.TB, settings ...string) *node {
 	n := startLoading(t, settings...)
 	n.cluster.m.Apply(2, 1, 1, 1, [][]byte{logitem.Append(nil, 0, [][]byte{[]byte("set"), []byte("a"), []byte("old")})}, nil)
 	n.cluster.index = 2
@@ -141,35 +145,39 @@ func startBehind(t *testing.T, settings ...string) *node {
 // TestStartWithoutALeader: a node that has not caught up, and knows no leader, must answer stale reads. It must refuse all other
 // commands after request-timeout.
 func TestStartWithoutALeader(t *testing.T) {
-	n := startBehind(t, "request-timeout", "10")
-	c := n.dial()
-	for _, step := range []struct{ line, want string }{
-		{"ping", "+PONG"},
-		{"get a", "-" + errNoLeader},
-		{"set a 1", "-" + errNoLeader},
-		{"raft remove n2", "-" + errNoLeader},
-		{"raft digest", "-" + errNoLeader},
-		{"config set requirepass x", "-" + errNoLeader},
-		{"bgsave", "-" + errNoLeader},
-		{"role", "[slave ? :0 connect :2]"},
-		{"raft consistency stale", "+OK"},
-		{"get a", "old"},
-		{"set a 1", "-" + errNoLeader},
-		{"raft consistency linearizable", "+OK"},
-		{"get a", "-" + errNoLeader},
-	} {
-		c.expect(step.line, step.want)
-	}
-	f := c.info("all")
-	if f["loading"] != "0" || f["raft_joined"] != "0" || f["role"] != "slave" || f["master_link_status"] != "down" {
-		t.Errorf("INFO of a node without a leader: %v", f)
-	}
-	startBehind(t, "read-consistency", "stale").dial().expect("get a", "old")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := startBehind(t, "request-timeout", "10")
+		c := n.dial()
+		for _, step := range []struct{ line, want string }{
+			{"ping", "+PONG"},
+			{"get a", "-" + errNoLeader},
+			{"set a 1", "-" + errNoLeader},
+			{"raft remove n2", "-" + errNoLeader},
+			{"raft digest", "-" + errNoLeader},
+			{"config set requirepass x", "-" + errNoLeader},
+			{"bgsave", "-" + errNoLeader},
+			{"role", "[slave ? :0 connect :2]"},
+			{"raft consistency stale", "+OK"},
+			{"get a", "old"},
+			{"set a 1", "-" + errNoLeader},
+			{"raft consistency linearizable", "+OK"},
+			{"get a", "-" + errNoLeader},
+		} {
+			c.expect(step.line, step.want)
+		}
+		f := c.info("all")
+		if f["loading"] != "0" || f["raft_joined"] != "0" || f["role"] != "slave" || f["master_link_status"] != "down" {
+			t.Errorf("INFO of a node without a leader: %v", f)
+		}
+		startBehind(t, "read-consistency", "stale").dial().expect("get a", "old")
+	})
 }
 
 // TestStartWithALeader: if there is a leader, commands must wait until the node has caught up, but not longer than
 // request-timeout.
 func TestStartWithALeader(t *testing.T) {
+	t.Parallel()
 	n := startBehind(t)
 	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
 	c := n.dial()
@@ -178,7 +186,7 @@ func TestStartWithALeader(t *testing.T) {
 	c.expect("set a 1", "-"+errCatchingUp)
 	n.srv.settings.timeout.Store(int64(10 * time.Second))
 	c.send("get a", "set b 1", "get b")
-	eventually(t, "the session to wait", func() bool {
+	redistest.Eventually(t, "the session to wait", func() bool {
 		return strings.Contains(n.dial().do("client list"), "id=1 ") && n.srv.sessions.list()[0].turnLock.busy()
 	})
 	n.cluster.follows.Store(false)
@@ -190,6 +198,7 @@ func TestStartWithALeader(t *testing.T) {
 // TestStartWithoutAPassword: clients connect before the node has applied all of its log, and the log contains changes of the
 // password. The last password counts: a client must have authenticated with it when the node has caught up.
 func TestStartWithoutAPassword(t *testing.T) {
+	t.Parallel()
 	n := startBehind(t)
 	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
 	early, waits, sets := n.dial(), n.dial(), n.dial()
@@ -220,6 +229,7 @@ func TestStartWithoutAPassword(t *testing.T) {
 }
 
 func TestDebug(t *testing.T) {
+	t.Parallel()
 	c := start(t, "enable-debug-command", "local").dial()
 	c.expect("debug sleep 0.01", "+OK")
 	c.expect("debug sleep", "-ERR unknown subcommand or wrong number of arguments for 'sleep'. Try DEBUG HELP.")
@@ -235,6 +245,7 @@ func TestDebug(t *testing.T) {
 }
 
 func TestDebugAttribute(t *testing.T) {
+	t.Parallel()
 	c := start(t, "enable-debug-command", "local").dial()
 	c.do("hello 3")
 	c.send("debug protocol attrib", "ping")
@@ -248,6 +259,7 @@ func TestDebugAttribute(t *testing.T) {
 // TestTableIsComplete: the server's table must have every command of the machine, except internal ones, and each command needs a
 // handler or a route.
 func TestTableIsComplete(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	for _, spec := range fsm.Commands() {
 		if n.srv.commands.table.Named(spec.Name) == nil && spec.Group != "" && spec.Name[0] != 'r' {
@@ -266,6 +278,7 @@ func TestTableIsComplete(t *testing.T) {
 
 // TestCommandLevel: a command is unknown until the cluster has reached the feature level that introduces it.
 func TestCommandLevel(t *testing.T) {
+	t.Parallel()
 	s := &session{srv: start(t).srv}
 	for line, unknown := range map[string]string{
 		"GETDEL k":      "ERR unknown command 'GETDEL', with args beginning with: 'k' ",
@@ -315,6 +328,7 @@ ssubscribe subscribe sunsubscribe time unsubscribe unwatch wait waitaof watch xg
 // TestNewCommandsHaveLevel: a script that calls a command gets the same answer on all nodes, even if that is only an error. Nodes of
 // an earlier version do not know a new command. So scripts may know it only from a feature level on.
 func TestNewCommandsHaveLevel(t *testing.T) {
+	t.Parallel()
 	old := strings.Fields(withoutLevel)
 	for _, e := range start(t).srv.commands.all {
 		if e.route == onSession && !slices.Contains(old, e.name) && (e.spec.Level == 0 || e.spec.Level > fsm.NewestLevel) {

@@ -8,6 +8,7 @@ import (
 
 // A sync.WaitGroup may panic here, because Go is called while Wait returns.
 func TestGoWhileWaiting(t *testing.T) {
+	t.Parallel()
 	var g goroutines
 	var ran atomic.Int64
 	var started atomic.Bool

@@ -3,9 +3,12 @@ package server
 import (
 	"io"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 func TestInfoOfSnapshotProgress(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	progress := func(want string) {
@@ -31,17 +34,19 @@ func TestInfoOfSnapshotProgress(t *testing.T) {
 }
 
 func TestInfoOfStaleKeys(t *testing.T) {
+	t.Parallel()
 	c := start(t, "enable-debug-command", "yes").dial()
 	for _, line := range []string{"debug set-active-expire 0", "set a 1 px 1", "set b 1 ex 9999", "set c 1 ex 9999", "set d 1 ex 9999"} {
 		c.expect(line, "+OK")
 	}
-	eventually(t, "one of four keys to be stale", func() bool {
+	redistest.Eventually(t, "one of four keys to be stale", func() bool {
 		c.do("set clock 1")
 		return c.info("stats")["expired_stale_perc"] == "25.00"
 	})
 }
 
 func TestInfoOfPayloads(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	c.expect("set a 1", "+OK")
 	c.expect(`eval "return redis.call('restore', 'b', 0, redis.call('dump', 'a'))" 0`, "+OK")

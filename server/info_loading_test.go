@@ -19,6 +19,7 @@ func wantInfo(t *testing.T, got, want map[string]string) {
 
 // TestInfoWhileLoading: INFO answers before the node has its data, and says how far the load is.
 func TestInfoWhileLoading(t *testing.T) {
+	t.Parallel()
 	n := startLoading(t)
 	c := n.dial()
 	wantInfo(t, c.info("persistence"), map[string]string{"loading": "1", "loading_total_bytes": "0", "loading_eta_seconds": "1"})
@@ -36,6 +37,7 @@ func TestInfoWhileLoading(t *testing.T) {
 
 // TestInfoWhileInstalling: a follower that is sent a snapshot shows the transfer, and then a load beside its old data.
 func TestInfoWhileInstalling(t *testing.T) {
+	t.Parallel()
 	_, f := follower(t)
 	c := f.dial()
 	m := meter.New(1000, meter.Bytes)

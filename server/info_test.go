@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // info returns the fields of the given sections of INFO.
@@ -22,6 +23,7 @@ func (c *client) info(sections string) map[string]string {
 }
 
 func TestInfoSections(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	titles := func(line string) string {
 		return strings.Join(regexp.MustCompile(`(?m)^# (\w+)`).FindAllString(c.do(line), -1), " ")
@@ -48,6 +50,7 @@ func TestInfoSections(t *testing.T) {
 }
 
 func TestInfoFields(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.send("set a 1", "set b 2 px 100000", "get a", "get nosuch", "nosuch", "incr x y", "hset a f v", "select 5", "set z 1")
@@ -82,7 +85,7 @@ func TestInfoFields(t *testing.T) {
 	if f["keyspace_hits"] != "0" || f["total_commands_processed"] != "1" || f["cmdstat_set"] != "" || f["errorstat_ERR"] != "" {
 		t.Errorf("fields after CONFIG RESETSTAT: %v", f)
 	}
-	eventually(t, "instantaneous_ops_per_sec to change", func() bool {
+	redistest.Eventually(t, "instantaneous_ops_per_sec to change", func() bool {
 		for range 100 {
 			c.do("ping")
 		}
@@ -91,6 +94,7 @@ func TestInfoFields(t *testing.T) {
 }
 
 func TestInfoOfReplication(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	for i, it := range [][]byte{fsm.SetNode("n1", "10.0.0.1:7001"), fsm.SetNode("n2", "10.0.0.2:7002")} {
 		n.cluster.m.Apply(uint64(i+2), 1, 1, 1, [][]byte{it}, nil)
@@ -130,6 +134,7 @@ func TestInfoOfReplication(t *testing.T) {
 }
 
 func TestRaftCommands(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.cluster.setMembers(Member{ID: "n1", Addr: "127.0.0.1:17001", Voter: true, Leader: true, Known: true, Last: 5, Applied: 4})
 	c := n.dial()
@@ -142,7 +147,7 @@ func TestRaftCommands(t *testing.T) {
 		t.Errorf("the calls of the cluster are %s, want %s", got, want)
 	}
 	c.expect("bgsave", "+Background saving started")
-	eventually(t, "the snapshot to complete", func() bool { return !n.srv.saving.Load() })
+	redistest.Eventually(t, "the snapshot to complete", func() bool { return !n.srv.saving.Load() })
 	c.expect("raft members", "[[id n1 addr 127.0.0.1:17001 client_addr  voter :1 leader :1 last_index :5 applied :4 heard_ms_ago :0 down :0 lag :0]]")
 	if got := c.do("raft status"); !strings.Contains(got, "node_id n1 cluster_id c1 joined 1 state leader") {
 		t.Errorf("got %q, want a reply that contains %q", got, "node_id n1 cluster_id c1 joined 1 state leader")
@@ -160,6 +165,7 @@ func TestRaftCommands(t *testing.T) {
 
 // TestRaftCommandsWithAddresses: a member can be named by its address for clients or for other nodes, unless two members have it.
 func TestRaftCommandsWithAddresses(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.cluster.setMembers(Member{ID: "n1", Addr: "a:17001", Leader: true}, Member{ID: "n2", Addr: "b:17002"}, Member{ID: "n3", Addr: "c:17003"})
 	setAddr := func(id, addr string) {
@@ -184,6 +190,7 @@ func TestRaftCommandsWithAddresses(t *testing.T) {
 // TestRaftCommandsOfAFollower: a follower must refuse commands about the membership with an error that names the leader's
 // address.
 func TestRaftCommandsOfAFollower(t *testing.T) {
+	t.Parallel()
 	_, f := follower(t)
 	f.cluster.set(func(f *fakeCluster) { f.admin = &fakeError{} })
 	c := f.dial()
@@ -194,6 +201,7 @@ func TestRaftCommandsOfAFollower(t *testing.T) {
 
 // TestInfoOfSnapshots: INFO and LASTSAVE must describe all snapshots of the cluster, not only those that a client has requested.
 func TestInfoOfSnapshots(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	check := func(want map[string]string) {
@@ -221,6 +229,7 @@ func TestInfoOfSnapshots(t *testing.T) {
 }
 
 func TestSavePoints(t *testing.T) {
+	t.Parallel()
 	n := start(t, "save", "1 3")
 	c := n.dial()
 	n.cluster.set(func(f *fakeCluster) { f.status.LastSnapshot = time.Now().Add(-time.Hour) })
@@ -230,7 +239,7 @@ func TestSavePoints(t *testing.T) {
 		c.read()
 	}
 	n.srv.saveIfDue(time.Now())
-	eventually(t, "a snapshot to be requested", func() bool {
+	redistest.Eventually(t, "a snapshot to be requested", func() bool {
 		n.cluster.mu.Lock()
 		defer n.cluster.mu.Unlock()
 		return len(n.cluster.done) > 0
@@ -240,32 +249,36 @@ func TestSavePoints(t *testing.T) {
 // TestRemovedNode: a node that was removed from the cluster refuses commands on data at every level, disconnects its clients, and is
 // not ready. It still answers PING and INFO.
 func TestRemovedNode(t *testing.T) {
-	n := start(t)
-	waits, c := n.dial(), n.dial()
-	c.expect("set a 1", "+OK")
-	c.expect("raft ready", "+OK")
-	waits.send("subscribe news")
-	waits.read()
-	n.cluster.removed.Store(true)
-	eventually(t, "the server to notice the removal", n.srv.removed.Load)
-	n.srv.cronPaused.Store(true) // a later tick disconnects c
-	for _, line := range []string{"get a", "set a 2", "publish news x", "subscribe news", "raft ready", "eval_ro 'return 1' 0"} {
-		c.expect(line, "-"+errRemoved)
-	}
-	c.expect("ping", "+PONG")
-	n.srv.cronPaused.Store(false)
-	waits.expectClosed()
-	c = n.dial()
-	c.expect("raft consistency stale", "+OK")
-	c.expect("get a", "-"+errRemoved)
-	time.Sleep(1100 * time.Millisecond)
-	c.expect("ping", "+PONG") // clients are disconnected only once
-	n.cluster.removed.Store(false)
-	eventually(t, "the server to notice that the node is a member again", func() bool { return c.do("get a") == "1" })
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		waits, c := n.dial(), n.dial()
+		c.expect("set a 1", "+OK")
+		c.expect("raft ready", "+OK")
+		waits.send("subscribe news")
+		waits.read()
+		n.cluster.removed.Store(true)
+		redistest.Eventually(t, "the server to notice the removal", n.srv.removed.Load)
+		n.srv.cronPaused.Store(true) // a later tick disconnects c
+		for _, line := range []string{"get a", "set a 2", "publish news x", "subscribe news", "raft ready", "eval_ro 'return 1' 0"} {
+			c.expect(line, "-"+errRemoved)
+		}
+		c.expect("ping", "+PONG")
+		n.srv.cronPaused.Store(false)
+		waits.expectClosed()
+		c = n.dial()
+		c.expect("raft consistency stale", "+OK")
+		c.expect("get a", "-"+errRemoved)
+		time.Sleep(1100 * time.Millisecond)
+		c.expect("ping", "+PONG") // clients are disconnected only once
+		n.cluster.removed.Store(false)
+		redistest.Eventually(t, "the server to notice that the node is a member again", func() bool { return c.do("get a") == "1" })
+	})
 }
 
 // TestReady: RAFT READY needs no password, and fails if the node cannot read what the cluster has.
 func TestReady(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.dial().expect("config set requirepass pass", "+OK")
 	c := n.dial()
@@ -280,6 +293,7 @@ func TestReady(t *testing.T) {
 // TestSnapshotInProgress: INFO must report a snapshot as soon as BGSAVE has replied, also if the cluster has not begun it yet. Backup
 // scripts take the first 0 for its end.
 func TestSnapshotInProgress(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	n.cluster.snapshots.Lock()
@@ -289,6 +303,6 @@ func TestSnapshotInProgress(t *testing.T) {
 	if rdb, aof := info["rdb_bgsave_in_progress"], info["aof_rewrite_in_progress"]; rdb != "1" || aof != "1" {
 		t.Errorf("rdb_bgsave_in_progress is %s and aof_rewrite_in_progress is %s, want 1 and 1", rdb, aof)
 	}
-	eventually(t, "the snapshot to end", func() bool { return c.info("persistence")["rdb_bgsave_in_progress"] == "0" })
+	redistest.Eventually(t, "the snapshot to end", func() bool { return c.info("persistence")["rdb_bgsave_in_progress"] == "0" })
 	c.expect("bgsave", "+Background saving started")
 }

@@ -10,6 +10,7 @@ import (
 // TestStoredTextsAreLimited: statistics and logs must keep only the beginning of texts that clients send. Otherwise a few large
 // requests, such as scripts with long error messages, would use hundreds of MB until the statistics are reset.
 func TestStoredTextsAreLimited(t *testing.T) {
+	t.Parallel()
 	n := start(t, "slowlog-log-slower-than", "0")
 	c := n.dial()
 	long := strings.Repeat("x", 100_000)

@@ -4,6 +4,7 @@ import "testing"
 
 // TestMemberLag: the age of a member's last answer must not count as lag, unless the member is down.
 func TestMemberLag(t *testing.T) {
+	t.Parallel()
 	members := []Member{
 		{ID: "this node", Known: true, Applied: 5000},
 		{ID: "leader, asked 900 entries ago", Known: true, Applied: 4103, Ahead: 3},

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 )
 
@@ -38,7 +39,7 @@ func interrupt(srv *Server) *outage {
 }
 
 // during calls send, which causes a request. While that hangs it calls meanwhile, and lets more than testElection pass.
-func (o *outage) during(t *testing.T, send, meanwhile func()) {
+func (o *outage) during(t testing.TB, send, meanwhile func()) {
 	t.Helper()
 	ended := make(chan struct{})
 	o.mu.Lock()
@@ -205,6 +206,7 @@ func waitingWrites(t *testing.T) map[string]string {
 // TestWriteOfClientThatLeftIsDropped: the connection ends at the last moment of a long outage. Neither the write that waits nor a command
 // behind it may run.
 func TestWriteOfClientThatLeftIsDropped(t *testing.T) {
+	t.Parallel()
 	writes := waitingWrites(t)
 	writes["blocking"] = requests("GET foo", "BLMOVE {foo}list foo LEFT LEFT 0")
 	for name, startPath := range writePaths() {
@@ -226,6 +228,7 @@ func TestWriteOfClientThatLeftIsDropped(t *testing.T) {
 
 // TestWaitingWriteIsKept: a client that has closed its side gets through a short outage, and one that stays through a long one.
 func TestWaitingWriteIsKept(t *testing.T) {
+	t.Parallel()
 	writes := waitingWrites(t)
 	for name, startPath := range writePaths() {
 		t.Run(name, func(t *testing.T) {
@@ -253,6 +256,7 @@ func TestWaitingWriteIsKept(t *testing.T) {
 
 // TestWriteBehindLateCommitIsDropped: the first write was in the log before the outage, and is applied after it.
 func TestWriteBehindLateCommitIsDropped(t *testing.T) {
+	t.Parallel()
 	for name, startPath := range writePaths() {
 		t.Run(name, func(t *testing.T) {
 			p := startPath(t)
@@ -268,6 +272,7 @@ func TestWriteBehindLateCommitIsDropped(t *testing.T) {
 }
 
 func TestWriteOfKilledClientIsDropped(t *testing.T) {
+	t.Parallel()
 	for name, startPath := range writePaths() {
 		t.Run(name, func(t *testing.T) {
 			p := startPath(t)
@@ -275,7 +280,7 @@ func TestWriteOfKilledClientIsDropped(t *testing.T) {
 			for _, first := range []string{"INCR foo", "GET foo"} {
 				c, s := p.connect()
 				p.outage.during(t, func() { c.send(first, "PING", "INCR foo") }, func() { killer.expect(fmt.Sprint("CLIENT KILL ID ", s.id), ":1") })
-				eventually(t, "the session to end", func() bool { return p.srv.sessions.get(s.id) == nil })
+				redistest.Eventually(t, "the session to end", func() bool { return p.srv.sessions.get(s.id) == nil })
 				p.leader.expect("EXISTS foo", ":0")
 			}
 		})
@@ -284,30 +289,37 @@ func TestWriteOfKilledClientIsDropped(t *testing.T) {
 
 // TestSlowWriteIsNoWait: a leader that works slowly is no reason to drop the commands of a client that has closed its side.
 func TestSlowWriteIsNoWait(t *testing.T) {
-	n := start(t)
-	n.srv.settings.election.Store(int64(testElection))
-	n.delayLog(2 * testElection)
-	c := n.dial()
-	c.send("INCR a", "GET a", "INCR a")
-	c.closeWrite()
-	c.expectReplies(":1", "1", ":2")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		n.srv.settings.election.Store(int64(testElection))
+		n.delayLog(2 * testElection)
+		c := n.dial()
+		c.send("INCR a", "GET a", "INCR a")
+		c.closeWrite()
+		c.expectReplies(":1", "1", ":2")
+	})
 }
 
 // TestLongWaitIsForgotten: commands that arrive after a long wait have not waited.
 func TestLongWaitIsForgotten(t *testing.T) {
-	n := start(t)
-	n.srv.settings.election.Store(int64(testElection))
-	c := n.dial()
-	interrupt(n.srv).during(t, func() { c.send("INCR a") }, func() {})
-	c.expectReplies(":1")
-	n.delayLog(testElection) // so that the end has arrived before the last write
-	c.send("INCR a", "PING", "INCR a")
-	c.closeWrite()
-	c.expectReplies(":2", "+PONG", ":3")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		n.srv.settings.election.Store(int64(testElection))
+		c := n.dial()
+		interrupt(n.srv).during(t, func() { c.send("INCR a") }, func() {})
+		c.expectReplies(":1")
+		n.delayLog(testElection) // so that the end has arrived before the last write
+		c.send("INCR a", "PING", "INCR a")
+		c.closeWrite()
+		c.expectReplies(":2", "+PONG", ":3")
+	})
 }
 
 // TestEndBehindUnreadCommands: the client has sent more than the session reads ahead.
 func TestEndBehindUnreadCommands(t *testing.T) {
+	t.Parallel()
 	n := start(t, "client-query-buffer-limit", "1mb")
 	n.srv.settings.election.Store(int64(testElection))
 	p := writePath{srv: n.srv, outage: interrupt(n.srv), dial: n.dial}
@@ -320,11 +332,12 @@ func TestEndBehindUnreadCommands(t *testing.T) {
 		c.write(strings.Repeat(requests("INCR a"), 1000))
 		c.closeWrite()
 	})
-	eventually(t, "the session to end", func() bool { return n.srv.sessions.get(s.id) == nil })
+	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.get(s.id) == nil })
 	n.dial().expect("EXISTS a", ":0")
 }
 
 func TestWriteForFrozenSlotIsDropped(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t)
 	c.srv.settings.election.Store(int64(testElection))
 	thaw := c.freezeUpperHalf()
@@ -338,25 +351,29 @@ func TestWriteForFrozenSlotIsDropped(t *testing.T) {
 }
 
 func TestWriteDuringLongStartIsDropped(t *testing.T) {
-	for _, startWait := range []time.Duration{0, time.Hour} {
-		n := startLoading(t)
-		n.srv.settings.election.Store(int64(testElection))
-		n.srv.startWait.Store(int64(startWait))
-		n.srv.Attach(n.cluster)
-		c := n.dial()
-		c.write("PING\r\nINCR a\r\n")
-		c.closeWrite()
-		n.waitStarting(1)
-		time.Sleep(2 * testElection)
-		n.srv.Ready()
-		c.expectReplies("+PONG", "-"+errNoLeader)
-		c.expectClosed()
-		n.dial().expect("EXISTS a", ":0")
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		for _, startWait := range []time.Duration{0, time.Hour} {
+			n := startLoading(t)
+			n.srv.settings.election.Store(int64(testElection))
+			n.srv.startWait.Store(int64(startWait))
+			n.srv.Attach(n.cluster)
+			c := n.dial()
+			c.write("PING\r\nINCR a\r\n")
+			c.closeWrite()
+			n.waitStarting(1)
+			time.Sleep(2 * testElection)
+			n.srv.Ready()
+			c.expectReplies("+PONG", "-"+errNoLeader)
+			c.expectClosed()
+			n.dial().expect("EXISTS a", ":0")
+		}
+	})
 }
 
 // TestPausedWriteIsDropped: as in Redis, a command that waits for the end of a pause ends with its connection.
 func TestPausedWriteIsDropped(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	admin := n.dial()
 	for range 50 {
@@ -372,6 +389,7 @@ func TestPausedWriteIsDropped(t *testing.T) {
 }
 
 func TestElectionLimit(t *testing.T) {
+	t.Parallel()
 	for profile, want := range map[string]time.Duration{"lan": 1500 * time.Millisecond, "wan": 4500 * time.Millisecond} {
 		c := config.New()
 		if err := errors.Join(c.Set("profile", profile), c.AdjustTimeouts()); err != nil {

@@ -14,6 +14,7 @@ import (
 
 // TestMigrateFieldDeadlines: MIGRATE keeps the deadlines of fields if rdb-version has a place for them.
 func TestMigrateFieldDeadlines(t *testing.T) {
+	t.Parallel()
 	target := start(t)
 	from, to := start(t).dial(), target.dial()
 	for version, want := range map[string]string{"10": "-1", "12": "4102444800000", "80": "4102444800000"} {
@@ -29,6 +30,7 @@ func TestMigrateFieldDeadlines(t *testing.T) {
 
 // TestRDBVersionNeverSet: a new cluster and CONFIG REWRITE tell the default of rdb-version from the same value that was set.
 func TestRDBVersionNeverSet(t *testing.T) {
+	t.Parallel()
 	isVersion := func(s fsm.Setting) bool { return s.Name == fsm.ParamRDBVersion }
 	if slices.ContainsFunc(start(t).srv.config.InitialSettings(), isVersion) {
 		t.Error("a new cluster gets rdb-version, which was not given")
@@ -60,6 +62,7 @@ func TestRDBVersionNeverSet(t *testing.T) {
 
 // TestWarnLeftOut: each kind of loss is logged, but not for every key.
 func TestWarnLeftOut(t *testing.T) {
+	t.Parallel()
 	var log bytes.Buffer
 	warn := warnLeftOut(slog.New(slog.NewTextHandler(&log, nil)))
 	warn(10, fsm.LeftOut{FieldDeadlines: 3})
@@ -71,6 +74,7 @@ func TestWarnLeftOut(t *testing.T) {
 
 // TestCheckRDBVersion: only a node whose own rdb-version looks as if it were in force, and is not, warns of that.
 func TestCheckRDBVersion(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		own, cluster string // empty for none
 		warns        bool

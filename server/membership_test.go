@@ -17,6 +17,7 @@ func memberOf(members ...Member) *group {
 
 // TestMembershipWithoutCluster: before Attach there is no cluster. All methods must return zero values.
 func TestMembershipWithoutCluster(t *testing.T) {
+	t.Parallel()
 	g := &group{srv: new(Server)}
 	m := &g.srv.membership
 	if m.cluster() != nil || m.leads() || g.disksFull() || g.clockLag() != 0 || m.clusterID() != "" || g.localCopies(1) != 0 || g.replicasWith(1) != 0 {
@@ -27,6 +28,7 @@ func TestMembershipWithoutCluster(t *testing.T) {
 // TestReplicasWith: a majority of the voters has an acknowledged entry. The leader knows from their reports which other nodes
 // have it.
 func TestReplicasWith(t *testing.T) {
+	t.Parallel()
 	voter := func(id string, last uint64) Member { return Member{ID: id, Voter: true, Known: true, Last: last} }
 	silent := Member{ID: "silent", Voter: true}
 	learner := Member{ID: "learner", Known: true, Last: 9}
@@ -47,6 +49,7 @@ func TestReplicasWith(t *testing.T) {
 }
 
 func TestGoodReplicas(t *testing.T) {
+	t.Parallel()
 	heard := func(ago time.Duration) Member { return Member{Known: true, Last: 1, Contact: ago} }
 	m := memberOf(Member{Leader: true, Known: true}, heard(time.Second), heard(5*time.Second), Member{})
 	for seconds, want := range map[int64]int{1: 1, 4: 1, 5: 2} {
@@ -59,6 +62,7 @@ func TestGoodReplicas(t *testing.T) {
 
 // TestGoodReplicasCatchUp: a follower counts from when it has caught up, until it loses its data.
 func TestGoodReplicasCatchUp(t *testing.T) {
+	t.Parallel()
 	g := memberOf()
 	for _, step := range []struct {
 		what                  string
@@ -87,6 +91,7 @@ func TestGoodReplicasCatchUp(t *testing.T) {
 }
 
 func TestLocalAuthor(t *testing.T) {
+	t.Parallel()
 	m := memberOf().srv
 	own := m.origin(5, 0)
 	for _, c := range []struct {
@@ -106,6 +111,7 @@ func TestLocalAuthor(t *testing.T) {
 
 // TestBackground: only one of the goroutines with the same flag may run at a time.
 func TestBackground(t *testing.T) {
+	t.Parallel()
 	var b background
 	var running atomic.Bool
 	proceed := make(chan struct{})

@@ -12,6 +12,7 @@ import (
 // compares the replies. A follower does not know whether the leader's memory is full, so it queues commands that Redis refuses.
 // The leader then refuses the whole transaction.
 func TestOutOfMemory(t *testing.T) {
+	t.Parallel()
 	theirs := redistest.StartTCP(t)
 	lines, err := os.ReadFile("testdata/memory.txt") // each line begins with the number of its connection
 	if err != nil {

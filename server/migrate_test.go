@@ -17,7 +17,7 @@ import (
 // target is a fake server to which keys are migrated. It records the commands, and the function reply of the test decides on the
 // replies.
 type target struct {
-	t     *testing.T
+	t     testing.TB
 	l     net.Listener
 	reply func(words []string) string // returns the encoded reply to a command; "" means no reply
 
@@ -26,11 +26,8 @@ type target struct {
 	done sync.WaitGroup
 }
 
-func newTarget(t *testing.T, reply func(words []string) string) *target {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+func newTarget(t testing.TB, reply func(words []string) string) *target {
+	l := listenLocal(t)
 	s := &target{t: t, l: l, reply: reply}
 	s.done.Go(func() {
 		for {
@@ -89,6 +86,7 @@ func migrate(addr string) string {
 
 // TestMigrateAnswers: MIGRATE must give the same replies as redis-server.
 func TestMigrateAnswers(t *testing.T) {
+	t.Parallel()
 	there := redistest.StartTCP(t, "--user", "mover", "on", ">secret", "~*", "+@all")
 	nobody := redistest.FreeAddr(t)
 	ask := func(t *testing.T, c *client) {
@@ -141,6 +139,7 @@ func TestMigrateAnswers(t *testing.T) {
 // TestMigrateChanges: a key changes while it is migrated. The target must get the latest value, or delete the key if it was
 // deleted. Only then may the source delete its key.
 func TestMigrateChanges(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	other, c := n.dial(), n.dial()
 	changes := []string{"append k 1", "set k 2", "del k"}
@@ -177,34 +176,38 @@ func TestMigrateChanges(t *testing.T) {
 // TestMigrateInterrupted: the target stops responding after the first key. Only that key may be deleted at the source. A client
 // that is killed during MIGRATE must be disconnected at once.
 func TestMigrateInterrupted(t *testing.T) {
-	n := start(t)
-	c := n.dial()
-	var silent atomic.Bool
-	s := newTarget(t, func(words []string) string {
-		if silent.Load() || words[1] == "l" {
-			silent.Store(true)
-			return ""
-		}
-		return "+OK\r\n"
-	})
-	c.expect("mset k 0 l 0 m 0", "+OK")
-	c.expect(migrate(s.l.Addr().String())+"'' 0 2000 keys k l m", "-IOERR error or timeout reading to target instance")
-	c.expect("mget k l m", "[(nil) 0 0]")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c := n.dial()
+		var silent atomic.Bool
+		s := newTarget(t, func(words []string) string {
+			if silent.Load() || words[1] == "l" {
+				silent.Store(true)
+				return ""
+			}
+			return "+OK\r\n"
+		})
+		c.expect("mset k 0 l 0 m 0", "+OK")
+		c.expect(migrate(s.l.Addr().String())+"'' 0 2000 keys k l m", "-IOERR error or timeout reading to target instance")
+		c.expect("mget k l m", "[(nil) 0 0]")
 
-	silent.Store(false)
-	c.send(migrate(s.l.Addr().String()) + "l 0 1000000")
-	eventually(t, "the key to be sent", func() bool { return strings.HasSuffix(s.commands(), "RESTORE l") })
-	began := time.Now()
-	n.dial().expect("client kill type normal skipme yes", ":1")
-	c.expectClosed()
-	eventually(t, "the killed session to end", func() bool { return n.srv.sessions.count() == 1 })
-	if d := time.Since(began); redistest.TooSlow(d, 5*time.Second) {
-		t.Errorf("the killed session ended after %v, want at most 5s", d)
-	}
+		silent.Store(false)
+		c.send(migrate(s.l.Addr().String()) + "l 0 1000000")
+		redistest.Eventually(t, "the key to be sent", func() bool { return strings.HasSuffix(s.commands(), "RESTORE l") })
+		began := time.Now()
+		n.dial().expect("client kill type normal skipme yes", ":1")
+		c.expectClosed()
+		redistest.Eventually(t, "the killed session to end", func() bool { return n.srv.sessions.count() == 1 })
+		if d := time.Since(began); redistest.TooSlow(d, 5*time.Second) {
+			t.Errorf("the killed session ended after %v, want at most 5s", d)
+		}
+	})
 }
 
 // TestMigrateLargeValue: MIGRATE must refuse a value for which DUMP exceeds the limit of work, and must not delete it.
 func TestMigrateLargeValue(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	n.raiseLevel()

@@ -12,6 +12,7 @@ import (
 // TestMultiRandom sends random commands, most of them about transactions, over several connections to redraft and to redis-server
 // in the same order. It compares the replies.
 func TestMultiRandom(t *testing.T) {
+	t.Parallel()
 	theirs := redistest.StartTCP(t)
 	for name, follows := range map[string]bool{"leader": false, "follower": true} {
 		t.Run(name, func(t *testing.T) {
@@ -47,10 +48,7 @@ func compareMulti(t *testing.T, n *node, theirs string) {
 		them[i] = dialAddr(t, theirs)
 	}
 	them[0].do("FLUSHALL")
-	rounds := 4000
-	if testing.Short() {
-		rounds = 1000
-	}
+	rounds := randomRounds(1000, 4000)
 	var history []string
 	for range rounds {
 		i := rnd.IntN(connections)

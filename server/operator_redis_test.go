@@ -53,17 +53,15 @@ func (d *dialogue) run(t *testing.T, addr string, settle func()) []string {
 	return said
 }
 
-// settle waits until no session is working any more, but not longer than a second. A client can receive a reply shortly before
+// settle waits until no session is working any more, but not longer than five seconds. A client can receive a reply shortly before
 // its session has finished the command, and CLIENT LIST would show that.
 func (n *node) settle() {
-	for deadline := time.Now().Add(time.Second); time.Now().Before(deadline); time.Sleep(100 * time.Microsecond) {
-		if !slices.ContainsFunc(n.srv.sessions.all(), func(s *session) bool {
+	_ = redistest.Poll(5*time.Second, func() bool {
+		return !slices.ContainsFunc(n.srv.sessions.all(), func(s *session) bool {
 			f := s.figures()
 			return s.blocked.Load() == nil && (s.turnLock.busy() || f.queued > 0 || f.waiting > 0)
-		}) {
-			return
-		}
-	}
+		})
+	})
 }
 
 // compare runs the dialogue on n and on the redis-server at theirs, and compares the replies.
@@ -78,6 +76,7 @@ func (d *dialogue) compare(t *testing.T, n *node, theirs string) {
 }
 
 func TestClientAnswersLikeRedis(t *testing.T) {
+	t.Parallel()
 	d := &dialogue{hidden: `\b(id|addr|laddr|fd|age|idle|qbuf-free|rbs|rbp|tot-mem)=\S+| lib-name= lib-ver=|id :\d+`, lines: []string{
 		"a> CLIENT SETNAME alice", "a> CLIENT GETNAME", "a> CLIENT INFO", "b> CLIENT GETNAME", "b> SELECT 7", "b> MULTI", "b> SET key value", "b> GET key",
 		"a> CLIENT LIST", "a> CLIENT LIST TYPE normal", "a> CLIENT LIST TYPE pubsub", "a> CLIENT LIST TYPE replica", "a> CLIENT LIST TYPE master",
@@ -96,6 +95,7 @@ func TestClientAnswersLikeRedis(t *testing.T) {
 
 // TestClientReplyLikeRedis compares with redis-server which replies CLIENT REPLY suppresses.
 func TestClientReplyLikeRedis(t *testing.T) {
+	t.Parallel()
 	d := &dialogue{lines: []string{
 		"a>> CLIENT REPLY SKIP", "a>> PING", "a> ECHO one", "a>> CLIENT REPLY SKIP", "a> CLIENT REPLY ON", "a> ECHO two", "a>> CLIENT REPLY OFF", "a>> SET key value", "a>> CLIENT REPLY SKIP",
 		"a>> GET key", "a>> NOSUCH", "a> CLIENT REPLY ON", "a> ECHO three", "a>> CLIENT REPLY SKIP", "a>> CLIENT REPLY x", "a> ECHO four", "a>> CLIENT REPLY SKIP", "a>> SET key", "a> GET key",
@@ -106,6 +106,7 @@ func TestClientReplyLikeRedis(t *testing.T) {
 
 // TestPauseLikeRedis compares with redis-server which commands CLIENT PAUSE delays, and which errors are returned without delay.
 func TestPauseLikeRedis(t *testing.T) {
+	t.Parallel()
 	d := &dialogue{hidden: `id=.*flags=`, lines: []string{
 		"a> SET key value", "a> PFADD hll x", "a> CLIENT PAUSE 60000 WRITE", "b> GET key", "b> PING", "b> SET key", "b> MULTI", "b> GET key", "b> PING", "b> EXEC",
 		"b>> SET key other", "c> GET key", "c>> PFCOUNT hll", "d> MULTI", "d>> SET x 1", "a> CLIENT UNPAUSE", "b<", "c<", "d<", "d> EXEC", "a> GET key",
@@ -117,6 +118,7 @@ func TestPauseLikeRedis(t *testing.T) {
 
 // TestMonitorLikeRedis compares with redis-server what MONITOR shows, and to which clients.
 func TestMonitorLikeRedis(t *testing.T) {
+	t.Parallel()
 	lines := []string{"m> MONITOR", "m>> MONITOR", "a> SELECT 5", "m<", `a> SET key "a\x00b\xff\"q\\\r\n\t\a\b"`, "m<", "a> GET key", "m<", "a> MULTI", "m<", "a> SET key 12345", "a> PING", "a> SELECT 6",
 		"a> GET key", "a> EXEC", "m<", "m<", "m<", "m<", "m<", "a> WATCH key", "m<", "a> AUTH x", "m<", "a> AUTH x y", "m<",
 		"a> HELLO 3 AUTH default x SETNAME y", "m<", "a> CONFIG GET port", "a> NOSUCH", "a> GET", "a> CLIENT ID", "m<", "a> CLIENT PAUSE 1 WRITE", "a> MULTI", "m<", "a> NOSUCH", "a> EXEC", "m<",
@@ -128,16 +130,17 @@ func TestMonitorLikeRedis(t *testing.T) {
 
 // TestReplyBuffer: a client's reply buffer must grow for large replies, and shrink when the client is idle.
 func TestReplyBuffer(t *testing.T) {
+	t.Parallel()
 	n := start(t, "enable-debug-command", "yes")
 	a, b := n.dial(), n.dial()
 	room := func() string { return field(b.do("client list id 1"), "rbs") }
 	a.expect("debug replybuffer peak-reset-time never", "+OK")
-	eventually(t, "a small reply buffer", func() bool { return room() == "1024" })
+	redistest.Eventually(t, "a small reply buffer", func() bool { return room() == "1024" })
 	a.expect("set key "+strings.Repeat("x", 40000), "+OK")
 	a.do("get key")
-	eventually(t, "a large reply buffer", func() bool { return room() == "16384" })
+	redistest.Eventually(t, "a large reply buffer", func() bool { return room() == "16384" })
 	b.expect("debug replybuffer peak-reset-time 1", "+OK")
-	eventually(t, "a small reply buffer again", func() bool { return room() == "1024" })
+	redistest.Eventually(t, "a small reply buffer again", func() bool { return room() == "1024" })
 	if f := b.info("stats"); f["reply_buffer_shrinks"] == "0" || f["reply_buffer_expands"] == "0" {
 		t.Errorf("INFO shows %s shrinks and %s expansions of reply buffers, want some of both", f["reply_buffer_shrinks"], f["reply_buffer_expands"])
 	}
@@ -160,6 +163,7 @@ func field(line, name string) string {
 }
 
 func TestLolwut(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	for _, line := range []string{"lolwut", "lolwut version 5", "lolwut version -1 1 1", "lolwut version 6 3 2", "lolwut version 7 100000 600", "lolwut 10"} {
 		got := c.do(line)

@@ -6,11 +6,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestPushesAndReplies: a client reads a key again and again, and receives a message for each change of the key. The message
 // about a change must not arrive before a reply that was made before the change.
 func TestPushesAndReplies(t *testing.T) {
+	t.Parallel()
 	n := start(t, "notify-keyspace-events", "K$")
 	changes := 2000
 	if testing.Short() {
@@ -59,6 +62,7 @@ func TestPushesAndReplies(t *testing.T) {
 // TestSubscriberThatDoesNotRead: a subscriber that does not read must be disconnected when its output exceeds the limit for its
 // class. Meanwhile, other subscribers must receive their messages.
 func TestSubscriberThatDoesNotRead(t *testing.T) {
+	t.Parallel()
 	for _, limit := range []string{"pubsub 500kb 0 0", "pubsub 0 300kb 1"} {
 		t.Run(limit, func(t *testing.T) {
 			n := start(t, "client-output-buffer-limit", limit+" normal 20kb 20kb 1")
@@ -76,7 +80,7 @@ func TestSubscriberThatDoesNotRead(t *testing.T) {
 					break
 				}
 			}
-			eventually(t, "the subscriber that does not read to be disconnected", func() bool { return p.do("pubsub numsub c") == "[c :1]" })
+			redistest.Eventually(t, "the subscriber that does not read to be disconnected", func() bool { return p.do("pubsub numsub c") == "[c :1]" })
 			p.expect("publish c x", ":1")
 			reader.expect("ping", "[message c x]")
 		})
@@ -85,6 +89,7 @@ func TestSubscriberThatDoesNotRead(t *testing.T) {
 
 // TestLimitsByClass: the output limits for normal clients and for subscribers must be independent.
 func TestLimitsByClass(t *testing.T) {
+	t.Parallel()
 	n := start(t, "client-output-buffer-limit", "normal 50kb 0 0 pubsub 1mb 0 0")
 	c, p := n.dial(), n.dial()
 	big := strings.Repeat("x", 60<<10)
@@ -105,6 +110,7 @@ func TestLimitsByClass(t *testing.T) {
 // TestPushToBlockedClient: a message must reach a client at once while it waits in a blocking command, even after CLIENT REPLY
 // OFF.
 func TestPushToBlockedClient(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	for _, silent := range []bool{false, true} {
 		c, p := n.dial(), n.dial()
@@ -114,14 +120,14 @@ func TestPushToBlockedClient(t *testing.T) {
 			c.send("client reply off")
 		}
 		c.send("blpop list 0")
-		eventually(t, "a blocked client", func() bool { return n.srv.blocked.Load() == 1 })
+		redistest.Eventually(t, "a blocked client", func() bool { return n.srv.blocked.Load() == 1 })
 		p.expect("publish c hello", ":1")
 		c.expectReplies(">[message c hello]")
 		p.expect("rpush list a", ":1")
 		if !silent {
 			c.expectReplies("[list a]")
 		}
-		eventually(t, "no blocked client", func() bool { return n.srv.blocked.Load() == 0 })
+		redistest.Eventually(t, "no blocked client", func() bool { return n.srv.blocked.Load() == 0 })
 		p.expect("publish c bye", ":1")
 		c.expectReplies(">[message c bye]")
 		c.send("unsubscribe")

@@ -16,6 +16,7 @@ import (
 // TestNoReplyAfterDroppedReplies: replies that exceed the output limit are dropped, and the client is disconnected. It must not
 // receive any later reply, because it would take it for the reply to an earlier command.
 func TestNoReplyAfterDroppedReplies(t *testing.T) {
+	t.Parallel()
 	for name, lines := range map[string][]string{
 		"reads":  {"mget" + strings.Repeat(" k", 60), "get small"},
 		"writes": {"getex k persist", "ping"},
@@ -55,45 +56,49 @@ func TestNoReplyAfterDroppedReplies(t *testing.T) {
 // TestSilentSubscriberLosesNothing: a subscriber that has turned replies off must either receive all messages, or be
 // disconnected.
 func TestSilentSubscriberLosesNothing(t *testing.T) {
-	n := start(t, "client-output-buffer-limit", "pubsub 1mb 0 0")
-	c := n.dial()
-	c.do("hello 3")
-	c.expect("subscribe ch", ">[subscribe ch :1]")
-	c.send("client reply off")
-	time.Sleep(50 * time.Millisecond)
-	n.delayLog(400 * time.Millisecond)
-	publish := func(mark byte, size int) (received bool) {
-		n.cluster.set(func(*fakeCluster) { // no entry is applied at the same time, as with a real PUBLISH
-			received = n.srv.hub.Publish(fsm.Publication{Channel: []byte("ch"), Message: bytes.Repeat([]byte{mark}, size)}, n.srv.root.budget) == 1
-		})
-		return received
-	}
-	c.send("set a 1", "get a", "set b 1", "get b")
-	time.Sleep(200 * time.Millisecond)
-	publish('1', 600_000)
-	time.Sleep(400 * time.Millisecond)
-	publish('2', 600_000)
-	time.Sleep(600 * time.Millisecond)
-	n.delayLog(0)
-	if !publish('3', 10) {
-		return // the client was disconnected
-	}
-	for _, mark := range "123" {
-		got, err := readReply(c.in)
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return // the client was being disconnected
-		} else if err != nil {
-			t.Fatal(err)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t, "client-output-buffer-limit", "pubsub 1mb 0 0")
+		c := n.dial()
+		c.do("hello 3")
+		c.expect("subscribe ch", ">[subscribe ch :1]")
+		c.send("client reply off")
+		time.Sleep(50 * time.Millisecond)
+		n.delayLog(400 * time.Millisecond)
+		publish := func(mark byte, size int) (received bool) {
+			n.cluster.set(func(*fakeCluster) { // no entry is applied at the same time, as with a real PUBLISH
+				received = n.srv.hub.Publish(fsm.Publication{Channel: []byte("ch"), Message: bytes.Repeat([]byte{mark}, size)}, n.srv.root.budget) == 1
+			})
+			return received
 		}
-		if got[len(got)-2] != byte(mark) {
-			t.Fatalf("want message %c, but got message %c: %.40s", mark, got[len(got)-2], got)
+		c.send("set a 1", "get a", "set b 1", "get b")
+		time.Sleep(200 * time.Millisecond)
+		publish('1', 600_000)
+		time.Sleep(400 * time.Millisecond)
+		publish('2', 600_000)
+		time.Sleep(600 * time.Millisecond)
+		n.delayLog(0)
+		if !publish('3', 10) {
+			return // the client was disconnected
 		}
-	}
+		for _, mark := range "123" {
+			got, err := readReply(c.in)
+			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+				return // the client was being disconnected
+			} else if err != nil {
+				t.Fatal(err)
+			}
+			if got[len(got)-2] != byte(mark) {
+				t.Fatalf("want message %c, but got message %c: %.40s", mark, got[len(got)-2], got)
+			}
+		}
+	})
 }
 
 // TestChangedRulesDoNotDelayEntries: after a change of ACL rules, a session compares its many subscriptions with them. Entries
 // must not wait until it has finished.
 func TestChangedRulesDoNotDelayEntries(t *testing.T) {
+	t.Parallel()
 	redistest.SkipUnlessTimed(t)
 	n := start(t)
 	admin, c := n.dial(), n.dial()
@@ -108,9 +113,9 @@ func TestChangedRulesDoNotDelayEntries(t *testing.T) {
 		_, _ = c.conn.Write([]byte(request(words...)))
 		_, _ = io.Copy(io.Discard, c.in)
 	}()
-	eventually(t, "the first subscriptions", func() bool { return n.srv.hub.Len() > 1000 })
+	redistest.Eventually(t, "the first subscriptions", func() bool { return n.srv.hub.Len() > 1000 })
 	admin.expect("acl setuser u resetchannels &c* &*"+strings.Repeat("a", 60_000)+"b", "+OK")
-	eventually(t, "all subscriptions", func() bool { return n.srv.hub.Len() > 400_000 })
+	redistest.Eventually(t, "all subscriptions", func() bool { return n.srv.hub.Len() > 400_000 })
 	time.Sleep(100 * time.Millisecond)
 	began := time.Now()
 	admin.expect("acl setuser u &x", "+OK")

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,14 +23,6 @@ func largeRestore(t *testing.T) string {
 	return request("restore", "k", "0", c.do("dump k"))
 }
 
-// write sends bytes without reading a reply.
-func (c *client) write(requests ...string) {
-	c.t.Helper()
-	if _, err := io.WriteString(c.conn, strings.Join(requests, "")); err != nil {
-		c.t.Fatal(err)
-	}
-}
-
 // interceptedCluster calls before with the number of each proposal, from 1. If that returns an error, the proposal fails with it.
 type interceptedCluster struct {
 	*fakeCluster
@@ -46,7 +37,7 @@ func (c *interceptedCluster) Propose(ctx context.Context, group int, items [][]b
 	return c.fakeCluster.Propose(ctx, group, items, local)
 }
 
-func startIntercepted(t *testing.T, before func(n *node, proposal int, apply func()) error) *node {
+func startIntercepted(t testing.TB, before func(n *node, proposal int, apply func()) error) *node {
 	n := startLoading(t, "max-item-bytes", smallItems)
 	n.srv.Attach(&interceptedCluster{fakeCluster: n.cluster, before: func(i int, apply func()) error { return before(n, i, apply) }})
 	n.srv.Ready()
@@ -54,6 +45,7 @@ func startIntercepted(t *testing.T, before func(n *node, proposal int, apply fun
 }
 
 func TestRestoreInParts(t *testing.T) {
+	t.Parallel()
 	restore := largeRestore(t)
 	leader := start(t, "max-item-bytes", smallItems)
 	f := leader.follower()
@@ -88,6 +80,7 @@ func TestRestoreInParts(t *testing.T) {
 }
 
 func TestRestoreInPartsNeedsLevel(t *testing.T) {
+	t.Parallel()
 	c := config.New()
 	if err := c.Set("max-item-bytes", smallItems); err != nil {
 		t.Fatal(err)
@@ -102,6 +95,7 @@ func TestRestoreInPartsNeedsLevel(t *testing.T) {
 
 // TestPartsSurviveLeaderChanges: proposals are refused, or end with an unknown outcome. The client must not notice.
 func TestPartsSurviveLeaderChanges(t *testing.T) {
+	t.Parallel()
 	n := startIntercepted(t, func(_ *node, proposal int, apply func()) error {
 		switch proposal {
 		case 2:
@@ -121,6 +115,7 @@ func TestPartsSurviveLeaderChanges(t *testing.T) {
 
 // TestPartsAreRefused: something changes after the first parts. The write must not be applied, and its parts must be dropped.
 func TestPartsAreRefused(t *testing.T) {
+	t.Parallel()
 	restore := largeRestore(t)
 	for want, change := range map[string]func(n *node, admin *client){
 		errDisksFull: func(n *node, _ *client) { n.cluster.full.Store(true) },
@@ -153,6 +148,7 @@ func TestPartsAreRefused(t *testing.T) {
 
 // TestRestoreInPartsInvalidates: clients that cache the key are told, but not the author if it has NOLOOP.
 func TestRestoreInPartsInvalidates(t *testing.T) {
+	t.Parallel()
 	n := start(t, "max-item-bytes", smallItems)
 	author, other := n.dial(), n.dial()
 	for _, c := range []*client{author, other} {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -36,6 +37,7 @@ func loadSpread(t *testing.T, n *node) *threeGroups {
 
 // TestKeysOfOtherNodeWhileLoading: these commands are allowed while a node loads, but it cannot reach the group of their keys yet.
 func TestKeysOfOtherNodeWhileLoading(t *testing.T) {
+	t.Parallel()
 	n := startLoading(t, "enable-debug-command", "yes")
 	loadSpread(t, n)
 	c := n.dial()
@@ -123,6 +125,7 @@ func callOf(spec *command.Spec, rnd *rand.Rand, value func(*usage.Argument) []by
 
 // TestEveryCommandInEveryPhase: no command may crash a node or hang, at any time between its start and its end.
 func TestEveryCommandInEveryPhase(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	_, port, _ := strings.Cut(deadAddress(t), " ")
@@ -154,6 +157,7 @@ func TestEveryCommandInEveryPhase(t *testing.T) {
 // sendEach sends each call on a connection of its own, alone and in a transaction, and waits until the sessions have ended.
 func sendEach(t *testing.T, clients []*client, calls [][]string) {
 	for i, call := range calls { // an error means that CLIENT KILL has been faster
+		_ = clients[i].conn.SetDeadline(time.Now().Add(clientTimeout))
 		_, _ = io.WriteString(clients[i].conn, request(call...)+request("MULTI")+request(call...)+request("EXEC"))
 		_ = clients[i].conn.(*net.TCPConn).CloseWrite()
 	}

@@ -8,6 +8,7 @@ import (
 )
 
 func TestPipelineKeepsOrder(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.send("SET a 1", "SET b 2", "GET a", "GET b", "nosuch x", "INCR a", "PING", "GET a", "get", "HSET a f v", "ECHO bye")
@@ -23,6 +24,7 @@ func TestPipelineKeepsOrder(t *testing.T) {
 
 // A value may contain the bytes that stand for a refusal. The commands around it must run once.
 func TestValueThatLooksLikeARefusal(t *testing.T) {
+	t.Parallel()
 	value, got := strconv.Quote(slotRefusal), slotRefusal
 	const notInteger = "-ERR value is not an integer or out of range"
 	for name, n := range map[string]*node{"leader": start(t), "follower": start(t).follower()} {
@@ -41,6 +43,7 @@ func TestValueThatLooksLikeARefusal(t *testing.T) {
 }
 
 func TestConsecutiveWritesShareEntries(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	var lines []string
@@ -68,6 +71,7 @@ func TestConsecutiveWritesShareEntries(t *testing.T) {
 }
 
 func TestLargeRepliesAndItems(t *testing.T) {
+	t.Parallel()
 	n := start(t, "max-item-bytes", "2mb")
 	c := n.dial()
 	big := strings.Repeat("x", 900_000)
@@ -92,6 +96,7 @@ func TestLargeRepliesAndItems(t *testing.T) {
 }
 
 func TestClientReply(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.send("CLIENT REPLY OFF", "SET a 1", "GET a", "nosuch", "PING", "CLIENT REPLY ON", "GET a",

@@ -10,6 +10,7 @@ import (
 
 // TestPubsubTranscript: redraft and redis-server must both give the replies in testdata/pubsub.txt.
 func TestPubsubTranscript(t *testing.T) {
+	t.Parallel()
 	t.Run("redraft", func(t *testing.T) { followTranscript(t, start(t).addr) })
 	t.Run("redis-server", func(t *testing.T) { followTranscript(t, redistest.StartTCP(t)) })
 }

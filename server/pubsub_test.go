@@ -17,6 +17,7 @@ import (
 // TestPubsubRandom sends random commands about subscriptions to redraft and to redis-server over several connections. It compares
 // the replies, the number of receivers, and the messages that each connection gets.
 func TestPubsubRandom(t *testing.T) {
+	t.Parallel()
 	theirs := redistest.StartTCP(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -29,10 +30,7 @@ func TestPubsubRandom(t *testing.T) {
 		us[i].do("hello 3")
 		them[i].do("hello 3")
 	}
-	rounds := 3000
-	if testing.Short() {
-		rounds = 500
-	}
+	rounds := randomRounds(500, 3000)
 	var history []string
 	for range rounds {
 		i, line := rnd.IntN(connections), pubsubLine(rnd)
@@ -88,6 +86,7 @@ func (c *client) upTo(mark string) string {
 // TestPublishToOneself: a message that a client publishes to itself must arrive after the reply, and after the reply to EXEC if
 // it was published in a transaction.
 func TestPublishToOneself(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	c.do("hello 3")
 	c.do("subscribe c")
@@ -103,40 +102,44 @@ func TestPublishToOneself(t *testing.T) {
 // TestSubscribeOnFollower: subscribers of a follower must receive what is published on the leader. SUBSCRIBE must wait until the
 // follower has applied everything that was published before, but not forever.
 func TestSubscribeOnFollower(t *testing.T) {
-	n := start(t)
-	f := n.follower()
-	c, p := f.dial(), n.dial()
-	f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
-	c.send("subscribe c")
-	time.Sleep(50 * time.Millisecond)
-	if f.srv.hub.Count(pubsub.Channel) != 0 {
-		t.Error("the client was subscribed before the follower knew what was published")
-	}
-	f.cluster.set(func(f *fakeCluster) { f.readIndex = nil })
-	c.expectReplies("[subscribe c :1]")
-	p.expect("publish c hello", ":0") // see fakeCluster.Ask
-	c.expectReplies("[message c hello]")
-	f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
-	began := time.Now()
-	c.expect("subscribe d", "[subscribe d :2]")
-	if took := time.Since(began); took < publishedTimeout*9/10 || redistest.TooSlow(took, 10*publishedTimeout) {
-		t.Errorf("without a leader, SUBSCRIBE took %v, want about %v", took, publishedTimeout)
-	}
-	// PUBLISH on a follower is forwarded to the leader, and returns the number of subscribers there.
-	leading, sends := n.dial(), f.dial()
-	leading.do("subscribe c")
-	f.cluster.set(func(f *fakeCluster) { f.readIndex = nil })
-	sends.expect("publish c again", ":1")
-	for _, subscriber := range []*client{c, leading} {
-		subscriber.expectReplies("[message c again]")
-	}
-	sends.expect("config set replica-writes readonly", "+OK")
-	sends.expect("publish c x", "-"+errReadOnly)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		f := n.follower()
+		c, p := f.dial(), n.dial()
+		f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
+		c.send("subscribe c")
+		time.Sleep(50 * time.Millisecond)
+		if f.srv.hub.Count(pubsub.Channel) != 0 {
+			t.Error("the client was subscribed before the follower knew what was published")
+		}
+		f.cluster.set(func(f *fakeCluster) { f.readIndex = nil })
+		c.expectReplies("[subscribe c :1]")
+		p.expect("publish c hello", ":0") // see fakeCluster.Ask
+		c.expectReplies("[message c hello]")
+		f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
+		began := time.Now()
+		c.expect("subscribe d", "[subscribe d :2]")
+		if took := time.Since(began); took < publishedTimeout*9/10 || redistest.TooSlow(took, 10*publishedTimeout) {
+			t.Errorf("without a leader, SUBSCRIBE took %v, want about %v", took, publishedTimeout)
+		}
+		// PUBLISH on a follower is forwarded to the leader, and returns the number of subscribers there.
+		leading, sends := n.dial(), f.dial()
+		leading.do("subscribe c")
+		f.cluster.set(func(f *fakeCluster) { f.readIndex = nil })
+		sends.expect("publish c again", ":1")
+		for _, subscriber := range []*client{c, leading} {
+			subscriber.expectReplies("[message c again]")
+		}
+		sends.expect("config set replica-writes readonly", "+OK")
+		sends.expect("publish c x", "-"+errReadOnly)
+	})
 }
 
 // TestOldMessagesAreNotDelivered: a node must not deliver messages and events of entries that were in its log when it started.
 // While it is loading, clients cannot subscribe.
 func TestOldMessagesAreNotDelivered(t *testing.T) {
+	t.Parallel()
 	n := startLoading(t, "notify-keyspace-events", "KEA")
 	c := n.dial()
 	c.expect("subscribe c", "-"+errLoading)
@@ -156,6 +159,7 @@ func TestOldMessagesAreNotDelivered(t *testing.T) {
 // TestSnapshotDisconnects: a node that installs a snapshot has missed the messages before it. It must disconnect its subscribers,
 // so that they subscribe again.
 func TestSnapshotDisconnects(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	subscribers := []*client{n.dial(), n.dial(), n.dial()}
 	subscribers[0].do("subscribe c")
@@ -179,13 +183,14 @@ func TestSnapshotDisconnects(t *testing.T) {
 		s.expectClosed()
 	}
 	c.expect("get k", "v")
-	eventually(t, "all subscriptions to be removed", func() bool { return n.srv.hub.Len() == 0 })
+	redistest.Eventually(t, "all subscriptions to be removed", func() bool { return n.srv.hub.Len() == 0 })
 	c.expect("publish c x", ":0")
 }
 
 // TestSubscribersComeAndGo: a subscriber that disconnects must no longer count. An idle subscriber must not be disconnected
 // because of the parameter timeout.
 func TestSubscribersComeAndGo(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	stays, goes, p := n.dial(), n.dial(), n.dial()
 	for _, c := range []*client{stays, goes} {
@@ -202,7 +207,7 @@ func TestSubscribersComeAndGo(t *testing.T) {
 		}
 	}
 	_ = goes.conn.Close()
-	eventually(t, "one subscriber to be left", func() bool { return p.do("pubsub numsub c") == "[c :1]" })
+	redistest.Eventually(t, "one subscriber to be left", func() bool { return p.do("pubsub numsub c") == "[c :1]" })
 	p.expect("config set timeout 1", "+OK")
 	p.expectClosed()
 	stays.expect("ping", "[pong ]")
@@ -210,6 +215,7 @@ func TestSubscribersComeAndGo(t *testing.T) {
 
 // TestChannelNames: a channel name can contain any bytes, be empty, or be long. Later commands of the client must not change it.
 func TestChannelNames(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, p := n.dial(), n.dial()
 	long := strings.Repeat("n", 1<<16)
@@ -227,6 +233,7 @@ func TestChannelNames(t *testing.T) {
 // TestExpensivePatterns: an entry may spend only a limited time on comparing channels with patterns. Clients that may have missed
 // a message because of this must be disconnected, and all others must get it.
 func TestExpensivePatterns(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.srv.root.budget.Limit = 14_000
 	patterns, channels, sends := n.dial(), n.dial(), n.dial()
@@ -261,6 +268,7 @@ func TestExpensivePatterns(t *testing.T) {
 // TestExpensiveMessages: the number of messages, of their receivers and of their bytes must count towards the limit of an entry,
 // too.
 func TestExpensiveMessages(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		subscribe []string // what each of the ten clients sends
 		message   string
@@ -305,6 +313,7 @@ func TestExpensiveMessages(t *testing.T) {
 // TestExpensivePattern: comparing a channel with one pattern can take time in proportion to the product of their lengths, here
 // several minutes. The comparison must stop at the limit.
 func TestExpensivePattern(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.srv.root.budget.Limit = 5_000_000
 	c, other, sends := n.dial(), n.dial(), n.dial()
@@ -318,6 +327,7 @@ func TestExpensivePattern(t *testing.T) {
 
 // TestListingWithExpensivePattern: PUBSUB CHANNELS must return an error for a pattern whose comparison would take minutes.
 func TestListingWithExpensivePattern(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	long := strings.Repeat("a", 1<<20)
 	n.dial().do("subscribe " + long)

@@ -8,6 +8,7 @@ import (
 
 // TestReadyDuringMigration: RAFT READY and CheckReady fail exactly while a migration makes clients get LOADING.
 func TestReadyDuringMigration(t *testing.T) {
+	t.Parallel()
 	n, source := start(t), deadAddress(t)
 	nodes := []*node{n, n.follower()}
 	c := n.dial()

@@ -9,6 +9,7 @@ import (
 // TestMinReplicas: the leader must refuse writes if it has heard from fewer followers than min-replicas-to-write. This includes
 // writes that a follower forwards.
 func TestMinReplicas(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	follower := n.follower()
 	c, f, queueing := n.dial(), follower.dial(), follower.dial()
@@ -62,6 +63,7 @@ func TestMinReplicas(t *testing.T) {
 
 // TestMinReplicasWithoutData: a follower that answers, but has no entry yet, does not count.
 func TestMinReplicasWithoutData(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("set k v", "+OK")

@@ -3,6 +3,8 @@ package server
 import (
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // repliesAtOnce returns the largest size that the reply buffer of any client has had, in bytes.
@@ -16,6 +18,7 @@ func (n *node) repliesAtOnce() (peak int64) {
 // TestRepliesOfReads: the replies to a pipeline of reads must be sent in parts. If all were collected first, a small pipeline
 // that reads a large value many times would use all memory, and its client would be disconnected although it reads.
 func TestRepliesOfReads(t *testing.T) {
+	t.Parallel()
 	const size, most = 1 << 20, 3 << 20
 	n := start(t, "client-output-buffer-limit", "normal 4mb 0 0")
 	c := n.dial()
@@ -41,6 +44,7 @@ func TestRepliesOfReads(t *testing.T) {
 // sent. If they exceed the output limit, the rest must not be copied, and the client must be disconnected. A client that has
 // turned replies off must stay connected.
 func TestRepliesOverLimit(t *testing.T) {
+	t.Parallel()
 	const limit = 2 << 20
 	for name, line := range map[string]string{
 		"writes":                     "getex k persist",
@@ -69,7 +73,7 @@ func TestRepliesOverLimit(t *testing.T) {
 			}
 			s := n.srv.sessions.list()[0]
 			c.send(lines...)
-			eventually(t, "the client to be disconnected", s.killed.Load)
+			redistest.Eventually(t, "the client to be disconnected", s.killed.Load)
 			if peak := s.replyPeak.Load(); peak > limit {
 				t.Errorf("replies of %d bytes were in memory, want at most %d", peak, limit)
 			}
@@ -80,6 +84,7 @@ func TestRepliesOverLimit(t *testing.T) {
 // TestForwardedRepliesOverLimit: if the replies to forwarded writes are too long for an answer, the leader must stop collecting
 // them. The follower's client then learns that the outcome is unknown.
 func TestForwardedRepliesOverLimit(t *testing.T) {
+	t.Parallel()
 	f := new(forwardedPool).get()
 	part := make([]byte, forwardedMost/4)
 	for range 10 {

@@ -79,9 +79,7 @@ func (p *rawPair) ask(line ...string) (ours, theirs rawReply) {
 	p.t.Helper()
 	var replies [2]rawReply
 	for i, c := range []*client{p.us, p.them} {
-		if _, err := io.WriteString(c.conn, request(line...)); err != nil {
-			p.t.Fatal(err)
-		}
+		c.write(request(line...))
 		r, err := readRaw(c.in)
 		if err != nil {
 			p.t.Fatalf("%q: %v", line, err)
@@ -94,6 +92,7 @@ func (p *rawPair) ask(line ...string) (ours, theirs rawReply) {
 // TestRawReplies sends random commands on the data to redraft and redis-server, with RESP2 and RESP3, and compares the bytes of
 // the replies. One in four commands has an invalid argument.
 func TestRawReplies(t *testing.T) {
+	t.Parallel()
 	theirs := redistest.StartTCP(t)
 	for _, protocol := range []int{2, 3} {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
@@ -107,10 +106,7 @@ func TestRawReplies(t *testing.T) {
 			for _, s := range n.srv.commands.table.All() {
 				specs = append(specs, rawSpecs(s)...)
 			}
-			rounds := 8000
-			if testing.Short() {
-				rounds = 2000
-			}
+			rounds := randomRounds(2000, 8000)
 			var history []string
 			for range rounds {
 				line := rawLine(rnd, specs[rnd.IntN(len(specs))])
@@ -198,6 +194,7 @@ func sameRaw(name string, a, b rawReply) bool {
 // redis-server with RESP2 and RESP3. It compares the bytes of the replies. If a line begins with ~, it compares only the types of
 // the reply's parts.
 func TestRawSessionReplies(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("testdata/session.txt")
 	if err != nil {
 		t.Fatal(err)

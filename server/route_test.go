@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/forward"
 )
@@ -19,37 +20,41 @@ func (f *fakeCluster) set(change func(f *fakeCluster)) {
 }
 
 func TestOutcomes(t *testing.T) {
-	n := start(t, "request-timeout", "10")
-	c := n.dial()
-	c.expect("set a 1", "+OK")
-	for _, step := range []struct {
-		err  fakeError
-		want string
-	}{
-		{fakeError{unknown: true}, errUncertain},
-		{fakeError{queueFull: true}, errMovingOn},
-		{fakeError{tooLarge: true}, errItemLength},
-		{fakeError{}, errNoLeader},
-	} {
-		n.cluster.set(func(f *fakeCluster) { f.propose = &step.err })
-		c.send("get a", "set a 2", "incr a", "ping")
-		for _, want := range []string{"1", "-" + step.want, "-" + step.want, "+PONG"} {
-			if got := c.read(); got != want {
-				t.Errorf("%+v: got %q, want %q", step.err, got, want)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t, "request-timeout", "10")
+		c := n.dial()
+		c.expect("set a 1", "+OK")
+		for _, step := range []struct {
+			err  fakeError
+			want string
+		}{
+			{fakeError{unknown: true}, errUncertain},
+			{fakeError{queueFull: true}, errMovingOn},
+			{fakeError{tooLarge: true}, errItemLength},
+			{fakeError{}, errNoLeader},
+		} {
+			n.cluster.set(func(f *fakeCluster) { f.propose = &step.err })
+			c.send("get a", "set a 2", "incr a", "ping")
+			for _, want := range []string{"1", "-" + step.want, "-" + step.want, "+PONG"} {
+				if got := c.read(); got != want {
+					t.Errorf("%+v: got %q, want %q", step.err, got, want)
+				}
 			}
 		}
-	}
-	n.cluster.set(func(f *fakeCluster) { f.propose = nil })
-	c.expect("get a", "1")
-	n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
-	c.expect("get a", "-"+errNoLeader)
-	n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{unknown: true} })
-	c.expect("get a", "-"+errReadWait)
+		n.cluster.set(func(f *fakeCluster) { f.propose = nil })
+		c.expect("get a", "1")
+		n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
+		c.expect("get a", "-"+errNoLeader)
+		n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{unknown: true} })
+		c.expect("get a", "-"+errReadWait)
+	})
 }
 
 // TestUncertainRunIsAbandoned: the outcome of an entry is unknown to a session, and the entry is applied later. The session must
 // not reuse the buffers of that entry, so that its late replies do not reach the client.
 func TestUncertainRunIsAbandoned(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{unknown: true}, true })
@@ -61,7 +66,7 @@ func TestUncertainRunIsAbandoned(t *testing.T) {
 }
 
 // follower starts a leader, and a node that forwards writes to it.
-func follower(t *testing.T, settings ...string) (leader, follows *node) {
+func follower(t testing.TB, settings ...string) (leader, follows *node) {
 	leader = start(t)
 	leader.dial().expect("ping", "+PONG")
 	follows = start(t, settings...)
@@ -79,48 +84,52 @@ func follower(t *testing.T, settings ...string) (leader, follows *node) {
 }
 
 func TestForwardedWrites(t *testing.T) {
-	leader, f := follower(t, "read-consistency", "session")
-	c := f.dial()
-	c.send("set a 1", "incr a", "hset a f v", "select 2", "set b 3", "nosuch")
-	c.expectReplies("+OK", ":2", "-WRONGTYPE Operation against a key holding the wrong kind of value", "+OK", "+OK",
-		"-ERR unknown command 'nosuch', with args beginning with: ")
-	l := leader.dial()
-	l.expect("get a", "2")
-	l.send("select 2", "get b")
-	if l.read(); l.read() != "3" {
-		t.Error("the forwarded write did not use the selected database")
-	}
-	c.do("get a")
-	f.cluster.mu.Lock()
-	if len(f.cluster.read) != 1 || f.cluster.read[0] != "WaitApplied 3" {
-		t.Errorf("the read after the writes waited with %q, want once for the last write", f.cluster.read)
-	}
-	f.cluster.mu.Unlock()
-	c.do("get a")
-	f.cluster.mu.Lock()
-	if len(f.cluster.read) != 1 {
-		t.Errorf("the next read waited again, with %q", f.cluster.read[1:])
-	}
-	f.cluster.mu.Unlock()
-	if got := c.do("info commandstats"); !strings.Contains(got, "cmdstat_hset:calls=1,") || !strings.Contains(got, "rejected_calls=0,failed_calls=1") {
-		t.Errorf("INFO does not count the failed command:\n%s", got)
-	}
-	c.expect("config set request-timeout 10", "+OK")
-	leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })
-	c.expect("set a 1", "-"+errMovingOn)
-	leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{} })
-	c.expect("set a 1", "-"+errNoLeader)
-	leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
-	c.expect("set a 1", "-"+errUncertain)
-	f.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{} })
-	c.expect("set a 1", "-"+errNoLeader)
-	f.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{unknown: true} })
-	c.expect("set a 1", "-"+errUncertain)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader, f := follower(t, "read-consistency", "session")
+		c := f.dial()
+		c.send("set a 1", "incr a", "hset a f v", "select 2", "set b 3", "nosuch")
+		c.expectReplies("+OK", ":2", "-WRONGTYPE Operation against a key holding the wrong kind of value", "+OK", "+OK",
+			"-ERR unknown command 'nosuch', with args beginning with: ")
+		l := leader.dial()
+		l.expect("get a", "2")
+		l.send("select 2", "get b")
+		if l.read(); l.read() != "3" {
+			t.Error("the forwarded write did not use the selected database")
+		}
+		c.do("get a")
+		f.cluster.mu.Lock()
+		if len(f.cluster.read) != 1 || f.cluster.read[0] != "WaitApplied 3" {
+			t.Errorf("the read after the writes waited with %q, want once for the last write", f.cluster.read)
+		}
+		f.cluster.mu.Unlock()
+		c.do("get a")
+		f.cluster.mu.Lock()
+		if len(f.cluster.read) != 1 {
+			t.Errorf("the next read waited again, with %q", f.cluster.read[1:])
+		}
+		f.cluster.mu.Unlock()
+		if got := c.do("info commandstats"); !strings.Contains(got, "cmdstat_hset:calls=1,") || !strings.Contains(got, "rejected_calls=0,failed_calls=1") {
+			t.Errorf("INFO does not count the failed command:\n%s", got)
+		}
+		c.expect("config set request-timeout 10", "+OK")
+		leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })
+		c.expect("set a 1", "-"+errMovingOn)
+		leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{} })
+		c.expect("set a 1", "-"+errNoLeader)
+		leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
+		c.expect("set a 1", "-"+errUncertain)
+		f.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{} })
+		c.expect("set a 1", "-"+errNoLeader)
+		f.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{unknown: true} })
+		c.expect("set a 1", "-"+errUncertain)
+	})
 }
 
 // TestRefusedWritesAreRepeated: the cluster has no leader for a while, or the leader takes nothing at the moment. Writes must wait,
 // in order, and the client must not notice.
 func TestRefusedWritesAreRepeated(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	f := leader.follower()
 	for name, n := range map[string]*node{"leader": leader, "follower": f} {
@@ -140,6 +149,7 @@ func TestRefusedWritesAreRepeated(t *testing.T) {
 }
 
 func TestForwardedConfigSet(t *testing.T) {
+	t.Parallel()
 	leader, f := follower(t)
 	c := f.dial()
 	c.expect("config set hash-max-ziplist-entries 7", "+OK")
@@ -147,6 +157,7 @@ func TestForwardedConfigSet(t *testing.T) {
 }
 
 func TestReplicaWrites(t *testing.T) {
+	t.Parallel()
 	_, f := follower(t, "replica-writes", "moved")
 	c := f.dial()
 	c.send("set a 1", "set b 1", "flushall")
@@ -158,6 +169,7 @@ func TestReplicaWrites(t *testing.T) {
 }
 
 func TestReadLevels(t *testing.T) {
+	t.Parallel()
 	_, f := follower(t)
 	c := f.dial()
 	for _, step := range []struct{ level, waits string }{
@@ -189,13 +201,15 @@ func TestReadLevels(t *testing.T) {
 // TestDueKeyIsGone: a linearizable read must not return a key that has expired by the leader's clock, even if no entry was
 // written since.
 func TestDueKeyIsGone(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	c.expect("set a 1 px 20", "+OK")
-	eventually(t, "the key to expire", func() bool { return c.do("get a") == "(nil)" })
+	redistest.Eventually(t, "the key to expire", func() bool { return c.do("get a") == "(nil)" })
 	c.expect("dbsize", ":0")
 }
 
 func TestHandleForwardRefuses(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	good := forward.Frame{Node: "n2", User: "default", Protocol: 2, Request: 5, Items: [][]byte{logitem.Append(nil, 0, [][]byte{[]byte("set"), []byte("a"), []byte("1")})}}
 	for name, call := range map[string]func() []byte{

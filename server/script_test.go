@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // applied returns the index of the last entry that the node's machine has applied.
@@ -19,6 +20,7 @@ func (n *node) applied() uint64 {
 // TestScriptEntries: a script that writes must cause one entry each time. A script that only reads must cause none, except that
 // the first EVAL stores the script.
 func TestScriptEntries(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("set key value", "+OK")
@@ -43,6 +45,7 @@ func TestScriptEntries(t *testing.T) {
 // TestScriptNodeCommands calls commands about the node or the connection from scripts. SELECT must have an effect only within the
 // script.
 func TestScriptNodeCommands(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	for _, step := range [][2]string{
 		{`eval "return redis.call('ping')" 0`, "+PONG"},
@@ -67,6 +70,7 @@ func TestScriptNodeCommands(t *testing.T) {
 
 // TestScriptEverywhere executes scripts in transactions and in pipelines, on the leader and on a follower.
 func TestScriptEverywhere(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -97,52 +101,56 @@ func TestScriptEverywhere(t *testing.T) {
 
 // TestScriptBusy: while a script that only reads runs for too long, other clients must get -BUSY. SCRIPT KILL must stop it.
 func TestScriptBusy(t *testing.T) {
+	t.Parallel()
 	n := start(t, "busy-reply-threshold", "10")
 	slow, other := n.dial(), n.dial()
 	slow.send(`eval "while true do pcall(redis.call,'get','x') end" 0`)
-	eventually(t, "other clients to get -BUSY", func() bool { return strings.HasPrefix(other.do("ping"), "-BUSY") })
+	redistest.Eventually(t, "other clients to get -BUSY", func() bool { return strings.HasPrefix(other.do("ping"), "-BUSY") })
 	other.expect("get x", "-"+errBusyScript)
 	other.expect("function kill", "-"+errBusyScript)
 	other.expect("script kill", "+OK")
 	if got := slow.read(); !strings.HasPrefix(got, "-ERR Script killed by user with SCRIPT KILL... script: ") {
 		t.Errorf("got %q, want a reply that begins with %q", got, "-ERR Script killed by user with SCRIPT KILL... script: ")
 	}
-	eventually(t, "the script to end", func() bool { return other.do("ping") == "+PONG" })
+	redistest.Eventually(t, "the script to end", func() bool { return other.do("ping") == "+PONG" })
 	slow.expect("ping", "+PONG")
 }
 
 // TestScriptExceedsLimit: SCRIPT KILL must refuse to stop a script that has written. The script must end after lua-max-steps
 // instructions.
 func TestScriptExceedsLimit(t *testing.T) {
+	t.Parallel()
 	n := start(t, "busy-reply-threshold", "10")
 	slow, other := n.dial(), n.dial()
 	other.expect("config set lua-max-steps 60000000", "+OK")
 	slow.send(`eval "redis.call('set','x',1) while true do end" 0`)
 	// Until its first write, the script runs outside of the log and can be killed. On a busy machine that may exceed the threshold.
-	eventually(t, "the script to run in the log", func() bool { s := n.srv.overdue(); return s != nil && s.Logged })
+	redistest.Eventually(t, "the script to run in the log", func() bool { s := n.srv.overdue(); return s != nil && s.Logged })
 	other.expect("ping", "-"+errBusyScript)
 	other.expect("script kill", "-"+errUnkillable)
 	if got := slow.read(); !strings.Contains(got, "lua-max-steps") {
 		t.Errorf("got %q, want a reply that contains %q", got, "lua-max-steps")
 	}
-	eventually(t, "the script to end", func() bool { return other.do("ping") == "+PONG" })
+	redistest.Eventually(t, "the script to end", func() bool { return other.do("ping") == "+PONG" })
 	other.expect("get x", "1")
 }
 
 // TestScriptEndsWithServer: a server that stops must also stop scripts that only read.
 func TestScriptEndsWithServer(t *testing.T) {
+	t.Parallel()
 	n := start(t, "busy-reply-threshold", "10")
 	n.dial().send(`eval "while true do end" 0`)
-	eventually(t, "the script to run", func() bool { return n.srv.overdue() != nil })
+	redistest.Eventually(t, "the script to run", func() bool { return n.srv.overdue() != nil })
 	began := time.Now()
 	n.srv.cancel()
-	eventually(t, "the script to end", func() bool { return n.srv.scripts.Overdue(1) == nil })
+	redistest.Eventually(t, "the script to end", func() bool { return n.srv.scripts.Overdue(1) == nil })
 	t.Logf("the script ended after %v", time.Since(began))
 }
 
 // TestScriptDeterminism calls every command from scripts on two machines, whose nodes have different subscribers, observers and
 // hooks. Their replies and their data must be equal.
 func TestScriptDeterminism(t *testing.T) {
+	t.Parallel()
 	table, err := newCommands(fsm.Commands(), sessionCommands())
 	if err != nil {
 		t.Fatal(err)
@@ -170,6 +178,7 @@ func TestScriptDeterminism(t *testing.T) {
 
 // TestScriptMonitored: MONITOR must show the commands that a script calls, after the script itself.
 func TestScriptMonitored(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, seen := n.dial(), n.dial()
 	seen.expect("monitor", "+OK")
@@ -189,6 +198,7 @@ func TestScriptMonitored(t *testing.T) {
 // TestMonitorShowsOriginalScript: a script that has written before is proposed at once, in an internal form. MONITOR and SLOWLOG
 // must still show the command that the client sent.
 func TestMonitorShowsOriginalScript(t *testing.T) {
+	t.Parallel()
 	n := start(t, "slowlog-log-slower-than", "0")
 	c, seen := n.dial(), n.dial()
 	const line = `eval "return redis.call('incr',KEYS[1])" 1 k`
@@ -208,6 +218,7 @@ func TestMonitorShowsOriginalScript(t *testing.T) {
 // TestScriptMonitoredExpensive: an entry may spend only a limited time on showing the commands of its scripts. If it takes
 // longer, the monitoring client must be disconnected. There is no such limit for scripts that run without an entry.
 func TestScriptMonitoredExpensive(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.srv.root.budget.Limit = 20_000
 	c, seen := n.dial(), n.dial()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -46,7 +47,7 @@ func killWaitingScript(t *testing.T, srv *Server, runs, killer *client, call, ki
 	write := &slowReply{entered: make(chan struct{}), release: make(chan struct{})}
 	srv.attached.Store(&attachment{lateScript{srv.cluster(), write}})
 	runs.send(call)
-	eventually(t, "the script to be overdue", func() bool { return srv.overdue() != nil })
+	redistest.Eventually(t, "the script to be overdue", func() bool { return srv.overdue() != nil })
 	killer.expect(kill, "+OK")
 	close(write.release)
 	if got := runs.read(); !strings.HasPrefix(got, "-ERR Script killed by user") {
@@ -57,6 +58,7 @@ func killWaitingScript(t *testing.T, srv *Server, runs, killer *client, call, ki
 
 // TestKilledScriptDoesNotWrite: the script reaches its first write before it looks whether it was killed.
 func TestKilledScriptDoesNotWrite(t *testing.T) {
+	t.Parallel()
 	const script = `EVAL "return redis.call('incr', KEYS[1])" 1 foo`
 	t.Run("script", func(t *testing.T) {
 		n := start(t)
@@ -77,6 +79,7 @@ func TestKilledScriptDoesNotWrite(t *testing.T) {
 
 // TestKillWithOverdueScriptInLog: the oldest script only waits for one that is part of an entry. That one goes on, so the answer is not OK.
 func TestKillWithOverdueScriptInLog(t *testing.T) {
+	t.Parallel()
 	n := start(t, "busy-reply-threshold", "1")
 	waiting, logged := n.srv.scripts.Begin(false, false, nil), n.srv.scripts.Begin(false, true, nil)
 	defer n.srv.scripts.End(waiting)

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"net"
 	"strings"
 	"testing"
 
@@ -9,18 +8,16 @@ import (
 )
 
 // dialSentinel connects to a new listener of the node's Sentinel port.
-func (n *node) dialSentinel(t *testing.T) *client {
+func (n *node) dialSentinel(t testing.TB) *client {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := listenLocal(t)
 	n.srv.sentinel.listeners.Add(listen.Listener{Listener: l})
 	return dialAddr(t, l.Addr().String())
 }
 
 // TestSentinelPortAtStart: the port answers while the node loads its data, and names no master.
 func TestSentinelPortAtStart(t *testing.T) {
+	t.Parallel()
 	c := startLoading(t, "sentinel-port", "26379").dialSentinel(t)
 	c.expect("ping", "+PONG")
 	c.expect("sentinel myid", "-LOADING this node is starting")
@@ -31,6 +28,7 @@ func TestSentinelPortAtStart(t *testing.T) {
 
 // TestSentinelPortSharesMaxclients: both ports together must not use more files than maxclients allows.
 func TestSentinelPortSharesMaxclients(t *testing.T) {
+	t.Parallel()
 	n := start(t, "sentinel-port", "26379", "maxclients", "2")
 	n.dial().expect("sentinel masters", "-ERR unknown command 'sentinel', with args beginning with: 'masters' ")
 	n.dialSentinel(t).expect("ping", "+PONG")
@@ -39,6 +37,7 @@ func TestSentinelPortSharesMaxclients(t *testing.T) {
 }
 
 func TestSentinelPortAccess(t *testing.T) {
+	t.Parallel()
 	n := start(t, "sentinel-port", "26379")
 	c := n.dial()
 	for _, step := range []struct {
@@ -60,6 +59,7 @@ func TestSentinelPortAccess(t *testing.T) {
 
 // TestTransactionOfRedisSentinel: nothing in the transaction with which Redis Sentinel reconfigures a server is executed.
 func TestTransactionOfRedisSentinel(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.dial(), n.dial()
 	other.expect("ping", "+PONG")

@@ -26,6 +26,7 @@ func commandTable(t *testing.T) *commands {
 }
 
 func TestReplyMode(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		modes   string // the arguments of CLIENT REPLY, one command each
 		answers []bool // whether the following commands get a reply
@@ -57,6 +58,7 @@ func TestReplyMode(t *testing.T) {
 // TestAuthorizationRenew: a command was authorized before ACL users changed. It may still run if the change does not concern its
 // user.
 func TestAuthorizationRenew(t *testing.T) {
+	t.Parallel()
 	table := commandTable(t).table
 	user := func(name string, generation uint64, rules string) *acl.User {
 		u, _, err := acl.NewUser(name, generation, false).Set(strings.Fields(rules), table, false)
@@ -93,6 +95,7 @@ func TestAuthorizationRenew(t *testing.T) {
 }
 
 func TestSoftLimit(t *testing.T) {
+	t.Parallel()
 	var r replyState
 	limit, start := config.OutputLimit{Soft: 100, Seconds: 10}, time.Unix(1000, 0)
 	for _, step := range []struct {
@@ -115,6 +118,7 @@ func TestSoftLimit(t *testing.T) {
 // TestRemembered checks which commands of a transaction are remembered for client-side caching. In want, R means that the keys of
 // the command are remembered.
 func TestRemembered(t *testing.T) {
+	t.Parallel()
 	table := commandTable(t)
 	var p pendingCommands
 	for _, c := range []struct {
@@ -151,6 +155,7 @@ func TestRemembered(t *testing.T) {
 // TestReadTimes: the machine measures the time of some calls in a batch of reads. The other calls must share the rest of the
 // batch's time.
 func TestReadTimes(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		measured, want []int64
 		total          time.Duration
@@ -171,6 +176,7 @@ func TestReadTimes(t *testing.T) {
 }
 
 func TestWriteBatch(t *testing.T) {
+	t.Parallel()
 	var r writeBatch
 	if r.full(10 * batchBytes) {
 		t.Error("an empty batch must accept an item of any size")

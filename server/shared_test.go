@@ -47,7 +47,7 @@ func (f *fakeCluster) applyItems(items ...[]byte) {
 	_, _ = f.Propose(context.Background(), 0, items, nil)
 }
 
-func startRootAndData(t *testing.T, settings ...string) *rootAndData {
+func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 	t.Helper()
 	n := startLoading(t, settings...)
 	g := n.srv.newGroup(1, fsm.NewDataMachine(1))
@@ -115,6 +115,7 @@ func loadLibraryLine(name string) string {
 }
 
 func TestSharedStateIsCopiedBeforeReply(t *testing.T) {
+	t.Parallel()
 	c := startRootAndData(t)
 	client := c.node.dial()
 	for _, lines := range [][]string{
@@ -139,6 +140,7 @@ func TestSharedStateIsCopiedBeforeReply(t *testing.T) {
 }
 
 func TestSharedStateInParts(t *testing.T) {
+	t.Parallel()
 	c := startRootAndData(t, "max-item-bytes", "1mb")
 	client := c.node.dial()
 	for _, name := range []string{"a", "b", "c"} {
@@ -150,17 +152,21 @@ func TestSharedStateInParts(t *testing.T) {
 }
 
 func TestSharedStateWithGroupDown(t *testing.T) {
-	c := startRootAndData(t, "request-timeout", "200")
-	client := c.node.dial()
-	c.data.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
-	began := time.Now()
-	client.expect("ACL SETUSER alice on", "+OK")
-	if took := time.Since(began); took < 200*time.Millisecond || c.data.m.Access().Users.Named("alice") != nil {
-		t.Errorf("the reply came after %v, before request-timeout", took)
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t, "request-timeout", "200")
+		client := c.node.dial()
+		c.data.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
+		began := time.Now()
+		client.expect("ACL SETUSER alice on", "+OK")
+		if took := time.Since(began); took < 200*time.Millisecond || c.data.m.Access().Users.Named("alice") != nil {
+			t.Errorf("the reply came after %v, before request-timeout", took)
+		}
+	})
 }
 
 func TestFunctionsSentToEveryMaster(t *testing.T) {
+	t.Parallel()
 	client := startRootAndData(t, "cluster-enabled", "yes").node.dial()
 	for _, step := range [][2]string{{loadLibraryLine("a"), "a"}, {"FUNCTION DELETE a", "+OK"}, {loadLibraryLine("a"), "a"},
 		{strings.Replace(loadLibraryLine("a"), "INCR", "DECR", 1), "-ERR Library 'a' already exists"},
@@ -175,6 +181,7 @@ func TestFunctionsSentToEveryMaster(t *testing.T) {
 
 // TestRightsRevokedElsewhere revokes rights through another node. Only the data group knows of it when the next command comes.
 func TestRightsRevokedElsewhere(t *testing.T) {
+	t.Parallel()
 	for _, lines := range [][]string{
 		{"SET k secret"}, {"GET k"}, {"MGET k k"}, {"EVAL_RO \"return 'secret'\" 1 k"}, {"EVAL \"return 'secret'\" 1 k"},
 		{"MULTI", "GET k", "EXEC"}, {"MULTI", "GETSET k 1", "EXEC"}, {"BLPOP list 1"}, {"XREAD BLOCK 1 STREAMS stream 0"},
@@ -195,6 +202,7 @@ func TestRightsRevokedElsewhere(t *testing.T) {
 }
 
 func TestOtherUserChangedElsewhere(t *testing.T) {
+	t.Parallel()
 	c := startRootAndData(t)
 	client := c.node.dial()
 	for i, step := range [][2]string{{"SET k v", "+OK"}, {"GET k", "v"}, {"EVAL \"return 1\" 1 k", ":1"}} {
@@ -204,6 +212,7 @@ func TestOtherUserChangedElsewhere(t *testing.T) {
 }
 
 func TestFrameOlderThanUsersOfDataGroup(t *testing.T) {
+	t.Parallel()
 	c := startRootAndData(t)
 	c.changeElsewhere(t, fsm.SetUser("alice", nil))
 	changed := c.data.m.Access().Index
@@ -220,6 +229,7 @@ func TestFrameOlderThanUsersOfDataGroup(t *testing.T) {
 const noScript = "-NOSCRIPT No matching script. Please use EVAL."
 
 func TestScriptsOfGroup0RunInDataGroups(t *testing.T) {
+	t.Parallel()
 	c := startRootAndData(t)
 	client := c.node.dial()
 	const source = "return redis.call('INCR', KEYS[1])"
@@ -247,6 +257,7 @@ func TestScriptsOfGroup0RunInDataGroups(t *testing.T) {
 }
 
 func TestScriptsChangedElsewhere(t *testing.T) {
+	t.Parallel()
 	c := startRootAndData(t)
 	client := c.node.dial()
 	call := "EVALSHA " + string(fsm.ScriptDigest([]byte("return 1"))) + " 1 k"
@@ -257,6 +268,7 @@ func TestScriptsChangedElsewhere(t *testing.T) {
 }
 
 func TestEvalKeepsScriptInGroup0(t *testing.T) {
+	t.Parallel()
 	c := startRootAndData(t)
 	client := c.node.dial()
 	for i, lines := range [][]string{{"%s"}, {"MULTI", "%s", "EXEC"}} {

@@ -10,19 +10,17 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 const sourceID = "0123456789012345678901234567890123456789"
 
 // deadAddress returns a host and a port, as two words, at which each connection is closed at once.
-func deadAddress(t *testing.T) string { return fakeAddress(t, func(net.Conn) {}) }
+func deadAddress(t testing.TB) string { return fakeAddress(t, func(net.Conn) {}) }
 
 // fakeAddress returns a host and a port, as two words, at which one connection after the other is served, and then closed.
-func fakeAddress(t *testing.T, serve func(net.Conn)) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+func fakeAddress(t testing.TB, serve func(net.Conn)) string {
+	l := listenLocal(t)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
@@ -44,6 +42,7 @@ func (n *node) finishLoad() {
 }
 
 func TestReplicaof(t *testing.T) {
+	t.Parallel()
 	const readOnly, loading = "-" + errReadOnly, "-" + errLoading
 	n, source := start(t, "enable-debug-command", "yes"), deadAddress(t)
 	f := n.follower().dial()
@@ -65,7 +64,7 @@ func TestReplicaof(t *testing.T) {
 		c.send("set k v", "get k", "psync ? -1", "ping")
 		c.expectReplies(readOnly, loading, loading, "+PONG")
 	}
-	eventually(t, "INFO to say why the link is down", func() bool { return c.info("migration")["migration_error"] != "" })
+	redistest.Eventually(t, "INFO to say why the link is down", func() bool { return c.info("migration")["migration_error"] != "" })
 	got := c.info("all")
 	if got["migration_stage"] != "waiting" || got["migration_link"] != "down" || got["loading"] != "1" || got["role"] != "master" {
 		t.Errorf("INFO: %v", got)
@@ -85,6 +84,7 @@ func TestReplicaof(t *testing.T) {
 
 // TestSourceThatReplicatesTheCluster: if each followed the other, the first step of the load would delete the data of both.
 func TestSourceThatReplicatesTheCluster(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	id, _ := n.dial().fullResync()
 	source := fakeAddress(t, func(conn net.Conn) {
@@ -98,7 +98,7 @@ func TestSourceThatReplicatesTheCluster(t *testing.T) {
 		}
 	})
 	c.expect("replicaof "+source, "+OK")
-	eventually(t, "the migration to stop", func() bool { return n.srv.machine.Source().Stopped != "" })
+	redistest.Eventually(t, "the migration to stop", func() bool { return n.srv.machine.Source().Stopped != "" })
 	if got := c.info("migration")["migration_error"]; !strings.Contains(got, "is a replica of this cluster") {
 		t.Errorf("the migration has stopped because of %q", got)
 	}
@@ -106,6 +106,7 @@ func TestSourceThatReplicatesTheCluster(t *testing.T) {
 
 // TestFailoverAtFollower: the source gets an error only if the cluster has refused, because it then accepts writes again.
 func TestFailoverAtFollower(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	c, source := n.dial(), f.dial()
@@ -119,7 +120,7 @@ func TestFailoverAtFollower(t *testing.T) {
 
 	n.cluster.set(func(c *fakeCluster) { c.propose, c.applyAnyway = &fakeError{unknown: true}, true })
 	source.send(fmt.Sprintf("psync %s 101 failover", sourceID))
-	eventually(t, "the cut-over", func() bool { return !n.srv.machine.Source().Following() })
+	redistest.Eventually(t, "the cut-over", func() bool { return !n.srv.machine.Source().Following() })
 	n.cluster.set(func(c *fakeCluster) { c.propose = nil })
 	if got := source.syncLine(); !strings.HasPrefix(got, "+FULLRESYNC") {
 		t.Fatalf("PSYNC FAILOVER: %s", got)
@@ -130,6 +131,7 @@ func TestFailoverAtFollower(t *testing.T) {
 
 // TestSourceLeavesBeforeCutOver: a source that has given up its FAILOVER accepts writes again, so the cluster must go on following it.
 func TestSourceLeavesBeforeCutOver(t *testing.T) {
+	t.Parallel()
 	n := start(t, "request-timeout", "600000")
 	c, source := n.dial(), n.dial()
 	c.expect("replicaof "+deadAddress(t), "+OK")

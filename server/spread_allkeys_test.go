@@ -15,6 +15,7 @@ import (
 
 // The session takes the cluster for a single group, like a follower that is behind. The slots have moved when its request arrives.
 func TestAllKeysWithOldMap(t *testing.T) {
+	t.Parallel()
 	refused := "-" + errExecRefused(errSpreadMulti)
 	for _, test := range []struct {
 		lines, want string
@@ -49,6 +50,7 @@ func TestAllKeysWithOldMap(t *testing.T) {
 
 // A client writes while a flush waits for a move. The groups that have been flushed must not delete that write.
 func TestFlushTakesEffectOnce(t *testing.T) {
+	t.Parallel()
 	set := func(db int, key string) []byte {
 		return logitem.Append(nil, db, [][]byte{[]byte("SET"), []byte(key), []byte("new")})
 	}
@@ -87,6 +89,7 @@ func (c *threeGroups) expectScriptRefused(line string) {
 }
 
 func TestAllKeysInScripts(t *testing.T) {
+	t.Parallel()
 	const call = "EVAL return(redis.call(unpack(ARGV))) "
 	g := startThreeGroups(t)
 	for _, line := range []string{"FLUSHALL", "FLUSHDB", "DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY"} {
@@ -131,6 +134,7 @@ func (c formerLeader) Status(group int) Status {
 
 // A master has lost one of its two groups. Until another node leads that group, clients ask only this one for its keys.
 func TestAllKeysIncludeLeaderlessGroup(t *testing.T) {
+	t.Parallel()
 	for leader, want := range map[string]slots.Set{"": slots.All(), "n3": slots.Range(8192, 16383)} {
 		c := startThreeGroups(t)
 		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n1"}}})
@@ -162,6 +166,7 @@ func (c *passingLeader) Ask(context.Context, int, string, []byte) ([]byte, error
 
 // A replica has won the election in one of the two groups of a master. Clients do not know it, so the master must wait for the group.
 func TestAllKeysWaitForPassedGroup(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t, "cluster-enabled", "yes")
 	passing := &passingLeader{threeGroups: c}
 	c.srv.attached.Store(&attachment{passing})
@@ -196,6 +201,7 @@ func (c *electingGroup) Status(group int) Status {
 
 // The only master has failed, and this node has won the first of the elections. It must not answer for that group alone.
 func TestAllKeysWaitForElection(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t, "cluster-enabled", "yes")
 	c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}})
 	c.srv.attached.Store(&attachment{&electingGroup{threeGroups: c}})
@@ -204,18 +210,24 @@ func TestAllKeysWaitForElection(t *testing.T) {
 
 // A node that replays its log may have a cluster map from before the cluster was spread, in which one node is the master of all slots.
 func TestNoListOfMastersBeforeReady(t *testing.T) {
-	c, _ := startBeforeSpread(t, "cluster-enabled", "yes", "request-timeout", "100")
-	c.srv.ready.Store(false)
-	c.client.expect("CLUSTER SLOTS", "-"+errCatchingUp)
-	c.client.expect("CLUSTER SHARDS", "-"+errCatchingUp)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c, _ := startBeforeSpread(t, "cluster-enabled", "yes", "request-timeout", "100")
+		c.srv.ready.Store(false)
+		c.client.expect("CLUSTER SLOTS", "-"+errCatchingUp)
+		c.client.expect("CLUSTER SHARDS", "-"+errCatchingUp)
+	})
 }
 
 // All nodes have restarted, and this one has won the first election. It must wait also for a group whose copy has not caught up.
 func TestAllKeysWaitForUnservedGroup(t *testing.T) {
-	c := startThreeGroups(t, "cluster-enabled", "yes", "request-timeout", "100")
-	status := clustermap.Status{Term: 1, Leader: "n2", Voters: []string{"n1", "n2"}}
-	c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: status}})
-	c.srv.attached.Store(&attachment{formerLeader{c, ""}})
-	c.srv.removeGroup(c.srv.hosted(1))
-	c.client.expect("DBSIZE", "-"+errSlotMoving)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := startThreeGroups(t, "cluster-enabled", "yes", "request-timeout", "100")
+		status := clustermap.Status{Term: 1, Leader: "n2", Voters: []string{"n1", "n2"}}
+		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: status}})
+		c.srv.attached.Store(&attachment{formerLeader{c, ""}})
+		c.srv.removeGroup(c.srv.hosted(1))
+		c.client.expect("DBSIZE", "-"+errSlotMoving)
+	})
 }

@@ -17,7 +17,7 @@ import (
 // threeGroups is one node with group 0 and two data groups. Tests take the steps of moves themselves, between the requests of a command.
 type threeGroups struct {
 	*fakeCluster
-	t      *testing.T
+	t      testing.TB
 	groups []*fakeCluster // by number
 	client *client
 	srv    *Server
@@ -55,7 +55,7 @@ func (c *threeGroups) onRequest(f func()) {
 const spreadKeyCount = 60
 
 // startThreeGroups returns a cluster with the keys key:0, key:1 and so on. Group 1 has the lower half of the slots, and group 2 the upper.
-func startThreeGroups(t *testing.T, settings ...string) *threeGroups {
+func startThreeGroups(t testing.TB, settings ...string) *threeGroups {
 	c, spread := startBeforeSpread(t, settings...)
 	spread()
 	c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
@@ -63,7 +63,7 @@ func startThreeGroups(t *testing.T, settings ...string) *threeGroups {
 }
 
 // startBeforeSpread returns an empty cluster that is not spread, and the function that spreads it.
-func startBeforeSpread(t *testing.T, settings ...string) (c *threeGroups, spread func()) {
+func startBeforeSpread(t testing.TB, settings ...string) (c *threeGroups, spread func()) {
 	n := startLoading(t, append(settings, "enable-debug-command", "yes")...)
 	c = &threeGroups{fakeCluster: n.cluster, t: t, groups: []*fakeCluster{n.cluster, {m: fsm.NewDataMachine(1)}, {m: fsm.NewDataMachine(2)}}}
 	n.srv.nodeID = "n1"
@@ -192,6 +192,7 @@ func (c *threeGroups) expectKeys(what string, got, want []string) {
 
 // Each command runs with every number of steps of a move before it, and between its first two requests.
 func TestSpreadKeysDuringMove(t *testing.T) {
+	t.Parallel()
 	all := populatedKeys(slots.All())
 	list, count := strings.Join(all, " "), fmt.Sprint(":", spreadKeyCount)
 	single := start(t, "enable-debug-command", "yes").dial()
@@ -241,6 +242,7 @@ func TestSpreadKeysDuringMove(t *testing.T) {
 }
 
 func TestSplitCommands(t *testing.T) {
+	t.Parallel()
 	g := startThreeGroups(t)
 	c := g.client
 	c.expect("MSET a 1 b 2 a 3 {b}x 4", "+OK") // a is in group 2, b in group 1
@@ -262,6 +264,7 @@ func TestSplitCommands(t *testing.T) {
 }
 
 func TestSpreadDatabases(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t).client
 	for _, line := range []string{"MOVE a 1", "COPY a {a}2 DB 1", "SWAPDB 1 0"} {
 		c.expect(line, "-"+errSpreadDatabase)
@@ -296,6 +299,7 @@ func TestSpreadDatabases(t *testing.T) {
 }
 
 func TestSpreadShard(t *testing.T) {
+	t.Parallel()
 	g := startThreeGroups(t, "cluster-enabled", "yes")
 	g.groups[1].follows.Store(true)
 	c, own := g.client, populatedKeys(slots.Range(8192, 16383))
@@ -315,6 +319,7 @@ func TestSpreadShard(t *testing.T) {
 
 // A command on data that names no key runs in group 0, where database 0 of a spread cluster is empty. That must be a decision.
 func TestKeylessCommandsHaveSpreadRules(t *testing.T) {
+	t.Parallel()
 	inGroup0 := []string{"publish", "function", "script"} // with their subcommands
 	for _, e := range start(t).srv.commands.all {
 		name, _, _ := strings.Cut(e.name, "|")

@@ -37,6 +37,7 @@ func (c watchedProposals) Propose(ctx context.Context, group int, items [][]byte
 
 // The slot of foo is frozen at first. That of bar is in the other group.
 func TestPublishFollowsEarlierWrites(t *testing.T) {
+	t.Parallel()
 	for _, publish := range []string{"PUBLISH", "SPUBLISH"} {
 		c := startThreeGroups(t)
 		thaw := c.freezeUpperHalf()
@@ -60,6 +61,7 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 
 // After an overflow, a refused write is not repeated. A client that gets no replies must not go on as if the write were applied.
 func TestSilentClientIsClosedAfterLostRefusal(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"old map", "spread"} {
 		t.Run(name, func(t *testing.T) {
 			c, spread := startBeforeSpread(t, "client-output-buffer-limit", "normal 2mb 0 0")
@@ -81,6 +83,7 @@ func TestSilentClientIsClosedAfterLostRefusal(t *testing.T) {
 
 // A frozen slot takes reads. So a script that runs as a read would miss the refused write before it.
 func TestRelayedScriptFollowsRefusal(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t)
 	thaw := c.freezeUpperHalf()
 	pool := relay.NewPool(0, func(context.Context, string) (net.Conn, error) {

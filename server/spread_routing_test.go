@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
 // A group that does not have the keys refuses these commands, although their arguments are invalid.
 func TestInvalidCommandsReachTheirGroup(t *testing.T) {
+	t.Parallel()
 	c, single := startThreeGroups(t), start(t).dial()
 	for _, line := range []string{
 		"ZUNIONSTORE foo 5 {foo}a", "XREAD STREAMS foo {foo}a 0", "XREAD BLOCK 1 STREAMS foo {foo}a 0",
@@ -23,17 +25,19 @@ func TestInvalidCommandsReachTheirGroup(t *testing.T) {
 }
 
 func TestUnblockInDataGroup(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t)
 	waiter := dialAddr(t, c.client.conn.RemoteAddr().String())
 	id := strings.TrimPrefix(waiter.do("CLIENT ID"), ":")
 	waiter.send("BLPOP foo 0")
-	eventually(t, "the client waits", func() bool { return c.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client waits", func() bool { return c.srv.blocked.Load() == 1 })
 	c.client.expect("CLIENT UNBLOCK "+id+" ERROR", ":1")
 	waiter.expectReplies("-" + errUnblocked)
 }
 
 // The slot moves before each attempt, for longer than request-timeout.
 func TestEachMoveHasItsOwnTimeLimit(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t)
 	c.client.expect("RPUSH foo a", ":1")
 	c.client.expect("CONFIG SET request-timeout 100", "+OK")
@@ -48,6 +52,7 @@ func TestEachMoveHasItsOwnTimeLimit(t *testing.T) {
 }
 
 func TestMinReplicasAtLeaderOfGroup(t *testing.T) {
+	t.Parallel()
 	c := startThreeGroups(t)
 	c.client.expect("RPUSH foo a", ":1")
 	c.client.expect("CONFIG SET min-replicas-to-write 9", "+OK")
@@ -74,7 +79,7 @@ func (c relayingTo) DialSession(context.Context, string) (net.Conn, error) {
 }
 
 // startRelay returns a node that has no copy of group 2, and the member that runs its commands there. They share no log.
-func startRelay(t *testing.T) (origin, member *threeGroups) {
+func startRelay(t testing.TB) (origin, member *threeGroups) {
 	const patience = "30000" // so that a slow node does not count as failed
 	member, origin = startThreeGroups(t, "heartbeat-timeout", patience), startThreeGroups(t, "heartbeat-timeout", patience)
 	origin.srv.attached.Store(&attachment{relayingTo{origin, member.srv}})
@@ -83,6 +88,7 @@ func startRelay(t *testing.T) (origin, member *threeGroups) {
 }
 
 func TestRelayedTransactionSaysWhyItIsRefused(t *testing.T) {
+	t.Parallel()
 	origin, member := startRelay(t)
 	refused := func(text string) {
 		t.Helper()
@@ -108,6 +114,7 @@ func TestRelayedTransactionSaysWhyItIsRefused(t *testing.T) {
 
 // The client's node decides whether the client may use DEBUG. For the member, no relayed client is local.
 func TestRelayedDebug(t *testing.T) {
+	t.Parallel()
 	origin, member := startRelay(t)
 	member.client.expect("SET foo 1", "+OK")
 	want := member.client.do("DEBUG DIGEST-VALUE foo")

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // replayPassword applies an entry that sets requirepass.
@@ -28,7 +29,7 @@ func (n *node) replay(item []byte) {
 // waitStarting waits until so many sessions have begun a request, which before Ready is to wait for it.
 func (n *node) waitStarting(want int) {
 	n.t.Helper()
-	eventually(n.t, "sessions to wait", func() bool {
+	redistest.Eventually(n.t, "sessions to wait", func() bool {
 		waiting := 0
 		for _, s := range n.srv.sessions.all() {
 			if until, _ := s.deadline.Deadline(); !until.IsZero() {
@@ -41,12 +42,13 @@ func (n *node) waitStarting(want int) {
 
 // TestShortStart: clients that connect during a short start must get the replies of a node that is ready.
 func TestShortStart(t *testing.T) {
+	t.Parallel()
 	n := startLoading(t)
 	n.srv.startWait.Store(int64(time.Minute))
 	known, stranger := n.dial(), n.dial()
 	known.send("auth sesame", "set a 1")
 	stranger.send("config get masterauth")
-	eventually(t, "two sessions", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "two sessions", func() bool { return n.srv.sessions.count() == 2 })
 	_ = known.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 	if early, err := known.in.Peek(1); err == nil {
 		t.Fatalf("a reply before the node is ready begins with %q", early)
@@ -61,6 +63,7 @@ func TestShortStart(t *testing.T) {
 
 // TestConfiguredUsersDuringStart: a node that does not know the users of its cluster yet must use those of its configuration.
 func TestConfiguredUsersDuringStart(t *testing.T) {
+	t.Parallel()
 	remote := remoteConn{}.RemoteAddr()
 	for name, value := range map[string]string{"requirepass": "sesame", "user": "default on >sesame +@all"} {
 		n := startBehind(t, name, value)
@@ -82,6 +85,7 @@ func TestConfiguredUsersDuringStart(t *testing.T) {
 
 // TestPasswordDuringLongStart: a password that the node is about to learn must not be called wrong.
 func TestPasswordDuringLongStart(t *testing.T) {
+	t.Parallel()
 	startLoading(t).dial().expect("auth sesame", "-"+errLoading)
 	n := startBehind(t)
 	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
@@ -97,14 +101,18 @@ func TestPasswordDuringLongStart(t *testing.T) {
 
 // TestNoMessagesWithoutPassword: a client must not begin to get messages before the node knows whether it needs a password.
 func TestNoMessagesWithoutPassword(t *testing.T) {
-	for _, line := range []string{"monitor", "subscribe c", "psubscribe *", "ssubscribe c", "client tracking on bcast"} {
-		n := startBehind(t, "request-timeout", "10")
-		n.dial().expect(line, "-"+errNoLeader)
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		for _, line := range []string{"monitor", "subscribe c", "psubscribe *", "ssubscribe c", "client tracking on bcast"} {
+			n := startBehind(t, "request-timeout", "10")
+			n.dial().expect(line, "-"+errNoLeader)
+		}
+	})
 }
 
 // TestOldUsersDoNotOpenTheNode: the configured password must stay in force while the node replays a time in which there was none.
 func TestOldUsersDoNotOpenTheNode(t *testing.T) {
+	t.Parallel()
 	n := startBehind(t, "requirepass", "sesame")
 	n.replay(fsm.SetUser("other", []string{"on"}))
 	n.dial().expect("config set protected-mode no", "-"+errNoAuth)
@@ -114,6 +122,7 @@ func TestOldUsersDoNotOpenTheNode(t *testing.T) {
 // TestConfiguredUserStaysConnected: a client that has logged in as a user of the configuration must go on as the cluster's user of that
 // name, if its password is right for that one too.
 func TestConfiguredUserStaysConnected(t *testing.T) {
+	t.Parallel()
 	n := startBehind(t, "user", "app on >right >revoked +@all")
 	right, revoked := n.dial(), n.dial()
 	right.expect("auth app right", "+OK")
@@ -128,6 +137,7 @@ func TestConfiguredUserStaysConnected(t *testing.T) {
 
 // TestClientLeavesDuringStart: a blocking command must take nothing if its client has left while the node was starting.
 func TestClientLeavesDuringStart(t *testing.T) {
+	t.Parallel()
 	n := startLoading(t)
 	n.replay(logitem.Append(nil, 0, bytes.Fields([]byte("rpush jobs one"))))
 	n.srv.Attach(n.cluster)
@@ -144,6 +154,7 @@ func TestClientLeavesDuringStart(t *testing.T) {
 // TestNothingOutlastsTheStart: a command that was accepted without a password, and waits until the node is ready, must be refused if the
 // cluster turns out to have one.
 func TestNothingOutlastsTheStart(t *testing.T) {
+	t.Parallel()
 	for _, lines := range [][]string{
 		{"multi", "acl setuser first on", "config get requirepass", "exec"},
 		{"raft consistency stale", "xread block 5000 streams s 0"},

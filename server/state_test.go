@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // delay makes the follower f apply what the leader n writes only when something waits for it there.
@@ -24,6 +26,7 @@ func (n *node) delay(f *node) {
 
 // TestFollowersAnswerWithNewState: a command at a follower must show what was changed before, through whichever node and connection.
 func TestFollowersAnswerWithNewState(t *testing.T) {
+	t.Parallel()
 	for _, through := range []string{"the leader", "the same follower"} {
 		n := start(t)
 		f := n.follower()
@@ -59,6 +62,7 @@ func TestFollowersAnswerWithNewState(t *testing.T) {
 // TestSessionLevelCoversNode: at the level session, a read must see the writes of all clients of the node, and wait only if one of
 // them may be missing.
 func TestSessionLevelCoversNode(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	n.delay(f)
@@ -81,11 +85,12 @@ func TestSessionLevelCoversNode(t *testing.T) {
 
 // TestLevelDoesNotWeaken: a client that was connected to a leader must go on with linearizable reads when that node follows.
 func TestLevelDoesNotWeaken(t *testing.T) {
+	t.Parallel()
 	n := start(t, "read-consistency", "stale")
 	before := n.dial()
 	before.expect("ping", "+PONG")
 	idle := n.dial()
-	eventually(t, "the session of the idle client", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "the session of the idle client", func() bool { return n.srv.sessions.count() == 2 })
 	n.cluster.follows.Store(true)
 	after := n.dial()
 	for _, c := range []struct {
@@ -121,6 +126,7 @@ func TestLevelDoesNotWeaken(t *testing.T) {
 
 // TestNewConnectionNeedsNewPassword: a client that connects to a follower after a password was set must not get in without it.
 func TestNewConnectionNeedsNewPassword(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	n.delay(f)
@@ -130,6 +136,7 @@ func TestNewConnectionNeedsNewPassword(t *testing.T) {
 
 // TestNewPasswordDoesNotDisturb: a client that has authenticated must not notice that the passwords of its user change.
 func TestNewPasswordDoesNotDisturb(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	n.delay(f)
@@ -143,6 +150,7 @@ func TestNewPasswordDoesNotDisturb(t *testing.T) {
 
 // TestEmptyTransactionSeesChange: EXEC at a follower must notice the change of a watched key, even if it reads nothing.
 func TestEmptyTransactionSeesChange(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	n.delay(f)
@@ -155,6 +163,7 @@ func TestEmptyTransactionSeesChange(t *testing.T) {
 
 // TestMonitorShowsForwardedScript: MONITOR at a follower must show what a script calls, before the client's next command.
 func TestMonitorShowsForwardedScript(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	f := n.follower()
 	n.delay(f)

@@ -18,6 +18,7 @@ func (n *node) subscribe(s *session, channels int) {
 // TestSubscriptionsTakeMemory: the memory of a client must include its subscriptions and its name. Otherwise one client could use
 // all memory, whatever maxmemory-clients is.
 func TestSubscriptionsTakeMemory(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("ping", "+PONG")

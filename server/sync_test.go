@@ -9,11 +9,12 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 )
 
 // startMaster starts a node whose replicas get their snapshots at once, and no PING.
-func startMaster(t *testing.T, settings ...string) (*node, *client) {
+func startMaster(t testing.TB, settings ...string) (*node, *client) {
 	n := start(t, append([]string{"dir", t.TempDir(), "repl-diskless-sync-delay", "0"}, settings...)...)
 	c := n.dial()
 	c.expect("config set repl-ping-replica-period 3600", "+OK")
@@ -73,6 +74,7 @@ func (c *client) expectStream(want ...string) {
 
 // TestSync: each client of SYNC must get the data, SELECT, and the writes that follow, without anything else.
 func TestSync(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	c.expect("select 9", "+OK")
 	c.expect("set before 1", "+OK")
@@ -94,6 +96,7 @@ func TestSync(t *testing.T) {
 
 // TestExportIsPaced: the snapshot for a replica must go through the cluster's writer, which pauses while clients write.
 func TestExportIsPaced(t *testing.T) {
+	t.Parallel()
 	n, _ := startMaster(t)
 	r := n.dial()
 	r.send("sync")
@@ -107,6 +110,7 @@ func TestExportIsPaced(t *testing.T) {
 
 // TestPsyncAtAnotherNode: a replica must be able to continue at a node that has never had a replica. That node catches up first.
 func TestPsyncAtAnotherNode(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	other := n.follower()
 	r := n.dial()
@@ -139,6 +143,7 @@ func TestPsyncAtAnotherNode(t *testing.T) {
 }
 
 func TestInfoOfRedisReplicas(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	n.cluster.setMembers(Member{ID: "n2", Known: true, Applied: 1000, Last: 1000})
 	r := n.dial()
@@ -149,7 +154,7 @@ func TestInfoOfRedisReplicas(t *testing.T) {
 	end := strconv.Itoa(len(request("select", "0") + request("set", "a", "1")))
 	c.expect("client pause 100000 write", "+OK")
 	r.send("replconf ack 23 fack 0")
-	eventually(t, "the acknowledgement", func() bool {
+	redistest.Eventually(t, "the acknowledgement", func() bool {
 		return strings.HasPrefix(c.info("replication")["slave1"], "ip=replica.example,port=7777,state=online,offset=23,lag=")
 	})
 	f := c.info("all")
@@ -172,11 +177,12 @@ func TestInfoOfRedisReplicas(t *testing.T) {
 	c.expect("client kill type normal", ":0")
 	c.expect("client kill type replica", ":1")
 	r.expectClosed()
-	eventually(t, "the replica to be gone", func() bool { return c.info("replication")["connected_slaves"] == "1" })
+	redistest.Eventually(t, "the replica to be gone", func() bool { return c.info("replication")["connected_slaves"] == "1" })
 }
 
 // TestSnapshotOnly: a backup must not switch the stream on, and must contain only what was asked for.
 func TestSnapshotOnly(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	c.expect("set the-key 1", "+OK")
 	c.expect(`function load "#!lua name=thelibrary\nredis.register_function('f', function() end)"`, "thelibrary")
@@ -196,6 +202,7 @@ func TestSnapshotOnly(t *testing.T) {
 }
 
 func TestSyncErrors(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	for _, line := range [][2]string{
 		{"psync ? x", errNotInteger},
@@ -229,23 +236,27 @@ func TestSyncErrors(t *testing.T) {
 // TestSyncWithoutCluster: a node that cannot catch up must disconnect its replicas, and refuse them with the one error after which a
 // Redis server keeps its offset.
 func TestSyncWithoutCluster(t *testing.T) {
-	n, c := startMaster(t)
-	r := n.dial()
-	r.fullResync()
-	c.expect("config set request-timeout 50", "+OK")
-	n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
-	r.expectClosed()
-	starting := startLoading(t, "request-timeout", "1")
-	starting.srv.Attach(starting.cluster)
-	for _, c := range []*client{c, starting.dial()} {
-		if got := c.do("psync ? -1"); !strings.HasPrefix(got, "-NOMASTERLINK ") {
-			t.Errorf("PSYNC: %s", got)
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		r := n.dial()
+		r.fullResync()
+		c.expect("config set request-timeout 50", "+OK")
+		n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
+		r.expectClosed()
+		starting := startLoading(t, "request-timeout", "1")
+		starting.srv.Attach(starting.cluster)
+		for _, c := range []*client{c, starting.dial()} {
+			if got := c.do("psync ? -1"); !strings.HasPrefix(got, "-NOMASTERLINK ") {
+				t.Errorf("PSYNC: %s", got)
+			}
 		}
-	}
+	})
 }
 
 // TestReplicaGetsNoReply: a reply would damage the stream, so the replica is disconnected instead. It must not change data.
 func TestReplicaGetsNoReply(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	for _, input := range []string{"ping\r\n", "set k v\r\n", "*x\r\n"} {
 		r := n.dial()
@@ -258,6 +269,7 @@ func TestReplicaGetsNoReply(t *testing.T) {
 
 // TestReplicaAfterSnapshot: a node that was sent a snapshot lacks a part of the stream.
 func TestReplicaAfterSnapshot(t *testing.T) {
+	t.Parallel()
 	n, c := startMaster(t)
 	other := n.follower()
 	id, offset := n.dial().fullResync()
@@ -277,19 +289,23 @@ func TestReplicaAfterSnapshot(t *testing.T) {
 }
 
 func TestPingAndLimitsOfReplicas(t *testing.T) {
-	n, c := startMaster(t)
-	r := n.dial()
-	r.fullResync()
-	c.expect("config set repl-ping-replica-period 1", "+OK")
-	r.expectStream("ping")
-	c.expect("config set repl-backlog-size 1 client-output-buffer-limit 'replica 1000 0 0'", "+OK")
-	c.expect("set k "+strings.Repeat("x", 1000), "+OK")
-	if rest, err := io.ReadAll(r.in); err != nil || bytes.Contains(rest, []byte("xxx")) {
-		t.Errorf("above the limit the replica got %.50q, and error %v", rest, err)
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		r := n.dial()
+		r.fullResync()
+		c.expect("config set repl-ping-replica-period 1", "+OK")
+		r.expectStream("ping")
+		c.expect("config set repl-backlog-size 1 client-output-buffer-limit 'replica 1000 0 0'", "+OK")
+		c.expect("set k "+strings.Repeat("x", 1000), "+OK")
+		if rest, err := io.ReadAll(r.in); err != nil || bytes.Contains(rest, []byte("xxx")) {
+			t.Errorf("above the limit the replica got %.50q, and error %v", rest, err)
+		}
+	})
 }
 
 func TestSyncOverTLS(t *testing.T) {
+	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no", "dir", t.TempDir(), "repl-diskless-sync-delay", "0")
 	c, r := n.dialTLS(n.config()), n.dialTLS(n.config())
 	c.expect("config set repl-ping-replica-period 3600", "+OK")
@@ -297,6 +313,6 @@ func TestSyncOverTLS(t *testing.T) {
 	large := strings.Repeat("x", 4<<20) // more than the socket takes at once
 	c.expect("set k "+large, "+OK")
 	r.send("replconf ack 7")
-	eventually(t, "the acknowledgement", func() bool { return strings.Contains(c.info("replication")["slave0"], "offset=7,") })
+	redistest.Eventually(t, "the acknowledgement", func() bool { return strings.Contains(c.info("replication")["slave0"], "offset=7,") })
 	r.expectStream("select 0", "set k "+large)
 }

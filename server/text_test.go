@@ -18,6 +18,7 @@ func inQuotes(text string) string { return string(command.AppendQuoted(nil, []by
 // TestFirstArgumentStaysOneWord: a rule with white space in its first argument survives an ACL file, and a configuration file that was
 // made from ACL LIST.
 func TestFirstArgumentStaysOneWord(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "users.acl")
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -51,6 +52,7 @@ func TestFirstArgumentStaysOneWord(t *testing.T) {
 
 // TestOldACLFile loads what earlier versions have written: quotes have a meaning only in selectors.
 func TestOldACLFile(t *testing.T) {
+	t.Parallel()
 	const text = `user default on nopass ~* &* +@all
 user u off ~"a ~b" ~c\x20 resetchannels &'d -@all +select|"0" (~x "~\"y)" resetchannels -@all +get)
 `
@@ -68,6 +70,7 @@ user u off ~"a ~b" ~c\x20 resetchannels &'d -@all +select|"0" (~x "~\"y)" resetc
 
 // TestInfoKeepsItsLines lets scripts choose the codes of errors, and gives a value line breaks.
 func TestInfoKeepsItsLines(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	for _, code := range []string{"role:slave", "role#slave", "A\r\nrole:slave", "B\vrole:slave", "C\u2028role", "D\xff"} {
@@ -86,6 +89,7 @@ func TestInfoKeepsItsLines(t *testing.T) {
 
 // TestScriptsCannotCrowdOutErrors: the number of codes has a limit, but those of the server always count. Alerts depend on them.
 func TestScriptsCannotCrowdOutErrors(t *testing.T) {
+	t.Parallel()
 	c := start(t).dial()
 	for i := range 200 {
 		c.do(fmt.Sprintf("eval 'return {err=ARGV[1]}' 0 E%d", i))
@@ -98,6 +102,7 @@ func TestScriptsCannotCrowdOutErrors(t *testing.T) {
 
 // TestAddressesStayText checks the addresses that the configuration puts into CLUSTER NODES, the events of Sentinel, and MONITOR.
 func TestAddressesStayText(t *testing.T) {
+	t.Parallel()
 	for _, host := range []string{"a\r\nb", "a b", "a,b"} {
 		p, _ := config.New().Lookup("announce-host")
 		if _, err := p.Normalize(host); err == nil {

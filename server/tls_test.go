@@ -135,7 +135,7 @@ func tlsAndPlain(t *testing.T, n *tlsNode) {
 	n.dial().expect("get key", "value")
 	secure.expect("get key", "value")
 	if n.srv != nil {
-		eventually(t, "two clients to be left", func() bool { return n.srv.sessions.count() == 2 })
+		redistest.Eventually(t, "two clients to be left", func() bool { return n.srv.sessions.count() == 2 })
 	}
 }
 
@@ -206,6 +206,7 @@ func tlsProtocols(t *testing.T, n *tlsNode) {
 }
 
 func TestTLSCiphers(t *testing.T) {
+	t.Parallel()
 	onBoth(t, tlsCiphers, "tls-auth-clients", "no", "tls-protocols", "TLSv1.2")
 }
 
@@ -323,6 +324,7 @@ func tlsEncryptedKey(t *testing.T, n *tlsNode) {
 
 // TestTLSSwitchPorts: CONFIG SET must be able to enable and disable TLS at the same port.
 func TestTLSSwitchPorts(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "server"})
 	free, err := net.Listen("tcp", redistest.FreeAddr(t))
@@ -344,7 +346,7 @@ func TestTLSSwitchPorts(t *testing.T) {
 	plain.expect("config set port 0", "+OK")
 	plain.expect("config set tls-port "+port, "+OK")
 	secure := at.dialTLS(at.config())
-	eventually(t, "INFO to show tcp_port", func() bool { return strings.Contains(secure.do("info server"), "tcp_port:") })
+	redistest.Eventually(t, "INFO to show tcp_port", func() bool { return strings.Contains(secure.do("info server"), "tcp_port:") })
 	if _, err := at.tryTLS(at.config()); err != nil {
 		t.Fatal(err)
 	}
@@ -372,6 +374,7 @@ func TestTLSSwitchPorts(t *testing.T) {
 // TestTLSHandshakeTakesTooLong: a client that does not complete the handshake must be disconnected, and must not delay other
 // clients.
 func TestTLSHandshakeTakesTooLong(t *testing.T) {
+	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no")
 	n.srv.handshakeTimeout.Store(int64(100 * time.Millisecond))
 	slow := (&node{t: t, addr: n.secure}).dial()
@@ -380,12 +383,13 @@ func TestTLSHandshakeTakesTooLong(t *testing.T) {
 	}
 	n.dial().expect("ping", "+PONG")
 	slow.expectClosed()
-	eventually(t, "one client to be left", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "one client to be left", func() bool { return n.srv.sessions.count() == 1 })
 }
 
 // TestTLSLimits: above maxclients, a client must be disconnected without an error, because there was no handshake. A client that
 // protected mode refuses must get the error.
 func TestTLSLimits(t *testing.T) {
+	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no", "maxclients", "1")
 	a := n.dial()
 	a.expect("ping", "+PONG")
@@ -409,6 +413,7 @@ func TestTLSLimits(t *testing.T) {
 
 // TestTLSSessions tests blocking commands, large pipelines, CLIENT KILL and disconnections with TLS.
 func TestTLSSessions(t *testing.T) {
+	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no")
 	n.applyTicks()
 	c, plain := n.dialTLS(n.config()), n.dial()
@@ -447,18 +452,20 @@ func TestTLSSessions(t *testing.T) {
 
 // TestTLSClientThatDoesNotRead: a client that does not read its replies must be disconnected.
 func TestTLSClientThatDoesNotRead(t *testing.T) {
+	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no", "client-output-buffer-limit", "normal 0 200kb 1")
 	c := n.dial()
 	c.expect("set k "+strings.Repeat("x", 1<<20), "+OK")
 	mute := n.dialTLS(n.config())
 	mute.send(slices.Repeat([]string{"get k"}, 64)...)
 	c.expect("strlen k", ":1048576")
-	eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
 }
 
 // TestTLSWriteTimeout: a client that does not read must be disconnected after the write timeout, and closing its connection must
 // not block.
 func TestTLSWriteTimeout(t *testing.T) {
+	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -498,6 +505,7 @@ func TestTLSWriteTimeout(t *testing.T) {
 
 // TestTLSCloseTakesNoTime: Close must not wait for a client that does not read the final alert.
 func TestTLSCloseTakesNoTime(t *testing.T) {
+	t.Parallel()
 	redistest.SkipUnlessTimed(t)
 	n := startTLS(t, "tls-auth-clients", "no")
 	ours, theirs := net.Pipe() // a pipe has no buffer

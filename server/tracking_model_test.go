@@ -14,6 +14,7 @@ import (
 // When a client has received a value, no entry of its cache may be older than that value. At the end, all cached values must be
 // equal to those of the node.
 func TestTrackingModel(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -35,10 +36,7 @@ func TestTrackingModel(t *testing.T) {
 					c.run(done)
 				}()
 			}
-			rounds := 800
-			if testing.Short() {
-				rounds = 300
-			}
+			rounds := randomRounds(300, 800)
 			for range rounds {
 				w.write()
 			}

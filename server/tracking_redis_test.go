@@ -14,6 +14,7 @@ import (
 // TestTrackingRandom sends random commands, most of them about client-side caching, over several connections to redraft and to
 // redis-server. It compares everything that each connection receives, including pushes.
 func TestTrackingRandom(t *testing.T) {
+	t.Parallel()
 	theirs := redistest.StartTCP(t)
 	for name, follows := range map[string]bool{"leader": false, "follower": true} {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +56,7 @@ func (p *trackingPeers) id(c *client) int {
 func (p *trackingPeers) renew(i, id int) int {
 	if c := p.conns[i]; c != nil {
 		c.conn.Close()
-		eventually(p.t, "the server to notice that the connection is closed", func() bool {
+		redistest.Eventually(p.t, "the server to notice that the connection is closed", func() bool {
 			return p.control.do(fmt.Sprintf("client list id %d", id)) == ""
 		})
 	}
@@ -120,10 +121,7 @@ func compareTracking(t *testing.T, n *node, theirs string) {
 			}
 		}
 	}
-	rounds := 4000
-	if testing.Short() {
-		rounds = 1000
-	}
+	rounds := randomRounds(1000, 4000)
 	var history []string
 	defer func() {
 		if t.Failed() {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -36,6 +36,7 @@ func (c *client) expectPushes(pushes ...string) {
 // TestTrackingAuthor: with NOLOOP, a client must not be notified of its own changes. An item of the log names its client, so this
 // must also work on a follower.
 func TestTrackingAuthor(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -67,6 +68,7 @@ func TestTrackingAuthor(t *testing.T) {
 // TestTrackingBlocked: a blocked command that is served changes keys on behalf of its client. The client must get the reply
 // before the invalidation.
 func TestTrackingBlocked(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -109,6 +111,7 @@ func TestTrackingBlocked(t *testing.T) {
 }
 
 func TestTrackingXread(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.tracker(""), n.dial()
 	other.expect("xadd s 1-1 f v", "1-1")
@@ -123,6 +126,7 @@ func TestTrackingXread(t *testing.T) {
 
 // TestTrackingFlushed: after SWAPDB, and after the installation of a snapshot, clients must learn that any key may have changed.
 func TestTrackingFlushed(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, b, other := n.tracker(""), n.tracker("bcast"), n.dial()
 	c.do("get k")
@@ -151,6 +155,7 @@ func TestTrackingFlushed(t *testing.T) {
 
 // TestTrackingOrder: the invalidations for a transaction must be sent in the order of its commands.
 func TestTrackingOrder(t *testing.T) {
+	t.Parallel()
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -167,6 +172,7 @@ func TestTrackingOrder(t *testing.T) {
 }
 
 func TestTrackingExpiry(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, b, other := n.tracker("noloop"), n.tracker("bcast"), n.dial()
 	// readAlive makes c read a key that has almost expired, and repeats this until the key still existed.
@@ -181,7 +187,7 @@ func TestTrackingExpiry(t *testing.T) {
 		t.Fatal("the key had always expired before it was read")
 	}
 	readAlive("get k", func(ms int) { c.expect(fmt.Sprint("set k v px ", ms), "+OK") })
-	eventually(t, "the key to expire", func() bool { return other.do("set other x") == "+OK" && other.do("exists k") == ":0" })
+	redistest.Eventually(t, "the key to expire", func() bool { return other.do("set other x") == "+OK" && other.do("exists k") == ":0" })
 	c.expectPushes(">[invalidate [k]]")
 	b.send("ping marker")
 	told := ""
@@ -198,13 +204,14 @@ func TestTrackingExpiry(t *testing.T) {
 		other.expect(fmt.Sprintf("hpexpire h %d fields 1 f", ms), "[:1]")
 		c.expect("client tracking on", "+OK")
 	})
-	eventually(t, "the field to expire", func() bool { return other.do("set other x") == "+OK" && other.do("hlen h") == ":1" })
+	redistest.Eventually(t, "the field to expire", func() bool { return other.do("set other x") == "+OK" && other.do("hlen h") == ":1" })
 	c.expectPushes(">[invalidate [h]]")
 }
 
 // TestTrackingInsideMulti: a transaction enables tracking, and then reads a key. The node reads the key before it begins to
 // track, so it could miss a change. It must therefore invalidate the key at once.
 func TestTrackingInsideMulti(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	for _, mode := range []string{"", " bcast"} {
 		c, other := n.dial(), n.dial()
@@ -227,6 +234,7 @@ func TestTrackingInsideMulti(t *testing.T) {
 
 // TestTrackingRefusedCaching: a CLIENT CACHING that fails in a transaction must not affect the reads after it.
 func TestTrackingRefusedCaching(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.dial(), n.dial()
 	c.do("hello 3")
@@ -243,6 +251,7 @@ func TestTrackingRefusedCaching(t *testing.T) {
 // TestTrackingCachingInsideMulti: CLIENT CACHING in a transaction must be in effect until its end. If the user has lost the
 // permission for it by then, it must have no effect.
 func TestTrackingCachingInsideMulti(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.tracker("optout"), n.dial()
 	transaction := func(before func(), want string) {
@@ -264,13 +273,14 @@ func TestTrackingCachingInsideMulti(t *testing.T) {
 
 // TestTrackingSilent: CLIENT REPLY must not suppress invalidations.
 func TestTrackingSilent(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.tracker(""), n.dial()
 	c.do("get k")
 	c.send("client reply off", "get j", "get l")
 	c.send("blpop nothing 0.001", "hget h f")
 	other.expect("mset k 1", "+OK")
-	eventually(t, "all keys to be read", func() bool { return other.do("set time passes") == "+OK" && n.srv.tracking.Stats().Keys == 3 })
+	redistest.Eventually(t, "all keys to be read", func() bool { return other.do("set time passes") == "+OK" && n.srv.tracking.Stats().Keys == 3 })
 	other.expect("hset h f v", ":1")
 	c.send("client reply skip", "get k", "client reply on")
 	c.expectReplies(">[invalidate [k]]", ">[invalidate [h]]", "+OK")
@@ -280,6 +290,7 @@ func TestTrackingSilent(t *testing.T) {
 }
 
 func TestTrackingTableLimit(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.tracker(""), n.dial()
 	for i := range 250 {
@@ -309,6 +320,7 @@ func TestTrackingTableLimit(t *testing.T) {
 // TestTrackingForgets: sessions that end must leave nothing in the tracking table. When no client tracks any more, the table must
 // be empty.
 func TestTrackingForgets(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	other := n.dial()
 	for i := range 100 {
@@ -318,7 +330,7 @@ func TestTrackingForgets(t *testing.T) {
 			c.do("get own:" + fmt.Sprint(i))
 		}
 		c.conn.Close()
-		eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+		redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
 	}
 	if f := n.srv.tracking.Stats(); f != (tracking.Stats{}) {
 		t.Errorf("without tracking clients, the table has %+v", f)
@@ -330,7 +342,7 @@ func TestTrackingForgets(t *testing.T) {
 		c.expect("client tracking on", "+OK")
 		c.do("get k")
 		c.conn.Close()
-		eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 2 })
+		redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 2 })
 	}
 	if f := n.srv.tracking.Stats(); f.Items > 16 || f.Prefixes != 0 || f.Clients != 1 {
 		t.Errorf("with one tracking client, the table has %+v", f)
@@ -345,6 +357,7 @@ func TestTrackingForgets(t *testing.T) {
 }
 
 func TestTrackingInClientList(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, gone, other := n.tracker("bcast prefix a prefix b"), n.dial(), n.dial()
 	shows := func(want string) {
@@ -362,7 +375,7 @@ func TestTrackingInClientList(t *testing.T) {
 	shows(" redir=" + id + " ")
 	c.do("get k")
 	gone.conn.Close()
-	eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 2 })
 	other.expect("set k 1", "+OK")
 	c.expectPushes(">[tracking-redir-broken :" + id + "]")
 	shows(" flags=tR ")
@@ -375,13 +388,11 @@ func BenchmarkTracked(b *testing.B) {
 		b.Run(mode, func(b *testing.B) {
 			n := start(b)
 			c := n.dial()
-			_ = c.conn.SetDeadline(time.Now().Add(time.Hour))
 			if mode != "off" {
 				c.do("hello 3")
 			}
 			c.do("client tracking " + mode)
 			w := n.dial()
-			_ = w.conn.SetDeadline(time.Now().Add(time.Hour))
 			b.Run("read", func(b *testing.B) { pipeline(b, c, "get k") })
 			b.Run("write", func(b *testing.B) { pipeline(b, w, "set j v") })
 		})
@@ -404,6 +415,7 @@ func pipeline(b *testing.B, c *client, line string) {
 
 // TestTrackingScripts: a client must be notified of changes of a script's declared keys if the script has read any key.
 func TestTrackingScripts(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.tracker(""), n.dial()
 	for _, name := range []string{"eval", "eval_ro"} {
@@ -418,6 +430,7 @@ func TestTrackingScripts(t *testing.T) {
 
 // TestTrackingEviction: a client that tracks must be notified of an evicted key before it gets the reply to its next read.
 func TestTrackingEviction(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, other := n.tracker(""), n.dial()
 	other.expect("config set maxmemory-policy volatile-random", "+OK")
@@ -433,6 +446,7 @@ func TestTrackingEviction(t *testing.T) {
 // TestTrackingFlushedOften: if one entry flushes the data many times, a client must receive only the first few invalidations, and
 // one for the rest.
 func TestTrackingFlushedOften(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c, b, other := n.tracker(""), n.tracker("bcast"), n.dial()
 	c.do("get k")
@@ -448,6 +462,7 @@ func TestTrackingFlushedOften(t *testing.T) {
 // TestTrackingExpensive: an entry may spend only a limited time on invalidations. If it changes more keys, clients must learn
 // that any key may have changed.
 func TestTrackingExpensive(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.srv.root.budget.Limit = 20_000
 	c, b, own, other := n.tracker(""), n.tracker("bcast prefix k"), n.tracker("bcast noloop prefix k"), n.dial()
@@ -473,6 +488,7 @@ func TestTrackingExpensive(t *testing.T) {
 // TestTrackingNestedPrefixes: searching the prefixes that match a key must count towards the limit of an entry, even if there are
 // none.
 func TestTrackingNestedPrefixes(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.srv.root.budget.Limit = 50_000
 	var clients []*client
@@ -487,6 +503,7 @@ func TestTrackingNestedPrefixes(t *testing.T) {
 
 // TestManyPrefixes: the cost of a change must hardly depend on the number and the length of prefixes.
 func TestManyPrefixes(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	n.srv.root.budget.Limit = 1_000_000
 	c, other := n.dial(), n.dial()

@@ -5,6 +5,7 @@ import "testing"
 // TestPfcountStoresCount: PFCOUNT stores the count that it has calculated in the key. On a leader, it must do this with one
 // entry, so that the next command of the pipeline sees it. On a follower, it must not propose anything.
 func TestPfcountStoresCount(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	c := n.dial()
 	c.expect("pfadd h a b c", ":1")

@@ -6,6 +6,7 @@ import (
 )
 
 func TestSchedule(t *testing.T) {
+	t.Parallel()
 	now := time.Date(2026, 12, 17, 11, 20, 30, 0, time.FixedZone("", 3600))
 	for value, want := range map[string]string{
 		"":            "0001-01-01 00:00:00",
@@ -28,6 +29,7 @@ func TestSchedule(t *testing.T) {
 }
 
 func TestFileName(t *testing.T) {
+	t.Parallel()
 	for value, ok := range map[string]bool{"a.rdb": true, "": true, "../a.rdb": false, "..": false, "node.json": false, "group-0": false} {
 		if err := New().Set("dbfilename", value); (err == nil) != ok {
 			t.Errorf("%q: %v", value, err)

@@ -41,6 +41,7 @@ func classesOf(r Report) (classes []Class) {
 
 // TestClasses checks the class of each line of small files. The same lines as flags must get the same classes.
 func TestClasses(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string][]Class{
 		`port 7000; hz 10; hz 50; appendfsync everysec`: {InForce, Overridden, NoEffect, NoEffect},
 		`appendonly no`:                                             {NoEffect},
@@ -86,6 +87,7 @@ func TestClasses(t *testing.T) {
 
 // TestWithoutEffect: a directive without effect must not change what CONFIG GET reports, and is named once.
 func TestWithoutEffect(t *testing.T) {
+	t.Parallel()
 	path := writeIn(t, t.TempDir(), "redis.conf", "appendonly no", "appendfsync no", "replica-read-only yes", "hz 1", "hz 2", "port 1")
 	c, report := read(t, path)
 	if got := fmt.Sprint(c.Get("appendonly"), c.Given("appendonly"), c.Get("appendfsync"), c.Get("replica-writes")); got != "yesfalsealwaysforward" {
@@ -98,6 +100,7 @@ func TestWithoutEffect(t *testing.T) {
 
 // TestProblems: all problems must be named with file, line and advice, and no password may be shown.
 func TestProblems(t *testing.T) {
+	t.Parallel()
 	path := writeIn(t, t.TempDir(), "redis.conf", "requirepass hush", "rename-command CONFIG hush", "", "requirepas hush", "port many",
 		"cluster-secret hush", "user a on >hush", `masterauth "hush`)
 	_, report := read(t, path, Flag{"nosuch", ""})
@@ -117,6 +120,7 @@ func TestProblems(t *testing.T) {
 }
 
 func TestInclude(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	writeIn(t, dir, "b.part", "timeout 2", "save 60 1")
 	writeIn(t, dir, "a.part", "timeout 1", "port 1", "loadmodule x")
@@ -137,6 +141,7 @@ func TestInclude(t *testing.T) {
 
 // TestManyCycles: files that all include each other must not be read in every possible order.
 func TestManyCycles(t *testing.T) {
+	t.Parallel()
 	const files = 6
 	dir, path := t.TempDir(), ""
 	for i := range files {
@@ -149,6 +154,7 @@ func TestManyCycles(t *testing.T) {
 
 // TestIncludePattern: a pattern must match the files that it matches for Redis, and must not pass over files in silence.
 func TestIncludePattern(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	writeIn(t, dir, ".old.part", "protected-mode no")
 	writeIn(t, dir, "_off.part", "port 1")
@@ -174,6 +180,7 @@ func TestIncludePattern(t *testing.T) {
 // TestRewriteRedisFile: after CONFIG REWRITE a file of Redis must start a node with the current values, even if an included file
 // sets other ones. A second rewrite must change nothing.
 func TestRewriteRedisFile(t *testing.T) {
+	t.Parallel()
 	for _, save := range []string{"", "30 3"} {
 		dir := t.TempDir()
 		part := writeIn(t, dir, "part.conf", "timeout 2", "save 60 1")
@@ -194,6 +201,7 @@ func TestRewriteRedisFile(t *testing.T) {
 }
 
 func TestReplicaReadOnly(t *testing.T) {
+	t.Parallel()
 	c := New()
 	for _, step := range [][3]string{ // CONFIG SET, and then replica-read-only and replica-writes
 		{"replica-read-only no", "no", "forward"},
@@ -216,6 +224,7 @@ func TestReplicaReadOnly(t *testing.T) {
 
 // TestSetConstants: CONFIG SET must accept the present value of every parameter, and no other value of a constant.
 func TestSetConstants(t *testing.T) {
+	t.Parallel()
 	c := New()
 	for _, p := range c.Parameters() {
 		if _, err := c.Changes([][]byte{[]byte(p.Name), []byte(c.Current(p))}); err != nil {

@@ -9,6 +9,7 @@ import (
 // valid, and every parameter has a help text.
 
 func TestParameterTable(t *testing.T) {
+	t.Parallel()
 	seen := map[string]bool{}
 	groups, last := map[string]bool{}, ""
 	for _, p := range Parameters() {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestConfigFile(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "redis.conf")
 	file := func(lines ...string) error {
 		if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600); err != nil {

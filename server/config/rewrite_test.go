@@ -7,6 +7,7 @@ import (
 
 // TestFormatLine: a line that CONFIG REWRITE writes for a text parameter must be read as the same value, whatever the value is.
 func TestFormatLine(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	for range 2000 {

@@ -56,6 +56,7 @@ func set(c *Config, line string) error {
 }
 
 func TestApply(t *testing.T) {
+	t.Parallel()
 	c, calls := recorder(t)
 	if err := c.ApplyAll(); err != nil {
 		t.Fatal(err)
@@ -95,6 +96,7 @@ func TestApply(t *testing.T) {
 // TestRegister: OnChange must panic for unknown and for replicated parameters, for aliases, and for parameters that have a
 // function already.
 func TestRegister(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]bool{"timeout": true, "nosuch": false, "Timeout": false, "lua-time-limit": false, "maxmemory": false, "port": false} {
 		c := New()
 		c.OnChange("port", func(string) error { return nil })
@@ -127,6 +129,7 @@ func (c *testCluster) Setting(name string) (string, bool) {
 // TestOwnFirst: notify-keyspace-events must belong to the node until the cluster has the feature level, and the node's value must
 // stay in force until the cluster has one.
 func TestOwnFirst(t *testing.T) {
+	t.Parallel()
 	c, cluster, applied := New(), &testCluster{}, ""
 	c.ReplicatedFrom(cluster)
 	c.OnChange(fsm.ParamEvents, func(value string) error { applied = value; return nil })
@@ -155,6 +158,7 @@ func TestOwnFirst(t *testing.T) {
 }
 
 func TestMatch(t *testing.T) {
+	t.Parallel()
 	c := New()
 	c.ReplicatedFrom(&testCluster{})
 	for patterns, want := range map[string]string{

@@ -10,6 +10,7 @@ import (
 
 // TestTLS: contradictory TLS settings must be refused.
 func TestTLS(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "server"})
 	for _, c := range []struct {

@@ -6,6 +6,7 @@ import (
 )
 
 func TestParse(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]Level{
 		"stale":               {Kind: Stale},
 		"bounded:250":         {Bounded, 250 * time.Millisecond},

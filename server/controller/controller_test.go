@@ -141,6 +141,7 @@ func viewOf(words string) (v View) {
 }
 
 func TestNoRoundsUnlessSpread(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := startFake(t, clustermap.New())
 		n.ready.Store(true)
@@ -154,6 +155,7 @@ func TestNoRoundsUnlessSpread(t *testing.T) {
 }
 
 func TestHost(t *testing.T) {
+	t.Parallel()
 	founding := func(founder uint64) clustermap.Group {
 		return clustermap.Group{Number: 1, Home: "a", Founder: founder, Members: []string{"a"}}
 	}
@@ -188,6 +190,7 @@ func TestHost(t *testing.T) {
 
 // TestUnknownCopyStays: a copy is not used or deleted even if a new group gets its number.
 func TestUnknownCopyStays(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := startFake(t, clustermap.New(), 1)
 		n.ready.Store(true)
@@ -198,6 +201,7 @@ func TestUnknownCopyStays(t *testing.T) {
 }
 
 func TestRemovedMemberJoinsAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := startFake(t, spreadMap(groupOf("abc")), 1)
 		n.ready.Store(true)
@@ -208,6 +212,7 @@ func TestRemovedMemberJoinsAgain(t *testing.T) {
 }
 
 func TestLeavingWaitsForSessions(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, leaving := startFake(t, spreadMap(groupOf("abc")), 1), groupOf("bcd")
 		leaving.Leaving = []string{"a"}
@@ -224,6 +229,7 @@ func TestLeavingWaitsForSessions(t *testing.T) {
 }
 
 func TestLeaderWaitsForLeavingNode(t *testing.T) {
+	t.Parallel()
 	g, now := groupOf("bcd"), time.Now()
 	g.Leaving, g.Vacated = []string{"a", "e"}, []string{"e"}
 	var p leaveWait
@@ -239,6 +245,7 @@ func TestLeaderWaitsForLeavingNode(t *testing.T) {
 
 // TestClaims: a home node asks for the leadership only when it is ready, and less and less often.
 func TestClaims(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := groupOf("abc")
 		g.Home = "a"
@@ -254,6 +261,7 @@ func TestClaims(t *testing.T) {
 
 // TestReplicaClaims: a replica of a group asks for the leadership, unless the home or another replica has it.
 func TestReplicaClaims(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		roles  []clustermap.Role
@@ -292,6 +300,7 @@ func (emptyEntries) Propose(context.Context, int, [][]byte, []any) (uint64, erro
 
 // TestLateJoinerHasNotLeft: a leaving node whose join is committed while the leader waits must not be told to delete its copy.
 func TestLateJoinerHasNotLeft(t *testing.T) {
+	t.Parallel()
 	for later, wantLeft := range map[string]bool{"a b c": true, "a b c d?": false} {
 		g, views, left := groupOf("abc"), []View{viewOf("a b c")}, false
 		g.Leaving = []string{"d"}
@@ -308,6 +317,7 @@ func TestLateJoinerHasNotLeft(t *testing.T) {
 }
 
 func TestSurplus(t *testing.T) {
+	t.Parallel()
 	for view, want := range map[string]string{
 		"a b c":      "",
 		"a b c d":    "d",
@@ -325,6 +335,7 @@ func TestSurplus(t *testing.T) {
 }
 
 func TestWorthReporting(t *testing.T) {
+	t.Parallel()
 	old := clustermap.Status{Term: 2, Leader: "a", Voters: []string{"a"}, Bytes: 80 << 20}
 	for _, test := range []struct {
 		change func(*clustermap.Status)
@@ -346,6 +357,7 @@ func TestWorthReporting(t *testing.T) {
 }
 
 func TestCheckRemove(t *testing.T) {
+	t.Parallel()
 	for view, want := range map[string]string{
 		"a b c d":   "RAFT DRAIN c",
 		"a b c- d":  "",
@@ -366,6 +378,7 @@ func TestCheckRemove(t *testing.T) {
 // TestFirstGroupTakesNoSlotsAlone: just after RAFT SPREAD, the map has the home group of one node, and says nothing of the others. Slots
 // that moved there would be on one disk.
 func TestFirstGroupTakesNoSlotsAlone(t *testing.T) {
+	t.Parallel()
 	m := spreadMap(clustermap.Group{Number: 1, Home: "a", Members: []string{"a"}, Status: clustermap.Status{Voters: []string{"a"}}})
 	a := Member{ID: "a", Voter: true, Up: true}
 	for _, c := range []struct {

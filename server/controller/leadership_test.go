@@ -41,6 +41,7 @@ func (l *oldLists) check(w *world) {
 // TestOldListsOfMasters: in cluster mode, restarts and elections leave no client with a list that lacks a master and looks right.
 // RAFT SPREAD gives each node its group back.
 func TestOldListsOfMasters(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(6) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -77,6 +78,7 @@ func TestOldListsOfMasters(t *testing.T) {
 
 // TestReplicaTakesOver: in cluster mode, a master and its replica take each other's place, and the map never names another member.
 func TestReplicaTakesOver(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := spreadWorld(t, 1, 3)
 		w.clusterMode.Store(true)
@@ -100,6 +102,7 @@ func TestReplicaTakesOver(t *testing.T) {
 
 // TestHeirOfForgottenMaster: CLUSTER FORGET makes the replica of a dead master the home before the election. It gets the group.
 func TestHeirOfForgottenMaster(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(6) {
 		synctest.Test(t, func(t *testing.T) {
 			w := spreadWorld(t, seed, 3)

@@ -175,6 +175,7 @@ func seeds(n uint64) (list []uint64) {
 // TestRandomOperations: after any sequence of joins, deaths, returns, drains and removals, the cluster comes to rest. Once each node
 // that is down has returned or was removed, nothing is left to do.
 func TestRandomOperations(t *testing.T) {
+	t.Parallel()
 	// The first seeds lead to rare states: a leaving voter that the majority needs, and a voter that is removed before it is reported.
 	for _, seed := range append([]uint64{101, 103, 143, 269}, seeds(20)...) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
@@ -201,6 +202,7 @@ func TestRandomOperations(t *testing.T) {
 // TestDeadAdopter: a replacement dies while it copies the group that it has adopted, another member is drained, and the replacement is
 // replaced.
 func TestDeadAdopter(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := spreadWorld(t, 1, 4)
 		lost := w.nodes[3]
@@ -241,6 +243,7 @@ func TestDeadAdopter(t *testing.T) {
 
 // TestLeavingVoterIsNeeded: a member is removed from the cluster while a leaving voter is all that keeps the majority.
 func TestLeavingVoterIsNeeded(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := spreadWorld(t, 1, 3)
 		home, dead, drained := w.nodes[0], w.nodes[1], w.nodes[2]
@@ -257,6 +260,7 @@ func TestLeavingVoterIsNeeded(t *testing.T) {
 
 // TestFullNodes: a request whose moves fail does not end. It says why, tries again now and then, and ends when there is space.
 func TestFullNodes(t *testing.T) {
+	t.Parallel()
 	for name, request := range map[string]func(*world){
 		"spread": func(w *world) { w.join(); w.spread() },
 		"drain":  func(w *world) { w.setDraining(w.nodes[0].id, true) },
@@ -288,6 +292,7 @@ func TestFullNodes(t *testing.T) {
 
 // TestMoveByHand: a move by hand ends a balance that fails. The map shows whether that move has failed itself.
 func TestMoveByHand(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := spreadWorld(t, 1, 3)
 		w.full.Store(true)

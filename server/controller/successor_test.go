@@ -7,6 +7,7 @@ import (
 
 // TestSuccessorWait: the home node of a group was removed. Moves wait for a node without a vote, but not for ever.
 func TestSuccessorWait(t *testing.T) {
+	t.Parallel()
 	g := groupOf("abc")
 	g.Home = "c"
 	m, began := spreadMap(g), time.Now()

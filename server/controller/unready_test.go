@@ -8,6 +8,7 @@ import (
 
 // TestUnreadyLeader: a node that is not ready passes its group to one that is, and does not get it back. If none is ready, it keeps the group.
 func TestUnreadyLeader(t *testing.T) {
+	t.Parallel()
 	for _, clusterMode := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			w := spreadWorld(t, 1, 3)

@@ -13,8 +13,17 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/socket"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// serverConn is a socket.Conn or a pump.Conn.
+type serverConn interface {
+	net.Conn
+	ReadNow(p []byte) (int, error)
+}
 
 // testLoop is a loop with clients. Each connection reads what its client has sent, and notes it in heard.
 type testLoop struct {
@@ -28,7 +37,6 @@ type testLoop struct {
 
 func newTestLoop(t *testing.T) *testLoop {
 	t.Helper()
-	t.Cleanup(func() { goleak.VerifyNone(t) })
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +54,7 @@ func newTestLoop(t *testing.T) *testLoop {
 }
 
 // connect returns a new client and the server's end of its connection.
-func (q *testLoop) connect() (client net.Conn, server *socket.Conn) {
+func (q *testLoop) connect() (client net.Conn, server serverConn) {
 	q.t.Helper()
 	client, err := net.Dial("tcp", q.listener.Addr().String())
 	if err != nil {
@@ -56,8 +64,11 @@ func (q *testLoop) connect() (client net.Conn, server *socket.Conn) {
 	if err != nil {
 		q.t.Fatal(err)
 	}
-	q.t.Cleanup(func() { _, _ = client.Close(), accepted.Close() })
-	return client, socket.Of(accepted).(*socket.Conn)
+	if server = socket.Of(accepted).(*socket.Conn); !q.PollsSockets() {
+		server = pump.New(accepted, nil)
+	}
+	q.t.Cleanup(func() { _, _ = client.Close(), server.Close() })
+	return client, server
 }
 
 // add returns a new client, and its connection, which calls then after each read, if that is not nil.
@@ -96,14 +107,12 @@ func (q *testLoop) note(text string) {
 func (q *testLoop) expect(want ...string) {
 	q.t.Helper()
 	var heard []string
-	for began := time.Now(); time.Since(began) < 20*time.Second; time.Sleep(100 * time.Microsecond) {
+	_ = redistest.Poll(redistest.Timeout, func() bool {
 		q.mu.Lock()
+		defer q.mu.Unlock()
 		heard = slices.Clone(q.heard)
-		q.mu.Unlock()
-		if len(heard) >= len(want) {
-			break
-		}
-	}
+		return len(heard) >= len(want)
+	})
 	if !slices.Equal(heard, want) {
 		q.t.Fatalf("the connections heard %.200q\nwant %.200q", heard, want)
 	}
@@ -119,6 +128,9 @@ func send(t *testing.T, client net.Conn, text string) {
 // TestOrder: while one worker is busy, many clients send something. They must be served in that order.
 func TestOrder(t *testing.T) {
 	q := newTestLoop(t)
+	if !q.PollsSockets() {
+		t.Skip("only epoll knows the order of arrival")
+	}
 	q.processors = 1
 	q.timer.Stop()
 	q.watching = true // and so watch is not called
@@ -147,6 +159,7 @@ func TestOrder(t *testing.T) {
 
 // TestMore: connections that always have more to do must not keep others waiting.
 func TestMore(t *testing.T) {
+	t.Parallel()
 	q := newTestLoop(t)
 	var stop atomic.Bool
 	for range 3 {
@@ -180,6 +193,7 @@ func TestMore(t *testing.T) {
 
 // TestWaitingConns: many connections wait for something, with and without HandOff. The others must be served meanwhile.
 func TestWaitingConns(t *testing.T) {
+	t.Parallel()
 	for name, tell := range map[string]bool{"told": true, "not told": false} {
 		t.Run(name, func(t *testing.T) {
 			q := newTestLoop(t)
@@ -209,6 +223,7 @@ func TestWaitingConns(t *testing.T) {
 
 // TestDisconnected: a connection must learn during a turn that its client disconnects, and must still get what came before.
 func TestDisconnected(t *testing.T) {
+	t.Parallel()
 	q := newTestLoop(t)
 	var conn *Conn
 	ready := make(chan struct{})
@@ -236,6 +251,7 @@ func TestDisconnected(t *testing.T) {
 
 // TestWake: Wake must cause a turn, but not before Start.
 func TestWake(t *testing.T) {
+	t.Parallel()
 	q := newTestLoop(t)
 	var m *Conn
 	m = q.Add(func(*Worker) {

@@ -7,6 +7,7 @@ import (
 )
 
 func TestFrameRoundTrip(t *testing.T) {
+	t.Parallel()
 	f := Frame{Group: 0, Request: 300, Node: "n1", Incarnation: 1 << 63, Client: 9, User: "default", Protocol: 3,
 		Items: [][]byte{[]byte("one"), {}, bytes.Repeat([]byte{0xff}, 200)}}
 	b := f.Append(nil)

@@ -63,6 +63,7 @@ func load(t *testing.T, o Options) *Identity {
 // TestAuth: a server must check the certificates of clients according to Auth, and a client must check the certificate of the
 // server.
 func TestAuth(t *testing.T) {
+	t.Parallel()
 	ours, theirs := authority.New(t), authority.New(t)
 	pair := func(a *authority.Authority, l authority.Leaf) Pair {
 		cert, key := a.Issue(l)
@@ -106,6 +107,7 @@ func TestAuth(t *testing.T) {
 }
 
 func TestProtocols(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		list     string
 		min, max uint16
@@ -127,6 +129,7 @@ func TestProtocols(t *testing.T) {
 }
 
 func TestCiphers(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		list string
 		want []string // standard names of the suites; nil means an error, and an empty list the defaults
@@ -159,6 +162,7 @@ func TestCiphers(t *testing.T) {
 
 // TestCipherNames compares the OpenSSL names of the cipher suites with those that openssl prints.
 func TestCipherNames(t *testing.T) {
+	t.Parallel()
 	openssl := need(t, "openssl")
 	known, _ := suites()
 	for name, id := range known {
@@ -190,6 +194,7 @@ func need(t *testing.T, program string) string {
 
 // TestEncryptedKeys reads keys that openssl has encrypted with all supported algorithms.
 func TestEncryptedKeys(t *testing.T) {
+	t.Parallel()
 	openssl := need(t, "openssl")
 	ca := authority.New(t)
 	for _, kind := range []struct {
@@ -233,6 +238,7 @@ func TestEncryptedKeys(t *testing.T) {
 
 // TestRefusals: invalid options must be refused with an error that names the file or setting.
 func TestRefusals(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "one"})
 	_, other := ca.Issue(authority.Leaf{Name: "two"})
@@ -269,6 +275,7 @@ func TestRefusals(t *testing.T) {
 
 // TestTickets: clients must be able to resume sessions, unless tickets are disabled or have expired.
 func TestTickets(t *testing.T) {
+	t.Parallel()
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "node"})
 	for _, c := range []struct {

@@ -10,6 +10,7 @@ import (
 // TestDecryptWithWrongPassword checks that what a wrong password yields is not taken for a key, even if the padding is right by
 // chance, as in one case of 256.
 func TestDecryptWithWrongPassword(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		plain []byte

@@ -13,6 +13,7 @@ import (
 )
 
 func TestEndpoints(t *testing.T) {
+	t.Parallel()
 	for settings, want := range map[string]string{
 		"":                           "tcp 127.0.0.1:6379 false false, tcp [::1]:6379 false true",
 		"bind=":                      "tcp4 0.0.0.0:6379 false false, tcp6 [::]:6379 false true",
@@ -49,6 +50,7 @@ func accept(l Listener) {
 }
 
 func TestSet(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "s.sock")
 	socket, ipv4 := Endpoint{Network: "unix", Address: path}, Endpoint{Network: "tcp", Address: "127.0.0.1:0"}
 	foreign := Endpoint{Network: "tcp", Address: "203.0.113.9:0"}

@@ -9,6 +9,7 @@ import (
 
 // TestPlainEndpoint: plain-port must not take clients without TLS unless port does.
 func TestPlainEndpoint(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		port, tlsPort string
 		open, tls     bool

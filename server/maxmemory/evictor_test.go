@@ -63,6 +63,7 @@ func (k *keys) start(t *testing.T) *Evictor {
 }
 
 func TestMakeRoom(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		keys   *keys
@@ -92,6 +93,7 @@ func TestMakeRoom(t *testing.T) {
 
 // TestFollower: a node that is not the leader must discard its victims.
 func TestFollower(t *testing.T) {
+	t.Parallel()
 	k := &keys{present: 5, limit: 3000, follows: true}
 	ev := k.start(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -103,6 +105,7 @@ func TestFollower(t *testing.T) {
 }
 
 func TestExceeded(t *testing.T) {
+	t.Parallel()
 	k := &keys{present: 5, limit: 3000}
 	ev := New(Config{Machine: k, Used: k.used}) // Run is not called, so no key is evicted
 	start := time.Unix(1000, 0)

@@ -25,6 +25,7 @@ func ring(sizes ...int64) *clustermap.Map {
 func reported(g *clustermap.Group) int64 { return g.Status.Bytes }
 
 func TestShare(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		what              string
 		sizes             []int64
@@ -51,6 +52,7 @@ func TestShare(t *testing.T) {
 
 // TestSharesFit: once every group is within its share, every node is within its room. No group shrinks unless one of its members is full.
 func TestSharesFit(t *testing.T) {
+	t.Parallel()
 	const room = 1000
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -74,6 +76,7 @@ func TestSharesFit(t *testing.T) {
 }
 
 func TestAdmits(t *testing.T) {
+	t.Parallel()
 	for policy, want := range map[eviction.Policy][3]bool{
 		eviction.NoEviction: {true, false, false}, eviction.VolatileLRU: {true, true, false}, eviction.AllKeysLRU: {true, true, true},
 	} {

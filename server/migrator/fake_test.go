@@ -19,6 +19,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -114,20 +115,19 @@ func (r *rig) expect(db int, line, want string) {
 	}
 }
 
-func (r *rig) eventually(what string, holds func() bool) {
+// await waits for a condition. If the test fails, it shows the state of the migration.
+func (r *rig) await(what string, holds func() bool) {
 	r.t.Helper()
-	for end := time.Now().Add(testTimeout); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			_, problem := r.migrator.Link()
-			r.t.Fatalf("waiting for %s: the source is %+v, and the link has the problem %q", what, r.machine.Source(), problem)
-		}
+	if redistest.Poll(testTimeout, holds) != nil {
+		_, problem := r.migrator.Link()
+		r.t.Fatalf("waiting for %s: the source is %+v, and the link has the problem %q", what, r.machine.Source(), problem)
 	}
 }
 
 // expectStop waits until the migration has stopped, and checks the reason.
 func (r *rig) expectStop(reason string) {
 	r.t.Helper()
-	r.eventually("a stop", func() bool { return r.machine.Source().Stopped != "" })
+	r.await("a stop", func() bool { return r.machine.Source().Stopped != "" })
 	if got := r.machine.Source().Stopped; !strings.Contains(got, reason) {
 		r.t.Fatalf("the migration has stopped with %q, want %q", got, reason)
 	}

@@ -18,6 +18,7 @@ import (
 func after(id string, offset int) string { return fmt.Sprint(id, " ", offset+1) }
 
 func TestLoadAndStream(t *testing.T) {
+	t.Parallel()
 	const script, mark = "return(redis.call('incr','n'))", "abcdefghijabcdefghijabcdefghijabcdefghij"
 	r := newRig(t, Settings{User: "user", Password: "secret"})
 	s := r.accept("? -1")
@@ -51,6 +52,7 @@ func TestLoadAndStream(t *testing.T) {
 }
 
 func TestResumeAfterCutTransaction(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	s := r.streaming(0)
 	whole, transaction := resp("SELECT 2", "INCR n"), resp("MULTI", "INCR n", "SELECT 5", "INCR n", "EXEC")
@@ -77,6 +79,7 @@ func TestResumeAfterCutTransaction(t *testing.T) {
 }
 
 func TestOnlyAppliedOffsetsAreAcknowledged(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	s := r.streaming(0)
 	r.log.Lock()
@@ -86,11 +89,12 @@ func TestOnlyAppliedOffsetsAreAcknowledged(t *testing.T) {
 }
 
 func TestRefusedProposalsAreReported(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	s := r.streaming(0)
 	r.full.Store(true)
 	s.say(resp("INCR n"))
-	r.eventually("a problem", func() bool { _, problem := r.migrator.Link(); return strings.Contains(problem, "the disks are full") })
+	r.await("a problem", func() bool { _, problem := r.migrator.Link(); return strings.Contains(problem, "the disks are full") })
 	r.full.Store(false)
 	s.awaitAck(100 + len(resp("INCR n")))
 	if up, problem := r.migrator.Link(); !up || problem != "" {
@@ -99,6 +103,7 @@ func TestRefusedProposalsAreReported(t *testing.T) {
 }
 
 func TestCutSnapshotIsNotServed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	answer := fullResync(firstID, rdbOf(3, batchBytes))
 	s := r.accept("? -1")
@@ -112,6 +117,7 @@ func TestCutSnapshotIsNotServed(t *testing.T) {
 }
 
 func TestSnapshotsThatStopTheMigration(t *testing.T) {
+	t.Parallel()
 	damaged := []byte(rdbOf(3, batchBytes))
 	damaged[batchBytes/2]++
 	for reason, rdb := range map[string]string{
@@ -139,6 +145,7 @@ func rdbWithModule() string {
 }
 
 func TestUnsupportedKeysAreCounted(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{SkipUnsupported: true})
 	s := r.accept("? -1")
 	s.say(fullResync(firstID, rdbWithModule()))
@@ -150,6 +157,7 @@ func TestUnsupportedKeysAreCounted(t *testing.T) {
 
 // Some releases of Redis have left keys without elements behind. A replica passes over them.
 func TestEmptyValuesAreLeftOut(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	s := r.accept("? -1")
 	s.say(fullResync(firstID, rdbWith(func(w *snapshot.Writer) {
@@ -165,6 +173,7 @@ func TestEmptyValuesAreLeftOut(t *testing.T) {
 }
 
 func TestUnknownCommandStopsTheMigration(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	r.streaming(0).say(resp("INCR n", "MULTI", "INCR n", "JSON.SET k $ 1", "EXEC", "INCR n"))
 	r.expectStop(`unknown command "JSON.SET"`)
@@ -175,6 +184,7 @@ func TestUnknownCommandStopsTheMigration(t *testing.T) {
 }
 
 func TestSourceThatComesBackEmpty(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	r.streaming(20).hangUp()
 	s := r.accept(after(firstID, 100))
@@ -188,6 +198,7 @@ func TestSourceThatComesBackEmpty(t *testing.T) {
 }
 
 func TestNonsenseEndsTheConnection(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	r.streaming(1).hangUp()
 	for _, answer := range []string{
@@ -206,14 +217,16 @@ func TestNonsenseEndsTheConnection(t *testing.T) {
 }
 
 func TestSilentSource(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	s := r.accept("? -1")
 	r.configure(Settings{Timeout: 50 * time.Millisecond})
 	s.hangUp()
-	r.eventually("a timeout", func() bool { _, problem := r.migrator.Link(); return strings.Contains(problem, "repl-timeout") })
+	r.await("a timeout", func() bool { _, problem := r.migrator.Link(); return strings.Contains(problem, "repl-timeout") })
 }
 
 func TestSourceThatIsTheClusterItself(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	r.accept("? -1").say(fullResync(ownID, rdbOf(0, 0)))
 	r.expectStop("is a replica of this cluster")
@@ -224,6 +237,7 @@ func TestSourceThatIsTheClusterItself(t *testing.T) {
 }
 
 func TestTransferEndsAtTheMark(t *testing.T) {
+	t.Parallel()
 	mark := strings.Repeat("ab", idLength/2-1) + "cd"
 	data := "snapshot" + mark[:idLength-1] + "abab"
 	for _, wrap := range []func(io.Reader) io.Reader{iotest.OneByteReader, iotest.HalfReader} {

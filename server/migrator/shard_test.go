@@ -48,6 +48,7 @@ func (r *rig) acceptWith(a answers) *fakeSource {
 const inCluster = "$30\r\n# Cluster\r\ncluster_enabled:1\r\n\r\n"
 
 func TestSourceInCluster(t *testing.T) {
+	t.Parallel()
 	half := nodes("a myself,master - 0-8191", "b master - 8192-16383")
 	many := nodes(append(slices.Repeat([]string{"c slave a"}, 2000), "a myself,master - 0-16383")...)
 	for name, c := range map[string]struct {
@@ -91,6 +92,7 @@ func TestSourceInCluster(t *testing.T) {
 
 // TestSourceLosesSlots: each connection checks the source, so also the one of a new leader. The data stay.
 func TestSourceLosesSlots(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, Settings{})
 	s := r.acceptWith(answers{info: inCluster, nodes: nodes("a myself,master - 0-16383")})
 	s.say(fullResync(firstID, rdbOf(2, 1)))

@@ -359,6 +359,7 @@ func (m *model) resolve(l logs, given message) message {
 }
 
 func TestModel(t *testing.T) {
+	t.Parallel()
 	all := []bounds{
 		{attempts: 3, writes: 1, flushes: 1, drops: 1, drivers: 1},
 		{attempts: 2, writes: 1, drops: 1, drivers: 1, late: 1},
@@ -382,6 +383,7 @@ func TestModel(t *testing.T) {
 }
 
 func TestModelFindsFlaws(t *testing.T) {
+	t.Parallel()
 	for f, want := range map[flaw]string{noNumbers: "a lost write", takeFirst: "two owners", retakeUnasked: "two owners",
 		dropFirst: "a slot that is never served again", targetFirst: "two owners", noSeal: "a lost write"} {
 		b := bounds{attempts: 2, writes: 1, drivers: 1, flaw: f}

@@ -16,6 +16,7 @@ import (
 )
 
 func TestSmallSlotTakesSevenCommits(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.want(":1", "INCR", "k")
 	w.plan(slotsOf("k"), 1)
@@ -51,6 +52,7 @@ func TestSmallSlotTakesSevenCommits(t *testing.T) {
 }
 
 func TestEmptySlotsMoveInOneAttemptForEachTarget(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.plan(slots.Range(0, 8191), 1)
 	w.plan(slots.Range(8192, slots.Count-1), 2)
@@ -63,6 +65,7 @@ func TestEmptySlotsMoveInOneAttemptForEachTarget(t *testing.T) {
 }
 
 func TestLargeMoveIsCutAndLargeKeysGoInParts(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.fill("large", 20, 1<<20)
 	w.fill("{small}", 5000, 10)
@@ -86,6 +89,7 @@ func TestLargeMoveIsCutAndLargeKeysGoInParts(t *testing.T) {
 }
 
 func TestOnlyLeaderMovesAndOnlyToGroupsThatCanTake(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.plan(slotsOf("a"), 1)
 	w.plan(slotsOf("b"), 2)
@@ -107,6 +111,7 @@ func TestOnlyLeaderMovesAndOnlyToGroupsThatCanTake(t *testing.T) {
 }
 
 func TestSuccessorResolvesEachStage(t *testing.T) {
+	t.Parallel()
 	for last, want := range map[Step]string{Arrive: "abort", Freeze: "abort", Give: "abort", Take: "take moved drop",
 		Moved: "take moved drop", Drop: "drop"} {
 		t.Run(string(last), func(t *testing.T) {
@@ -127,6 +132,7 @@ func TestSuccessorResolvesEachStage(t *testing.T) {
 }
 
 func TestLastKeysThatNeverArriveCauseRetake(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.plan(slotsOf("k"), 1)
 	w.runUntil(0, Take, func(c *Config) {
@@ -145,6 +151,7 @@ func TestLastKeysThatNeverArriveCauseRetake(t *testing.T) {
 }
 
 func TestTargetIsDroppedAfterItHasTaken(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.want(":1", "INCR", "k")
 	w.plan(slotsOf("k"), 1)
@@ -161,6 +168,7 @@ func TestTargetIsDroppedAfterItHasTaken(t *testing.T) {
 }
 
 func TestNoRetakeFromTargetThatHasPassedSlotsOn(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.plan(slotsOf("k"), 1)
 	w.runUntil(0, Drop, nil)
@@ -183,6 +191,7 @@ func TestNoRetakeFromTargetThatHasPassedSlotsOn(t *testing.T) {
 }
 
 func TestCancelledPlanAbortsAndTargetTidiesUp(t *testing.T) {
+	t.Parallel()
 	for _, at := range []Step{Copy, Freeze} {
 		w := newWorld(t)
 		w.fill("{k}", 5000, 100)
@@ -204,6 +213,7 @@ func TestCancelledPlanAbortsAndTargetTidiesUp(t *testing.T) {
 }
 
 func TestTargetTidiesUpAfterSourceIsGone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.fill("{k}", 5000, 10)
 	w.plan(slotsOf("k"), 1)
@@ -225,6 +235,7 @@ func TestTargetTidiesUpAfterSourceIsGone(t *testing.T) {
 }
 
 func TestSlowLastKeysThawTheSlots(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.plan(slotsOf("k"), 1)
 	var present Step
@@ -253,6 +264,7 @@ func TestSlowLastKeysThawTheSlots(t *testing.T) {
 }
 
 func TestLargeBusyKeyCancelsTheMoveOfItsSlot(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.fill("busy", 1, mostFrozenBytes+1000)
 	w.fill("other", 20, 10)
@@ -274,6 +286,7 @@ func TestLargeBusyKeyCancelsTheMoveOfItsSlot(t *testing.T) {
 }
 
 func TestKeyBeyondMaxUploadCancelsTheMoveOfItsSlot(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.logs[0].apply(fsm.SetParameters(fsm.Setting{Name: "max-upload-bytes", Value: "1048576"}))
 	shared, _ := w.logs[0].SharedItem()
@@ -293,6 +306,7 @@ type outOfSpace struct{ error }
 func (outOfSpace) OutOfSpace() bool { return true }
 
 func TestTargetWithoutMemoryCancelsTheMove(t *testing.T) {
+	t.Parallel()
 	for _, at := range []Step{Arrive, Take} {
 		w := newWorld(t)
 		w.start(1, nil)
@@ -320,6 +334,7 @@ func TestTargetWithoutMemoryCancelsTheMove(t *testing.T) {
 }
 
 func TestRateIsLimitedAndCanChange(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.fill("{k}", 10, 200_000)
 	w.plan(slotsOf("k"), 1)
@@ -339,6 +354,7 @@ func TestRateIsLimitedAndCanChange(t *testing.T) {
 }
 
 func TestFreezeOnlyAfterTargetHasJustAnswered(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.plan(slotsOf("k"), 1)
 	w.start(0, func(c *Config) { // the copy and the read of the map are slow
@@ -361,6 +377,7 @@ func TestFreezeOnlyAfterTargetHasJustAnswered(t *testing.T) {
 }
 
 func TestLastingProblemGetsOneWarning(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	r := &report{log: slog.New(slog.NewTextHandler(w, nil))}
 	r.failed(errUnknown)

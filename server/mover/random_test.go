@@ -57,6 +57,7 @@ func (f *follower) drives(c *Config) {
 }
 
 func TestLastKeysAreReadAfterFreezeWasAppliedHere(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.want(":1", "INCR", "k")
 	w.plan(slotsOf("k"), 1)
@@ -165,6 +166,7 @@ func (c *chaos) write(reference *fakeLog, tag string) {
 }
 
 func TestRandomFaults(t *testing.T) {
+	t.Parallel()
 	moves := 200
 	if os.Getenv("REDRAFT_NIGHTLY") != "" {
 		moves = 2000

@@ -38,6 +38,7 @@ func (w *world) salvage(group int, available slots.Set, last Step) (Salvaged, er
 
 // TestSalvageSource: at whichever step a source is lost, and its salvage is interrupted, each slot ends with its keys and with one owner.
 func TestSalvageSource(t *testing.T) {
+	t.Parallel()
 	for _, lostAt := range []Step{Arrive, Freeze, Give, Take, Moved, Drop} {
 		for _, interruptedAt := range []Step{Copy, Take, Moved} {
 			t.Run(string(lostAt+"/"+interruptedAt), func(t *testing.T) {
@@ -69,6 +70,7 @@ func TestSalvageSource(t *testing.T) {
 
 // TestSalvageTarget: a source keeps its slots if their target is abandoned before the map has them there.
 func TestSalvageTarget(t *testing.T) {
+	t.Parallel()
 	w := worldBeforeLoss(t)
 	w.runUntil(1, Moved, nil)
 	o := w.logs[1].Ownership()

@@ -16,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
@@ -183,11 +184,9 @@ func (w *world) runUntil(group int, last Step, adjust func(*Config)) {
 
 func (w *world) await(what string, done func() bool) {
 	w.t.Helper()
-	for began := time.Now(); !done(); time.Sleep(time.Millisecond) {
-		if time.Since(began) > patience {
-			steps := w.stepsSoFar()
-			w.t.Fatalf("waiting for %s; the last steps: %s\n%s", what, steps[max(0, len(steps)-300):], w.logged())
-		}
+	if redistest.Poll(patience, done) != nil {
+		steps := w.stepsSoFar()
+		w.t.Fatalf("waiting for %s; the last steps: %s\n%s", what, steps[max(0, len(steps)-300):], w.logged())
 	}
 }
 

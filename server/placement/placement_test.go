@@ -10,12 +10,14 @@ import (
 )
 
 func TestSingleClusterIsLeftAlone(t *testing.T) {
+	t.Parallel()
 	if w := newWorld(t, 1, 7); w.round() {
 		w.fail("something was to do")
 	}
 }
 
 func TestGrowAndShrink(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 1)
 	w.checkEven(1)
 	for _, size := range []int{3, 6, 9} {
@@ -55,6 +57,7 @@ func TestGrowAndShrink(t *testing.T) {
 }
 
 func TestSlotsStayInGroup0(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 1, 3)
 	w.setMode(clustermap.Spread)
 	w.settle()
@@ -64,6 +67,7 @@ func TestSlotsStayInGroup0(t *testing.T) {
 }
 
 func TestDownNodeIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 6)
 	before := w.m
 	w.node("n02").Up = false
@@ -73,6 +77,7 @@ func TestDownNodeIsNotReplaced(t *testing.T) {
 }
 
 func TestBalanceWithoutDownNode(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 1, 5)
 	w.node("n05").Up = false
 	w.balance()
@@ -82,6 +87,7 @@ func TestBalanceWithoutDownNode(t *testing.T) {
 }
 
 func TestReplacement(t *testing.T) {
+	t.Parallel()
 	for _, early := range []bool{false, true} { // whether the new node has a home group by then
 		w := spreadWorld(t, 3)
 		group := w.m.HomeGroup("n02").Number
@@ -100,6 +106,7 @@ func TestReplacement(t *testing.T) {
 
 // TestLeavingVoterIsNeeded checks that a group gets a new member while it needs a leaving voter for its majority. Its leader keeps that voter.
 func TestLeavingVoterIsNeeded(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 3)
 	number := w.m.HomeGroup("n01").Number
 	w.setRole(clustermap.Role{Node: "n02", Draining: true})
@@ -113,6 +120,7 @@ func TestLeavingVoterIsNeeded(t *testing.T) {
 }
 
 func TestGroupOfGoneNodeIsEmptied(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 4)
 	w.do(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: "never seen", Founder: 1}})
 	w.remove("n02")
@@ -121,6 +129,7 @@ func TestGroupOfGoneNodeIsEmptied(t *testing.T) {
 }
 
 func TestClaimsAndReplicas(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 1, 6)
 	w.setMode(clustermap.Spread)
 	claims := []slots.Set{slots.Range(0, 99), slots.Range(100, 9999), slots.Range(10000, slots.Count-1)}
@@ -153,6 +162,7 @@ func TestClaimsAndReplicas(t *testing.T) {
 }
 
 func TestOnlyHomeIsDrained(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 1)
 	w.setRole(clustermap.Role{Node: w.add(""), ReplicaOf: 1})
 	w.settle()
@@ -162,6 +172,7 @@ func TestOnlyHomeIsDrained(t *testing.T) {
 }
 
 func TestReadOnlyReplica(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 3)
 	for _, id := range []string{"n03", w.add("")} {
 		w.node(id).ReadOnlyReplica, w.node(id).Voter = true, false
@@ -171,6 +182,7 @@ func TestReadOnlyReplica(t *testing.T) {
 }
 
 func TestHosts(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 1, 1)
 	for _, host := range []string{"n01", "n01", "b", "b", "b", "c", "c", "c"} {
 		w.add(host)
@@ -185,6 +197,7 @@ func TestHosts(t *testing.T) {
 }
 
 func TestGather(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 7)
 	w.setMode(clustermap.Gathering)
 	w.stuck = slots.Range(5000, 5000)
@@ -200,6 +213,7 @@ func TestGather(t *testing.T) {
 }
 
 func TestCanTake(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 1, 3)
 	w.setMode(clustermap.Spread)
 	for _, n := range w.nodes {
@@ -213,6 +227,7 @@ func TestCanTake(t *testing.T) {
 }
 
 func TestAutoBalanceBySlots(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 1, 3)
 	w.auto = true
 	w.settle()
@@ -229,6 +244,7 @@ func TestAutoBalanceBySlots(t *testing.T) {
 }
 
 func TestAutoBalanceByBytes(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 4)
 	heavy := w.m.Groups[1].Slots
 	w.slotBytes = func(slot int) int64 { return int64(2-prefer(heavy.Has(slot))) << 20 }
@@ -248,6 +264,7 @@ func TestAutoBalanceByBytes(t *testing.T) {
 }
 
 func TestAutoBalanceEndsWithHugeSlot(t *testing.T) {
+	t.Parallel()
 	for nodes := 2; nodes <= 4; nodes++ {
 		for _, huge := range []int{0, 4095, 5000, 8191, 8192, slots.Count - 1} {
 			w := spreadWorld(t, nodes)
@@ -261,6 +278,7 @@ func TestAutoBalanceEndsWithHugeSlot(t *testing.T) {
 }
 
 func TestAutoBalanceDoesNotRepeatFailures(t *testing.T) {
+	t.Parallel()
 	w := spreadWorld(t, 2)
 	w.auto, w.stuck = true, slots.Range(8191, 8191).Union(slots.Range(slots.Count-1, slots.Count-1))
 	w.add("")

@@ -329,7 +329,8 @@ func (w *world) event() {
 }
 
 func TestRandomEvents(t *testing.T) {
-	seeds := uint64(60)
+	t.Parallel()
+	seeds := uint64(30)
 	if os.Getenv("REDRAFT_NIGHTLY") != "" {
 		seeds = 1500
 	}

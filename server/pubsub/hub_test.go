@@ -51,6 +51,7 @@ func publish(h *testHub, channel, message string) int {
 }
 
 func TestPublish(t *testing.T) {
+	t.Parallel()
 	h := newTestHub()
 	a, b := &testClient{}, &testClient{}
 	sa, sb := NewSubscriber(a), NewSubscriber(b)
@@ -86,6 +87,7 @@ func TestPublish(t *testing.T) {
 
 // TestBudget: a subscriber must be disconnected if it misses a message because the budget of an entry is used up.
 func TestBudget(t *testing.T) {
+	t.Parallel()
 	h := newTestHub()
 	h.budget.Limit = 3 * push.ClientCost
 	a, b := &testClient{}, &testClient{}
@@ -100,6 +102,7 @@ func TestBudget(t *testing.T) {
 }
 
 func TestObserver(t *testing.T) {
+	t.Parallel()
 	h := newTestHub()
 	c := &testClient{}
 	h.Subscribe(NewSubscriber(c), Pattern, "__key*", func() {})
@@ -124,6 +127,7 @@ func TestObserver(t *testing.T) {
 
 // TestManySubscriptions: Publish must not wait until a client with many subscriptions has listed or ended all of them.
 func TestManySubscriptions(t *testing.T) {
+	t.Parallel()
 	const channels = 50_000
 	h := newTestHub()
 	s := NewSubscriber(&testClient{})

@@ -8,6 +8,7 @@ import (
 
 // TestMessageBytes: a message must be encoded only once for each version of the protocol.
 func TestMessageBytes(t *testing.T) {
+	t.Parallel()
 	encoded := 0
 	m := NewMessage(func(w *resp.Writer) { encoded++; w.Push(1); w.Text("x") })
 	for range 3 {

@@ -39,6 +39,7 @@ func (c *testClient) take() string {
 }
 
 func TestOutboxOrder(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &testClient{room: 100}
 		o := NewOutbox(c)
@@ -82,6 +83,7 @@ func TestOutboxOrder(t *testing.T) {
 }
 
 func TestOutboxProtocol(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &testClient{room: 100}
 		o := NewOutbox(c)
@@ -106,6 +108,7 @@ func TestOutboxProtocol(t *testing.T) {
 }
 
 func TestOutboxOverflow(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &testClient{room: 2}
 		o := NewOutbox(c)
@@ -121,6 +124,7 @@ func TestOutboxOverflow(t *testing.T) {
 }
 
 func TestBudget(t *testing.T) {
+	t.Parallel()
 	entry := uint64(0)
 	b := NewBudget(func() uint64 { return entry })
 	b.Limit = 100

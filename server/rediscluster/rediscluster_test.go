@@ -43,6 +43,7 @@ func twoGroups() topology.Map {
 }
 
 func TestFormats(t *testing.T) {
+	t.Parallel()
 	m := twoGroups()
 	unknownLeader := twoGroups()
 	unknownLeader.Groups = unknownLeader.Groups[1:]
@@ -77,6 +78,7 @@ func TestFormats(t *testing.T) {
 
 // TestMasterOfLostSlots: a master has failed if slots of it are lost, and it is down or has no others.
 func TestMasterOfLostSlots(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		lost          int // of 100
 		down          bool

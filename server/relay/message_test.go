@@ -11,6 +11,7 @@ import (
 )
 
 func TestGoldenBytes(t *testing.T) {
+	t.Parallel()
 	h := Header{Group: 3, User: "u", Generation: 5, ACLIndex: 6, Addr: "a:1", Protocol: 3, WroteAt: 300, NoTouch: true, Tracks: true,
 		Broadcast: true, Level: consistency.Level{Kind: consistency.Bounded, MaxAge: 9 * time.Millisecond}, Prefixes: []string{"p"}}
 	frame := append(appendRequest(nil, &h, 2), "xy"...)
@@ -43,6 +44,7 @@ func TestGoldenBytes(t *testing.T) {
 
 // TestScanner: the end of each value must be found, however the bytes are cut.
 func TestScanner(t *testing.T) {
+	t.Parallel()
 	values := []string{"+OK\r\n", "-ERR 12 a-b\r\n", ":-5\r\n", ":9223372036854775807\r\n", "$-1\r\n", "*-1\r\n", "_\r\n", "*0\r\n",
 		"$0\r\n\r\n",
 		"$7\r\n>1\r\n*2\n\r\n", "*2\r\n*1\r\n$1\r\na\r\n,-1.5\r\n", "%1\r\n#t\r\n~1\r\n(12\r\n",

@@ -10,19 +10,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 const patience = 30 * time.Second
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for limit := time.Now().Add(patience); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatalf("it has not happened: %s", what)
-		}
-	}
-}
 
 // A member answers the request "wait" when it is unblocked, "die" not at all, and any other one with its own bytes.
 type member struct {
@@ -111,9 +106,11 @@ func (c cutConn) Close() error {
 
 // start returns a Client, and the members "a" and "b".
 func start(t *testing.T) (c *Client, a, b *member) {
+	t.Cleanup(func() { time.Sleep(patience) }) // simulated time must go on until the members have noticed the end
+	network := memnet.New()
 	members := map[string]*member{"a": {}, "b": {}}
 	for _, m := range members {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := network.Listen(t.Context(), "tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +127,7 @@ func start(t *testing.T) (c *Client, a, b *member) {
 		}()
 	}
 	p := NewPool(0, func(ctx context.Context, id string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", members[id].listener.Addr().String())
+		return network.DialContext(ctx, "tcp", members[id].listener.Addr().String())
 	})
 	t.Cleanup(p.Close)
 	return p.NewClient(), members["a"], members["b"]
@@ -179,141 +176,159 @@ func exchange(t *testing.T, c *Client, commands string) *Stream {
 }
 
 func TestStreamsAreReused(t *testing.T) {
-	c, a, b := start(t)
-	setIdleTime := func(d time.Duration) {
-		c.pool.mu.Lock()
-		defer c.pool.mu.Unlock()
-		c.pool.idleTime = d
-	}
-	s := send(t, c, "+one\r\n:2\r\n")
-	if got, p := answer(t, s); got != "+one\r\n|:2\r\n|" || p.Kind != Done || p.Result.WroteAt != 7 {
-		t.Fatalf("got %q, %+v", got, p)
-	}
-	c.Release(1, s)
-	if exchange(t, c, "") != s || b.ran.Load() != 0 {
-		t.Error("the idle stream to the first member was not used")
-	}
-	s = send(t, c, "+unread\r\n")
-	c.Release(1, s)
-	if exchange(t, c, "") == s {
-		t.Error("a stream with an unread answer was used again")
-	}
-	setIdleTime(0)
-	eventually(t, "idle connections are closed", func() bool {
-		a.Host.mu.Lock()
-		defer a.Host.mu.Unlock()
-		return len(a.origins) == 0
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, a, b := start(t)
+		setIdleTime := func(d time.Duration) {
+			c.pool.mu.Lock()
+			defer c.pool.mu.Unlock()
+			c.pool.idleTime = d
+		}
+		s := send(t, c, "+one\r\n:2\r\n")
+		if got, p := answer(t, s); got != "+one\r\n|:2\r\n|" || p.Kind != Done || p.Result.WroteAt != 7 {
+			t.Fatalf("got %q, %+v", got, p)
+		}
+		c.Release(1, s)
+		if exchange(t, c, "") != s || b.ran.Load() != 0 {
+			t.Error("the idle stream to the first member was not used")
+		}
+		s = send(t, c, "+unread\r\n")
+		c.Release(1, s)
+		if exchange(t, c, "") == s {
+			t.Error("a stream with an unread answer was used again")
+		}
+		setIdleTime(0)
+		redistest.Eventually(t, "idle connections are closed", func() bool {
+			a.Host.mu.Lock()
+			defer a.Host.mu.Unlock()
+			return len(a.origins) == 0
+		})
+		setIdleTime(idleTimeout)
+		if exchange(t, c, ""); b.ran.Load() != 0 {
+			t.Error("a member that was not needed counts as failed")
+		}
 	})
-	setIdleTime(idleTimeout)
-	if exchange(t, c, ""); b.ran.Load() != 0 {
-		t.Error("a member that was not needed counts as failed")
-	}
 }
 
 func TestWatchKeepsStream(t *testing.T) {
-	c, _, _ := start(t)
-	s := send(t, c, "")
-	c.Watch(1, s)
-	answer(t, s)
-	c.Release(1, s)
-	other := c.pool.NewClient()
-	if exchange(t, other, "") == s {
-		t.Error("another client has got the stream")
-	}
-	if exchange(t, c, "") != s {
-		t.Error("the client has got another stream")
-	}
-	if c.Unwatch(); exchange(t, other, "") != s {
-		t.Error("the stream was not returned")
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, _, _ := start(t)
+		s := send(t, c, "")
+		c.Watch(1, s)
+		answer(t, s)
+		c.Release(1, s)
+		other := c.pool.NewClient()
+		if exchange(t, other, "") == s {
+			t.Error("another client has got the stream")
+		}
+		if exchange(t, c, "") != s {
+			t.Error("the client has got another stream")
+		}
+		if c.Unwatch(); exchange(t, other, "") != s {
+			t.Error("the stream was not returned")
+		}
+	})
 }
 
 func TestLargeReplyIsNotBuffered(t *testing.T) {
-	c, _, _ := start(t)
-	reply := fmt.Sprintf("$%d\r\n%s\r\n", 8<<20, strings.Repeat(">", 8<<20))
-	s := send(t, c, reply)
-	queued := func() int {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.queued
-	}
-	eventually(t, "the queue is full", func() bool { return queued() >= maxQueued })
-	exchange(t, c, "")
-	if n := queued(); n > maxQueued+readSize {
-		t.Errorf("%d bytes are queued", n)
-	}
-	if got, p := answer(t, s); got != reply+"|" || p.Kind != Done {
-		t.Errorf("got %d bytes and %+v", len(got), p)
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, _, _ := start(t)
+		reply := fmt.Sprintf("$%d\r\n%s\r\n", 8<<20, strings.Repeat(">", 8<<20))
+		s := send(t, c, reply)
+		queued := func() int {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.queued
+		}
+		redistest.Eventually(t, "the queue is full", func() bool { return queued() >= maxQueued })
+		exchange(t, c, "")
+		if n := queued(); n > maxQueued+readSize {
+			t.Errorf("%d bytes are queued", n)
+		}
+		if got, p := answer(t, s); got != reply+"|" || p.Kind != Done {
+			t.Errorf("got %d bytes and %+v", len(got), p)
+		}
+	})
 }
 
 // TestOutcomes: a request counts as not run if, and only if, that is certain.
 func TestOutcomes(t *testing.T) {
-	c, a, b := start(t)
-	s := send(t, c, "die")
-	if _, p := answer(t, s); !errors.Is(p.Err, ErrLost) {
-		t.Errorf("a request that has run: %+v", p)
-	}
-	c.Release(1, s)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, a, b := start(t)
+		s := send(t, c, "die")
+		if _, p := answer(t, s); !errors.Is(p.Err, ErrLost) {
+			t.Errorf("a request that has run: %+v", p)
+		}
+		c.Release(1, s)
 
-	s = exchange(t, c, "")
-	a.each(func(s *testSession) { _ = s.Conn.Conn.Close() })
-	eventually(t, "the idle stream has ended", func() bool { return !s.works() })
-	s = exchange(t, c, "")
+		s = exchange(t, c, "")
+		a.each(func(s *testSession) { _ = s.Conn.Conn.Close() })
+		redistest.Eventually(t, "the idle stream has ended", func() bool { return !s.works() })
+		s = exchange(t, c, "")
 
-	if again, _ := c.Acquire(t.Context(), route()); again != s {
-		t.Fatal("the idle stream was not used")
-	}
-	ran := a.ran.Load()
-	a.each(func(ts *testSession) { // the request and the member's notice cross
-		ts.mu.Lock()
-		ts.closed = true
-		ts.orderly = true
-		ts.mu.Unlock()
+		if again, _ := c.Acquire(t.Context(), route()); again != s {
+			t.Fatal("the idle stream was not used")
+		}
+		ran := a.ran.Load()
+		a.each(func(ts *testSession) { // the request and the member's notice cross
+			ts.mu.Lock()
+			ts.closed = true
+			ts.orderly = true
+			ts.mu.Unlock()
+		})
+		s.Send(&Header{Protocol: 2}, []byte("+write\r\n"))
+		if _, p := answer(t, s); !errors.Is(p.Err, ErrNotRun) || a.ran.Load() != ran {
+			t.Errorf("a request to a member that closes: %+v", p)
+		}
+		c.Release(1, s)
+		if exchange(t, c, ""); b.ran.Load() != 1 {
+			t.Error("the member that has declined was asked again")
+		}
 	})
-	s.Send(&Header{Protocol: 2}, []byte("+write\r\n"))
-	if _, p := answer(t, s); !errors.Is(p.Err, ErrNotRun) || a.ran.Load() != ran {
-		t.Errorf("a request to a member that closes: %+v", p)
-	}
-	c.Release(1, s)
-	if exchange(t, c, ""); b.ran.Load() != 1 {
-		t.Error("the member that has declined was asked again")
-	}
 }
 
 func TestUnblock(t *testing.T) {
-	c, a, _ := start(t)
-	s := send(t, c, "wait")
-	if _, p := answer(t, s); p.Kind != Waiting {
-		t.Fatalf("got %+v", p)
-	}
-	s.Unblock(true)
-	if got, _ := answer(t, s); got != "+true\r\n|" {
-		t.Errorf("got %q", got)
-	}
-	c.Release(1, s)
-	s = send(t, c, "wait")
-	answer(t, s)
-	c.Release(1, s)
-	eventually(t, "the waiting ends with the stream", func() bool { return a.count() == 0 })
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, a, _ := start(t)
+		s := send(t, c, "wait")
+		if _, p := answer(t, s); p.Kind != Waiting {
+			t.Fatalf("got %+v", p)
+		}
+		s.Unblock(true)
+		if got, _ := answer(t, s); got != "+true\r\n|" {
+			t.Errorf("got %q", got)
+		}
+		c.Release(1, s)
+		s = send(t, c, "wait")
+		answer(t, s)
+		c.Release(1, s)
+		redistest.Eventually(t, "the waiting ends with the stream", func() bool { return a.count() == 0 })
+	})
 }
 
 // TestCut: both ends must notice a cut without TCP, and the origin must return to the member afterwards.
 func TestCut(t *testing.T) {
-	c, a, b := start(t)
-	s := send(t, c, "wait")
-	answer(t, s)
-	a.cut.Store(true)
-	if _, p := answer(t, s); !errors.Is(p.Err, ErrLost) {
-		t.Errorf("got %+v", p)
-	}
-	c.Release(1, s)
-	if exchange(t, c, ""); b.ran.Load() != 1 {
-		t.Error("the other member was not used")
-	}
-	eventually(t, "the member ends the waiting", func() bool { return a.count() == 0 })
-	a.cut.Store(false)
-	eventually(t, "the first member is used again", func() bool { return exchange(t, c, "").peer.id == "a" })
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, a, b := start(t)
+		s := send(t, c, "wait")
+		answer(t, s)
+		a.cut.Store(true)
+		if _, p := answer(t, s); !errors.Is(p.Err, ErrLost) {
+			t.Errorf("got %+v", p)
+		}
+		c.Release(1, s)
+		if exchange(t, c, ""); b.ran.Load() != 1 {
+			t.Error("the other member was not used")
+		}
+		redistest.Eventually(t, "the member ends the waiting", func() bool { return a.count() == 0 })
+		a.cut.Store(false)
+		redistest.Eventually(t, "the first member is used again", func() bool { return exchange(t, c, "").peer.id == "a" })
+	})
 }
 
 // invalidations records invalidations: keys, or * for all.
@@ -344,37 +359,43 @@ func (v *invalidations) are(want string) func() bool {
 func changed(key string) string { return noticeChanged + "*1\r\n$1\r\n" + key + "\r\n" }
 
 func TestInvalidations(t *testing.T) {
-	c, a, _ := start(t)
-	var got invalidations
-	c.Track(got.add, false, nil)
-	s := send(t, c, changed("a")+"+value\r\n"+changed("b"))
-	if answer(t, s); !got.are("a")() {
-		t.Error("an invalidation has overtaken a reply, or has waited for a later one")
-	}
-	if c.Release(1, s); !got.are("ab")() {
-		t.Error("the invalidation does not follow the reply")
-	}
-	if exchange(t, c.pool.NewClient(), "") == s || exchange(t, c, "") != s {
-		t.Error("the stream does not belong to the client")
-	}
-	a.each(func(s *testSession) { _, _ = io.WriteString(s, changed("c")) })
-	eventually(t, "an idle client gets an invalidation, and only its own", got.are("abc"))
-	a.each((*testSession).Kill)
-	eventually(t, "all keys are invalidated when the stream ends", got.are("abc*"))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, a, _ := start(t)
+		var got invalidations
+		c.Track(got.add, false, nil)
+		s := send(t, c, changed("a")+"+value\r\n"+changed("b"))
+		if answer(t, s); !got.are("a")() {
+			t.Error("an invalidation has overtaken a reply, or has waited for a later one")
+		}
+		if c.Release(1, s); !got.are("ab")() {
+			t.Error("the invalidation does not follow the reply")
+		}
+		if exchange(t, c.pool.NewClient(), "") == s || exchange(t, c, "") != s {
+			t.Error("the stream does not belong to the client")
+		}
+		a.each(func(s *testSession) { _, _ = io.WriteString(s, changed("c")) })
+		redistest.Eventually(t, "an idle client gets an invalidation, and only its own", got.are("abc"))
+		a.each((*testSession).Kill)
+		redistest.Eventually(t, "all keys are invalidated when the stream ends", got.are("abc*"))
+	})
 }
 
 func TestSubscribe(t *testing.T) {
-	c, a, b := start(t)
-	var got invalidations
-	subscribe := func() { c.Subscribe(t.Context(), route(), Header{Protocol: 2}) }
-	c.Track(got.add, true, subscribe)
-	if subscribe(); a.ran.Load() != 1 || !got.are("")() {
-		t.Fatalf("%d requests, and the invalidations %q", a.ran.Load(), got.text)
-	}
-	c.Subscribe(t.Context(), Route{Group: 1, Members: []string{"b", "a"}}, Header{Protocol: 2})
-	if b.ran.Load() != 1 || !got.are("**")() {
-		t.Errorf("with a new leader: %d requests, and the invalidations %q", b.ran.Load(), got.text)
-	}
-	c.Retain(nil)
-	eventually(t, "the streams are closed", func() bool { return a.count()+b.count() == 0 })
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, a, b := start(t)
+		var got invalidations
+		subscribe := func() { c.Subscribe(t.Context(), route(), Header{Protocol: 2}) }
+		c.Track(got.add, true, subscribe)
+		if subscribe(); a.ran.Load() != 1 || !got.are("")() {
+			t.Fatalf("%d requests, and the invalidations %q", a.ran.Load(), got.text)
+		}
+		c.Subscribe(t.Context(), Route{Group: 1, Members: []string{"b", "a"}}, Header{Protocol: 2})
+		if b.ran.Load() != 1 || !got.are("**")() {
+			t.Errorf("with a new leader: %d requests, and the invalidations %q", b.ran.Load(), got.text)
+		}
+		c.Retain(nil)
+		redistest.Eventually(t, "the streams are closed", func() bool { return a.count()+b.count() == 0 })
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 // TestBacklog compares the backlog with a plain string: it must have exactly the last bytes, and no more blocks than they need.
 func TestBacklog(t *testing.T) {
+	t.Parallel()
 	const base = 1000 // offset at which the backlog begins
 	text, random := numbered(40*blockBytes), rand.New(rand.NewPCG(1, 2))
 	for _, size := range []int64{1, 100, blockBytes, 3*blockBytes + 7} {

@@ -204,15 +204,6 @@ func (c *client) expectConnected(want bool, when string) {
 	}
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // numbered returns n bytes in which no longer part is repeated.
 func numbered(n int) string {
 	var b []byte

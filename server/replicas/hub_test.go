@@ -8,9 +8,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 func TestFullResync(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, defaults())
 	data := numbered(3*fileChunk + 5)
 	n.add(data)
@@ -26,10 +29,11 @@ func TestFullResync(t *testing.T) {
 	if r := st.Replicas[0]; r.State != Online || r.Offset != 7 || st.Full != 1 || st.PartialRefused != 0 || st.End.ID != "named-a" {
 		t.Errorf("status: %+v", st)
 	}
-	eventually(t, "the file to be closed", func() bool { return n.openFiles() == 0 })
+	redistest.Eventually(t, "the file to be closed", func() bool { return n.openFiles() == 0 })
 }
 
 func TestPartialResync(t *testing.T) {
+	t.Parallel()
 	s := defaults()
 	s.BacklogBytes = 6
 	n := startNode(t, s)
@@ -55,6 +59,7 @@ func TestPartialResync(t *testing.T) {
 
 // TestWritesBeforeFreeze: the stream of a replica must begin exactly where its snapshot ends, even with the smallest backlog.
 func TestWritesBeforeFreeze(t *testing.T) {
+	t.Parallel()
 	s := defaults()
 	s.BacklogBytes = 1
 	n := startNode(t, s)
@@ -70,6 +75,7 @@ func TestWritesBeforeFreeze(t *testing.T) {
 // TestSharedExport: replicas that wait together share an export, and so does one that comes while it is written. Clients that rely on
 // the snapshot alone need one that is newer than their request.
 func TestSharedExport(t *testing.T) {
+	t.Parallel()
 	s := defaults()
 	s.Delay, s.MaxWaiting = time.Hour, 2
 	n := startNode(t, s)
@@ -98,6 +104,7 @@ func TestSharedExport(t *testing.T) {
 
 // TestDelay: a replica gets newlines while it waits for others. An urgent one does not wait.
 func TestDelay(t *testing.T) {
+	t.Parallel()
 	s := defaults()
 	s.Delay = time.Hour
 	n := startNode(t, s)
@@ -111,6 +118,7 @@ func TestDelay(t *testing.T) {
 
 // TestSelectAfterSync: a client of SYNC must learn the database of the stream. A client of PSYNC counts bytes, and must get no others.
 func TestSelectAfterSync(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, defaults())
 	n.db = 12
 	tool, replica := n.attach(Request{}), n.attach(psync("?", -2))
@@ -124,6 +132,7 @@ func TestSelectAfterSync(t *testing.T) {
 
 // TestRestart: after a gap in the stream, or with another id, neither replicas nor the backlog may continue.
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	for _, at := range []Position{{"a", 9}, {"b", 3}, {}} {
 		n := startNode(t, defaults())
 		frozen, release := n.holdExports()
@@ -145,6 +154,7 @@ func TestRestart(t *testing.T) {
 
 // TestStreamOffAtFreeze: a replica must not get a snapshot that no stream follows.
 func TestStreamOffAtFreeze(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, defaults())
 	n.id = ""
 	n.add("")
@@ -152,6 +162,7 @@ func TestStreamOffAtFreeze(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	t.Parallel()
 	s := defaults()
 	s.BacklogBytes, s.Limit = 200, Limit{Hard: 100, Soft: 50, SoftFor: 10 * time.Second}
 	n := startNode(t, s)
@@ -160,7 +171,7 @@ func TestLimits(t *testing.T) {
 	add := func(bytes int) {
 		n.add(numbered(bytes))
 		fast.read(bytes)
-		eventually(t, "the fast replica", func() bool { return fast.replica.Pending() == 0 })
+		redistest.Eventually(t, "the fast replica", func() bool { return fast.replica.Pending() == 0 })
 	}
 	add(200)
 	slow.expectConnected(true, "above the hard limit, but within the size of the backlog")
@@ -177,13 +188,14 @@ func TestLimits(t *testing.T) {
 }
 
 func TestTimeout(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, defaults())
 	n.add(numbered(100))
 	silent, loading := n.attach(psync("named-a", 100)), n.attach(psync("named-a", 100))
 	tool, stuck := n.attach(Request{}), n.attach(Request{OnlySnapshot: true})
 	tool.expectSnapshot(numbered(100))
 	stuck.expectLine("$100")
-	eventually(t, "the tool to be online", func() bool { return n.status().Replicas[2].State == Online })
+	redistest.Eventually(t, "the tool to be online", func() bool { return n.status().Replicas[2].State == Online })
 	later := time.Now().Add(2 * time.Minute)
 	loading.conn.received.Store(later.UnixNano())
 	n.hub.Check(later)
@@ -194,6 +206,7 @@ func TestTimeout(t *testing.T) {
 }
 
 func TestDisconnect(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, defaults())
 	replica, backup := n.attach(psync("named-a", 0)), n.attach(Request{OnlySnapshot: true})
 	if !n.hub.HasStreamReplicas() {
@@ -209,6 +222,7 @@ func TestDisconnect(t *testing.T) {
 
 // TestAbandonedExport: the file of an export has no name, and is closed when its last replica leaves.
 func TestAbandonedExport(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, defaults())
 	frozen, release := n.holdExports()
 	n.add("data")
@@ -220,7 +234,7 @@ func TestAbandonedExport(t *testing.T) {
 	c.replica.Close()
 	n.hub.Wait()
 	release()
-	eventually(t, "the file to be closed", func() bool { return n.openFiles() == 0 })
+	redistest.Eventually(t, "the file to be closed", func() bool { return n.openFiles() == 0 })
 	n.attach(Request{}).expectSnapshot("data")
 	if st := n.status(); st.Exports != 1 {
 		t.Errorf("%d exports were completed, want 1", st.Exports)
@@ -228,6 +242,7 @@ func TestAbandonedExport(t *testing.T) {
 }
 
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, defaults())
 	n.reserved.Store(math.MaxInt64)
 	n.add(numbered(spaceCheckBytes))

@@ -7,6 +7,7 @@ import (
 )
 
 func TestDecodeCommand(t *testing.T) {
+	t.Parallel()
 	want := [][]byte{[]byte("SET"), {}, []byte("a\r\nb")}
 	b := AppendCommand(nil, want)
 	if got := DecodeCommand(b); !slices.EqualFunc(got, want, bytes.Equal) {

@@ -15,6 +15,7 @@ import (
 )
 
 func TestConnSplitReads(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 150 {
 		in := randomRequests(r, r.IntN(30))
@@ -34,6 +35,7 @@ func TestConnSplitReads(t *testing.T) {
 }
 
 func TestConnReference(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 300 {
 		in := randomRequests(r, 1+r.IntN(20))
@@ -45,6 +47,7 @@ func TestConnReference(t *testing.T) {
 }
 
 func TestConnLongLines(t *testing.T) {
+	t.Parallel()
 	ping := "*1\r\n$4\r\nPING\r\n"
 	ones := func(n int) string { return strings.Repeat("1", n) }
 	for _, c := range []struct{ name, in, answer string }{
@@ -77,6 +80,7 @@ func TestConnLongLines(t *testing.T) {
 }
 
 func TestConnLimitsChange(t *testing.T) {
+	t.Parallel()
 	o := testOptions(func(l *Limits) { l.MaxBulk = 4 })
 	request := []byte("*1\r\n$4\r\nPING\r\n")
 	c := &scriptedConn{pieces: [][]byte{request}}
@@ -92,6 +96,7 @@ func TestConnLimitsChange(t *testing.T) {
 }
 
 func TestConnAuthentication(t *testing.T) {
+	t.Parallel()
 	long := AppendCommand(nil, bytes.Fields([]byte("PING 1 2 3 4 5 6 7 8 9 10 11")))
 	for _, known := range []bool{true, false} {
 		conn, c := newScripted(false, append([]byte("AUTH secret\r\n*1\r\n$4\r\nPING\r\n"), long...))
@@ -115,6 +120,7 @@ func TestConnAuthentication(t *testing.T) {
 }
 
 func TestConnQueryLimit(t *testing.T) {
+	t.Parallel()
 	var reported []*CloseError
 	o := testOptions(func(l *Limits) { l.MaxQuery = 1 << 20 })
 	o.OnClose = func(_ *Conn, r *CloseError) { reported = append(reported, r) }
@@ -131,6 +137,7 @@ func TestConnQueryLimit(t *testing.T) {
 }
 
 func TestCloseErrorQuery(t *testing.T) {
+	t.Parallel()
 	ping := "*1\r\n$4\r\nPING\r\n"
 	for _, c := range []struct {
 		in, query string
@@ -161,6 +168,7 @@ func TestCloseErrorQuery(t *testing.T) {
 // TestConnHTTP sends commands with names that occur in HTTP. As in Redis, the connection must be closed when such a command is
 // complete, and not before.
 func TestConnHTTP(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"POST", "Host:", "POSTS"} {
 		long := AppendCommand(nil, [][]byte{[]byte(name), make([]byte, 2*maxBuffer)})
 		for _, cut := range []int{0, 1} {
@@ -179,6 +187,7 @@ func TestConnHTTP(t *testing.T) {
 
 // TestConnBatches checks which commands readCommands returns in one batch.
 func TestConnBatches(t *testing.T) {
+	t.Parallel()
 	one, two := ping, string(AppendCommand(nil, [][]byte{[]byte("ECHO"), make([]byte, 1000)}))
 	for _, c := range []struct {
 		in   string
@@ -209,6 +218,7 @@ func TestConnBatches(t *testing.T) {
 
 // TestConnAnnouncedLength: the buffer must not grow because of a length that a client has only announced.
 func TestConnAnnouncedLength(t *testing.T) {
+	t.Parallel()
 	conn, _ := newScripted(true, []byte("*1048576\r\n$536870912\r\nx"))
 	passedOn(t, conn, &scriptedConn{})
 	if cap(conn.buf) > minBuffer {
@@ -254,6 +264,7 @@ func TestConnLongCommands(t *testing.T) {
 
 // TestTidy: the query buffer grows with what a client sends at once. Tidy frees it, but not with a part of a command in it.
 func TestTidy(t *testing.T) {
+	t.Parallel()
 	many := []byte(strings.Repeat(ping, 1000))
 	conn, script := newScripted(true, many, many, many, many, many, []byte(ping[:5]))
 	total, largest := 0, 0
@@ -286,6 +297,7 @@ func TestTidy(t *testing.T) {
 }
 
 func TestConnWriteTimeout(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
 		var reported *CloseError

@@ -20,11 +20,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
 // startServer starts a server with a few commands, and returns its address. If password is not empty, clients must first send it
-// with AUTH. At the end of the test, the server is stopped, and no goroutine may be left.
+// with AUTH. At the end of the test, the server is stopped.
 func startServer(t testing.TB, o Options, password string) (addr string) {
 	t.Helper()
-	leaks := goleak.IgnoreCurrent()
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +45,6 @@ func startServer(t testing.TB, o Options, password string) (addr string) {
 	t.Cleanup(func() {
 		ln.Close()
 		open.Wait()
-		goleak.VerifyNone(t, leaks)
 	})
 	return inner.Addr().String()
 }
@@ -192,6 +192,7 @@ func TestConnLargeCommand(t *testing.T) {
 
 // TestConnSlowClients measures the latency of one client while many others send one byte at a time.
 func TestConnSlowClients(t *testing.T) {
+	t.Parallel()
 	redistest.SkipUnlessTimed(t)
 	const slow, asks = 1000, 20000
 	addr := startServer(t, *testOptions(nil), "")
@@ -250,7 +251,7 @@ func (l *brokenListener) Accept() (net.Conn, error) {
 func (l *brokenListener) Close() error { return nil }
 
 func TestListenerBackoff(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	t.Parallel()
 	inner := &brokenListener{}
 	ln := NewListener(inner, *testOptions(nil))
 	done := make(chan struct{})

@@ -50,6 +50,7 @@ func await(t *testing.T, conn *Conn, want string) {
 
 // TestReadAhead: reading ahead must not change the commands that are in use, must keep what arrives, and must notice the end.
 func TestReadAhead(t *testing.T) {
+	t.Parallel()
 	client, conn := newSocketConn(t)
 	echo := func(c string, n int) string {
 		return string(AppendCommand(nil, [][]byte{[]byte("ECHO"), bytes.Repeat([]byte(c), n)}))
@@ -103,6 +104,7 @@ func TestReadAhead(t *testing.T) {
 
 // TestReadAheadLimit: a client that goes on sending must not fill the memory while its session waits.
 func TestReadAheadLimit(t *testing.T) {
+	t.Parallel()
 	client, conn := newSocketConn(t)
 	_ = client.SetDeadline(time.Time{})
 	go func() {

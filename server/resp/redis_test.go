@@ -194,17 +194,20 @@ func checkCases(t *testing.T, addr string, cases []protocolCase) {
 // TestProtocolCases runs the cases on a Conn. TestRedisProtocolCases runs them on redis-server, which shows that the expected
 // replies are those of Redis.
 func TestProtocolCases(t *testing.T) {
+	t.Parallel()
 	checkCases(t, startServer(t, *testOptions(nil), ""), protocolCases())
 	checkCases(t, startServer(t, *testOptions(nil), "secret"), noAuthCases())
 }
 
 func TestRedisProtocolCases(t *testing.T) {
+	t.Parallel()
 	checkCases(t, redistest.StartTCP(t), protocolCases())
 	checkCases(t, redistest.StartTCP(t, "--requirepass", "secret"), noAuthCases())
 }
 
 // TestRedisRandomStreams sends random input, and compares the replies with those of redis-server.
 func TestRedisRandomStreams(t *testing.T) {
+	t.Parallel()
 	redis := redistest.StartTCP(t)
 	ours := startServer(t, *testOptions(nil), "")
 	r := newRand(t)
@@ -218,6 +221,7 @@ func TestRedisRandomStreams(t *testing.T) {
 
 // TestRedisInline compares how redraft and redis-server split random lines into arguments. EVAL returns the arguments.
 func TestRedisInline(t *testing.T) {
+	t.Parallel()
 	redis := redistest.StartTCP(t)
 	ours := startServer(t, *testOptions(nil), "")
 	r := newRand(t)

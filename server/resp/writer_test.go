@@ -51,6 +51,7 @@ var writerGolden = []struct {
 }
 
 func TestWriterGolden(t *testing.T) {
+	t.Parallel()
 	for _, g := range writerGolden {
 		for version, want := range map[int]string{2: g.resp2, 3: g.resp3} {
 			var w Writer
@@ -67,6 +68,7 @@ func TestWriterGolden(t *testing.T) {
 }
 
 func TestWriterBuffer(t *testing.T) {
+	t.Parallel()
 	var w Writer
 	w.Status("OK")
 	w.WriteRaw([]byte(":1\r\n"))
@@ -126,6 +128,7 @@ func doubleSamples() []float64 {
 
 // TestRedisWriter compares the encoding of replies with that of redis-server.
 func TestRedisWriter(t *testing.T) {
+	t.Parallel()
 	addr := redistest.StartTCP(t, "--enable-debug-command", "yes")
 	c, err := net.Dial("tcp", addr)
 	if err != nil {

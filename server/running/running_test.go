@@ -10,6 +10,7 @@ import (
 )
 
 func TestRegistry(t *testing.T) {
+	t.Parallel()
 	var r Registry
 	if r.Overdue(1) != nil {
 		t.Error("Overdue returned a script although none is running")
@@ -51,6 +52,7 @@ func TestRegistry(t *testing.T) {
 }
 
 func TestPredictor(t *testing.T) {
+	t.Parallel()
 	var p Predictor
 	name := strings.Repeat("x", 2*stats.MaxText)
 	for range certain {

@@ -187,12 +187,3 @@ func (c *testClient) expectClosed() {
 		c.t.Errorf("want the end of the connection, got %q, %v", rest, err)
 	}
 }
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for " + what)
-		}
-	}
-}

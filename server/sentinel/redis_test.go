@@ -36,7 +36,7 @@ func startRedisSentinel(t *testing.T, lines ...string) *testClient {
 		_ = os.RemoveAll(dir)
 	})
 	var conn net.Conn
-	eventually(t, "Redis Sentinel to start", func() bool {
+	redistest.Eventually(t, "Redis Sentinel to start", func() bool {
 		conn, err = net.Dial("unix", socket)
 		return err == nil
 	})
@@ -65,6 +65,7 @@ func compare(t *testing.T, redis, ours *testClient, commands ...string) {
 
 // TestRepliesOfRedisSentinel compares with a Sentinel that knows a master, a replica, and another Sentinel.
 func TestRepliesOfRedisSentinel(t *testing.T) {
+	t.Parallel()
 	_, port, _ := net.SplitHostPort(redistest.StartTCP(t, "--repl-diskless-sync-delay", "0"))
 	replica := redistest.StartTCP(t, "--replicaof", "127.0.0.1", port)
 	conn, err := net.Dial("tcp", replica)
@@ -72,10 +73,10 @@ func TestRepliesOfRedisSentinel(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := newTestClient(t, conn)
-	eventually(t, "the replica", func() bool { return strings.Contains(r.do("info replication"), "master_link_status:up") })
+	redistest.Eventually(t, "the replica", func() bool { return strings.Contains(r.do("info replication"), "master_link_status:up") })
 	redis := startRedisSentinel(t, "sentinel monitor mymaster 127.0.0.1 "+port+" 1", "sentinel down-after-milliseconds mymaster 600000",
 		"sentinel known-sentinel mymaster 127.0.0.1 1 "+strings.Repeat("a", 40))
-	eventually(t, "Sentinel to find the replica", func() bool { return strings.Contains(redis.do("sentinel slaves mymaster"), "$ok") })
+	redistest.Eventually(t, "Sentinel to find the replica", func() bool { return strings.Contains(redis.do("sentinel slaves mymaster"), "$ok") })
 	f := start(t)
 	f.change(func() { f.group.Nodes = f.group.Nodes[:2] })
 	ours := f.dial()
@@ -95,6 +96,7 @@ func TestRepliesOfRedisSentinel(t *testing.T) {
 
 // TestRepliesOfRedisSentinelWithPassword also compares the fields of a master that is down.
 func TestRepliesOfRedisSentinelWithPassword(t *testing.T) {
+	t.Parallel()
 	redis := startRedisSentinel(t, "requirepass sesame", "sentinel monitor mymaster 127.0.0.1 1 1",
 		"sentinel down-after-milliseconds mymaster 1")
 	f := start(t)
@@ -102,7 +104,7 @@ func TestRepliesOfRedisSentinelWithPassword(t *testing.T) {
 	ours := f.dial()
 	compare(t, redis, ours, "ping", askMaster, "subscribe a", "get a", "sentinel master", "hello 3", "auth wrong", "auth other sesame",
 		"hello 3 auth default wrong", "info", "~hello 3 auth default sesame setname me", "client getname", "auth wrong", "ping", "auth sesame")
-	eventually(t, "the master to be down", func() bool {
+	redistest.Eventually(t, "the master to be down", func() bool {
 		reply := redis.do("sentinel master mymaster")
 		return strings.Contains(reply, "o_down") && !strings.Contains(reply, "failover_in_progress")
 	})

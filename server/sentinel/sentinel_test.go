@@ -16,6 +16,7 @@ import (
 const askMaster = "sentinel get-master-addr-by-name mymaster"
 
 func TestDescription(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	f.change(func() {
 		f.group.Leader, f.group.Nodes[2].Down, f.group.Nodes[2].Voter, f.group.Nodes[0].Applied = "b", true, false, 77
@@ -36,11 +37,12 @@ func TestDescription(t *testing.T) {
 
 // TestAnswerWaitsForElection: a client that asks during an election gets the new leader, and not the old one.
 func TestAnswerWaitsForElection(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	f.change(func() { f.group.Electing = true })
 	c := f.dial()
 	c.send(askMaster)
-	eventually(t, "the question to arrive", func() bool { return f.viewCount() > 0 })
+	redistest.Eventually(t, "the question to arrive", func() bool { return f.viewCount() > 0 })
 	f.change(func() { f.group.Electing, f.group.Leader = false, "c" })
 	if got := c.read(); !slices.Equal(got, []string{"*2", "$127.0.0.3", "$3"}) {
 		t.Errorf("the master is %q, want the new leader", got)
@@ -49,6 +51,7 @@ func TestAnswerWaitsForElection(t *testing.T) {
 
 // TestGoRedisAvoidsLeader follows the steps in goredis.go.
 func TestGoRedisAvoidsLeader(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	dial := func(library string) *testClient {
 		c := f.dial()
@@ -76,6 +79,7 @@ func TestGoRedisAvoidsLeader(t *testing.T) {
 
 // TestWithoutLeader: a node that may be cut off, is starting, or was removed must send clients to the next Sentinel.
 func TestWithoutLeader(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	c := f.dial()
 	for _, silence := range []time.Duration{time.Hour - 10*time.Millisecond, 2 * time.Hour, -1} {
@@ -97,6 +101,7 @@ func TestWithoutLeader(t *testing.T) {
 }
 
 func TestEvents(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	all, one := f.dial(), f.dial()
 	all.expect("psubscribe *", ":1")
@@ -126,6 +131,7 @@ func TestEvents(t *testing.T) {
 
 // TestSubscriberBeforeLeader: a client that subscribes while there is no leader learns the next one, even if that has led before.
 func TestSubscriberBeforeLeader(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	f.change(func() { f.group.Electing = true })
 	c := f.dial()
@@ -136,6 +142,7 @@ func TestSubscriberBeforeLeader(t *testing.T) {
 
 // TestNothingRunsWithoutSubscribers: the goroutines for events end with the last subscription, however that ends.
 func TestNothingRunsWithoutSubscribers(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	for _, last := range []string{"unsubscribe", "reset", "quit", "ping"} {
 		c := f.dial()
@@ -157,6 +164,7 @@ func TestNothingRunsWithoutSubscribers(t *testing.T) {
 
 // TestSlowSubscriber: a subscriber that does not read is disconnected, and does not delay the others.
 func TestSlowSubscriber(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	slow, fast := f.dial(), f.dial()
 	slow.expect("psubscribe *", ":1")
@@ -166,13 +174,14 @@ func TestSlowSubscriber(t *testing.T) {
 		f.change(func() { f.group.Term = term })
 		fast.expectEvents(fmt.Sprint("+new-epoch ", term))
 	}
-	eventually(t, "the slow subscriber to be disconnected", func() bool { return f.srv.Clients() == 1 })
+	redistest.Eventually(t, "the slow subscriber to be disconnected", func() bool { return f.srv.Clients() == 1 })
 	if took := time.Since(began); redistest.TooSlow(took, networkTimeout) {
 		t.Errorf("only the timeout for writes has disconnected it, after %v", took)
 	}
 }
 
 func TestFailover(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	c := f.dial()
 	const failover = "sentinel failover mymaster"
@@ -192,6 +201,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestAccess(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	f.change(func() { f.access.Password = "sesame" })
 	c := f.dial()
@@ -214,6 +224,7 @@ func TestAccess(t *testing.T) {
 
 // TestNewPasswordGivesNoRights: a client that has connected before there was a password must send it to cause a failover.
 func TestNewPasswordGivesNoRights(t *testing.T) {
+	t.Parallel()
 	const failover = "sentinel failover mymaster"
 	f := start(t)
 	f.change(func() { f.access = Access{} })
@@ -228,6 +239,7 @@ func TestNewPasswordGivesNoRights(t *testing.T) {
 
 // TestLongReplyIsSentInParts: a short command must not make the server hold a long reply for a client that does not read.
 func TestLongReplyIsSentInParts(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	for _, command := range []string{"command docs", "command info"} {
 		c := f.dial()
@@ -239,6 +251,7 @@ func TestLongReplyIsSentInParts(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	c := f.dial()
 	c.expect("info"+strings.Repeat(" x", maxArguments), "-"+errArity("info"))
@@ -262,6 +275,7 @@ func TestLimits(t *testing.T) {
 
 // TestEveryCommandAnswers calls each command with few and with many arguments, with and without a leader.
 func TestEveryCommandAnswers(t *testing.T) {
+	t.Parallel()
 	f := start(t)
 	names := f.dial()
 	names.send("command list")

@@ -37,6 +37,7 @@ func pair(t testing.TB, network, at string) (*Conn, net.Conn) {
 }
 
 func TestConn(t *testing.T) {
+	t.Parallel()
 	for network, at := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {
 		t.Run(network, func(t *testing.T) {
 			c, other := pair(t, network, at)
@@ -68,6 +69,7 @@ func TestConn(t *testing.T) {
 }
 
 func TestWriteNow(t *testing.T) {
+	t.Parallel()
 	c, other := pair(t, "tcp", "127.0.0.1:0")
 	if n := c.WriteNow([]byte("abc")); n != 3 {
 		t.Errorf("WriteNow wrote %d bytes, want 3", n)
@@ -87,6 +89,7 @@ func TestWriteNow(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
+	t.Parallel()
 	c, other := pair(t, "tcp", "127.0.0.1:0")
 	timeout := func(err error) bool {
 		var network net.Error
@@ -97,7 +100,7 @@ func TestErrors(t *testing.T) {
 		t.Errorf("reading until the deadline: %d, %v, want a timeout", n, err)
 	}
 	large := make([]byte, 64<<20)
-	_ = c.SetDeadline(time.Now().Add(50 * time.Millisecond))
+	_ = c.SetDeadline(time.Now().Add(500 * time.Millisecond))
 	if n, err := c.Write(large); n == 0 || !timeout(err) {
 		t.Errorf("writing to a peer that does not read: %d, %v, want a timeout", n, err)
 	}

@@ -9,6 +9,7 @@ import (
 
 // TestHistogramBuckets: buckets must be in order, and be narrow enough to distinguish durations that differ by more than 1 %.
 func TestHistogramBuckets(t *testing.T) {
+	t.Parallel()
 	last := 0
 	for ns := int64(1); ns <= maxDuration; ns += 1 + ns/300 {
 		bucket := bucketOf(ns)
@@ -29,6 +30,7 @@ func TestHistogramBuckets(t *testing.T) {
 
 // TestCumulative compares the ranges with those that redis-server returns.
 func TestCumulative(t *testing.T) {
+	t.Parallel()
 	h := &Histogram{}
 	show := func() string {
 		var parts []string
@@ -53,6 +55,7 @@ func TestCumulative(t *testing.T) {
 
 // TestPercentile compares percentiles with the exact ones.
 func TestPercentile(t *testing.T) {
+	t.Parallel()
 	h := &Histogram{}
 	for ns := int64(1000); ns <= 1_000_000; ns += 1000 {
 		h.Add(ns)

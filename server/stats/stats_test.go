@@ -9,6 +9,7 @@ import (
 )
 
 func TestErrors(t *testing.T) {
+	t.Parallel()
 	var e Errors
 	e.Add("WRONGTYPE Operation against a key")
 	e.Add("ERR no")
@@ -39,6 +40,7 @@ func TestErrors(t *testing.T) {
 
 // TestUndoOfUncountedError: CONFIG RESETSTAT may come between Add and Undo, and there may be no room for the kind.
 func TestUndoOfUncountedError(t *testing.T) {
+	t.Parallel()
 	var e Errors
 	e.Add("ERR no")
 	e.Reset()
@@ -58,6 +60,7 @@ func TestUndoOfUncountedError(t *testing.T) {
 }
 
 func TestThroughput(t *testing.T) {
+	t.Parallel()
 	var p Throughput
 	now := time.Now()
 	if got := p.Rates(); got != (Rates{}) {
@@ -76,6 +79,7 @@ func TestThroughput(t *testing.T) {
 }
 
 func TestBuffers(t *testing.T) {
+	t.Parallel()
 	var b Buffers
 	now := time.Unix(1_000_000_000, 0)
 	b.Sample(now, BufferSizes{Query: 5, Reply: 1})
@@ -89,6 +93,7 @@ func TestBuffers(t *testing.T) {
 }
 
 func TestLatencies(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var l Latencies
 		var slow Slowlog
@@ -127,6 +132,7 @@ func TestLatencies(t *testing.T) {
 }
 
 func TestGraph(t *testing.T) {
+	t.Parallel()
 	now := time.Unix(1_000_000_000, 0)
 	s := &Series{}
 	for i, ms := range []int64{10, 20, 30, 40} {
@@ -139,6 +145,7 @@ func TestGraph(t *testing.T) {
 }
 
 func TestSlowlog(t *testing.T) {
+	t.Parallel()
 	var l Slowlog
 	l.SetMaxLen(3)
 	long := make([][]byte, slowlogArgs+5)
@@ -168,6 +175,7 @@ func TestSlowlog(t *testing.T) {
 }
 
 func TestACLLog(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var l ACLLog
 		d := Denial{Reason: "key", Context: "toplevel", Object: strings.Repeat("k", 2*MaxText), User: "u"}
@@ -192,6 +200,7 @@ func TestACLLog(t *testing.T) {
 
 // TestAtMost: a bound must count the durations below it, and none above it.
 func TestAtMost(t *testing.T) {
+	t.Parallel()
 	var h Histogram
 	for _, ns := range []int64{1, 990, 1001, 990_000, 1_000_001, 5e9} {
 		h.Add(ns)

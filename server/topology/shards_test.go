@@ -10,6 +10,7 @@ import (
 )
 
 func TestShards(t *testing.T) {
+	t.Parallel()
 	group := func(number int, home string, set slots.Set, members ...string) clustermap.Group {
 		return clustermap.Group{Number: number, Home: home, Slots: set, Members: members, Status: clustermap.Status{Voters: members}}
 	}

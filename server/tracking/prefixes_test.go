@@ -19,6 +19,7 @@ func randomText(rnd *rand.Rand) string {
 
 // TestPrefixSet compares the prefixes that a prefixSet finds for random keys with those found by trying each.
 func TestPrefixSet(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
@@ -65,6 +66,7 @@ func TestPrefixSet(t *testing.T) {
 
 // TestOverlap compares Overlap with a comparison of each pair.
 func TestOverlap(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))

@@ -89,6 +89,7 @@ func (f *fixture) change(by uint64, keys ...string) {
 }
 
 func TestTable(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	one, two := f.sessions[1], f.sessions[2]
 	a := f.Enable(one, Options{}, nil)
@@ -121,6 +122,7 @@ func TestTable(t *testing.T) {
 }
 
 func TestRedirect(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	a := f.Enable(f.sessions[1], Options{Redirect: 3}, nil)
 	f.read(a, "x")
@@ -140,6 +142,7 @@ func TestRedirect(t *testing.T) {
 }
 
 func TestBroadcast(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	f.Enable(f.sessions[1], Options{Bcast: true}, []string{"k", "z"})
 	f.Enable(f.sessions[2], Options{Bcast: true, NoLoop: true}, nil)
@@ -154,6 +157,7 @@ func TestBroadcast(t *testing.T) {
 }
 
 func TestMaxKeys(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	a := f.Enable(f.sessions[1], Options{}, nil)
 	for i := range 1000 {
@@ -170,6 +174,7 @@ func TestMaxKeys(t *testing.T) {
 
 // TestBudget: when the budget of an entry is used up, clients must learn that any key may have changed.
 func TestBudget(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	f.budget.Limit = 2 * push.SendCost(1, 1)
 	a := f.Enable(f.sessions[1], Options{}, nil)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestReplySize(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		in   string
 		size int
@@ -78,6 +79,7 @@ func listen(t *testing.T, replies map[string]string) (addr string, seen chan str
 }
 
 func TestFillWritesEachKeyOnce(t *testing.T) {
+	t.Parallel()
 	addr, seen := listen(t, map[string]string{"SET": "+OK\r\n"})
 	r, err := Run(Options{Addrs: []string{addr}, Connections: 3, Pipeline: 7, Mix: []Share{{Set, 1}}, Keys: 1000, ValueSize: 4, Fill: true})
 	if err != nil || r.Commands != 1000 || len(r.Errors) > 0 {
@@ -93,6 +95,7 @@ func TestFillWritesEachKeyOnce(t *testing.T) {
 }
 
 func TestErrorsDoNotCount(t *testing.T) {
+	t.Parallel()
 	addr, _ := listen(t, map[string]string{"SET": "-OOM\r\n", "GET": "$2\r\nab\r\n", "WAIT": ":2\r\n"})
 	o := Options{Addrs: []string{addr}, Connections: 5, Pipeline: 1, Mix: []Share{{Get, 1}, {Set, 1}}, Keys: 10, Duration: 100 * time.Millisecond, Replicas: 1}
 	r, err := Run(o)
@@ -109,6 +112,7 @@ func TestErrorsDoNotCount(t *testing.T) {
 
 // TestWhile: the run ends when the function returns, whatever the Duration is, and has its error.
 func TestWhile(t *testing.T) {
+	t.Parallel()
 	addr, seen := listen(t, map[string]string{"SET": "+OK\r\n"})
 	failure := errors.New("the function has failed")
 	o := Options{Addrs: []string{addr}, Connections: 2, Pipeline: 1, Mix: []Share{{Set, 1}}, Keys: 10, ValueSize: 3, Duration: time.Hour,

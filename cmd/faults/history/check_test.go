@@ -34,6 +34,7 @@ func script(lines string) []*Event {
 
 // TestModel: the model of a key must accept histories that are possible, and reject all others.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, lines string
 		right       bool
@@ -66,6 +67,7 @@ func TestModel(t *testing.T) {
 // TestGrowing checks histories of values that only grow. It tests the guarantee of each consistency level, and the outcome of
 // each write.
 func TestGrowing(t *testing.T) {
+	t.Parallel()
 	const writes = "1-2 stale APPEND log:1 a; > 2\n3-4 stale APPEND log:1 b; > 4\n"
 	for _, c := range []struct {
 		name, lines, final, fault string

@@ -44,6 +44,7 @@ func (n *Namespaces) listen(t *testing.T, id string) net.Listener {
 // TestDeadSender tests something that a proxy cannot simulate: a process sends data while it is disconnected, and dies. The data
 // must still arrive when the connection is healed.
 func TestDeadSender(t *testing.T) {
+	t.Parallel()
 	n := testNamespaces(t, "")
 	l := n.listen(t, "b")
 	cmd := exec.Command("bash", "-c", `exec 3<>/dev/tcp/`+n.Host("b")+`/7000; echo early >&3; read line <&3; echo late >&3; kill -9 $$`)
@@ -73,6 +74,7 @@ func TestDeadSender(t *testing.T) {
 // TestNamespaces checks that clients can reach a node that is disconnected from the other nodes, and that the bandwidth is
 // limited.
 func TestNamespaces(t *testing.T) {
+	t.Parallel()
 	n := testNamespaces(t, "10mbit")
 	l := n.listen(t, "b")
 	if err := n.Drop([]string{"a", "b"}, []string{"a", "b"}, Cut()); err != nil {
@@ -106,6 +108,7 @@ func TestNamespaces(t *testing.T) {
 
 // TestLongPackets drops only long packets. Short messages must arrive, and everything after a long one must be delayed.
 func TestLongPackets(t *testing.T) {
+	t.Parallel()
 	n := testNamespaces(t, "")
 	l := n.listen(t, "b")
 	cmd := exec.Command("bash", "-c", `exec 3<>/dev/tcp/`+n.Host("b")+`/7000; echo short >&3; read line <&3; printf %01000d 7 >&3; sleep 100`)

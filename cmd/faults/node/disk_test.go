@@ -50,6 +50,7 @@ func write(t *testing.T, path string, p []byte, sync bool) {
 // TestLosePower: synced data must survive a power failure. Of a file that was overwritten and not synced, only some sectors may
 // have the new data.
 func TestLosePower(t *testing.T) {
+	t.Parallel()
 	n := testNode(t, func(n *Node) error { return n.MountBlockDisk(64 << 20) })
 	const size = 1 << 20
 	pages := filepath.Join(n.Dir, "pages")
@@ -78,6 +79,7 @@ func TestLosePower(t *testing.T) {
 
 // TestFillDisk: FillDisk must leave the given number of free bytes, and FreeDisk must free the space again.
 func TestFillDisk(t *testing.T) {
+	t.Parallel()
 	n := testNode(t, func(n *Node) error { return n.MountDisk("size=8m") })
 	for _, leave := range []int64{0, 2 << 20} {
 		if err := n.FillDisk(leave); err != nil {
@@ -98,6 +100,7 @@ func TestFillDisk(t *testing.T) {
 
 // TestDamage: each type of damage must change the files, and only at one place unless it affects the whole directory.
 func TestDamage(t *testing.T) {
+	t.Parallel()
 	for _, d := range Damages() {
 		t.Run(d.Name, func(t *testing.T) {
 			n := testNode(t, func(n *Node) error { return os.Mkdir(n.Dir, 0o700) })

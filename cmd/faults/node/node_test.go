@@ -22,6 +22,7 @@ func testProcess(t *testing.T, command string) *Node {
 
 // TestFailure: a process that was killed has not failed. A process that exits by itself has failed, even after a restart.
 func TestFailure(t *testing.T) {
+	t.Parallel()
 	n := testProcess(t, "sleep 100")
 	n.Suspend()
 	if n.Answers() || n.Ended() {
@@ -44,6 +45,7 @@ func TestFailure(t *testing.T) {
 
 // TestAwaitLog: AwaitLog must find only lines that were written after the call, also if they are written in pieces.
 func TestAwaitLog(t *testing.T) {
+	t.Parallel()
 	n := testProcess(t, "echo early; while :; do printf 'a sna'; sleep 0.1; echo pshot; done")
 	for till := time.Now().Add(10 * time.Second); time.Now().Before(till); time.Sleep(time.Millisecond) {
 		if log, _ := os.ReadFile(n.Log); len(log) > 0 {

@@ -27,6 +27,7 @@ func options(t *testing.T) Options {
 }
 
 func TestAdmission(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	const local, public = "127.0.0.1", "10.0.0.1"
 	for name, c := range map[string]struct {
@@ -73,6 +74,7 @@ func TestAdmission(t *testing.T) {
 
 // TestStreamLimit: a viewer above the limit is told to wait, and gets the place of one who leaves.
 func TestStreamLimit(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewServer(New(options(t)))
 	t.Cleanup(server.Close)
 	open := func() (firstLine string, body io.Closer) {
@@ -104,6 +106,7 @@ func TestStreamLimit(t *testing.T) {
 }
 
 func TestEscaping(t *testing.T) {
+	t.Parallel()
 	const attack = `"><script>alert(1)</script>`
 	q := observe.Query{Pattern: attack, HasKey: true, Key: attack + "\xff&db=1", Cursor: attack}
 	p := &page{View: observe.View{Name: "keys"}, Query: q, Status: observe.Cell{Text: attack}, Table: observe.Table{
@@ -119,6 +122,7 @@ func TestEscaping(t *testing.T) {
 }
 
 func TestChartPaths(t *testing.T) {
+	t.Parallel()
 	s := observe.Series{Lines: [][]observe.Point{{{X: 0.1, Y: 0}, {X: 0.2, Y: 1}}, {{X: 1, Y: 0.5}}}}
 	if got := linePath(s); got != "M100,200 200,0 h0M1000,100 h0" {
 		t.Errorf("got the line %q", got)

@@ -78,6 +78,7 @@ func load(ctx context.Context, path string) (keys []int, log string, err error) 
 const manifest = "file old.aof seq 1 type h\nfile base seq 2 type b\nfile \"one 1.aof\" seq 2 type i\nfile two.aof seq 3 type i\n"
 
 func TestDirectory(t *testing.T) {
+	t.Parallel()
 	one, two := commands("SELECT 3", "SET a 1"), "#TS:1\r\n"+commands("SET b 1", "SET c 1")
 	for name, c := range map[string]struct {
 		files []string // replace those of a whole directory
@@ -117,6 +118,7 @@ func pieces() []string {
 
 // TestEveryLength: a cut in the preamble is an error. After that, the whole commands are loaded.
 func TestEveryLength(t *testing.T) {
+	t.Parallel()
 	dir, before := t.TempDir(), ""
 	for whole, piece := range pieces() {
 		for cut := range len(piece) {
@@ -134,6 +136,7 @@ func TestEveryLength(t *testing.T) {
 
 // TestEveryByteFlipped: damage in the preamble is an error. Elsewhere it may go unnoticed, but an error says where it is.
 func TestEveryByteFlipped(t *testing.T) {
+	t.Parallel()
 	dir, file := t.TempDir(), []byte(strings.Join(pieces(), ""))
 	for i := range file {
 		for _, bits := range []byte{0x01, 0xff} {
@@ -159,6 +162,7 @@ func FuzzLoad(f *testing.F) {
 }
 
 func TestDigest(t *testing.T) {
+	t.Parallel()
 	digest := func(name, content string) string {
 		s, err := Open(write(t, t.TempDir(), name, content))
 		if err != nil {
@@ -178,6 +182,7 @@ func TestDigest(t *testing.T) {
 }
 
 func TestStop(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, _, err := load(ctx, write(t, t.TempDir(), "file", rdb())); !errors.Is(err, context.Canceled) {
@@ -187,6 +192,7 @@ func TestStop(t *testing.T) {
 
 // TestProgress: each byte counts once, although the reader of an RDB reads ahead, and the meter gets the field used-mem.
 func TestProgress(t *testing.T) {
+	t.Parallel()
 	const withMemory = "REDIS0010\xfa\x08used-mem\x044711\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 	files, err := Open(write(t, t.TempDir(), "appendonly.aof", withMemory+commands("SET a 1")))
 	if err != nil {
@@ -206,6 +212,7 @@ func TestProgress(t *testing.T) {
 
 // TestEndMark: `redis-cli --rdb -` leaves the mark that ends a transfer behind the RDB, and redis-server loads such a file.
 func TestEndMark(t *testing.T) {
+	t.Parallel()
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]
 	for rest, loads := range map[string]bool{mark: true, mark[1:]: false, mark + "0": false, "x" + mark[1:]: false} {
 		keys, _, err := load(t.Context(), write(t, t.TempDir(), "dump.rdb", rdb()+rest))
@@ -216,6 +223,7 @@ func TestEndMark(t *testing.T) {
 }
 
 func TestPartOfDirectoryIsRefused(t *testing.T) {
+	t.Parallel()
 	dir, alone := t.TempDir(), t.TempDir()
 	write(t, dir, "a.manifest", manifest, "base", rdb(), "two.aof", commands("SET a 1"), "dump.rdb", rdb(), "damaged.manifest", "file")
 	for _, name := range []string{"base", "two.aof"} {
@@ -231,6 +239,7 @@ func TestPartOfDirectoryIsRefused(t *testing.T) {
 }
 
 func TestGzipIsNamed(t *testing.T) {
+	t.Parallel()
 	_, _, err := load(t.Context(), write(t, t.TempDir(), "dump.rdb.gz", "\x1f\x8b\x08\x00 and more"))
 	if err == nil || !strings.Contains(err.Error(), "unpack it") {
 		t.Error(err)

@@ -48,6 +48,7 @@ func openScripted(t *testing.T, replies map[string]string) *Conn {
 func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
 func TestLongStringsAreCut(t *testing.T) {
+	t.Parallel()
 	c := openScripted(t, map[string]string{"LONG": "*2\r\n" + bulk(strings.Repeat("x", 2*replyBytes)) + bulk("next")})
 	reply, err := c.do(3, "LONG")
 	if got := joined(reply.list); err != nil || got != "xxx… (16 MiB) nex… (4 B)" {
@@ -56,6 +57,7 @@ func TestLongStringsAreCut(t *testing.T) {
 }
 
 func TestBadReplies(t *testing.T) {
+	t.Parallel()
 	for reply, want := range map[string]error{
 		"HTTP/1.1 400 Bad Request\r\n": errProtocol,
 		"\r\n":                         errProtocol,
@@ -71,6 +73,7 @@ func TestBadReplies(t *testing.T) {
 
 // TestSearchEndsWithItsContext: a search in a database without end must stop when nobody waits for it.
 func TestSearchEndsWithItsContext(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	scans := 0
@@ -89,6 +92,7 @@ func TestSearchEndsWithItsContext(t *testing.T) {
 }
 
 func TestPrintable(t *testing.T) {
+	t.Parallel()
 	for s, want := range map[string]string{
 		"plain ü 日本 \"<>":  "plain ü 日本 \"<>",
 		"a\x00\r\n\x1b[2J": `a\x00\r\n\x1b[2J`,

@@ -6,6 +6,7 @@ import (
 )
 
 func TestGroups(t *testing.T) {
+	t.Parallel()
 	all := []string{"a", "b", "c"}
 	led := func(leader string) map[string]string { return map[string]string{"leader": leader} }
 	s := &Sample{info: map[string]string{"groups_mode": "spread"}, members: []member{{addr: "a"}, {addr: "b"}, {addr: "c", down: true}},
@@ -36,6 +37,7 @@ func TestGroups(t *testing.T) {
 
 // TestMissingCopyIsNotHealthy: all nodes are up, but a group has only two copies.
 func TestMissingCopyIsNotHealthy(t *testing.T) {
+	t.Parallel()
 	all := []string{"a", "b", "c"}
 	s := &Sample{members: []member{{addr: "a"}, {addr: "b"}, {addr: "c"}},
 		groups: []group{{number: 1, slots: "0-9", members: all, voters: all[:2], info: map[string]string{"leader": "a"}}}}

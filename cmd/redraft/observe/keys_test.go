@@ -42,6 +42,7 @@ func allPages(t *testing.T, c *Conn, q Query) (rows []string) {
 
 // TestPages: the pages of a list of keys, and of a value of each type, must have everything once.
 func TestPages(t *testing.T) {
+	t.Parallel()
 	const n = 777
 	commands := []command{{"SET", "string", strings.Repeat("x", 2*stringBytes) + "\xff"}}
 	for i := range n {
@@ -71,6 +72,7 @@ func TestPages(t *testing.T) {
 }
 
 func TestLargeElementsAndNames(t *testing.T) {
+	t.Parallel()
 	large := strings.Repeat("x", pageBytes)
 	c := withData(t, command{"RPUSH", "list", large, large, large}, command{"SET", large, "v"}, command{"SET", large[:keyBytes], "other"})
 	table, err := browse(c, Query{HasKey: true, Key: "list"})

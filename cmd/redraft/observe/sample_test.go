@@ -45,6 +45,7 @@ func rowTexts(t Table) (lines []string) {
 }
 
 func TestNodes(t *testing.T) {
+	t.Parallel()
 	s := sampleOf(t, "+OK", "raft_leader_id:a",
 		"id=c client_addr=h:3 voter=1 leader=0 down=1 lag=70000 applied=5 heard_ms_ago=61000",
 		"id=a client_addr=h:1 voter=1 leader=1 down=0 lag=0 applied=70005 heard_ms_ago=300",
@@ -64,6 +65,7 @@ func TestNodes(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ ready, info, want string }{
 		{"+OK", "raft_leader_id:b", "Healthy"},
 		{"+OK", "raft_leader_id:b disk_writes_refused:1", "Writes are refused"},
@@ -80,6 +82,7 @@ func TestStatus(t *testing.T) {
 }
 
 func TestTimeline(t *testing.T) {
+	t.Parallel()
 	info := "# Events\r\nevent7:time=1000,kind=election,text=a, text=b: c\r\nevent8:time=2000,kind=snapshot,text=\x1b\r\n"
 	table, err := timeline(openScripted(t, map[string]string{"INFO": bulk(info)}), Query{})
 	want := []string{formatTime(time.Unix(2, 0)) + `|snapshot|\x1b`, formatTime(time.Unix(1, 0)) + "|election|a, text=b: c"}
@@ -89,6 +92,7 @@ func TestTimeline(t *testing.T) {
 }
 
 func TestHistory(t *testing.T) {
+	t.Parallel()
 	var h History
 	start := time.Now()
 	for _, step := range []struct {

@@ -49,6 +49,7 @@ func hit(m *model, key rune) string {
 }
 
 func TestKeys(t *testing.T) {
+	t.Parallel()
 	m := startModel(t)
 	for i, step := range []struct {
 		key  rune
@@ -66,6 +67,7 @@ func TestKeys(t *testing.T) {
 }
 
 func TestLateTableIsDropped(t *testing.T) {
+	t.Parallel()
 	m := startModel(t)
 	late := m.press("5")()
 	hit(m, '3')
@@ -76,6 +78,7 @@ func TestLateTableIsDropped(t *testing.T) {
 
 // TestScreenSizes: each view must fill a terminal of any size, and not exceed it.
 func TestScreenSizes(t *testing.T) {
+	t.Parallel()
 	m := startModel(t)
 	for view := range observe.Views() {
 		hit(m, rune('1'+view))
@@ -93,6 +96,7 @@ func TestScreenSizes(t *testing.T) {
 }
 
 func TestPlot(t *testing.T) {
+	t.Parallel()
 	p := newPlot(2, 1)
 	p.connect(observe.Point{X: 0, Y: 0}, observe.Point{X: 1, Y: 1}, "")
 	if got := p[0][0].String() + p[0][1].String(); got != "⡠⠊" {
@@ -102,6 +106,7 @@ func TestPlot(t *testing.T) {
 
 // TestDialErrorIsPrintable: the error of a TLS handshake quotes names from the certificate of whoever has answered.
 func TestDialErrorIsPrintable(t *testing.T) {
+	t.Parallel()
 	dial := func(context.Context, string) (net.Conn, error) {
 		return nil, x509.HostnameError{Certificate: &x509.Certificate{DNSNames: []string{"\x1b[2J"}}, Host: "node"}
 	}

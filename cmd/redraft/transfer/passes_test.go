@@ -49,6 +49,7 @@ func scripted(t *testing.T, databases ...script) *server {
 
 // In the middle of a pass, relieve may copy the first key of a database. No event is left to bring it back if the pass deletes it.
 func TestDatabaseIsFilledDuringPass(t *testing.T) {
+	t.Parallel()
 	var keyspace string
 	first := func(command string) any {
 		return map[string]any{"INFO keyspace": keyspace, "SCAN 0 COUNT 1024": []any{"0", []any{}}}[command]
@@ -69,6 +70,7 @@ func TestDatabaseIsFilledDuringPass(t *testing.T) {
 }
 
 func TestOnlyRefusedValuesAreSkipped(t *testing.T) {
+	t.Parallel()
 	for reply, want := range map[errorReply]bool{
 		"ERR Bad data format": true,
 		"ERR Bad data format: redraft has no place for an array (type 28)":                    true,
@@ -84,6 +86,7 @@ func TestOnlyRefusedValuesAreSkipped(t *testing.T) {
 
 // A replica that loads its master's data again sends no events, and keeps its replication id.
 func TestEventsOfReplicaAreNotUsed(t *testing.T) {
+	t.Parallel()
 	for role, usable := range map[string]bool{"master": true, "slave": false} {
 		w := watcher{trusted: true, master: scripted(t, func(string) any { return "cmdstat_get:calls=1\nrole:" + role })}
 		if _, err := w.readFingerprint(t.Context()); (err == nil) != usable {
@@ -93,6 +96,7 @@ func TestEventsOfReplicaAreNotUsed(t *testing.T) {
 }
 
 func TestOnlyHyperLogLogsHaveCachedCount(t *testing.T) {
+	t.Parallel()
 	for head, equal := range map[string]bool{"HYLL\x00\x00\x00\x00": true, "HYLL\x01\x00\x00\x00": true, "HYLLAND:": false} {
 		d := scripted(t, func(command string) any { return head + strings.TrimPrefix(command, "GET ") }).database(0)
 		got, err := readEach(t.Context(), d, []string{"12345678", "87654321"}, readString)
@@ -103,6 +107,7 @@ func TestOnlyHyperLogLogsHaveCachedCount(t *testing.T) {
 }
 
 func TestEvictionsEndImport(t *testing.T) {
+	t.Parallel()
 	for now, fails := range map[string]bool{"5": false, "6": true, "0": false, "2": true} { // the last two after CONFIG RESETSTAT
 		target := scripted(t, func(command string) any { return map[string]any{"INFO stats": "evicted_keys:" + now}[command] })
 		im := importer{sides: &sides{target: target}, watchers: map[*server]*watcher{}, evicted: 5}
@@ -113,6 +118,7 @@ func TestEvictionsEndImport(t *testing.T) {
 }
 
 func TestHiddenFunctionsCauseWarning(t *testing.T) {
+	t.Parallel()
 	for _, functions := range []bool{false, true} {
 		var log strings.Builder
 		source := scripted(t, func(string) any { return errorReply("ERR unknown command 'FUNCTION'") })
@@ -125,6 +131,7 @@ func TestHiddenFunctionsCauseWarning(t *testing.T) {
 }
 
 func TestTimeoutWithTLS(t *testing.T) {
+	t.Parallel()
 	for _, secure := range []bool{false, true} {
 		err := Endpoint{Secure: secure}.advise(fmt.Errorf("host: %w", context.DeadlineExceeded))
 		if strings.Contains(err.Error(), "write redis://") != secure {

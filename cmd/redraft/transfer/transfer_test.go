@@ -11,6 +11,7 @@ import (
 // The tests with servers are in cmd/redraft.
 
 func TestParseURL(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]Endpoint{
 		"redis://host":                 {Host: "host", Port: "6379"},
 		"redis://:p%40ss@host:1/0":     {Host: "host", Port: "1", Password: "p@ss"},
@@ -28,6 +29,7 @@ func TestParseURL(t *testing.T) {
 }
 
 func TestParseEvent(t *testing.T) {
+	t.Parallel()
 	for _, m := range [][2]string{{"__keyevent@12__:set", "a@b__:c"}, {"__keyspace@12__:a@b__:c", "set"}} {
 		if db, key, ok := parseEvent(m[0], m[1]); db != 12 || key != "a@b__:c" || !ok {
 			t.Errorf("%q: got %d, %q, %v", m, db, key, ok)
@@ -41,6 +43,7 @@ func TestParseEvent(t *testing.T) {
 }
 
 func TestCompareKeyInfo(t *testing.T) {
+	t.Parallel()
 	const now, later = 1_000_000, 2_000_000
 	for _, c := range []struct {
 		from, to     keyInfo
@@ -62,6 +65,7 @@ func TestCompareKeyInfo(t *testing.T) {
 }
 
 func TestNextID(t *testing.T) {
+	t.Parallel()
 	const most = "18446744073709551615"
 	for id, want := range map[string]string{"5-0": "5-1", "5-" + most: "6-0", most + "-" + most: "", "x": ""} {
 		if got := nextID(id); got != want {
@@ -71,6 +75,7 @@ func TestNextID(t *testing.T) {
 }
 
 func TestKeySetIsLimited(t *testing.T) {
+	t.Parallel()
 	var s keySet
 	long := strings.Repeat("k", keySetBytes/8)
 	for db := range 7 {
@@ -86,6 +91,7 @@ func TestKeySetIsLimited(t *testing.T) {
 }
 
 func TestProgressLine(t *testing.T) {
+	t.Parallel()
 	var p progress
 	p.bytes.Store(2e6)
 	got := p.line("copying", meter.Reading{Done: 100, Total: 1000, Unit: "keys", Elapsed: 10 * time.Second})

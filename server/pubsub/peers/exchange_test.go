@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 )
@@ -79,7 +80,7 @@ func (c *testCluster) start(id string) *testNode {
 // connected waits until the node knows the subscriptions of all others.
 func (n *testNode) connected(t *testing.T) {
 	t.Helper()
-	eventually(t, "node "+n.id+" to know the others", func() bool {
+	redistest.Eventually(t, "node "+n.id+" to know the others", func() bool {
 		peers := *n.peers.Load()
 		return len(peers) > 0 && !slices.ContainsFunc(peers, func(p *peer) bool { return p.heard.Load() == nil })
 	})
@@ -145,17 +146,9 @@ func (n *testNode) receivers(channel string) int {
 	return n.Receivers(fsm.Publication{Channel: []byte(channel)}, push.NewBudget(func() uint64 { return 1 }), nil)
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // TestCounts: when a subscription has begun or ended, all nodes must count it at once.
 func TestCounts(t *testing.T) {
+	t.Parallel()
 	c := newTestCluster(t, "a", "b", "c")
 	a, b, third := c.nodes["a"], c.nodes["b"], c.nodes["c"]
 	one := a.subscribe(pubsub.Channel, "news", "sport")
@@ -184,6 +177,7 @@ func TestCounts(t *testing.T) {
 // TestDown: the subscribers of a node that is down must not count, and nobody may wait for it. When it is up again, its new
 // subscribers must count.
 func TestDown(t *testing.T) {
+	t.Parallel()
 	c := newTestCluster(t, "a", "b")
 	a, b := c.nodes["a"], c.nodes["b"]
 	b.subscribe(pubsub.Channel, "news")
@@ -194,7 +188,7 @@ func TestDown(t *testing.T) {
 	c.nodes["b"] = nil
 	c.mu.Unlock()
 	b.stop()
-	eventually(t, "the subscriber not to count", func() bool { return a.receivers("news") == 0 })
+	redistest.Eventually(t, "the subscriber not to count", func() bool { return a.receivers("news") == 0 })
 	a.subscribe(pubsub.Channel, "news")
 	b = c.start("b")
 	b.connected(t)
@@ -210,6 +204,7 @@ func TestDown(t *testing.T) {
 // TestSilentNode: a node that does not acknowledge changes holds up the first client, until its deadline, and then nobody until it
 // answers again.
 func TestSilentNode(t *testing.T) {
+	t.Parallel()
 	c := newTestCluster(t, "a", "b")
 	a, b := c.nodes["a"], c.nodes["b"]
 	a.subscribe(pubsub.Channel, "x")
@@ -235,11 +230,12 @@ func TestSilentNode(t *testing.T) {
 		t.Errorf("the paused node knows of %d subscribers", got)
 	}
 	close(paused)
-	eventually(t, "the node to catch up", func() bool { return b.receivers("news") == 2 })
+	redistest.Eventually(t, "the node to catch up", func() bool { return b.receivers("news") == 2 })
 }
 
 // TestLostMessages: whatever is lost, or arrives twice, each node must know the subscriptions of the others in the end.
 func TestLostMessages(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
@@ -272,7 +268,7 @@ func TestLostMessages(t *testing.T) {
 	for _, id := range ids {
 		for _, other := range ids {
 			if other != id {
-				eventually(t, id+" to know the subscriptions of "+other, func() bool {
+				redistest.Eventually(t, id+" to know the subscriptions of "+other, func() bool {
 					s := c.nodes[id].peer(other).heard.Load()
 					return s != nil && describe(s.appendNames, s.subscribers) == describe(c.nodes[other].names, c.nodes[other].hub.Subscribers)
 				})
@@ -299,6 +295,7 @@ func describe(names func([]string, pubsub.Kind) []string, subscribers func(pubsu
 
 // TestManyTopics: topics that need many answers must all arrive, in place of what was known before.
 func TestManyTopics(t *testing.T) {
+	t.Parallel()
 	c := newTestCluster(t, "a", "b")
 	a, b := c.nodes["a"], c.nodes["b"]
 	var names []string
@@ -321,6 +318,7 @@ func TestManyTopics(t *testing.T) {
 
 // TestMessages checks the bytes of the messages, which other versions must be able to read, and that damaged ones are refused.
 func TestMessages(t *testing.T) {
+	t.Parallel()
 	q := request{run: 300, last: 2, open: openTime}
 	a := answer{run: 300, number: 3, first: true, more: true, topics: []count{{topic{pubsub.Pattern, "n*"}, 7}, {topic{pubsub.Channel, ""}, 0}}}
 	for _, c := range []struct {

@@ -1,0 +1,148 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/longlock"
+)
+
+// brokenCluster panics in one of its methods.
+type brokenCluster struct {
+	*fakeCluster
+	method string
+	armed  atomic.Bool
+}
+
+var errBroken = errors.New("a broken invariant")
+
+func (b *brokenCluster) reach(method string) {
+	if b.armed.Load() && method == b.method {
+		panic(errBroken)
+	}
+}
+
+func (b *brokenCluster) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
+	b.reach("Propose")
+	return b.fakeCluster.Propose(ctx, group, items, local)
+}
+
+func (b *brokenCluster) WaitLinearizable(ctx context.Context, group int, strict bool) error {
+	b.reach("WaitLinearizable")
+	return b.fakeCluster.WaitLinearizable(ctx, group, strict)
+}
+
+func (b *brokenCluster) TakeSnapshot(context.Context, int) error { b.reach("TakeSnapshot"); return nil }
+func (b *brokenCluster) ReplicationBytes() (_, _ int64)          { b.reach("ReplicationBytes"); return 0, 0 }
+func (b *brokenCluster) LeaderChanged(int) <-chan struct{}       { b.reach("LeaderChanged"); return nil }
+
+func (b *brokenCluster) Ask(context.Context, int, string, []byte) ([]byte, error) {
+	b.reach("Ask")
+	return nil, &fakeError{}
+}
+
+func (b *brokenCluster) BetweenSnapshots(context.Context, int, func(func(io.Writer) io.Writer) error) error {
+	b.reach("BetweenSnapshots")
+	return errors.ErrUnsupported
+}
+
+// TestPanic: Fatal must get a panic with its stack, once. Clients must be disconnected, and Close must leave no goroutine.
+func TestPanic(t *testing.T) {
+	t.Parallel()
+	sends := func(line string) func(*node) { return func(n *node) { n.dial().send(line) } }
+	for _, test := range []struct {
+		method, inStack string
+		cause           func(*node)
+	}{
+		{"Propose", "(*session).turn", sends("set k v")},
+		{"WaitLinearizable", "(*session).turn", sends("get k")},
+		{"TakeSnapshot", "startTask", sends("bgsave")},
+		{"BetweenSnapshots", "replicas.", sends("sync")},
+		{"ReplicationBytes", "(*Server).tick", func(*node) {}},
+		{"Ask", "peers.", func(n *node) { n.cluster.setMembers(Member{ID: "n1"}, Member{ID: "n2"}) }},
+		{"WaitLinearizable", "migrator.", sends("replicaof 127.0.0.1 1")},
+		{"LeaderChanged", "controller.", func(n *node) {
+			n.srv.root.tryItem(fsm.ChangeMap(clustermap.Do(clustermap.Step{SetMode: new(clustermap.Spread)})))
+		}},
+		{"LeaderChanged", "sentinel.", func(n *node) { n.dialSentinel(n.t).send("sentinel masters") }},
+	} {
+		t.Run(test.method+" "+test.inStack, func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				n, broken, failures := startBroken(t, test.method)
+				bystander := n.dial()
+				bystander.expect("subscribe news", "[subscribe news :1]")
+				broken.armed.Store(true)
+				test.cause(n)
+				bystander.expectClosed()
+				if err := <-failures; !errors.Is(err, errBroken) || !strings.Contains(err.Error(), test.inStack) {
+					t.Errorf("Fatal got %v", err)
+				}
+				if err := n.srv.Close(t.Context()); err != nil || len(failures) > 0 {
+					t.Errorf("Close returns %v, after %d more calls of Fatal", err, len(failures))
+				}
+			})
+		})
+	}
+}
+
+// startBroken starts a server with a brokenCluster. The channel gets the arguments of Fatal.
+func startBroken(t testing.TB, method string) (*node, *brokenCluster, <-chan error) {
+	c, failures := config.New(), make(chan error, 10)
+	if err := errors.Join(c.Set("sentinel-port", "26379"), c.Set("dir", t.TempDir())); err != nil {
+		t.Fatal(err)
+	}
+	n := startWith(t, Options{Config: c, Fatal: func(err error) { failures <- err }}, fsm.NewestLevel)
+	broken := &brokenCluster{fakeCluster: n.cluster, method: method}
+	n.srv.Attach(broken)
+	n.srv.Ready()
+	return n, broken, failures
+}
+
+// TestCloseAfterPanicWithLock: Close must return although a goroutine waits for a lock that a panic has left locked.
+func TestCloseAfterPanicWithLock(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n, _, failures := startBroken(t, "")
+		var lock longlock.Mutex
+		n.srv.done.Go(func() { lock.Lock(); panic("under a lock") })
+		<-failures
+		n.srv.done.Go(lock.Lock)
+		if n.srv.Close(t.Context()) == nil {
+			t.Error("Close does not report the goroutine")
+		}
+		lock.Unlock()
+	})
+}
+
+// TestCloseWithExpiredContext: Close must end everything without waiting for clients, also before Attach.
+func TestCloseWithExpiredContext(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		expired, cancel := context.WithCancel(t.Context())
+		cancel()
+		for _, n := range []*node{start(t), startLoading(t)} {
+			for _, line := range []string{"blpop list 0", "subscribe news", "monitor", "wait 1 0"} {
+				n.dial().send(line)
+			}
+			time.Sleep(time.Second)
+			began := time.Now()
+			_ = n.srv.Close(expired)
+			select {
+			case <-n.srv.shutdown.ended:
+			default:
+				t.Error("goroutines are left")
+			}
+			if took := time.Since(began); took > 0 {
+				t.Errorf("Close has waited for %v", took)
+			}
+		}
+	})
+}
