@@ -287,7 +287,8 @@ const (
 	migrateLine  = 4 << 10  // longest line of a reply, in bytes
 )
 
-// send sends keys to the other server, with TLS under tls-cluster. It returns those that were accepted, and an error text if there are others.
+// send sends keys to the other server, with TLS under tls-cluster. It returns those that were accepted, and an error text if there are
+// others.
 func (m *migration) send(requests *deadline.Context, from *Server, keys []*migratingKey) (arrived []*migratingKey, problem string) {
 	_, secure := from.ClusterTLS()
 	ctx := requests.Begin(m.timeout)

@@ -15,8 +15,8 @@ import (
 // Every goroutine that runs the server's code defers guard.Recover with Server.options.Fatal. After a panic nothing in the server can be
 // trusted. So its clients are disconnected before those who wait for the goroutine go on, and none gets a reply made of half a result.
 
-// abortWait is how long Close waits for goroutines after it has cancelled all that they wait for. They need that long only if they are stuck,
-// for example at a lock that a panic has left locked.
+// abortWait is how long Close waits for goroutines after it has cancelled all that they wait for. They need that long only if they are
+// stuck, for example at a lock that a panic has left locked.
 const abortWait = 2 * time.Second
 
 // errPanicked is the result of work that a panic has cut short.

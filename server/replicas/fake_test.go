@@ -68,7 +68,7 @@ func (n *node) add(text string) {
 	n.stream = append(n.stream, text...)
 }
 
-// openFiles returns how many files in the node's directory this process has open.
+// openFiles returns how many files in the node's directory this process has open. Without /proc it returns 0.
 func (n *node) openFiles() (count int) {
 	descriptors, _ := os.ReadDir("/proc/self/fd")
 	for _, d := range descriptors {

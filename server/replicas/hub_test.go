@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -228,7 +229,7 @@ func TestAbandonedExport(t *testing.T) {
 	n.add("data")
 	c := n.attach(psync("?", -2))
 	<-frozen
-	if names, err := os.ReadDir(n.dir); err != nil || len(names) > 0 || n.openFiles() != 1 {
+	if names, err := os.ReadDir(n.dir); err != nil || len(names) > 0 || runtime.GOOS == "linux" && n.openFiles() != 1 {
 		t.Errorf("the directory has %v (error %v), and %d files are open", names, err, n.openFiles())
 	}
 	c.replica.Close()

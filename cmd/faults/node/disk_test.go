@@ -89,7 +89,7 @@ func TestFillDisk(t *testing.T) {
 		if err := syscall.Statfs(n.Dir, &space); err != nil {
 			t.Fatal(err)
 		}
-		if free := int64(space.Bfree) * space.Bsize; free > leave || free < leave-128<<10 {
+		if free := int64(space.Bfree) * int64(space.Bsize); free > leave || free < leave-128<<10 {
 			t.Errorf("%d bytes are free, want %d", free, leave)
 		}
 		if err := n.FreeDisk(); err != nil {
