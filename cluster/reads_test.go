@@ -57,3 +57,22 @@ func TestFollowerReadsAfterDeadline(t *testing.T) {
 		}
 	})
 }
+
+// TestReadLeavesSilentLeader: a follower that has asked a leader that does not answer must turn to the next one as soon as it knows it.
+func TestReadLeavesSilentLeader(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		const electionTimeout = 5 * time.Second // the question itself times out after two of them
+		c := newTestCluster(t, 3, nil)
+		reader := c.add(func(o *Options) { o.Replica = true })
+		check(t, reader.WaitLinearizable(testContext(t), 0, false))
+		reader.kill()
+		c.restart(reader, func(o *Options) { o.ElectionTimeout = electionTimeout })
+		check(t, reader.WaitLinearizable(testContext(t), 0, false))
+		c.net.holdBack(c.leader().Addr(), holdAll)
+		began := time.Now()
+		check(t, reader.WaitLinearizable(testContext(t), 0, false))
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("the read has taken %v", took)
+		}
+	})
+}
