@@ -25,6 +25,7 @@ func (l *testLog) at(elapsed int64, words ...string) string {
 
 // TestIdleTime checks which commands set the idle time of a key back to 0, and what it is after a restart.
 func TestIdleTime(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	idle := func(elapsed int64, want int) {
 		t.Helper()
@@ -86,6 +87,7 @@ func mustFind(l *testLog, name string) (spec *command.Spec) {
 // TestFrequency reads keys many times, and checks that their access frequency grows as in Redis: logarithmically,
 // more slowly with a larger lfu-log-factor, and that it decreases by one each minute.
 func TestFrequency(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.config(ParamPolicy, "allkeys-lfu")
 	freq := func(elapsed int64) int {
@@ -137,6 +139,7 @@ func TestFrequency(t *testing.T) {
 // TestRestoreAccess runs RESTORE with IDLETIME and FREQ. Each option has an effect only if the eviction policy
 // uses it.
 func TestRestoreAccess(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.ask("SET", "k", "v")
 	ref, _ := l.m.state.Databases[0].Find([]byte("k"))
@@ -161,6 +164,7 @@ func TestRestoreAccess(t *testing.T) {
 // TestAccessDuringSnapshot reads keys in several goroutines while a snapshot is written. This changes access times
 // and frequencies, which the race detector checks, but the snapshot must not change.
 func TestAccessDuringSnapshot(t *testing.T) {
+	t.Parallel()
 	for _, policy := range []string{"allkeys-lru", "allkeys-lfu"} {
 		l := newLog(t)
 		l.config(ParamPolicy, policy)

@@ -22,7 +22,7 @@ func TestBitsInPlace(t *testing.T) {
 	if n := allocated(change); n > 1<<20 {
 		t.Errorf("400 changes allocate %d bytes, want less than the string", n)
 	}
-	want := l.ask("GET", "bits")
+	want := l.m.DebugDigest()
 	write := l.view()
 	if n := allocated(change); n < size || n > 2*size+size/2+1<<20 {
 		t.Errorf("400 changes while there is a view allocate %d bytes, want one copy of the string", n)
@@ -31,7 +31,7 @@ func TestBitsInPlace(t *testing.T) {
 	if err := old.m.Restore(bytes.NewReader(write())); err != nil {
 		t.Fatal(err)
 	}
-	if old.ask("GET", "bits") != want {
+	if old.m.DebugDigest() != want {
 		t.Error("the changes are visible in the view")
 	}
 	l.check()

@@ -21,6 +21,7 @@ import (
 // blocking commands that move elements are used only without transactions, and only move elements to keys with a
 // higher name, never back.
 func TestBlockingRandom(t *testing.T) {
+	t.Parallel()
 	t.Run("transactions", func(t *testing.T) { compareBlocking(t, true) })
 	t.Run("moves", func(t *testing.T) { compareBlocking(t, false) })
 }

@@ -83,6 +83,7 @@ func (l *testLog) itemOf(words ...string) []byte { return logitem.Append(nil, l.
 // TestBlockingOrderOfClients checks that clients that wait for the same list are served in the order in which they
 // were blocked.
 func TestBlockingOrderOfClients(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a, b, c := l.client(1), l.client(2), l.client(3)
 	a.ask("BLPOP", "other", "list", "0")
@@ -105,6 +106,7 @@ func TestBlockingOrderOfClients(t *testing.T) {
 // TestBlockingChain checks that an element that serves one client may serve the next one. All of this happens
 // before the next item is applied.
 func TestBlockingChain(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a, b, c := l.client(1), l.client(2), l.client(3)
 	a.ask("BLMOVE", "one", "two", "LEFT", "RIGHT", "0")
@@ -123,6 +125,7 @@ func TestBlockingChain(t *testing.T) {
 // TestBlockingInTransaction checks that blocking commands do not block in a transaction, and that clients are
 // served after it.
 func TestBlockingInTransaction(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a := l.client(1)
 	a.ask("BLPOP", "list", "0")
@@ -142,6 +145,7 @@ func TestBlockingInTransaction(t *testing.T) {
 // first, although that key had another type then. Redis serves the key that was created first, which is "second"
 // here.
 func TestBlockingOrderOfKeys(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a := l.client(1)
 	a.ask("BLPOP", "first", "second", "0")
@@ -155,6 +159,7 @@ func TestBlockingOrderOfKeys(t *testing.T) {
 // TestBlockingOfTheWrongType checks when a blocking command fails because a key is not a list, and when it
 // continues to wait.
 func TestBlockingOfTheWrongType(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a, b := l.client(1), l.client(2)
 	l.ask("SET", "s", "1")
@@ -177,6 +182,7 @@ func TestBlockingOfTheWrongType(t *testing.T) {
 // TestBlockingTimeout checks that a client times out before the commands of an entry are applied, because the
 // entry's time applies first.
 func TestBlockingTimeout(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a, b := l.client(1), l.client(2)
 	a.ask("BLPOP", "list", "1.5")
@@ -199,6 +205,7 @@ func TestBlockingTimeout(t *testing.T) {
 // TestBlockingEnds checks the replies when clients are unblocked by CLIENT UNBLOCK, by the restart of their node,
 // and by its removal.
 func TestBlockingEnds(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	var c [5]*waitingClient
 	for i := range c {
@@ -235,6 +242,7 @@ func TestBlockingEnds(t *testing.T) {
 // TestBlockingEndsWithTheTerm checks that a new term ends all blocking commands before call.LevelFailover, whether Apply or Advance reports
 // it first.
 func TestBlockingEndsWithTheTerm(t *testing.T) {
+	t.Parallel()
 	for _, skip := range []bool{false, true} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(call.LevelFailover-1))
@@ -260,6 +268,7 @@ func (l *testLog) nextTerm(membership bool) {
 // TestBlockingAcrossTerms checks that blocking commands wait across a change of the leader. In the new term, a client must get nothing
 // until its node has said that it is there.
 func TestBlockingAcrossTerms(t *testing.T) {
+	t.Parallel()
 	for _, membership := range []bool{false, true} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(call.LevelFailover))
@@ -293,6 +302,7 @@ func TestBlockingAcrossTerms(t *testing.T) {
 
 // TestBlockingWithoutNode checks that a node that does not answer gets nothing, and that its clients stop waiting after a while.
 func TestBlockingWithoutNode(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(call.LevelFailover))
 	a, b := l.client(1), l.client(2)
@@ -321,6 +331,7 @@ func TestBlockingWithoutNode(t *testing.T) {
 // TestBlockingAcrossASnapshot checks that snapshots contain blocked commands in their order, and what a node that
 // loads one replies to its own clients.
 func TestBlockingAcrossASnapshot(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a, b, c, d, e := l.client(1), l.client(2), l.client(3), l.client(4), l.client(5)
 	a.ask("BLPOP", "list", "0")
@@ -364,6 +375,7 @@ func TestBlockingAcrossASnapshot(t *testing.T) {
 // TestBlockingInManyDatabases loads a snapshot in which a client waits in database 99. The node has only 16
 // databases until it has read the number in the snapshot.
 func TestBlockingInManyDatabases(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetParameters(Setting{ParamDatabases, "100"}))
 	l.db = 99
@@ -378,6 +390,7 @@ func TestBlockingInManyDatabases(t *testing.T) {
 // TestBlockingServedInASnapshot loads a snapshot in which a client is no longer blocked. The node cannot know the
 // reply, so the client gets an error.
 func TestBlockingServedInASnapshot(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	a := l.client(1)
 	a.ask("BLPOP", "list", "0")
@@ -402,6 +415,7 @@ func TestBlockingServedInASnapshot(t *testing.T) {
 
 // TestCheckNestedItems checks that CheckItem also checks the items in a transaction or in a blocking command.
 func TestCheckNestedItems(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	get, pop := l.itemOf("GET", "k"), l.itemOf("BLPOP", "k", "0")
 	wrap := func(words ...string) []byte { return l.itemOf(words...) }
@@ -439,6 +453,7 @@ func TestCheckNestedItems(t *testing.T) {
 // TestManyAwaitedKeys lets clients wait for the maximum number of keys. Commands that empty or swap databases have
 // work for each of these keys, so the work limit must stop them.
 func TestManyAwaitedKeys(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
 	blpop := make([]string, 0, blocked.KeysMost/2+2)

@@ -14,6 +14,7 @@ import (
 
 // TestChangesAreAnnounced changes the key k in every way there is, and lists who learns of it.
 func TestChangesAreAnnounced(t *testing.T) {
+	t.Parallel()
 	const (
 		everybody = "tracker watcher transaction replicas sender"
 		damaged   = "HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" // a sparse HyperLogLog with only one register
@@ -52,6 +53,7 @@ func TestChangesAreAnnounced(t *testing.T) {
 
 // TestChangesOfManyKeysAreAnnounced is TestChangesAreAnnounced for the changes that name no key.
 func TestChangesOfManyKeysAreAnnounced(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		change func(l partsLog)
@@ -109,6 +111,7 @@ func listenToKey(t *testing.T, create string) (l partsLog, informed func() []str
 
 // TestChangesAreAnnouncedInOneFile: code that informs one listener by itself forgets the others, and those that are added later.
 func TestChangesAreAnnouncedInOneFile(t *testing.T) {
+	t.Parallel()
 	informs := regexp.MustCompile(`\.(tracker\.(Changed|Flushed)|(recent|watchers)\.(Key|Database|State|Mark)\w+|` +
 		`unsent\.addKey|tails\.touched\w*|changedForSenders|signalAll)\(`)
 	files, _ := filepath.Glob("*.go")

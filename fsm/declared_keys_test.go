@@ -222,6 +222,7 @@ func checkSameKeys(t *testing.T, spec *command.Spec, args [][]byte) {
 // TestScriptKeysByLevel checks which keys the ACL rules of a script's user are compared with. Below LevelSafeguards a node must decide
 // as the nodes of earlier versions do.
 func TestScriptKeysByLevel(t *testing.T) {
+	t.Parallel()
 	for _, call := range []string{
 		`'XREADGROUP', 'COUNT', '1', 'GROUP', 'g', 'streams', 'STREAMS', 'secret', '>'`,
 		`'XREADGROUP', 'COUNT', '1', 'GROUP', 'streams', 'stream1', 'STREAMS', 'secret', '>'`,

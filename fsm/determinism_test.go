@@ -11,6 +11,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -18,7 +19,7 @@ import (
 )
 
 var (
-	determinismCommands = flag.Int("determinism.commands", 20000, "number of random commands in TestDeterminism")
+	determinismCommands = flag.Int("determinism.commands", testsize.Of(10_000, 20_000), "number of random commands in TestDeterminism")
 	determinismSeed     = flag.Uint64("determinism.seed", 0, "seed of TestDeterminism; 0 means a random one")
 )
 
@@ -45,7 +46,7 @@ func TestDeterminism(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	commands := *determinismCommands
 	if testing.Short() {
-		commands /= 10
+		commands /= 5
 	}
 	stopped := 0
 	for done := 0; done < commands; {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/snapshot"
@@ -26,6 +27,7 @@ func bulk(answer string) (s string, ok bool) {
 // TestDumpAndRedis moves values of all types from the machine to redis-server and back with DUMP and RESTORE. The
 // values must remain the same, and both servers must choose the same encodings for them.
 func TestDumpAndRedis(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	c := dialRedis(t, startRedis(t, t.TempDir()))
@@ -42,7 +44,7 @@ func TestDumpAndRedis(t *testing.T) {
 	}
 	back := newLog(t)
 	back.stamp = l.stamp
-	for _, key := range keySample(l, 1500) {
+	for _, key := range keySample(l, testsize.Of(500, 1500)) {
 		l.ask("PERSIST", key)
 		payload, ok := bulk(l.ask("DUMP", key))
 		if !ok {
@@ -137,6 +139,7 @@ func FuzzPayload(f *testing.F) {
 
 // TestRestoreSinceLevel4 has the payloads for which the reply is no longer that of Redis 7.0: values of modules, and version 11.
 func TestRestoreSinceLevel4(t *testing.T) {
+	t.Parallel()
 	const module = errBadData + ": redraft has no place for a value of the module type AAAAAAAAA"
 	for _, c := range []struct{ payload, before, since string }{
 		{"\x06\x01x\n\x00fNP\x06\x84\xb5Rn", "-" + errBadData, "-" + module + " (type 6)"},

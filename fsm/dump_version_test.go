@@ -29,6 +29,7 @@ func (l *testLog) expectDumpVersions(when string, plain, timed int) {
 
 // TestDumpKeepsFieldDeadlines: while rdb-version was never set, DUMP and RESTORE lose nothing.
 func TestDumpKeepsFieldDeadlines(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(call.LevelSafeguards))
 	l.m.OnLeftOut(func(version int, what LeftOut) { t.Errorf("version %d has left out %+v", version, what) })
@@ -46,6 +47,7 @@ func TestDumpKeepsFieldDeadlines(t *testing.T) {
 
 // TestDumpVersion follows rdb-version through snapshots, upgrades, backups and the shared state.
 func TestDumpVersion(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name         string
 		level        uint64
@@ -119,6 +121,7 @@ func restoreBackup(t *testing.T, file []byte) *testLog {
 
 // TestStreamReportsLeftOutDeadlines: replicas keep their version, and each deadline that they do not get is reported.
 func TestStreamReportsLeftOutDeadlines(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		settings []Setting
 		want     int64

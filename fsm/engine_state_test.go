@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -17,6 +18,8 @@ import (
 // TestUsedEngine applies the same entries on two nodes. On one of them, a read has run a script in the Lua engine
 // before. Apply must still execute the same number of items, with the same replies and the same data.
 func TestUsedEngine(t *testing.T) {
+	limit := testsize.Of(2_000_000, 100_000_000)
+	source := fmt.Sprintf("for i = 1, %d do end return math.random()", 3*limit/10) // three times the work of an entry
 	for name, items := range map[string][][]byte{
 		"a library that is there already":  {item("FUNCTION", "LOAD", library("lib", "x")), item("INCR", "k")},
 		"a library without a name":         {item("FUNCTION", "LOAD", "return 1"), item("INCR", "k")},
@@ -31,9 +34,10 @@ func TestUsedEngine(t *testing.T) {
 			for i := range 2 {
 				l := newLog(t)
 				l.apply(nil, SetLevel(NewestLevel))
+				l.limitWork(limit)
 				l.apply(nil, item("FUNCTION", "LOAD", library("lib", "x")))
 				if i == 0 {
-					args := [][]byte{[]byte("eval_ro"), []byte("for i = 1, 30000000 do end return math.random()"), []byte("0")}
+					args := [][]byte{[]byte("eval_ro"), []byte(source), []byte("0")}
 					spec, _ := l.m.table.Lookup(args)
 					l.m.Read(0, 1, []Call{{Spec: spec, Args: args, Out: reply.Discard, User: "default"}})
 				}
@@ -51,6 +55,7 @@ func TestUsedEngine(t *testing.T) {
 // TestExpensivePatterns checks that the work limit stops commands whose pattern takes very long to match, and that
 // this work counts for the entry.
 func TestExpensivePatterns(t *testing.T) {
+	t.Parallel()
 	const size = 100_000 // the whole comparison takes a hundred seconds
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
@@ -76,6 +81,7 @@ func TestExpensivePatterns(t *testing.T) {
 // TestCopiesInScripts runs a script on two nodes. One has applied COPY, the other has read the copies from a
 // snapshot. The memory that the script uses must count the same on both, although copies may share memory.
 func TestCopiesInScripts(t *testing.T) {
+	t.Parallel()
 	a, b := newLog(t), newLog(t)
 	a.apply(nil, SetLevel(NewestLevel))
 	a.apply(nil, SetParameters(Setting{paramLuaMemory, strconv.Itoa(1 << 20)}))
@@ -111,15 +117,16 @@ return redis.call('set', 'k', 'v')`
 // of constants. Compiling must count as work. It also limits the number of scripts that are kept, because a node
 // compiles them all when it starts.
 func TestCompilingCounts(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
+	var constants strings.Builder
+	for c := range 6000 {
+		fmt.Fprintf(&constants, " a='%x'", c)
+	}
 	var costly []string
 	for i := range 12 {
-		source := fmt.Sprintf("local a = %d", i)
-		for c := range 6000 {
-			source += fmt.Sprintf(" a='%x'", c)
-		}
-		costly = append(costly, source)
+		costly = append(costly, fmt.Sprintf("local a = %d%s", i, &constants))
 	}
 	for _, source := range costly {
 		l.apply(nil, ForScript("default", item("EVAL", source, "0")))
@@ -156,6 +163,7 @@ for i = 1, 60000 do redis.register_function('f' .. i, function() return i end) e
 // differ from feature level 2 on. If the library was loaded before, a node that restores a snapshot must still
 // find the old name.
 func TestComputedFunctionNames(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(call.LevelBoundedWork))
 	l.ask("FUNCTION", "LOAD", `#!lua name=a

@@ -13,6 +13,7 @@ import (
 
 // TestEvents runs transcripts on redis-server and on a machine, and compares the keyspace events of each command.
 func TestEvents(t *testing.T) {
+	t.Parallel()
 	socket := startRedis(t, t.TempDir())
 	c, subscriber := dialRedis(t, socket), dialRedis(t, socket)
 	c.ask("CONFIG", "SET", "notify-keyspace-events", "KEAnm")
@@ -95,6 +96,7 @@ func (r *redisClient) events() (all string) {
 // TestEventsWithoutCommand checks the events of changes that no command makes directly: keys that expire, and
 // elements that are moved to blocked clients.
 func TestEventsWithoutCommand(t *testing.T) {
+	t.Parallel()
 	l, events := newLog(t), ""
 	l.m.Observe(always(func(class EventClass, event string, db int, key []byte) {
 		events += fmt.Sprintf("%c %s %d %s\n", class, event, db, key)

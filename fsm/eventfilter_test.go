@@ -3,6 +3,7 @@ package fsm
 import "testing"
 
 func TestEventFilter(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ value, want string }{
 		{"", ""}, {"KEA", "AKE"}, {"gKE", "gKE"}, {"$lshzxeKE", "$lshzxeKE"}, {"mEKdtexzhsl$g", "AKEm"}, {"An", "An"}, {"KEAnm", "AKEmn"}, {"nnK", "nK"},
 		{"AKEmn", "AKEmn"},

@@ -13,6 +13,7 @@ import (
 // TestEventsParameter: below level 3 the cluster has no value of notify-keyspace-events, so that each node uses its own. From then on
 // the observer must follow the cluster's value, from the next item on and also after a snapshot.
 func TestEventsParameter(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	var reported []string
 	observe := func(m *Machine) {

@@ -56,6 +56,7 @@ func (l *testLog) config(name, value string) {
 // TestEvictionPolicies fills two databases and evicts half of the memory under each policy. Half of the keys have
 // a deadline, and a quarter is read many times. The policy decides which keys must be left.
 func TestEvictionPolicies(t *testing.T) {
+	t.Parallel()
 	for _, name := range eviction.Policies() {
 		t.Run(name, func(t *testing.T) {
 			const keys, dbs = 2000, 2
@@ -144,6 +145,7 @@ func (l *testLog) checkEarliestEvicted(keys, dbs int, key func(int) string) {
 
 // TestEvictionTakesAll checks that eviction ends when there are no more keys that the policy may evict.
 func TestEvictionTakesAll(t *testing.T) {
+	t.Parallel()
 	for _, name := range eviction.Policies() {
 		l := newLog(t)
 		l.config(ParamPolicy, name)
@@ -170,6 +172,7 @@ func TestEvictionTakesAll(t *testing.T) {
 // the reads. A key that no longer has a deadline must be kept. The other keys of the same item must still be
 // evicted.
 func TestEvictionIsLogged(t *testing.T) {
+	t.Parallel()
 	a, b := newLog(t), newLog(t)
 	both := func(item []byte) {
 		a.apply(nil, item)
@@ -201,6 +204,7 @@ func TestEvictionIsLogged(t *testing.T) {
 
 // TestEvictionAbortsWatch checks that a transaction is aborted if a watched key was evicted.
 func TestEvictionAbortsWatch(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.config(ParamPolicy, "allkeys-lru")
 	l.ask("SET", "k", "v")

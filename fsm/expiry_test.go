@@ -16,6 +16,7 @@ import (
 // their deadlines. Two machines must remove the same keys, although one of them is restored from snapshots
 // meanwhile.
 func TestExpiryIsBounded(t *testing.T) {
+	t.Parallel()
 	rnd := rand.New(rand.NewPCG(1, 5))
 	a, b := newLog(t), newLog(t)
 	const keys = 2*expirePerEntry + 500
@@ -61,6 +62,7 @@ func TestExpiryIsBounded(t *testing.T) {
 
 // TestExpiryOrder checks that an entry removes the keys with the earliest deadlines.
 func TestExpiryOrder(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	const keys = expirePerEntry + 100
 	for _, i := range rand.New(rand.NewPCG(2, 5)).Perm(keys) {
@@ -79,6 +81,7 @@ func TestExpiryOrder(t *testing.T) {
 // TestDueKeysAreAbsent checks commands on keys that have expired but are not removed yet. Reads do not find them,
 // and writes treat them as missing. DBSIZE counts them, and snapshots contain them.
 func TestDueKeysAreAbsent(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	const extra = expirePerEntry + 50
 	for i := range expirePerEntry + extra {
@@ -144,6 +147,7 @@ func TestDueKeysAreAbsent(t *testing.T) {
 // TestExpiryTurnedOff disables active expiry. Keys that have expired are then missing for commands, but are
 // removed only when a command finds them. Due must return only deadlines in the future.
 func TestExpiryTurnedOff(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetParameters(Setting{ParamActiveExpire, "0"}))
 	l.ask("SET", "a", "v", "PX", "10")

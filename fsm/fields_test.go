@@ -34,6 +34,7 @@ func timedHash(l *testLog, key string, n int, at int64) {
 // machines must remove the same ones, although one of them is restored from snapshots meanwhile. The remaining
 // fields are missing for all reads except HLEN, as in Redis.
 func TestFieldExpiryIsBounded(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	const keys, small, large = 300, 100, 1500
 	timedHash(l, "small", small, l.stamp+10_000)
@@ -94,6 +95,7 @@ func asInt(t *testing.T, answer string) int {
 // TestWritesToExpiredFields writes to fields that have expired but are not removed yet. The commands must treat
 // them as missing.
 func TestWritesToExpiredFields(t *testing.T) {
+	t.Parallel()
 	for _, large := range []bool{false, true} {
 		l := newLog(t)
 		timedHash(l, "a", expirePerEntry+400, l.stamp+10_000) // these fields are removed first
@@ -132,6 +134,7 @@ func TestWritesToExpiredFields(t *testing.T) {
 // TestFieldEvents checks the keyspace events of commands on fields, and of fields that expire. Redis publishes the
 // same ones in the same order.
 func TestFieldEvents(t *testing.T) {
+	t.Parallel()
 	l, got := newLog(t), ""
 	l.m.Observe(always(func(class EventClass, event string, db int, key []byte) {
 		got += fmt.Sprintf(" %c:%s:%d:%s", class, event, db, key)
@@ -175,6 +178,7 @@ func TestFieldEvents(t *testing.T) {
 
 // TestFieldChanges checks that commands on fields count as many changes as in Redis.
 func TestFieldChanges(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	for _, step := range []struct {
 		line string
@@ -194,6 +198,7 @@ func TestFieldChanges(t *testing.T) {
 // TestFieldsInRedis loads a snapshot with deadlines of fields into redis-server. Redis 7.0 does not know such
 // deadlines, and must load all fields without them. A restored machine must have both.
 func TestFieldsInRedis(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	timedHash(l, "small", 20, 4_000_000_000_000)
 	timedHash(l, "large", 3000, 4_000_000_000_000)
@@ -255,6 +260,7 @@ func TestFieldsInRedis(t *testing.T) {
 // TestFieldDeadlinesOfOtherKeys restores snapshots with invalid deadlines of fields, such as those that do not
 // follow their hash. Restore must return an error.
 func TestFieldDeadlinesOfOtherKeys(t *testing.T) {
+	t.Parallel()
 	record := func(field string, at uint64) []byte {
 		b := binary.AppendUvarint(nil, at)
 		b = binary.AppendUvarint(b, uint64(len(field)))
@@ -303,6 +309,7 @@ func TestFieldDeadlinesOfOtherKeys(t *testing.T) {
 // TestFieldsMove copies and moves hashes whose fields have deadlines to other keys and databases. Then it changes
 // the seed of the hash tables, which must not change the data.
 func TestFieldsMove(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 12))
@@ -342,6 +349,7 @@ func TestFieldsMove(t *testing.T) {
 // commands, but stay in their hash. Due must return only deadlines in the future, also for fields of the same
 // hash.
 func TestFieldsStayWithoutActiveExpiry(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{20, 2000} {
 		l := newLog(t)
 		at := l.stamp + 10_000

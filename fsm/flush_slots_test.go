@@ -9,6 +9,7 @@ import (
 )
 
 func TestFlushOfSomeSlots(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	first, second := slotsOf("b"), slotsOf("c") // in ascending order
 	both := first.Union(second)

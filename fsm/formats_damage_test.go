@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"runtime/metrics"
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/snapshot"
@@ -93,11 +93,7 @@ func resealed(b []byte) []byte {
 // eachFlip calls try with copies of b in which one byte has changed: all of its bits, or one. With REDRAFT_NIGHTLY it is each bit in turn.
 func eachFlip(b []byte, try func(damaged []byte)) {
 	for i := range b {
-		masks := []byte{0xff, 1 << (i % 8)}
-		if os.Getenv("REDRAFT_NIGHTLY") == "1" {
-			masks = []byte{0xff, 1, 2, 4, 8, 16, 32, 64, 128}
-		}
-		for _, mask := range masks {
+		for _, mask := range testsize.Of([]byte{0xff, 1 << (i % 8)}, []byte{0xff, 1, 2, 4, 8, 16, 32, 64, 128}) {
 			damaged := bytes.Clone(b)
 			damaged[i] ^= mask
 			try(damaged)
@@ -230,6 +226,7 @@ func TestFormatsDamagedPayloads(t *testing.T) {
 
 // TestFormatsDamageKeepsData: a machine keeps its data if a file turns out to be damaged, however much of it was read.
 func TestFormatsDamageKeepsData(t *testing.T) {
+	t.Parallel()
 	l := logOfVersion(t, snapshot.Version)
 	before := l.image()
 	file := rdbData(t, "redis-7.4.rdb")

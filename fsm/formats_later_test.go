@@ -142,6 +142,7 @@ func (l *testLog) describeKey() string {
 
 // TestFormatsLater reads the types and opcodes of the versions after 10, from a file and from a payload.
 func TestFormatsLater(t *testing.T) {
+	t.Parallel()
 	for _, v := range laterValues() {
 		t.Run(v.name, func(t *testing.T) {
 			model := newestLog(t)
@@ -181,6 +182,7 @@ func unsupportedValues() (skippable, unknown []laterValue) {
 
 // TestFormatsUnsupported: what has no place is an error that names the key, the type and the offset, or is skipped and counted.
 func TestFormatsUnsupported(t *testing.T) {
+	t.Parallel()
 	skippable, unknown := unsupportedValues()
 	l := newestLog(t)
 	for i, v := range append(skippable, unknown...) {
@@ -204,6 +206,7 @@ func TestFormatsUnsupported(t *testing.T) {
 
 // TestFormatsInvalid reads values that have a valid checksum, but contradict themselves.
 func TestFormatsInvalid(t *testing.T) {
+	t.Parallel()
 	long := strings.Repeat("x", 70)
 	for _, v := range []laterValue{
 		{"member twice", 11, "", "\x14" + rdbPack("a 7 a"), "duplicate"},
@@ -235,6 +238,7 @@ func fileWithCommand() []byte {
 
 // TestFormatsCommand: a command inside a file reaches the caller. A caller that cannot run it must not ignore it.
 func TestFormatsCommand(t *testing.T) {
+	t.Parallel()
 	got, err := readKeys(fileWithCommand(), false)
 	if want := `[["APPEND" "k" ""]]`; err != nil || fmt.Sprintf("%q", got.commands) != want || got.db.Len() != 2 {
 		t.Errorf("got the commands %q and error %v, want %s", got.commands, err, want)
@@ -246,6 +250,7 @@ func TestFormatsCommand(t *testing.T) {
 
 // TestFormatsEmptyValues: keys without elements in an old file are passed over.
 func TestFormatsEmptyValues(t *testing.T) {
+	t.Parallel()
 	loader, err := New().NewLoader(LoadOptions{Now: 1, Seed: 1})
 	if err == nil {
 		_, err = loader.ReadRDB(bytes.NewReader(rdbFile(9, "\x0e\x01l\x00"+"\x05\x01z\x00"+"\x00\x01k\x01v")))
@@ -259,6 +264,7 @@ func TestFormatsEmptyValues(t *testing.T) {
 }
 
 func TestFormatsEarlyFunctions(t *testing.T) {
+	t.Parallel()
 	_, source, _ := strings.Cut(rdbLibrary, "\n")
 	l := logOfFile(t, rdbFile(10, "\xf6"+rdbStrings("lib", "LUA")+"\x01"+rdbStrings("about it", source)))
 	if got := l.ask("FCALL", "one", "0"); got != ":1\n" {
@@ -268,6 +274,7 @@ func TestFormatsEarlyFunctions(t *testing.T) {
 
 // TestFormatsWithoutChecksum: only the versions of Redis that send payloads without a checksum may do so.
 func TestFormatsWithoutChecksum(t *testing.T) {
+	t.Parallel()
 	l := newestLog(t)
 	for version, want := range map[int]bool{10: false, 12: false, 15: true, 80: false} {
 		payload := payloadOf(version, "\x00\x01v")[:5] + rdbTime(0)
@@ -279,6 +286,7 @@ func TestFormatsWithoutChecksum(t *testing.T) {
 
 // TestFormatsCompressed reads a compressed file of several blocks. Raft must accept neither that nor a later version as a snapshot.
 func TestFormatsCompressed(t *testing.T) {
+	t.Parallel()
 	l := logOfVersion(t, snapshot.VersionValkey)
 	l.ask("SETRANGE", "long", "300000", "end")
 	l.config(ParamRDBVersion, "80")

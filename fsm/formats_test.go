@@ -138,6 +138,7 @@ func restoreWords(key, payload string) []string {
 
 // TestFormatsOfRealServers loads the files and the payloads that real servers have written.
 func TestFormatsOfRealServers(t *testing.T) {
+	t.Parallel()
 	for _, s := range realServers() {
 		t.Run(s.name, func(t *testing.T) {
 			want := logOfVersion(t, s.version)
@@ -168,6 +169,7 @@ func payloadOf(version int, value string) string {
 // TestFormatsBelowTheLevel: until all nodes know the later versions, they are refused with the earlier replies. The entries do not
 // pass CheckItem here, as if a newer node had proposed them.
 func TestFormatsBelowTheLevel(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(call.LevelMigration-1))
 	refused := func(want string, words ...string) {
@@ -209,6 +211,7 @@ func (l *testLog) exportFile() []byte {
 // TestFormatsWritten exports and dumps the same data in each version. What the version has a place for must come back, and the rest
 // must be reported. Raft's snapshots stay as they are.
 func TestFormatsWritten(t *testing.T) {
+	t.Parallel()
 	headers := map[int]string{9: "REDIS0009", 10: "REDIS0010", 11: "REDIS0011", 12: "REDIS0012", 80: "VALKEY080"}
 	lost := map[int]LeftOut{9: {FieldDeadlines: 4, Functions: 1}, 10: {FieldDeadlines: 4}, 11: {FieldDeadlines: 4}}
 	for version, header := range headers {
@@ -258,6 +261,7 @@ func (l *testLog) copyByPayloads(version int) *testLog {
 
 // TestFormatsVersion9 compares payloads with those of Redis 6.2, byte for byte.
 func TestFormatsVersion9(t *testing.T) {
+	t.Parallel()
 	l := logOfVersion(t, 9)
 	l.config(ParamRDBVersion, "9")
 	for _, p := range realServers()[0].payloads(t) {
@@ -286,6 +290,7 @@ func expanded(t *testing.T, payload string) string {
 
 // TestFormatsManyDeadlines exports a large hash in which some fields have deadlines, while commands change it.
 func TestFormatsManyDeadlines(t *testing.T) {
+	t.Parallel()
 	const fields = 3000
 	deadlines := []string{"HPEXPIRETIME", "h", "FIELDS", strconv.Itoa(fields)}
 	l := newestLog(t)
@@ -318,6 +323,7 @@ func TestFormatsManyDeadlines(t *testing.T) {
 // TestFormatsModules reads a file of a node of Redis Cluster with a module: slots, a value of the module, and its data before and after
 // the keys.
 func TestFormatsModules(t *testing.T) {
+	t.Parallel()
 	file := rdbData(t, "redis-7.4-cluster-module.rdb")
 	_, err := readKeys(file, false)
 	want := fmt.Sprintf("at byte %d: data of the module type test__rdb", bytes.Index(file, []byte("\xf7\x81")))

@@ -29,6 +29,7 @@ redis.register_function{function_name='get_%[1]s', callback=function(keys) retur
 // TestFunctionsInSnapshot loads libraries and restores the machine from its snapshot. The restored machine must
 // have the same libraries and write the same snapshot.
 func TestFunctionsInSnapshot(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	empty := l.ask("redraft-digest")
 	for _, name := range []string{"b", "a", "c"} {
@@ -69,6 +70,7 @@ func TestFunctionsInSnapshot(t *testing.T) {
 // TestFunctionsDamaged restores snapshots whose libraries cannot be loaded. Restore must return an error and
 // change nothing.
 func TestFunctionsDamaged(t *testing.T) {
+	t.Parallel()
 	for _, source := range []string{"", "return 1", "#!lua name=x\nreturn 1", "#!lua name=x\nx = 1", library("b", "b")} {
 		var image bytes.Buffer
 		w := snapshot.NewWriter(&image)
@@ -92,6 +94,7 @@ func TestFunctionsDamaged(t *testing.T) {
 // TestFunctionsInRedis moves libraries to redis-server and back, both in snapshots and with FUNCTION DUMP and
 // RESTORE.
 func TestFunctionsInRedis(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	long := library("long", strings.Repeat("marker ", 500)) // long enough that Redis compresses it
 	for _, source := range []string{library("a", "a"), library("b", "\\0\\255"), long} {
@@ -157,6 +160,7 @@ func sortedLines(answer string) string {
 // TestFunctionsDeterminism runs random commands on libraries on two machines. From time to time, one of them is
 // replaced by a machine that is restored from its snapshot. Replies, digests and snapshots must be the same.
 func TestFunctionsDeterminism(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
@@ -197,6 +201,7 @@ func TestFunctionsDeterminism(t *testing.T) {
 
 // TestFunctionsFull loads more libraries than the limit on their total size allows.
 func TestFunctionsFull(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	const room = 64 << 20 // bytes
 	filler := "\n--" + strings.Repeat("x", 1<<20-1000)
@@ -242,6 +247,7 @@ func FuzzFunctionRestore(f *testing.F) {
 // TestFunctionsSlow loads libraries that take long to load, until they exceed the limit on the total time. That
 // limit exists because a node loads all of them when it starts. A restored machine must count the same time.
 func TestFunctionsSlow(t *testing.T) {
+	t.Parallel()
 	slow := func(name string) string {
 		return fmt.Sprintf("#!lua name=%s\nfor i = 1, 24000 do end redis.register_function('%[1]s', function() return 1 end)", name)
 	}

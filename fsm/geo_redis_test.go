@@ -8,11 +8,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
 // TestSearchesAgainstRedis compares random calls of GEOSEARCH with redis-server, including the order of the
 // results. Many members have the same position, and some are near the poles or the 180th meridian.
 func TestSearchesAgainstRedis(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 22))
@@ -41,7 +44,7 @@ func TestSearchesAgainstRedis(t *testing.T) {
 		c.ask(words...)
 		units := []string{"m", "km", "ft", "mi"}
 		size := func() string { return fmt.Sprintf("%.2f", step*200_000*math.Pow10(rnd.IntN(6)-3)*rnd.Float64()) }
-		for range 300 {
+		for range testsize.Of(75, 300) {
 			words := []string{"GEOSEARCH", "g"}
 			if rnd.IntN(2) == 0 {
 				words = append(words, "FROMMEMBER", "m"+strconv.Itoa(rnd.IntN(300)))
@@ -92,6 +95,7 @@ func rounding(km float64) float64 {
 // TestStoredDistances compares stored distances with those of redis-server. Redis uses the sine of the C library,
 // which sometimes rounds differently. So the last of the 17 digits may differ.
 func TestStoredDistances(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 23))

@@ -37,6 +37,7 @@ func partialItem(words ...string) []byte {
 }
 
 func TestCommandsOnAllKeys(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	a.says("OK", "MSET x 1 y 1")
 	v := beginMove(a, b, slotsOf("x")).freeze()
@@ -52,6 +53,7 @@ func TestCommandsOnAllKeys(t *testing.T) {
 }
 
 func TestRefusedReads(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	moveSlots(a, b, slotsOf("x"))
 	var out reply.Recorder
@@ -68,6 +70,7 @@ func TestRefusedReads(t *testing.T) {
 }
 
 func TestRefusedItems(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	a.fillSlot("x")
 	a.says("1", "RPUSH list 0")
@@ -106,6 +109,7 @@ func TestRefusedItems(t *testing.T) {
 }
 
 func TestRefusalsKeepTheOrder(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	beginMove(a, b, slotsOf("x")).freeze()
 	got := replies(a.testLog, [][]byte{item("SET", "x", "1"), item("GET", "x"), item("FLUSHALL")})
@@ -122,6 +126,7 @@ func TestRefusalsKeepTheOrder(t *testing.T) {
 }
 
 func TestClientsThatWaitDuringAMove(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	a.says("5-5", "XADD {x}s 5-5 f v")
 	leaving, staying := a.client(1), a.client(2)
@@ -148,6 +153,7 @@ func TestClientsThatWaitDuringAMove(t *testing.T) {
 }
 
 func TestWatchAcrossAMove(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	var before, other, late watch.Watcher
 	a.m.Watch(&before, 0, bytesOf([]string{"x"}))
@@ -167,6 +173,7 @@ func TestWatchAcrossAMove(t *testing.T) {
 }
 
 func TestNothingExpiresInAMovingSlot(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	for i := range 2 * expirePerEntry {
 		a.apply(nil, item("SET", fmt.Sprint("{x}", i), "v", "PX", "10"))
@@ -202,6 +209,7 @@ func TestNothingExpiresInAMovingSlot(t *testing.T) {
 }
 
 func TestHiddenKeys(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	b.m.Observe(func(string, bool) Observer {
 		return func(_ EventClass, event string, _ int, _ []byte) { t.Errorf("the target reports %s", event) }
@@ -229,6 +237,7 @@ func TestHiddenKeys(t *testing.T) {
 }
 
 func TestEvictionBesideHiddenKeys(t *testing.T) {
+	t.Parallel()
 	for _, policy := range []string{"allkeys-lru", "allkeys-random", "volatile-lru", "volatile-random", "volatile-ttl"} {
 		a, b := twoGroups(t)
 		a.expect("OK", SetParameters(Setting{"maxmemory-policy", policy}), item("SET", "y", "v", "EX", "200"))
@@ -243,6 +252,7 @@ func TestEvictionBesideHiddenKeys(t *testing.T) {
 }
 
 func TestScanStopsAtAnotherGroup(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	a.says("OK", "MSET b 1 c 1 a 1") // slots 3300, 7365 and 15495
 	moveSlots(a, b, slots.Range(5000, 9999))
@@ -256,6 +266,7 @@ func TestScanStopsAtAnotherGroup(t *testing.T) {
 }
 
 func TestFlushEndsAttempts(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	for i := range 3 * sweepPerEntry {
 		a.apply(nil, item("SET", fmt.Sprint("{x}", i), "v"))
@@ -278,6 +289,7 @@ func TestFlushEndsAttempts(t *testing.T) {
 }
 
 func TestKeysOutOfSequence(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	a.fillSlot("x")
 	v := beginMove(a, b, slotsOf("x"))
@@ -297,6 +309,7 @@ func TestKeysOutOfSequence(t *testing.T) {
 }
 
 func TestLargeKeyMovesDespiteTheWorkLimit(t *testing.T) {
+	t.Parallel()
 	a := newPartsLog(t)
 	a.says(":", "SETRANGE x 8000000 v")
 	a.expect("OK", SetParameters(Setting{"max-command-work", "100000"}, Setting{"lua-max-steps", "100000"}))
@@ -310,6 +323,7 @@ func TestLargeKeyMovesDespiteTheWorkLimit(t *testing.T) {
 
 // TestSnapshotsAtEachStage repeats the items of a move, and restores a second pair of machines from their snapshots after each.
 func TestSnapshotsAtEachStage(t *testing.T) {
+	t.Parallel()
 	a, b := twoGroups(t)
 	a2, b2 := twoGroups(t)
 	if bytes.Contains(a.image(), []byte(auxOwnership)) {

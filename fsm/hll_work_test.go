@@ -22,6 +22,7 @@ func newLongSketch(t *testing.T, level uint64, size string) *testLog {
 // TestLongSketch checks that commands refuse a sparse HyperLogLog that is longer than a valid one can be. Decoding
 // it takes memory on all nodes, and a client could choose how much.
 func TestLongSketch(t *testing.T) {
+	t.Parallel()
 	commands := []string{"PFADD k a", "PFCOUNT k", "PFCOUNT k k", "PFMERGE d k", "PFMERGE k",
 		"PFDEBUG DECODE k", "PFDEBUG GETREG k", "PFDEBUG TODENSE k", "PFDEBUG ENCODING k"}
 	const longest = "32783" // the index of its last byte

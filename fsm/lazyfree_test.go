@@ -8,6 +8,7 @@ import (
 // TestFreeingIsSpread: after a large value was deleted, each entry may free only a small part of it, because all clients wait for the
 // entry. But deleted values must not pile up.
 func TestFreeingIsSpread(t *testing.T) {
+	t.Parallel()
 	const members, batch = 100_000, 1000
 	l := newLog(t)
 	pending := func() int64 { return l.m.Stats().Memory.Pending }

@@ -10,6 +10,7 @@ import (
 // TestLevelOfDataGroups: a data group must get a new feature level with the shared state, and keep it through a snapshot and through
 // an item that comes late. Slots must move in both directions while two groups have different levels.
 func TestLevelOfDataGroups(t *testing.T) {
+	t.Parallel()
 	root, data := partsLog{newLog(t)}, newCopyLog(t)
 	expectLevel := func(m *Machine, want uint64) {
 		t.Helper()

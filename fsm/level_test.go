@@ -14,6 +14,7 @@ import (
 // TestFeatureLevel raises the feature level. It must be in snapshots, and change their format, so that earlier
 // versions refuse them.
 func TestFeatureLevel(t *testing.T) {
+	t.Parallel()
 	m := New()
 	formatOf := func() string {
 		var b bytes.Buffer
@@ -53,6 +54,7 @@ func TestFeatureLevel(t *testing.T) {
 // TestUnknownLevelStops checks that a feature level that this version does not know is not accepted for the log,
 // and that the machine stops if the log contains it.
 func TestUnknownLevelStops(t *testing.T) {
+	t.Parallel()
 	m := New()
 	item := SetLevel(NewestLevel + 1)
 	if m.CheckItem(item) == nil {
@@ -93,6 +95,7 @@ function function|help memory memory|help object object|help script script|help 
 // TestNewCommandsHaveLevel: nodes of an earlier version stop at an entry with a command that they do not know. So a command that is
 // not in the first list may only be used from a feature level on.
 func TestNewCommandsHaveLevel(t *testing.T) {
+	t.Parallel()
 	old := strings.Fields(withoutLevel)
 	check := func(s *command.Spec) {
 		if !slices.Contains(old, s.FullName()) && (s.Level == 0 || s.Level > NewestLevel) {
@@ -109,6 +112,7 @@ func TestNewCommandsHaveLevel(t *testing.T) {
 
 // TestCommandLevel: scripts can call a command from its feature level on.
 func TestCommandLevel(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.m.table.Named("getdel").Level = NewestLevel
 	l.ask("SET", "k", "v")
@@ -123,6 +127,7 @@ func TestCommandLevel(t *testing.T) {
 // TestContainerLevel: below the feature level of a container, scripts get the same error for everything in it, as from a version
 // that does not have the container.
 func TestContainerLevel(t *testing.T) {
+	t.Parallel()
 	table, err := command.NewTable(append(Commands(), &command.Spec{Name: "new", Group: "generic", Since: "7.0.0", Summary: "A container",
 		Level: NewestLevel, Sub: []*command.Spec{
 			{Name: "sub", Since: "7.0.0", Summary: "A command", Complexity: "O(1)", Flags: command.ReadOnly,
@@ -150,6 +155,7 @@ func TestContainerLevel(t *testing.T) {
 
 // TestLoopOverArguments runs a numeric for loop whose bounds are strings, as the arguments of scripts are.
 func TestLoopOverArguments(t *testing.T) {
+	t.Parallel()
 	const script = "local sum = 0 for i = ARGV[1], ARGV[2], ARGV[3] do sum = sum + i end return sum"
 	for _, c := range []struct {
 		level       uint64
@@ -170,6 +176,7 @@ func TestLoopOverArguments(t *testing.T) {
 
 // TestLibraryOfValkey loads a library that only level 4 accepts. It must also be loaded from a snapshot.
 func TestLibraryOfValkey(t *testing.T) {
+	t.Parallel()
 	const source = "#!lua name=l\nfor i = '1', '2' do server.register_function('f' .. i, function() return server.call('incr', 'n') end) end"
 	l := newLog(t)
 	l.apply(nil, SetLevel(call.LevelFailover))

@@ -23,6 +23,7 @@ const (
 // values have sizes near those at which their encoding changes. In half of the rounds there is a view, which must
 // not change.
 func TestStringSizes(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	m := &stringModel{testLog: newLog(t), rnd: rand.New(rand.NewPCG(seed, 6))}
@@ -177,6 +178,7 @@ func (m *stringModel) compare() {
 // TestHashSizes is TestStringSizes for hashes: their fields, values and keys have sizes near those at which the
 // encoding changes.
 func TestHashSizes(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 7))

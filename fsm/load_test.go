@@ -69,6 +69,7 @@ func wantReplies(l *testLog, pairs ...string) {
 
 // TestLoadExpired: what has expired is left out only at the end, because a later command may have saved it in time.
 func TestLoadExpired(t *testing.T) {
+	t.Parallel()
 	file := fileOfRedis(t, func(out *snapshot.Writer) {
 		for key, at := range map[string]int64{"past": loadTime - 1, "epoch": 0, "saved": loadTime - 1, "future": loadTime + 5} {
 			out.ExpireMS(at)
@@ -83,6 +84,7 @@ func TestLoadExpired(t *testing.T) {
 }
 
 func TestLoadDatabases(t *testing.T) {
+	t.Parallel()
 	file := fileOfRedis(t, func(out *snapshot.Writer) {
 		out.SelectDB(20)
 		writeStringKey(out, "k")
@@ -105,6 +107,7 @@ func TestLoadDatabases(t *testing.T) {
 
 // TestLoadUnsupported has files without a checksum. Each has one thing that cannot be loaded, and then the key k.
 func TestLoadUnsupported(t *testing.T) {
+	t.Parallel()
 	const k, end = "\x00\x01k\x01v", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 	for _, c := range []struct{ file, command, want string }{
 		{"REDIS0010\x07\x04json\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x02\x05\x00" + k, "PING", `at byte 9: key "json"`},
@@ -131,6 +134,7 @@ func TestLoadUnsupported(t *testing.T) {
 
 // TestLoadEqualsItsSnapshot: the first node goes on with what it has loaded, and the others with its snapshot.
 func TestLoadEqualsItsSnapshot(t *testing.T) {
+	t.Parallel()
 	file := fileOfRedis(t, func(out *snapshot.Writer) {
 		out.Function([]byte("#!lua name=l\nredis.register_function('f', function() return 7 end)"))
 		for i := range 100 {
@@ -174,6 +178,7 @@ func oldCluster(t *testing.T) *testLog {
 }
 
 func TestLoadOwnSnapshot(t *testing.T) {
+	t.Parallel()
 	file := oldCluster(t).image()
 	l, s, err := loadFile(t, LoadOptions{Settings: []Setting{{ParamMaxMemory, "0"}, {ParamRequirePass, ""}}}, file)
 	if err != nil || !s.Own {
@@ -200,6 +205,7 @@ func TestLoadOwnSnapshot(t *testing.T) {
 
 // TestLoadConfigurationWins: what the configuration sets explicitly replaces what a snapshot has.
 func TestLoadConfigurationWins(t *testing.T) {
+	t.Parallel()
 	file := oldCluster(t).image()
 	o := LoadOptions{Settings: []Setting{{ParamDatabases, "2"}, {ParamRequirePass, "new"}}, Fixed: []string{ParamDatabases, ParamRequirePass}}
 	l, _, err := loadFile(t, o, file)

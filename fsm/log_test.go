@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"hash/crc32"
+	"strconv"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -110,4 +111,9 @@ func (l *testLog) image() []byte {
 		l.t.Fatal(err)
 	}
 	return b.Bytes()
+}
+
+// limitWork sets the limits for the work of commands and for the steps of scripts.
+func (l *testLog) limitWork(units int) {
+	l.apply(nil, SetParameters(Setting{paramWork, strconv.Itoa(units)}, Setting{paramLuaSteps, strconv.Itoa(units)}))
 }

@@ -9,6 +9,7 @@ import (
 // TestMemoryUsage checks that MEMORY USAGE depends only on the contents of a value. It compares values that have
 // grown and shrunk with the same values on a restored machine.
 func TestMemoryUsage(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	for i := range 5000 {
 		l.ask("HSET", "hash", strconv.Itoa(i), "v")

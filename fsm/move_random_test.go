@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -125,13 +126,14 @@ func (w *moveWorld) move() {
 }
 
 func TestMovesWithRandomWrites(t *testing.T) {
+	t.Parallel()
 	w := &moveWorld{t: t, rnd: rand.New(rand.NewPCG(1, 2)), plain: newPartsLog(t), tags: []string{"a", "b", "c", "d"}}
 	root := newPartsLog(t)
 	w.groups = []partsLog{root, newDataLog(root, 1), newDataLog(root, 2)}
 	w.specs = slices.DeleteFunc(writes(root.m.table), func(s *command.Spec) bool {
 		return !s.HasKeys() || s.Group == "scripting" || s.Name == "move" || s.Name == "copy" || s.Name == "sort"
 	})
-	for range 40 {
+	for range testsize.Of(15, 40) {
 		w.move()
 		w.write(30)
 		w.run(0, item("PUBLISH", "all machines", "get the same time"))
@@ -160,6 +162,7 @@ func (l partsLog) fillSlot(tag string) {
 // TestNoCommandReachesOtherSlots runs every command on two machines that differ only in the keys of a slot that they do not own. The
 // replies must be equal, and those keys must not change. A third machine has the slot frozen.
 func TestNoCommandReachesOtherSlots(t *testing.T) {
+	t.Parallel()
 	rnd, set := rand.New(rand.NewPCG(3, 4)), slotsOf("away")
 	full, empty, frozen := newPartsLog(t), newPartsLog(t), newPartsLog(t)
 	full.fillSlot("away")
@@ -176,7 +179,7 @@ func TestNoCommandReachesOtherSlots(t *testing.T) {
 		if spec.Container() || spec.Group == "scripting" && !spec.HasKeys() || spec.Is(command.WholeDatabase) && spec.IsWrite() {
 			continue
 		}
-		for i := range 30 {
+		for i := range testsize.Of(9, 30) {
 			args := taggedCommand(rnd, spec, func() string { return []string{"away", "here"}[rnd.IntN(2)] })
 			a, b := full.everyWay(spec, i%3/2, args), empty.everyWay(spec, i%3/2, args)
 			frozen.everyWay(spec, i%3/2, args)

@@ -122,6 +122,7 @@ func (l partsLog) says(want, line string) {
 
 // PFADD keeps the elements before the one at which it finds a sketch damaged. That change must reach the target too.
 func TestMoveOfADamagedSketch(t *testing.T) {
+	t.Parallel()
 	const half = "HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x5f\xff" // has only 8192 registers
 	a, set := newPartsLog(t), slotsOf("x")
 	b := newDataLog(a, 1)
@@ -143,6 +144,7 @@ func TestMoveOfADamagedSketch(t *testing.T) {
 }
 
 func TestMoveOfOneSlot(t *testing.T) {
+	t.Parallel()
 	a := newPartsLog(t)
 	b := newDataLog(a, 1)
 	a.says("OK", "MSET {x}1 one {x}2 two other three")

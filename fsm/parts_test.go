@@ -42,6 +42,7 @@ func inParts(id string, whole []byte) (parts [][]byte, last []byte) {
 var longText = strings.Repeat("0123456789", 300)
 
 func TestSplit(t *testing.T) {
+	t.Parallel()
 	small := item("SET", "k", "v")
 	if parts, last := inParts("a", small); len(parts) > 0 || !bytes.Equal(last, small) {
 		t.Errorf("an item that fits has %d parts and the last item %q", len(parts), last)
@@ -70,6 +71,7 @@ func TestSplit(t *testing.T) {
 }
 
 func TestPartsTwiceLateOrNever(t *testing.T) {
+	t.Parallel()
 	l := newPartsLog(t)
 	parts, last := inParts("a", item("APPEND", "k", longText))
 	l.expect(errPartsMissing, parts[1], last)
@@ -92,6 +94,7 @@ func TestPartsTwiceLateOrNever(t *testing.T) {
 }
 
 func TestInvalidParts(t *testing.T) {
+	t.Parallel()
 	l := newPartsLog(t)
 	l.expect("OK", item(namePart, "a", "10", "0", "12345"))
 	l.expect(errPartsInvalid, item(namePart, "a", "11", "5", "6"), item(namePart, "a", "10", "3", "456"),
@@ -115,6 +118,7 @@ func TestInvalidParts(t *testing.T) {
 }
 
 func TestTransactionInParts(t *testing.T) {
+	t.Parallel()
 	l := newPartsLog(t)
 	parts, last := inParts("a", Transaction(nil, nil, [][]byte{item("SET", "k", longText), item("APPEND", "k", "x")}))
 	l.expect("OK", parts...)
@@ -122,6 +126,7 @@ func TestTransactionInParts(t *testing.T) {
 }
 
 func TestAbandonedUpload(t *testing.T) {
+	t.Parallel()
 	l := newPartsLog(t)
 	parts, _ := inParts("a", item("SET", "k", longText))
 	l.expect("OK", parts[0])
@@ -137,6 +142,7 @@ func TestAbandonedUpload(t *testing.T) {
 }
 
 func TestUploadsAreLimited(t *testing.T) {
+	t.Parallel()
 	l := newPartsLog(t)
 	l.expect("OK", SetParameters(Setting{paramUpload, "2000000"}), item(namePart, "a", "1500000", "0", "x"))
 	l.expect(errUploadLength, item(namePart, "b", "2000001", "0", "x"))
@@ -149,6 +155,7 @@ func TestUploadsAreLimited(t *testing.T) {
 }
 
 func TestUploadInSnapshot(t *testing.T) {
+	t.Parallel()
 	l := newPartsLog(t)
 	parts, last := inParts("a", item("APPEND", "k", longText))
 	l.expect("OK", parts[0], item(namePart, "b", "10", "0", "x"), parts[1])
@@ -178,6 +185,7 @@ func TestUploadInSnapshot(t *testing.T) {
 
 // TestWorkOfItemInParts: the limit of work applies, once for each 16 MiB.
 func TestWorkOfItemInParts(t *testing.T) {
+	t.Parallel()
 	l := newPartsLog(t)
 	l.ask("SET", "from", strings.Repeat("x", bytesPerWorkLimit+1))
 	payload, _ := bulk(l.ask("DUMP", "from"))

@@ -10,6 +10,7 @@ import (
 // digest of the results with a known one, because all processors must have the same results. It does this again in
 // a process that does not use the processor's fused multiply-add instructions (FMA).
 func TestPortableResults(t *testing.T) {
+	t.Parallel()
 	const want = "af4c74b922a8c392f16012f060b0e63715f2616b"
 	if os.Getenv("REDRAFT_NO_FMA") == "" {
 		child := exec.Command(os.Args[0], "-test.run", "^TestPortableResults$")

@@ -8,6 +8,7 @@ import (
 // TestPrefetch checks that an entry has the same effect whether its keys are prefetched together, or its items are
 // applied one by one.
 func TestPrefetch(t *testing.T) {
+	t.Parallel()
 	together, apart := newLog(t), newLog(t)
 	var items [][]byte
 	for i := range 100 {

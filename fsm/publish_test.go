@@ -28,6 +28,7 @@ func (l *testLog) record(receivers int) *[]string {
 // TestPublish checks that messages are delivered in the order of the log, together with keyspace events, and that
 // PUBLISH returns the number of receivers.
 func TestPublish(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	if got := l.ask("PUBLISH", "c", "nobody"); got != ":0\n" {
 		t.Errorf("without a function that delivers messages: got %s", got)
@@ -67,6 +68,7 @@ func TestPublish(t *testing.T) {
 // TestTellAfter checks that messages and events of entries up to the index of TellAfter are not delivered, and
 // neither is anything from a snapshot.
 func TestTellAfter(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	recorded := l.record(1)
 	restored := 0
@@ -101,6 +103,7 @@ func TestTellAfter(t *testing.T) {
 // TestNewKeysOfDatabases checks the database number in the event for a new key, also if the same item exchanges
 // databases.
 func TestNewKeysOfDatabases(t *testing.T) {
+	t.Parallel()
 	l, events := newLog(t), ""
 	l.m.Observe(always(func(class EventClass, event string, db int, key []byte) {
 		if class == EventNew {
@@ -122,6 +125,7 @@ func TestNewKeysOfDatabases(t *testing.T) {
 
 // TestMisses checks the keymiss events of reads, including those in a transaction that also writes.
 func TestMisses(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	recorded := l.record(0)
 	l.ask("GET", "none")

@@ -23,6 +23,7 @@ func (l *testLog) callOf(out reply.Sink, words ...string) Call {
 // TestLargeReadsAmongOthers runs small and large reads in one call of Read, some of them in scripts. Each must get
 // one reply, in the same order.
 func TestLargeReadsAmongOthers(t *testing.T) {
+	t.Parallel()
 	w := newWorkload(t, 10_000)
 	large := append([]string{"SUNION"}, slices.Repeat([]string{"set"}, 20)...)
 	var out reply.Recorder
@@ -49,6 +50,7 @@ func TestLargeReadsAmongOthers(t *testing.T) {
 // TestEntriesPassReaders applies an entry while clients run the largest possible reads, and scripts that never
 // end. The scripts must be stopped so that the entry can be applied.
 func TestEntriesPassReaders(t *testing.T) {
+	t.Parallel()
 	w := newWorkload(t, 10_000)
 	start := time.Now()
 	w.m.Time(func() int64 { return int64(time.Since(start)) }, func(string, int64) {})

@@ -9,6 +9,7 @@ import (
 // TestSketchesInRedis adds elements to HyperLogLogs, up to some thousands at a time, on a machine and in
 // redis-server. Their bytes and their counts must always be the same, in the sparse and in the dense encoding.
 func TestSketchesInRedis(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 20))

@@ -14,19 +14,20 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
 var (
-	replicaCommands = flag.Int("replica.commands", 20000, "number of random commands in TestRedisAsReplica")
+	replicaCommands = flag.Int("replica.commands", testsize.Of(10_000, 20_000), "number of random commands in TestRedisAsReplica")
 	replicaSeed     = flag.Uint64("replica.seed", 1, "seed of TestRedisAsReplica; it is random if this is 0, and with REDRAFT_NIGHTLY=1")
 )
 
@@ -34,8 +35,9 @@ var (
 // data again and again, and the replica must not meet a command that fails. The machine's clock is years behind, so every deadline has
 // passed for the replica.
 func TestRedisAsReplica(t *testing.T) {
-	seed := *replicaSeed
-	if seed == 0 || os.Getenv("REDRAFT_NIGHTLY") == "1" {
+	t.Parallel()
+	seed := testsize.Of(*replicaSeed, 0)
+	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("repeat with -replica.seed %d", seed)
@@ -155,11 +157,12 @@ func (r *testReplica) compare() {
 	}
 	r.stream = nil
 	want := fmt.Sprintf("slave_repl_offset:%d\\r", r.log.m.Replication().Offset)
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(r.client.ask("INFO", "replication"), want); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.Fatalf("the replica does not reach %s: %s", want, r.client.ask("INFO", "replication"))
+	redistest.Eventually(r, "the replica to reach "+want, func() error {
+		if info := r.client.ask("INFO", "replication"); !strings.Contains(info, want) {
+			return fmt.Errorf("it has %s", info)
 		}
-	}
+		return nil
+	})
 	if !strings.Contains(r.client.ask("INFO", "stats"), `unexpected_error_replies:0\r`) {
 		r.Fatalf("commands have failed on the replica: %s", regexp.MustCompile(`cmdstat_[^\\]*failed_calls=[1-9]\d*`).FindAllString(
 			r.client.ask("INFO", "commandstats"), -1))

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -63,24 +63,21 @@ func startRedis(t testing.TB, dir string) string {
 		<-ended
 		_ = os.RemoveAll(short)
 	})
-	for deadline := time.Now().Add(time.Minute); ; {
-		if c, err := net.Dial("unix", socket); err == nil {
-			r := &redisClient{t: t, conn: c, in: bufio.NewReader(c)}
-			pong := r.ask("PING")
-			c.Close()
-			if pong == "+PONG\n" {
-				return socket
-			}
-		}
+	redistest.Eventually(t, "redis-server to reply", func() bool {
 		select {
 		case <-ended:
 			t.Fatalf("redis-server ended:\n%s", log.String())
-		case <-time.After(5 * time.Millisecond):
+		default:
 		}
-		if time.Now().After(deadline) {
-			t.Fatal("redis-server does not reply")
+		c, err := net.Dial("unix", socket)
+		if err != nil {
+			return false
 		}
-	}
+		defer c.Close()
+		r := &redisClient{t: t, conn: c, in: bufio.NewReader(c)}
+		return r.ask("PING") == "+PONG\n"
+	})
+	return socket
 }
 
 // redisClient is a connection to a redis-server.

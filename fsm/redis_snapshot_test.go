@@ -15,6 +15,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
@@ -22,6 +23,7 @@ import (
 // redis-server must load the same data. A machine must then load the same data from the file that redis-server
 // writes.
 func TestSnapshotInRedis(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	checker := redisTool(t, "redis-check-rdb")
@@ -82,7 +84,7 @@ func manyKeys(t *testing.T, rnd *rand.Rand) *testLog {
 		}
 		return b
 	}
-	for range 1000 {
+	for range testsize.Of(250, 1000) {
 		var items [][]byte
 		for range 20 {
 			spec := specs[rnd.IntN(len(specs))]

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
 // TestSortAndRedis compares random calls of SORT with redis-server, for lists, sets and sorted sets. The weights
 // for BY are all different, because redis-server returns elements with equal weights in any order.
 func TestSortAndRedis(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 30))
@@ -27,7 +30,7 @@ func TestSortAndRedis(t *testing.T) {
 			both("HSET", fmt.Sprintf("h:%d", i), "f", fmt.Sprintf("%d.5", w), "g", "text")
 		}
 	}
-	for round := range 600 {
+	for round := range testsize.Of(150, 600) {
 		key := fmt.Sprintf("key:%d", round)
 		add := [][]string{{"RPUSH", key}, {"SADD", key}, {"ZADD", key}}[round%3]
 		for range rnd.IntN(40) {

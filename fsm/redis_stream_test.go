@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/value/stream"
@@ -18,16 +19,17 @@ import (
 // TestDamagedStreamsAndRedis damages a stream at random. If Decode accepts the result, redis-server must accept it
 // too, with sanitize-dump-payload, and reply the same to commands on it.
 func TestDamagedStreamsAndRedis(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 21))
 	c := dialRedis(t, startRedis(t, t.TempDir()))
 	c.ask("CONFIG", "SET", "sanitize-dump-payload", "yes")
 	valid := validStream(t)
-	accepted := 0
-	for range 5000 {
+	l, accepted := newLog(t), 0
+	for range testsize.Of(2000, 5000) {
 		b := damagedStream(rnd, valid)
-		l := newLog(t)
+		l.ask("DEL", "s")
 		db := l.m.state.Databases[0]
 		s, err := stream.Decode(snapshot.NewReader(bytes.NewReader(b), snapshot.Limits{}), snapshot.TypeStreamListpacks2, db.Memory())
 		if err != nil {
@@ -62,6 +64,7 @@ func restoreStream(c *redisClient, kind snapshot.Type, value []byte) string {
 // TestOldStream reads a stream in the format before Redis 7.0. The values that the format lacks must be the same
 // as in redis-server.
 func TestOldStream(t *testing.T) {
+	t.Parallel()
 	var elements [][]byte
 	for _, e := range strings.Fields("2 1 1 f 0 2 0 0 v 4 3 0 1 w 4 0 0 5 2 g 1 h 2 8") {
 		elements = append(elements, []byte(e))
@@ -111,6 +114,7 @@ func TestOldStream(t *testing.T) {
 // TestStreamEvents compares the keyspace events of stream commands with redis-server, and how many changes the
 // commands count.
 func TestStreamEvents(t *testing.T) {
+	t.Parallel()
 	socket := startRedis(t, t.TempDir())
 	c, listener := dialRedis(t, socket), dialRedis(t, socket)
 	c.ask("CONFIG", "SET", "notify-keyspace-events", "Egtnm")

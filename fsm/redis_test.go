@@ -28,6 +28,7 @@ const (
 // must be equivalent. At regular intervals it also compares all keys, their encodings and deadlines, and the
 // digest of all data.
 func TestDifferential(t *testing.T) {
+	t.Parallel()
 	runDifferential(t, func(specs []*command.Spec) []*command.Spec { return specs })
 }
 

@@ -90,6 +90,7 @@ func (l *streamLog) expect(script string) {
 
 // TestReplicationFormat holds what is sent for commands. All nodes must send the same, so a line changes only with a feature level.
 func TestReplicationFormat(t *testing.T) {
+	t.Parallel()
 	newStreamLog(t).expect(`
 		SET s 1 → SELECT 0; SET s 1
 		SET s 2 NX; GET s; DEL none; SREM none a →
@@ -141,6 +142,7 @@ func TestReplicationFormat(t *testing.T) {
 
 // Somebody may raise rdb-version for a backup or for MIGRATE. A replica that is attached would skip what it cannot read, and say nothing.
 func TestStreamKeepsToItsVersion(t *testing.T) {
+	t.Parallel()
 	newStreamLog(t, Setting{ParamRDBVersion, "12"}).expect(`
 		ZADD z 1 a; ZUNIONSTORE u 1 z → SELECT 0; zadd z 1 a; RESTORE u 0 v10 REPLACE ABSTTL
 		HSETEX h PX 10 FIELDS 1 f 1 → HSET h f 1
@@ -151,6 +153,7 @@ func TestStreamKeepsToItsVersion(t *testing.T) {
 
 // Since 7.2, Redis refuses XSETID below the newest deleted id. It would then also refuse the entries that follow.
 func TestReplicationOfLowerLastID(t *testing.T) {
+	t.Parallel()
 	newStreamLog(t).expect(`
 		XADD x 1 a 1; XADD x 5 a 1; XDEL x 5 → SELECT 0; XADD x 1-0 a 1; XADD x 5-0 a 1; xdel x 5
 		XSETID x 5 → xsetid x 5
@@ -160,6 +163,7 @@ func TestReplicationOfLowerLastID(t *testing.T) {
 // TestCommandsSentAsKeys lists the commands that do not declare how they are sent. A new command belongs here only if it costs about as
 // much as sending the keys that it changes.
 func TestCommandsSentAsKeys(t *testing.T) {
+	t.Parallel()
 	var got []string
 	for _, s := range New().table.Public() {
 		for _, s := range append([]*command.Spec{s}, s.Sub...) {
@@ -177,12 +181,14 @@ func TestCommandsSentAsKeys(t *testing.T) {
 }
 
 func TestReplicationOfServedCommands(t *testing.T) {
+	t.Parallel()
 	l := newStreamLog(t)
 	l.apply(nil, Blocking(logitem.Origin{Node: "n", Session: 1, Request: 1}, 0, bytes.Fields([]byte("BRPOP l 0"))))
 	l.expect("RPUSH l a → SELECT 0; rpush l a; RPOP l")
 }
 
 func TestReadyKeyThatHasExpiredIsDeleted(t *testing.T) {
+	t.Parallel()
 	l := newStreamLog(t, Setting{ParamActiveExpire, "0"})
 	l.apply(nil, Blocking(logitem.Origin{Node: "n", Session: 1, Request: 1}, 1, bytes.Fields([]byte("BRPOP l 0"))))
 	l.expect(`RPUSH l a; PEXPIRE l 1; +1 → SELECT 0; rpush l a; PEXPIREAT l 1700000000001
@@ -193,6 +199,7 @@ func TestReadyKeyThatHasExpiredIsDeleted(t *testing.T) {
 }
 
 func TestReplicationOfRestoredFunctions(t *testing.T) {
+	t.Parallel()
 	const source = "#!lua name=a\nredis.register_function('f', function() end)"
 	l := newStreamLog(t)
 	l.ask("FUNCTION", "RESTORE", string(snapshot.AppendFunctions(nil, []string{source})))
@@ -202,6 +209,7 @@ func TestReplicationOfRestoredFunctions(t *testing.T) {
 }
 
 func TestPingsKeepReplicationOn(t *testing.T) {
+	t.Parallel()
 	l := newStreamLog(t, Setting{paramBacklogTTL, "60"})
 	id := l.at.ID
 	for _, step := range []struct {
@@ -223,6 +231,7 @@ func TestPingsKeepReplicationOn(t *testing.T) {
 }
 
 func TestReplicationGoesOnAfterSnapshot(t *testing.T) {
+	t.Parallel()
 	l := newStreamLog(t)
 	l.db = 3
 	l.expect("SET k v → SELECT 3; SET k v")
@@ -239,6 +248,7 @@ func TestReplicationGoesOnAfterSnapshot(t *testing.T) {
 }
 
 func TestSkippedEntryBreaksReplication(t *testing.T) {
+	t.Parallel()
 	l := newStreamLog(t)
 	id := l.at.ID
 	if l.m.Skip(l.index+1, 1, "2:0badc0de"); l.at.ID == id || l.at.ID == "" {
@@ -248,6 +258,7 @@ func TestSkippedEntryBreaksReplication(t *testing.T) {
 
 // A script can write far more than fits into memory.
 func TestHugeEntryBreaksReplication(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipped with -short: it copies hundreds of megabytes")
 	}
@@ -263,6 +274,7 @@ func TestHugeEntryBreaksReplication(t *testing.T) {
 }
 
 func TestExportHasOnlyData(t *testing.T) {
+	t.Parallel()
 	l := newStreamLog(t, Setting{ParamRequirePass, "secret"})
 	l.db = 5
 	l.ask("HSETEX", "k", "EX", "10", "FIELDS", "1", "f", "v")

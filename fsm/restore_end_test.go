@@ -10,6 +10,7 @@ import (
 
 // TestRestoreReadsToTheEnd: a stored snapshot reports damage only at its end, and its beginning may be a whole other file.
 func TestRestoreReadsToTheEnd(t *testing.T) {
+	t.Parallel()
 	var file bytes.Buffer
 	write, release, err := New().Snapshot()
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -12,11 +13,13 @@ import (
 // field may be repeated, and all must be selected equally often. The result of the test does not change from run
 // to run, because its seeds are fixed.
 func TestHrandfieldIsUniform(t *testing.T) {
+	t.Parallel()
 	testUniform(t, "HRANDFIELD", func(l *testLog, i int) { l.ask("HSET", "key", strconv.Itoa(i), "v") })
 }
 
 // TestSrandmemberIsUniform is TestHrandfieldIsUniform for sets.
 func TestSrandmemberIsUniform(t *testing.T) {
+	t.Parallel()
 	testUniform(t, "SRANDMEMBER", func(l *testLog, i int) { l.ask("SADD", "key", strconv.Itoa(i)) })
 }
 
@@ -28,7 +31,7 @@ func testUniform(t *testing.T, command string, add func(l *testLog, i int)) {
 		}
 		spec := l.m.table.Named(command)
 		for _, count := range []int{1, fields / 20, fields / 2, fields - 1, -fields} {
-			counts, draws := map[string]int{}, 200_000/max(count, -count)
+			counts, draws := map[string]int{}, testsize.Of(30_000, 200_000)/max(count, -count)
 			for seed := range draws {
 				var out reply.Recorder
 				args := [][]byte{[]byte(command), []byte("key"), strconv.AppendInt(nil, int64(count), 10)}

@@ -16,6 +16,7 @@ import (
 // databases are swapped, and the machine is restored. Everything that exists during the whole scan must be
 // returned.
 func TestScanFindsWhatStays(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"keys", "keys of one slot", "fields"} {
 		t.Run(name, func(t *testing.T) {
 			seed := rand.Uint64()
@@ -115,6 +116,7 @@ func (w *scanned) disturb(rnd *rand.Rand) {
 // TestScanAfterFlush continues a scan after the database was emptied, and after it was filled again. The scan must
 // end.
 func TestScanAfterFlush(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	w := &scanned{testLog: l}
 	w.add("a", 0, 1000)
@@ -141,6 +143,7 @@ func TestScanAfterFlush(t *testing.T) {
 // machine that was restored from its snapshot. They must be the same, because a transaction can contain SCAN, and
 // all nodes must get the same replies.
 func TestScanCursorAfterRestore(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	w := &scanned{testLog: l}
 	w.add("goes", 0, 1000)
@@ -164,6 +167,7 @@ func TestScanCursorAfterRestore(t *testing.T) {
 // TestRandomKeyIsUniform checks that RANDOMKEY returns all keys equally often, although most of them are in the
 // same hash slot. The result of the test does not change from run to run, because its seeds are fixed.
 func TestRandomKeyIsUniform(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	const keys, draws = 200, 100_000
 	for i := range keys {

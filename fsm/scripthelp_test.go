@@ -8,6 +8,7 @@ import (
 // TestHelpInScripts: the replies of HELP to scripts never change, because a script can store them. Nodes of an earlier version would
 // store something else.
 func TestHelpInScripts(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	for container, want := range map[string]string{
 		"function": "5401ac4401ba169c1642197232a8ac0b22bba319",

@@ -10,6 +10,7 @@ import (
 // TestNeedsSpace checks which items need disk space, and so are refused when the disks are nearly full: all that
 // may make the data larger.
 func TestNeedsSpace(t *testing.T) {
+	t.Parallel()
 	m := New()
 	item := func(command string) []byte {
 		var args [][]byte
@@ -45,6 +46,7 @@ func TestNeedsSpace(t *testing.T) {
 // TestAllowOOM checks that a script with the flag allow-oom runs when memory is short, but not when disk space is
 // short.
 func TestAllowOOM(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
 	source := "#!lua flags=allow-oom\nreturn redis.call('SET', 'a', '1')"

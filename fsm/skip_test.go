@@ -9,6 +9,7 @@ import (
 
 // TestSkip skips an entry. The snapshot must contain that, in a format that the first version refuses.
 func TestSkip(t *testing.T) {
+	t.Parallel()
 	m := New()
 	m.Apply(1, 1, 1, 1, [][]byte{item("set", "a", "1")}, nil)
 	m.Skip(2, 1, "2:0badcafe")

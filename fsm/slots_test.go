@@ -11,6 +11,7 @@ import (
 
 // TestKeysInSlot has a slot with several pages of keys, between others.
 func TestKeysInSlot(t *testing.T) {
+	t.Parallel()
 	l, slot := newLog(t), command.Slot([]byte("tag"))
 	if l.m.CountKeysInSlot(slot) != 0 || len(l.m.KeysInSlot(slot, 1)) != 0 {
 		t.Error("a new machine has keys")

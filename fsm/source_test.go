@@ -96,6 +96,7 @@ func (l *sourceLog) client(line, want string) {
 func (l *sourceLog) read(line string) string { return l.at(0, strings.Fields(line)...) }
 
 func TestSourceStepsApplyOnce(t *testing.T) {
+	t.Parallel()
 	l := newStreaming(t)
 	first := l.step("SELECT 2", "INCR n")
 	l.answer(first, ":1")
@@ -120,6 +121,7 @@ func TestSourceStepsApplyOnce(t *testing.T) {
 }
 
 func TestSourceDecidesOnExpiry(t *testing.T) {
+	t.Parallel()
 	l := newStreaming(t)
 	past, soon := l.stamp-5000, l.stamp+10
 	l.receive(fmt.Sprint("SET a 1 PXAT ", past), "SET b 1", fmt.Sprint("PEXPIREAT b ", past), fmt.Sprint("SET c 1 PXAT ", soon),
@@ -144,6 +146,7 @@ func TestSourceDecidesOnExpiry(t *testing.T) {
 }
 
 func TestSourceKeepsClientsFromWriting(t *testing.T) {
+	t.Parallel()
 	l := newSourceLog(t)
 	waiting := l.testLog.client(1)
 	l.answer(waiting.start("BLPOP", "l", "0"), "+OK")
@@ -168,6 +171,7 @@ func TestSourceKeepsClientsFromWriting(t *testing.T) {
 }
 
 func TestLeavingDuringLoadDeletesThePart(t *testing.T) {
+	t.Parallel()
 	l := newStreaming(t)
 	l.receive("SET old 1")
 	l.answer(l.position().Load(1003, 0), ":1")
@@ -188,6 +192,7 @@ func TestLeavingDuringLoadDeletesThePart(t *testing.T) {
 }
 
 func TestCutOver(t *testing.T) {
+	t.Parallel()
 	l := newStreaming(t)
 	l.answer(CutOver("another", 100), "-"+errCutOverID)
 	l.answer(CutOver(sourceID, 101), "-"+errCutOverBehind)
@@ -200,6 +205,7 @@ func TestCutOver(t *testing.T) {
 }
 
 func TestFailedCommandStopsMigration(t *testing.T) {
+	t.Parallel()
 	l := newStreaming(t)
 	l.answer(l.step("SET k v", "LPUSH k a", "SET later v"), ":1")
 	if got := l.m.Source().Stopped; !strings.Contains(got, `"lpush" with the first argument "k" has failed: WRONGTYPE`) {
@@ -216,6 +222,7 @@ func TestFailedCommandStopsMigration(t *testing.T) {
 
 // TestForeignForms runs what servers of several versions send, although the user may do nothing and a command may do little work.
 func TestForeignForms(t *testing.T) {
+	t.Parallel()
 	l := newStreaming(t)
 	const script = "return(redis.call('incr','n'))"
 	l.answer(SetParameters(Setting{paramWork, "1000"}, Setting{paramLuaSteps, "1000"}), "+OK")
@@ -236,6 +243,7 @@ func TestForeignForms(t *testing.T) {
 }
 
 func TestForeignCommandsThatAreRefused(t *testing.T) {
+	t.Parallel()
 	for line, want := range map[string]string{
 		"JSON.SET k $ 1":  `unknown command "JSON.SET"`,
 		"XGROUP RENAME x": `unknown command "XGROUP" "RENAME"`,
@@ -260,6 +268,7 @@ func TestForeignCommandsThatAreRefused(t *testing.T) {
 
 // TestForeignCommandOfLaterLevel: nodes of an earlier version do not know such a command, so no node may apply it.
 func TestForeignCommandOfLaterLevel(t *testing.T) {
+	t.Parallel()
 	l, args := newStreaming(t), bytesOf([]string{"INCRBY", strings.Repeat("n", 2000), "1"})
 	step := l.position().Apply(101, 0, [][]byte{logitem.Append(nil, 0, args)})
 	spec, _ := l.m.table.Lookup(args)
@@ -285,6 +294,7 @@ func TestForeignCommandOfLaterLevel(t *testing.T) {
 
 // TestFollowOrSpread: of REPLICAOF and RAFT SPREAD, the one that comes second in the log is refused, also before a slot has moved.
 func TestFollowOrSpread(t *testing.T) {
+	t.Parallel()
 	spread := ChangeMap(clustermap.Do(clustermap.Step{SetMode: new(clustermap.Spread)}))
 	l := newSourceLog(t)
 	l.answer(FollowSource("old:1"), "+OK")

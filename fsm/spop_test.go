@@ -12,6 +12,7 @@ import (
 // members must together be the original ones. The encoding must be the one that Redis would choose, and all memory
 // must be released.
 func TestSpop(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 16))

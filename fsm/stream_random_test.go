@@ -15,6 +15,7 @@ import (
 
 // TestStreamDifferential is TestDifferential mainly for commands on streams, which grow longer here.
 func TestStreamDifferential(t *testing.T) {
+	t.Parallel()
 	runDifferential(t, func(specs []*command.Spec) []*command.Spec {
 		return growStreams(slices.DeleteFunc(specs, func(s *command.Spec) bool {
 			return s.Group != "stream" && !slices.Contains([]string{"copy", "rename", "move", "del"}, s.Name)

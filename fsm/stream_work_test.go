@@ -36,6 +36,7 @@ func wideStream(t *testing.T, fields int) *testLog {
 // thousand times as long as it counts, on all nodes. A restored machine must count the same. Otherwise nodes would
 // stop a command at different points.
 func TestWideEntryIsCounted(t *testing.T) {
+	t.Parallel()
 	const fields = 10_000
 	l := wideStream(t, fields)
 	image := l.image()
@@ -108,6 +109,7 @@ func TestTrimTime(t *testing.T) {
 // TestFirstEntryOfPayload restores a payload with a wrong ID of the first entry. After XDEL, the stream must have
 // the correct one.
 func TestFirstEntryOfPayload(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	for i := range 9 {
 		l.ask("XADD", "s", fmt.Sprintf("%d-0", i+1), "a", "b")

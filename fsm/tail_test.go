@@ -29,6 +29,7 @@ func (l *testLog) follow(out reply.Sink, words ...string) (t *Tail, woken *int) 
 // TestStreamWaiters lets a consumer and a reader wait for two streams, on a machine and on redis-server, and runs
 // commands on these streams. Both clients must get the same reply as in Redis, or none.
 func TestStreamWaiters(t *testing.T) {
+	t.Parallel()
 	socket := startRedis(t, t.TempDir())
 	writer := dialRedis(t, socket)
 	for _, lines := range [][]string{
@@ -134,6 +135,7 @@ func commandWords(line string) []string {
 // TestTailAcrossARestore restores a snapshot that contains what a client waits for. The client must get one reply.
 // A client that has left must get none.
 func TestTailAcrossARestore(t *testing.T) {
+	t.Parallel()
 	l, ahead := newLog(t), newLog(t)
 	ahead.ask("XADD", "s", "1-1", "a", "b")
 	if err := l.m.Restore(bytes.NewReader(ahead.image())); err != nil {
@@ -159,6 +161,7 @@ func TestTailAcrossARestore(t *testing.T) {
 
 // TestStreamWaiterExpires checks that a blocked XREADGROUP ends when its stream expires, although no command runs.
 func TestStreamWaiterExpires(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.ask("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
 	l.ask("PEXPIRE", "s", "10")
@@ -185,6 +188,7 @@ func (l *testLog) reload() {
 // TestTailsShareALimit checks that all readers that an entry serves share one work limit. Readers above the limit
 // get an error, and the next entry has a new limit.
 func TestTailsShareALimit(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	for i := range 100 {
 		l.ask("XADD", "s", "1-"+strconv.Itoa(i+1), "a", "b")
@@ -222,6 +226,7 @@ func TestTailsShareALimit(t *testing.T) {
 // TestLargeTailTakesItsTurn checks that a blocking XREAD that finds much data runs only when no other large read
 // runs. An entry waits for one of these at most.
 func TestLargeTailTakesItsTurn(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	for range 2000 {
 		l.ask("XADD", "s", "*", "a", "b")
@@ -304,6 +309,7 @@ func TestManySwapsWithReaders(t *testing.T) {
 
 // TestReaderAfterSwap lets a client wait for a stream after databases were swapped. The next swap must serve it.
 func TestReaderAfterSwap(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.ask("XADD", "s", "1-1", "a", "b")
 	l.ask("SWAPDB", "0", "1")

@@ -47,6 +47,7 @@ func (l *recordingTracker) note(what string, author *logitem.Origin, words ...st
 // TestTrackerHearsEveryChange runs random commands and lets keys expire. The Tracker must be called for each key
 // that has changed or no longer exists.
 func TestTrackerHearsEveryChange(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	d := &differential{T: t, log: newLog(t), commands: rand.New(rand.NewPCG(seed, 0))}
@@ -108,6 +109,7 @@ func differing(a, b map[string]string) (keys []string) {
 
 // TestTrackerAuthors checks which client the Tracker gets as the author of a change or read.
 func TestTrackerAuthors(t *testing.T) {
+	t.Parallel()
 	l, tracker := newLog(t), &recordingTracker{changed: map[string]bool{}}
 	l.m.Track(tracker)
 	me, other := &logitem.Origin{Node: "me", Session: 1}, logitem.Origin{Node: "other", Session: 2, Request: 3}

@@ -15,6 +15,7 @@ var rewrite = flag.Bool("rewrite", false, "write the replies of the machine into
 
 // TestTranscripts runs the transcripts in testdata on a machine, and compares the replies.
 func TestTranscripts(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)

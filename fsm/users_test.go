@@ -53,6 +53,7 @@ func (l *testLog) setUser(name string, words ...string) string {
 // TestUserGeneration checks that a user keeps its generation when it is changed or restored, and that a new user
 // with the same name gets another one.
 func TestUserGeneration(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	generation := func(name string) uint64 { return l.m.Access().Users.Named(name).Generation() }
 	l.setUser("a", "on")
@@ -74,6 +75,7 @@ func TestUserGeneration(t *testing.T) {
 // TestUserIsRefused checks the errors for invalid users, that these change nothing, and which items CheckItem
 // refuses.
 func TestUserIsRefused(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	for _, c := range []struct {
 		name  string
@@ -109,6 +111,7 @@ func TestUserIsRefused(t *testing.T) {
 // TestObserveAccess checks that the function of ObserveAccess is called for each change of users, and after a
 // restore.
 func TestObserveAccess(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	var calls []string
 	l.m.ObserveAccess(func(earlier, now *Access) {
@@ -140,6 +143,7 @@ func TestObserveAccess(t *testing.T) {
 // TestSnapshotWithoutUsers restores a snapshot of a version without users. The password of the default user is
 // then that of the parameter requirepass.
 func TestSnapshotWithoutUsers(t *testing.T) {
+	t.Parallel()
 	var b bytes.Buffer
 	w := snapshot.NewWriter(&b)
 	w.Header()
@@ -161,6 +165,7 @@ func TestSnapshotWithoutUsers(t *testing.T) {
 // TestRequirePass checks that a change of requirepass sets the password of the default user, and that ACL SETUSER
 // can change it again.
 func TestRequirePass(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	set := func(password string) { l.apply(nil, SetParameters(Setting{ParamRequirePass, password})) }
 	user := func() *acl.User { return l.m.Access().Users.Named(acl.Default) }

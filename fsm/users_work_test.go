@@ -22,6 +22,7 @@ func manyPatterns(n int) []string {
 // feature level that introduced this, the change must succeed as in earlier versions, because their nodes apply
 // the same log.
 func TestUserWork(t *testing.T) {
+	t.Parallel()
 	for level, refused := range map[uint64]bool{call.LevelBoundedWork: false, call.LevelAllWork: true} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(level), SetParameters(Setting{paramWork, "100000"}, Setting{paramLuaSteps, "100000"}))
@@ -48,6 +49,7 @@ func TestUserWork(t *testing.T) {
 // TestPermissionChecksCount runs scripts for a user with many rules. Each command of the script compares its keys
 // with these rules, which must count as work.
 func TestPermissionChecksCount(t *testing.T) {
+	t.Parallel()
 	for level, refused := range map[uint64]bool{call.LevelBoundedWork: false, call.LevelAllWork: true} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(level), SetParameters(Setting{paramWork, "1000000"}, Setting{paramLuaSteps, "1000000"}))

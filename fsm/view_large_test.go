@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
 // pausingWriter is a writer that waits before each Write until it may continue.
@@ -24,10 +26,11 @@ func (g *pausingWriter) Write(b []byte) (int, error) {
 // each part that is written. The view must contain the data as they were when it was taken. The machine must have
 // the same data as another one without a view.
 func TestViewOfLargeValues(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 8))
-	for round := range 6 {
+	for round := range testsize.Of(2, 6) {
 		l, plain := newLog(t), newLog(t)
 		for _, l := range []*testLog{l, plain} {
 			r := rand.New(rand.NewPCG(seed, uint64(round)))
@@ -175,6 +178,7 @@ func changeOfListOrSet(rnd *rand.Rand) []string {
 // TestRestoreDuringView restores another snapshot while there is a view. The view must keep its data, and the
 // number of changes must start again.
 func TestRestoreDuringView(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	fillHashes(l, rand.New(rand.NewPCG(1, 9)))
 	other := newLog(t)

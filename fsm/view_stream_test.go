@@ -8,16 +8,18 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
 // TestViewOfStreams is TestViewOfLargeValues for streams. With the race detector, it also checks that copies of a
 // stream's trees share nothing that is written.
 func TestViewOfStreams(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 22))
-	for round := range 4 {
+	for round := range testsize.Of(1, 4) {
 		l, plain := newLog(t), newLog(t)
 		for _, l := range []*testLog{l, plain} {
 			r := rand.New(rand.NewPCG(seed, uint64(round)))

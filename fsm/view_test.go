@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
 // TestViewBesideWrites writes snapshots while commands run. Each must contain the data at the index at which it
 // was taken. A view is read without a lock, so this test is most useful with the race detector.
 func TestViewBesideWrites(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))
@@ -26,11 +28,7 @@ func TestViewBesideWrites(t *testing.T) {
 			l.apply(nil, items...)
 		}
 	}
-	rounds := 15
-	if testing.Short() {
-		rounds = 3
-	}
-	for range rounds {
+	for range testsize.Of(3, 15) {
 		entries(100)
 		want, digest := l.image(), l.m.DebugDigest()
 		write, release, err := l.m.Snapshot()
@@ -63,6 +61,7 @@ func TestViewBesideWrites(t *testing.T) {
 // TestOneViewAtATime checks that there can be only one view, and that the next one is possible after a restore and
 // the release of the first.
 func TestOneViewAtATime(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.ask("SET", "key", "value")
 	image := l.image()

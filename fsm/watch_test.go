@@ -36,6 +36,7 @@ func (l *testLog) vouch(keys ...string) []byte {
 // node becomes the leader meanwhile. All nodes must then decide in the same way whether the transaction is
 // aborted.
 func TestWatchGap(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		before, between []string
 		fails           bool
@@ -80,6 +81,7 @@ func (l *testLog) line(line string) {
 // TestWatchExpiredKey watches a key that has expired, but is not removed yet. Its removal must not abort the
 // transaction, but a new value must.
 func TestWatchExpiredKey(t *testing.T) {
+	t.Parallel()
 	for _, between := range []string{"", "DEL k", "FLUSHALL", "SET k 1"} {
 		l := newLog(t)
 		full := [][]byte{}
@@ -111,6 +113,7 @@ func TestWatchExpiredKey(t *testing.T) {
 // TestWatchTooOld checks that a transaction is aborted if there were too many changes since its keys were watched.
 // The machine keeps only the last watch.Capacity changes, so it cannot know whether these keys have changed.
 func TestWatchTooOld(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	watched := l.vouch("k")
 	var items [][]byte
@@ -144,6 +147,7 @@ func TestWatchTooOld(t *testing.T) {
 // TestWatchAcrossARestore checks which clients are marked when their node restores a snapshot: only those with a
 // watched key that has changed.
 func TestWatchAcrossARestore(t *testing.T) {
+	t.Parallel()
 	leader, node := newLog(t), newLog(t)
 	leader.ask("SET", "a", "1")
 	leader.ask("SET", "b", "1")
@@ -175,6 +179,7 @@ func TestWatchAcrossARestore(t *testing.T) {
 
 // TestConsistentReads checks that Consistent runs reads, and runs none after a watched key has changed.
 func TestConsistentReads(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	var w watch.Watcher
 	l.m.Watch(&w, 0, bytesOf([]string{"k"}))
@@ -198,6 +203,7 @@ func TestConsistentReads(t *testing.T) {
 // TestManyWatchedKeys swaps databases so often that comparing all watched keys each time would take too long. The
 // machine then treats them as changed.
 func TestManyWatchedKeys(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	var w watch.Watcher
 	keys := make([][]byte, 1000)
@@ -249,6 +255,7 @@ func TestManyWatchedKeysExpire(t *testing.T) {
 // TestWatchedKeysCount checks that the watched keys of a transaction count as work, because every node compares
 // them.
 func TestWatchedKeysCount(t *testing.T) {
+	t.Parallel()
 	const keys = 1000
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))

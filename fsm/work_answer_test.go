@@ -68,6 +68,7 @@ func newUnevenValues(t *testing.T, level uint64) (l *testLog, long string) {
 // TestRepliesCount runs commands that return long elements, if possible several times. Their bytes must count as
 // work. Otherwise a transaction of such commands could use up the memory of the client's node.
 func TestRepliesCount(t *testing.T) {
+	t.Parallel()
 	often := func(words string, last string) []string {
 		return append(strings.Fields(words), slices.Repeat([]string{last}, 20)...)
 	}
@@ -112,6 +113,7 @@ func TestRepliesCount(t *testing.T) {
 // that is enough for a few. The limit must stop them before the reply begins. A client could also ask for 100,000
 // copies, which would use up the memory of its node.
 func TestRepeatedElementsInReply(t *testing.T) {
+	t.Parallel()
 	l, _ := newUnevenValues(t, NewestLevel)
 	l.apply(nil, SetParameters(Setting{paramWork, "50000"}, Setting{paramLuaSteps, "50000"}))
 	repeat := func(word string) string { return strings.Repeat(" "+word, 20) }
@@ -135,6 +137,7 @@ func TestRepeatedElementsInReply(t *testing.T) {
 // member, which is hashed and compared each time. That must count as work. With a million names and a member of 15
 // MB it would take most of an hour, on every node.
 func TestLookupsOfLongMembersCount(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint64{call.LevelBoundedWork, NewestLevel} {
 		l, long := newUnevenValues(t, level)
 		l.ask("SADD", "numbers", "1", "2", "3")

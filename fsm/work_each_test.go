@@ -14,6 +14,7 @@ import (
 // minutes. Below the feature level that introduced this, each change must still be recorded for WATCH, as in
 // earlier versions.
 func TestLongKeyIsHashedOnce(t *testing.T) {
+	t.Parallel()
 	for level := uint64(0); level <= NewestLevel; level++ {
 		l := newLog(t)
 		l.apply(nil, SetLevel(level))
@@ -59,6 +60,7 @@ func (l *testLog) units(words ...string) int64 {
 // all of the text, which must count as work. Otherwise a list of a million elements and a text of 512 MB would
 // stop all nodes for weeks.
 func TestSortCountsBytes(t *testing.T) {
+	t.Parallel()
 	const elements, size = 50, 64 << 10
 	const copied = elements * size / call.BytesPerUnit
 	long := strings.Repeat("1", size)
@@ -91,6 +93,7 @@ func TestSortCountsBytes(t *testing.T) {
 // TestBitfieldCountsItsKey runs BITFIELD with many operations on a long key. Each operation searches the key,
 // which must count as work.
 func TestBitfieldCountsItsKey(t *testing.T) {
+	t.Parallel()
 	const operations, size = 50, 64 << 10
 	words := []string{"BITFIELD", strings.Repeat("k", size)}
 	for range operations {

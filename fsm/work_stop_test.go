@@ -13,6 +13,7 @@ import (
 // TestStoppedCommandChangesNothing runs each command with random work limits that are too low. The command must
 // then reply with a single error and change nothing.
 func TestStoppedCommandChangesNothing(t *testing.T) {
+	t.Parallel()
 	const tries, budgets = 6, 4
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

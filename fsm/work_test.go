@@ -5,11 +5,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
 // TestWorkIsBounded runs commands that would stop every node for a long time, as a write, as a read, in a script
 // and in a transaction. The work limit must stop each of them without a change.
 func TestWorkIsBounded(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
 	members := []string{"SADD", "s"}
@@ -18,6 +21,9 @@ func TestWorkIsBounded(t *testing.T) {
 	}
 	l.ask(members...)
 	l.ask("SADD", "d", "before")
+	if limit := testsize.Of(2_000_000, 0); limit > 0 { // otherwise the default applies
+		l.limitWork(limit)
+	}
 	const refused = "-" + errTooMuchWork + "\n"
 	store := append([]string{"SUNIONSTORE", "d"}, slices.Repeat([]string{"s"}, 20_000)...)
 	digest := l.m.DebugDigest()
@@ -43,6 +49,7 @@ func TestWorkIsBounded(t *testing.T) {
 // TestPublicationsEndAnEntry checks that an entry ends after a number of publications, so that no node has to send
 // too many messages at once.
 func TestPublicationsEndAnEntry(t *testing.T) {
+	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
 	items := slices.Repeat([][]byte{item("PUBLISH", "c", "x")}, 2*publicationsPerEntry)

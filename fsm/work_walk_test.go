@@ -20,6 +20,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -317,8 +318,8 @@ func TestLargeWorkIsCounted(t *testing.T) {
 	const (
 		dearer = 6       // how much longer than the average a unit of work may take
 		slack  = 400_000 // ns, for other load on the machine
-		tries  = 10
 	)
+	tries := testsize.Of(3, 10)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
@@ -334,7 +335,7 @@ func TestLargeWorkIsCounted(t *testing.T) {
 		if len(spec.Keys) == 0 && spec.IsLogged() {
 			enough = 1 // because the machine must be restored after each call
 		}
-		for try := 0; try < enough || !worked && try < 10*tries; try++ {
+		for try := 0; try < enough || !worked && try < 100; try++ {
 			args := w.invoke(rnd, spec)
 			if !spec.Accepts(len(args)) {
 				continue

@@ -5,6 +5,7 @@ import "testing"
 // TestXReadReply checks the reply to XREAD and XREADGROUP in both protocols. RESP3 has a map of keys, RESP2 an
 // array of pairs.
 func TestXReadReply(t *testing.T) {
+	t.Parallel()
 	d := &differential{T: t, log: newLog(t)}
 	d.log.ask("XADD", "s", "1-1", "f", "v")
 	d.log.ask("XGROUP", "CREATE", "s", "g", "0")

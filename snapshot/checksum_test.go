@@ -8,6 +8,7 @@ import (
 
 // TestChecksum compares Checksum with the published check value of the CRC, and with the standard library.
 func TestChecksum(t *testing.T) {
+	t.Parallel()
 	if got := Checksum(0, []byte("123456789")); got != 0xe9c6d914c4b8d9ca {
 		t.Errorf("checksum of 123456789: %016x, want e9c6d914c4b8d9ca", got)
 	}

@@ -31,6 +31,7 @@ func elements() (all []any, texts []string) {
 
 // TestElements checks that listpacks and ziplists return the elements that were written, with their types.
 func TestElements(t *testing.T) {
+	t.Parallel()
 	all, want := elements()
 	for name, walk := range map[string]func(visit func(Element) error) error{
 		"listpack": func(visit func(Element) error) error { return WalkListpack(listpackOf(all...), visit) },
@@ -52,6 +53,7 @@ func TestElements(t *testing.T) {
 
 // TestZipmap checks that zipmaps of different sizes return the fields and values that were written.
 func TestZipmap(t *testing.T) {
+	t.Parallel()
 	texts := []string{"", "", "f", strings.Repeat("v", 253), strings.Repeat("g", 254), strings.Repeat("w", 70000)}
 	for range 300 {
 		texts = append(texts, fmt.Sprint("f", len(texts)), "v")
@@ -71,6 +73,7 @@ func TestZipmap(t *testing.T) {
 // TestManyElements reads listpacks and ziplists around the length from which their headers no longer contain the
 // count.
 func TestManyElements(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{0, 1, uncounted - 1, uncounted, uncounted + 1} {
 		all := make([]any, n)
 		for i := range all {
@@ -92,6 +95,7 @@ func TestManyElements(t *testing.T) {
 
 // TestDamagedHashes checks that compactHash returns ErrFormat for damaged listpacks, ziplists and zipmaps.
 func TestDamagedHashes(t *testing.T) {
+	t.Parallel()
 	damage := func(b []byte, at int, to ...byte) []byte {
 		b = slices.Clone(b)
 		if at < 0 {
@@ -136,6 +140,7 @@ func TestDamagedHashes(t *testing.T) {
 
 // TestPairCheck checks which listpacks pairCheck accepts: those that have pairs, and no field twice.
 func TestPairCheck(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		name string
 		lp   []byte
@@ -158,6 +163,7 @@ func TestPairCheck(t *testing.T) {
 
 // TestLZF expands compressed strings. Some of them have references that overlap their own output.
 func TestLZF(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		packed, want string
 		ok           bool

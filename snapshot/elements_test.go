@@ -77,6 +77,7 @@ func FuzzElements(f *testing.F) {
 // TestElementValidationMatchesRedis is TestHashValidationMatchesRedis for lists and sets. In lists of several
 // nodes, the damaged node is between two valid ones.
 func TestElementValidationMatchesRedis(t *testing.T) {
+	t.Parallel()
 	client := startRedis(t, t.TempDir(), "--sanitize-dump-payload", "yes")
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -105,7 +106,7 @@ func TestElementValidationMatchesRedis(t *testing.T) {
 			w.ListNode(true, []byte("plain"))
 		}, []any{"lrange", "k", 0, -1}},
 	} {
-		for range 1500 {
+		for range rounds(1500) {
 			blob := damaged(r, c.valid[r.IntN(len(c.valid))])
 			body := value(t, func(w *Writer) { c.write(w, blob) })
 			theirs := restoreValue(t, client, c.typ, body)
@@ -131,6 +132,7 @@ func TestElementValidationMatchesRedis(t *testing.T) {
 
 // TestListNodes checks that ListNodes returns the nodes that were written, except packed nodes without elements.
 func TestListNodes(t *testing.T) {
+	t.Parallel()
 	body := value(t, func(w *Writer) {
 		w.Length(4)
 		w.ListNode(true, nil)

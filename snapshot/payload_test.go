@@ -8,6 +8,7 @@ import (
 // TestPayload compares a payload of DUMP with that of Redis, and checks that damaged and truncated payloads are
 // refused.
 func TestPayload(t *testing.T) {
+	t.Parallel()
 	b := AppendPayload([]byte("before"), Version, func(w *Writer) {
 		w.Key(TypeString, []byte("a key that is not part of the payload"))
 		w.Int(5)

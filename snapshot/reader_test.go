@@ -21,6 +21,7 @@ func seal(body string) []byte {
 
 // TestOldVersions reads files of all earlier versions of the format.
 func TestOldVersions(t *testing.T) {
+	t.Parallel()
 	// Version 1 has no checksum, and deadlines in seconds.
 	f, err := readBytes([]byte("REDIS0001\xfe\x00\xfd\x80\x51\x01\x00\x00\x01k\x01v\xff"))
 	want := item{Type: TypeString, ExpireMS: 86400 * 1000, Form: FormShort, String: "v"}
@@ -44,6 +45,7 @@ func TestOldVersions(t *testing.T) {
 
 // TestRefused checks which error the Reader returns for each kind of invalid file.
 func TestRefused(t *testing.T) {
+	t.Parallel()
 	const begin = "REDIS0010"
 	tests := []struct {
 		name, file string
@@ -119,6 +121,7 @@ func sample(t testing.TB) []byte {
 
 // TestSample reads the sample from readers that return different amounts of data at a time.
 func TestSample(t *testing.T) {
+	t.Parallel()
 	b := sample(t)
 	for name, r := range map[string]io.Reader{
 		"at once":          bytes.NewReader(b),
@@ -158,6 +161,7 @@ func TestSample(t *testing.T) {
 
 // TestTruncated checks that the Reader returns an error for each truncated copy of the sample.
 func TestTruncated(t *testing.T) {
+	t.Parallel()
 	b := sample(t)
 	for n := range b {
 		if _, err := readBytes(b[:n]); !errors.Is(err, io.ErrUnexpectedEOF) || !errors.Is(err, ErrFormat) {
@@ -168,6 +172,7 @@ func TestTruncated(t *testing.T) {
 
 // TestBitFlips checks that the Reader returns an error for a file in which any one bit has changed.
 func TestBitFlips(t *testing.T) {
+	t.Parallel()
 	b := sample(t)
 	for i := range len(b) * 8 {
 		b[i/8] ^= 1 << (i % 8)
@@ -180,6 +185,7 @@ func TestBitFlips(t *testing.T) {
 
 // TestReaderErrorStays checks that every method returns the first error again.
 func TestReaderErrorStays(t *testing.T) {
+	t.Parallel()
 	diskError := errors.New("disk error")
 	b := sample(t)
 	r := NewReader(io.MultiReader(bytes.NewReader(b[:100]), iotest.ErrReader(diskError)), Limits{})
@@ -201,6 +207,7 @@ func TestReaderErrorStays(t *testing.T) {
 
 // TestVisitorStops checks that the Reader stops at an error of the visitor, and returns that error from then on.
 func TestVisitorStops(t *testing.T) {
+	t.Parallel()
 	stop := errors.New("enough")
 	values := map[Type]func(w *Writer){
 		TypeHash: func(w *Writer) {
@@ -234,6 +241,7 @@ func TestVisitorStops(t *testing.T) {
 // TestLifetimes checks that an Entry's key is still valid after its value has been read, and that AppendString
 // appends.
 func TestLifetimes(t *testing.T) {
+	t.Parallel()
 	var b bytes.Buffer
 	w := NewWriter(&b)
 	w.Header()
@@ -281,6 +289,7 @@ func TestMemory(t *testing.T) {
 
 // TestLimits reads strings and lengths below and above the Reader's limits.
 func TestLimits(t *testing.T) {
+	t.Parallel()
 	limits := Limits{String: 10, Elements: 3}
 	tests := []struct {
 		value string

@@ -13,9 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write testdata/redis-7.0.15.rdb with the installed redis-server")
@@ -47,13 +46,9 @@ func startRedis(t *testing.T, dir string, args ...string) *redis.Client {
 		}
 		_ = server.Wait() // returns an error because the server was killed
 	})
-	deadline := time.Now().Add(30 * time.Second)
-	for client.Ping(t.Context()).Err() != nil {
-		if time.Now().After(deadline) {
-			log, err := os.ReadFile(filepath.Join(dir, "log"))
-			t.Fatalf("redis-server does not answer; its log (%v):\n%s", err, log)
-		}
-		time.Sleep(5 * time.Millisecond)
+	if redistest.Poll(redistest.Timeout, func() error { return client.Ping(t.Context()).Err() }) != nil {
+		log, err := os.ReadFile(filepath.Join(dir, "log"))
+		t.Fatalf("redis-server does not answer; its log (%v):\n%s", err, log)
 	}
 	return client
 }
@@ -208,6 +203,7 @@ func checkDump(t *testing.T, path string) *file {
 
 // TestStoredDump reads the dump of Redis 7.0.15 in testdata.
 func TestStoredDump(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join("testdata", "redis-7.0.15.rdb")
 	if *rewrite {
 		dir := t.TempDir()
@@ -227,6 +223,7 @@ func TestStoredDump(t *testing.T) {
 
 // TestReadDumps reads dumps that redis-server writes with different settings.
 func TestReadDumps(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		name string
 		args []string
@@ -306,6 +303,7 @@ func writerFile(t *testing.T) []byte {
 // TestRedisReadsFile checks that redis-check-rdb accepts a file of Writer, and that redis-server loads the same
 // data from it as Reader.
 func TestRedisReadsFile(t *testing.T) {
+	t.Parallel()
 	b := writerFile(t)
 	f, err := readBytes(b)
 	if err != nil {
@@ -357,4 +355,12 @@ func hgetall(t *testing.T, client *redis.Client, db int, key string) map[string]
 		got[pairs[i].(string)] = pairs[i+1].(string)
 	}
 	return got
+}
+
+// rounds returns how many rounds a random test plays: all with REDRAFT_NIGHTLY=1, and otherwise a quarter.
+func rounds(all int) int {
+	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
+		return all
+	}
+	return all / 4
 }

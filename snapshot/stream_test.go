@@ -102,6 +102,7 @@ func readStream(b []byte, t Type) (string, error) {
 
 // TestStream reads a stream of both types.
 func TestStream(t *testing.T) {
+	t.Parallel()
 	const group = `pending {5 1} 1700000000000 1
 pending {6 0} 1700000000000 1
 consumer consumer -1
@@ -123,6 +124,7 @@ end
 
 // TestStreamRefused checks that the Reader returns ErrFormat for streams with one error each.
 func TestStreamRefused(t *testing.T) {
+	t.Parallel()
 	second := func(elements ...any) func(*streamSample) {
 		return func(s *streamSample) { s.packs[1] = listpackOf(elements...) }
 	}
@@ -175,6 +177,7 @@ func TestStreamRefused(t *testing.T) {
 // TestStreamWideFlags checks that the Reader refuses an entry whose flags take more than one byte. Deleting that
 // entry would overwrite the byte that follows.
 func TestStreamWideFlags(t *testing.T) {
+	t.Parallel()
 	s := sampleStream()
 	pack := listpackOf(1, 0, 1, "f", 0, 300, 0, 0, "v", 4)
 	at := bytes.Index(pack, []byte{0xc1, 0x2c})

@@ -15,6 +15,7 @@ import (
 // TestHashValidationMatchesRedis damages listpacks, ziplists and zipmaps at random. With sanitize-dump-payload,
 // Redis and Reader must accept the same ones, and read the same pairs from them.
 func TestHashValidationMatchesRedis(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	client := startRedis(t, dir, "--sanitize-dump-payload", "yes", "--hash-max-listpack-entries", "1000")
 	seed := uint64(time.Now().UnixNano())
@@ -31,7 +32,7 @@ func TestHashValidationMatchesRedis(t *testing.T) {
 	}
 	acceptedCount, total := 0, 0
 	for hash, blobs := range valid {
-		for range 3000 {
+		for range rounds(3000) {
 			blob := damaged(r, blobs[r.IntN(len(blobs))])
 			theirs := restore(t, client, hash, blob)
 			ours, err := readHash(valueReader(t, blob), hash)

@@ -12,6 +12,7 @@ import (
 
 // TestVerify checks that Verify accepts complete files, and refuses them with an additional or a changed byte.
 func TestVerify(t *testing.T) {
+	t.Parallel()
 	files := [][]byte{writeFile(t, func(*Writer) {}), sample(t)}
 	// These files end shortly before, at and shortly after the end of the buffer.
 	for n := chunk - 40; n < chunk; n++ {
@@ -42,6 +43,7 @@ func TestVerify(t *testing.T) {
 
 // TestVerifyRefuses checks that Verify refuses truncated and damaged files.
 func TestVerifyRefuses(t *testing.T) {
+	t.Parallel()
 	b := sample(t)
 	for n := range b {
 		// If a file is truncated after a byte that looks like the end mark, the error is ErrChecksum.

@@ -13,6 +13,7 @@ import (
 
 // TestGolden compares a file with its expected bytes.
 func TestGolden(t *testing.T) {
+	t.Parallel()
 	got := writeFile(t, func(w *Writer) {
 		w.Aux("redraft-clock", []byte("17"))
 		w.Function([]byte("#!lua name=l\n"))
@@ -65,6 +66,7 @@ var edges = []int{
 
 // TestStringForms checks which encoding each method of Writer uses for strings of different lengths.
 func TestStringForms(t *testing.T) {
+	t.Parallel()
 	long := make([]byte, 5*chunk)
 	for i := range long {
 		long[i] = byte(i * 7 >> 3)
@@ -106,6 +108,7 @@ func TestStringForms(t *testing.T) {
 
 // TestInts checks that integers of all sizes are read as they were written.
 func TestInts(t *testing.T) {
+	t.Parallel()
 	ints := []int64{
 		0, 1, -1, 127, 128, -128, -129, 32767, 32768, -32768, -32769,
 		math.MaxInt32, math.MaxInt32 + 1, math.MinInt32, math.MinInt32 - 1, math.MaxInt64, math.MinInt64,
@@ -132,6 +135,7 @@ func TestInts(t *testing.T) {
 // TestDigitsAreNoInt checks that strings such as "007" keep the form of a string. Only text that an integer is
 // formatted as may become one.
 func TestDigitsAreNoInt(t *testing.T) {
+	t.Parallel()
 	for _, s := range []string{"007", "+5", "-0", "", "9223372036854775808", "5 "} {
 		w := new(bytes.Buffer)
 		writer := NewWriter(w)
@@ -149,6 +153,7 @@ func TestDigitsAreNoInt(t *testing.T) {
 
 // TestLengths checks that lengths of all sizes are read as they were written, and take the expected number of bytes.
 func TestLengths(t *testing.T) {
+	t.Parallel()
 	var b bytes.Buffer
 	w := NewWriter(&b)
 	lengths := []uint64{0, 63, 64, 16383, 16384, math.MaxUint32, math.MaxUint32 + 1, math.MaxUint64}
@@ -187,6 +192,7 @@ func (b *failingWriter) Write(p []byte) (int, error) {
 // TestWriterErrorStays checks that Flush and Close return the first error, that the buffer does not grow after it,
 // and that Written counts only what was accepted.
 func TestWriterErrorStays(t *testing.T) {
+	t.Parallel()
 	full := errors.New("no space")
 	for _, left := range []int{0, 5, chunk, 3 * chunk} {
 		w := NewWriter(&failingWriter{left, full})

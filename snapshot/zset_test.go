@@ -31,6 +31,7 @@ func zsetOf(t Type, body string) (map[string]float64, error) {
 
 // TestZSetForms reads sorted sets of each encoding, truncated ones, and ones with invalid scores.
 func TestZSetForms(t *testing.T) {
+	t.Parallel()
 	want := map[string]float64{"a": math.Inf(-1), "-7": -1.5, "b": 3, "300": 1 << 40, "z": math.Inf(1)}
 	scores := []any{"a", "-inf", -7, "-1.5", "b", 3, 300, 1 << 40, "z", "inf"}
 	for typ, body := range map[Type]string{
@@ -90,6 +91,7 @@ func FuzzZSet(f *testing.F) {
 // TestZSetValidationMatchesRedis is TestHashValidationMatchesRedis for sorted sets. In addition, Reader refuses
 // scores that are not numbers, and Redis accepts them here.
 func TestZSetValidationMatchesRedis(t *testing.T) {
+	t.Parallel()
 	client := startRedis(t, t.TempDir(), "--sanitize-dump-payload", "yes", "--zset-max-listpack-entries", "1000")
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -100,7 +102,7 @@ func TestZSetValidationMatchesRedis(t *testing.T) {
 	}
 	acceptedCount := 0
 	for typ, blobs := range valid {
-		for range 3000 {
+		for range rounds(3000) {
 			blob := damaged(r, blobs[r.IntN(len(blobs))])
 			theirs := restore(t, client, typ, blob)
 			ours, err := zsetOf(typ, value(t, func(w *Writer) { w.String(blob) }))
@@ -136,6 +138,7 @@ func TestZSetValidationMatchesRedis(t *testing.T) {
 // TestScoreWithUnderscore checks that 1_5 is not accepted as a score, although Go's parser can accept it as a
 // number.
 func TestScoreWithUnderscore(t *testing.T) {
+	t.Parallel()
 	if got, err := zsetOf(TypeZSetListpack, value(t, func(w *Writer) { w.String(listpackOf("member", "1_5")) })); err == nil {
 		t.Errorf("got %v, want an error", got)
 	}

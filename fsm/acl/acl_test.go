@@ -56,6 +56,7 @@ func user(t testing.TB, table *command.Table, rules string) *User {
 
 // TestCheck checks which commands users with different rules may run, and which argument is named if not.
 func TestCheck(t *testing.T) {
+	t.Parallel()
 	table := testTable(t)
 	for _, c := range []struct {
 		rules, line string
@@ -107,6 +108,7 @@ func TestCheck(t *testing.T) {
 
 // TestCheckScript checks the errors of commands in scripts whose user lacks a permission.
 func TestCheckScript(t *testing.T) {
+	t.Parallel()
 	table := testTable(t)
 	u, _, err := NewUser("u", 1, false).Set([]string{"+get", "+publish", "~a", "&c"}, table, false)
 	if err != nil {
@@ -135,6 +137,7 @@ func TestCheckScript(t *testing.T) {
 
 // TestInternalCommandsHaveNoRules checks that rules cannot name internal commands.
 func TestInternalCommandsHaveNoRules(t *testing.T) {
+	t.Parallel()
 	if _, _, err := NewUser("u", 0, false).Set([]string{"+secret"}, testTable(t), false); err == nil {
 		t.Error("+secret: got no error")
 	}
@@ -142,6 +145,7 @@ func TestInternalCommandsHaveNoRules(t *testing.T) {
 
 // TestRulesDoNotAccumulate checks that the number of a user's rules does not grow with each change.
 func TestRulesDoNotAccumulate(t *testing.T) {
+	t.Parallel()
 	table := testTable(t)
 	u := NewUser("u", 0, false)
 	seed := rand.Uint64()
@@ -166,6 +170,7 @@ func TestRulesDoNotAccumulate(t *testing.T) {
 // TestRulesAgainstBits compares selectors with a model that has one bit for each command. The result must not
 // depend on how rules are stored, or on which overridden rules are removed.
 func TestRulesAgainstBits(t *testing.T) {
+	t.Parallel()
 	table := testTable(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -233,6 +238,7 @@ func checkDescription(t testing.TB, table *command.Table, u *User) {
 
 // TestPasswords checks which passwords a user accepts, and whether clients need one.
 func TestPasswords(t *testing.T) {
+	t.Parallel()
 	u := user(t, testTable(t), "on >one >two")
 	for password, want := range map[string]bool{"one": true, "two": true, "three": false, "": false} {
 		if u.CheckPassword([]byte(password)) != want {
@@ -252,6 +258,7 @@ func TestPasswords(t *testing.T) {
 
 // TestUsers adds and removes users. The sets of users before a change must remain as they are.
 func TestUsers(t *testing.T) {
+	t.Parallel()
 	one := New()
 	two := one.With(NewUser("b", 1, false)).With(NewUser("a", 2, false))
 	if len(one.All()) != 1 || len(two.All()) != 3 || two.All()[0].Name() != "a" {
@@ -265,6 +272,7 @@ func TestUsers(t *testing.T) {
 
 // TestKeepsChannels checks whether a changed user may still use all channels that it could use before.
 func TestKeepsChannels(t *testing.T) {
+	t.Parallel()
 	table := testTable(t)
 	for _, c := range []struct {
 		now, before string

@@ -29,6 +29,7 @@ func addWithoutIndex(rules []rule, r rule) []rule {
 
 // TestIndex makes random changes to a user, and compares its rules with those of addWithoutIndex.
 func TestIndex(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))

@@ -20,6 +20,7 @@ func newRand(t *testing.T, a *Arena) *rand.Rand {
 
 // TestClassSizes checks the size classes: they are in order, have consecutive numbers, and waste little.
 func TestClassSizes(t *testing.T) {
+	t.Parallel()
 	last, classes := 0, 0
 	for size := 1; size <= MaxCell; size++ {
 		got := ClassSize(size)
@@ -44,6 +45,7 @@ func TestClassSizes(t *testing.T) {
 
 // TestBadSizesPanic checks that cells of invalid sizes, and the zero Ref, cause a panic.
 func TestBadSizesPanic(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{-1, 0, MaxCell + 1} {
 		mustPanic(t, func() { New().Alloc(size) })
 	}
@@ -122,6 +124,7 @@ func (c *cells) verify() {
 
 // TestModel allocates and frees random cells, and compares the Arena with a model.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	a := New()
 	r := newRand(t, a)
 	c := newCells(t, a)
@@ -193,6 +196,7 @@ func defragment(c *cells) (moved int) {
 
 // TestDefragmentation checks that defragmentation reduces the memory to half after three of four cells were freed.
 func TestDefragmentation(t *testing.T) {
+	t.Parallel()
 	a := New()
 	r := newRand(t, a)
 	c := newCells(t, a)
@@ -230,6 +234,7 @@ func TestDefragmentation(t *testing.T) {
 // TestAllocKeepsSlab checks that Alloc continues with the slab that it is filling when another slab becomes
 // sparse.
 func TestAllocKeepsSlab(t *testing.T) {
+	t.Parallel()
 	a := New()
 	var first []Ref
 	for range slabSize / 1024 {
@@ -247,6 +252,7 @@ func TestAllocKeepsSlab(t *testing.T) {
 
 // TestSmallArenaIsSmall checks how much memory an empty Arena and one with a single cell need.
 func TestSmallArenaIsSmall(t *testing.T) {
+	t.Parallel()
 	if poison := reflect.TypeFor[poisonState]().Size(); reflect.TypeFor[region]().Size() != regionBytes+regionSlabs*poison {
 		t.Errorf("a region has %d bytes", reflect.TypeFor[region]().Size())
 	}
@@ -279,6 +285,7 @@ func TestAllocDoesNotAllocate(t *testing.T) {
 // TestFrozenBesideWriter reads cells through a view while other cells are allocated, written and freed. The cells
 // of the view are freed only after it has ended, as the Arena requires.
 func TestFrozenBesideWriter(t *testing.T) {
+	t.Parallel()
 	a := New()
 	r := newRand(t, a)
 	c := newCells(t, a)

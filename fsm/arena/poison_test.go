@@ -6,6 +6,7 @@ import "testing"
 
 // TestPoison checks that the build tag poison finds cells that are used after they were freed, and invalid Refs.
 func TestPoison(t *testing.T) {
+	t.Parallel()
 	a := New()
 	keep, r := a.Alloc(64), a.Alloc(64)
 	cell := a.Bytes(r)

@@ -12,6 +12,7 @@ import (
 
 // TestModel adds and removes random blocked commands, and compares the indexes of Commands with a plain list.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))
@@ -87,6 +88,7 @@ func compare(t *testing.T, l *Commands, list []*Command) {
 
 // TestEncoding compares the encoding of a blocked command, which snapshots contain, with its expected bytes.
 func TestEncoding(t *testing.T) {
+	t.Parallel()
 	c := &Command{Origin: logitem.Origin{Node: "node", Incarnation: 7, Session: 300, Request: 2}, Deadline: 1 << 40,
 		Keys: []Key{{0, "a"}, {3, ""}}, Item: []byte("item"), NeedsKey: true}
 	b := c.Append(nil)

@@ -17,6 +17,7 @@ func spec(name, usage string, keys []KeySpec) *Spec {
 
 // TestLookup checks which command, and which result, Lookup and Named return for different names.
 func TestLookup(t *testing.T) {
+	t.Parallel()
 	table := newTable(t, declared())
 	for _, c := range []struct {
 		line   string
@@ -65,6 +66,7 @@ func TestLookup(t *testing.T) {
 
 // TestTableOrder checks that tables are sorted by name, and that only Public leaves out internal commands.
 func TestTableOrder(t *testing.T) {
+	t.Parallel()
 	internal := &Spec{Name: "a-tick", Flags: Internal, Handler: 1}
 	b, a := spec("b", "", nil), spec("a", "", nil)
 	table := newTable(t, []*Spec{b, internal, a})
@@ -84,6 +86,7 @@ func TestTableOrder(t *testing.T) {
 
 // TestNewTableRefuses checks the errors for invalid declarations.
 func TestNewTableRefuses(t *testing.T) {
+	t.Parallel()
 	sub := spec("sub", "", nil)
 	newTable(t, []*Spec{{Name: "taken", Group: "string", Summary: "s", Since: "1", Sub: []*Spec{sub}}})
 	with := func(change func(*Spec)) *Spec {
@@ -134,6 +137,7 @@ func TestNewTableRefuses(t *testing.T) {
 
 // TestSpecWithoutTable checks that the methods of a Spec also work if it is in no table.
 func TestSpecWithoutTable(t *testing.T) {
+	t.Parallel()
 	s := spec("get", "key", OneKey(RO|Access))
 	if s.Arity() != 2 || s.FullName() != "get" || s.FirstKey() != 1 {
 		t.Errorf("got arity %d, name %q, first key %d", s.Arity(), s.FullName(), s.FirstKey())
@@ -146,6 +150,7 @@ func TestSpecWithoutTable(t *testing.T) {
 
 // TestGroupOfSub checks what a subcommand inherits from its container.
 func TestGroupOfSub(t *testing.T) {
+	t.Parallel()
 	s := spec("object", "", nil)
 	s.Handler = nil
 	s.Group = "generic"
@@ -162,6 +167,7 @@ func TestGroupOfSub(t *testing.T) {
 
 // TestDocFlags checks the flags in the reply to COMMAND DOCS.
 func TestDocFlags(t *testing.T) {
+	t.Parallel()
 	s := spec("x", "", nil)
 	s.Deprecated, s.Flags = "6.2.0", SysCmd
 	if got := strings.Join(s.DocFlagWords(), " "); got != "deprecated syscmd" {
@@ -171,6 +177,7 @@ func TestDocFlags(t *testing.T) {
 
 // TestCategory checks that Category ignores case, and that there are as many categories as in Redis.
 func TestCategory(t *testing.T) {
+	t.Parallel()
 	if c, ok := Category("SortedSet"); !ok || c != CatSortedSet {
 		t.Errorf("SortedSet: got %v, %v", c, ok)
 	}
@@ -184,6 +191,7 @@ func TestCategory(t *testing.T) {
 
 // TestSlot compares slots with those of Redis Cluster.
 func TestSlot(t *testing.T) {
+	t.Parallel()
 	for key, want := range map[string]uint16{
 		"":                     0,
 		"123456789":            0x31c3,
@@ -203,6 +211,7 @@ func TestSlot(t *testing.T) {
 
 // TestHelp checks the text of HELP that is made from the declarations of subcommands.
 func TestHelp(t *testing.T) {
+	t.Parallel()
 	config := &Spec{
 		Name: "config", Group: "server", Summary: "Configuration", Since: "2.0.0",
 		Sub: []*Spec{
@@ -232,6 +241,7 @@ func TestHelp(t *testing.T) {
 
 // TestRandom checks that random arguments match the arity of their command, and depend only on the random numbers.
 func TestRandom(t *testing.T) {
+	t.Parallel()
 	seed := time.Now().UnixNano()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewSource(seed))

@@ -162,6 +162,7 @@ func keySpecReply(k KeySpec) map[string]any {
 
 // TestAgainstRedisInfo compares the declarations with redis-server's reply to COMMAND.
 func TestAgainstRedisInfo(t *testing.T) {
+	t.Parallel()
 	r := startRedis(t)
 	table := newTable(t, declared())
 	if n := r.do("COMMAND", "COUNT"); n != table.Count() {
@@ -267,6 +268,7 @@ var differentDocs = map[string]string{
 
 // TestAgainstRedisDocs compares the arguments of all commands with redis-server's reply to COMMAND DOCS.
 func TestAgainstRedisDocs(t *testing.T) {
+	t.Parallel()
 	r := startRedis(t)
 	table := newTable(t, declared())
 	var compare func(name string, docs map[string]any)
@@ -287,6 +289,7 @@ func TestAgainstRedisDocs(t *testing.T) {
 // TestAgainstRedisKeys compares the keys of random and of unusual commands with redis-server's reply to COMMAND
 // GETKEYSANDFLAGS.
 func TestAgainstRedisKeys(t *testing.T) {
+	t.Parallel()
 	r := startRedis(t)
 	table := newTable(t, declared())
 	seed := time.Now().UnixNano()

@@ -9,6 +9,7 @@ import (
 // TestSlotOfLongKey checks that crc16, which is optimized for long keys, returns the same slots as a bytewise
 // calculation.
 func TestSlotOfLongKey(t *testing.T) {
+	t.Parallel()
 	key := make([]byte, 3*longKey)
 	for i := range key {
 		key[i] = byte(i*i + 7*i)
@@ -24,6 +25,7 @@ func TestSlotOfLongKey(t *testing.T) {
 
 // TestSlotWithKeywordAsValue: in each command, all keys have the hash tag k, and another argument looks like the keyword before keys.
 func TestSlotWithKeywordAsValue(t *testing.T) {
+	t.Parallel()
 	table := newTable(t, declared())
 	for _, line := range []string{
 		"xreadgroup group streams streams streams {k} >",

@@ -7,6 +7,7 @@ import (
 
 // TestSplitLine checks that a line is split into words as in Redis, and which quotes are errors.
 func TestSplitLine(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		line  string
 		words []string // nil: the quotes are unbalanced
@@ -49,6 +50,7 @@ func TestSplitLine(t *testing.T) {
 
 // TestSplitLineAppend checks that appending to a word does not change the next one.
 func TestSplitLineAppend(t *testing.T) {
+	t.Parallel()
 	words, _ := SplitLine([]byte("a b"))
 	if _ = append(words[0], 'x'); string(words[1]) != "b" {
 		t.Errorf("appending to a word changed the next to %q", words[1])

@@ -9,6 +9,7 @@ import (
 
 // TestArity checks the arity that follows from a usage line.
 func TestArity(t *testing.T) {
+	t.Parallel()
 	for line, want := range map[string]int{
 		"": 1, "key": 2, "key value": 3, "key [value]": -2, "key [key ...]": -2, "[key [key ...]]": -1,
 		"<host port | NO ONE>": 3, "<a | b c>": -2, "A b <C d | E>": -4, "<[A b] | [C d]>": 3,

@@ -23,6 +23,7 @@ func functions() map[string]any {
 // file testdata/nearest contains the double nearest to the exact result, calculated by mpmath 1.3 with 1400 bits.
 // The file testdata/special contains the results of glibc 2.36 for special values.
 func TestResults(t *testing.T) {
+	t.Parallel()
 	all := functions()
 	for _, name := range []string{"testdata/nearest", "testdata/special"} {
 		file, err := os.Open(name)
@@ -59,6 +60,7 @@ func TestResults(t *testing.T) {
 // compiler may use one for x*y + z, which rounds differently than on amd64. The only one allowed is the explicit
 // math.FMA in pair.go.
 func TestNoFusedOperations(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("slow: compiles the package for arm64")
 	}

@@ -57,6 +57,7 @@ func roundedOnce(got pair, exact *big.Float) bool {
 
 // TestSinesAreRoundedOnce checks that Sin and Cos return the double nearest to the exact result.
 func TestSinesAreRoundedOnce(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -77,6 +78,7 @@ func TestSinesAreRoundedOnce(t *testing.T) {
 // the sines of the two values that are half a unit below and above the result, with a tolerance that follows from
 // accuracy.
 func TestArcSineIsRoundedOnce(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 2))

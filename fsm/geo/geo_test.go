@@ -15,6 +15,7 @@ func newRand(t testing.TB) *rand.Rand {
 
 // TestGolden compares encoded positions, geohashes and a distance with those of redis-server 7.0.15.
 func TestGolden(t *testing.T) {
+	t.Parallel()
 	palermo, catania := Point{13.361389, 38.115556}, Point{15.087269, 37.502669}
 	for _, c := range []struct {
 		place Point
@@ -50,6 +51,7 @@ func randomPoint(r *rand.Rand) Point {
 // TestDecodeIsNear checks that Decode returns a point in the cell of the original one, so that encoding it again
 // gives the same bits.
 func TestDecodeIsNear(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 10000 {
 		p := randomPoint(r)
@@ -70,6 +72,7 @@ func TestDecodeIsNear(t *testing.T) {
 // TestBitsOfOddScores checks how scores that are not valid positions are converted to integers: as C does on
 // amd64.
 func TestBitsOfOddScores(t *testing.T) {
+	t.Parallel()
 	for score, want := range map[float64]uint64{
 		0.9: 0, -0.9: 0, -1: math.MaxUint64, 1 << 63: 1 << 63, 3 << 62: 3 << 62, 1 << 64: 0, math.Inf(1): 0,
 		-(1 << 63): 1 << 63, -1e300: 1 << 63, math.Inf(-1): 1 << 63,
@@ -82,6 +85,7 @@ func TestBitsOfOddScores(t *testing.T) {
 
 // TestDistance checks that distances are symmetric and plausible, and compares them with another formula.
 func TestDistance(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 3000 {
 		a, b := randomPoint(r), randomPoint(r)
@@ -105,6 +109,7 @@ func TestDistance(t *testing.T) {
 // TestRangesCover checks that every point inside a shape is in one of the shape's ranges, and that the ranges do
 // not overlap. The shapes do not reach a pole or the 180th meridian.
 func TestRangesCover(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	inside := 0
 	for range 3000 {

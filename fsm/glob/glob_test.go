@@ -11,6 +11,7 @@ import (
 
 // TestMatch checks patterns whose results are known. Redis gives the same.
 func TestMatch(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		pattern, s string
 		want       bool
@@ -80,6 +81,7 @@ func TestMatch(t *testing.T) {
 
 // TestMatchFold checks that ASCII letters match in upper and lower case, except escaped ones in brackets.
 func TestMatchFold(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		pattern, s string
 		want       bool

@@ -51,6 +51,7 @@ func matching(s []string, match func(pattern, s []byte) bool, pattern []byte) []
 
 // TestAgainstKeys compares Match with KEYS of redis-server, for random keys and patterns.
 func TestAgainstKeys(t *testing.T) {
+	t.Parallel()
 	client := startRedis(t)
 	r := newRand(t)
 	const letters = "abcd-^]\\*?[\x00\x01\x7f\x80\xff"
@@ -102,6 +103,7 @@ func randomKeys(t *testing.T, client *redis.Client, r *rand.Rand) ([][]byte, []*
 // TestFoldAgainstCommandList compares MatchFold with COMMAND LIST of redis-server, which ignores case. The strings
 // are the names of Redis' commands.
 func TestFoldAgainstCommandList(t *testing.T) {
+	t.Parallel()
 	client := startRedis(t)
 	r := newRand(t)
 	names, err := client.Do(t.Context(), "command", "list").StringSlice()

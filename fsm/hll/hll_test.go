@@ -10,6 +10,7 @@ import (
 // TestEncodings raises random registers in a sparse sketch, a dense one, and an array. All three must remain
 // equal.
 func TestEncodings(t *testing.T) {
+	t.Parallel()
 	for round := range uint64(20) {
 		rnd := rand.New(rand.NewPCG(round, 1))
 		most := []int{40, 3000, 20000}[round%3]
@@ -73,6 +74,7 @@ func checkRegisters(t *testing.T, want *Union, sketches ...[]byte) {
 // TestCount counts 50,000 different elements, each added twice, and checks the counts of a full and of an empty
 // sketch.
 func TestCount(t *testing.T) {
+	t.Parallel()
 	b := New()
 	for i := range 100_000 {
 		var err error
@@ -97,6 +99,7 @@ func TestCount(t *testing.T) {
 
 // TestSelfTest runs the test of PFSELFTEST.
 func TestSelfTest(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("counts ten million elements")
 	}

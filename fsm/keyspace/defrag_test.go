@@ -11,6 +11,7 @@ import (
 // TestDefragment deletes three of four random keys, and the same fields of a large hash. Calls of Defragment must
 // then release the unused memory without changing the data.
 func TestDefragment(t *testing.T) {
+	t.Parallel()
 	const keys = 100_000
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -67,6 +68,7 @@ func check(t *testing.T, db *Database) {
 
 // TestMove moves each record to another cell. The records are hashes whose fields have deadlines.
 func TestMove(t *testing.T) {
+	t.Parallel()
 	db := New(1)
 	var all [][]byte
 	for i := range 300 {

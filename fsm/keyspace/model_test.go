@@ -29,6 +29,7 @@ type modelValue struct {
 // TestModel makes random changes to a database and to a map, and compares them. Many values have sizes near those
 // at which their encoding changes. In half of the rounds there is a view, which must not change.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	m := &model{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), db: New(seed), want: map[string]modelValue{}}

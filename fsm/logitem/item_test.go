@@ -7,6 +7,7 @@ import (
 
 // TestItemBytes compares the encoding of items, which logs contain, with its expected bytes.
 func TestItemBytes(t *testing.T) {
+	t.Parallel()
 	get := [][]byte{[]byte("get"), []byte("k")}
 	author := &Origin{Node: "n1", Incarnation: 7, Session: 300}
 	for _, c := range []struct {
@@ -38,6 +39,7 @@ func TestItemBytes(t *testing.T) {
 
 // TestHeaders encodes and decodes headers.
 func TestHeaders(t *testing.T) {
+	t.Parallel()
 	get := [][]byte{[]byte("get"), []byte("k")}
 	want := &Origin{Node: "node", Incarnation: 1 << 60, Session: 9}
 	for _, db := range []int{0, 15, 1 << 14, 1 << 20} {
@@ -55,6 +57,7 @@ func TestHeaders(t *testing.T) {
 // TestFirstKey checks that FirstKey returns the first argument of a command, and does not read outside of a
 // truncated item.
 func TestFirstKey(t *testing.T) {
+	t.Parallel()
 	words := func(w ...string) []byte {
 		var args [][]byte
 		for _, a := range w {

@@ -34,7 +34,7 @@ type price struct {
 func measurePrice(t testing.TB, e *Engine, limits Limits, prepare, operation string) price {
 	t.Helper()
 	const enough = time.Millisecond
-	for times := 1; ; times *= 4 {
+	for times := 1; ; {
 		var marks []price
 		host := &fakeHost{call: func(args [][]byte, out CommandReply) bool {
 			if string(args[0]) == "mark" {
@@ -59,6 +59,7 @@ func measurePrice(t testing.TB, e *Engine, limits Limits, prepare, operation str
 		if p.cpu >= enough || times > 1<<22 {
 			return p
 		}
+		times *= int(min(64, 1+enough/max(1, p.cpu))) // few attempts, because each repeats the preparation
 	}
 }
 
@@ -104,6 +105,7 @@ func TestEverythingCounts(t *testing.T) {
 // TestEverythingIsMeasured checks that TestEverythingCounts covers all functions that a script can reach, and all
 // instructions.
 func TestEverythingIsMeasured(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	cases := priceCases()
 	wanted := map[string]bool{}

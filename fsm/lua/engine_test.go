@@ -59,6 +59,7 @@ func eval(t *testing.T, e *Engine, host Host, limits Limits, source string, args
 
 // TestEval checks the replies of scripts.
 func TestEval(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	for _, c := range [][2]string{
 		{`return 1`, ":1"},
@@ -119,6 +120,7 @@ func BenchmarkSmall(b *testing.B) {
 
 // TestGarbage checks that unreachable memory does not count, and that reachable memory does.
 func TestGarbage(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	limits := Limits{Steps: 50_000_000, Memory: 4 << 20}
 	for _, source := range []string{

@@ -24,6 +24,7 @@ func load(e *Engine, source string) (*Library, string) {
 // TestFunctionsForget calls functions that change variables of their library. Each call must start with the values
 // that the library had after it was loaded, on any engine.
 func TestFunctionsForget(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	l, problem := load(e, `#!lua name=lib
 		local n, seen = 0, {}
@@ -48,6 +49,7 @@ func TestFunctionsForget(t *testing.T) {
 
 // TestFunctionsLimits loads libraries that exceed a limit or do something forbidden, and checks the errors.
 func TestFunctionsLimits(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	for source, want := range map[string]string{
 		"#!lua name=x\nwhile true do end":                               "Error registering functions: ERR FUNCTION LOAD timeout",
@@ -74,6 +76,7 @@ func TestFunctionsLimits(t *testing.T) {
 // TestHeaderVerticalTab parses a first line that contains a vertical tab and a form feed as white space.
 // command.SplitLine would split it differently, but existing snapshots may contain such a library.
 func TestHeaderVerticalTab(t *testing.T) {
+	t.Parallel()
 	if h, err := ParseHeader([]byte("#!lua\vname=lib\f\nreturn 1")); err != nil || h.Name != "lib" {
 		t.Errorf("got name %q, error %v, want lib", h.Name, err)
 	}

@@ -9,6 +9,7 @@ import (
 
 // TestLayout compares the types in layout.go with those of gopher-lua.
 func TestLayout(t *testing.T) {
+	t.Parallel()
 	state := reflect.TypeFor[lua.LState]()
 	same(t, state, reflect.TypeFor[stateLayout]())
 	field := func(of reflect.Type, name string) reflect.Type {

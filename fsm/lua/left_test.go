@@ -4,6 +4,7 @@ import "testing"
 
 // TestLeft checks how many steps CommandReply.Left returns before and after a command has counted some.
 func TestLeft(t *testing.T) {
+	t.Parallel()
 	limits := Limits{Steps: 10_000, Memory: 1 << 20}
 	var before, after int64
 	host := &fakeHost{call: func(_ [][]byte, out CommandReply) bool {
@@ -28,6 +29,7 @@ func TestLeft(t *testing.T) {
 // TestFindStepsDependOnPosition checks that string.find counts fewer steps for a match at the beginning than for
 // one at the end.
 func TestFindStepsDependOnPosition(t *testing.T) {
+	t.Parallel()
 	spent := func(text string) int64 {
 		e := NewEngine()
 		limits := Limits{Steps: 10_000_000, Memory: 1 << 28, CountAll: true, CountRest: true}
@@ -44,6 +46,7 @@ func TestFindStepsDependOnPosition(t *testing.T) {
 // TestFewStepsLeft runs scripts with very few steps or bytes. They must end with an error, never with a panic,
 // which would stop all nodes.
 func TestFewStepsLeft(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	for n := range int64(300) {
 		for _, l := range []Limits{{Steps: n, Memory: 1 << 20, CountAll: true, CountRest: true}, {Steps: 1 << 20, Memory: 100 * n, CountAll: true}} {

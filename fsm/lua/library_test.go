@@ -109,6 +109,7 @@ func compareTranscripts(t *testing.T, want, got string) {
 
 // TestTranscripts checks that our engine replies as in the transcripts.
 func TestTranscripts(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	eachTranscript(t, func(t *testing.T, _, text string) {
 		got := runTranscript(text, func(body string) string { return evaluate(t, e, newest(), body) })
@@ -118,6 +119,7 @@ func TestTranscripts(t *testing.T) {
 
 // TestTranscriptsOfRedis checks that the transcripts contain what redis-server replies.
 func TestTranscriptsOfRedis(t *testing.T) {
+	t.Parallel()
 	client := startRedis(t)
 	eachTranscript(t, func(t *testing.T, path, text string) {
 		got := runTranscript(text, func(body string) string {
@@ -143,6 +145,7 @@ func TestTranscriptsOfRedis(t *testing.T) {
 // TestLibraryLimits checks that library functions stop at the limits on steps and memory. They process tables that
 // contain the same table many times, a very large index, and long values.
 func TestLibraryLimits(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	wide := `local t = 'x'; for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end; `
 	for _, body := range []string{

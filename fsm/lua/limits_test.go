@@ -14,6 +14,7 @@ import (
 // errors, and replies that contain the same text many times. Level 2 added code, and tables to which tostring has
 // given an address.
 func TestMemoryCounts(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	limits := Limits{Steps: 100_000_000, Memory: 16 << 20, CountAll: true, CountRest: true}
 	for _, source := range []string{
@@ -66,6 +67,7 @@ func TestPartsAreCopies(t *testing.T) {
 // TestRepliesCountSeparately lets a command return the same long text several times. On some nodes all copies have
 // the same address, on others each has its own. The memory that counts must not depend on that.
 func TestRepliesCountSeparately(t *testing.T) {
+	t.Parallel()
 	left := func(text func() string) int64 {
 		host := &fakeHost{call: func(_ [][]byte, out CommandReply) bool { out.Text(text()); return true }}
 		e, limits := NewEngine(), newest()
@@ -83,6 +85,7 @@ func TestRepliesCountSeparately(t *testing.T) {
 // TestMixedConcatenation concatenates texts and tables. The Engine does this itself if Limits.CountRest is set,
 // and the result must be the same as that of the interpreter.
 func TestMixedConcatenation(t *testing.T) {
+	t.Parallel()
 	const prepare = `local mt = {} local function new(x) return setmetatable({x = x}, mt) end
 		local function text(v) return type(v) == 'table' and '(' .. v.x .. ')' or tostring(v) end
 		mt.__concat = function(a, b) return text(a) .. '+' .. text(b) end
@@ -112,6 +115,7 @@ func TestMixedConcatenation(t *testing.T) {
 // TestCompilerIsBounded checks that Compile refuses sources whose many names and constants would take minutes to
 // compile.
 func TestCompilerIsBounded(t *testing.T) {
+	t.Parallel()
 	var constants, nested strings.Builder
 	for i := range 30_000 {
 		fmt.Fprintf(&constants, "x=%d ", i)
@@ -135,6 +139,7 @@ func TestCompilerIsBounded(t *testing.T) {
 
 // TestInsertAndRemove checks the order of elements after insertions and removals at all positions.
 func TestInsertAndRemove(t *testing.T) {
+	t.Parallel()
 	for _, countAll := range []bool{false, true} {
 		limits := ample()
 		limits.CountAll = countAll
@@ -157,6 +162,7 @@ func TestInsertAndRemove(t *testing.T) {
 
 // TestFarInsert inserts at an index so large that the number of steps overflows.
 func TestFarInsert(t *testing.T) {
+	t.Parallel()
 	s, err := Compile([]byte("table.insert({}, -2^63, 1)"), true)
 	if err != nil {
 		t.Fatal(err)

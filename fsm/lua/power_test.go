@@ -34,6 +34,7 @@ func powers() [][2]string {
 
 // TestPowers checks that the compiler, the interpreter and the function math.pow have the same results.
 func TestPowers(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	limits := ample()
 	limits.Portable = true
@@ -48,6 +49,7 @@ func TestPowers(t *testing.T) {
 // TestPowersWithoutPortable checks that without Limits.Portable the results are those of package math, as before
 // feature level 2.
 func TestPowersWithoutPortable(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	for _, c := range []struct {
 		source string
@@ -70,6 +72,7 @@ func TestPowersWithoutPortable(t *testing.T) {
 // steps, except for powers that the interpreter calculates. It also runs each script with all small numbers of
 // steps, so that it ends at each of its steps.
 func TestPortableStepsAndErrors(t *testing.T) {
+	t.Parallel()
 	sources := []string{
 		`local x = 2 for i = 1, 5 do x = x ^ 1.01 end return 1`,
 		`local t = setmetatable({}, {__pow = function(a, b) return type(a) .. type(b) end}) return (t ^ 2) .. (2 ^ t)`,

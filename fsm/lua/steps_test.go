@@ -15,6 +15,7 @@ import (
 // version. During an upgrade, nodes of both versions apply the same entries, and must stop a script at the same
 // point. An Engine that has run other scripts must count like a new one.
 func TestStepsOfLevelZero(t *testing.T) {
+	t.Parallel()
 	used := NewEngine()
 	compareSteps(t, "testdata/steps-of-level-0", func(name string, c [2]string) string {
 		line := stepsOf(t, NewEngine, 0, false, c)
@@ -28,6 +29,7 @@ func TestStepsOfLevelZero(t *testing.T) {
 // TestStepsOfLevelOne is TestStepsOfLevelZero for Limits.CountAll without CountRest, as in the versions with
 // feature level 1.
 func TestStepsOfLevelOne(t *testing.T) {
+	t.Parallel()
 	e := NewEngine()
 	compareSteps(t, "testdata/steps-of-level-1", func(_ string, c [2]string) string {
 		return stepsOf(t, func() *Engine { return e }, 1, true, c)

@@ -15,6 +15,7 @@ func expect(t *testing.T, got, want Answer) {
 }
 
 func TestSourceStepsLateAndTwice(t *testing.T) {
+	t.Parallel()
 	s, a := New(0), Attempt{0, 1, 1, slots.Range(0, 9)}
 	next := Attempt{0, 1, 2, slots.Range(10, 19)}
 	expect(t, s.Freeze(a), Outdated)
@@ -43,6 +44,7 @@ func TestSourceStepsLateAndTwice(t *testing.T) {
 }
 
 func TestTargetDecidesOnce(t *testing.T) {
+	t.Parallel()
 	s, a := New(1), Attempt{0, 1, 1, slots.Range(0, 9)}
 	expect(t, s.Take(a, Receipt{}, 0, 5), Refused)
 	expect(t, s.Arrive(a), Refused)
@@ -67,6 +69,7 @@ func TestTargetDecidesOnce(t *testing.T) {
 }
 
 func TestSeal(t *testing.T) {
+	t.Parallel()
 	s, in, out := New(1), Attempt{0, 1, 1, slots.Range(0, 9)}, Attempt{1, 2, 1, slots.Range(0, 9)}
 	expect(t, New(0).Seal(), Invalid)
 	s.Arrive(in)
@@ -93,6 +96,7 @@ func TestSeal(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
+	t.Parallel()
 	for a := Invalid; a <= Outdated; a++ {
 		if got, index := ParseStatus(a.Status(7)); got != a || (index == 7) != (a == Taken) {
 			t.Errorf("%v is read as %v with index %d", a, got, index)
@@ -101,6 +105,7 @@ func TestStatus(t *testing.T) {
 }
 
 func TestEncoding(t *testing.T) {
+	t.Parallel()
 	s, in, out := New(1), Attempt{0, 1, 3, slots.Range(0, 9)}, Attempt{1, 2, 4, slots.Range(5, 5)}
 	s.Arrive(in)
 	s.Take(in, Receipt{}, 0, 8)

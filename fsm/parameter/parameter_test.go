@@ -8,6 +8,7 @@ import (
 
 // TestNormalize checks how values of each kind of parameter are written, and the errors for invalid ones.
 func TestNormalize(t *testing.T) {
+	t.Parallel()
 	const notInt, notMemory = "argument couldn't be parsed into an integer", "argument must be a memory value"
 	enum := Spec{Kind: Enum, Values: []string{"lan", "wan"}}
 	number := Spec{Kind: Int, Min: -1, Max: 10}
@@ -66,6 +67,7 @@ func TestNormalize(t *testing.T) {
 
 // TestNamed checks that names and aliases match in upper and lower case, but not in part.
 func TestNamed(t *testing.T) {
+	t.Parallel()
 	s := Spec{Name: "join", Aliases: []string{"replicaof"}, Flags: Immutable | AliasMultiArg}
 	if !s.Named("Join") || !s.Named("REPLICAOF") || s.Named("replica") {
 		t.Error("Named: want a match for join and replicaof in any case, and none for replica")

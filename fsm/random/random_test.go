@@ -9,6 +9,7 @@ import (
 // TestSequence checks that a seed always gives the same numbers. The data of every cluster depends on them, so
 // they must never change.
 func TestSequence(t *testing.T) {
+	t.Parallel()
 	s := Source(1)
 	got := []uint64{s.Uint64(), s.Uint64(), uint64(s.IntN(10)), uint64(s.IntN(math.MaxInt64))}
 	if want := []uint64{0x910a2dec89025cc1, 0xbeeb8da1658eec67, 0, 0x71c18690ee42c90b}; !slices.Equal(got, want) {
@@ -18,6 +19,7 @@ func TestSequence(t *testing.T) {
 
 // TestSample checks that Sample selects different numbers, and each with the same probability.
 func TestSample(t *testing.T) {
+	t.Parallel()
 	s := Source(2)
 	for _, c := range []struct{ n, count int }{{40, 1}, {40, 39}, {40, 40}, {600, 30}, {600, 599}} {
 		const draws = 5000

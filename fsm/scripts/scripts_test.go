@@ -20,6 +20,7 @@ func compile(t *testing.T, source string) *lua.Script {
 
 // TestCache adds more evaluated scripts than there is room for. The oldest must be removed, but no loaded script.
 func TestCache(t *testing.T) {
+	t.Parallel()
 	var c Cache
 	scripts := make([]*lua.Script, maxEvaluated+10)
 	for i := range scripts {
@@ -53,6 +54,7 @@ func TestCache(t *testing.T) {
 
 // TestLibraries changes a set of libraries. Earlier sets must stay as they were.
 func TestLibraries(t *testing.T) {
+	t.Parallel()
 	e := lua.NewEngine()
 	source := func(library, function string) []byte {
 		return fmt.Appendf(nil, "#!lua name=%s\nredis.register_function('%s', function() end)", library, function)

@@ -53,6 +53,7 @@ func requireSlots(t *testing.T, s Set, model map[int]bool) {
 }
 
 func TestAgainstMap(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
 		a, inA := randomSet(r)
@@ -69,6 +70,7 @@ func TestAgainstMap(t *testing.T) {
 }
 
 func TestText(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		set  Set
 		json string

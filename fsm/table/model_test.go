@@ -132,6 +132,7 @@ func newRand(t *testing.T) *rand.Rand {
 
 // TestModel makes random changes to a Table, and compares it with a sorted slice.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	for name, spread := range spreads {
 		t.Run(name, func(t *testing.T) {
 			r := newRand(t)
@@ -169,6 +170,7 @@ func TestModel(t *testing.T) {
 // TestGrowAndShrink fills and empties a large table, so that it splits and merges its branches many times while
 // there are clones.
 func TestGrowAndShrink(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	m := newModel(t)
 	t.Cleanup(m.verify)
@@ -227,6 +229,7 @@ func FuzzTable(f *testing.F) {
 // TestOrderDependsOnContentsOnly makes two tables with the same entries through different changes. They must have the
 // same order, and return the same random entries.
 func TestOrderDependsOnContentsOnly(t *testing.T) {
+	t.Parallel()
 	for name, spread := range spreads {
 		t.Run(name, func(t *testing.T) {
 			r := newRand(t)
@@ -274,6 +277,7 @@ func TestOrderDependsOnContentsOnly(t *testing.T) {
 
 // TestScanDuringChanges checks scans of tables that change meanwhile.
 func TestScanDuringChanges(t *testing.T) {
+	t.Parallel()
 	for name, spread := range spreads {
 		t.Run(name, func(t *testing.T) { scanDuringChanges(t, spread) })
 	}
@@ -326,6 +330,7 @@ func scanDuringChanges(t *testing.T, spread func(*rand.Rand) uint32) {
 
 // TestScanReturnsTheNextFragment checks where a scan continues, and that it does not stop between equal fragments.
 func TestScanReturnsTheNextFragment(t *testing.T) {
+	t.Parallel()
 	var x Table
 	visit := func(uint32, uint32) bool { return false }
 	if next, more := x.Scan(0, visit); next != 0 || more {

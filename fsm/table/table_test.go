@@ -13,6 +13,7 @@ import (
 
 // TestTinyTablesAreTiny checks the memory of tables with up to four entries.
 func TestTinyTablesAreTiny(t *testing.T) {
+	t.Parallel()
 	var x Table
 	if n := reflect.TypeFor[Table]().Size(); n != 40 {
 		t.Errorf("a Table has %d bytes, want 40", n)
@@ -34,6 +35,7 @@ func TestTinyTablesAreTiny(t *testing.T) {
 
 // TestMisusePanics checks that invalid calls cause a panic.
 func TestMisusePanics(t *testing.T) {
+	t.Parallel()
 	var x Table
 	x.Insert(5, 1, nil, 0)
 	for name, f := range map[string]func(){
@@ -61,6 +63,7 @@ func TestMisusePanics(t *testing.T) {
 
 // TestClusteredFragments checks that clustered fragments do not make the directory grow again and again.
 func TestClusteredFragments(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	var x Table
 	for ref := range uint32(20000) {
@@ -94,6 +97,7 @@ func TestFindDoesNotAllocate(t *testing.T) {
 // TestReadersDuringChanges clones a table of cells again and again. Two goroutines read each clone and its cells
 // without a lock while the table changes, as when a snapshot is written.
 func TestReadersDuringChanges(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	o := &owner{cells: arena.New()}
 	for range 12000 {
@@ -211,6 +215,7 @@ func (o *owner) discard(ref uint32) {
 // TestRandomIsEven checks that Random returns all entries with the same probability, although their fragments are
 // distributed unevenly.
 func TestRandomIsEven(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	var x Table
 	for ref := range uint32(100) {

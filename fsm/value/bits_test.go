@@ -32,6 +32,7 @@ func sparseBytes(rnd *rand.Rand, n int) []byte {
 
 // TestBits compares Bit, CountBits and FindBit with the same operations on a text of ones and zeros.
 func TestBits(t *testing.T) {
+	t.Parallel()
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for range 20000 {
 		b := sparseBytes(rnd, rnd.IntN(60))
@@ -56,6 +57,7 @@ func TestBits(t *testing.T) {
 
 // TestCombine compares operations on strings with the same operations on single bits.
 func TestCombine(t *testing.T) {
+	t.Parallel()
 	rnd := rand.New(rand.NewPCG(3, 4))
 	for range 3000 {
 		op := BitOp(rnd.IntN(4))
@@ -91,6 +93,7 @@ func TestCombine(t *testing.T) {
 
 // TestBitField writes integers into fields and reads them again. The bits around a field must not change.
 func TestBitField(t *testing.T) {
+	t.Parallel()
 	rnd := rand.New(rand.NewPCG(5, 6))
 	for range 20000 {
 		f := randomField(rnd)
@@ -131,6 +134,7 @@ func randomField(rnd *rand.Rand) BitField {
 
 // TestFit compares additions in random fields with additions of big integers, for each way to handle an overflow.
 func TestFit(t *testing.T) {
+	t.Parallel()
 	rnd := rand.New(rand.NewPCG(7, 8))
 	for range 100000 {
 		f := randomField(rnd)

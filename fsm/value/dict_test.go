@@ -129,6 +129,7 @@ func changeDict(t testing.TB, r *rand.Rand, pairs []string, m *Memory, d *Dict, 
 // TestDictModel makes random changes to a Dict and a map, and compares them. Meanwhile another goroutine reads a
 // view.
 func TestDictModel(t *testing.T) {
+	t.Parallel()
 	r, pairs := newRand(t), colliding()
 	if len(pairs) < 4 {
 		t.Fatal("found no fields with equal fragments")
@@ -179,6 +180,7 @@ func readAll(d *Dict, cells Cells) map[string]string {
 // TestDictFreedDuringView frees a Dict in steps while a view contains it. Its cells must be kept until the view
 // has ended.
 func TestDictFreedDuringView(t *testing.T) {
+	t.Parallel()
 	m := NewMemory(arena.New(), testSeed)
 	d := filledDict(&m, 5000)
 	model := readAll(d, m.Arena)
@@ -203,6 +205,7 @@ func TestDictFreedDuringView(t *testing.T) {
 
 // TestDictMisusePanics checks that calls that could change a view cause a panic.
 func TestDictMisusePanics(t *testing.T) {
+	t.Parallel()
 	for name, use := range map[string]func(m *Memory, d *Dict){
 		"frozen twice":           func(m *Memory, _ *Dict) { m.Freeze() },
 		"set in a view":          func(m *Memory, d *Dict) { d.Set(m, []byte("x"), nil) },
@@ -228,6 +231,7 @@ func TestDictMisusePanics(t *testing.T) {
 // TestDictScan scans a Dict while fields are added and deleted. Fields that exist all the time must be returned
 // exactly once.
 func TestDictScan(t *testing.T) {
+	t.Parallel()
 	r, pairs := newRand(t), colliding()
 	m := NewMemory(arena.New(), testSeed)
 	d, model := NewDict(&m), map[string]string{}
@@ -266,6 +270,7 @@ func TestDictScan(t *testing.T) {
 // TestDictOrder checks that the order of fields depends only on the contents and the seed. It compares a Dict with
 // one that was built differently, and with a copy in another arena.
 func TestDictOrder(t *testing.T) {
+	t.Parallel()
 	r, pairs := newRand(t), colliding()
 	a, b := NewMemory(arena.New(), testSeed), NewMemory(arena.New(), testSeed)
 	d, model := NewDict(&a), map[string]string{}
@@ -299,6 +304,7 @@ func TestDictOrder(t *testing.T) {
 
 // TestDictDefragment deletes nine of ten fields. Defragment must then release at least half of the memory.
 func TestDictDefragment(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	m := NewMemory(arena.New(), testSeed)
 	d := filledDict(&m, 60000)

@@ -108,6 +108,7 @@ func checkExpiringCoding(t *testing.T, m *Memory, h *Hash) {
 // TestExpiringHashModel makes random changes to a hash with deadlines and to a map, and compares them. Some
 // changes are made while there is a view.
 func TestExpiringHashModel(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 60 {
 		limits := HashLimits{Entries: r.IntN(40), Value: 10 + r.IntN(30)}
@@ -238,6 +239,7 @@ func freeExpiringDict(t *testing.T, m *Memory, z *ExpiringDict) {
 // TestSetDeadlinesRefuses checks that SetDeadlines refuses invalid deadlines, and those of fields that do not
 // exist.
 func TestSetDeadlinesRefuses(t *testing.T) {
+	t.Parallel()
 	for _, large := range []bool{false, true} {
 		m := NewMemory(arena.New(), testSeed)
 		limits := HashLimits{Entries: 100, Value: 100}
@@ -267,6 +269,7 @@ func TestSetDeadlinesRefuses(t *testing.T) {
 
 // TestExpiringDictDefragment deletes most fields of a large hash, and then defragments it.
 func TestExpiringDictDefragment(t *testing.T) {
+	t.Parallel()
 	m := NewMemory(arena.New(), testSeed)
 	const n, every = 40000, 20
 	h, model := NewHash(&m), map[string]expiringField{}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
@@ -103,6 +104,7 @@ func keep(m *Memory, h Hash) Hash {
 // TestHashModel makes random changes to a hash and to a map, and compares them. Some changes are made while there
 // is a view.
 func TestHashModel(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 60 {
 		limits := HashLimits{Entries: r.IntN(40), Value: 10 + r.IntN(30)}
@@ -156,6 +158,7 @@ func TestHashModel(t *testing.T) {
 // TestHashesChangedInTurn changes two hashes alternately. They use the same Memory, and a change of one must not
 // affect the other.
 func TestHashesChangedInTurn(t *testing.T) {
+	t.Parallel()
 	m, limits := NewMemory(arena.New(), testSeed), HashLimits{100, 100}
 	a, b := NewHash(&m), NewHash(&m)
 	for i := range 50 {
@@ -190,6 +193,7 @@ func TestHashNoAllocation(t *testing.T) {
 
 // TestDecodeHash decodes hashes that Redis has written in other encodings, and invalid ones.
 func TestDecodeHash(t *testing.T) {
+	t.Parallel()
 	zipmap := "\x0b\x01\x03foo\x03\x00bar\xff"
 	for _, c := range []struct {
 		name, file string
@@ -230,9 +234,10 @@ func TestDecodeHash(t *testing.T) {
 // TestHashAgainstRedis makes the same random changes to a hash and to one in redis-server, and compares replies,
 // encodings and dumps.
 func TestHashAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := startRedis(t)
 	r := newRand(t)
-	for range 60 {
+	for range testsize.Of(15, 60) {
 		limits := HashLimits{Entries: 5 + r.IntN(30), Value: 20 + r.IntN(10)}
 		server.Do("CONFIG", "SET", "hash-max-listpack-entries", strconv.Itoa(limits.Entries),
 			"hash-max-listpack-value", strconv.Itoa(limits.Value))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -230,6 +231,7 @@ func (x *listModel) checkCoding() {
 // TestListModel makes random changes to a list and to a slice, and compares them. Some changes are made while
 // there is a view.
 func TestListModel(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for i := range 40 {
 		x := newListModel(t, r, randomListLimits(r))
@@ -287,9 +289,10 @@ func FuzzList(f *testing.F) {
 // TestListAgainstRedis makes the same random changes to a list and to one in redis-server. Both must have the same
 // nodes.
 func TestListAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := startRedis(t)
 	r := newRand(t)
-	for range 40 {
+	for range testsize.Of(12, 40) {
 		limits := randomListLimits(r)
 		server.Do("CONFIG", "SET", "list-max-listpack-size", strconv.Itoa(limits.Fill))
 		server.Do("DEBUG", "QUICKLIST-PACKED-THRESHOLD", strconv.Itoa(limits.Packed))
@@ -326,6 +329,7 @@ func nodesOf(t testing.TB, file []byte) (s string) {
 
 // TestDecodeList decodes lists that Redis has written in different encodings, and invalid ones.
 func TestDecodeList(t *testing.T) {
+	t.Parallel()
 	ziplist := "\x11\x00\x00\x00\x0d\x00\x00\x00\x02\x00\x00\x01a\x03\xfe\x07\xff"
 	for _, c := range []struct {
 		name, file string

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/value/number"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -117,6 +118,7 @@ func checkSetCoding(t testing.TB, m *Memory, s *Set) {
 // TestSetModel makes random changes to a set and to a map, and compares them. Some changes are made while there is
 // a view.
 func TestSetModel(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 60 {
 		m := NewMemory(arena.New(), testSeed)
@@ -194,9 +196,10 @@ func FuzzIntset(f *testing.F) {
 // TestSetAgainstRedis makes the same random changes to a set and to one in redis-server. Intsets must have the
 // same bytes, other sets the same members.
 func TestSetAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := startRedis(t)
 	r := newRand(t)
-	for range 60 {
+	for range testsize.Of(15, 60) {
 		limit, texts := 5+r.IntN(60), r.IntN(3) == 0
 		server.Do("CONFIG", "SET", "set-max-intset-entries", strconv.Itoa(limit))
 		server.Do("DEL", "s")
@@ -237,6 +240,7 @@ func TestSetAgainstRedis(t *testing.T) {
 
 // TestDecodeSet decodes sets that Redis has written in different encodings, and invalid ones.
 func TestDecodeSet(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, file string
 		typ        snapshot.Type

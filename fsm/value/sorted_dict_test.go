@@ -141,6 +141,7 @@ func changeSortedDict(t testing.TB, r *rand.Rand, pairs []string, m *Memory, z *
 // TestSortedDictModel makes random changes to a SortedDict and a map, and compares them. Meanwhile another
 // goroutine reads a view.
 func TestSortedDictModel(t *testing.T) {
+	t.Parallel()
 	r, pairs := newRand(t), colliding()
 	m := NewMemory(arena.New(), testSeed)
 	z, model := NewSortedDict(&m), sortedModel{}
@@ -207,6 +208,7 @@ func sameSortedDict(z *SortedDict, cells Cells, order []string, scores map[strin
 // TestSortedDictInsertionOrders adds members in orders in which each goes to an end or to the middle of a
 // SortedDict. At least half of the leaves' memory must be used afterwards. Then it deletes them all.
 func TestSortedDictInsertionOrders(t *testing.T) {
+	t.Parallel()
 	const n = 40000
 	for name, score := range map[string]func(i int) float64{
 		"rising":  func(i int) float64 { return float64(i) },
@@ -250,6 +252,7 @@ func leafBytes(n *rankNode) int {
 
 // TestSortedDictDefragment deletes nine of ten members. Defragment must then release at least half of the memory.
 func TestSortedDictDefragment(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	m := NewMemory(arena.New(), testSeed)
 	z, model := NewSortedDict(&m), sortedModel{}

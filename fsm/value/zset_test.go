@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/value/number"
@@ -104,6 +105,7 @@ func keepZSet(m *Memory, z ZSet) ZSet {
 // TestZSetModel makes random changes to a sorted set and to a map, and compares them. Some changes are made while
 // there is a view.
 func TestZSetModel(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 60 {
 		limits := ZSetLimits{Entries: r.IntN(40), Value: 10 + r.IntN(30)}
@@ -158,6 +160,7 @@ func TestZSetModel(t *testing.T) {
 
 // TestZSetFind compares the ranks that Find returns for random intervals with those found by visiting all members.
 func TestZSetFind(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for _, entries := range []int{0, 1000} {
 		m := NewMemory(arena.New(), testSeed)
@@ -213,6 +216,7 @@ func TestZSetFind(t *testing.T) {
 
 // TestScoreBoundsAgainstRedis compares how redis-server and ParseScoreInterval read the bounds of ZCOUNT.
 func TestScoreBoundsAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := startRedis(t)
 	server.Do("ZADD", "z", "1", "m")
 	r := newRand(t)
@@ -247,9 +251,10 @@ func TestScoreBoundsAgainstRedis(t *testing.T) {
 // TestZSetAgainstRedis makes the same random changes to a sorted set and to one in redis-server, and compares
 // replies, encodings and dumps.
 func TestZSetAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := startRedis(t)
 	r := newRand(t)
-	for range 60 {
+	for range testsize.Of(15, 60) {
 		limits := ZSetLimits{Entries: 5 + r.IntN(30), Value: 20 + r.IntN(10)}
 		server.Do("CONFIG", "SET", "zset-max-listpack-entries", strconv.Itoa(limits.Entries),
 			"zset-max-listpack-value", strconv.Itoa(limits.Value))
@@ -302,6 +307,7 @@ func pairsOf(t *testing.T, body []byte) (all []string) {
 
 // TestDecodeZSet decodes sorted sets that Redis has written in different encodings, and invalid ones.
 func TestDecodeZSet(t *testing.T) {
+	t.Parallel()
 	pack := func(texts ...string) string {
 		lp := listpack.New(nil)
 		for _, s := range texts {

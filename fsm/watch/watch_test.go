@@ -9,6 +9,7 @@ import (
 // TestModel lets clients watch keys that change and expire, and compares with simple maps which clients are
 // marked.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 24))
@@ -70,6 +71,7 @@ func TestModel(t *testing.T) {
 // TestEncoding checks the bytes of watched keys, which items contain, and whether changes are found after encoding
 // and decoding them, as in a snapshot.
 func TestEncoding(t *testing.T) {
+	t.Parallel()
 	lookup := func(_ int, name []byte) (exists, expired bool) {
 		return string(name) != "absent", string(name) == "expired"
 	}

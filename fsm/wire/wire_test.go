@@ -8,6 +8,7 @@ import (
 // TestReader decodes a message of which more and more bytes are present. The Reader must fail until all fields are
 // there.
 func TestReader(t *testing.T) {
+	t.Parallel()
 	b := binary.AppendUvarint(nil, 300)
 	b = AppendBytes(b, "word")
 	b = append(b, 7)
@@ -37,6 +38,7 @@ func TestReader(t *testing.T) {
 // TestLengthBeyondTheEnd checks that Bytes fails if the length of the string is greater than the rest of the
 // message.
 func TestLengthBeyondTheEnd(t *testing.T) {
+	t.Parallel()
 	r := NewReader(binary.AppendUvarint(nil, 1<<63))
 	if r.Bytes() != nil || !r.Failed() {
 		t.Error("Bytes returned a string that is longer than the rest of the message")

@@ -69,6 +69,7 @@ func sample() (file string) {
 
 // TestEveryLength cuts a file at every length. The whole pieces before the cut are returned, and nothing else.
 func TestEveryLength(t *testing.T) {
+	t.Parallel()
 	file := sample()
 	for length := range len(file) + 1 {
 		var want []string
@@ -92,6 +93,7 @@ func TestEveryLength(t *testing.T) {
 }
 
 func TestLongArguments(t *testing.T) {
+	t.Parallel()
 	var commands []string
 	for i, size := range []int{chunk - 20, 10, chunk - 2, chunk, 5*chunk + 1, 0, 7} {
 		commands = append(commands, "SET k "+strings.Repeat(string(rune('a'+i)), size))
@@ -103,6 +105,7 @@ func TestLongArguments(t *testing.T) {
 }
 
 func TestDamage(t *testing.T) {
+	t.Parallel()
 	first := encode("PING")
 	for rest, offset := range map[string]int{
 		"SET a b\r\n":                       0,
@@ -151,6 +154,7 @@ func checkAny(t *testing.T, file []byte) {
 }
 
 func TestEveryByteFlipped(t *testing.T) {
+	t.Parallel()
 	file := []byte(sample())
 	for i := range file {
 		for _, bits := range []byte{0x01, 0x08, 0xff} {
@@ -174,6 +178,7 @@ const sampleManifest = "# a comment\n" +
 	"file a.3.incr.aof seq 3 type i\n"
 
 func TestManifest(t *testing.T) {
+	t.Parallel()
 	got, err := ParseManifest(strings.NewReader(sampleManifest))
 	if want := []string{"a.7.base.rdb", `a bä".2.incr.aof`, "a.3.incr.aof"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, error %v, want %q", got, err, want)

@@ -7,6 +7,7 @@ import (
 )
 
 func TestAppendAndGrow(t *testing.T) {
+	t.Parallel()
 	data := make([]byte, 6*piece)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
 	sizes := []int{0, 1, piece - 1, piece, piece + 1, 2*piece + 7}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestReadingText(t *testing.T) {
+	t.Parallel()
 	for want, r := range map[string]Reading{
 		"25% (1.0 MB of 4.0 MB), about 30s left":        {Done: 1e6, Total: 4e6, Unit: Bytes},
 		"10% (100 keys of 1000 keys), about 1m30s left": {Done: 100, Total: 1000, Unit: "keys"},
@@ -31,6 +32,7 @@ func TestReadingText(t *testing.T) {
 
 // TestReport: work is reported after each interval, also while it stands still, but not when it is complete.
 func TestReport(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := New(100, Bytes)
 		var mu sync.Mutex
@@ -58,6 +60,7 @@ func TestReport(t *testing.T) {
 }
 
 func TestExtrapolate(t *testing.T) {
+	t.Parallel()
 	m := New(0, Bytes)
 	m.Set(300)
 	m.Extrapolate(3, 10)

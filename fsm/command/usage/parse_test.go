@@ -8,6 +8,7 @@ import (
 // TestParse checks the syntax and the arguments of usage lines. The arguments are compared as text, written by
 // Format.
 func TestParse(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ line, syntax, tree string }{
 		{"", "", ""},
 		{"key", "key", "key:key"},
@@ -63,6 +64,7 @@ func TestParse(t *testing.T) {
 
 // TestParseRefuses checks the errors for invalid usage lines.
 func TestParseRefuses(t *testing.T) {
+	t.Parallel()
 	for line, want := range map[string]string{
 		"[key":                         "column 5: a group is not closed",
 		"key]":                         "column 4: there is no matching opening bracket",

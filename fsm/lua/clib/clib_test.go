@@ -7,6 +7,7 @@ import (
 
 // TestStrtod checks the value of a number at the beginning of a text, and the number of bytes that Strtod used.
 func TestStrtod(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		text string
 		f    float64
@@ -26,6 +27,7 @@ func TestStrtod(t *testing.T) {
 
 // TestIntegers checks that floats are converted to integers as C does on amd64, also if they are out of range.
 func TestIntegers(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		f   float64
 		i64 int64
@@ -43,6 +45,7 @@ func TestIntegers(t *testing.T) {
 
 // TestConversion checks numbers that are formatted with the flags of printf.
 func TestConversion(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ got, want string }{
 		{Conversion{Width: 5, Precision: -1, Letter: 'd', Zero: true}.Int(-42), "-0042"},
 		{Conversion{Precision: 3, Letter: 'd', Plus: true}.Int(7), "+007"},

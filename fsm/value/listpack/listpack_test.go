@@ -108,6 +108,7 @@ func checkPack(t testing.TB, lp Listpack, want [][]byte) {
 
 // TestListpackModel makes random changes to a listpack and to a slice, and compares them.
 func TestListpackModel(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 60 {
 		lp, model := New(nil), [][]byte{}
@@ -200,6 +201,7 @@ func goldenPacks() []goldenPack {
 
 // TestListpackGolden compares listpacks with those of redis-server, byte for byte.
 func TestListpackGolden(t *testing.T) {
+	t.Parallel()
 	for _, c := range goldenPacks() {
 		lp := New(nil)
 		for _, e := range c.elements {
@@ -214,6 +216,7 @@ func TestListpackGolden(t *testing.T) {
 // TestListpackManyElements checks the count of a listpack around the length from which its header no longer
 // contains it.
 func TestListpackManyElements(t *testing.T) {
+	t.Parallel()
 	lp, one := New(nil), []byte("1")
 	for n := 1; n <= 65540; n++ {
 		lp = lp.Append(lp, one)
@@ -284,6 +287,7 @@ func FuzzListpack(f *testing.F) {
 
 // TestValueLen checks that the length of a number is that of its text.
 func TestValueLen(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int64{0, -1, 9, 10, math.MaxInt64, math.MinInt64} {
 		if v := Number(n); v.Len() != len(v.String()) {
 			t.Errorf("%d: got length %d", n, v.Len())

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestListpackAgainstRedis compares listpacks with dumps of hashes in redis-server, byte for byte.
 func TestListpackAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := redistest.Start(t, "--rdbcompression", "no")
 	server.RequireVersion("7.0.")
 	server.Do("CONFIG", "SET", "hash-max-listpack-value", "10000000", "hash-max-listpack-entries", "100000")
@@ -21,7 +23,7 @@ func TestListpackAgainstRedis(t *testing.T) {
 		}
 	}
 	r := newRand(t)
-	for i := range 300 {
+	for i := range testsize.Of(101, 300) {
 		server.Do("DEL", "h")
 		lp := New(nil)
 		for range 1 + r.IntN(10) {

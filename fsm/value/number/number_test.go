@@ -38,6 +38,7 @@ func randomInteger(r *rand.Rand) string {
 
 // TestParseInt checks that ParseInt accepts exactly the text as which strconv formats an integer.
 func TestParseInt(t *testing.T) {
+	t.Parallel()
 	r := newRand(t)
 	for range 20000 {
 		s := randomInteger(r)
@@ -51,6 +52,7 @@ func TestParseInt(t *testing.T) {
 
 // TestParseFloat checks which numbers ParseFloat accepts, and that others such as "1_0" are refused.
 func TestParseFloat(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		text string
 		want float64
@@ -71,6 +73,7 @@ func TestParseFloat(t *testing.T) {
 
 // TestAppendFloat checks that floats are formatted as in Redis.
 func TestAppendFloat(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		f    float64
 		want string
@@ -87,6 +90,7 @@ func TestAppendFloat(t *testing.T) {
 
 // TestLongDouble checks results of INCRBYFLOAT, which uses the long double of C on amd64.
 func TestLongDouble(t *testing.T) {
+	t.Parallel()
 	const invalid, infinite = "-ERR value is not a valid float", "-ERR increment would produce NaN or Infinity"
 	for _, c := range [][3]string{
 		{"0.1", "0.2", "0.3"}, {"10.50", "0.1", "10.6"}, {"5.0e3", "2.0e2", "5200"}, {"3.0e3", "0", "3000"},

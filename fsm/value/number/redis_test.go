@@ -8,6 +8,7 @@ import (
 
 // TestFloatsAgainstRedis compares ParseFloat and AppendFloat with ZADD INCR of redis-server.
 func TestFloatsAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := redistest.Start(t)
 	server.RequireVersion("7.0.")
 	r := newRand(t)
@@ -29,6 +30,7 @@ func TestFloatsAgainstRedis(t *testing.T) {
 
 // TestLongDoublesAgainstRedis compares sums with INCRBYFLOAT of redis-server.
 func TestLongDoublesAgainstRedis(t *testing.T) {
+	t.Parallel()
 	server := redistest.Start(t)
 	server.RequireVersion("7.0.")
 	r := newRand(t)

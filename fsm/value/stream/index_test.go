@@ -13,6 +13,7 @@ import (
 // TestIndexModel makes random changes to an index and to a map, and compares them. Some changes are made while
 // there is a view.
 func TestIndexModel(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 24))

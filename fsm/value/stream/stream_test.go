@@ -120,6 +120,7 @@ func randomPairs(rnd *rand.Rand) (pairs [][]byte, text []string) {
 // TestStreamModel makes random changes to a stream and to a slice, and compares them. Some changes are made while
 // there is a view.
 func TestStreamModel(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 20))

@@ -68,6 +68,7 @@ func allowedImports() map[string][]string {
 	all := map[string][]string{
 		"fsm/internal/call": {"fsm/blocked", "fsm/command", "fsm/eviction", "fsm/glob", "fsm/keyspace", "fsm/logitem", "fsm/random", "fsm/replication",
 			"fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
+		"fsm/internal/testsize":      nil,
 		"fsm/internal/types/hash":    family("snapshot"),
 		"fsm/internal/types/keys":    family("snapshot"),
 		"fsm/internal/types/list":    family(),
@@ -268,7 +269,7 @@ func libraryUsers() map[string][]string {
 // TestImports: a package may import only what allowedImports and libraryUsers permit.
 func TestImports(t *testing.T) {
 	allowed := allowedImports()
-	forTests := []string{"cluster/internal/simtest", "cluster/storage/storagetest",
+	forTests := []string{"fsm/internal/testsize", "cluster/internal/simtest", "cluster/storage/storagetest",
 		"fsm/transcript", "fsm/redistest", "server/identity/authority"}
 	for _, p := range listPackages(t) {
 		may, known := allowed[p.name()]

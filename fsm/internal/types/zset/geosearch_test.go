@@ -11,6 +11,7 @@ import (
 // each with a large part of the others. The comparisons must count as work, and not only the number of points.
 // Otherwise a search among a million points could stop all nodes for minutes.
 func TestGeoSortCountsComparisons(t *testing.T) {
+	t.Parallel()
 	const places = 2000
 	distances, compared := slowestOrder(places)
 	if compared < places*places/20 {

@@ -10,6 +10,7 @@ import (
 // TestPartialSort checks that the requested part is the same as after sorting everything, and that no element is
 // lost.
 func TestPartialSort(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 21))
