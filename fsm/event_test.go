@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/transcript"
@@ -35,6 +36,11 @@ func TestEvents(t *testing.T) {
 				ours += fmt.Sprintf("__keyevent@%d__:%s %s\n", db, event, key)
 			}))
 			for _, s := range steps {
+				if s.Advance > 0 { // on both sides, or it depends on the speed of the test whether a key has expired in Redis
+					time.Sleep(s.Advance)
+					l.stamp += s.Advance.Milliseconds()
+					l.apply(nil)
+				}
 				if s.Args == nil {
 					continue
 				}

@@ -23,6 +23,12 @@ func TestSrandmemberIsUniform(t *testing.T) {
 	testUniform(t, "SRANDMEMBER", func(l *testLog, i int) { l.ask("SADD", "key", strconv.Itoa(i)) })
 }
 
+// TestZrandmemberIsUniform is TestHrandfieldIsUniform for sorted sets.
+func TestZrandmemberIsUniform(t *testing.T) {
+	t.Parallel()
+	testUniform(t, "ZRANDMEMBER", func(l *testLog, i int) { l.ask("ZADD", "key", "0", strconv.Itoa(i)) })
+}
+
 func testUniform(t *testing.T, command string, add func(l *testLog, i int)) {
 	for _, fields := range []int{40, 600} {
 		l := newLog(t)

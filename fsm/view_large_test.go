@@ -202,3 +202,26 @@ func TestRestoreDuringView(t *testing.T) {
 		t.Error("the restored key is missing")
 	}
 }
+
+// TestRenameDuringView renames large values and then changes them. The view must keep them as they were.
+func TestRenameDuringView(t *testing.T) {
+	t.Parallel()
+	l, rnd := newLog(t), rand.New(rand.NewPCG(1, 10))
+	fillHashes(l, rnd)
+	fillListsAndSets(l, rnd)
+	fillZSets(l, rnd)
+	l.db = 0
+	l.ask("HSET", "plain", "1", strings.Repeat("x", 100))
+	want, write := l.image(), l.view()
+	for key, remove := range map[string]string{"h2": "HDEL", "plain": "HDEL", "l2": "LPOP", "t2": "SREM", "z2": "ZREM"} {
+		l.ask("RENAME", key, "renamed")
+		before := l.m.DebugDigestValue(0, []byte("renamed"))
+		if got := l.ask(remove, "renamed", "1"); l.m.DebugDigestValue(0, []byte("renamed")) == before {
+			t.Errorf("%s has not changed the value of %s: %s", remove, key, got)
+		}
+	}
+	if !bytes.Equal(write(), want) {
+		t.Error("the view contains changes that were made after it was taken")
+	}
+	l.check()
+}

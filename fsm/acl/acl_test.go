@@ -305,3 +305,14 @@ func checkWords(t testing.TB, u *User) {
 		}
 	}
 }
+
+// TestCanReadAllKeys: the same selector must allow the command, and reading all keys.
+func TestCanReadAllKeys(t *testing.T) {
+	t.Parallel()
+	table := testTable(t)
+	for rules, want := range map[string]bool{"+get ~*": true, "+get %R~*": true, "+get ~k*": false, "+get ~k %W~*": false, "~*": false} {
+		if got := user(t, table, rules).CanReadAllKeys(table.Named("get"), [][]byte{[]byte("get"), []byte("k")}); got != want {
+			t.Errorf("%s: got %v, want %v", rules, got, want)
+		}
+	}
+}
