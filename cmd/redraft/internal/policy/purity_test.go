@@ -23,8 +23,8 @@ func TestDeterministic(t *testing.T) {
 		if name != "snapshot" && name != "fsm" && !strings.HasPrefix(name, "fsm/") {
 			continue
 		}
-		if name == "fsm/redistest" {
-			continue // this package starts processes, and only tests may import it
+		if name == "fsm/redistest" || name == "fsm/internal/testsize" {
+			continue // these start processes or read the environment, and only tests may import them
 		}
 		maps := map[string]bool{}
 		files := parsePackage(t, p)
