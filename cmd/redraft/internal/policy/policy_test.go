@@ -234,9 +234,10 @@ func clusterImports() map[string][]string {
 // testImports is allowedImports for the packages that test the whole program.
 func testImports() map[string][]string {
 	all := map[string][]string{
+		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
-		"cmd/redraft/internal/e2e/harness": {"cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline", "fsm/*", "fsm/redistest",
-			"server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
+		"cmd/redraft/internal/e2e/harness": {"cluster/diskspace", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
+			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
 	for topic := range strings.FieldsSeq("clients cluster interop membership monitoring operations program spread upgrade") {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests

@@ -87,7 +87,7 @@ func userParts() []userPart {
 }
 
 // TestClientsGo tests typical uses of go-redis, with and without TLS. They distribute their commands among the nodes.
-func TestClientsGo(t *testing.T) { harness.Processes(t, testClientsGo) }
+func TestClientsGo(t *testing.T) { harness.Loopback(t, testClientsGo) }
 
 func testClientsGo(t *harness.T) {
 	t.Run("redis-server", func(t *harness.T) { redisAsCluster(t).useGo(t) })
@@ -410,7 +410,7 @@ func publishPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 }
 
 // TestClientsPython runs the same tests with redis-py (testdata/clients.py). make test-clients runs it.
-func TestClientsPython(t *testing.T) { harness.Processes(t, testClientsPython) }
+func TestClientsPython(t *testing.T) { harness.Loopback(t, testClientsPython) }
 
 func testClientsPython(t *harness.T) {
 	if os.Getenv("REDRAFT_CLIENTS") != "1" {

@@ -45,7 +45,7 @@ func expectClusterTools(t *harness.T, nodes []*harness.Node) {
 
 // TestOperationsClusterMode uses redis-cli with three nodes in cluster mode, also after a failover on request and after the loss of the
 // leader.
-func TestOperationsClusterMode(t *testing.T) { harness.Processes(t, testOperationsClusterMode) }
+func TestOperationsClusterMode(t *testing.T) { harness.Loopback(t, testOperationsClusterMode) }
 
 func testOperationsClusterMode(t *harness.T) {
 	harness.RequireOperations(t)
@@ -85,7 +85,7 @@ func testOperationsClusterMode(t *harness.T) {
 }
 
 // TestOperationsClusterModeData: the commands of redraft that move data must work through a follower, and through the loss of the leader.
-func TestOperationsClusterModeData(t *testing.T) { harness.Processes(t, testOperationsClusterModeData) }
+func TestOperationsClusterModeData(t *testing.T) { harness.Loopback(t, testOperationsClusterModeData) }
 
 func testOperationsClusterModeData(t *harness.T) {
 	harness.RequireOperations(t)

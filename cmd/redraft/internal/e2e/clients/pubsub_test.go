@@ -78,7 +78,7 @@ func testSubscribersEverywhere(t *harness.T) {
 // TestSubscribeMissesOldMessages publishes a message on one node, waits for the reply, subscribes on another node, and publishes
 // again. The subscriber must receive only the second message.
 func TestSubscribeMissesOldMessages(t *testing.T) {
-	harness.Processes(t, testSubscribeMissesOldMessages)
+	harness.Simulated(t, testSubscribeMissesOldMessages)
 }
 
 func testSubscribeMissesOldMessages(t *harness.T) {

@@ -57,7 +57,7 @@ func awaitInstances(t *harness.T, sentinel *harness.Node, subcommand string, wan
 }
 
 // TestSentinelPort takes a cluster through SENTINEL FAILOVER at a follower, the end of the leader, and the loss of the majority.
-func TestSentinelPort(t *testing.T) { harness.Processes(t, testSentinelPort) }
+func TestSentinelPort(t *testing.T) { harness.Simulated(t, testSentinelPort) }
 
 func testSentinelPort(t *harness.T) {
 	var nodes, sentinels []*harness.Node
@@ -119,7 +119,7 @@ func keepConnection(t *harness.T, p *harness.Node) *client.Conn {
 }
 
 // TestSentinelPortOfRemovedNode also checks that a member without a Sentinel port is not listed as a Sentinel.
-func TestSentinelPortOfRemovedNode(t *testing.T) { harness.Processes(t, testSentinelPortOfRemovedNode) }
+func TestSentinelPortOfRemovedNode(t *testing.T) { harness.Simulated(t, testSentinelPortOfRemovedNode) }
 
 func testSentinelPortOfRemovedNode(t *harness.T) {
 	first := t.NewNode("node1", harness.PatientFlags...).Start().Ready()
@@ -133,7 +133,7 @@ func testSentinelPortOfRemovedNode(t *harness.T) {
 	awaitMasterAddr(t, sentinel, nil)
 }
 
-func TestSentinelPortWithTLS(t *testing.T) { harness.Processes(t, testSentinelPortWithTLS) }
+func TestSentinelPortWithTLS(t *testing.T) { harness.Simulated(t, testSentinelPortWithTLS) }
 
 func testSentinelPortWithTLS(t *harness.T) {
 	ca := authority.New(t)
@@ -171,7 +171,7 @@ func watchWithRedisSentinel(t *harness.T, master *harness.Node, replicas int) {
 
 // TestOperationsRedisSentinel: a Redis Sentinel that watches the nodes must not harm them when the leader ends. It either tries to promote
 // a node, or promotes a Redis replica and tells the nodes to follow that. An empty cluster would begin a migration then, and refuse writes.
-func TestOperationsRedisSentinel(t *testing.T) { harness.Processes(t, testOperationsRedisSentinel) }
+func TestOperationsRedisSentinel(t *testing.T) { harness.Loopback(t, testOperationsRedisSentinel) }
 
 func testOperationsRedisSentinel(t *harness.T) {
 	harness.RequireOperations(t)

@@ -51,7 +51,7 @@ func (c *counts) expect(at int, want string, words ...string) {
 // TestSubscribersOfAllNodesCount: right after a client has subscribed or unsubscribed at one node, PUBLISH and PUBSUB at any node
 // must count correctly, also after a change of the leader.
 func TestSubscribersOfAllNodesCount(t *testing.T) {
-	harness.Processes(t, testSubscribersOfAllNodesCount)
+	harness.Simulated(t, testSubscribersOfAllNodesCount)
 }
 
 func testSubscribersOfAllNodesCount(t *harness.T) {
@@ -88,7 +88,7 @@ func testSubscribersOfAllNodesCount(t *harness.T) {
 
 // TestCountsRandom sends random commands about subscriptions to clients of all nodes, and to a redis-server. PUBLISH and PUBSUB must
 // reply the same.
-func TestCountsRandom(t *testing.T) { harness.Processes(t, testCountsRandom) }
+func TestCountsRandom(t *testing.T) { harness.Loopback(t, testCountsRandom) }
 
 func testCountsRandom(t *harness.T) {
 	harness.RequirePrograms(t, "redis-server")

@@ -14,7 +14,7 @@ import (
 
 // TestTracking: clients of a follower cache what they read there, while other clients write on the leader. Then the leader is
 // killed. The caches must never keep outdated values.
-func TestTracking(t *testing.T) { harness.Processes(t, testTracking) }
+func TestTracking(t *testing.T) { harness.Simulated(t, testTracking) }
 
 func testTracking(t *harness.T) {
 	nodes := t.StartCluster(3)

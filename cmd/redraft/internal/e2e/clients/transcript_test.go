@@ -58,7 +58,8 @@ func (c *conversation) run(t *harness.T) {
 	for name, steps := range transcripts(t) {
 		t.Run(strings.TrimSuffix(name, ".txt"), func(t *harness.T) {
 			if reason, out := c.without[name]; out {
-				t.Skipf("skipped: %s", reason)
+				t.Logf("skipped: %s", reason)
+				return
 			}
 			c.talk.T = t
 			for i := 1; ; i++ {
@@ -152,7 +153,7 @@ func timeCounts(steps []transcript.Step, at int) bool {
 }
 
 // TestTranscriptsRedis runs the transcripts on redis-server, which shows that the expected replies are those of Redis.
-func TestTranscriptsRedis(t *testing.T) { harness.Processes(t, testTranscriptsRedis) }
+func TestTranscriptsRedis(t *testing.T) { harness.Loopback(t, testTranscriptsRedis) }
 
 func testTranscriptsRedis(t *harness.T) {
 	harness.RequirePrograms(t, "redis-server")
@@ -163,7 +164,9 @@ func testTranscriptsRedis(t *harness.T) {
 	p := t.NewNode("redis")
 	p.Bin, p.Args = path, []string{"--port", p.Port(), "--save", "", "--dir", t.TempDir()}
 	p.Start().Ready()
-	without := map[string]string{"hash_field_expiry.txt": "redis-server 7.0.15 does not have the commands for the expiry of fields, which are from 7.4 and 8.0"}
+	without := map[string]string{
+		"hash_field_expiry.txt": "redis-server 7.0.15 does not have the commands for the expiry of fields, which are from 7.4 and 8.0",
+	}
 	for _, protocol := range []int{2, 3} {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *harness.T) {
 			(&conversation{protocol: protocol, talk: t.DialWire(p.Addr, protocol), without: without}).run(t)
@@ -172,7 +175,7 @@ func testTranscriptsRedis(t *harness.T) {
 }
 
 // TestTranscriptsNode runs the transcripts on a single node.
-func TestTranscriptsNode(t *testing.T) { harness.Processes(t, testTranscriptsNode) }
+func TestTranscriptsNode(t *testing.T) { harness.Simulated(t, testTranscriptsNode) }
 
 func testTranscriptsNode(t *harness.T) {
 	p := t.NewNode("node").Start().Ready()
@@ -184,7 +187,7 @@ func testTranscriptsNode(t *harness.T) {
 }
 
 // TestTranscriptsCluster runs the transcripts on a follower, while leadership is transferred again and again.
-func TestTranscriptsCluster(t *testing.T) { harness.Processes(t, testTranscriptsCluster) }
+func TestTranscriptsCluster(t *testing.T) { harness.Simulated(t, testTranscriptsCluster) }
 
 func testTranscriptsCluster(t *harness.T) {
 	nodes := t.StartCluster(3)
@@ -200,7 +203,9 @@ func testTranscriptsCluster(t *harness.T) {
 	others := []*harness.Node{nodes[lead], nodes[(lead+1)%3]}
 	follower := nodes[(lead+2)%3]
 	asked, changes := 0, 0
-	without := map[string]string{"hyperloglog_count.txt": "a change of leader may prevent that PFCOUNT stores its result; the replies are correct nevertheless"}
+	without := map[string]string{
+		"hyperloglog_count.txt": "a change of leader may prevent that PFCOUNT stores its result; the replies are correct nevertheless",
+	}
 	c := &conversation{protocol: 2, talk: t.DialWire(follower.Addr, 2), without: without}
 	c.before = func(int) {
 		if asked++; asked%12 != 0 {

@@ -12,7 +12,8 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-const pipedKeys = 100_000
+// pipedKeys is the number of keys that pipe loads.
+var pipedKeys = harness.Size(20_000, 100_000)
 
 // TestCluster does what a new user does, under load. It starts three nodes, loads data with Redis' own tools, kills the leader
 // while clients write, restarts all nodes, adds a node, and removes one. In the end, all acknowledged writes must be on all
@@ -32,11 +33,12 @@ func testCluster(t *harness.T) {
 	harness.Agree(t, nodes)
 
 	w := harness.StartWriters(nodes, 6)
-	w.Await(t, 2000)
+	writes := harness.Size(500, 2000)
+	w.Await(t, writes)
 	killed := nodes[lead]
 	at := time.Now()
 	killed.Kill()
-	w.Await(t, w.Count()+2000)
+	w.Await(t, w.Count()+writes)
 	w.Stop(t)
 	t.Logf("after the leader was killed, no write was acknowledged for %v; %d writes were acknowledged, %d have an unknown outcome",
 		w.Gap(at), w.Count(), w.Unknown.Load())
@@ -98,7 +100,7 @@ func replaceFirst(t *harness.T, nodes []*harness.Node, w *harness.Writers) {
 func benchmark(t *harness.T, p *harness.Node) {
 	t.Helper()
 	out, errs, status := t.Execute(nil, "redis-benchmark", "-p", p.Port(), "-t", "set,get,incr,hset,mset",
-		"-n", "20000", "-P", "16", "-q")
+		"-n", harness.Size("4000", "20000"), "-P", "16", "-q")
 	if status != 0 || strings.Contains(strings.ToLower(out+errs), "error") {
 		t.Fatalf("redis-benchmark: status %d\n%s%s", status, out, errs)
 	}
@@ -140,7 +142,7 @@ func verifyPiped(t *harness.T, p *harness.Node) {
 
 // TestJoinFromOwnCluster: a node that was started without --join has a cluster of its own. If that is empty, the node must join when
 // it is started with --join.
-func TestJoinFromOwnCluster(t *testing.T) { harness.Processes(t, testJoinFromOwnCluster) }
+func TestJoinFromOwnCluster(t *testing.T) { harness.Simulated(t, testJoinFromOwnCluster) }
 
 func testJoinFromOwnCluster(t *harness.T) {
 	first := t.NewNode("first").Start().Ready()
@@ -158,7 +160,7 @@ func testJoinFromOwnCluster(t *harness.T) {
 
 // TestInfoOfDeadNodes: INFO replication and ROLE must not count a node that has died, be it the former leader or a follower. RAFT
 // MEMBERS must know on every node that the others live.
-func TestInfoOfDeadNodes(t *testing.T) { harness.Processes(t, testInfoOfDeadNodes) }
+func TestInfoOfDeadNodes(t *testing.T) { harness.Simulated(t, testInfoOfDeadNodes) }
 
 func testInfoOfDeadNodes(t *harness.T) {
 	nodes := t.StartCluster(3)

@@ -129,12 +129,12 @@ func (a *applications) stop(t *harness.T) {
 }
 
 // TestHandovers hands the leadership over while clients write and read at all nodes. They must not notice.
-func TestHandovers(t *testing.T) { harness.Processes(t, testHandovers) }
+func TestHandovers(t *testing.T) { harness.Simulated(t, testHandovers) }
 
 func testHandovers(t *harness.T) {
 	nodes := t.StartCluster(3)
 	a := startApplications(nodes, 9)
-	for range 10 {
+	for range harness.Size(5, 10) {
 		time.Sleep(100 * time.Millisecond) // for the clients
 		lead := harness.Leader(t, nodes)
 		nodes[lead].Must("RAFT", "TRANSFER")
@@ -153,12 +153,12 @@ func testHandovers(t *harness.T) {
 
 // TestKilledLeaders kills the leader several times while clients write and read at all nodes. Only the clients of the killed nodes may
 // notice, because their connections are closed.
-func TestKilledLeaders(t *testing.T) { harness.Processes(t, testKilledLeaders) }
+func TestKilledLeaders(t *testing.T) { harness.Simulated(t, testKilledLeaders) }
 
 func testKilledLeaders(t *harness.T) {
 	nodes := t.StartCluster(3)
 	a := startApplications(nodes, 9)
-	for range 4 {
+	for range harness.Size(2, 4) {
 		time.Sleep(100 * time.Millisecond) // for the clients
 		killed := nodes[harness.Leader(t, nodes)]
 		before := a.closed(killed.Name)
@@ -265,7 +265,7 @@ func (w *workers) stop(t *harness.T, n, mayMiss int) {
 }
 
 // TestWorkers hands the leadership over, and restarts and kills nodes, while workers wait at all of them.
-func TestWorkers(t *testing.T) { harness.Processes(t, testWorkers) }
+func TestWorkers(t *testing.T) { harness.Simulated(t, testWorkers) }
 
 func testWorkers(t *harness.T) {
 	nodes := t.StartCluster(3)
@@ -309,7 +309,7 @@ func testWorkers(t *harness.T) {
 }
 
 // TestWorkersDuringStops stops nodes in an orderly way while jobs are pushed and workers wait at all nodes. No job may be lost.
-func TestWorkersDuringStops(t *testing.T) { harness.Processes(t, testWorkersDuringStops) }
+func TestWorkersDuringStops(t *testing.T) { harness.Simulated(t, testWorkersDuringStops) }
 
 func testWorkersDuringStops(t *harness.T) {
 	nodes := t.StartCluster(3)

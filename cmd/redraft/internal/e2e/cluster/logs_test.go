@@ -16,7 +16,7 @@ import (
 
 // TestHealthyLog: the first start of three nodes, and their orderly shutdown, have no warning and no error. That is so even if the
 // followers start before the first node.
-func TestHealthyLog(t *testing.T) { harness.Processes(t, testHealthyLog) }
+func TestHealthyLog(t *testing.T) { harness.Simulated(t, testHealthyLog) }
 
 func testHealthyLog(t *harness.T) {
 	args := []string{"--maxclients", "100", "--heartbeat-timeout", "2000"} // for a machine that is busy, and allows few open files
@@ -47,7 +47,7 @@ func testHealthyLog(t *harness.T) {
 
 // TestLogTellsHistory: each node has one line for each election, change of the membership, snapshot and recovery, and INFO events has the
 // same. The lines name nodes by their addresses.
-func TestLogTellsHistory(t *testing.T) { harness.Processes(t, testLogTellsHistory) }
+func TestLogTellsHistory(t *testing.T) { harness.Simulated(t, testLogTellsHistory) }
 
 func testLogTellsHistory(t *harness.T) {
 	args := []string{"--repl-backlog-size", "16kb", "--heartbeat-timeout", "1000"}
@@ -130,7 +130,7 @@ func checkHistory(t *harness.T, p *harness.Node) {
 }
 
 // TestJoinRedisServer: a node that is told to join a Redis server says what is wrong, and ends without warnings before that.
-func TestJoinRedisServer(t *testing.T) { harness.Processes(t, testJoinRedisServer) }
+func TestJoinRedisServer(t *testing.T) { harness.Loopback(t, testJoinRedisServer) }
 
 func testJoinRedisServer(t *harness.T) {
 	harness.RequirePrograms(t, "redis-server")

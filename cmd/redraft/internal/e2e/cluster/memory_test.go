@@ -13,7 +13,7 @@ import (
 
 // TestEviction writes more data than maxmemory allows, through all three nodes, and kills the leader in between. The limit is set
 // on one node, and must apply to every leader. In the end, all nodes must have the same keys.
-func TestEviction(t *testing.T) { harness.Processes(t, testEviction) }
+func TestEviction(t *testing.T) { harness.Simulated(t, testEviction) }
 
 func testEviction(t *harness.T) {
 	nodes := t.StartCluster(3)

@@ -15,12 +15,12 @@ import (
 
 // TestWatchCounter: clients on all nodes increment a counter with WATCH, GET, MULTI, SET and EXEC while the leader is killed. The
 // counter must include every acknowledged increment. It may include those with an unknown outcome.
-func TestWatchCounter(t *testing.T) { harness.Processes(t, testWatchCounter) }
+func TestWatchCounter(t *testing.T) { harness.Simulated(t, testWatchCounter) }
 
 func testWatchCounter(t *harness.T) {
 	nodes := t.StartCluster(3)
 	clients, each := 50, 20
-	if testing.Short() {
+	if !harness.Nightly() {
 		clients, each = 20, 10
 	}
 	var confirmed, unknown atomic.Int64
@@ -97,12 +97,12 @@ func incrementWatched(p *harness.Node) (ok bool, err error) {
 // TestQueueWorkers: workers on all nodes block on a queue, while elements are pushed and the leader is killed. No element may be
 // delivered twice. An element may be missing only if the reply that delivered it was lost with the leader or with the worker's
 // node. Such replies are counted as uncertain.
-func TestQueueWorkers(t *testing.T) { harness.Processes(t, testQueueWorkers) }
+func TestQueueWorkers(t *testing.T) { harness.Simulated(t, testQueueWorkers) }
 
 func testQueueWorkers(t *harness.T) {
 	nodes := t.StartCluster(3)
 	workers, elements := 50, 1000
-	if testing.Short() {
+	if !harness.Nightly() {
 		workers, elements = 20, 300
 	}
 	q := &queue{seen: map[string]int{}, stop: make(chan struct{})}

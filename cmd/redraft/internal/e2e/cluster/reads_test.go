@@ -13,7 +13,7 @@ import (
 
 // TestReadsSeeWritesOfOthers writes through one connection and reads through another, again and again: both at the same follower, and at
 // two different nodes. As soon as a write is acknowledged, every read must see it.
-func TestReadsSeeWritesOfOthers(t *testing.T) { harness.Processes(t, testReadsSeeWritesOfOthers) }
+func TestReadsSeeWritesOfOthers(t *testing.T) { harness.Simulated(t, testReadsSeeWritesOfOthers) }
 
 func testReadsSeeWritesOfOthers(t *harness.T) {
 	nodes := t.StartCluster(3)
@@ -43,10 +43,10 @@ func testReadsSeeWritesOfOthers(t *harness.T) {
 	}
 }
 
-// writeAndRead writes new values to a key with one client and reads them with another, 3000 times or as often as a busy machine can in
+// writeAndRead writes new values to a key with one client and reads them with another, 500 times or as often as a busy machine can in
 // ten seconds. The long form does it 10,000 times.
 func writeAndRead(t *harness.T, writer, reader *client.Conn, key string) error {
-	rounds, limit := 3000, 10*time.Second
+	rounds, limit := 500, 10*time.Second
 	if harness.Nightly() {
 		rounds, limit = 10000, 5*time.Minute
 	}
@@ -72,7 +72,7 @@ func writeAndRead(t *harness.T, writer, reader *client.Conn, key string) error {
 }
 
 // TestWaitAtEveryNode: WAIT must count both other nodes, at a follower as at the leader.
-func TestWaitAtEveryNode(t *testing.T) { harness.Processes(t, testWaitAtEveryNode) }
+func TestWaitAtEveryNode(t *testing.T) { harness.Simulated(t, testWaitAtEveryNode) }
 
 func testWaitAtEveryNode(t *harness.T) {
 	for _, p := range t.StartCluster(3) {

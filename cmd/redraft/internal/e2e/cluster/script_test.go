@@ -18,7 +18,7 @@ const releaseScript = `if redis.call('GET', KEYS[1]) == ARGV[1] then return redi
 
 // TestLockScript: clients on all nodes acquire a lock with SET NX, increment a counter that only this lock protects, and release
 // the lock with a script. Meanwhile, the leader is killed. No two clients may have the lock at the same time.
-func TestLockScript(t *testing.T) { harness.Processes(t, testLockScript) }
+func TestLockScript(t *testing.T) { harness.Simulated(t, testLockScript) }
 
 func testLockScript(t *harness.T) {
 	nodes := t.StartCluster(3)

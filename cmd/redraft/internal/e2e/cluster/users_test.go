@@ -14,7 +14,7 @@ import (
 
 // TestUsers changes users in a cluster of three nodes. Users that are set on one node must exist on all nodes. They must survive
 // the installation of a snapshot, a change of leader, and a restart.
-func TestUsers(t *testing.T) { harness.Processes(t, testUsers) }
+func TestUsers(t *testing.T) { harness.Simulated(t, testUsers) }
 
 func testUsers(t *harness.T) {
 	file := filepath.Join(t.TempDir(), "users.acl")
@@ -104,7 +104,7 @@ func outgrowLog(t *harness.T, nodes ...*harness.Node) {
 	}
 	defer c.Close()
 	value := strings.Repeat("x", 64<<10)
-	for i := range 1100 {
+	for i := range harness.Size(400, 1100) {
 		if _, err := c.Do("SET", fmt.Sprint("k", i%10), value); err != nil {
 			t.Fatal(err)
 		}

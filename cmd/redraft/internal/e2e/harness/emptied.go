@@ -3,13 +3,14 @@ package harness
 import (
 	"strings"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // AsInProduction lets a node wait at its first start for as long as it does outside of tests.
 func AsInProduction(p *Node) *Node {
-	p.Env = append(p.Env, "REDRAFT_FIRST_WAIT=")
+	p.Env = append(p.Env, cmdline.FirstWaitVariable+"=")
 	return p
 }
 

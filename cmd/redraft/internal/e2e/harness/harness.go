@@ -1,46 +1,126 @@
 // Package harness runs whole nodes for the black-box tests in the packages beside it.
 //
-// A test names its runner, and gets a [T], from which it takes nodes, ports and connections:
+// A test says what it needs, and gets a [T], from which it takes nodes, ports and connections:
 //
-//	func TestFailover(t *testing.T) { harness.Processes(t, testFailover) }
+//	func TestFailover(t *testing.T) { harness.Simulated(t, testFailover) }
 //
 //	func testFailover(t *harness.T) {
 //		nodes := t.StartCluster(3)
 //		nodes[harness.Leader(t, nodes)].Kill()
 //		…
 //	}
+//
+// Choose the first that will do of [Simulated], [Loopback] and [Processes]. Each runs the test in parallel with others. Nodes take the same
+// arguments in all three, and with REDRAFT_PROCESSES=1 they are always processes.
 package harness
 
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 )
 
 // T is a test, with the network and the environment of its nodes.
 type T struct {
 	*testing.T
-	env []string // for the nodes and programs that the test starts, in addition to the variables of this process
+	embedded   bool        // nodes run in the process of the test
+	simulation *simulation // nil in real time
+	env        []string    // for the nodes and programs that the test starts, in addition to the variables of this process
+	part       *part       // nil unless this is a subtest in simulated time
 }
 
-// Processes runs a test whose nodes are processes, in parallel with other tests.
+// simulation is what the nodes and clients of one synctest bubble share.
+type simulation struct {
+	network  *memnet.Network
+	nextPort int
+}
+
+// part takes the place of a subtest, which synctest does not allow.
+type part struct {
+	name     string
+	cleanups []func()
+}
+
+// Simulated runs a test under testing/synctest. Its nodes are in this process, on a network in memory. Waiting costs no time, and the load
+// of the machine causes no timeout. The test cannot start programs, and all its goroutines must end with it.
+func Simulated(t *testing.T, test func(*T)) {
+	if onlyProcesses() {
+		Processes(t, test)
+		return
+	}
+	t.Parallel()
+	now := time.Now()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(now)) // a bubble begins in the year 2000, long before the times in files
+		test(&T{T: t, embedded: true, simulation: &simulation{memnet.New(), firstSimulatedPort}, env: defaultEnv()})
+	})
+}
+
+// Loopback runs a test in real time. Its nodes are in this process, and use TCP, so that subcommands and other programs reach them.
+func Loopback(t *testing.T, test func(*T)) {
+	t.Parallel()
+	test(&T{T: t, embedded: !onlyProcesses(), env: defaultEnv()})
+}
+
+// Processes runs a test whose nodes are processes. That is for signals, limits and all else that belongs to a process.
 func Processes(t *testing.T, test func(*T)) {
 	t.Parallel()
-	test(newT(t))
+	test(&T{T: t, env: defaultEnv()})
 }
 
-func newT(t *testing.T) *T {
-	own := &T{T: t}
-	if _, set := os.LookupEnv("REDRAFT_FIRST_WAIT"); !set {
-		own.Setenv("REDRAFT_FIRST_WAIT", "0s") // see AsInProduction
+func onlyProcesses() bool { return os.Getenv("REDRAFT_PROCESSES") == "1" }
+
+// defaultEnv lets a new node create its cluster at once. AsInProduction undoes that.
+func defaultEnv() []string {
+	if _, set := os.LookupEnv(cmdline.FirstWaitVariable); set {
+		return nil
 	}
-	return own
-}
-
-// Run runs a subtest with the same runner.
-func (t *T) Run(name string, test func(*T)) bool {
-	return t.T.Run(name, func(sub *testing.T) { test(&T{T: sub, env: t.env}) })
+	return []string{cmdline.FirstWaitVariable + "=0s"}
 }
 
 // Setenv sets a variable for the nodes and programs that the test starts from now on. Other tests do not see it.
 func (t *T) Setenv(name, value string) { t.env = append(slices.Clip(t.env), name+"="+value) }
+
+// Run runs a subtest. In simulated time that has its own name and cleanups, but Fatal and Skip end the whole test, and it cannot be
+// parallel.
+func (t *T) Run(name string, test func(*T)) bool {
+	sub := *t
+	if t.simulation == nil {
+		return t.T.Run(name, func(t *testing.T) {
+			sub.T = t
+			test(&sub)
+		})
+	}
+	sub.part = &part{name: t.Name() + "/" + strings.ReplaceAll(name, " ", "-")}
+	defer func() {
+		for _, cleanup := range slices.Backward(sub.part.cleanups) {
+			cleanup()
+		}
+	}()
+	t.Log("part", sub.Name())
+	test(&sub)
+	return !t.Failed()
+}
+
+// Name returns the name of the test or subtest.
+func (t *T) Name() string {
+	if t.part != nil {
+		return t.part.name
+	}
+	return t.T.Name()
+}
+
+// Cleanup registers a function for the end of the test or subtest.
+func (t *T) Cleanup(f func()) {
+	if t.part != nil {
+		t.part.cleanups = append(t.part.cleanups, f)
+		return
+	}
+	t.T.Cleanup(f)
+}

@@ -11,10 +11,18 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
+// firstSimulatedPort is where the ports of a network in memory begin.
+const firstSimulatedPort = 7001
+
 // FreePorts returns n consecutive ports that belong to the test, as do the ports 10000 above them.
 func (t *T) FreePorts(n int) (ports []int) {
 	t.Helper()
-	first := redistest.FreePorts(t, n)
+	var first int
+	if s := t.simulation; s != nil {
+		first, s.nextPort = s.nextPort, s.nextPort+n
+	} else {
+		first = redistest.FreePorts(t, n)
+	}
 	for i := range n {
 		ports = append(ports, first+i)
 	}
@@ -29,6 +37,9 @@ func (t *T) FreePort() string {
 
 // DialContext opens a connection in the network of the test, as net.Dialer does.
 func (t *T) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	if t.simulation != nil {
+		return t.simulation.network.DialContext(ctx, network, addr)
+	}
 	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 

@@ -37,17 +37,30 @@ type Node struct {
 
 // A run is the time from a start of a node to its end.
 type run struct {
-	pid    int
+	pid    int // 0 for a node in the process of the test
 	signal func(os.Signal) error
 	done   chan struct{} // is closed at the end
-	status int           // the exit status, or -1 after a kill; valid when done is closed
+	status int           // the exit status; valid when done is closed
+}
+
+func (r *run) ended() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // NewNode returns a node with its own directory and free ports. The node is not started.
 func (t *T) NewNode(name string, args ...string) *Node {
 	t.Helper()
-	dir, port := filepath.Join(t.TempDir(), name), t.FreePort()
+	dir, port := filepath.Join(t.dataDir(), name), t.FreePort()
 	base := []string{"--port", port, "--raft-port", t.FreePort(), "--dir", dir}
+	if !Nightly() {
+		// A small log has small segments, and reading the last segment is most of the work of a start.
+		base = append(base, "--max-log-bytes", "16mb")
+	}
 	return &Node{T: t, Name: name, Args: append(base, args...), Addr: "127.0.0.1:" + port, Log: dir + ".log"}
 }
 
@@ -76,7 +89,11 @@ func (p *Node) Start() *Node {
 // launch begins a run, which ends with the test at the latest.
 func (p *Node) launch(args []string, stdout, stderr io.Writer) *run {
 	p.T.Helper()
-	r := p.startProcess(args, stdout, stderr)
+	start := p.startProcess
+	if p.T.embedded && p.Bin == "" {
+		start = p.startEmbedded
+	}
+	r := start(args, stdout, stderr)
 	p.T.Cleanup(func() {
 		_ = r.signal(os.Kill) // it may have ended
 		<-r.done
@@ -106,12 +123,7 @@ func (p *Node) Exited() bool {
 	if p.run == nil {
 		return p.Parent != nil && p.Parent.Exited()
 	}
-	select {
-	case <-p.run.done:
-		return true
-	default:
-		return false
-	}
+	return p.run.ended()
 }
 
 // ExpectRunning ends the test if the node has exited.
@@ -122,7 +134,7 @@ func (p *Node) ExpectRunning() {
 	}
 }
 
-// Wait waits until the node has ended, and returns its exit status. That is -1 if the node was killed.
+// Wait waits until the node has ended, and returns its exit status.
 func (p *Node) Wait() (status int) {
 	p.T.Helper()
 	return p.await(p.run)

@@ -57,6 +57,9 @@ func (p *Node) Pid() int {
 // Command is exec.Command with the environment of the test.
 func (t *T) Command(name string, args ...string) *exec.Cmd {
 	t.Helper()
+	if t.simulation != nil {
+		t.Fatalf("%s cannot reach a network in memory: use harness.Loopback", name)
+	}
 	cmd := exec.Command(name, args...)
 	cmd.Env = append(os.Environ(), t.env...)
 	return cmd

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"time"
 )
 
 // Nightly reports whether tests are to run their long forms.
@@ -63,3 +64,14 @@ func ChangesAddresses(t *T) {
 		t.Skip("skipped with the race detector: raft reads a member's record without a lock while its address changes")
 	}
 }
+
+// Size returns long if tests are to run their long forms, and else short.
+func Size[N any](short, long N) N {
+	if Nightly() {
+		return long
+	}
+	return short
+}
+
+// Pace pauses a client that sends commands in a loop, so that it leaves the processors to other tests. In the long forms it does not.
+func Pace() { time.Sleep(Size(10*time.Millisecond, 0)) }

@@ -20,7 +20,7 @@ const SettleTimeout = 2 * redistest.Timeout
 //   - Each data group has a running leader. Its voters are its members, three if possible, and those that run have caught up.
 func (c *SpreadCluster) Settle() {
 	c.T.Helper()
-	for deadline := time.Now().Add(SettleTimeout); ; time.Sleep(25 * time.Millisecond) {
+	for deadline := time.Now().Add(SettleTimeout); ; time.Sleep(50 * time.Millisecond) {
 		err := c.Unsettled()
 		if err == nil {
 			return

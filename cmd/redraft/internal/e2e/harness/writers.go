@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,7 +43,7 @@ func StartWriters(nodes []*Node, n int) *Writers {
 
 func (w *Writers) write(id int) {
 	var c *client.Conn
-	for seq, node := 0, id; !w.end.Load(); {
+	for seq, node := 0, id; !w.end.Load(); Pace() {
 		if c == nil {
 			var err error
 			if c, err = w.nodes[node%len(w.nodes)].Connect(); err != nil {
@@ -194,19 +193,5 @@ func (w *Writers) Verify(t *T, p *Node) {
 	}
 	if least, most := w.counted.Load(), w.started.Load(); err != nil || n < least || n > most {
 		t.Errorf("%s: the counter is %v (error %v), but %d increments were acknowledged and %d sent", p.Name, got, err, least, most)
-	}
-}
-
-// VerifyWrites checks through a node that the cluster has all writes that were acknowledged.
-func (c *SpreadCluster) VerifyWrites(w *Writers, p *Node) {
-	c.T.Helper()
-	next := map[string]string{}
-	for i, key := range w.keys {
-		next[Key(i)] = key
-	}
-	c.EachKey(p, len(w.keys), func(key, _ string) ([]string, any) { return []string{"GET", next[key]}, "of " + next[key] })
-	text, _ := p.Must("GET", counterKey).(string)
-	if n, _ := strconv.ParseInt(text, 10, 64); n < w.counted.Load() || n > w.started.Load() {
-		c.T.Errorf("%s: the counter is %d, but %d increments were acknowledged and %d sent", p.Name, n, w.counted.Load(), w.started.Load())
 	}
 }

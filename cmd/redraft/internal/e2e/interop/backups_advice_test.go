@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-func TestBackupFromURL(t *testing.T) { harness.Processes(t, testBackupFromURL) }
+func TestBackupFromURL(t *testing.T) { harness.Loopback(t, testBackupFromURL) }
 
 func testBackupFromURL(t *harness.T) {
 	n, file := t.NewNode("node").Start(), filepath.Join(t.TempDir(), "b.rdb")
@@ -25,7 +25,7 @@ func testBackupFromURL(t *harness.T) {
 	t.ExpectRun(1, "backup --from "+n.Addr+" "+missing+"/b.rdb", "the directory "+missing+" does not exist")
 }
 
-func TestAdviceAboutBackups(t *testing.T) { harness.Processes(t, testAdviceAboutBackups) }
+func TestAdviceAboutBackups(t *testing.T) { harness.Loopback(t, testAdviceAboutBackups) }
 
 func testAdviceAboutBackups(t *harness.T) {
 	t.ExpectRun(1, "restore b.rdb", "redraft --restore FILE")
@@ -36,7 +36,7 @@ func testAdviceAboutBackups(t *harness.T) {
 	}
 }
 
-func TestFlushIsLogged(t *testing.T) { harness.Processes(t, testFlushIsLogged) }
+func TestFlushIsLogged(t *testing.T) { harness.Simulated(t, testFlushIsLogged) }
 
 func testFlushIsLogged(t *harness.T) {
 	n := t.NewNode("node").Start()
@@ -49,11 +49,11 @@ func testFlushIsLogged(t *harness.T) {
 }
 
 // TestHostIsNoRequestForHelp: -h names the host in redis-cli. A script that uses it must fail, and not succeed without a backup.
-func TestHostIsNoRequestForHelp(t *testing.T) { harness.Processes(t, testHostIsNoRequestForHelp) }
+func TestHostIsNoRequestForHelp(t *testing.T) { harness.Loopback(t, testHostIsNoRequestForHelp) }
 
 func testHostIsNoRequestForHelp(t *harness.T) {
-	for _, args := range []string{"backup -h 10.0.0.1 b.rdb", "ping -h 10.0.0.1", "ping -host 10.0.0.1", "compare -h10.0.0.1",
-		"restore --to-latest -h 10.0.0.1"} {
+	for _, args := range []string{"backup -h 127.0.0.2 b.rdb", "ping -h 127.0.0.2", "ping -host 127.0.0.2", "compare -h127.0.0.2",
+		"restore --to-latest -h 127.0.0.2"} {
 		t.ExpectRun(1, args, "-h does not name a host")
 	}
 	for _, args := range []string{"check -h", "check --help x", "help check"} {
@@ -63,7 +63,7 @@ func testHostIsNoRequestForHelp(t *harness.T) {
 	}
 }
 
-func TestAdviceAboutWrongFiles(t *testing.T) { harness.Processes(t, testAdviceAboutWrongFiles) }
+func TestAdviceAboutWrongFiles(t *testing.T) { harness.Loopback(t, testAdviceAboutWrongFiles) }
 
 func testAdviceAboutWrongFiles(t *harness.T) {
 	dir := t.TempDir()
@@ -83,7 +83,7 @@ func testAdviceAboutWrongFiles(t *harness.T) {
 }
 
 // TestStepsAfterRestore: a node with bootstrap-expect does not start without --join, so restore must not advise that.
-func TestStepsAfterRestore(t *testing.T) { harness.Processes(t, testStepsAfterRestore) }
+func TestStepsAfterRestore(t *testing.T) { harness.Loopback(t, testStepsAfterRestore) }
 
 func testStepsAfterRestore(t *harness.T) {
 	n, file := t.NewNode("node").Start().Ready(), filepath.Join(t.TempDir(), "b.rdb")

@@ -65,7 +65,7 @@ func testBackupAndRestore(t *harness.T) {
 }
 
 // TestBackupFailuresShow: a node must go on without its directories for backups, say so, and catch up when they are there.
-func TestBackupFailuresShow(t *testing.T) { harness.Processes(t, testBackupFailuresShow) }
+func TestBackupFailuresShow(t *testing.T) { harness.Loopback(t, testBackupFailuresShow) }
 
 func testBackupFailuresShow(t *harness.T) {
 	dir := filepath.Join(t.TempDir(), "backups")
@@ -93,7 +93,7 @@ func testBackupFailuresShow(t *harness.T) {
 }
 
 // TestDumpFile: dump.rdb has the newest snapshot when SAVE returns, and a file of the user stays.
-func TestDumpFile(t *testing.T) { harness.Processes(t, testDumpFile) }
+func TestDumpFile(t *testing.T) { harness.Loopback(t, testDumpFile) }
 
 func testDumpFile(t *harness.T) {
 	p := t.NewNode("node", "--dbfilename", "my.rdb").Start().Ready()
@@ -118,7 +118,7 @@ func testDumpFile(t *harness.T) {
 }
 
 // TestCopyOverDump: a file that is copied over dump.rdb lands in the newest snapshot. The node must not take it for that.
-func TestCopyOverDump(t *testing.T) { harness.Processes(t, testCopyOverDump) }
+func TestCopyOverDump(t *testing.T) { harness.Simulated(t, testCopyOverDump) }
 
 func testCopyOverDump(t *harness.T) {
 	p := t.NewNode("node").Start().Ready()

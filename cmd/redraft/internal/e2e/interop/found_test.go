@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-func TestRestoreFlag(t *testing.T) { harness.Processes(t, testRestoreFlag) }
+func TestRestoreFlag(t *testing.T) { harness.Simulated(t, testRestoreFlag) }
 
 func testRestoreFlag(t *harness.T) {
 	file, other := t.WriteFile("old.rdb", harness.RDBWith("from the file")), t.WriteFile("other.rdb", harness.RDBWith("other"))
@@ -38,7 +38,7 @@ func testRestoreFlag(t *harness.T) {
 	p.WantStart("newer", "--restore has no effect")
 }
 
-func TestRestoreSkips(t *testing.T) { harness.Processes(t, testRestoreSkips) }
+func TestRestoreSkips(t *testing.T) { harness.Simulated(t, testRestoreSkips) }
 
 func testRestoreSkips(t *harness.T) {
 	file := t.WriteFile("appendonly.aof", harness.RDBWith("v")+"*1\r\n$6\r\nNOSUCH\r\n")
@@ -48,7 +48,7 @@ func testRestoreSkips(t *harness.T) {
 	}
 }
 
-func TestDumpInDirectory(t *testing.T) { harness.Processes(t, testDumpInDirectory) }
+func TestDumpInDirectory(t *testing.T) { harness.Simulated(t, testDumpInDirectory) }
 
 func testDumpInDirectory(t *harness.T) {
 	first := t.NewNode("node1")
@@ -72,7 +72,7 @@ func testDumpInDirectory(t *harness.T) {
 }
 
 // TestOwnDump: a node that has lost everything but its own dump.rdb does not become a new cluster unless it is told to.
-func TestOwnDump(t *testing.T) { harness.Processes(t, testOwnDump) }
+func TestOwnDump(t *testing.T) { harness.Simulated(t, testOwnDump) }
 
 func testOwnDump(t *harness.T) {
 	p := t.NewNode("node1", "--requirepass", "secret").Start().Ready()

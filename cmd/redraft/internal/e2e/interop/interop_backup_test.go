@@ -17,7 +17,7 @@ import (
 )
 
 // TestInteropBackup: redis-server must load a backup from a follower, and a dump.rdb that a script has copied.
-func TestInteropBackup(t *testing.T) { harness.Processes(t, testInteropBackup) }
+func TestInteropBackup(t *testing.T) { harness.Loopback(t, testInteropBackup) }
 
 func testInteropBackup(t *harness.T) {
 	requireInterop(t)
@@ -129,7 +129,7 @@ func (w *countedWriter) await(t *harness.T) (previous, write countedWrite) {
 // TestInteropPointInTime restores to times in the middle of a run of counted writes. What was acknowledged before such a time must
 // be there, and what was sent after it must not. No archive has all entries: the first node is killed, and the
 // archive of the second begins later.
-func TestInteropPointInTime(t *testing.T) { harness.Processes(t, testInteropPointInTime) }
+func TestInteropPointInTime(t *testing.T) { harness.Loopback(t, testInteropPointInTime) }
 
 func testInteropPointInTime(t *harness.T) {
 	requireInterop(t)

@@ -119,7 +119,7 @@ func exportToRedis(t *harness.T, node *harness.Node, args []string) *harness.Nod
 
 // TestInteropFiles moves all types in all encodings between redraft and redis-server, in both directions, as files and as payloads.
 // Each side has its thresholds at the low end and at the high end.
-func TestInteropFiles(t *testing.T) { harness.Processes(t, testInteropFiles) }
+func TestInteropFiles(t *testing.T) { harness.Loopback(t, testInteropFiles) }
 
 func testInteropFiles(t *harness.T) {
 	requireInterop(t)
@@ -144,7 +144,7 @@ func testInteropFiles(t *harness.T) {
 }
 
 // TestInteropVersion9 lets redis-server check the ziplists of version 9. The node warns of what this version has no place for.
-func TestInteropVersion9(t *testing.T) { harness.Processes(t, testInteropVersion9) }
+func TestInteropVersion9(t *testing.T) { harness.Loopback(t, testInteropVersion9) }
 
 func testInteropVersion9(t *harness.T) {
 	requireInterop(t)

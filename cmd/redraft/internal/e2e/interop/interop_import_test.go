@@ -16,7 +16,7 @@ import (
 )
 
 // TestInteropLargeValue moves a list that is larger than an entry from redis-server to a follower, and back.
-func TestInteropLargeValue(t *testing.T) { harness.Processes(t, testInteropLargeValue) }
+func TestInteropLargeValue(t *testing.T) { harness.Loopback(t, testInteropLargeValue) }
 
 func testInteropLargeValue(t *harness.T) {
 	requireInterop(t)
@@ -56,7 +56,7 @@ func countAll(servers ...*harness.Node) {
 }
 
 // TestInteropImportByEvents imports under a mixed load while the leader changes. Then come the changes that have no events.
-func TestInteropImportByEvents(t *testing.T) { harness.Processes(t, testInteropImportByEvents) }
+func TestInteropImportByEvents(t *testing.T) { harness.Loopback(t, testInteropImportByEvents) }
 
 func testInteropImportByEvents(t *harness.T) {
 	requireInterop(t)
@@ -97,7 +97,7 @@ func testInteropImportByEvents(t *harness.T) {
 }
 
 // TestInteropImportByComparing imports from a server that hides what managed services hide, and what old ones do not have.
-func TestInteropImportByComparing(t *testing.T) { harness.Processes(t, testInteropImportByComparing) }
+func TestInteropImportByComparing(t *testing.T) { harness.Loopback(t, testInteropImportByComparing) }
 
 func testInteropImportByComparing(t *harness.T) {
 	requireInterop(t)
@@ -124,7 +124,7 @@ func testInteropImportByComparing(t *harness.T) {
 }
 
 // TestInteropImportFails: a key that redraft refuses, a signal, and a source that restarts.
-func TestInteropImportFails(t *testing.T) { harness.Processes(t, testInteropImportFails) }
+func TestInteropImportFails(t *testing.T) { harness.Loopback(t, testInteropImportFails) }
 
 func testInteropImportFails(t *harness.T) {
 	requireInterop(t)
@@ -178,7 +178,7 @@ func startRedisCluster(t *harness.T) (masters []*harness.Node) {
 }
 
 func TestInteropImportFromRedisCluster(t *testing.T) {
-	harness.Processes(t, testInteropImportFromRedisCluster)
+	harness.Loopback(t, testInteropImportFromRedisCluster)
 }
 
 func testInteropImportFromRedisCluster(t *harness.T) {
@@ -208,7 +208,7 @@ func testInteropImportFromRedisCluster(t *harness.T) {
 }
 
 // TestInteropCompare: other encodings are no difference, and each kind of difference is found, also behind the first page of a value.
-func TestInteropCompare(t *testing.T) { harness.Processes(t, testInteropCompare) }
+func TestInteropCompare(t *testing.T) { harness.Loopback(t, testInteropCompare) }
 
 func testInteropCompare(t *harness.T) {
 	requireInterop(t)

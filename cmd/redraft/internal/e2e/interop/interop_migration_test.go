@@ -181,7 +181,7 @@ func awaitLinkAt(t *harness.T, old *harness.Node, nodes []*harness.Node) (node *
 // TestInteropMigrationOfAllCommands: the cluster must make the same of a stream as a Redis replica. The source writes its snapshot to
 // disk, and demands a user that may do nothing else.
 func TestInteropMigrationOfAllCommands(t *testing.T) {
-	harness.Processes(t, testInteropMigrationOfAllCommands)
+	harness.Loopback(t, testInteropMigrationOfAllCommands)
 }
 
 func testInteropMigrationOfAllCommands(t *harness.T) {
@@ -229,9 +229,7 @@ func TestInteropMigrationOfHugeValue(t *testing.T) {
 
 func testInteropMigrationOfHugeValue(t *harness.T) {
 	requireInterop(t)
-	if !harness.Nightly() {
-		t.Skip("skipped without REDRAFT_NIGHTLY=1: it needs gigabytes of memory, and an idle machine")
-	}
+	redistest.SkipUnlessTimed(t) // it needs gigabytes of memory, and an idle machine
 	old := t.StartRedis("--rdbcompression", "no")
 	old.Must("SETRANGE", "huge", "200000000", "x")
 	nodes := t.StartCluster(3)

@@ -14,7 +14,7 @@ import (
 
 // TestInteropReplica: a redis-server replicates the cluster for a minute under load. Its node is killed, it is told another one, and
 // the leader changes twice. It must need no second snapshot, and have the same data at the end.
-func TestInteropReplica(t *testing.T) { harness.Processes(t, testInteropReplica) }
+func TestInteropReplica(t *testing.T) { harness.Loopback(t, testInteropReplica) }
 
 func testInteropReplica(t *harness.T) {
 	requireInterop(t)
@@ -103,7 +103,7 @@ func awaitAcknowledged(t *harness.T, node, replica *harness.Node) {
 }
 
 // TestInteropSharedSnapshot: two replicas that ask at the same time must get one snapshot. They use a user with the fewest rights.
-func TestInteropSharedSnapshot(t *testing.T) { harness.Processes(t, testInteropSharedSnapshot) }
+func TestInteropSharedSnapshot(t *testing.T) { harness.Loopback(t, testInteropSharedSnapshot) }
 
 func testInteropSharedSnapshot(t *harness.T) {
 	requireInterop(t)
@@ -133,7 +133,7 @@ func testInteropSharedSnapshot(t *harness.T) {
 }
 
 // TestInteropRedisCli: redis-cli must get snapshots and the stream from a follower.
-func TestInteropRedisCli(t *testing.T) { harness.Processes(t, testInteropRedisCli) }
+func TestInteropRedisCli(t *testing.T) { harness.Loopback(t, testInteropRedisCli) }
 
 func testInteropRedisCli(t *harness.T) {
 	requireInterop(t)

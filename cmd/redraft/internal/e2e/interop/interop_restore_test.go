@@ -13,7 +13,7 @@ import (
 
 // TestInteropRestore creates clusters from the files of a redis-server that has run commands of all families. Two nodes join the
 // first cluster.
-func TestInteropRestore(t *testing.T) { harness.Processes(t, testInteropRestore) }
+func TestInteropRestore(t *testing.T) { harness.Loopback(t, testInteropRestore) }
 
 func testInteropRestore(t *harness.T) {
 	requireInterop(t)

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-func TestBootstrapExpectRefusals(t *testing.T) { harness.Processes(t, testBootstrapExpectRefusals) }
+func TestBootstrapExpectRefusals(t *testing.T) { harness.Loopback(t, testBootstrapExpectRefusals) }
 
 func testBootstrapExpectRefusals(t *harness.T) {
 	for flags, want := range map[string]string{
@@ -28,7 +28,7 @@ func testBootstrapExpectRefusals(t *harness.T) {
 
 // TestBootstrapExpect: three nodes form a cluster. One is replaced by an empty one at its address, which is ready only when it has
 // taken the place of the old one. Then the old directory comes back in its place, and joins anew by itself.
-func TestBootstrapExpect(t *testing.T) { harness.Processes(t, testBootstrapExpect) }
+func TestBootstrapExpect(t *testing.T) { harness.Simulated(t, testBootstrapExpect) }
 
 func testBootstrapExpect(t *harness.T) {
 	harness.ChangesAddresses(t)

@@ -17,7 +17,7 @@ import (
 
 // TestFollowerWaitsForMaster: two nodes have run alone. The follower is restarted first. It must take no write until it has joined, and
 // must outlast a master that is down, and one that has no secret yet. Both get their password only now.
-func TestFollowerWaitsForMaster(t *testing.T) { harness.Processes(t, testFollowerWaitsForMaster) }
+func TestFollowerWaitsForMaster(t *testing.T) { harness.Simulated(t, testFollowerWaitsForMaster) }
 
 func testFollowerWaitsForMaster(t *harness.T) {
 	master, follower := t.NewNode("master").Start(), t.NewNode("follower").Start()
@@ -48,7 +48,7 @@ func testFollowerWaitsForMaster(t *harness.T) {
 
 // TestWaitForMasterIsLoggedOnce: a proxy in front of a master that is down resets each connection. The errors differ only in their ports,
 // and must not get a line each.
-func TestWaitForMasterIsLoggedOnce(t *testing.T) { harness.Processes(t, testWaitForMasterIsLoggedOnce) }
+func TestWaitForMasterIsLoggedOnce(t *testing.T) { harness.Loopback(t, testWaitForMasterIsLoggedOnce) }
 
 func testWaitForMasterIsLoggedOnce(t *harness.T) {
 	proxy, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -87,7 +87,7 @@ func withUsualClusterPort(t *harness.T, p *harness.Node) *harness.Node {
 }
 
 // TestOnlyMemberGoesOn: the only member of a cluster must not wait for itself, for a node that waits for it, or if it has data.
-func TestOnlyMemberGoesOn(t *testing.T) { harness.Processes(t, testOnlyMemberGoesOn) }
+func TestOnlyMemberGoesOn(t *testing.T) { harness.Simulated(t, testOnlyMemberGoesOn) }
 
 func testOnlyMemberGoesOn(t *harness.T) {
 	p := withUsualClusterPort(t, t.NewNode("first")).Start().Ready()
@@ -107,7 +107,7 @@ func testOnlyMemberGoesOn(t *harness.T) {
 }
 
 // TestChainOfFollowers: the last node follows the middle one, which waits for its master. They must not form a cluster of their own.
-func TestChainOfFollowers(t *testing.T) { harness.Processes(t, testChainOfFollowers) }
+func TestChainOfFollowers(t *testing.T) { harness.Simulated(t, testChainOfFollowers) }
 
 func testChainOfFollowers(t *harness.T) {
 	master, middle := t.NewNode("master").Start(), t.NewNode("middle").Start()
@@ -127,7 +127,7 @@ func testChainOfFollowers(t *harness.T) {
 }
 
 // TestWrongPasswordGetsNoVote: a node that ends because of its password must not be a voter by then. The cluster would have no majority.
-func TestWrongPasswordGetsNoVote(t *testing.T) { harness.Processes(t, testWrongPasswordGetsNoVote) }
+func TestWrongPasswordGetsNoVote(t *testing.T) { harness.Simulated(t, testWrongPasswordGetsNoVote) }
 
 func testWrongPasswordGetsNoVote(t *harness.T) {
 	first := withUsualClusterPort(t, t.NewNode("first")).Start().Ready()
@@ -141,7 +141,7 @@ func testWrongPasswordGetsNoVote(t *harness.T) {
 }
 
 // TestFirstPassword: a node that joins gives its password to an empty cluster, but must not lock out the clients of one with data.
-func TestFirstPassword(t *testing.T) { harness.Processes(t, testFirstPassword) }
+func TestFirstPassword(t *testing.T) { harness.Simulated(t, testFirstPassword) }
 
 func testFirstPassword(t *harness.T) {
 	first := t.NewNode("first").Start().Ready()
@@ -162,7 +162,7 @@ func testFirstPassword(t *harness.T) {
 }
 
 // TestJoinMistakes: a node that waits because of a common mistake must name that mistake, and no other.
-func TestJoinMistakes(t *testing.T) { harness.Processes(t, testJoinMistakes) }
+func TestJoinMistakes(t *testing.T) { harness.Simulated(t, testJoinMistakes) }
 
 func testJoinMistakes(t *harness.T) {
 	withPassword := func(name string, flags ...string) *harness.Node {

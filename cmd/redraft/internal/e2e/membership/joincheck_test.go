@@ -9,7 +9,7 @@ import (
 
 // TestWrongPasswordLeavesNoMember: a node that ends because of its requirepass must not stay a member. With the right one it can join.
 func TestWrongPasswordLeavesNoMember(t *testing.T) {
-	harness.Processes(t, testWrongPasswordLeavesNoMember)
+	harness.Simulated(t, testWrongPasswordLeavesNoMember)
 }
 
 func testWrongPasswordLeavesNoMember(t *harness.T) {

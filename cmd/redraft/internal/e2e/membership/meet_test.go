@@ -14,7 +14,7 @@ func meetLine(p *harness.Node) string {
 }
 
 // TestMeet sends MEET to an empty node, and to a member. The clients of the empty nodes stay connected.
-func TestMeet(t *testing.T) { harness.Processes(t, testMeet) }
+func TestMeet(t *testing.T) { harness.Simulated(t, testMeet) }
 
 func testMeet(t *harness.T) {
 	const neitherEmpty = "both nodes have data or other members, and two clusters cannot be merged"
@@ -63,7 +63,7 @@ func testMeet(t *harness.T) {
 }
 
 // TestMeetSecure meets over TLS and with passwords. A node that could not stay in the other cluster keeps its own.
-func TestMeetSecure(t *testing.T) { harness.Processes(t, testMeetSecure) }
+func TestMeetSecure(t *testing.T) { harness.Simulated(t, testMeetSecure) }
 
 func testMeetSecure(t *harness.T) {
 	ca := authority.New(t)
@@ -94,7 +94,7 @@ func testMeetSecure(t *harness.T) {
 	say("DBSIZE", "NOAUTH")
 }
 
-func TestMeetWithOtherSecret(t *testing.T) { harness.Processes(t, testMeetWithOtherSecret) }
+func TestMeetWithOtherSecret(t *testing.T) { harness.Simulated(t, testMeetWithOtherSecret) }
 
 func testMeetWithOtherSecret(t *harness.T) {
 	a := t.StartAlone(1, "--cluster-secret", "the first secret of the test")[0]

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/identity/authority"
@@ -15,7 +16,7 @@ import (
 
 // hearingNoCall lets a node create a cluster at once, as one that is cut off from its old cluster does after its wait.
 func hearingNoCall(p *harness.Node) *harness.Node {
-	p.Env = append(p.Env, "REDRAFT_FIRST_WAIT=0s")
+	p.Env = append(p.Env, cmdline.FirstWaitVariable+"=0s")
 	return p
 }
 
@@ -36,7 +37,7 @@ func expectReturn(t *harness.T, nodes []*harness.Node) {
 }
 
 // TestEmptiedFirstNode: the first node has no --join. It leads when it is emptied, so the others are in an election when it starts.
-func TestEmptiedFirstNode(t *testing.T) { harness.Processes(t, testEmptiedFirstNode) }
+func TestEmptiedFirstNode(t *testing.T) { harness.Simulated(t, testEmptiedFirstNode) }
 
 func testEmptiedFirstNode(t *harness.T) {
 	nodes := t.StartCluster(3, "--cluster-secret", "secret")
@@ -47,7 +48,7 @@ func testEmptiedFirstNode(t *harness.T) {
 // TestEmptiedFirstNodeOfStoppedCluster: all nodes start at the same time, as those of `redraft dev` do. The others first ask the emptied
 // node, and elect a leader only afterwards.
 func TestEmptiedFirstNodeOfStoppedCluster(t *testing.T) {
-	harness.Processes(t, testEmptiedFirstNodeOfStoppedCluster)
+	harness.Simulated(t, testEmptiedFirstNodeOfStoppedCluster)
 }
 
 func testEmptiedFirstNodeOfStoppedCluster(t *harness.T) {
@@ -74,7 +75,7 @@ func testEmptiedFirstNodeOfStoppedCluster(t *harness.T) {
 }
 
 // TestEmptiedFounder: the nodes have bootstrap-expect and fixed ids, as in Kubernetes. The one that has founded the cluster is emptied.
-func TestEmptiedFounder(t *testing.T) { harness.Processes(t, testEmptiedFounder) }
+func TestEmptiedFounder(t *testing.T) { harness.Simulated(t, testEmptiedFounder) }
 
 func testEmptiedFounder(t *harness.T) {
 	nodes := t.IdenticalNodes()
@@ -93,7 +94,7 @@ func testEmptiedFounder(t *harness.T) {
 
 // TestRestoreBesideCluster: a member's directory is filled from a backup while the others run. The node must not serve, however the
 // backup gets there. When only a minority is left, it must.
-func TestRestoreBesideCluster(t *testing.T) { harness.Processes(t, testRestoreBesideCluster) }
+func TestRestoreBesideCluster(t *testing.T) { harness.Loopback(t, testRestoreBesideCluster) }
 
 func testRestoreBesideCluster(t *harness.T) {
 	nodes := t.StartCluster(3)
@@ -131,7 +132,7 @@ func testRestoreBesideCluster(t *harness.T) {
 }
 
 // TestEmptiedFirstNodeOverTLS: the nodes have certificates instead of a secret.
-func TestEmptiedFirstNodeOverTLS(t *testing.T) { harness.Processes(t, testEmptiedFirstNodeOverTLS) }
+func TestEmptiedFirstNodeOverTLS(t *testing.T) { harness.Simulated(t, testEmptiedFirstNodeOverTLS) }
 
 func testEmptiedFirstNodeOverTLS(t *harness.T) {
 	ca := authority.New(t)
@@ -141,7 +142,7 @@ func testEmptiedFirstNodeOverTLS(t *harness.T) {
 
 // TestEmptiedFirstNodeOfSpreadCluster: the node must also return to its data groups.
 func TestEmptiedFirstNodeOfSpreadCluster(t *testing.T) {
-	harness.Processes(t, testEmptiedFirstNodeOfSpreadCluster)
+	harness.Simulated(t, testEmptiedFirstNodeOfSpreadCluster)
 }
 
 func testEmptiedFirstNodeOfSpreadCluster(t *harness.T) {

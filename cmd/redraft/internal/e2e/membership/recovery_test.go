@@ -11,7 +11,7 @@ import (
 )
 
 // TestLostData: nodes that have lost files must recover their data if they are started as docs/damaged-node.md describes.
-func TestLostData(t *testing.T) { harness.Processes(t, testLostData) }
+func TestLostData(t *testing.T) { harness.Simulated(t, testLostData) }
 
 func testLostData(t *harness.T) {
 	nodes := []*harness.Node{t.NewNode("node1", "--node-id", "n1").Start()}
@@ -41,7 +41,7 @@ func testLostData(t *harness.T) {
 
 // TestEmptyDirectoryWithoutJoin: a member has lost its directory, and is started without --join. It has a cluster of its own then, and
 // must return to the old one when it is started with --join.
-func TestEmptyDirectoryWithoutJoin(t *testing.T) { harness.Processes(t, testEmptyDirectoryWithoutJoin) }
+func TestEmptyDirectoryWithoutJoin(t *testing.T) { harness.Simulated(t, testEmptyDirectoryWithoutJoin) }
 
 func testEmptyDirectoryWithoutJoin(t *harness.T) {
 	first := t.NewNode("first").Start().Ready()
@@ -70,7 +70,7 @@ func testEmptyDirectoryWithoutJoin(t *harness.T) {
 
 // TestEmptyDirectoryWithoutID: a member has lost its directory, and is started with neither --join nor --node-id. So it has a new id.
 // A start with the old id must say what to do, and that must help.
-func TestEmptyDirectoryWithoutID(t *testing.T) { harness.Processes(t, testEmptyDirectoryWithoutID) }
+func TestEmptyDirectoryWithoutID(t *testing.T) { harness.Simulated(t, testEmptyDirectoryWithoutID) }
 
 func testEmptyDirectoryWithoutID(t *harness.T) {
 	nodes := t.StartCluster(3)
@@ -98,7 +98,7 @@ func testEmptyDirectoryWithoutID(t *harness.T) {
 
 // TestForceNewCluster: a single node that has lost data must refuse to start, and name the option that helps. With this option,
 // it must start.
-func TestForceNewCluster(t *testing.T) { harness.Processes(t, testForceNewCluster) }
+func TestForceNewCluster(t *testing.T) { harness.Simulated(t, testForceNewCluster) }
 
 func testForceNewCluster(t *harness.T) {
 	p := t.NewNode("node").Start().Ready()
@@ -124,7 +124,7 @@ func testForceNewCluster(t *harness.T) {
 
 // TestNewPorts: three nodes come back with other ports, which do not follow from each other. The address for clients in --join is
 // enough.
-func TestNewPorts(t *testing.T) { harness.Processes(t, testNewPorts) }
+func TestNewPorts(t *testing.T) { harness.Loopback(t, testNewPorts) }
 
 func testNewPorts(t *harness.T) {
 	harness.ChangesAddresses(t)

@@ -34,7 +34,7 @@ func testReplicaofJoins(t *harness.T) {
 
 // TestRefusedSourceIsNotReady: a cluster whose source is refused is not ready. Its nodes still join and restart, and REPLICAOF NO ONE
 // works.
-func TestRefusedSourceIsNotReady(t *testing.T) { harness.Processes(t, testRefusedSourceIsNotReady) }
+func TestRefusedSourceIsNotReady(t *testing.T) { harness.Loopback(t, testRefusedSourceIsNotReady) }
 
 func testRefusedSourceIsNotReady(t *harness.T) {
 	harness.SkipIfShort(t)

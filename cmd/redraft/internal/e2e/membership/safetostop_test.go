@@ -9,7 +9,7 @@ import (
 )
 
 // TestSafeToStop: the command, the probe and the metric say no from the moment at which another node is killed, until it is back.
-func TestSafeToStop(t *testing.T) { harness.Processes(t, testSafeToStop) }
+func TestSafeToStop(t *testing.T) { harness.Loopback(t, testSafeToStop) }
 
 func testSafeToStop(t *harness.T) {
 	nodes := t.MonitoredCluster(harness.AvoidElections()...)
@@ -32,7 +32,7 @@ func testSafeToStop(t *harness.T) {
 }
 
 // TestSafeToStopWithFewVoters: a cluster of one or two voters needs each of them, but no node without a vote.
-func TestSafeToStopWithFewVoters(t *testing.T) { harness.Processes(t, testSafeToStopWithFewVoters) }
+func TestSafeToStopWithFewVoters(t *testing.T) { harness.Loopback(t, testSafeToStopWithFewVoters) }
 
 func testSafeToStopWithFewVoters(t *harness.T) {
 	first := t.NewNode("node1", harness.AvoidElections()...).Start().Ready()
@@ -46,7 +46,7 @@ func testSafeToStopWithFewVoters(t *harness.T) {
 }
 
 // TestReplaceOneAfterTheOther replaces two nodes of a spread cluster, and waits only for the signal in between.
-func TestReplaceOneAfterTheOther(t *testing.T) { harness.Processes(t, testReplaceOneAfterTheOther) }
+func TestReplaceOneAfterTheOther(t *testing.T) { harness.Loopback(t, testReplaceOneAfterTheOther) }
 
 func testReplaceOneAfterTheOther(t *harness.T) {
 	harness.SkipIfShort(t)

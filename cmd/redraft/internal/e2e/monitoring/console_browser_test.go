@@ -167,7 +167,7 @@ func lightLoad(ctx context.Context, p *harness.Node) {
 
 // TestOperationsConsole opens the console of a follower in Chromium, and kills the leader. The page must show the failover without a
 // reload. Then it browses keys, and kills the node of the console too.
-func TestOperationsConsole(t *testing.T) { harness.Processes(t, testOperationsConsole) }
+func TestOperationsConsole(t *testing.T) { harness.Loopback(t, testOperationsConsole) }
 
 func testOperationsConsole(t *harness.T) {
 	harness.RequireOperations(t)

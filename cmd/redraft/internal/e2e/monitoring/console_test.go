@@ -37,7 +37,7 @@ func expectStreamRefused(t *harness.T, url string, change func()) {
 }
 
 // TestConsole: the console must show what the viewer's user may see, and no more, also after a change of the password.
-func TestConsole(t *testing.T) { harness.Processes(t, testConsole) }
+func TestConsole(t *testing.T) { harness.Simulated(t, testConsole) }
 
 func testConsole(t *harness.T) {
 	p := t.MonitoredNode("node", "--slowlog-log-slower-than", "0")
@@ -66,7 +66,7 @@ func testConsole(t *harness.T) {
 }
 
 // TestConsoleWithoutPort: the console of a node that has only a Unix socket must work, but not without a password.
-func TestConsoleWithoutPort(t *testing.T) { harness.Processes(t, testConsoleWithoutPort) }
+func TestConsoleWithoutPort(t *testing.T) { harness.Loopback(t, testConsoleWithoutPort) }
 
 func testConsoleWithoutPort(t *harness.T) {
 	p := t.MonitoredNode("node", "--port", "0", "--unixsocket", filepath.Join(t.TempDir(), "s"), "--user", "alice on >pw ~* +@all")
@@ -77,7 +77,7 @@ func testConsoleWithoutPort(t *harness.T) {
 }
 
 // TestConsoleInClusterMode: a follower must show keys although it redirects other clients, and although it has lost its leader.
-func TestConsoleInClusterMode(t *testing.T) { harness.Processes(t, testConsoleInClusterMode) }
+func TestConsoleInClusterMode(t *testing.T) { harness.Simulated(t, testConsoleInClusterMode) }
 
 func testConsoleInClusterMode(t *harness.T) {
 	flags := []string{"--cluster-enabled", "yes", "--heartbeat-timeout", "1500"} // a busy machine must not cause an election

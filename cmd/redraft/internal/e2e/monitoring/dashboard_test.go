@@ -23,7 +23,7 @@ func promtool(t *harness.T, stdin string, args ...string) {
 
 // TestMetricNames: a leader must serve every metric that the alerts, the dashboard and the docs name. The names must follow the
 // conventions of Prometheus.
-func TestMetricNames(t *testing.T) { harness.Processes(t, testMetricNames) }
+func TestMetricNames(t *testing.T) { harness.Loopback(t, testMetricNames) }
 
 func testMetricNames(t *harness.T) {
 	lead := t.MonitoredCluster("--heartbeat-timeout", "1000", "--backup-dir", t.TempDir(), "--archive-dir", t.TempDir())[0]
@@ -66,7 +66,7 @@ func awaitReports(p *harness.Node) (text string) {
 
 // TestAlertRules: the example configuration and its rules must be valid, and each alert must have a test that passes and a line in the
 // docs.
-func TestAlertRules(t *testing.T) { harness.Processes(t, testAlertRules) }
+func TestAlertRules(t *testing.T) { harness.Loopback(t, testAlertRules) }
 
 func testAlertRules(t *harness.T) {
 	const deploy = harness.Repository + "/docs/deploy/"
@@ -82,7 +82,7 @@ func testAlertRules(t *harness.T) {
 }
 
 // TestDashboard: the panels must fill Grafana's grid without overlapping, and their queries must be valid.
-func TestDashboard(t *testing.T) { harness.Processes(t, testDashboard) }
+func TestDashboard(t *testing.T) { harness.Loopback(t, testDashboard) }
 
 func testDashboard(t *harness.T) {
 	const columns = 24

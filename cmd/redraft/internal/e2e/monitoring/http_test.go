@@ -21,7 +21,7 @@ func awaitUnready(p *harness.Node, reason string) {
 }
 
 // TestReadyz: /readyz must say why a node is not ready, while it waits to join, is cut off, and is removed.
-func TestReadyz(t *testing.T) { harness.Processes(t, testReadyz) }
+func TestReadyz(t *testing.T) { harness.Simulated(t, testReadyz) }
 
 func testReadyz(t *harness.T) {
 	lonely := t.MonitoredNode("lonely", "--join", "127.0.0.1:"+t.FreePort()).Start()
@@ -76,7 +76,7 @@ func runEndlessWrite(p *harness.Node) {
 }
 
 // TestHTTPConnectionLimit: connections that send nothing must be closed to make room, so that a probe gets in.
-func TestHTTPConnectionLimit(t *testing.T) { harness.Processes(t, testHTTPConnectionLimit) }
+func TestHTTPConnectionLimit(t *testing.T) { harness.Simulated(t, testHTTPConnectionLimit) }
 
 func testHTTPConnectionLimit(t *harness.T) {
 	p := t.MonitoredNode("node").Start().Ready()

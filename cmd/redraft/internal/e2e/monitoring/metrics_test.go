@@ -15,7 +15,7 @@ import (
 )
 
 // TestMetricsOfWork: the metrics of commands, keys and the log must count known work, also after CONFIG RESETSTAT and a restart.
-func TestMetricsOfWork(t *testing.T) { harness.Processes(t, testMetricsOfWork) }
+func TestMetricsOfWork(t *testing.T) { harness.Loopback(t, testMetricsOfWork) }
 
 func testMetricsOfWork(t *harness.T) {
 	p := t.MonitoredNode("node").Start().Ready()
@@ -67,7 +67,7 @@ func testMetricsOfWork(t *harness.T) {
 }
 
 // TestMetricsOfLimits: the metrics must show a slow command, a blocked client, evictions, and a full memory.
-func TestMetricsOfLimits(t *testing.T) { harness.Processes(t, testMetricsOfLimits) }
+func TestMetricsOfLimits(t *testing.T) { harness.Simulated(t, testMetricsOfLimits) }
 
 func testMetricsOfLimits(t *harness.T) {
 	p := t.MonitoredNode("node", "--enable-debug-command", "yes").Start().Ready()
@@ -87,7 +87,7 @@ func testMetricsOfLimits(t *harness.T) {
 }
 
 // TestMetricsOfCluster: the leader's metrics must show a follower that is down and its lag, and all nodes must count an election.
-func TestMetricsOfCluster(t *testing.T) { harness.Processes(t, testMetricsOfCluster) }
+func TestMetricsOfCluster(t *testing.T) { harness.Simulated(t, testMetricsOfCluster) }
 
 func testMetricsOfCluster(t *harness.T) {
 	nodes := t.MonitoredCluster("--heartbeat-timeout", "1000") // so that a busy machine causes no election
@@ -141,7 +141,7 @@ func testMetricsDuringLongScript(t *harness.T) {
 }
 
 // TestMetricsOfBackups: the metrics must show backups that fail, and one that succeeds. They must need no password, and show none.
-func TestMetricsOfBackups(t *testing.T) { harness.Processes(t, testMetricsOfBackups) }
+func TestMetricsOfBackups(t *testing.T) { harness.Simulated(t, testMetricsOfBackups) }
 
 func testMetricsOfBackups(t *harness.T) {
 	obstacle := t.WriteFile("file", "")

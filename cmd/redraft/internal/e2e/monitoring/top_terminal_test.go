@@ -58,7 +58,7 @@ func (term *terminal) see(want ...string) {
 }
 
 // TestOperationsTop runs `redraft top` in a terminal, and kills the leader that it watches. It must go on with another member.
-func TestOperationsTop(t *testing.T) { harness.Processes(t, testOperationsTop) }
+func TestOperationsTop(t *testing.T) { harness.Loopback(t, testOperationsTop) }
 
 func testOperationsTop(t *harness.T) {
 	harness.RequireOperations(t)
@@ -100,7 +100,7 @@ func testOperationsTop(t *harness.T) {
 }
 
 // TestOperationsTopTLS watches a node that has only TLS, and demands certificates of its clients.
-func TestOperationsTopTLS(t *testing.T) { harness.Processes(t, testOperationsTopTLS) }
+func TestOperationsTopTLS(t *testing.T) { harness.Loopback(t, testOperationsTopTLS) }
 
 func testOperationsTopTLS(t *harness.T) {
 	harness.RequireOperations(t)

@@ -143,7 +143,7 @@ func testDevRefused(t *harness.T) {
 }
 
 // TestPing: `redraft ping` must succeed only for a node that is running and belongs to a cluster.
-func TestPing(t *testing.T) { harness.Processes(t, testPing) }
+func TestPing(t *testing.T) { harness.Loopback(t, testPing) }
 
 func testPing(t *harness.T) {
 	port := t.FreePorts(1)[0]

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/resp/client"
@@ -74,7 +75,7 @@ func testStockFile(t *harness.T) {
 }
 
 // TestAllProblemsAtOnce: a node that refuses its configuration must name every problem, each on a line.
-func TestAllProblemsAtOnce(t *testing.T) { harness.Processes(t, testAllProblemsAtOnce) }
+func TestAllProblemsAtOnce(t *testing.T) { harness.Loopback(t, testAllProblemsAtOnce) }
 
 func testAllProblemsAtOnce(t *harness.T) {
 	file := t.WriteFile("cache.conf", "save \"\"\nhz 50\nappendonly no\nrename-command KEYS \"\"\nnosuch 1\n")
@@ -93,7 +94,7 @@ func testAllProblemsAtOnce(t *harness.T) {
 }
 
 // TestCheckOfUsers: --check-config must not accept users with which a node does not start.
-func TestCheckOfUsers(t *testing.T) { harness.Processes(t, testCheckOfUsers) }
+func TestCheckOfUsers(t *testing.T) { harness.Loopback(t, testCheckOfUsers) }
 
 func testCheckOfUsers(t *harness.T) {
 	for line, want := range map[string]string{"user bob on +nosuch": "user bob", "aclfile /no/such/file": "Error loading ACLs"} {
@@ -118,7 +119,7 @@ func testAOFInDirectory(t *harness.T) {
 }
 
 // TestDirectoryOfRedisCluster: the nodes of a Redis Cluster must not each become a cluster that claims all slots for a part of the keys.
-func TestDirectoryOfRedisCluster(t *testing.T) { harness.Processes(t, testDirectoryOfRedisCluster) }
+func TestDirectoryOfRedisCluster(t *testing.T) { harness.Simulated(t, testDirectoryOfRedisCluster) }
 
 func testDirectoryOfRedisCluster(t *harness.T) {
 	p := t.NewNode("node1", "--cluster-enabled", "yes")
@@ -146,7 +147,7 @@ func infoOf(p *harness.Node) map[string]string {
 // TestFieldsAndParametersOfRedis: a leader and a follower must have every field of INFO that redis-server has as a master and as a
 // replica, and CONFIG GET * must have all of its parameters. Its values must be valid in a file, and ours in CONFIG SET.
 func TestFieldsAndParametersOfRedis(t *testing.T) {
-	harness.Processes(t, testFieldsAndParametersOfRedis)
+	harness.Loopback(t, testFieldsAndParametersOfRedis)
 }
 
 func testFieldsAndParametersOfRedis(t *harness.T) {
@@ -185,9 +186,8 @@ func compareParameterLists(t *harness.T, redis, node *harness.Node) {
 			t.Errorf("CONFIG SET %s to its present value: %v", name, err)
 		}
 	}
-	t.MustRun(t.WriteFile("all.conf", file.String()), "--check-config")
-	if len(theirs) < 300 {
-		t.Errorf("redis-server has only %d parameters", len(theirs)/2)
+	if _, err := cmdline.Parse([]string{t.WriteFile("all.conf", file.String())}, os.Getenv); err != nil || len(theirs) < 300 {
+		t.Errorf("a file with the %d parameters of redis-server: %v", len(theirs)/2, err)
 	}
 }
 

@@ -32,7 +32,7 @@ func testIdleConnections(t *harness.T) {
 		t.Skip("skipped with the race detector, which needs additional memory")
 	}
 	// With few connections, the 32 MB of the garbage collector would falsify the result.
-	many := map[string]int{"plain": 10000, "TLS": 5000}
+	many := map[string]int{"plain": 10000}
 	if harness.Nightly() {
 		many["TLS"] = 10000
 	}

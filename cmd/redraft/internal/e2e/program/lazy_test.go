@@ -34,9 +34,9 @@ func testNeverReading(t *harness.T) {
 
 // besideNeverReading returns the p99 of other clients without and with clients that never read.
 func besideNeverReading(t *harness.T, p *harness.Node) (without, with time.Duration) {
-	const rounds, lazy = 2, 4
+	const lazy = 4
 	var quiet, beside []time.Duration
-	for range rounds {
+	for range harness.Size(1, 2) {
 		quiet = append(quiet, latencies(t, p, func() { time.Sleep(time.Second) })...)
 		beside = append(beside, latencies(t, p, func() {
 			var cut sync.WaitGroup

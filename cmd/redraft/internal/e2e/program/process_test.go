@@ -73,7 +73,7 @@ func testSecondSignal(t *harness.T) {
 }
 
 // TestUnixSocket connects to a node through a Unix socket.
-func TestUnixSocket(t *testing.T) { harness.Processes(t, testUnixSocket) }
+func TestUnixSocket(t *testing.T) { harness.Loopback(t, testUnixSocket) }
 
 func testUnixSocket(t *harness.T) {
 	path := filepath.Join(t.TempDir(), "socket")
@@ -151,7 +151,7 @@ func testDaemonLogsCrash(t *harness.T) {
 }
 
 // TestMaxClients: a node must reject clients above maxclients.
-func TestMaxClients(t *testing.T) { harness.Processes(t, testMaxClients) }
+func TestMaxClients(t *testing.T) { harness.Simulated(t, testMaxClients) }
 
 func testMaxClients(t *harness.T) {
 	p := t.NewNode("node", "--maxclients", "3").Start().Ready()

@@ -132,7 +132,7 @@ func waits(t *harness.T, says string, args ...string) {
 }
 
 // TestRefusedJoin tests the errors of nodes that a cluster does not accept.
-func TestRefusedJoin(t *testing.T) { harness.Processes(t, testRefusedJoin) }
+func TestRefusedJoin(t *testing.T) { harness.Simulated(t, testRefusedJoin) }
 
 func testRefusedJoin(t *harness.T) {
 	p := t.NewNode("member", "--cluster-secret", "right", "--node-id", "first").Start().Ready()
@@ -140,15 +140,15 @@ func testRefusedJoin(t *harness.T) {
 	waits(t, "wrong cluster secret", "--join", p.Addr)
 	second := t.NewNode("second", "--cluster-secret", "right", "--join", p.Addr, "--node-id", "second").Start().Ready()
 	harness.AwaitVoters(t, p, 2)
-	harness.Refused(t, nodeCommand(t, "--join", p.Addr, "--cluster-secret", "right", "--node-id", "second"), "id", "use", "--node-id")
-	harness.Refused(t, nodeCommand(t, "--join", p.Addr, "--cluster-secret", "right", "--node-id", "first"), "node id first", "in use",
+	t.NewNode("refused", "--join", p.Addr, "--cluster-secret", "right", "--node-id", "second").RefusedWith(nil, "id", "use", "--node-id")
+	t.NewNode("refused", "--join", p.Addr, "--cluster-secret", "right", "--node-id", "first").RefusedWith(nil, "node id first", "in use",
 		"choose another --node-id")
 	harness.AwaitVoters(t, second, 2)
 
 	other := t.NewNode("other", "--cluster-secret", "right").Start().Ready()
 	other.Must("SET", "a", "1")
 	other.Stop()
-	harness.Refused(t, nodeCommand(t, "--dir", other.Dir(), "--join", p.Addr, "--cluster-secret", "right"), "another cluster",
+	t.NewNode("refused", "--dir", other.Dir(), "--join", p.Addr, "--cluster-secret", "right").RefusedWith(nil, "another cluster",
 		"holds keys (1)", "--join", "empty directory")
 
 	p.Must("CONFIG", "SET", "requirepass", "pass")
@@ -167,7 +167,7 @@ func testRefusedJoin(t *harness.T) {
 
 // TestRefusedParameters: a node must use the values of the cluster, and warn if its flags have different ones. A different
 // password must be an error.
-func TestRefusedParameters(t *testing.T) { harness.Processes(t, testRefusedParameters) }
+func TestRefusedParameters(t *testing.T) { harness.Simulated(t, testRefusedParameters) }
 
 func testRefusedParameters(t *harness.T) {
 	p := t.NewNode("node", "--requirepass", "first", "--hash-max-listpack-entries", "7").Start().Ready()

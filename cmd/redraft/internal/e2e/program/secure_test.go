@@ -143,7 +143,7 @@ func renewCertificates(t *harness.T, nodes []*harness.Node, ca *authority.Author
 }
 
 // TestTLSPortChanges: when the client port of a node changes, the other nodes must learn its new address.
-func TestTLSPortChanges(t *testing.T) { harness.Processes(t, testTLSPortChanges) }
+func TestTLSPortChanges(t *testing.T) { harness.Simulated(t, testTLSPortChanges) }
 
 func testTLSPortChanges(t *harness.T) {
 	nodes := t.StartCluster(2)
@@ -171,7 +171,7 @@ func testTLSPortChanges(t *harness.T) {
 }
 
 // TestTLSInsteadOfSecret: if the cluster port is reachable from other machines, a cluster needs either certificates or a secret.
-func TestTLSInsteadOfSecret(t *testing.T) { harness.Processes(t, testTLSInsteadOfSecret) }
+func TestTLSInsteadOfSecret(t *testing.T) { harness.Loopback(t, testTLSInsteadOfSecret) }
 
 func testTLSInsteadOfSecret(t *harness.T) {
 	ca := authority.New(t)
@@ -184,7 +184,7 @@ func testTLSInsteadOfSecret(t *harness.T) {
 }
 
 // TestRecoverOverTLS: `redraft recover` must find the other nodes when they use TLS, and must not take nodes for lost that refuse it.
-func TestRecoverOverTLS(t *testing.T) { harness.Processes(t, testRecoverOverTLS) }
+func TestRecoverOverTLS(t *testing.T) { harness.Loopback(t, testRecoverOverTLS) }
 
 func testRecoverOverTLS(t *harness.T) {
 	ca := authority.New(t)

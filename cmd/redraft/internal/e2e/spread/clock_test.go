@@ -4,20 +4,21 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestSpreadWithWrongClock: one node of four is an hour ahead. No key may expire when that node gets slots, or when it passes them on.
 // INFO must name the node.
-func TestSpreadWithWrongClock(t *testing.T) { harness.Processes(t, testSpreadWithWrongClock) }
+func TestSpreadWithWrongClock(t *testing.T) { harness.Simulated(t, testSpreadWithWrongClock) }
 
 func testSpreadWithWrongClock(t *harness.T) {
 	harness.SkipIfShort(t)
 	c := t.StartUnspread(3)
 	wrong := c.Add()
 	wrong.Stop()
-	wrong.Env = append(wrong.Env, "REDRAFT_CLOCK_OFFSET=1h")
+	wrong.Env = append(wrong.Env, cmdline.ClockVariable+"=1h")
 	wrong.Start().Ready()
 	const keys = 200
 	c.EachKey(c.Nodes[0], keys, func(key, value string) ([]string, any) { return []string{"SET", key, value, "EX", "1800"}, "OK" })
@@ -38,12 +39,12 @@ func testSpreadWithWrongClock(t *harness.T) {
 
 // TestSpreadWhileLogIsBehind: keys got their deadlines while the first node was alone, and its clock was behind. They must not expire when
 // their slots move, or when the nodes restart one by one.
-func TestSpreadWhileLogIsBehind(t *testing.T) { harness.Processes(t, testSpreadWhileLogIsBehind) }
+func TestSpreadWhileLogIsBehind(t *testing.T) { harness.Simulated(t, testSpreadWhileLogIsBehind) }
 
 func testSpreadWhileLogIsBehind(t *harness.T) {
 	harness.SkipIfShort(t)
 	first := t.NewNode("node1", harness.AvoidElections()...)
-	first.Env = append(first.Env, "REDRAFT_CLOCK_OFFSET=-8h")
+	first.Env = append(first.Env, cmdline.ClockVariable+"=-8h")
 	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections(), Nodes: []*harness.Node{first.Start().Ready()}, Added: 1}
 	const keys = 200
 	c.EachKey(first, keys, func(key, value string) ([]string, any) { return []string{"SET", key, value, "EX", "1800"}, "OK" })

@@ -78,7 +78,7 @@ func awaitLayout(t *harness.T, nodes []*harness.Node, want string) {
 const createdLayout = "[0-5460], [5461-10922], [10923-16383], of 0, of 1, of 2"
 
 // TestClusterTools takes a cluster of six processes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
-func TestClusterTools(t *testing.T) { harness.Processes(t, testClusterTools) }
+func TestClusterTools(t *testing.T) { harness.Loopback(t, testClusterTools) }
 
 func testClusterTools(t *harness.T) {
 	harness.SkipIfShort(t)

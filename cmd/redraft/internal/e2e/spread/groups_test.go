@@ -43,7 +43,7 @@ func expectEven(c *harness.SpreadCluster, n int) {
 }
 
 // TestSpreadAndGather: a cluster with data is spread, moves slots on request, and is gathered again.
-func TestSpreadAndGather(t *testing.T) { harness.Processes(t, testSpreadAndGather) }
+func TestSpreadAndGather(t *testing.T) { harness.Simulated(t, testSpreadAndGather) }
 
 func testSpreadAndGather(t *harness.T) {
 	c := t.StartUnspread(3, "--max-item-bytes", "1mb")
@@ -100,7 +100,7 @@ func cancelSlowMove(c *harness.SpreadCluster, to *harness.Node) {
 }
 
 // TestSpreadRestarts: the home node gets its group back after a crash, after a restart of all nodes, and with an emptied directory.
-func TestSpreadRestarts(t *testing.T) { harness.Processes(t, testSpreadRestarts) }
+func TestSpreadRestarts(t *testing.T) { harness.Simulated(t, testSpreadRestarts) }
 
 func testSpreadRestarts(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -146,7 +146,7 @@ func testSpreadRestarts(t *harness.T) {
 }
 
 // TestSpreadGrows: with cluster-auto-balance, new nodes get slots, and each node is in three groups.
-func TestSpreadGrows(t *testing.T) { harness.Processes(t, testSpreadGrows) }
+func TestSpreadGrows(t *testing.T) { harness.Simulated(t, testSpreadGrows) }
 
 func testSpreadGrows(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -177,7 +177,7 @@ func testSpreadGrows(t *harness.T) {
 }
 
 // TestSpreadShrinks: a node that runs is removed only after it was drained. A dead node is replaced.
-func TestSpreadShrinks(t *testing.T) { harness.Processes(t, testSpreadShrinks) }
+func TestSpreadShrinks(t *testing.T) { harness.Simulated(t, testSpreadShrinks) }
 
 func testSpreadShrinks(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -204,7 +204,7 @@ func testSpreadShrinks(t *harness.T) {
 }
 
 // TestSpreadReplacesByItself: with bootstrap-expect, an empty node takes the place of one that is gone, and its slots.
-func TestSpreadReplacesByItself(t *testing.T) { harness.Processes(t, testSpreadReplacesByItself) }
+func TestSpreadReplacesByItself(t *testing.T) { harness.Simulated(t, testSpreadReplacesByItself) }
 
 func testSpreadReplacesByItself(t *harness.T) {
 	harness.ChangesAddresses(t)

@@ -16,7 +16,7 @@ import (
 
 // TestLostSlots: every node reports exactly the slots of the groups without a majority, whether it is a member of them or not. That also
 // holds when group 0 has lost its majority, so that the cluster map learns nothing. A voter that returns empty restores no majority.
-func TestLostSlots(t *testing.T) { harness.Processes(t, testLostSlots) }
+func TestLostSlots(t *testing.T) { harness.Simulated(t, testLostSlots) }
 
 func testLostSlots(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -122,7 +122,8 @@ func awaitLoss(c *harness.SpreadCluster, groups []harness.Group) (l loss) {
 func (l loss) isDead(addr string) bool { return !slices.Contains(l.running, addr) }
 
 func (l loss) checkInfo(p *harness.Node) error {
-	want := fmt.Sprintf("cluster_state:fail\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:%d\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:%d\r\n",
+	want := fmt.Sprintf("cluster_state:fail\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:%d\r\n"+
+		"cluster_slots_pfail:0\r\ncluster_slots_fail:%d\r\n",
 		slots.Count-l.slots.Len(), l.slots.Len())
 	info, err := p.Ask("CLUSTER", "INFO")
 	if text, _ := info.(string); err == nil && !strings.HasPrefix(text, want) {

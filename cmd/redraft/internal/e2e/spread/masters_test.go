@@ -22,7 +22,7 @@ func masters(c *harness.SpreadCluster) (nodes []*harness.Node) {
 
 // TestReturningNodeIsNoMaster: a node that returns leaves its group where it is, if any node has cluster-enabled. It scans all keys,
 // refuses the commands whose replies a client adds up, and takes the group when an operator asks.
-func TestReturningNodeIsNoMaster(t *testing.T) { harness.Processes(t, testReturningNodeIsNoMaster) }
+func TestReturningNodeIsNoMaster(t *testing.T) { harness.Simulated(t, testReturningNodeIsNoMaster) }
 
 func testReturningNodeIsNoMaster(t *harness.T) {
 	c := t.StartUnspread(1, "--cluster-enabled", "yes")

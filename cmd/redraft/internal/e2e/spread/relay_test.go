@@ -232,6 +232,7 @@ func (r relayCase) slotMoves(t *harness.T) {
 		r.Admin("RAFT", "MOVE", strconv.Itoa(harness.KeySlot(r.tag)), "TO", to.Addr)
 		for limit := time.Now().Add(harness.SettleTimeout); r.Owner(r.tag).Home != to.Addr && time.Now().Before(limit); n += 2 {
 			c.Run("INCR @moves", strconv.Itoa(n+1), "INCR @moves", strconv.Itoa(n+2), "GET @moves", strconv.Itoa(n+2))
+			harness.Pace()
 		}
 		r.Settle()
 	}
@@ -300,6 +301,7 @@ func (r relayCase) memberIsDrained(t *harness.T) {
 	r.Admin("RAFT", "DRAIN", r.home.Addr)
 	for i, limit := 1, time.Now().Add(harness.SettleTimeout); r.Unsettled() != nil && time.Now().Before(limit); i++ {
 		c.Run("INCR @drain", strconv.Itoa(i), "GET @drain", strconv.Itoa(i))
+		harness.Pace()
 	}
 	r.Settle()
 	c.Run("RPUSH @drained a", "1")

@@ -2,10 +2,12 @@ package spread
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -27,9 +29,13 @@ func (w *workload) repeat(name string, round func(n int) error) {
 	w.rounds = append(w.rounds, done)
 	w.running.Go(func() {
 		for ; !w.stopped.Load(); done.Add(1) {
+			began := time.Now()
 			if err := round(int(done.Load())); err != nil {
 				w.t.Errorf("%s, round %d: %v", name, done.Load(), err)
 				w.stopped.Store(true)
+			}
+			if !harness.Nightly() {
+				time.Sleep(rand.N(4*time.Since(began) + 1)) // each client works for a third of the time
 			}
 		}
 	})

@@ -21,7 +21,7 @@ type routingCase struct {
 }
 
 // TestRouting: clients notice neither that a cluster is spread, nor that slots move, nor that their node leaves its groups.
-func TestRouting(t *testing.T) { harness.Processes(t, testRouting) }
+func TestRouting(t *testing.T) { harness.Simulated(t, testRouting) }
 
 func testRouting(t *harness.T) {
 	c := t.StartUnspread(4, "--max-item-bytes", strconv.Itoa(maxItemBytes), "--replica-writes", "forward",

@@ -22,7 +22,7 @@ import (
 
 // TestSpreadBackup: a backup through a node that lacks a group must have each key once, although slots move meanwhile. Nothing that has
 // only one group may pass for a copy of the cluster.
-func TestSpreadBackup(t *testing.T) { harness.Processes(t, testSpreadBackup) }
+func TestSpreadBackup(t *testing.T) { harness.Loopback(t, testSpreadBackup) }
 
 func testSpreadBackup(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -127,7 +127,7 @@ func psync(p *harness.Node, id, offset string) (*client.Conn, []string) {
 
 // TestSpreadEndsStreamAndArchive: replicas and the archive get only group 0, so they must not seem to work in a spread cluster.
 func TestSpreadEndsStreamAndArchive(t *testing.T) {
-	harness.Processes(t, testSpreadEndsStreamAndArchive)
+	harness.Loopback(t, testSpreadEndsStreamAndArchive)
 }
 
 func testSpreadEndsStreamAndArchive(t *harness.T) {

@@ -22,7 +22,7 @@ func expectInfo(p *harness.Node, pairs ...string) {
 }
 
 // TestSpreadFigures: INFO, the metrics and the console must cover the data groups, also those of which the node has no copy.
-func TestSpreadFigures(t *testing.T) { harness.Processes(t, testSpreadFigures) }
+func TestSpreadFigures(t *testing.T) { harness.Simulated(t, testSpreadFigures) }
 
 func testSpreadFigures(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -85,7 +85,7 @@ func awaitKeyspace(p *harness.Node, want string) {
 
 // TestSpreadMaxmemory: a full node must make its large group evict, and not a small one. Without eviction it must stop all its groups, also
 // those whose leaders have no copy of the large one.
-func TestSpreadMaxmemory(t *testing.T) { harness.Processes(t, testSpreadMaxmemory) }
+func TestSpreadMaxmemory(t *testing.T) { harness.Simulated(t, testSpreadMaxmemory) }
 
 func testSpreadMaxmemory(t *harness.T) {
 	harness.SkipIfShort(t)

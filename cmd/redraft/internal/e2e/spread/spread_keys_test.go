@@ -11,7 +11,7 @@ import (
 )
 
 // With four nodes, each node lacks a copy of one group, so the commands also go through a member.
-func TestSpreadKeyspace(t *testing.T) { harness.Processes(t, testSpreadKeyspace) }
+func TestSpreadKeyspace(t *testing.T) { harness.Simulated(t, testSpreadKeyspace) }
 
 func testSpreadKeyspace(t *harness.T) {
 	harness.SkipIfShort(t)

@@ -15,7 +15,7 @@ import (
 
 // TestSalvageGroup: two of five nodes fail. The groups that they leave without a majority must be served again, from a copy or empty. A
 // member that comes back must keep its copy, and must not serve it.
-func TestSalvageGroup(t *testing.T) { harness.Processes(t, testSalvageGroup) }
+func TestSalvageGroup(t *testing.T) { harness.Loopback(t, testSalvageGroup) }
 
 func testSalvageGroup(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -79,7 +79,7 @@ func testSalvageGroup(t *harness.T) {
 }
 
 // TestRecoverSpread: two of four nodes are left. The new cluster must get the groups of the first, and the group that only the other has.
-func TestRecoverSpread(t *testing.T) { harness.Processes(t, testRecoverSpread) }
+func TestRecoverSpread(t *testing.T) { harness.Loopback(t, testRecoverSpread) }
 
 func testRecoverSpread(t *harness.T) {
 	harness.SkipIfShort(t)

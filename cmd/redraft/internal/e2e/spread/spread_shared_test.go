@@ -9,7 +9,7 @@ import (
 
 // TestSpreadSharedState changes users, parameters, functions and scripts at one node, and uses them at once at the next one, in all groups.
 // Each node has no copy of one of the four data groups.
-func TestSpreadSharedState(t *testing.T) { harness.Processes(t, testSpreadSharedState) }
+func TestSpreadSharedState(t *testing.T) { harness.Simulated(t, testSpreadSharedState) }
 
 func testSpreadSharedState(t *harness.T) {
 	c := t.StartSpread(4)

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -62,9 +61,8 @@ type question struct {
 }
 
 // TestOldDirectories opens each of the old data directories with this version. The replies must be those of the old version.
-func TestOldDirectories(t *testing.T) { harness.Processes(t, testOldDirectories) }
-
-func testOldDirectories(t *harness.T) {
+func TestOldDirectories(t *testing.T) {
+	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(directories, "*.tar.bz2"))
 	want := 0
 	for _, level := range versionLevels {
@@ -77,25 +75,26 @@ func testOldDirectories(t *harness.T) {
 	}
 	for _, archive := range archives {
 		name := strings.TrimSuffix(filepath.Base(archive), ".tar.bz2")
-		t.Run(name, func(t *harness.T) {
-			t.Parallel()
-			version, rest, _ := strings.Cut(name, "-")
-			_, content, _ := strings.Cut(rest, "-")
-			p := t.NewNode("node1")
-			questions := unpack(t, archive, p.Dir())
-			checkNames(t, p.Dir(), version, content)
-			p.Start().Ready()
-			compareAnswers(t, p, questions)
-			p.Must("SET", "number", "42") // writes the value that the key already has
-			p.Must("RAFT", "SNAPSHOT")
-			p.Stop()
-			p.Start().Ready() // this start reads the snapshot that this version has written
-			compareAnswers(t, p, questions)
-			if strings.HasPrefix(content, "spread") {
-				finishGathering(t, p)
-				compareAnswers(t, p, questions)
-			}
-		})
+		t.Run(name, func(t *testing.T) { harness.Simulated(t, func(t *harness.T) { openOldDirectory(t, name, archive) }) })
+	}
+}
+
+func openOldDirectory(t *harness.T, name, archive string) {
+	version, rest, _ := strings.Cut(name, "-")
+	_, content, _ := strings.Cut(rest, "-")
+	p := t.NewNode("node1")
+	questions, files := unpack(t, archive, p.Dir())
+	checkNames(t, files, version, content)
+	p.Start().Ready()
+	compareAnswers(t, p, questions)
+	p.Must("SET", "number", "42") // writes the value that the key already has
+	p.Must("RAFT", "SNAPSHOT")
+	p.Stop()
+	p.Start().Ready() // this start reads the snapshot that this version has written
+	compareAnswers(t, p, questions)
+	if strings.HasPrefix(content, "spread") {
+		finishGathering(t, p)
+		compareAnswers(t, p, questions)
 	}
 }
 
@@ -120,19 +119,13 @@ func compareAnswers(t *harness.T, p *harness.Node, questions []question) {
 
 // checkNames checks that a directory contains every name that its version can write. Otherwise the test would not cover all of
 // them.
-func checkNames(t *harness.T, dir, version, content string) {
+func checkNames(t *harness.T, contents map[string][]byte, version, content string) {
 	t.Helper()
 	var files []byte
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || strings.HasSuffix(content, "snapshot") != strings.Contains(path, "snapshots") {
-			return err
+	for path, b := range contents {
+		if strings.HasSuffix(content, "snapshot") == strings.Contains(path, "snapshots") {
+			files = append(files, b...)
 		}
-		b, err := os.ReadFile(path)
-		files = append(files, b...)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, nil, nil}
 	switch content {
@@ -150,9 +143,10 @@ func checkNames(t *harness.T, dir, version, content string) {
 	}
 }
 
-// unpack extracts the data directory of an archive to dir, and returns the commands and replies.
-func unpack(t *harness.T, archive, dir string) (questions []question) {
+// unpack extracts the data directory of an archive to dir, and returns the commands with their replies, and the contents of the files.
+func unpack(t *harness.T, archive, dir string) (questions []question, files map[string][]byte) {
 	t.Helper()
+	files = map[string][]byte{}
 	f, err := os.Open(archive)
 	if err != nil {
 		t.Fatal(err)
@@ -161,11 +155,11 @@ func unpack(t *harness.T, archive, dir string) (questions []question) {
 	for in := tar.NewReader(bzip2.NewReader(f)); ; {
 		h, err := in.Next()
 		if errors.Is(err, io.EOF) {
-			return questions
+			return questions, files
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		b, err := io.ReadAll(in)
+		b, err := readUsed(in)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -176,12 +170,26 @@ func unpack(t *harness.T, archive, dir string) (questions []question) {
 		case h.Typeflag == tar.TypeDir:
 			err = os.MkdirAll(path, 0o700)
 		default:
-			err = os.WriteFile(path, b, 0o600)
+			files[h.Name], err = b, errors.Join(os.WriteFile(path, b, 0o600), os.Truncate(path, h.Size))
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+}
+
+// readUsed is like io.ReadAll, but leaves out most of the zeros at the end. A segment of a log has up to 64 MB of them.
+func readUsed(r io.Reader) (used []byte, err error) {
+	piece, zeros := make([]byte, 64<<10), make([]byte, 64<<10)
+	for offset, n := 0, 0; err == nil; offset += n {
+		if n, err = r.Read(piece); !bytes.Equal(piece[:n], zeros[:n]) {
+			used = append(append(used, make([]byte, offset-len(used))...), piece[:n]...)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return used, err
 }
 
 // finishGathering lets the stalled move of an old directory finish.

@@ -19,7 +19,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "add the missing lines to the lists in testdata/stable; no line is ever removed")
 
 // TestStableInfo: the fields of INFO must stay. Those that every node has must also stay in their sections.
-func TestStableInfo(t *testing.T) { harness.Processes(t, testStableInfo) }
+func TestStableInfo(t *testing.T) { harness.Simulated(t, testStableInfo) }
 
 func testStableInfo(t *harness.T) {
 	var have []string

@@ -62,7 +62,7 @@ func upgradeSpread(t *harness.T, level int, old string) {
 	c.Settle()
 	for _, p := range c.Nodes {
 		expiring.verify(p)
-		c.VerifyWrites(w, p)
+		w.Verify(t, p)
 	}
 	agreeInGroups(c)
 }

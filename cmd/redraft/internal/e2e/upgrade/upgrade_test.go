@@ -56,13 +56,13 @@ func upgrade(t *harness.T, level, old string) {
 		p.Start().Ready()
 	}
 	harness.AwaitVoters(t, nodes[0], 3)
-	w := harness.StartWriters(nodes, 4)
+	w, writes := harness.StartWriters(nodes, 4), harness.Size(200, 500)
 	for i, p := range nodes {
-		w.Await(t, w.Count()+500)
+		w.Await(t, w.Count()+writes)
 		p.Stop()
 		p.Bin = ""
 		p.Start().Ready()
-		w.Await(t, w.Count()+500)
+		w.Await(t, w.Count()+writes)
 		if i < len(nodes)-1 {
 			time.Sleep(1500 * time.Millisecond) // longer than the interval at which the leader requests the status of the nodes
 			if got, err := p.Status("feature_level"); err != nil || got != level {
@@ -80,7 +80,7 @@ func upgrade(t *harness.T, level, old string) {
 		})
 	}
 	keepsEvents(t, nodes)
-	w.Await(t, w.Count()+500)
+	w.Await(t, w.Count()+writes)
 	w.Stop(t)
 	for _, p := range nodes {
 		w.Verify(t, p)

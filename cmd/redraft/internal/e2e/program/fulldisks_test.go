@@ -1,6 +1,6 @@
 //go:build linux
 
-package cluster
+package program
 
 import (
 	"fmt"
@@ -25,6 +25,7 @@ func startOnSmallDisks(t *harness.T, disks []int, args ...string) []*harness.Nod
 			own = append([]string{"--join", nodes[0].Addr}, args...)
 		}
 		p := t.NewNode("node"+strconv.Itoa(i+1), own...)
+		p.Args = append(p.Args, "--max-log-bytes", "0") // only the disk limits the log
 		harness.SmallDisk(t, p, mb)
 		nodes = append(nodes, p.Start())
 	}
@@ -47,7 +48,7 @@ func allUp(t *harness.T, nodes []*harness.Node) {
 func megabyte(i int) string { return strings.Repeat(fmt.Sprintf("%07d ", i), 1<<17) }
 
 // TestOverwritingOnSmallDisks: three disks of 128 MB must have enough space for 20 MB of data that are overwritten many times.
-func TestOverwritingOnSmallDisks(t *testing.T) { harness.Processes(t, testOverwritingOnSmallDisks) }
+func TestOverwritingOnSmallDisks(t *testing.T) { harness.Simulated(t, testOverwritingOnSmallDisks) }
 
 func testOverwritingOnSmallDisks(t *harness.T) {
 	nodes := startOnSmallDisks(t, []int{128, 128, 128}, harness.PatientFlags...)
@@ -56,7 +57,7 @@ func testOverwritingOnSmallDisks(t *harness.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	for i := range 600 {
+	for i := range harness.Size(200, 600) {
 		_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 		if _, err := c.Do("SET", "key"+strconv.Itoa(i%20), megabyte(i)); err != nil {
 			allUp(t, nodes)
@@ -88,6 +89,8 @@ func fill(t *harness.T, nodes []*harness.Node, p *harness.Node, prefix string) (
 		case !refusedForSpace(err) || time.Since(since) > 3*time.Second:
 			allUp(t, nodes)
 			return i, err
+		default:
+			time.Sleep(50 * time.Millisecond)
 		}
 	}
 	t.Fatal("writes of 400 MB were accepted, which is more than the disk can hold")
@@ -101,7 +104,7 @@ func refusedForSpace(err error) bool {
 
 // TestFullDisks: a cluster with full disks must refuse only commands that need space. No node may exit. When there is space
 // again, the cluster must accept writes without a restart.
-func TestFullDisks(t *testing.T) { harness.Processes(t, testFullDisks) }
+func TestFullDisks(t *testing.T) { harness.Simulated(t, testFullDisks) }
 
 func testFullDisks(t *harness.T) {
 	nodes := startOnSmallDisks(t, []int{96, 96, 96}, harness.PatientFlags...)
@@ -177,7 +180,7 @@ func checkFull(t *harness.T, p *harness.Node, n int) {
 
 // TestUnequalDisks: one of three disks is small. When it is full, the other two nodes must keep accepting writes, whether the
 // first node exits or not. When the second disk is nearly full, writes must be refused before its node exits.
-func TestUnequalDisks(t *testing.T) { harness.Processes(t, testUnequalDisks) }
+func TestUnequalDisks(t *testing.T) { harness.Simulated(t, testUnequalDisks) }
 
 func testUnequalDisks(t *harness.T) {
 	nodes := startOnSmallDisks(t, []int{256, 160, 48}, harness.PatientFlags...)
