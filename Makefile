@@ -73,19 +73,37 @@ GO_RACE   := CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
 GO_TEST   := $(GO_SHARED) test -vet=off
 E2E       := ./cmd/redraft/internal/e2e
 
-# Most tests of nodes wait, so more of them run at once than a small machine has cores.
+# GOTEST is go test with a line for each package as soon as that has ended.
+GOTEST := run ./cmd/internal/gotest -vet=off
+
+# go test starts packages in the order in which they are named. The slow ones come first, so that none of them runs alone at the end.
+SLOW_FIRST := $(E2E)/upgrade $(E2E)/spread ./fsm ./cluster ./server $(E2E)/... ./fsm/lua ./fsm/value ./...
+
+# Many tests wait, so more of them run at once than a small machine has cores.
 .PHONY: test
 test: ## the tests, as a user would run them
-	$(GO_TEST) -p 3 -parallel 3 -timeout 25m ./...
+	$(GO_SHARED) $(GOTEST) -p 3 -parallel 6 -timeout 15m $(SLOW_FIRST)
 
 # The sequences run side by side. The first needs most of the processors' time, and the second mostly waits. The third ends with work at a
-# low priority, which takes the time that the others leave. build-race keeps the first two from compiling the same packages.
-CHECK_SEQUENCES ?= 'test race-packages' 'test-operations test-clients faults-short race-nodes' 'test-interop build-race nice:lint'
+# low priority, which takes the time that the others leave.
+CHECK_SEQUENCES ?= 'test race' 'test-operations test-clients faults-short' 'test-interop test-portable nice:lint nice:darwin'
 
 .PHONY: check
-check: ## what CI runs: lint, test, race-packages, race-nodes, test-operations, test-clients, test-interop and faults-short, side by side
+check: ## what CI runs, side by side: test, race, lint, darwin, faults-short and test-{operations,clients,interop,portable}
 	$(GO_SHARED) build ./...
 	@.ci/side-by-side $(CHECK_SEQUENCES)
+
+# PORTABLE are the packages that have a fallback for other systems than Linux. The build tag portable selects it on Linux too.
+PORTABLE = $(sort $(dir $(shell grep -rl --include='*.go' '^//go:build.*portable' ./cluster ./cmd ./fsm ./server ./snapshot)))
+
+.PHONY: test-portable
+test-portable: ## the fallback for other systems than Linux: its packages, and clusters of processes
+	REDRAFT_PROCESSES=1 $(GO_SHARED) $(GOTEST) -tags portable -short -p 1 -parallel 3 -timeout 15m $(PORTABLE) $(E2E)/cluster
+
+.PHONY: darwin
+darwin: ## build and vet for macOS on arm64
+	GOOS=darwin GOARCH=arm64 $(GO_SHARED) build -o /dev/null ./cmd/redraft
+	GOOS=darwin GOARCH=arm64 $(GO_SHARED) vet ./...
 
 .PHONY: lint
 lint: ## gofmt, vet and the linters, also for tests and for files with build tags
@@ -93,7 +111,7 @@ lint: ## gofmt, vet and the linters, also for tests and for files with build tag
 	$(call lint-packages,operations,./...)
 	$(call lint-packages,poison,./fsm/arena)
 	$(call lint-packages,seededbug,./cluster ./server/mover)
-	$(call lint-packages,race,./server/socket)
+	$(call lint-packages,portable,$(PORTABLE))
 
 # lint-packages checks the packages $(2) with the build tag $(1). Error texts are Redis' own (ST1005). Tests may ignore the error of Close.
 define lint-packages
@@ -106,48 +124,38 @@ endef
 
 .PHONY: test-clients
 test-clients: ## client libraries and job queues against three nodes (Debian: python3-celery, python3-rq, ruby-sidekiq)
-	REDRAFT_CLIENTS=1 $(GO_TEST) -count 1 -run TestClients -v -timeout 20m $(E2E)/clients
+	REDRAFT_CLIENTS=1 $(GO_TEST) -count 1 -run TestClients -parallel 1 -v -timeout 20m $(E2E)/clients
 
 .PHONY: test-interop
 test-interop: ## data to and from redis-server: files, replicas, migration, backups
-	REDRAFT_INTEROP=1 $(GO_TEST) -count 1 -run TestInterop -v -timeout 20m $(E2E)/interop
+	REDRAFT_INTEROP=1 $(GO_TEST) -count 1 -run TestInterop -parallel 3 -v -timeout 20m $(E2E)/interop
 
 .PHONY: test-operations
 test-operations: ## stock clients through failovers, the tutorial, the handbook, packages, metrics and the console; needs root
-	REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -count 1 -run TestOperations -v -timeout 30m ./cmd/redraft $(E2E)/...
+	$(GO) mod download
+	REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -count 1 -run TestOperations -p 2 -parallel 2 -v -timeout 30m \
+	  $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestOperations' ./cmd)))
 
 .PHONY: test-poison
 test-poison: ## the keyspace's tests with freed memory overwritten
 	$(GO_TEST) -tags poison -timeout 25m ./fsm/...
 
-RACE_PACKAGES := ./cluster/... ./cmd/... ./server/... ./snapshot/...
-RACE_TEST     := $(GO_RACE) test -race -vet=off -p 3 -short -timeout 30m
+# RACE_REST are the packages in which the race detector has little to find. fsm has no goroutines, and the others test the process, the
+# source, the manual and earlier versions.
+RACE_REST := /fsm($$|/)|/policy$$|/e2e/(operations|program|upgrade)$$
+RACE_TEST := $(GO_RACE) $(GOTEST) -race -short -p 2 -parallel 3 -timeout 30m
 
 .PHONY: race
-race: ## the tests under the race detector, without the longest and without those of fsm
-	$(RACE_TEST) $(RACE_PACKAGES)
+race: ## server, cluster, whole nodes and the tools under the race detector, without the longest tests
+	$(RACE_TEST) $$($(GO) list $(SLOW_FIRST) | grep -vE '$(RACE_REST)')
 
-# CI runs race in two parts. Of the tests in cmd/redraft, which start processes, it takes one or two for each part of a node.
-RACE_NODE_TESTS := TranscriptsCluster|KilledLeaders|Handovers|SpreadAndGather|SpreadSharedState|Routing|ReturningNodeIsNoMaster
-RACE_NODE_TESTS := $(RACE_NODE_TESTS)|SubscribersEverywhere|Tracking|TLSCluster|SentinelPort|BackupAndRestore|MetricsOfCluster|Console
-RACE_NODE_TESTS := $(RACE_NODE_TESTS)|SafeToStop|EmptiedFirstNode|StopSignals
-
-.PHONY: race-packages
-race-packages:
-	$(RACE_TEST) $$($(GO) list $(RACE_PACKAGES) | grep -v /e2e/)
-
-.PHONY: race-nodes
-race-nodes:
-	@for t in $(subst |, ,$(RACE_NODE_TESTS)); do grep -q "^func Test$$t(" $(E2E)/*/*_test.go || { echo "there is no Test$$t"; exit 1; }; done
-	$(RACE_TEST) -run '^Test($(RACE_NODE_TESTS))$$' $(E2E)/...
-
-.PHONY: build-race
-build-race:
-	$(GO_RACE) build -race $(RACE_PACKAGES)
+.PHONY: race-rest
+race-rest: ## the same for all other packages
+	$(RACE_TEST) $$($(GO) list $(SLOW_FIRST) | grep -E '$(RACE_REST)')
 
 .PHONY: race-fsm
-race-fsm: ## the tests of fsm under the race detector, without the longest
-	$(GO_RACE) test -race -vet=off -short -timeout 30m ./fsm/...
+race-fsm: ## the same for fsm alone
+	$(RACE_TEST) ./fsm/...
 
 .PHONY: determinism
 determinism: ## DETERMINISM_COMMANDS (200000) random commands on two machines, one of them restored now and then
@@ -186,19 +194,27 @@ fuzz-short: ## every fuzz target for a thousand inputs, by count: a deadline fai
 	@$(call each-fuzz-target,1000x)
 
 define each-fuzz-target
-status=0; for p in $$($(GO) list ./...); do \
-  for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
+status=0; for p in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n 1 dirname | sort -u); do \
+  for f in $$($(GO_TEST) -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
     echo "fuzz $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(1) -fuzzminimizetime 5x $$p || status=1; \
   done; done; exit $$status
 endef
 
+# Only test-timed needs the machine to itself.
 .PHONY: nightly
-nightly: ## what CI leaves out: long forms, limits on wall time, more passes over fsm, and fuzzing; needs hours on an idle machine
-	@DETERMINISM_COMMANDS=2000000 .ci/side-by-side 'test-long test-poison race race-fsm determinism fuzz'
+nightly: ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, and fuzzing
+	@status=0; .ci/side-by-side test-timed || status=1; \
+	  DETERMINISM_COMMANDS=2000000 .ci/side-by-side 'test-long race-rest' 'test-poison determinism fuzz' || status=1; exit $$status
+
+ALL_TESTS := REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
+
+.PHONY: test-timed
+test-timed: ## the tests with limits on wall time, one at a time; needs an idle machine
+	@.ci/timed-tests env $(ALL_TESTS) $(GO_TEST) -count 1 -parallel 1 -timeout 60m
 
 .PHONY: test-long
-test-long: ## all tests in their long forms and with their limits on wall time, one at a time
-	REDRAFT_NIGHTLY=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -p 1 -parallel 1 -timeout 180m ./...
+test-long: ## all tests in their long forms, with nodes as processes, without limits on wall time
+	$(ALL_TESTS) REDRAFT_TIMED=0 $(GO_SHARED) $(GOTEST) -tags operations -count 1 -p 2 -parallel 2 -timeout 120m $(SLOW_FIRST)
 
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers

@@ -6,6 +6,12 @@ import (
 )
 
 func TestTimeLimits(t *testing.T) {
+	t.Setenv("REDRAFT_NIGHTLY", "1")
+	t.Setenv("REDRAFT_TIMED", "0")
+	if TooSlow(2*time.Second, time.Second) {
+		t.Error("a limit applies with REDRAFT_TIMED=0")
+	}
+	t.Setenv("REDRAFT_TIMED", "")
 	for value, limited := range map[string]bool{"": false, "1": true} {
 		t.Setenv("REDRAFT_NIGHTLY", value)
 		ran := false

@@ -1,0 +1,85 @@
+// Command gotest runs go test with its arguments, and prints a line for each package as soon as that has ended. go test itself reports
+// packages in the order in which it starts them, so a slow one hides the progress of all others. Of the tests' output, gotest prints only
+// that of failures.
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		fmt.Println("FAIL: go test:", err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	cmd := exec.Command("go", append([]string{"test", "-json"}, args...)...)
+	cmd.Stderr = os.Stderr
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	err = report(os.Stdout, events)
+	_ = events.Close() // after an error, go test must not wait for a reader
+	return errors.Join(err, cmd.Wait())
+}
+
+// event is a line of go test -json.
+type event struct{ Action, Package, Test, Output string }
+
+// report turns the lines of go test -json into text.
+func report(out io.Writer, in io.Reader) error {
+	pending := output{}
+	lines := bufio.NewScanner(in)
+	for lines.Buffer(nil, 1<<24); lines.Scan(); {
+		var e event
+		text := lines.Text() + "\n"
+		if json.Unmarshal(lines.Bytes(), &e) == nil {
+			text = pending.add(e)
+		}
+		if _, err := io.WriteString(out, text); err != nil {
+			return err
+		}
+	}
+	return lines.Err()
+}
+
+// output has, for each package, its own output and that of the tests that have not passed.
+type output map[string][]event
+
+// add takes an event, and returns the text that is due.
+func (o output) add(e event) string {
+	kept := o[e.Package]
+	switch {
+	case e.Action == "build-output":
+		return e.Output
+	case e.Action == "output":
+		o[e.Package] = append(kept, e)
+	case e.Test != "" && (e.Action == "pass" || e.Action == "skip"):
+		o[e.Package] = slices.DeleteFunc(kept, func(k event) bool { return k.Test == e.Test })
+	case e.Test == "" && e.Action == "pass" && len(kept) > 0:
+		return kept[len(kept)-1].Output
+	case e.Test == "" && e.Action == "fail":
+		// Parallel tests mix their lines. The lines of the package have no test, and come last.
+		slices.SortStableFunc(kept, func(a, b event) int { return strings.Compare(b.Test, a.Test) })
+		var text strings.Builder
+		for _, k := range kept {
+			text.WriteString(k.Output)
+		}
+		return text.String()
+	}
+	return ""
+}
