@@ -25,7 +25,8 @@ func recoverCluster(args []string) error {
 		return fmt.Errorf("recover: %w", err)
 	}
 	if line.Help {
-		fmt.Println("redraft recover: takes the flags with which the node runs; docs/recovery.md describes the steps")
+		fmt.Print(subcommandHelp(subFlags("recover")))
+		fmt.Println("docs/recovery.md describes the steps")
 		return nil
 	}
 	confirmed := line.Node.Config.Get("force-new-cluster")
