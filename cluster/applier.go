@@ -13,7 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )

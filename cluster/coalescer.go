@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // coalescer lets many reads share one query to other nodes.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // This file has what is different about the membership of a data group. Its members are nodes of group 0, which knows their addresses.

@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/founding"
-	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // This file lets nodes with the same options find each other, and found a cluster or join it. Package founding has the protocol.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // goroutines are the goroutines of a group. They end with ctx.

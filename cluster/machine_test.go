@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/redraftdb/redraft/cluster/internal/waitlock"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // testMachine is a Machine that keeps a map and the history of its changes. An item has the form KEY=VALUE. An item that begins

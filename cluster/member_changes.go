@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // memberChanges changes the membership of a group, and transfers its leadership. Only the leader can do either.

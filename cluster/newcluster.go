@@ -15,10 +15,10 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/fileutil"
-	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/internal/recall"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // This file keeps a node from beginning a cluster at the address of a member of a running one. Package recall has the protocol.

@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
-	"github.com/redraftdb/redraft/cluster/internal/panics"
-	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/storage"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // Node is the part of this process in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds

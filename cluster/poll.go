@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // This file asks the members of a group about their state. This node need not be a member, and uses no earlier answer:

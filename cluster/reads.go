@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // reads makes a node's state new enough for a read.

@@ -14,11 +14,11 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
-	"github.com/redraftdb/redraft/cluster/internal/panics"
-	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // This file lets a cluster go on without an entry that cannot be applied.

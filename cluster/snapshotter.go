@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/waitlock"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // trailingDefault is how many bytes of the log stay behind a snapshot, for followers that lag, unless KeepLog sets another

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // Close transfers the leadership of each group that this node leads, and stops the node. ctx limits only the transfers.

@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/acl"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/resp"
@@ -89,7 +89,7 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 
 // acceptEach calls serve for each connection, until the listener is closed.
 func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serve func(*resp.Conn)) {
-	defer guard.Recover(s.options.Fatal)
+	defer panics.Catch(s.options.Fatal, nil)
 	l := resp.NewListener(&connections{listener, s}, options)
 	for {
 		conn, err := l.AcceptConn()

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
-	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 // Backups is what the server needs of the node's backups. Its methods may be called from any goroutine.
@@ -52,7 +52,7 @@ const (
 
 // download is the backup that a client is fetching. Its timer closes it on another goroutine.
 type download struct {
-	mu     longlock.Mutex
+	mu     waitlock.Mutex
 	backup io.ReadCloser // nil if there is none
 	idle   *time.Timer
 }

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/mover"
 )
 
@@ -67,7 +67,7 @@ func (s *Server) checkLost(steps []clustermap.Step) string {
 	for i, step := range steps {
 		if number := *step.Abandon; !m.IsAbandoned(number) {
 			alive[i] = true // after a panic
-			asking.Go(guard.Func(s.options.Fatal, func() { alive[i] = s.isAlive(ctx, number) }))
+			asking.Go(panics.Guard(s.options.Fatal, func() { alive[i] = s.isAlive(ctx, number) }))
 		}
 	}
 	asking.Wait()

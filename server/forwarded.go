@@ -5,8 +5,8 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server/forward"
-	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 // frameBuffers holds the buffers for serving one frame. They are reused unless the outcome of the log entry is unknown.
@@ -45,7 +45,7 @@ func (p *forwardedPool) put(f *frameBuffers) {
 // outcome is unknown, to the log entry. HandleForward returns nil if the outcome is unknown, or the replies are too long. From
 // fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
 func (s *Server) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
-	defer guard.Recover(s.options.Fatal)
+	defer panics.Catch(s.options.Fatal, nil)
 	f := s.forwards.get()
 	a := forward.Answer{Outcome: forward.NotApplied}
 	g, err := s.readFrame(&f.frame, b, number, from)

@@ -3,13 +3,13 @@ package server
 import (
 	"sync"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // goroutines counts running goroutines. Unlike a sync.WaitGroup, it allows Go at any time, also while Wait returns. The machines need
 // that: they apply entries, and call the server's hooks, until the node is closed after the server.
 type goroutines struct {
-	fatal func(error) // gets their panics; see guard.Recover
+	fatal func(error) // gets their panics; see panics.Catch
 
 	mu      sync.Mutex
 	running int
@@ -25,7 +25,7 @@ func (g *goroutines) Go(f func()) {
 	}
 	go func() {
 		defer g.ended()
-		defer guard.Recover(g.fatal)
+		defer panics.Catch(g.fatal, nil)
 		f()
 	}()
 }

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
-	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 // In a spread cluster, INFO keyspace counts what DBSIZE counts on the same connection: in cluster mode the keys of this node's master, and
@@ -48,7 +48,7 @@ func (s *session) countSpreadKeys() []fsm.DatabaseStats {
 	var asking sync.WaitGroup
 	for i, mapped := range groups {
 		if copies[i] = srv.serving(mapped.Number); copies[i] == nil {
-			asking.Go(guard.Func(srv.options.Fatal, func() { parts[i] = srv.countElsewhere(&mapped) }))
+			asking.Go(panics.Guard(srv.options.Fatal, func() { parts[i] = srv.countElsewhere(&mapped) }))
 		}
 	}
 	for i, g := range copies {

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/slots"
-	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 // This file finds out which groups have no leader. The cluster map cannot tell: only leaders report to it, and only while group 0 has a
@@ -60,7 +60,7 @@ func (s *Server) searchLeaders(now time.Time) {
 		results := map[int]leaderSearch{}
 		for i := range m.Groups {
 			if g := &m.Groups[i]; s.cluster().Status(g.Number).LeaderID == "" {
-				requests.Go(guard.Func(s.options.Fatal, func() {
+				requests.Go(panics.Guard(s.options.Fatal, func() {
 					result := s.searchLeader(ctx, g, now)
 					mu.Lock()
 					defer mu.Unlock()

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/consistency"
-	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 // settings holds parameters that sessions need for every request, in a form that is fast to read. All other parameters are read
@@ -22,7 +22,7 @@ type settings struct {
 	election      atomic.Int64                        // see electionLimit, as a time.Duration; only tests change it
 	maxItem       int                                 // max-item-bytes, which does not change
 
-	changing longlock.Mutex // held by CONFIG SET
+	changing waitlock.Mutex // held by CONFIG SET
 }
 
 // requestTimeout returns how long a request may wait for the cluster.

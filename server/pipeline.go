@@ -4,10 +4,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/eventloop"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 )
@@ -58,7 +58,7 @@ func (m *replyMode) set(mode string) (replies, ok bool) {
 // run prepares the connection, and adds it to the event loop. From then on, turn serves it.
 func (s *session) run() {
 	if s.srv.options.Fatal != nil {
-		defer guard.Recover(s.panicked)
+		defer panics.Catch(s.panicked, nil)
 	}
 	if c, ok := s.conn.socket().(loopConn); ok {
 		c.OnWriteWait(s.beforeWriteWait)
@@ -83,7 +83,7 @@ func (s *session) turn(w *eventloop.Worker) {
 	s.turnLock.lock()
 	defer s.turnLock.unlock()
 	if s.srv.options.Fatal != nil {
-		defer guard.Recover(s.panicked)
+		defer panics.Catch(s.panicked, nil)
 	}
 	s.worker.Store(w)
 	for received, more := false, false; !s.closing; {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/tracking"
@@ -34,7 +34,7 @@ type memberSession struct {
 
 // HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
 func (s *Server) HandleSession(from string, conn net.Conn) {
-	defer guard.Recover(s.options.Fatal)
+	defer panics.Catch(s.options.Fatal, nil)
 	s.relayHost.Serve(from, conn, func(stream *relay.Conn) relay.Session {
 		ss := s.sessions.add(func(id uint64) *session {
 			if !s.takesRelays() { // under the lock of the list, so that Close finds the session
@@ -62,7 +62,7 @@ func (s *Server) newPinnedSession(id uint64, stream *relay.Conn) *session {
 // Run implements relay.Session.
 func (m *memberSession) Run() {
 	if m.srv.options.Fatal != nil {
-		defer guard.Recover(m.panicked)
+		defer panics.Catch(m.panicked, nil)
 	}
 	for request, ok := m.stream.Next(); ok && m.serve(&request); request, ok = m.stream.Next() {
 	}

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/longlock"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 const (
@@ -16,7 +16,7 @@ const (
 // turnLock is a lock on the fields of a session that only one goroutine may use: the worker that serves its turn, or tick or closeClients
 // in between.
 type turnLock struct {
-	mu     longlock.Mutex
+	mu     waitlock.Mutex
 	served atomic.Bool // a worker has the lock
 }
 

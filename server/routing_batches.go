@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/forward"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/stats"
 )
@@ -164,7 +164,7 @@ func (s *session) submitBatches(batches []*groupBatch) {
 		if i == len(batches)-1 {
 			b.answer = b.local.submit(ctx, f, b.out)
 		} else {
-			others.Go(guard.Func(s.srv.options.Fatal, func() { b.answer = b.local.submit(ctx, f, b.out) }))
+			others.Go(panics.Guard(s.srv.options.Fatal, func() { b.answer = b.local.submit(ctx, f, b.out) }))
 		}
 	}
 	others.Wait()

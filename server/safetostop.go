@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm/clustermap"
-	"github.com/redraftdb/redraft/server/internal/guard"
-	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 // A Poller is a Cluster that can ask the members of any group about their state, also if this node has no copy of the group. ids are the
@@ -83,7 +83,7 @@ func (s *Server) checkGroups(m *clustermap.Map, check func(*clustermap.Group) er
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !m.IsAbandoned(g.Number) {
 			errs[i] = errPanicked
-			checks.Go(guard.Func(s.options.Fatal, func() { errs[i] = check(g) }))
+			checks.Go(panics.Guard(s.options.Fatal, func() { errs[i] = check(g) }))
 		}
 	}
 	checks.Wait()
@@ -107,7 +107,7 @@ func (s *Server) contactsOf(g *clustermap.Group) (ids []string) {
 
 // stopChecks lets one check run at a time, however many clients ask. Those who ask while it runs share the next one.
 type stopChecks struct {
-	mu    longlock.Mutex // held during a check
+	mu    waitlock.Mutex // held during a check
 	begun atomic.Uint64  // number of checks that have begun
 	err   error          // the result of the last one
 }

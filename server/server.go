@@ -85,8 +85,8 @@ type Options struct {
 	// Network takes the place of TCP for all listeners, and for MIGRATE and REPLICAOF; nil means the TCP of the system. With a Network
 	// the server does not use epoll.
 	Network Network
-	// Fatal gets the first panic of a goroutine of the server, with its stack. The server has then disconnected its clients, and must be
-	// closed. Fatal must not wait for that. If Fatal is nil, a panic ends the process.
+	// Fatal gets the first panic of a goroutine of the server, as a *panics.Error. The server has then disconnected its clients, and must
+	// be closed. Fatal must not wait for that. If Fatal is nil, a panic ends the process.
 	Fatal func(error)
 	// SharedProcess says that the process also runs other things, such as a host program or other nodes. The heap that is in use at New
 	// then does not count as used memory, so maxmemory limits only this node's data and the buffers of its clients.

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // This file ends a Server: by Close, or by a panic.
 //
-// Every goroutine that runs the server's code defers guard.Recover with Server.options.Fatal. After a panic nothing in the server can be
+// Every goroutine that runs the server's code defers panics.Catch with Server.options.Fatal. After a panic nothing in the server can be
 // trusted. So its clients are disconnected before those who wait for the goroutine go on, and none gets a reply made of half a result.
 
 // abortWait is how long Close waits for goroutines after it has cancelled all that they wait for. They need that long only if they are
@@ -62,7 +62,7 @@ func (s *Server) halt() {
 
 // panicked reports a panic of the goroutine that owns the session, and ends the session in its place.
 func (s *session) panicked(err error) {
-	defer guard.Recover(s.srv.options.Fatal)
+	defer panics.Catch(s.srv.options.Fatal, nil)
 	s.srv.options.Fatal(err)
 	s.closing = true
 	s.end()
@@ -95,7 +95,7 @@ func (s *Server) Close(ctx context.Context) error {
 
 // shutDown does the work of Close.
 func (s *Server) shutDown() {
-	defer guard.Recover(s.options.Fatal)
+	defer panics.Catch(s.options.Fatal, nil)
 	s.listeners.Close()
 	s.sentinel.close()
 	s.closeClients()

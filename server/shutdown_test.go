@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
-	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 // brokenCluster panics in one of its methods.
@@ -82,7 +83,8 @@ func TestPanic(t *testing.T) {
 				broken.armed.Store(true)
 				test.cause(n)
 				bystander.expectClosed()
-				if err := <-failures; !errors.Is(err, errBroken) || !strings.Contains(err.Error(), test.inStack) {
+				err := <-failures
+				if p, ok := errors.AsType[*panics.Error](err); !ok || !errors.Is(err, errBroken) || !strings.Contains(p.Stack, test.inStack) {
 					t.Errorf("Fatal got %v", err)
 				}
 				if err := n.srv.Close(t.Context()); err != nil || len(failures) > 0 {
@@ -111,7 +113,7 @@ func TestCloseAfterPanicWithLock(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
 		n, _, failures := startBroken(t, "")
-		var lock longlock.Mutex
+		var lock waitlock.Mutex
 		n.srv.done.Go(func() { lock.Lock(); panic("under a lock") })
 		<-failures
 		n.srv.done.Go(lock.Lock)

@@ -3,7 +3,7 @@ package server
 import (
 	"sync"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // slowReader is the state of a session whose client does not read its replies as fast as they are made.
@@ -56,7 +56,7 @@ func (s *session) beforeWriteWait() {
 
 // readAheadUntil reads what the client sends until stop gets a value.
 func (s *session) readAheadUntil(stop <-chan struct{}) {
-	read := guard.Func(s.srv.options.Fatal, func() { s.conn.ReadAhead() }) // even after a panic, the session waits to send to stop
+	read := panics.Guard(s.srv.options.Fatal, func() { s.conn.ReadAhead() }) // even after a panic, the session waits to send to stop
 	arrivals := s.events.Arrivals()
 	for {
 		select {

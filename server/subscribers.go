@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // others is the cluster as package peers sees it.
@@ -33,7 +33,7 @@ func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, err
 // default, subscriptions.
 func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (answer []byte, err error) {
 	err = errPanicked
-	defer guard.Recover(s.options.Fatal)
+	defer panics.Catch(s.options.Fatal, nil)
 	if len(request) > 0 {
 		switch rest := request[1:]; request[0] {
 		case askRemove:

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // serverConn is the accepting end of a connection for calls. It receives requests and sends the answers.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/fileutil"
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
-	"github.com/redraftdb/redraft/cluster/internal/panics"
-	"github.com/redraftdb/redraft/cluster/internal/waitlock"
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // pipelineTimeout is how long a message may wait for its place in a pipeline. Answers have messageTimeout, so after a longer wait

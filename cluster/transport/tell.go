@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // The library tells followers the commit index with the next entries, or with a message without entries after CommitTimeout. If that time

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
 	"github.com/redraftdb/redraft/cluster/lease"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 const (

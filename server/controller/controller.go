@@ -20,10 +20,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/slots"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/mover"
 )
 
@@ -130,6 +130,7 @@ type Config struct {
 type Controller struct {
 	Config
 	wake      signal
+	copies    copySet
 	rootMover *mover.Mover
 	uploads   atomic.Uint64 // how many items were sent in parts
 	caughtUp  atomic.Bool   // CaughtUp has returned true
@@ -137,14 +138,24 @@ type Controller struct {
 
 	homeClaimed atomic.Pointer[time.Time] // when ClaimHome was last called
 	promotion   atomic.Pointer[promotion] // nil if there was none, or this node is to stay a master
+}
 
-	mu     sync.Mutex          // no other lock is taken under it
-	copies map[int]*hostedCopy // by group; only the goroutine of Run changes it
+// copySet has this node's copies of data groups.
+type copySet struct {
+	mu      sync.Mutex          // no other lock is taken under it
+	byGroup map[int]*hostedCopy // only the goroutine of Run changes it
+}
+
+// of returns the copy of a group, or nil.
+func (s *copySet) of(group int) *hostedCopy {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byGroup[group]
 }
 
 // New returns a Controller, which does nothing until Run is called.
 func New(config Config) *Controller {
-	c := &Controller{Config: config, wake: newSignal(), copies: map[int]*hostedCopy{}}
+	c := &Controller{Config: config, wake: newSignal(), copies: copySet{byGroup: map[int]*hostedCopy{}}}
 	c.rootMover = c.newMover(0, c.Root)
 	return c
 }
@@ -154,9 +165,9 @@ func New(config Config) *Controller {
 func (c *Controller) Wake() {
 	c.wake.raise()
 	c.rootMover.Wake()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, hc := range c.copies {
+	c.copies.mu.Lock()
+	defer c.copies.mu.Unlock()
+	for _, hc := range c.copies.byGroup {
 		hc.wake.raise()
 		if m := hc.mover.Load(); m != nil {
 			m.Wake()
@@ -170,16 +181,10 @@ func (c *Controller) Mover(group int) *mover.Mover {
 	if group == 0 {
 		return c.rootMover
 	}
-	if hc := c.copyOf(group); hc != nil {
+	if hc := c.copies.of(group); hc != nil {
 		return hc.mover.Load()
 	}
 	return nil
-}
-
-func (c *Controller) copyOf(group int) *hostedCopy {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.copies[group]
 }
 
 // CaughtUp reports whether this node has caught up, since its start, with each group that has slots and in which it votes. Once it has
@@ -195,7 +200,7 @@ func (c *Controller) CaughtUp() bool {
 		if !votes || g.Slots.IsEmpty() || m.IsAbandoned(g.Number) {
 			continue
 		}
-		if hc := c.copyOf(g.Number); hc == nil || !hc.served.Load() {
+		if hc := c.copies.of(g.Number); hc == nil || !hc.served.Load() {
 			return false
 		}
 	}
@@ -207,7 +212,7 @@ func (c *Controller) CaughtUp() bool {
 func (c *Controller) Run(ctx context.Context) {
 	h := &host{Controller: c}
 	defer h.running.Wait()
-	defer guard.Recover(c.Fatal) // before the wait, which lasts until ctx ends
+	defer panics.Catch(c.Fatal, nil) // before the wait, which lasts until ctx ends
 	for _, number := range c.Cluster.StoredGroups() {
 		h.start(ctx, number, false)
 	}
@@ -215,7 +220,7 @@ func (c *Controller) Run(ctx context.Context) {
 	for led := false; ctx.Err() == nil; {
 		var elected <-chan struct{}
 		m := c.Map()
-		active := m.IsSpread() || len(c.copies) > 0 || c.Root.AutoBalance()
+		active := m.IsSpread() || len(c.copies.byGroup) > 0 || c.Root.AutoBalance()
 		if active || m.LastGroup > 0 {
 			elected = c.Cluster.LeaderChanged(0)
 			if leads := c.Cluster.Leads(0); leads != led {

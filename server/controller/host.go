@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/clustermap"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/placement"
 )
 
@@ -27,7 +27,7 @@ type host struct {
 func (h *host) round(ctx context.Context) {
 	if !h.moverStarted {
 		h.moverStarted = true
-		h.running.Go(guard.Func(h.Fatal, func() { h.rootMover.Run(ctx) }))
+		h.running.Go(panics.Guard(h.Fatal, func() { h.rootMover.Run(ctx) }))
 	}
 	m := h.Map()
 	h.dropping.note(h.Log, "a copy of a group cannot be deleted", h.dropCopies(m))
@@ -37,8 +37,8 @@ func (h *host) round(ctx context.Context) {
 
 // dropCopies deletes the copies that the map does not give to this node, and those that have to join their group again.
 func (h *host) dropCopies(m *clustermap.Map) (err error) {
-	for _, number := range slices.Sorted(maps.Keys(h.copies)) {
-		hc, g := h.copies[number], m.Group(number)
+	for _, number := range slices.Sorted(maps.Keys(h.copies.byGroup)) {
+		hc, g := h.copies.byGroup[number], m.Group(number)
 		switch {
 		case hc.unknown.Load():
 		case number > m.LastGroup:
@@ -67,9 +67,9 @@ func (h *host) drop(hc *hostedCopy) error {
 	if err := remove(hc.number); err != nil {
 		return err
 	}
-	h.mu.Lock()
-	delete(h.copies, hc.number)
-	h.mu.Unlock()
+	h.copies.mu.Lock()
+	delete(h.copies.byGroup, hc.number)
+	h.copies.mu.Unlock()
 	if !abandoned {
 		hc.log.Info("this node has deleted its copy of a group")
 	}
@@ -78,9 +78,9 @@ func (h *host) drop(hc *hostedCopy) error {
 
 // UnknownGroups returns the groups of which this node has a copy, although the cluster map had never had them when the node started.
 func (c *Controller) UnknownGroups() (numbers []int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for number, hc := range c.copies {
+	c.copies.mu.Lock()
+	defer c.copies.mu.Unlock()
+	for number, hc := range c.copies.byGroup {
 		if hc.unknown.Load() {
 			numbers = append(numbers, number)
 		}
@@ -97,7 +97,7 @@ func (h *host) openCopies(ctx context.Context, m *clustermap.Map) error {
 		case !slices.Contains(g.Members, h.NodeID) || m.IsAbandoned(g.Number):
 		case h.lost(g):
 			steps = append(steps, clustermap.Step{DropUnsealed: &g.Number})
-		case h.copies[g.Number] != nil:
+		case h.copies.byGroup[g.Number] != nil:
 		case g.Founder == 0 || g.Founder == h.Incarnation && g.Home == h.NodeID:
 			h.start(ctx, g.Number, g.Founder != 0)
 		}
@@ -127,7 +127,7 @@ func (h *host) lost(g *clustermap.Group) bool {
 	if !g.Slots.IsEmpty() {
 		return false
 	}
-	if hc := h.copies[g.Number]; hc != nil {
+	if hc := h.copies.byGroup[g.Number]; hc != nil {
 		// Another member may have an older configuration than the map, and a group that needs a seal must not be dropped by mistake.
 		return hc.mover.Load() != nil && (g.Status.Leader == h.NodeID || !g.NeedsSeal()) && h.votersGone(g.Number)
 	}
@@ -152,10 +152,10 @@ func (h *host) start(ctx context.Context, number int, create bool) {
 	hc := &hostedCopy{Controller: h.Controller, number: number, create: create, log: h.Log.With("group", number), wake: newSignal(),
 		done: make(chan struct{})}
 	ctx, hc.cancel = context.WithCancel(ctx)
-	h.mu.Lock()
-	h.copies[number] = hc
-	h.mu.Unlock()
-	h.running.Go(guard.Func(h.Fatal, func() {
+	h.copies.mu.Lock()
+	h.copies.byGroup[number] = hc
+	h.copies.mu.Unlock()
+	h.running.Go(panics.Guard(h.Fatal, func() {
 		defer close(hc.done)
 		hc.run(ctx)
 	}))

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/clustermap"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/mover"
 )
 
@@ -49,7 +49,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 	}
 	var moving sync.WaitGroup
 	defer moving.Wait()
-	defer guard.Recover(hc.Fatal) // before the wait, which lasts until ctx ends
+	defer panics.Catch(hc.Fatal, nil) // before the wait, which lasts until ctx ends
 	var p pace
 	var catchingUp, leading, leaving, passing problem
 	for led := false; ctx.Err() == nil; {
@@ -67,7 +67,7 @@ func (hc *hostedCopy) run(ctx context.Context) {
 		if g := hc.group(); g != nil && hc.Ready() {
 			if hc.mover.Load() == nil {
 				hc.mover.Store(hc.newMover(hc.number, hc.copy.Machine))
-				moving.Go(guard.Func(hc.Fatal, func() { hc.mover.Load().Run(ctx) }))
+				moving.Go(panics.Guard(hc.Fatal, func() { hc.mover.Load().Run(ctx) }))
 			}
 			if leads := hc.Cluster.Leads(hc.number); leads != led {
 				led = leads

@@ -200,7 +200,7 @@ func (hc *hostedCopy) passToMaster(ctx context.Context, g *clustermap.Group) err
 // MayPass reports whether this node, which has won an election in a group, may yet pass the group on to a master. It also returns true if
 // the group is in a later term already.
 func (c *Controller) MayPass(group int) bool {
-	hc := c.copyOf(group)
+	hc := c.copies.of(group)
 	return hc != nil && hc.keptIn.Load() < c.View(group).Term
 }
 

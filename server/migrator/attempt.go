@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 const (
@@ -58,7 +58,7 @@ func (a *attempt) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer a.helpers.Wait()
 	defer cancel(nil)
-	a.helpers.Go(guard.Func(a.c.Fatal, func() { cancel(a.watch(ctx)) }))
+	a.helpers.Go(panics.Guard(a.c.Fatal, func() { cancel(a.watch(ctx)) }))
 
 	err := a.follow(ctx, from)
 	var stop permanentError

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/server/internal/dial"
-	"github.com/redraftdb/redraft/server/internal/longlock"
 )
 
 const (
@@ -32,7 +32,7 @@ type link struct {
 
 	received *atomic.Int64 // counts the bytes that are read; may be nil
 
-	sending longlock.Mutex
+	sending waitlock.Mutex
 }
 
 // openLink connects to a server. The connection is closed when ctx ends.

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
@@ -39,7 +39,7 @@ func (b *batch) add(next batch) {
 // meanwhile form the next batch.
 func (a *attempt) stream(ctx context.Context, db int) error {
 	q, r := newQueue(), &commandReader{in: a.link.in, offset: a.at.Offset}
-	a.helpers.Go(guard.Func(a.c.Fatal, func() { q.fail(a.readStream(ctx, r, db, q)) }))
+	a.helpers.Go(panics.Guard(a.c.Fatal, func() { q.fail(a.readStream(ctx, r, db, q)) }))
 	for {
 		_ = a.acknowledge() // as in watch
 		b, err := q.take(ctx)

@@ -27,7 +27,7 @@ type nodeBackups struct {
 var _ server.Backups = nodeBackups{}
 
 // newNodeBackups returns the backups of a node. srv is called only after Start.
-func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.Server, log *slog.Logger) nodeBackups {
+func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.Server, fatal func(error), log *slog.Logger) nodeBackups {
 	for _, warning := range scheduleWarnings(c) {
 		log.Warn(warning)
 	}
@@ -45,7 +45,8 @@ func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.S
 		OpenGroup: func(ctx context.Context, number int) (io.ReadCloser, int64, error) {
 			return srv().OpenGroupSnapshot(ctx, number)
 		},
-		Log: log,
+		Fatal: fatal,
+		Log:   log,
 	})
 	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
 }

@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cmd/redraft/console"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
@@ -51,6 +51,7 @@ func (in *instance) run() (err error) {
 	defer func() { logEnd(in.log, in.options.Config, err) }()
 	in.ctx, in.end = context.WithCancelCause(in.owner.running)
 	defer in.end(nil)
+	defer panics.Catch(in.fail, &err)
 	if err := in.build(events); err != nil {
 		return err
 	}
@@ -63,13 +64,7 @@ func (in *instance) run() (err error) {
 
 // serve takes the steps that the package comment lists, and returns when the instance has to stop.
 func (in *instance) serve() (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			in.log.Error("this node ends because of a bug", "panic", cause, "stack", string(debug.Stack()))
-			err = fmt.Errorf("panic: %v", cause)
-			in.end(err)
-		}
-	}()
+	defer panics.Catch(in.fail, &err)
 	ctx, o := in.ctx, in.options
 
 	// 1. Open the ports.
@@ -111,7 +106,7 @@ func (in *instance) serve() (err error) {
 func (in *instance) build(events *event.Journal) (err error) {
 	o, given := in.options, in.owner.options
 	in.machine = fsm.New()
-	in.backups = newNodeBackups(o.Config, in.machine, func() *server.Server { return in.server }, in.log)
+	in.backups = newNodeBackups(o.Config, in.machine, func() *server.Server { return in.server }, in.fail, in.log)
 	in.server, err = server.New(server.Options{
 		Machine:       in.machine,
 		Config:        o.Config,
@@ -127,7 +122,7 @@ func (in *instance) build(events *event.Journal) (err error) {
 			in.end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
 			return nil
 		},
-		Fatal:     in.end,
+		Fatal:     in.fail,
 		Backups:   in.backups,
 		Events:    events.Each,
 		Join:      joinInstead(in.machine, in.end),
@@ -139,7 +134,8 @@ func (in *instance) build(events *event.Journal) (err error) {
 	}
 	in.local = console.NewPairListener()
 	in.server.Serve(in.local)
-	in.http = httpport.New(in.ctx, httpport.Options{Setup: o, Server: in.server, Local: in.local, Profiles: given.Profiles, Log: in.log})
+	in.http = httpport.New(in.ctx, httpport.Options{Setup: o, Server: in.server, Local: in.local, Profiles: given.Profiles,
+		Fatal: in.fail, Log: in.log})
 	return nil
 }
 
@@ -184,6 +180,14 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	}
 	member.caughtUp.Store(true)
 	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
+}
+
+// fail ends the instance because of a panic outside of package cluster, which logs its own.
+func (in *instance) fail(err error) {
+	if p, ok := errors.AsType[*panics.Error](err); ok {
+		in.log.Error("an invariant is broken, this node stops", "cause", p.Cause, "stack", p.Stack)
+	}
+	in.end(err)
 }
 
 // isServing reports whether the instance is ready, and has not begun to shut down.

@@ -121,7 +121,7 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 }
 
 // Wait waits until the node has stopped. It returns nil after Close, Kill, the command SHUTDOWN, or the end of Start's context. Otherwise
-// it returns the reason, such as a failed disk or a broken invariant.
+// it returns the reason, such as a failed disk or a broken invariant. The latter may be a *panics.Error, which has the stack.
 func (n *Node) Wait() error {
 	<-n.done
 	return n.err

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
@@ -106,7 +107,7 @@ func (in *instance) takeSnapshots() {
 // closeWithin calls closeStores, and leaves it running after the timeout, because a disk may hang for ever.
 func (in *instance) closeWithin(timeout time.Duration, closeStores func() error) error {
 	closed := make(chan error, 1)
-	go func() { closed <- closeStores() }()
+	go panics.Guard(in.fail, panics.Reply(closed, errors.New("an invariant is broken"), closeStores))()
 	select {
 	case err := <-closed:
 		if err != nil {

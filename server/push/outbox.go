@@ -4,8 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
-	"github.com/redraftdb/redraft/server/internal/longlock"
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // Client is the connection that an Outbox belongs to. The Outbox calls all methods but Write with its mutex locked.
@@ -41,7 +41,7 @@ type Outbox struct {
 	client Client
 	active atomic.Bool // see Enable
 
-	writing longlock.Mutex // held while messages or replies are written
+	writing waitlock.Mutex // held while messages or replies are written
 	size    atomic.Int64   // of pending
 
 	mu      sync.Mutex
@@ -198,7 +198,7 @@ func (o *Outbox) startSending() {
 
 // send sends messages until there are none, or the session holds them.
 func (o *Outbox) send() {
-	defer guard.Recover(o.Fatal)
+	defer panics.Catch(o.Fatal, nil)
 	o.writing.Lock()
 	defer o.writing.Unlock()
 	for {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 const (
@@ -104,7 +104,7 @@ func (h *Host) serveStream(o origin, conn net.Conn, start func(*Conn) Session) {
 		session = start(c)
 	}
 	var reader sync.WaitGroup
-	reader.Go(guard.Func(h.Fatal, func() { c.read(session) }))
+	reader.Go(panics.Guard(h.Fatal, func() { c.read(session) }))
 	if session != nil {
 		session.Run()
 	}

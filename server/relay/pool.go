@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 const (
@@ -126,7 +126,7 @@ func (p *Pool) peer(id string) *peer {
 	m := &peer{id: id, token: rand.Uint64(), ready: make(chan struct{}), streams: map[*Stream]struct{}{}, usedAt: time.Now()}
 	m.ctx, m.cancel = context.WithCancel(p.ctx)
 	p.peers[id] = m
-	p.done.Go(guard.Func(p.Fatal, func() { p.watch(m) }))
+	p.done.Go(panics.Guard(p.Fatal, func() { p.watch(m) }))
 	return m
 }
 
@@ -201,7 +201,7 @@ func (p *Pool) add(m *peer, conn net.Conn) *Stream {
 	}
 	s := newStream(m, conn)
 	m.streams[s] = struct{}{}
-	p.done.Go(guard.Func(p.Fatal, func() {
+	p.done.Go(panics.Guard(p.Fatal, func() {
 		s.read()
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // Settings are the parameters of a Hub that may change.
@@ -109,7 +109,7 @@ func (h *Hub) Attach(conn Conn, q Request) *Replica {
 		r.state = Online
 		h.counters.Partial++
 		id := publicID(h.backlog.id)
-		h.done.Go(guard.Func(h.Fatal, func() { r.end(r.resume(id)) }))
+		h.done.Go(panics.Guard(h.Fatal, func() { r.end(r.resume(id)) }))
 		return r
 	}
 	h.counters.Full++
@@ -117,7 +117,7 @@ func (h *Hub) Attach(conn Conn, q Request) *Replica {
 		h.counters.PartialRefused++
 	}
 	h.joinExport(r)
-	h.done.Go(guard.Func(h.Fatal, func() { r.end(r.synchronize(publicID)) }))
+	h.done.Go(panics.Guard(h.Fatal, func() { r.end(r.synchronize(publicID)) }))
 	return r
 }
 

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/server/internal/longlock"
 	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/socket"
 )
@@ -96,7 +96,7 @@ type Conn struct {
 	used, free    atomic.Int64               // see QueryBuffer
 	closeErr      atomic.Pointer[CloseError] // set once
 
-	writeMu longlock.Mutex // held during a write
+	writeMu waitlock.Mutex // held during a write
 	timed   bool           // the socket has a write deadline
 	taken   bool           // TakeWrites was called
 	direct  *socket.Conn   // the same as Conn if that is a socket; nil with TLS

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net"
 
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/commandinfo"
-	"github.com/redraftdb/redraft/server/internal/longlock"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -22,7 +22,7 @@ type client struct {
 	ctx        context.Context
 	disconnect context.CancelFunc // closes the connection without waiting
 
-	mu            longlock.Mutex // held while commands are executed or events are written; guards the following fields
+	mu            waitlock.Mutex // held while commands are executed or events are written; guards the following fields
 	out           resp.Writer
 	authenticated bool
 	sentPassword  bool // unlike authenticated, it is false for a client that connected while there was no password

@@ -3,9 +3,9 @@ package sentinel
 import (
 	"slices"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/glob"
-	"github.com/redraftdb/redraft/server/internal/guard"
 )
 
 func pubsubCommands() []*command.Spec {
@@ -54,7 +54,7 @@ func (c *client) subscribe(word string, list *[]string, names [][]byte) {
 	if c.subscriptions.feed == nil {
 		f := c.srv.events.openFeed(c.disconnect)
 		c.subscriptions.feed = f
-		c.srv.running.Go(guard.Func(c.srv.options.Fatal, func() { c.deliver(f) }))
+		c.srv.running.Go(panics.Guard(c.srv.options.Fatal, func() { c.deliver(f) }))
 	}
 	for _, name := range names {
 		if !slices.Contains(*list, string(name)) {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // checkInterval is how often the publisher looks for members that have joined, failed or returned. It learns of a new leader at once.
@@ -41,7 +41,7 @@ func (p *publisher) openFeed(overflow func()) *feed {
 	if len(p.feeds) == 0 {
 		var ctx context.Context
 		ctx, p.stop = context.WithCancel(p.srv.ctx)
-		p.srv.running.Go(guard.Func(p.srv.options.Fatal, func() { p.watch(ctx, now) }))
+		p.srv.running.Go(panics.Guard(p.srv.options.Fatal, func() { p.watch(ctx, now) }))
 	}
 	p.feeds[f] = true
 	return f

@@ -21,8 +21,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -122,7 +122,7 @@ func New(node Node, o Options) (*Server, error) {
 func (s *Server) Serve(conn net.Conn) {
 	c := newClient(s, conn, s.accepted.Add(1))
 	s.clients.Add(1)
-	s.running.Go(guard.Func(s.options.Fatal, func() {
+	s.running.Go(panics.Guard(s.options.Fatal, func() {
 		defer s.clients.Add(-1)
 		c.run()
 	}))

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/panics"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 var errReadOnly = errors.New("this node cannot go on, and does not change its log any more")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/waitlock"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // Backend is a storage.Backend.

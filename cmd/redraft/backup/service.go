@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/periodic"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
@@ -49,7 +50,9 @@ type Options struct {
 	Map func() *clustermap.Map
 	// OpenGroup opens a snapshot with everything that a group of a spread cluster has acknowledged before the call, and returns its size.
 	OpenGroup func(ctx context.Context, number int) (io.ReadCloser, int64, error)
-	Log       *slog.Logger
+	// Fatal gets a panic of a goroutine of the Service; see package panics. If it is nil, a panic ends the process.
+	Fatal func(error)
+	Log   *slog.Logger
 }
 
 // Status is the state of a Service.
@@ -94,7 +97,7 @@ func (s *Service) Start(n Node) error {
 		s.bases.init(s, kindBase, filepath.Join(dir, n.ClusterID()), n)
 		w := archive.NewWriter(s.bases.dir, n.ClusterID(), n.ID(), applied, s.options.Log)
 		s.writer.Store(w)
-		s.running.Go(func() { w.Run(s.ctx) })
+		s.running.Go(panics.Guard(s.options.Fatal, func() { w.Run(s.ctx) }))
 		s.repeat(func(now time.Time) { s.maintainArchive(now, w.Status(), applied) })
 	}
 	return nil
@@ -103,6 +106,7 @@ func (s *Service) Start(n Node) error {
 // repeat calls f on a goroutine of its own, until Close.
 func (s *Service) repeat(f func(now time.Time)) {
 	s.running.Go(func() {
+		defer panics.Catch(s.options.Fatal, nil)
 		for {
 			select {
 			case <-time.After(periodic.UntilNextMultiple(checkInterval)):

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -138,8 +139,11 @@ func (s *Service) openSpread(ctx context.Context, cluster string) (io.ReadCloser
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
 	go func() {
-		w.CloseWithError(all.write(w, cluster))
-		all.close()
+		defer all.close()
+		var err error
+		defer func() { w.CloseWithError(err) }()
+		defer panics.Catch(s.options.Fatal, &err)
+		err = all.write(w, cluster)
 	}()
 	return merged{r, cancel}, size, nil
 }
@@ -209,6 +213,7 @@ func (s *Service) openParts(ctx context.Context, numbers []int) (parts, error) {
 	var running sync.WaitGroup
 	for i, number := range numbers {
 		running.Go(func() {
+			defer panics.Catch(s.options.Fatal, &errs[i])
 			if opened[i], errs[i] = s.openPart(ctx, number); errs[i] != nil {
 				errs[i] = fmt.Errorf("group %d gives no snapshot: %v", number, errs[i])
 			}

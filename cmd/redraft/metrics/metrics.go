@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server"
 )
 
@@ -33,6 +34,9 @@ const (
 
 // Metrics are the metrics of one node. Its methods may be called from any goroutine. Observe and Attach do nothing on a nil Metrics.
 type Metrics struct {
+	// Fatal gets a panic during a scrape; see package panics. It may be set before the first scrape.
+	Fatal func(error)
+
 	server  *server.Server
 	node    atomic.Pointer[cluster.Node] // nil before Attach
 	machine slowValue[server.MachineFigures]
@@ -49,7 +53,10 @@ type observed struct{ fsync, commit, items, bytes prometheus.Histogram }
 // New returns the metrics of a node that may still be loading. version is that of redraft.
 func New(srv *server.Server, version string, log *slog.Logger) *Metrics {
 	m := &Metrics{server: srv, version: version, log: log}
-	m.machine.read = srv.MachineFigures
+	m.machine.read = func() server.MachineFigures {
+		defer panics.Catch(m.Fatal, nil)
+		return srv.MachineFigures()
+	}
 	m.table = table(&m.observed)
 	return m
 }
@@ -111,7 +118,7 @@ type sample struct {
 // Server.CheckSafeToStop asks the other nodes.
 func (m *Metrics) sample() *sample {
 	safe := make(chan bool, 1)
-	go func() { safe <- m.server.CheckSafeToStop() == nil }()
+	go panics.Guard(m.Fatal, panics.Reply(safe, false, func() bool { return m.server.CheckSafeToStop() == nil }))()
 	s := &sample{version: m.version, ready: m.server.CheckReady(context.Background()) == nil}
 	s.machine, s.stale = m.machine.get(machineWait)
 	s.safe = <-safe
@@ -134,6 +141,7 @@ func (c collector) Describe(out chan<- *prometheus.Desc) {
 }
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
+	defer panics.Catch(c.Fatal, nil)
 	s := c.sample()
 	for _, section := range c.table {
 		if section.present != nil && !section.present(s) {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redraftdb/redraft/server/internal/guard"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 const (
@@ -35,13 +35,13 @@ type Conn struct {
 	onWriteWait func()
 }
 
-// New begins to read from conn. The caller must close the result. fatal gets a panic of its goroutines, as in guard.Recover.
+// New begins to read from conn. The caller must close the result. fatal gets a panic of its goroutines, as in panics.Catch.
 func New(conn net.Conn, fatal func(error)) *Conn {
 	c := &Conn{Conn: conn, stopped: make(chan struct{}), onArrival: func(bool) {}, onWriteWait: func() {}}
 	c.changed.L = &c.mu
-	c.writing = time.AfterFunc(time.Hour, guard.Func(fatal, c.writeWaits))
+	c.writing = time.AfterFunc(time.Hour, panics.Guard(fatal, c.writeWaits))
 	c.writing.Stop()
-	go guard.Func(fatal, c.run)()
+	go panics.Guard(fatal, c.run)()
 	return c
 }
 

@@ -25,8 +25,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server/internal/guard"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 )
@@ -77,12 +77,12 @@ func New(hub *pubsub.Hub, log *slog.Logger) *Exchange {
 func (e *Exchange) Run(ctx context.Context, c Cluster) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	defer guard.Recover(e.Fatal) // before the wait, which lasts until ctx ends
+	defer panics.Catch(e.Fatal, nil) // before the wait, which lasts until ctx ends
 	for first := true; ; first = false {
 		for _, p := range e.list(c.Others()) {
 			own, end := context.WithCancel(ctx)
 			p.end = end
-			asking.Go(guard.Func(e.Fatal, func() { e.ask(own, c, p) }))
+			asking.Go(panics.Guard(e.Fatal, func() { e.ask(own, c, p) }))
 		}
 		if first {
 			close(e.listed)

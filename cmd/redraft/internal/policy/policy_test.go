@@ -145,9 +145,7 @@ func serverImports() map[string][]string {
 		"server/identity/authority": nil,
 		"server/identity":           nil,
 		"server/internal/dial":      nil,
-		"server/internal/guard":     nil,
-		"server/internal/longlock":  nil,
-		"server/internal/pump":      {"server/internal/guard"},
+		"server/internal/pump":      nil,
 		"server/socket":             nil,
 		"server/resp/client":        nil,
 		"server/eventloop":          nil,
@@ -202,10 +200,10 @@ func clusterImports() map[string][]string {
 		"cluster/liblog":              nil,
 		"cluster/event":               nil,
 		"cluster/entry":               nil,
-		"cluster/lease":               {"cluster/internal/panics"},
+		"cluster/lease":               nil,
 		"cluster/diskspace":           nil,
 		"cluster/datadir":             {"cluster/fileutil", "cluster/founding", "cluster/storage"},
-		"cluster/internal/recall":     {"cluster/datadir", "cluster/link", "cluster/internal/panics"},
+		"cluster/internal/recall":     {"cluster/datadir", "cluster/link"},
 		"cluster/founding":            nil,
 		"cluster/replacement":         nil,
 		"cluster/rollback":            nil,
@@ -214,20 +212,20 @@ func clusterImports() map[string][]string {
 		"cluster/proposal":            {"cluster/entry", "cluster/internal/clocks"},
 		"cluster/archive":             {"cluster/fileutil", "cluster/periodic"},
 		"cluster/internal/simtest":    {"cluster/memnet"},
-		"cluster/internal/panics":     nil,
-		"cluster/internal/guarded":    {"cluster/internal/panics"},
+		"cluster/panics":              nil,
+		"cluster/internal/guarded":    nil,
 		"cluster/memnet":              nil,
-		"cluster/internal/waitlock":   nil,
+		"cluster/waitlock":            nil,
 		"cluster/periodic":            nil,
-		"cluster/link":                {"cluster/periodic", "cluster/internal/panics"},
-		"cluster/transport":           {"cluster/entry", "cluster/internal/waitlock", "cluster/lease", "cluster/periodic", "cluster/internal/panics"},
+		"cluster/link":                {"cluster/periodic"},
+		"cluster/transport":           {"cluster/entry", "cluster/lease", "cluster/periodic"},
 		"cluster/fileutil":            nil,
 		"cluster/storage/damage":      nil,
 		"cluster/storage/boltfile":    {"cluster/fileutil", "cluster/storage/damage"},
 		"cluster/storage/wal":         {"cluster/entry", "cluster/fileutil", "cluster/storage/boltfile", "cluster/storage/damage"},
 		"cluster/storage/snapshots":   {"cluster/liblog", "cluster/fileutil", "cluster/storage/damage", "snapshot/meter"},
-		"cluster/storage":             {"cluster/entry", "cluster/liblog", "cluster/fileutil", "cluster/storage/*", "cluster/internal/panics"},
-		"cluster/storage/storagetest": {"cluster/entry", "cluster/internal/waitlock"},
+		"cluster/storage":             {"cluster/entry", "cluster/liblog", "cluster/fileutil", "cluster/storage/*"},
+		"cluster/storage/storagetest": {"cluster/entry"},
 	}
 }
 
@@ -276,6 +274,9 @@ func TestImports(t *testing.T) {
 		may, known := allowed[p.name()]
 		if !known {
 			t.Errorf("package %s is missing in allowedImports; add it there and to docs/internals/architecture.md", p.name())
+		}
+		if !strings.HasPrefix(p.name(), "fsm") && !strings.HasPrefix(p.name(), "snapshot") {
+			may = append(may, "cluster/panics", "cluster/waitlock") // for all goroutines of a node
 		}
 		for _, path := range p.Imports {
 			if to, own := strings.CutPrefix(path, module); own {

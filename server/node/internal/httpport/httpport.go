@@ -43,6 +43,7 @@ type Options struct {
 	Server   *server.Server
 	Local    *console.PairListener // a listener of Server, for the viewers of the console
 	Profiles http.Handler          // of /debug/pprof/; nil for none
+	Fatal    func(error)           // gets a panic of the metrics; net/http itself logs that of a handler
 	Log      *slog.Logger
 }
 
@@ -65,6 +66,7 @@ func New(running context.Context, o Options) *Port {
 	h.mux.Handle("GET /safe-to-stop", safeToStopHandler(srv))
 	if c.Int("http-port") != 0 {
 		h.Metrics = metrics.New(srv, o.Setup.Version, log)
+		h.Metrics.Fatal = o.Fatal
 		h.mux.Handle("GET /metrics", h.Metrics.Handler())
 	}
 	if o.Profiles != nil {

@@ -1,8 +1,8 @@
-// Package longlock has a mutex whose holder may wait for time or for the network.
+// Package waitlock has a mutex whose holder may wait for time or for the network.
 //
 // The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex. If the holder of that mutex waits for a timeout,
 // both wait for ever. A wait for a sync.Cond does not stop the clock.
-package longlock
+package waitlock
 
 import (
 	"sync"
@@ -31,8 +31,11 @@ func (m *Mutex) TryLock() bool { return m.users.CompareAndSwap(0, 1) }
 
 // Unlock unlocks the mutex, which must be locked.
 func (m *Mutex) Unlock() {
-	if m.users.Add(-1) > 0 {
+	switch left := m.users.Add(-1); {
+	case left > 0:
 		m.pass()
+	case left < 0:
+		panic("waitlock: the mutex is not locked")
 	}
 }
 

@@ -1,4 +1,4 @@
-package longlock
+package waitlock
 
 import (
 	"sync"

@@ -23,6 +23,12 @@ type Error struct {
 // Error describes the cause, without the stack.
 func (e *Error) Error() string { return fmt.Sprintf("panic: %v", e.Cause) }
 
+// Unwrap returns the cause if it is an error.
+func (e *Error) Unwrap() error {
+	err, _ := e.Cause.(error)
+	return err
+}
+
 // Catch ends a panic, and calls fatal with an *Error. It also stores that in *result, unless result is nil. Catch has to be deferred
 // directly. If fatal is nil, the panic goes on.
 func Catch(fatal func(error), result *error) {
