@@ -162,7 +162,7 @@ func (l *connections) Accept() (net.Conn, error) {
 
 func (s *Server) startSession(conn *clientConn) {
 	ss := s.sessions.add(func(id uint64) *session { return newSession(s, id, conn) })
-	if s.ctx.Err() != nil { // Close may have listed the sessions just before
+	if s.ctx.Err() != nil || s.shutdown.halted.Load() { // Close or halt may have listed the sessions just before
 		ss.kill()
 	}
 	s.done.Go(ss.run)

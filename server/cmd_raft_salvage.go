@@ -66,7 +66,7 @@ func (s *Server) checkLost(steps []clustermap.Step) string {
 	alive := make([]bool, len(steps))
 	for i, step := range steps {
 		if number := *step.Abandon; !m.IsAbandoned(number) {
-			alive[i] = true // after a panic
+			alive[i] = true // stays if isAlive panics
 			asking.Go(panics.Guard(s.options.Fatal, func() { alive[i] = s.isAlive(ctx, number) }))
 		}
 	}

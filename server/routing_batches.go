@@ -164,6 +164,7 @@ func (s *session) submitBatches(batches []*groupBatch) {
 		if i == len(batches)-1 {
 			b.answer = b.local.submit(ctx, f, b.out)
 		} else {
+			b.answer.Outcome = forward.Uncertain // stays if submit panics; the zero value is Applied
 			others.Go(panics.Guard(s.srv.options.Fatal, func() { b.answer = b.local.submit(ctx, f, b.out) }))
 		}
 	}

@@ -118,6 +118,7 @@ func (c *stopChecks) run(check func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.begun.CompareAndSwap(before, before+1) {
+		c.err = errPanicked // stays if check panics
 		c.err = check()
 	}
 	return c.err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -25,9 +26,11 @@ var errPanicked = errors.New("the server has failed with a panic")
 // shutdown is the state of Close.
 type shutdown struct {
 	begin sync.Once
-	grace context.Context    // ends when nothing is finished for clients any more: with the context of Close, or with a panic
+	grace context.Context    // commands may finish until it ends, which is with the context of Close or with a panic
 	abort context.CancelFunc // ends grace
 	ended chan struct{}      // closed when all goroutines have ended
+
+	halted atomic.Bool // halt has begun; Server.ctx ends only when it has disconnected the clients
 }
 
 // prepareShutdown makes the contexts of a new server, and puts halt in front of Options.Fatal.
@@ -49,8 +52,10 @@ func (s *Server) prepareShutdown() {
 
 // halt stops serving after a panic. Unlike session.kill, it needs none of the locks that the panic may have left locked.
 func (s *Server) halt() {
+	s.shutdown.halted.Store(true)
 	s.stopping.Store(true)
 	s.listeners.Close()
+	s.sentinel.close()
 	for _, ss := range s.sessions.all() {
 		ss.ended.Store(true)
 		_ = ss.conn.socket().Close()

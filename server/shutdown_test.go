@@ -1,10 +1,13 @@
 package server
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
+	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // brokenCluster panics in one of its methods.
@@ -146,5 +150,75 @@ func TestCloseWithExpiredContext(t *testing.T) {
 				t.Errorf("Close has waited for %v", took)
 			}
 		}
+	})
+}
+
+// TestPanicClosesSentinelPort: the Sentinel port must not go on naming a master until Close.
+func TestPanicClosesSentinelPort(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n, _, _ := startBroken(t, "")
+		c := n.dialSentinel(t)
+		c.expect("subscribe news", "[subscribe news :1]")
+		n.srv.options.Fatal(errBroken)
+		c.expectClosed()
+	})
+}
+
+// slowToClose is a connection whose first Close takes a second.
+type slowToClose struct {
+	net.Conn
+	closing atomic.Bool
+}
+
+func (c *slowToClose) Close() error {
+	if !c.closing.Swap(true) {
+		time.Sleep(time.Second)
+	}
+	return c.Conn.Close()
+}
+
+// TestPanicDuringAccept: a session that begins while a panic disconnects the others must not be served.
+func TestPanicDuringAccept(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n, _, failures := startBroken(t, "")
+		n.dial().expect("config set protected-mode no", "+OK") // a pipe is not the loopback interface
+		begin := func(conn net.Conn) {
+			n.srv.startSession(newClientConn(resp.NewConn(n.srv.forLoop(conn), &resp.Options{Limits: &n.srv.connLimits})))
+		}
+		early, _ := net.Pipe()
+		begin(&slowToClose{Conn: early})
+		time.Sleep(time.Millisecond)
+		n.srv.done.Go(func() { panic(errBroken) })
+		time.Sleep(time.Millisecond)
+		late, client := net.Pipe()
+		begin(late)
+		<-failures
+		_, _ = io.WriteString(client, request("set", "k", "v"))
+		if reply, err := bufio.NewReader(client).ReadString('\n'); err == nil {
+			t.Errorf("the client got %q after the panic", reply)
+		}
+	})
+}
+
+// TestPanicInSharedStopCheck: a client that shares a check which panics must not get the result of an earlier one.
+func TestPanicInSharedStopCheck(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		var checks stopChecks
+		var clients sync.WaitGroup
+		_ = checks.run(func() error {
+			for range 2 {
+				clients.Go(panics.Guard(func(error) {}, func() {
+					if checks.run(func() error { panic(errBroken) }) == nil {
+						t.Error("the node is said to be safe to stop")
+					}
+				}))
+			}
+			time.Sleep(time.Second)
+			return nil
+		})
+		clients.Wait()
 	})
 }

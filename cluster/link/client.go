@@ -129,7 +129,7 @@ func (c *clientConn) run() {
 			c.fail(err)
 		}
 	}))
-	defer panics.Catch(c.link.fatal, nil) // ends the writer before the wait for it
+	defer panics.Catch(c.link.fatal, nil) // runs before writer.Wait: fatal closes the connection, which ends the writer
 	c.fail(c.read())
 }
 

@@ -69,7 +69,8 @@ func (p *Proposer) await(b *Batch, future raft.ApplyFuture) {
 	}
 }
 
-// neverAppended reports whether Raft returns an error only before an entry has an index. Such an entry is in no log.
+// neverAppended reports whether an error proves that an entry without an index is in no log. The caller has to check the index:
+// ErrRaftShutdown also ends the wait for an entry that is committed.
 func neverAppended(err error) bool {
 	return errors.Is(err, raft.ErrNotLeader) ||
 		errors.Is(err, raft.ErrEnqueueTimeout) ||
