@@ -88,7 +88,8 @@ func run(o node.Options) error {
 	ctx := untilSignal()
 	raiseTimerSlack()
 	go tuneCollector(ctx)
-	if err := servePprof(o.Config.Get("pprof"), o.Log); err != nil {
+	announcePprof, err := servePprof(o.Config.Get("pprof"), o.Log)
+	if err != nil {
 		return err
 	}
 	notifier := daemon.NewNotifier(o.Config.Get("supervised"), o.Log)
@@ -97,7 +98,15 @@ func run(o node.Options) error {
 
 	o.Profiles = newProfiles()
 	o.Process.Exclusive, o.Process.Version, o.Process.Supervisor = true, version, supervisor(o.Config)
-	o.Process.Exec, o.Process.OnListen, o.Process.OnWaiting = restartWith(syscall.Exec), pid.write, notifier.Waiting
+	o.Process.OnWaiting = notifier.Waiting
+	o.Process.OnListen = func() {
+		announcePprof()
+		pid.write()
+	}
+	o.Process.Exec = func(cause error, join string) error {
+		pid.remove() // the next start may fail before it takes the file over
+		return restartWith(syscall.Exec)(cause, join)
+	}
 	n, err := node.Start(ctx, o)
 	if errors.Is(err, node.ErrStopped) { // by a signal
 		return nil

@@ -30,13 +30,14 @@ func newProfiles() *http.ServeMux {
 }
 
 // servePprof serves the profiles at addr, the value of --pprof, to everybody until the process ends. It does nothing if addr is empty.
-func servePprof(addr string, log *slog.Logger) error {
+// announce logs the address; it is for the time when the node has applied loglevel.
+func servePprof(addr string, log *slog.Logger) (announce func(), err error) {
 	if addr == "" {
-		return nil
+		return func() {}, nil
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return fmt.Errorf("pprof: %w%s", err, config.Advice(err, "--pprof"))
+		return nil, fmt.Errorf("pprof: %w%s", err, config.Advice(err, "--pprof"))
 	}
 	profiles := newProfiles()
 	profiles.HandleFunc("/debug/pprof/cmdline", func(w http.ResponseWriter, _ *http.Request) {
@@ -47,6 +48,5 @@ func servePprof(addr string, log *slog.Logger) error {
 	go func() {
 		log.Error("the address of --pprof accepts no more connections; restart the node to open it again", "error", server.Serve(l))
 	}()
-	log.Info("profiles are served", "url", "http://"+l.Addr().String()+"/debug/pprof/")
-	return nil
+	return func() { log.Info("profiles are served", "url", "http://"+l.Addr().String()+"/debug/pprof/") }, nil
 }

@@ -56,12 +56,12 @@ func recoverCluster(args []string) error {
 		return fmt.Errorf("recover: --force-new-cluster names cluster %s, and this node belongs to %s", confirmed, survey.ClusterID)
 	}
 	id, err := offline.Recover(context.Background(), confirmed)
-	if err != nil {
+	if id == "" {
 		return fmt.Errorf("recover: %w", err)
 	}
 	fmt.Printf("\nThis node is cluster %s now. %s", id, nextSteps)
 	fmt.Print(stepsForGroups(offline.Machine().ClusterMap()))
-	return nil
+	return err
 }
 
 // stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. It is empty if there are none.

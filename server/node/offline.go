@@ -69,7 +69,7 @@ func (f *Offline) Survey(ctx context.Context) (*cluster.Survey, error) {
 }
 
 // Recover makes the node, a member of the cluster lostID, a new cluster of its own, and returns the new id. Writes that only other nodes
-// had are lost, also acknowledged ones; see docs/recovery.md.
+// had are lost, also acknowledged ones; see docs/recovery.md. If only closing the stores fails, it returns the id with the error.
 func (f *Offline) Recover(ctx context.Context, lostID string) (clusterID string, err error) {
 	f.cluster.ForceNewCluster = lostID
 	return f.openAndClose(ctx)
