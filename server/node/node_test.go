@@ -189,3 +189,35 @@ func TestNoProfilesInDefaultMux(t *testing.T) {
 		t.Errorf("http.DefaultServeMux has the pattern %q", pattern)
 	}
 }
+
+// TestKillWaitsForNoClient: a crash gives clients no time to get their replies.
+func TestKillWaitsForNoClient(t *testing.T) {
+	simulate(t, func(r *rig) {
+		n := r.ready(r.options("enable-debug-command", "yes"))
+		conn, err := n.Dial(r.Context())
+		r.check(err)
+		defer conn.Close()
+		time.AfterFunc(100*time.Millisecond, func() { _ = n.Kill() }) // the rig checks the error
+		began := time.Now()
+		if reply, err := client.New(conn).Do("DEBUG", "SLEEP", "0.5"); time.Since(began) > 200*time.Millisecond {
+			r.Errorf("after %v the client got %v, %v", time.Since(began), reply, err)
+		}
+	})
+}
+
+// TestRelativeDirectory: a node that starts again must keep its directory, although the program has changed its working directory.
+func TestRelativeDirectory(t *testing.T) {
+	home := t.TempDir()
+	t.Chdir(home)
+	n := &Node{options: Options{}.withDefaults()}
+	for _, again := range []bool{false, true} {
+		in, err := n.prepare(startPlan{again: again})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if dir := in.options.Config.Get("dir"); !strings.HasPrefix(dir, home) {
+			t.Errorf("the directory is %s, want one in %s", dir, home)
+		}
+		t.Chdir(t.TempDir())
+	}
+}

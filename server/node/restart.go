@@ -71,6 +71,7 @@ func (n *Node) prepare(plan startPlan) (_ *instance, err error) {
 	if err != nil {
 		return nil, err
 	}
+	n.options.Config.Adjust("dir", s.Config.Get("dir")) // absolute, because the program may change its working directory
 	return &instance{owner: n, options: s, meeting: plan.meeting}, s.CheckServing()
 }
 

@@ -52,12 +52,22 @@ func stopError(ctx context.Context) error {
 func (in *instance) close() error {
 	in.end(&shutdownRequest{}) // a start that has failed without a fatal error ends like an ordinary shutdown
 	cause := context.Cause(in.ctx)
+	if wanted, ok := errors.AsType[*shutdownRequest](cause); ok && wanted.kill {
+		return in.kill(cause)
+	}
 	serverErr := closeServer(in.log, in.server)
 	in.handOver(cause)
 	backupsErr := in.backups.close(in.log)
 	clusterErr := in.closeCluster(cause)
 	in.http.Close() // last, so that /readyz can say that the node shuts down
 	return errors.Join(serverErr, backupsErr, clusterErr)
+}
+
+// kill is close for Node.Kill. The commands that have begun get no time to finish.
+func (in *instance) kill(cause error) error {
+	in.http.Close()
+	_ = in.server.Close(in.ctx) // the context has ended, so this aborts; closeServer says whether something is left
+	return errors.Join(in.backups.close(in.log), in.closeCluster(cause), closeServer(in.log, in.server))
 }
 
 // closeServer disconnects the clients.

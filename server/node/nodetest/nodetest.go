@@ -66,10 +66,11 @@ func (c *Cluster) newMember(parameters []string) *member {
 	host, port, _ := net.SplitHostPort(m.addr)
 	values := map[string]string{"dir": c.t.TempDir(), "bind": host, "port": port, "join": strings.Join(c.Addrs(), ",")}
 	for pair := range slices.Chunk(parameters, 2) {
-		if _, set := values[pair[0]]; set {
+		name := strings.ToLower(pair[0])
+		if _, set := values[name]; set {
 			c.t.Fatalf("nodetest: the parameter %s is given twice, or the cluster sets it itself", pair[0])
 		}
-		values[pair[0]] = pair[1]
+		values[name] = pair[1]
 	}
 	settings, err := config.FromMap(values)
 	if err != nil {
@@ -153,14 +154,29 @@ func (c *Cluster) Restart(i int) {
 	}
 }
 
-// running returns the numbers of the nodes that the test has not stopped.
+// running returns the numbers of the nodes that have not stopped.
 func (c *Cluster) running() (numbers []int) {
 	for i, m := range c.members {
-		if m.node != nil {
+		if m.runs() {
 			numbers = append(numbers, i)
 		}
 	}
 	return numbers
+}
+
+// runs reports whether the node serves or starts. It may have stopped by itself, after SHUTDOWN or an error.
+func (m *member) runs() bool {
+	if m.node == nil {
+		return false
+	}
+	if m.node.Status() != (node.Status{}) {
+		return true
+	}
+	conn, err := m.node.Dial(context.Background()) // waits for the end of a shutdown
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err == nil
 }
 
 func (c *Cluster) hasMajority() bool { return 2*len(c.running()) > len(c.members) }

@@ -103,6 +103,7 @@ func TestMistakes(t *testing.T) {
 		"a value for each":  func() { nodetest.Start(f, 1, "maxmemory") },
 		"maxmemroy":         func() { nodetest.Start(f, 1, "maxmemroy", "1gb") },
 		"sets it itself":    func() { nodetest.Start(f, 1, "port", "6379") },
+		"DIR is given":      func() { nodetest.Start(f, 1, "DIR", "data") },
 		"no node 1":         func() { c.Restart(1) },
 		"only 0 of 1":       func() { c.Leader() },
 	} {
@@ -115,4 +116,21 @@ func TestMistakes(t *testing.T) {
 			call()
 		}()
 	}
+}
+
+// TestShutdownByClient: a node that has stopped by itself must not count as running.
+func TestShutdownByClient(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, 3)
+	old := c.Leader()
+	conn, err := client.Dial(t.Context(), nil, c.Addr(old), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_, _ = conn.Do("SHUTDOWN") // it has no reply
+	if c.Leader() == old {
+		t.Errorf("node %d has shut down, and is still the leader", old)
+	}
+	c.Restart((old + 1) % 3)
 }
