@@ -327,7 +327,7 @@ func TestExpensivePattern(t *testing.T) {
 
 // TestListingWithExpensivePattern: PUBSUB CHANNELS must return an error for a pattern whose comparison would take minutes.
 func TestListingWithExpensivePattern(t *testing.T) {
-	t.Parallel()
+	// Not parallel: with the race detector, one command computes for a good part of clientTimeout.
 	n := start(t)
 	long := strings.Repeat("a", 1<<20)
 	n.dial().do("subscribe " + long)

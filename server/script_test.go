@@ -119,7 +119,7 @@ func TestScriptBusy(t *testing.T) {
 // TestScriptExceedsLimit: SCRIPT KILL must refuse to stop a script that has written. The script must end after lua-max-steps
 // instructions.
 func TestScriptExceedsLimit(t *testing.T) {
-	t.Parallel()
+	// Not parallel: with the race detector, one command computes for a good part of clientTimeout.
 	n := start(t, "busy-reply-threshold", "10")
 	slow, other := n.dial(), n.dial()
 	other.expect("config set lua-max-steps 60000000", "+OK")
