@@ -404,3 +404,10 @@ func (m *Machine) Clock() int64 { return m.clock.Load() }
 
 // Due returns the earliest deadline of a key, a field, a blocking command or an upload, in ms since the epoch; 0 if there is none.
 func (m *Machine) Due() int64 { return m.due.Load() }
+
+// locked calls f with a lock held. A panic leaves nothing locked, so that the node can still be closed.
+func locked(l sync.Locker, f func()) {
+	l.Lock()
+	defer l.Unlock()
+	f()
+}

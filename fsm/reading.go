@@ -68,20 +68,11 @@ func (c *Call) enough() bool { return c.Enough != nil && c.Enough() }
 // Read returns the number of commands that were answered: all of them, unless Call.Enough has returned true, or the next one is
 // refused (Call.Refused).
 func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) {
-	b := readBatch{seed: seed, calls: calls}
+	b := readBatch{elapsed: elapsed, seed: seed, calls: calls}
 	for b.done < len(calls) {
-		m.mu.RLock()
-		if b.done == 0 {
-			b.now = m.state.Clock + elapsed
-		}
 		m.readSome(&b, false)
-		m.mu.RUnlock()
 		if b.tooLarge {
-			m.large.Lock()
-			m.mu.RLock()
 			m.readSome(&b, true)
-			m.mu.RUnlock()
-			m.large.Unlock()
 		}
 		if b.refused || b.done > 0 && calls[b.done-1].enough() {
 			break
@@ -94,6 +85,7 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 type readBatch struct {
 	calls    []Call
 	seed     uint64
+	elapsed  int64 // ms since the last entry when Read was called
 	now      int64 // this node's time when the first command began, ms since the epoch
 	done     int   // the number of commands that were answered
 	tooLarge bool  // the next command is a large one
@@ -101,8 +93,17 @@ type readBatch struct {
 }
 
 // readSome runs commands of a batch until their work reaches readAtOnce, or one needs more than is left. If large is set, it runs
-// one large command. The caller has locked mu, and before that, for a large command, Machine.large.
+// one large command. A panic leaves nothing locked, so that the node can still be closed.
 func (m *Machine) readSome(b *readBatch, large bool) {
+	if large {
+		m.large.Lock()
+		defer m.large.Unlock()
+	}
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if b.done == 0 && !large {
+		b.now = m.state.Clock + b.elapsed
+	}
 	budget, calls := int64(readAtOnce), b.calls[b.done:]
 	if large {
 		budget, calls = m.state.readWork(), calls[:1]

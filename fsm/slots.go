@@ -23,10 +23,10 @@ const slotPage = 1024
 // keys. No key is returned twice, and no key is missed that exists during the whole call.
 func (m *Machine) KeysInSlot(slot uint16, limit int) (keys []string) {
 	for from, more := uint32(0), true; more && len(keys) < limit; {
-		m.mu.RLock()
-		db := m.state.Databases[0]
-		from, more = db.ScanSlot(slot, from, min(slotPage, limit-len(keys)), func(ref keyspace.Ref) { keys = append(keys, string(db.Key(ref))) })
-		m.mu.RUnlock()
+		locked(m.mu.RLocker(), func() {
+			db := m.state.Databases[0]
+			from, more = db.ScanSlot(slot, from, min(slotPage, limit-len(keys)), func(ref keyspace.Ref) { keys = append(keys, string(db.Key(ref))) })
+		})
 	}
 	return keys[:min(len(keys), limit)]
 }

@@ -70,13 +70,10 @@ func (l *tails) remove(t *Tail) bool {
 // Calls run one at a time. So an entry waits for at most one of them, and one large command, however many clients there are
 // (reading.go).
 func (m *Machine) Follow(t *Tail, elapsed int64, seed uint64) (timeout int64, waits bool) {
-	m.follows.Lock()
-	again := m.follow(t, elapsed, seed, false)
-	m.follows.Unlock()
+	var again bool
+	locked(&m.follows, func() { again = m.follow(t, elapsed, seed, false) })
 	if again {
-		m.large.Lock()
-		m.follow(t, elapsed, seed, true)
-		m.large.Unlock()
+		locked(&m.large, func() { m.follow(t, elapsed, seed, true) })
 	}
 	if t.reader == nil {
 		return 0, false

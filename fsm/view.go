@@ -163,9 +163,7 @@ func (m *Machine) saved(of *state, changes uint64) {
 func (m *Machine) release(v *view) {
 	for _, db := range v.databases {
 		for more := true; more; {
-			m.mu.Lock()
-			more = db.Release(releaseAtOnce)
-			m.mu.Unlock()
+			locked(&m.mu, func() { more = db.Release(releaseAtOnce) })
 		}
 	}
 	m.mu.Lock()
