@@ -63,17 +63,8 @@ func serve(args []string) error {
 	case line.Version:
 		fmt.Printf("redraft %s (compatible with Redis %s)\n", version, server.RedisVersion)
 		return nil
-	}
-	warnings, err := line.Node.Check()
-	switch {
-	case err != nil:
-		return err
 	case line.Check:
-		for _, text := range warnings {
-			fmt.Fprintln(os.Stderr, "warning: "+text)
-		}
-		fmt.Println("the configuration is OK")
-		return nil
+		return checkConfig(line.Node)
 	case mustDetach(line.Node.Config):
 		return detach()
 	}
@@ -81,6 +72,19 @@ func serve(args []string) error {
 		return err
 	}
 	return run(line.Node)
+}
+
+// checkConfig ends --check-config. It makes the checks that a node makes at its start, and prints the result.
+func checkConfig(o node.Options) error {
+	warnings, err := o.Check()
+	if err != nil {
+		return err
+	}
+	for _, text := range warnings {
+		fmt.Fprintln(os.Stderr, "warning: "+text)
+	}
+	fmt.Println("the configuration is OK")
+	return nil
 }
 
 // run runs a node as the only job of this process, until a signal, SHUTDOWN or an error stops it.

@@ -59,8 +59,6 @@ type Process struct {
 
 	// Reload returns the parameters for a node that starts again within the process. nil: Options.Config is used again.
 	Reload func() (*config.Config, error)
-	// ReadSecretFile reads cluster-secret-file, for Check and for each start. nil means os.ReadFile.
-	ReadSecretFile func(path string) ([]byte, error)
 	// Exec replaces the process when the node has ended with cause, and has to start again. join is a new value for the parameter join, or
 	// empty. Exec returns only if it fails. nil: the node starts again within the process.
 	Exec func(cause error, join string) error
@@ -109,7 +107,6 @@ func (o Options) setup() (*setup.Options, error) {
 		Config:          o.withDefaults().Config,
 		ConfigFile:      o.Process.ConfigFile,
 		Version:         cmp.Or(o.Process.Version, Version),
-		ReadSecretFile:  o.Process.ReadSecretFile,
 		Network:         o.Network,
 		Restore:         o.Restore,
 		SkipUnsupported: o.RestoreSkipUnsupported,

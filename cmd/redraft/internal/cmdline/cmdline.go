@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -104,10 +103,7 @@ func Parse(args []string, getenv func(string) string) (*Line, error) {
 		return l, err
 	}
 	l.readEnvironment(getenv)
-	secrets := fileCache{}
-	l.Node.Process.ReadSecretFile = secrets.read
 	l.Node.Process.Reload = func() (*config.Config, error) {
-		clear(secrets)
 		again, err := Parse(args, getenv)
 		if err != nil {
 			return nil, err
@@ -115,20 +111,6 @@ func Parse(args []string, getenv func(string) string) (*Line, error) {
 		return again.Node.Config, nil
 	}
 	return l, nil
-}
-
-// fileCache has the contents of files, by path. The options are checked before they are used, but a pipe can be read only once.
-type fileCache map[string][]byte
-
-func (c fileCache) read(path string) ([]byte, error) {
-	if content, ok := c[path]; ok {
-		return content, nil
-	}
-	content, err := os.ReadFile(path)
-	if err == nil {
-		c[path] = content
-	}
-	return content, err
 }
 
 // withoutUnknown returns args without the unknown long flags and their values. It adds the names of these flags to l.flags, so that they

@@ -33,7 +33,6 @@ type Options struct {
 	SkipEntries     []string
 	WallClock       func() time.Time
 	LeaseClock      func() time.Duration
-	ReadSecretFile  func(path string) ([]byte, error)
 
 	// Complete sets these.
 	Secret    []byte
@@ -42,9 +41,6 @@ type Options struct {
 
 // Complete derives the timeouts, the absolute paths, the secret and the addresses.
 func (o *Options) Complete() (err error) {
-	if o.ReadSecretFile == nil {
-		o.ReadSecretFile = os.ReadFile
-	}
 	if o.WallClock == nil {
 		o.WallClock = time.Now
 	}
@@ -106,7 +102,7 @@ func (o *Options) readSecret() error {
 		o.Secret = []byte(given)
 		o.Config.Adjust("cluster-secret", "")
 	case file != "":
-		b, err := o.ReadSecretFile(file)
+		b, err := os.ReadFile(file)
 		if err != nil {
 			return fmt.Errorf("cluster secret: %w%s", err, config.Advice(err, "--cluster-secret-file"))
 		}

@@ -63,13 +63,27 @@ func testSecondSignal(t *harness.T) {
 	nodes := t.StartCluster(2)
 	nodes[1].Kill() // without a majority, the leader needs some time to stop
 	p := nodes[0]
-	for _, s := range []os.Signal{syscall.SIGTERM, syscall.SIGINT} {
+	p.Signal(syscall.SIGSTOP) // so that it cannot exit between the signals
+	for _, s := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGCONT} {
 		p.Signal(s)
 	}
 	// The process may also have stopped before it received the second signal.
 	if status := p.Wait(); status != 0 && (status != 1 || !strings.Contains(p.LogText(), "a second signal")) {
 		t.Errorf("the process exited with status %d\n%s", status, p.LogText())
 	}
+}
+
+// TestSecretFromPipe: --cluster-secret-file <(command) can be read only once.
+func TestSecretFromPipe(t *testing.T) { harness.Processes(t, testSecretFromPipe) }
+
+func testSecretFromPipe(t *harness.T) {
+	path := filepath.Join(t.TempDir(), "pipe")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	go func() { _ = os.WriteFile(path, []byte("secret\n"), 0) }() // it waits for a reader
+	first := t.NewNode("first", "--cluster-secret-file", path).Start().Ready()
+	t.NewNode("second", "--cluster-secret", "secret", "--join", first.Addr).Start().Ready()
 }
 
 // TestUnixSocket connects to a node through a Unix socket.
