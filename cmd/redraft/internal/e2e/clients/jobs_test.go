@@ -2,6 +2,7 @@ package clients
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -118,6 +119,7 @@ func (r *jobRun) history() []job {
 	all := make([]job, r.jobs)
 	read := func(path string, found func(j *job, at time.Time, rest string)) {
 		b, _ := os.ReadFile(path)
+		b = b[:bytes.LastIndexByte(b, '\n')+1] // the program may be writing the last line
 		for s := bufio.NewScanner(strings.NewReader(string(b))); s.Scan(); {
 			words := strings.SplitN(s.Text(), " ", 3)
 			n, err := strconv.Atoi(words[0])

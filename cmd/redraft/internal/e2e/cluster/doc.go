@@ -1,2 +1,2 @@
-// Package cluster tests a cluster with one group through failovers, restarts and full disks.
+// Package cluster tests a cluster with one group through failovers and restarts.
 package cluster

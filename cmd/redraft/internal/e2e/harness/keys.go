@@ -47,6 +47,8 @@ func (c *SpreadCluster) EachKey(p *Node, n int, request func(key, value string) 
 				i, began = i+clients, time.Now()
 			case err == nil || time.Since(began) > redistest.Timeout:
 				return fmt.Errorf("%s: %q: got %v and error %v, want %v", p.Name, words, got, err, want)
+			default:
+				time.Sleep(time.Millisecond)
 			}
 		}
 		return nil
