@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"runtime/metrics"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -92,8 +93,9 @@ func (g *group) newEvictor() *maxmemory.Evictor {
 	})
 }
 
-// heapBytes returns the size of all objects in the Go heap, including garbage.
+// heapBytes returns the size of the live objects in the Go heap. Garbage would make it differ by megabytes from one start to the next.
 func heapBytes() int64 {
+	runtime.GC()
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(sample)
 	return int64(sample[0].Value.Uint64())
