@@ -71,8 +71,11 @@ func Loopback(t *testing.T, test func(*T)) {
 // Processes runs a test whose nodes are processes. That is for signals, limits and all else that belongs to a process.
 func Processes(t *testing.T, test func(*T)) {
 	t.Parallel()
-	test(&T{T: t, env: defaultEnv()})
+	Alone(t, test)
 }
+
+// Alone is like Processes, but no other test of the package runs meanwhile. That is for clients that measure latencies.
+func Alone(t *testing.T, test func(*T)) { test(&T{T: t, env: defaultEnv()}) }
 
 func onlyProcesses() bool { return os.Getenv("REDRAFT_PROCESSES") == "1" }
 

@@ -18,7 +18,7 @@ import (
 // TestNeverReading: clients that send many requests and never read the replies must be disconnected at their output limit. They
 // must hardly slow down other clients. The test alternates between rounds with and without them, so that other load on the
 // machine affects both. Such load may still hit only one kind, so a bad result counts only if it comes three times in a row.
-func TestNeverReading(t *testing.T) { harness.Processes(t, testNeverReading) }
+func TestNeverReading(t *testing.T) { harness.Alone(t, testNeverReading) }
 
 func testNeverReading(t *harness.T) {
 	p := t.NewNode("node", "--client-output-buffer-limit", "normal 64mb 256kb 1").Start().Ready()
@@ -34,9 +34,9 @@ func testNeverReading(t *harness.T) {
 
 // besideNeverReading returns the p99 of other clients without and with clients that never read.
 func besideNeverReading(t *harness.T, p *harness.Node) (without, with time.Duration) {
-	const lazy = 4
+	const rounds, lazy = 2, 4
 	var quiet, beside []time.Duration
-	for range harness.Size(1, 2) {
+	for range rounds {
 		quiet = append(quiet, latencies(t, p, func() { time.Sleep(time.Second) })...)
 		beside = append(beside, latencies(t, p, func() {
 			var cut sync.WaitGroup
