@@ -10,7 +10,9 @@ import (
 // with TooSlow. A timeout for something that must happen at all is no such limit, and neither is a limit on processor time.
 
 // timeIsLimited reports whether the limits apply. REDRAFT_TIMED=0 lifts them, for long forms that run side by side.
-func timeIsLimited() bool { return os.Getenv("REDRAFT_NIGHTLY") == "1" && os.Getenv("REDRAFT_TIMED") != "0" }
+func timeIsLimited() bool {
+	return os.Getenv("REDRAFT_NIGHTLY") == "1" && os.Getenv("REDRAFT_TIMED") != "0"
+}
 
 // TooSlow reports whether something has reached its limit on wall time. Without REDRAFT_NIGHTLY=1 it returns false.
 func TooSlow(took, limit time.Duration) bool { return took >= limit && timeIsLimited() }
