@@ -143,7 +143,10 @@ test-poison: ## the keyspace's tests with freed memory overwritten
 # RACE_REST are the packages in which the race detector has little to find. fsm has no goroutines, and the others test the process, the
 # source, the manual and earlier versions.
 RACE_REST := /fsm($$|/)|/policy$$|/e2e/(operations|program|upgrade)$$
-RACE_TEST := $(GO_RACE) $(GOTEST) -race -short -p 2 -parallel 3 -timeout 30m
+
+# With several processors, the race detector of Go 1.26 crashes now and then under testing/synctest: the timers of a bubble share one
+# context of the detector (golang/go#78156). Hence -cpu 1.
+RACE_TEST := GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_RACE) $(GOTEST) -race -cpu 1 -short -p 3 -parallel 2 -timeout 30m
 
 .PHONY: race
 race: ## server, cluster, whole nodes and the tools under the race detector, without the longest tests
