@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/resp/client"
@@ -32,7 +33,7 @@ func simulate(t *testing.T, test func(r *rig)) {
 func (r *rig) options(parameters ...string) Options {
 	r.Helper()
 	r.port++
-	values := map[string]string{"dir": r.TempDir(), "port": strconv.Itoa(r.port)}
+	values := map[string]string{"dir": storagetest.MemoryDir(r), "port": strconv.Itoa(r.port)}
 	for pair := range slices.Chunk(parameters, 2) {
 		values[pair[0]] = pair[1]
 	}

@@ -25,6 +25,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 )
 
 // T is a test with its network. The test fails if it leaves a file open in a directory from TempDir.
@@ -34,6 +35,8 @@ type T struct {
 	Network Network
 	// LeaseClock follows the simulated time. It is nil in real time.
 	LeaseClock func() time.Duration
+
+	root string // has the directories from TempDir
 }
 
 // Network has the methods of net.ListenConfig and net.Dialer.
@@ -46,8 +49,10 @@ type Network interface {
 func Run(t *testing.T, test func(*T)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		checkFilesAtEnd(t)
-		test(&T{TB: t, Network: memnet.New(), LeaseClock: func() time.Duration { return time.Duration(time.Now().UnixNano()) }})
+		root := storagetest.MemoryDir(t)
+		checkFilesAtEnd(t, root)
+		clock := func() time.Duration { return time.Duration(time.Now().UnixNano()) }
+		test(&T{TB: t, Network: memnet.New(), LeaseClock: clock, root: root})
 	})
 }
 
@@ -56,11 +61,22 @@ func Run(t *testing.T, test func(*T)) {
 func RealTime(t testing.TB) *T {
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
-	checkFilesAtEnd(t)
-	return &T{TB: t, Network: &struct {
+	root := t.TempDir()
+	checkFilesAtEnd(t, root)
+	return &T{TB: t, root: root, Network: &struct {
 		net.ListenConfig
 		net.Dialer
 	}{}}
+}
+
+// TempDir returns a new directory that is removed when the test ends. In simulated time it may be in memory.
+func (t *T) TempDir() string {
+	t.Helper()
+	dir, err := os.MkdirTemp(t.root, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 // Listen opens a listener on a free port.
@@ -87,14 +103,13 @@ func (t *T) FreeAddr() string {
 	return l.Addr().String()
 }
 
-// checkFilesAtEnd looks for open files after all later cleanups, and before the test's directories are removed. It finds none on a
+// checkFilesAtEnd looks for open files below root, after all later cleanups and before root is removed. It finds none on a
 // system without /proc.
-func checkFilesAtEnd(t testing.TB) {
-	root := filepath.Dir(t.TempDir()) + string(filepath.Separator)
+func checkFilesAtEnd(t testing.TB, root string) {
 	t.Cleanup(func() {
 		descriptors, _ := filepath.Glob("/proc/self/fd/*")
 		for _, fd := range descriptors {
-			if path, err := os.Readlink(fd); err == nil && strings.HasPrefix(path, root) {
+			if path, err := os.Readlink(fd); err == nil && strings.HasPrefix(path, root+string(filepath.Separator)) {
 				t.Errorf("%s is still open", path)
 			}
 		}

@@ -211,7 +211,7 @@ func clusterImports() map[string][]string {
 		"cluster/committed":           {"cluster/entry", "cluster/storage", "cluster/storage/snapshots"},
 		"cluster/proposal":            {"cluster/entry", "cluster/internal/clocks"},
 		"cluster/archive":             {"cluster/fileutil", "cluster/periodic"},
-		"cluster/internal/simtest":    {"cluster/memnet"},
+		"cluster/internal/simtest":    {"cluster/storage/storagetest", "cluster/memnet"},
 		"cluster/panics":              nil,
 		"cluster/internal/guarded":    nil,
 		"cluster/memnet":              nil,
@@ -225,7 +225,7 @@ func clusterImports() map[string][]string {
 		"cluster/storage/wal":         {"cluster/entry", "cluster/fileutil", "cluster/storage/boltfile", "cluster/storage/damage"},
 		"cluster/storage/snapshots":   {"cluster/liblog", "cluster/fileutil", "cluster/storage/damage", "snapshot/meter"},
 		"cluster/storage":             {"cluster/entry", "cluster/liblog", "cluster/fileutil", "cluster/storage/*"},
-		"cluster/storage/storagetest": {"cluster/entry"},
+		"cluster/storage/storagetest": {"cluster/diskspace", "cluster/entry"},
 	}
 }
 
@@ -234,7 +234,7 @@ func testImports() map[string][]string {
 	all := map[string][]string{
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
-		"cmd/redraft/internal/e2e/harness": {"cluster/diskspace", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
+		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
 	for topic := range strings.FieldsSeq("clients cluster interop membership monitoring operations program spread upgrade") {

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -74,21 +74,10 @@ func (p *Node) WantStart(value any, logged string) *Node {
 	return p
 }
 
-// dataDir returns a temporary directory for a node, in memory if there is room. Simulated time stands still during a sync, so the waits of
-// all nodes for a disk would add up. With REDRAFT_PROCESSES=1 the directory is always on disk.
+// dataDir returns a temporary directory for a node. With REDRAFT_PROCESSES=1 it is always on disk.
 func (t *T) dataDir() string {
-	const memory, room = "/dev/shm", 4 << 30
-	if free, _, err := diskspace.Stat(memory); onlyProcesses() || err != nil || free < room {
+	if onlyProcesses() {
 		return t.TempDir()
 	}
-	dir, err := os.MkdirTemp(memory, "redraft-e2e-")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
+	return storagetest.MemoryDir(t)
 }

@@ -1,0 +1,27 @@
+package storagetest
+
+import (
+	"os"
+	"testing"
+
+	"github.com/redraftdb/redraft/cluster/diskspace"
+)
+
+// MemoryDir is like t.TempDir, but the directory is in memory if there is room. Simulated time stands still during a sync, so the waits of
+// all nodes for a disk would add up. With REDRAFT_NIGHTLY=1 the directory is always on disk.
+func MemoryDir(t testing.TB) string {
+	const memory, room = "/dev/shm", 4 << 30
+	if free, _, err := diskspace.Stat(memory); os.Getenv("REDRAFT_NIGHTLY") == "1" || err != nil || free < room {
+		return t.TempDir()
+	}
+	dir, err := os.MkdirTemp(memory, "redraft-test-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
+}
