@@ -121,18 +121,18 @@ func (s *session) wait(b *blockedState, limit time.Duration, done <-chan struct{
 	arrivals := s.events.Arrivals()
 	b.timed = limit < math.MaxInt64
 	s.blocked.Store(b)
+	defer func() {
+		s.blocked.Store(nil)
+		if why == endGone {
+			s.hangUp() // the client no longer counts as blocked when it sees this
+		}
+	}()
 	if s.pinned {
 		s.member.notify(relay.AppendWaiting(nil))
 	} else {
 		s.srv.blocked.Add(1)
 		defer s.srv.blocked.Add(-1)
 	}
-	defer func() {
-		s.blocked.Store(nil)
-		if why == endGone {
-			s.hangUp()
-		}
-	}()
 	var again <-chan time.Time
 	if poll != nil {
 		ticker := time.NewTicker(waitPoll)
