@@ -86,15 +86,21 @@ func (c *Conn) Auth(password string) error {
 
 // Do sends a command and returns its reply.
 func (c *Conn) Do(words ...string) (any, error) {
+	if err := c.Send(words...); err != nil {
+		return nil, err
+	}
+	return c.Receive()
+}
+
+// Send sends a command without waiting for its reply.
+func (c *Conn) Send(words ...string) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "*%d\r\n", len(words))
 	for _, w := range words {
 		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), w)
 	}
-	if _, err := io.WriteString(c.Conn, b.String()); err != nil {
-		return nil, err
-	}
-	return c.Receive()
+	_, err := io.WriteString(c.Conn, b.String())
+	return err
 }
 
 // Receive returns the next reply, or a message of a channel.

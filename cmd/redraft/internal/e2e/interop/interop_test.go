@@ -54,30 +54,46 @@ func sameData(t *harness.T, addrA, addrB string) {
 }
 
 // describeData returns a line for each key of a server, with what DEBUG DIGEST leaves out. The last lines have the functions and the
-// digest of all data.
+// digest of all data. It uses pipelines: a redis-server that cannot save a snapshot sleeps for five seconds out of seven.
 func describeData(t *harness.T, addr string) (lines []string, err error) {
 	c, err := t.Connect(addr)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	do := func(words ...string) any {
-		answer, e := c.Do(words...)
+	note := func(words []string, e error) {
 		if e != nil && err == nil {
 			err = fmt.Errorf("%s: %.100q: %w", addr, words, e)
 		}
+	}
+	do := func(words ...string) any {
+		answer, e := c.Do(words...)
+		note(words, e)
 		return answer
+	}
+	forEach := func(keys []any, words ...string) (answers []any) {
+		for _, key := range keys {
+			note(words, c.Send(append(words, key.(string))...))
+		}
+		for range keys {
+			answer, e := c.Receive()
+			note(words, e)
+			answers = append(answers, answer)
+		}
+		return answers
 	}
 	for db := range 16 {
 		do("SELECT", strconv.Itoa(db))
-		keys, _ := do("KEYS", "*").([]any)
-		for _, k := range keys {
-			key := k.(string)
-			line := fmt.Sprintf("database %d, key %q: digest %v, deadline %v", db, key, do("DEBUG", "DIGEST-VALUE", key), do("PEXPIRETIME", key))
-			if do("TYPE", key) == "stream" {
-				line += fmt.Sprint(withoutFields(do("XINFO", "STREAM", key, "FULL", "COUNT", "0"), localStreamFields()...))
+		all, _ := do("KEYS", "*").([]any)
+		for keys := range slices.Chunk(all, 500) {
+			digests, deadlines, types := forEach(keys, "DEBUG", "DIGEST-VALUE"), forEach(keys, "PEXPIRETIME"), forEach(keys, "TYPE")
+			for i, key := range keys {
+				line := fmt.Sprintf("database %d, key %q: digest %v, deadline %v", db, key, digests[i], deadlines[i])
+				if types[i] == "stream" {
+					line += fmt.Sprint(withoutFields(do("XINFO", "STREAM", key.(string), "FULL", "COUNT", "0"), localStreamFields()...))
+				}
+				lines = append(lines, line)
 			}
-			lines = append(lines, line)
 		}
 	}
 	libraries, _ := do("FUNCTION", "LIST", "WITHCODE").([]any) // FUNCTION DUMP has the same sources, in an order that is random in Redis
