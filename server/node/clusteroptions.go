@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/node/internal/firstdata"
 	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/socket"
 	"github.com/redraftdb/redraft/server/stats"
 	"github.com/redraftdb/redraft/snapshot"
@@ -102,7 +103,7 @@ func reportFailures(find joining.Func, onWaiting func(why string)) joining.Func 
 	return func(ctx context.Context, ask cluster.AskFunc) (string, error) {
 		addr, err := find(ctx, ask)
 		if err != nil {
-			onWaiting("waiting to reach its cluster: " + setup.OneLine(err.Error()))
+			onWaiting("waiting to reach its cluster: " + resp.OneLine(err.Error()))
 		}
 		return addr, err
 	}

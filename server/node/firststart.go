@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // This file is for nodes that are set up like Redis servers (docs/tutorial.md). Each of them first runs alone, and so creates an empty
@@ -108,7 +109,7 @@ func awaitMaster(ctx context.Context, o *setup.Options, m *member, machine *fsm.
 		case ctx.Err() == nil && (withoutDigits(err) != last || time.Since(logged) >= masterLogPause):
 			last, logged = withoutDigits(err), time.Now()
 			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
-				"error", setup.OneLine(err.Error()))
+				"error", resp.OneLine(err.Error()))
 		}
 		select {
 		case <-ctx.Done():

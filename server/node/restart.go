@@ -9,7 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // restartAfter is how long a node must have run before it restarts itself after an error. An error that comes back sooner needs
@@ -102,7 +102,7 @@ func (n *Node) next(plan startPlan, last outcome) (startPlan, error) {
 	if exec := n.options.Process.Exec; exec != nil && n.running.Err() == nil {
 		return plan, errors.Join(manual, exec(last.err, string(join)))
 	}
-	n.options.Log.Warn(setup.OneLine(last.err.Error()) + "; this node restarts by itself")
+	n.options.Log.Warn(resp.OneLine(last.err.Error()) + "; this node restarts by itself")
 	plan.meeting.disconnect()
 	return startPlan{again: true, join: cmp.Or(string(join), plan.join)}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
-	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // Timeouts of the steps of an orderly shutdown.
@@ -144,8 +144,8 @@ func logEnd(log *slog.Logger, c *config.Config, err error) {
 		log.Info("ended")
 	case c.Get("logfile") == "":
 	case isPlanned(err):
-		log.Info("this node restarts by itself", "reason", setup.OneLine(err.Error()))
+		log.Info("this node restarts by itself", "reason", resp.OneLine(err.Error()))
 	default:
-		log.Error("ended", "error", setup.OneLine(err.Error()))
+		log.Error("ended", "error", resp.OneLine(err.Error()))
 	}
 }

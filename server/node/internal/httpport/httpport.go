@@ -16,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // Limits of the HTTP port. A handler that streams has to extend its write deadline, with http.ResponseController.
@@ -139,7 +140,7 @@ func readyHandler(running context.Context, srv *server.Server) http.HandlerFunc 
 func safeToStopHandler(srv *server.Server) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if err := srv.CheckSafeToStop(); err != nil {
-			writeText(w, http.StatusServiceUnavailable, "not safe to stop: "+setup.OneLine(err.Error()))
+			writeText(w, http.StatusServiceUnavailable, "not safe to stop: "+resp.OneLine(err.Error()))
 		} else {
 			writeText(w, http.StatusOK, "safe to stop")
 		}

@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/server/config"
@@ -127,6 +126,3 @@ func missingSecret(o *Options) error {
 		"`openssl rand -hex 32` makes one. --cluster-secret-file, %s, or certificates with --tls-cluster do as well",
 		o.HowToSet("cluster-secret", "SECRET"), config.SecretVariable)
 }
-
-// OneLine replaces the line breaks in a text by spaces.
-func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
