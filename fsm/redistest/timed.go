@@ -9,18 +9,18 @@ import (
 // Only an idle machine keeps a limit on wall time. So these limits apply only with REDRAFT_NIGHTLY=1, and every test that has one checks it
 // with TooSlow. A timeout for something that must happen at all is no such limit, and neither is a limit on processor time.
 
-// timeIsLimited reports whether the limits apply. REDRAFT_TIMED=0 lifts them, for long forms that run side by side.
-func timeIsLimited() bool {
+// TimeIsLimited reports whether the limits apply. REDRAFT_TIMED=0 lifts them, for long forms that run side by side.
+func TimeIsLimited() bool {
 	return os.Getenv("REDRAFT_NIGHTLY") == "1" && os.Getenv("REDRAFT_TIMED") != "0"
 }
 
 // TooSlow reports whether something has reached its limit on wall time. Without REDRAFT_NIGHTLY=1 it returns false.
-func TooSlow(took, limit time.Duration) bool { return took >= limit && timeIsLimited() }
+func TooSlow(took, limit time.Duration) bool { return took >= limit && TimeIsLimited() }
 
 // SkipUnlessTimed skips a test without REDRAFT_NIGHTLY=1. It is for tests that check nothing but TooSlow.
 func SkipUnlessTimed(t testing.TB) {
 	t.Helper()
-	if !timeIsLimited() {
+	if !TimeIsLimited() {
 		t.Skip("skipped without REDRAFT_NIGHTLY=1: only an idle machine keeps its limit on wall time")
 	}
 }

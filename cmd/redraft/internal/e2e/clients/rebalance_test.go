@@ -29,7 +29,7 @@ func testClientsRebalance(t *harness.T) {
 	}
 	harness.RequirePrograms(t, "redis-cli")
 	python, megabytes := harness.PythonWithRedis(t), 48
-	if harness.Nightly() {
+	if redistest.TimeIsLimited() { // beside other tests, three new nodes cannot load this much within the timeout
 		megabytes = 384
 	}
 	t.Run("cluster mode", func(t *harness.T) {
