@@ -9,6 +9,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 LDFLAGS := -s -w -X main.version=$(VERSION)
 IMAGE   ?= redraft
 FUZZTIME ?= 60s
+FUZZFLAGS ?=
 DETERMINISM_COMMANDS ?= 200000
 
 DIST       ?= dist
@@ -199,15 +200,16 @@ fuzz-short: ## every fuzz target for a thousand inputs, by count: a deadline fai
 define each-fuzz-target
 status=0; for p in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n 1 dirname | sort -u); do \
   for f in $$($(GO_TEST) -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
-    echo "fuzz $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(1) -fuzzminimizetime 5x $$p || status=1; \
+    echo "fuzz $$p $$f"; $(GO_TEST) $(FUZZFLAGS) -run '^$$' -fuzz "^$$f$$" -fuzztime $(1) -fuzzminimizetime 5x $$p || status=1; \
   done; done; exit $$status
 endef
 
-# Only test-timed needs the machine to itself.
+# Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
-nightly: ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, and fuzzing
+nightly: ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, faults-bugs, and fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
-	  DETERMINISM_COMMANDS=2000000 .ci/side-by-side 'test-long race-rest' 'test-poison determinism fuzz' || status=1; exit $$status
+	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' faults-bugs fuzz || \
+	  status=1; exit $$status
 
 ALL_TESTS := REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
 

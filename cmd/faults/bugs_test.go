@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"os"
@@ -46,7 +45,7 @@ func bugs() []bug {
 // TestFaultsFindBugs checks that TestFaults can find real bugs. It builds the program with one deliberate bug at a time, and
 // plays runs until one has a violation.
 func TestFaultsFindBugs(t *testing.T) {
-	if *bugRuns == 0 && os.Getenv("REDRAFT_NIGHTLY") == "" {
+	if *bugRuns == 0 {
 		t.Skip("skipped: this takes minutes; make faults-bugs runs it")
 	}
 	var known []byte
@@ -66,7 +65,7 @@ func TestFaultsFindBugs(t *testing.T) {
 			if !strings.Contains(string(known), `= "`+b.name+`"`) {
 				t.Fatal("no file bug.go has this bug")
 			}
-			b.find(t, cmp.Or(*bugRuns, 30))
+			b.find(t, *bugRuns)
 		})
 	}
 }
