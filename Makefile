@@ -191,18 +191,11 @@ faults-bugs: ## see that runs under faults find mistakes made on purpose: FAULTS
 
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME (60s)
-	@export REDRAFT_NIGHTLY=1; $(call each-fuzz-target,$(FUZZTIME))
+	@.ci/fuzz env REDRAFT_NIGHTLY=1 $(GO_TEST) $(FUZZFLAGS) -fuzztime $(FUZZTIME)
 
 .PHONY: fuzz-short
-fuzz-short: ## every fuzz target for a thousand inputs, by count: a deadline fails now and then by itself
-	@$(call each-fuzz-target,1000x)
-
-define each-fuzz-target
-status=0; for p in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n 1 dirname | sort -u); do \
-  for f in $$($(GO_TEST) -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
-    echo "fuzz $$p $$f"; $(GO_TEST) $(FUZZFLAGS) -run '^$$' -fuzz "^$$f$$" -fuzztime $(1) -fuzzminimizetime 5x $$p || status=1; \
-  done; done; exit $$status
-endef
+fuzz-short: ## every fuzz target for a thousand inputs
+	@.ci/fuzz env $(GO_TEST) $(FUZZFLAGS) -fuzztime 1000x
 
 # Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
