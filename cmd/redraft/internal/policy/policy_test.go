@@ -185,10 +185,11 @@ func nodeImports() map[string][]string {
 		setup: {"server/config"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},
-		"server/node/internal/httpport": {setup, "cmd/redraft/console", "cmd/redraft/metrics", "server", "server/config", "server/listen"},
-		"server/node/internal/joining":  {"server/node/internal/*", "cluster", "cluster/link", "server/config", "server/resp/client"},
-		"server/node/nodetest":          {"fsm/redistest", "server/config", "server/node"},
-		"cmd/redraft/internal/cmdline":  {"cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
+		"server/node/internal/httpport": {setup, "cmd/redraft/console", "cmd/redraft/metrics", "server", "server/config", "server/listen",
+			"server/resp"},
+		"server/node/internal/joining": {"server/node/internal/*", "cluster", "cluster/link", "server/config", "server/resp/client"},
+		"server/node/nodetest":         {"fsm/redistest", "server/config", "server/node"},
+		"cmd/redraft/internal/cmdline": {"cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
 	}
 }
 
