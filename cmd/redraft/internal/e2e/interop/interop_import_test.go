@@ -22,7 +22,7 @@ func testInteropLargeValue(t *harness.T) {
 	requireInterop(t)
 	redis, nodes := t.StartRedis(), startPatientCluster(t)
 	elements := "180000"
-	if harness.Nightly() {
+	if redistest.TimeIsLimited() { // beside other tests, 200 MB do not move within the timeout
 		elements = "2000000"
 	}
 	redis.MustAll("CONFIG SET rdbcompression no")
