@@ -79,7 +79,7 @@ func TestIdleLeaderWakes(t *testing.T) {
 		c := newTestCluster(t, 3, avoidElections)
 		leader := c.leader()
 		shortest := time.Hour
-		for i := 0; i < 20 && shortest >= idlePause; i++ { // a busy machine needs several tries
+		for i := 0; i < 20 && shortest >= idlePause; i++ {
 			last := leader.Status(0).Last
 			time.Sleep(1400 * time.Millisecond)
 			time.Sleep(periodic.UntilNextMultiple(100*time.Millisecond) + 10*time.Millisecond) // until just after a message of the idle leader

@@ -97,7 +97,7 @@ func (l *load) check(t testing.TB, n *testNode) {
 func (c *testCluster) checkEqual() {
 	c.t.Helper()
 	var index uint64
-	redistest.Eventually(c.t, "a leader that accepts a write", func() bool { // on a busy machine the leader may just have changed
+	redistest.Eventually(c.t, "a leader that accepts a write", func() bool { // the leader may just have changed
 		var err error
 		index, err = c.leader().Propose(testContext(c.t), 0, [][]byte{[]byte("last=1")}, nil)
 		return err == nil

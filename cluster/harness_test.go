@@ -90,10 +90,10 @@ func testOptions(t *simtest.T) Options {
 	}
 }
 
-// longHeartbeatTimeout is for tests that must not have an unplanned election, even on a busy machine.
+// longHeartbeatTimeout is for tests that must not have an unplanned election.
 const longHeartbeatTimeout = 3 * heartbeatDefault
 
-// avoidElections sets a heartbeat timeout that a busy machine does not exceed.
+// avoidElections sets a heartbeat timeout that a short interruption does not exceed.
 func avoidElections(o *Options) { o.HeartbeatTimeout = longHeartbeatTimeout }
 
 // openTestNode starts a node with the given options, a new machine if they have none, and connections through network unless it
@@ -258,7 +258,7 @@ func (c *testCluster) followers() []*testNode {
 	return out
 }
 
-// put proposes an item on the leader and returns the index of its entry. If a busy machine costs the leader its term, put proposes the
+// put proposes an item on the leader and returns the index of its entry. If the leader loses its term meanwhile, put proposes the
 // item again, so it may be applied twice. Any other error fails the test.
 func (c *testCluster) put(item string) (index uint64) {
 	c.t.Helper()

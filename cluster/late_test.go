@@ -184,7 +184,7 @@ func TestSnapshotOfDeadLeader(t *testing.T) {
 		c.net.cut(third.Addr())
 		leader.put("a=acknowledged")
 		if late.Term != f.Status(0).Term {
-			t.Skip("skipped: the busy machine caused an election")
+			t.Fatal("there was an election since the snapshot was sent")
 		}
 		leader.kill()
 		c.net.heal(third.Addr())

@@ -55,7 +55,7 @@ func TestMixedTimeouts(t *testing.T) {
 		time.Sleep(leader.Node.options.LeaseTimeout)
 		isSlow := func() bool { leader = c.leader(); return leader.Node.options.LeaseTimeout > leaseDefault }
 		if !isSlow() {
-			t.Skip("skipped: another node was elected during the restarts")
+			t.Fatal("another node was elected during the restarts")
 		}
 		leader.put("a=1")
 		// This is long enough for several lease requests.
