@@ -117,7 +117,7 @@ func hasInOrder(output string, texts []string) error {
 // review prints the end of the logs of the host if the test has failed.
 func (h *host) review() {
 	if h.t.Failed() {
-		out, _ := h.run("tail -n 25 /run/units/*.journal /var/log/redraft/*")
+		out, _ := h.run("tail -n 25 /run/*.log /run/units/*.journal /var/log/redraft/*")
 		h.t.Logf("the logs of %s:\n%s", h.addr, out)
 	}
 }
