@@ -97,6 +97,8 @@ func testOperationsReadme(t *harness.T) {
 	everyday := pageCommands(t, "docs/operations.md", "## Commands to remember")
 	h.must(strings.Join(everyday, "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader", "TRANSFER")
 
+	// An untracked file changes the build information, and a new build may take longer than await waits.
+	h.must("rm backup.rdb; make")
 	h.must("(" + pageCommands(t, "README.md", "## Run one node, or the tests")[0] + "\n) >/run/run.log 2>&1 &")
 	await("redis-cli PING", "PONG")
 }
