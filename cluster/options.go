@@ -103,7 +103,8 @@ type Options struct {
 	IsStandby func(id string) bool
 	// WantsVote reports whether this node, which has joined, may ask for its vote now. nil: it asks at once.
 	WantsVote func() bool
-	// Stopping reports whether this node has begun to shut down. Then other nodes do not rely on it; see CheckMajority. It may be nil.
+	// Stopping reports whether this node has begun to shut down. Then other nodes do not rely on it (see CheckMajority), and their
+	// DialSession fails. It may be nil.
 	Stopping func() bool
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
 	OnBound func(addr string)

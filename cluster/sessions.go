@@ -22,6 +22,9 @@ func (n *Node) DialSession(ctx context.Context, id string) (net.Conn, error) {
 
 // admitsSession reports whether a node may open a stream with DialSession: only members of group 0 may.
 func (n *Node) admitsSession(from string) bool {
+	if n.options.Stopping() { // the port might close before the stream gets an answer
+		return false
+	}
 	g, err := n.group(0)
 	if err != nil {
 		return false

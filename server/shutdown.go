@@ -104,6 +104,7 @@ func (s *Server) shutDown() {
 	s.listeners.Close()
 	s.sentinel.close()
 	s.closeClients()
+	s.relayHost.Drain(s.shutdown.grace)
 	s.cancel()
 	for _, ss := range s.sessions.all() {
 		ss.kill()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,4 +121,45 @@ func TestRelayedDebug(t *testing.T) {
 	want := member.client.do("DEBUG DIGEST-VALUE foo")
 	member.srv.config.Adjust("enable-debug-command", "local")
 	origin.client.expect("DEBUG DIGEST-VALUE foo", want)
+}
+
+// slowRelay is a cluster whose relays all go to one member, which pauses before it says that it closes a stream.
+type slowRelay struct {
+	relayingTo
+	notified *atomic.Bool
+}
+
+func (c slowRelay) DialSession(context.Context, string) (net.Conn, error) {
+	origin, member := net.Pipe()
+	go c.member.HandleSession("n2", slowNotice{member, c.notified})
+	return origin, nil
+}
+
+type slowNotice struct {
+	net.Conn
+	notified *atomic.Bool
+}
+
+func (c slowNotice) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), "closing") {
+		time.Sleep(100 * time.Millisecond)
+		c.notified.Store(true)
+	}
+	return c.Conn.Write(p)
+}
+
+// The node closes its cluster port after Close. An origin that has got no notice by then must report its last write as uncertain.
+func TestCloseWaitsForOrigins(t *testing.T) {
+	t.Parallel()
+	origin, member := startRelay(t)
+	var notified atomic.Bool
+	origin.srv.attached.Store(&attachment{slowRelay{relayingTo{origin, member.srv}, &notified}})
+	origin.client.expect("INCR foo", ":1")
+	began := time.Now()
+	if err := member.srv.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if !notified.Load() && time.Since(began) < time.Second { // then Close may give up
+		t.Error("Close has returned before the origin was told")
+	}
 }

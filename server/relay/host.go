@@ -2,10 +2,12 @@ package relay
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -39,6 +41,7 @@ type Host struct {
 	Patience time.Duration
 
 	interval time.Duration // of heartbeats; 0 means that Patience decides
+	streams  atomic.Int64  // open streams, and connections that have not said yet what they are
 
 	mu      sync.Mutex
 	origins map[origin]map[*Conn]struct{} // the streams of each heartbeat connection
@@ -54,12 +57,18 @@ type origin struct {
 // session. If start returns nil, the stream is declined.
 func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 	defer func() { _ = conn.Close() }()
+	h.streams.Add(1)
+	uncount := sync.OnceFunc(func() { h.streams.Add(-1) })
+	defer uncount()
 	var b [openingSize]byte
 	_ = conn.SetReadDeadline(time.Now().Add(openingTimeout)) // if it fails, so does the read
 	if _, err := io.ReadFull(conn, b[:]); err != nil || b[0] != version || conn.SetReadDeadline(time.Time{}) != nil {
 		return
 	}
 	o := origin{from, binary.BigEndian.Uint64(b[2:])}
+	if b[1] != kindStream {
+		uncount()
+	}
 	switch b[1] {
 	case kindHeartbeat:
 		h.answerHeartbeats(o, conn)
@@ -69,6 +78,16 @@ func (h *Host) Serve(from string, conn net.Conn, start func(*Conn) Session) {
 		if h.Snapshots != nil {
 			serveSnapshot(conn, int(o.token), h.Snapshots)
 		}
+	}
+}
+
+// Drain waits until the origins have closed their streams, for a second at most. A member that stops calls it after it has ended its
+// sessions, and before it closes the connections: an origin that loses them before the closing notice cannot repeat its request.
+func (h *Host) Drain(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, closingTimeout)
+	defer cancel()
+	for h.streams.Load() > 0 && ctx.Err() == nil {
+		time.Sleep(time.Millisecond)
 	}
 }
 

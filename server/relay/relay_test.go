@@ -290,6 +290,27 @@ func TestOutcomes(t *testing.T) {
 	})
 }
 
+// TestDrain: Drain must wait neither for heartbeat connections, nor for ever.
+func TestDrain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, a, _ := start(t)
+		s := exchange(t, c, "")
+		drain := func() time.Duration {
+			began := time.Now()
+			a.Drain(t.Context())
+			return time.Since(began).Round(100 * time.Millisecond)
+		}
+		if took := drain(); took != closingTimeout {
+			t.Errorf("with an open stream, Drain took %v", took)
+		}
+		a.each((*testSession).Kill)
+		if took := drain(); took != 0 || s.works() {
+			t.Errorf("after the end of the sessions, Drain took %v; the origin's stream works: %t", took, s.works())
+		}
+	})
+}
+
 func TestUnblock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
