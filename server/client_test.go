@@ -232,7 +232,7 @@ func TestClientNoTouch(t *testing.T) {
 	t.Parallel()
 	c := start(t).dial()
 	for _, step := range [][2]string{
-		{"config set maxmemory-policy allkeys-lfu lfu-log-factor 0", "+OK"}, // every access increases the frequency
+		{"config set maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0", "+OK"}, // the frequency counts the accesses
 		{"set k v", "+OK"},
 		{"get k", "v"},
 		{"object freq k", ":6"},

@@ -2,8 +2,10 @@ package server
 
 import (
 	"os"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -30,11 +32,14 @@ func TestOutOfMemory(t *testing.T) {
 			them[i] = dialAddr(t, theirs)
 		}
 		them[0].do("FLUSHALL")
+		began := time.Now()
 		queueing, refused := false, false
 		for _, line := range strings.Split(strings.TrimSpace(string(lines)), "\n") {
 			who, line := line[0]-'0', line[2:]
 			got, want := us[who].do(line), them[who].do(line)
 			switch {
+			case line == "OBJECT IDLETIME k" && isIdleSince(got, began) && isIdleSince(want, began):
+				continue // the seconds of the two servers begin at different times
 			case line == "MULTI":
 				queueing, refused = true, false
 			case line == "EXEC" || line == "DISCARD":
@@ -51,4 +56,11 @@ func TestOutOfMemory(t *testing.T) {
 			}
 		}
 	}
+}
+
+// isIdleSince reports whether a reply can be the idle time of a key that was used after a time.
+func isIdleSince(reply string, used time.Time) bool {
+	digits, isInteger := strings.CutPrefix(reply, ":")
+	seconds, err := strconv.ParseUint(digits, 10, 64)
+	return isInteger && err == nil && float64(seconds) <= time.Since(used).Seconds()+1
 }
