@@ -15,18 +15,22 @@ func databaseCommands() []*command.Spec {
 	all := []string{"request_policy:all_shards", "response_policy:all_succeeded"}
 	return []*command.Spec{
 		{Name: "dbsize", Group: "server", Since: "1.0.0", Complexity: "O(1)",
+			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinSum},
 			Summary: "Return the number of keys in the database", Flags: command.ReadOnly | command.Fast,
 			Categories: command.CatKeyspace, Tips: []string{"request_policy:all_shards", "response_policy:agg_sum"},
 			Handler: handler(dbsizeCommand), Hooks: call.SlotHooks{AllKeys: call.InDatabase0}},
 		{Name: "flushdb", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
+			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinOK},
 			Summary: "Delete all keys of the database", Flags: command.Write | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushdbCommand),
 			Replicate: call.Replicator(call.AsIs), Hooks: call.SlotHooks{AllKeys: call.InDatabase0}},
 		{Name: "flushall", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
+			Spread:  command.Spread{Scope: command.ScopeAllDatabases, Join: command.JoinOK},
 			Summary: "Delete all keys of all databases", Flags: command.Write | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushallCommand),
 			Replicate: call.Replicator(call.AsIs), Hooks: call.SlotHooks{AllKeys: func(int) bool { return true }}},
 		{Name: "swapdb", Usage: "index1 index2", Group: "server", Since: "4.0.0", Complexity: "O(1)",
+			Spread:  command.Spread{Scope: command.ScopeShared, CrossesDatabase0: swapsDatabase0},
 			Summary: "Swap two databases", Flags: command.Write | command.Fast | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Handler: handler(swapdbCommand), Replicate: call.Replicator(call.AsIs)},
 	}
@@ -122,4 +126,8 @@ func swapdbCommand(ctx *commandContext) {
 	ctx.machine.swapDatabases(int(a), int(b))
 	ctx.Result.Changes++
 	ctx.Out.Status("OK")
+}
+
+func swapsDatabase0(_ int, args [][]byte) bool {
+	return slices.ContainsFunc(args[1:], func(arg []byte) bool { n, ok := ParseInt(arg); return ok && n == 0 })
 }

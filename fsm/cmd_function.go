@@ -28,6 +28,7 @@ func functionCommands() []*command.Spec {
 			Flags: calls | command.ReadOnly, Keys: command.KeyNum(2, command.RO|command.Access), Handler: handler(fcallCommand),
 			Script: command.ByFunction},
 		{Name: "function", Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.",
+			Spread:  command.Spread{Scope: command.ScopeShared},
 			Summary: "Manage libraries of functions", Sub: functionSubcommands()},
 	}
 }

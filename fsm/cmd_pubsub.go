@@ -17,6 +17,7 @@ func pubsubCommands() []*command.Spec {
 	channel := command.ChannelSpec{Flags: command.ChannelPublish, First: 1, Last: 1}
 	return []*command.Spec{
 		{Name: "publish", Usage: "channel message", Summary: "Send a message to the subscribers of a channel", Since: "2.0.0",
+			Spread:     command.Spread{Scope: command.ScopeShared},
 			Group:      "pubsub",
 			Complexity: "O(N+M) where N is the number of clients subscribed to the channel and M is the number of patterns that any client has subscribed to.",
 			Flags:      flags, Channels: channel, Handler: handler(publishCommand), Differs: differs},

@@ -10,8 +10,8 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 6 is final: versions with it are in use. A further change needs level 7.
-const NewestLevel = call.LevelSafeguards
+// Level 7 is not final: no release has it yet.
+const NewestLevel = call.LevelPipelines
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.
 const (
@@ -19,6 +19,7 @@ const (
 	LevelMigration  = call.LevelMigration
 	LevelGroups     = call.LevelGroups
 	LevelSafeguards = call.LevelSafeguards
+	LevelPipelines  = call.LevelPipelines
 )
 
 const nameLevel = "redraft-level"

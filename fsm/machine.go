@@ -51,6 +51,7 @@ type Machine struct {
 	shortage shortage        // what the leader was short of when it proposed the present item
 	unsent   unsent          // what the present command has changed, for replicas
 	refusals refusals        // see guard.go
+	travel   travel          // see travel.go
 	author   *logitem.Origin // the client whose command runs, nil if the tracker need not know
 
 	// Hooks and clients of this node. They are not replicated.
@@ -195,7 +196,8 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.timing.stale = true
 	applied = len(items)
 	for i, item := range items {
-		if i > 0 && m.worked >= m.state.entryWork() {
+		followsRefusal := m.travel.next()
+		if i > 0 && m.worked >= m.state.entryWork() && !followsRefusal {
 			if !m.refusals.any {
 				applied = i
 				break
@@ -213,7 +215,11 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		m.timing.start(out)
 		m.writer.Budget = m.state.itemWork()
 		m.worked += m.writer.Budget
-		m.apply(m.writer, item, itemSeed(seed, i), out)
+		if followsRefusal {
+			refuseSlot(out)
+		} else {
+			m.apply(m.writer, item, itemSeed(seed, i), out)
+		}
 		m.worked -= m.writer.Budget
 		m.state.Replication.EndItem()
 		m.timing.lap(out)
@@ -222,6 +228,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.refusals.any {
 		m.refusals = refusals{}
 	}
+	m.travel = travel{}
 	m.writer.end()
 	m.inner.end()
 	if m.tracker != nil {
@@ -255,9 +262,12 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	ctx.begin(m.state, &Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial}, seed)
 	ctx.Writing, ctx.Waiting.Item = true, item
 	m.reportAdded()
-	if spec.Is(command.Internal) && hooksOf(spec).unlimited {
+	switch {
+	case h.Travels && ctx == m.writer:
+		ended = ctx.handleTravelling(h, len(item))
+	case spec.Is(command.Internal) && hooksOf(spec).unlimited:
 		ended = ctx.handleUnlimited(m.state.handlerOf(spec), len(item))
-	} else {
+	default:
 		ended = ctx.handleAndReplicate(m.state.handlerOf(spec), len(item))
 	}
 	ctx.UpdateSizes()
@@ -300,7 +310,7 @@ func (m *Machine) readItemFor(databases int, item []byte, room [][]byte) (spec *
 		return nil, nil, h, err
 	}
 	spec, found := m.table.Lookup(args)
-	if found != command.Found || !spec.Accepts(len(args)) || h.DB >= databases {
+	if found != command.Found || !spec.Accepts(len(args)) || h.DB >= databases || h.Travels && !MayTravel(spec) {
 		return nil, nil, h, fmt.Errorf("this version cannot run %.64q with %d arguments on database %d",
 			args[0], len(args)-1, h.DB)
 	}
@@ -310,9 +320,12 @@ func (m *Machine) readItemFor(databases int, item []byte, room [][]byte) (spec *
 // CheckItem returns an error unless Apply can run an item and Check accepts it. The leader calls it before it proposes an item
 // that another node has forwarded, because an item that cannot be run would stop every node.
 func (m *Machine) CheckItem(item []byte) error {
-	spec, args, _, err := m.readItem(item, nil)
+	spec, args, h, err := m.readItem(item, nil)
 	if err != nil {
 		return err
+	}
+	if h.Travels && !m.HasLevel(call.LevelPipelines) {
+		return fmt.Errorf("fsm: reads travel only from feature level %d on", call.LevelPipelines)
 	}
 	if check := hooksOf(spec).check; check != nil {
 		return check(m, args)

@@ -117,6 +117,9 @@ type Spec struct {
 	// none.
 	Script ScriptName
 
+	// Spread says which groups of a spread cluster run the command. The Scope of a container also applies to its subcommands.
+	Spread Spread
+
 	done *derived
 }
 

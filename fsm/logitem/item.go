@@ -4,7 +4,9 @@
 //	              1<<32: the author follows
 //	              1<<33: the author's client-side cache keeps what the command reads
 //	              1<<34: the command may cover only the keys of this group (feature level 5)
-//	origin        the author, only with the flag
+//	              1<<35: a read that travels with writes (feature level 7)
+//	origin        the author, only with 1<<32
+//	number        of the items that follow in the same proposal, only with 1<<35
 //	number        of arguments, the command's name included: at least 1
 //	byte strings  the arguments
 //
@@ -23,9 +25,11 @@ const (
 	flagAuthor  = 1 << 32
 	flagTracked = 1 << 33
 	flagPartial = 1 << 34
-	flags       = flagAuthor | flagTracked | flagPartial
+	flagTravels = 1 << 35
+	flags       = flagAuthor | flagTracked | flagPartial | flagTravels
 
 	databasesMost = 1 << 31
+	followingMost = 1 << 30
 )
 
 // ErrFormat is the error of bytes that are not in the form that this version writes.
@@ -43,6 +47,10 @@ type Header struct {
 	// applies to the commands of a script too. FLUSHDB and FLUSHALL outside of a script then have one more argument: the slots to flush.
 	// They answer with those that they have flushed.
 	Partial bool
+	// Travels is set for a read that is proposed together with the writes around it. Following is then the number of items behind it in
+	// the proposal. If the read is too expensive for an entry, it is refused together with them.
+	Travels   bool
+	Following int
 }
 
 // Append appends the item of a command to dst.
@@ -57,10 +65,16 @@ func (h Header) Append(dst []byte, args [][]byte) []byte {
 	if h.Partial {
 		first |= flagPartial
 	}
+	if h.Travels {
+		first |= flagTravels
+	}
 	if h.Author != nil {
 		dst = h.Author.Append(binary.AppendUvarint(dst, first|flagAuthor))
 	} else {
 		dst = binary.AppendUvarint(dst, first)
+	}
+	if h.Travels {
+		dst = binary.AppendUvarint(dst, uint64(h.Following))
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(args)))
 	for _, a := range args {
@@ -102,6 +116,13 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 		h.Author = &o
 	}
 	h.Tracked, h.Partial = first&flagTracked != 0, first&flagPartial != 0
+	if h.Travels = first&flagTravels != 0; h.Travels {
+		following := r.Uvarint()
+		if following > followingMost {
+			return h, 0
+		}
+		h.Following = int(following)
+	}
 	if first &^= flags; first > databasesMost {
 		return h, 0
 	}
@@ -117,4 +138,10 @@ func FirstKey(item []byte) []byte {
 	}
 	r.Bytes()
 	return r.Bytes()
+}
+
+// Travels reports whether an item has Header.Travels.
+func Travels(item []byte) bool {
+	first, _ := binary.Uvarint(item)
+	return first&flagTravels != 0
 }

@@ -30,6 +30,9 @@ const (
 	//   - DUMP keeps the deadlines of fields while rdb-version was never set (DumpVersion).
 	//   - migration-one-shard is a replicated parameter.
 	LevelSafeguards = 6
+
+	// LevelPipelines lets reads travel in the proposal of the writes around them (fsm/travel.go).
+	LevelPipelines = 7
 )
 
 // AcceptsVersion reports whether the feature level allows the version of a payload of DUMP or FUNCTION DUMP.

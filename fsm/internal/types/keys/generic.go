@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
 func genericCommands() []*command.Spec {
@@ -18,17 +19,21 @@ func genericCommands() []*command.Spec {
 	sum := []string{"request_policy:multi_shard", "response_policy:agg_sum"}
 	return []*command.Spec{
 		{Name: "del", Usage: "key [key ...]", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
+			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
 			Summary: "Delete keys", Flags: w, Tips: sum,
 			Keys: command.KeyRange(1, -1, 1, command.RM|command.Delete), Handler: call.Handler(delCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "unlink", Usage: "key [key ...]", Group: "generic", Since: "4.0.0", Complexity: "O(N) for N keys",
+			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
 			Summary: "Delete keys, as DEL does. Both free large values in the background", Flags: w | f, Tips: sum,
 			Keys: command.KeyRange(1, -1, 1, command.RM|command.Delete), Handler: call.Handler(delCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "exists", Usage: "key [key ...]", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
+			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
 			Summary: "Count how many of the keys exist", Flags: r | f, Tips: sum,
 			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: call.Handler(existsCommand)},
 		{Name: "touch", Usage: "key [key ...]", Group: "generic", Since: "3.2.1", Complexity: "O(N) for N keys",
+			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSum},
 			Summary: "Update the access times of keys, and count those that exist", Flags: r | f | command.AlwaysTouch, Tips: sum,
 			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: call.Handler(touchCommand)},
 		{Name: "type", Usage: "key", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
@@ -43,11 +48,13 @@ func genericCommands() []*command.Spec {
 			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.OW|command.Insert)),
 			Handler: call.Handler(renamenxCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "copy", Usage: "source destination [DB destination-db] [REPLACE]", Group: "generic", Since: "6.2.0",
+			Spread:     command.Spread{CrossesDatabase0: copyCrosses},
 			Complexity: "O(N) for N elements", Summary: "Copy a key with its value and expiration time",
 			Flags:   w | command.DenyOOM,
 			Keys:    command.Keys(command.OneKey(command.RO|command.Access), command.KeyAt(2, command.OW|command.Update)),
 			Handler: call.Handler(copyCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "move", Usage: "key db", Group: "generic", Since: "1.0.0", Complexity: "O(1), O(N) for a large value of N elements",
+			Spread:  command.Spread{CrossesDatabase0: moveCrosses},
 			Summary: "Move a key to another database", Flags: w | f,
 			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: call.Handler(moveCommand),
 			Replicate: call.Replicator(call.AsIs)},
@@ -301,4 +308,22 @@ func objectIdletimeCommand(ctx *call.Context) {
 func spendCopy(ctx *call.Context, ref keyspace.Ref) {
 	ctx.SpendGrowth(0, int(ctx.DB.Size(ref)))
 	ctx.Spend(int64(ctx.DB.LargeLen(ref)) * call.WorkCopy)
+}
+
+// crossesDatabase0 reports whether exactly one of two databases is database 0.
+func crossesDatabase0(db int, other []byte) bool {
+	n, ok := number.ParseInt(other)
+	return ok && (n == 0) != (db == 0)
+}
+
+func moveCrosses(db int, args [][]byte) bool { return crossesDatabase0(db, args[2]) }
+
+func copyCrosses(db int, args [][]byte) (crosses bool) {
+	for i := 3; i+1 < len(args); i++ {
+		if command.IsWord(args[i], "DB") {
+			i++
+			crosses = crossesDatabase0(db, args[i]) // of several, the last one counts
+		}
+	}
+	return crosses
 }

@@ -13,16 +13,19 @@ func scanCommands() []*command.Spec {
 	const r = command.ReadOnly
 	return []*command.Spec{
 		{Name: "scan", Usage: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Group: "generic", Since: "2.8.0",
+			Spread:     command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinByCursor},
 			Complexity: "O(1) for a call, O(N) for all N keys", Flags: r,
 			Summary: "Iterate over the keys of a database",
 			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: call.Handler(scanCommand),
 			Hooks:   call.SlotHooks{Slot: cursorSlot, AllKeys: call.InDatabase0},
 			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
 		{Name: "keys", Usage: "pattern", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the database",
+			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinKeys},
 			Summary: "Return all keys that match a pattern", Flags: r, Categories: command.CatDangerous,
 			Tips: []string{"request_policy:all_shards", "nondeterministic_output_order"}, Handler: call.Handler(keysCommand),
 			Hooks: call.SlotHooks{AllKeys: call.InDatabase0}, Differs: "The order is the same on all nodes."},
 		{Name: "randomkey", Group: "generic", Since: "1.0.0", Complexity: "O(1)",
+			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinRandomKey},
 			Summary: "Return a random key", Flags: r, Hooks: call.SlotHooks{AllKeys: call.InDatabase0},
 			Tips: []string{"request_policy:all_shards", "nondeterministic_output"}, Handler: call.Handler(randomkeyCommand)},
 	}

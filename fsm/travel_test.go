@@ -1,0 +1,91 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// pipelineItems returns the items of one proposal. Its GETs travel.
+func pipelineItems(lines ...string) (items [][]byte) {
+	for i, line := range lines {
+		h := logitem.Header{Travels: strings.HasPrefix(line, "GET "), Following: len(lines) - 1 - i}
+		items = append(items, h.Append(nil, bytes.Fields([]byte(line))))
+	}
+	return items
+}
+
+// firstBytes applies items, and returns the first byte of each reply.
+func (l *testLog) firstBytes(items [][]byte) (first string) {
+	sinks := make([]reply.Sink, len(items))
+	for i := range sinks {
+		sinks[i] = new(reply.Recorder)
+	}
+	l.apply(sinks, items...)
+	for _, s := range sinks {
+		first += s.(*reply.Recorder).String()[:1]
+	}
+	return first
+}
+
+// TestTravelBudget: a read over the budget is refused with the rest of its proposal, and with nothing else. That must also hold
+// on a node that discards the replies.
+func TestTravelBudget(t *testing.T) {
+	t.Parallel()
+	items := slices.Concat(
+		pipelineItems("INCR a", "GET large", "INCR a", "GET large", "INCR a", "GET a", "INCR b"),
+		pipelineItems("INCR a", "GET large", "INCR b"))
+	var images [][]byte
+	for _, answers := range []bool{true, false} {
+		l := newLog(t)
+		l.apply(nil, SetLevel(NewestLevel), item("SET", "large", strings.Repeat("v", 1500<<10)))
+		if !answers {
+			l.apply(nil, items...)
+		} else if got := l.firstBytes(items); strings.Count(got, "-") != 4 || got[3:7] != "----" {
+			t.Errorf("the replies begin with %q, want errors for items 3 to 6", got)
+		} else if hits := l.m.Stats().Hits; hits != 2 {
+			t.Errorf("got %d hits, want 2", hits)
+		}
+		if got := l.ask("INCR", "a") + l.ask("INCR", "b"); got != ":4\n:2\n" {
+			t.Errorf("got %q", got)
+		}
+		images = append(images, l.image())
+	}
+	if !bytes.Equal(images[0], images[1]) {
+		t.Error("the two machines differ")
+	}
+}
+
+// TestTravelAtEndOfEntry: whatever the limit of an entry is, no write is applied behind a refused read of its proposal.
+func TestTravelAtEndOfEntry(t *testing.T) {
+	t.Parallel()
+	l := newLog(t)
+	l.apply(nil, SetLevel(NewestLevel), item("SET", "large", strings.Repeat("v", 3<<20)))
+	l.limitWork(20_000)
+	for before := range 100 {
+		lines := append(slices.Repeat([]string{"INCR a"}, before), "GET large", "INCR b", "INCR b")
+		if got := l.firstBytes(pipelineItems(lines...)); got != strings.Repeat(":", before)+"---" {
+			t.Fatalf("the replies begin with %q", got)
+		}
+	}
+}
+
+func TestCheckTravellingItem(t *testing.T) {
+	t.Parallel()
+	l, read := newLog(t), pipelineItems("GET k")[0]
+	if l.apply(nil, SetLevel(LevelSafeguards)); l.m.CheckItem(read) == nil {
+		t.Error("a read may travel below its feature level")
+	}
+	if l.apply(nil, SetLevel(LevelPipelines)); l.m.CheckItem(read) != nil {
+		t.Error("a read may not travel")
+	}
+	for _, line := range []string{"SET k v", "PFCOUNT k", "KEYS *", "EVAL_RO x 1 k"} {
+		if l.m.CheckItem(logitem.Header{Travels: true}.Append(nil, bytes.Fields([]byte(line)))) == nil {
+			t.Errorf("%s may travel", line)
+		}
+	}
+}
