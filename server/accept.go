@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/resp"
@@ -15,7 +16,7 @@ import (
 
 // Listen opens the endpoints in the configuration and accepts clients there. If it fails, no endpoint is open.
 func (s *Server) Listen() error {
-	if len(listen.Endpoints(s.config)) == 0 {
+	if len(listen.Endpoints(s.node.Config)) == 0 {
 		return errors.New("port, tls-port and unixsocket are all unset, so no client could connect")
 	}
 	s.listeners.Start()
@@ -40,12 +41,12 @@ func (s *Server) updateListeners() error {
 	if !s.listeners.Started() {
 		return nil
 	}
-	endpoints := listen.Endpoints(s.config)
+	endpoints := listen.Endpoints(s.node.Config)
 	s.listeners.Retain(endpoints)
 	if err := s.loadTLS(); err != nil {
 		return err
 	}
-	return s.listeners.Open(endpoints, fs.FileMode(s.config.Int("unixsocketperm")))
+	return s.listeners.Open(endpoints, fs.FileMode(s.node.Config.Int("unixsocketperm")))
 }
 
 // Addrs returns the addresses at which the server listens for clients, except those of plain-port.
@@ -58,16 +59,16 @@ func (s *Server) port() int {
 			return tcp.Port
 		}
 	}
-	if port := s.config.Int("port"); port != 0 {
+	if port := s.node.Config.Int("port"); port != 0 {
 		return int(port)
 	}
-	return int(s.config.Int("tls-port"))
+	return int(s.node.Config.Int("tls-port"))
 }
 
 // port is Server.port, or plain-port for a client that is connected there.
 func (s *session) port() int {
 	if s.conn.plain {
-		return int(s.srv.config.Int("plain-port"))
+		return int(s.srv.node.Config.Int("plain-port"))
 	}
 	return s.srv.port()
 }
@@ -75,7 +76,7 @@ func (s *session) port() int {
 // acceptFrom accepts clients until the listener is closed, and starts a session for each.
 func (s *Server) acceptFrom(listener listen.Listener) {
 	s.acceptEach(listener, s.connOptions(), func(conn *resp.Conn) {
-		s.stats.connections.Add(1)
+		s.node.Stats.Connections.Add(1)
 		if s.hasRoomForClient() {
 			client := newClientConn(conn)
 			client.plain = listener.Plain
@@ -89,7 +90,7 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 
 // acceptEach calls serve for each connection, until the listener is closed.
 func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serve func(*resp.Conn)) {
-	defer panics.Catch(s.options.Fatal, nil)
+	defer panics.Catch(s.node.Fatal, nil)
 	l := resp.NewListener(&connections{listener, s}, options)
 	for {
 		conn, err := l.AcceptConn()
@@ -108,17 +109,17 @@ const rejectTimeout = 500 * time.Millisecond
 
 // rejectClient closes a connection for which maxclients has no room.
 func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
-	s.stats.countRejected(errMaxClients)
+	s.node.Stats.CountRejected(errs.MaxClients)
 	reject := func() {
 		if !usesTLS { // with TLS the error would take a handshake, while other clients wait
 			_ = conn.SetWriteDeadline(time.Now().Add(rejectTimeout))
-			n, _ := conn.Write(resp.AppendError(nil, errMaxClients))
-			s.stats.netOut.Add(int64(n))
+			n, _ := conn.Write(resp.AppendError(nil, errs.MaxClients))
+			s.node.Stats.NetOut.Add(int64(n))
 		}
 		_ = conn.Close()
 	}
 	if _, mayWait := conn.(*pump.Conn); mayWait {
-		s.done.Go(reject)
+		s.node.Go(reject)
 	} else {
 		reject() // the error fits into the buffer of a socket
 	}
@@ -126,7 +127,7 @@ func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 
 // hasRoomForClient reports whether maxclients allows another connection. Those at the Sentinel port count too.
 func (s *Server) hasRoomForClient() bool {
-	return int64(s.sessions.count()+s.sentinel.clients()) < s.config.Int("maxclients")
+	return int64(s.sessions.count()+s.sentinel.clients()) < s.node.Config.Int("maxclients")
 }
 
 // connections is a listener that prepares each connection: with keepalive probes, and with TLS if the endpoint has it. The
@@ -143,7 +144,7 @@ func (l *connections) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	if tcp, ok := conn.(*net.TCPConn); ok {
-		seconds := l.srv.config.Int("tcp-keepalive")
+		seconds := l.srv.node.Config.Int("tcp-keepalive")
 		// As in Redis, there are three probes, and between them a third of the idle time.
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: seconds > 0, Idle: time.Duration(seconds) * time.Second,
 			Interval: max(time.Second, time.Duration(seconds)*time.Second/3), Count: 3})
@@ -162,10 +163,10 @@ func (l *connections) Accept() (net.Conn, error) {
 
 func (s *Server) startSession(conn *clientConn) {
 	ss := s.sessions.add(func(id uint64) *session { return newSession(s, id, conn) })
-	if s.ctx.Err() != nil || s.shutdown.halted.Load() { // Close or halt may have listed the sessions just before
+	if s.node.Ctx.Err() != nil || s.shutdown.halted.Load() { // Close or halt may have listed the sessions just before
 		ss.kill()
 	}
-	s.done.Go(ss.run)
+	s.node.Go(ss.run)
 }
 
 // end ends the session, and releases what it holds in the server. It is called in the last turn, or by run if there are none.
@@ -178,7 +179,7 @@ func (s *session) end() {
 	if r := s.replica.Load(); r != nil {
 		r.Close()
 	}
-	s.srv.hub.UnsubscribeAll(s.subscriber)
+	s.srv.node.Hub.UnsubscribeAll(s.subscriber)
 	s.untrack()
 	s.download.close()
 	s.outbox.Close()
@@ -186,14 +187,14 @@ func (s *session) end() {
 
 // protectedMode returns the error for a client that protected mode refuses, or "".
 func (s *Server) protectedMode(remote net.Addr) string {
-	ready := s.ready.Load()
+	ready := s.node.Ready.Load()
 	switch {
-	case !s.config.Bool("protected-mode") || !s.access().Users.Named(acl.Default).NoPass() || isLocal(remote):
+	case !s.node.Config.Bool("protected-mode") || !s.node.Access().Users.Named(acl.Default).NoPass() || isLocal(remote):
 		return ""
 	case ready:
-		return errDenied
-	case s.cluster() == nil: // here and below, the cluster may have a password that this node does not know yet
-		return errLoading
+		return errs.Denied
+	case s.node.Cluster() == nil: // here and below, the cluster may have a password that this node does not know yet
+		return errs.Loading
 	}
-	return errCatchingUp
+	return errs.CatchingUp
 }

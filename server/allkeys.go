@@ -7,6 +7,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // A read of all keys, such as DBSIZE, goes to several groups. The cluster map cannot tell which slots their replies cover: a source stops
@@ -18,50 +21,27 @@ func (s *session) seesOneShard() bool { return s.clustered }
 
 // scriptSeesShard reports whether a command runs a script whose commands on all keys may cover only its group. A member does not know
 // the mode of a relayed client.
-func (s *session) scriptSeesShard(e *commandInfo) bool {
-	return s.seesOneShard() && e.spec.Script != 0 && s.usesMap()
+func (s *session) scriptSeesShard(e *commands.Info) bool {
+	return s.seesOneShard() && e.Spec.Script != 0 && s.usesMap()
 }
 
 // scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads, and
-// those of leaderlessSlots. If it leads none, they are those of the master that clients see it replicate.
+// those of LeaderlessSlots. If it leads none, they are those of the master that clients see it replicate.
 func (s *session) scope(m *clustermap.Map) (scope slots.Set) {
 	if !s.seesOneShard() {
 		return slots.All()
 	}
-	if scope = s.srv.ledSlots(m); !scope.IsEmpty() {
-		return scope.Union(s.srv.leaderlessSlots(m))
+	if scope = s.srv.leaders.LedSlots(m); !scope.IsEmpty() {
+		return scope.Union(s.srv.leaders.LeaderlessSlots(m))
 	}
-	for _, shard := range s.srv.Topology().Groups {
-		if _, member := shard.Node(s.srv.nodeID); member {
+	for _, shard := range s.srv.leaders.Topology().Groups {
+		if _, member := shard.Node(s.srv.node.ID); member {
 			for _, r := range shard.Slots {
 				scope = scope.Union(slots.Range(r.First, r.Last))
 			}
 		}
 	}
 	return scope
-}
-
-// ledSlots returns the slots of the groups that this node leads.
-func (s *Server) ledSlots(m *clustermap.Map) (led slots.Set) {
-	for _, g := range s.hostedGroups() {
-		if mapped := m.Group(g.number); mapped != nil && g.leads() {
-			led = led.Union(mapped.Slots)
-		}
-	}
-	return led
-}
-
-// leaderlessSlots returns the slots of the groups that have no leader, and whose last one was this node. Clients still see it as their
-// master and ask no other node, so a command on all keys must wait for these groups or fail.
-func (s *Server) leaderlessSlots(m *clustermap.Map) (leaderless slots.Set) {
-	for _, g := range s.hostedGroups() {
-		if mapped := m.Group(g.number); mapped != nil && mapped.Status.Leader == s.nodeID && !g.leads() {
-			if id, _ := s.leaderID(mapped); id == s.nodeID {
-				leaderless = leaderless.Union(mapped.Slots)
-			}
-		}
-	}
-	return leaderless
 }
 
 // A groupReply is the reply of one group to a read of all keys.
@@ -71,26 +51,26 @@ type groupReply struct {
 }
 
 // collectRead is collectReplies for a read of the machine.
-func (s *session) collectRead(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
+func (s *session) collectRead(e *commands.Info, args [][]byte, whole bool) ([]groupReply, string) {
 	return s.collectReplies(e, args, whole, func() []byte { return s.readHere(e, args) })
 }
 
-// collectAtMaster collects a read whose replies a client adds up over all masters, such as DBSIZE. A former master refuses it, or the client
-// would count keys twice.
-func (s *session) collectAtMaster(e *commandInfo, args [][]byte, whole bool) ([]groupReply, string) {
+// collectAtMaster collects a read whose replies a client adds up over all masters, such as DBSIZE. A former master refuses it, or the
+// client would count keys twice.
+func (s *session) collectAtMaster(e *commands.Info, args [][]byte, whole bool) ([]groupReply, string) {
 	if s.isFormerMaster(false) {
-		return nil, errNoMaster
+		return nil, errs.NoMaster
 	}
 	found, text := s.collectRead(e, args, whole)
 	if text == "" && s.isFormerMaster(false) { // the node has lost its groups meanwhile
-		return nil, errNoMaster
+		return nil, errs.NoMaster
 	}
 	return found, text
 }
 
 // readHere executes a read in the group of the session, and returns the reply.
-func (s *session) readHere(e *commandInfo, args [][]byte) []byte {
-	c := &routedCommand{commandInfo: e, args: args}
+func (s *session) readHere(e *commands.Info, args [][]byte) []byte {
+	c := &routedCommand{Info: e, args: args}
 	s.readAll(&groupBatch{commands: []*routedCommand{c}})
 	return c.reply
 }
@@ -100,16 +80,16 @@ func (s *session) readHere(e *commandInfo, args [][]byte) []byte {
 //
 // whole is for replies that cannot be divided by slots, such as a count. With it, collectReplies starts again unless one round of replies
 // covers each slot exactly once.
-func (s *session) collectReplies(e *commandInfo, args [][]byte, whole bool, ask func() []byte) (found []groupReply, text string) {
+func (s *session) collectReplies(e *commands.Info, args [][]byte, whole bool, ask func() []byte) (found []groupReply, text string) {
 	var covered slots.Set
 	for r := (rerouting{}); ; {
 		scope, ok := s.settledScope()
 		if !ok {
-			return nil, errSlotMoving
+			return nil, errs.SlotMoving
 		}
 		m, overlap := r.route(s.srv), false
 		for _, answer := range s.askGroups(m, scope.Minus(covered), e, args, ask) {
-			if isRefusal(answer) {
+			if output.IsRefusal(answer) {
 				continue
 			}
 			f, text := parseGroupReply(answer)
@@ -128,21 +108,21 @@ func (s *session) collectReplies(e *commandInfo, args [][]byte, whole bool, ask 
 			found, covered = nil, slots.Set{}
 		}
 		if !s.awaitSlot(&r) {
-			return nil, errSlotMoving
+			return nil, errs.SlotMoving
 		}
 	}
 }
 
 // askGroups returns the answers of the groups that have some of the slots.
-func (s *session) askGroups(m *clustermap.Map, wanted slots.Set, e *commandInfo, args [][]byte, ask func() []byte) (answers [][]byte) {
-	var commands []routedCommand
+func (s *session) askGroups(m *clustermap.Map, wanted slots.Set, e *commands.Info, args [][]byte, ask func() []byte) (answers [][]byte) {
+	var cmds []routedCommand
 	for i := range m.Groups {
 		if some := m.Groups[i].Slots.Intersect(wanted); !some.IsEmpty() {
 			slot, _ := some.Next(0)
-			commands = append(commands, routedCommand{commandInfo: e, args: args, slot: slot})
+			cmds = append(cmds, routedCommand{Info: e, args: args, slot: slot})
 		}
 	}
-	batches := s.splitByGroup(m, commands)
+	batches := s.splitByGroup(m, cmds)
 	enterGroups(batches)
 	defer exitGroups(batches)
 	for _, b := range batches {
@@ -161,17 +141,17 @@ func (s *session) askGroups(m *clustermap.Map, wanted slots.Set, e *commandInfo,
 	return answers
 }
 
-// withOwnership returns an array of the slots that the session's group owns, as text, and the reply of ask. It returns slotRefusal if the
-// slots have changed meanwhile, or may have.
+// withOwnership returns an array of the slots that the session's group owns, as text, and the reply of ask. It returns output.SlotRefusal
+// if the slots have changed meanwhile, or may have.
 func (s *session) withOwnership(ask func() []byte) []byte {
-	before := s.group.machine.Ownership()
+	before := s.group.Machine.Ownership()
 	reply := ask()
-	after := s.group.machine.Ownership()
+	after := s.group.Machine.Ownership()
 	if before.Owned != after.Owned || before.LastAttempt != after.LastAttempt ||
 		(before.Stage == ownership.None) != (after.Stage == ownership.None) { // the slots may have been given, and taken back
-		return []byte(slotRefusal)
+		return []byte(output.SlotRefusal)
 	}
-	out := newOutput(2, nil)
+	out := output.New(2, nil)
 	out.Array(2)
 	out.Text(after.Owned.String())
 	return append(out.Buf, reply...)
@@ -179,23 +159,23 @@ func (s *session) withOwnership(ask func() []byte) []byte {
 
 // parseGroupReply reads a result of withOwnership. It returns an error text if the answer or the reply in it is an error.
 func parseGroupReply(answer []byte) (f groupReply, text string) {
-	elements := elementsOf(answer)
+	elements := output.ElementsOf(answer)
 	if len(elements) != 2 {
-		return f, cmp.Or(errorIn(answer), errUncertain)
+		return f, cmp.Or(output.ErrorIn(answer), errs.Uncertain)
 	}
-	owned, _ := bulkIn(elements[0])
+	owned, _ := output.BulkIn(elements[0])
 	if err := f.slots.UnmarshalText(owned); err != nil {
-		return f, errUncertain
+		return f, errs.Uncertain
 	}
 	f.reply = elements[1]
-	return f, errorIn(f.reply)
+	return f, output.ErrorIn(f.reply)
 }
 
-// answerWithOwnership executes a read with commandInfo.readsAllKeys for another node.
-func (s *session) answerWithOwnership(e *commandInfo, args [][]byte) {
+// answerWithOwnership executes a read with commandRules.readsAllKeys for another node.
+func (s *session) answerWithOwnership(e *commands.Info, args [][]byte) {
 	s.flushPending()
 	answer := func() []byte { return s.withOwnership(func() []byte { return s.readHere(e, args) }) }
-	if !s.answerRead(&routedCommand{commandInfo: e, args: args}, answer) {
+	if !s.answerRead(&routedCommand{Info: e, args: args}, answer) {
 		s.out.RefuseSlot()
 	}
 }
@@ -203,21 +183,21 @@ func (s *session) answerWithOwnership(e *commandInfo, args [][]byte) {
 // runAtSlot runs the present command, which has a handler on the session and only reads, in the group that has a slot of the session's
 // database. It returns the reply. In that group it first calls await, which returns an error text or "", and then answer. If this node has
 // no copy of the group, a member runs args instead.
-func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer func(out *output)) []byte {
+func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer func(out *output.Buffer)) []byte {
 	if s.db != 0 {
 		slot = command.NoSlot
 	}
 	here := func() []byte {
 		out := s.newOutput(nil)
-		owns := func() bool { return slot < 0 || s.group.owns(slot) }
+		owns := func() bool { return slot < 0 || s.group.Owns(slot) }
 		if text := await(); text != "" {
 			out.Error(text)
 		} else if !owns() {
 			out.RefuseSlot()
 		} else if answer(out); !owns() {
-			return []byte(slotRefusal)
+			return []byte(output.SlotRefusal)
 		}
-		s.out.overflowed = s.out.overflowed || out.overflowed
+		s.out.Overflowed = s.out.Overflowed || out.Overflowed
 		return out.Buf
 	}
 	if s.pinned {
@@ -225,16 +205,16 @@ func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer
 	}
 	for r := (rerouting{}); ; {
 		var reply []byte
-		number := s.srv.groupOf(r.route(s.srv), slot)
-		if g := s.srv.hosted(number).enter(); g != nil {
+		number := s.srv.groups.GroupOf(r.route(s.srv), slot)
+		if g := s.srv.groups.Hosted(number).Enter(); g != nil {
 			s.in(g, func() { reply = here() })
-			g.exit()
+			g.Exit()
 		} else {
-			relayed := s.relay(number, []*routedCommand{{commandInfo: s.command.Load(), args: args, slot: slot, group: number}})
+			relayed := s.relay(number, []*routedCommand{{Info: s.command.Load(), args: args, slot: slot, group: number}})
 			reply = relayed.next()
 			relayed.close()
 		}
-		if !isRefusal(reply) || !s.awaitSlot(&r) {
+		if !output.IsRefusal(reply) || !s.awaitSlot(&r) {
 			return reply
 		}
 	}
@@ -242,7 +222,7 @@ func (s *session) runAtSlot(slot int, args [][]byte, await func() string, answer
 
 // passOn writes a result of runAtSlot or withOwnership. A pinned session leaves a refusal to the client's node.
 func (s *session) passOn(reply []byte) {
-	if s.pinned && isRefusal(reply) {
+	if s.pinned && output.IsRefusal(reply) {
 		s.out.RefuseSlot()
 		return
 	}

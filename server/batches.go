@@ -10,6 +10,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
@@ -28,15 +30,15 @@ type pendingCommands struct {
 	extraWait  time.Duration // added to request-timeout while a large write is applied
 
 	last      *command.Spec // the result of the last lookup, with its entry in the command table
-	lastEntry *commandInfo
+	lastEntry *commands.Info
 
-	listedOnly bool // commands.unlisted are unknown, because the client is not in cluster mode
+	listedOnly bool // commands.Table.Unlisted are unknown, because the client is not in cluster mode
 }
 
 // A writeBatch holds consecutive writes that are proposed together. While the outcome of the proposal is unknown, buf, items
 // and local belong to the log entry.
 type writeBatch struct {
-	entries []*commandInfo
+	entries []*commands.Info
 	args    [][][]byte
 	buf     []byte   // the encoded items, concatenated
 	ends    []int    // the offset in buf at which each item ends
@@ -45,7 +47,7 @@ type writeBatch struct {
 }
 
 // add adds a write. Its item has already been appended to buf.
-func (r *writeBatch) add(e *commandInfo, args [][]byte) {
+func (r *writeBatch) add(e *commands.Info, args [][]byte) {
 	r.ends = append(r.ends, len(r.buf))
 	r.entries = append(r.entries, e)
 	r.args = append(r.args, args)
@@ -54,7 +56,7 @@ func (r *writeBatch) add(e *commandInfo, args [][]byte) {
 // full reports whether the batch has no room for an item of this size, in bytes. A single item may have any size.
 func (r *writeBatch) full(size int) bool {
 	n := len(r.entries)
-	return n == batchCommands || n > 0 && len(r.buf)+size > batchBytes
+	return n == core.BatchCommands || n > 0 && len(r.buf)+size > core.BatchBytes
 }
 
 // cut sets items and local. The replies to all items are written to out; nil discards them.
@@ -71,7 +73,7 @@ func (r *writeBatch) cut(out any) {
 // clear empties the batch, for the next one.
 func (r *writeBatch) clear() {
 	clear(r.args)
-	if cap(r.buf) > 2*batchBytes {
+	if cap(r.buf) > 2*core.BatchBytes {
 		r.buf = nil
 	}
 	r.entries, r.args, r.buf = r.entries[:0], r.args[:0], r.buf[:0]
@@ -79,21 +81,21 @@ func (r *writeBatch) clear() {
 }
 
 // addWrite adds a write to the write batch.
-func (s *session) addWrite(e *commandInfo, args [][]byte) {
+func (s *session) addWrite(e *commands.Info, args [][]byte) {
 	s.beginWrite(e, args)
 	s.writes.buf = s.appendItem(s.writes.buf, e, s.remembers(), s.databaseOf(e, s.db), args)
 	s.writes.add(e, args)
 }
 
 // addScript is addWrite for a command that runs a script.
-func (s *session) addScript(e *commandInfo, args [][]byte) {
+func (s *session) addScript(e *commands.Info, args [][]byte) {
 	s.beginWrite(e, args)
 	s.writes.buf = append(s.writes.buf, s.scriptItem(e, args)...)
 	s.writes.add(e, args)
 }
 
 // beginWrite executes the pending batch if a write with these arguments cannot join it, and shows the write to the monitors.
-func (s *session) beginWrite(e *commandInfo, args [][]byte) {
+func (s *session) beginWrite(e *commands.Info, args [][]byte) {
 	if len(s.reads.calls) > 0 {
 		s.flushPending()
 	}
@@ -110,7 +112,7 @@ func (s *session) proposeWrites() {
 	s.appendPushes()
 	s.command.Store(r.entries[len(r.entries)-1])
 	mark := len(s.out.Buf)
-	s.out.errors = 0
+	s.out.Errors = 0
 	text := ""
 	if s.usesMap() {
 		s.proposeByMap(r, nil)
@@ -121,33 +123,33 @@ func (s *session) proposeWrites() {
 		}
 	} else if text = s.proposeBatch(r); text != "" {
 		s.failBatch(r, text)
-	} else if s.out.errors > 0 {
+	} else if s.out.Errors > 0 {
 		s.repeatRefused(r, mark)
 	}
 	for _, e := range r.entries {
-		if e.spec.Is(command.WholeDatabase) {
+		if e.Spec.Is(command.WholeDatabase) {
 			s.logWholeDatabaseWrite(e, text)
 		}
 	}
-	s.execTimes = s.execTimes.padded(len(r.entries))
+	s.execTimes = s.execTimes.Padded(len(r.entries))
 	s.countCalls(r.entries, func(i int) [][]byte { return r.args[i] }, s.execTimes)
 	s.countErrorReplies(mark, r.entries)
-	if s.silent && !(s.closing && s.out.overflowed) { // see repeatRefused: the client must not get the reply to CLIENT REPLY ON either
-		s.out.truncate(mark)
+	if s.silent && !(s.closing && s.out.Overflowed) { // see repeatRefused: the client must not get the reply to CLIENT REPLY ON either
+		s.out.Truncate(mark)
 	}
 	r.clear()
 }
 
 // logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal, so that a restore can stop before its entry.
 // text is the error of the proposal, if there was one.
-func (s *session) logWholeDatabaseWrite(e *commandInfo, text string) {
+func (s *session) logWholeDatabaseWrite(e *commands.Info, text string) {
 	outcome := slog.Uint64("index", s.lastWrite().index)
 	if text != "" {
 		outcome = slog.String("error", text)
 	} else if s.usesMap() { // each group has an entry of its own, and no restore stops there
 		outcome = slog.Bool("spread", true)
 	}
-	s.srv.log.Info("a client has sent a command that deletes or swaps databases", "command", e.spec.Name, "client", s.clientAddr(),
+	s.srv.node.Log.Info("a client has sent a command that deletes or swaps databases", "command", e.Spec.Name, "client", s.clientAddr(),
 		"user", s.user, outcome)
 }
 
@@ -155,7 +157,7 @@ func (s *session) logWholeDatabaseWrite(e *commandInfo, text string) {
 func (s *session) failBatch(r *writeBatch, text string) {
 	for i, e := range r.entries {
 		if text == movedElsewhere {
-			s.out.Error(s.srv.moved(e.spec, r.args[i]))
+			s.out.Error(s.srv.node.Moved(e.Spec, r.args[i]))
 		} else {
 			s.out.Error(text)
 		}
@@ -164,7 +166,7 @@ func (s *session) failBatch(r *writeBatch, text string) {
 
 // readBatch is a read batch: consecutive reads that are executed by one call of Machine.Read.
 type readBatch struct {
-	entries []*commandInfo
+	entries []*commands.Info
 	calls   []fsm.Call
 }
 
@@ -174,8 +176,8 @@ func (r *readBatch) clear() {
 }
 
 // addRead adds a read to the read batch.
-func (s *session) addRead(e *commandInfo, args [][]byte) {
-	if len(s.writes.entries) > 0 || len(s.reads.calls) == batchCommands {
+func (s *session) addRead(e *commands.Info, args [][]byte) {
+	if len(s.writes.entries) > 0 || len(s.reads.calls) == core.BatchCommands {
 		s.flushPending()
 	}
 	s.monitored(e, s.db, args)
@@ -183,7 +185,7 @@ func (s *session) addRead(e *commandInfo, args [][]byte) {
 	call := s.read(e, s.db, args, s.out, s.afterRead(s.remembers()))
 	call.Enough = s.shouldFlush
 	s.reads.calls = append(s.reads.calls, call)
-	if e.spec.Is(command.MayReplicate) {
+	if e.Spec.Is(command.MayReplicate) {
 		s.flushPending() // the next command must see the change that proposeUnfinished proposes
 	}
 }
@@ -207,7 +209,7 @@ func (s *session) executeReads() {
 
 // awaitReadLevel is awaitLevel for a read batch. It measures the time.
 func (s *session) awaitReadLevel() string {
-	defer s.srv.latencies.Since(stats.EventReadIndex, s.srv.latencies.Start())
+	defer s.srv.node.Stats.Latencies.Since(stats.EventReadIndex, s.srv.node.Stats.Latencies.Start())
 	return s.awaitLevel()
 }
 
@@ -232,25 +234,25 @@ func (s *session) readRun(r *readBatch, from, end int, text string) int {
 
 // readPart executes the first part of a read batch. If text is not empty, it is the error reply to all commands instead. It
 // returns the number of commands that it has answered.
-func (s *session) readPart(entries []*commandInfo, calls []fsm.Call, text string) int {
+func (s *session) readPart(entries []*commands.Info, calls []fsm.Call, text string) int {
 	started := time.Now()
-	s.mark, s.out.errors, s.pushesInserted = len(s.out.Buf), 0, false
+	s.mark, s.out.Errors, s.pushesInserted = len(s.out.Buf), 0, false
 	if text != "" {
 		for range calls {
 			s.out.Error(text)
 		}
 	} else {
-		n := s.group.machine.Read(s.group.clockLag(), rand.Uint64(), calls)
+		n := s.group.Machine.Read(s.group.ClockLag(), rand.Uint64(), calls)
 		entries, calls = entries[:n], calls[:n]
 	}
-	s.execTimes = s.execTimes[:0].appendReads(calls, time.Since(started))
+	s.execTimes = s.execTimes[:0].AppendReads(calls, time.Since(started))
 	s.countCalls(entries, func(i int) [][]byte { return calls[i].Args }, s.execTimes)
 	s.countErrorReplies(s.mark, entries)
 	if text == "" {
 		s.proposeUnfinished(calls)
 	}
 	if s.silent {
-		s.out.truncate(s.mark)
+		s.out.Truncate(s.mark)
 	}
 	s.flushLarge()
 	return len(calls)
@@ -270,19 +272,6 @@ func (s *session) proposeUnfinished(calls []fsm.Call) {
 
 // proposesUnfinished reports whether this node proposes the changes that reads have left undone.
 func (s *session) proposesUnfinished() bool {
-	leads := s.group.leads()
-	return leads || s.srv.replicaWrites() == writesForward && s.readLevel(leads).Kind != consistency.Stale
-}
-
-// moved returns the MOVED error for a write, which names the leader.
-func (s *Server) moved(spec *command.Spec, args [][]byte) string {
-	addr := s.leaderAddr()
-	if addr == "" {
-		return errNoLeader
-	}
-	keys, err := spec.AppendKeys(nil, args)
-	if err != nil || len(keys) == 0 {
-		return errMoved(0, addr)
-	}
-	return errMoved(command.Slot(keys[0]), addr)
+	leads := s.group.Leads()
+	return leads || s.srv.node.ReplicaWrites() == core.WritesForward && s.readLevel(leads).Kind != consistency.Stale
 }

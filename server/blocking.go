@@ -8,41 +8,15 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/relay"
 )
 
-// blockedState describes what a session waits for. Other goroutines use it to find the command among the blocked commands in the
-// replicated state, and to end the waiting.
-type blockedState struct {
-	group   *group          // in whose replicated state the command waits; nil without origin
-	origin  *logitem.Origin // the ID of the command there; nil if it waits on this node only
-	end     chan ending     // has a capacity of 1; nil if other goroutines cannot end the waiting
-	timed   bool            // there is a timeout
-	relayed bool            // the command waits at a member of its group, to which the session passes on an ending
-}
-
-// ending is the reason why a session stops waiting.
-type ending byte
-
-const (
-	endDone    ending = iota // what it waited for has happened
-	endTimeout               // the timeout has passed, or CLIENT UNBLOCK was called
-	endError                 // CLIENT UNBLOCK … ERROR
-	endLost                  // there has been no leader for longer than request-timeout
-	endGone                  // the client has disconnected, or is being disconnected
-)
-
-func (b *blockedState) finish(why ending) {
-	select {
-	case b.end <- why:
-	default: // another goroutine has ended it
-	}
-}
-
 // blockingWrite returns the handler of a blocking command that may wait in the replicated state, such as BLPOP.
-func blockingWrite(e *commandInfo) handler {
+func blockingWrite(e *commands.Info) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
 		if text := s.refusesWrite(e, args); text != "" {
 			out.Error(text)
@@ -58,16 +32,16 @@ func blockingWrite(e *commandInfo) handler {
 // many applications.
 func (s *session) block(args [][]byte) {
 	// A client that had to wait may have disconnected. Its buffered commands can span many batches, so nothing ever clears delayed.
-	if s.srv.stopping.Load() || s.delayed && s.conn.ReadAhead() {
+	if s.srv.node.Stopping.Load() || s.delayed && s.conn.ReadAhead() {
 		s.hangUp()
 		return
 	}
-	m := s.group.machine
+	m := s.group.Machine
 	s.request++
 	answer := s.newOutput(nil)
 	done := make(chan struct{})
 	w := &fsm.Waiter{
-		Origin: s.srv.origin(s.id, s.request),
+		Origin: s.srv.node.Origin(s.id, s.request),
 		Out:    answer,
 		Wake:   func() { s.outbox.Fence(); close(done) },
 	}
@@ -81,17 +55,17 @@ func (s *session) block(args [][]byte) {
 	answered := m.Leave(w)
 	if early := time.Duration(w.TimedOut)*time.Millisecond - time.Since(began); early > 0 {
 		// The command has timed out early, because a new leader's clock is ahead. Wait for the rest of the timeout.
-		s.wait(&blockedState{end: make(chan ending, 1)}, early, nil, nil)
+		s.wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, early, nil, nil)
 	}
 	switch {
 	case answered:
 		s.appendPushes()
-		s.out.append(answer)
-	case text != "" && text != errUncertain:
+		s.out.Append(answer)
+	case text != "" && text != errs.Uncertain:
 		s.out.Error(text)
 	default:
 		if !w.Lost {
-			s.group.endInLog(w.Origin)
+			s.group.EndInLog(w.Origin)
 		}
 		s.hangUp()
 	}
@@ -103,14 +77,14 @@ func (s *session) awaitAnswer(w *fsm.Waiter, done <-chan struct{}) {
 	select {
 	case <-done:
 	default:
-		s.wait(&blockedState{group: s.group, origin: &w.Origin, end: make(chan ending, 1)}, math.MaxInt64, done, nil)
+		s.wait(&groups.Blocked{Group: s.group, Origin: &w.Origin, End: make(chan groups.Ending, 1)}, math.MaxInt64, done, nil)
 	}
 }
 
 // wait sends the replies so far. Then it waits until done is closed, poll returns true, limit has
 // passed, another goroutine ends b, or the client disconnects. In the last case it ends the session.
 // done and poll may be nil.
-func (s *session) wait(b *blockedState, limit time.Duration, done <-chan struct{}, poll func() bool) (why ending) {
+func (s *session) wait(b *groups.Blocked, limit time.Duration, done <-chan struct{}, poll func() bool) (why groups.Ending) {
 	s.flush()
 	s.outbox.Release()
 	defer s.outbox.Hold()
@@ -119,11 +93,15 @@ func (s *session) wait(b *blockedState, limit time.Duration, done <-chan struct{
 	ctx := s.deadline.Begin(limit)
 	defer s.deadline.End()
 	arrivals := s.events.Arrivals()
-	b.timed = limit < math.MaxInt64
+	b.Timed = limit < math.MaxInt64
+	if b.Group != nil {
+		b.Group.AddBlocked(b)
+		defer b.Group.RemoveBlocked(b)
+	}
 	s.blocked.Store(b)
 	defer func() {
 		s.blocked.Store(nil)
-		if why == endGone {
+		if why == groups.EndGone {
 			s.hangUp() // the client no longer counts as blocked when it sees this
 		}
 	}()
@@ -142,22 +120,22 @@ func (s *session) wait(b *blockedState, limit time.Duration, done <-chan struct{
 	for {
 		select {
 		case <-done:
-			return endDone
+			return groups.EndDone
 		case <-again:
 			if poll() {
-				return endDone
+				return groups.EndDone
 			}
-		case why := <-b.end:
+		case why := <-b.End:
 			return why
 		case <-arrivals:
 			if s.conn.ReadAhead() {
-				return endGone
+				return groups.EndGone
 			}
 		case <-ctx.Done():
 			if ctx.Err() == context.Canceled {
-				return endGone
+				return groups.EndGone
 			}
-			return endTimeout
+			return groups.EndTimeout
 		}
 	}
 }
@@ -166,7 +144,7 @@ func (s *session) wait(b *blockedState, limit time.Duration, done <-chan struct{
 func (c *clients) deadlines() int {
 	n := 0
 	for _, ss := range c.sessions.all() {
-		if b := ss.blocked.Load(); b != nil && b.timed {
+		if b := ss.blocked.Load(); b != nil && b.Timed {
 			n++
 		}
 	}
@@ -192,37 +170,37 @@ func blockingRead(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	m := s.group.machine
+	m := s.group.Machine
 	answer, done := s.newOutput(nil), make(chan struct{})
 	s.pushesInserted = false
-	t := &fsm.Tail{Call: fsm.Call{Spec: s.lastEntry.spec, DB: s.db, Args: args, Out: answer, Then: s.afterRead(s.remembers())},
+	t := &fsm.Tail{Call: fsm.Call{Spec: s.lastEntry.Spec, DB: s.db, Args: args, Out: answer, Then: s.afterRead(s.remembers())},
 		Wake: func() { s.outbox.Fence(); close(done) }}
-	ms, waits := m.Follow(t, s.group.clockLag(), rand.Uint64())
+	ms, waits := m.Follow(t, s.group.ClockLag(), rand.Uint64())
 	if !waits && t.Call.Refused {
 		s.out.RefuseSlot()
 		return
 	}
 	if !waits {
-		s.out.append(answer)
+		s.out.Append(answer)
 		return
 	}
-	if s.group.use.closed.Load() { // since the command began
+	if s.group.Use.Closed.Load() { // since the command began
 		m.RefuseTails()
 	}
 	limit := time.Duration(math.MaxInt64)
 	if ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
 		limit = time.Duration(ms) * time.Millisecond
 	}
-	why := s.wait(&blockedState{end: make(chan ending, 1)}, limit, done, nil)
+	why := s.wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, done, nil)
 	switch answered := m.Unfollow(t); {
 	case t.Call.Refused:
 		s.repeatWith = t.Call.Args // without $, so that no entry is missed
 		s.out.RefuseSlot()
 	case answered:
 		s.appendPushes()
-		s.out.append(answer)
-	case why == endError:
-		out.Error(errUnblocked)
+		s.out.Append(answer)
+	case why == groups.EndError:
+		out.Error(errs.Unblocked)
 	default:
 		out.NullArray()
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -17,7 +18,7 @@ type cachingState struct {
 func (s *session) untrack() {
 	if s.tracks != nil {
 		s.untrackRelayed()
-		s.srv.tracking.Disable(s.tracks)
+		s.srv.node.Tracking.Disable(s.tracks)
 		s.tracks, s.caching = nil, false
 	}
 }
@@ -27,8 +28,8 @@ func (c *cachingState) remembers() bool { return c.tracks != nil && c.tracks.Rem
 
 // endCaching ends the effect of CLIENT CACHING after a command. It lasts for the next command that is not a CLIENT
 // command, or for a whole transaction.
-func (s *session) endCaching(e *commandInfo) {
-	if !s.multi.open && (e == nil || !e.spec.Is(command.KeepCaching)) {
+func (s *session) endCaching(e *commands.Info) {
+	if !s.multi.open && (e == nil || !e.Spec.Is(command.KeepCaching)) {
 		if s.usesMap() { // a routed batch asks only once, when it runs, whether its keys are remembered
 			s.flushPending()
 		}
@@ -57,25 +58,22 @@ func (s *session) trackRead(c *fsm.Call) {
 // rememberRead remembers the keys of a read. It is called under the machine's lock.
 func (s *session) rememberRead(c *fsm.Call) {
 	if c.Reads {
-		s.srv.tracking.Remember(s.tracks, c.Spec, c.Args)
+		s.srv.node.Tracking.Remember(s.tracks, c.Spec, c.Args)
 	}
 }
 
-// mayRead reports whether a command may read data when it is applied. A script may.
-func (e *commandInfo) mayRead() bool { return e.reads() || e.spec.Is(command.MayReplicate) }
-
 // appendItem appends the log item of a command. The item names the session as its author if client-side caching depends on that.
 // remembered says whether the keys that it reads are to be remembered.
-func (s *session) appendItem(dst []byte, e *commandInfo, remembered bool, db int, args [][]byte) []byte {
-	remembered = remembered && e.mayRead()
-	partial := s.scriptSeesShard(e) || s.pinned && e.spec.Is(command.WholeDatabase) // only flushGroups relays such a command
+func (s *session) appendItem(dst []byte, e *commands.Info, remembered bool, db int, args [][]byte) []byte {
+	remembered = remembered && e.MayRead()
+	partial := s.scriptSeesShard(e) || s.pinned && e.Spec.Is(command.WholeDatabase) // only flushGroups relays such a command
 	return logitem.Header{DB: db, Author: s.author(remembered), Tracked: remembered, Partial: partial}.Append(dst, args)
 }
 
 // author returns the session's identity for a log item, or nil if client-side caching does not depend on it.
 func (s *session) author(remembered bool) *logitem.Origin {
 	if s.tracks != nil && (remembered || s.tracks.NoLoop) {
-		author := s.srv.origin(s.id, 0)
+		author := s.srv.node.Origin(s.id, 0)
 		return &author
 	}
 	return nil
@@ -84,7 +82,7 @@ func (s *session) author(remembered bool) *logitem.Origin {
 // remembered reports for each command of a transaction whether the keys that it reads are remembered. CLIENT CACHING applies to
 // the commands after it. So should CLIENT TRACKING, but it runs after all data have been read. Keys that are read by commands
 // after it are therefore not remembered, and invalidateUntracked invalidates them.
-func (c *cachingState) remembered(t *transaction) []bool {
+func (c *cachingState) remembered(t *transaction, rules []commandRules) []bool {
 	marks := make([]bool, len(t.queue))
 	if c.tracks == nil {
 		return marks
@@ -92,11 +90,11 @@ func (c *cachingState) remembered(t *transaction) []bool {
 	caching := c.caching
 	for i, q := range t.queue {
 		switch {
-		case q.hooks.switchesTracking:
+		case rules[q.Index].hooks.switchesTracking:
 			return marks
-		case q.hooks.caches != nil:
-			caching = caching || q.refused == "" && q.hooks.caches(c.tracks, q.args)
-		case q.mayRead():
+		case rules[q.Index].hooks.caches != nil:
+			caching = caching || q.refused == "" && rules[q.Index].hooks.caches(c.tracks, q.args)
+		case q.MayRead():
 			marks[i] = c.tracks.Remembers(caching)
 		}
 	}
@@ -110,12 +108,12 @@ func (s *session) invalidateUntracked(t *transaction) {
 	}
 	behind := false
 	for _, q := range t.queue {
-		behind = behind || q.hooks.switchesTracking
-		if !behind || !q.mayRead() {
+		behind = behind || s.srv.rules[q.Index].hooks.switchesTracking
+		if !behind || !q.MayRead() {
 			continue
 		}
-		if keys, err := q.spec.AppendKeys(nil, q.args); err == nil && len(keys) > 0 {
-			s.srv.tracking.InvalidateKeys(s.tracks, keys)
+		if keys, err := q.Spec.AppendKeys(nil, q.args); err == nil && len(keys) > 0 {
+			s.srv.node.Tracking.InvalidateKeys(s.tracks, keys)
 		}
 	}
 }

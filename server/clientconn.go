@@ -144,14 +144,14 @@ func (c *clientConn) Write(b []byte) (int, error) {
 
 // connOptions returns the options of client connections.
 func (s *Server) connOptions() resp.Options {
-	return resp.Options{Limits: &s.connLimits, Received: &s.stats.netIn, Sent: &s.stats.netOut, OnClose: s.connClosed}
+	return resp.Options{Limits: &s.connLimits, Received: &s.node.Stats.NetIn, Sent: &s.node.Stats.NetOut, OnClose: s.connClosed}
 }
 
 // updateLimits applies the parameters that limit the input of clients. Some of them are replicated, so the server's tick calls
 // it.
 func (s *Server) updateLimits() {
 	l := resp.DefaultLimits()
-	l.MaxBulk, l.MaxQuery = s.machine.ProtoMaxBulk(), s.config.Int("client-query-buffer-limit")
+	l.MaxBulk, l.MaxQuery = s.node.Machine.ProtoMaxBulk(), s.node.Config.Int("client-query-buffer-limit")
 	if old := s.connLimits.Load(); old == nil || *old != l {
 		s.connLimits.Store(&l)
 	}
@@ -162,7 +162,7 @@ func (s *Server) connClosed(c *resp.Conn, e *resp.CloseError) {
 	level := slog.LevelWarn
 	if e.Reason == resp.CloseProtocolError {
 		level = slog.LevelInfo - 1
-		s.stats.errors.Add("ERR")
+		s.node.Stats.Errors.Add("ERR")
 	}
-	s.log.Log(s.ctx, level, "client disconnected: "+e.Text, "addr", c.RemoteAddr().String(), "query", strconv.Quote(string(e.Query)))
+	s.node.Log.Log(s.node.Ctx, level, "client disconnected: "+e.Text, "addr", c.RemoteAddr().String(), "query", strconv.Quote(string(e.Query)))
 }

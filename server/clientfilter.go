@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // clientFilter selects sessions by the options of CLIENT LIST and CLIENT KILL. Fields that are
@@ -86,7 +87,7 @@ func parseClientList(args [][]byte) (l clientChoice, text string) {
 		}
 		return l, ""
 	}
-	return l, errSyntax
+	return l, errs.Syntax
 }
 
 // parseClientKill parses the arguments of CLIENT KILL.
@@ -97,7 +98,7 @@ func parseClientKill(args [][]byte, users *acl.Users) (f clientFilter, text stri
 	f.skipMe = true
 	for ; len(args) > 0; args = args[2:] {
 		if len(args) == 1 {
-			return f, errSyntax
+			return f, errs.Syntax
 		}
 		if text := f.killOption(strings.ToLower(string(args[0])), args[1], users); text != "" {
 			return f, text
@@ -132,10 +133,10 @@ func (f *clientFilter) killOption(option string, value []byte, users *acl.Users)
 		case "no":
 			f.skipMe = false
 		default:
-			return errSyntax
+			return errs.Syntax
 		}
 	default:
-		return errSyntax
+		return errs.Syntax
 	}
 	return ""
 }

@@ -19,10 +19,10 @@ import (
 // disconnect ends the sessions of clients that are idle for too long, exceed their output limit, or use too much memory. It also
 // records the sizes of their buffers and the memory of all clients.
 func (s *Server) disconnect(now time.Time) {
-	idle := s.config.Int("timeout") * 1000
+	idle := s.node.Config.Int("timeout") * 1000
 	maxClockAge := idleTickEvery.Milliseconds() // session.active comes from the coarse clock, so it may be this much too early
 	var largest stats.BufferSizes
-	all, limit := int64(0), s.config.ClientMemory(s.machine.MaxMemory())
+	all, limit := int64(0), s.node.Config.ClientMemory(s.node.Machine.MaxMemory())
 	var sizes []clientSize
 	for _, ss := range s.sessions.all() {
 		ss.trimBuffers(now)
@@ -48,8 +48,8 @@ func (s *Server) disconnect(now time.Time) {
 	if limit > 0 && all > limit {
 		all -= s.evictClients(sizes, all-limit)
 	}
-	s.clientMemory.Store(all)
-	s.stats.buffers.Sample(now, largest)
+	s.node.Stats.ClientMemory.Store(all)
+	s.node.Stats.Buffers.Sample(now, largest)
 }
 
 // clientSize is the memory that a session uses.
@@ -70,8 +70,8 @@ func (s *Server) evictClients(sizes []clientSize, excess int64) (freed int64) {
 			continue
 		}
 		freed += c.bytes
-		s.stats.evicted.Add(1)
-		s.log.Info("client evicted: the memory of all clients exceeds maxmemory-clients", "client",
+		s.node.Stats.Evicted.Add(1)
+		s.node.Log.Info("client evicted: the memory of all clients exceeds maxmemory-clients", "client",
 			string(c.session.appendLine(nil, time.Now())))
 		c.session.killSoon()
 	}
@@ -80,7 +80,7 @@ func (s *Server) evictClients(sizes []clientSize, excess int64) (freed int64) {
 
 // overdue reports whether the waiting output exceeds the hard limit, or the soft limit for too long. Only tick calls it.
 func (s *session) overdue(now time.Time) bool {
-	waiting, limit := s.waiting(), s.srv.settings.outputLimits.Load()[s.class()]
+	waiting, limit := s.waiting(), s.srv.node.Settings.OutputLimits.Load()[s.class()]
 	return s.exceedsSoft(limit, waiting, now) || s.overLimit(waiting)
 }
 
@@ -97,7 +97,7 @@ func (r *replyState) exceedsSoft(limit config.OutputLimit, waiting int64, now ti
 
 // cutOff ends a session that exceeds its output limit. It may be called under the machine's lock.
 func (s *session) cutOff() {
-	s.srv.log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.id, "addr", s.conn.remote)
+	s.srv.node.Log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.id, "addr", s.conn.remote)
 	s.killSoon()
 }
 
@@ -106,7 +106,7 @@ func (s *session) waiting() int64 { return s.conn.waiting.Load() + s.outbox.Size
 
 // overLimit reports whether n bytes of waiting output reach the hard limit of the client.
 func (s *session) overLimit(n int64) bool {
-	hard := s.srv.settings.outputLimits.Load()[s.class()].Hard
+	hard := s.srv.node.Settings.OutputLimits.Load()[s.class()].Hard
 	return hard > 0 && n >= hard
 }
 
@@ -137,9 +137,9 @@ func (s *Server) possibleClients() int64 {
 
 // lowerMaxclients lowers maxclients to possibleClients, as Redis does at its start.
 func (s *Server) lowerMaxclients() {
-	if wanted, possible := s.config.Int("maxclients"), s.possibleClients(); wanted > possible {
-		s.log.Warn("maxclients was lowered, because of the limit on open files", "wanted", wanted, "maxclients", possible)
-		s.config.Adjust("maxclients", strconv.FormatInt(possible, 10))
+	if wanted, possible := s.node.Config.Int("maxclients"), s.possibleClients(); wanted > possible {
+		s.node.Log.Warn("maxclients was lowered, because of the limit on open files", "wanted", wanted, "maxclients", possible)
+		s.node.Config.Adjust("maxclients", strconv.FormatInt(possible, 10))
 	}
 }
 

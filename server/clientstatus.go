@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/resp"
@@ -16,11 +18,11 @@ import (
 // clientStatus is what other goroutines may read of a session, for CLIENT LIST, INFO and the limits on clients.
 type clientStatus struct {
 	created time.Time
-	active  atomic.Int64                 // when the last batch began or ended, in ms since the epoch
-	command atomic.Pointer[commandInfo]  // the last command
-	shown   atomic.Pointer[profile]      // what CLIENT LIST shows
-	blocked atomic.Pointer[blockedState] // what the session waits for; nil if it does not wait
-	queued  atomic.Int32                 // number of commands in the transaction; -1 without one
+	active  atomic.Int64                   // when the last batch began or ended, in ms since the epoch
+	command atomic.Pointer[commands.Info]  // the last command
+	shown   atomic.Pointer[profile]        // what CLIENT LIST shows
+	blocked atomic.Pointer[groups.Blocked] // what the session waits for; nil if it does not wait
+	queued  atomic.Int32                   // number of commands in the transaction; -1 without one
 
 	// Sizes in bytes, see clientFigures.
 	argBytes, multiBytes, replyRoom, replyPeak atomic.Int64
@@ -96,7 +98,7 @@ func (s *session) appendLine(b []byte, now time.Time) []byte {
 	p, f := s.profile(), s.figures()
 	command := "NULL"
 	if e := s.command.Load(); e != nil {
-		command = e.name
+		command = e.Name
 	}
 	events := "r"
 	if f.waiting > 0 {
@@ -116,7 +118,7 @@ func (s *session) appendLine(b []byte, now time.Time) []byte {
 	text("name", p.name)
 	number("age", int64(now.Sub(s.created).Seconds()))
 	number("idle", max(0, now.UnixMilli()-s.active.Load())/1000)
-	tracking, redirect := s.srv.tracking.Describe(s.id)
+	tracking, redirect := s.srv.node.Tracking.Describe(s.id)
 	text("flags", s.flags(p, tracking))
 	number("db", int64(p.db))
 	number("sub", int64(s.subscriber.Len(pubsub.Channel)))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 // closeTimes are the times of closeClients. They differ only in tests.
@@ -29,8 +30,8 @@ func defaultCloseTimes() closeTimes {
 // closeClients returns after one second at most, or when the shutdown is aborted, even if sessions are left.
 func (s *Server) closeClients() {
 	began := time.Now()
-	s.stopping.Store(true)
-	for s.shutdown.grace.Err() == nil {
+	s.node.Stopping.Store(true)
+	for s.node.Grace.Err() == nil {
 		passed := time.Since(began)
 		if passed > s.closeTimes.hurry {
 			s.hurrying.Store(true)
@@ -44,9 +45,9 @@ func (s *Server) closeClients() {
 		if left == 0 || passed > s.closeTimes.finish {
 			return
 		}
-		for _, g := range s.hostedGroups() {
-			if s.cluster() != nil && s.ready.Load() && g.machine.Waits(s.nodeID, 0) {
-				s.startTask(&g.dropping, func() { g.proposeOnce(s.closeTimes.finish-passed, fsm.DropWaiting(s.nodeID, 0)) })
+		for _, g := range s.groups.HostedGroups() {
+			if s.node.Cluster() != nil && s.node.Ready.Load() && g.Machine.Waits(s.node.ID, 0) {
+				s.node.StartTask(&g.Dropping, func() { g.ProposeOnce(s.closeTimes.finish-passed, fsm.DropWaiting(s.node.ID, 0)) })
 			}
 		}
 		time.Sleep(time.Millisecond)
@@ -56,10 +57,10 @@ func (s *Server) closeClients() {
 // endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when closeClients began.
 // It reports whether the session has ended.
 func (s *session) endIfQuiet(began time.Time) bool {
-	if b := s.blocked.Load(); b != nil && b.relayed {
-		b.finish(endLost)
+	if b := s.blocked.Load(); b != nil && b.Relayed {
+		b.Finish(groups.EndLost)
 		return false
-	} else if b != nil && b.origin == nil { // it waits on this node only
+	} else if b != nil && b.Origin == nil { // it waits on this node only
 		s.kill()
 		return true
 	}
@@ -69,7 +70,7 @@ func (s *session) endIfQuiet(began time.Time) bool {
 	if s.unsent() > 0 {
 		return false
 	}
-	answered := s.srv.stats.started.Add(time.Duration(s.answered.Load()))
+	answered := s.srv.node.Stats.Started.Add(time.Duration(s.answered.Load()))
 	if min(time.Since(began), time.Since(answered)) < s.srv.closeTimes.quiet && !s.srv.hurrying.Load() {
 		return false
 	}
@@ -88,7 +89,7 @@ func (s *session) endIfQuiet(began time.Time) bool {
 
 // batchAnswered is called at the end of each batch while the server stops.
 func (s *session) batchAnswered() {
-	s.answered.Store(int64(time.Since(s.srv.stats.started)))
+	s.answered.Store(int64(time.Since(s.srv.node.Stats.Started)))
 	if s.srv.hurrying.Load() {
 		s.closing = true
 	}

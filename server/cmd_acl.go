@@ -13,6 +13,8 @@ import (
 	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func aclCommands() []*command.Spec {
@@ -60,7 +62,7 @@ func aclWhoami(s *session, _ [][]byte, out reply.Sink) { out.Text(s.user) }
 
 // currentUsers returns the ACL users, as recent as the session's reads are, or an error text.
 func (s *session) currentUsers() (*acl.Users, string) {
-	if c := s.srv.cluster(); c != nil && s.readLevel(c.Leads(rootGroup)).Kind != consistency.Stale {
+	if c := s.srv.node.Cluster(); c != nil && s.readLevel(c.Leads(core.RootGroup)).Kind != consistency.Stale {
 		if text := s.awaitCluster(); text != "" {
 			return nil, text
 		}
@@ -68,7 +70,7 @@ func (s *session) currentUsers() (*acl.Users, string) {
 	if text := s.awaitWatch(); text != "" {
 		return nil, text
 	}
-	return s.srv.machine.Access().Users, ""
+	return s.srv.node.Machine.Access().Users, ""
 }
 
 func aclUsers(s *session, _ [][]byte, out reply.Sink) {
@@ -76,7 +78,7 @@ func aclUsers(s *session, _ [][]byte, out reply.Sink) {
 }
 
 func aclList(s *session, _ [][]byte, out reply.Sink) {
-	table := s.srv.commands.table
+	table := s.srv.node.Commands.Specs
 	s.listUsers(out, func(u *acl.User) string { return "user " + u.Name() + " " + u.Describe(table) })
 }
 
@@ -103,7 +105,7 @@ func aclGetuser(s *session, args [][]byte, out reply.Sink) {
 		out.Null()
 		return
 	}
-	selectors := u.Selectors(s.srv.commands.table)
+	selectors := u.Selectors(s.srv.node.Commands.Specs)
 	out.Map(6)
 	out.Text("flags")
 	out.Set(len(u.Flags()))
@@ -133,7 +135,7 @@ func writeSelector(out reply.Sink, d acl.Selector) {
 
 func aclCat(s *session, args [][]byte, out reply.Sink) {
 	if len(args) > 3 {
-		out.Error(errSubcommandArgs("ACL", args[1]))
+		out.Error(errs.SubcommandArgs("ACL", args[1]))
 		return
 	}
 	if len(args) == 2 {
@@ -146,9 +148,9 @@ func aclCat(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	var names []string
-	for _, e := range s.srv.commands.all {
-		if e.spec.AllCategories()&c != 0 {
-			names = append(names, e.name)
+	for _, e := range s.srv.node.Commands.All {
+		if e.Spec.AllCategories()&c != 0 {
+			names = append(names, e.Name)
 		}
 	}
 	writeTexts(out, names)
@@ -166,13 +168,13 @@ const maxGenpassBits = 4096 // bits
 func aclGenpass(_ *session, args [][]byte, out reply.Sink) {
 	bits := int64(256)
 	if len(args) > 3 {
-		out.Error(errSubcommandArgs("ACL", args[1]))
+		out.Error(errs.SubcommandArgs("ACL", args[1]))
 		return
 	}
 	if len(args) == 3 {
 		var err error
 		if bits, err = strconv.ParseInt(string(args[2]), 10, 64); err != nil {
-			out.Error(errNotInteger)
+			out.Error(errs.NotInteger)
 			return
 		}
 	}
@@ -199,13 +201,13 @@ func aclDryrun(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	args = args[3:]
-	spec, found := s.srv.commands.table.Lookup(args)
+	spec, found := s.srv.node.Commands.Specs.Lookup(args)
 	switch {
 	case found != command.Found && found != command.MissingSub:
 		out.Error("ERR Command '" + string(args[0]) + "' not found")
 		return
 	case !spec.Accepts(len(args)):
-		out.Error(errArity(spec.FullName()))
+		out.Error(errs.Arity(spec.FullName()))
 		return
 	}
 	switch v := u.Check(spec, args); v.Reason {
@@ -224,20 +226,20 @@ func aclLogCommand(s *session, args [][]byte, out reply.Sink) {
 	count := int64(10)
 	switch {
 	case len(args) > 3:
-		out.Error(errSubcommandArgs("ACL", args[1]))
+		out.Error(errs.SubcommandArgs("ACL", args[1]))
 		return
 	case len(args) == 3 && command.IsWord(args[2], "RESET"):
-		s.srv.aclLog.Reset()
+		s.srv.node.Stats.ACLLog.Reset()
 		out.Status("OK")
 		return
 	case len(args) == 3:
 		var err error
 		if count, err = strconv.ParseInt(string(args[2]), 10, 64); err != nil {
-			out.Error(errNotInteger)
+			out.Error(errs.NotInteger)
 			return
 		}
 	}
-	entries := s.srv.aclLog.Newest(int(max(0, min(count, 1<<30))))
+	entries := s.srv.node.Stats.ACLLog.Newest(int(max(0, min(count, 1<<30))))
 	out.Array(len(entries))
 	for _, e := range entries {
 		out.Map(7)
@@ -264,12 +266,12 @@ func aclSetuser(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	channels := s.srv.machine.AllChannels()
-	u := s.srv.machine.Access().Users.Named(name)
+	channels := s.srv.node.Machine.AllChannels()
+	u := s.srv.node.Machine.Access().Users.Named(name)
 	if u == nil {
 		u = acl.NewUser(name, 0, channels)
 	}
-	_, words, err := u.Set(stringsOf(args[3:]), s.srv.commands.table, channels)
+	_, words, err := u.Set(stringsOf(args[3:]), s.srv.node.Commands.Specs, channels)
 	if err != nil {
 		out.Error("ERR " + err.Error())
 		return
@@ -283,10 +285,10 @@ func (s *session) awaitReadIndex() string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	changed := s.srv.root.nextLeaderChange()
-	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), rootGroup, false)
-	s.endRequest(changed, outcomeOf(err))
-	return readError(err)
+	changed := s.srv.groups.Root.NextLeaderChange()
+	err := s.srv.node.Cluster().WaitLinearizable(s.beginRequest(), core.RootGroup, false)
+	s.endRequest(changed, errs.OutcomeOf(err))
+	return errs.ReadError(err)
 }
 
 // changeUsers proposes an item that changes users. If the session's own user no longer exists afterwards, the session ends
@@ -298,7 +300,7 @@ func (s *session) changeUsers(item []byte, out reply.Sink) {
 	if text == "" {
 		_ = s.awaitOwnWrites() // on an error, the session ends once this node has applied the change
 	}
-	u := s.srv.machine.Access().Users.Named(s.user)
+	u := s.srv.node.Machine.Access().Users.Named(s.user)
 	s.closing = s.closing || u == nil || u.Generation() != s.generation
 	if text != "" {
 		out.Error(text)
@@ -306,7 +308,7 @@ func (s *session) changeUsers(item []byte, out reply.Sink) {
 	}
 	s.out.WriteRaw(answer)
 	if len(answer) > 0 && answer[0] == '-' {
-		s.out.errors++
+		s.out.Errors++
 	}
 }
 
@@ -339,11 +341,11 @@ func aclFile(c *config.Config, out reply.Sink) (path string) {
 }
 
 func aclLoad(s *session, _ [][]byte, out reply.Sink) {
-	path := aclFile(s.srv.config, out)
+	path := aclFile(s.srv.node.Config, out)
 	if path == "" {
 		return
 	}
-	users, err := s.srv.loadUsers(path, s.srv.machine.AllChannels())
+	users, err := s.srv.loadUsers(path, s.srv.node.Machine.AllChannels())
 	if err != nil {
 		out.Error("ERR " + err.Error())
 		return
@@ -352,7 +354,7 @@ func aclLoad(s *session, _ [][]byte, out reply.Sink) {
 }
 
 func aclSave(s *session, _ [][]byte, out reply.Sink) {
-	path := aclFile(s.srv.config, out)
+	path := aclFile(s.srv.node.Config, out)
 	if path == "" {
 		return
 	}
@@ -361,8 +363,8 @@ func aclSave(s *session, _ [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	if err := config.ReplaceFile(path, []byte(users.Text(s.srv.commands.table)), 0o600); err != nil {
-		s.srv.log.Warn("the ACL file cannot be written", "error", err)
+	if err := config.ReplaceFile(path, []byte(users.Text(s.srv.node.Commands.Specs)), 0o600); err != nil {
+		s.srv.node.Log.Warn("the ACL file cannot be written", "error", err)
 		out.Error("ERR There was an error trying to save the ACLs. Please check the server logs for more information")
 		return
 	}

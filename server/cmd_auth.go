@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func authCommands() []*command.Spec {
@@ -25,7 +26,7 @@ func authCommands() []*command.Spec {
 func authCommand(s *session, args [][]byte, out reply.Sink) {
 	user, password := []byte(acl.Default), args[1]
 	if len(args) > 3 {
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 		return
 	}
 	if len(args) == 3 {
@@ -34,10 +35,10 @@ func authCommand(s *session, args [][]byte, out reply.Sink) {
 	switch text := s.awaitPassword(user, password); {
 	case text != "":
 		out.Error(text)
-	case len(args) == 2 && s.srv.access().Users.Named(acl.Default).NoPass():
-		out.Error(errNoPassword)
+	case len(args) == 2 && s.srv.node.Access().Users.Named(acl.Default).NoPass():
+		out.Error(errs.NoPassword)
 	case !s.login(user, password, args[0]):
-		out.Error(errWrongPass)
+		out.Error(errs.WrongPass)
 	default:
 		out.Status("OK")
 	}
@@ -58,10 +59,10 @@ func parseHello(args [][]byte, protocol int) (greeting, string) {
 	}
 	n, err := strconv.ParseInt(string(args[1]), 10, 64)
 	if err != nil {
-		return g, errProtover
+		return g, errs.Protover
 	}
 	if n != 2 && n != 3 {
-		return g, errNoProto
+		return g, errs.NoProto
 	}
 	g.protocol = int(n)
 	for i := 2; i < len(args); i++ {
@@ -73,7 +74,7 @@ func parseHello(args [][]byte, protocol int) (greeting, string) {
 		case option == "setname" && more >= 1:
 			g.name = args[i+1]
 			if !validName(g.name) {
-				return g, errClientName
+				return g, errs.ClientName
 			}
 			i++
 		default:
@@ -84,7 +85,7 @@ func parseHello(args [][]byte, protocol int) (greeting, string) {
 }
 
 func helloCommand(s *session, args [][]byte, out reply.Sink) {
-	g, text := parseHello(args, s.out.protocol())
+	g, text := parseHello(args, s.out.Protocol())
 	if text != "" {
 		out.Error(text)
 		return
@@ -96,11 +97,11 @@ func helloCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	if g.user != nil && !s.login(g.user, g.password, args[0]) {
-		out.Error(errWrongPass)
+		out.Error(errs.WrongPass)
 		return
 	}
 	if !s.isAuthenticated() {
-		out.Error(errHelloNoAuth)
+		out.Error(errs.HelloNoAuth)
 		return
 	}
 	if g.name != nil {
@@ -123,7 +124,7 @@ func (s *session) greet(out reply.Sink) {
 	out.Text("version")
 	out.Text(RedisVersion)
 	out.Text("proto")
-	out.Int(int64(s.out.protocol()))
+	out.Int(int64(s.out.Protocol()))
 	out.Text("id")
 	out.Int(int64(s.id))
 	out.Text("mode")

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // Backups is what the server needs of the node's backups. Its methods may be called from any goroutine.
@@ -66,7 +67,7 @@ func raftBackup(s *session, args [][]byte, out reply.Sink) {
 	case "next":
 		s.download.next(out)
 	default:
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 	}
 }
 
@@ -78,7 +79,7 @@ func (s *session) beginBackup(out reply.Sink) {
 	}
 	s.download.close()
 	s.worker.Load().HandOff() // a snapshot takes long
-	backup, size, err := s.srv.options.Backups.Open(s.srv.ctx)
+	backup, size, err := s.srv.options.Backups.Open(s.srv.node.Ctx)
 	if err != nil {
 		out.Error("ERR " + oneLine(err.Error()))
 		return
@@ -153,14 +154,14 @@ func (s *Server) backupStatus() BackupStatus {
 
 // noteSpread tells the backups if group 0 does not have all slots. tick calls it once a second.
 func (s *Server) noteSpread() {
-	if s.options.Backups != nil && s.ready.Load() && s.machine.Ownership().Owned != slots.All() {
-		s.startTask(&s.notingSpread, s.options.Backups.NoteSpread)
+	if s.options.Backups != nil && s.node.Ready.Load() && s.node.Machine.Ownership().Owned != slots.All() {
+		s.node.StartTask(&s.notingSpread, s.options.Backups.NoteSpread)
 	}
 }
 
 // backupsOn reports whether the node writes backups on a schedule.
 func (s *Server) backupsOn() bool {
-	return s.config.Get("backup-dir") != "" && s.config.Get("backup-schedule") != ""
+	return s.node.Config.Get("backup-dir") != "" && s.node.Config.Get("backup-schedule") != ""
 }
 
 // backupFields returns the fields of INFO persistence about backups and the archive.
@@ -179,7 +180,7 @@ func backupFields() []infoField {
 		{"backup_last_time", func(v *view) string { return unix(v.backups.LastBackup) }},
 		{"backup_last_status", func(v *view) string { return okErr(v.backups.BackupErr != nil) }},
 		{"backup_last_error", func(v *view) string { return text(v.backups.BackupErr) }},
-		{"archive_enabled", func(v *view) string { return yesNo(v.srv.config.Get("archive-dir") != "") }},
+		{"archive_enabled", func(v *view) string { return yesNo(v.srv.node.Config.Get("archive-dir") != "") }},
 		{"archive_last_index", func(v *view) string { return decimalOf(v.backups.Archived) }},
 		{"archive_last_base_time", func(v *view) string { return unix(v.backups.LastBase) }},
 		{"archive_gaps", func(v *view) string { return decimalOf(v.backups.ArchiveGaps) }},

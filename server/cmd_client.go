@@ -7,6 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 func clientCommands() []*command.Spec {
@@ -63,7 +65,7 @@ const (
 
 // helpCommand is the HELP subcommand of every container command.
 func helpCommand(s *session, args [][]byte, out reply.Sink) {
-	spec, _ := s.srv.commands.table.Lookup(args)
+	spec, _ := s.srv.node.Commands.Specs.Lookup(args)
 	lines := command.Help(spec.Parent())
 	out.Array(len(lines))
 	for _, l := range lines {
@@ -83,7 +85,7 @@ func clientGetname(s *session, _ [][]byte, out reply.Sink) {
 
 func clientSetname(s *session, args [][]byte, out reply.Sink) {
 	if !validName(args[2]) {
-		out.Error(errClientName)
+		out.Error(errs.ClientName)
 		return
 	}
 	s.show(func(p *profile) { p.name = string(args[2]) })
@@ -119,7 +121,7 @@ func clientNoTouch(s *session, args [][]byte, out reply.Sink) {
 func (c *clientStatus) setOnOff(word []byte, out reply.Sink, set func(p *profile, on bool)) {
 	on := command.IsWord(word, "ON")
 	if !on && !command.IsWord(word, "OFF") {
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 		return
 	}
 	c.show(func(p *profile) { set(p, on) })
@@ -131,7 +133,7 @@ func clientReply(s *session, args [][]byte, out reply.Sink) {
 	replies, ok := s.replyMode.set(string(args[2]))
 	switch {
 	case !ok:
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 	case replies:
 		out.Status("OK")
 	}
@@ -163,7 +165,7 @@ func clientList(s *session, args [][]byte, out reply.Sink) {
 // different replies.
 func clientKill(s *session, args [][]byte, out reply.Sink) {
 	s.awaitState() // for the names of the users
-	f, text := parseClientKill(args[2:], s.srv.machine.Access().Users)
+	f, text := parseClientKill(args[2:], s.srv.node.Machine.Access().Users)
 	if text != "" {
 		out.Error(text)
 		return
@@ -192,41 +194,41 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 
 // clientUnblock ends the blocking command of a client that is connected to this node.
 func clientUnblock(s *session, args [][]byte, out reply.Sink) {
-	why, how := endTimeout, fsm.UnblockTimeout
+	why, how := groups.EndTimeout, fsm.UnblockTimeout
 	id, ok := fsm.ParseInt(args[2])
 	switch {
 	case len(args) > 4:
-		out.Error(errSubcommandArgs("CLIENT", args[1]))
+		out.Error(errs.SubcommandArgs("CLIENT", args[1]))
 		return
 	case len(args) == 4 && command.IsWord(args[3], "ERROR"):
-		why, how = endError, fsm.UnblockError
+		why, how = groups.EndError, fsm.UnblockError
 	case len(args) == 4 && !command.IsWord(args[3], "TIMEOUT"):
 		out.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 		return
 	}
 	if !ok {
-		out.Error(errNotInteger)
+		out.Error(errs.NotInteger)
 		return
 	}
 	b := s.srv.sessions.blocked(uint64(id))
 	switch {
-	case b == nil || b.end == nil: // not blocked, or only by CLIENT PAUSE
+	case b == nil || b.End == nil: // not blocked, or only by CLIENT PAUSE
 		out.Int(0)
-	case b.origin == nil:
-		b.finish(why)
+	case b.Origin == nil:
+		b.Finish(why)
 		out.Int(1)
 	default:
-		s.in(b.group, func() { s.proposeUnblock(fsm.Unblock(*b.origin, how)) })
+		s.in(b.Group, func() { s.proposeUnblock(fsm.Unblock(*b.Origin, how)) })
 	}
 }
 
 // proposeUnblock proposes the item of CLIENT UNBLOCK to the group of the session, and writes the reply.
 func (s *session) proposeUnblock(item []byte) {
-	if s.group.enter() == nil { // this node is leaving the group, and ends the waiting itself
+	if s.group.Enter() == nil { // this node is leaving the group, and ends the waiting itself
 		s.out.Int(0)
 		return
 	}
-	defer s.group.exit()
+	defer s.group.Exit()
 	answer, text := s.proposeItem(item)
 	if text != "" {
 		s.out.Error(text)

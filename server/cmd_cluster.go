@@ -8,6 +8,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/rediscluster"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -89,7 +92,7 @@ func clusterCommands() []*command.Spec {
 func inClusterMode(run handler) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
 		if !s.clustered {
-			out.Error(errNoCluster)
+			out.Error(errs.NoCluster)
 			return
 		}
 		run(s, args, out)
@@ -107,17 +110,17 @@ func refuseWith(text string) handler {
 // After a start it also waits until the node has caught up, and current says whether it has. Until then the map may be of any age, and lack
 // masters.
 func (s *session) topologyAfterElection() (_ topology.Map, current bool) {
-	until := time.Now().Add(min(readyTimeout, s.srv.settings.requestTimeout()))
-	if !s.srv.ready.Load() {
+	until := time.Now().Add(min(readyTimeout, s.srv.node.Settings.RequestTimeout()))
+	if !s.srv.node.Ready.Load() {
 		s.worker.Load().HandOff()
 		select {
-		case <-s.srv.caughtUp:
+		case <-s.srv.node.Start.CaughtUp:
 		case <-time.After(time.Until(until)):
 		}
 	}
-	current, m := s.srv.ready.Load(), s.srv.clusterMap()
+	current, m := s.srv.node.Ready.Load(), s.srv.node.ClusterMap()
 	for i := range m.Groups {
-		if g := &m.Groups[i]; !g.Slots.IsEmpty() && s.srv.hosted(g.Number) != nil {
+		if g := &m.Groups[i]; !g.Slots.IsEmpty() && s.srv.groups.Hosted(g.Number) != nil {
 			s.untimed(func() string {
 				text := s.awaitLeader(g.Number, time.Until(until))
 				s.awaitSuccessor(g.Number, until)
@@ -125,14 +128,14 @@ func (s *session) topologyAfterElection() (_ topology.Map, current bool) {
 			})
 		}
 	}
-	return s.srv.Topology(), current
+	return s.srv.leaders.Topology(), current
 }
 
 func clusterSlots(s *session, _ [][]byte, out reply.Sink) {
 	if m, current := s.topologyAfterElection(); current {
 		rediscluster.WriteSlots(out, m)
 	} else {
-		out.Error(errCatchingUp)
+		out.Error(errs.CatchingUp)
 	}
 }
 
@@ -140,7 +143,7 @@ func clusterShards(s *session, _ [][]byte, out reply.Sink) {
 	if m, current := s.topologyAfterElection(); current {
 		rediscluster.WriteShards(out, m)
 	} else {
-		out.Error(errCatchingUp)
+		out.Error(errs.CatchingUp)
 	}
 }
 
@@ -156,12 +159,12 @@ func clusterNodes(s *session, _ [][]byte, out reply.Sink) {
 }
 
 func clusterInfo(s *session, _ [][]byte, out reply.Sink) {
-	m := s.srv.Topology()
-	out.Verbatim("txt", rediscluster.Info(m, s.srv.clusterStateOK(m)))
+	m := s.srv.leaders.Topology()
+	out.Verbatim("txt", rediscluster.Info(m, s.srv.leaders.ClusterStateOK(m)))
 }
 
 func clusterMyID(s *session, _ [][]byte, out reply.Sink) {
-	out.Text(topology.Node{ID: s.srv.nodeID}.Name())
+	out.Text(topology.Node{ID: s.srv.node.ID}.Name())
 }
 
 func clusterKeyslot(_ *session, args [][]byte, out reply.Sink) { out.Int(int64(command.Slot(args[2]))) }
@@ -180,7 +183,7 @@ func clusterReplicas(s *session, args [][]byte, out reply.Sink) {
 	case !ok:
 		out.Error(errUnknownNode(args[2]))
 	case n.ID != g.Leader:
-		out.Error(errNotMaster)
+		out.Error(errs.NotMaster)
 	default:
 		rediscluster.WriteReplicas(out, m, g, time.Now())
 	}
@@ -188,7 +191,7 @@ func clusterReplicas(s *session, args [][]byte, out reply.Sink) {
 
 // clusterFailureReports replies 1 if this node finds the other one down, and otherwise 0. Nodes do not report failures to each other.
 func clusterFailureReports(s *session, args [][]byte, out reply.Sink) {
-	switch _, n, ok := rediscluster.Find(s.srv.Topology(), string(args[2])); {
+	switch _, n, ok := rediscluster.Find(s.srv.leaders.Topology(), string(args[2])); {
 	case !ok:
 		out.Error(errUnknownNode(args[2]))
 	case n.Down:
@@ -206,13 +209,15 @@ func clusterCountKeys(s *session, args [][]byte, out reply.Sink) {
 	slot, ok := fsm.ParseInt(args[2])
 	switch {
 	case !ok:
-		out.Error(errNotInteger)
+		out.Error(errs.NotInteger)
 	case slot < 0 || slot >= command.Slots:
-		out.Error(errSlot)
+		out.Error(errs.Slot)
 	case !s.covers(int(slot)):
 		out.Int(0)
 	default:
-		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output) { out.Int(int64(s.group.machine.CountKeysInSlot(uint16(slot)))) }))
+		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output.Buffer) {
+			out.Int(int64(s.group.Machine.CountKeysInSlot(uint16(slot))))
+		}))
 	}
 }
 
@@ -221,15 +226,15 @@ func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
 	count, countOK := fsm.ParseInt(args[3])
 	switch {
 	case !slotOK || !countOK:
-		out.Error(errNotInteger)
+		out.Error(errs.NotInteger)
 	case slot < 0 || slot >= command.Slots || count < 0:
-		out.Error(errSlotOrCount)
+		out.Error(errs.SlotOrCount)
 	case s.srv.isMoving(int(slot)) || !s.covers(int(slot)):
 		out.Array(0)
 	default:
 		s.worker.Load().HandOff() // a slot may have millions of keys
-		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output) {
-			keys := s.group.machine.KeysInSlot(uint16(slot), int(count))
+		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output.Buffer) {
+			keys := s.group.Machine.KeysInSlot(uint16(slot), int(count))
 			out.Array(len(keys))
 			for _, key := range keys {
 				out.Text(key)
@@ -243,7 +248,7 @@ func (s *session) covers(slot int) bool {
 	if !s.usesMap() {
 		return true
 	}
-	scope := s.scope(s.srv.clusterMap())
+	scope := s.scope(s.srv.node.ClusterMap())
 	return scope.Has(slot)
 }
 
@@ -259,13 +264,13 @@ func (s *session) awaitKeys() string {
 func clusterFailover(s *session, args [][]byte, out reply.Sink) {
 	switch {
 	case len(args) > 3:
-		out.Error(errSubcommandArgs("CLUSTER", args[1]))
+		out.Error(errs.SubcommandArgs("CLUSTER", args[1]))
 	case len(args) == 3 && !command.IsWord(args[2], "FORCE") && !command.IsWord(args[2], "TAKEOVER"):
-		out.Error(errSyntax)
-	case s.srv.clusterMap().IsSpread():
+		out.Error(errs.Syntax)
+	case s.srv.node.ClusterMap().IsSpread():
 		okOrError(out, s.awaitGoal(changeTimeout, s.srv.takeOverShard()))
-	case s.srv.leads():
-		out.Error(errFailoverMaster)
+	case s.srv.node.Leads():
+		out.Error(errs.FailoverMaster)
 	default:
 		if text := s.untimed(s.takeLeadership); text != "" {
 			out.Error(text)
@@ -281,44 +286,44 @@ func (s *session) takeLeadership() string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	c, timeout := s.srv.cluster(), s.srv.settings.requestTimeout()
-	if s.awaitLeader(rootGroup, timeout) != "" {
-		return errFailoverNoLeader
+	c, timeout := s.srv.node.Cluster(), s.srv.node.Settings.RequestTimeout()
+	if s.awaitLeader(core.RootGroup, timeout) != "" {
+		return errs.FailoverNoLeader
 	}
-	if st := c.Status(rootGroup); st.LeaderID != st.NodeID {
-		err := c.RequestTransfer(s.beginRequest(), rootGroup, st.Term, st.NodeID)
+	if st := c.Status(core.RootGroup); st.LeaderID != st.NodeID {
+		err := c.RequestTransfer(s.beginRequest(), core.RootGroup, st.Term, st.NodeID)
 		s.deadline.End()
 		if err != nil {
-			return errFailoverFailed + oneLine(err.Error())
+			return errs.FailoverFailed + oneLine(err.Error())
 		}
 	}
-	if s.awaitLeader(rootGroup, timeout) != "" || !c.Leads(rootGroup) {
-		return errFailoverFailed + "this node has not won the election; try again"
+	if s.awaitLeader(core.RootGroup, timeout) != "" || !c.Leads(core.RootGroup) {
+		return errs.FailoverFailed + "this node has not won the election; try again"
 	}
 	return ""
 }
 
-// clusterOnlyCommands returns the commands that exist only in cluster mode; see commands.unlisted.
+// clusterOnlyCommands returns the commands that exist only in cluster mode; see commands.Table.Unlisted.
 func clusterOnlyCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "asking", Summary: "Allow the next command on a slot that is being imported", Since: "3.0.0", Group: "cluster",
 			Complexity: "O(1)", Flags: command.Fast, Categories: command.CatConnection, Handler: handler(askingCommand)},
 		{Name: "failover", Usage: "[arg [arg ...]]", Summary: "Refused in favour of CLUSTER FAILOVER", Since: "6.2.0", Group: "server",
-			Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale, Handler: refuseWith(errClusterFailover)},
+			Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale, Handler: refuseWith(errs.ClusterFailover)},
 	}
 }
 
 // askingCommand has no effect on the next command, since a slot moves as a whole.
 func askingCommand(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }
 
-// clusterRefusalOf returns commandInfo.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other
+// clusterRefusalOf returns commandRules.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other
 // than 0 or keys that they do not name, and scripts with the flag no-cluster.
 func clusterRefusalOf(spec *command.Spec) func(s *Server, args [][]byte) string {
 	switch spec.FullName() {
 	case "move":
-		return func(*Server, [][]byte) string { return errClusterMove }
+		return func(*Server, [][]byte) string { return errs.ClusterMove }
 	case "swapdb":
-		return func(*Server, [][]byte) string { return errClusterSwap }
+		return func(*Server, [][]byte) string { return errs.ClusterSwap }
 	case "copy":
 		return refuseCopy
 	case "sort", "sort_ro":
@@ -334,8 +339,8 @@ func clusterRefusalOf(spec *command.Spec) func(s *Server, args [][]byte) string 
 	}
 	return func(s *Server, args [][]byte) string {
 		mayHaveFlags := spec.Script != command.BySource || bytes.HasPrefix(args[1], []byte("#!"))
-		if mayHaveFlags && s.machine.HintScript(spec, args).NoCluster {
-			return errClusterScript
+		if mayHaveFlags && s.node.Machine.HintScript(spec, args).NoCluster {
+			return errs.ClusterScript
 		}
 		return ""
 	}
@@ -352,12 +357,12 @@ func refuseCopy(s *Server, args [][]byte) (text string) {
 		}
 		i++
 		switch n, ok := fsm.ParseInt(args[i]); {
-		case !ok || n < 0 || n >= int64(s.machine.Databases()):
+		case !ok || n < 0 || n >= int64(s.node.Machine.Databases()):
 			return ""
 		case n == 0:
 			text = "" // of several, the last one counts
 		default:
-			text = errClusterCopy
+			text = errs.ClusterCopy
 		}
 	}
 	return text

@@ -17,6 +17,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/placement"
 	"github.com/redraftdb/redraft/server/rediscluster"
 )
@@ -30,7 +32,7 @@ const busPortOffset = 10000
 func clusterMeet(s *session, args [][]byte, out reply.Sink) {
 	addr, clusterAddr, text := parseMeet(args)
 	if text == "" && s.srv.options.Meet == nil {
-		text = errChangeJoin
+		text = errs.ChangeJoin
 	}
 	var leave func()
 	if text == "" {
@@ -52,7 +54,7 @@ func clusterMeet(s *session, args [][]byte, out reply.Sink) {
 // parseMeet returns the addresses of the other node, for clients and for nodes, or an error text.
 func parseMeet(args [][]byte) (addr, clusterAddr, text string) {
 	if len(args) > 5 {
-		return "", "", errSubcommandArgs("CLUSTER", args[1])
+		return "", "", errs.SubcommandArgs("CLUSTER", args[1])
 	}
 	quote := func(word []byte) string { return commandinfo.CText(word, commandinfo.QuotedBytes) }
 	port, ok := fsm.ParseInt(args[3])
@@ -82,7 +84,7 @@ func clusterReplicate(s *session, args [][]byte, out reply.Sink) {
 		if g == nil {
 			return nil, err
 		}
-		if recorded = m.Role(srv.nodeID).ReplicaOf == g.Number; !recorded {
+		if recorded = m.Role(srv.node.ID).ReplicaOf == g.Number; !recorded {
 			return srv.replicateSteps(m, g)
 		}
 		replicas := 0
@@ -91,7 +93,7 @@ func clusterReplicate(s *session, args [][]byte, out reply.Sink) {
 				replicas++
 			}
 		}
-		if m.HomeGroup(srv.nodeID) != nil || replicas < placement.GroupSize && !slices.Contains(g.Status.Voters, srv.nodeID) {
+		if m.HomeGroup(srv.node.ID) != nil || replicas < placement.GroupSize && !slices.Contains(g.Status.Voters, srv.node.ID) {
 			return nil, errPending
 		}
 		return nil, nil
@@ -107,17 +109,17 @@ const replicateWait = 15 * time.Second
 
 // groupOfMaster returns the group that a replica of the named node is to join. It returns nil and no error if there is nothing to do.
 func (s *Server) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Group, error) {
-	shard, n, ok := rediscluster.Find(s.Topology(), string(name))
+	shard, n, ok := rediscluster.Find(s.leaders.Topology(), string(name))
 	switch {
 	case !ok && s.tools.wasListed(name): // redis-cli may choose the node that it is deleting, which has gone already
 		return nil, nil
 	case !ok:
 		return nil, errors.New(errUnknownNode(name))
-	case n.ID == s.nodeID:
-		return nil, errors.New(errReplicateSelf)
+	case n.ID == s.node.ID:
+		return nil, errors.New(errs.ReplicateSelf)
 	case n.ID != shard.Leader:
-		return nil, errors.New(errReplicateReplica)
-	case !m.IsSpread() || s.config.Bool("replica"): // such a node replicates all that it can
+		return nil, errors.New(errs.ReplicateReplica)
+	case !m.IsSpread() || s.node.Config.Bool("replica"): // such a node replicates all that it can
 		return nil, nil
 	}
 	if home := m.HomeGroup(n.ID); home != nil {
@@ -131,11 +133,11 @@ func (s *Server) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Grou
 
 // replicateSteps makes this node a replica of a group. Its own replicas follow it.
 func (s *Server) replicateSteps(m *clustermap.Map, g *clustermap.Group) ([]clustermap.Step, error) {
-	home := m.HomeGroup(s.nodeID)
+	home := m.HomeGroup(s.node.ID)
 	if s.ownsSlots(m) {
-		return nil, errors.New(errReplicateNotEmpty)
+		return nil, errors.New(errs.ReplicateNotEmpty)
 	}
-	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: s.nodeID, ReplicaOf: g.Number}}}
+	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: s.node.ID, ReplicaOf: g.Number}}}
 	for _, role := range m.Roles {
 		if home != nil && role.ReplicaOf == home.Number {
 			role.ReplicaOf = g.Number
@@ -147,8 +149,8 @@ func (s *Server) replicateSteps(m *clustermap.Map, g *clustermap.Group) ([]clust
 
 // ownsSlots reports whether this node's home group has slots, or is to get some.
 func (s *Server) ownsSlots(m *clustermap.Map) bool {
-	set := m.Role(s.nodeID).Claim
-	if home := m.HomeGroup(s.nodeID); home != nil {
+	set := m.Role(s.node.ID).Claim
+	if home := m.HomeGroup(s.node.ID); home != nil {
 		set = set.Union(home.Slots).Union(home.Incoming)
 	}
 	return !set.IsEmpty()
@@ -160,25 +162,25 @@ func (s *Server) ownsSlots(m *clustermap.Map) bool {
 func (s *Server) takeOverShard() goal {
 	began := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
-		t, home := s.Topology(), m.HomeGroup(s.nodeID)
-		number := m.Role(s.nodeID).ReplicaOf // not 0 for a replica that leads only because its master is down
-		if shard := t.ShardOf(s.nodeID); !began && number == 0 && shard != nil && shard.Leader == s.nodeID {
-			return nil, errors.New(errFailoverMaster)
+		t, home := s.leaders.Topology(), m.HomeGroup(s.node.ID)
+		number := m.Role(s.node.ID).ReplicaOf // not 0 for a replica that leads only because its master is down
+		if shard := t.ShardOf(s.node.ID); !began && number == 0 && shard != nil && shard.Leader == s.node.ID {
+			return nil, errors.New(errs.FailoverMaster)
 		}
 		began = true
 		g := m.Group(number)
 		switch {
-		case number == 0 && home != nil && home.Status.Leader == s.nodeID:
+		case number == 0 && home != nil && home.Status.Leader == s.node.ID:
 			return nil, nil
 		case home != nil:
-			s.controller.Load().ClaimHome()
+			s.groups.Controller.Load().ClaimHome()
 			return nil, errPending
-		case number == 0 || g == nil || !slices.Contains(g.Members, s.nodeID) || !slices.Contains(g.Status.Voters, s.nodeID):
-			return nil, errors.New(errFailoverNoVote)
+		case number == 0 || g == nil || !slices.Contains(g.Members, s.node.ID) || !slices.Contains(g.Status.Voters, s.node.ID):
+			return nil, errors.New(errs.FailoverNoVote)
 		}
 		steps := []clustermap.Step{
-			{SetMembers: &clustermap.SetMembers{Group: number, Home: s.nodeID, Members: g.Members}},
-			{SetRole: &clustermap.Role{Node: s.nodeID, Claim: m.Role(g.Home).Claim}},
+			{SetMembers: &clustermap.SetMembers{Group: number, Home: s.node.ID, Members: g.Members}},
+			{SetRole: &clustermap.Role{Node: s.node.ID, Claim: m.Role(g.Home).Claim}},
 		}
 		if g.Home != "" {
 			steps = append(steps, clustermap.Step{SetRole: &clustermap.Role{Node: g.Home, ReplicaOf: number, Draining: m.Role(g.Home).Draining}})
@@ -192,18 +194,18 @@ func (s *Server) takeOverShard() goal {
 func clusterForget(s *session, args [][]byte, out reply.Sink) {
 	srv := s.srv
 	okOrError(out, s.await(moveTimeout, func(ctx context.Context) error {
-		t := srv.Topology()
+		t := srv.leaders.Topology()
 		shard, n, ok := rediscluster.Find(t, string(args[2]))
-		_, ownShard := shard.Node(srv.nodeID)
+		_, ownShard := shard.Node(srv.node.ID)
 		switch {
 		case !ok && srv.tools.wasListed(args[2]):
 			return nil
 		case !ok:
 			return errors.New(errUnknownNode(args[2]))
-		case n.ID == srv.nodeID:
-			return errors.New(errForgetSelf)
+		case n.ID == srv.node.ID:
+			return errors.New(errs.ForgetSelf)
 		case ownShard && n.ID == shard.Leader && len(shard.Slots) > 0:
-			return errors.New(errForgetMaster)
+			return errors.New(errs.ForgetMaster)
 		}
 		srv.tools.list(t)
 		return srv.removeNode(ctx, n.ID)
@@ -212,9 +214,9 @@ func clusterForget(s *session, args [][]byte, out reply.Sink) {
 
 // removeNode drains a node, and then has the leader of group 0 remove it. So each group has replaced the node before it goes.
 func (s *Server) removeNode(ctx context.Context, id string) error {
-	c := s.cluster()
+	c := s.node.Cluster()
 	isMember := func() bool {
-		return slices.ContainsFunc(c.Members(rootGroup), func(m Member) bool { return m.ID == id })
+		return slices.ContainsFunc(c.Members(core.RootGroup), func(m core.Member) bool { return m.ID == id })
 	}
 	err := s.reach(ctx, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		switch {
@@ -228,7 +230,7 @@ func (s *Server) removeNode(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*s.settings.requestTimeout())
+	ctx, cancel := context.WithTimeout(ctx, 2*s.node.Settings.RequestTimeout())
 	defer cancel()
 	for isMember() {
 		if failure := s.askToRemove(ctx, id); failure != nil && (err == nil || ctx.Err() == nil) {
@@ -265,11 +267,11 @@ const askRemove = 'R'
 
 // removeDrained removes a node from group 0, which this node leads, unless a data group needs it.
 func (s *Server) removeDrained(ctx context.Context, id string) error {
-	c := s.cluster()
-	if c == nil || !isDrained(s.clusterMap(), id) {
+	c := s.node.Cluster()
+	if c == nil || !isDrained(s.node.ClusterMap(), id) {
 		return errors.New("the node has not left its groups")
 	}
-	return c.RemoveMember(ctx, rootGroup, id)
+	return c.RemoveMember(ctx, core.RootGroup, id)
 }
 
 // isDrained reports whether a node is in no data group, and will not be added to one.
@@ -279,11 +281,11 @@ func isDrained(m *clustermap.Map, id string) bool {
 
 // askToRemove asks the leader of group 0, which may be this node, to remove a member.
 func (s *Server) askToRemove(ctx context.Context, id string) error {
-	c := s.cluster()
-	if c.Leads(rootGroup) {
+	c := s.node.Cluster()
+	if c.Leads(core.RootGroup) {
 		return s.removeDrained(ctx, id)
 	}
-	_, err := c.Ask(ctx, rootGroup, c.Status(rootGroup).LeaderID, append([]byte{askRemove}, id...))
+	_, err := c.Ask(ctx, core.RootGroup, c.Status(core.RootGroup).LeaderID, append([]byte{askRemove}, id...))
 	return err
 }
 
@@ -292,31 +294,31 @@ func (s *Server) askToRemove(ctx context.Context, id string) error {
 func clusterReset(s *session, args [][]byte, out reply.Sink) {
 	switch {
 	case len(args) > 3:
-		out.Error(errSubcommandArgs("CLUSTER", args[1]))
+		out.Error(errs.SubcommandArgs("CLUSTER", args[1]))
 	case len(args) == 3 && !command.IsWord(args[2], "HARD") && !command.IsWord(args[2], "SOFT"):
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 	default:
 		okOrError(out, s.await(moveTimeout, s.srv.reset))
 	}
 }
 
 func (s *Server) reset(ctx context.Context) error {
-	c := s.cluster()
+	c := s.node.Cluster()
 	switch {
-	case c.Removed(rootGroup):
+	case c.Removed(core.RootGroup):
 	case s.isAlone() && s.holdsKeys():
-		return errors.New(errResetKeys)
+		return errors.New(errs.ResetKeys)
 	case s.isAlone():
 		s.tools.claim(slots.Set{})
 		return nil
-	case s.ownsSlots(s.clusterMap()) || !s.slotsOf(s.nodeID).IsEmpty() || len(c.Members(rootGroup)) == 1:
-		return errors.New(errResetSlots)
+	case s.ownsSlots(s.node.ClusterMap()) || !s.slotsOf(s.node.ID).IsEmpty() || len(c.Members(core.RootGroup)) == 1:
+		return errors.New(errs.ResetSlots)
 	default:
 		if err := s.leave(ctx); err != nil {
 			return err
 		}
 	}
-	s.log.Info("this node is no longer a member, and a client has sent CLUSTER RESET. To use it again, start it with an empty directory")
+	s.node.Log.Info("this node is no longer a member, and a client has sent CLUSTER RESET. To use it again, start it with an empty directory")
 	return s.options.Shutdown(false, true)
 }
 
@@ -326,20 +328,20 @@ func (s *Server) leave(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	result := make(chan error, 1)
-	s.done.Go(func() {
+	s.node.Go(func() {
 		err := errPanicked
 		defer func() { result <- err }()
-		err = s.removeNode(ctx, s.nodeID)
+		err = s.removeNode(ctx, s.node.ID)
 	})
 	for {
 		select {
 		case err := <-result:
-			if s.cluster().Removed(rootGroup) {
+			if s.node.Cluster().Removed(core.RootGroup) {
 				return nil
 			}
 			return err
 		case <-time.After(goalPause):
-			if s.cluster().Removed(rootGroup) {
+			if s.node.Cluster().Removed(core.RootGroup) {
 				cancel()
 			}
 		}
@@ -353,11 +355,11 @@ func clusterSetEpoch(s *session, args [][]byte, out reply.Sink) {
 	switch {
 	case text != "":
 	case !ok:
-		text = errNotInteger
+		text = errs.NotInteger
 	case epoch < 0:
 		text = fmt.Sprintf("ERR Invalid config epoch specified: %d", epoch)
-	case len(s.srv.cluster().Members(rootGroup)) > 1:
-		text = errEpochNotAlone
+	case len(s.srv.node.Cluster().Members(core.RootGroup)) > 1:
+		text = errs.EpochNotAlone
 	}
 	okOrError(out, text)
 }
@@ -371,16 +373,16 @@ func clusterBumpEpoch(s *session, _ [][]byte, out reply.Sink) {
 		case s.srv.isAlone():
 			word = "STILL "
 		case !m.IsSpread():
-			return nil, errors.New(errChangeEpoch)
+			return nil, errors.New(errs.ChangeEpoch)
 		case m.Epoch == first.Epoch:
 			return spreadSteps(), nil
 		}
 		return nil, nil
 	})
-	t := s.srv.Topology()
+	t := s.srv.leaders.Topology()
 	if shard := t.ShardOf(t.Self); text == "" && shard != nil {
 		out.Status(word + decimalOf(shard.Term))
 		return
 	}
-	out.Error(cmp.Or(text, errRemoved))
+	out.Error(cmp.Or(text, errs.Removed))
 }

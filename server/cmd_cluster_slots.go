@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/rediscluster"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -35,7 +36,7 @@ func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
 	for i, word := range words {
 		n, ok := fsm.ParseInt(word)
 		if !ok || n < 0 || n >= slots.Count {
-			return set, errSlotRange
+			return set, errs.SlotRange
 		}
 		numbers[i] = int(n)
 	}
@@ -50,7 +51,7 @@ func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
 		}
 		for slot := first; slot <= last; slot++ {
 			if set.Has(slot) {
-				return set, fmt.Sprintf(errSlotRepeated, slot)
+				return set, fmt.Sprintf(errs.SlotRepeated, slot)
 			}
 			set.Add(slot)
 		}
@@ -62,7 +63,7 @@ func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
 func withSlots(ranges bool, run func(s *session, set slots.Set) string) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
 		if ranges && len(args)%2 == 1 {
-			out.Error(errArity("cluster|" + string(bytes.ToLower(args[1]))))
+			out.Error(errs.Arity("cluster|" + string(bytes.ToLower(args[1]))))
 			return
 		}
 		set, text := parseSlotArgs(args[2:], ranges)
@@ -93,14 +94,14 @@ func addSlots(s *session, set slots.Set) string {
 		if srv.holdsKeys() {
 			busy = set
 		}
-		if err := slotError(errSlotBusy, busy); err != nil {
+		if err := slotError(errs.SlotBusy, busy); err != nil {
 			return err.Error()
 		}
 		srv.tools.claim(earlier.Union(set))
 		return ""
 	}
-	if home := srv.clusterMap().HomeGroup(srv.nodeID); home != nil {
-		if err := slotError(errSlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps accepts these, because it is repeated
+	if home := srv.node.ClusterMap().HomeGroup(srv.node.ID); home != nil {
+		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps accepts these, because it is repeated
 			return err.Error()
 		}
 	}
@@ -112,7 +113,7 @@ func addSlots(s *session, set slots.Set) string {
 				return steps, err
 			}
 		}
-		if home := m.HomeGroup(srv.nodeID); home == nil || !set.Minus(home.Slots).IsEmpty() {
+		if home := m.HomeGroup(srv.node.ID); home == nil || !set.Minus(home.Slots).IsEmpty() {
 			return nil, errPending
 		}
 		return nil, nil
@@ -129,20 +130,20 @@ func addSlots(s *session, set slots.Set) string {
 // slots that a node lists, so each node would claim all. redis-cli differs from the libraries: it has no name, and first sends INFO.
 func (s *session) seesNewNode() bool {
 	p := s.profile()
-	return s.conn.sentInfo && p.name == "" && p.libName == "" && s.srv.cluster() != nil && s.srv.isAlone() && !s.srv.holdsKeys()
+	return s.conn.sentInfo && p.name == "" && p.libName == "" && s.srv.node.Cluster() != nil && s.srv.isAlone() && !s.srv.holdsKeys()
 }
 
 // holdsKeys reports whether group 0 has keys in database 0.
 func (s *Server) holdsKeys() bool {
-	return slices.ContainsFunc(s.machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
+	return slices.ContainsFunc(s.node.Machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
 }
 
 // claimSteps returns the steps with which this node claims slots, and none if it has done so. It returns an error if a slot is taken. In a
 // cluster that is in use and not spread, all are.
 func (s *Server) claimSteps(m *clustermap.Map, set slots.Set) (steps []clustermap.Step, err error) {
-	role := m.Role(s.nodeID)
+	role := m.Role(s.node.ID)
 	set = set.Minus(role.Claim)
-	if home := m.HomeGroup(s.nodeID); home != nil {
+	if home := m.HomeGroup(s.node.ID); home != nil {
 		set = set.Minus(home.Slots).Minus(home.Incoming)
 	}
 	free := m.Groups[0].Slots.Minus(m.Moving())
@@ -152,14 +153,14 @@ func (s *Server) claimSteps(m *clustermap.Map, set slots.Set) (steps []clusterma
 	switch {
 	case set.IsEmpty():
 		return nil, nil
-	case role.ReplicaOf != 0 || role.Draining || s.config.Bool("replica"):
-		return nil, errors.New(errReplicaSlots)
+	case role.ReplicaOf != 0 || role.Draining || s.node.Config.Bool("replica"):
+		return nil, errors.New(errs.ReplicaSlots)
 	case m.Balancing || !m.IsSpread() && s.holdsKeys():
 		free = slots.Set{}
 	case !m.IsSpread():
 		steps = spreadSteps()
 	}
-	if err := slotError(errSlotBusy, set.Minus(free)); err != nil {
+	if err := slotError(errs.SlotBusy, set.Minus(free)); err != nil {
 		return nil, err
 	}
 	role.Claim = role.Claim.Union(set)
@@ -170,9 +171,9 @@ func (s *Server) claimSteps(m *clustermap.Map, set slots.Set) (steps []clusterma
 func delSlots(s *session, set slots.Set) string {
 	claim := s.srv.tools.claimed()
 	if !s.srv.isAlone() || s.srv.holdsKeys() {
-		return errNoOwner
+		return errs.NoOwner
 	}
-	if err := slotError(errSlotUnassigned, set.Minus(claim)); err != nil {
+	if err := slotError(errs.SlotUnassigned, set.Minus(claim)); err != nil {
 		return err.Error()
 	}
 	s.srv.tools.claim(claim.Minus(set))
@@ -185,20 +186,20 @@ func clusterFlushSlots(s *session, _ [][]byte, out reply.Sink) {
 	switch {
 	case text != "":
 	case s.srv.isAlone() && s.srv.holdsKeys():
-		text = errFlushSlots
+		text = errs.FlushSlots
 	case s.srv.isAlone():
 		s.srv.tools.claim(slots.Set{})
-	case !s.srv.slotsOf(s.srv.nodeID).IsEmpty():
-		text = errNoOwner
+	case !s.srv.slotsOf(s.srv.node.ID).IsEmpty():
+		text = errs.NoOwner
 	}
 	okOrError(out, text)
 }
 
 // slotsOf returns the slots of which a node is the master.
 func (s *Server) slotsOf(id string) (set slots.Set) {
-	m := s.clusterMap()
+	m := s.node.ClusterMap()
 	for i := range m.Groups {
-		if leader, _ := s.leaderID(&m.Groups[i]); leader == id {
+		if leader, _ := s.leaders.LeaderID(&m.Groups[i]); leader == id {
 			set = set.Union(m.Groups[i].Slots)
 		}
 	}
@@ -207,7 +208,7 @@ func (s *Server) slotsOf(id string) (set slots.Set) {
 
 // nodeNamed returns the node with a name of CLUSTER NODES.
 func (s *Server) nodeNamed(name []byte) (topology.Node, bool) {
-	_, n, ok := rediscluster.Find(s.Topology(), string(name))
+	_, n, ok := rediscluster.Find(s.leaders.Topology(), string(name))
 	return n, ok
 }
 
@@ -230,7 +231,7 @@ func clusterSetSlot(s *session, args [][]byte, out reply.Sink) {
 	case command.IsWord(action, "NODE") && len(args) == 5:
 		g = s.srv.assignSlot(set, args[4])
 	default:
-		out.Error(errSetSlot)
+		out.Error(errs.SetSlot)
 		return
 	}
 	okOrError(out, s.awaitGoal(moveTimeout, g))
@@ -253,7 +254,7 @@ func cancelMoves(set slots.Set) goal {
 // importSlot only checks the arguments of IMPORTING: a target needs no preparation.
 func (s *Server) importSlot(set slots.Set, source []byte) goal {
 	return func(*clustermap.Map) ([]clustermap.Step, error) {
-		if err := slotError(errOwnerAlready, set.Intersect(s.slotsOf(s.nodeID))); err != nil {
+		if err := slotError(errs.OwnerAlready, set.Intersect(s.slotsOf(s.node.ID))); err != nil {
 			return nil, err
 		}
 		if _, ok := s.nodeNamed(source); !ok {
@@ -267,7 +268,7 @@ func (s *Server) importSlot(set slots.Set, source []byte) goal {
 func (s *Server) migrateSlots(set slots.Set, target []byte) goal {
 	checked := false
 	return func(m *clustermap.Map) ([]clustermap.Step, error) {
-		if err := slotError(errNotOwner, set.Minus(s.slotsOf(s.nodeID))); err != nil && !checked {
+		if err := slotError(errs.NotOwner, set.Minus(s.slotsOf(s.node.ID))); err != nil && !checked {
 			return nil, err
 		}
 		checked = true
@@ -286,9 +287,9 @@ func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step
 	case !m.IsSpread():
 		return spreadSteps(), nil
 	case role.ReplicaOf != 0 || role.Draining:
-		return nil, errors.New(errTargetNoMaster)
+		return nil, errors.New(errs.TargetNoMaster)
 	case m.Mode == clustermap.Gathering:
-		return nil, errors.New(errToolsGathering)
+		return nil, errors.New(errs.ToolsGathering)
 	case home == nil:
 		return nil, errPending
 	case set.Minus(home.Slots.Minus(m.Moving())).Minus(home.Incoming).IsEmpty():
@@ -311,7 +312,7 @@ func (s *Server) assignSlot(set slots.Set, target []byte) goal {
 			return nil, nil
 		}
 		if f := &m.Failure; plannedAt != 0 && f.Epoch > plannedAt && !f.Slots.Intersect(set).IsEmpty() {
-			return nil, errors.New(errMoveFailed + oneLine(f.Reason))
+			return nil, errors.New(errs.MoveFailed + oneLine(f.Reason))
 		}
 		steps, err := planSteps(m, set, n.ID)
 		switch {
@@ -321,7 +322,7 @@ func (s *Server) assignSlot(set slots.Set, target []byte) goal {
 			seen = true
 			err = errPending
 		case seen:
-			return nil, errors.New(errMoveFailed + "it was cancelled, or the slot was planned for another node")
+			return nil, errors.New(errs.MoveFailed + "it was cancelled, or the slot was planned for another node")
 		}
 		plannedAt = cmp.Or(plannedAt, m.Epoch)
 		return steps, err
@@ -336,11 +337,11 @@ func clusterMigrateSlots(s *session, args [][]byte, out reply.Sink) {
 	for rest := args[2:]; len(rest) > 0; {
 		end := slices.IndexFunc(rest, func(word []byte) bool { return command.IsWord(word, "NODE") })
 		if !command.IsWord(rest[0], "SLOTSRANGE") || end < 3 || end%2 == 0 || end+1 == len(rest) {
-			out.Error(errSyntax)
+			out.Error(errs.Syntax)
 			return
 		}
 		set, text := parseSlotArgs(rest[1:end], true)
-		if err := slotError(errSlotRepeated, set.Intersect(all)); text == "" && err != nil {
+		if err := slotError(errs.SlotRepeated, set.Intersect(all)); text == "" && err != nil {
 			text = err.Error()
 		}
 		if text != "" {
@@ -364,12 +365,12 @@ func clusterMigrateSlots(s *session, args [][]byte, out reply.Sink) {
 // clusterCancelMigrations cancels the moves of this node's slots.
 func clusterCancelMigrations(s *session, _ [][]byte, out reply.Sink) {
 	okOrError(out, s.awaitGoal(changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
-		return cancelMoves(s.srv.slotsOf(s.srv.nodeID))(m)
+		return cancelMoves(s.srv.slotsOf(s.srv.node.ID))(m)
 	}))
 }
 
 // isMoving reports whether a slot is moving, or is planned to move. Tools must not get its keys: they would migrate them.
 func (s *Server) isMoving(slot int) bool {
-	moving := s.clusterMap().Moving()
+	moving := s.node.ClusterMap().Moving()
 	return moving.Has(slot)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/glob"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func commandCommands() []*command.Spec {
@@ -44,7 +45,7 @@ func commandHelp() *command.Spec {
 
 // commandCommand is COMMAND without a subcommand.
 func commandCommand(s *session, _ [][]byte, out reply.Sink) {
-	all := s.srv.commands.table.Public()
+	all := s.srv.node.Commands.Specs.Public()
 	out.Array(len(all))
 	for _, spec := range all {
 		commandinfo.WriteSpec(out, spec)
@@ -52,7 +53,7 @@ func commandCommand(s *session, _ [][]byte, out reply.Sink) {
 }
 
 func commandCount(s *session, _ [][]byte, out reply.Sink) {
-	out.Int(int64(s.srv.commands.table.Count()))
+	out.Int(int64(s.srv.node.Commands.Specs.Count()))
 }
 
 func writeCommandInfo(s *session, args [][]byte, out reply.Sink) {
@@ -62,7 +63,7 @@ func writeCommandInfo(s *session, args [][]byte, out reply.Sink) {
 	}
 	out.Array(len(args) - 2)
 	for _, name := range args[2:] {
-		if spec := s.srv.commands.table.Named(string(name)); spec != nil {
+		if spec := s.srv.node.Commands.Specs.Named(string(name)); spec != nil {
 			commandinfo.WriteSpec(out, spec)
 		} else {
 			out.Null()
@@ -71,11 +72,11 @@ func writeCommandInfo(s *session, args [][]byte, out reply.Sink) {
 }
 
 func commandDocs(s *session, args [][]byte, out reply.Sink) {
-	specs := s.srv.commands.table.Public()
+	specs := s.srv.node.Commands.Specs.Public()
 	if len(args) > 2 {
 		specs = nil
 		for _, name := range args[2:] {
-			if spec := s.srv.commands.table.Named(string(name)); spec != nil {
+			if spec := s.srv.node.Commands.Specs.Named(string(name)); spec != nil {
 				specs = append(specs, spec)
 			}
 		}
@@ -90,7 +91,7 @@ func commandDocs(s *session, args [][]byte, out reply.Sink) {
 func commandGetkeys(s *session, args [][]byte, out reply.Sink) {
 	withFlags := strings.EqualFold(string(args[1]), "getkeysandflags")
 	request := args[2:]
-	spec, found := s.srv.commands.table.Lookup(request)
+	spec, found := s.srv.node.Commands.Specs.Lookup(request)
 	if found != command.Found {
 		out.Error("ERR Invalid command specified")
 		return
@@ -139,13 +140,13 @@ func parseFilter(args [][]byte) (specFilter, error) {
 func commandList(s *session, args [][]byte, out reply.Sink) {
 	keep, err := parseFilter(args[2:])
 	if err != nil {
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 		return
 	}
 	var names []string
-	for _, e := range s.srv.commands.all {
-		if keep(e.spec) {
-			names = append(names, e.name)
+	for _, e := range s.srv.node.Commands.All {
+		if keep(e.Spec) {
+			names = append(names, e.Name)
 		}
 	}
 	out.Array(len(names))

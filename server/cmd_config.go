@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func configCommands() []*command.Spec {
@@ -34,7 +35,7 @@ func configCommands() []*command.Spec {
 // configSecrets returns the indexes of the values of sensitive parameters.
 func configSecrets(s *Server, args [][]byte) (secrets []int) {
 	for i := 2; i+1 < len(args); i += 2 {
-		if p, ok := s.config.Lookup(string(args[i])); ok && p.Is(parameter.Sensitive) {
+		if p, ok := s.node.Config.Lookup(string(args[i])); ok && p.Is(parameter.Sensitive) {
 			secrets = append(secrets, i+1)
 		}
 	}
@@ -43,7 +44,7 @@ func configSecrets(s *Server, args [][]byte) (secrets []int) {
 
 func configGet(s *session, args [][]byte, out reply.Sink) {
 	s.awaitState()
-	pairs := s.srv.config.Match(args[2:])
+	pairs := s.srv.node.Config.Match(args[2:])
 	out.Map(len(pairs) / 2)
 	for _, text := range pairs {
 		out.Text(text)
@@ -51,8 +52,8 @@ func configGet(s *session, args [][]byte, out reply.Sink) {
 }
 
 func configResetstat(s *session, _ [][]byte, out reply.Sink) {
-	machine, _ := s.srv.machineStats()
-	s.srv.stats.reset(s.srv.commands.all, machine)
+	machine, _ := s.srv.groups.MachineStats()
+	s.srv.node.Stats.Reset(s.srv.node.Commands.All, machine)
 	s.srv.feed.ResetCounters()
 	s.srv.resetReplicationBytes()
 	out.Status("OK")
@@ -61,22 +62,22 @@ func configResetstat(s *session, _ [][]byte, out reply.Sink) {
 // configSet changes all of the parameters or none: first those of this node, then the replicated ones with one entry.
 func configSet(s *session, args [][]byte, out reply.Sink) {
 	srv := s.srv
-	srv.settings.changing.Lock()
-	defer srv.settings.changing.Unlock()
-	changes, err := srv.config.Changes(args[2:])
+	srv.node.Settings.Changing.Lock()
+	defer srv.node.Settings.Changing.Unlock()
+	changes, err := srv.node.Config.Changes(args[2:])
 	if err != nil {
 		out.Error("ERR " + err.Error())
 		return
 	}
 	text := ""
-	if err := srv.config.Apply(changes); err != nil {
+	if err := srv.node.Config.Apply(changes); err != nil {
 		text = "ERR " + err.Error()
 	} else if settings := replicatedSettings(changes); len(settings) > 0 {
 		text = s.setReplicated(settings...)
 	}
 	if text != "" {
-		if err := srv.config.Revert(changes); err != nil {
-			srv.log.Error("parameters could not be changed back", "error", err)
+		if err := srv.node.Config.Revert(changes); err != nil {
+			srv.node.Log.Error("parameters could not be changed back", "error", err)
 		}
 		out.Error(text)
 		return
@@ -100,7 +101,7 @@ func replicatedSettings(changes []config.Change) []fsm.Setting {
 // SetReplicated sets replicated parameters for the whole cluster, and reports whether that has succeeded. This node may not have applied
 // the change yet. It must be called after Attach.
 func (s *Server) SetReplicated(settings ...fsm.Setting) bool {
-	return s.root.tryItem(fsm.SetParameters(settings...))
+	return s.groups.Root.TryItem(fsm.SetParameters(settings...))
 }
 
 // setReplicated sets replicated parameters with one entry. It returns the error for the client, or "".
@@ -115,18 +116,18 @@ func (s *session) setReplicated(settings ...fsm.Setting) string {
 func configRewrite(s *session, _ [][]byte, out reply.Sink) {
 	srv := s.srv
 	if srv.options.ConfigFile == "" {
-		out.Error(errNoConfig)
+		out.Error(errs.NoConfig)
 		return
 	}
 	s.awaitState()
-	srv.settings.changing.Lock()
-	defer srv.settings.changing.Unlock()
-	if err := srv.config.Rewrite(srv.options.ConfigFile); err != nil {
-		srv.log.Warn("the configuration file could not be rewritten", "error", err)
+	srv.node.Settings.Changing.Lock()
+	defer srv.node.Settings.Changing.Unlock()
+	if err := srv.node.Config.Rewrite(srv.options.ConfigFile); err != nil {
+		srv.node.Log.Warn("the configuration file could not be rewritten", "error", err)
 		out.Error("ERR Rewriting config file: " + systemError(err))
 		return
 	}
-	srv.log.Info("the configuration file was rewritten", "file", srv.options.ConfigFile)
+	srv.node.Log.Info("the configuration file was rewritten", "file", srv.options.ConfigFile)
 	out.Status("OK")
 }
 

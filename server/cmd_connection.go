@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // sessionCommands returns the commands that sessions execute themselves, family by family.
@@ -73,7 +74,7 @@ func pingCommand(s *session, args [][]byte, out reply.Sink) {
 	subscriber := s.subscriber.Subscribed() && !out.RESP3() // such a client gets arrays only
 	switch {
 	case len(args) > 2:
-		out.Error(errArity("ping"))
+		out.Error(errs.Arity("ping"))
 	case subscriber:
 		out.Array(2)
 		out.Text("pong")
@@ -109,11 +110,11 @@ func (s *session) parseDatabase(arg []byte) (n int, text string) {
 	n, err := strconv.Atoi(string(arg))
 	switch {
 	case err != nil:
-		return 0, errNotInteger
+		return 0, errs.NotInteger
 	case n != 0 && s.clustered:
-		return 0, errClusterSelect
-	case n < 0 || n >= s.srv.machine.Databases():
-		return 0, errDBIndex
+		return 0, errs.ClusterSelect
+	case n < 0 || n >= s.srv.node.Machine.Databases():
+		return 0, errs.DBIndex
 	}
 	return n, ""
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func debugCommands() []*command.Spec {
@@ -70,7 +71,7 @@ func debugCommand(s *session, args [][]byte, out reply.Sink) {
 			return
 		}
 	}
-	out.Error(errSubcommandArgs("DEBUG", args[1]))
+	out.Error(errs.SubcommandArgs("DEBUG", args[1]))
 }
 
 func debugHelp(out reply.Sink) {
@@ -100,7 +101,7 @@ func debugSleep(s *session, args [][]byte, out reply.Sink) {
 func debugError(_ *session, args [][]byte, out reply.Sink) { out.Error(string(args[2])) }
 
 func debugLog(s *session, args [][]byte, out reply.Sink) {
-	s.srv.log.Warn("DEBUG LOG", "text", string(args[2]))
+	s.srv.node.Log.Warn("DEBUG LOG", "text", string(args[2]))
 	out.Status("OK")
 }
 
@@ -138,7 +139,7 @@ func debugReplyBuffer(s *session, args [][]byte, out reply.Sink) {
 		case value == "reset":
 			ms = replyIdleDefault
 		case !ok:
-			out.Error(errNotInteger)
+			out.Error(errs.NotInteger)
 			return
 		}
 		s.srv.replyIdle.Store(ms)

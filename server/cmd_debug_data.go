@@ -11,26 +11,30 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // awaitLinearizable waits until this node's data are as recent as a linearizable read requires. If that fails, it returns
 // the error text.
-func (s *session) awaitLinearizable() string { return s.awaitLinearizableIn(rootGroup) }
+func (s *session) awaitLinearizable() string { return s.awaitLinearizableIn(core.RootGroup) }
 
 func (s *session) awaitLinearizableIn(number int) string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	err := s.srv.cluster().WaitLinearizable(s.beginRequest(), number, false)
+	err := s.srv.node.Cluster().WaitLinearizable(s.beginRequest(), number, false)
 	s.deadline.End()
 	if err != nil {
-		return errReadWait
+		return errs.ReadWait
 	}
 	return ""
 }
 
 // awaitGroup is awaitLinearizable for the group of the session.
-func (s *session) awaitGroup() string { return s.awaitLinearizableIn(s.group.number) }
+func (s *session) awaitGroup() string { return s.awaitLinearizableIn(s.group.Number) }
 
 func debugDigest(s *session, args [][]byte, out reply.Sink) {
 	if s.pinned {
@@ -46,30 +50,30 @@ func debugDigest(s *session, args [][]byte, out reply.Sink) {
 	case text != "":
 		out.Error(text)
 	case found == nil && !s.usesMap():
-		out.Status(s.srv.machine.DebugDigest())
+		out.Status(s.srv.node.Machine.DebugDigest())
 	default:
 		parts := make([][]byte, len(found))
 		for i := range found {
-			parts[i], _ = bulkIn(found[i].reply)
+			parts[i], _ = output.BulkIn(found[i].reply)
 		}
-		out.Status(s.srv.machine.DebugDigestWith(parts))
+		out.Status(s.srv.node.Machine.DebugDigestWith(parts))
 	}
 }
 
 // digestOfSlots returns the part that the session's group has in DEBUG DIGEST, as a reply.
 func (s *session) digestOfSlots() []byte {
-	out := newOutput(2, nil)
+	out := output.New(2, nil)
 	if text := s.awaitGroup(); text != "" {
 		out.Error(text)
 	} else {
-		out.Bulk(s.group.machine.DebugDigestPart())
+		out.Bulk(s.group.Machine.DebugDigestPart())
 	}
 	return out.Buf
 }
 
 func debugDigestValue(s *session, args [][]byte, out reply.Sink) {
 	var digests []byte
-	var awaited *group
+	var awaited *groups.Copy
 	await := func() string {
 		if awaited == s.group {
 			return ""
@@ -78,26 +82,26 @@ func debugDigestValue(s *session, args [][]byte, out reply.Sink) {
 		return s.awaitGroup()
 	}
 	for _, key := range args[2:] {
-		one := s.runAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key}, await, func(out *output) {
+		one := s.runAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key}, await, func(out *output.Buffer) {
 			out.Array(1)
-			out.Status(s.group.machine.DebugDigestValue(s.db, key))
+			out.Status(s.group.Machine.DebugDigestValue(s.db, key))
 		})
-		if errorIn(one) != "" {
+		if output.ErrorIn(one) != "" {
 			s.passOn(one)
 			return
 		}
-		digests = append(digests, one[replyHead(one):]...)
+		digests = append(digests, one[output.ReplyHead(one):]...)
 	}
 	out.Array(len(args) - 2)
 	s.out.WriteRaw(digests)
 }
 
 func debugObject(s *session, args [][]byte, _ reply.Sink) {
-	s.passOn(s.runAtSlot(int(command.Slot(args[2])), args, s.awaitGroup, func(out *output) {
-		if text, found := s.group.machine.DebugObject(s.db, args[2], s.group.clockLag()); found {
+	s.passOn(s.runAtSlot(int(command.Slot(args[2])), args, s.awaitGroup, func(out *output.Buffer) {
+		if text, found := s.group.Machine.DebugObject(s.db, args[2], s.group.ClockLag()); found {
 			out.Status(text)
 		} else {
-			out.Error(errNoSuchKey)
+			out.Error(errs.NoSuchKey)
 		}
 	}))
 }
@@ -114,10 +118,10 @@ func debugReload(s *session, args [][]byte, out reply.Sink) {
 		case command.IsWord(word, "MERGE"):
 			merge = true
 		case command.IsWord(word, "NOSAVE"):
-			out.Error(errReloadNoSave)
+			out.Error(errs.ReloadNoSave)
 			return
 		default:
-			out.Error(errReloadOption)
+			out.Error(errs.ReloadOption)
 			return
 		}
 	}
@@ -125,9 +129,9 @@ func debugReload(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	for _, g := range s.srv.hostedGroups() {
-		if err := s.reload(g.machine, beside && !merge); errors.Is(err, fsm.ErrReloadTwice) {
-			out.Error(errReload)
+	for _, g := range s.srv.groups.HostedGroups() {
+		if err := s.reload(g.Machine, beside && !merge); errors.Is(err, fsm.ErrReloadTwice) {
+			out.Error(errs.Reload)
 			return
 		} else if err != nil {
 			out.Error("ERR " + err.Error())
@@ -208,15 +212,15 @@ func debugPopulate(s *session, args [][]byte, out reply.Sink) {
 			return
 		}
 	}
-	if size > int64(s.srv.settings.maxItem)/2 {
-		out.Error(errItemLength)
+	if size > int64(s.srv.node.Settings.MaxItem)/2 {
+		out.Error(errs.ItemLength)
 		return
 	}
-	if s.srv.cluster() == nil {
-		out.Error(errNotJoined)
+	if s.srv.node.Cluster() == nil {
+		out.Error(errs.NotJoined)
 		return
 	}
-	atOnce := min(populateBatch, max(1, batchBytes/(size+1)))
+	atOnce := min(populateBatch, max(1, core.BatchBytes/(size+1)))
 	for from := int64(0); from < count; from += atOnce {
 		if text := s.populate(prefix, size, from, min(count, from+atOnce)); text != "" {
 			out.Error(text)
@@ -228,9 +232,9 @@ func debugPopulate(s *session, args [][]byte, out reply.Sink) {
 
 // populate stores the strings with the numbers from from to to, which is excluded, in one entry. It returns the first error.
 func (s *session) populate(prefix string, size, from, to int64) string {
-	setnx := s.srv.commands.bySpec[s.srv.commands.table.Named("setnx")]
+	setnx := s.srv.node.Commands.Of(s.srv.node.Commands.Specs.Named("setnx"))
 	var items [][]byte
-	var commands []routedCommand
+	var cmds []routedCommand
 	for n := from; n < to; n++ {
 		digits := strconv.FormatInt(n, 10)
 		value := []byte("value:" + digits)
@@ -242,14 +246,14 @@ func (s *session) populate(prefix string, size, from, to int64) string {
 		args := [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value}
 		item := logitem.Append(nil, s.db, args)
 		items = append(items, item)
-		commands = append(commands, routedCommand{commandInfo: setnx, args: args, slot: s.slotOf(setnx, s.db, args), item: item})
+		cmds = append(cmds, routedCommand{Info: setnx, args: args, slot: s.slotOf(setnx, s.db, args), item: item})
 	}
 	if s.usesMap() {
-		return s.runParts(commands)
+		return s.runParts(cmds)
 	}
 	replies, text := s.proposeItems(items)
-	if bytes.Contains(replies, []byte(slotRefusal)) {
-		return s.runParts(commands)
+	if bytes.Contains(replies, []byte(output.SlotRefusal)) {
+		return s.runParts(cmds)
 	}
 	for line := range bytes.Lines(replies) { // SETNX answers with one line
 		if line[0] == '-' {
@@ -262,7 +266,7 @@ func (s *session) populate(prefix string, size, from, to int64) string {
 func positive(arg []byte, out reply.Sink) (int64, bool) {
 	n, err := strconv.ParseInt(string(arg), 10, 64)
 	if err != nil || n < 0 {
-		out.Error(errNotPositive)
+		out.Error(errs.NotPositive)
 		return 0, false
 	}
 	return n, true

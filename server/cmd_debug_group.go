@@ -7,6 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 // debugGroup describes this node's copy of a group by the group's own state, not by the cluster map.
@@ -15,10 +17,10 @@ func debugGroup(s *session, args [][]byte, out reply.Sink) {
 	withDigests := len(args) > 3
 	switch {
 	case err != nil:
-		out.Error(errNotInteger)
+		out.Error(errs.NotInteger)
 		return
 	case withDigests && !strings.EqualFold(string(args[3]), "digests"):
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 		return
 	}
 	g, text := s.awaitCopy(number)
@@ -27,12 +29,12 @@ func debugGroup(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	var voters []string
-	for _, m := range s.srv.cluster().Members(number) {
+	for _, m := range s.srv.node.Cluster().Members(number) {
 		if m.Voter {
 			voters = append(voters, m.ID)
 		}
 	}
-	o := g.machine.Ownership()
+	o := g.Machine.Ownership()
 	out.Map(6)
 	s.srv.writeNodesField(out, "voters", voters)
 	writeTextField(out, "owned", o.Owned.String())
@@ -41,22 +43,22 @@ func debugGroup(s *session, args [][]byte, out reply.Sink) {
 	writeTextField(out, "leftover", o.Leftover.String())
 	out.Text("digests")
 	if withDigests {
-		writeSlotDigests(out, g.machine)
+		writeSlotDigests(out, g.Machine)
 	} else {
 		out.Map(0)
 	}
 }
 
 // awaitCopy returns this node's copy of a group when a read of it is linearizable, or an error text.
-func (s *session) awaitCopy(number int) (g *group, text string) {
+func (s *session) awaitCopy(number int) (g *groups.Copy, text string) {
 	if text := s.awaitCluster(); text != "" {
 		return nil, text
 	}
-	if g = s.srv.hosted(number); g == nil {
-		return nil, "ERR " + errNoCopy.Error()
+	if g = s.srv.groups.Hosted(number); g == nil {
+		return nil, "ERR " + groups.ErrNoCopy.Error()
 	}
 	defer s.deadline.End()
-	return g, readError(s.srv.cluster().WaitLinearizable(s.beginRequest(), number, false))
+	return g, errs.ReadError(s.srv.node.Cluster().WaitLinearizable(s.beginRequest(), number, false))
 }
 
 // writeSlotDigests writes the digest of each slot that has keys, whether the machine owns it or not. Entries may be applied

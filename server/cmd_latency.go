@@ -2,14 +2,13 @@ package server
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/commandinfo"
-	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
@@ -36,7 +35,7 @@ func latencyCommands() []*command.Spec {
 }
 
 func latencyHistory(s *session, args [][]byte, out reply.Sink) {
-	series := s.srv.latencies.Get(string(args[2]))
+	series := s.srv.node.Stats.Latencies.Get(string(args[2]))
 	if series == nil {
 		out.Array(0)
 		return
@@ -50,7 +49,7 @@ func latencyHistory(s *session, args [][]byte, out reply.Sink) {
 }
 
 func latencyLatest(s *session, _ [][]byte, out reply.Sink) {
-	l := &s.srv.latencies
+	l := &s.srv.node.Stats.Latencies
 	type latest struct {
 		event  string
 		series *stats.Series
@@ -75,17 +74,17 @@ func latencyLatest(s *session, _ [][]byte, out reply.Sink) {
 func latencyReset(s *session, args [][]byte, out reply.Sink) {
 	n := 0
 	if len(args) == 2 {
-		n = s.srv.latencies.Reset(func(string) bool { return true })
+		n = s.srv.node.Stats.Latencies.Reset(func(string) bool { return true })
 	}
 	for _, a := range args[2:] {
-		n += s.srv.latencies.Reset(func(event string) bool { return strings.EqualFold(event, string(a)) })
+		n += s.srv.node.Stats.Latencies.Reset(func(event string) bool { return strings.EqualFold(event, string(a)) })
 	}
 	out.Int(int64(n))
 }
 
 func latencyGraph(s *session, args [][]byte, out reply.Sink) {
 	event := string(args[2])
-	series := s.srv.latencies.Get(event)
+	series := s.srv.node.Stats.Latencies.Get(event)
 	if series == nil {
 		out.Error("ERR No samples available for event '" + commandinfo.CText(args[2], len(args[2])) + "'")
 		return
@@ -105,22 +104,22 @@ func latencyHistogram(s *session, args [][]byte, out reply.Sink) {
 		times *stats.Distribution
 	}
 	var list []shown
-	add := func(e *commandInfo) {
-		if d := e.stats.Durations(); d != nil && d.Total > 0 {
-			list = append(list, shown{e.name, d})
+	add := func(e *commands.Info) {
+		if d := e.Stats.Durations(); d != nil && d.Total > 0 {
+			list = append(list, shown{e.Name, d})
 		}
 	}
-	c := s.srv.commands
+	c := s.srv.node.Commands
 	if len(args) == 2 {
-		for _, e := range c.all {
+		for _, e := range c.All {
 			add(e)
 		}
 	}
 	for _, name := range args[2:] {
-		if spec := c.table.Named(string(name)); spec != nil {
-			add(c.bySpec[spec])
+		if spec := c.Specs.Named(string(name)); spec != nil {
+			add(c.Of(spec))
 			for _, sub := range spec.Sub {
-				add(c.bySpec[sub])
+				add(c.Of(sub))
 			}
 		}
 	}
@@ -148,25 +147,8 @@ func writeDistribution(out reply.Sink, d *stats.Distribution) {
 }
 
 func latencyDoctor(s *session, _ [][]byte, out reply.Sink) {
-	out.Verbatim("txt", s.srv.latencies.Doctor(&s.srv.slowlog))
+	out.Verbatim("txt", s.srv.node.Stats.Latencies.Doctor(&s.srv.node.Stats.Slowlog))
 }
 
 // Took records an event for LATENCY if it took long enough. The names of events are in package stats.
-func (s *Server) Took(event string, d time.Duration) { s.latencies.Add(event, d) }
-
-func (m *monitoring) applyLatencyThreshold(value string) error {
-	ms, err := strconv.ParseInt(value, 10, 64)
-	m.latencies.SetThreshold(ms)
-	return err
-}
-
-func (m *monitoring) applyLatencyTracking(value string) error {
-	m.tracksLatency.Store(value == "yes")
-	return nil
-}
-
-func (m *monitoring) applyPercentiles(value string) error {
-	list, err := config.ParsePercentiles(value)
-	m.percentiles.Store(&list)
-	return err
-}
+func (s *Server) Took(event string, d time.Duration) { s.node.Stats.Latencies.Add(event, d) }

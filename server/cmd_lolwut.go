@@ -8,6 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func lolwutCommands() []*command.Spec {
@@ -30,7 +32,7 @@ func lolwutCommand(s *session, args [][]byte, out reply.Sink) {
 	if len(rest) >= 2 && command.IsWord(rest[0], "VERSION") {
 		n, ok := fsm.ParseInt(rest[1])
 		if !ok {
-			out.Error(errNotInteger)
+			out.Error(errs.NotInteger)
 			return
 		}
 		version, rest = n, rest[2:]
@@ -39,14 +41,14 @@ func lolwutCommand(s *session, args [][]byte, out reply.Sink) {
 	for i := range min(2, len(rest)) {
 		n, ok := fsm.ParseInt(rest[i])
 		if !ok {
-			out.Error(errNotInteger)
+			out.Error(errs.NotInteger)
 			return
 		}
 		size[i] = max(1, min(n, seaLimit))
 	}
 	logs := 1
-	if c := s.srv.cluster(); c != nil {
-		logs = max(1, len(c.Members(rootGroup)))
+	if c := s.srv.node.Cluster(); c != nil {
+		logs = max(1, len(c.Members(core.RootGroup)))
 	}
 	sea := drawSea(int(size[0]), int(size[1]), logs, version, rand.Float64())
 	out.Verbatim("txt", sea+"\nredraft ver. "+s.srv.options.Version+", Redis ver. "+RedisVersion+"\n")

@@ -8,6 +8,8 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 // memoryCommands returns the subcommands of MEMORY that describe this process. MEMORY USAGE describes the data, so package
@@ -70,24 +72,24 @@ func memoryStats(s *session, _ [][]byte, out reply.Sink) {
 	ints("keys.bytes-per-key", perKey)
 	ints("dataset.bytes", m.dataset())
 	doubles("dataset.percentage", m.datasetShare())
-	doubles("peak.percentage", 100*fraction(m.used, m.peak))
+	doubles("peak.percentage", 100*core.Fraction(m.used, m.peak))
 	ints("allocator.allocated", m.allocated)
 	ints("allocator.active", m.active)
 	ints("allocator.resident", m.mapped)
-	doubles("allocator-fragmentation.ratio", fraction(m.active, m.allocated))
+	doubles("allocator-fragmentation.ratio", core.Fraction(m.active, m.allocated))
 	ints("allocator-fragmentation.bytes", m.active-m.allocated)
-	doubles("allocator-rss.ratio", fraction(m.mapped, m.active))
+	doubles("allocator-rss.ratio", core.Fraction(m.mapped, m.active))
 	ints("allocator-rss.bytes", m.mapped-m.active)
-	doubles("rss-overhead.ratio", fraction(m.resident, m.mapped))
+	doubles("rss-overhead.ratio", core.Fraction(m.resident, m.mapped))
 	ints("rss-overhead.bytes", m.resident-m.mapped)
-	doubles("fragmentation", fraction(m.resident, m.used))
+	doubles("fragmentation", core.Fraction(m.resident, m.used))
 	ints("fragmentation.bytes", m.resident-m.used)
 }
 
 // memoryPurge frees deleted data, runs the garbage collector, and returns as much memory as possible to the system.
 func memoryPurge(s *session, _ [][]byte, out reply.Sink) {
-	for _, g := range s.srv.hostedGroups() {
-		for g.machine.Tidy(tidyAtOnce) {
+	for _, g := range s.srv.groups.HostedGroups() {
+		for g.Machine.Tidy(groups.TidyAtOnce) {
 		}
 	}
 	debug.FreeOSMemory()
@@ -97,7 +99,7 @@ func memoryPurge(s *session, _ [][]byte, out reply.Sink) {
 // memoryMallocStats lists the Go runtime's metrics of memory and garbage collection, and the size of the arena.
 func memoryMallocStats(s *session, _ [][]byte, out reply.Sink) {
 	var b strings.Builder
-	machine, _ := s.srv.machineStats()
+	machine, _ := s.srv.groups.MachineStats()
 	fmt.Fprintf(&b, "%-52s %d\n%-52s %d\n", "arena, mapped:bytes", machine.Mapped, "arena, live:bytes", machine.Live)
 	var samples []metrics.Sample
 	for _, d := range metrics.All() {
@@ -121,10 +123,10 @@ type finding struct {
 // findings lists what MEMORY DOCTOR checks. Checks that Redis has, too, use its thresholds.
 func findings() []finding {
 	return []finding{
-		{func(m *memory, _, _ int64) bool { return fraction(m.peak, m.used) > 1.5 },
+		{func(m *memory, _, _ int64) bool { return core.Fraction(m.peak, m.used) > 1.5 },
 			"Peak: at its peak this node used more than one and a half times what it uses now. The runtime gives such memory back " +
 				"to the system after some minutes; MEMORY PURGE has it do that at once."},
-		{func(m *memory, _, _ int64) bool { return fraction(m.resident, m.used) > 1.4 },
+		{func(m *memory, _, _ int64) bool { return core.Fraction(m.resident, m.used) > 1.4 },
 			"Resident: the system counts over 1.4 times what is in use. Garbage that is not collected yet counts there, and gaps " +
 				"between live cells: there are many after deletions, and while a snapshot is written."},
 		{func(m *memory, _, _ int64) bool { return m.use.Pending > m.used/4 },
@@ -147,7 +149,7 @@ func memoryDoctor(s *session, _ [][]byte, out reply.Sink) {
 	v := s.view()
 	var found []string
 	for _, f := range findings() {
-		if f.holds(&v.memory, int64(s.srv.sessions.count()), s.srv.machine.MaxMemory()) {
+		if f.holds(&v.memory, int64(s.srv.sessions.count()), s.srv.node.Machine.MaxMemory()) {
 			found = append(found, " * "+f.text)
 		}
 	}

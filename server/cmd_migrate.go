@@ -19,6 +19,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/server/deadline"
 	"github.com/redraftdb/redraft/server/internal/dial"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -83,17 +85,16 @@ func migrateCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	e := s.command.Load()
-	s.runRouted(&commandInfo{spec: e.spec, name: e.name, run: func(s *session, _ [][]byte, _ reply.Sink) {
+	s.runRouted(s.command.Load(), args, func(s *session, _ [][]byte, _ reply.Sink) {
 		switch status, text := s.migrate(m); text {
 		case "":
 			s.out.Status(status)
-		case slotRefusal:
+		case output.SlotRefusal:
 			s.out.RefuseSlot()
 		default:
 			s.out.Error(text)
 		}
-	}}, args)
+	})
 }
 
 // parseMigration parses the arguments of MIGRATE. If they are invalid, problem is the error text.
@@ -121,14 +122,14 @@ options:
 			keys = rest[1:]
 			break options
 		default:
-			return nil, errSyntax
+			return nil, errs.Syntax
 		}
 		rest = rest[n:]
 	}
 	timeout, ok := fsm.ParseInt(args[5])
 	_, okay := fsm.ParseInt(m.db)
 	if !ok || !okay {
-		return nil, errNotInteger
+		return nil, errs.NotInteger
 	}
 	if timeout > 0 {
 		m.timeout = time.Duration(min(timeout, int64(24*time.Hour/time.Millisecond))) * time.Millisecond
@@ -145,19 +146,19 @@ options:
 }
 
 // migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that has
-// changed is sent again. problem is slotRefusal if the group of the session does not have the keys, and nothing was sent.
+// changed is sent again. problem is output.SlotRefusal if the group of the session does not have the keys, and nothing was sent.
 func (s *session) migrate(m *migration) (status, problem string) {
-	if text := s.group.replicasError(); text != "" { // in a spread cluster, replicasGate has not known the group
+	if text := s.group.ReplicasError(); text != "" { // in a spread cluster, replicasGate has not known the group
 		return "", text
 	}
 	defer func() {
 		for _, k := range m.keys {
-			s.group.machine.Unwatch(&k.watcher)
+			s.group.Machine.Unwatch(&k.watcher)
 		}
 	}()
 	moving := m.keys
 	for attempt := range migrateAttempts {
-		if text := s.dumpKeys(moving, !m.copy); text == slotRefusal && attempt > 0 {
+		if text := s.dumpKeys(moving, !m.copy); text == output.SlotRefusal && attempt > 0 {
 			return "", errMigrateMoved
 		} else if text != "" {
 			return "", text
@@ -167,7 +168,7 @@ func (s *session) migrate(m *migration) (status, problem string) {
 			return "NOKEY", ""
 		}
 		if s.dropsWrite() {
-			return "", errNoLeader
+			return "", errs.NoLeader
 		}
 		arrived, text := m.send(s.deadline, s.srv, moving)
 		changed, fault := s.deleteMigrated(m, arrived)
@@ -189,8 +190,8 @@ func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 	if text := s.untimed(s.awaitWatch); text != "" {
 		return text
 	}
-	machine, table := s.group.machine, s.srv.commands.table
-	out := newOutput(2, nil)
+	machine, table := s.group.Machine, s.srv.node.Commands.Specs
+	out := output.New(2, nil)
 	var calls []fsm.Call
 	for _, k := range keys {
 		if machine.Unwatch(&k.watcher); watch {
@@ -200,8 +201,8 @@ func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 			calls = append(calls, fsm.Call{Spec: table.Named(name), DB: s.db, Args: [][]byte{[]byte(name), k.key}, Out: out, User: s.user})
 		}
 	}
-	if machine.Read(s.group.clockLag(), rand.Uint64(), calls) < len(calls) {
-		return slotRefusal
+	if machine.Read(s.group.ClockLag(), rand.Uint64(), calls) < len(calls) {
+		return output.SlotRefusal
 	}
 	rest := out.Buf
 	next := func() (b []byte) {
@@ -223,7 +224,7 @@ func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 		}
 		k.payload = nil
 		if dump[1] != '-' {
-			k.payload = dump[replyHead(dump) : len(dump)-2]
+			k.payload = dump[output.ReplyHead(dump) : len(dump)-2]
 		}
 	}
 	return ""
@@ -239,7 +240,7 @@ func (s *session) deleteMigrated(m *migration, arrived []*migratingKey) (changed
 		var items [][]byte
 		var asked []*migratingKey
 		for _, k := range keys {
-			switch watched, same := s.group.machine.Vouch(&k.watcher); {
+			switch watched, same := s.group.Machine.Vouch(&k.watcher); {
 			case !same:
 				changed = append(changed, k)
 			case k.payload != nil:
@@ -256,7 +257,7 @@ func (s *session) deleteMigrated(m *migration, arrived []*migratingKey) (changed
 			return nil, text
 		}
 		for _, k := range asked {
-			if isRefusal(replies) {
+			if output.IsRefusal(replies) {
 				return nil, errMigrateMoved
 			}
 			n := resp.ReplyLen(replies)

@@ -4,6 +4,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // moduleCommands returns the commands for modules. There are none, so all of them reply as a Redis server without modules does.
@@ -29,4 +30,4 @@ func moduleCommands() []*command.Spec {
 
 func moduleList(_ *session, _ [][]byte, out reply.Sink) { out.Array(0) }
 
-func moduleChange(_ *session, _ [][]byte, out reply.Sink) { out.Error(errModule) }
+func moduleChange(_ *session, _ [][]byte, out reply.Sink) { out.Error(errs.Module) }

@@ -3,6 +3,8 @@ package server
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 func multiCommands() []*command.Spec {
@@ -27,7 +29,7 @@ func multiCommands() []*command.Spec {
 
 func multiCommand(s *session, _ [][]byte, out reply.Sink) {
 	if s.multi.open {
-		out.Error(errNestedMulti)
+		out.Error(errs.NestedMulti)
 		return
 	}
 	s.beginMulti()
@@ -36,19 +38,19 @@ func multiCommand(s *session, _ [][]byte, out reply.Sink) {
 
 func execCommand(s *session, _ [][]byte, out reply.Sink) {
 	if !s.multi.open {
-		out.Error(errExecWithout)
+		out.Error(errs.ExecWithout)
 		return
 	}
 	t := s.endMulti()
 	if t.broken {
 		s.unwatch()
-		out.Error(errExecAbort)
+		out.Error(errs.ExecAbort)
 		return
 	}
 	for _, q := range t.queue {
-		if q.hooks.abortsExec != "" {
+		if s.srv.rules[q.Index].hooks.abortsExec != "" {
 			s.unwatch()
-			out.Error(errExecRefused(q.hooks.abortsExec))
+			out.Error(errs.ExecRefused(s.srv.rules[q.Index].hooks.abortsExec))
 			return
 		}
 	}
@@ -58,7 +60,7 @@ func execCommand(s *session, _ [][]byte, out reply.Sink) {
 
 func discardCommand(s *session, _ [][]byte, out reply.Sink) {
 	if !s.multi.open {
-		out.Error(errDiscardWithout)
+		out.Error(errs.DiscardWithout)
 		return
 	}
 	s.endMulti()
@@ -70,7 +72,7 @@ func discardCommand(s *session, _ [][]byte, out reply.Sink) {
 // also waits for the connection's own writes, which would otherwise count as changes by other clients.
 func watchCommand(s *session, args [][]byte, out reply.Sink) {
 	if s.multi.open {
-		out.Error(errWatchInside)
+		out.Error(errs.WatchInside)
 		return
 	}
 	if text := s.untimed(func() string { return s.watchKeys(args) }); text != "" {
@@ -81,7 +83,7 @@ func watchCommand(s *session, args [][]byte, out reply.Sink) {
 }
 
 func (s *session) awaitWatch() string {
-	if s.srv.cluster() == nil {
+	if s.srv.node.Cluster() == nil {
 		return ""
 	}
 	if text := s.awaitLevel(); text != "" {
@@ -93,16 +95,16 @@ func (s *session) awaitWatch() string {
 // awaitOwnWrites waits until this node has applied the session's own writes.
 func (s *session) awaitOwnWrites() string { return s.awaitOwnWritesIn(s.group) }
 
-func (s *session) awaitOwnWritesIn(g *group) string {
-	last := s.lastWriteIn(g.number)
+func (s *session) awaitOwnWritesIn(g *groups.Copy) string {
+	last := s.lastWriteIn(g.Number)
 	if !last.behind {
 		return ""
 	}
-	changed := g.nextLeaderChange()
-	err := s.srv.cluster().WaitApplied(s.beginRequest(), g.number, last.index)
-	s.endRequest(changed, outcomeOf(err))
+	changed := g.NextLeaderChange()
+	err := s.srv.node.Cluster().WaitApplied(s.beginRequest(), g.Number, last.index)
+	s.endRequest(changed, errs.OutcomeOf(err))
 	if err != nil {
-		return errReadWait
+		return errs.ReadWait
 	}
 	last.behind = false
 	return ""

@@ -5,6 +5,8 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/resp"
 )
@@ -67,13 +69,13 @@ var (
 func subscribeTo(kind pubsub.Kind) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
 		if kind == pubsub.ShardChannel && s.inMulti {
-			out.Error(errDenyBlocking("SSUBSCRIBE"))
+			out.Error(errs.DenyBlocking("SSUBSCRIBE"))
 			return
 		}
 		s.awaitPublished()
 		s.outbox.Enable()
 		for _, name := range args[1:] {
-			s.srv.hub.Subscribe(s.subscriber, kind, string(name), func() { s.confirm(subscribed[kind], name, kind) })
+			s.srv.node.Hub.Subscribe(s.subscriber, kind, string(name), func() { s.confirm(subscribed[kind], name, kind) })
 		}
 		s.subscriptionsChanged = true
 		s.subscriber.UpdateMode()
@@ -92,7 +94,7 @@ func unsubscribeFrom(kind pubsub.Kind) handler {
 			}
 		}
 		for _, name := range names {
-			s.srv.hub.Unsubscribe(s.subscriber, kind, string(name), func() { s.confirm(unsubscribed[kind], name, kind) })
+			s.srv.node.Hub.Unsubscribe(s.subscriber, kind, string(name), func() { s.confirm(unsubscribed[kind], name, kind) })
 		}
 		if len(names) == 0 {
 			s.confirm(unsubscribed[kind], nil, kind)
@@ -108,7 +110,7 @@ func (s *session) confirm(word string, name []byte, kind pubsub.Kind) {
 	w := &s.out.Writer
 	if !s.inMulti || s.silent {
 		w = new(resp.Writer)
-		w.SetProtocol(s.out.protocol())
+		w.SetProtocol(s.out.Protocol())
 		defer func() { s.outbox.PushBytes(w.Buf) }()
 	}
 	w.Push(3)
@@ -133,9 +135,9 @@ func (s *session) awaitPublished() {
 		return
 	}
 	s.published = true
-	ctx := s.deadline.Begin(min(publishedTimeout, s.srv.settings.requestTimeout()))
+	ctx := s.deadline.Begin(min(publishedTimeout, s.srv.node.Settings.RequestTimeout()))
 	defer s.deadline.End()
-	for s.srv.cluster().WaitLinearizable(ctx, rootGroup, false) != nil {
+	for s.srv.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false) != nil {
 		select {
 		case <-ctx.Done():
 			return
@@ -147,7 +149,7 @@ func (s *session) awaitPublished() {
 
 // subscribedNames returns the names of a kind that have subscribers at any node. A name may be there several times.
 func (s *Server) subscribedNames(kind pubsub.Kind) []string {
-	return s.peers.AppendNames(s.hub.Names(kind), kind)
+	return s.node.Peers.AppendNames(s.node.Hub.Names(kind), kind)
 }
 
 // listChannels returns the handler of PUBSUB CHANNELS and SHARDCHANNELS.
@@ -159,12 +161,12 @@ func listChannels(kind pubsub.Kind) handler {
 		case 3:
 			pattern = args[2]
 		default:
-			out.Error(errSubcommandArgs("PUBSUB", args[1]))
+			out.Error(errs.SubcommandArgs("PUBSUB", args[1]))
 			return
 		}
 		names, ok := pubsub.Matching(s.srv.subscribedNames(kind), pattern)
 		if !ok {
-			out.Error(errPatternLong)
+			out.Error(errs.PatternLong)
 			return
 		}
 		out.Array(len(names))
@@ -180,7 +182,7 @@ func countSubscribers(kind pubsub.Kind) handler {
 		out.Array(2 * len(args[2:]))
 		for _, name := range args[2:] {
 			out.Bulk(name)
-			out.Int(int64(s.srv.hub.Subscribers(kind, name) + s.srv.peers.Subscribers(kind, name)))
+			out.Int(int64(s.srv.node.Hub.Subscribers(kind, name) + s.srv.node.Peers.Subscribers(kind, name)))
 		}
 	}
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // raftCommands returns the commands that administer the cluster. Redis does not have them.
@@ -55,13 +58,13 @@ func raftCommands() []*command.Spec {
 }
 
 func raftAdd(s *session, args [][]byte, out reply.Sink) {
-	s.administer(out, func(ctx context.Context, c Cluster) error {
-		return c.AddMember(ctx, rootGroup, string(args[2]), string(args[3]))
+	s.administer(out, func(ctx context.Context, c core.Cluster) error {
+		return c.AddMember(ctx, core.RootGroup, string(args[2]), string(args[3]))
 	})
 }
 
 func raftRemove(s *session, args [][]byte, out reply.Sink) {
-	s.administerMember(out, string(args[2]), func(c Cluster, ctx context.Context, group int, id string) error {
+	s.administerMember(out, string(args[2]), func(c core.Cluster, ctx context.Context, group int, id string) error {
 		if c.Leads(group) {
 			s.worker.Load().HandOff() // CheckRemove asks other nodes
 			if err := s.srv.CheckRemove(id); err != nil {
@@ -73,11 +76,11 @@ func raftRemove(s *session, args [][]byte, out reply.Sink) {
 }
 
 func raftPromote(s *session, args [][]byte, out reply.Sink) {
-	s.administerMember(out, string(args[2]), Cluster.Promote)
+	s.administerMember(out, string(args[2]), core.Cluster.Promote)
 }
 
 func raftDemote(s *session, args [][]byte, out reply.Sink) {
-	s.administerMember(out, string(args[2]), Cluster.Demote)
+	s.administerMember(out, string(args[2]), core.Cluster.Demote)
 }
 
 func raftTransfer(s *session, args [][]byte, out reply.Sink) {
@@ -85,12 +88,12 @@ func raftTransfer(s *session, args [][]byte, out reply.Sink) {
 	if len(args) > 2 {
 		to = string(args[2])
 	}
-	s.administerMember(out, to, Cluster.TransferLeadership)
+	s.administerMember(out, to, core.Cluster.TransferLeadership)
 }
 
 // administerMember is administer for a change that concerns one member. node is the member's ID, or one of its addresses.
-func (s *session) administerMember(out reply.Sink, node string, change func(Cluster, context.Context, int, string) error) {
-	if s.srv.leads() { // any other node refuses the change, and may not know the newest members
+func (s *session) administerMember(out reply.Sink, node string, change func(core.Cluster, context.Context, int, string) error) {
+	if s.srv.node.Leads() { // any other node refuses the change, and may not know the newest members
 		id, text := s.srv.findMember(node)
 		if text != "" {
 			out.Error(text)
@@ -98,15 +101,15 @@ func (s *session) administerMember(out reply.Sink, node string, change func(Clus
 		}
 		node = id
 	}
-	s.administer(out, func(ctx context.Context, c Cluster) error { return change(c, ctx, rootGroup, node) })
+	s.administer(out, func(ctx context.Context, c core.Cluster) error { return change(c, ctx, core.RootGroup, node) })
 }
 
 // findMember returns the ID of a member, or an error text. node is the member's address for clients, its address for other nodes, or its
 // ID. A word without a colon counts as an ID, and is not checked.
 func (s *Server) findMember(node string) (id, text string) {
 	var ids, names []string
-	for _, m := range s.cluster().Members(rootGroup) {
-		client := s.clientAddr(m.ID)
+	for _, m := range s.node.Cluster().Members(core.RootGroup) {
+		client := s.node.ClientAddr(m.ID)
 		switch {
 		case node == m.ID || !strings.Contains(node, ":"):
 			return node, ""
@@ -117,11 +120,11 @@ func (s *Server) findMember(node string) (id, text string) {
 	}
 	switch len(ids) {
 	case 0:
-		return "", errNoSuchMember + strings.Join(names, ", ")
+		return "", errs.NoSuchMember + strings.Join(names, ", ")
 	case 1:
 		return ids[0], ""
 	}
-	return "", errSeveralMembers + strings.Join(ids, ", ")
+	return "", errs.SeveralMembers + strings.Join(ids, ", ")
 }
 
 // raftDigest makes every node record the digest of its data at the index of the same entry. INFO raft on each node then shows
@@ -135,19 +138,19 @@ func raftDigest(s *session, _ [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	elements, m := elementsOf(answer), s.srv.clusterMap()
+	elements, m := output.ElementsOf(answer), s.srv.node.ClusterMap()
 	if len(m.Groups) == 1 || elements == nil {
 		s.out.WriteRaw(answer)
 		return
 	}
 	for i := 1; i < len(m.Groups); i++ {
 		number := m.Groups[i].Number
-		answer, _, err := s.srv.proposeTo(s.beginRequest(), number, fsm.TakeDigest())
+		answer, _, err := s.srv.groups.ProposeTo(s.beginRequest(), number, fsm.TakeDigest())
 		if s.deadline.End(); err != nil {
 			out.Error("ERR " + err.Error())
 			return
 		}
-		elements = append(elements, fmt.Appendf(nil, "*3\r\n:%d\r\n%s", number, answer[replyHead(answer):]))
+		elements = append(elements, fmt.Appendf(nil, "*3\r\n:%d\r\n%s", number, answer[output.ReplyHead(answer):]))
 	}
 	out.Array(len(elements))
 	s.out.WriteRaw(bytes.Join(elements, nil))
@@ -155,7 +158,7 @@ func raftDigest(s *session, _ [][]byte, out reply.Sink) {
 
 func raftConsistency(s *session, args [][]byte, out reply.Sink) {
 	if len(args) == 2 {
-		out.Text(s.readLevel(s.srv.leads()).String())
+		out.Text(s.readLevel(s.srv.node.Leads()).String())
 		return
 	}
 	if strings.EqualFold(string(args[2]), "default") {
@@ -177,21 +180,21 @@ const readyTimeout = time.Second
 
 // raftReady returns OK if a linearizable read would succeed now. It needs no authentication: health checks have no password.
 func raftReady(s *session, _ [][]byte, out reply.Sink) {
-	c := s.srv.cluster()
+	c := s.srv.node.Cluster()
 	switch {
 	case c == nil:
-		out.Error(errNotJoined)
+		out.Error(errs.NotJoined)
 		return
-	case c.Removed(rootGroup):
-		out.Error(errRemoved)
+	case c.Removed(core.RootGroup):
+		out.Error(errs.Removed)
 		return
-	case !s.srv.ready.Load(), !s.srv.controller.Load().CaughtUp():
-		out.Error(errCatchingUp)
+	case !s.srv.node.Ready.Load(), !s.srv.groups.Controller.Load().CaughtUp():
+		out.Error(errs.CatchingUp)
 		return
 	}
-	err := c.WaitLinearizable(s.deadline.Begin(min(readyTimeout, s.srv.settings.requestTimeout())), rootGroup, false)
+	err := c.WaitLinearizable(s.deadline.Begin(min(readyTimeout, s.srv.node.Settings.RequestTimeout())), core.RootGroup, false)
 	s.deadline.End()
-	if text := readError(err); text != "" {
+	if text := errs.ReadError(err); text != "" {
 		out.Error(text)
 		return
 	}
@@ -232,16 +235,16 @@ func raftStatus(s *session, _ [][]byte, out reply.Sink) {
 const membersTimeout = 500 * time.Millisecond
 
 func raftMembers(s *session, _ [][]byte, out reply.Sink) {
-	c := s.srv.cluster()
+	c := s.srv.node.Cluster()
 	if c == nil {
-		out.Error(errNotJoined)
+		out.Error(errs.NotJoined)
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.beginRequest(), membersTimeout)
-	c.AskMembers(ctx, rootGroup)
+	c.AskMembers(ctx, core.RootGroup)
 	cancel()
 	s.deadline.End()
-	members := c.Members(rootGroup)
+	members := c.Members(core.RootGroup)
 	out.Array(len(members))
 	for _, m := range members {
 		out.Map(10)
@@ -250,7 +253,7 @@ func raftMembers(s *session, _ [][]byte, out reply.Sink) {
 		out.Text("addr")
 		out.Text(m.Addr)
 		out.Text("client_addr")
-		out.Text(s.srv.clientAddr(m.ID))
+		out.Text(s.srv.node.ClientAddr(m.ID))
 		out.Text("voter")
 		out.Bool(m.Voter)
 		out.Text("leader")
@@ -259,15 +262,15 @@ func raftMembers(s *session, _ [][]byte, out reply.Sink) {
 		out.Text("down")
 		out.Bool(m.Down)
 		out.Text("lag")
-		out.Int(m.lag(members))
+		out.Int(lagOf(m, members))
 	}
 }
 
-// lag returns by how many entries a member is behind the most advanced member; -1 if that is unknown.
+// lagOf returns by how many entries a member is behind the most advanced member; -1 if that is unknown.
 //
 // Members report at different times, so lag compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag
 // follows from the index that it reported last.
-func (m Member) lag(all []Member) int64 {
+func lagOf(m core.Member, all []core.Member) int64 {
 	if !m.Known {
 		return -1
 	}
@@ -285,7 +288,7 @@ func (m Member) lag(all []Member) int64 {
 
 // writeProgress writes what this node knows about a member's progress, as three pairs of a name and a number.
 // -1 means unknown.
-func writeProgress(out reply.Sink, m Member) {
+func writeProgress(out reply.Sink, m core.Member) {
 	last, applied, heard := int64(-1), int64(-1), int64(-1)
 	if m.Known {
 		last, applied, heard = int64(m.Last), int64(m.Applied), m.Contact.Milliseconds()

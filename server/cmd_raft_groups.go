@@ -14,6 +14,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/mover"
 	"github.com/redraftdb/redraft/server/placement"
 )
@@ -60,7 +64,7 @@ func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, str
 		if text := s.awaitCurrentMap(); text != "" {
 			return text
 		}
-		m := s.srv.clusterMap()
+		m := s.srv.node.ClusterMap()
 		steps, refusal := plan(m)
 		if len(steps) == 0 {
 			return refusal
@@ -74,7 +78,7 @@ func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, str
 			s.awaitCurrentMap() // the change was made, even if this fails
 			return ""
 		}
-		if text = firstLine(answer); text != "ERR "+clustermap.ErrEpoch.Error() {
+		if text = output.FirstLine(answer); text != "ERR "+clustermap.ErrEpoch.Error() {
 			break
 		}
 	}
@@ -86,7 +90,7 @@ func (s *session) awaitCurrentMap() string { return s.untimed(s.awaitReadIndex) 
 
 func raftSpread(s *session, _ [][]byte, out reply.Sink) {
 	s.replan(out, func(*clustermap.Map) ([]clustermap.Step, string) {
-		if err := s.srv.controller.Load().CheckSpread(); err != nil {
+		if err := s.srv.groups.Controller.Load().CheckSpread(); err != nil {
 			return nil, "ERR " + err.Error()
 		}
 		return []clustermap.Step{{SetMode: new(clustermap.Spread)}, {SetBalancing: new(true)}}, ""
@@ -96,8 +100,8 @@ func raftSpread(s *session, _ [][]byte, out reply.Sink) {
 func raftGather(s *session, _ [][]byte, out reply.Sink) {
 	s.replan(out, func(m *clustermap.Map) ([]clustermap.Step, string) {
 		switch {
-		case s.srv.machine.AutoBalance():
-			return nil, errGatherAuto
+		case s.srv.node.Machine.AutoBalance():
+			return nil, errs.GatherAuto
 		case !m.IsSpread():
 			return nil, ""
 		}
@@ -121,9 +125,9 @@ func parseSlots(arg []byte) (set slots.Set, text string) {
 func refuseUnlessSpread(m *clustermap.Map) string {
 	switch m.Mode {
 	case clustermap.Single:
-		return errNotSpread
+		return errs.NotSpread
 	case clustermap.Gathering:
-		return errGathering
+		return errs.Gathering
 	}
 	return ""
 }
@@ -131,7 +135,7 @@ func refuseUnlessSpread(m *clustermap.Map) string {
 func raftMove(s *session, args [][]byte, out reply.Sink) {
 	set, text := parseSlots(args[2])
 	if !strings.EqualFold(string(args[3]), "to") {
-		text = errSyntax
+		text = errs.Syntax
 	}
 	if text != "" {
 		out.Error(text)
@@ -158,10 +162,10 @@ func (s *Server) findTarget(m *clustermap.Map, target string) (g *clustermap.Gro
 	} else if id, text := s.findNode(target); text != "" {
 		return nil, text
 	} else if g = m.HomeGroup(id); g == nil {
-		return nil, errNoHomeGroup
+		return nil, errs.NoHomeGroup
 	}
-	if g.Number == rootGroup || m.Role(g.Home).Draining || !placement.CanTake(m, g.Number) {
-		return nil, errCannotTake
+	if g.Number == core.RootGroup || m.Role(g.Home).Draining || !placement.CanTake(m, g.Number) {
+		return nil, errs.CannotTake
 	}
 	return g, ""
 }
@@ -172,13 +176,13 @@ func (s *Server) findNode(node string) (id, text string) {
 		return "", text
 	}
 	var names []string
-	for _, m := range s.cluster().Members(rootGroup) {
+	for _, m := range s.node.Cluster().Members(core.RootGroup) {
 		if m.ID == id {
 			return id, ""
 		}
-		names = append(names, s.nodeName(m.ID))
+		names = append(names, s.node.NodeName(m.ID))
 	}
-	return "", errNoSuchMember + strings.Join(names, ", ")
+	return "", errs.NoSuchMember + strings.Join(names, ", ")
 }
 
 func raftCancelMove(s *session, args [][]byte, out reply.Sink) {
@@ -213,9 +217,9 @@ func (s *session) setDraining(out reply.Sink, node string, draining bool) {
 		if text != "" {
 			return nil, text
 		}
-		isOtherHome := func(n Member) bool { return n.ID != id && m.HomeGroup(n.ID) != nil && !m.Role(n.ID).Draining }
-		if draining && !slices.ContainsFunc(s.srv.cluster().Members(rootGroup), isOtherHome) {
-			return nil, errDrainLast
+		isOtherHome := func(n core.Member) bool { return n.ID != id && m.HomeGroup(n.ID) != nil && !m.Role(n.ID).Draining }
+		if draining && !slices.ContainsFunc(s.srv.node.Cluster().Members(core.RootGroup), isOtherHome) {
+			return nil, errs.DrainLast
 		}
 		role := m.Role(id)
 		role.Draining = draining
@@ -224,9 +228,9 @@ func (s *session) setDraining(out reply.Sink, node string, draining bool) {
 }
 
 func raftGroups(s *session, _ [][]byte, out reply.Sink) {
-	c := s.srv.cluster()
+	c := s.srv.node.Cluster()
 	if c == nil {
-		out.Error(errNotJoined)
+		out.Error(errs.NotJoined)
 		return
 	}
 	s.awaitState()
@@ -234,21 +238,21 @@ func raftGroups(s *session, _ [][]byte, out reply.Sink) {
 	for _, w := range s.planWaits() {
 		waiting[w.Group] = w.Text
 	}
-	m := s.srv.clusterMap()
+	m := s.srv.node.ClusterMap()
 	out.Array(len(m.Groups))
 	for _, g := range m.Groups {
-		if g.Number == rootGroup { // the map has neither its members nor its status
-			status := c.Status(rootGroup)
-			g.Status = clustermap.Status{Term: status.Term, Leader: status.LeaderID, Bytes: s.srv.machine.Used()}
-			for _, n := range c.Members(rootGroup) {
+		if g.Number == core.RootGroup { // the map has neither its members nor its status
+			status := c.Status(core.RootGroup)
+			g.Status = clustermap.Status{Term: status.Term, Leader: status.LeaderID, Bytes: s.srv.node.Machine.Used()}
+			for _, n := range c.Members(core.RootGroup) {
 				if g.Members = append(g.Members, n.ID); n.Voter {
 					g.Status.Voters = append(g.Status.Voters, n.ID)
 				}
 			}
-		} else if s.srv.isLost(&g) {
+		} else if s.srv.leaders.IsLost(&g) {
 			g.Status.Leader = ""
-		} else if c.Status(rootGroup).LeaderID == "" { // the map gets no reports
-			g.Status.Leader, _ = s.srv.leaderID(&g)
+		} else if c.Status(core.RootGroup).LeaderID == "" { // the map gets no reports
+			g.Status.Leader, _ = s.srv.leaders.LeaderID(&g)
 		}
 		s.srv.writeGroup(out, &g, waiting[g.Number])
 	}
@@ -259,31 +263,31 @@ const waitsTimeout = 100 * time.Millisecond
 
 // planWaits returns what the unfinished work in the cluster map waits for. If there is any, a follower first finds out who is down.
 func (s *session) planWaits() []placement.Wait {
-	ctl := s.srv.controller.Load()
-	if ctl == nil || len(ctl.Waits()) == 0 && s.srv.clusterMap().Moving().IsEmpty() {
+	ctl := s.srv.groups.Controller.Load()
+	if ctl == nil || len(ctl.Waits()) == 0 && s.srv.node.ClusterMap().Moving().IsEmpty() {
 		return nil
 	}
-	s.srv.askMembers() // only a request with more time shows that a node hangs
+	s.srv.leaders.AskMembers() // only a request with more time shows that a node hangs
 	ctx, cancel := context.WithCancel(s.beginRequest())
 	defer s.deadline.End()
 	defer cancel()
 	defer time.AfterFunc(waitsTimeout, cancel).Stop() // unlike a deadline, this does not make a slow node count as down
-	s.srv.cluster().AskMembers(ctx, rootGroup)
+	s.srv.node.Cluster().AskMembers(ctx, core.RootGroup)
 	return ctl.Waits()
 }
 
 // writeGroup writes an element of the reply to RAFT GROUPS. applied and keys are -1 unless this node has a copy that has caught up.
 func (s *Server) writeGroup(out reply.Sink, g *clustermap.Group, waiting string) {
 	applied, keys := int64(-1), int64(-1)
-	if hosted := s.hosted(g.Number); hosted != nil {
-		applied, keys = int64(s.cluster().Status(g.Number).Applied), int64(keysOf(hosted.machine.Stats().Databases))
+	if hosted := s.groups.Hosted(g.Number); hosted != nil {
+		applied, keys = int64(s.node.Cluster().Status(g.Number).Applied), int64(groups.KeysOf(hosted.Machine.Stats().Databases))
 	}
 	out.Map(13)
 	writeNumberField(out, "group", int64(g.Number))
 	writeTextField(out, "slots", g.Slots.String())
 	writeTextField(out, "incoming", g.Incoming.String())
-	writeTextField(out, "home", s.nodeName(g.Home))
-	writeTextField(out, "leader", s.nodeName(g.Status.Leader))
+	writeTextField(out, "home", s.node.NodeName(g.Home))
+	writeTextField(out, "leader", s.node.NodeName(g.Status.Leader))
 	writeNumberField(out, "term", int64(g.Status.Term))
 	s.writeNodesField(out, "members", g.Members)
 	s.writeNodesField(out, "voters", g.Status.Voters)
@@ -308,7 +312,7 @@ func (s *Server) writeNodesField(out reply.Sink, name string, ids []string) {
 	out.Text(name)
 	out.Array(len(ids))
 	for _, id := range ids {
-		out.Text(s.nodeName(id))
+		out.Text(s.node.NodeName(id))
 	}
 }
 
@@ -331,13 +335,13 @@ func plannedMoves(m *clustermap.Map) (moves []plannedMove) {
 }
 
 func raftMoves(s *session, _ [][]byte, out reply.Sink) {
-	if s.srv.cluster() == nil {
-		out.Error(errNotJoined)
+	if s.srv.node.Cluster() == nil {
+		out.Error(errs.NotJoined)
 		return
 	}
 	s.awaitState()
 	waits := s.planWaits()
-	m := s.srv.clusterMap()
+	m := s.srv.node.ClusterMap()
 	var draining []string
 	for _, role := range m.Roles {
 		if role.Draining {
@@ -373,7 +377,7 @@ func raftMoves(s *session, _ [][]byte, out reply.Sink) {
 // writeMove writes a planned move. Only the leader of its source knows the step, the slots of the present attempt, and the problem.
 func (s *Server) writeMove(out reply.Sink, move plannedMove) {
 	var p mover.Progress
-	if driver := s.controller.Load().Mover(move.from); driver != nil {
+	if driver := s.groups.Controller.Load().Mover(move.from); driver != nil {
 		p = driver.Progress()
 	}
 	if p.Attempt != 0 && p.To != move.to {

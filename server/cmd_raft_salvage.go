@@ -16,6 +16,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/mover"
 )
 
@@ -36,7 +39,7 @@ func raftAbandon(s *session, args [][]byte, out reply.Sink) {
 	for _, arg := range args[2:] {
 		number, err := strconv.Atoi(string(arg))
 		if err != nil {
-			out.Error(errNotInteger)
+			out.Error(errs.NotInteger)
 			return
 		}
 		steps = append(steps, clustermap.Step{Abandon: &number})
@@ -54,25 +57,25 @@ func raftAbandon(s *session, args [][]byte, out reply.Sink) {
 
 // checkLost returns an error text if the groups of the steps cannot be abandoned, or if one of them applies an item within request-timeout.
 func (s *Server) checkLost(steps []clustermap.Step) string {
-	m := s.clusterMap()
+	m := s.node.ClusterMap()
 	if len(steps) > len(m.Groups) {
 		return "ERR " + clustermap.ErrNoGroup.Error()
 	} else if _, err := m.Apply(clustermap.Do(steps...)); err != nil {
 		return "ERR " + err.Error()
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, s.settings.requestTimeout())
+	ctx, cancel := context.WithTimeout(s.node.Ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
 	var asking sync.WaitGroup
 	alive := make([]bool, len(steps))
 	for i, step := range steps {
 		if number := *step.Abandon; !m.IsAbandoned(number) {
 			alive[i] = true // stays if isAlive panics
-			asking.Go(panics.Guard(s.options.Fatal, func() { alive[i] = s.isAlive(ctx, number) }))
+			asking.Go(panics.Guard(s.node.Fatal, func() { alive[i] = s.isAlive(ctx, number) }))
 		}
 	}
 	asking.Wait()
 	if i := slices.Index(alive, true); i >= 0 {
-		return fmt.Sprintf(errGroupAlive, *steps[i].Abandon)
+		return fmt.Sprintf(errs.GroupAlive, *steps[i].Abandon)
 	}
 	return ""
 }
@@ -80,8 +83,8 @@ func (s *Server) checkLost(steps []clustermap.Step) string {
 // isAlive reports whether a data group applies an item before ctx ends. The item has no effect.
 func (s *Server) isAlive(ctx context.Context, number int) bool {
 	item := fsm.Abort(fsm.Attempt{From: number, Number: ownership.Fenced, Slots: slots.All()})
-	for attempts := 0; awaitRoute(ctx, nil, attempts); attempts++ {
-		if _, _, err := s.proposeTo(ctx, number, item); err == nil {
+	for attempts := 0; groups.AwaitRoute(ctx, nil, attempts); attempts++ {
+		if _, _, err := s.groups.ProposeTo(ctx, number, item); err == nil {
 			return true
 		}
 	}
@@ -95,11 +98,11 @@ func raftSalvage(s *session, args [][]byte, out reply.Sink) {
 	text := ""
 	switch {
 	case err != nil:
-		text = errNotInteger
+		text = errs.NotInteger
 	case len(args) == 5 && command.IsWord(args[3], "EMPTY"):
 		empty, text = parseSlots(args[4])
 	case len(args) > 3 && !withCopy:
-		text = errSyntax
+		text = errs.Syntax
 	}
 	if text == "" {
 		text = s.awaitCurrentMap()
@@ -127,7 +130,7 @@ var (
 
 // salvage executes RAFT SALVAGE. It writes a reply unless it returns an error.
 func (s *Server) salvage(out reply.Sink, number int, withCopy bool, empty slots.Set) error {
-	m := s.clusterMap()
+	m := s.node.ClusterMap()
 	g := m.Group(number)
 	switch {
 	case g == nil || !m.IsAbandoned(number):
@@ -139,7 +142,7 @@ func (s *Server) salvage(out reply.Sink, number int, withCopy bool, empty slots.
 	}
 	defer s.salvaging.Store(false)
 	machine, available := fsm.NewDataMachine(number), empty
-	machine.SetCommandTable(s.commands.table)
+	machine.SetCommandTable(s.node.Commands.Specs)
 	switch {
 	case !withCopy && empty.IsEmpty():
 		return s.describeKeptCopy(out, g)
@@ -151,11 +154,11 @@ func (s *Server) salvage(out reply.Sink, number int, withCopy bool, empty slots.
 		}
 		available = machine.Ownership().Complete()
 	}
-	result, err := s.controller.Load().Salvage(s.ctx, number, machine, available)
+	result, err := s.groups.Controller.Load().Salvage(s.node.Ctx, number, machine, available)
 	if err != nil {
 		return err
 	}
-	s.log.Warn("slots of an abandoned group are served again", "group", number, "slots", result.Slots.String(), "keys", result.Keys,
+	s.node.Log.Warn("slots of an abandoned group are served again", "group", number, "slots", result.Slots.String(), "keys", result.Keys,
 		"from_copy", withCopy, "slots_left", result.Left.String())
 	out.Map(3)
 	writeTextField(out, "salvaged", result.Slots.String())
@@ -180,14 +183,14 @@ func (s *Server) describeKeptCopy(out reply.Sink, g *clustermap.Group) error {
 // setAsideTimeout is how long readKeptCopy waits for the controller.
 const setAsideTimeout = 30 * time.Second
 
-// readKeptCopy is Cluster.ReadKeptCopy, after the controller has set this node's copy aside.
-func (s *Server) readKeptCopy(number int, into *fsm.Machine) (KeptCopy, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, setAsideTimeout)
+// readKeptCopy is core.Cluster.ReadKeptCopy, after the controller has set this node's copy aside.
+func (s *Server) readKeptCopy(number int, into *fsm.Machine) (core.KeptCopy, error) {
+	ctx, cancel := context.WithTimeout(s.node.Ctx, setAsideTimeout)
 	defer cancel()
-	for attempts := 0; slices.Contains(s.cluster().StoredGroups(), number); attempts++ {
-		if !awaitRoute(ctx, nil, attempts) {
-			return KeptCopy{}, errStillOpen
+	for attempts := 0; slices.Contains(s.node.Cluster().StoredGroups(), number); attempts++ {
+		if !groups.AwaitRoute(ctx, nil, attempts) {
+			return core.KeptCopy{}, errStillOpen
 		}
 	}
-	return s.cluster().ReadKeptCopy(s.ctx, number, into)
+	return s.node.Cluster().ReadKeptCopy(s.node.Ctx, number, into)
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/replicas"
 )
@@ -27,7 +30,7 @@ func replicaofCommands() []*command.Spec {
 	replicaof := func(name, since string) *command.Spec {
 		return &command.Spec{Name: name, Usage: "args=<host port | NO ONE>", Summary: "Make the server a replica of another one, or a master",
 			Since: since, Group: "server", Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale | command.NoAsyncLoading,
-			Level: fsm.LevelFailover, Handler: handler(replicaofCommand), Differs: own, Hooks: hooks{abortsExec: errReplicaofMulti}}
+			Level: fsm.LevelFailover, Handler: handler(replicaofCommand), Differs: own, Hooks: hooks{abortsExec: errs.ReplicaofMulti}}
 	}
 	slaveof := replicaof("slaveof", "1.0.0")
 	slaveof.Deprecated, slaveof.ReplacedBy = "5.0.0", "`REPLICAOF`"
@@ -41,13 +44,13 @@ func replicaofCommand(s *session, args [][]byte, out reply.Sink) {
 	}
 	port, ok := fsm.ParseInt(args[2])
 	if !ok || port < 0 || port > 65535 {
-		out.Error(errMasterPort)
+		out.Error(errs.MasterPort)
 		return
 	}
 	const longest = 255 // bytes of a host name
 	host := strings.ToLower(string(args[1]))
 	if host == "" || len(host) > longest || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }) {
-		out.Error(errMasterHost)
+		out.Error(errs.MasterHost)
 		return
 	}
 	if text := s.awaitCluster(); text != "" {
@@ -59,13 +62,13 @@ func replicaofCommand(s *session, args [][]byte, out reply.Sink) {
 
 // leaveSource implements REPLICAOF NO ONE.
 func (s *session) leaveSource(out reply.Sink) {
-	if !s.srv.machine.HasLevel(fsm.LevelMigration) {
+	if !s.srv.node.Machine.HasLevel(fsm.LevelMigration) {
 		out.Status("OK")
 		return
 	}
-	addr := s.srv.machine.Source().Addr
+	addr := s.srv.node.Machine.Source().Addr
 	if s.changeSource(fsm.LeaveSource(), out) && addr != "" {
-		s.srv.log.Info("the migration has ended: a client has sent REPLICAOF NO ONE", "source", addr, "client", s.conn.remote)
+		s.srv.node.Log.Info("the migration has ended: a client has sent REPLICAOF NO ONE", "source", addr, "client", s.conn.remote)
 	}
 }
 
@@ -81,14 +84,14 @@ func (s *session) followServer(addr string, out reply.Sink) {
 	switch {
 	case errors.Is(err, migrator.ErrStarting):
 		out.Error("TRYAGAIN " + err.Error())
-	case cluster != "" && cluster == s.srv.clusterID():
+	case cluster != "" && cluster == s.srv.node.ClusterID():
 		out.Status("OK")
 	case cluster != "":
 		s.joinOther(addr, out)
-	case !s.srv.machine.HasLevel(fsm.LevelMigration):
-		out.Error(errReplicaofLevel)
+	case !s.srv.node.Machine.HasLevel(fsm.LevelMigration):
+		out.Error(errs.ReplicaofLevel)
 	case s.changeSource(fsm.FollowSource(addr), out):
-		s.srv.log.Info("the cluster follows another server: a client has sent REPLICAOF", "source", addr, "client", s.conn.remote)
+		s.srv.node.Log.Info("the cluster follows another server: a client has sent REPLICAOF", "source", addr, "client", s.conn.remote)
 		s.srv.migrator.Check()
 	}
 }
@@ -97,29 +100,26 @@ func (s *session) followServer(addr string, out reply.Sink) {
 func (s *session) changeSource(item []byte, out reply.Sink) bool {
 	answer, text := s.proposeItem(item)
 	if text == "" && answer[0] == '-' {
-		text = firstLine(answer)
+		text = output.FirstLine(answer)
 	}
 	if text != "" {
 		out.Error(text)
 		return false
 	}
-	status := firstLine(answer)
+	status := output.FirstLine(answer)
 	_ = s.untimed(s.awaitOwnWrites) // so that sourceGate sees the change on this node; an error does not undo it
 	out.Status(status)
 	return true
 }
 
-// firstLine returns the text of a status or an error in RESP.
-func firstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1:]), "\r\n") }
-
 // joinOther makes this node a member of the cluster that the node at addr belongs to.
 func (s *session) joinOther(addr string, out reply.Sink) {
-	if s.srv.options.Join == nil || len(s.srv.cluster().Members(rootGroup)) > 1 || s.srv.machine.Source().Following() {
-		out.Error(errReplicaofJoin)
+	if s.srv.options.Join == nil || len(s.srv.node.Cluster().Members(core.RootGroup)) > 1 || s.srv.node.Machine.Source().Following() {
+		out.Error(errs.ReplicaofJoin)
 		return
 	}
 	if err := s.srv.options.Join(addr); err != nil {
-		out.Error(errReplicaofJoin + "; " + err.Error())
+		out.Error(errs.ReplicaofJoin + "; " + err.Error())
 		return
 	}
 	out.Status("OK")
@@ -128,12 +128,12 @@ func (s *session) joinOther(addr string, out reply.Sink) {
 // clusterAt returns the id of the cluster that the server at addr belongs to. It is empty if that is not a redraft node, and
 // after an error. Members are recognised by their addresses, because they may be down or need a password.
 func (s *Server) clusterAt(addr string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, identifyTimeout)
+	ctx, cancel := context.WithTimeout(s.node.Ctx, identifyTimeout)
 	defer cancel()
 	wanted := s.resolve(ctx, addr)
-	for _, n := range s.machine.Nodes() {
+	for _, n := range s.node.Machine.Nodes() {
 		if slices.ContainsFunc(s.resolve(ctx, n.Addr), func(a string) bool { return slices.Contains(wanted, a) }) {
-			return s.clusterID(), nil
+			return s.node.ClusterID(), nil
 		}
 	}
 	return migrator.Identify(ctx, addr, s.sourceSettings())
@@ -144,7 +144,7 @@ func (s *Server) resolve(ctx context.Context, addr string) []string {
 	if s.options.Network != nil {
 		return []string{addr}
 	}
-	host, port := splitAddr(addr)
+	host, port := core.SplitAddr(addr)
 	found, _ := net.DefaultResolver.LookupHost(ctx, host) // after an error, only the name is compared
 	all := []string{addr}
 	for _, ip := range found {
@@ -160,8 +160,8 @@ func (s *Server) resolve(ctx context.Context, addr string) []string {
 // The source takes any error as a refusal, and accepts writes again. So cutOver replies with an error only if the cluster has refused.
 // Otherwise both might accept writes. After any other failure cutOver tries again, for as long as the source waits.
 func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Sink) bool {
-	if !s.srv.machine.HasLevel(fsm.LevelMigration) || s.isReplica() || s.monitoring {
-		out.Error(errFailoverToMaster)
+	if !s.srv.node.Machine.HasLevel(fsm.LevelMigration) || s.isReplica() || s.monitoring {
+		out.Error(errs.FailoverToMaster)
 		return false
 	}
 	var answer []byte
@@ -169,11 +169,11 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 		return false
 	}
 	if answer[0] == '-' {
-		s.srv.log.Warn("migration: a FAILOVER was refused", "client", s.conn.remote, "reason", firstLine(answer))
-		out.Error(firstLine(answer))
+		s.srv.node.Log.Warn("migration: a FAILOVER was refused", "client", s.conn.remote, "reason", output.FirstLine(answer))
+		out.Error(output.FirstLine(answer))
 		return false
 	}
-	s.srv.log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
+	s.srv.node.Log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
 	return s.keepTrying(func() string { return s.untimed(func() string { return s.prepareSync(q) }) })
 }
 
@@ -183,7 +183,7 @@ func (s *session) tryCutOver(at replicas.Position) (answer []byte, text string) 
 		return nil, text
 	}
 	if s.conn.ReadAhead() {
-		return nil, errNoLeader // nobody gets it: keepTrying ends the session
+		return nil, errs.NoLeader // nobody gets it: keepTrying ends the session
 	}
 	answer, _, text = s.tryItems([][]byte{fsm.CutOver(at.ID, at.Offset)})
 	return answer, text
@@ -198,7 +198,7 @@ func (s *session) keepTrying(try func() string) bool {
 		<-ctx.Done()
 		ended := errors.Is(ctx.Err(), context.Canceled)
 		s.deadline.End()
-		if ended || s.srv.stopping.Load() || s.conn.ReadAhead() {
+		if ended || s.srv.node.Stopping.Load() || s.conn.ReadAhead() {
 			s.hangUp()
 			return false
 		}

@@ -11,6 +11,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func saveCommands() []*command.Spec {
@@ -36,12 +38,12 @@ func saveCommands() []*command.Spec {
 
 // inBackground starts a snapshot and replies with started, the text that Redis uses.
 func (s *session) inBackground(out reply.Sink, started string) {
-	c := s.srv.cluster()
+	c := s.srv.node.Cluster()
 	switch {
 	case c == nil:
-		out.Error(errNotJoined)
-	case !c.Status(rootGroup).SnapshotBegan.IsZero() || !s.srv.startSave(c):
-		out.Error(errSnapshot)
+		out.Error(errs.NotJoined)
+	case !c.Status(core.RootGroup).SnapshotBegan.IsZero() || !s.srv.startSave(c):
+		out.Error(errs.Snapshot)
 	default:
 		out.Status(started)
 	}
@@ -49,7 +51,7 @@ func (s *session) inBackground(out reply.Sink, started string) {
 
 func bgsaveCommand(s *session, args [][]byte, out reply.Sink) {
 	if len(args) > 2 || len(args) == 2 && !strings.EqualFold(string(args[1]), "schedule") {
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 		return
 	}
 	s.inBackground(out, "Background saving started")
@@ -60,12 +62,12 @@ func bgrewriteaofCommand(s *session, _ [][]byte, out reply.Sink) {
 }
 
 func saveCommand(s *session, _ [][]byte, out reply.Sink) {
-	c := s.srv.cluster()
+	c := s.srv.node.Cluster()
 	switch {
 	case c == nil:
-		out.Error(errNotJoined)
+		out.Error(errs.NotJoined)
 	case !s.srv.saving.CompareAndSwap(false, true):
-		out.Error(errSnapshot)
+		out.Error(errs.Snapshot)
 	default:
 		err := s.srv.saveGroups(c)
 		s.srv.saving.Store(false)
@@ -78,12 +80,12 @@ func saveCommand(s *session, _ [][]byte, out reply.Sink) {
 }
 
 // saveGroups takes a snapshot of each group of which this node has a copy. Group 0 comes last, so that LASTSAVE changes at the end.
-func (s *Server) saveGroups(c Cluster) (err error) {
-	for _, g := range slices.Backward(s.hostedGroups()) {
-		if failure := c.TakeSnapshot(s.ctx, g.number); g.number == rootGroup {
+func (s *Server) saveGroups(c core.Cluster) (err error) {
+	for _, g := range slices.Backward(s.groups.HostedGroups()) {
+		if failure := c.TakeSnapshot(s.node.Ctx, g.Number); g.Number == core.RootGroup {
 			err = cmp.Or(err, failure)
-		} else if failure != nil && g.ctx.Err() == nil { // otherwise the node has given up the copy meanwhile
-			err = fmt.Errorf("group %d: %w", g.number, failure)
+		} else if failure != nil && g.Ctx.Err() == nil { // otherwise the node has given up the copy meanwhile
+			err = fmt.Errorf("group %d: %w", g.Number, failure)
 		}
 	}
 	return err
@@ -94,12 +96,12 @@ func lastsaveCommand(s *session, _ [][]byte, out reply.Sink) { out.Int(s.srv.las
 // lastSave returns when the newest snapshot on this node's disk was completed. If there is none, it returns when the server
 // started, as in Redis.
 func (s *Server) lastSave() time.Time {
-	if c := s.cluster(); c != nil {
-		if t := c.Status(rootGroup).LastSnapshot; !t.IsZero() {
+	if c := s.node.Cluster(); c != nil {
+		if t := c.Status(core.RootGroup).LastSnapshot; !t.IsZero() {
 			return t
 		}
 	}
-	return s.stats.started
+	return s.node.Stats.Started
 }
 
 // shutdownCommand ends the process. Without a snapshot nothing is lost, because the log has every write.
@@ -109,13 +111,13 @@ func shutdownCommand(s *session, args [][]byte, out reply.Sink) {
 		word, ok := map[string]*bool{"save": &save, "nosave": &nosave, "now": &now, "force": &force,
 			"abort": &abort}[strings.ToLower(string(a))]
 		if !ok {
-			out.Error(errSyntax)
+			out.Error(errs.Syntax)
 			return
 		}
 		*word = true
 	}
 	if save && nosave || abort && len(args) > 2 {
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 		return
 	}
 	if abort { // a shutdown that has begun cannot be aborted
@@ -131,14 +133,14 @@ func shutdownCommand(s *session, args [][]byte, out reply.Sink) {
 
 // saveIfDue starts a snapshot if a save point is due.
 func (s *Server) saveIfDue(now time.Time) {
-	points, _ := config.ParseSavePoints(s.config.Get("save")) // its value has been checked
-	c := s.cluster()
-	if len(points) == 0 || c == nil || !s.ready.Load() {
+	points, _ := config.ParseSavePoints(s.node.Config.Get("save")) // its value has been checked
+	c := s.node.Cluster()
+	if len(points) == 0 || c == nil || !s.node.Ready.Load() {
 		return
 	}
-	last, changes := s.lastSave(), s.machine.Stats().Changes
-	for _, g := range s.hostedGroups()[1:] {
-		changes += g.machine.Stats().Changes
+	last, changes := s.lastSave(), s.node.Machine.Stats().Changes
+	for _, g := range s.groups.HostedGroups()[1:] {
+		changes += g.Machine.Stats().Changes
 	}
 	for _, p := range points {
 		if changes >= p.Changes && changes > 0 && now.Sub(last) >= p.After {
@@ -149,10 +151,10 @@ func (s *Server) saveIfDue(now time.Time) {
 }
 
 // startSave starts a snapshot in the background. It returns false if one that this node was asked for is in progress.
-func (s *Server) startSave(c Cluster) bool {
-	return s.startTask(&s.saving, func() {
+func (s *Server) startSave(c core.Cluster) bool {
+	return s.node.StartTask(&s.saving, func() {
 		if err := s.saveGroups(c); err != nil {
-			s.log.Error("snapshot failed", "error", err)
+			s.node.Log.Error("snapshot failed", "error", err)
 		}
 	})
 }

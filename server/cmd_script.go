@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -10,12 +8,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/resp"
-	"github.com/redraftdb/redraft/server/running"
 )
-
-// errScriptKilled is the reply to a script that was killed, but has ended for another reason before it noticed that.
-const errScriptKilled = "ERR Script killed by user with SCRIPT KILL..."
 
 // nodeHandlers returns the handlers of commands that package fsm declares with the rest of their family, but that each node
 // answers itself. The keys are the full names of the commands.
@@ -29,7 +25,7 @@ func nodeHandlers() map[string]handler {
 }
 
 func scriptKillCommand(s *session, args [][]byte, out reply.Sink) {
-	if text := s.srv.killScripts(command.IsWord(args[0], "FUNCTION")); text != "" {
+	if text := s.srv.node.KillScripts(command.IsWord(args[0], "FUNCTION")); text != "" {
 		out.Error(text)
 		return
 	}
@@ -39,13 +35,13 @@ func scriptKillCommand(s *session, args [][]byte, out reply.Sink) {
 // functionStatsCommand describes the function that runs on this node, and counts libraries and functions. While a script that is
 // not a function is overdue, it replies with the same error as other commands.
 func functionStatsCommand(s *session, _ [][]byte, out reply.Sink) {
-	if r := s.srv.overdue(); r != nil && !r.Function {
-		out.Error(busyText(r))
+	if r := s.srv.node.Overdue(); r != nil && !r.Function {
+		out.Error(errs.BusyText(r))
 		return
 	}
 	out.Map(2)
 	out.Text("running_script")
-	if words, began := s.srv.scripts.Function(); words == nil {
+	if words, began := s.srv.node.Scripts.Function(); words == nil {
 		out.Null()
 	} else {
 		out.Map(3)
@@ -60,7 +56,7 @@ func functionStatsCommand(s *session, _ [][]byte, out reply.Sink) {
 		out.Int(time.Since(began).Milliseconds())
 	}
 	s.awaitState()
-	libraries, functions := s.srv.machine.FunctionCounts()
+	libraries, functions := s.srv.node.Machine.FunctionCounts()
 	out.Text("engines")
 	out.Map(1)
 	out.Text("LUA")
@@ -77,32 +73,32 @@ func scriptDebugCommand(_ *session, args [][]byte, out reply.Sink) {
 	case command.IsWord(args[2], "NO"):
 		out.Status("OK")
 	case command.IsWord(args[2], "YES"), command.IsWord(args[2], "SYNC"):
-		out.Error(errNoDebugger)
+		out.Error(errs.NoDebugger)
 	default:
-		out.Error(errDebugWord)
+		out.Error(errs.DebugWord)
 	}
 }
 
 // scriptHandler returns the handler of a command that runs a script. On the leader, a script that may write runs as a read first:
 // most scripts that find nothing to do end there, and need no log entry. At its first write the read is abandoned without any
 // effect, and the script goes through the log.
-func scriptHandler(e *commandInfo) handler {
+func scriptHandler(e *commands.Info) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
 		e, args := s.prepareScript(s.group, e, args, false)
-		hint := s.srv.machine.HintScript(e.spec, args)
-		leads, refused := s.group.leads(), ""
+		hint := s.srv.node.Machine.HintScript(e.Spec, args)
+		leads, refused := s.group.Leads(), ""
 		if !hint.ReadsOnly {
-			refused = s.group.refusesWrite(e, args)
+			refused = s.group.RefusesWrite(e, args)
 		}
-		if !hint.ReadsOnly && refused == "" && (!leads || s.group.overMemory()) { // the item records that memory is short
+		if !hint.ReadsOnly && refused == "" && (!leads || s.group.OverMemory()) { // the item records that memory is short
 			s.proposeScript(e, args, out)
 			return
 		}
 		wrote, text := s.readScript(e, args, !hint.ReadsOnly && leads)
 		if !hint.ReadsOnly {
-			s.srv.scriptWrites.Record(hint.Name, wrote)
+			s.srv.node.ScriptWrites.Record(hint.Name, wrote)
 		}
-		if wrote && refused == errNoLeader {
+		if wrote && refused == errs.NoLeader {
 			refused = s.refusesWrite(e, args)
 		}
 		switch {
@@ -110,8 +106,8 @@ func scriptHandler(e *commandInfo) handler {
 			out.Error(text)
 		case wrote && refused != "":
 			out.Error(refused)
-		case wrote && s.group.replicasError() != "":
-			out.Error(errNoReplicas)
+		case wrote && s.group.ReplicasError() != "":
+			out.Error(errs.NoReplicas)
 		case wrote:
 			s.proposeScript(e, args, out)
 		}
@@ -120,18 +116,18 @@ func scriptHandler(e *commandInfo) handler {
 
 // readScript runs a script as a read and replies. If the script tries to write, there is no reply and wrote is true. If first is
 // set, the read takes the place of a write, and sees everything that was acknowledged before it.
-func (s *session) readScript(e *commandInfo, args [][]byte, first bool) (wrote bool, text string) {
+func (s *session) readScript(e *commands.Info, args [][]byte, first bool) (wrote bool, text string) {
 	if text := s.untimed(func() string { return s.awaitLevelAndACL(first) }); text != "" {
 		return false, text
 	}
-	r := s.srv.scripts.Begin(e.spec.Script == command.ByFunction, false, args)
+	r := s.srv.node.Scripts.Begin(e.Spec.Script == command.ByFunction, false, args)
 	calls := []fsm.Call{s.read(e, s.db, args, s.out, s.afterRead(s.remembers()))}
-	calls[0].Interrupted = s.srv.interrupted(r)
+	calls[0].Interrupted = s.srv.node.Interrupted(r)
 	s.pushesInserted = false
-	s.group.machine.Read(s.group.clockLag(), rand.Uint64(), calls)
-	s.srv.scripts.End(r)
+	s.group.Machine.Read(s.group.ClockLag(), rand.Uint64(), calls)
+	s.srv.node.Scripts.End(r)
 	if r.Killed() && (calls[0].Abandoned || calls[0].Refused) { // it has not noticed that, and would run again
-		return false, errScriptKilled
+		return false, errs.ScriptKilled
 	}
 	if calls[0].Refused {
 		s.out.RefuseSlot()
@@ -149,10 +145,10 @@ func (s *session) replicateScript(c fsm.Call) {
 }
 
 // proposeScript runs a script through the log and replies.
-func (s *session) proposeScript(e *commandInfo, args [][]byte, out reply.Sink) {
+func (s *session) proposeScript(e *commands.Info, args [][]byte, out reply.Sink) {
 	item := s.scriptItem(e, args)
-	if len(item) > s.srv.settings.maxItem {
-		out.Error(errItemLength)
+	if len(item) > s.srv.node.Settings.MaxItem {
+		out.Error(errs.ItemLength)
 		return
 	}
 	replies, text := s.proposeItem(item)
@@ -161,83 +157,22 @@ func (s *session) proposeScript(e *commandInfo, args [][]byte, out reply.Sink) {
 		return
 	}
 	s.out.WriteRaw(replies)
-	s.out.errors += resp.CountErrors(replies)
+	s.out.Errors += resp.CountErrors(replies)
 }
 
 // scriptItem returns the log item of a command that runs a script.
-func (s *session) scriptItem(e *commandInfo, args [][]byte) []byte {
+func (s *session) scriptItem(e *commands.Info, args [][]byte) []byte {
 	return fsm.ForScript(s.user, s.appendItem(nil, e, s.remembers(), s.db, args))
 }
 
 // skipsTrialRead reports whether a script is proposed at once, in a batch with the writes around it, and not tried as a read.
-func (s *session) skipsTrialRead(e *commandInfo, args [][]byte) bool {
+func (s *session) skipsTrialRead(e *commands.Info, args [][]byte) bool {
 	const frame = 128 // bytes of an item around a command
 	g := s.localGroup(e, args)
-	if g == nil || e.spec.IsRead() || g.overMemory() || g.disksFull() || s.srv.minReplicas() || !g.leads() ||
-		logitem.Size(args)+len(s.user)+frame > s.srv.settings.maxItem {
+	if g == nil || e.Spec.IsRead() || g.OverMemory() || g.DisksFull() || s.srv.node.MinReplicas() || !g.Leads() ||
+		logitem.Size(args)+len(s.user)+frame > s.srv.node.Settings.MaxItem {
 		return false
 	}
-	hint := s.srv.machine.HintScript(e.spec, args)
-	return !hint.ReadsOnly && s.srv.scriptWrites.Writes(hint.Name) && g.isPrepared(e, args)
-}
-
-// serveScripts makes the machine report the scripts in log entries, the commands that scripts call, and what they log.
-func (s *Server) serveScripts(g *group) {
-	var logged *running.Script // the one that runs as part of a log entry; the machine runs them one at a time
-	g.machine.ServeScripts(fsm.ScriptHooks{
-		Log:   s.logScript,
-		Began: func(function bool, args [][]byte) { logged = s.scripts.Begin(function, true, args) },
-		Ended: func() { s.scripts.End(logged) },
-
-		Called:   s.countCall,
-		Executed: g.calledByScript,
-		Denied:   s.deniedScript,
-		Repeated: s.stats.errors.Undo,
-	})
-}
-
-// countCall counts a command that a script has called.
-func (s *Server) countCall(spec *command.Spec, rejected bool, failed string) {
-	if failed != "" {
-		s.stats.errors.Add(failed)
-	}
-	e := s.commands.bySpec[spec]
-	switch {
-	case e == nil:
-	case rejected:
-		e.stats.Rejected.Add(1)
-	default:
-		e.stats.Calls.Add(1)
-		if failed != "" {
-			e.stats.Failed.Add(1)
-		}
-	}
-}
-
-// logScript writes a line of redis.log.
-func (s *Server) logScript(level int, text string) {
-	levels := [...]slog.Level{slog.LevelDebug, slog.LevelInfo - 1, slog.LevelInfo, slog.LevelWarn}
-	s.log.Log(context.Background(), levels[level], text)
-}
-
-// overdue returns the oldest script if it has been running for longer than busy-reply-threshold, else nil.
-func (s *Server) overdue() *running.Script { return s.scripts.Overdue(s.settings.busyLimit()) }
-
-// killScripts stops the scripts, or the functions, that exceed busy-reply-threshold. It returns an error text for the client.
-func (s *Server) killScripts(functions bool) string {
-	switch killed, obstacle := s.scripts.TryKill(functions, s.settings.busyLimit()); {
-	case killed:
-		return ""
-	case obstacle == nil:
-		return errNotBusy
-	case obstacle.Logged:
-		return errUnkillable
-	default:
-		return busyText(obstacle)
-	}
-}
-
-// interrupted returns a function that reports whether a reading script must stop: it was killed, or the server is closing.
-func (s *Server) interrupted(r *running.Script) func() bool {
-	return func() bool { return r.Killed() || s.ctx.Err() != nil }
+	hint := s.srv.node.Machine.HintScript(e.Spec, args)
+	return !hint.ReadsOnly && s.srv.node.ScriptWrites.Writes(hint.Name) && g.IsPrepared(e, args)
 }

@@ -14,7 +14,7 @@ func selftestCommands() []*command.Spec {
 
 // pfselftestCommand keeps a processor busy for seconds. Only its own client has to wait.
 func pfselftestCommand(s *session, _ [][]byte, out reply.Sink) {
-	if err := s.srv.machine.TestSketches(rand.Uint64()); err != nil {
+	if err := s.srv.node.Machine.TestSketches(rand.Uint64()); err != nil {
 		out.Error("ERR " + err.Error())
 		return
 	}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -11,6 +10,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/replicas"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -69,7 +70,7 @@ func roleCommand(s *session, _ [][]byte, out reply.Sink) {
 // While the replication stream is on, all offsets are its offsets, so that they can be compared with those of Redis servers that
 // replicate a node. Otherwise they are indexes of entries.
 type replication struct {
-	status                 Status
+	status                 core.Status
 	leads                  bool
 	known                  bool // there is a cluster, and this node belongs to it
 	leaderHost, leaderPort string
@@ -85,9 +86,9 @@ func (r *replication) streaming() bool { return r.feed.End.ID != "" }
 const replicaTimeout = 3 * time.Second
 
 // describeMember describes another node as a replica of this one, which leads.
-func (s *Server) describeMember(m Member, r *replication) replicas.Info {
+func (s *Server) describeMember(m core.Member, r *replication) replicas.Info {
 	p := replicas.Info{State: replicas.Online, Offset: int64(m.Applied), Lag: m.Contact}
-	p.Host, p.Port = splitAddr(s.clientAddr(m.ID))
+	p.Host, p.Port = core.SplitAddr(s.node.ClientAddr(m.ID))
 	if m.Last+1 < r.status.FirstIndex { // it gets a snapshot
 		p.State = replicas.Fetching
 	}
@@ -99,26 +100,26 @@ func (s *Server) describeMember(m Member, r *replication) replicas.Info {
 
 // replication returns the role of this node. shard is the result of ownShard.
 func (s *Server) replication(shard *topology.Group) replication {
-	c := s.cluster()
+	c := s.node.Cluster()
 	if c == nil {
-		return replication{leaderHost: unknownHost, leaderPort: unknownPort}
+		return replication{leaderHost: core.UnknownHost, leaderPort: core.UnknownPort}
 	}
-	r := replication{status: c.Status(rootGroup), leads: c.Leads(rootGroup)}
+	r := replication{status: c.Status(core.RootGroup), leads: c.Leads(core.RootGroup)}
 	r.feed, r.offset = s.feed.Status(time.Now()), int64(r.status.Applied)
 	if r.streaming() {
 		r.offset = r.feed.End.Offset
 	}
 	r.known = r.status.Joined
 	r.leads = r.leads && r.known
-	r.leaderHost, r.leaderPort = splitAddr(s.clientAddr(r.status.LeaderID))
+	r.leaderHost, r.leaderPort = core.SplitAddr(s.node.ClientAddr(r.status.LeaderID))
 	if shard != nil {
 		r.leads = r.known && shard.Leader == r.status.NodeID
-		r.leaderHost, r.leaderPort = splitAddr(s.clientAddr(shard.Leader))
+		r.leaderHost, r.leaderPort = core.SplitAddr(s.node.ClientAddr(shard.Leader))
 	}
 	if !r.leads {
 		return r
 	}
-	for _, m := range c.Members(rootGroup) {
+	for _, m := range c.Members(core.RootGroup) {
 		if shard != nil {
 			if _, ok := shard.Node(m.ID); !ok {
 				continue
@@ -142,25 +143,11 @@ func (r *replication) link() string {
 	return "connected"
 }
 
-// Placeholders for an unknown address.
-const (
-	unknownHost = "?"
-	unknownPort = "0"
-)
-
-func splitAddr(addr string) (host, port string) {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return unknownHost, unknownPort
-	}
-	return host, port
-}
-
 // administer makes a change that only the leader can make, and replies with the outcome.
-func (s *session) administer(out reply.Sink, change func(ctx context.Context, c Cluster) error) {
-	c := s.srv.cluster()
+func (s *session) administer(out reply.Sink, change func(ctx context.Context, c core.Cluster) error) {
+	c := s.srv.node.Cluster()
 	if c == nil {
-		out.Error(errNotJoined)
+		out.Error(errs.NotJoined)
 		return
 	}
 	err := change(s.beginRequest(), c)
@@ -169,11 +156,11 @@ func (s *session) administer(out reply.Sink, change func(ctx context.Context, c 
 		out.Status("OK")
 		return
 	}
-	switch o := outcomeOf(err); {
+	switch o := errs.OutcomeOf(err); {
 	case o == forward.NotApplied:
 		out.Error(s.srv.notLeaderError())
 	case o == forward.RefusedFull:
-		out.Error(errMovingOn)
+		out.Error(errs.MovingOn)
 	default:
 		out.Error("ERR " + err.Error())
 	}
@@ -181,8 +168,8 @@ func (s *session) administer(out reply.Sink, change func(ctx context.Context, c 
 
 // notLeaderError returns the error for an administrative command that this node cannot execute, because it is not the leader.
 func (s *Server) notLeaderError() string {
-	if addr := s.leaderAddr(); addr != "" {
+	if addr := s.node.LeaderAddr(); addr != "" {
 		return "ERR this node does not lead the group; ask the leader at " + addr
 	}
-	return errNotLead
+	return errs.NotLead
 }

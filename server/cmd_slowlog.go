@@ -2,7 +2,6 @@ package server
 
 import (
 	"math"
-	"strconv"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -43,7 +42,7 @@ func slowlogGet(s *session, args [][]byte, out reply.Sink) {
 			count = math.MaxInt64
 		}
 	}
-	entries := s.srv.slowlog.Newest(count)
+	entries := s.srv.node.Stats.Slowlog.Newest(count)
 	out.Array(len(entries))
 	for _, e := range entries {
 		out.Array(6)
@@ -59,21 +58,11 @@ func slowlogGet(s *session, args [][]byte, out reply.Sink) {
 	}
 }
 
-func slowlogLen(s *session, _ [][]byte, out reply.Sink) { out.Int(int64(s.srv.slowlog.Len())) }
+func slowlogLen(s *session, _ [][]byte, out reply.Sink) {
+	out.Int(int64(s.srv.node.Stats.Slowlog.Len()))
+}
 
 func slowlogReset(s *session, _ [][]byte, out reply.Sink) {
-	s.srv.slowlog.Reset()
+	s.srv.node.Stats.Slowlog.Reset()
 	out.Status("OK")
-}
-
-func (m *monitoring) applySlowlogThreshold(value string) error {
-	micros, err := strconv.ParseInt(value, 10, 64)
-	m.slowlog.SetThreshold(micros)
-	return err
-}
-
-func (m *monitoring) applySlowlogMaxLen(value string) error {
-	n, err := strconv.ParseInt(value, 10, 64)
-	m.slowlog.SetMaxLen(n)
-	return err
 }

@@ -9,11 +9,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // This file has the commands on all keys of database 0 in a spread cluster. They cover the scope of the session (allkeys.go).
 
-func spreadSize(e *commandInfo) handler {
+func spreadSize(e *commands.Info) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		found, text := s.collectAtMaster(e, args, true)
 		if text != "" {
@@ -22,13 +26,13 @@ func spreadSize(e *commandInfo) handler {
 		}
 		var sum int64
 		for i := range found {
-			sum += integerIn(found[i].reply)
+			sum += output.IntegerIn(found[i].reply)
 		}
 		s.out.Int(sum)
 	}
 }
 
-func spreadKeys(e *commandInfo) handler {
+func spreadKeys(e *commands.Info) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		found, text := s.collectAtMaster(e, args, false)
 		if text != "" {
@@ -37,8 +41,8 @@ func spreadKeys(e *commandInfo) handler {
 		}
 		var keys [][]byte
 		for i := range found {
-			for _, element := range elementsOf(found[i].reply) {
-				if key, _ := bulkIn(element); found[i].slots.Has(int(command.Slot(key))) {
+			for _, element := range output.ElementsOf(found[i].reply) {
+				if key, _ := output.BulkIn(element); found[i].slots.Has(int(command.Slot(key))) {
 					keys = append(keys, element)
 				}
 			}
@@ -51,7 +55,7 @@ func spreadKeys(e *commandInfo) handler {
 }
 
 // spreadRandomKey chooses among the keys that the groups have drawn, by their numbers of slots.
-func spreadRandomKey(e *commandInfo) handler {
+func spreadRandomKey(e *commands.Info) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		found, text := s.collectRead(e, args, false)
 		if text != "" {
@@ -61,7 +65,7 @@ func spreadRandomKey(e *commandInfo) handler {
 		var chosen []byte
 		total := 0
 		for i := range found {
-			if key, ok := bulkIn(found[i].reply); ok {
+			if key, ok := output.BulkIn(found[i].reply); ok {
 				weight := found[i].slots.Len()
 				if total += weight; rand.IntN(total) < weight {
 					chosen = key
@@ -84,11 +88,11 @@ const cursorSlotShift = 32
 //
 // A former master scans all slots, so that a client with an old list of masters misses no key. The client gets some keys twice, which
 // SCAN allows.
-func spreadScan(e *commandInfo) handler {
+func spreadScan(e *commands.Info) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		scope, ok := s.settledScope()
 		if !ok {
-			s.out.Error(errSlotMoving)
+			s.out.Error(errs.SlotMoving)
 			return
 		} else if s.isFormerMaster(false) {
 			scope = slots.All()
@@ -107,15 +111,15 @@ func spreadScan(e *commandInfo) handler {
 			}
 			return text, from
 		}
-		page := []routedCommand{{commandInfo: e, args: slices.Clone(args)}} // without a slot, group 0 checks the arguments
+		page := []routedCommand{{Info: e, args: slices.Clone(args)}} // without a slot, group 0 checks the arguments
 		page[0].args[1], page[0].slot = skip(args[1])
 		s.runEach(page)
-		elements := elementsOf(page[0].reply)
+		elements := output.ElementsOf(page[0].reply)
 		if len(elements) != 2 {
 			s.writeReply(page[0].reply)
 			return
 		}
-		next, _ := bulkIn(elements[0])
+		next, _ := output.BulkIn(elements[0])
 		if _, slot := skip(next); slot == command.NoSlot {
 			next = []byte("0")
 		}
@@ -126,7 +130,7 @@ func spreadScan(e *commandInfo) handler {
 }
 
 // spreadFlush returns the handler of FLUSHDB, or with all that of FLUSHALL.
-func spreadFlush(e *commandInfo, all bool) handler {
+func spreadFlush(e *commands.Info, all bool) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
 		if s.db != 0 && !all {
 			s.writeReply(s.runInRoot(e, args).reply)
@@ -145,12 +149,12 @@ func spreadFlush(e *commandInfo, all bool) handler {
 // Slots may move between groups that are flushed and groups that are not. Each slot must be flushed exactly once: a second flush would
 // delete what a client has written after it saw the first. So each group is told which slots to flush, no slot is named to two groups at a
 // time, and a group answers with the slots that it has flushed. The others are named again, to the groups of a later map.
-func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
+func (s *session) flushGroups(e *commands.Info, args [][]byte, root bool) string {
 	left, ok := s.settledScope()
 	if !ok {
-		return errSlotMoving
+		return errs.SlotMoving
 	} else if s.isFormerMaster(true) {
-		return errNoMaster
+		return errs.NoMaster
 	}
 	rootName, applied := args[0], false
 	for r := (rerouting{}); ; {
@@ -158,28 +162,28 @@ func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 		var parts []routedCommand
 		for i := range m.Groups {
 			g := &m.Groups[i]
-			if wanted := g.Slots.Intersect(left); g.Number == rootGroup && (root || !wanted.IsEmpty()) {
+			if wanted := g.Slots.Intersect(left); g.Number == core.RootGroup && (root || !wanted.IsEmpty()) {
 				parts = append(parts, s.flushPart(e, slices.Concat([][]byte{rootName}, args[1:]), g.Number, wanted))
 			} else if !wanted.IsEmpty() {
 				parts = append(parts, s.flushPart(e, args, g.Number, wanted))
 			}
 		}
 		s.runEach(parts)
-		parts = slices.DeleteFunc(parts, func(c routedCommand) bool { return isRefusal(c.reply) })
+		parts = slices.DeleteFunc(parts, func(c routedCommand) bool { return output.IsRefusal(c.reply) })
 		if text := errorOfParts(parts, applied); text != "" {
 			return text
 		}
 		for _, c := range parts {
-			text, _ := bulkIn(c.reply)
+			text, _ := output.BulkIn(c.reply)
 			flushed, _ := slots.Parse(string(text))
-			if left, applied = left.Minus(flushed), true; c.group == rootGroup {
+			if left, applied = left.Minus(flushed), true; c.group == core.RootGroup {
 				root, rootName = false, []byte("FLUSHDB") // the other databases are done
 			}
 		}
 		if !left.IsEmpty() {
 			scope, ok := s.settledScope()
 			if !ok || s.isFormerMaster(true) {
-				return errPartial + "this node is no longer the master of all its slots"
+				return errs.Partial + "this node is no longer the master of all its slots"
 			}
 			left = left.Intersect(scope)
 		}
@@ -190,16 +194,16 @@ func (s *session) flushGroups(e *commandInfo, args [][]byte, root bool) string {
 			r.retries = retries{}
 		case s.awaitSlot(&r):
 		case applied:
-			return errPartial + "a slot is moving, or no member of its group answers"
+			return errs.Partial + "a slot is moving, or no member of its group answers"
 		default:
-			return errSlotMoving
+			return errs.SlotMoving
 		}
 	}
 }
 
 // flushPart returns the command that flushes slots in a group. They are its last argument; see logitem.Header.Partial.
-func (s *session) flushPart(e *commandInfo, args [][]byte, group int, wanted slots.Set) routedCommand {
+func (s *session) flushPart(e *commands.Info, args [][]byte, group int, wanted slots.Set) routedCommand {
 	args = append(slices.Clip(args), []byte(wanted.String()))
 	item := logitem.Header{Author: s.author(false), Partial: true}.Append(nil, args)
-	return routedCommand{commandInfo: e, args: args, slot: command.NoSlot, group: group, item: item}
+	return routedCommand{Info: e, args: args, slot: command.NoSlot, group: group, item: item}
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/replicas"
 )
 
@@ -37,7 +39,7 @@ func syncCommands() []*command.Spec {
 func syncRefusal(text string) string {
 	switch kind, reason, _ := strings.Cut(text, " "); kind {
 	case "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN", "BUSY":
-		return errNoSync + reason
+		return errs.NoSync + reason
 	}
 	return text
 }
@@ -47,7 +49,7 @@ func syncCommand(s *session, _ [][]byte, out reply.Sink) { s.synchronize(s.hands
 func psyncCommand(s *session, args [][]byte, out reply.Sink) {
 	next, ok := fsm.ParseInt(args[2]) // counts from 1
 	if !ok {
-		out.Error(errNotInteger)
+		out.Error(errs.NotInteger)
 		return
 	}
 	q := s.handshake
@@ -86,26 +88,26 @@ func (s *session) attachReplica(q replicas.Request) {
 // The node catches up first: the replica may come from a node that is ahead. A client that only wants a snapshot is a reader
 // like any other, and gets its level of consistency.
 func (s *session) prepareSync(q replicas.Request) string {
-	if s.srv.removed.Load() {
-		return errRemoved
+	if s.srv.node.Removed.Load() {
+		return errs.Removed
 	}
 	if text := s.awaitLevelOf(!q.OnlySnapshot); text != "" {
 		return text
 	}
 	switch {
-	case !s.srv.machine.HasLevel(fsm.LevelMigration):
-		return errSyncLevel
-	case s.srv.clusterMap().IsSpread() && q.Content == replicas.Everything:
+	case !s.srv.node.Machine.HasLevel(fsm.LevelMigration):
+		return errs.SyncLevel
+	case s.srv.node.ClusterMap().IsSpread() && q.Content == replicas.Everything:
 		return fsm.ErrSpreadSync
-	case s.srv.machine.Source().Incomplete():
-		return errLoading
+	case s.srv.node.Machine.Source().Incomplete():
+		return errs.Loading
 	case q.OnlySnapshot || s.srv.feed.CanContinue(q):
 		return ""
 	}
 	if answer, text := s.proposeItem(fsm.StartReplication()); text != "" {
 		return text
 	} else if answer[0] == '-' {
-		return firstLine(answer)
+		return output.FirstLine(answer)
 	}
 	return s.awaitOwnWrites()
 }
@@ -113,7 +115,7 @@ func (s *session) prepareSync(q replicas.Request) string {
 // replconfCommand implements REPLCONF. ACK and GETACK get no reply, except in a transaction, whose reply needs an element.
 func replconfCommand(s *session, args [][]byte, out reply.Sink) {
 	if len(args)%2 == 0 {
-		out.Error(errSyntax)
+		out.Error(errs.Syntax)
 		return
 	}
 	for args = args[1:]; len(args) > 0; args = args[2:] {
@@ -141,7 +143,7 @@ func setReplicaOption(q *replicas.Request, option, value []byte) string {
 	switch strings.ToLower(string(option)) {
 	case "listening-port":
 		if !isNumber {
-			return errNotInteger
+			return errs.NotInteger
 		}
 		q.Port = strconv.FormatInt(n, 10)
 	case "ip-address":
@@ -150,10 +152,10 @@ func setReplicaOption(q *replicas.Request, option, value []byte) string {
 		q.PSYNC2 = q.PSYNC2 || command.IsWord(value, "PSYNC2")
 	case "rdb-only":
 		if !isNumber {
-			return errNotInteger
+			return errs.NotInteger
 		}
 		if n != 0 && n != 1 {
-			return errZeroOrOne
+			return errs.ZeroOrOne
 		}
 		q.OnlySnapshot = n == 1
 	case "rdb-filter-only":
@@ -171,7 +173,7 @@ func setReplicaHost(q *replicas.Request, host string) string {
 	case len(host) > maxReplicaHost:
 		return fmt.Sprintf("ERR REPLCONF ip-address provided by replica instance is too long: %d bytes", len(host))
 	case strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }): // it could add fields and lines to INFO
-		return errSyntax
+		return errs.Syntax
 	}
 	q.Host = host
 	return ""
@@ -181,7 +183,7 @@ func setReplicaHost(q *replicas.Request, host string) string {
 func setSnapshotFilter(q *replicas.Request, list []byte) string {
 	words, ok := command.SplitLine(list)
 	if !ok {
-		return errFilterValues
+		return errs.FilterValues
 	}
 	content := replicas.Nothing
 	for _, word := range words {

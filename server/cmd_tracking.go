@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -58,7 +59,7 @@ func parseTracking(args [][]byte, now *tracking.Client, connected func(id uint64
 		case option == "noloop":
 			r.NoLoop = true
 		default:
-			return r, errSyntax
+			return r, errs.Syntax
 		}
 	}
 	switch strings.ToLower(string(args[0])) {
@@ -68,19 +69,19 @@ func parseTracking(args [][]byte, now *tracking.Client, connected func(id uint64
 	case "off":
 		return r, ""
 	}
-	return r, errSyntax
+	return r, errs.Syntax
 }
 
 func (r *trackingRequest) redirectTo(arg []byte, connected func(id uint64) bool) string {
 	if r.Redirect != 0 {
-		return errRedirectTwice
+		return errs.RedirectTwice
 	}
 	id, err := strconv.ParseInt(string(arg), 10, 64)
 	switch {
 	case err != nil:
-		return errNotInteger
+		return errs.NotInteger
 	case id <= 0 || !connected(uint64(id)):
-		return errRedirectNobody
+		return errs.RedirectNobody
 	}
 	r.Redirect = uint64(id)
 	return ""
@@ -95,15 +96,15 @@ func (r *trackingRequest) conflict(now *tracking.Client) string {
 	}
 	switch {
 	case !r.Bcast && len(r.prefixes) > 0:
-		return errPrefixAlone
+		return errs.PrefixAlone
 	case now != nil && old.Bcast != r.Bcast:
-		return errSwitchBcast
+		return errs.SwitchBcast
 	case r.Bcast && (r.OptIn || r.OptOut):
-		return errBcastOpt
+		return errs.BcastOpt
 	case r.OptIn && r.OptOut:
-		return errOptBoth
+		return errs.OptBoth
 	case r.OptIn && old.OptOut || r.OptOut && old.OptIn:
-		return errSwitchOpt
+		return errs.SwitchOpt
 	}
 	return r.overlap(prefixes)
 }
@@ -111,7 +112,7 @@ func (r *trackingRequest) conflict(now *tracking.Client) string {
 // overlap returns the error for prefixes that overlap with each other or with the client's present ones, or "" if there is none.
 func (r *trackingRequest) overlap(old []string) string {
 	if p, other, existing, found := tracking.Overlap(old, r.prefixes); found {
-		return errPrefixOverlap(p, other, existing)
+		return errs.PrefixOverlap(p, other, existing)
 	}
 	return ""
 }
@@ -124,7 +125,7 @@ func clientTracking(s *session, args [][]byte, out reply.Sink) {
 		return
 	case r.on:
 		s.outbox.Enable()
-		s.tracks = s.srv.tracking.Enable(receiver{s}, r.Options, r.prefixes)
+		s.tracks = s.srv.node.Tracking.Enable(receiver{s}, r.Options, r.prefixes)
 		s.relayBroadcast()
 	default:
 		s.untrack()
@@ -146,26 +147,26 @@ func refuseCaching(t *tracking.Client, mode []byte) string {
 	yes, no := command.IsWord(mode, "YES"), command.IsWord(mode, "NO")
 	switch {
 	case t == nil:
-		return errCachingUntracked
+		return errs.CachingUntracked
 	case yes && !t.OptIn:
-		return errCachingYes
+		return errs.CachingYes
 	case no && !t.OptOut:
-		return errCachingNo
+		return errs.CachingNo
 	case !yes && !no:
-		return errSyntax
+		return errs.Syntax
 	}
 	return ""
 }
 
 func clientGetredir(s *session, _ [][]byte, out reply.Sink) {
-	_, redirect := s.srv.tracking.Describe(s.id)
+	_, redirect := s.srv.node.Tracking.Describe(s.id)
 	out.Int(redirect)
 }
 
 func clientTrackinginfo(s *session, _ [][]byte, out reply.Sink) {
 	words := []string{"off"}
 	var prefixes []string
-	shown, redirect := s.srv.tracking.Describe(s.id)
+	shown, redirect := s.srv.node.Tracking.Describe(s.id)
 	if t := s.tracks; t != nil {
 		prefixes = t.Prefixes
 		words[0] = "on"

@@ -1,13 +1,14 @@
 package server
 
 import (
-	"context"
 	"math"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 func waitCommands() []*command.Spec {
@@ -30,7 +31,7 @@ const waitPoll = 5 * time.Millisecond // interval at which a waiting session che
 func waitCommand(s *session, args [][]byte, out reply.Sink) {
 	want, ok := fsm.ParseInt(args[1])
 	if !ok {
-		out.Error(errNotInteger)
+		out.Error(errs.NotInteger)
 		return
 	}
 	limit, text := waitLimit(args[2])
@@ -42,8 +43,8 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 		_, replicas := s.leastCopies()
 		return replicas >= want
 	}
-	if s.awaitReplicas(limit, enough) == endError {
-		out.Error(errUnblocked)
+	if s.awaitReplicas(limit, enough) == groups.EndError {
+		out.Error(errs.Unblocked)
 		return
 	}
 	_, replicas := s.leastCopies()
@@ -54,12 +55,12 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 	here, ok := fsm.ParseInt(args[1])
 	if !ok || here < 0 || here > 1 {
-		out.Error(errZeroOrOne)
+		out.Error(errs.ZeroOrOne)
 		return
 	}
 	there, ok := fsm.ParseInt(args[2])
 	if !ok || there < 0 {
-		out.Error(errNotPositive)
+		out.Error(errs.NotPositive)
 		return
 	}
 	limit, text := waitLimit(args[3])
@@ -71,8 +72,8 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 		local, replicas := s.leastCopies()
 		return local >= here && replicas >= there
 	}
-	if s.awaitReplicas(limit, enough) == endError {
-		out.Error(errUnblocked)
+	if s.awaitReplicas(limit, enough) == groups.EndError {
+		out.Error(errs.Unblocked)
 		return
 	}
 	out.Array(2)
@@ -81,7 +82,7 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 	out.Int(replicas)
 }
 
-// leastCopies returns the least results of localCopies and replicasWith for the session's last write in each group. For a group of which
+// leastCopies returns the least results of LocalCopies and ReplicasWith for the session's last write in each group. For a group of which
 // this node has no copy, a member counts in its place.
 func (s *session) leastCopies() (local, replicas int64) {
 	local, replicas = math.MaxInt64, math.MaxInt64
@@ -89,15 +90,15 @@ func (s *session) leastCopies() (local, replicas int64) {
 		if w.index == 0 {
 			continue
 		}
-		if g := s.srv.serving(w.group); g != nil {
-			local, replicas = min(local, g.localCopies(w.index)), min(replicas, g.replicasWith(w.index))
+		if g := s.srv.groups.Serving(w.group); g != nil {
+			local, replicas = min(local, g.LocalCopies(w.index)), min(replicas, g.ReplicasWith(w.index))
 		} else {
 			here, there := s.relayedCopies(w.group, w.index)
 			local, replicas = min(local, here), min(replicas, there)
 		}
 	}
 	if local == math.MaxInt64 {
-		return s.group.localCopies(0), s.group.replicasWith(0)
+		return s.group.LocalCopies(0), s.group.ReplicasWith(0)
 	}
 	return local, replicas
 }
@@ -112,23 +113,12 @@ func waitLimit(arg []byte) (time.Duration, string) {
 }
 
 // awaitReplicas waits until enough nodes have the connection's last write.
-func (s *session) awaitReplicas(limit time.Duration, enough func() bool) ending {
+func (s *session) awaitReplicas(limit time.Duration, enough func() bool) groups.Ending {
 	if enough() || s.inMulti {
-		return endDone
+		return groups.EndDone
 	}
-	return s.wait(&blockedState{end: make(chan ending, 1)}, limit, nil, func() bool {
-		s.srv.askMembers()
+	return s.wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
+		s.srv.leaders.AskMembers()
 		return enough()
-	})
-}
-
-// askMembers makes a follower ask the other nodes how far they are. It does not wait for the answers.
-func (s *Server) askMembers() {
-	s.startTask(&s.asking, func() {
-		ctx, cancel := context.WithTimeout(s.ctx, stateTimeout)
-		defer cancel()
-		for _, g := range s.hostedGroups() {
-			s.cluster().AskMembers(ctx, g.number)
-		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/replicas"
 )
 
@@ -51,7 +52,7 @@ func (r *replicaState) unsent() int64 {
 // executing the client's commands, but a reply or a message would damage the stream. So subscriptions and tracking end here, and a
 // command with a reply ends the session (dropReplica).
 func (s *session) becomeReplica(q replicas.Request) {
-	s.srv.hub.UnsubscribeAll(s.subscriber)
+	s.srv.node.Hub.UnsubscribeAll(s.subscriber)
 	s.untrack()
 	s.flush()
 	if s.closing {
@@ -66,7 +67,7 @@ func (s *session) becomeReplica(q replicas.Request) {
 // dropReplica ends the session of a replica whose command has a reply, as Redis does.
 func (s *session) dropReplica() {
 	s.closing = true
-	s.srv.log.Warn("a replica was disconnected: it has sent a command that has a reply", "addr", s.conn.remote,
+	s.srv.node.Log.Warn("a replica was disconnected: it has sent a command that has a reply", "addr", s.conn.remote,
 		"reply", string(s.out.Buf[:min(len(s.out.Buf), commandinfo.QuotedBytes)]))
 }
 
@@ -89,7 +90,7 @@ type feedNode struct{ *Server }
 // IDMapper implements replicas.Node. The id depends on that of the cluster: a cluster that was recovered or restored has the
 // machine's id of the old one, but may lack writes that replicas of the old one have.
 func (s feedNode) IDMapper() func(string) string {
-	cluster := s.clusterID()
+	cluster := s.node.ClusterID()
 	return func(id string) string {
 		sum := sha256.Sum256([]byte(cluster + "/" + id))
 		return hex.EncodeToString(sum[:20])
@@ -97,14 +98,14 @@ func (s feedNode) IDMapper() func(string) string {
 }
 
 // ReservedBytes implements replicas.Node.
-func (s feedNode) ReservedBytes() int64 { return s.cluster().Disk(rootGroup).Reserved }
+func (s feedNode) ReservedBytes() int64 { return s.node.Cluster().Disk(core.RootGroup).Reserved }
 
 // Export implements replicas.Node.
 func (s feedNode) Export(ctx context.Context, content replicas.Content, before func(), use func(replicas.Snapshot) error) error {
 	publicID := s.IDMapper()
-	return s.cluster().BetweenSnapshots(ctx, rootGroup, func(paced func(io.Writer) io.Writer) error {
+	return s.node.Cluster().BetweenSnapshots(ctx, core.RootGroup, func(paced func(io.Writer) io.Writer) error {
 		before()
-		e, err := s.machine.Export()
+		e, err := s.node.Machine.Export()
 		if err != nil {
 			return err
 		}
@@ -124,49 +125,49 @@ func (s feedNode) Export(ctx context.Context, content replicas.Content, before f
 
 // startFeed makes the node keep the replication stream in its backlog, including that of the entries which it applies at its start.
 func (s *Server) startFeed() {
-	s.feed = replicas.NewHub(feedNode{s}, s.config.Get("dir"), s.log)
-	s.feed.Fatal = s.options.Fatal
+	s.feed = replicas.NewHub(feedNode{s}, s.node.Config.Get("dir"), s.node.Log)
+	s.feed.Fatal = s.node.Fatal
 	s.configureFeed()
-	s.pinged.Store(s.stats.started.Unix())
-	s.machine.OnReplication(func(from fsm.ReplicationPosition, data []byte) {
-		s.feed.Append(s.machine.Applying(), replicas.Position(from), data)
+	s.pinged.Store(s.node.Stats.Started.Unix())
+	s.node.Machine.OnReplication(func(from fsm.ReplicationPosition, data []byte) {
+		s.feed.Append(s.node.Machine.Applying(), replicas.Position(from), data)
 	})
 }
 
 // configureFeed puts the parameters of package replicas into force, at the start and after CONFIG SET.
 func (s *Server) configureFeed() {
-	limit := s.settings.outputLimits.Load()[config.ReplicaClient]
+	limit := s.node.Settings.OutputLimits.Load()[config.ReplicaClient]
 	var delay time.Duration
-	if s.config.Bool("repl-diskless-sync") {
-		delay = time.Duration(s.config.Int("repl-diskless-sync-delay")) * time.Second
+	if s.node.Config.Bool("repl-diskless-sync") {
+		delay = time.Duration(s.node.Config.Int("repl-diskless-sync-delay")) * time.Second
 	}
 	s.feed.Configure(replicas.Settings{
-		BacklogBytes: s.config.Int("repl-backlog-size"),
-		Timeout:      time.Duration(s.config.Int("repl-timeout")) * time.Second,
+		BacklogBytes: s.node.Config.Int("repl-backlog-size"),
+		Timeout:      time.Duration(s.node.Config.Int("repl-timeout")) * time.Second,
 		Limit:        replicas.Limit{Hard: limit.Hard, Soft: limit.Soft, SoftFor: time.Duration(limit.Seconds) * time.Second},
 		Delay:        delay,
-		MaxWaiting:   int(s.config.Int("repl-diskless-sync-max-replicas")),
+		MaxWaiting:   int(s.node.Config.Int("repl-diskless-sync-max-replicas")),
 	})
 }
 
 // keepStreamAlive keeps the stream alive while this node has replicas. tick calls it once a second.
 func (s *Server) keepStreamAlive(now time.Time) {
-	if s.clusterMap().IsSpread() { // the stream has ended; this is for replicas that were still waiting for their snapshot
+	if s.node.ClusterMap().IsSpread() { // the stream has ended; this is for replicas that were still waiting for their snapshot
 		s.feed.Disconnect(errSpreadNow)
 	}
 	if s.feed.HasStreamReplicas() {
-		s.startTask(&s.checking, s.checkContact)
+		s.node.StartTask(&s.checking, s.checkContact)
 		s.pingReplicas(now.Unix())
 	}
 }
 
 // pingReplicas proposes PING for the stream, at most once in each repl-ping-replica-period. now is the Unix time.
 func (s *Server) pingReplicas(now int64) {
-	if last := s.pinged.Load(); now >= last && now < last+s.machine.ReplicaPingPeriod() { // the clock may have been set back
+	if last := s.pinged.Load(); now >= last && now < last+s.node.Machine.ReplicaPingPeriod() { // the clock may have been set back
 		return
 	}
-	s.startTask(&s.pinging, func() {
-		if s.root.tryItem(fsm.PingReplicas()) {
+	s.node.StartTask(&s.pinging, func() {
+		if s.groups.Root.TryItem(fsm.PingReplicas()) {
 			s.pinged.Store(now)
 		}
 	})
@@ -175,12 +176,12 @@ func (s *Server) pingReplicas(now int64) {
 // checkContact disconnects the replicas if this node has no contact with a leader for request-timeout. They would otherwise report
 // a working link, and miss writes. They can continue at another node, or here when the contact is back.
 func (s *Server) checkContact() {
-	ctx, cancel := context.WithTimeout(s.ctx, s.settings.requestTimeout())
+	ctx, cancel := context.WithTimeout(s.node.Ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
-	c := s.cluster()
-	for attempts := 0; c.WaitFresh(ctx, rootGroup, time.Second) != nil; attempts++ {
-		if ctx.Err() != nil || c.AwaitRetry(ctx, rootGroup, attempts) != nil {
-			if s.ctx.Err() == nil {
+	c := s.node.Cluster()
+	for attempts := 0; c.WaitFresh(ctx, core.RootGroup, time.Second) != nil; attempts++ {
+		if ctx.Err() != nil || c.AwaitRetry(ctx, core.RootGroup, attempts) != nil {
+			if s.node.Ctx.Err() == nil {
 				s.feed.Disconnect(errNoContact)
 			}
 			return

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
@@ -18,8 +19,8 @@ type MachineFigures struct {
 // MachineFigures returns the figures of the machine. It waits for the machine's lock, which a long command or the load of a snapshot
 // may hold for minutes.
 func (s *Server) MachineFigures() MachineFigures {
-	total, keys := s.machineStats()
-	return MachineFigures{total, s.machine.Nodes(), keys}
+	total, keys := s.groups.MachineStats()
+	return MachineFigures{total, s.node.Machine.Nodes(), keys}
 }
 
 // Figures are numbers of INFO, for monitoring. Counters count from the start of the process or the last CONFIG RESETSTAT.
@@ -56,19 +57,19 @@ type CommandFigures struct {
 func (s *Server) Figures(machine MachineFigures) Figures {
 	memory := s.readMemory(machine.Stats)
 	f := Figures{
-		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: s.machine.MaxMemory(), SystemMemory: memory.total,
-		Clients: int64(s.sessions.count()), BlockedClients: s.blocked.Load(), MaxClients: s.config.Int("maxclients"),
-		Accepted: s.stats.connections.Load(), Rejected: s.stats.rejected.Load(),
-		Received: s.stats.netIn.Load(), Sent: s.stats.netOut.Load(),
-		Commands: s.commandFigures(), Errors: maps.Collect(s.stats.errors.ByKind()),
-		Backups: s.backupStatus(), BackupsOn: s.backupsOn(), ArchiveOn: s.config.Get("archive-dir") != "",
+		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: s.node.Machine.MaxMemory(), SystemMemory: memory.total,
+		Clients: int64(s.sessions.count()), BlockedClients: s.blocked.Load(), MaxClients: s.node.Config.Int("maxclients"),
+		Accepted: s.node.Stats.Connections.Load(), Rejected: s.node.Stats.Rejected.Load(),
+		Received: s.node.Stats.NetIn.Load(), Sent: s.node.Stats.NetOut.Load(),
+		Commands: s.commandFigures(), Errors: maps.Collect(s.node.Stats.Errors.ByKind()),
+		Backups: s.backupStatus(), BackupsOn: s.backupsOn(), ArchiveOn: s.node.Config.Get("archive-dir") != "",
 	}
-	f.FeatureLevel, _ = s.machine.FeatureLevels()
-	if c := s.cluster(); c != nil {
-		f.Storage, f.Spread = s.storage(c, c.Status(rootGroup)), s.spreadFigures(machine.keys)
+	f.FeatureLevel, _ = s.node.Machine.FeatureLevels()
+	if c := s.node.Cluster(); c != nil {
+		f.Storage, f.Spread = s.groups.Storage(c, c.Status(core.RootGroup)), s.spreadFigures(machine.keys)
 	}
-	if s.ready.Load() {
-		since := s.stats.sinceReset(machine.Stats)
+	if s.node.Ready.Load() {
+		since := s.node.Stats.SinceReset(machine.Stats)
 		f.Hits, f.Misses, f.Expired, f.Evicted = since.Hits, since.Misses, since.Expired, since.Evicted
 	}
 	return f
@@ -77,14 +78,14 @@ func (s *Server) Figures(machine MachineFigures) Figures {
 // commandFigures returns Figures.Commands.
 func (s *Server) commandFigures() []CommandFigures {
 	var list []CommandFigures
-	for _, e := range s.commands.all {
-		c := CommandFigures{Name: e.name, Calls: e.stats.Calls.Load(), Rejected: e.stats.Rejected.Load(), Failed: e.stats.Failed.Load(),
-			Took: time.Duration(e.stats.Nanos.Load())}
+	for _, e := range s.node.Commands.All {
+		c := CommandFigures{Name: e.Name, Calls: e.Stats.Calls.Load(), Rejected: e.Stats.Rejected.Load(), Failed: e.Stats.Failed.Load(),
+			Took: time.Duration(e.Stats.Nanos.Load())}
 		if c.Calls == 0 && c.Rejected == 0 && c.Failed == 0 {
 			continue
 		}
-		if s.tracksLatency.Load() {
-			c.Durations = e.stats.Durations()
+		if s.node.Stats.TracksLatency.Load() {
+			c.Durations = e.Stats.Durations()
 		}
 		list = append(list, c)
 	}

@@ -7,11 +7,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // A gate is a check that a command must pass before it runs. It returns the error text for the client, or an empty
 // string if the command passes.
-type gate func(s *session, e *commandInfo, args [][]byte) string
+type gate func(s *session, e *commands.Info, args [][]byte) string
 
 // gates returns all checks, in the order of Redis. The order decides which error a command gets
 // that fails several of them. clusterGates are the checks that only cluster mode has.
@@ -38,16 +40,16 @@ func gates(clusterGates ...gate) []gate {
 }
 
 // checkCommand looks a command up and applies all checks to it. It returns the error text for the client, or an empty
-// string. The commandInfo is nil if there is no such command.
-func (s *session) checkCommand(args [][]byte) (*commandInfo, string) {
+// string. The commands.Info is nil if there is no such command.
+func (s *session) checkCommand(args [][]byte) (*commands.Info, string) {
 	e, text := s.find(args)
 	if text != "" {
 		return nil, text
 	}
 	for _, g := range s.srv.gates {
 		if text := g(s, e, args); text != "" {
-			if e.hooks.refusal != nil {
-				text = e.hooks.refusal(text)
+			if s.srv.rules[e.Index].hooks.refusal != nil {
+				text = s.srv.rules[e.Index].hooks.refusal(text)
 			}
 			return e, text
 		}
@@ -57,23 +59,23 @@ func (s *session) checkCommand(args [][]byte) (*commandInfo, string) {
 
 // find looks a command up. A command on the data is unknown until the cluster has the feature level that introduces it. For other
 // commands, only scripts look at the level.
-func (s *session) find(args [][]byte) (*commandInfo, string) {
-	e, text := s.lookup(s.srv.commands, args)
-	if text == "" && e.route != onSession && !s.srv.machine.Introduced(e.spec) {
-		if !s.srv.ready.Load() { // the machine may not have the present level yet
-			return nil, errLoading
+func (s *session) find(args [][]byte) (*commands.Info, string) {
+	e, text := s.lookup(s.srv.node.Commands, args)
+	if text == "" && e.Route != commands.OnSession && !s.srv.node.Machine.Introduced(e.Spec) {
+		if !s.srv.node.Ready.Load() { // the machine may not have the present level yet
+			return nil, errs.Loading
 		}
-		return nil, errNotIntroduced(e.spec, args)
+		return nil, errs.NotIntroduced(e.Spec, args)
 	}
 	return e, text
 }
 
 // lookup looks a command up in the table. Clients often repeat the same command, so the session keeps the
 // result of the last lookup.
-func (p *pendingCommands) lookup(c *commands, args [][]byte) (*commandInfo, string) {
-	spec, found := c.table.Lookup(args)
-	if found != command.Found && c.unlisted != nil && !p.listedOnly {
-		if other, there := c.unlisted.Lookup(args); there == command.Found {
+func (p *pendingCommands) lookup(c *commands.Table, args [][]byte) (*commands.Info, string) {
+	spec, found := c.Specs.Lookup(args)
+	if found != command.Found && c.Unlisted != nil && !p.listedOnly {
+		if other, there := c.Unlisted.Lookup(args); there == command.Found {
 			spec, found = other, there
 		}
 	}
@@ -82,30 +84,30 @@ func (p *pendingCommands) lookup(c *commands, args [][]byte) (*commandInfo, stri
 	case command.UnknownSub:
 		return nil, commandinfo.UnknownSubcommand(spec.Name, args[1])
 	case command.MissingSub:
-		return nil, errArity(spec.Name)
+		return nil, errs.Arity(spec.Name)
 	default:
 		return nil, commandinfo.UnknownCommand(args)
 	}
 	if spec != p.last {
-		p.last, p.lastEntry = spec, c.bySpec[spec]
+		p.last, p.lastEntry = spec, c.Of(spec)
 	}
 	return p.lastEntry, ""
 }
 
-func arityGate(_ *session, e *commandInfo, args [][]byte) string {
-	if e.spec.Accepts(len(args)) || e.spec.Container() {
+func arityGate(_ *session, e *commands.Info, args [][]byte) string {
+	if e.Spec.Accepts(len(args)) || e.Spec.Container() {
 		return ""
 	}
-	return errArity(e.name)
+	return errs.Arity(e.Name)
 }
 
 // debugGate refuses protected commands, such as DEBUG, to clients that enable-debug-command does not allow. For a relayed command, the
 // client's node has decided that.
-func debugGate(s *session, e *commandInfo, _ [][]byte) string {
-	if !e.spec.Is(command.Protected) || s.pinned {
+func debugGate(s *session, e *commands.Info, _ [][]byte) string {
+	if !e.Spec.Is(command.Protected) || s.pinned {
 		return ""
 	}
-	switch s.srv.config.Get("enable-debug-command") {
+	switch s.srv.node.Config.Get("enable-debug-command") {
 	case "yes":
 		return ""
 	case "local":
@@ -113,46 +115,46 @@ func debugGate(s *session, e *commandInfo, _ [][]byte) string {
 			return ""
 		}
 	}
-	return errDebug
+	return errs.Debug
 }
 
-func multiGate(s *session, e *commandInfo, _ [][]byte) string {
-	if s.multi.open && e.spec.Is(command.NoMulti) {
-		return errInsideMulti
+func multiGate(s *session, e *commands.Info, _ [][]byte) string {
+	if s.multi.open && e.Spec.Is(command.NoMulti) {
+		return errs.InsideMulti
 	}
 	return ""
 }
 
-func sizeGate(s *session, e *commandInfo, args [][]byte) string {
-	if e.writes() && logitem.Size(args) > s.srv.settings.maxItem && !s.srv.takesParts(e) {
-		return errItemLength
+func sizeGate(s *session, e *commands.Info, args [][]byte) string {
+	if e.Writes() && logitem.Size(args) > s.srv.node.Settings.MaxItem && !s.srv.node.TakesParts(e) {
+		return errs.ItemLength
 	}
 	return ""
 }
 
 // busyGate refuses most commands while a script exceeds busy-reply-threshold. It precedes all checks that take the machine's
 // lock, because the script holds that lock.
-func busyGate(s *session, e *commandInfo, _ [][]byte) string {
-	if e.spec.Is(command.AllowBusy) {
+func busyGate(s *session, e *commands.Info, _ [][]byte) string {
+	if e.Spec.Is(command.AllowBusy) {
 		return ""
 	}
-	if r := s.srv.overdue(); r != nil {
-		return busyText(r)
+	if r := s.srv.node.Overdue(); r != nil {
+		return errs.BusyText(r)
 	}
 	return ""
 }
 
-func subscriberGate(s *session, e *commandInfo, _ [][]byte) string {
-	if !e.spec.Is(command.AllowSubscriber) && s.subscriber.Subscribed() && s.out.protocol() == 2 {
-		return errSubscriber(e.name)
+func subscriberGate(s *session, e *commands.Info, _ [][]byte) string {
+	if !e.Spec.Is(command.AllowSubscriber) && s.subscriber.Subscribed() && s.out.Protocol() == 2 {
+		return errs.Subscriber(e.Name)
 	}
 	return ""
 }
 
 // removedGate refuses commands on data, and subscriptions, on a node that was removed from the cluster: it gets no writes any more.
-func removedGate(s *session, e *commandInfo, _ [][]byte) string {
-	if s.srv.removed.Load() && (e.route != onSession || e.writes() || e.spec.Is(command.PubSub)) {
-		return errRemoved
+func removedGate(s *session, e *commands.Info, _ [][]byte) string {
+	if s.srv.node.Removed.Load() && (e.Route != commands.OnSession || e.Writes() || e.Spec.Is(command.PubSub)) {
+		return errs.Removed
 	}
 	return ""
 }

@@ -58,7 +58,7 @@ func (s *Server) Handover() *Handover {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.taken = true
-	return &Handover{cluster: s.clusterID(), claim: s.tools.claimed(), connections: k.kept}
+	return &Handover{cluster: s.node.ClusterID(), claim: s.tools.claimed(), connections: k.kept}
 }
 
 // Close closes the connections that Resume has not taken. It must not run at the same time as Resume.
@@ -72,16 +72,16 @@ func (h *Handover) Close() {
 // Resume continues the work of the last Server. It is called after Ready, and returns at once. If the node has not joined another cluster
 // after all, the client that has sent MEET is disconnected instead of being told OK.
 func (s *Server) Resume(h *Handover) {
-	connections, joined := h.connections, s.clusterID() != h.cluster
+	connections, joined := h.connections, s.node.ClusterID() != h.cluster
 	h.connections = nil
 	s.tools.claim(h.claim)
-	s.done.Go(func() {
+	s.node.Go(func() {
 		if joined {
 			s.awaitMasterRole(h.claim)
 		}
 		options := s.connOptions()
 		for _, k := range connections {
-			if s.stopping.Load() || k.replies != nil && !joined || k.conn.SetDeadline(time.Time{}) != nil {
+			if s.node.Stopping.Load() || k.replies != nil && !joined || k.conn.SetDeadline(time.Time{}) != nil {
 				_ = k.conn.Close()
 				continue
 			}
@@ -103,8 +103,8 @@ func (s *session) keep() bool {
 	if len(s.out.Buf) > 0 {
 		c.replies = slices.Clone(s.out.Buf)
 	}
-	if u := s.srv.access().Users.Named(acl.Default); s.authenticated && s.user == acl.Default && u.Unrestricted() {
-		password, _ := s.srv.machine.Setting(fsm.ParamRequirePass) // CONFIG GET would have told it
+	if u := s.srv.node.Access().Users.Named(acl.Default); s.authenticated && s.user == acl.Default && u.Unrestricted() {
+		password, _ := s.srv.node.Machine.Setting(fsm.ParamRequirePass) // CONFIG GET would have told it
 		c.password = []byte(password)
 	}
 	k := &s.srv.keeper
@@ -151,7 +151,7 @@ func (s *session) resume() bool {
 		p.name, p.libName, p.libVersion, p.resp = old.name, old.libName, old.libVersion, old.resp
 		p.readOnly, p.noEvict, p.noTouch = old.readOnly, old.noEvict, old.noTouch
 	})
-	if u := s.srv.access().Users.Named(acl.Default); len(k.password) > 0 && u.CheckPassword(k.password) {
+	if u := s.srv.node.Access().Users.Named(acl.Default); len(k.password) > 0 && u.CheckPassword(k.password) {
 		s.setUser(u, true)
 	}
 	_, err := s.conn.Write(k.replies)

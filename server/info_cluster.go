@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -18,13 +19,13 @@ func replicationLines(v *view, line func(name, value string)) {
 		line("role", "master")
 	} else {
 		followerLines(v, line)
-		line("slave_priority", v.srv.config.Get("replica-priority"))
-		line("slave_read_only", yesNo(v.srv.config.Bool("replica-read-only")))
+		line("slave_priority", v.srv.node.Config.Get("replica-priority"))
+		line("slave_read_only", yesNo(v.srv.node.Config.Bool("replica-read-only")))
 		line("replica_announced", "1")
 	}
 	line("connected_slaves", decimalOf(len(r.members)+len(r.feed.Replicas)))
-	if least, seconds := v.srv.machine.MinReplicas(); least > 0 && r.leads {
-		line("min_slaves_good_slaves", decimalOf(v.srv.root.goodReplicas(seconds)))
+	if least, seconds := v.srv.node.Machine.MinReplicas(); least > 0 && r.leads {
+		line("min_slaves_good_slaves", decimalOf(v.srv.groups.Root.GoodReplicas(seconds)))
 	}
 	for i, p := range slices.Concat(r.members, r.feed.Replicas) {
 		line(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%s,state=%s,offset=%d,lag=%d",
@@ -37,7 +38,7 @@ func replicationLines(v *view, line func(name, value string)) {
 // backlogLines describes the replication stream, or the log while that is off.
 func backlogLines(v *view, line func(name, value string)) {
 	r := &v.replication
-	id, first := replID(v.srv.clusterID()), int64(r.status.FirstIndex)
+	id, first := replID(v.srv.node.ClusterID()), int64(r.status.FirstIndex)
 	length := max(first, int64(r.status.LastIndex)+1) - first
 	if r.streaming() {
 		id, first, length = r.feed.End.ID, r.offset-r.feed.Backlog+1, r.feed.Backlog
@@ -47,7 +48,7 @@ func backlogLines(v *view, line func(name, value string)) {
 	line("master_repl_offset", decimalOf(r.offset))
 	line("second_repl_offset", "-1")
 	line("repl_backlog_active", yesNo(r.known))
-	line("repl_backlog_size", v.srv.config.Get("repl-backlog-size"))
+	line("repl_backlog_size", v.srv.node.Config.Get("repl-backlog-size"))
 	line("repl_backlog_first_byte_offset", decimalOf(first))
 	line("repl_backlog_histlen", decimalOf(length))
 }
@@ -81,17 +82,17 @@ func replID(id string) string {
 }
 
 func commandstatsLines(v *view, line func(name, value string)) {
-	for _, e := range v.srv.commands.all {
-		calls, rejected, failed := e.stats.Calls.Load(), e.stats.Rejected.Load(), e.stats.Failed.Load()
+	for _, e := range v.srv.node.Commands.All {
+		calls, rejected, failed := e.Stats.Calls.Load(), e.Stats.Rejected.Load(), e.Stats.Failed.Load()
 		if calls == 0 && rejected == 0 && failed == 0 {
 			continue
 		}
-		usec := e.stats.Nanos.Load() / 1000
+		usec := e.Stats.Nanos.Load() / 1000
 		each := 0.0
 		if calls > 0 {
 			each = float64(usec) / float64(calls)
 		}
-		line("cmdstat_"+e.name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+		line("cmdstat_"+e.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 			calls, usec, each, rejected, failed))
 	}
 }
@@ -99,7 +100,7 @@ func commandstatsLines(v *view, line func(name, value string)) {
 // errorstatsLines writes the numbers of errors by their codes. Scripts choose codes, and several of them may have the same name in INFO.
 func errorstatsLines(v *view, line func(name, value string)) {
 	counts := map[string]uint64{}
-	for kind, count := range v.srv.stats.errors.ByKind() {
+	for kind, count := range v.srv.node.Stats.Errors.ByKind() {
 		counts[resp.InfoName(kind)] += count
 	}
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
@@ -109,25 +110,25 @@ func errorstatsLines(v *view, line func(name, value string)) {
 
 // latencystatsLines writes percentiles of the execution times of each command.
 func latencystatsLines(v *view, line func(name, value string)) {
-	if !v.srv.tracksLatency.Load() {
+	if !v.srv.node.Stats.TracksLatency.Load() {
 		return
 	}
-	for _, e := range v.srv.commands.all {
-		d := e.stats.Durations()
+	for _, e := range v.srv.node.Commands.All {
+		d := e.Stats.Durations()
 		if d == nil {
 			continue
 		}
 		var parts []string
-		for _, p := range *v.srv.percentiles.Load() {
+		for _, p := range *v.srv.node.Stats.Percentiles.Load() {
 			parts = append(parts, fmt.Sprintf("p%s=%.3f", p, float64(d.Percentile(float64(p)))/1000))
 		}
-		line("latency_percentiles_usec_"+e.name, strings.Join(parts, ","))
+		line("latency_percentiles_usec_"+e.Name, strings.Join(parts, ","))
 	}
 }
 
 // raftFields are the fields of the section that only redraft has, and of the reply to RAFT STATUS.
 func raftFields() []infoField {
-	status := func(v *view) *Status { return &v.replication.status }
+	status := func(v *view) *core.Status { return &v.replication.status }
 	return []infoField{
 		{"raft_node_id", func(v *view) string { return status(v).NodeID }},
 		{"raft_cluster_id", func(v *view) string { return status(v).ClusterID }},
@@ -135,7 +136,7 @@ func raftFields() []infoField {
 		{"raft_state", func(v *view) string { return status(v).State }},
 		{"raft_voter", func(v *view) string { return yesNo(status(v).Voter) }},
 		{"raft_leader_id", func(v *view) string { return status(v).LeaderID }},
-		{"raft_leader_addr", func(v *view) string { return v.srv.clientAddr(status(v).LeaderID) }},
+		{"raft_leader_addr", func(v *view) string { return v.srv.node.ClientAddr(status(v).LeaderID) }},
 		{"raft_term", func(v *view) string { return decimalOf(status(v).Term) }},
 		{"raft_last_index", func(v *view) string { return decimalOf(status(v).LastIndex) }},
 		{"raft_last_term", func(v *view) string { return decimalOf(status(v).LastTerm) }},
@@ -146,21 +147,21 @@ func raftFields() []infoField {
 		{"raft_since_snapshot_entries", func(v *view) string { return decimalOf(status(v).SinceEntries) }},
 		{"raft_since_snapshot_bytes", func(v *view) string { return decimalOf(status(v).SinceBytes) }},
 		{"raft_log_bytes", func(v *view) string { return decimalOf(v.logBytes) }},
-		{"raft_clock_ms", func(v *view) string { return decimalOf(v.srv.machine.Clock()) }},
+		{"raft_clock_ms", func(v *view) string { return decimalOf(v.srv.node.Machine.Clock()) }},
 		{"raft_clock_offset_ms", func(v *view) string { return decimalOf(status(v).ClockOffset.Milliseconds()) }},
 		{"raft_log_clock_offset_ms", func(v *view) string { return decimalOf(status(v).LogClockOffset.Milliseconds()) }},
 		{"raft_wrong_clocks", func(v *view) string { return status(v).WrongClocks }},
-		{"raft_feature_level", func(v *view) string { level, _ := v.srv.machine.FeatureLevels(); return decimalOf(level) }},
-		{"raft_digest_index", func(v *view) string { index, _ := v.srv.machine.Digest(); return decimalOf(index) }},
-		{"raft_digest", func(v *view) string { _, hex := v.srv.machine.Digest(); return hex }},
+		{"raft_feature_level", func(v *view) string { level, _ := v.srv.node.Machine.FeatureLevels(); return decimalOf(level) }},
+		{"raft_digest_index", func(v *view) string { index, _ := v.srv.node.Machine.Digest(); return decimalOf(index) }},
+		{"raft_digest", func(v *view) string { _, hex := v.srv.node.Machine.Digest(); return hex }},
 	}
 }
 
 // digestLines shows the results of RAFT DIGEST for this node's copies of data groups.
 func digestLines(v *view, line func(name, value string)) {
-	for _, g := range v.srv.hostedGroups() {
-		if index, hex := g.machine.Digest(); g.number != rootGroup && index != 0 {
-			line("raft_digest_group"+decimalOf(g.number), "index="+decimalOf(index)+",digest="+hex)
+	for _, g := range v.srv.groups.HostedGroups() {
+		if index, hex := g.Machine.Digest(); g.Number != core.RootGroup && index != 0 {
+			line("raft_digest_group"+decimalOf(g.Number), "index="+decimalOf(index)+",digest="+hex)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/mover"
 	"github.com/redraftdb/redraft/server/resp"
 )
@@ -29,7 +30,7 @@ type GroupFigures struct {
 	Bytes  int64  // of this node's copy, or as last reported
 	// Copy is set if this node has a copy, and Current if that has caught up. Raft and LogBytes need a copy.
 	Copy, Current bool
-	Raft          Status
+	Raft          core.Status
 	LogBytes      int64
 	Keys          int // 0 unless Current
 }
@@ -37,24 +38,25 @@ type GroupFigures struct {
 // Leads reports whether this node leads the group.
 func (g *GroupFigures) Leads() bool { return g.Copy && g.Raft.State == "leader" }
 
-// spreadFigures returns nil unless the cluster is spread. keys is the result of machineStats. It locks no machine.
+// spreadFigures returns nil unless the cluster is spread. keys is the result of MachineStats. It locks no machine.
 func (s *Server) spreadFigures(keys map[int]int) *SpreadFigures {
-	c, m := s.cluster(), s.clusterMap()
+	c, m := s.node.Cluster(), s.node.ClusterMap()
 	if c == nil || !m.IsSpread() {
 		return nil
 	}
-	f := &SpreadFigures{Map: m, RelayStreams: s.relayPool.Streams(), RelaySessions: s.sessions.countPinned(), LostSlots: s.lostSlots(m).Len()}
+	f := &SpreadFigures{Map: m, RelayStreams: s.relayPool.Streams(), RelaySessions: s.sessions.countPinned(),
+		LostSlots: s.leaders.LostSlots(m).Len()}
 	for i := range m.Groups {
 		mapped := &m.Groups[i]
-		g := GroupFigures{Group: mapped, Bytes: s.groupBytes(mapped), Copy: s.copyOf(mapped.Number) != nil,
-			Current: s.hosted(mapped.Number) != nil, Keys: keys[mapped.Number]}
-		if id, electing := s.leaderID(mapped); !electing {
+		g := GroupFigures{Group: mapped, Bytes: s.groups.GroupBytes(mapped), Copy: s.groups.CopyOf(mapped.Number) != nil,
+			Current: s.groups.Hosted(mapped.Number) != nil, Keys: keys[mapped.Number]}
+		if id, electing := s.leaders.LeaderID(mapped); !electing {
 			g.Leader = id
 		}
 		if g.Copy {
 			g.Raft, g.LogBytes = c.Status(g.Number), c.LogBytes(g.Number)
 		}
-		if driver := s.controller.Load().Mover(g.Number); driver != nil {
+		if driver := s.groups.Controller.Load().Mover(g.Number); driver != nil {
 			addProgress(&f.Moves, driver.Progress())
 		}
 		f.Groups = append(f.Groups, g)
@@ -110,7 +112,7 @@ func groupLines(v *view, line func(name, value string)) {
 		} else if g.Copy {
 			role = "catching-up"
 		}
-		leader := cmp.Or(v.srv.clientAddr(g.Leader), resp.InfoName(g.Leader)) // an ID may contain a comma
+		leader := cmp.Or(v.srv.node.ClientAddr(g.Leader), resp.InfoName(g.Leader)) // an ID may contain a comma
 		line("group"+decimalOf(g.Number), fmt.Sprintf("role=%s,leader=%s,slots=%d,incoming=%d,bytes=%d,keys=%d,applied=%d",
 			role, leader, g.Slots.Len(), g.Incoming.Len(), g.Bytes, g.Keys, g.Raft.Applied))
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 // In a spread cluster, INFO keyspace counts what DBSIZE counts on the same connection: in cluster mode the keys of this node's master, and
@@ -27,7 +29,7 @@ func keyspaceLines(v *view, line func(name, value string)) {
 
 // countKeys sets view.keyspace.
 func countKeys(s *session, v *view) {
-	if v.keyspace = v.machine.Databases; !s.usesMap() || !s.srv.ready.Load() {
+	if v.keyspace = v.machine.Databases; !s.usesMap() || !s.srv.node.Ready.Load() {
 		return
 	}
 	s.untimed(func() string {
@@ -41,36 +43,36 @@ func countKeys(s *session, v *view) {
 const countTimeout = 250 * time.Millisecond
 
 func (s *session) countSpreadKeys() []fsm.DatabaseStats {
-	srv, groups := s.srv, s.countedGroups()
-	ctx, cancel := context.WithTimeout(srv.ctx, countTimeout)
+	srv, counted := s.srv, s.countedGroups()
+	ctx, cancel := context.WithTimeout(srv.node.Ctx, countTimeout)
 	defer cancel()
-	parts, copies := make([]fsm.DatabaseStats, len(groups)), make([]*group, len(groups))
+	parts, copies := make([]fsm.DatabaseStats, len(counted)), make([]*groups.Copy, len(counted))
 	var asking sync.WaitGroup
-	for i, mapped := range groups {
-		if copies[i] = srv.serving(mapped.Number); copies[i] == nil {
-			asking.Go(panics.Guard(srv.options.Fatal, func() { parts[i] = srv.countElsewhere(&mapped) }))
+	for i, mapped := range counted {
+		if copies[i] = srv.groups.Serving(mapped.Number); copies[i] == nil {
+			asking.Go(panics.Guard(srv.node.Fatal, func() { parts[i] = srv.countElsewhere(&mapped) }))
 		}
 	}
 	for i, g := range copies {
 		if g == nil {
 			continue
 		}
-		if srv.cluster().Status(g.number).LeaderID != "" {
-			_ = s.waitFor(ctx, g, s.readLevel(g.leads())) // after an error the figures are older
+		if srv.node.Cluster().Status(g.Number).LeaderID != "" {
+			_ = s.waitFor(ctx, g, s.readLevel(g.Leads())) // after an error the figures are older
 		}
-		parts[i] = firstDatabase(g.machine.Stats().Databases)
+		parts[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
 	}
 	asking.Wait()
-	list := slices.DeleteFunc(srv.machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
+	list := slices.DeleteFunc(srv.node.Machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
 	for _, part := range parts {
-		list = addDatabase(list, part)
+		list = groups.AddDatabase(list, part)
 	}
 	return list
 }
 
 // countedGroups returns the groups whose keys of database 0 count for the session.
 func (s *session) countedGroups() []clustermap.Group {
-	m := s.srv.clusterMap()
+	m := s.srv.node.ClusterMap()
 	scope := s.scope(m)
 	return slices.DeleteFunc(slices.Clone(m.Groups), func(g clustermap.Group) bool { return g.Slots.Intersect(scope).IsEmpty() })
 }
@@ -79,19 +81,19 @@ func (s *session) countedGroups() []clustermap.Group {
 type remoteCount struct {
 	last   atomic.Pointer[fsm.DatabaseStats]
 	silent atomic.Bool // the last request has failed
-	asking atomic.Bool // for startTask
+	asking atomic.Bool // for StartTask
 }
 
 // countElsewhere asks the leader of a group for its keys. After a failure it returns the last answer, and asks only in the background until
 // there is an answer again.
 func (s *Server) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
-	entry, _ := s.stats.remoteCounts.LoadOrStore(g.Number, new(remoteCount))
+	entry, _ := s.remoteCounts.LoadOrStore(g.Number, new(remoteCount))
 	count := entry.(*remoteCount)
 	ask := func() {
-		ctx, cancel := context.WithTimeout(s.ctx, countTimeout)
+		ctx, cancel := context.WithTimeout(s.node.Ctx, countTimeout)
 		defer cancel()
 		var db fsm.DatabaseStats
-		answer, err := s.cluster().Ask(ctx, rootGroup, g.Status.Leader, strconv.AppendInt([]byte{askKeys}, int64(g.Number), 10))
+		answer, err := s.node.Cluster().Ask(ctx, core.RootGroup, g.Status.Leader, strconv.AppendInt([]byte{askKeys}, int64(g.Number), 10))
 		if err == nil {
 			_, err = fmt.Sscan(string(answer), &db.Keys, &db.Expires, &db.AverageTTL)
 		}
@@ -100,7 +102,7 @@ func (s *Server) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
 		}
 	}
 	if count.silent.Load() {
-		s.startTask(&count.asking, ask)
+		s.node.StartTask(&count.asking, ask)
 	} else {
 		ask()
 	}
@@ -116,10 +118,10 @@ const askKeys = 'K'
 // answerKeys answers a request of countElsewhere.
 func (s *Server) answerKeys(group string) ([]byte, error) {
 	number, err := strconv.Atoi(group)
-	g := s.hosted(number)
+	g := s.groups.Hosted(number)
 	if err != nil || g == nil {
-		return nil, errNoCopy
+		return nil, groups.ErrNoCopy
 	}
-	db := firstDatabase(g.machine.Stats().Databases)
+	db := groups.FirstDatabase(g.Machine.Stats().Databases)
 	return fmt.Append(nil, db.Keys, db.Expires, db.AverageTTL), nil
 }

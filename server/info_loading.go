@@ -32,7 +32,7 @@ func show(slot *atomic.Pointer[meter.Meter], m *meter.Meter) (hide func()) {
 // measureMigration copies the progress of a migration's load from the replicated state into a meter. Followers need that, because only
 // the leader has the migrator's meter. tick calls it.
 func (s *Server) measureMigration() {
-	source, m := s.machine.Source(), s.longWork.migration.Load()
+	source, m := s.node.Machine.Source(), s.longWork.migration.Load()
 	if !source.Incomplete() {
 		s.longWork.migration.Store(nil)
 		return
@@ -52,9 +52,9 @@ type loadState struct {
 }
 
 func (s *Server) loadState(now time.Time) loadState {
-	ready, m := s.ready.Load(), s.longWork.load.Load()
-	l := loadState{Reading: meter.Reading{Began: s.stats.started}}
-	l.loading = s.cluster() == nil || s.machine.Source().Incomplete() || m != nil && !ready
+	ready, m := s.node.Ready.Load(), s.longWork.load.Load()
+	l := loadState{Reading: meter.Reading{Began: s.node.Stats.Started}}
+	l.loading = s.node.Cluster() == nil || s.node.Machine.Source().Incomplete() || m != nil && !ready
 	l.async = m != nil && !l.loading
 	if m == nil {
 		m = s.longWork.migration.Load()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 func memoryFields() []infoField {
@@ -17,7 +18,7 @@ func memoryFields() []infoField {
 		return infoField{name, func(v *view) string { return fmt.Sprintf("%.2f%%", of(&v.memory)) }}
 	}
 	ratio := func(name string, a, b func(m *memory) int64) infoField {
-		return infoField{name, func(v *view) string { return fmt.Sprintf("%.2f", fraction(a(&v.memory), b(&v.memory))) }}
+		return infoField{name, func(v *view) string { return fmt.Sprintf("%.2f", core.Fraction(a(&v.memory), b(&v.memory))) }}
 	}
 	none := func(name string) infoField { return infoField{name, func(*view) string { return "0" }} }
 	used := func(m *memory) int64 { return m.used }
@@ -37,7 +38,7 @@ func memoryFields() []infoField {
 		legible("used_memory_rss_human", resident),
 		number("used_memory_peak", peak),
 		legible("used_memory_peak_human", peak),
-		percent("used_memory_peak_perc", func(m *memory) float64 { return 100 * fraction(m.used, m.peak) }),
+		percent("used_memory_peak_perc", func(m *memory) float64 { return 100 * core.Fraction(m.used, m.peak) }),
 		number("used_memory_overhead", (*memory).overhead),
 		number("used_memory_startup", func(m *memory) int64 { return m.startup }),
 		number("used_memory_dataset", (*memory).dataset),
@@ -60,9 +61,9 @@ func memoryFields() []infoField {
 		none("used_memory_functions"),
 		{"used_memory_scripts", func(v *view) string { return decimalOf(v.machine.ScriptBytes) }},
 		{"used_memory_scripts_human", func(v *view) string { return human(int64(v.machine.ScriptBytes)) }},
-		{"maxmemory", func(v *view) string { return decimalOf(v.srv.machine.MaxMemory()) }},
-		{"maxmemory_human", func(v *view) string { return human(v.srv.machine.MaxMemory()) }},
-		{"maxmemory_policy", func(v *view) string { policy, _ := v.srv.machine.Setting(fsm.ParamPolicy); return policy }},
+		{"maxmemory", func(v *view) string { return decimalOf(v.srv.node.Machine.MaxMemory()) }},
+		{"maxmemory_human", func(v *view) string { return human(v.srv.node.Machine.MaxMemory()) }},
+		{"maxmemory_policy", func(v *view) string { policy, _ := v.srv.node.Machine.Setting(fsm.ParamPolicy); return policy }},
 		ratio("allocator_frag_ratio", active, allocated),
 		number("allocator_frag_bytes", less(active, allocated)),
 		ratio("allocator_rss_ratio", mapped, active),

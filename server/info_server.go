@@ -29,8 +29,8 @@ func serverFields() []infoField {
 		{"run_id", func(v *view) string { return v.srv.options.RunID }},
 		{"tcp_port", func(v *view) string { return decimalOf(v.client.port()) }},
 		{"server_time_usec", func(v *view) string { return decimalOf(v.now.UnixMicro()) }},
-		{"uptime_in_seconds", func(v *view) string { return decimalOf(int64(v.now.Sub(v.srv.stats.started).Seconds())) }},
-		{"uptime_in_days", func(v *view) string { return decimalOf(int64(v.now.Sub(v.srv.stats.started).Hours() / 24)) }},
+		{"uptime_in_seconds", func(v *view) string { return decimalOf(int64(v.now.Sub(v.srv.node.Stats.Started).Seconds())) }},
+		{"uptime_in_days", func(v *view) string { return decimalOf(int64(v.now.Sub(v.srv.node.Stats.Started).Hours() / 24)) }},
 		{"hz", func(*view) string { return "10" }},
 		{"configured_hz", func(*view) string { return "10" }},
 		{"lru_clock", func(v *view) string { return decimalOf(v.now.Unix() & (1<<24 - 1)) }},
@@ -53,15 +53,15 @@ func clientFields() []infoField {
 			return decimalOf(max(0, v.srv.sessions.count()-len(v.replication.feed.Replicas)))
 		}},
 		{"cluster_connections", func(v *view) string { return decimalOf(len(v.client.clusterLinks())) }},
-		{"maxclients", func(v *view) string { return v.srv.config.Get("maxclients") }},
+		{"maxclients", func(v *view) string { return v.srv.node.Config.Get("maxclients") }},
 		{"client_recent_max_input_buffer", func(v *view) string { return decimalOf(v.buffers.Query) }},
 		{"client_recent_max_output_buffer", func(v *view) string { return decimalOf(v.buffers.Reply) }},
 		{"blocked_clients", func(v *view) string { return decimalOf(v.srv.blocked.Load()) }},
 		{"tracking_clients", func(v *view) string { return decimalOf(v.tracking.Clients) }},
 		{"clients_in_timeout_table", func(v *view) string {
 			n := v.srv.deadlines()
-			for _, g := range v.srv.hostedGroups() {
-				n += g.machine.Deadlines(v.srv.nodeID)
+			for _, g := range v.srv.groups.HostedGroups() {
+				n += g.Machine.Deadlines(v.srv.node.ID)
 			}
 			return decimalOf(n)
 		}},

@@ -4,11 +4,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/pubsub"
 )
 
 func persistenceFields() []infoField {
-	status := func(v *view) *Storage { return &v.storage }
+	status := func(v *view) *groups.Storage { return &v.storage }
 	took := func(v *view) string {
 		if d := status(v).SnapshotTook; v.attached && d >= 0 {
 			return decimalOf(int64(d.Seconds()))
@@ -70,18 +72,18 @@ func persistenceFields() []infoField {
 
 func statsFields() []infoField {
 	return []infoField{
-		{"total_connections_received", func(v *view) string { return decimalOf(v.srv.stats.connections.Load()) }},
-		{"total_commands_processed", func(v *view) string { return decimalOf(v.srv.stats.commands.Load()) }},
+		{"total_connections_received", func(v *view) string { return decimalOf(v.srv.node.Stats.Connections.Load()) }},
+		{"total_commands_processed", func(v *view) string { return decimalOf(v.srv.node.Stats.Commands.Load()) }},
 		{"instantaneous_ops_per_sec", func(v *view) string { return decimalOf(int64(v.rates.Commands)) }},
-		{"total_net_input_bytes", func(v *view) string { return decimalOf(v.srv.stats.netIn.Load()) }},
-		{"total_net_output_bytes", func(v *view) string { return decimalOf(v.srv.stats.netOut.Load()) }},
+		{"total_net_input_bytes", func(v *view) string { return decimalOf(v.srv.node.Stats.NetIn.Load()) }},
+		{"total_net_output_bytes", func(v *view) string { return decimalOf(v.srv.node.Stats.NetOut.Load()) }},
 		{"total_net_repl_input_bytes", func(v *view) string { return decimalOf(v.srv.replicationBytes().Received) }},
 		{"total_net_repl_output_bytes", func(v *view) string { return decimalOf(v.srv.replicationBytes().Written) }},
 		{"instantaneous_input_kbps", func(v *view) string { return kilobytes(v.rates.Received) }},
 		{"instantaneous_output_kbps", func(v *view) string { return kilobytes(v.rates.Written) }},
-		{"instantaneous_input_repl_kbps", func(v *view) string { return kilobytes(v.srv.stats.replication.throughput.Rates().Received) }},
-		{"instantaneous_output_repl_kbps", func(v *view) string { return kilobytes(v.srv.stats.replication.throughput.Rates().Written) }},
-		{"rejected_connections", func(v *view) string { return decimalOf(v.srv.stats.rejected.Load()) }},
+		{"instantaneous_input_repl_kbps", func(v *view) string { return kilobytes(v.srv.traffic.throughput.Rates().Received) }},
+		{"instantaneous_output_repl_kbps", func(v *view) string { return kilobytes(v.srv.traffic.throughput.Rates().Written) }},
+		{"rejected_connections", func(v *view) string { return decimalOf(v.srv.node.Stats.Rejected.Load()) }},
 		{"sync_full", func(v *view) string { return decimalOf(v.replication.feed.Full) }},
 		{"sync_partial_ok", func(v *view) string { return decimalOf(v.replication.feed.Partial) }},
 		{"sync_partial_err", func(v *view) string { return decimalOf(v.replication.feed.PartialRefused) }},
@@ -91,14 +93,14 @@ func statsFields() []infoField {
 		{"expired_time_cap_reached_count", func(v *view) string { return decimalOf(v.since.ExpireCapped) }},
 		{"expire_cycle_cpu_milliseconds", func(v *view) string { return decimalOf(v.since.ExpireNanos / 1e6) }},
 		{"evicted_keys", func(v *view) string { return decimalOf(v.since.Evicted) }},
-		{"evicted_clients", func(v *view) string { return decimalOf(v.srv.stats.evicted.Load()) }},
+		{"evicted_clients", func(v *view) string { return decimalOf(v.srv.node.Stats.Evicted.Load()) }},
 		{"total_eviction_exceeded_time", func(v *view) string { return decimalOf(v.exceededTotal.Milliseconds()) }},
 		{"current_eviction_exceeded_time", func(v *view) string { return decimalOf(v.exceededNow.Milliseconds()) }},
 		{"keyspace_hits", func(v *view) string { return decimalOf(v.since.Hits) }},
 		{"keyspace_misses", func(v *view) string { return decimalOf(v.since.Misses) }},
-		{"pubsub_channels", func(v *view) string { return decimalOf(v.srv.hub.Count(pubsub.Channel)) }},
-		{"pubsub_patterns", func(v *view) string { return decimalOf(v.srv.hub.Count(pubsub.Pattern)) }},
-		{"pubsubshard_channels", func(v *view) string { return decimalOf(v.srv.hub.Count(pubsub.ShardChannel)) }},
+		{"pubsub_channels", func(v *view) string { return decimalOf(v.srv.node.Hub.Count(pubsub.Channel)) }},
+		{"pubsub_patterns", func(v *view) string { return decimalOf(v.srv.node.Hub.Count(pubsub.Pattern)) }},
+		{"pubsubshard_channels", func(v *view) string { return decimalOf(v.srv.node.Hub.Count(pubsub.ShardChannel)) }},
 		{"latest_fork_usec", func(*view) string { return "0" }},
 		{"total_forks", func(*view) string { return "0" }},
 		{"migrate_cached_sockets", func(*view) string { return "0" }},
@@ -113,14 +115,14 @@ func statsFields() []infoField {
 		{"tracking_total_items", func(v *view) string { return decimalOf(v.tracking.Items) }},
 		{"tracking_total_prefixes", func(v *view) string { return decimalOf(v.tracking.Prefixes) }},
 		{"unexpected_error_replies", func(*view) string { return "0" }},
-		{"total_error_replies", func(v *view) string { return decimalOf(v.srv.stats.errors.Total()) }},
+		{"total_error_replies", func(v *view) string { return decimalOf(v.srv.node.Stats.Errors.Total()) }},
 		{"dump_payload_sanitizations", func(v *view) string { return decimalOf(v.since.PayloadChecks) }},
-		{"total_reads_processed", func(v *view) string { return decimalOf(v.srv.stats.reads.Load()) }},
-		{"total_writes_processed", func(v *view) string { return decimalOf(v.srv.stats.writes.Load()) }},
+		{"total_reads_processed", func(v *view) string { return decimalOf(v.srv.node.Stats.Reads.Load()) }},
+		{"total_writes_processed", func(v *view) string { return decimalOf(v.srv.node.Stats.Writes.Load()) }},
 		{"io_threaded_reads_processed", func(*view) string { return "0" }},
 		{"io_threaded_writes_processed", func(*view) string { return "0" }},
-		{"reply_buffer_shrinks", func(v *view) string { return decimalOf(v.srv.stats.shrunk.Load()) }},
-		{"reply_buffer_expands", func(v *view) string { return decimalOf(v.srv.stats.expanded.Load()) }},
+		{"reply_buffer_shrinks", func(v *view) string { return decimalOf(v.srv.node.Stats.Shrunk.Load()) }},
+		{"reply_buffer_expands", func(v *view) string { return decimalOf(v.srv.node.Stats.Expanded.Load()) }},
 	}
 }
 
@@ -134,5 +136,5 @@ func expiredStalePercent(v *view) string {
 }
 
 func percentOf(part, whole int64) string {
-	return strconv.FormatFloat(100*fraction(part, whole), 'f', 2, 64)
+	return strconv.FormatFloat(100*core.Fraction(part, whole), 'f', 2, 64)
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/stats"
 	"github.com/redraftdb/redraft/server/tracking"
 )
@@ -19,7 +21,7 @@ type view struct {
 	attached    bool  // Attach was called, so the node has the data of its disk
 	saving      bool  // Server.saving; the cluster may not have begun the snapshot yet
 	logBytes    int64 // size of the log of group 0 on disk
-	storage     Storage
+	storage     groups.Storage
 	spread      *SpreadFigures      // nil unless the cluster is spread
 	keyspace    []fsm.DatabaseStats // only after countKeys
 	backups     BackupStatus
@@ -42,21 +44,21 @@ func (s *session) view() *view { return s.srv.viewFor(s) }
 func (s *Server) viewFor(client *session) *view {
 	saving := s.saving.Load() // read before the status, which then has the result of a snapshot that has ended
 	v := &view{srv: s, client: client, now: time.Now(), saving: saving, replication: s.replication(client.ownShard()),
-		rates: s.stats.throughput.Rates(), buffers: s.stats.buffers.Largest(time.Now()), tracking: s.tracking.Stats()}
+		rates: s.node.Stats.Throughput.Rates(), buffers: s.node.Stats.Buffers.Largest(time.Now()), tracking: s.node.Tracking.Stats()}
 	var keys map[int]int
-	v.machine, keys = s.machineStats()
+	v.machine, keys = s.groups.MachineStats()
 	v.spread = s.spreadFigures(keys)
-	v.libraries, v.functions = s.machine.FunctionCounts()
-	if c := s.cluster(); c != nil {
-		v.attached, v.logBytes = true, c.LogBytes(rootGroup)
-		v.storage = s.storage(c, v.replication.status)
+	v.libraries, v.functions = s.node.Machine.FunctionCounts()
+	if c := s.node.Cluster(); c != nil {
+		v.attached, v.logBytes = true, c.LogBytes(core.RootGroup)
+		v.storage = s.groups.Storage(c, v.replication.status)
 	}
 	v.backups, v.load = s.backupStatus(), s.loadState(v.now)
-	v.since = s.stats.sinceReset(v.machine)
+	v.since = s.node.Stats.SinceReset(v.machine)
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &v.usage)
 	v.memory = s.readMemory(v.machine)
-	for _, g := range s.hostedGroups() {
-		total, present := g.eviction.Exceeded(v.now)
+	for _, g := range s.groups.HostedGroups() {
+		total, present := g.Eviction.Exceeded(v.now)
 		v.exceededTotal, v.exceededNow = max(v.exceededTotal, total), max(v.exceededNow, present)
 	}
 	return v
@@ -95,11 +97,3 @@ func human(bytes int64) string {
 func seconds(t syscall.Timeval) string { return fmt.Sprintf("%d.%06d", t.Sec, t.Usec) }
 
 func kilobytes(perSecond float64) string { return fmt.Sprintf("%.2f", perSecond/1024) }
-
-// fraction returns a / b, or 0 if b is 0.
-func fraction(a, b int64) float64 {
-	if b == 0 {
-		return 0
-	}
-	return float64(a) / float64(b)
-}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // This file drops the writes of clients that have given up. Such a client closes its connection, and often sends the command again on
@@ -53,9 +55,9 @@ func (s *session) noteDelay(since time.Time) {
 }
 
 // noteRequest counts the last request to the cluster as a wait if no leader has answered it, or the leader has changed meanwhile.
-// changed is what group.nextLeaderChange has returned before the request.
+// changed is what groups.Copy.NextLeaderChange has returned before the request.
 func (s *session) noteRequest(changed <-chan struct{}, o forward.Outcome) {
-	if repeatable(o) || o == forward.Uncertain || isClosed(changed) {
+	if errs.Repeatable(o) || o == forward.Uncertain || core.IsClosed(changed) {
 		s.noteDelay(s.deadline.Began())
 	}
 }
@@ -72,7 +74,7 @@ func (s *session) endLeaderWait() {
 	if w.total == 0 && !w.overdue {
 		return
 	}
-	if w.total > s.srv.settings.electionLimit() {
+	if w.total > s.srv.node.Settings.ElectionLimit() {
 		s.conn.ReadAhead()
 		_, w.behind = s.conn.Offsets()
 	}
@@ -83,7 +85,7 @@ func (s *session) endLeaderWait() {
 // isAbandoned reports whether the session must run no further command, because it was killed or has dropped a write.
 func (s *session) isAbandoned() bool { return s.leaderWait.dropped || s.killed.Load() }
 
-// dropsWrite reports whether a write must not be sent, because its client has given up. Then the caller answers it with errNoLeader, for
+// dropsWrite reports whether a write must not be sent, because its client has given up. Then the caller answers it with errs.NoLeader, for
 // a client that still reads, and the session ends. Nothing may wait between the call and the sending of the write.
 func (s *session) dropsWrite() bool {
 	w := &s.leaderWait
@@ -95,10 +97,11 @@ func (s *session) dropsWrite() bool {
 		if !s.member.confirms || s.member.stream.Confirm(s.member.notify) {
 			return false
 		}
-	case !w.overdue && w.total <= s.srv.settings.electionLimit() || !s.conn.hasEnded():
+	case !w.overdue && w.total <= s.srv.node.Settings.ElectionLimit() || !s.conn.hasEnded():
 		return false
 	default:
-		s.srv.log.Log(s.srv.ctx, slog.LevelInfo-1, "a write was dropped, because its client has left while it waited", "addr", s.conn.remote)
+		s.srv.node.Log.Log(s.srv.node.Ctx, slog.LevelInfo-1, "a write was dropped, because its client has left while it waited",
+			"addr", s.conn.remote)
 	}
 	w.dropped, s.closing = true, true
 	return true
@@ -113,7 +116,7 @@ func (s *session) beginProposal() context.Context {
 	return w.proposal
 }
 
-// A proposalContext is the context of a session's request to Cluster.Forward.
+// A proposalContext is the context of a session's request to core.Cluster.Forward.
 type proposalContext struct {
 	context.Context
 	session *session
@@ -129,24 +132,4 @@ func (c *proposalContext) Withdrawn() bool {
 	defer c.mu.Unlock()
 	c.session.noteDelay(c.Began())
 	return c.session.dropsWrite()
-}
-
-// nextLeaderChange is Cluster.LeaderChanged for every request: it takes no lock while the leader stays the same.
-func (g *group) nextLeaderChange() <-chan struct{} {
-	if known := g.leaderChange.Load(); known != nil && !isClosed(*known) {
-		return *known
-	}
-	next := g.srv.cluster().LeaderChanged(g.number)
-	g.leaderChange.Store(&next)
-	return next
-}
-
-// isClosed reports whether a channel on which nothing is ever sent is closed. A nil channel is not.
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

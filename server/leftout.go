@@ -1,35 +1,6 @@
 package server
 
-import (
-	"log/slog"
-	"sync/atomic"
-	"time"
-
-	"github.com/redraftdb/redraft/fsm"
-)
-
-// leftOutPause is the time for which a warning about rdb-version is not repeated. A tool may call DUMP for millions of keys.
-const leftOutPause = time.Minute
-
-// warnLeftOut returns the function for fsm.Machine.OnLeftOut. It may be called from several goroutines.
-func warnLeftOut(log *slog.Logger) func(version int, what fsm.LeftOut) {
-	var deadlines, functions atomic.Pointer[time.Time] // of the last warning
-	due := func(last *atomic.Pointer[time.Time]) bool {
-		before, now := last.Load(), time.Now()
-		return (before == nil || now.Sub(*before) >= leftOutPause) && last.CompareAndSwap(before, &now)
-	}
-	return func(version int, what fsm.LeftOut) {
-		if what.FieldDeadlines > 0 && due(&deadlines) {
-			log.Warn("deadlines of hash fields were left out of data for another server, which cannot expire them by itself; "+
-				"to keep them, set rdb-version to 12 for Redis 7.4 or to 80 for Valkey 9, and for replicas also repl-redis-version to 7.4",
-				"rdb-version", version, "deadlines", what.FieldDeadlines)
-		}
-		if what.Functions > 0 && due(&functions) {
-			log.Warn("functions were left out of data for another server; to keep them, set rdb-version to 10 or higher",
-				"rdb-version", version, "libraries", what.Functions)
-		}
-	}
-}
+import "github.com/redraftdb/redraft/fsm"
 
 // checkRDBVersion warns if this node's file or flags set rdb-version to its default, but the cluster counts the parameter as never set.
 // The operator could not notice otherwise: CONFIG GET shows that value, although DUMP may write a higher version.
@@ -39,12 +10,14 @@ func warnLeftOut(log *slog.Logger) func(version int, what fsm.LeftOut) {
 // a CONFIG SET that is on its way.
 func (s *Server) checkRDBVersion() (done bool) {
 	const name = fsm.ParamRDBVersion
-	if !s.ready.Load() || !s.machine.HasLevel(fsm.LevelSafeguards) {
+	if !s.node.Ready.Load() || !s.node.Machine.HasLevel(fsm.LevelSafeguards) {
 		return false
 	}
-	if value, _ := s.machine.Setting(name); s.config.Given(name) && s.config.Get(name) == value && !s.machine.WasSet(name) {
-		s.log.Warn(name + " in this node's file or flags has no effect, because the cluster counts it as never set: DUMP and MIGRATE write " +
-			"version 12 for a hash whose fields have deadlines. `CONFIG SET " + name + " " + value + "` makes them leave the deadlines out")
+	value, _ := s.node.Machine.Setting(name)
+	if s.node.Config.Given(name) && s.node.Config.Get(name) == value && !s.node.Machine.WasSet(name) {
+		s.node.Log.Warn(name + " in this node's file or flags has no effect, because the cluster counts it as never set: " +
+			"DUMP and MIGRATE write version 12 for a hash whose fields have deadlines. " +
+			"`CONFIG SET " + name + " " + value + "` makes them leave the deadlines out")
 	}
 	return true
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/placement"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -29,21 +31,21 @@ const (
 // Without steps and without an error the goal is reached. The text of any other error is the reply to the client.
 type goal func(m *clustermap.Map) ([]clustermap.Step, error)
 
-var errPending = errors.New(errStillChanging)
+var errPending = errors.New(errs.StillChanging)
 
 // reach proposes the steps of a goal until it is reached, or ctx ends. Steps take effect only on the map that they were derived from, so
 // it does not matter what becomes of a proposal. The goal gets no map that is older than the call.
 func (s *Server) reach(ctx context.Context, g goal) error {
 	for stale := true; ; {
 		if stale {
-			read, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
-			text := readError(s.cluster().WaitLinearizable(read, rootGroup, false))
+			read, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
+			text := errs.ReadError(s.node.Cluster().WaitLinearizable(read, core.RootGroup, false))
 			cancel()
 			if text != "" {
 				return errors.New(text)
 			}
 		}
-		changed, m := s.mapChanged(), s.clusterMap()
+		changed, m := s.groups.MapChanged(), s.node.ClusterMap()
 		steps, err := g(m)
 		if stale = len(steps) > 0; stale {
 			err = s.proposeSteps(m, steps)
@@ -56,7 +58,7 @@ func (s *Server) reach(ctx context.Context, g goal) error {
 		case <-time.After(goalPause):
 		case <-ctx.Done():
 		}
-		if ctx.Err() != nil || s.stopping.Load() {
+		if ctx.Err() != nil || s.node.Stopping.Load() {
 			return errPending
 		}
 	}
@@ -65,21 +67,21 @@ func (s *Server) reach(ctx context.Context, g goal) error {
 // proposeSteps proposes a change of m. It returns errPending, or the reason why the change is not possible.
 func (s *Server) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error {
 	change := clustermap.Change{IfEpoch: new(m.Epoch), Steps: placement.Request(m, steps...)}
-	if !s.machine.HasLevel(fsm.LevelGroups) {
-		return errors.New(errToolsLevel)
+	if !s.node.Machine.HasLevel(fsm.LevelGroups) {
+		return errors.New(errs.ToolsLevel)
 	}
 	if m.Mode == clustermap.Gathering {
-		return errors.New(errToolsGathering)
+		return errors.New(errs.ToolsGathering)
 	}
 	if !m.IsSpread() { // so the steps begin with spreadSteps
-		if err := s.controller.Load().CheckSpread(); err != nil {
+		if err := s.groups.Controller.Load().CheckSpread(); err != nil {
 			return errors.New("ERR " + err.Error())
 		}
 	}
 	if _, err := m.Apply(change); err != nil {
 		return errors.New("ERR " + err.Error())
 	}
-	s.root.tryItem(fsm.ChangeMap(change))
+	s.groups.Root.TryItem(fsm.ChangeMap(change))
 	return errPending
 }
 
@@ -154,7 +156,7 @@ func (t *toolState) wasListed(name []byte) bool {
 
 // isAlone reports whether this node is the only member of a cluster that is not spread.
 func (s *Server) isAlone() bool {
-	return len(s.cluster().Members(rootGroup)) == 1 && !s.clusterMap().IsSpread()
+	return len(s.node.Cluster().Members(core.RootGroup)) == 1 && !s.node.ClusterMap().IsSpread()
 }
 
 // proposeClaim puts the slots of toolState into the map, if the node is no longer alone. tick calls it.
@@ -162,8 +164,8 @@ func (s *Server) proposeClaim() {
 	if !s.tools.hasClaim.Load() || s.isAlone() {
 		return
 	}
-	s.startTask(&s.tools.claiming, func() {
-		ctx, cancel := context.WithTimeout(s.ctx, changeTimeout)
+	s.node.StartTask(&s.tools.claiming, func() {
+		ctx, cancel := context.WithTimeout(s.node.Ctx, changeTimeout)
 		defer cancel()
 		claim := s.tools.claimed()
 		var refusal error
@@ -174,7 +176,7 @@ func (s *Server) proposeClaim() {
 			return // the next tick tries again
 		}
 		if refusal != nil {
-			s.log.Warn("this node does not get the slots that it was given with CLUSTER ADDSLOTS before it has joined", "reason", refusal)
+			s.node.Log.Warn("this node does not get the slots that it was given with CLUSTER ADDSLOTS before it has joined", "reason", refusal)
 		}
 		s.tools.claim(slots.Set{})
 	})
@@ -183,17 +185,17 @@ func (s *Server) proposeClaim() {
 // awaitMasterRole waits until a node that has joined by MEET is what the tools expect: a master with the slots that it has claimed. It
 // gives up after changeTimeout, and the work goes on without it.
 func (s *Server) awaitMasterRole(claim slots.Set) {
-	ctx, cancel := context.WithTimeout(s.ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(s.node.Ctx, changeTimeout)
 	defer cancel()
 	s.proposeClaim()
 	_ = s.reach(ctx, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		if s.tools.hasClaim.Load() {
 			return nil, errPending
 		}
-		if m.Mode != clustermap.Spread || s.config.Bool("replica") {
+		if m.Mode != clustermap.Spread || s.node.Config.Bool("replica") {
 			return nil, nil
 		}
-		home := m.HomeGroup(s.nodeID)
+		home := m.HomeGroup(s.node.ID)
 		if home == nil || home.Founder != 0 || !claim.IsEmpty() && !claimsDone(m) {
 			return nil, errPending
 		}

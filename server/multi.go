@@ -12,16 +12,20 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/watch"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
 // transactionState is the state of MULTI and WATCH. Watched keys stay watched until EXEC, DISCARD or UNWATCH.
 type transactionState struct {
 	multi     transaction
-	inMulti   bool                  // EXEC is running the queued commands that run on the session
-	watchedIn atomic.Pointer[group] // watched.group, for other goroutines
-	watch     watch.Watcher         // the keys that WATCH watches
-	watched   *watchedKeys          // where they are; nil unless WATCH was called after the last unwatch
+	inMulti   bool                        // EXEC is running the queued commands that run on the session
+	watchedIn atomic.Pointer[groups.Copy] // watched.group, for other goroutines
+	watch     watch.Watcher               // the keys that WATCH watches
+	watched   *watchedKeys                // where they are; nil unless WATCH was called after the last unwatch
 }
 
 // A transaction holds the commands that a session has queued since MULTI, until EXEC runs them. Only the session uses it. The
@@ -36,7 +40,7 @@ type transaction struct {
 
 // queued is a command in a transaction.
 type queued struct {
-	*commandInfo
+	*commands.Info
 	db   int
 	args [][]byte
 
@@ -66,21 +70,21 @@ func (s *session) unwatch() {
 	case s.watched.group == nil:
 		s.relayUnwatch()
 	default:
-		s.watched.group.machine.Unwatch(&s.watch)
+		s.watched.group.Machine.Unwatch(&s.watch)
 	}
 	s.watched = nil
 	s.watchedIn.Store(nil)
 }
 
 // enqueue adds a command to the transaction, or refuses it if it is too long or this node takes no writes.
-func (s *session) enqueue(e *commandInfo, args [][]byte) {
+func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	t := &s.multi
 	size := logitem.Size(args)
 	text := ""
 	switch {
-	case t.size+size > s.srv.settings.maxItem:
-		text = errItemLength
-	case e.writes():
+	case t.size+size > s.srv.node.Settings.MaxItem:
+		text = errs.ItemLength
+	case e.Writes():
 		text = s.refusesWrite(e, args)
 	}
 	if text != "" {
@@ -89,12 +93,12 @@ func (s *session) enqueue(e *commandInfo, args [][]byte) {
 	}
 	if !t.broken {
 		t.size += size
-		t.queue = append(t.queue, queued{commandInfo: e, db: t.db, args: cloneArgs(args)})
+		t.queue = append(t.queue, queued{Info: e, db: t.db, args: cloneArgs(args)})
 		s.queued.Store(int32(len(t.queue)))
 		s.multiBytes.Add(argBytes(args) + int64(len(args))*8) // and 8 for each argument
 		s.command.Store(e)
-		if e.hooks.selects != nil {
-			if n, ok := e.hooks.selects(s, args); ok {
+		if s.srv.rules[e.Index].hooks.selects != nil {
+			if n, ok := s.srv.rules[e.Index].hooks.selects(s, args); ok {
 				t.db = n
 			}
 		}
@@ -105,30 +109,15 @@ func (s *session) enqueue(e *commandInfo, args [][]byte) {
 	}
 }
 
-// refusesWrite is group.refusesWrite, but if there is no leader, it waits for one. If that took too long for one command of a transaction,
-// it does not wait again for the next.
-func (s *session) refusesWrite(e *commandInfo, args [][]byte) string {
+// refusesWrite is groups.Copy.RefusesWrite, but if there is no leader, it waits for one. If that took too long for one command of a
+// transaction, it does not wait again for the next.
+func (s *session) refusesWrite(e *commands.Info, args [][]byte) string {
 	for t := (retries{}); ; {
-		text := s.group.refusesWrite(e, args)
-		if text != errNoLeader || s.multi.broken || !s.awaitRetry(&t) {
+		text := s.group.RefusesWrite(e, args)
+		if text != errs.NoLeader || s.multi.broken || !s.awaitRetry(&t) {
 			return text
 		}
 	}
-}
-
-// refusesWrite returns the error with which this node refuses a write because it does not lead, or an empty string.
-func (g *group) refusesWrite(e *commandInfo, args [][]byte) string {
-	s := g.srv
-	if s.cluster() == nil || g.leads() {
-		return ""
-	}
-	switch s.replicaWrites() {
-	case writesReadOnly:
-		return errReadOnly
-	case writesMoved:
-		return s.moved(e.spec, args)
-	}
-	return ""
 }
 
 // cloneArgs copies arguments out of the query buffer, which later commands overwrite.
@@ -149,7 +138,7 @@ func cloneArgs(args [][]byte) [][]byte {
 
 // writes reports whether a command of the transaction goes through the log.
 func (t *transaction) writes() bool {
-	return slices.ContainsFunc(t.queue, func(q queued) bool { return q.commandInfo.writes() && q.refused == "" })
+	return slices.ContainsFunc(t.queue, func(q queued) bool { return q.Info.Writes() && q.refused == "" })
 }
 
 // executeMulti executes a transaction and writes its reply. First it proposes the commands on data as one item, or if none
@@ -161,28 +150,28 @@ func (s *session) executeMulti(t *transaction) {
 	replies, text := s.routeMulti(t)
 	s.unwatch()
 	switch {
-	case text == errOOM || text == errDisksFull || text == errNoReplicas:
-		s.out.Error(errExecRefused(text))
+	case text == errs.OOM || text == errs.DisksFull || text == errs.NoReplicas:
+		s.out.Error(errs.ExecRefused(text))
 	case text != "":
 		s.out.Error(text)
 	case len(replies) > 0 && replies[0] != '*' || bytes.HasPrefix(replies, []byte("*-")):
 		s.out.WriteRaw(replies) // a null, because a watched key has changed, or an error
 	default:
-		s.answerMulti(t, replies[replyHead(replies):])
+		s.answerMulti(t, replies[output.ReplyHead(replies):])
 	}
 }
 
 // dataReplies runs a transaction's commands on data. It returns an array of their replies, or a null if a watched key has
 // changed, both in RESP. If text is not empty, it is the error that EXEC returns.
 func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
-	m := s.group.machine
+	m := s.group.Machine
 	if t = s.prepareMulti(t); t.writes() {
 		watched, same := m.Vouch(&s.watch)
 		if same {
 			replies, text = s.proposeMulti(t, watched)
 			for _, q := range t.queue {
-				if q.spec.Is(command.WholeDatabase) && q.refused == "" {
-					s.logWholeDatabaseWrite(q.commandInfo, text)
+				if q.Spec.Is(command.WholeDatabase) && q.refused == "" {
+					s.logWholeDatabaseWrite(q.Info, text)
 				}
 			}
 			return replies, text
@@ -195,38 +184,38 @@ func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
 
 // nullArray returns the reply to an EXEC whose watched keys have changed.
 func (s *session) nullArray() []byte {
-	null := newOutput(s.out.protocol(), nil)
+	null := output.New(s.out.Protocol(), nil)
 	null.NullArray()
 	return null.Buf
 }
 
 // proposeMulti proposes a transaction's commands on data as one item.
 func (s *session) proposeMulti(t *transaction, watched []byte) (replies []byte, text string) {
-	marks, reads := s.remembered(t), false
+	marks, reads := s.remembered(t, s.srv.rules), false
 	var items [][]byte
 	var first *queued
 	for i := range t.queue {
 		q := &t.queue[i]
-		if q.route == onSession || q.refused != "" {
+		if q.Route == commands.OnSession || q.refused != "" {
 			continue
 		}
-		if first == nil && q.writes() {
+		if first == nil && q.Writes() {
 			first = q
 		}
-		read := marks[i] && q.mayRead()
+		read := marks[i] && q.MayRead()
 		reads = reads || read
-		item := logitem.Header{DB: q.db, Tracked: read, Partial: s.scriptSeesShard(q.commandInfo)}.
+		item := logitem.Header{DB: q.db, Tracked: read, Partial: s.scriptSeesShard(q.Info)}.
 			Append(make([]byte, 0, logitem.Size(q.args)), q.args)
-		if q.route == asScript {
+		if q.Route == commands.AsScript {
 			item = fsm.ForScript(s.user, item)
 		}
 		items = append(items, item)
 	}
 	item := fsm.Transaction(s.author(reads), watched, items)
-	if len(item) > s.srv.settings.maxItem {
-		return nil, errItemLength
+	if len(item) > s.srv.node.Settings.MaxItem {
+		return nil, errs.ItemLength
 	}
-	if text := s.refusesWrite(first.commandInfo, first.args); text != "" {
+	if text := s.refusesWrite(first.Info, first.args); text != "" {
 		return nil, text
 	}
 	return s.proposeItem(item)
@@ -237,32 +226,32 @@ func (s *session) proposeMulti(t *transaction, watched []byte) (replies []byte, 
 func (s *session) readMulti(t *transaction) (replies []byte, text string, same bool) {
 	out := s.newOutput(nil)
 	var calls []fsm.Call
-	marks := s.remembered(t)
+	marks := s.remembered(t, s.srv.rules)
 	for i, q := range t.queue {
-		if q.reads() && q.refused == "" {
-			calls = append(calls, s.read(q.commandInfo, q.db, q.args, out, s.afterRead(marks[i])))
+		if q.Reads() && q.refused == "" {
+			calls = append(calls, s.read(q.Info, q.db, q.args, out, s.afterRead(marks[i])))
 		}
 	}
 	elapsed := int64(0)
-	if len(calls) > 0 || s.watched != nil && s.srv.cluster() != nil {
+	if len(calls) > 0 || s.watched != nil && s.srv.node.Cluster() != nil {
 		if text := s.untimed(func() string { return s.awaitLevelAndACL(false) }); text != "" {
 			return nil, text, true
 		}
-		elapsed = s.group.clockLag()
+		elapsed = s.group.ClockLag()
 	}
 	out.Array(len(calls))
-	script := s.srv.scripts.Begin(false, false, nil)
-	defer s.srv.scripts.End(script)
+	script := s.srv.node.Scripts.Begin(false, false, nil)
+	defer s.srv.node.Scripts.End(script)
 	for i := range calls {
-		calls[i].Interrupted = s.srv.interrupted(script)
+		calls[i].Interrupted = s.srv.node.Interrupted(script)
 	}
 	started := time.Now()
 	s.pushesInserted = false
-	same = s.group.machine.Consistent(&s.watch, elapsed, rand.Uint64(), calls)
+	same = s.group.Machine.Consistent(&s.watch, elapsed, rand.Uint64(), calls)
 	if len(calls) > 0 && calls[0].Refused {
-		return []byte(slotRefusal), "", true
+		return []byte(output.SlotRefusal), "", true
 	}
-	s.execTimes = s.execTimes[:0].appendReads(calls, time.Since(started))
+	s.execTimes = s.execTimes[:0].AppendReads(calls, time.Since(started))
 	for _, c := range calls {
 		if c.Spec.Script == command.BySource {
 			s.replicateScript(c)
@@ -281,52 +270,49 @@ func (s *session) answerMulti(t *transaction, replies []byte) {
 	for i := range t.queue {
 		q := &t.queue[i]
 		mark := len(s.out.Buf)
-		if q.route == onSession {
+		if q.Route == commands.OnSession {
 			s.authorizeQueued(q) // an earlier command may have changed the user
 		}
 		switch {
 		case q.refused != "":
 			s.refuseQueued(q)
-		case q.route == onSession:
+		case q.Route == commands.OnSession:
 			s.runQueued(q)
 		default:
 			n := resp.ReplyLen(replies)
 			s.out.WriteRaw(replies[:n])
 			replies = replies[n:]
-			took = took.padded(max(1, len(took)))
-			s.monitored(q.commandInfo, q.db, q.args)
-			s.countCall(q.commandInfo, q.args, took[0])
+			took = took.Padded(max(1, len(took)))
+			s.monitored(q.Info, q.db, q.args)
+			s.countCall(q.Info, q.args, took[0])
 			took = took[1:]
 		}
-		if s.out.overflowed {
+		if s.out.Overflowed {
 			s.out.Buf = s.out.Buf[:mark] // it will not be sent
 		}
 		if b := s.out.Buf[mark:]; len(b) > 0 && b[0] == '-' && !s.pinned {
-			q.stats.Failed.Add(1)
-			s.srv.stats.errors.Add(string(b[1 : resp.ReplyLen(b)-2]))
+			q.Stats.Failed.Add(1)
+			s.srv.node.Stats.Errors.Add(string(b[1 : resp.ReplyLen(b)-2]))
 		}
 	}
 	s.inMulti = inMulti
-	s.out.errors = 0
+	s.out.Errors = 0
 	s.invalidateUntracked(t)
 }
 
 // runQueued executes a queued command that runs on the session.
 func (s *session) runQueued(q *queued) {
-	s.command.Store(q.commandInfo)
+	s.command.Store(q.Info)
 	started, before := time.Now(), s.waited
-	q.run(s, q.args, s.out)
-	s.monitored(q.commandInfo, s.db, q.args)
-	s.countCall(q.commandInfo, q.args, int64(time.Since(started)-(s.waited-before)))
+	s.srv.rules[q.Index].run(s, q.args, s.out)
+	s.monitored(q.Info, s.db, q.args)
+	s.countCall(q.Info, q.args, int64(time.Since(started)-(s.waited-before)))
 }
 
 // refuseQueued writes the error for a command that the user may no longer run.
 func (s *session) refuseQueued(q *queued) {
 	if q.verdict.Reason != acl.Allowed {
-		s.deniedCommand(q.commandInfo, q.args, q.verdict, "multi")
+		s.deniedCommand(q.Info, q.args, q.verdict, "multi")
 	}
 	s.out.Error(q.refused)
 }
-
-// replyHead returns the length of the first line of b.
-func replyHead(b []byte) int { return bytes.IndexByte(b, '\n') + 1 }

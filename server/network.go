@@ -37,5 +37,5 @@ func (s *Server) forLoop(conn net.Conn) loopConn {
 	if c, ok := socket.Of(conn).(*socket.Conn); ok && s.loop.PollsSockets() {
 		return c
 	}
-	return pump.New(conn, s.options.Fatal)
+	return pump.New(conn, s.node.Fatal)
 }

@@ -6,30 +6,26 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // appliedPerSecond is how many bytes of a large write a slow node applies in a second. The session adds the resulting time to
 // request-timeout when it waits for the reply.
 const appliedPerSecond = 2 << 20
 
-// takesParts reports whether a command may be longer than max-item-bytes, because it can go through the log in parts.
-func (s *Server) takesParts(e *commandInfo) bool {
-	return e.spec.Is(command.Large) && s.machine.HasLevel(fsm.LevelMigration)
-}
-
 // needsParts reports whether a write batch must be proposed in parts. Then it has only one write; see writeBatch.full.
 func (s *Server) needsParts(r *writeBatch) bool {
-	return len(r.buf) > s.settings.maxItem && s.takesParts(r.entries[0])
+	return len(r.buf) > s.node.Settings.MaxItem && s.node.TakesParts(r.entries[0])
 }
 
 // proposeInParts is proposeBatch for one write that is too large for an entry (fsm.Split). The parts are replicated state, so
 // it does not matter if the leader changes between them. The last item is proposed like any other write.
 func (s *session) proposeInParts(r *writeBatch) string {
 	s.request++
-	id := fmt.Sprintf("%s-%x-%d-%d", s.srv.nodeID, s.srv.incarnation, s.id, s.request)
-	parts, last := fsm.Split(id, r.buf, s.srv.settings.maxItem)
+	id := fmt.Sprintf("%s-%x-%d-%d", s.srv.node.ID, s.srv.node.Incarnation, s.id, s.request)
+	parts, last := fsm.Split(id, r.buf, s.srv.node.Settings.MaxItem)
 	begun := false
 	for part := range parts {
 		if text := s.proposePart(r, part); text != "" {
@@ -59,12 +55,12 @@ func (s *session) proposePart(r *writeBatch, part []byte) string {
 		}
 		answer, o, text := s.tryItems([][]byte{part})
 		if o == forward.Uncertain { // the write is not applied without its last item
-			o, text = forward.NotApplied, errNoLeader
+			o, text = forward.NotApplied, errs.NoLeader
 		}
 		switch {
 		case text == "" && answer[0] == '-':
-			return firstLine(answer)
-		case !repeatable(o) || !s.awaitRetry(&t):
+			return output.FirstLine(answer)
+		case !errs.Repeatable(o) || !s.awaitRetry(&t):
 			return text
 		}
 	}
@@ -73,7 +69,7 @@ func (s *session) proposePart(r *writeBatch, part []byte) string {
 // dropParts frees the memory of an upload whose write has failed with an error text. It does not try if the cluster has just failed to
 // answer in time. In that case, and if the attempt fails, the machine drops the upload a minute later.
 func (s *session) dropParts(id, text string) {
-	if text != errNoLeader && text != errMovingOn && text != errUncertain {
+	if text != errs.NoLeader && text != errs.MovingOn && text != errs.Uncertain {
 		_, _, _ = s.tryItems([][]byte{fsm.DropParts(id)})
 	}
 }

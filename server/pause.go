@@ -9,6 +9,9 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 // pauseKind says which commands have to wait during a pause.
@@ -85,7 +88,7 @@ func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.
 
 // waitPause waits while a pause applies to the command, and reports whether it has waited. Then the command must be checked again,
 // because its conditions may have changed.
-func (s *session) waitPause(e *commandInfo, args [][]byte) bool {
+func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 	if s.srv.paused.kind.Load() == int32(pauseNone) && s.srv.asleep.kind.Load() == int32(pauseNone) ||
 		s.monitoring || s.pinned || s.isReplica() {
 		return false
@@ -103,7 +106,7 @@ func (s *session) waitPause(e *commandInfo, args [][]byte) bool {
 			}
 			held = true
 			s.flushPending()
-			s.wait(&blockedState{}, left, ended, nil)
+			s.wait(&groups.Blocked{}, left, ended, nil)
 		}
 	}
 	if held && !s.closing && s.conn.hasEnded() { // the client may have left just before the pause ended
@@ -114,16 +117,16 @@ func (s *session) waitPause(e *commandInfo, args [][]byte) bool {
 
 // mayReplicate reports whether a command may change data or may have to reach the other nodes, so that it
 // waits during a pause of writes.
-func (s *session) mayReplicate(e *commandInfo, args [][]byte) bool {
+func (s *session) mayReplicate(e *commands.Info, args [][]byte) bool {
 	switch {
-	case e.spec.Is(command.RunQueue):
-		return slices.ContainsFunc(s.multi.queue, func(q queued) bool { return s.mayReplicate(q.commandInfo, q.args) })
-	case e.route == asScript:
-		return !s.srv.machine.HintScript(e.spec, args).ReadsOnly
-	case e.spec.Is(command.Write):
-		return e.routeOf(s.srv.machine, args) != asRead
+	case e.Spec.Is(command.RunQueue):
+		return slices.ContainsFunc(s.multi.queue, func(q queued) bool { return s.mayReplicate(q.Info, q.args) })
+	case e.Route == commands.AsScript:
+		return !s.srv.node.Machine.HintScript(e.Spec, args).ReadsOnly
+	case e.Spec.Is(command.Write):
+		return e.RouteOf(s.srv.node.Machine, args) != commands.AsRead
 	}
-	return e.spec.Is(command.MayReplicate) && e.spec.Parent() == nil // SCRIPT changes no data
+	return e.Spec.Is(command.MayReplicate) && e.Spec.Parent() == nil // SCRIPT changes no data
 }
 
 // parseTimeout parses a timeout in ms, or returns an error text.
@@ -131,11 +134,11 @@ func parseTimeout(arg []byte) (ms int64, text string) {
 	ms, ok := fsm.ParseInt(arg)
 	switch {
 	case !ok:
-		return 0, errTimeout
+		return 0, errs.Timeout
 	case ms < 0:
-		return 0, errTimeoutNegative
+		return 0, errs.TimeoutNegative
 	case ms > math.MaxInt64-time.Now().UnixMilli():
-		return 0, errTimeoutRange
+		return 0, errs.TimeoutRange
 	}
 	return ms, ""
 }

@@ -5,18 +5,18 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
 const (
-	batchCommands = 256       // commands in a write batch or a read batch
-	batchBytes    = 128 << 10 // bytes of items in a write batch, unless it is a single write
-	flushBytes    = 1 << 20   // bytes of replies that are sent before the batch is done
-	batchArgs     = 4 << 10   // arguments for which argRoom allocates storage at most
+	flushBytes = 1 << 20 // bytes of replies that are sent before the batch is done
+	batchArgs  = 4 << 10 // arguments for which argRoom allocates storage at most
 )
 
 // replyMode says which commands get a reply; see CLIENT REPLY.
@@ -57,7 +57,7 @@ func (m *replyMode) set(mode string) (replies, ok bool) {
 
 // run prepares the connection, and adds it to the event loop. From then on, turn serves it.
 func (s *session) run() {
-	if s.srv.options.Fatal != nil {
+	if s.srv.node.Fatal != nil {
 		defer panics.Catch(s.panicked, nil)
 	}
 	if c, ok := s.conn.socket().(loopConn); ok {
@@ -69,7 +69,7 @@ func (s *session) run() {
 			return
 		}
 		if !s.killed.Load() {
-			s.srv.log.Error("a client cannot be served", "addr", s.conn.remote, "error", err)
+			s.srv.node.Log.Error("a client cannot be served", "addr", s.conn.remote, "error", err)
 		}
 	}
 	s.end()
@@ -82,7 +82,7 @@ func (s *session) turn(w *eventloop.Worker) {
 	}
 	s.turnLock.lock()
 	defer s.turnLock.unlock()
-	if s.srv.options.Fatal != nil {
+	if s.srv.node.Fatal != nil {
 		defer panics.Catch(s.panicked, nil)
 	}
 	s.worker.Store(w)
@@ -143,14 +143,14 @@ func (s *session) executeBatch(batch []byte) {
 	if !s.pinned {
 		s.endLeaderWait()
 	}
-	s.srv.stats.reads.Add(1)
-	s.srv.stats.commands.Add(uint64(s.executed))
+	s.srv.node.Stats.Reads.Add(1)
+	s.srv.node.Stats.Commands.Add(uint64(s.executed))
 	s.appendPushes()
 	if s.closing { // after its last reply the client gets no more messages
 		if s.meets && len(batch) == 0 && s.conn.Release() {
 			s.keep()
 		}
-		s.srv.hub.UnsubscribeAll(s.subscriber)
+		s.srv.node.Hub.UnsubscribeAll(s.subscriber)
 	}
 }
 
@@ -163,7 +163,7 @@ func (s *session) answerBatch() {
 	if now := s.srv.now.Load(); now != s.active.Load() {
 		s.active.Store(now)
 	}
-	if s.srv.stopping.Load() {
+	if s.srv.node.Stopping.Load() {
 		s.batchAnswered()
 	}
 }
@@ -212,22 +212,22 @@ func (s *session) execute(args [][]byte) {
 		}
 		return
 	}
-	if !e.spec.Is(command.AllowSubscriber) {
+	if !e.Spec.Is(command.AllowSubscriber) {
 		s.awaitSubscriptions()
 	}
-	switch where := e.routeOf(s.srv.machine, args); {
-	case s.multi.open && !e.spec.Is(command.RunInMulti):
+	switch where := e.RouteOf(s.srv.node.Machine, args); {
+	case s.multi.open && !e.Spec.Is(command.RunInMulti):
 		s.enqueue(e, args)
 	case s.skip > 0:
 		s.flushPending()
 		s.executeSilently(e, args)
-	case where == asWrite:
+	case where == commands.AsWrite:
 		s.addWrite(e, args)
-	case where == asScript && s.skipsTrialRead(e, args):
+	case where == commands.AsScript && s.skipsTrialRead(e, args):
 		s.addScript(e, args)
-	case s.pinned && e.readsAllKeys:
+	case s.pinned && s.srv.rules[e.Index].readsAllKeys:
 		s.answerWithOwnership(e, args)
-	case where == asRead || where == asBlockingRead && !wantsToWait(args):
+	case where == commands.AsRead || where == commands.AsBlockingRead && !wantsToWait(args):
 		s.addRead(e, args)
 	default:
 		s.flushPending()
@@ -235,53 +235,44 @@ func (s *session) execute(args [][]byte) {
 	}
 }
 
-// routeOf returns where a command runs. A write with invalid arguments (command.Spec.Check) stays out of the log: it runs as
-// a read, which returns the error.
-func (e *commandInfo) routeOf(m *fsm.Machine, args [][]byte) route {
-	if e.spec.Check != nil && m.Check(e.spec, args) != "" {
-		return asRead
-	}
-	return e.route
-}
-
 // runHandler runs a command by its handler, on the session. The reply is discarded if the session is silent afterwards, or if
 // silently is set and the command is not CLIENT REPLY ON.
-func (s *session) runHandler(e *commandInfo, args [][]byte, silently bool) {
+func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	if s.isAbandoned() { // perhaps only since the writes before it were flushed
 		s.closing = true
 		return
 	}
 	s.appendPushes()
 	s.command.Store(e)
-	if e.route != onSession {
+	if e.Route != commands.OnSession {
 		s.monitored(e, s.db, args)
 	}
 	started := time.Now()
-	s.mark, s.out.errors, s.waited, s.forceReply = len(s.out.Buf), 0, 0, false
-	if e.route == onSession {
-		e.run(s, args, s.out)
+	s.mark, s.out.Errors, s.waited, s.forceReply = len(s.out.Buf), 0, 0, false
+	if e.Route == commands.OnSession {
+		s.srv.rules[e.Index].run(s, args, s.out)
 		s.monitored(e, s.db, args)
 	} else {
-		s.runRouted(e, args)
+		s.runRouted(e, args, s.srv.rules[e.Index].run)
 	}
 	s.countCall(e, args, int64(time.Since(started)-s.waited))
-	s.countErrorReplies(s.mark, []*commandInfo{e})
+	s.countErrorReplies(s.mark, []*commands.Info{e})
 	if s.silent || silently && !s.forceReply {
-		s.out.truncate(s.mark)
+		s.out.Truncate(s.mark)
 	}
 	s.flushLarge()
 }
 
 // executeSilently runs the command whose reply CLIENT REPLY SKIP suppresses.
-func (s *session) executeSilently(e *commandInfo, args [][]byte) {
+func (s *session) executeSilently(e *commands.Info, args [][]byte) {
 	s.skip--
 	before := s.silent
 	s.silent = true
-	switch e.routeOf(s.srv.machine, args) {
-	case asWrite:
+	switch e.RouteOf(s.srv.node.Machine, args) {
+	case commands.AsWrite:
 		s.addWrite(e, args)
 		s.flushPending()
-	case asRead:
+	case commands.AsRead:
 		s.addRead(e, args)
 		s.flushPending()
 	default:
@@ -293,16 +284,16 @@ func (s *session) executeSilently(e *commandInfo, args [][]byte) {
 }
 
 // refuse replies with an error to a command that is not executed.
-func (s *session) refuse(e *commandInfo, text string) {
+func (s *session) refuse(e *commands.Info, text string) {
 	if e != nil && !s.pinned {
-		e.stats.Rejected.Add(1)
+		e.Stats.Rejected.Add(1)
 	}
 	switch {
-	case e != nil && e.spec.Is(command.RunQueue):
+	case e != nil && e.Spec.Is(command.RunQueue):
 		s.endMulti()
 		s.unwatch()
 		if !isRedirection(text) {
-			text = errExecRefused(text)
+			text = errs.ExecRefused(text)
 		}
 	case s.multi.open:
 		s.multi.broken, s.multi.queue = true, nil
@@ -310,7 +301,7 @@ func (s *session) refuse(e *commandInfo, text string) {
 	if s.pinned {
 		s.member.times = append(s.member.times, 0)
 	} else {
-		s.srv.stats.errors.Add(text)
+		s.srv.node.Stats.Errors.Add(text)
 	}
 	if s.answers() {
 		s.appendPushes()
@@ -331,25 +322,25 @@ func (s *session) flushPending() {
 
 // countErrorReplies counts the error replies after offset mark. entries are the commands that the replies
 // belong to, in the same order.
-func (s *session) countErrorReplies(mark int, entries []*commandInfo) {
-	if s.out.errors == 0 || s.out.overflowed || s.pinned {
+func (s *session) countErrorReplies(mark int, entries []*commands.Info) {
+	if s.out.Errors == 0 || s.out.Overflowed || s.pinned {
 		return
 	}
 	for i := 0; mark < len(s.out.Buf); i++ {
 		b := s.out.Buf[mark:]
 		n := resp.ReplyLen(b)
-		if b[0] == '-' && !isRefusal(b) {
-			entries[min(i, len(entries)-1)].stats.Failed.Add(1)
-			s.srv.stats.errors.Add(string(b[1 : n-2]))
+		if b[0] == '-' && !output.IsRefusal(b) {
+			entries[min(i, len(entries)-1)].Stats.Failed.Add(1)
+			s.srv.node.Stats.Errors.Add(string(b[1 : n-2]))
 		}
 		mark += n
 	}
-	s.out.errors = 0
+	s.out.Errors = 0
 }
 
 // flush sends the replies. A write error closes the connection.
 func (s *session) flush() {
-	if len(s.out.Buf) == 0 && !s.out.overflowed {
+	if len(s.out.Buf) == 0 && !s.out.Overflowed {
 		return
 	}
 	s.awaitSubscriptions()
@@ -361,7 +352,7 @@ func (s *session) flush() {
 		s.closing = true
 	case s.isReplica():
 		s.dropReplica()
-	case s.out.overflowed || s.overLimit(int64(len(s.out.Buf))+s.waiting()):
+	case s.out.Overflowed || s.overLimit(int64(len(s.out.Buf))+s.waiting()):
 		if s.closing = true; s.pinned {
 			s.member.notify(relay.AppendOverflow(nil))
 		}
@@ -370,7 +361,7 @@ func (s *session) flush() {
 		if err := s.writeReplies(); err != nil {
 			s.closing = true
 		}
-		s.srv.stats.writes.Add(1)
+		s.srv.node.Stats.Writes.Add(1)
 	}
 	s.out.Reset()
 	s.mark = 0
@@ -378,7 +369,7 @@ func (s *session) flush() {
 
 // flushLarge calls flush if there are at least flushBytes of replies.
 func (s *session) flushLarge() {
-	if len(s.out.Buf) >= flushBytes || s.out.overflowed {
+	if len(s.out.Buf) >= flushBytes || s.out.Overflowed {
 		s.flush()
 	}
 }

@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"errors"
+
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed.
@@ -13,24 +15,24 @@ import (
 //
 // CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
 func (s *Server) CheckReady(ctx context.Context) error {
-	c := s.cluster()
+	c := s.node.Cluster()
 	switch {
-	case s.stopping.Load():
+	case s.node.Stopping.Load():
 		return errors.New("the node is shutting down")
 	case c == nil:
 		return errors.New("the node is loading its data, or waits to join a cluster")
-	case c.Removed(rootGroup):
+	case c.Removed(core.RootGroup):
 		return errors.New("the node was removed from the cluster")
-	case c.Status(rootGroup).LeaderID == "":
+	case c.Status(core.RootGroup).LeaderID == "":
 		return errors.New("the node knows no leader: an election is under way, or the node cannot reach a majority of the voters")
-	case !s.ready.Load():
+	case !s.node.Ready.Load():
 		return errors.New("the node is catching up with the cluster, or waits for the voters of bootstrap-expect")
-	case !s.controller.Load().CaughtUp():
+	case !s.groups.Controller.Load().CaughtUp():
 		return errors.New("the node is catching up with its data groups")
 	}
-	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+	ctx, cancel := context.WithTimeout(ctx, core.StateTimeout)
 	defer cancel()
-	lagging := c.WaitLinearizable(ctx, rootGroup, false) != nil // catch up first: a migration may just have begun or ended
+	lagging := c.WaitLinearizable(ctx, core.RootGroup, false) != nil // catch up first: a migration may just have begun or ended
 	if err := s.checkSourceLoaded(); err != nil {
 		return err
 	}
@@ -44,7 +46,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 //
 // Only probes may depend on it. A node must start, join and stop meanwhile, because the migration needs a leader and may need an operator.
 func (s *Server) checkSourceLoaded() error {
-	switch source := s.machine.Source(); {
+	switch source := s.node.Machine.Source(); {
 	case !source.Incomplete():
 		return nil
 	case source.Stopped != "":

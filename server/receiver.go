@@ -5,14 +5,16 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
 // replyState holds what has not been sent to the client: replies, and messages that it gets without a request.
 type replyState struct {
-	out            *output // replies that have not been passed to the connection yet
-	mark           int     // offset in out of the replies of the current command or read batch; see insertPushesAtMark
+	out            *output.Buffer // replies that have not been passed to the connection yet
+	mark           int            // offset in out of the replies of the current command or read batch; see insertPushesAtMark
 	outbox         *push.Outbox
 	pushesInserted bool        // messages that precede the current part of a read batch are already in front of its replies
 	shouldFlush    func() bool // reports whether replies must be sent before more reads are executed
@@ -40,12 +42,12 @@ func (r receiver) Closed() bool { return r.killed.Load() }
 func (r receiver) Overflows(n int) bool { return r.overLimit(r.waiting() + int64(n)) }
 
 // CutOff implements push.Client.
-func (r receiver) CutOff() { r.srv.done.Go(r.cutOff) }
+func (r receiver) CutOff() { r.srv.node.Go(r.cutOff) }
 
 // Push implements pubsub.Client.
 func (r receiver) Push(m *push.Message) {
-	if r.srv.clusterMap().IsSpread() {
-		r.srv.delivered.Add(1)
+	if r.srv.node.ClusterMap().IsSpread() {
+		r.srv.groups.Delivered.Add(1)
 	}
 	r.outbox.Push(m)
 }
@@ -98,18 +100,18 @@ func (r *replyState) insertPushes(*fsm.Call) {
 }
 
 // newOutput returns an output for replies to the client. It appends to buf and observes the hard limit.
-func (r *replyState) newOutput(buf []byte) *output {
-	out := newOutput(r.out.protocol(), buf)
-	out.overLimit = r.out.overLimit
+func (r *replyState) newOutput(buf []byte) *output.Buffer {
+	out := output.New(r.out.Protocol(), buf)
+	out.OverLimit = r.out.OverLimit
 	return out
 }
 
 // completeReplies returns the replies in out. If they exceed the hard limit they are incomplete. Then it returns an error instead, the
 // next flush ends the session, and the client does not learn the result of the command.
-func (r *replyState) completeReplies(out *output) (replies []byte, text string) {
-	if out.overflowed {
-		r.out.overflowed = true
-		return nil, errUncertain
+func (r *replyState) completeReplies(out *output.Buffer) (replies []byte, text string) {
+	if out.Overflowed {
+		r.out.Overflowed = true
+		return nil, errs.Uncertain
 	}
 	return out.Buf, ""
 }

@@ -11,6 +11,10 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 )
@@ -28,8 +32,6 @@ var errWriteDropped = errors.New("the client has given up the write")
 type relaying struct {
 	relayPool *relay.Pool
 	relayHost relay.Host
-	// relayedUpTo has the highest index of noteRelayed for each group. groups.mu guards it.
-	relayedUpTo map[int]uint64
 }
 
 // relayState is the state of a session whose commands are relayed.
@@ -41,9 +43,9 @@ type relayState struct {
 
 // dialMember opens a connection for the relay.Pool.
 func (s *Server) dialMember(ctx context.Context, id string) (net.Conn, error) {
-	c := s.cluster()
+	c := s.node.Cluster()
 	if c == nil {
-		return nil, errNotReady
+		return nil, core.ErrNotReady
 	}
 	return c.DialSession(ctx, id)
 }
@@ -56,7 +58,7 @@ func (s *Server) relayRoute(g *clustermap.Group) (r relay.Route) {
 	r.Group = g.Number
 	for _, ids := range [...][]string{{g.Status.Leader}, g.Members, g.Leaving} {
 		for _, id := range ids {
-			if id != "" && id != s.nodeID && !slices.Contains(r.Members, id) {
+			if id != "" && id != s.node.ID && !slices.Contains(r.Members, id) {
 				r.Members = append(r.Members, id)
 			}
 		}
@@ -64,21 +66,10 @@ func (s *Server) relayRoute(g *clustermap.Group) (r relay.Route) {
 	return r
 }
 
-// noteRelayed records that a client has written or seen the entry at index through a member. If this node gets a copy of the group, reads
-// at the level session wait until that has the entry.
-func (s *Server) noteRelayed(number int, index uint64) {
-	s.groups.mu.Lock()
-	defer s.groups.mu.Unlock()
-	s.relayedUpTo[number] = max(s.relayedUpTo[number], index)
-	if g := s.hosted(number); g != nil {
-		g.acknowledged.add(index)
-	}
-}
-
 // relayHeader describes the session for a member of a group.
 func (s *session) relayHeader(number int) relay.Header {
 	h := relay.Header{Group: number, User: s.user, Generation: s.generation, ACLIndex: s.aclIndex(), Addr: s.conn.remote,
-		Protocol: s.out.protocol(), Level: s.readLevel(false), WroteAt: s.lastWriteIn(number).index, NoTouch: s.profile().noTouch}
+		Protocol: s.out.Protocol(), Level: s.readLevel(false), WroteAt: s.lastWriteIn(number).index, NoTouch: s.profile().noTouch}
 	if h.Level.Kind == consistency.Session { // the member does not know what this node's clients have seen at other members
 		h.Level.Kind = consistency.Linearizable
 	}
@@ -100,10 +91,10 @@ type relayed struct {
 	commands []*routedCommand
 	answered int // number of commands whose replies next has returned
 
-	readsOnly bool          // the commands may be repeated although they have run
-	blocking  bool          // the command may wait for data
-	blocked   *blockedState // not nil once it has begun to
-	leaving   bool          // the waiting is being ended because this node stops
+	readsOnly bool            // the commands may be repeated although they have run
+	blocking  bool            // the command may wait for data
+	blocked   *groups.Blocked // not nil once it has begun to
+	leaving   bool            // the waiting is being ended because this node stops
 
 	replies  [][]byte // complete, and not taken yet
 	partial  []byte   // the beginning of the next one
@@ -116,15 +107,15 @@ type relayed struct {
 // acquire returns a request to a member of a group that is ready to be sent, or has failed.
 func (s *session) acquire(number int) *relayed {
 	r := &relayed{s: s, number: number, began: time.Now()}
-	if s.srv.cluster() == nil { // the map is from a snapshot, and the node has no connections to other nodes yet
-		r.ended, r.err = true, errNotReady
+	if s.srv.node.Cluster() == nil { // the map is from a snapshot, and the node has no connections to other nodes yet
+		r.ended, r.err = true, core.ErrNotReady
 		return r
 	}
-	g := s.srv.clusterMap().Group(number)
+	g := s.srv.node.ClusterMap().Group(number)
 	if g != nil && !s.pinned {
 		s.worker.Load().HandOff()
 		r.leader = g.Status.Leader
-		r.stream, _ = s.relayClient().Acquire(s.srv.ctx, s.srv.relayRoute(g))
+		r.stream, _ = s.relayClient().Acquire(s.srv.node.Ctx, s.srv.relayRoute(g))
 	}
 	if r.stream == nil {
 		r.ended, r.err = true, relay.ErrNotRun
@@ -136,13 +127,13 @@ func (s *session) acquire(number int) *relayed {
 }
 
 // send sends the request, unless it has failed.
-func (r *relayed) send(h relay.Header, commands []byte) {
+func (r *relayed) send(h relay.Header, cmds []byte) {
 	if !r.readsOnly && r.s.dropsWrite() {
 		r.ended, r.err = true, errWriteDropped
 	}
 	if r.wroteAt = h.WroteAt; !r.ended {
 		h.Watching, h.Confirms = r.stream == r.s.relays.Watched(), true
-		r.stream.Send(&h, commands)
+		r.stream.Send(&h, cmds)
 		r.sent = true
 	}
 }
@@ -157,8 +148,8 @@ func (r *relayed) take(isLast bool) []byte {
 	}
 	reply := r.replies[0]
 	r.replies[0], r.replies, r.buffered = nil, r.replies[1:], r.buffered-len(reply)
-	if r.result.Dropped && errorText(reply) == errNoLeader {
-		return []byte(slotRefusal)
+	if r.result.Dropped && output.ErrorText(reply) == errs.NoLeader {
+		return []byte(output.SlotRefusal)
 	}
 	return reply
 }
@@ -171,7 +162,7 @@ func (r *relayed) add(p relay.Part) {
 		r.addReply(p)
 	case relay.Waiting:
 		if r.blocking && r.blocked == nil {
-			r.blocked = &blockedState{end: make(chan ending, 1), relayed: true}
+			r.blocked = &groups.Blocked{End: make(chan groups.Ending, 1), Relayed: true}
 		}
 	case relay.Question:
 		if s.noteDelay(r.began); r.shouldGiveUp() || s.dropsWrite() {
@@ -186,17 +177,17 @@ func (r *relayed) add(p relay.Part) {
 		if index := p.Result.WroteAt; index > r.wroteAt {
 			*s.lastWriteIn(r.number) = ownWrite{group: r.number, index: index, behind: true}
 		}
-		s.srv.noteRelayed(r.number, max(p.Result.WroteAt, p.Result.Applied))
+		s.srv.groups.NoteRelayed(r.number, max(p.Result.WroteAt, p.Result.Applied))
 	case relay.Failed:
 		r.ended, r.err = true, p.Err
 		s.noteDelay(r.began)
-		s.out.overflowed = s.out.overflowed || errors.Is(p.Err, relay.ErrOverflow)
+		s.out.Overflowed = s.out.Overflowed || errors.Is(p.Err, relay.ErrOverflow)
 	}
 }
 
 // addReply adds a piece of a reply. It gives up the request if the reply exceeds the client's output limit.
 func (r *relayed) addReply(p relay.Part) {
-	if size := len(r.partial) + len(p.Data); size > alwaysAllowed && r.s.overLimit(int64(size)) {
+	if size := len(r.partial) + len(p.Data); size > output.AlwaysAllowed && r.s.overLimit(int64(size)) {
 		r.add(relay.Part{Kind: relay.Failed, Err: relay.ErrOverflow})
 		return
 	}
@@ -239,34 +230,34 @@ func (r *relayed) shouldGiveUp() bool {
 		r.s.hangUp()
 		return true
 	}
-	g := r.s.srv.clusterMap().Group(r.number)
+	g := r.s.srv.node.ClusterMap().Group(r.number)
 	return r.readsOnly && g != nil && g.Status.Leader != r.leader && g.Status.Leader != r.stream.Member()
 }
 
 // awaitData waits like a blocked client until something arrives from the member. It passes on what ends the waiting here.
 func (r *relayed) awaitData() {
 	switch why := r.s.wait(r.blocked, math.MaxInt64, r.stream.Arrivals(), nil); {
-	case why == endGone:
+	case why == groups.EndGone:
 		r.stream.Close()
-	case why == endLost && !r.leaving:
+	case why == groups.EndLost && !r.leaving:
 		r.leaving = true
 		r.stream.Unblock(true)
-	case why == endTimeout || why == endError:
-		r.stream.Unblock(why == endError)
+	case why == groups.EndTimeout || why == groups.EndError:
+		r.stream.Unblock(why == groups.EndError)
 	}
 }
 
-// failure returns the reply for a command that has got none: slotRefusal if it may be repeated, and otherwise an error.
+// failure returns the reply for a command that has got none: output.SlotRefusal if it may be repeated, and otherwise an error.
 func (r *relayed) failure() []byte {
 	switch {
-	case errors.Is(r.err, errNotReady):
-		return resp.AppendError(nil, errLoading)
+	case errors.Is(r.err, core.ErrNotReady):
+		return resp.AppendError(nil, errs.Loading)
 	case errors.Is(r.err, errWriteDropped):
-		return resp.AppendError(nil, errNoLeader)
+		return resp.AppendError(nil, errs.NoLeader)
 	case errors.Is(r.err, relay.ErrNotRun), r.readsOnly && !errors.Is(r.err, relay.ErrOverflow) && !r.s.killed.Load():
-		return []byte(slotRefusal)
+		return []byte(output.SlotRefusal)
 	}
-	return resp.AppendError(nil, errUncertain)
+	return resp.AppendError(nil, errs.Uncertain)
 }
 
 // took returns the execution time of the i-th command in ns, or 0 if that is not known.

@@ -9,13 +9,15 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
 // This file runs the commands that other nodes relay to this one. Each stream has a session that is pinned: it runs all commands of a
-// request in one group, and answers slotRefusal where another session would look for the right group.
+// request in one group, and answers output.SlotRefusal where another session would look for the right group.
 //
 // The origin counts the commands, shows them to its monitors, and has the limits for its client. So a pinned session is no client of this
 // node: CLIENT commands, pauses, maxclients and the idle timeout do not concern it. It has a goroutine of its own instead of turns in the
@@ -27,14 +29,14 @@ type memberSession struct {
 	stream   *relay.Conn
 	client   string      // address of the client of the present request
 	times    []int64     // execution times of its commands so far, in ns
-	refused  bool        // one of its writes or scripts has got slotRefusal
+	refused  bool        // one of its writes or scripts has got output.SlotRefusal
 	confirms bool        // its origin decides whether a write that has waited is proposed
 	release  func() bool // stops watching for the end of the session's group; nil before the first request
 }
 
-// HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
+// HandleSession serves a connection that the node with the ID from has opened with core.Cluster.DialSession, until it ends.
 func (s *Server) HandleSession(from string, conn net.Conn) {
-	defer panics.Catch(s.options.Fatal, nil)
+	defer panics.Catch(s.node.Fatal, nil)
 	s.relayHost.Serve(from, conn, func(stream *relay.Conn) relay.Session {
 		ss := s.sessions.add(func(id uint64) *session {
 			if !s.takesRelays() { // under the lock of the list, so that Close finds the session
@@ -50,7 +52,7 @@ func (s *Server) HandleSession(from string, conn net.Conn) {
 }
 
 // takesRelays reports whether this node runs commands for other nodes now.
-func (s *Server) takesRelays() bool { return s.servesClients() && !s.removed.Load() }
+func (s *Server) takesRelays() bool { return s.node.ServesClients() && !s.node.Removed.Load() }
 
 func (s *Server) newPinnedSession(id uint64, stream *relay.Conn) *session {
 	ss := newSession(s, id, newClientConn(resp.NewConn(stream, &resp.Options{Limits: &s.connLimits})))
@@ -61,7 +63,7 @@ func (s *Server) newPinnedSession(id uint64, stream *relay.Conn) *session {
 
 // Run implements relay.Session.
 func (m *memberSession) Run() {
-	if m.srv.options.Fatal != nil {
+	if m.srv.node.Fatal != nil {
 		defer panics.Catch(m.panicked, nil)
 	}
 	for request, ok := m.stream.Next(); ok && m.serve(&request); request, ok = m.stream.Next() {
@@ -79,18 +81,18 @@ func (m *memberSession) Kill() { m.kill() }
 
 // Unblock implements relay.Session.
 func (m *memberSession) Unblock(withError bool) {
-	why, how := endTimeout, fsm.UnblockTimeout
+	why, how := groups.EndTimeout, fsm.UnblockTimeout
 	if withError {
-		why, how = endError, fsm.UnblockError
+		why, how = groups.EndError, fsm.UnblockError
 	}
 	switch b := m.blocked.Load(); {
 	case b == nil:
-	case b.origin == nil:
-		b.finish(why)
+	case b.Origin == nil:
+		b.Finish(why)
 	default:
-		m.srv.done.Go(func() {
-			for m.blocked.Load() == b && !b.group.tryItem(fsm.Unblock(*b.origin, how)) {
-				time.Sleep(retryPause)
+		m.srv.node.Go(func() {
+			for m.blocked.Load() == b && !b.Group.TryItem(fsm.Unblock(*b.Origin, how)) {
+				time.Sleep(groups.RetryPause)
 			}
 		})
 	}
@@ -100,8 +102,8 @@ func (m *memberSession) Unblock(withError bool) {
 func (m *memberSession) serve(request *relay.Request) bool {
 	m.turnLock.lock()
 	defer m.turnLock.unlock()
-	g := m.srv.hosted(request.Group).enter()
-	defer g.exit()
+	g := m.srv.groups.Hosted(request.Group).Enter()
+	defer g.Exit()
 	if g == nil || !m.srv.takesRelays() || m.ended.Load() || !m.adoptUser(&request.Header) || !m.stream.Begin() {
 		return false
 	}
@@ -122,13 +124,13 @@ func (m *memberSession) serve(request *relay.Request) bool {
 // adoptUser makes the user of a request that of the session, once this node knows as much about users as the origin. It returns false if
 // that takes too long, or the user has been deleted since.
 func (m *memberSession) adoptUser(h *relay.Header) bool {
-	if m.srv.access().Index < h.ACLIndex {
-		err := m.srv.cluster().WaitApplied(m.deadline.Begin(stateTimeout), rootGroup, h.ACLIndex)
+	if m.srv.node.Access().Index < h.ACLIndex {
+		err := m.srv.node.Cluster().WaitApplied(m.deadline.Begin(core.StateTimeout), core.RootGroup, h.ACLIndex)
 		if m.deadline.End(); err != nil {
 			return false
 		}
 	}
-	u := m.srv.access().Users.Named(h.User)
+	u := m.srv.node.Access().Users.Named(h.User)
 	if u == nil || u.Generation() != h.Generation {
 		return false
 	}
@@ -139,7 +141,7 @@ func (m *memberSession) adoptUser(h *relay.Header) bool {
 }
 
 // adopt gives the session the state of the client of a request.
-func (m *memberSession) adopt(g *group, h *relay.Header) {
+func (m *memberSession) adopt(g *groups.Copy, h *relay.Header) {
 	if !h.Watching {
 		m.unwatch()
 	}
@@ -148,8 +150,8 @@ func (m *memberSession) adopt(g *group, h *relay.Header) {
 	}
 	m.db, m.level, m.client, m.times, m.repeatWith = h.DB, h.Level, h.Addr, m.times[:0], nil
 	m.refused, m.confirms, m.leaderWait.total = false, h.Confirms, 0
-	m.written = append(m.written[:0], ownWrite{group: g.number, index: h.WroteAt, behind: h.WroteAt != 0})
-	if m.out.protocol() != h.Protocol {
+	m.written = append(m.written[:0], ownWrite{group: g.Number, index: h.WroteAt, behind: h.WroteAt != 0})
+	if m.out.Protocol() != h.Protocol {
 		m.setProtocol(h.Protocol)
 	}
 	if m.profile().noTouch != h.NoTouch {
@@ -163,12 +165,12 @@ func (m *memberSession) adopt(g *group, h *relay.Header) {
 
 // pinTo makes g the group of the session. The session ends when this node gives up its copy, because the origin relies on it for watched
 // and tracked keys.
-func (m *memberSession) pinTo(g *group) {
+func (m *memberSession) pinTo(g *groups.Copy) {
 	if m.release != nil {
 		m.release()
 	}
 	m.untrack()
-	m.group, m.release = g, context.AfterFunc(g.ctx, func() { m.srv.done.Go(m.endSoon) })
+	m.group, m.release = g, context.AfterFunc(g.Ctx, func() { m.srv.node.Go(m.endSoon) })
 }
 
 // endSoon ends the session as soon as it waits for data or has answered its request.
@@ -196,29 +198,29 @@ func (m *memberSession) adoptTracking(h *relay.Header) {
 	o := tracking.Options{Bcast: h.Broadcast, NoLoop: h.NoLoop, OptIn: !h.Broadcast && !h.Remember}
 	if m.tracks == nil || m.tracks.Options != o || len(m.tracks.Prefixes) != len(h.Prefixes) {
 		m.outbox.Enable()
-		m.tracks = m.srv.tracking.Enable(groupReceiver{receiver{m.session}, m.group}, o, h.Prefixes)
+		m.tracks = m.srv.node.Tracking.Enable(groupReceiver{receiver{m.session}, m.group}, o, h.Prefixes)
 	}
 }
 
 // groupReceiver is the receiver of a pinned session that tracks.
 type groupReceiver struct {
 	receiver
-	group *group
+	group *groups.Copy
 }
 
 // Wants implements tracking.Filter. The client hears of other groups from other members.
-func (r groupReceiver) Wants(key []byte) bool { return r.group.owns(int(command.Slot(key))) }
+func (r groupReceiver) Wants(key []byte) bool { return r.group.Owns(int(command.Slot(key))) }
 
 // result returns the result of the request that has just run.
 func (m *memberSession) result(h *relay.Header) relay.Result {
-	r := relay.Result{WroteAt: m.lastWrite().index, Dropped: m.group.ctx.Err() != nil, Delayed: m.leaderWait.total > 0, Times: m.times}
-	r.Applied, _ = m.group.machine.Applied()
+	r := relay.Result{WroteAt: m.lastWrite().index, Dropped: m.group.Ctx.Err() != nil, Delayed: m.leaderWait.total > 0, Times: m.times}
+	r.Applied, _ = m.group.Machine.Applied()
 	if m.repeatWith != nil {
 		r.RepeatWith = resp.AppendCommand(nil, m.repeatWith)
 	}
 	if h.Copies {
-		m.srv.askMembers()
-		r.Local, r.Replicas = m.group.localCopies(h.WroteAt), m.group.replicasWith(h.WroteAt)
+		m.srv.leaders.AskMembers()
+		r.Local, r.Replicas = m.group.LocalCopies(h.WroteAt), m.group.ReplicasWith(h.WroteAt)
 	}
 	return r
 }

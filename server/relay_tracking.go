@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/relay"
 )
 
@@ -25,7 +26,7 @@ func (s *session) relayClient() *relay.Client {
 
 // trackRelayed calls relay.Client.Track.
 func (s *session) trackRelayed(broadcast bool, first func()) {
-	table, client := s.srv.tracking, s.tracks
+	table, client := s.srv.node.Tracking, s.tracks
 	s.relaysTrack = true
 	s.relays.Track(func(keys [][]byte) { table.InvalidateKeys(client, keys) }, broadcast, first)
 }
@@ -46,12 +47,12 @@ func (s *session) relayBroadcast() {
 			r.close()
 		}
 	})
-	h := s.relayHeader(rootGroup)
+	h := s.relayHeader(core.RootGroup)
 	h.WroteAt = 0
-	ctx, cancel := context.WithCancel(s.srv.ctx)
+	ctx, cancel := context.WithCancel(s.srv.node.Ctx)
 	done := make(chan struct{})
 	s.stopBroadcast = func() { cancel(); <-done }
-	s.srv.done.Go(func() {
+	s.srv.node.Go(func() {
 		defer close(done)
 		s.srv.followBroadcast(ctx, client, h)
 	})
@@ -60,7 +61,7 @@ func (s *session) relayBroadcast() {
 // followBroadcast keeps a client with BCAST subscribed to the groups of foreignRoutes until ctx ends.
 func (s *Server) followBroadcast(ctx context.Context, client *relay.Client, h relay.Header) {
 	for ctx.Err() == nil {
-		changed := s.mapChanged()
+		changed := s.groups.MapChanged()
 		routes := s.foreignRoutes()
 		client.Retain(routes)
 		var again <-chan time.Time
@@ -78,9 +79,9 @@ func (s *Server) followBroadcast(ctx context.Context, client *relay.Client, h re
 
 // foreignRoutes returns the routes to the groups that have slots or are to get some, and of which this node has no copy.
 func (s *Server) foreignRoutes() (routes []relay.Route) {
-	m := s.clusterMap()
+	m := s.node.ClusterMap()
 	for i := range m.Groups {
-		if g := &m.Groups[i]; s.hosted(g.Number) == nil && !(g.Slots.IsEmpty() && g.Incoming.IsEmpty()) {
+		if g := &m.Groups[i]; s.groups.Hosted(g.Number) == nil && !(g.Slots.IsEmpty() && g.Incoming.IsEmpty()) {
 			routes = append(routes, s.relayRoute(g))
 		}
 	}

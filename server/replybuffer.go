@@ -48,7 +48,7 @@ func (s *session) fitReplies() {
 	}
 	if room := int64(cap(s.out.Buf)); room != s.replyRoom.Load() {
 		if room > s.replyRoom.Swap(room) {
-			s.srv.stats.expanded.Add(1)
+			s.srv.node.Stats.Expanded.Add(1)
 		}
 	}
 }
@@ -66,6 +66,6 @@ func (s *session) trimBuffers(now time.Time) {
 		s.out.Buf = make([]byte, 0, minReplyBuffer)
 		s.replyRoom.Store(minReplyBuffer)
 		s.replyPeak.Store(0)
-		s.srv.stats.shrunk.Add(1)
+		s.srv.node.Stats.Shrunk.Add(1)
 	})
 }

@@ -7,6 +7,9 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/stats"
 )
@@ -27,8 +30,8 @@ type authorization struct {
 // forgetUser makes the session that of the default user, as before AUTH. It then counts as authenticated as long
 // as that user needs no password.
 func (s *session) forgetUser() {
-	early := !s.srv.ready.Load() // first, as in login
-	u := s.srv.access().Users.Named(acl.Default)
+	early := !s.srv.node.Ready.Load() // first, as in login
+	u := s.srv.node.Access().Users.Named(acl.Default)
 	s.setUser(u, u.NeedsNoAuth())
 	s.provisional = early
 }
@@ -49,8 +52,8 @@ func (s *session) setUser(u *acl.User, authenticated bool) {
 // checks it again with every command, up to the first one after Ready. Whether the node has caught up must be determined
 // before the password is checked.
 func (s *session) login(user, password, verb []byte) bool {
-	early := !s.srv.ready.Load()
-	u := s.srv.access().Users.Named(string(user))
+	early := !s.srv.node.Ready.Load()
+	u := s.srv.node.Access().Users.Named(string(user))
 	if u == nil {
 		u = acl.NewUser(string(user), 0, false) // so that refusing an unknown user takes as long as refusing a wrong password
 	}
@@ -61,7 +64,7 @@ func (s *session) login(user, password, verb []byte) bool {
 	s.setUser(u, true)
 	if early {
 		s.provisional, s.password = true, slices.Clone(password)
-		s.show(func(p *profile) { p.configuredUser = u == s.srv.configuredAccess.Users.Named(s.user) })
+		s.show(func(p *profile) { p.configuredUser = u == s.srv.node.Start.ConfiguredAccess.Users.Named(s.user) })
 	}
 	return true
 }
@@ -69,7 +72,7 @@ func (s *session) login(user, password, verb []byte) bool {
 // isAuthenticated reports whether the session may use commands that require authentication.
 func (s *session) isAuthenticated() bool {
 	if s.provisional {
-		s.provisional = !s.srv.ready.Load()
+		s.provisional = !s.srv.node.Ready.Load()
 		s.access = nil
 		s.adoptClusterUser()
 		u := s.currentUser()
@@ -83,8 +86,8 @@ func (s *session) isAuthenticated() bool {
 // adoptClusterUser replaces a user of the configuration by the cluster's user of the same name, once the node knows that one. The caller
 // checks the password again.
 func (s *session) adoptClusterUser() {
-	now := s.srv.access()
-	if u := now.Users.Named(s.user); u != nil && now != s.srv.configuredAccess && s.shown.Load().configuredUser {
+	now := s.srv.node.Access()
+	if u := now.Users.Named(s.user); u != nil && now != s.srv.node.Start.ConfiguredAccess && s.shown.Load().configuredUser {
 		s.generation = u.Generation()
 		s.show(func(p *profile) { p.userGeneration, p.configuredUser = u.Generation(), false })
 	}
@@ -93,7 +96,7 @@ func (s *session) adoptClusterUser() {
 // currentUser returns the session's user as this node knows it now, or nil if it was deleted. When users have changed, it first
 // executes the pending batch, which was authorized by the old ones.
 func (s *session) currentUser() *acl.User {
-	if now := s.srv.access(); now != s.access {
+	if now := s.srv.node.Access(); now != s.access {
 		s.flushPending()
 		s.authorization.update(now)
 	}
@@ -112,54 +115,54 @@ func (a *authorization) update(now *fsm.Access) {
 // before the client gets the error, since the user may just have got the right through another node.
 func (s *session) awaitNewerAccess() bool {
 	s.awaitState()
-	return s.srv.access() != s.access
+	return s.srv.node.Access() != s.access
 }
 
-func authGate(s *session, e *commandInfo, _ [][]byte) string {
-	if s.isAuthenticated() || e.spec.Is(command.NoAuth) || s.awaitNewerAccess() && s.isAuthenticated() {
+func authGate(s *session, e *commands.Info, _ [][]byte) string {
+	if s.isAuthenticated() || e.Spec.Is(command.NoAuth) || s.awaitNewerAccess() && s.isAuthenticated() {
 		return ""
 	}
 	s.closing = s.closing || s.rules == nil
-	return errNoAuth
+	return errs.NoAuth
 }
 
 // aclGate refuses commands, keys and channels that the rules of the user do not allow.
-func aclGate(s *session, e *commandInfo, args [][]byte) string {
+func aclGate(s *session, e *commands.Info, args [][]byte) string {
 	u := s.currentUser()
 	if u == nil || u.Unrestricted() {
 		return ""
 	}
-	v := u.Check(e.spec, args)
+	v := u.Check(e.Spec, args)
 	if v.Reason != acl.Allowed && s.awaitNewerAccess() {
 		if u = s.currentUser(); u == nil { // the session ends
-			return errNoAuth
+			return errs.NoAuth
 		}
-		v = u.Check(e.spec, args)
+		v = u.Check(e.Spec, args)
 	}
 	if v.Reason == acl.Allowed {
-		if option := e.spec.DynamicKeysOption(args); option != "" && !s.multi.open && !u.CanReadAllKeys(e.spec, args) {
+		if option := e.Spec.DynamicKeysOption(args); option != "" && !s.multi.open && !u.CanReadAllKeys(e.Spec, args) {
 			return acl.DynamicKeysError(option)
 		}
 		return ""
 	}
 	s.deniedCommand(e, args, v, "")
-	return errDeniedCommand(e.name, v.Reason)
+	return errs.DeniedCommand(e.Name, v.Reason)
 }
 
 // authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict, and
 // refused if the user may not, or if cluster mode does not allow the command.
 func (s *session) authorizeQueued(q *queued) {
 	q.verdict, q.refused = acl.Decision{}, ""
-	if q.clusterRefusal != nil && s.clustered {
-		q.refused = q.clusterRefusal(s.srv, q.args)
+	if s.srv.rules[q.Index].clusterRefusal != nil && s.clustered {
+		q.refused = s.srv.rules[q.Index].clusterRefusal(s.srv, q.args)
 	}
 	u := s.currentUser()
 	if u == nil || u.Unrestricted() {
 		return
 	}
-	if q.verdict = u.Check(q.spec, q.args); q.verdict.Reason != acl.Allowed {
-		q.refused = errDeniedQueued(q.verdict.Reason)
-	} else if option := q.spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeys(q.spec, q.args) {
+	if q.verdict = u.Check(q.Spec, q.args); q.verdict.Reason != acl.Allowed {
+		q.refused = errs.DeniedQueued(q.verdict.Reason)
+	} else if option := q.Spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeys(q.Spec, q.args) {
 		q.refused = acl.DynamicKeysError(option)
 	}
 }
@@ -177,10 +180,10 @@ func (a *authorization) aclIndex() uint64 {
 // authorized. They may have while the command waited, and this node may have become the leader meanwhile. If the user's rights
 // have changed, it returns the error text for the client.
 func (s *session) recheckACL() string {
-	if g := s.group; g.number != rootGroup && s.access != nil && g.usersChangedAt() > s.aclIndex() {
-		return s.reauthorizeAfter(g.usersChangedAt())
+	if g := s.group; g.Number != core.RootGroup && s.access != nil && g.UsersChangedAt() > s.aclIndex() {
+		return s.reauthorizeAfter(g.UsersChangedAt())
 	}
-	if now := s.srv.access(); s.access != nil && now != s.access {
+	if now := s.srv.node.Access(); s.access != nil && now != s.access {
 		return s.reauthorizeAfter(now.Index)
 	}
 	return ""
@@ -189,13 +192,13 @@ func (s *session) recheckACL() string {
 // recheckReads authorizes the reads in r.calls[from:] again if ACL users have changed during the wait for newer state. If refusal
 // is empty, r.calls[from:to] may run. Otherwise refusal is the reply to each of them.
 func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) {
-	now := s.srv.access()
+	now := s.srv.node.Access()
 	if s.access == nil || now == s.access {
 		return len(r.calls), ""
 	}
 	u := now.Users.Named(s.user)
 	if u == nil || u.Generation() != s.generation {
-		return len(r.calls), errRights
+		return len(r.calls), errs.Rights
 	}
 	for to = from; to < len(r.calls); to++ {
 		v := u.Check(r.calls[to].Spec, r.calls[to].Args)
@@ -206,7 +209,7 @@ func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) 
 			break
 		}
 		s.deniedCommand(r.entries[to], r.calls[to].Args, v, "")
-		return to + 1, errDeniedCommand(r.entries[to].name, v.Reason)
+		return to + 1, errs.DeniedCommand(r.entries[to].Name, v.Reason)
 	}
 	return to, ""
 }
@@ -215,11 +218,11 @@ func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) 
 // frame if this node did not know that entry, so reauthorizeAfter waits for it. If the user's rights are the same, it returns an empty
 // string, and the frame may be sent again. Otherwise it returns the error text for the client.
 func (s *session) reauthorizeAfter(index uint64) string {
-	changed := s.srv.root.nextLeaderChange()
-	err := s.srv.cluster().WaitApplied(s.beginRequest(), rootGroup, index)
-	s.endRequest(changed, outcomeOf(err))
-	if err != nil || !s.authorization.renew(s.srv.access(), index) {
-		return errRights
+	changed := s.srv.groups.Root.NextLeaderChange()
+	err := s.srv.node.Cluster().WaitApplied(s.beginRequest(), core.RootGroup, index)
+	s.endRequest(changed, errs.OutcomeOf(err))
+	if err != nil || !s.authorization.renew(s.srv.node.Access(), index) {
+		return errs.Rights
 	}
 	return ""
 }
@@ -262,7 +265,7 @@ func (s *Server) accessChanged(earlier, now *fsm.Access) {
 		}
 		if gone && !p.configuredUser && !ss.changesUsers.Load() {
 			ss.ended.Store(true)
-			s.done.Go(ss.kill) // in the background, since a log entry is waiting
+			s.node.Go(ss.kill) // in the background, since a log entry is waiting
 		}
 	}
 }
@@ -288,7 +291,7 @@ func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
 // reviewSubscriptions closes the session if its user changed while it subscribed, and does not allow the subscriptions any more.
 // accessChanged may have run before they existed.
 func (s *session) reviewSubscriptions() {
-	now := s.srv.access()
+	now := s.srv.node.Access()
 	if now == s.access {
 		return
 	}
@@ -304,30 +307,10 @@ func (s *session) denied(d stats.Denial) {
 			d.Context = "multi"
 		}
 	}
-	s.srv.aclLog.Add(d, string(s.appendLine(nil, time.Now())), int(s.srv.config.Int("acllog-max-len")))
+	s.srv.node.Stats.ACLLog.Add(d, string(s.appendLine(nil, time.Now())), int(s.srv.node.Config.Int("acllog-max-len")))
 }
 
 // deniedCommand adds the denial of a command to ACL LOG.
-func (s *session) deniedCommand(e *commandInfo, args [][]byte, v acl.Decision, context string) {
-	s.denied(denial(e.name, args, v, context, s.user))
-}
-
-// deniedScript adds the denial of a command in a script to ACL LOG. The log does not say which client ran the script.
-func (s *Server) deniedScript(user string, v acl.Decision, spec *command.Spec, args [][]byte) {
-	s.aclLog.Add(denial(spec.FullName(), args, v, "lua", user), "user="+user, int(s.config.Int("acllog-max-len")))
-}
-
-// denial describes a negative decision about a command.
-func denial(name string, args [][]byte, v acl.Decision, context, user string) stats.Denial {
-	d := stats.Denial{Reason: "command", Context: context, Object: name, User: user}
-	switch v.Reason {
-	case acl.DeniedCommand:
-		return d
-	case acl.DeniedKey:
-		d.Reason = "key"
-	case acl.DeniedChannel:
-		d.Reason = "channel"
-	}
-	d.Object = string(args[v.Index])
-	return d
+func (s *session) deniedCommand(e *commands.Info, args [][]byte, v acl.Decision, context string) {
+	s.denied(core.Denial(e.Name, args, v, context, s.user))
 }

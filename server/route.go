@@ -10,11 +10,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// movedElsewhere stands for the MOVED error, whose text depends on the command (Server.moved).
+// movedElsewhere stands for the MOVED error, whose text depends on the command (core.Node.Moved).
 const movedElsewhere = "MOVED"
 
 // readState determines what the reads of a session must see.
@@ -43,7 +47,7 @@ func (r *readState) lastWriteIn(number int) *ownWrite {
 }
 
 // lastWrite is lastWriteIn for the group of the present command.
-func (s *session) lastWrite() *ownWrite { return s.lastWriteIn(s.group.number) }
+func (s *session) lastWrite() *ownWrite { return s.lastWriteIn(s.group.Number) }
 
 // proposeBatch proposes a write batch. It returns an empty string after the replies have been written to the session's output;
 // otherwise an error text, which is the reply to every write of the batch.
@@ -52,11 +56,11 @@ func (s *session) proposeBatch(r *writeBatch) string {
 		return s.proposeInParts(r)
 	}
 	s.execTimes = s.execTimes[:0]
-	started := s.srv.latencies.Start()
-	defer s.srv.latencies.Since(stats.EventCommit, started)
+	started := s.srv.node.Stats.Latencies.Start()
+	defer s.srv.node.Stats.Latencies.Since(stats.EventCommit, started)
 	for t := (retries{}); ; {
 		o, text := s.tryBatch(r)
-		if !repeatable(o) || !s.awaitRetry(&t) {
+		if !errs.Repeatable(o) || !s.awaitRetry(&t) {
 			return text
 		}
 	}
@@ -64,32 +68,32 @@ func (s *session) proposeBatch(r *writeBatch) string {
 
 // tryBatch proposes a write batch once, here or on the leader, as replica-writes says.
 func (s *session) tryBatch(r *writeBatch) (o forward.Outcome, text string) {
-	c := s.srv.cluster()
-	if !s.group.leads() {
+	c := s.srv.node.Cluster()
+	if !s.group.Leads() {
 		return s.forwardOrRefuse(r)
 	}
 	if text := s.recheckACL(); text != "" {
 		return forward.StaleACL, text
 	}
 	if s.dropsWrite() {
-		return refusedHere, errNoLeader
+		return refusedHere, errs.NoLeader
 	}
 	replies := s.out.Buf // the replies of earlier commands; those of the entry are appended
-	s.out.times = s.out.times[:0]
+	s.out.Times = s.out.Times[:0]
 	r.cut(s.out)
-	changed := s.group.nextLeaderChange()
-	index, err := c.Propose(s.beginRequest(), s.group.number, r.items, r.local)
-	o = outcomeOf(err)
+	changed := s.group.NextLeaderChange()
+	index, err := c.Propose(s.beginRequest(), s.group.Number, r.items, r.local)
+	o = errs.OutcomeOf(err)
 	s.endRequest(changed, o)
 	switch o {
 	case forward.Applied:
 		s.lastWrite().index = index
-		s.execTimes = append(s.execTimes, s.out.times...)
+		s.execTimes = append(s.execTimes, s.out.Times...)
 		return o, ""
 	case forward.Uncertain:
 		s.detachBuffers(r, replies)
 	}
-	return o, outcomeText(o)
+	return o, errs.OutcomeText(o)
 }
 
 // retries says how often the cluster has refused a request, and until when the session repeats it.
@@ -98,24 +102,21 @@ type retries struct {
 	until   time.Time
 }
 
-// repeatable reports whether a request with this outcome was not applied, and may succeed if it is repeated.
-func repeatable(o forward.Outcome) bool { return o == forward.NotApplied || o == forward.RefusedFull }
-
 // awaitRetry waits until it makes sense to repeat a request that was refused. It returns false if the request has been refused for
 // request-timeout, or the session ends.
 func (s *session) awaitRetry(t *retries) bool {
 	now := time.Now()
 	if t.refused == 0 {
-		t.until = now.Add(s.srv.settings.requestTimeout())
+		t.until = now.Add(s.srv.node.Settings.RequestTimeout())
 	}
-	if !now.Before(t.until) || s.pinned && s.group.ctx.Err() != nil {
+	if !now.Before(t.until) || s.pinned && s.group.Ctx.Err() != nil {
 		return false
 	}
-	err := s.srv.cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), s.group.number, t.refused)
+	err := s.srv.node.Cluster().AwaitRetry(s.deadline.Begin(t.until.Sub(now)), s.group.Number, t.refused)
 	s.deadline.End()
 	t.refused++
 	s.noteDelay(now)
-	if e := s.command.Load(); e != nil && e.spec.Is(command.Blocking) && s.conn.ReadAhead() {
+	if e := s.command.Load(); e != nil && e.Spec.Is(command.Blocking) && s.conn.ReadAhead() {
 		s.hangUp() // the command would take an element for a client that has left
 		return false
 	}
@@ -131,12 +132,12 @@ func (s *session) detachBuffers(r *writeBatch, replies []byte) {
 
 // forwardOrRefuse forwards or refuses a write batch because this node does not lead, as replica-writes says.
 func (s *session) forwardOrRefuse(r *writeBatch) (o forward.Outcome, text string) {
-	switch s.srv.replicaWrites() {
-	case writesReadOnly:
-		return refusedHere, errReadOnly
-	case writesMoved:
-		if s.srv.leaderAddr() == "" {
-			return forward.NotApplied, errNoLeader
+	switch s.srv.node.ReplicaWrites() {
+	case core.WritesReadOnly:
+		return refusedHere, errs.ReadOnly
+	case core.WritesMoved:
+		if s.srv.node.LeaderAddr() == "" {
+			return forward.NotApplied, errs.NoLeader
 		}
 		return refusedHere, movedElsewhere
 	}
@@ -145,9 +146,9 @@ func (s *session) forwardOrRefuse(r *writeBatch) (o forward.Outcome, text string
 	if text != "" {
 		return a.Outcome, text
 	}
-	if !s.silent || bytes.Contains(a.Replies, []byte(slotRefusal)) { // the caller has to repeat a refused write in any case
+	if !s.silent || bytes.Contains(a.Replies, []byte(output.SlotRefusal)) { // the caller has to repeat a refused write in any case
 		s.out.WriteRaw(a.Replies)
-		s.out.errors += resp.CountErrors(a.Replies)
+		s.out.Errors += resp.CountErrors(a.Replies)
 	}
 	return forward.Applied, ""
 }
@@ -160,12 +161,12 @@ const refusedHere forward.Outcome = 255
 func (s *session) forward(items [][]byte) (a forward.Answer, text string) {
 	for {
 		if s.dropsWrite() {
-			return forward.Answer{Outcome: refusedHere}, errNoLeader
+			return forward.Answer{Outcome: refusedHere}, errs.NoLeader
 		}
-		out, changed := s.newOutput(nil), s.group.nextLeaderChange()
-		a = s.group.forward(s.beginProposal(), s.frame(s.group, items), out)
+		out, changed := s.newOutput(nil), s.group.NextLeaderChange()
+		a = s.group.Forward(s.beginProposal(), s.frame(s.group, items), out)
 		s.endRequest(changed, a.Outcome)
-		s.out.overflowed = s.out.overflowed || a.Outcome == forward.Uncertain && out.overflowed
+		s.out.Overflowed = s.out.Overflowed || a.Outcome == forward.Uncertain && out.Overflowed
 		switch a.Outcome {
 		case forward.Applied:
 			s.noteForwarded(s.group, a.Index)
@@ -176,23 +177,23 @@ func (s *session) forward(items [][]byte) (a forward.Answer, text string) {
 				return a, text
 			}
 		default:
-			return a, outcomeText(a.Outcome)
+			return a, errs.OutcomeText(a.Outcome)
 		}
 	}
 }
 
 // frame returns the frame that carries items of the session to the leader of a group.
-func (s *session) frame(g *group, items [][]byte) *forward.Frame {
+func (s *session) frame(g *groups.Copy, items [][]byte) *forward.Frame {
 	s.request++
-	return &forward.Frame{Group: g.number, Request: s.request, Node: s.srv.nodeID, Incarnation: s.srv.incarnation,
-		Client: s.id, User: s.user, ACLIndex: s.aclIndex(), Protocol: byte(s.out.protocol()), Items: items}
+	return &forward.Frame{Group: g.Number, Request: s.request, Node: s.srv.node.ID, Incarnation: s.srv.node.Incarnation,
+		Client: s.id, User: s.user, ACLIndex: s.aclIndex(), Protocol: byte(s.out.Protocol()), Items: items}
 }
 
 // noteForwarded records a write that the leader of a group has applied at an index, and this node perhaps not yet.
-func (s *session) noteForwarded(g *group, index uint64) {
-	*s.lastWriteIn(g.number) = ownWrite{group: g.number, index: index, behind: true}
-	g.acknowledged.add(index)
-	if s.srv.monitors.count.Load() > 0 { // they must see what a script calls before the client's next command
+func (s *session) noteForwarded(g *groups.Copy, index uint64) {
+	*s.lastWriteIn(g.Number) = ownWrite{group: g.Number, index: index, behind: true}
+	g.Acknowledged.Add(index)
+	if s.srv.node.Monitors.Count.Load() > 0 { // they must see what a script calls before the client's next command
 		_ = s.awaitOwnWritesIn(g) // the write was applied in any case
 	}
 }
@@ -207,12 +208,12 @@ func (s *session) proposeItems(items [][]byte) ([]byte, string) {
 	s.execTimes = s.execTimes[:0]
 	started := time.Now()
 	replies, text := s.proposeOrForward(items)
-	if text == "" && s.group.number == rootGroup && s.usesMap() && slices.ContainsFunc(items, s.srv.machine.ConcernsAllGroups) {
+	if text == "" && s.group.Number == core.RootGroup && s.usesMap() && slices.ContainsFunc(items, s.srv.node.Machine.ConcernsAllGroups) {
 		s.awaitShared()
 	}
 	d := time.Since(started)
-	s.waited += d - s.execTimes.sum()
-	s.srv.latencies.Add(stats.EventCommit, d)
+	s.waited += d - s.execTimes.Sum()
+	s.srv.node.Stats.Latencies.Add(stats.EventCommit, d)
 	return replies, text
 }
 
@@ -225,7 +226,7 @@ func (s *session) proposeOrForward(items [][]byte) ([]byte, string) {
 			return nil, text
 		}
 		replies, o, text := s.tryItems(items)
-		if !repeatable(o) || !s.awaitRetry(&t) {
+		if !errs.Repeatable(o) || !s.awaitRetry(&t) {
 			return replies, text
 		}
 	}
@@ -233,35 +234,35 @@ func (s *session) proposeOrForward(items [][]byte) ([]byte, string) {
 
 // tryItems proposes items once, here or on the leader.
 func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, text string) {
-	c := s.srv.cluster()
-	if !s.group.leads() {
+	c := s.srv.node.Cluster()
+	if !s.group.Leads() {
 		a, text := s.forward(items)
 		return a.Replies, a.Outcome, text
 	}
-	if s.usesMap() && s.group.tooFewReplicas() && s.srv.asksReplicas(items) { // replicasGate has not known the group
-		return nil, refusedHere, errNoReplicas
+	if s.usesMap() && s.group.TooFewReplicas() && s.srv.node.AsksReplicas(items) { // replicasGate has not known the group
+		return nil, refusedHere, errs.NoReplicas
 	}
-	items, refused := s.group.admitItems(s.beginRequest(), items)
+	items, refused := s.group.AdmitItems(s.beginRequest(), items)
 	s.deadline.End()
 	if refused != nil {
-		return nil, refusedHere, refused.first()
+		return nil, refusedHere, refused.First()
 	}
 	if s.dropsWrite() {
-		return nil, refusedHere, errNoLeader
+		return nil, refusedHere, errs.NoLeader
 	}
 	out := s.newOutput(nil)
 	local := make([]any, len(items))
 	for i := range local {
 		local[i] = out
 	}
-	changed := s.group.nextLeaderChange()
-	index, err := c.Propose(s.beginRequest(), s.group.number, items, local)
-	o = outcomeOf(err)
+	changed := s.group.NextLeaderChange()
+	index, err := c.Propose(s.beginRequest(), s.group.Number, items, local)
+	o = errs.OutcomeOf(err)
 	if s.endRequest(changed, o); o != forward.Applied {
-		return nil, o, outcomeText(o)
+		return nil, o, errs.OutcomeText(o)
 	}
 	s.lastWrite().index = index
-	s.execTimes = append(s.execTimes, out.times...)
+	s.execTimes = append(s.execTimes, out.Times...)
 	replies, text = s.completeReplies(out)
 	return replies, o, text
 }
@@ -269,12 +270,12 @@ func (s *session) tryItems(items [][]byte) (replies []byte, o forward.Outcome, t
 // beginRequest starts a request to the cluster and returns its context, which expires after request-timeout. The caller calls
 // s.deadline.End after the request.
 func (s *session) beginRequest() context.Context {
-	return s.deadline.Begin(s.srv.settings.requestTimeout() + s.extraWait)
+	return s.deadline.Begin(s.srv.node.Settings.RequestTimeout() + s.extraWait)
 }
 
 // noteLeadership records whether this node leads. It is called when the connection is made, and for each batch of commands.
 func (s *session) noteLeadership() {
-	if c := s.srv.cluster(); !s.led && c != nil && c.Leads(rootGroup) {
+	if c := s.srv.node.Cluster(); !s.led && c != nil && c.Leads(core.RootGroup) {
 		s.led = true
 	}
 }
@@ -285,7 +286,7 @@ func (s *session) readLevel(leads bool) consistency.Level {
 	s.led = s.led || leads
 	l := s.level
 	if l.Kind == consistency.Default {
-		l = *s.srv.settings.readLevel.Load()
+		l = *s.srv.node.Settings.ReadLevel.Load()
 		if (leads || s.led) && l.Kind < consistency.Linearizable {
 			l = consistency.Level{Kind: consistency.Linearizable}
 		}
@@ -299,48 +300,36 @@ func (s *session) awaitLevel() string { return s.awaitLevelOf(false) }
 
 // awaitLevelOf is awaitLevel. With first, the read is tried in place of a write, so its level is at least linearizable.
 func (s *session) awaitLevelOf(first bool) string {
-	l := s.readLevel(s.group.leads())
+	l := s.readLevel(s.group.Leads())
 	if first && l.Kind != consistency.LinearizableStrict {
 		l = consistency.Level{Kind: consistency.Linearizable}
 	}
-	if l.Kind == consistency.Stale || l.Kind == consistency.Session && s.group.acknowledged.applied() && s.group.coversMessages() {
+	if l.Kind == consistency.Stale || l.Kind == consistency.Session && s.group.Acknowledged.Applied() && s.group.CoversMessages() {
 		return ""
 	}
-	changed := s.group.nextLeaderChange()
+	changed := s.group.NextLeaderChange()
 	err := s.waitFor(s.beginRequest(), s.group, l)
-	s.endRequest(changed, outcomeOf(err))
-	return readError(err)
-}
-
-// readError returns the error text for a read whose wait for newer state ended with err, or an empty string if err is nil.
-func readError(err error) string {
-	switch {
-	case err == nil:
-		return ""
-	case outcomeOf(err) == forward.NotApplied:
-		return errNoLeader
-	default:
-		return errReadWait
-	}
+	s.endRequest(changed, errs.OutcomeOf(err))
+	return errs.ReadError(err)
 }
 
 // waitFor waits until this node's copy of a group is new enough for a consistency level.
-func (s *session) waitFor(ctx context.Context, g *group, l consistency.Level) error {
-	c := s.srv.cluster()
+func (s *session) waitFor(ctx context.Context, g *groups.Copy, l consistency.Level) error {
+	c := s.srv.node.Cluster()
 	switch l.Kind {
 	case consistency.Bounded:
-		return c.WaitFresh(ctx, g.number, l.MaxAge)
+		return c.WaitFresh(ctx, g.Number, l.MaxAge)
 	case consistency.Session:
-		if err := cmp.Or(g.acknowledged.wait(ctx, c, g.number), g.awaitMessages(ctx)); err != nil {
+		if err := cmp.Or(g.Acknowledged.Wait(ctx, c, g.Number), g.AwaitMessages(ctx)); err != nil {
 			return err
 		}
-		s.lastWriteIn(g.number).behind = false
+		s.lastWriteIn(g.Number).behind = false
 	case consistency.Linearizable, consistency.LinearizableStrict:
-		if err := c.WaitLinearizable(ctx, g.number, l.Kind == consistency.LinearizableStrict); err != nil {
+		if err := c.WaitLinearizable(ctx, g.Number, l.Kind == consistency.LinearizableStrict); err != nil {
 			return err
 		}
-		s.lastWriteIn(g.number).behind = false
-		return g.awaitUsers(ctx)
+		s.lastWriteIn(g.Number).behind = false
+		return g.AwaitUsers(ctx)
 	}
 	return nil
 }

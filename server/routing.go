@@ -5,35 +5,28 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // This file finds the group of a command in a spread cluster: key → slot → group, by the cluster map.
 //
 // The map may be out of date, and a slot may be moving. Then the machine of the group refuses the command, which has had no effect
-// (slotRefusal). The session waits for a newer map, and repeats the command. It keeps the order of the commands of each slot.
+// (output.SlotRefusal). The session waits for a newer map, and repeats the command. It keeps the order of the commands of each slot.
 //
 // A session of a cluster that is not spread runs everything in group 0. It comes here only if that has refused a command, because the
 // cluster was spread a moment ago.
 
-// errSlotMoving is the error for a command that has been refused for request-timeout.
-const errSlotMoving = "TRYAGAIN The slot is moving, or no member of its group answers; the command was not executed"
-
 // usesMap reports whether the session must look for the group of each command.
-func (s *session) usesMap() bool { return s.srv.clusterMap().IsSpread() && !s.pinned }
-
-// replicaWrites returns what a node does with a write for a group that it does not lead. In a spread cluster it forwards the write,
-// whatever the parameter says, because no node leads all groups.
-func (s *Server) replicaWrites() int32 {
-	if s.clusterMap().IsSpread() {
-		return writesForward
-	}
-	return s.settings.replicaWrites.Load()
-}
+func (s *session) usesMap() bool { return s.srv.node.ClusterMap().IsSpread() && !s.pinned }
 
 // databaseOf returns the database that a command runs in, if the client has selected db. Shard channels belong to no database, so in a
 // spread cluster they go with the slots of database 0.
-func (s *session) databaseOf(e *commandInfo, db int) int {
-	if db != 0 && e.spec.Is(command.PubSub) && s.usesMap() {
+func (s *session) databaseOf(e *commands.Info, db int) int {
+	if db != 0 && e.Spec.Is(command.PubSub) && s.usesMap() {
 		return 0
 	}
 	return db
@@ -41,11 +34,11 @@ func (s *session) databaseOf(e *commandInfo, db int) int {
 
 // slotOf returns the slot by which a command in a database is routed, or command.NoSlot or command.SeveralSlots. Only database 0 is
 // divided into slots.
-func (s *session) slotOf(e *commandInfo, db int, args [][]byte) int {
+func (s *session) slotOf(e *commands.Info, db int, args [][]byte) int {
 	if s.databaseOf(e, db) != 0 {
 		return command.NoSlot
 	}
-	return guardedSlot(e.spec, args)
+	return guardedSlot(e.Spec, args)
 }
 
 // guardedSlot is command.Spec.SlotOf, but also counts the keys of invalid arguments, such as the destination of ZUNIONSTORE with too few
@@ -59,58 +52,44 @@ func guardedSlot(spec *command.Spec, args [][]byte) int {
 }
 
 // spreadHandler returns the handler that runs a read or a write instead of a single group, or nil. slot is the result of slotOf.
-func (s *session) spreadHandler(e *commandInfo, slot int) handler {
+func (s *session) spreadHandler(e *commands.Info, slot int) handler {
 	switch {
 	case slot >= 0:
 		return nil
-	case e.spread != nil && (s.db == 0 || e.spec.Is(command.WholeDatabase)):
-		return e.spread
+	case s.srv.rules[e.Index].spread != nil && (s.db == 0 || e.Spec.Is(command.WholeDatabase)):
+		return s.srv.rules[e.Index].spread
 	case slot == command.SeveralSlots:
-		return refuseWith(errCrossSlot)
+		return refuseWith(errs.CrossSlot)
 	}
 	return nil
-}
-
-// groupOf returns the number of the group that has a slot, and 0 for command.NoSlot. It makes reads of this node's copy wait until that has
-// the slot's keys: the copy may still have keys from before the slot moved away and back.
-func (s *Server) groupOf(m *clustermap.Map, slot int) int {
-	if slot < 0 {
-		return rootGroup
-	}
-	owner := m.Owner(slot)
-	if g := s.hosted(owner.Number); g != nil && g.takenAt.Load() < owner.TakenAt {
-		g.acknowledged.add(owner.TakenAt)
-		g.takenAt.Store(owner.TakenAt)
-	}
-	return owner.Number
 }
 
 // scriptGroup returns the number of the group for a command of runRouted. As in Redis Cluster, a script without keys may use the
 // keys of the master to which it was sent.
 func (s *session) scriptGroup(m *clustermap.Map, slot int) int {
 	if slot == command.NoSlot && s.clustered {
-		for _, g := range s.srv.hostedGroups() {
-			if mapped := m.Group(g.number); mapped != nil && !mapped.Slots.IsEmpty() && g.leads() {
-				return g.number
+		for _, g := range s.srv.groups.HostedGroups() {
+			if mapped := m.Group(g.Number); mapped != nil && !mapped.Slots.IsEmpty() && g.Leads() {
+				return g.Number
 			}
 		}
 	}
-	return s.srv.groupOf(m, slot)
+	return s.srv.groups.GroupOf(m, slot)
 }
 
 // localGroup returns this node's copy of the group of a command with keys. It returns nil if there is none, or no single group.
-func (s *session) localGroup(e *commandInfo, args [][]byte) *group {
+func (s *session) localGroup(e *commands.Info, args [][]byte) *groups.Copy {
 	if !s.usesMap() {
 		return s.group
 	}
 	if slot := s.slotOf(e, s.db, args); slot >= 0 {
-		return s.srv.serving(s.srv.groupOf(s.srv.clusterMap(), slot))
+		return s.srv.groups.Serving(s.srv.groups.GroupOf(s.srv.node.ClusterMap(), slot))
 	}
 	return nil
 }
 
 // in calls f with g as the group of the session.
-func (s *session) in(g *group, f func()) {
+func (s *session) in(g *groups.Copy, f func()) {
 	before := s.group
 	s.group = g
 	f()
@@ -125,7 +104,7 @@ type rerouting struct {
 
 // route returns the map for the next attempt.
 func (r *rerouting) route(s *Server) *clustermap.Map {
-	r.tried = s.clusterMap()
+	r.tried = s.node.ClusterMap()
 	return r.tried
 }
 
@@ -134,47 +113,47 @@ func (r *rerouting) route(s *Server) *clustermap.Map {
 func (s *session) awaitSlot(r *rerouting) bool {
 	now := time.Now()
 	if r.refused == 0 {
-		r.until = now.Add(s.srv.settings.requestTimeout())
+		r.until = now.Add(s.srv.node.Settings.RequestTimeout())
 	}
 	r.refused++
-	changed := s.srv.mapChanged()
-	if !now.Before(r.until) || s.srv.clusterMap() != r.tried {
+	changed := s.srv.groups.MapChanged()
+	if !now.Before(r.until) || s.srv.node.ClusterMap() != r.tried {
 		return now.Before(r.until)
 	}
 	defer s.noteDelay(now)
 	defer func() { s.waited += time.Since(now) }()
 	defer s.deadline.End()
-	return awaitRoute(s.deadline.Begin(r.until.Sub(now)), changed, r.refused-1)
+	return groups.AwaitRoute(s.deadline.Begin(r.until.Sub(now)), changed, r.refused-1)
 }
 
 // runRouted runs the handler of a command in the group of its keys, and repeats it while the group refuses it. It is for scripts, blocking
 // commands, MIGRATE and large writes.
-func (s *session) runRouted(e *commandInfo, args [][]byte) {
+func (s *session) runRouted(e *commands.Info, args [][]byte, run handler) {
 	if s.followsRefusal() {
 		s.out.RefuseSlot()
 		return
 	}
-	for r, last := (rerouting{}), rootGroup; ; {
+	for r, last := (rerouting{}), core.RootGroup; ; {
 		began := time.Now()
 		if m := r.route(s.srv); !m.IsSpread() || s.pinned {
-			e.run(s, args, s.out)
+			run(s, args, s.out)
 		} else {
-			s.runByMap(m, e, args)
+			s.runByMap(m, e, args, run)
 		}
-		if !isRefusal(s.out.Buf[min(s.mark, len(s.out.Buf)):]) || s.leavesRefusal() {
+		if !output.IsRefusal(s.out.Buf[min(s.mark, len(s.out.Buf)):]) || s.leavesRefusal() {
 			return
 		}
-		s.out.truncate(s.mark)
-		s.out.errors = 0
+		s.out.Truncate(s.mark)
+		s.out.Errors = 0
 		if s.repeatWith != nil {
 			args, s.repeatWith = s.repeatWith, nil
 		}
-		number := s.srv.groupOf(r.tried, s.slotOf(e, s.db, args))
-		if number != last || time.Since(began) > s.srv.settings.requestTimeout()/2 { // this is another move, with its own time limit
+		number := s.srv.groups.GroupOf(r.tried, s.slotOf(e, s.db, args))
+		if number != last || time.Since(began) > s.srv.node.Settings.RequestTimeout()/2 { // this is another move, with its own time limit
 			r.retries, last = retries{}, number
 		}
 		if !s.awaitSlot(&r) {
-			s.out.Error(errSlotMoving)
+			s.out.Error(errs.SlotMoving)
 			return
 		}
 		if text := s.redirectionAfterMove(e, args); text != "" {
@@ -185,16 +164,16 @@ func (s *session) runRouted(e *commandInfo, args [][]byte) {
 }
 
 // runByMap is one attempt of runRouted.
-func (s *session) runByMap(m *clustermap.Map, e *commandInfo, args [][]byte) {
+func (s *session) runByMap(m *clustermap.Map, e *commands.Info, args [][]byte, run handler) {
 	slot := s.slotOf(e, s.db, args)
 	if slot == command.SeveralSlots {
-		s.out.Error(errCrossSlot)
+		s.out.Error(errs.CrossSlot)
 		return
 	}
 	number := s.scriptGroup(m, slot)
-	if g := s.srv.hosted(number).enter(); g != nil {
-		defer g.exit()
-		s.in(g, func() { e.run(s, args, s.out) })
+	if g := s.srv.groups.Hosted(number).Enter(); g != nil {
+		defer g.Exit()
+		s.in(g, func() { run(s, args, s.out) })
 		return
 	}
 	s.relayOne(number, e, args)

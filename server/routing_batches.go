@@ -10,6 +10,10 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/stats"
 )
@@ -19,7 +23,7 @@ import (
 
 // A routedCommand is a read or a write in the session's database, on its way to a group.
 type routedCommand struct {
-	*commandInfo
+	*commands.Info
 	args  [][]byte
 	slot  int // by which it is routed. If it is negative, the command runs in group
 	group int
@@ -35,28 +39,28 @@ type routedCommand struct {
 // A groupBatch is the commands of a batch that belong to one group, in their order.
 type groupBatch struct {
 	number   int
-	local    *group // nil if this node has no copy of the group
+	local    *groups.Copy // nil if this node has no copy of the group
 	commands []*routedCommand
 
 	relayed *relayed        // if not local
 	answer  forward.Answer  // for writes, if local
-	out     *output         // the same
+	out     *output.Buffer  // the same
 	changed <-chan struct{} // the same; see noteRequest
 }
 
 // splitByGroup returns the batches of the commands that have no reply yet.
-func (s *session) splitByGroup(m *clustermap.Map, commands []routedCommand) (batches []*groupBatch) {
-	for i := range commands {
-		c := &commands[i]
+func (s *session) splitByGroup(m *clustermap.Map, cmds []routedCommand) (batches []*groupBatch) {
+	for i := range cmds {
+		c := &cmds[i]
 		if c.reply != nil {
 			continue
 		}
 		if c.slot >= 0 {
-			c.group = s.srv.groupOf(m, c.slot)
+			c.group = s.srv.groups.GroupOf(m, c.slot)
 		}
 		at := slices.IndexFunc(batches, func(b *groupBatch) bool { return b.number == c.group })
 		if at < 0 {
-			at, batches = len(batches), append(batches, &groupBatch{number: c.group, local: s.srv.hosted(c.group)})
+			at, batches = len(batches), append(batches, &groupBatch{number: c.group, local: s.srv.groups.Hosted(c.group)})
 		}
 		batches[at].commands = append(batches[at].commands, c)
 	}
@@ -64,18 +68,18 @@ func (s *session) splitByGroup(m *clustermap.Map, commands []routedCommand) (bat
 }
 
 // runEach executes commands, all of which are reads or all writes, and sets their replies. A command with a slot follows that when it
-// moves. A command for a group by number gets slotRefusal if that refuses it or no longer exists.
-func (s *session) runEach(commands []routedCommand) {
+// moves. A command for a group by number gets output.SlotRefusal if that refuses it or no longer exists.
+func (s *session) runEach(cmds []routedCommand) {
 	for r := (rerouting{}); ; {
 		m := r.route(s.srv)
-		failure := s.tryBatches(s.splitByGroup(m, commands))
+		failure := s.tryBatches(s.splitByGroup(m, cmds))
 		waiting := false
-		for i := range commands {
-			c := &commands[i]
-			if c.slot >= 0 && isRefusal(c.reply) {
+		for i := range cmds {
+			c := &cmds[i]
+			if c.slot >= 0 && output.IsRefusal(c.reply) {
 				c.reply = nil
 			} else if c.reply == nil && m.Group(c.group) == nil {
-				c.reply = []byte(slotRefusal)
+				c.reply = []byte(output.SlotRefusal)
 			}
 			waiting = waiting || c.reply == nil
 		}
@@ -83,8 +87,8 @@ func (s *session) runEach(commands []routedCommand) {
 			return
 		}
 		if !s.awaitSlot(&r) {
-			for _, b := range s.splitByGroup(m, commands) {
-				b.fail(cmp.Or(failure, errSlotMoving))
+			for _, b := range s.splitByGroup(m, cmds) {
+				b.fail(cmp.Or(failure, errs.SlotMoving))
 			}
 			return
 		}
@@ -107,7 +111,7 @@ func (s *session) tryBatches(batches []*groupBatch) (failure string) {
 		switch {
 		case b.local == nil:
 			b.relayed = s.relay(b.number, b.commands)
-		case b.commands[0].writes():
+		case b.commands[0].Writes():
 			s.prepareDigests(b)
 			writes = append(writes, b)
 		}
@@ -120,7 +124,7 @@ func (s *session) tryBatches(batches []*groupBatch) (failure string) {
 				c.reply = b.relayed.next()
 			}
 			b.relayed.close()
-		case b.commands[0].writes():
+		case b.commands[0].Writes():
 			failure = cmp.Or(s.takeAnswer(b), failure)
 		default:
 			s.in(b.local, func() { s.readAll(b) })
@@ -148,24 +152,24 @@ func (s *session) submitBatches(batches []*groupBatch) {
 		}
 		return
 	}
-	defer s.srv.latencies.Since(stats.EventCommit, s.srv.latencies.Start())
+	defer s.srv.node.Stats.Latencies.Since(stats.EventCommit, s.srv.node.Stats.Latencies.Start())
 	ctx := s.beginProposal()
 	var others sync.WaitGroup
 	for i, b := range batches {
 		items := make([][]byte, len(b.commands))
 		for j, c := range b.commands {
 			if c.item == nil {
-				c.item = s.appendItem(nil, c.commandInfo, s.remembers(), s.db, c.args)
+				c.item = s.appendItem(nil, c.Info, s.remembers(), s.db, c.args)
 			}
 			items[j] = c.item
 		}
 		f := s.frame(b.local, items)
-		b.out, b.changed = s.newOutput(nil), b.local.nextLeaderChange()
+		b.out, b.changed = s.newOutput(nil), b.local.NextLeaderChange()
 		if i == len(batches)-1 {
-			b.answer = b.local.submit(ctx, f, b.out)
+			b.answer = b.local.Submit(ctx, f, b.out)
 		} else {
 			b.answer.Outcome = forward.Uncertain // stays if submit panics; the zero value is Applied
-			others.Go(panics.Guard(s.srv.options.Fatal, func() { b.answer = b.local.submit(ctx, f, b.out) }))
+			others.Go(panics.Guard(s.srv.node.Fatal, func() { b.answer = b.local.Submit(ctx, f, b.out) }))
 		}
 	}
 	others.Wait()
@@ -180,22 +184,22 @@ func (s *session) takeAnswer(b *groupBatch) (failure string) {
 	switch a := b.answer; {
 	case a.Outcome == forward.Applied:
 		s.noteForwarded(b.local, a.Index)
-		times := durations(a.Times).padded(len(b.commands))
+		times := output.Durations(a.Times).Padded(len(b.commands))
 		for i, c := range b.commands {
 			n := resp.ReplyLen(a.Replies)
 			c.reply, c.took, c.applied, a.Replies = a.Replies[:n:n], times[i], true, a.Replies[n:]
 		}
 	case a.Outcome == refusedHere:
-		b.fail(errNoLeader)
-	case repeatable(a.Outcome):
-		return outcomeText(a.Outcome)
+		b.fail(errs.NoLeader)
+	case errs.Repeatable(a.Outcome):
+		return errs.OutcomeText(a.Outcome)
 	case a.Outcome == forward.StaleACL:
 		if text := s.reauthorizeAfter(a.Index); text != "" {
 			b.fail(text)
 		}
 	default:
-		s.out.overflowed = s.out.overflowed || b.out.overflowed
-		b.fail(outcomeText(a.Outcome))
+		s.out.Overflowed = s.out.Overflowed || b.out.Overflowed
+		b.fail(errs.OutcomeText(a.Outcome))
 	}
 	return ""
 }
@@ -212,10 +216,10 @@ func (s *session) readAll(b *groupBatch) {
 	}
 	out, calls := s.newOutput(nil), make([]fsm.Call, len(b.commands))
 	for i, c := range b.commands {
-		calls[i] = s.read(c.commandInfo, s.db, c.args, out, remember)
+		calls[i] = s.read(c.Info, s.db, c.args, out, remember)
 	}
 	for done := 0; done < len(calls); done++ {
-		if done += s.group.machine.Read(s.group.clockLag(), rand.Uint64(), calls[done:]); done < len(calls) {
+		if done += s.group.Machine.Read(s.group.ClockLag(), rand.Uint64(), calls[done:]); done < len(calls) {
 			out.RefuseSlot()
 		}
 	}
@@ -237,16 +241,30 @@ func (s *session) capture(f func()) []byte {
 	f()
 	captured := s.out
 	s.out, s.mark = out, mark
-	out.overflowed = out.overflowed || captured.overflowed
+	out.Overflowed = out.Overflowed || captured.Overflowed
 	return captured.Buf
 }
 
 // writeReply writes the reply of a routed command.
 func (s *session) writeReply(reply []byte) {
-	if isRefusal(reply) {
-		s.out.Error(errSlotMoving)
+	if output.IsRefusal(reply) {
+		s.out.Error(errs.SlotMoving)
 		return
 	}
 	s.out.WriteRaw(reply)
-	s.out.errors += resp.CountErrors(reply)
+	s.out.Errors += resp.CountErrors(reply)
+}
+
+// enterGroups enters the group of each local batch. A batch whose group is being vacated is no longer local.
+func enterGroups(batches []*groupBatch) {
+	for _, b := range batches {
+		b.local = b.local.Enter()
+	}
+}
+
+// exitGroups undoes enterGroups.
+func exitGroups(batches []*groupBatch) {
+	for _, b := range batches {
+		b.local.Exit()
+	}
 }

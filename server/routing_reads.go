@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // This file executes the read batch of a session in a spread cluster.
@@ -17,7 +20,7 @@ func (s *session) readByMap(r *readBatch, from int) {
 		if from = s.tryReads(t.route(s.srv), r, from); from > before {
 			t.retries = retries{}
 		} else if !s.awaitSlot(&t) {
-			from = s.readRun(r, from, len(r.calls), errSlotMoving)
+			from = s.readRun(r, from, len(r.calls), errs.SlotMoving)
 		}
 	}
 }
@@ -25,19 +28,19 @@ func (s *session) readByMap(r *readBatch, from int) {
 // tryReads executes reads of a batch from an index on. It returns the index of the first one that it has not answered. It stops at a read
 // that is refused, and after one that has a handler.
 func (s *session) tryReads(m *clustermap.Map, r *readBatch, from int) int {
-	var commands []routedCommand
+	var cmds []routedCommand
 	for i := from; i < len(r.calls); i++ {
-		c := routedCommand{commandInfo: r.entries[i], args: r.calls[i].Args}
-		c.slot = s.slotOf(c.commandInfo, s.db, c.args)
-		if h := s.spreadHandler(c.commandInfo, c.slot); h != nil && i == from {
+		c := routedCommand{Info: r.entries[i], args: r.calls[i].Args}
+		c.slot = s.slotOf(c.Info, s.db, c.args)
+		if h := s.spreadHandler(c.Info, c.slot); h != nil && i == from {
 			s.answerRead(&c, func() []byte { return s.capture(func() { h(s, c.args, s.out) }) })
 			return from + 1
 		} else if h != nil {
 			break
 		}
-		commands = append(commands, c)
+		cmds = append(cmds, c)
 	}
-	batches := s.splitByGroup(m, commands)
+	batches := s.splitByGroup(m, cmds)
 	enterGroups(batches)
 	defer exitGroups(batches)
 	for _, b := range batches {
@@ -46,23 +49,23 @@ func (s *session) tryReads(m *clustermap.Map, r *readBatch, from int) int {
 			defer b.relayed.close()
 		}
 	}
-	return from + s.readInOrder(r, from, commands, batches)
+	return from + s.readInOrder(r, from, cmds, batches)
 }
 
 // readInOrder answers commands, which are the reads of a batch from an index on, until one is refused. It returns how many it has answered.
-func (s *session) readInOrder(r *readBatch, from int, commands []routedCommand, batches []*groupBatch) (done int) {
+func (s *session) readInOrder(r *readBatch, from int, cmds []routedCommand, batches []*groupBatch) (done int) {
 	levels := make(map[int]string, len(batches)) // by group: the result of awaitLevel
-	for done < len(commands) {
-		number, end := commands[done].group, done+1
+	for done < len(cmds) {
+		number, end := cmds[done].group, done+1
 		b := batches[slices.IndexFunc(batches, func(b *groupBatch) bool { return b.number == number })]
 		if b.local == nil {
-			if !s.answerRead(&commands[done], b.relayed.next) {
+			if !s.answerRead(&cmds[done], b.relayed.next) {
 				break
 			}
 			done++
 			continue
 		}
-		for end < len(commands) && commands[end].group == number {
+		for end < len(cmds) && cmds[end].group == number {
 			end++
 		}
 		s.in(b.local, func() {
@@ -83,18 +86,18 @@ func (s *session) answerRead(c *routedCommand, get func() []byte) bool {
 	s.appendPushes()
 	started := time.Now()
 	reply := get()
-	if isRefusal(reply) {
+	if output.IsRefusal(reply) {
 		return false
 	}
-	s.mark, s.out.errors = len(s.out.Buf), 0
+	s.mark, s.out.Errors = len(s.out.Buf), 0
 	s.writeReply(reply)
 	if !c.relayed {
 		c.took = int64(time.Since(started))
 	}
-	s.countCall(c.commandInfo, c.args, c.took)
-	s.countErrorReplies(s.mark, []*commandInfo{c.commandInfo})
+	s.countCall(c.Info, c.args, c.took)
+	s.countErrorReplies(s.mark, []*commands.Info{c.Info})
 	if s.silent {
-		s.out.truncate(s.mark)
+		s.out.Truncate(s.mark)
 	}
 	s.flushLarge()
 	return true

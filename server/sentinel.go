@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/sentinel"
@@ -25,22 +26,22 @@ type sentinelPort struct {
 
 // prepareSentinel prepares the Sentinel port, if the configuration has one.
 func (s *Server) prepareSentinel() (err error) {
-	if s.config.Int("sentinel-port") == 0 {
+	if s.node.Config.Int("sentinel-port") == 0 {
 		return nil
 	}
 	p := &s.sentinel
-	ms := func(name string) time.Duration { return time.Duration(s.config.Int(name)) * time.Millisecond }
+	ms := func(name string) time.Duration { return time.Duration(s.node.Config.Int(name)) * time.Millisecond }
 	p.srv, p.listeners = s, listen.NewSetOn(s.options.Network, p.acceptFrom)
 	p.protocol, err = sentinel.New(p, sentinel.Options{
-		MasterName:   s.config.Get("sentinel-master-name"),
+		MasterName:   s.node.Config.Get("sentinel-master-name"),
 		DownAfter:    ms("heartbeat-timeout"),
 		ElectionTime: ms("heartbeat-timeout") + 3*ms("election-timeout"), // enough for a second round of votes
 		RedisVersion: RedisVersion,
 		Version:      s.options.Version,
 		RunID:        s.options.RunID,
-		Port:         int(s.config.Int("sentinel-port")),
-		Log:          s.log,
-		Fatal:        s.options.Fatal,
+		Port:         int(s.node.Config.Int("sentinel-port")),
+		Log:          s.node.Log,
+		Fatal:        s.node.Fatal,
 	})
 	return err
 }
@@ -50,7 +51,7 @@ func (s *Server) ListenSentinel() error {
 	if s.sentinel.protocol == nil {
 		return nil
 	}
-	return s.sentinel.listeners.Open(listen.OnPort(s.config, "sentinel-port"), 0)
+	return s.sentinel.listeners.Open(listen.OnPort(s.node.Config, "sentinel-port"), 0)
 }
 
 // acceptFrom accepts clients until the listener is closed. They use TLS if the node announces its tls-port.
@@ -58,7 +59,7 @@ func (p *sentinelPort) acceptFrom(listener listen.Listener) {
 	s := p.srv
 	s.acceptEach(listener, resp.Options{}, func(accepted *resp.Conn) {
 		conn, secure := accepted.Conn, s.tls.Load()
-		usesTLS := secure != nil && s.config.AnnouncedPort() == s.config.Int("tls-port")
+		usesTLS := secure != nil && s.node.Config.AnnouncedPort() == s.node.Config.Int("tls-port")
 		switch {
 		case !s.hasRoomForClient():
 			s.rejectClient(conn, usesTLS)
@@ -81,7 +82,7 @@ func (p *sentinelPort) clients() int {
 // nodeReady makes the node learn the leader and the Sentinel ports of the others, before a client asks for them.
 func (p *sentinelPort) nodeReady() {
 	if p.protocol != nil {
-		p.srv.rootTopology() // remembers the leader, and asks the other nodes in the background
+		p.srv.leaders.RootTopology() // remembers the leader, and asks the other nodes in the background
 	}
 }
 
@@ -89,7 +90,7 @@ func (p *sentinelPort) nodeReady() {
 func (p *sentinelPort) close() {
 	if p.protocol != nil {
 		p.listeners.Close()
-		p.srv.done.Go(func() {
+		p.srv.node.Go(func() {
 			p.listeners.Wait()
 			p.protocol.Close()
 		})
@@ -99,17 +100,17 @@ func (p *sentinelPort) close() {
 // View implements sentinel.Node.
 func (p *sentinelPort) View() sentinel.View {
 	s := p.srv
-	c := s.cluster()
+	c := s.node.Cluster()
 	switch {
 	case c == nil:
-		return sentinel.View{Changed: s.caughtUp}
-	case !s.ready.Load(): // the addresses in the machine may be old
-		return sentinel.View{Map: topology.Map{Self: s.nodeID}, Changed: s.caughtUp}
-	case c.Removed(rootGroup):
-		return sentinel.View{Map: topology.Map{Self: s.nodeID}}
+		return sentinel.View{Changed: s.node.Start.CaughtUp}
+	case !s.node.Ready.Load(): // the addresses in the machine may be old
+		return sentinel.View{Map: topology.Map{Self: s.node.ID}, Changed: s.node.Start.CaughtUp}
+	case c.Removed(core.RootGroup):
+		return sentinel.View{Map: topology.Map{Self: s.node.ID}}
 	}
-	changed := c.LeaderChanged(rootGroup) // before Topology, so that no change is missed
-	return sentinel.View{Map: s.rootTopology(), Silence: c.Status(rootGroup).Contact, Changed: changed}
+	changed := c.LeaderChanged(core.RootGroup) // before Topology, so that no change is missed
+	return sentinel.View{Map: s.leaders.RootTopology(), Silence: c.Status(core.RootGroup).Contact, Changed: changed}
 }
 
 // refreshWait is how long clients wait for a refresh, counted from its beginning. Some give a Sentinel only 100 ms to answer.
@@ -119,18 +120,18 @@ const refreshWait = 50 * time.Millisecond
 // distant node does not count as down.
 func (p *sentinelPort) Refresh() {
 	s := p.srv
-	if !s.ready.Load() || s.leads() {
+	if !s.node.Ready.Load() || s.node.Leads() {
 		return
 	}
 	p.mu.Lock()
 	if p.refreshed == nil {
 		var finish context.CancelFunc
-		p.refreshed, finish = context.WithTimeout(s.ctx, refreshWait)
-		s.done.Go(func() {
+		p.refreshed, finish = context.WithTimeout(s.node.Ctx, refreshWait)
+		s.node.Go(func() {
 			defer finish()
-			ctx, cancel := context.WithTimeout(s.ctx, stateTimeout)
+			ctx, cancel := context.WithTimeout(s.node.Ctx, core.StateTimeout)
 			defer cancel()
-			s.cluster().AskMembers(ctx, rootGroup)
+			s.node.Cluster().AskMembers(ctx, core.RootGroup)
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.refreshed = nil
@@ -143,17 +144,17 @@ func (p *sentinelPort) Refresh() {
 
 // Transfer implements sentinel.Node.
 func (p *sentinelPort) Transfer(ctx context.Context, term uint64, id string) error {
-	return p.srv.cluster().RequestTransfer(ctx, rootGroup, term, id)
+	return p.srv.node.Cluster().RequestTransfer(ctx, core.RootGroup, term, id)
 }
 
 // Access implements sentinel.Node. Without a password of its own, the Sentinel port follows the port for clients: it has the same
 // protected mode, and allows a failover only if a client without a password may send RAFT TRANSFER there.
 func (p *sentinelPort) Access(remote net.Addr) sentinel.Access {
 	s := p.srv
-	if password := s.config.Get("sentinel-password"); password != "" {
+	if password := s.node.Config.Get("sentinel-password"); password != "" {
 		return sentinel.Access{Password: password, MayFailOver: true}
 	}
-	user := s.access().Users.Named(acl.Default)
-	verdict := user.Check(s.commands.table.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")})
+	user := s.node.Access().Users.Named(acl.Default)
+	verdict := user.Check(s.node.Commands.Specs.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")})
 	return sentinel.Access{Refusal: s.protectedMode(remote), MayFailOver: user.NeedsNoAuth() && verdict.Reason == acl.Allowed}
 }

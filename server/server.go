@@ -3,10 +3,10 @@
 //	bytes → resp.Conn → session → command table → gates → route
 //	  command of the node    its handler in this package                                          → reply
 //	  read                   waits as the consistency level demands, then Machine.Read            → reply
-//	  write                  Cluster.Propose on the leader; on a follower what replica-writes says → reply
+//	  write                  core.Cluster.Propose on the leader; on a follower what replica-writes says → reply
 //
-// In a spread cluster a node has a Machine for each group of which it has a copy (group.go). A read or a write first finds the group of its
-// slot (routing.go). If the node has no copy of that group, a member runs the command (relay.go).
+// In a spread cluster a node has a Machine for each group of which it has a copy (package groups). A read or a write first finds the group
+// of its slot (routing.go). If the node has no copy of that group, a member runs the command (relay.go).
 //
 // The workers of an event loop serve the connections in turns (package eventloop). During a turn, the worker owns the session and
 // executes its commands in order. Commands that arrive together are executed together: consecutive writes are one proposal,
@@ -23,25 +23,26 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/leaders"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
-	"github.com/redraftdb/redraft/server/running"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -96,32 +97,24 @@ type Options struct {
 // Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
 // goroutine.
 type Server struct {
-	options  Options      // Machine, Config and Log are below as well
-	machine  *fsm.Machine // of group 0, which has the state of the whole cluster
-	config   *config.Config
-	log      *slog.Logger
-	commands *commands
+	options Options       // for Machine, Config, Log and Fatal, use node
+	node    *core.Node    // what all parts of the server share
+	groups  *groups.Set   // the Raft groups of which this node has a copy
+	leaders *leaders.View // who leads which group
+
+	rules    []commandRules // by commands.Info.Index
 	gates    []gate
-	settings settings
 	migrator *migrator.Migrator
 	sentinel sentinelPort
 
-	memoryAtStart int64 // bytes of the heap in use when the server was created; 0 with Options.SharedProcess
-
-	scripts      running.Registry
-	scriptWrites running.Predictor
-	forwards     forwardedPool
-	sharedCopies sharedCopies
 	tools        toolState
-	clusterMode  *clusterMode // nil without cluster-enabled
+	stopChecks   stopChecks
+	traffic      replicationTraffic
+	remoteCounts sync.Map // a *remoteCount for the numbers of some groups
 
 	// Each of these types holds the state of one concern.
-	membership // the cluster, once there is one (membership.go)
-	groups     // the Raft groups of which this node has a copy (group.go)
 	acceptor   // listeners, and what new connections get
 	clients    // the sessions
-	messaging  // messages that clients get without a request
-	monitoring // what INFO, LATENCY and SLOWLOG show (counters.go)
 	feeding    // Redis servers that replicate this node (feed.go)
 	longWork   // loads that INFO shows (info_loading.go)
 	pauses     // CLIENT PAUSE and its like (pause.go)
@@ -136,59 +129,29 @@ type acceptor struct {
 	tls              atomic.Pointer[config.TLS] // nil without TLS
 	handshakeTimeout atomic.Int64               // ns for the whole of a client's TLS handshake; tests shorten it
 	startWait        atomic.Int64               // ns; the constant of that name, except in tests
-	configuredAccess *fsm.Access                // the users of the configuration; see access
 }
 
 // clients holds the sessions, and figures about all of them.
 type clients struct {
-	sessions     sessions
-	loop         *eventloop.Loop // serves their connections
-	clientMemory atomic.Int64    // bytes, as of the last tick
-	blocked      atomic.Int64    // number of sessions that wait
-	replyIdle    atomic.Int64    // idle time in ms after which a client's reply buffer is made small; negative for never
-	now          atomic.Int64    // ms since the epoch, as of the last tick
-	keeper       keeper
+	sessions  sessions
+	loop      *eventloop.Loop // serves their connections
+	blocked   atomic.Int64    // number of sessions that wait
+	replyIdle atomic.Int64    // idle time in ms after which a client's reply buffer is made small; negative for never
+	now       atomic.Int64    // ms since the epoch, as of the last tick
+	keeper    keeper
 }
 
-// messaging delivers messages that clients get without a request.
-type messaging struct {
-	hub       *pubsub.Hub
-	peers     *peers.Exchange // the subscribers at the other nodes
-	tracking  *tracking.Table
-	monitors  monitors
-	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events
-	// delivered counts the messages that subscribers have got while the cluster is spread; see awaitMessages.
-	delivered atomic.Uint64
-	lastMap   atomic.Pointer[clustermap.Map] // see endMovedShardChannels
-}
-
-// background controls the goroutines of the server. Each flag for startTask is set while its goroutine runs.
+// background controls the goroutines of the server. Each flag for StartTask is set while its goroutine runs.
 type background struct {
-	ctx          context.Context // ends with Close
-	cancel       context.CancelFunc
+	cancel       context.CancelFunc // ends core.Node.Ctx
 	shutdown     shutdown
-	done         goroutines
-	stopping     atomic.Bool // Close was called; no command begins to wait any more
 	hurrying     atomic.Bool // sessions end after their next replies, see closeClients
 	announcing   atomic.Bool // announcePort is proposing an item
-	asking       atomic.Bool // askMembers waits for answers
 	salvaging    atomic.Bool // RAFT SALVAGE is running
 	notingSpread atomic.Bool // noteSpread is telling the backups
 	saving       atomic.Bool // a snapshot that a client asked for is being taken
 
 	closeTimes closeTimes
-}
-
-// startTask runs f in a goroutine, unless a goroutine with the same flag is running. It reports whether it has started one.
-func (b *background) startTask(running *atomic.Bool, f func()) bool {
-	if !running.CompareAndSwap(false, true) {
-		return false
-	}
-	b.done.Go(func() {
-		defer running.Store(false)
-		f()
-	})
-	return true
 }
 
 // New returns a Server that does not listen yet. It returns an error if the configuration contradicts itself.
@@ -202,36 +165,38 @@ func New(o Options) (*Server, error) {
 	if o.Shutdown == nil {
 		o.Shutdown = func(bool, bool) error { return errors.New("ERR Errors trying to SHUTDOWN. Check logs.") }
 	}
-	table, err := newCommands(fsm.Commands(), sessionCommands())
+	table, rules, err := newCommandTable()
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{options: o, machine: o.Machine, config: o.Config, log: o.Log, commands: table, gates: gates()}
+	node := &core.Node{Machine: o.Machine, Config: o.Config, Log: o.Log, Commands: table}
+	s := &Server{options: o, node: node, rules: rules, gates: gates()}
 	if err := s.setUpClusterMode(); err != nil {
 		return nil, err
 	}
-	s.caughtUp = make(chan struct{})
-	s.settings.maxItem = int(o.Config.Int("max-item-bytes"))
-	s.settings.election.Store(int64(electionLimit(o.Config)))
+	s.node.Start.CaughtUp = make(chan struct{})
+	s.node.Settings.MaxItem = int(o.Config.Int("max-item-bytes"))
+	s.node.Settings.Election.Store(int64(electionLimit(o.Config)))
 	s.prepareShutdown()
 	s.listeners = listen.NewSetOn(o.Network, s.acceptFrom)
 	s.handshakeTimeout.Store(int64(handshakeTimeout))
 	s.startWait.Store(int64(startWait))
 	s.closeTimes = defaultCloseTimes()
-	s.stats.started = time.Now()
-	s.now.Store(s.stats.started.UnixMilli())
+	s.node.Stats.Started = time.Now()
+	s.now.Store(s.node.Stats.Started.UnixMilli())
 	s.replyIdle.Store(replyIdleDefault)
-	s.hub = pubsub.NewHub(s.log)
-	s.peers = peers.New(s.hub, s.log)
-	s.tracking = tracking.New(tracking.Config{Log: s.log, Session: s.receiver, Local: s.localAuthor})
+	s.node.Hub = pubsub.NewHub(s.node.Log)
+	s.node.Peers = peers.New(s.node.Hub, s.node.Log)
+	s.node.Tracking = tracking.New(tracking.Config{Log: s.node.Log, Session: s.receiver, Local: s.node.LocalAuthor})
 	s.relayHost.Patience = time.Duration(o.Config.Int("heartbeat-timeout")) * time.Millisecond
-	s.relayPool, s.relayedUpTo = relay.NewPool(s.relayHost.Patience, s.dialMember), map[int]uint64{}
-	s.peers.Fatal, s.relayHost.Fatal, s.relayPool.Fatal = s.options.Fatal, s.options.Fatal, s.options.Fatal
-	s.root = s.newGroup(rootGroup, s.machine)
-	s.config.ReplicatedFrom(s.machine)
-	s.registerParameters(s.config)
+	s.relayPool = relay.NewPool(s.relayHost.Patience, s.dialMember)
+	s.node.Peers.Fatal, s.relayHost.Fatal, s.relayPool.Fatal = s.node.Fatal, s.node.Fatal, s.node.Fatal
+	s.groups = groups.NewSet(node)
+	s.leaders = leaders.NewView(node, s.groups)
+	s.node.Config.ReplicatedFrom(s.node.Machine)
+	s.registerParameters(s.node.Config)
 	s.lowerMaxclients()
-	if err := s.config.ApplyAll(); err != nil {
+	if err := s.node.Config.ApplyAll(); err != nil {
 		return nil, err
 	}
 	if err := s.loadConfiguredAccess(); err != nil {
@@ -239,9 +204,9 @@ func New(o Options) (*Server, error) {
 	}
 	s.updateLimits()
 	s.startFeed()
-	s.relayHost.Snapshots = func(group int) (io.ReadCloser, int64, error) { return s.openOwnSnapshot(s.ctx, group) }
+	s.relayHost.Snapshots = func(group int) (io.ReadCloser, int64, error) { return s.groups.OpenOwnSnapshot(s.node.Ctx, group) }
 	if !o.SharedProcess {
-		s.memoryAtStart = heapBytes()
+		s.node.Stats.MemoryAtStart = heapBytes()
 	}
 	s.migrator = s.newMigrator()
 	if err := s.prepareSentinel(); err != nil {
@@ -250,50 +215,35 @@ func New(o Options) (*Server, error) {
 	if s.loop, err = newLoop(o.Network); err != nil {
 		return nil, err
 	}
-	s.machine.ObserveAccess(s.accessChanged)
-	s.machine.OnClusterMap(s.mapApplied)
-	s.machine.OnShared(s.wakeController)
-	s.addGroup(s.root)
-	s.done.Go(s.tick)
-	s.done.Go(func() { s.migrator.Run(s.ctx) })
+	s.node.Machine.ObserveAccess(s.accessChanged)
+	s.node.Machine.OnClusterMap(s.groups.MapApplied)
+	s.node.Machine.OnShared(s.groups.WakeController)
+	s.groups.AddGroup(s.groups.Root)
+	s.node.Go(s.tick)
+	s.node.Go(func() { s.migrator.Run(s.node.Ctx) })
 	return s, nil
 }
 
 // Attach gives the server its cluster, and ends the loading state. The Machine must have the data of this node's disk.
 func (s *Server) Attach(c Cluster) {
-	st := c.Status(rootGroup)
-	s.nodeID, s.incarnation = st.NodeID, st.Incarnation
-	s.root.tellAfter(st.LastIndex)
-	s.controller.Store(s.newController(c))
-	s.attached.Store(&attachment{c})
-	s.done.Go(func() { s.controller.Load().Run(s.ctx) })
-	s.done.Go(func() { s.peers.Run(s.ctx, others{c, st.NodeID}) })
-	s.done.Go(func() { s.feed.Run(s.ctx) })
-	c.KeepLog(s.config.Int("repl-backlog-size"))
+	st := c.Status(core.RootGroup)
+	s.node.ID, s.node.Incarnation = st.NodeID, st.Incarnation
+	s.groups.Root.TellAfter(st.LastIndex)
+	s.groups.Controller.Store(s.groups.NewController(c, s.leaders.AnyClusterMode))
+	s.node.Attach(c)
+	s.node.Go(func() { s.groups.Controller.Load().Run(s.node.Ctx) })
+	s.node.Go(func() { s.node.Peers.Run(s.node.Ctx, others{c, st.NodeID}) })
+	s.node.Go(func() { s.feed.Run(s.node.Ctx) })
+	c.KeepLog(s.node.Config.Int("repl-backlog-size"))
 }
 
 // Ready lets clients execute all commands. The node must be a member, and must have applied everything that the cluster had
 // acknowledged when the node started. Ready is called once, after Attach.
 func (s *Server) Ready() {
-	machine, _ := s.machineStats()
-	s.stats.machineThen.Store(&machine)
-	s.ready.Store(true)
-	close(s.caughtUp)
-	s.wakeController()
+	machine, _ := s.groups.MachineStats()
+	s.node.Stats.MachineThen.Store(&machine)
+	s.node.Ready.Store(true)
+	close(s.node.Start.CaughtUp)
+	s.groups.WakeController()
 	s.sentinel.nodeReady()
 }
-
-// leaderAddr returns the client address of the leader, or "" if it is unknown.
-func (s *Server) leaderAddr() string {
-	c := s.cluster()
-	if c == nil {
-		return ""
-	}
-	return s.clientAddr(c.Status(rootGroup).LeaderID)
-}
-
-// clientAddr returns the client address of the node id, or "" if it is unknown.
-func (s *Server) clientAddr(id string) string { return s.machine.ClientAddr(id) }
-
-// nodeName returns what the log calls a node: its address for clients, or its ID if that is not known.
-func (s *Server) nodeName(id string) string { return cmp.Or(s.clientAddr(id), id) }

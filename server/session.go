@@ -13,6 +13,9 @@ import (
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/deadline"
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 )
@@ -27,7 +30,7 @@ type session struct {
 	conn *clientConn
 
 	db         int
-	group      *group         // where the present command runs; between commands group 0, or that of a pinned session
+	group      *groups.Copy   // where the present command runs; between commands group 0, or that of a pinned session
 	pinned     bool           // the session runs the commands of another node's client, all in one group; see relay_member.go
 	clustered  bool           // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
 	member     *memberSession // nil unless pinned
@@ -68,14 +71,14 @@ type lifecycle struct {
 }
 
 func newSession(srv *Server, id uint64, conn *clientConn) *session {
-	s := &session{srv: srv, id: id, conn: conn, group: srv.root, clustered: srv.clusterMode != nil && !conn.plain}
+	s := &session{srv: srv, id: id, conn: conn, group: srv.groups.Root, clustered: srv.node.ClusterMode != nil && !conn.plain}
 	s.deadline = deadline.New(func() { s.worker.Load().HandOff() }) // while the client waits, others get their turns
 	s.events = srv.loop.Add(s.turn)
-	s.out, s.created = newOutput(2, nil), time.Now()
+	s.out, s.created = output.New(2, nil), time.Now()
 	s.outbox, s.subscriber = push.NewOutbox(receiver{s}), pubsub.NewSubscriber(receiver{s})
-	s.outbox.Fatal = srv.options.Fatal
+	s.outbox.Fatal = srv.node.Fatal
 	s.subscriber.Clustered, s.listedOnly = s.clustered, !s.clustered
-	s.out.overLimit = s.overLimit
+	s.out.OverLimit = s.overLimit
 	s.shouldFlush = func() bool { return len(s.out.Buf) >= flushBytes }
 	s.active.Store(s.created.UnixMilli())
 	s.reset()
@@ -89,7 +92,7 @@ func (s *session) reset() {
 	s.unwatch()
 	s.endMonitor()
 	s.subscriptionsChanged = s.subscriptionsChanged || s.subscriber.Subscribed()
-	s.srv.hub.UnsubscribeAll(s.subscriber)
+	s.srv.node.Hub.UnsubscribeAll(s.subscriber)
 	s.untrack()
 	s.download.close()
 	s.db, s.level, s.led = 0, consistency.Level{}, false
@@ -102,9 +105,9 @@ func (s *session) reset() {
 
 // read returns a reading command as a call for the machine. With CLIENT NO-TOUCH the command does not change access times, unless
 // that is its purpose (command.AlwaysTouch).
-func (s *session) read(e *commandInfo, db int, args [][]byte, out reply.Sink, then func(*fsm.Call)) fsm.Call {
-	return fsm.Call{Spec: e.spec, DB: db, Args: args, Out: out, User: s.user, Then: then, Partial: s.scriptSeesShard(e),
-		NoTouch: s.shown.Load().noTouch && !e.spec.Is(command.AlwaysTouch)}
+func (s *session) read(e *commands.Info, db int, args [][]byte, out reply.Sink, then func(*fsm.Call)) fsm.Call {
+	return fsm.Call{Spec: e.Spec, DB: db, Args: args, Out: out, User: s.user, Then: then, Partial: s.scriptSeesShard(e),
+		NoTouch: s.shown.Load().noTouch && !e.Spec.Is(command.AlwaysTouch)}
 }
 
 // quiet reports whether the client may be silent without being idle, because it subscribes or monitors.
@@ -115,7 +118,7 @@ func (s *session) quiet() bool { return s.subscriber.Subscribed() || s.shown.Loa
 func (s *session) kill() {
 	s.killOnce.Do(func() {
 		s.killed.Store(true)
-		s.srv.hub.UnsubscribeAll(s.subscriber) // before the client sees that the connection is closed
+		s.srv.node.Hub.UnsubscribeAll(s.subscriber) // before the client sees that the connection is closed
 		if !s.conn.kept.Load() {
 			_ = s.conn.Close()
 		}
@@ -134,7 +137,7 @@ func (s *session) hangUp() {
 // killSoon is kill for callers that must not wait: ending millions of subscriptions takes seconds.
 func (s *session) killSoon() {
 	s.killed.Store(true)
-	s.srv.done.Go(s.kill)
+	s.srv.node.Go(s.kill)
 }
 
 // sessions holds the connected sessions.
@@ -184,7 +187,7 @@ func (l *sessions) remove(s *session) {
 }
 
 // blocked returns what the session with this ID waits for, or nil if it does not wait or does not exist.
-func (l *sessions) blocked(id uint64) *blockedState {
+func (l *sessions) blocked(id uint64) *groups.Blocked {
 	if s := l.client(id); s != nil {
 		return s.blocked.Load()
 	}

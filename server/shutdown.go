@@ -26,34 +26,32 @@ var errPanicked = errors.New("the server has failed with a panic")
 // shutdown is the state of Close.
 type shutdown struct {
 	begin sync.Once
-	grace context.Context    // commands may finish until it ends, which is with the context of Close or with a panic
-	abort context.CancelFunc // ends grace
+	abort context.CancelFunc // ends core.Node.Grace
 	ended chan struct{}      // closed when all goroutines have ended
 
-	halted atomic.Bool // halt has begun; Server.ctx ends only when it has disconnected the clients
+	halted atomic.Bool // halt has begun; core.Node.Ctx ends only when it has disconnected the clients
 }
 
 // prepareShutdown makes the contexts of a new server, and puts halt in front of Options.Fatal.
 func (s *Server) prepareShutdown() {
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.shutdown.grace, s.shutdown.abort = context.WithCancel(context.Background())
+	s.node.Ctx, s.cancel = context.WithCancel(context.Background())
+	s.node.Grace, s.shutdown.abort = context.WithCancel(context.Background())
 	s.shutdown.ended = make(chan struct{})
 	if fatal := s.options.Fatal; fatal != nil {
 		var first sync.Once
-		s.options.Fatal = func(err error) {
+		s.node.SetFatal(func(err error) {
 			first.Do(func() {
 				s.halt()
 				fatal(err)
 			})
-		}
+		})
 	}
-	s.done.fatal = s.options.Fatal
 }
 
 // halt stops serving after a panic. Unlike session.kill, it needs none of the locks that the panic may have left locked.
 func (s *Server) halt() {
 	s.shutdown.halted.Store(true)
-	s.stopping.Store(true)
+	s.node.Stopping.Store(true)
 	s.listeners.Close()
 	s.sentinel.close()
 	for _, ss := range s.sessions.all() {
@@ -67,8 +65,8 @@ func (s *Server) halt() {
 
 // panicked reports a panic of the goroutine that owns the session, and ends the session in its place.
 func (s *session) panicked(err error) {
-	defer panics.Catch(s.srv.options.Fatal, nil)
-	s.srv.options.Fatal(err)
+	defer panics.Catch(s.srv.node.Fatal, nil)
+	s.srv.node.Fatal(err)
 	s.closing = true
 	s.end()
 }
@@ -86,7 +84,7 @@ func (s *Server) Close(ctx context.Context) error {
 	select {
 	case <-s.shutdown.ended:
 		return nil
-	case <-s.shutdown.grace.Done():
+	case <-s.node.Grace.Done():
 	case <-ctx.Done():
 		s.shutdown.abort()
 	}
@@ -100,11 +98,11 @@ func (s *Server) Close(ctx context.Context) error {
 
 // shutDown does the work of Close.
 func (s *Server) shutDown() {
-	defer panics.Catch(s.options.Fatal, nil)
+	defer panics.Catch(s.node.Fatal, nil)
 	s.listeners.Close()
 	s.sentinel.close()
 	s.closeClients()
-	s.relayHost.Drain(s.shutdown.grace)
+	s.relayHost.Drain(s.node.Grace)
 	s.cancel()
 	for _, ss := range s.sessions.all() {
 		ss.kill()
@@ -114,6 +112,6 @@ func (s *Server) shutDown() {
 	s.relayPool.Close()
 	s.loop.Close()
 	s.feed.Wait()
-	s.done.Wait()
+	s.node.Wait()
 	close(s.shutdown.ended)
 }

@@ -50,13 +50,13 @@ func (s *session) beforeWriteWait() {
 		s.worker.Load().HandOff()
 		stop := make(chan struct{})
 		s.slow.stop = stop
-		s.srv.done.Go(func() { s.readAheadUntil(stop) })
+		s.srv.node.Go(func() { s.readAheadUntil(stop) })
 	}
 }
 
 // readAheadUntil reads what the client sends until stop gets a value.
 func (s *session) readAheadUntil(stop <-chan struct{}) {
-	read := panics.Guard(s.srv.options.Fatal, func() { s.conn.ReadAhead() }) // even after a panic, the session waits to send to stop
+	read := panics.Guard(s.srv.node.Fatal, func() { s.conn.ReadAhead() }) // even after a panic, the session waits to send to stop
 	arrivals := s.events.Arrivals()
 	for {
 		select {

@@ -8,6 +8,9 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/migrator"
 )
 
@@ -16,21 +19,21 @@ import (
 // newMigrator returns the Migrator, which follows the source while this node leads.
 func (s *Server) newMigrator() *migrator.Migrator {
 	return migrator.New(migrator.Config{
-		Machine:  s.machine,
-		Log:      s.log,
-		Fatal:    s.options.Fatal,
-		MaxItem:  s.settings.maxItem,
+		Machine:  s.node.Machine,
+		Log:      s.node.Log,
+		Fatal:    s.node.Fatal,
+		MaxItem:  s.node.Settings.MaxItem,
 		Settings: s.sourceSettings,
 		ShowLoad: s.ShowLoad,
-		Leads:    func() bool { return s.ready.Load() && s.leads() },
-		OwnID:    func() string { return feedNode{s}.IDMapper()(s.machine.Replication().ID) },
+		Leads:    func() bool { return s.node.Ready.Load() && s.node.Leads() },
+		OwnID:    func() string { return feedNode{s}.IDMapper()(s.node.Machine.Replication().ID) },
 		CatchUp: func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+			ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 			defer cancel()
-			return s.cluster().WaitLinearizable(ctx, rootGroup, false)
+			return s.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false)
 		},
 		Propose: func(ctx context.Context, item []byte, out reply.Sink) error {
-			_, err := s.cluster().Propose(ctx, rootGroup, [][]byte{item}, []any{out})
+			_, err := s.node.Cluster().Propose(ctx, core.RootGroup, [][]byte{item}, []any{out})
 			return err
 		},
 	})
@@ -39,14 +42,14 @@ func (s *Server) newMigrator() *migrator.Migrator {
 // sourceSettings returns the present parameters for a connection to a source.
 func (s *Server) sourceSettings() migrator.Settings {
 	current := func(name string) string {
-		if value, ok := s.machine.Setting(name); ok {
+		if value, ok := s.node.Machine.Setting(name); ok {
 			return value
 		}
-		return s.config.Get(name)
+		return s.node.Config.Get(name)
 	}
-	host, port := splitAddr(s.clientAddr(s.nodeID))
+	host, port := core.SplitAddr(s.node.ClientAddr(s.node.ID))
 	return migrator.Settings{User: current(fsm.ParamSourceUser), Password: current(fsm.ParamSourcePassword), TLS: s.JoinTLS(),
-		Timeout: time.Duration(s.config.Int("repl-timeout")) * time.Second, Host: host, Port: port, Dialer: s.options.Network,
+		Timeout: time.Duration(s.node.Config.Int("repl-timeout")) * time.Second, Host: host, Port: port, Dialer: s.options.Network,
 		SkipUnsupported: current(fsm.ParamSkipUnsupported) == "yes", OneShard: current(fsm.ParamOneShard) == "yes"}
 }
 
@@ -54,34 +57,34 @@ func (s *Server) sourceSettings() migrator.Settings {
 // too. The gate keeps writes out of the log, and makes a transaction fail as a whole.
 //
 // A follower may not have applied the end of the migration yet. It catches up first, so that every node takes writes after a cut-over.
-func sourceGate(s *session, e *commandInfo, _ [][]byte) string {
-	if source := s.srv.machine.Source(); !source.Following() || s.refusedBy(source, e) == "" {
+func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
+	if source := s.srv.node.Machine.Source(); !source.Following() || s.refusedBy(source, e) == "" {
 		return ""
 	}
-	if c := s.srv.cluster(); c != nil && !c.Leads(rootGroup) && s.srv.ready.Load() {
+	if c := s.srv.node.Cluster(); c != nil && !c.Leads(core.RootGroup) && s.srv.node.Ready.Load() {
 		s.untimed(func() string {
 			defer s.deadline.End()
-			return readError(c.WaitLinearizable(s.deadline.Begin(stateTimeout), rootGroup, false))
+			return errs.ReadError(c.WaitLinearizable(s.deadline.Begin(core.StateTimeout), core.RootGroup, false))
 		})
 	}
-	return s.refusedBy(s.srv.machine.Source(), e)
+	return s.refusedBy(s.srv.node.Machine.Source(), e)
 }
 
 // refusedBy returns the error for a command in a state of the migration, or an empty string.
-func (s *session) refusedBy(source *fsm.Source, e *commandInfo) string {
-	if source.Following() && e.spec.Is(command.RunQueue) {
+func (s *session) refusedBy(source *fsm.Source, e *commands.Info) string {
+	if source.Following() && e.Spec.Is(command.RunQueue) {
 		for _, q := range s.multi.queue {
-			if text := source.Refuses(q.spec); text != "" {
+			if text := source.Refuses(q.Spec); text != "" {
 				return text
 			}
 		}
 	}
-	return source.Refuses(e.spec)
+	return source.Refuses(e.Spec)
 }
 
 // migrationLines writes the section of INFO about the source.
 func migrationLines(v *view, line func(name, value string)) {
-	s := v.srv.machine.Source()
+	s := v.srv.node.Machine.Source()
 	stage := s.Stage.String()
 	if s.Stopped != "" {
 		stage = "stopped"
@@ -105,7 +108,7 @@ func migrationLines(v *view, line func(name, value string)) {
 	}
 	line("migration_source", s.Addr)
 	line("migration_link", link)
-	line("migration_leader", v.srv.leaderAddr())
+	line("migration_leader", v.srv.node.LeaderAddr())
 	line("migration_replid", replID(oneLine(s.ID)))
 	line("migration_offset", decimalOf(offset))
 	line("migration_loaded_bytes", decimalOf(loaded))

@@ -5,18 +5,21 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/leaders"
 )
 
 // others is the cluster as package peers sees it.
 type others struct {
-	cluster Cluster
+	cluster core.Cluster
 	self    string
 }
 
 // Others implements peers.Cluster.
 func (o others) Others() []string {
 	var ids []string
-	for _, m := range o.cluster.Members(rootGroup) {
+	for _, m := range o.cluster.Members(core.RootGroup) {
 		if m.ID != o.self {
 			ids = append(ids, m.ID)
 		}
@@ -26,39 +29,31 @@ func (o others) Others() []string {
 
 // Ask implements peers.Cluster.
 func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
-	return o.cluster.Ask(ctx, rootGroup, id, request)
+	return o.cluster.Ask(ctx, core.RootGroup, id, request)
 }
 
-// HandleAsk answers a request of the server on another node, which Cluster.Ask has sent. The first byte says what it is about; by
+// HandleAsk answers a request of the server on another node, which core.Cluster.Ask has sent. The first byte says what it is about; by
 // default, subscriptions.
 func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (answer []byte, err error) {
 	err = errPanicked
-	defer panics.Catch(s.options.Fatal, nil)
+	defer panics.Catch(s.node.Fatal, nil)
 	if len(request) > 0 {
 		switch rest := request[1:]; request[0] {
 		case askRemove:
 			return nil, s.removeDrained(ctx, string(rest))
 		case askKeys:
 			return s.answerKeys(string(rest))
-		case askClusterMode:
-			return yesOrNo(s.clusterMode != nil), nil
-		case askUnready:
-			return yesOrNo(!s.servesClients()), nil
-		case askLost:
-			return s.answerLost(string(rest)), nil
-		case askMayPass:
-			return s.answerMayPass(string(rest)), nil
+		case leaders.AskClusterMode:
+			return leaders.YesOrNo(s.node.ClusterMode != nil), nil
+		case groups.AskUnready:
+			return leaders.YesOrNo(!s.node.ServesClients()), nil
+		case leaders.AskLost:
+			return s.leaders.AnswerLost(string(rest)), nil
+		case leaders.AskMayPass:
+			return s.leaders.AnswerMayPass(string(rest)), nil
 		}
 	}
-	return s.peers.Answer(ctx, from, request)
-}
-
-// yesOrNo encodes an answer of HandleAsk. No is the empty answer.
-func yesOrNo(yes bool) []byte {
-	if yes {
-		return []byte{1}
-	}
-	return nil
+	return s.node.Peers.Answer(ctx, from, request)
 }
 
 // subscriptionsTimeout is how long a client waits at most until the other nodes know of its subscriptions.
@@ -69,7 +64,7 @@ const subscriptionsTimeout = time.Second
 func (s *session) awaitSubscriptions() {
 	if s.subscriptionsChanged {
 		s.subscriptionsChanged = false
-		s.srv.peers.AwaitAcknowledged(s.deadline.Begin(subscriptionsTimeout))
+		s.srv.node.Peers.AwaitAcknowledged(s.deadline.Begin(subscriptionsTimeout))
 		s.deadline.End()
 	}
 }

@@ -3,35 +3,20 @@ package server
 import (
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/stats"
+	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
 // handler runs a command on the session, during its turn. It writes exactly one reply to out (CLIENT REPLY may write none).
 type handler func(s *session, args [][]byte, out reply.Sink)
 
-// route says where a command runs.
-type route byte
-
-const (
-	onSession       route = iota // by its handler, on the session
-	asRead                       // by Machine.Read, on this node
-	asWrite                      // by Machine.Apply, through the log
-	asBlockingWrite              // like asWrite, but alone, and the reply may come much later
-	asBlockingRead               // by Machine.Follow if the command may block, otherwise like asRead
-	asScript                     // like asRead, or like asWrite if the script writes
-)
-
-// commandInfo is what the server knows about a command.
-type commandInfo struct {
-	spec  *command.Spec
-	route route
-	run   handler // nil for asRead and asWrite
-	name  string  // the full name
+// commandRules say how a session runs a command.
+type commandRules struct {
+	run   handler // nil for commands.AsRead and commands.AsWrite
 	hooks hooks   // only of commands that this package declares
-	stats stats.Command
 	// clusterRefusal returns the error for arguments that cluster mode does not allow, or an empty string. It is nil for most commands.
 	clusterRefusal func(s *Server, args [][]byte) string
 	// spread runs a read or a write in a spread cluster if it has no key, or keys in several slots. It writes the reply, and does not send
@@ -64,102 +49,52 @@ type hooks struct {
 	refusal func(text string) string
 }
 
-// commands is the table of all commands that clients can send: those of the machine and those of the server.
-type commands struct {
-	table  *command.Table
-	all    []*commandInfo // in the table's order, subcommands after their container
-	bySpec map[*command.Spec]*commandInfo
-	// unlisted has the commands that exist only in cluster mode, or is nil. They are not in table, because that must be the same on all
-	// nodes. So scripts, ACL rules and COMMAND do not know them.
-	unlisted *command.Table
-}
-
-func newCommands(data, own []*command.Spec) (*commands, error) {
-	var specs []*command.Spec
-	for _, s := range data {
-		if !s.Is(command.Internal) {
-			specs = append(specs, s)
-		}
-	}
-	for _, s := range own {
-		i := slices.IndexFunc(specs, func(other *command.Spec) bool { return other.Name == s.Name && s.Container() })
-		if i < 0 {
-			specs = append(specs, s)
-			continue
-		}
-		specs[i].Sub = append(slices.Clone(s.Sub), specs[i].Sub...) // machine and server both declare subcommands of it
-	}
-	table, err := command.NewTable(specs...)
-	if err != nil {
-		return nil, err
-	}
-	c := &commands{table: table, bySpec: map[*command.Spec]*commandInfo{}}
+// newCommandTable returns the table of all commands, and the rules for each commands.Info.Index.
+func newCommandTable() (*commands.Table, []commandRules, error) {
 	node := nodeHandlers()
-	for _, s := range table.All() {
-		c.add(s, node[s.FullName()])
-		for _, sub := range s.Sub {
-			c.add(sub, node[sub.FullName()])
+	handlerOf := func(s *command.Spec) handler {
+		if run, own := s.Handler.(handler); own {
+			return run
 		}
+		return node[s.FullName()]
 	}
-	return c, nil
+	table, err := commands.NewTable(fsm.Commands(), sessionCommands(), func(s *command.Spec) bool { return handlerOf(s) != nil })
+	if err != nil {
+		return nil, nil, err
+	}
+	rules := make([]commandRules, len(table.All))
+	for _, e := range table.All {
+		rules[e.Index] = newRules(e, handlerOf(e.Spec))
+	}
+	return table, rules, nil
 }
 
-// fast reports whether the command is expected to be fast. logsSlow reports whether the slow log records it.
-func (e *commandInfo) fast() bool     { return e.spec.Is(command.Fast) }
-func (e *commandInfo) logsSlow() bool { return !e.spec.Is(command.SkipSlowlog) }
-
-// reads reports whether the command looks at the data without going through the log.
-func (e *commandInfo) reads() bool {
-	return e.route == asRead || e.route == asBlockingRead || e.route == asScript && e.spec.IsRead()
-}
-
-// writes reports whether the command goes through the log, or may.
-func (e *commandInfo) writes() bool {
-	switch e.route {
-	case asWrite, asBlockingWrite:
-		return true
-	case asScript:
-		return !e.spec.IsRead()
-	case onSession: // its handler may propose entries
-		return e.spec.IsWrite()
+// newRules returns the rules of a command. run is the handler that this package declares for it, or nil.
+func newRules(e *commands.Info, run handler) commandRules {
+	r := commandRules{run: run}
+	r.hooks, _ = e.Spec.Hooks.(hooks)
+	switch {
+	case run != nil:
+	case e.Route == commands.AsScript:
+		r.run = scriptHandler(e)
+	case e.Route == commands.AsBlockingWrite:
+		r.run = blockingWrite(e)
+	case e.Route == commands.AsBlockingRead:
+		r.run = blockingRead
+	case e.Spec.IsHelp():
+		r.run = helpCommand
 	}
-	return false
-}
-
-// add adds a command. node is the handler on this node for a command that the machine declares, or nil.
-func (c *commands) add(s *command.Spec, node handler) {
-	e := &commandInfo{spec: s, name: s.FullName()}
-	e.hooks, _ = s.Hooks.(hooks)
-	switch run, own := s.Handler.(handler); {
-	case own:
-		e.run = run
-	case node != nil:
-		e.run = node
-	case s.Script != 0:
-		e.route, e.run = asScript, scriptHandler(e)
-	case s.IsWrite() && s.Is(command.Blocking):
-		e.route, e.run = asBlockingWrite, blockingWrite(e)
-	case s.IsHelp(): // of any container: it needs no data
-		e.run = helpCommand
-	case s.IsRead() && s.Is(command.Blocking):
-		e.route, e.run = asBlockingRead, blockingRead
-	case s.IsLogged():
-		e.route = asWrite
-	default:
-		e.route = asRead
-	}
-	e.setSpreadRules()
-	c.all = append(c.all, e)
-	c.bySpec[s] = e
+	r.setSpreadRules(e)
+	return r
 }
 
 // redacted returns what MONITOR and the slow log may show of a command's arguments: passwords and other secrets are left out
 // (hooks.secrets). Without secrets it returns args itself.
-func (s *Server) redacted(e *commandInfo, args [][]byte) [][]byte {
-	if e.hooks.secrets == nil {
+func (s *Server) redacted(e *commands.Info, args [][]byte) [][]byte {
+	if s.rules[e.Index].hooks.secrets == nil {
 		return args
 	}
-	secrets := e.hooks.secrets(s, args)
+	secrets := s.rules[e.Index].hooks.secrets(s, args)
 	if len(secrets) == 0 {
 		return args
 	}

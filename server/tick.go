@@ -1,7 +1,6 @@
 package server
 
 import (
-	"runtime"
 	"time"
 
 	"github.com/redraftdb/redraft/server/stats"
@@ -29,7 +28,7 @@ func (s *Server) tick() {
 	var state tickState
 	for {
 		select {
-		case <-s.ctx.Done():
+		case <-s.node.Ctx.Done():
 			return
 		case <-timer.C:
 		}
@@ -51,52 +50,37 @@ func (s *Server) tick() {
 // It reports whether the server is busy: clients have been active lately, memory remains to be freed, this node leads and other nodes have
 // blocked clients, or this node was removed.
 func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
-	s.stats.throughput.Sample(now, stats.Totals{Commands: s.stats.commands.Load(), Received: s.stats.netIn.Load(), Written: s.stats.netOut.Load()})
-	s.stats.replication.throughput.Sample(now, s.replicationBytes())
+	s.node.Stats.Throughput.Sample(now, stats.Totals{Commands: s.node.Stats.Commands.Load(), Received: s.node.Stats.NetIn.Load(),
+		Written: s.node.Stats.NetOut.Load()})
+	s.traffic.throughput.Sample(now, s.replicationBytes())
 	s.updateLimits()
 	s.disconnect(now)
 	s.feed.Check(now)
-	s.tracking.Trim()
+	s.node.Tracking.Trim()
 	s.migrator.Check()
 	s.measureMigration()
-	for _, g := range s.hostedGroups() {
-		g.eviction.Check(now)
-		moreToFree, hasRemoteWaiters := g.tidy(now), g.lookAfterWaiters()
+	for _, g := range s.groups.HostedGroups() {
+		g.Eviction.Check(now)
+		moreToFree, hasRemoteWaiters := g.Tidy(now.Add(tickEvery/4)), g.LookAfterWaiters()
 		busy = busy || moreToFree || hasRemoteWaiters
 	}
 	s.noteRemoval(&state.ticksSinceRemoval)
 	s.proposeClaim()
 	if now.Unix() != state.lastSecond {
 		state.lastSecond = now.Unix()
-		s.stats.raisePeak(s.usedMemory())
+		s.node.Stats.RaisePeak(s.groups.UsedMemory())
 		s.saveIfDue(now)
 		s.noteSpread()
-		for _, g := range s.hostedGroups() {
-			g.dropOrphanedWaiters()
-			g.watchReplicas()
+		for _, g := range s.groups.HostedGroups() {
+			g.DropOrphanedWaiters()
+			g.WatchReplicas()
 		}
 		s.announcePort()
 		s.keepStreamAlive(now)
-		s.peers.RefreshMembers()
-		s.searchLeaders(now)
-		s.watchClusterMode()
+		s.node.Peers.RefreshMembers()
+		s.leaders.SearchLeaders(now)
+		s.leaders.WatchClusterMode()
 		state.checkedRDBVersion = state.checkedRDBVersion || s.checkRDBVersion()
 	}
-	return s.stats.throughput.Rates() != stats.Rates{} || busy || s.removed.Load()
+	return s.node.Stats.Throughput.Rates() != stats.Rates{} || busy || s.node.Removed.Load()
 }
-
-// tidy frees memory of deleted values that later entries have not freed, for at most a quarter of the time until the next tick. It
-// reports whether there is more to free. An entry that waits for the machine's lock gets it before the next step: otherwise, entries
-// take eight times as long meanwhile.
-func (g *group) tidy(now time.Time) (more bool) {
-	for g.machine.Tidy(tidyAtOnce) {
-		if time.Since(now) >= tickEvery/4 {
-			return true
-		}
-		runtime.Gosched()
-	}
-	return false
-}
-
-// tidyAtOnce is how many cells of deleted values are freed under one lock while there are no writes.
-const tidyAtOnce = 2048

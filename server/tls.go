@@ -14,7 +14,7 @@ import (
 // loadTLS reads the files that the TLS parameters name. New connections use them; open ones keep the configuration that they
 // were made with.
 func (s *Server) loadTLS() error {
-	next, err := s.config.TLS()
+	next, err := s.node.Config.TLS()
 	if err != nil {
 		return fmt.Errorf("Unable to update TLS configuration: %w", err)
 	}
@@ -25,7 +25,7 @@ func (s *Server) loadTLS() error {
 // ClusterTLS returns the present configurations for connections between nodes, accepted and dialled ones; nil without
 // tls-cluster.
 func (s *Server) ClusterTLS() (accept, dial *tls.Config) {
-	if now := s.tls.Load(); now != nil && s.config.Bool("tls-cluster") {
+	if now := s.tls.Load(); now != nil && s.node.Config.Bool("tls-cluster") {
 		return now.Nodes, now.Connector
 	}
 	return nil, nil
@@ -34,7 +34,7 @@ func (s *Server) ClusterTLS() (accept, dial *tls.Config) {
 // JoinTLS returns the configuration for the connection to the client port of a member, to join its cluster; nil without
 // tls-replication.
 func (s *Server) JoinTLS() *tls.Config {
-	if now := s.tls.Load(); now != nil && s.config.Bool("tls-replication") {
+	if now := s.tls.Load(); now != nil && s.node.Config.Bool("tls-replication") {
 		return now.Connector
 	}
 	return nil
@@ -104,12 +104,12 @@ func (c *clientConn) handshake(timeout time.Duration) error {
 // accept does the TLS handshake and applies protected mode. It reports whether the session may run commands.
 func (s *session) accept() bool {
 	if err := s.conn.handshake(time.Duration(s.srv.handshakeTimeout.Load())); err != nil {
-		s.srv.log.Log(s.srv.ctx, slog.LevelInfo-1, "a client's TLS handshake failed", "addr", s.conn.remote, "error", err)
+		s.srv.node.Log.Log(s.srv.node.Ctx, slog.LevelInfo-1, "a client's TLS handshake failed", "addr", s.conn.remote, "error", err)
 		return false
 	}
 	s.awaitUsers()
 	if text := s.srv.protectedMode(s.conn.RemoteAddr()); text != "" {
-		s.srv.stats.countRejected(text)
+		s.srv.node.Stats.CountRejected(text)
 		_, _ = s.conn.Write(resp.AppendError(nil, text)) // the connection ends either way
 		return false
 	}

@@ -17,14 +17,14 @@ type replicationTraffic struct {
 // the source of a migration, and those to Redis servers that are replicas.
 func (s *Server) replicationBytes() stats.Totals {
 	received, sent := s.replicationCounters()
-	r := &s.stats.replication
+	r := &s.traffic
 	return stats.Totals{Received: max(0, received-r.receivedAtReset.Load()),
 		Written: max(0, sent-r.sentAtReset.Load()) + s.feed.SentBytes()}
 }
 
 // replicationCounters returns the bytes between nodes and from the source of a migration, since the start of the process.
 func (s *Server) replicationCounters() (received, sent int64) {
-	if c := s.cluster(); c != nil {
+	if c := s.node.Cluster(); c != nil {
 		received, sent = c.ReplicationBytes()
 	}
 	return received + s.migrator.ReceivedBytes(), sent
@@ -33,6 +33,6 @@ func (s *Server) replicationCounters() (received, sent int64) {
 // resetReplicationBytes makes replicationBytes begin at 0. The feed resets its own counter.
 func (s *Server) resetReplicationBytes() {
 	received, sent := s.replicationCounters()
-	s.stats.replication.receivedAtReset.Store(received)
-	s.stats.replication.sentAtReset.Store(sent)
+	s.traffic.receivedAtReset.Store(received)
+	s.traffic.sentAtReset.Store(sent)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 var (
@@ -22,8 +23,8 @@ var (
 // ConfiguredUsers returns the users with which a new cluster starts, from aclfile or from the user lines of the configuration;
 // nil if there are neither. If the user lines do not define the default user, requirepass is its password.
 func (s *Server) ConfiguredUsers() (*acl.Users, error) {
-	path, lines := s.config.Get("aclfile"), s.config.Get("user")
-	channels := s.config.Get(fsm.ParamChannels) == "allchannels"
+	path, lines := s.node.Config.Get("aclfile"), s.node.Config.Get("user")
+	channels := s.node.Config.Get(fsm.ParamChannels) == "allchannels"
 	switch {
 	case path != "" && lines != "":
 		return nil, errTwoKinds
@@ -44,7 +45,7 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 			return nil, fmt.Errorf("user %s: %w", name, errDuplicateUser)
 		}
 		seen[name] = true
-		u, _, err := acl.NewUser(name, 0, channels).Set(words[1:], s.commands.table, channels)
+		u, _, err := acl.NewUser(name, 0, channels).Set(words[1:], s.node.Commands.Specs, channels)
 		if err != nil {
 			return nil, fmt.Errorf("user %s: %w", name, err)
 		}
@@ -55,9 +56,9 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 
 // CheckUsers returns the error with which New refuses the aclfile or the user lines of a configuration, or nil.
 func CheckUsers(c *config.Config) error {
-	table, err := newCommands(fsm.Commands(), sessionCommands())
+	table, _, err := newCommandTable()
 	if err == nil {
-		_, err = (&Server{config: c, commands: table}).ConfiguredUsers()
+		_, err = (&Server{node: &core.Node{Config: c, Commands: table}}).ConfiguredUsers()
 	}
 	return err
 }
@@ -65,14 +66,14 @@ func CheckUsers(c *config.Config) error {
 // onlyDefaultUser returns the default user alone, with the configuration's requirepass as its password.
 func (s *Server) onlyDefaultUser() *acl.Users {
 	users := acl.New()
-	return users.With(users.Named(acl.Default).WithPassword(s.config.Get(fsm.ParamRequirePass)))
+	return users.With(users.Named(acl.Default).WithPassword(s.node.Config.Get(fsm.ParamRequirePass)))
 }
 
 // UsersDiffer reports whether the users of the cluster differ from those that the configuration has for a new cluster. It returns
 // false if the configuration has none.
 func (s *Server) UsersDiffer() bool {
 	users, err := s.ConfiguredUsers()
-	return err == nil && users != nil && users.Text(s.commands.table) != s.machine.Access().Users.Text(s.commands.table)
+	return err == nil && users != nil && users.Text(s.node.Commands.Specs) != s.node.Machine.Access().Users.Text(s.node.Commands.Specs)
 }
 
 // loadUsers reads an ACL file. Its errors have the texts of ACL LOAD.
@@ -86,5 +87,5 @@ func (s *Server) loadUsers(path string, channels bool) (*acl.Users, error) {
 		why := err.Error()
 		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", path, strings.ToUpper(why[:1])+why[1:])
 	}
-	return acl.Load(path, string(text), s.commands.table, channels)
+	return acl.Load(path, string(text), s.node.Commands.Specs, channels)
 }

@@ -1,4 +1,4 @@
-package server
+package groups
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // This file takes the sessions off this node's copy of a group that the node is to leave. After its removal the copy gets no entries. Reads
@@ -14,79 +15,63 @@ import (
 
 // copyUse says whether commands may begin in a copy, and counts those that run there.
 type copyUse struct {
-	closed  atomic.Bool
+	Closed  atomic.Bool
 	running atomic.Int64
 }
 
-// enter begins a command in the group, which the caller ends with exit. It returns nil if the command has to be relayed instead, because g
+// Enter begins a command in the group, which the caller ends with Exit. It returns nil if the command has to be relayed instead, because g
 // is nil or is being vacated.
-func (g *group) enter() *group {
-	if g == nil || g.number == rootGroup {
+func (g *Copy) Enter() *Copy {
+	if g == nil || g.Number == core.RootGroup {
 		return g
 	}
-	g.use.running.Add(1) // first, so that vacate sees the command, or the command sees closed
-	if g.use.closed.Load() {
-		g.exit()
+	g.Use.running.Add(1) // first, so that vacate sees the command, or the command sees closed
+	if g.Use.Closed.Load() {
+		g.Exit()
 		return nil
 	}
 	return g
 }
 
-// exit undoes enter. g is the result of that, and may be nil.
-func (g *group) exit() {
-	if g != nil && g.number != rootGroup {
-		g.use.running.Add(-1)
+// Exit undoes Enter. g is the result of that, and may be nil.
+func (g *Copy) Exit() {
+	if g != nil && g.Number != core.RootGroup {
+		g.Use.running.Add(-1)
 	}
 }
 
-// serving is hosted, but it returns nil for a group that is being vacated.
-func (l *groups) serving(number int) *group {
-	if g := l.hosted(number); g != nil && !g.use.closed.Load() {
+// Serving is Hosted, but it returns nil for a group that is being vacated.
+func (s *Set) Serving(number int) *Copy {
+	if g := s.Hosted(number); g != nil && !g.Use.Closed.Load() {
 		return g
 	}
 	return nil
 }
 
-// enterGroups enters the group of each local batch. A batch whose group is being vacated is no longer local.
-func enterGroups(batches []*groupBatch) {
-	for _, b := range batches {
-		b.local = b.local.enter()
-	}
-}
-
-// exitGroups undoes enterGroups.
-func exitGroups(batches []*groupBatch) {
-	for _, b := range batches {
-		b.local.exit()
-	}
-}
-
 // vacate implements controller.Copy.Vacate. Commands that wait get a refusal, so that their sessions repeat them at a member. For a command
 // such as BLPOP the refusal is an item of the log. So the command gets either an element or the refusal.
-func (g *group) vacate() (done bool) {
-	g.use.closed.Store(true)
-	g.machine.RefuseTails()
+func (g *Copy) vacate() (done bool) {
+	g.Use.Closed.Store(true)
+	g.Machine.RefuseTails()
 	items := g.abandoned.items()
-	for _, ss := range g.srv.sessions.all() {
-		if b := ss.blocked.Load(); b != nil && b.group == g {
-			items = append(items, fsm.Unblock(*b.origin, fsm.UnblockRefusal))
-		}
+	for _, b := range g.blocked.all() {
+		items = append(items, fsm.Unblock(*b.Origin, fsm.UnblockRefusal))
 	}
 	if len(items) > 0 {
-		g.srv.startTask(&g.dropping, func() {
-			for some := range slices.Chunk(items, batchCommands) {
-				if !g.proposeOnce(g.srv.settings.requestTimeout(), some...) {
+		g.node.StartTask(&g.Dropping, func() {
+			for some := range slices.Chunk(items, core.BatchCommands) {
+				if !g.ProposeOnce(g.node.Settings.RequestTimeout(), some...) {
 					return
 				}
 			}
 		})
 	}
-	return g.use.running.Load() == 0 && !g.machine.Waits(g.srv.nodeID, 0)
+	return g.Use.running.Load() == 0 && !g.Machine.Waits(g.node.ID, 0)
 }
 
 // resume implements controller.Copy.Resume.
-func (g *group) resume() {
-	g.use.closed.Store(false)
+func (g *Copy) resume() {
+	g.Use.Closed.Store(false)
 	g.source.reset()
 }
 
@@ -126,13 +111,13 @@ func (m *messageSource) reset() {
 }
 
 // takesPassed reports whether the subscribers of this node get a message that comes from a data group through group 0.
-func (s *Server) takesPassed(p fsm.Publication) bool {
-	own := s.hosted(p.From)
+func (s *Set) takesPassed(p fsm.Publication) bool {
+	own := s.Hosted(p.From)
 	if own == nil {
 		former, _ := s.formerSources.Load(p.From)
 		return former == nil || former.(*messageSource).takesPassed(p.Index)
 	}
-	mapped := s.clusterMap().Group(p.From)
-	stays := mapped != nil && slices.Contains(mapped.Members, s.nodeID)
+	mapped := s.node.ClusterMap().Group(p.From)
+	stays := mapped != nil && slices.Contains(mapped.Members, s.node.ID)
 	return p.Index <= own.told.Load() || !stays && own.source.takesPassed(p.Index)
 }

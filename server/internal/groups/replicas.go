@@ -1,4 +1,4 @@
-package server
+package groups
 
 import (
 	"sync"
@@ -7,10 +7,10 @@ import (
 
 // This file counts the nodes that have the entries of a group, for WAIT, WAITAOF and min-replicas-to-write. It also checks for full disks.
 
-// disksFull reports whether this node leads, and the disks have no space for writes that need some.
-func (g *group) disksFull() bool {
-	c := g.srv.cluster()
-	return c != nil && c.DisksFull(g.number)
+// DisksFull reports whether this node leads, and the disks have no space for writes that need some.
+func (g *Copy) DisksFull() bool {
+	c := g.node.Cluster()
+	return c != nil && c.DisksFull(g.Number)
 }
 
 // replicaCount caches how many followers count for min-replicas-to-write. They are counted again after replicaCountAge.
@@ -30,17 +30,17 @@ type replicaCount struct {
 
 const replicaCountAge = 250 * time.Millisecond
 
-// watchReplicas keeps the state of replicaCount current while there are no writes. tick calls it every second.
-func (g *group) watchReplicas() {
-	cluster := g.srv.cluster()
+// WatchReplicas keeps the state of replicaCount current while there are no writes. The server calls it every second.
+func (g *Copy) WatchReplicas() {
+	cluster := g.node.Cluster()
 	if cluster == nil {
 		return
 	}
-	least, seconds := g.srv.machine.MinReplicas()
-	counts := least > 0 && g.leads()
-	g.replicas.addSecond(cluster.Status(g.number).Applied, counts)
+	least, seconds := g.node.Machine.MinReplicas()
+	counts := least > 0 && g.Leads()
+	g.replicas.addSecond(cluster.Status(g.Number).Applied, counts)
 	if counts {
-		g.goodReplicas(seconds)
+		g.GoodReplicas(seconds)
 	}
 }
 
@@ -56,8 +56,8 @@ func (c *replicaCount) addSecond(applied uint64, counts bool) {
 	}
 }
 
-// goodReplicas returns how many followers have caught up, and have answered this node, which leads, within so many seconds.
-func (g *group) goodReplicas(seconds int64) int {
+// GoodReplicas returns how many followers have caught up, and have answered this node, which leads, within so many seconds.
+func (g *Copy) GoodReplicas(seconds int64) int {
 	c := &g.replicas
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +67,7 @@ func (g *group) goodReplicas(seconds int64) int {
 	}
 	c.at, c.n = now, 0
 	caughtUp := map[string]uint64{}
-	for _, other := range g.srv.cluster().Members(g.number) {
+	for _, other := range g.node.Cluster().Members(g.Number) {
 		if other.Leader || !other.Known {
 			continue
 		}
@@ -87,26 +87,26 @@ func (g *group) goodReplicas(seconds int64) int {
 	return c.n
 }
 
-// localCopies returns 1 if this node has the entry at index in its log on disk, and 0 otherwise.
-func (g *group) localCopies(index uint64) int64 {
-	if c := g.srv.cluster(); c != nil && c.Status(g.number).LastIndex >= index {
+// LocalCopies returns 1 if this node has the entry at index in its log on disk, and 0 otherwise.
+func (g *Copy) LocalCopies(index uint64) int64 {
+	if c := g.node.Cluster(); c != nil && c.Status(g.Number).LastIndex >= index {
 		return 1
 	}
 	return 0
 }
 
-// replicasWith returns how many other nodes are certain to have the entry at index, which must be committed.
-func (g *group) replicasWith(index uint64) int64 {
-	c := g.srv.cluster()
+// ReplicasWith returns how many other nodes are certain to have the entry at index, which must be committed.
+func (g *Copy) ReplicasWith(index uint64) int64 {
+	c := g.node.Cluster()
 	if c == nil {
 		return 0
 	}
 	var voters, known int64
-	for _, other := range c.Members(g.number) {
+	for _, other := range c.Members(g.Number) {
 		if other.Voter {
 			voters++
 		}
-		if other.Known && other.ID != g.srv.nodeID && other.Last >= index {
+		if other.Known && other.ID != g.node.ID && other.Last >= index {
 			known++
 		}
 	}

@@ -1,10 +1,33 @@
-package server
+package core
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 )
+
+// SetFatal sets the function that gets the panics of the server's goroutines. Without one, a panic ends the process. SetFatal must be
+// called before Go.
+func (n *Node) SetFatal(fatal func(error)) { n.Fatal, n.done.fatal = fatal, fatal }
+
+// Go calls f in a new goroutine. It may be called at any time, also during Wait.
+func (n *Node) Go(f func()) { n.done.Go(f) }
+
+// StartTask runs f in a goroutine, unless a goroutine with the same flag is running. It reports whether it has started one.
+func (n *Node) StartTask(running *atomic.Bool, f func()) bool {
+	if !running.CompareAndSwap(false, true) {
+		return false
+	}
+	n.Go(func() {
+		defer running.Store(false)
+		f()
+	})
+	return true
+}
+
+// Wait waits until no goroutine of Go or StartTask is running.
+func (n *Node) Wait() { n.done.Wait() }
 
 // goroutines counts running goroutines. Unlike a sync.WaitGroup, it allows Go at any time, also while Wait returns. The machines need
 // that: they apply entries, and call the server's hooks, until the node is closed after the server.
@@ -45,5 +68,15 @@ func (g *goroutines) Wait() {
 	g.mu.Unlock()
 	if idle != nil {
 		<-idle
+	}
+}
+
+// IsClosed reports whether a channel on which nothing is ever sent is closed. A nil channel is not.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package leaders
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // This file finds out which groups have no leader. The cluster map cannot tell: only leaders report to it, and only while group 0 has a
@@ -46,22 +47,22 @@ func (l *leaderSearches) of(g *clustermap.Group) leaderSearch {
 	return leaderSearch{}
 }
 
-// searchLeaders begins a round in the background, if the cluster is spread or in cluster mode. tick calls it every second.
-func (s *Server) searchLeaders(now time.Time) {
-	m := s.clusterMap()
-	if s.cluster() == nil || !m.IsSpread() && s.clusterMode == nil {
+// SearchLeaders begins a round in the background, if the cluster is spread or in cluster mode. The server calls it every second.
+func (v *View) SearchLeaders(now time.Time) {
+	m := v.node.ClusterMap()
+	if v.node.Cluster() == nil || !m.IsSpread() && v.node.ClusterMode == nil {
 		return
 	}
-	s.startTask(&s.searches.running, func() {
-		ctx, cancel := context.WithTimeout(s.ctx, leaderSearchTimeout)
+	v.node.StartTask(&v.searches.running, func() {
+		ctx, cancel := context.WithTimeout(v.node.Ctx, leaderSearchTimeout)
 		defer cancel()
 		var mu sync.Mutex
 		var requests sync.WaitGroup
 		results := map[int]leaderSearch{}
 		for i := range m.Groups {
-			if g := &m.Groups[i]; s.cluster().Status(g.Number).LeaderID == "" {
-				requests.Go(panics.Guard(s.options.Fatal, func() {
-					result := s.searchLeader(ctx, g, now)
+			if g := &m.Groups[i]; v.node.Cluster().Status(g.Number).LeaderID == "" {
+				requests.Go(panics.Guard(v.node.Fatal, func() {
+					result := v.searchLeader(ctx, g, now)
 					mu.Lock()
 					defer mu.Unlock()
 					results[g.Number] = result
@@ -69,56 +70,57 @@ func (s *Server) searchLeaders(now time.Time) {
 			}
 		}
 		requests.Wait()
-		s.searches.last.Store(&results)
-		if s.ready.Load() {
-			s.searches.rounds.Add(1)
+		v.searches.last.Store(&results)
+		if v.node.Ready.Load() {
+			v.searches.rounds.Add(1)
 		}
 	})
 }
 
 // searchLeader asks for the leader of a group whose leader this node does not know from Raft.
-func (s *Server) searchLeader(ctx context.Context, g *clustermap.Group, now time.Time) leaderSearch {
+func (v *View) searchLeader(ctx context.Context, g *clustermap.Group, now time.Time) leaderSearch {
 	result := leaderSearch{reported: g.Status.Term}
-	if poller, ok := s.cluster().(Poller); ok && g.Number != rootGroup {
-		result.id, result.term = poller.FindLeader(ctx, g.Number, s.contactsOf(g))
+	if poller, ok := v.node.Cluster().(core.Poller); ok && g.Number != core.RootGroup {
+		result.id, result.term = poller.FindLeader(ctx, g.Number, v.ContactsOf(g))
 	}
 	if result.id == "" {
-		if result.missing = s.searches.of(g).missing; result.missing.IsZero() {
+		if result.missing = v.searches.of(g).missing; result.missing.IsZero() {
 			result.missing = now
 		}
-		result.inherited = s.searches.of(g).inherited || s.searches.rounds.Load() < inheritingRounds && s.isLostElsewhere(g.Number)
+		result.inherited = v.searches.of(g).inherited || v.searches.rounds.Load() < inheritingRounds && v.isLostElsewhere(g.Number)
 	}
 	return result
 }
 
-// isLost reports whether a group has had no leader for longer than request-timeout. Until then commands wait for one, and do not fail.
-func (s *Server) isLost(g *clustermap.Group) bool {
-	last := s.searches.of(g)
-	overdue := !last.missing.IsZero() && time.Since(last.missing) > s.settings.requestTimeout()
-	return (overdue || last.inherited) && s.cluster().Status(g.Number).LeaderID == ""
+// IsLost reports whether a group has had no leader for longer than request-timeout. Until then commands wait for one, and do not fail.
+func (v *View) IsLost(g *clustermap.Group) bool {
+	last := v.searches.of(g)
+	overdue := !last.missing.IsZero() && time.Since(last.missing) > v.node.Settings.RequestTimeout()
+	return (overdue || last.inherited) && v.node.Cluster().Status(g.Number).LeaderID == ""
 }
 
-// askLost is the first byte of a request for HandleAsk. The number of a group follows, in decimal. The answer is not empty if that group
+// AskLost is the first byte of a request for HandleAsk. The number of a group follows, in decimal. The answer is not empty if that group
 // is lost.
-const askLost = 'L'
+const AskLost = 'L'
 
-func (s *Server) answerLost(group string) []byte {
+// AnswerLost answers the request AskLost.
+func (v *View) AnswerLost(group string) []byte {
 	number, err := strconv.Atoi(group)
-	g := s.clusterMap().Group(number)
-	return yesOrNo(err == nil && g != nil && s.isLost(g))
+	g := v.node.ClusterMap().Group(number)
+	return YesOrNo(err == nil && g != nil && v.IsLost(g))
 }
 
 // isLostElsewhere reports whether another node counts a data group as lost.
-func (s *Server) isLostElsewhere(number int) bool {
-	ctx, cancel := context.WithTimeout(s.ctx, leaderSearchTimeout)
+func (v *View) isLostElsewhere(number int) bool {
+	ctx, cancel := context.WithTimeout(v.node.Ctx, leaderSearchTimeout)
 	defer cancel()
-	return number != rootGroup && s.anyConfirms(ctx, strconv.AppendInt([]byte{askLost}, int64(number), 10))
+	return number != core.RootGroup && v.anyConfirms(ctx, strconv.AppendInt([]byte{AskLost}, int64(number), 10))
 }
 
-// lostSlots returns the slots of the groups that are lost or abandoned.
-func (s *Server) lostSlots(m *clustermap.Map) (lost slots.Set) {
+// LostSlots returns the slots of the groups that are lost or abandoned.
+func (v *View) LostSlots(m *clustermap.Map) (lost slots.Set) {
 	for i := range m.Groups {
-		if g := &m.Groups[i]; m.IsAbandoned(g.Number) || s.isLost(g) {
+		if g := &m.Groups[i]; m.IsAbandoned(g.Number) || v.IsLost(g) {
 			lost = lost.Union(g.Slots)
 		}
 	}
@@ -126,8 +128,8 @@ func (s *Server) lostSlots(m *clustermap.Map) (lost slots.Set) {
 }
 
 // reportedLeader returns the ID of the leader of a data group according to the map, or to the last round if that has found a later one.
-func (s *Server) reportedLeader(g *clustermap.Group) string {
-	if found := s.searches.of(g); found.term > g.Status.Term {
+func (v *View) reportedLeader(g *clustermap.Group) string {
+	if found := v.searches.of(g); found.term > g.Status.Term {
 		return found.id
 	}
 	return g.Status.Leader

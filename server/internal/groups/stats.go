@@ -1,4 +1,4 @@
-package server
+package groups
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // This file adds up the figures of all groups of which this node has a copy.
@@ -13,35 +14,27 @@ import (
 // A tally has the sums of the counters of data groups. It takes only what a copy counts while sessions use it. So the sums do not jump when
 // a copy is added, and do not fall when one is dropped.
 type tally struct {
-	mu   sync.Mutex // also guards group.tallied
-	sums machineCounters
-}
-
-// machineCounters has the values of countersOf.
-type machineCounters [8]uint64
-
-// countersOf returns the fields of s that only grow.
-func countersOf(s *fsm.Stats) [len(machineCounters{})]*uint64 {
-	return [...]*uint64{&s.Hits, &s.Misses, &s.Expired, &s.ExpireCapped, &s.ExpireNanos, &s.PayloadChecks, &s.Evicted, &s.LazyFreed}
+	mu   sync.Mutex // also guards Copy.tallied
+	sums core.MachineCounters
 }
 
 // beginTally is called before sessions use a data group.
-func (g *group) beginTally() {
-	now := g.machine.Stats()
-	for i, n := range countersOf(&now) {
+func (g *Copy) beginTally() {
+	now := g.Machine.Stats()
+	for i, n := range core.CountersOf(&now) {
 		g.tallied[i] = *n
 	}
 }
 
 // stats returns the figures of the group's machine, and brings the tally up to date.
-func (g *group) stats() fsm.Stats {
-	now, t := g.machine.Stats(), &g.srv.stats.tally
-	if g.number == rootGroup {
+func (g *Copy) stats() fsm.Stats {
+	now, t := g.Machine.Stats(), &g.set.tally
+	if g.Number == core.RootGroup {
 		return now
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for i, n := range countersOf(&now) {
+	for i, n := range core.CountersOf(&now) {
 		if *n > g.tallied[i] {
 			t.sums[i] += *n - g.tallied[i]
 			g.tallied[i] = *n
@@ -50,24 +43,24 @@ func (g *group) stats() fsm.Stats {
 	return now
 }
 
-// machineStats returns the figures of all copies together, and the number of keys of each group that sessions use. Of a copy that is still
+// MachineStats returns the figures of all copies together, and the number of keys of each group that sessions use. Of a copy that is still
 // catching up, only the memory counts. The figures about scripts are those of group 0.
-func (s *Server) machineStats() (total fsm.Stats, keys map[int]int) {
-	total = s.machine.Stats()
-	keys = map[int]int{rootGroup: keysOf(total.Databases)}
+func (s *Set) MachineStats() (total fsm.Stats, keys map[int]int) {
+	total = s.node.Machine.Stats()
+	keys = map[int]int{core.RootGroup: KeysOf(total.Databases)}
 	for _, g := range s.dataCopies() {
-		if s.hosted(g.number) != g {
-			total.Memory.Data += g.machine.Used() // Stats would wait while the copy loads a snapshot
+		if s.Hosted(g.Number) != g {
+			total.Memory.Data += g.Machine.Used() // Stats would wait while the copy loads a snapshot
 			continue
 		}
 		one := g.stats()
-		keys[g.number] = keysOf(one.Databases)
+		keys[g.Number] = KeysOf(one.Databases)
 		addSizes(&total, &one)
 	}
-	t := &s.stats.tally
+	t := &s.tally
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for i, n := range countersOf(&total) {
+	for i, n := range core.CountersOf(&total) {
 		*n += t.sums[i]
 	}
 	return total, keys
@@ -84,26 +77,27 @@ func addSizes(total, one *fsm.Stats) {
 	total.Mapped += one.Mapped
 	total.Live += one.Live
 	total.Memory.Add(one.Memory)
-	total.Databases = addDatabase(total.Databases, firstDatabase(one.Databases))
+	total.Databases = AddDatabase(total.Databases, FirstDatabase(one.Databases))
 }
 
-func keysOf(databases []fsm.DatabaseStats) (keys int) {
+// KeysOf returns the number of keys in all databases.
+func KeysOf(databases []fsm.DatabaseStats) (keys int) {
 	for _, db := range databases {
 		keys += db.Keys
 	}
 	return keys
 }
 
-// firstDatabase returns the figures of database 0.
-func firstDatabase(databases []fsm.DatabaseStats) fsm.DatabaseStats {
+// FirstDatabase returns the figures of database 0.
+func FirstDatabase(databases []fsm.DatabaseStats) fsm.DatabaseStats {
 	if len(databases) == 0 || databases[0].Number != 0 {
 		return fsm.DatabaseStats{}
 	}
 	return databases[0]
 }
 
-// addDatabase adds a group's part of database 0 to a list, which it changes.
-func addDatabase(list []fsm.DatabaseStats, part fsm.DatabaseStats) []fsm.DatabaseStats {
+// AddDatabase adds a group's part of database 0 to a list, which it changes.
+func AddDatabase(list []fsm.DatabaseStats, part fsm.DatabaseStats) []fsm.DatabaseStats {
 	switch {
 	case part.Keys == 0:
 		return list
@@ -113,7 +107,7 @@ func addDatabase(list []fsm.DatabaseStats, part fsm.DatabaseStats) []fsm.Databas
 	db := &list[0]
 	db.Keys += part.Keys
 	db.Expires += part.Expires
-	db.AverageTTL += int64(float64(part.AverageTTL-db.AverageTTL) * fraction(int64(part.Expires), int64(db.Expires)))
+	db.AverageTTL += int64(float64(part.AverageTTL-db.AverageTTL) * core.Fraction(int64(part.Expires), int64(db.Expires)))
 	db.Memory.Add(part.Memory)
 	return list
 }
@@ -121,7 +115,7 @@ func addDatabase(list []fsm.DatabaseStats, part fsm.DatabaseStats) []fsm.Databas
 // Storage is the state of the logs and snapshots of all copies of a node together.
 type Storage struct {
 	LogBytes, SnapshotBytes int64
-	Disk                    DiskStatus
+	Disk                    core.DiskStatus
 	DisksFull               bool // a group that this node leads refuses writes
 
 	SnapshotBegan               time.Time     // of the oldest snapshot in progress; zero if there is none
@@ -130,20 +124,20 @@ type Storage struct {
 	Snapshots, SnapshotFailures uint64
 }
 
-// storage returns the Storage. root is the status of group 0.
-func (s *Server) storage(c Cluster, root Status) Storage {
-	all := Storage{Disk: c.Disk(rootGroup), SnapshotTook: -1} // the reserve is already that of all groups
-	all.add(c, rootGroup, root)
+// Storage returns the Storage. root is the status of group 0.
+func (s *Set) Storage(c core.Cluster, root core.Status) Storage {
+	all := Storage{Disk: c.Disk(core.RootGroup), SnapshotTook: -1} // the reserve is already that of all groups
+	all.add(c, core.RootGroup, root)
 	for _, g := range s.dataCopies() {
-		all.add(c, g.number, c.Status(g.number))
-		disk := c.Disk(g.number)
+		all.add(c, g.Number, c.Status(g.Number))
+		disk := c.Disk(g.Number)
 		all.Disk.MaxLog += disk.MaxLog
 		all.Disk.Short = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all.Disk.Short, disk.Short))))
 	}
 	return all
 }
 
-func (all *Storage) add(c Cluster, number int, st Status) {
+func (all *Storage) add(c core.Cluster, number int, st core.Status) {
 	all.LogBytes += c.LogBytes(number)
 	all.SnapshotBytes += st.SnapshotBytes
 	all.DisksFull = all.DisksFull || c.DisksFull(number)

@@ -1,4 +1,4 @@
-package server
+package groups
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/relay"
 )
 
@@ -17,37 +18,37 @@ var errNotServed = errors.New("the node has no copy of the group that has caught
 
 // OpenGroupSnapshot opens a snapshot with everything that a group has acknowledged before the call, and returns its size in bytes. If this
 // node has no copy of the group, it reads that of a member. The reader may fail when ctx ends. The caller has to close it.
-func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
-	g := s.clusterMap().Group(number)
+func (s *Set) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
+	g := s.node.ClusterMap().Group(number)
 	switch {
-	case s.cluster() == nil:
-		return nil, 0, errNotReady
+	case s.node.Cluster() == nil:
+		return nil, 0, core.ErrNotReady
 	case g == nil:
 		return nil, 0, clustermap.ErrNoGroup
-	case s.hosted(number) != nil:
-		return s.openOwnSnapshot(ctx, number)
+	case s.Hosted(number) != nil:
+		return s.OpenOwnSnapshot(ctx, number)
 	}
 	problem := errNotServed
 	for _, id := range slices.Concat(g.Members, g.Leaving) {
-		if id == s.nodeID {
+		if id == s.node.ID {
 			continue
 		}
 		file, size, err := s.openSnapshotAt(ctx, id, number)
 		if err == nil {
 			return file, size, nil
 		}
-		problem = fmt.Errorf("no member can take one, for example %s: %w", s.nodeName(id), err)
+		problem = fmt.Errorf("no member can take one, for example %s: %w", s.node.NodeName(id), err)
 	}
 	return nil, 0, problem
 }
 
-// openOwnSnapshot is OpenGroupSnapshot for this node's copy.
-func (s *Server) openOwnSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
-	c := s.cluster()
-	if c == nil || s.hosted(number) == nil {
+// OpenOwnSnapshot is OpenGroupSnapshot for this node's copy.
+func (s *Set) OpenOwnSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
+	c := s.node.Cluster()
+	if c == nil || s.Hosted(number) == nil {
 		return nil, 0, errNotServed
 	}
-	soon, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+	soon, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
 	if err := c.WaitLinearizable(soon, number, false); err != nil {
 		return nil, 0, fmt.Errorf("check that a majority of its members runs: %w", err)
@@ -56,10 +57,10 @@ func (s *Server) openOwnSnapshot(ctx context.Context, number int) (io.ReadCloser
 }
 
 // openSnapshotAt is OpenGroupSnapshot for the copy of another node.
-func (s *Server) openSnapshotAt(ctx context.Context, id string, number int) (io.ReadCloser, int64, error) {
-	soon, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+func (s *Set) openSnapshotAt(ctx context.Context, id string, number int) (io.ReadCloser, int64, error) {
+	soon, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
-	conn, err := s.cluster().DialSession(soon, id)
+	conn, err := s.node.Cluster().DialSession(soon, id)
 	if err != nil {
 		return nil, 0, err
 	}

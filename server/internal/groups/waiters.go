@@ -1,4 +1,4 @@
-package server
+package groups
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // This file looks after the commands that wait in the replicated state of a group, when their clients or nodes are gone.
@@ -43,17 +44,17 @@ func (d *abandonedCommands) items() [][]byte {
 	return items
 }
 
-// endInLog ends a blocked command that nobody waits for any more. It proposes that in the background until it has been applied, at least
+// EndInLog ends a blocked command that nobody waits for any more. It proposes that in the background until it has been applied, at least
 // once even if the server is closing.
-func (g *group) endInLog(o logitem.Origin) {
+func (g *Copy) EndInLog(o logitem.Origin) {
 	g.abandoned.add(o)
-	g.srv.done.Go(func() {
+	g.node.Go(func() {
 		defer g.abandoned.remove(o)
-		for !g.tryItem(fsm.Unblock(o, fsm.UnblockTimeout)) {
+		for !g.TryItem(fsm.Unblock(o, fsm.UnblockTimeout)) {
 			select {
-			case <-g.ctx.Done():
+			case <-g.Ctx.Done():
 				return
-			case <-time.After(retryPause):
+			case <-time.After(RetryPause):
 			}
 		}
 	})
@@ -61,51 +62,52 @@ func (g *group) endInLog(o logitem.Origin) {
 
 // endIfOwn ends a blocked command that has no waiter, if it comes from this incarnation of this node. Such a command was applied
 // after its session had stopped waiting. The machine calls endIfOwn under its lock.
-func (g *group) endIfOwn(o logitem.Origin) {
-	if g.srv.ready.Load() && o.Node == g.srv.nodeID && o.Incarnation == g.srv.incarnation {
-		g.endInLog(o)
+func (g *Copy) endIfOwn(o logitem.Origin) {
+	if g.node.Ready.Load() && o.Node == g.node.ID && o.Incarnation == g.node.Incarnation {
+		g.EndInLog(o)
 	}
 }
 
-const retryPause = 200 * time.Millisecond
+// RetryPause is the time between attempts to end a blocked command through the log.
+const RetryPause = 200 * time.Millisecond
 
 // silentLimit is how long a member may be silent before the blocked commands of its clients are dropped. It applies only below
 // fsm.LevelFailover.
 const silentLimit = 5 * time.Second
 
-// lookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called with
+// LookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called with
 // each tick. It reports whether this node leads and other nodes have blocked clients. It must then notice a silent node quickly.
-func (g *group) lookAfterWaiters() (hasRemoteWaiters bool) {
-	c := g.srv.cluster()
-	if c == nil || !g.srv.ready.Load() {
+func (g *Copy) LookAfterWaiters() (hasRemoteWaiters bool) {
+	c := g.node.Cluster()
+	if c == nil || !g.node.Ready.Load() {
 		return false
 	}
-	if g.machine.NeedsReturn(g.srv.nodeID, g.srv.incarnation) {
+	if g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
 		g.announceReturn() // its last call had no effect if an earlier one was just ending
 	}
-	if !c.Leads(g.number) || !g.machine.HasLevel(fsm.LevelFailover) {
+	if !c.Leads(g.Number) || !g.Machine.HasLevel(fsm.LevelFailover) {
 		return false
 	}
-	served := g.machine.Served()
-	if !slices.ContainsFunc(served, func(id string) bool { return id != g.srv.nodeID }) {
+	served := g.Machine.Served()
+	if !slices.ContainsFunc(served, func(id string) bool { return id != g.node.ID }) {
 		return false
 	}
-	g.markSilentNodes(served, c.Members(g.number))
+	g.markSilentNodes(served, c.Members(g.Number))
 	return true
 }
 
 // markSilentNodes checks the nodes in served. It marks those as away that do not answer this leader, and drops the waiting commands of
 // those that are no longer members.
-func (g *group) markSilentNodes(served []string, members []Member) {
+func (g *Copy) markSilentNodes(served []string, members []core.Member) {
 	for _, id := range served {
-		i := slices.IndexFunc(members, func(m Member) bool { return m.ID == id })
+		i := slices.IndexFunc(members, func(m core.Member) bool { return m.ID == id })
 		switch {
 		case i < 0 && len(members) > 0: // it was removed, and has sent commands until it noticed that
 			g.dropWaiting(id, 0)
 		case i >= 0 && members[i].Silent:
-			g.srv.startTask(&g.dropping, func() {
-				g.srv.log.Warn("a node does not answer; its clients that wait for data get none until it does", "node", g.srv.nodeName(id))
-				g.tryItem(fsm.NodeAway(id))
+			g.node.StartTask(&g.Dropping, func() {
+				g.node.Log.Warn("a node does not answer; its clients that wait for data get none until it does", "node", g.node.NodeName(id))
+				g.TryItem(fsm.NodeAway(id))
 			})
 		}
 	}
@@ -114,12 +116,12 @@ func (g *group) markSilentNodes(served []string, members []Member) {
 // announceReturn proposes fsm.NodeReturned in the background, until this node's waiting clients are served again. The machine calls
 // it under its lock when this node is marked as away. The same entry ends the commands of clients that have left meanwhile.
 // Otherwise they could be given something.
-func (g *group) announceReturn() {
-	g.srv.startTask(&g.returning, func() {
-		for g.machine.NeedsReturn(g.srv.nodeID, g.srv.incarnation) {
-			g.proposeOnce(g.srv.settings.requestTimeout(), append(g.abandoned.items(), fsm.NodeReturned(g.srv.nodeID, g.srv.incarnation))...)
+func (g *Copy) announceReturn() {
+	g.node.StartTask(&g.returning, func() {
+		for g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
+			g.ProposeOnce(g.node.Settings.RequestTimeout(), append(g.abandoned.items(), fsm.NodeReturned(g.node.ID, g.node.Incarnation))...)
 			select {
-			case <-g.ctx.Done():
+			case <-g.Ctx.Done():
 				return
 			case <-time.After(returnPause): // until this node has applied it
 			}
@@ -129,46 +131,37 @@ func (g *group) announceReturn() {
 
 const returnPause = 10 * time.Millisecond
 
-// dropOrphanedWaiters drops blocked commands whose clients can no longer get a reply: those from before this node's last start, and
+// DropOrphanedWaiters drops blocked commands whose clients can no longer get a reply: those from before this node's last start, and
 // at early feature levels, if this node leads, those of nodes that have been silent for long. It is called every second. If this
 // node has known no leader for longer than request-timeout, the waiting of its sessions ends.
-func (g *group) dropOrphanedWaiters() {
-	c := g.srv.cluster()
-	if c == nil || !g.srv.ready.Load() {
+func (g *Copy) DropOrphanedWaiters() {
+	c := g.node.Cluster()
+	if c == nil || !g.node.Ready.Load() {
 		return
 	}
-	g.dropWaiting(g.srv.nodeID, g.srv.incarnation)
+	g.dropWaiting(g.node.ID, g.node.Incarnation)
 	g.leaderless++
-	if c.Status(g.number).LeaderID != "" {
+	if c.Status(g.Number).LeaderID != "" {
 		g.leaderless = 0
-	} else if time.Duration(g.leaderless)*time.Second > g.srv.settings.requestTimeout() {
-		g.endWaiting(endLost)
+	} else if time.Duration(g.leaderless)*time.Second > g.node.Settings.RequestTimeout() {
+		g.endWaiting(EndLost)
 	}
-	if !c.Leads(g.number) || g.machine.HasLevel(fsm.LevelFailover) {
+	if !c.Leads(g.Number) || g.Machine.HasLevel(fsm.LevelFailover) {
 		return
 	}
-	for _, m := range c.Members(g.number) {
-		if m.ID != g.srv.nodeID && m.Known && m.Contact > silentLimit {
+	for _, m := range c.Members(g.Number) {
+		if m.ID != g.node.ID && m.Known && m.Contact > silentLimit {
 			g.dropWaiting(m.ID, 0)
 		}
 	}
 }
 
 // dropWaiting proposes to end the waiting commands of a node's clients. If except is not 0, those of this incarnation stay.
-func (g *group) dropWaiting(node string, except uint64) {
-	if !g.machine.Waits(node, except) || g.dropping.Load() {
+func (g *Copy) dropWaiting(node string, except uint64) {
+	if !g.Machine.Waits(node, except) || g.Dropping.Load() {
 		return
 	}
-	g.srv.log.Warn("blocked commands of a node's clients are dropped, because it was removed, has restarted or does not respond",
-		"node", g.srv.nodeName(node))
-	g.srv.startTask(&g.dropping, func() { g.tryItem(fsm.DropWaiting(node, except)) })
-}
-
-// endWaiting ends the waiting of all sessions of this node whose commands wait in the replicated state of the group.
-func (g *group) endWaiting(why ending) {
-	for _, ss := range g.srv.sessions.all() {
-		if b := ss.blocked.Load(); b != nil && b.group == g {
-			b.finish(why)
-		}
-	}
+	g.node.Log.Warn("blocked commands of a node's clients are dropped, because it was removed, has restarted or does not respond",
+		"node", g.node.NodeName(node))
+	g.node.StartTask(&g.Dropping, func() { g.TryItem(fsm.DropWaiting(node, except)) })
 }

@@ -1,4 +1,4 @@
-package server
+package groups
 
 import (
 	"context"
@@ -7,12 +7,14 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // frameBuffers holds the buffers for serving one frame. They are reused unless the outcome of the log entry is unknown.
 type frameBuffers struct {
 	frame forward.Frame
-	out   *output
+	out   *output.Buffer
 	local []any
 }
 
@@ -26,8 +28,8 @@ func (p *forwardedPool) get() *frameBuffers {
 	if f, ok := p.pool.Get().(*frameBuffers); ok {
 		return f
 	}
-	f := &frameBuffers{out: newOutput(2, nil)}
-	f.out.overLimit = func(bytes int64) bool { return bytes > forwardedMost }
+	f := &frameBuffers{out: output.New(2, nil)}
+	f.out.OverLimit = func(bytes int64) bool { return bytes > forwardedMost }
 	return f
 }
 
@@ -35,7 +37,7 @@ func (p *forwardedPool) put(f *frameBuffers) {
 	clear(f.frame.Items)
 	f.frame.Items, f.local = f.frame.Items[:0], f.local[:0]
 	f.out.Reset()
-	f.out.errors, f.out.times = 0, f.out.times[:0]
+	f.out.Errors, f.out.Times = 0, f.out.Times[:0]
 	p.pool.Put(f)
 }
 
@@ -44,27 +46,27 @@ func (p *forwardedPool) put(f *frameBuffers) {
 // the ID of the sending node, which the connection has authenticated. b belongs to the call, and if the
 // outcome is unknown, to the log entry. HandleForward returns nil if the outcome is unknown, or the replies are too long. From
 // fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
-func (s *Server) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
-	defer panics.Catch(s.options.Fatal, nil)
+func (s *Set) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
+	defer panics.Catch(s.node.Fatal, nil)
 	f := s.forwards.get()
 	a := forward.Answer{Outcome: forward.NotApplied}
 	g, err := s.readFrame(&f.frame, b, number, from)
 	if err != nil {
-		if !errors.Is(err, errNoCopy) {
-			s.log.Warn("a forwarded frame was refused", "from", s.nodeName(from), "error", err)
+		if !errors.Is(err, ErrNoCopy) {
+			s.node.Log.Warn("a forwarded frame was refused", "from", s.node.NodeName(from), "error", err)
 		}
 		a.Request = f.frame.Request
 		s.forwards.put(f)
 		return a.Append(nil)
 	}
 	f.out.SetProtocol(int(f.frame.Protocol))
-	ctx, cancel := context.WithTimeout(ctx, s.settings.requestTimeout())
+	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
 	a = g.propose(ctx, &f.frame, f.out, &f.local)
 	if a.Outcome == forward.Uncertain {
 		return nil // the log entry may still use f
 	}
-	if f.out.overflowed {
+	if f.out.Overflowed {
 		s.forwards.put(f)
 		return nil
 	}
@@ -73,30 +75,30 @@ func (s *Server) HandleForward(ctx context.Context, number int, from string, b [
 	return answer
 }
 
+// The reasons why a node refuses a request for a group.
 var (
 	errFrameFrom = errors.New("its origin is not the node that sent it, or its group not the one asked for")
-	errNoCopy    = errors.New("this node has no copy of the group, or has not caught up with it")
-	errNotReady  = errors.New("this node is still loading")
+	ErrNoCopy    = errors.New("this node has no copy of the group, or has not caught up with it")
 )
 
 // readFrame decodes a frame and checks it, including its items, because an item that cannot be
 // applied would stop every node.
-func (s *Server) readFrame(f *forward.Frame, b []byte, number int, from string) (*group, error) {
+func (s *Set) readFrame(f *forward.Frame, b []byte, number int, from string) (*Copy, error) {
 	if err := f.Decode(b); err != nil {
 		return nil, err
 	}
 	if f.Group != number || f.Node != from {
 		return nil, errFrameFrom
 	}
-	if !s.ready.Load() {
-		return nil, errNotReady
+	if !s.node.Ready.Load() {
+		return nil, core.ErrNotReady
 	}
-	g := s.hosted(number)
+	g := s.Hosted(number)
 	if g == nil {
-		return nil, errNoCopy
+		return nil, ErrNoCopy
 	}
 	for _, item := range f.Items {
-		if err := g.machine.CheckItem(item); err != nil {
+		if err := g.Machine.CheckItem(item); err != nil {
 			return nil, err
 		}
 	}

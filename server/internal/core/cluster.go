@@ -1,4 +1,4 @@
-package server
+package core
 
 import (
 	"context"
@@ -175,4 +175,14 @@ type Member struct {
 	Silent bool
 	// Down equals Silent on the leader. On a follower it is set if the member has not answered the last request of AskMembers.
 	Down bool
+}
+
+// A Poller is a Cluster that can ask the members of any group about their state, also if this node has no copy of the group. ids are the
+// nodes to ask, beginning with the likely leader.
+type Poller interface {
+	// FindLeader returns the ID and the term of a node that says that it leads a group. id is empty if none does.
+	FindLeader(ctx context.Context, group int, ids []string) (id string, term uint64)
+	// CheckWithout returns nil as soon as a majority of a group's voters proves to be up and to have caught up, not counting the node with
+	// an id. Otherwise it says why not when ctx ends. If the error has a method Summary() string, that names no node.
+	CheckWithout(ctx context.Context, group int, ids []string, id string) error
 }

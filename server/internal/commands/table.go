@@ -1,0 +1,90 @@
+// Package commands has the table of the commands that clients can send, with the route and the statistics of each. It knows no session.
+package commands
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// Table is the table of all commands that clients can send: those of the machine and those of the server.
+type Table struct {
+	Specs  *command.Table
+	All    []*Info // in the table's order, subcommands after their container
+	bySpec map[*command.Spec]*Info
+	// Unlisted has the commands that exist only in cluster mode, or is nil. They are not in Specs, because that must be the same on all
+	// nodes. So scripts, ACL rules and COMMAND do not know them.
+	Unlisted *command.Table
+}
+
+// NewTable joins the commands of the machine, data, with those of the server, own. hasHandler reports whether the server has a handler
+// for a command. Such a command gets the route OnSession.
+func NewTable(data, own []*command.Spec, hasHandler func(*command.Spec) bool) (*Table, error) {
+	var specs []*command.Spec
+	for _, s := range data {
+		if !s.Is(command.Internal) {
+			specs = append(specs, s)
+		}
+	}
+	for _, s := range own {
+		i := slices.IndexFunc(specs, func(other *command.Spec) bool { return other.Name == s.Name && s.Container() })
+		if i < 0 {
+			specs = append(specs, s)
+			continue
+		}
+		specs[i].Sub = append(slices.Clone(s.Sub), specs[i].Sub...) // machine and server both declare subcommands of it
+	}
+	table, err := command.NewTable(specs...)
+	if err != nil {
+		return nil, err
+	}
+	c := &Table{Specs: table, bySpec: map[*command.Spec]*Info{}}
+	for _, s := range table.All() {
+		c.All = append(c.All, c.add(s, routeFor(s, hasHandler(s))))
+		for _, sub := range s.Sub {
+			c.All = append(c.All, c.add(sub, routeFor(sub, hasHandler(sub))))
+		}
+	}
+	return c, nil
+}
+
+// Of returns the command with a spec, or nil if clients cannot send it.
+func (c *Table) Of(spec *command.Spec) *Info { return c.bySpec[spec] }
+
+// AddUnlisted sets Unlisted. These commands get the next indexes, in the order of Unlisted.All. It may be called once, before clients are
+// served.
+func (c *Table) AddUnlisted(specs []*command.Spec) (err error) {
+	if c.Unlisted, err = command.NewTable(specs...); err != nil {
+		return err
+	}
+	for _, s := range c.Unlisted.All() {
+		c.add(s, OnSession)
+	}
+	return nil
+}
+
+// add gives a command the next index.
+func (c *Table) add(s *command.Spec, r Route) *Info {
+	e := &Info{Spec: s, Route: r, Name: s.FullName(), Index: len(c.bySpec)}
+	c.bySpec[s] = e
+	return e
+}
+
+// routeFor derives the route of a command from its declaration.
+func routeFor(s *command.Spec, hasHandler bool) Route {
+	switch {
+	case hasHandler:
+		return OnSession
+	case s.Script != 0:
+		return AsScript
+	case s.IsWrite() && s.Is(command.Blocking):
+		return AsBlockingWrite
+	case s.IsHelp(): // of any container: it needs no data
+		return OnSession
+	case s.IsRead() && s.Is(command.Blocking):
+		return AsBlockingRead
+	case s.IsLogged():
+		return AsWrite
+	}
+	return AsRead
+}

@@ -1,0 +1,41 @@
+package core
+
+import (
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// Access returns the ACL users by which clients are checked. Normally they are those of the machine. Before Ready they are those of the
+// configuration, if the machine has got no users from a snapshot or the log yet, or if only the configuration demands a password.
+func (n *Node) Access() *fsm.Access {
+	ready := n.Ready.Load() // first: if it is true, the machine has the cluster's users
+	a := n.Machine.Access()
+	if !ready && (a.Index == 0 || needsNoAuth(a) && !needsNoAuth(n.Start.ConfiguredAccess)) {
+		return n.Start.ConfiguredAccess
+	}
+	return a
+}
+
+func needsNoAuth(a *fsm.Access) bool { return a.Users.Named(acl.Default).NeedsNoAuth() }
+
+// Denial describes a negative decision about a command.
+func Denial(name string, args [][]byte, v acl.Decision, context, user string) stats.Denial {
+	d := stats.Denial{Reason: "command", Context: context, Object: name, User: user}
+	switch v.Reason {
+	case acl.DeniedCommand:
+		return d
+	case acl.DeniedKey:
+		d.Reason = "key"
+	case acl.DeniedChannel:
+		d.Reason = "channel"
+	}
+	d.Object = string(args[v.Index])
+	return d
+}
+
+// DeniedScript adds the denial of a command in a script to ACL LOG. The log does not say which client ran the script.
+func (n *Node) DeniedScript(user string, v acl.Decision, spec *command.Spec, args [][]byte) {
+	n.Stats.ACLLog.Add(Denial(spec.FullName(), args, v, "lua", user), "user="+user, int(n.Config.Int("acllog-max-len")))
+}

@@ -1,0 +1,63 @@
+package core
+
+import (
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/commands"
+)
+
+// AddDuration adds an execution time to the command's histogram, if latency-tracking is on.
+func (c *Stats) AddDuration(e *commands.Info, ns int64) {
+	if c.TracksLatency.Load() {
+		e.Stats.AddDuration(ns)
+	}
+}
+
+// SlowThreshold returns the execution time in ns from which on LATENCY or the slow log record a command.
+func (c *Stats) SlowThreshold() int64 {
+	threshold := int64(math.MaxInt64)
+	if micros := c.Slowlog.Threshold(); micros >= 0 && micros < math.MaxInt64/1000 {
+		threshold = micros * 1000
+	}
+	if ms := c.Latencies.Threshold(); ms > 0 {
+		threshold = min(threshold, ms*int64(time.Millisecond))
+	}
+	return threshold
+}
+
+// ApplyLatencyThreshold puts latency-monitor-threshold into force.
+func (c *Stats) ApplyLatencyThreshold(value string) error {
+	ms, err := strconv.ParseInt(value, 10, 64)
+	c.Latencies.SetThreshold(ms)
+	return err
+}
+
+// ApplyLatencyTracking puts latency-tracking into force.
+func (c *Stats) ApplyLatencyTracking(value string) error {
+	c.TracksLatency.Store(value == "yes")
+	return nil
+}
+
+// ApplyPercentiles puts latency-tracking-info-percentiles into force.
+func (c *Stats) ApplyPercentiles(value string) error {
+	list, err := config.ParsePercentiles(value)
+	c.Percentiles.Store(&list)
+	return err
+}
+
+// ApplySlowlogThreshold puts slowlog-log-slower-than into force.
+func (c *Stats) ApplySlowlogThreshold(value string) error {
+	micros, err := strconv.ParseInt(value, 10, 64)
+	c.Slowlog.SetThreshold(micros)
+	return err
+}
+
+// ApplySlowlogMaxLen puts slowlog-max-len into force.
+func (c *Stats) ApplySlowlogMaxLen(value string) error {
+	n, err := strconv.ParseInt(value, 10, 64)
+	c.Slowlog.SetMaxLen(n)
+	return err
+}

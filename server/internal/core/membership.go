@@ -1,0 +1,71 @@
+package core
+
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// Start holds what a node needs for the stages of its start.
+type Start struct {
+	ConfiguredAccess *fsm.Access   // the users of the configuration; see Node.Access
+	CaughtUp         chan struct{} // closed after Node.Ready is set
+	attached         atomic.Pointer[attachment]
+}
+
+// attachment holds the Cluster, so that an atomic pointer can refer to it.
+type attachment struct{ cluster Cluster }
+
+// ErrNotReady is the error of a request that a node cannot serve yet, because it is starting.
+var ErrNotReady = errors.New("this node is still loading")
+
+// StateTimeout is how long awaitState waits at most.
+const StateTimeout = 500 * time.Millisecond
+
+// Attach gives the node its cluster. ID and Incarnation must be set.
+func (n *Node) Attach(c Cluster) { n.Start.attached.Store(&attachment{c}) }
+
+// Cluster returns the Cluster, or nil before Attach.
+func (n *Node) Cluster() Cluster {
+	if a := n.Start.attached.Load(); a != nil {
+		return a.cluster
+	}
+	return nil
+}
+
+// ServesClients implements controller.Config.Ready.
+func (n *Node) ServesClients() bool { return n.Ready.Load() && !n.Stopping.Load() }
+
+// Leads reports whether this node leads group 0, as far as it knows.
+func (n *Node) Leads() bool {
+	c := n.Cluster()
+	return c != nil && c.Leads(RootGroup)
+}
+
+// ClusterID returns the ID of the cluster, or an empty string before there is one.
+func (n *Node) ClusterID() string {
+	if c := n.Cluster(); c != nil {
+		return c.Status(RootGroup).ClusterID
+	}
+	return ""
+}
+
+// ClusterMap returns the cluster map as this node knows it.
+func (n *Node) ClusterMap() *clustermap.Map { return n.Machine.ClusterMap() }
+
+// Origin returns the identity in the log of a session of this node. request is the number of a blocking command, or 0.
+func (n *Node) Origin(session, request uint64) logitem.Origin {
+	return logitem.Origin{Node: n.ID, Incarnation: n.Incarnation, Session: session, Request: request}
+}
+
+// LocalAuthor returns the ID of the session of this node that is the author of an item, or 0.
+func (n *Node) LocalAuthor(author *logitem.Origin) uint64 {
+	if author == nil || n.Cluster() == nil || author.Incarnation != n.Incarnation || author.Node != n.ID {
+		return 0
+	}
+	return author.Session
+}

@@ -1,0 +1,58 @@
+// Package core holds what all parts of a server share: the configuration, the cluster, background tasks, statistics and subscribers.
+// Start reading at Node. The package knows neither sessions nor the copies of data groups.
+package core
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/pubsub"
+	"github.com/redraftdb/redraft/server/pubsub/peers"
+	"github.com/redraftdb/redraft/server/running"
+	"github.com/redraftdb/redraft/server/tracking"
+)
+
+// RootGroup is the number of group 0. Every node is a member of it. It has the state of the whole cluster, such as users and the cluster
+// map, and unless the cluster is spread, all keys.
+const RootGroup = 0
+
+// A Node holds what all parts of a server share. The server sets its fields before it serves clients. After that, any goroutine may
+// use them, and call the methods.
+type Node struct {
+	Log         *slog.Logger
+	Config      *config.Config
+	Machine     *fsm.Machine // of group 0, which has the state of the whole cluster
+	Commands    *commands.Table
+	Settings    Settings
+	ClusterMode *ClusterMode // nil without cluster-enabled
+	Stats       Stats
+
+	ID          string      // set before Attach
+	Incarnation uint64      // set before Attach; new at each start of the node
+	Ready       atomic.Bool // the node has caught up with its cluster since its start
+	Removed     atomic.Bool // the node was removed from the cluster
+	Start       Start
+
+	Ctx      context.Context // ends when the server closes
+	Grace    context.Context // commands may finish until it ends, which is with the context of Server.Close or with a panic
+	Stopping atomic.Bool     // Server.Close was called; no command begins to wait any more
+	Fatal    func(error)     // gets panics; see SetFatal
+	done     goroutines
+
+	Hub      *pubsub.Hub
+	Peers    *peers.Exchange // the subscribers at the other nodes
+	Tracking *tracking.Table
+	Monitors Monitors
+
+	Scripts      running.Registry
+	ScriptWrites running.Predictor
+}
+
+// ClusterMode is what the server needs in cluster mode only.
+type ClusterMode struct {
+	PlainPort bool // some clients may not be in cluster mode
+}

@@ -1,0 +1,95 @@
+package core
+
+import (
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/waitlock"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/consistency"
+)
+
+// Settings holds parameters that sessions need for every request, in a form that is fast to read. All other parameters are read
+// from Node.Config.
+type Settings struct {
+	ReadLevel     atomic.Pointer[consistency.Level]   // read-consistency
+	replicaWrites atomic.Int32                        // replica-writes: WritesForward and its like
+	timeout       atomic.Int64                        // request-timeout, as a time.Duration
+	OutputLimits  atomic.Pointer[config.OutputLimits] // client-output-buffer-limit
+	busyAfter     atomic.Int64                        // busy-reply-threshold in ms; 0 for no limit
+	Election      atomic.Int64                        // see ElectionLimit, as a time.Duration; only tests change it
+	MaxItem       int                                 // max-item-bytes, which does not change
+
+	Changing waitlock.Mutex // held by CONFIG SET
+}
+
+// RequestTimeout returns how long a request may wait for the cluster.
+func (s *Settings) RequestTimeout() time.Duration { return time.Duration(s.timeout.Load()) }
+
+// ElectionLimit returns how long a write may wait before it is dropped if its connection has ended.
+func (s *Settings) ElectionLimit() time.Duration { return time.Duration(s.Election.Load()) }
+
+// busyLimit returns for how long a script may run before it makes the node busy; 0 for no limit.
+func (s *Settings) busyLimit() time.Duration {
+	return time.Duration(s.busyAfter.Load()) * time.Millisecond
+}
+
+// ApplyRequestTimeout puts request-timeout into force.
+func (s *Settings) ApplyRequestTimeout(value string) error {
+	ms, err := strconv.ParseInt(value, 10, 64)
+	s.timeout.Store(int64(time.Duration(ms) * time.Millisecond))
+	return err
+}
+
+// ApplyOutputLimits puts client-output-buffer-limit into force.
+func (s *Settings) ApplyOutputLimits(value string) error {
+	l, err := config.ParseOutputLimits(value)
+	s.OutputLimits.Store(&l)
+	return err
+}
+
+// ApplyBusyAfter puts busy-reply-threshold into force.
+func (s *Settings) ApplyBusyAfter(value string) error {
+	ms, err := strconv.ParseInt(value, 10, 64)
+	s.busyAfter.Store(ms)
+	return err
+}
+
+// ApplyReadLevel puts read-consistency into force.
+func (s *Settings) ApplyReadLevel(value string) error {
+	l, err := consistency.Parse(value)
+	s.ReadLevel.Store(&l)
+	return err
+}
+
+// What a follower does with a write; see replica-writes.
+const (
+	WritesForward int32 = iota
+	WritesMoved
+	WritesReadOnly
+)
+
+// ApplyReplicaWrites puts replica-writes into force.
+func (s *Settings) ApplyReplicaWrites(value string) error {
+	s.replicaWrites.Store(map[string]int32{"forward": WritesForward, "moved": WritesMoved, "readonly": WritesReadOnly}[value])
+	return nil
+}
+
+// ApplyMaxLog tells the cluster. Before Attach there is none; it then starts with the value of the file or the flags.
+func (n *Node) ApplyMaxLog(value string) error {
+	bytes, err := strconv.ParseInt(value, 10, 64)
+	if c := n.Cluster(); c != nil {
+		c.LimitLog(bytes)
+	}
+	return err
+}
+
+// ApplyBacklog tells the cluster. Attach does so with the value at the start.
+func (n *Node) ApplyBacklog(value string) error {
+	bytes, err := strconv.ParseInt(value, 10, 64)
+	if c := n.Cluster(); c != nil {
+		c.KeepLog(bytes)
+	}
+	return err
+}

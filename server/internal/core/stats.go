@@ -1,0 +1,95 @@
+package core
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// Stats holds what INFO, LATENCY, SLOWLOG and ACL LOG show of this node. Sessions update the counters once for each batch of commands.
+type Stats struct {
+	Started     time.Time
+	Connections atomic.Uint64
+	Rejected    atomic.Uint64 // connections over maxclients
+	Evicted     atomic.Uint64 // connections closed because of maxmemory-clients
+	Commands    atomic.Uint64
+	NetIn       atomic.Int64
+	NetOut      atomic.Int64
+	Reads       atomic.Uint64 // batches of commands
+	Writes      atomic.Uint64 // of replies to sockets
+	Errors      stats.Errors
+	PeakMemory  atomic.Int64
+	Throughput  stats.Throughput
+	Buffers     stats.Buffers
+	Shrunk      atomic.Uint64             // reply buffers made smaller
+	Expanded    atomic.Uint64             // reply buffers made larger
+	MachineThen atomic.Pointer[fsm.Stats] // the machine's counters at the start or the last reset
+
+	MemoryAtStart int64        // bytes of the heap in use when the server was created; 0 if the process also runs other things
+	ClientMemory  atomic.Int64 // bytes, as of the last tick
+
+	ACLLog        stats.ACLLog
+	Slowlog       stats.Slowlog
+	Latencies     stats.Latencies
+	TracksLatency atomic.Bool                         // latency-tracking
+	Percentiles   atomic.Pointer[[]config.Percentile] // latency-tracking-info-percentiles
+}
+
+// CountRejected counts a client that was refused with an error.
+func (c *Stats) CountRejected(text string) {
+	c.Rejected.Add(1)
+	c.Errors.Add(text)
+}
+
+// RaisePeak records an amount of used memory, of which PeakMemory is the highest.
+func (c *Stats) RaisePeak(used int64) {
+	for old := c.PeakMemory.Load(); used > old && !c.PeakMemory.CompareAndSwap(old, used); {
+		old = c.PeakMemory.Load()
+	}
+}
+
+// SinceReset subtracts the values at the start or the last reset from the machine's counters.
+func (c *Stats) SinceReset(now fsm.Stats) fsm.Stats {
+	if then := c.MachineThen.Load(); then != nil {
+		before := CountersOf(then)
+		for i, n := range CountersOf(&now) {
+			*n -= min(*n, *before[i])
+		}
+	}
+	return now
+}
+
+// Reset implements CONFIG RESETSTAT. machine are the present counters of the machine.
+func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
+	c.MachineThen.Store(&machine)
+	c.PeakMemory.Store(0)
+	for _, n := range []*atomic.Uint64{&c.Connections, &c.Rejected, &c.Evicted, &c.Commands, &c.Reads, &c.Writes, &c.Shrunk, &c.Expanded} {
+		n.Store(0)
+	}
+	c.NetIn.Store(0)
+	c.NetOut.Store(0)
+	c.Errors.Reset()
+	for _, e := range table {
+		e.Stats.Reset()
+	}
+}
+
+// MachineCounters has the values of CountersOf.
+type MachineCounters [8]uint64
+
+// CountersOf returns the fields of s that only grow.
+func CountersOf(s *fsm.Stats) [len(MachineCounters{})]*uint64 {
+	return [...]*uint64{&s.Hits, &s.Misses, &s.Expired, &s.ExpireCapped, &s.ExpireNanos, &s.PayloadChecks, &s.Evicted, &s.LazyFreed}
+}
+
+// Fraction returns a / b, or 0 if b is 0.
+func Fraction(a, b int64) float64 {
+	if b == 0 {
+		return 0
+	}
+	return float64(a) / float64(b)
+}

@@ -1,0 +1,50 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+)
+
+// The limits of a batch.
+const (
+	BatchCommands = 256       // commands in a write batch or a read batch
+	BatchBytes    = 128 << 10 // bytes of items in a write batch, unless it is a single write
+)
+
+// ReplicaWrites returns what a node does with a write for a group that it does not lead. In a spread cluster it forwards the write,
+// whatever the parameter says, because no node leads all groups.
+func (n *Node) ReplicaWrites() int32 {
+	if n.ClusterMap().IsSpread() {
+		return WritesForward
+	}
+	return n.Settings.replicaWrites.Load()
+}
+
+// MinReplicas reports whether min-replicas-to-write is set.
+func (n *Node) MinReplicas() bool {
+	least, _ := n.Machine.MinReplicas()
+	return least > 0
+}
+
+// AsksReplicas reports whether min-replicas-to-write applies to one of the items, because it is a write.
+func (n *Node) AsksReplicas(items [][]byte) bool {
+	return slices.ContainsFunc(items, func(item []byte) bool { return n.Machine.HasFlag(item, command.Write) })
+}
+
+// DeclaresWrite reports whether a command writes according to its flags, or to those of its script. As in Redis, a script without
+// flags counts as a read.
+func (n *Node) DeclaresWrite(spec *command.Spec, args [][]byte) bool {
+	if spec.Script == 0 {
+		return spec.IsWrite()
+	}
+	hint := n.Machine.HintScript(spec, args)
+	return hint.Declared && !hint.ReadsOnly
+}
+
+// TakesParts reports whether a command may be longer than max-item-bytes, because it can go through the log in parts.
+func (n *Node) TakesParts(e *commands.Info) bool {
+	return e.Spec.Is(command.Large) && n.Machine.HasLevel(fsm.LevelMigration)
+}

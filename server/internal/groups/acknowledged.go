@@ -1,0 +1,47 @@
+package groups
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// Acknowledged knows the newest write that this node has forwarded to the leader, and acknowledged to its client. Reads at the level
+// session wait until this node has applied it, whichever client it was.
+type Acknowledged struct {
+	index atomic.Uint64 // of the write's entry; 0 if this node has applied it
+}
+
+// Add records a write. It must be called before the client gets the reply.
+func (a *Acknowledged) Add(index uint64) {
+	for old := a.index.Load(); index > old && !a.index.CompareAndSwap(old, index); old = a.index.Load() {
+	}
+}
+
+// Applied reports whether this node is known to have applied all these writes.
+func (a *Acknowledged) Applied() bool { return a.index.Load() == 0 }
+
+// Wait waits until this node has applied all these writes.
+func (a *Acknowledged) Wait(ctx context.Context, c core.Cluster, number int) error {
+	index := a.index.Load()
+	if index == 0 {
+		return nil
+	}
+	if err := c.WaitApplied(ctx, number, index); err != nil {
+		return err
+	}
+	a.index.CompareAndSwap(index, 0) // otherwise there is a newer write
+	return nil
+}
+
+// NoteRelayed records that a client has written or seen the entry at index through a member. If this node gets a copy of the group, reads
+// at the level session wait until that has the entry.
+func (s *Set) NoteRelayed(number int, index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.relayedUpTo[number] = max(s.relayedUpTo[number], index)
+	if g := s.Hosted(number); g != nil {
+		g.Acknowledged.Add(index)
+	}
+}

@@ -1,0 +1,93 @@
+package groups
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// This file connects the server to its controller, which opens and drops the data groups that the cluster map gives to this node.
+
+// NewController returns the controller of the copies. AnyClusterMode is controller.Config.ClusterMode.
+func (s *Set) NewController(c core.Cluster, anyClusterMode func(context.Context) bool) *controller.Controller {
+	return controller.New(controller.Config{
+		NodeID:          s.node.ID,
+		Incarnation:     s.node.Incarnation,
+		ReadOnlyReplica: s.node.Config.Bool("replica"),
+		Archives:        s.node.Config.Get("archive-dir") != "",
+		MaxItem:         s.node.Settings.MaxItem,
+		Cluster:         c,
+		Root:            s.node.Machine,
+		Log:             s.node.Log,
+		Fatal:           s.node.Fatal,
+		Map:             s.node.ClusterMap,
+		Ready:           s.node.ServesClients,
+		PeerUnready:     s.peerUnready,
+		View:            s.viewOf,
+		NewCopy:         s.newCopy,
+		Propose:         s.ProposeTo,
+		Name:            s.node.NodeName,
+		ClusterMode:     anyClusterMode,
+	})
+}
+
+// AskUnready is a request for HandleAsk. The answer is not empty if the node does not serve clients.
+const AskUnready = 'U'
+
+// peerUnready implements controller.Config.PeerUnready. A node that does not answer in time, or does not know the request, counts as ready.
+func (s *Set) peerUnready(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, core.StateTimeout)
+	defer cancel()
+	answer, err := s.node.Cluster().Ask(ctx, core.RootGroup, id, []byte{AskUnready})
+	return err == nil && len(answer) > 0
+}
+
+// WakeController tells the controller that the cluster map, the shared state or the readiness of the node has changed. It may be called
+// under a machine's lock.
+func (s *Set) WakeController() {
+	if ctl := s.Controller.Load(); ctl != nil {
+		ctl.Wake()
+	}
+}
+
+// ownershipChanged wakes the group's mover, and the controller if it has a seal to report. The machine calls it under its lock.
+func (g *Copy) ownershipChanged(o *fsm.Ownership) {
+	if o.Sealed {
+		g.set.WakeController()
+	}
+	if ctl := g.set.Controller.Load(); ctl != nil {
+		if m := ctl.Mover(g.Number); m != nil {
+			m.Wake()
+		}
+	}
+}
+
+func (s *Set) newCopy(number int) controller.Copy {
+	g := s.newGroup(number, fsm.NewDataMachine(number))
+	return controller.Copy{Machine: g.Machine, Serve: func() { s.AddGroup(g) }, Withdraw: func() { s.removeGroup(g) },
+		Vacate: g.vacate, Resume: g.resume}
+}
+
+const (
+	// statusAge is how old a member's last status may be for it to count as up. The leader asks every second.
+	statusAge = 3 * time.Second
+	// voterLag is how many entries a member may be behind when it gets a vote.
+	voterLag = 256
+)
+
+// viewOf returns the Raft state of a group for the controller.
+func (s *Set) viewOf(number int) controller.View {
+	c := s.node.Cluster()
+	status, short := c.Status(number), c.Disk(number).Short
+	v := controller.View{Term: status.Term, Leader: status.LeaderID, DiskFull: slices.Contains(short, s.node.ID)}
+	for _, m := range c.Members(number) {
+		host, _ := core.SplitAddr(m.Addr)
+		v.Members = append(v.Members, controller.Member{ID: m.ID, Host: host, Voter: m.Voter, Down: m.Down,
+			Up: !m.Down && m.Known && m.Contact <= statusAge, Lags: m.Ahead < -voterLag, DiskFull: slices.Contains(short, m.ID)})
+	}
+	return v
+}

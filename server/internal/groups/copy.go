@@ -1,0 +1,64 @@
+package groups
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/maxmemory"
+)
+
+// A Copy is this node's copy of a Raft group, with the server's state about it. Its methods may be called from any goroutine.
+type Copy struct {
+	node    *core.Node
+	set     *Set
+	Number  int
+	Machine *fsm.Machine
+	Ctx     context.Context // ends when the node gives up its copy, or the server closes
+	cancel  context.CancelFunc
+
+	Eviction      *maxmemory.Evictor
+	Acknowledged  Acknowledged
+	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to Acknowledged
+	replicas      replicaCount
+	tallied       core.MachineCounters            // what the tally has of the machine's counters
+	groupMessages                                 // messages.go
+	Use           copyUse                         // leaving.go
+	leaderChange  atomic.Pointer[<-chan struct{}] // see NextLeaderChange
+	KeptIn        atomic.Uint64                   // the last term whose leader has said that it keeps the group
+
+	// For commands that wait in the replicated state (waiters.go).
+	blocked    blockedList
+	abandoned  abandonedCommands
+	Dropping   atomic.Bool // dropWaiting, markSilentNodes or the closing server is proposing an item
+	returning  atomic.Bool // announceReturn is proposing an item
+	leaderless int         // for how many seconds this node has known no leader; only DropOrphanedWaiters uses it
+}
+
+// Leads reports whether this node leads the group, as far as it knows.
+func (g *Copy) Leads() bool {
+	c := g.node.Cluster()
+	return c != nil && c.Leads(g.Number)
+}
+
+// Owns reports whether this node's copy owns a slot.
+func (g *Copy) Owns(slot int) bool { return g.Machine.Ownership().Owned.Has(slot) }
+
+// ClockLag returns how many ms have passed on this node since the machine's clock last changed.
+func (g *Copy) ClockLag() int64 {
+	if c := g.node.Cluster(); c != nil {
+		return c.ClockLag(g.Number)
+	}
+	return 0
+}
+
+// NextLeaderChange is core.Cluster.LeaderChanged for every request: it takes no lock while the leader stays the same.
+func (g *Copy) NextLeaderChange() <-chan struct{} {
+	if known := g.leaderChange.Load(); known != nil && !core.IsClosed(*known) {
+		return *known
+	}
+	next := g.node.Cluster().LeaderChanged(g.Number)
+	g.leaderChange.Store(&next)
+	return next
+}

@@ -1,0 +1,201 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// propose proposes the items of a frame on this node, which leads, except those that need what the cluster is short of. The replies are
+// written to out, and *local is reused for the sinks. If the outcome is unknown, both belong to the entry.
+func (g *Copy) propose(ctx context.Context, f *forward.Frame, out *output.Buffer, local *[]any) forward.Answer {
+	a := forward.Answer{Request: f.Request}
+	if changed := g.UsersChangedAt(); changed > f.ACLIndex {
+		a.Outcome, a.Index = forward.StaleACL, changed
+		return a
+	}
+	items, refused := g.AdmitItems(ctx, f.Items)
+	if len(items) > 0 && refused != nil && g.Machine.HasLevel(fsm.LevelFailover) {
+		items, refused = withRefusalItems(items, refused), nil
+	}
+	for range items {
+		*local = append(*local, out)
+	}
+	allRefused := len(items) == 0 && len(f.Items) > 0 // a frame without items asks for an empty entry
+	switch {
+	case g.TooFewReplicas() && g.node.AsksReplicas(f.Items):
+		a.Outcome = forward.RefusedReplicas
+	case allRefused && refused.First() == errs.DisksFull:
+		a.Outcome = forward.RefusedDisks
+	case allRefused:
+		a.Outcome = forward.RefusedMemory
+	default:
+		index, err := g.node.Cluster().Propose(ctx, g.Number, items, *local)
+		a.Index, a.Outcome = index, errs.OutcomeOf(err)
+	}
+	if a.Outcome == forward.Applied && !out.Overflowed {
+		a.Times, a.Replies = out.Times, withRefusals(out.Buf, refused)
+	}
+	return a
+}
+
+// Forward sends a frame to the leader, once. The replies are written to out if this node applies the items before the answer comes. If
+// out overflows then, the outcome counts as unknown.
+func (g *Copy) Forward(ctx context.Context, f *forward.Frame, out *output.Buffer) (a forward.Answer) {
+	size, local := 128, make([]any, len(f.Items))
+	for i, item := range f.Items {
+		size, local[i] = size+len(item)+8, out
+	}
+	answer, index, err := g.node.Cluster().Forward(ctx, g.Number, f.Append(make([]byte, 0, size)), len(f.Items), local)
+	switch {
+	case err != nil:
+		return forward.Answer{Outcome: errs.OutcomeOf(err)}
+	case answer == nil && !out.Overflowed:
+		return forward.Answer{Outcome: forward.Applied, Index: index, Times: out.Times, Replies: out.Buf}
+	case a.Decode(answer) != nil || a.Request != f.Request:
+		return forward.Answer{Outcome: forward.Uncertain}
+	}
+	return a
+}
+
+// Submit proposes the items of a frame once, here or on the leader. If out overflows, the outcome counts as unknown. No sink is used
+// after Submit has returned.
+func (g *Copy) Submit(ctx context.Context, f *forward.Frame, out *output.Buffer) forward.Answer {
+	if !g.Leads() {
+		return g.Forward(ctx, f, out)
+	}
+	a := g.propose(ctx, f, out, new([]any))
+	if a.Outcome == forward.Applied && out.Overflowed {
+		a.Outcome = forward.Uncertain
+	}
+	return a
+}
+
+// OwnFrame returns a frame for items of the node itself, which need no ACL check.
+func (s *Set) OwnFrame(number int, items [][]byte) *forward.Frame {
+	return &forward.Frame{Group: number, Node: s.node.ID, Incarnation: s.node.Incarnation, User: acl.Default, ACLIndex: math.MaxUint64,
+		Protocol: 2, Items: items}
+}
+
+// TryItem proposes an item of the node itself once, here or on the leader, and reports whether it was applied.
+func (g *Copy) TryItem(item []byte) bool {
+	return g.ProposeOnce(g.node.Settings.RequestTimeout(), item)
+}
+
+// ProposeOnce is TryItem for several items, which are proposed together, and with a time-out.
+func (g *Copy) ProposeOnce(timeout time.Duration, items ...[]byte) bool {
+	ctx, cancel := context.WithTimeout(g.node.Grace, timeout)
+	defer cancel()
+	if g.Leads() {
+		_, err := g.node.Cluster().Propose(ctx, g.Number, items, nil)
+		return err == nil
+	}
+	return g.Forward(ctx, g.set.OwnFrame(g.Number, items), output.New(2, nil)).Outcome == forward.Applied
+}
+
+// A proposalError is the outcome of a proposal that was not applied, or is not known to be.
+type proposalError struct {
+	group   int
+	outcome forward.Outcome
+}
+
+func (e *proposalError) Error() string {
+	return fmt.Sprintf("group %d: %s", e.group, errs.OutcomeText(e.outcome))
+}
+
+// Unknown reports whether the items may have been applied.
+func (e *proposalError) Unknown() bool { return e.outcome == forward.Uncertain }
+
+// OutOfSpace reports whether the leader has refused the items because its memory or the disks are full.
+func (e *proposalError) OutOfSpace() bool {
+	return e.outcome == forward.RefusedMemory || e.outcome == forward.RefusedDisks
+}
+
+// ProposeTo proposes items of the node itself to any group, whether this node has a copy of it or not. It returns their replies in RESP2,
+// concatenated, and the index of the entry. While the items are certainly not applied because no leader takes them, it repeats the
+// proposal until ctx ends. An error is a *proposalError, or clustermap.ErrNoGroup.
+func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (replies []byte, index uint64, err error) {
+	for attempt := 0; ; attempt++ {
+		changed := s.MapChanged()
+		a, err := s.proposeToOnce(ctx, s.OwnFrame(number, items), attempt)
+		switch {
+		case err != nil:
+			return nil, 0, err
+		case a.Outcome == forward.Applied:
+			return a.Replies, a.Index, nil
+		case !errs.Repeatable(a.Outcome) || !AwaitRoute(ctx, changed, attempt):
+			return nil, 0, &proposalError{number, a.Outcome}
+		}
+	}
+}
+
+// proposeToOnce is one attempt of ProposeTo. A node without a copy of the group first asks the leader that the map names, and then the
+// members in turn.
+func (s *Set) proposeToOnce(ctx context.Context, f *forward.Frame, attempt int) (a forward.Answer, err error) {
+	if g := s.Hosted(f.Group); g != nil && (!g.Use.Closed.Load() || g.Leads()) {
+		return g.Submit(ctx, f, output.New(2, nil)), nil
+	}
+	g := s.node.ClusterMap().Group(f.Group)
+	if g == nil {
+		return a, clustermap.ErrNoGroup
+	}
+	id := g.Status.Leader
+	if members := slices.Concat(g.Members, g.Leaving); id == "" || attempt%2 == 1 {
+		id = members[attempt/2%len(members)]
+	}
+	if id == s.node.ID {
+		return forward.Answer{Outcome: forward.NotApplied}, nil
+	}
+	answer, failure := s.node.Cluster().ForwardTo(ctx, f.Group, id, f.Append(nil))
+	switch {
+	case failure != nil:
+		a.Outcome = errs.OutcomeOf(failure)
+	case a.Decode(answer) != nil:
+		a.Outcome = forward.Uncertain
+	}
+	return a, nil
+}
+
+// The pauses of AwaitRoute.
+const (
+	shortestRoutePause = 2 * time.Millisecond
+	longestRoutePause  = 50 * time.Millisecond
+)
+
+// AwaitRoute waits until it makes sense to repeat a request that a group has not taken: until changed, a result of MapChanged, is closed,
+// or for a time that grows with the number of attempts. It returns false if ctx ends first.
+func AwaitRoute(ctx context.Context, changed <-chan struct{}, attempts int) bool {
+	timer := time.NewTimer(min(shortestRoutePause<<min(attempts, 10), longestRoutePause))
+	defer timer.Stop()
+	select {
+	case <-changed:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// RefusesWrite returns the error with which this node refuses a write because it does not lead, or an empty string.
+func (g *Copy) RefusesWrite(e *commands.Info, args [][]byte) string {
+	if g.node.Cluster() == nil || g.Leads() {
+		return ""
+	}
+	switch g.node.ReplicaWrites() {
+	case core.WritesReadOnly:
+		return errs.ReadOnly
+	case core.WritesMoved:
+		return g.node.Moved(e.Spec, args)
+	}
+	return ""
+}

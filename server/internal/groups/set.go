@@ -1,0 +1,195 @@
+// Package groups manages this node's copies of Raft groups. A Copy proposes items to its group, refuses those that need what the group is
+// short of, delivers its messages, and looks after its blocked commands. The Set has all copies, and opens and drops them as the
+// controller says. The package knows no session.
+package groups
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// Set holds the groups in which sessions may run commands.
+type Set struct {
+	node *core.Node
+	Root *Copy                   // of group 0
+	list atomic.Pointer[[]*Copy] // ordered by number; replaced and never changed
+	// copies has the data groups of list, and those that are still catching up. It is replaced under mu, and never changed.
+	copies atomic.Pointer[[]*Copy]
+	// formerSources has the *messageSource of each group that was removed, by number. Its messages may still be on their way.
+	formerSources sync.Map
+
+	mu          sync.Mutex     // held while list or copies is replaced; guards changed and relayedUpTo
+	changed     chan struct{}  // see MapChanged; nil while nobody waits
+	relayedUpTo map[int]uint64 // the highest index of NoteRelayed for each group
+
+	Controller   atomic.Pointer[controller.Controller] // set before core.Node.Attach
+	forwards     forwardedPool
+	SharedCopies sharedCopies
+	tally        tally
+
+	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events
+	// Delivered counts the messages that subscribers have got while the cluster is spread; see AwaitMessages.
+	Delivered atomic.Uint64
+	lastMap   atomic.Pointer[clustermap.Map] // see endMovedShardChannels
+}
+
+// NewSet returns a set whose Root has the node's machine. The node must have its context and its tracking table. Sessions use Root only
+// after AddGroup.
+func NewSet(node *core.Node) *Set {
+	s := &Set{node: node, relayedUpTo: map[int]uint64{}}
+	s.Root = s.newGroup(core.RootGroup, node.Machine)
+	return s
+}
+
+// newGroup connects a machine to the server. It must be called before the machine applies anything. Sessions use the group only after
+// AddGroup.
+func (s *Set) newGroup(number int, m *fsm.Machine) *Copy {
+	g := &Copy{node: s.node, set: s, Number: number, Machine: m}
+	g.Ctx, g.cancel = context.WithCancel(s.node.Ctx)
+	g.Eviction = g.newEvictor()
+	g.connectMessages()
+	m.SetCommandTable(s.node.Commands.Specs)
+	s.serveScripts(g)
+	m.Time(func() int64 { return int64(time.Since(s.node.Stats.Started)) },
+		func(event string, ns int64) { s.node.Stats.Latencies.Add(event, time.Duration(ns)) })
+	m.OnAway(g.announceReturn)
+	m.OnUnawaited(g.endIfOwn)
+	m.OnOwnership(g.ownershipChanged)
+	m.OnLeftOut(warnLeftOut(s.node.Log))
+	if number != core.RootGroup {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.copies.Store(new(append(slices.Clone(s.dataCopies()), g)))
+	}
+	return g
+}
+
+// AddGroup lets sessions run commands in a group. A data group must have caught up with its leader.
+func (s *Set) AddGroup(g *Copy) {
+	if g.Number != core.RootGroup {
+		applied, _ := g.Machine.Applied()
+		g.TellAfter(applied)
+		g.observeEvents()
+		g.beginTally()
+		s.node.Go(g.passMessagesOn)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g.Acknowledged.Add(s.relayedUpTo[g.Number])
+	list := append(slices.Clone(s.HostedGroups()), g)
+	slices.SortFunc(list, func(a, b *Copy) int { return a.Number - b.Number })
+	s.list.Store(&list)
+	s.signalMapChanged()
+	s.node.Go(func() {
+		if g.Eviction.Run(g.Ctx); s.node.Ctx.Err() == nil {
+			g.stats() // the tally keeps what the copy has counted
+		}
+	})
+}
+
+// removeGroup ends the use of a group, whether it was added or not. Commands that are running in it fail, or are repeated elsewhere.
+func (s *Set) removeGroup(g *Copy) {
+	g.Use.Closed.Store(true)
+	if s.Hosted(g.Number) == g {
+		s.formerSources.Store(g.Number, g.source)
+	}
+	s.mu.Lock()
+	list := slices.DeleteFunc(slices.Clone(s.HostedGroups()), func(other *Copy) bool { return other == g })
+	s.list.Store(&list)
+	s.copies.Store(new(slices.DeleteFunc(slices.Clone(s.dataCopies()), func(other *Copy) bool { return other == g })))
+	s.signalMapChanged()
+	s.mu.Unlock()
+	g.cancel()
+	g.disconnectMessages()
+	g.endWaiting(EndLost)
+	g.Machine.RefuseTails()
+}
+
+// HostedGroups returns the groups that were added, ordered by number. The caller must not change the slice.
+func (s *Set) HostedGroups() []*Copy {
+	if p := s.list.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// Hosted returns the group with a number, or nil if it was not added.
+func (s *Set) Hosted(number int) *Copy {
+	for _, g := range s.HostedGroups() {
+		if g.Number == number {
+			return g
+		}
+	}
+	return nil
+}
+
+// dataCopies returns this node's copies of data groups, also those that were not added yet. The caller must not change the slice.
+func (s *Set) dataCopies() []*Copy {
+	if p := s.copies.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// CopyOf is Hosted, but also finds a copy that was not added yet.
+func (s *Set) CopyOf(number int) *Copy {
+	if number == core.RootGroup {
+		return s.Root
+	}
+	for _, g := range s.dataCopies() {
+		if g.Number == number {
+			return g
+		}
+	}
+	return nil
+}
+
+// GroupOf returns the number of the group that has a slot, and 0 for command.NoSlot. It makes reads of this node's copy wait until that has
+// the slot's keys: the copy may still have keys from before the slot moved away and back.
+func (s *Set) GroupOf(m *clustermap.Map, slot int) int {
+	if slot < 0 {
+		return core.RootGroup
+	}
+	owner := m.Owner(slot)
+	if g := s.Hosted(owner.Number); g != nil && g.takenAt.Load() < owner.TakenAt {
+		g.Acknowledged.Add(owner.TakenAt)
+		g.takenAt.Store(owner.TakenAt)
+	}
+	return owner.Number
+}
+
+// MapChanged returns a channel that is closed when the cluster map changes, or a group is added or removed. To miss no change, call it
+// before ClusterMap.
+func (s *Set) MapChanged() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	return s.changed
+}
+
+// MapApplied is called by the machine of group 0 with each new cluster map.
+func (s *Set) MapApplied(m *clustermap.Map) {
+	s.WakeController()
+	s.endMovedShardChannels(m)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.signalMapChanged()
+}
+
+// signalMapChanged wakes those who wait for MapChanged. The caller holds mu.
+func (s *Set) signalMapChanged() {
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
+	}
+}

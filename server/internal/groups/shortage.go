@@ -1,0 +1,90 @@
+package groups
+
+import (
+	"context"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// ReplicasError returns the error with which this node refuses writes if it leads and has too few followers, or an empty string.
+func (g *Copy) ReplicasError() string {
+	if !g.Leads() || !g.TooFewReplicas() {
+		return ""
+	}
+	return errs.NoReplicas
+}
+
+// TooFewReplicas reports whether this node, which leads, must refuse writes because of min-replicas-to-write.
+func (g *Copy) TooFewReplicas() bool {
+	least, seconds := g.node.Machine.MinReplicas()
+	return least > 0 && g.GoodReplicas(seconds) < least
+}
+
+// Refusals has an element for each item of a proposal: the error text if the item is kept out of the log, otherwise an empty
+// string. It is nil if no item is refused.
+type Refusals []string
+
+// First returns the error of the first refused item, or an empty string.
+func (r Refusals) First() string {
+	for _, text := range r {
+		if text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+// AdmitItems returns the items that may go into the log, in the form for the log, and the errors of the others. It refuses items if
+// this node, which leads, is out of memory, or the disks are out of space.
+func (g *Copy) AdmitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
+	full, poor := g.DisksFull(), g.OverMemory() && !g.MakeRoom(ctx)
+	if !full && !poor {
+		return items, nil
+	}
+	for i, item := range items {
+		if item = g.Machine.AdmitShort(item, full); item != nil {
+			taken = append(taken, item)
+			continue
+		}
+		if refused == nil {
+			refused = make(Refusals, len(items))
+		}
+		if refused[i] = errs.OOM; full {
+			refused[i] = errs.DisksFull
+		}
+	}
+	return taken, refused
+}
+
+// withRefusals inserts the errors of refused items between the replies to the others.
+func withRefusals(replies []byte, refused Refusals) []byte {
+	if refused == nil {
+		return replies
+	}
+	var all []byte
+	for _, text := range refused {
+		if text != "" {
+			all = append(all, "-"+text+"\r\n"...)
+			continue
+		}
+		n := resp.ReplyLen(replies)
+		all, replies = append(all, replies[:n]...), replies[n:]
+	}
+	return all
+}
+
+// withRefusalItems inserts items that answer with an error in the places of refused ones. So the log has the replies to all items, and
+// the node that has forwarded them can get the replies from there.
+func withRefusalItems(items [][]byte, refused Refusals) [][]byte {
+	all := make([][]byte, len(refused))
+	for i, text := range refused {
+		if text != "" {
+			all[i] = fsm.Refusal(text == errs.DisksFull)
+			continue
+		}
+		all[i], items = items[0], items[1:]
+	}
+	return all
+}

@@ -1,0 +1,114 @@
+package leaders
+
+import (
+	"context"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// Topology returns the cluster as this node sees it. Before Attach the map has no groups. Members whose address for clients is not known
+// yet are left out.
+//
+// Topology does not wait. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
+//
+// In a spread cluster the groups of the map are shards, in which each node appears once (topology.Shards).
+func (v *View) Topology() topology.Map {
+	t, m := v.RootTopology(), v.node.ClusterMap()
+	if m.IsSpread() && len(t.Groups) > 0 {
+		t.Groups = topology.Shards(m, t.Groups[0], v.LeaderID)
+	}
+	for slot := range v.LostSlots(m).Slots() {
+		if i := t.GroupOf(slot); i >= 0 {
+			t.Groups[i].Lost++
+		}
+	}
+	return t
+}
+
+// RootTopology is Topology as if group 0 had all slots.
+func (v *View) RootTopology() topology.Map {
+	c := v.node.Cluster()
+	if c == nil {
+		return topology.Map{}
+	}
+	v.AskMembers()
+	status := c.Status(core.RootGroup)
+	g := topology.Group{Slots: []topology.Range{{First: 0, Last: command.Slots - 1}}, Term: status.Term,
+		Leader: v.lastKnownLeader(status.LeaderID), Electing: status.LeaderID == ""}
+	for _, m := range c.Members(core.RootGroup) {
+		addr := v.node.ClientAddr(m.ID)
+		if addr == "" {
+			continue
+		}
+		n := topology.Node{ID: m.ID, Voter: m.Voter, Down: m.Down, Applied: m.Applied, Age: m.Contact, SentinelPort: m.SentinelPort}
+		n.Host, n.Port = core.HostAndPort(addr)
+		_, n.PeerPort = core.HostAndPort(m.Addr)
+		if m.ID == status.NodeID {
+			n.SentinelPort = int(v.node.Config.Int("sentinel-port"))
+		}
+		g.Nodes = append(g.Nodes, n)
+	}
+	return topology.Map{Self: status.NodeID, Groups: []topology.Group{g}}
+}
+
+// AskMembers makes a follower ask the other nodes how far they are. It does not wait for the answers.
+func (v *View) AskMembers() {
+	v.node.StartTask(&v.asking, func() {
+		ctx, cancel := context.WithTimeout(v.node.Ctx, core.StateTimeout)
+		defer cancel()
+		for _, g := range v.groups.HostedGroups() {
+			v.node.Cluster().AskMembers(ctx, g.Number)
+		}
+	})
+}
+
+// OwnShard returns the shard of this node, if the cluster is spread and the client is in cluster mode (clustered). Otherwise it returns
+// nil, and group 0 decides the node's role.
+func (v *View) OwnShard(clustered bool) *topology.Group {
+	if !clustered || !v.node.ClusterMap().IsSpread() {
+		return nil
+	}
+	t := v.Topology()
+	return t.ShardOf(t.Self)
+}
+
+// IsMaster reports whether this node calls itself a master. clustered says whether the client that asks is in cluster mode.
+func (v *View) IsMaster(clustered bool) bool {
+	if shard := v.OwnShard(clustered); shard != nil {
+		return shard.Leader == v.node.ID
+	}
+	return v.node.Leads()
+}
+
+// HasFixedShard reports whether a node is in a shard that CLUSTER REPLICATE has formed, as a replica or as the home node.
+func HasFixedShard(m *clustermap.Map, id string) bool {
+	home := m.HomeGroup(id)
+	return slices.ContainsFunc(m.Roles, func(r clustermap.Role) bool {
+		return r.ReplicaOf != 0 && (r.Node == id || home != nil && r.ReplicaOf == home.Number)
+	})
+}
+
+// WatchClusterMode keeps the map fresh, so that a follower knows who is down and who led last when a client asks. It also warns of keys
+// that clients cannot reach. The server calls it every second.
+func (v *View) WatchClusterMode() {
+	mode := v.node.ClusterMode
+	if mode == nil || v.node.Cluster() == nil {
+		return
+	}
+	v.RootTopology()
+	warned := v.otherDatabases
+	v.otherDatabases = !mode.PlainPort && v.node.Ready.Load() && v.node.Machine.UsesOtherDatabases()
+	if v.otherDatabases && !warned {
+		v.node.Log.Warn("databases other than 0 have keys, which clients cannot select with cluster-enabled. " +
+			"The keys are kept; INFO keyspace counts them. To reach them, start a node without cluster-enabled, or with plain-port")
+	}
+}
+
+// ClusterStateOK reports whether cluster_state is ok: this node serves clients, and no slot is lost.
+func (v *View) ClusterStateOK(m topology.Map) bool {
+	return v.node.Ready.Load() && !v.node.Removed.Load() && !slices.ContainsFunc(m.Groups, func(g topology.Group) bool { return g.Lost > 0 })
+}

@@ -1,0 +1,74 @@
+package output
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// This file reads the replies that a session gets from groups, before it combines them or passes them on.
+
+// ErrorText returns the text of an error reply, and an empty string for other replies and for SlotRefusal.
+func ErrorText(reply []byte) string {
+	if len(reply) < 3 || reply[0] != '-' || IsRefusal(reply) {
+		return ""
+	}
+	return string(lineIn(reply))
+}
+
+// ErrorIn is ErrorText, but it also returns an error text for SlotRefusal and for a missing reply.
+func ErrorIn(reply []byte) string {
+	switch {
+	case len(reply) < 3:
+		return errs.Uncertain
+	case IsRefusal(reply):
+		return errs.SlotMoving
+	}
+	return ErrorText(reply)
+}
+
+// lineIn returns the first line of a reply, without the byte for its type.
+func lineIn(reply []byte) []byte {
+	if n := ReplyHead(reply); n >= 3 {
+		return reply[1 : n-2]
+	}
+	return nil
+}
+
+// IntegerIn returns the number in a reply that is an integer.
+func IntegerIn(reply []byte) int64 {
+	n, _ := strconv.ParseInt(string(lineIn(reply)), 10, 64)
+	return n
+}
+
+// BulkIn returns the bytes of a reply that is a bulk string. For other replies ok is false.
+func BulkIn(reply []byte) (b []byte, ok bool) {
+	if head := ReplyHead(reply); head > 0 && reply[0] == '$' && len(reply) >= head+2 {
+		return reply[head : len(reply)-2], true
+	}
+	return nil, false
+}
+
+// ElementsOf returns the elements of a reply that is an array, and nil for other replies.
+func ElementsOf(reply []byte) (elements [][]byte) {
+	if len(reply) == 0 || reply[0] != '*' {
+		return nil
+	}
+	for rest := reply[ReplyHead(reply):]; len(rest) > 0; {
+		n := resp.ReplyLen(rest)
+		if n <= 0 {
+			return nil
+		}
+		elements, rest = append(elements, rest[:n]), rest[n:]
+	}
+	return elements
+}
+
+// ReplyHead returns the length of the first line of b.
+func ReplyHead(b []byte) int { return bytes.IndexByte(b, '\n') + 1 }
+
+// FirstLine returns the text of a status or an error in RESP.
+func FirstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1:]), "\r\n") }
