@@ -7,14 +7,18 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// callLeader calls the presumed leader. kind must be a call whose answer ends with a transport.Commit. callLeader removes the
-// Commit from the answer and passes it to the transport, so this node can apply the entries without waiting for the leader's next
-// message.
+// callLeader calls the presumed leader. kind must be a call whose answer ends with a transport.Commit.
 func (g *group) callLeader(ctx context.Context, id, addr string, kind byte, body []byte) ([]byte, error) {
 	b, err := g.call(ctx, link.To(id, addr), kind, body)
 	if err != nil {
 		return nil, err
 	}
+	return g.learnCommit(id, addr, b)
+}
+
+// learnCommit removes the transport.Commit from an answer of the leader, and passes it to the transport. So this node can apply the
+// entries without waiting for the leader's next message. learnCommit does not block.
+func (g *group) learnCommit(id, addr string, b []byte) ([]byte, error) {
 	end := len(b) - transport.CommitSize
 	if end < 0 {
 		return nil, errMalformed

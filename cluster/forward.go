@@ -4,10 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"time"
 
 	"github.com/redraftdb/redraft/cluster/link"
-	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -24,22 +22,9 @@ import (
 // ctx may have a method Withdrawn() bool. Forward calls it, on the caller's goroutine, right before it sends the frame again or after a
 // dial. If it returns true, Forward gives up.
 func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int, sinks []any) (answer []byte, index uint64, err error) {
-	g, err := n.group(number)
-	if err != nil {
-		return nil, 0, err
-	}
-	term := g.currentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
-	addr, id := g.leader()
-	if addr == "" {
-		return nil, 0, g.notLeader()
-	}
-	if id == n.id || !g.knowsRequests() {
-		answer, err = n.forwardOnce(ctx, number, id, addr, frame)
-		return answer, 0, err
-	}
-	r, request := g.proposer.Requests().Begin(term, items, sinks)
-	defer r.End()
-	return g.forwardRequest(ctx, r, sender{g, id, addr, request, frame})
+	s := n.NewSubmission(nil)
+	s.Forward(number, frame, items, sinks)
+	return s.Wait(ctx)
 }
 
 // ForwardTo sends a frame to the member of group 0 with an id, which is taken for the leader of a group. This node need not be a member
@@ -78,123 +63,6 @@ func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, fra
 		return nil, decodeNotLeader(b)
 	}
 	return b[1:], nil
-}
-
-// resendPause is how long a request waits for news in this node's log before it is sent to the same leader again.
-const resendPause = 200 * time.Millisecond
-
-var errNoAnswer = errors.New("the leader's answer was lost, and this node's log does not tell either")
-
-var errWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")
-
-// isWithdrawn reports whether the caller of Forward no longer wants its frame to be sent.
-func isWithdrawn(ctx context.Context) bool {
-	w, ok := ctx.(interface{ Withdrawn() bool })
-	return ok && w.Withdrawn()
-}
-
-// forwardRequest sends a request, and waits until the leader's answer or this node's log tells the outcome.
-func (g *group) forwardRequest(ctx context.Context, r *proposal.Request, s sender) (answer []byte, index uint64, err error) {
-	calling, cancel := context.WithCancel(g.ctx)
-	defer cancel()
-	answers := make(chan sendResult, 1)
-	first := true // no copy of the request has been sent
-	start := func(step func(ctx context.Context, first bool) sendResult) {
-		isFirst := first
-		if !g.spawn(panics.Reply(answers, sendResult{}, func() sendResult { return step(calling, isFirst) })) { // the group stops
-			answers <- sendResult{final: isFirst, err: g.notLeader()}
-		}
-	}
-	if g.node.link.Connected(link.To(s.id, s.addr), callRequest) {
-		start(s.send)
-		first = false
-	} else {
-		start(s.connect)
-	}
-	var again <-chan time.Time // for a call that has failed: when it is repeated
-	for {
-		outcome, index, changed := r.Outcome()
-		switch outcome {
-		case proposal.Applied:
-			return nil, index, nil
-		case proposal.NotApplied:
-			return nil, 0, g.notLeader()
-		case proposal.Unknown:
-			return nil, 0, &proposal.UnknownError{Cause: errNoAnswer}
-		}
-		select {
-		case a := <-answers:
-			switch {
-			case a.final:
-				return a.answer, 0, a.err
-			case !a.connected:
-				again = time.After(resendPause)
-			case !isWithdrawn(ctx):
-				start(s.send)
-				first = false
-			case first:
-				return nil, 0, g.notLeader()
-			default:
-				return nil, 0, &proposal.UnknownError{Cause: errWithdrawn}
-			}
-		case <-again:
-			again = nil
-			start(s.connect)
-		case <-changed:
-		case <-ctx.Done():
-			return nil, 0, &proposal.UnknownError{Cause: context.Cause(ctx)}
-		case <-g.ctx.Done():
-			return nil, 0, &proposal.UnknownError{Cause: proposal.ErrStopping}
-		}
-	}
-}
-
-// sender sends a request to the leader of a term, as often as it is called.
-type sender struct {
-	group    *group
-	id, addr string // of the leader
-	request  proposal.RequestID
-	frame    []byte
-}
-
-// sendResult is the result of one attempt to send a request. If it is not final, the outcome is still open.
-type sendResult struct {
-	final     bool
-	connected bool // nothing was sent, but there is a connection now
-	answer    []byte
-	err       error
-}
-
-// connect waits for a connection to the leader. That is a step of its own, because the request may be withdrawn during a dial.
-func (s sender) connect(ctx context.Context, first bool) sendResult {
-	if s.group.node.link.Connect(ctx, link.To(s.id, s.addr), callRequest) != nil {
-		return sendResult{final: first, err: &notLeader{id: s.id, addr: s.addr}}
-	}
-	return sendResult{connected: true}
-}
-
-// send sends the request once. A failure to reach the leader of the term is final only on the first attempt. On a later attempt, an
-// earlier copy may have been taken, or may still arrive.
-func (s sender) send(ctx context.Context, first bool) sendResult {
-	b, err := s.group.callLeader(ctx, s.id, s.addr, callRequest, s.body())
-	switch {
-	case err == nil && len(b) > 0 && b[0] == replyOK:
-		return sendResult{final: true, answer: b[1:]}
-	case errors.Is(err, link.ErrNotSent):
-		return sendResult{final: first, err: &notLeader{id: s.id, addr: s.addr}}
-	case err == nil && len(b) > 0 && b[0] == replyNotLeader:
-		return sendResult{final: first, err: decodeNotLeader(b)}
-	}
-	return sendResult{} // the leader may have taken the request
-}
-
-// body returns the body of callRequest.
-func (s sender) body() []byte {
-	b := make([]byte, 0, requestHead+len(s.frame))
-	b = binary.BigEndian.AppendUint64(b, s.request.Term)
-	b = binary.BigEndian.AppendUint64(b, s.request.Incarnation)
-	b = binary.BigEndian.AppendUint64(b, s.request.Number)
-	return append(b, s.frame...)
 }
 
 // requestHead is the number of bytes that precede the frame in the body of callRequest.

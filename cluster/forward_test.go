@@ -129,10 +129,10 @@ func TestLostRefusal(t *testing.T) {
 		leader, g := c.leader(), c.followers()[0].groups()[0]
 		r, id := g.proposer.Requests().Begin(g.currentTerm(), 1, nil)
 		defer r.End()
-		s := sender{g, leader.ID(), leader.Addr(), id, []byte("a=1")}
 		for i := range 3 {
-			if got := s.send(testContext(t), i == 0); !got.final || string(got.answer) != "refused" {
-				t.Errorf("copy %d has the result %+v, want a refusal", i+1, got)
+			got, err := g.callLeader(testContext(t), leader.ID(), leader.Addr(), callRequest, appendRequest(nil, id, []byte("a=1")))
+			if err != nil || string(got) != "\x00refused" {
+				t.Errorf("copy %d has the result %q, %v, want a refusal", i+1, got, err)
 			}
 		}
 		if err := c.followers()[0].write(testContext(t), "a=1"); err != nil || leader.times("a=1") != 1 {

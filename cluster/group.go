@@ -222,6 +222,7 @@ func (g *group) stop() error {
 	err := down.Error()
 	g.closed.Store(true)
 	g.proposer.Abort()
+	g.proposer.Requests().SetAllUnknown()
 	close(g.down)
 	g.goroutines.wait()
 	g.snapshotter.inProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory

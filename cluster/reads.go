@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
 // reads makes a node's state new enough for a read.
@@ -92,8 +93,7 @@ func (r *reads) index(ctx context.Context, strict bool) (uint64, error) {
 // first proposes an empty entry. Otherwise the read could see a key that has expired.
 func (r *reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 	index, err := r.confirmIndex(ctx, strict)
-	l, due := r.group.leadership.Load(), r.group.machine.Due()
-	if err != nil || l == nil || due == 0 || due > l.Now() {
+	if err != nil || !r.deadlinePassed() {
 		return index, err
 	}
 	if index, err = r.group.proposer.Propose(ctx, nil, nil); err != nil {
@@ -102,26 +102,45 @@ func (r *reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 	return index, nil
 }
 
+// deadlinePassed reports whether this node leads, and a deadline of the Machine has passed since the last entry.
+func (r *reads) deadlinePassed() bool {
+	l, due := r.group.leadership.Load(), r.group.machine.Due()
+	return l != nil && due != 0 && due <= l.Now()
+}
+
+// holdsLease returns Node.HoldsLease.
+func (r *reads) holdsLease() bool {
+	l := r.group.leadership.Load()
+	if l == nil {
+		return false
+	}
+	index, ok := r.confirmAlone(l, false)
+	return ok && !r.deadlinePassed() && r.group.progress.index() >= index
+}
+
+// confirmAlone takes steps 2 and 3 if the leadership is ready, and no other node has to be asked. It does not block.
+func (r *reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64, ok bool) {
+	g := r.group
+	ready := l.Term() != 0
+	index = g.committed.Index() // before the lease is checked
+	leads := !strict && g.lease.Valid(l) || g.members.isOnlyVoter() && g.raft.State() == raft.Leader
+	return index, ready && leads
+}
+
 // confirmIndex returns the commit index, if no newer leader had been elected when it was called: steps 1 to 3.
 func (r *reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
 	l := r.group.leadership.Load()
 	if l == nil {
 		return 0, r.group.notLeader()
 	}
-	// The index has to be read before the lease is checked. There is no lease before the leadership is ready.
-	if index := r.group.committed.Index(); !strict && r.group.lease.Valid(l) {
-		return index, nil
-	}
-	select {
-	case <-l.Ready():
-	case <-ctx.Done():
-		return 0, context.Cause(ctx)
-	}
-	if r.group.members.isOnlyVoter() {
-		index := r.group.committed.Index()
-		if l.Term() == 0 || r.group.raft.State() != raft.Leader {
-			return 0, r.group.notLeader()
+	if l.Term() == 0 {
+		select {
+		case <-l.Ready():
+		case <-ctx.Done():
+			return 0, context.Cause(ctx)
 		}
+	}
+	if index, ok := r.confirmAlone(l, strict); ok {
 		return index, nil
 	}
 	answer, err := r.voterQueries.join(ctx)

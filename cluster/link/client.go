@@ -20,11 +20,8 @@ import (
 // ErrNotSent or ErrUnknown, depending on how far it came.
 func (l *Link) Call(ctx context.Context, to string, kind byte, group int, body []byte) ([]byte, error) {
 	_, addr, _ := splitTo(to)
-	if group < 0 || group > maxGroup {
-		return nil, &Error{addr, ErrNotSent, errGroupID}
-	}
-	if frameHeaderSize+len(body) > l.options.maxFrame {
-		return nil, &Error{addr, ErrNotSent, errTooLarge}
+	if err := l.checkRequest(group, body); err != nil {
+		return nil, &Error{addr, ErrNotSent, err}
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, &Error{addr, ErrNotSent, err}
@@ -50,6 +47,17 @@ func (l *Link) Call(ctx context.Context, to string, kind byte, group int, body [
 	}
 }
 
+// checkRequest returns an error if a request does not fit into a frame.
+func (l *Link) checkRequest(group int, body []byte) error {
+	if group < 0 || group > maxGroup {
+		return errGroupID
+	}
+	if frameHeaderSize+len(body) > l.options.maxFrame {
+		return errTooLarge
+	}
+	return nil
+}
+
 // pendingCall is a call that waits for its answer. The mutex of its clientConn guards the fields. They belong to the goroutine in
 // Link.Call before enqueue, and again after done was sent or abandon has removed the call from the queue.
 type pendingCall struct {
@@ -58,10 +66,10 @@ type pendingCall struct {
 	start      int64        // offset of the request's first byte in what was sent on the connection
 	prev, next *pendingCall // in the queue
 
-	done    chan struct{} // of capacity 1; receives once the call has its result
-	answer  []byte
-	outcome error // nil, ErrNotSent, ErrUnknown or ErrRemote
-	cause   error
+	onDone func([]byte, error) // of Link.Start; it gets the result in place of the fields below
+	done   chan struct{}       // of capacity 1; receives once the call has its result
+	answer []byte
+	err    error
 }
 
 type callState byte
@@ -70,7 +78,7 @@ const (
 	callQueued    callState = iota // no byte of it was sent
 	callSent                       // given to the writer
 	callDone                       // has its result
-	callAbandoned                  // sent, but Link.Call has returned because its context ended
+	callAbandoned                  // sent, but the caller has given up
 )
 
 // clientConn is the dialing end of a connection for calls. It sends requests and receives the answers.
@@ -202,12 +210,9 @@ func (c *clientConn) await(ctx context.Context, call *pendingCall) ([]byte, erro
 		}
 		<-call.done
 	}
-	answer, outcome, cause := call.answer, call.outcome, call.cause
+	answer, err := call.answer, call.err
 	c.link.recycle(call)
-	if outcome != nil {
-		return nil, &Error{c.addr, outcome, cause}
-	}
-	return answer, nil
+	return answer, err
 }
 
 // abandon gives up a call and returns its outcome. It returns nil if the call has got its result in the meantime.
@@ -263,9 +268,9 @@ func (c *clientConn) maySend() bool {
 // complete gives an answer to its call. It returns false if no call waits for it.
 func (c *clientConn) complete(answer frame) bool {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	call := c.inFlight[answer.number]
 	if call == nil {
-		c.mu.Unlock()
 		return false
 	}
 	delete(c.inFlight, answer.number)
@@ -274,15 +279,9 @@ func (c *clientConn) complete(answer frame) bool {
 		c.wakeWriter()
 	}
 	if answer.kind == answerOK {
-		call.answer = answer.body
+		call.finish(answer.body, nil)
 	} else {
-		call.outcome, call.cause = ErrRemote, errors.New(string(answer.body))
-	}
-	awaited := call.state == callSent
-	call.state = callDone
-	c.mu.Unlock()
-	if awaited {
-		call.done <- struct{}{}
+		call.finish(nil, &Error{c.addr, ErrRemote, errors.New(string(answer.body))})
 	}
 	return true
 }
@@ -298,22 +297,26 @@ func (c *clientConn) failPending() {
 		if call.start >= c.writer.written {
 			outcome = ErrNotSent
 		}
-		call.fail(outcome, cause)
+		call.finish(nil, &Error{c.addr, outcome, cause})
 	}
 	clear(c.inFlight)
 	for c.queue.head != nil {
 		call := c.queue.head
 		c.queue.remove(call)
-		call.fail(ErrNotSent, cause)
+		call.finish(nil, &Error{c.addr, ErrNotSent, cause})
 	}
 }
 
-// fail completes a call with an error. The caller holds the mutex of the clientConn.
-func (call *pendingCall) fail(outcome, cause error) {
-	awaited := call.state != callAbandoned
+// finish gives a call its result. The caller holds the mutex of the clientConn.
+func (call *pendingCall) finish(answer []byte, err error) {
+	abandoned := call.state == callAbandoned
 	call.state = callDone
-	call.outcome, call.cause = outcome, cause
-	if awaited {
+	switch {
+	case abandoned:
+	case call.onDone != nil:
+		call.onDone(answer, err)
+	default:
+		call.answer, call.err = answer, err
 		call.done <- struct{}{} // does not block
 	}
 }

@@ -4,10 +4,17 @@ import "context"
 
 // Connected reports whether a Call of a kind to a node would be sent without waiting for a dial.
 func (l *Link) Connected(to string, kind byte) bool {
-	c := l.connector(target{to, l.options.Priority(kind)})
+	return l.connector(target{to, l.options.Priority(kind)}).working() != nil
+}
+
+// working returns the connection, or nil if there is none or it is broken.
+func (c *connector) working() *clientConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.current != nil && !c.current.broken.Load()
+	if c.current == nil || c.current.broken.Load() {
+		return nil
+	}
+	return c.current
 }
 
 // Connect waits for the connection that a Call of a kind to a node would use, and dials if there is none. It is for callers that decide

@@ -40,6 +40,7 @@ type Batch struct {
 
 	doubtIndex uint64 // inDoubt: the index of the entry, if it is still in the log
 
+	ready []func()      // called after done is closed; see Proposer.Start
 	done  chan struct{} // closed when what follows is final
 	index uint64
 	err   error
@@ -76,4 +77,14 @@ func (b *Batch) add(items [][]byte, sinks []any, size int) int {
 	b.size += size
 	b.starts = append(b.starts, at)
 	return at
+}
+
+// isFinished reports whether the outcome is final. It needs no mutex.
+func (b *Batch) isFinished() bool {
+	select {
+	case <-b.done:
+		return true
+	default:
+		return false
+	}
 }

@@ -133,6 +133,9 @@ func (p *Proposer) finishLocked(b *Batch, index uint64, err error) {
 	b.index, b.err = index, err
 	b.sinks = nil
 	close(b.done)
+	for _, ready := range b.ready {
+		ready()
+	}
 }
 
 // Fail ends a batch that the applier has taken, and did not apply, with an error.

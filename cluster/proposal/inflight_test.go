@@ -39,7 +39,7 @@ func newTestProposer() *Proposer {
 // sent returns a batch with one proposal. The Proposer considers it sent to raft.
 func (p *Proposer) sent(t *testing.T, sink any) *Batch {
 	t.Helper()
-	b, _, err := p.enqueue(nil, nil, [][]byte{[]byte("k=v")}, []any{sink}, 3)
+	b, _, err := p.enqueue(&Pending{items: [][]byte{[]byte("k=v")}, sinks: []any{sink}, size: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +197,7 @@ func TestInDoubtDeadline(t *testing.T) {
 func TestSentDeadline(t *testing.T) {
 	p := newTestProposer()
 	sent := p.sent(t, nil)
-	queued, _, err := p.enqueue(nil, nil, [][]byte{[]byte("k=v")}, nil, 3)
+	queued, _, err := p.enqueue(&Pending{items: [][]byte{[]byte("k=v")}, size: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func TestQueueBound(t *testing.T) {
 	p := newTestProposer()
 	p.options.QueueBytes = 1000
 	add := func(n int) error {
-		_, _, err := p.enqueue(nil, nil, [][]byte{make([]byte, n)}, nil, n)
+		_, _, err := p.enqueue(&Pending{items: [][]byte{make([]byte, n)}, size: n})
 		return err
 	}
 	if err := add(5000); err != nil {
@@ -252,11 +252,11 @@ func TestBatchSize(t *testing.T) {
 	p := newTestProposer()
 	p.options.QueueBytes = 10 << 20
 	for range 5 {
-		if _, _, err := p.enqueue(nil, nil, [][]byte{make([]byte, entrySoftLimit/2)}, nil, entrySoftLimit/2); err != nil {
+		if _, _, err := p.enqueue(&Pending{items: [][]byte{make([]byte, entrySoftLimit/2)}, size: entrySoftLimit / 2}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := p.enqueue(nil, nil, [][]byte{make([]byte, 3*entrySoftLimit)}, nil, 3*entrySoftLimit); err != nil {
+	if _, _, err := p.enqueue(&Pending{items: [][]byte{make([]byte, 3*entrySoftLimit)}, size: 3 * entrySoftLimit}); err != nil {
 		t.Fatal(err)
 	}
 	var got []int

@@ -3,6 +3,7 @@
 // # From a proposal to an entry
 //
 //  1. Propose adds items to the last Batch in the queue: the next entry of the log. Then the session waits for the batch.
+//     With Start, it is called back instead.
 //  2. The Proposer's goroutine, Run, takes the first batch from the queue when the entry before it has been applied. It adds
 //     the leader's clock and a random seed, and hands the entry to Raft. Nobody else calls raft.Apply.
 //  3. When the entry comes out of the log, the applier takes the batch (Take), hands its items and sinks to the machine, and
@@ -18,8 +19,6 @@
 package proposal
 
 import (
-	"context"
-	"errors"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -131,34 +130,10 @@ func New(group Group, space Space, o Options) *Proposer {
 // Requests returns the requests that this node forwards to the leader.
 func (p *Proposer) Requests() *Requests { return &p.requests }
 
-// Propose adds items to the log. It returns the index of their entry when they have been applied on this node. sinks[i] is
-// handed to the machine with item i; sinks may be shorter than items.
-//
-// The items must not be changed until Propose returns, and never if it returns an UnknownError. No sink is used after Propose
-// has returned.
-func (p *Proposer) Propose(ctx context.Context, items [][]byte, sinks []any) (uint64, error) {
-	size := totalSize(items)
-	if limit := p.options.MaxItemBytes; size > limit {
-		return 0, &tooLargeError{size, limit}
-	}
-	l := p.group.Leadership()
-	if l == nil {
-		return 0, p.group.NotLeader()
-	}
-	r := requestOf(ctx)
-	b, at, err := p.enqueue(l, r, items, sinks, size)
-	for began := time.Now(); errors.Is(err, ErrDisksFull) && p.space.Wait(began, items, ctx.Done()); {
-		b, at, err = p.enqueue(l, r, items, sinks, size)
-	}
-	if err != nil {
-		return 0, err
-	}
-	return p.wait(ctx, b, at, len(items))
-}
-
 // enqueue adds a proposal to the last batch in the queue, or to a new one. It returns the batch and the index of the
-// proposal's first item in it. r is nil unless the proposal is a request of another node.
-func (p *Proposer) enqueue(l *Leadership, r *incoming, items [][]byte, sinks []any, size int) (*Batch, int, error) {
+// proposal's first item in it.
+func (p *Proposer) enqueue(w *Pending) (*Batch, int, error) {
+	l, r, items, size := w.leadership, w.request, w.items, w.size
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -185,7 +160,10 @@ func (p *Proposer) enqueue(l *Leadership, r *incoming, items [][]byte, sinks []a
 		n++
 	}
 	b := p.queue[n-1]
-	at := b.add(items, sinks, size)
+	at := b.add(items, w.sinks, size)
+	if w.ready != nil {
+		b.ready = append(b.ready, w.ready)
+	}
 	if r != nil {
 		b.sources = append(b.sources, entry.Source{Incarnation: r.id.Incarnation, Request: r.id.Number, First: at, Count: len(items)})
 	}

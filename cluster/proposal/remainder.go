@@ -60,13 +60,15 @@ func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 func (p *Proposer) wait(ctx context.Context, b *Batch, at, count int) (uint64, error) {
 	partly := false
 	for {
-		select {
-		case <-b.done:
-		case <-ctx.Done():
-			if p.abandon(b, at, count) {
-				return 0, &UnknownError{context.Cause(ctx)}
+		if !b.isFinished() {
+			select {
+			case <-b.done:
+			case <-ctx.Done():
+				if p.abandon(b, at, count) {
+					return 0, &UnknownError{context.Cause(ctx)}
+				}
+				<-b.done
 			}
-			<-b.done
 		}
 		switch {
 		case b.err != nil && partly:

@@ -43,7 +43,7 @@ func (m *remainderModel) propose(session int) {
 	}
 	ctx, giveUp := context.WithCancel(m.t.Context())
 	s.giveUp, s.answered = giveUp, false
-	b, at, err := m.p.enqueue(nil, nil, items, nil, totalSize(items))
+	b, at, err := m.p.enqueue(&Pending{items: items, size: totalSize(items)})
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -174,24 +174,36 @@ type Request struct {
 	term   uint64 // of the leader that may take it
 	items  int
 	sinks  []any
+	ready  func() // may be nil
 
 	// The mutex of all guards these.
 	applied  int           // how many of its items this node has applied
 	applying bool          // the machine may use the sinks
 	missed   bool          // this node may have missed the entry with the items
 	index    uint64        // of the entry with the last item
-	changed  chan struct{} // closed when one of these has changed
+	changed  chan struct{} // closed when one of these has changed; nil while nobody waits
+	ended    bool          // the request no longer follows the log
 }
 
 // Begin returns a new request to the leader of a term. It may be sent several times, but only to that leader. The machine may write to the
 // sinks, one for each item, until End returns.
 func (l *Requests) Begin(term uint64, items int, sinks []any) (*Request, RequestID) {
+	r := new(Request)
+	return r, l.Start(r, term, items, sinks, nil)
+}
+
+// Start begins a request in r, which is new or has ended; see Begin. Unless ready is nil, it is called whenever Outcome may know more. It
+// runs under the mutex of the Requests, so it must neither block nor call them.
+func (l *Requests) Start(r *Request, term uint64, items int, sinks []any, ready func()) RequestID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last++
-	r := &Request{all: l, number: l.last, term: term, items: items, sinks: sinks, changed: make(chan struct{})}
+	*r = Request{all: l, number: l.last, term: term, items: items, sinks: sinks, ready: ready}
 	l.open[r.number] = r
-	return r, RequestID{Term: term, Incarnation: l.incarnation, Number: r.number}
+	if ready != nil && r.outcome() != Open {
+		ready()
+	}
+	return RequestID{Term: term, Incarnation: l.incarnation, Number: r.number}
 }
 
 // Outcome is what this node knows from its log of a request.
@@ -210,30 +222,51 @@ func (r *Request) Outcome() (o Outcome, index uint64, changed <-chan struct{}) {
 	l := r.all
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch over := l.term.Load() > r.term; {
-	case r.applying:
-	case r.applied == r.items:
-		o = Applied
-	case r.missed || over && r.applied > 0:
-		o = Unknown
-	case over:
-		o = NotApplied
+	if o = r.outcome(); r.changed == nil && o != Applied && !r.ended {
+		r.changed = make(chan struct{})
 	}
 	return o, r.index, r.changed
 }
 
+// outcome returns what this node knows. The caller holds the mutex.
+func (r *Request) outcome() Outcome {
+	switch over := r.all.term.Load() > r.term; {
+	case r.applying:
+	case r.applied == r.items:
+		return Applied
+	case r.ended: // its items may have come since
+	case r.missed || over && r.applied > 0:
+		return Unknown
+	case over:
+		return NotApplied
+	}
+	return Open
+}
+
 // End ends a request. If the machine is applying its items, End waits until it has.
 func (r *Request) End() {
+	for changed := r.end(); changed != nil; changed = r.end() {
+		<-changed
+	}
+}
+
+// TryEnd ends a request, unless the machine is applying its items. It reports whether the request has ended, now or earlier.
+func (r *Request) TryEnd() bool { return r.end() == nil }
+
+// end ends a request and returns nil, or returns a channel that is closed when the machine has applied its items.
+func (r *Request) end() <-chan struct{} {
 	l := r.all
 	l.mu.Lock()
-	for r.applying {
-		changed := r.changed
-		l.mu.Unlock()
-		<-changed
-		l.mu.Lock()
+	defer l.mu.Unlock()
+	if r.applying {
+		if r.changed == nil {
+			r.changed = make(chan struct{})
+		}
+		return r.changed
 	}
+	r.ended = true
 	delete(l.open, r.number)
-	l.mu.Unlock()
+	return nil
 }
 
 // Sinks sets sinks[i] for each item i of an entry that belongs to one of the requests. The caller has to call Applied afterwards.
@@ -326,6 +359,11 @@ func (r *Request) setUnknown() {
 
 // notify wakes whoever waits for the outcome of the request.
 func (r *Request) notify() {
-	close(r.changed)
-	r.changed = make(chan struct{})
+	if r.changed != nil {
+		close(r.changed)
+		r.changed = nil
+	}
+	if r.ready != nil {
+		r.ready()
+	}
 }

@@ -156,7 +156,7 @@ func TestRepeatedRequest(t *testing.T) {
 	taken := false
 	propose := func(id RequestID) error {
 		taken = false
-		_, _, err := p.enqueue(l, &incoming{id, &taken}, [][]byte{[]byte("k=v")}, nil, 3)
+		_, _, err := p.enqueue(&Pending{leadership: l, request: &incoming{id, &taken}, items: [][]byte{[]byte("k=v")}, size: 3})
 		return err
 	}
 	if err := propose(RequestID{2, 9, 1}); !errors.Is(err, errNotLeader) || taken {

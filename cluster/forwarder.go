@@ -1,0 +1,221 @@
+package cluster
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/proposal"
+)
+
+const (
+	// resendPause is how long a request waits for news in this node's log before it is sent to the same leader again.
+	resendPause = 200 * time.Millisecond
+	// keptBodyBytes is the largest buffer that a forwarder keeps for its next request.
+	keptBodyBytes = 16 << 10
+)
+
+var (
+	errNoAnswer  = errors.New("the leader's answer was lost, and this node's log does not tell either")
+	errWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")
+)
+
+// forwarder sends the frames of a Submission to the leader, one at a time. start sends the first copy of a request if there is a
+// connection. Everything else is left to wait: it dials, and sends further copies until an answer or this node's log tells the outcome.
+//
+// The fields belong to the owner of the Submission. The link calls answered, which reads them, so they do not change while call is open.
+type forwarder struct {
+	ready    func()
+	onAnswer func([]byte, error) // the method answered, allocated once
+	results  chan sendResult     // of call; it has room for one
+
+	group    *group
+	id, addr string // of the leader; empty if none is known
+	to       string // link.To(id, addr)
+
+	identified bool   // the frame is sent as a request. Otherwise wait sends it once
+	frame      []byte // if not identified
+	request    proposal.Request
+	body       []byte       // of callRequest
+	copies     int          // how many copies of the request the link has accepted
+	call       link.Started // the last copy
+}
+
+// sendResult is the result of one attempt to send a request. If it is not final, the outcome is still open.
+type sendResult struct {
+	final  bool
+	answer []byte
+	err    error
+}
+
+func newForwarder(ready func()) *forwarder {
+	f := &forwarder{ready: ready, results: make(chan sendResult, 1)}
+	f.onAnswer = f.answered
+	return f
+}
+
+// start begins to forward a frame. It does not block.
+func (f *forwarder) start(g *group, frame []byte, items int, sinks []any) {
+	term := g.currentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
+	if addr, id := g.leader(); id != f.id || addr != f.addr {
+		f.id, f.addr, f.to = id, addr, link.To(id, addr)
+	}
+	f.group, f.copies = g, 0
+	f.identified = f.addr != "" && f.id != g.node.id && g.knowsRequests()
+	if !f.identified {
+		f.frame = frame
+		f.ready()
+		return
+	}
+	f.body = appendRequest(f.body[:0], g.proposer.Requests().Start(&f.request, term, items, sinks, f.ready), frame)
+	if !f.send() {
+		f.ready()
+	}
+}
+
+// appendRequest appends the body of callRequest to dst.
+func appendRequest(dst []byte, id proposal.RequestID, frame []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, id.Term)
+	dst = binary.BigEndian.AppendUint64(dst, id.Incarnation)
+	dst = binary.BigEndian.AppendUint64(dst, id.Number)
+	return append(dst, frame...)
+}
+
+// send sends a copy of the request, whose result arrives in results. It returns false if there is no connection, or the group stops.
+func (f *forwarder) send() (ok bool) {
+	if f.group.ctx.Err() != nil {
+		return false
+	}
+	f.call.End()
+	f.copies++
+	if f.call, ok = f.group.node.link.Start(f.to, callRequest, f.group.number, f.body, f.onAnswer); !ok {
+		f.copies--
+	}
+	return ok
+}
+
+// answered handles the result of a call. A failure to reach the leader of the term is final only for the first copy. After that, an
+// earlier copy may have been taken, or may still arrive.
+func (f *forwarder) answered(b []byte, err error) {
+	if err == nil {
+		b, err = f.group.learnCommit(f.id, f.addr, b)
+	}
+	var r sendResult
+	switch {
+	case err == nil && len(b) > 0 && b[0] == replyOK:
+		r = sendResult{final: true, answer: b[1:]}
+	case errors.Is(err, link.ErrNotSent):
+		r = sendResult{final: f.copies == 1, err: &notLeader{id: f.id, addr: f.addr}}
+	case err == nil && len(b) > 0 && b[0] == replyNotLeader:
+		r = sendResult{final: f.copies == 1, err: decodeNotLeader(b)}
+	}
+	f.results <- r
+	// Ending the request here keeps the Machine away from the sinks, so wait does not block. If the Machine has them, the request calls
+	// ready afterwards.
+	if !r.final || f.request.TryEnd() {
+		f.ready()
+	}
+}
+
+// wait returns the results of Node.Forward.
+func (f *forwarder) wait(ctx context.Context) (answer []byte, index uint64, err error) {
+	defer f.end(ctx)
+	switch {
+	case f.identified:
+		return f.awaitOutcome(ctx)
+	case f.addr == "":
+		return nil, 0, f.group.notLeader()
+	}
+	ctx.Done() // Options.HandleForward may block without it
+	answer, err = f.group.node.forwardOnce(ctx, f.group.number, f.id, f.addr, f.frame)
+	return answer, 0, err
+}
+
+// end gives up what is left of the request. Afterwards neither the link nor the Machine uses anything of it.
+func (f *forwarder) end(ctx context.Context) {
+	f.call.End()
+	if len(f.results) > 0 {
+		<-f.results
+	}
+	if f.identified && !f.request.TryEnd() {
+		ctx.Done() // see Submission.Wait
+		f.request.End()
+	}
+	f.group, f.frame, f.request = nil, nil, proposal.Request{}
+	if cap(f.body) > keptBodyBytes {
+		f.body = nil
+	}
+}
+
+// awaitOutcome waits until the leader's answer or this node's log tells the outcome of the request.
+func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint64, err error) {
+	var dialed <-chan bool
+	var again <-chan time.Time // after a failed attempt: when it is repeated
+	if f.copies == 0 {
+		dialed = f.dial()
+	}
+	for {
+		var r sendResult
+		switch outcome, index, changed := f.request.Outcome(); {
+		case outcome == proposal.Applied:
+			return nil, index, nil
+		case len(f.results) > 0:
+			r = <-f.results
+		case outcome == proposal.NotApplied, f.group.ctx.Err() != nil && f.copies == 0:
+			return nil, 0, f.group.notLeader()
+		case f.group.ctx.Err() != nil:
+			return nil, 0, &proposal.UnknownError{Cause: proposal.ErrStopping}
+		case outcome == proposal.Unknown:
+			return nil, 0, &proposal.UnknownError{Cause: errNoAnswer}
+		default:
+			select {
+			case r = <-f.results:
+			case connected := <-dialed:
+				f.sendAfterDial(ctx, connected)
+				continue
+			case <-again:
+				dialed = f.dial()
+				continue
+			case <-changed:
+				continue
+			case <-f.group.ctx.Done():
+				continue
+			case <-ctx.Done():
+				return nil, 0, &proposal.UnknownError{Cause: context.Cause(ctx)}
+			}
+		}
+		if r.final {
+			return r.answer, 0, r.err
+		}
+		again = time.After(resendPause)
+	}
+}
+
+// dial returns a channel that tells whether there is a connection to the leader. It tells nothing if the group stops. The dial is a step
+// of its own, because the request may be withdrawn meanwhile.
+func (f *forwarder) dial() <-chan bool {
+	g, to, dialed := f.group, f.to, make(chan bool, 1)
+	g.spawn(panics.Reply(dialed, false, func() bool { return g.node.link.Connect(g.ctx, to, callRequest) == nil }))
+	return dialed
+}
+
+// sendAfterDial sends a copy of the request, or puts the reason why it does not into results.
+func (f *forwarder) sendAfterDial(ctx context.Context, connected bool) {
+	switch withdrawn := connected && isWithdrawn(ctx); {
+	case withdrawn && f.copies == 0:
+		f.results <- sendResult{final: true, err: f.group.notLeader()}
+	case withdrawn:
+		f.results <- sendResult{final: true, err: &proposal.UnknownError{Cause: errWithdrawn}}
+	case !connected || !f.send():
+		f.results <- sendResult{final: f.copies == 0, err: &notLeader{id: f.id, addr: f.addr}}
+	}
+}
+
+// isWithdrawn reports whether the caller of Forward no longer wants its frame to be sent.
+func isWithdrawn(ctx context.Context) bool {
+	w, ok := ctx.(interface{ Withdrawn() bool })
+	return ok && w.Withdrawn()
+}

@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/redraftdb/redraft/cluster/proposal"
+)
+
+// Submission splits Node.Propose and Node.Forward into a start and a wait, so that no goroutine has to park in between. It has one owner
+// and one request at a time: each call of Propose or Forward is followed by exactly one call of Wait. Then it may be used again.
+//
+// Options.HandleForward must use Node.Propose instead, because its context identifies the forwarded request.
+type Submission struct {
+	node  *Node
+	ready func()
+
+	err       error // why the request could not be started
+	proposal  proposal.Pending
+	forwards  bool       // the request was started by Forward
+	forwarder *forwarder // nil until the first Forward
+}
+
+// NewSubmission returns a Submission without a request.
+//
+// ready is called at least once after each start, when Wait has the outcome or has work to do: to follow a remainder, to dial, to send
+// again, or to wait for disk space. It may also be called too early or after Wait. It runs on any goroutine, possibly within the start and
+// under locks of the node, so it must be short and call nothing of this package. It may be nil. If the leader is silent, ready may
+// never be called, so the owner needs a timer.
+func (n *Node) NewSubmission(ready func()) *Submission {
+	if ready == nil {
+		ready = func() {}
+	}
+	return &Submission{node: n, ready: ready}
+}
+
+// Propose starts what Node.Propose does. It does not block. items and sinks must not be changed until Wait returns.
+func (s *Submission) Propose(group int, items [][]byte, sinks []any) {
+	if g := s.begin(group, false); g != nil {
+		s.proposal = g.proposer.Start(items, sinks, s.ready)
+	}
+}
+
+// Forward starts what Node.Forward does. It does not block. frame and sinks must not be changed until Wait returns.
+func (s *Submission) Forward(group int, frame []byte, items int, sinks []any) {
+	if g := s.begin(group, true); g != nil {
+		if s.forwarder == nil {
+			s.forwarder = newForwarder(s.ready)
+		}
+		s.forwarder.start(g, frame, items, sinks)
+	}
+}
+
+// begin returns the group of a new request. If this node lacks the group, the request fails, and begin returns nil.
+func (s *Submission) begin(number int, forwards bool) (g *group) {
+	s.forwards = forwards
+	if g, s.err = s.node.group(number); s.err != nil {
+		s.ready()
+	}
+	return g
+}
+
+// Wait ends the request, with the results and guarantees of Node.Propose or Node.Forward. After Propose, the answer is nil.
+//
+// If the outcome is known, Wait returns it, even if ctx has ended, and does not call ctx.Done. It always calls ctx.Done before it blocks.
+func (s *Submission) Wait(ctx context.Context) (answer []byte, index uint64, err error) {
+	switch {
+	case s.err != nil:
+		return nil, 0, s.err
+	case s.forwards:
+		return s.forwarder.wait(ctx)
+	}
+	index, err = s.proposal.Wait(ctx)
+	s.proposal = proposal.Pending{} // so that an idle owner does not keep the batch in memory
+	return nil, index, err
+}
