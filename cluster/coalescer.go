@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -10,18 +11,29 @@ import (
 
 // coalescer lets many reads share one query to other nodes.
 //
-// One query is on its way at a time. A read that comes meanwhile does not join that one, whose answer may be too old for it, but
-// the next one, together with all others that have come by then. So a query always begins after the reads that use its answer.
+// A read never joins a query that is in flight, whose answer may be too old for it. It joins the next one, together with all others that
+// have come by then. So a query always begins after the reads that use its answer.
+//
+// The next query begins when the last one is answered. If the round trip is long, it begins after a fraction of the round trip instead.
 //
 // Its goroutine runs only while there are queries.
 type coalescer struct {
 	group *group
 	query func(ctx context.Context) (index uint64, err error)
 
+	inFlight atomic.Int32 // queries that run does not wait for
+
 	mu      sync.Mutex
 	next    *sharedQuery // not begun yet; nil if no read waits for it
 	running bool         // the goroutine runs
 }
+
+const (
+	// queriesPerRoundTrip is how many queries may begin within a long round trip.
+	queriesPerRoundTrip = 8
+	// maxQueries is how many may be in flight. A follower's strict query takes two round trips.
+	maxQueries = 3 * queriesPerRoundTrip
+)
 
 // sharedQuery is one query and its answer.
 type sharedQuery struct {
@@ -66,7 +78,17 @@ func (c *coalescer) run() {
 		if current == nil {
 			return
 		}
-		c.answer(current)
+		spacing := time.Duration(c.group.reads.roundTrip.Load()) / queriesPerRoundTrip
+		if spacing == 0 || c.inFlight.Load() >= maxQueries-1 {
+			c.answer(current)
+			continue
+		}
+		c.inFlight.Add(1)
+		c.group.spawnChild(func() {
+			defer c.inFlight.Add(-1)
+			c.answer(current)
+		})
+		time.Sleep(spacing)
 	}
 }
 

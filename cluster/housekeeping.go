@@ -47,6 +47,7 @@ func (h *housekeeping) run() {
 		g.snapshotter.notifyIfDue()
 		g.members.save(g.spawnChild)
 		g.transport.CloseStuckPipelines()
+		adaptToRoundTrip(g)
 		if g.clockMonitor != nil {
 			g.clockMonitor.startIfDue(now)
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,9 +37,10 @@ import (
 // What the Raft library says about leadership proves nothing here: docs/internals/consensus.md, rule 1.
 type reads struct {
 	group         *group
-	voterQueries  coalescer // the leader asks the voters
-	leaderQueries coalescer // a follower asks the leader for the read index
-	strictQueries coalescer // likewise, for strict reads
+	voterQueries  coalescer    // the leader asks the voters
+	leaderQueries coalescer    // a follower asks the leader for the read index
+	strictQueries coalescer    // likewise, for strict reads
+	roundTrip     atomic.Int64 // in ns; 0 unless it is long, see adaptToRoundTrip
 
 	mu         sync.Mutex
 	recent     []freshness           // newest last

@@ -63,7 +63,8 @@ func (l *Link) checkRequest(group int, body []byte) error {
 type pendingCall struct {
 	request    frame
 	state      callState
-	start      int64        // offset of the request's first byte in what was sent on the connection
+	start      int64 // offset of the request's first byte in what was sent on the connection
+	sentAt     time.Time
 	prev, next *pendingCall // in the queue
 
 	onDone func([]byte, error) // of Link.Start; it gets the result in place of the fields below
@@ -103,6 +104,7 @@ type clientConn struct {
 	inFlightBytes int                     // size of their requests
 	number        uint64                  // of the latest request
 	offset        int64                   // bytes given to the writer
+	fastest       recentMinimum           // of the times until an answer
 	pingDue       bool
 	writerAwake   bool  // the writer is running, or was woken
 	err           error // why the connection is broken; set once
@@ -246,7 +248,7 @@ func (c *clientConn) fill(dst []byte) []byte {
 		c.queue.remove(call)
 		c.number++
 		call.request.number = c.number
-		call.state = callSent
+		call.state, call.sentAt = callSent, time.Now()
 		call.start = c.offset + int64(len(dst))
 		c.inFlight[c.number] = call
 		c.inFlightBytes += call.request.size()
@@ -273,6 +275,8 @@ func (c *clientConn) complete(answer frame) bool {
 	if call == nil {
 		return false
 	}
+	now := time.Now()
+	c.fastest.add(now.Sub(call.sentAt), now)
 	delete(c.inFlight, answer.number)
 	c.inFlightBytes -= call.request.size()
 	if c.queue.head != nil {

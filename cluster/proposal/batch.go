@@ -33,6 +33,7 @@ type Batch struct {
 	sequence  uint64
 	created   time.Time
 	state     batchState
+	overlaps  bool        // other entries may be sent while this one is in flight
 	firstOf   *Leadership // the leadership whose first entry this is, or nil
 	// leadership is the one in which the proposals were made. They are refused if it ends before the batch is sent.
 	leadership *Leadership
@@ -44,6 +45,11 @@ type Batch struct {
 	done  chan struct{} // closed when what follows is final
 	index uint64
 	err   error
+	rest
+}
+
+// rest says what has become of the items of a batch whose entry was applied.
+type rest struct {
 	// applied is the number of items that were applied. If the entry ended in the middle of a proposal, remainder carries the
 	// rest of that proposal: the items from applied up to remainderEnd. following carries the proposals behind it. Either may
 	// be nil.
@@ -51,6 +57,7 @@ type Batch struct {
 	remainderEnd int
 	remainder    *Batch
 	following    *Batch
+	moved        map[int]int // for the first item of a proposal, its index in following
 }
 
 func newBatch(l *Leadership) *Batch {

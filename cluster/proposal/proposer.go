@@ -4,8 +4,9 @@
 //
 //  1. Propose adds items to the last Batch in the queue: the next entry of the log. Then the session waits for the batch.
 //     With Start, it is called back instead.
-//  2. The Proposer's goroutine, Run, takes the first batch from the queue when the entry before it has been applied. It adds
-//     the leader's clock and a random seed, and hands the entry to Raft. Nobody else calls raft.Apply.
+//  2. The Proposer's goroutine, Run, takes the first batch from the queue when the entry before it has been applied, or earlier if
+//     the round trip is long (window.go). It adds the leader's clock and a random seed, and hands the entry to Raft. Nobody else
+//     calls raft.Apply.
 //  3. When the entry comes out of the log, the applier takes the batch (Take), hands its items and sinks to the machine, and
 //     reports the result (Finish). That wakes all sessions of the batch at once.
 //
@@ -20,6 +21,7 @@ package proposal
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -107,6 +109,7 @@ type Proposer struct {
 	received      receivedInTerm    // the requests of other nodes that were taken
 	idle          bool              // Run sleeps until it is woken
 	delay         batchDelay
+	window        window
 	closed        bool
 
 	transfers transferWatch
@@ -168,7 +171,8 @@ func (p *Proposer) enqueue(w *Pending) (*Batch, int, error) {
 		b.sources = append(b.sources, entry.Source{Incarnation: r.id.Incarnation, Request: r.id.Number, First: at, Count: len(items)})
 	}
 	p.queuedBytes += size
-	if !p.delay.waiting || p.delay.enough(p.queuedProposalsLocked()) {
+	// Behind other proposals, this one is news to Run only if it ends the delay.
+	if waiting := p.queuedProposalsLocked(); waiting == 1 && !p.delay.waiting || p.delay.waiting && p.delay.enough(waiting) {
 		p.notifyLocked()
 	}
 	return b, at, nil
@@ -191,7 +195,9 @@ func (p *Proposer) notifyLocked() {
 
 // Run sends batches until Close.
 func (p *Proposer) Run() {
-	timer := time.NewTimer(time.Hour)
+	var awaiting sync.WaitGroup
+	defer awaiting.Wait()
+	timer := time.NewTimer(forever)
 	defer timer.Stop()
 	for {
 		b, l, sleep, ok := p.next()
@@ -199,9 +205,7 @@ func (p *Proposer) Run() {
 		case !ok:
 			return
 		case b != nil:
-			started := time.Now()
-			p.send(b, l)
-			p.entryDone(b, started)
+			p.send(b, l, &awaiting)
 		default:
 			timer.Reset(sleep)
 			select {
@@ -226,42 +230,28 @@ func (p *Proposer) timerFired() {
 // next decides what Run does next: send b in leadership l, or sleep until it is woken, or return if ok is false.
 func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool) {
 	l = p.group.Leadership()
-	sleep = time.Hour
-	tick := false
-	if l != nil && l.firstSent.Load() {
-		l.advanceIfIdle()
-		l.catchUp(p.group.Clock())
-		// Skip only if nothing has a deadline, which would pass early. An entry that is not applied yet may set one.
-		if to := l.skipTarget(); to != 0 && p.allApplied(l) && p.group.Due() == 0 {
-			l.catchUp(to)
-		}
-		recorded := p.group.Clock()
-		if !p.space.HasRoom(0, 0, nil) {
-			recorded = l.Now() // put off an entry that would only record the time, or it would fill the disks
-		}
-		tick, sleep = l.tickDue(l.nextEntry(p.group.Due(), recorded))
-	}
+	busy := p.isBusy()
+	tick, alone, sleep := p.keepTime(l, busy)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if l != p.group.Leadership() || busy && p.window.entries == 0 { // a notice has come meanwhile, and found Run awake
+		p.idle = true
+		return nil, nil, 0, true
+	}
 	p.refuseEarlierLocked(l)
+	now := time.Now()
 	switch {
 	case p.closed:
 		return nil, nil, 0, false
-	case l == nil:
+	case l == nil || alone && p.window.entries > 0:
 	case !l.firstSent.Load():
 		l.firstSent.Store(true)
 		b = newBatch(l)
 		b.firstOf = l
 	case len(p.queue) > 0:
-		waiting := p.queuedProposalsLocked()
-		if delay := p.delay.remaining(waiting, time.Now()); delay > 0 {
-			p.idle = true
-			return nil, nil, min(sleep, delay), true
-		}
-		p.delay.sent(waiting)
-		b = p.queue[0]
-		p.queue = p.queue[1:]
-		p.queuedBytes -= b.size
+		var wait time.Duration
+		b, wait = p.dequeueLocked(now)
+		sleep = min(sleep, wait)
 	case tick && len(p.inFlight) == 0:
 		b = newBatch(l)
 	}
@@ -272,16 +262,70 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 	p.lastSequence++
 	b.sequence = p.lastSequence
 	b.state = sent
+	b.overlaps = !alone && p.window.roundTrip > 0
 	p.inFlight[b.sequence] = b
+	p.window.sent(b.size, now)
 	return b, l, 0, true
 }
 
-// entryDone records how long the entry of b took, for the delay of the next one.
+// keepTime moves the clock of a leadership, which may be nil. tick says that an empty entry is due; otherwise none is for the time sleep.
+// alone says that the next entry must be the only one in flight: the term is not known yet, or the clock waits to skip. busy is
+// the result of isBusy.
+func (p *Proposer) keepTime(l *Leadership, busy bool) (tick, alone bool, sleep time.Duration) {
+	if l == nil || !l.firstSent.Load() {
+		return false, true, forever
+	}
+	alone = l.Term() == 0
+	l.advanceIfIdle()
+	l.catchUp(p.group.Clock())
+	if to := l.skipTarget(); to != 0 {
+		// Skip only if nothing has a deadline, which would pass early. An entry that is not applied yet may set one.
+		if p.allApplied(l) && p.group.Due() == 0 {
+			l.catchUp(to)
+		}
+		alone = true
+	}
+	if busy { // the entries in flight move the machine's clock
+		return false, alone, forever
+	}
+	recorded := p.group.Clock()
+	if !p.space.HasRoom(0, 0, nil) {
+		recorded = l.Now() // put off an entry that would only record the time, or it would fill the disks
+	}
+	tick, sleep = l.tickDue(l.nextEntry(p.group.Due(), recorded))
+	return tick, alone, sleep
+}
+
+// dequeueLocked removes the first batch from the queue. If it is too early to send it, it returns nil and how long to wait.
+func (p *Proposer) dequeueLocked(now time.Time) (*Batch, time.Duration) {
+	b, waiting := p.queue[0], p.queuedProposalsLocked()
+	if wait := p.window.remaining(b.size, now); wait > 0 {
+		return nil, wait
+	}
+	if wait := p.delay.remaining(waiting, now); wait > 0 {
+		return nil, wait
+	}
+	p.delay.sent(waiting)
+	p.queue = slices.Delete(p.queue, 0, 1)
+	p.queuedBytes -= b.size
+	return b, 0
+}
+
+// entryDone records that Raft has answered the entry of b, and how long that took.
 func (p *Proposer) entryDone(b *Batch, started time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
 	p.delay.entryDone(len(b.starts), p.queuedProposalsLocked(), now.Sub(started), now)
+	p.window.answered(b.size, now.Sub(started))
+	p.notifyLocked()
+}
+
+// isBusy reports whether Raft has yet to answer an entry.
+func (p *Proposer) isBusy() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.window.entries > 0
 }
 
 // queuedProposalsLocked returns the number of proposals in the queue.

@@ -4,8 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-
-	"github.com/redraftdb/redraft/cluster/entry"
+	"sort"
 )
 
 // The machine may end an entry early, because its items cost too much together. Every node ends it at the same item. The rest
@@ -15,7 +14,7 @@ import (
 //     commands does not hold everybody else up.
 //   - The proposals behind that one go to the front of the queue.
 //   - If a session has given up its proposal, the rest of it is dropped: it would be applied after what the session has sent
-//     since.
+//     since. So is a whole proposal behind the end, if a later entry is in flight already.
 //
 // The commands of a session keep their order, because a session waits for its proposal before it makes another.
 
@@ -41,18 +40,33 @@ func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 				p.queuedBytes += b.remainder.size
 			}
 		}
-		if b.remainderEnd < len(b.items) {
-			b.following = newBatch(b.leadership)
-			b.following.addFrom(b, b.remainderEnd, len(b.items))
-			p.queue = slices.Insert(p.queue, 0, b.following)
-			p.queuedBytes += b.following.size
-		}
+		p.requeueFollowingLocked(b)
 		if p.closed {
 			p.refuseEarlierLocked(nil)
 		}
 		p.notifyLocked()
 	}
 	p.finishLocked(b, index, nil)
+}
+
+// requeueFollowingLocked puts the proposals of b of which no item was applied at the front of the queue.
+func (p *Proposer) requeueFollowingLocked(b *Batch) {
+	following, overtaken := newBatch(b.leadership), b.sequence != p.lastSequence
+	b.moved = map[int]int{}
+	for i, begin := range b.starts {
+		end := len(b.items)
+		if i+1 < len(b.starts) {
+			end = b.starts[i+1]
+		}
+		if begin >= b.remainderEnd && begin < end && !(overtaken && slices.Contains(b.abandoned, begin)) {
+			b.moved[begin] = following.addFrom(b, begin, end)
+		}
+	}
+	if len(following.items) > 0 {
+		b.following = following
+		p.queue = slices.Insert(p.queue, 0, following)
+		p.queuedBytes += following.size
+	}
 }
 
 // wait waits for the outcome of a proposal: count items, the first of which is at index at in b. It returns the index of the
@@ -76,7 +90,7 @@ func (p *Proposer) wait(ctx context.Context, b *Batch, at, count int) (uint64, e
 		case b.err != nil || count == 0 || at+count <= b.applied: // a proposal without items only waits for the entry
 			return b.index, b.err
 		case at >= b.remainderEnd:
-			b, at = b.following, at-b.remainderEnd
+			b, at = b.following, b.moved[at]
 		default:
 			done := max(0, b.applied-at) // of the items of this proposal
 			partly = partly || done > 0
@@ -100,30 +114,21 @@ func (p *Proposer) abandon(b *Batch, at, count int) bool {
 	return true
 }
 
-// addFrom adds the items of another batch from begin up to end, and records where proposals begin among them. begin may be in
-// the middle of a proposal.
-func (b *Batch) addFrom(from *Batch, begin, end int) {
-	starts := []int{0}
-	for _, start := range from.starts {
-		if start > begin && start < end {
-			starts = append(starts, start-begin)
-		}
-	}
+// addFrom adds a proposal of another batch, or its rest: the items from begin up to end. It returns the new index of the first one.
+func (b *Batch) addFrom(from *Batch, begin, end int) int {
 	items := from.items[begin:end]
-	b.add(items, from.sinks[begin:end], totalSize(items))
-	b.starts = starts
-	for _, s := range from.sources {
-		first, last := max(s.First, begin), min(s.First+s.Count, end)
-		if first < last {
-			b.sources = append(b.sources, entry.Source{Incarnation: s.Incarnation, Request: s.Request, First: first - begin,
-				Offset: s.Offset + first - s.First, Count: last - first})
-		}
+	at := b.add(items, from.sinks[begin:end], totalSize(items))
+	// The sources are in the order of their items, and a proposal has at most one.
+	i := sort.Search(len(from.sources), func(i int) bool { return from.sources[i].First+from.sources[i].Count > begin })
+	if i < len(from.sources) && from.sources[i].First < end {
+		s := from.sources[i]
+		s.First, s.Offset, s.Count = at, s.Offset+begin-s.First, end-begin
+		b.sources = append(b.sources, s)
 	}
-	for _, start := range from.abandoned {
-		if start >= begin && start < end {
-			b.abandoned = append(b.abandoned, start-begin)
-		}
+	if slices.Contains(from.abandoned, begin) {
+		b.abandoned = append(b.abandoned, at)
 	}
+	return at
 }
 
 // totalSize returns the number of bytes of items.

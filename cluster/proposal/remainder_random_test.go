@@ -18,6 +18,7 @@ type remainderModel struct {
 	p        *Proposer
 	log      []string       // all applied items, in order
 	at       map[string]int // for each applied item, the index of its entry
+	inFlight []*Batch
 	index    uint64
 	sessions [5]remainderSession
 }
@@ -53,18 +54,29 @@ func (m *remainderModel) propose(session int) {
 	}()
 }
 
-// apply applies the first batch of the queue. Its entry ends after a random item.
-func (m *remainderModel) apply() {
+// send sends the first batch of the queue, if there is one.
+func (m *remainderModel) send() {
 	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
 	if len(m.p.queue) == 0 {
-		m.p.mu.Unlock()
 		return
 	}
 	b := m.p.queue[0]
 	m.p.queue = m.p.queue[1:]
 	m.p.queuedBytes -= b.size
-	b.state = applying
-	m.p.mu.Unlock()
+	m.p.lastSequence++
+	b.sequence, b.state = m.p.lastSequence, sent
+	m.p.inFlight[b.sequence] = b
+	m.inFlight = append(m.inFlight, b)
+}
+
+// apply applies the oldest batch in flight, if there is one. Its entry ends after a random item.
+func (m *remainderModel) apply() {
+	if len(m.inFlight) == 0 {
+		return
+	}
+	b := m.p.Take(m.p.head(m.inFlight[0]), m.index+1)
+	m.inFlight = m.inFlight[1:]
 	m.index++
 	applied := len(b.items)
 	if applied > 0 {
@@ -106,8 +118,8 @@ func (m *remainderModel) check() (waiting int) {
 	return waiting
 }
 
-// TestRemaindersAtRandom: entries end after random items. A session must get its outcome when all items of its proposal are
-// applied. Its items must be applied in order, and at most once, even if it has given up.
+// TestRemaindersAtRandom: several entries are in flight, and end after random items. A session must get its outcome when all items of
+// its proposal are applied. Its items must be applied in order, and at most once, even if it has given up.
 func TestRemaindersAtRandom(t *testing.T) {
 	for seed := range uint64(2000) {
 		synctest.Test(t, func(t *testing.T) {
@@ -115,7 +127,9 @@ func TestRemaindersAtRandom(t *testing.T) {
 			for range 60 {
 				session := m.random.IntN(len(m.sessions))
 				switch s := &m.sessions[session]; {
-				case m.random.IntN(3) == 0:
+				case m.random.IntN(5) == 0:
+					m.send()
+				case m.random.IntN(4) == 0:
 					m.apply()
 				case s.giveUp == nil:
 					m.propose(session)
@@ -125,7 +139,8 @@ func TestRemaindersAtRandom(t *testing.T) {
 				synctest.Wait()
 				m.check()
 			}
-			for len(m.p.queue) > 0 {
+			for len(m.p.queue)+len(m.inFlight) > 0 {
+				m.send()
 				m.apply()
 				synctest.Wait()
 			}

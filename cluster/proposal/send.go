@@ -9,16 +9,33 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // enqueueTimeout is how long Raft may take to accept an entry.
 const enqueueTimeout = time.Second
 
-// send hands a batch to Raft and returns when Raft has answered.
-func (p *Proposer) send(b *Batch, l *Leadership) {
+// send hands a batch to Raft, and waits for the answer. If other entries may follow meanwhile, a goroutine of awaiting waits instead.
+func (p *Proposer) send(b *Batch, l *Leadership, awaiting *sync.WaitGroup) {
+	started := time.Now()
 	if b.firstOf != nil && !p.beginTerm(b, l) {
+		p.entryDone(b, started)
 		return
 	}
+	future := p.apply(b, l)
+	await := func() {
+		p.await(b, future)
+		p.entryDone(b, started)
+	}
+	if b.overlaps {
+		awaiting.Go(panics.Guard(p.group.Fatal, await))
+	} else {
+		await()
+	}
+}
+
+// apply encodes the entry of a batch, and hands it to Raft.
+func (p *Proposer) apply(b *Batch, l *Leadership) raft.ApplyFuture {
 	head := entry.Head{
 		Origin:      p.origin,
 		Incarnation: p.incarnation,
@@ -31,7 +48,7 @@ func (p *Proposer) send(b *Batch, l *Leadership) {
 	}
 	data := entry.Append(make([]byte, 0, entry.Size(head, b.items)), head, b.items)
 	p.space.Proposed(len(data))
-	p.await(b, p.group.Apply(data, enqueueTimeout))
+	return p.group.Apply(data, enqueueTimeout)
 }
 
 // beginTerm prepares the first entry of a term.

@@ -54,10 +54,11 @@ func TestSleepWhileIdle(t *testing.T) {
 			{"this node follows", follower, term, last, wake, 100 * ms, 1},
 		} {
 			awaitFullSecond()
-			began, inner := time.Now(), &recordingPipeline{}
+			began := time.Now()
 			tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: began.Add(-time.Hour),
 				stop: make(chan struct{})}
-			p := &pipeline{AppendPipeline: inner, transport: tr, wakeUp: make(chan struct{}, 1)}
+			p, inner := newRecordedPipeline(t, tr)
+			tr.SetDistant(true) // so that no message waits for room
 			tr.pipelines.add(p)
 			time.AfterFunc(250*ms, func() { c.event(p) })
 			time.AfterFunc(time.Minute, func() { tr.sending.Add(1) }) // ends a sleep that nothing else has ended

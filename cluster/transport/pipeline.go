@@ -17,6 +17,17 @@ import (
 // no answer can come.
 const pipelineTimeout = messageTimeout + time.Second
 
+// How many messages of a pipeline may be without an answer. A follower syncs its disk for each message. With a small window, a slow one
+// gets many entries in each, and keeps up. A distant one needs room for the entries of a round trip, and for the messages about their
+// commits.
+const (
+	nearWindow    = 2
+	distantWindow = 16
+)
+
+// SetDistant says whether the round trip to the followers is long, so that more messages have to be in flight.
+func (t *Transport) SetDistant(distant bool) { t.pipelines.distant.Store(distant) }
+
 // pipelines are the open pipelines. In the library, the goroutine that receives the answers of a pipeline ends at the first bad
 // one. The goroutine that sends may then wait for ever for a place behind answers that nobody receives: the follower would get
 // nothing any more, and raft could not be shut down. Closing the pipeline ends the wait.
@@ -24,6 +35,16 @@ type pipelines struct {
 	mu    sync.Mutex
 	open  map[*pipeline]struct{}
 	count atomic.Int32 // len(open)
+
+	distant atomic.Bool // see SetDistant
+}
+
+// window returns how many messages of a pipeline may be without an answer.
+func (l *pipelines) window() int32 {
+	if l.distant.Load() {
+		return distantWindow
+	}
+	return nearWindow
 }
 
 func (l *pipelines) add(p *pipeline) {
@@ -56,7 +77,7 @@ func (l *pipelines) closeIf(condition func(*pipeline) bool) {
 	defer l.mu.Unlock()
 	for p := range l.open {
 		if condition(p) {
-			_ = p.AppendPipeline.Close() // the sender gets an error, and calls pipeline.Close
+			_ = p.shut() // the sender gets an error, and calls pipeline.Close
 		}
 	}
 }
@@ -70,17 +91,30 @@ type pipeline struct {
 	transport *Transport
 	id        raft.ServerID // of the follower
 
+	answers    chan raft.AppendFuture // for the library
+	unanswered atomic.Int32           // messages whose answers the library has not taken yet
+	room       chan struct{}          // unanswered has fallen; it has room for one
+	closed     chan struct{}
+	closeOnce  sync.Once
+
 	wakeUp     chan struct{} // ends sleepWhileIdle; it has room for one
 	unaccepted atomic.Int32  // messages without entries that the follower has not accepted yet
 
-	telling    atomic.Bool               // tellCommit runs
-	told       atomic.Uint64             // the commit index in the last message
-	sending    waitlock.Mutex            // held while a message is sent
-	next       raft.AppendEntriesRequest // see following; zero before the first message; guarded by sending
-	hadEntries bool                      // the last message had entries; guarded by sending
+	telling atomic.Bool               // tellCommit runs
+	told    atomic.Uint64             // the commit index in the last message
+	sending waitlock.Mutex            // held while a message is sent
+	next    raft.AppendEntriesRequest // see following; zero before the first message; guarded by sending
 
 	mu      sync.Mutex
 	waiting time.Time // since when a message has been waiting; zero if there is none
+}
+
+// newPipeline wraps a pipeline of the library. The caller has to call Close.
+func newPipeline(t *Transport, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
+	p := &pipeline{AppendPipeline: inner, transport: t, id: id, answers: make(chan raft.AppendFuture), room: make(chan struct{}, 1),
+		closed: make(chan struct{}), wakeUp: make(chan struct{}, 1)}
+	go panics.Guard(t.options.Fatal, p.passAnswers)()
+	return p
 }
 
 // AppendEntriesPipeline opens a pipeline to another node.
@@ -93,7 +127,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	p := &pipeline{AppendPipeline: inner, transport: t, id: id, wakeUp: make(chan struct{}, 1)}
+	p := newPipeline(t, id, inner)
 	t.noteBusy()
 	t.pipelines.add(p)
 	select {
@@ -143,30 +177,69 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 	p.told.Store(args.LeaderCommitIndex)
 	p.setWaiting(time.Now())
 	defer p.setWaiting(time.Time{})
-	future, err := p.AppendPipeline.AppendEntries(args, resp) // returns when the previous message has been answered
-	if p.hadEntries {
-		p.transport.noteBusy()
-	}
-	p.hadEntries = len(args.Entries) > 0
-	if err == nil && len(args.Entries) == 0 {
+	if len(args.Entries) == 0 {
 		p.unaccepted.Add(1)
-		go panics.Guard(p.transport.options.Fatal, func() { p.noteAnswer(future) })()
 	}
-	return future, err
+	p.unanswered.Add(1)
+	future, err := p.AppendPipeline.AppendEntries(args, resp)
+	if err != nil {
+		return nil, err
+	}
+	return future, p.awaitRoom()
 }
 
-// noteAnswer waits for the answer to a message without entries, and updates LastAnswer and unaccepted. It returns at the latest when
-// the pipeline is closed.
+// awaitRoom waits until the window has room for another message. The wait follows a message, so that the library puts all entries that
+// come meanwhile into the next one.
+func (p *pipeline) awaitRoom() error {
+	for p.unanswered.Load() >= p.transport.pipelines.window() {
+		select {
+		case <-p.room:
+		case <-p.closed:
+			return raft.ErrPipelineShutdown
+		}
+	}
+	return nil
+}
+
+// Consumer returns the channel from which the library takes the answers.
+func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
+
+// passAnswers counts the answers and passes them to the library, until the pipeline is closed.
+func (p *pipeline) passAnswers() {
+	for {
+		var future raft.AppendFuture
+		select {
+		case future = <-p.AppendPipeline.Consumer():
+		case <-p.closed:
+			return
+		}
+		p.noteAnswer(future)
+		select {
+		case p.answers <- future:
+		case <-p.closed:
+			return
+		}
+		p.unanswered.Add(-1)
+		select {
+		case p.room <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// noteAnswer updates LastAnswer and unaccepted, and ends sleepWhileIdle if the library may have something to do.
 func (p *pipeline) noteAnswer(future raft.AppendFuture) {
-	answered := future.Error() == nil
-	if answered {
+	switch {
+	case len(future.Request().Entries) > 0:
+		p.transport.noteBusy()
+	case future.Error() == nil:
 		p.transport.answered.Store(p.id, time.Now())
+		if future.Response().Success {
+			p.unaccepted.Add(-1)
+			return
+		}
 	}
-	if answered && future.Response().Success {
-		p.unaccepted.Add(-1)
-	} else {
-		p.wake()
-	}
+	p.wake()
 }
 
 func (p *pipeline) setWaiting(since time.Time) {
@@ -185,5 +258,11 @@ func (p *pipeline) isStuck(d time.Duration) bool {
 // Close closes the pipeline.
 func (p *pipeline) Close() error {
 	p.transport.pipelines.remove(p)
+	return p.shut()
+}
+
+// shut closes the connection, and ends every wait for it.
+func (p *pipeline) shut() error {
+	p.closeOnce.Do(func() { close(p.closed) })
 	return p.AppendPipeline.Close()
 }

@@ -13,31 +13,53 @@ import (
 
 // recordingPipeline keeps the messages that are sent.
 type recordingPipeline struct {
-	raft.AppendPipeline
-	mu     sync.Mutex
-	sent   []raft.AppendEntriesRequest
-	answer fakeFuture // to each message
+	answers chan raft.AppendFuture
+	mu      sync.Mutex
+	sent    []raft.AppendEntriesRequest
+	answer  fakeFuture // to each message
 }
 
 func (p *recordingPipeline) AppendEntries(a *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sent = append(p.sent, *a)
-	return p.answer, nil
+	answer := p.answer
+	answer.request = a
+	time.AfterFunc(answer.delay, func() { p.answers <- answer })
+	return answer, nil
+}
+
+func (p *recordingPipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
+func (p *recordingPipeline) Close() error                       { return nil }
+
+// newRecordedPipeline returns a pipeline whose answers are taken, as by the library.
+func newRecordedPipeline(t testing.TB, tr *Transport) (*pipeline, *recordingPipeline) {
+	inner := &recordingPipeline{answers: make(chan raft.AppendFuture, 100)}
+	p := newPipeline(tr, "", inner)
+	t.Cleanup(func() { _ = p.Close() })
+	go func() {
+		for {
+			select {
+			case <-p.Consumer():
+			case <-p.closed:
+				return
+			}
+		}
+	}()
+	return p, inner
 }
 
 // fakeFuture is the future of a message whose outcome is known.
 type fakeFuture struct {
 	raft.AppendFuture
+	request *raft.AppendEntriesRequest
 	refused bool
 	err     error
 	delay   time.Duration // of the answer
 }
 
-func (a fakeFuture) Error() error {
-	time.Sleep(a.delay)
-	return a.err
-}
+func (a fakeFuture) Error() error                        { return a.err }
+func (a fakeFuture) Request() *raft.AppendEntriesRequest { return a.request }
 
 func (a fakeFuture) Response() *raft.AppendEntriesResponse {
 	return &raft.AppendEntriesResponse{Success: !a.refused}
@@ -75,8 +97,7 @@ func TestTellCommits(t *testing.T) {
 			{"the term is over", leader, term - 1, commit - 1, false},
 		} {
 			tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: time.Now()}
-			inner := &recordingPipeline{}
-			p := &pipeline{AppendPipeline: inner, transport: tr}
+			p, inner := newRecordedPipeline(t, tr)
 			tr.TellCommits() // there is no pipeline yet
 			tr.pipelines.add(p)
 			first := &raft.AppendEntriesRequest{Term: c.term, Entries: entries, PrevLogEntry: commit - 1, LeaderCommitIndex: c.told}

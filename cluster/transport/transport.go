@@ -173,10 +173,11 @@ var (
 func New(o Options) *Transport {
 	t := &Transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:  o.Streams,
-			MaxPool: maxIdleStreams,
-			Timeout: messageTimeout,
-			Logger:  o.LibraryLog.Named("transport"),
+			Stream:          o.Streams,
+			MaxPool:         maxIdleStreams,
+			MaxRPCsInFlight: distantWindow + 1, // never reached; see pipeline.awaitRoom
+			Timeout:         messageTimeout,
+			Logger:          o.LibraryLog.Named("transport"),
 		}),
 		options:   o,
 		raft:      o.Raft,

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -57,21 +56,24 @@ func (emptyStorage) SkipCommitted(*raft.AppendEntriesRequest) {}
 func (emptyStorage) HasSnapshot(_, _ uint64) (bool, error)    { return false, nil }
 func (emptyStorage) Install(install func() bool) (_, _ bool)  { install(); return false, false }
 
-// stuckPipeline is a pipeline whose AppendEntries blocks until it is closed.
-type stuckPipeline struct {
-	raft.AppendPipeline
-	closed chan struct{}
-	once   sync.Once
-}
-
-func (p *stuckPipeline) AppendEntries(*raft.AppendEntriesRequest, *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	<-p.closed
-	return nil, raft.ErrPipelineShutdown
-}
-
-func (p *stuckPipeline) Close() error {
-	p.once.Do(func() { close(p.closed) })
-	return nil
+// TestPipelineWindow: the sender must wait for an answer when the window is full, and not before.
+func TestPipelineWindow(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		for distant, want := range map[bool]int{false: nearWindow, true: distantWindow} {
+			tr := &Transport{storage: emptyStorage{}}
+			tr.SetDistant(distant)
+			p, inner := newRecordedPipeline(t, tr)
+			inner.answer.delay = time.Second
+			for began := time.Now(); time.Since(began) == 0 && len(inner.messages()) <= want; {
+				if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Entries: []*raft.Log{{Data: []byte("a")}}}, nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if got := len(inner.messages()); got != want {
+				t.Errorf("%d messages were sent before the first answer, want %d", got, want)
+			}
+		}
+	})
 }
 
 // TestStuckPipeline: AppendEntries must return an error when a stuck pipeline is closed, by the check for stuck pipelines or by a
@@ -83,11 +85,14 @@ func TestStuckPipeline(t *testing.T) {
 		"shutdown": func(l *pipelines) { l.closeAll() },
 	} {
 		tr := &Transport{stop: make(chan struct{}), storage: emptyStorage{}}
-		p := &pipeline{AppendPipeline: &stuckPipeline{closed: make(chan struct{})}, transport: tr}
+		p := newPipeline(tr, "", &recordingPipeline{answers: make(chan raft.AppendFuture, nearWindow)}) // nobody takes the answers
 		tr.pipelines.add(p)
 		back := make(chan error, 1)
 		go func() {
-			_, err := p.AppendEntries(&raft.AppendEntriesRequest{}, nil)
+			var err error
+			for range nearWindow {
+				_, err = p.AppendEntries(&raft.AppendEntriesRequest{Entries: []*raft.Log{{Data: []byte("a")}}}, nil)
+			}
 			back <- err
 		}()
 		redistest.Eventually(t, "the message to be stuck", func() bool { return p.isStuck(5 * time.Millisecond) })

@@ -1,0 +1,38 @@
+package link
+
+import "time"
+
+// RoundTrip returns the time of the fastest recent call to a node, among the kinds of Options.Priority. That is the delay of the network,
+// without queues and handlers. It returns 0 if there is no connection, or no call was answered on it.
+func (l *Link) RoundTrip(to string) time.Duration {
+	c := l.connector(target{to, true}).working()
+	if c == nil {
+		return 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.fastest.get()
+}
+
+// minimumPeriod is for how long a recentMinimum remembers a time at least.
+const minimumPeriod = 10 * time.Second
+
+// recentMinimum is the shortest of the times that were measured in the current period and in the one before.
+type recentMinimum struct {
+	began             time.Time // the current period; zero before the first measurement
+	current, previous time.Duration
+}
+
+// add records a time that was measured at now.
+func (m *recentMinimum) add(d time.Duration, now time.Time) {
+	switch {
+	case m.began.IsZero():
+		*m = recentMinimum{now, d, d}
+	case now.Sub(m.began) >= minimumPeriod:
+		*m = recentMinimum{now, d, m.current}
+	default:
+		m.current = min(m.current, d)
+	}
+}
+
+func (m *recentMinimum) get() time.Duration { return min(m.current, m.previous) }

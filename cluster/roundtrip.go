@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+// longRoundTrip is the shortest round trip at which entries, and queries for reads, are sent while earlier ones are in flight. Below it
+// they would cost more processor time than they save in waiting. See docs/internals/decisions/batching.md.
+const longRoundTrip = 3 * time.Millisecond
+
+// adaptToRoundTrip tells the parts of a group whether the round trip is long. Housekeeping calls it. Only speed depends on the result.
+func adaptToRoundTrip(g *group) {
+	d := roundTrip(g)
+	if d < longRoundTrip {
+		d = 0
+	}
+	g.transport.SetDistant(d > 0)
+	g.proposer.SetRoundTrip(d)
+	g.reads.roundTrip.Store(int64(d))
+}
+
+// roundTrip returns the round trip to the leader, or on the leader to the nearest majority of the voters. It returns 0 if that is unknown.
+func roundTrip(g *group) time.Duration {
+	switch addr, id := g.leader(); {
+	case addr == "":
+		return 0
+	case id != g.node.id:
+		return g.node.link.RoundTrip(link.To(id, addr))
+	}
+	voters := g.members.voters()
+	var known []time.Duration
+	for _, v := range voters {
+		if v.ID == g.node.raftID() {
+			known = append(known, 0)
+		} else if d := g.node.link.RoundTrip(g.locate(v)); d > 0 {
+			known = append(known, d)
+		}
+	}
+	if len(known) <= len(voters)/2 {
+		return 0
+	}
+	slices.Sort(known)
+	return known[len(voters)/2]
+}
