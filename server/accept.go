@@ -174,7 +174,7 @@ func (s *session) end() {
 	defer s.srv.sessions.remove(s)
 	s.kill()
 	s.events.Remove()
-	s.unwatch()
+	s.client.Unwatch()
 	s.endMonitor()
 	if r := s.replica.Load(); r != nil {
 		r.Close()

@@ -34,7 +34,7 @@ func (s *Server) disconnect(now time.Time) {
 		switch {
 		case ss.overdue(now):
 			ss.cutOff()
-		case idle > 0 && !ss.pinned && !ss.turnLock.busy() && !ss.quiet() && now.UnixMilli()-ss.active.Load() > idle+maxClockAge:
+		case idle > 0 && !ss.turnLock.busy() && !ss.quiet() && now.UnixMilli()-ss.active.Load() > idle+maxClockAge:
 			ss.killSoon()
 		}
 		if ss.killed.Load() {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/commands"
-	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/resp"
@@ -18,11 +17,10 @@ import (
 // clientStatus is what other goroutines may read of a session, for CLIENT LIST, INFO and the limits on clients.
 type clientStatus struct {
 	created time.Time
-	active  atomic.Int64                   // when the last batch began or ended, in ms since the epoch
-	command atomic.Pointer[commands.Info]  // the last command
-	shown   atomic.Pointer[profile]        // what CLIENT LIST shows
-	blocked atomic.Pointer[groups.Blocked] // what the session waits for; nil if it does not wait
-	queued  atomic.Int32                   // number of commands in the transaction; -1 without one
+	active  atomic.Int64                  // when the last batch began or ended, in ms since the epoch
+	command atomic.Pointer[commands.Info] // the last command
+	shown   atomic.Pointer[profile]       // what CLIENT LIST shows
+	queued  atomic.Int32                  // number of commands in the transaction; -1 without one
 
 	// Sizes in bytes, see clientFigures.
 	argBytes, multiBytes, replyRoom, replyPeak atomic.Int64
@@ -51,10 +49,11 @@ func (c *clientStatus) profile() *profile {
 }
 
 // show changes the profile of the session.
-func (c *clientStatus) show(change func(p *profile)) {
-	p := *c.profile()
+func (s *session) show(change func(p *profile)) {
+	p := *s.profile()
 	change(&p)
-	c.shown.Store(&p)
+	s.shown.Store(&p)
+	s.client.Options.NoTouch, s.client.Options.ReadOnly = p.noTouch, p.readOnly
 }
 
 // clientFigures are the sizes of a session's buffers and state for CLIENT LIST and INFO, in bytes.
@@ -156,8 +155,8 @@ func (s *session) flags(p *profile, tracking string) string {
 		{"S", s.isReplica()},
 		{"P", s.class() == config.PubSubClient},
 		{"x", s.queued.Load() >= 0},
-		{"b", s.blocked.Load() != nil},
-		{"d", s.watchedKeyChanged()},
+		{"b", s.client.Blocked.Load() != nil},
+		{"d", s.client.WatchedKeyChanged()},
 		{"U", s.conn.unix()},
 		{"r", p.readOnly},
 		{"e", p.noEvict},

@@ -36,7 +36,7 @@ func (s *Server) closeClients() {
 		if passed > s.closeTimes.hurry {
 			s.hurrying.Store(true)
 		}
-		left := 0
+		left := s.members.EndIdle()
 		for _, ss := range s.sessions.all() {
 			if !ss.endIfQuiet(began) {
 				left++
@@ -57,7 +57,7 @@ func (s *Server) closeClients() {
 // endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when closeClients began.
 // It reports whether the session has ended.
 func (s *session) endIfQuiet(began time.Time) bool {
-	if b := s.blocked.Load(); b != nil && b.Relayed {
+	if b := s.client.Blocked.Load(); b != nil && b.Relayed {
 		b.Finish(groups.EndLost)
 		return false
 	} else if b != nil && b.Origin == nil { // it waits on this node only

@@ -46,7 +46,7 @@ func (s *Server) setUpClusterMode() error {
 
 // mode returns the mode that INFO and HELLO show.
 func (s *session) mode() string {
-	if s.clustered {
+	if s.client.Options.Clustered {
 		return "cluster"
 	}
 	return "standalone"
@@ -55,7 +55,7 @@ func (s *session) mode() string {
 // slotGate refuses commands whose keys are in several slots, or belong to another node, and commands that cluster mode does not allow.
 // A transaction is checked command by command, and as a whole at EXEC.
 func slotGate(s *session, e *commands.Info, args [][]byte) string {
-	if !s.clustered {
+	if !s.client.Options.Clustered {
 		return ""
 	}
 	slot := e.Spec.SlotOf(args)
@@ -127,8 +127,6 @@ func (d *destinations) redirectsTooOften(node string, now time.Time) bool {
 func (s *session) redirection(slot int, e *commands.Info, args [][]byte) string {
 	all := &s.destinations
 	switch {
-	case s.pinned:
-		return ""
 	case s.srv.node.Cluster() == nil:
 		return errs.Loading
 	case all.by == nil:
@@ -147,7 +145,7 @@ func (s *session) redirection(slot int, e *commands.Info, args [][]byte) string 
 	}
 	switch d := &all.decided[i]; {
 	case d.here:
-		s.led = true // the client expects the reads of a master, whatever read-consistency says
+		s.client.Options.Led = true // the client expects the reads of a master, whatever read-consistency says
 		return ""
 	case d.refusal != "":
 		return d.refusal
@@ -160,7 +158,7 @@ func (s *session) redirection(slot int, e *commands.Info, args [][]byte) string 
 // client waits at the new master.
 func (s *session) redirectionAfterMove(e *commands.Info, args [][]byte) string {
 	slot := e.Spec.SlotOf(args)
-	if !s.clustered || !e.Spec.Is(command.Blocking) || slot < 0 {
+	if !s.client.Options.Clustered || !e.Spec.Is(command.Blocking) || slot < 0 {
 		return ""
 	}
 	s.destinations.forget()
@@ -185,7 +183,7 @@ func (s *session) findDestination(number int) destination {
 	var known bool
 	d.leader, known = s.srv.leaders.LeaderOf(number)
 	d.here = !known || d.leader.ID == s.srv.node.ID
-	if !d.here && s.usesMap() {
+	if !d.here && s.srv.node.ClusterMap().IsSpread() {
 		d.here = s.destinations.redirectsTooOften(d.leader.ID, time.Now()) || s.slotsHaveLeft(number)
 	}
 	return d
@@ -198,9 +196,9 @@ func (s *session) findDestination(number int) destination {
 func (s *session) slotsHaveLeft(number int) bool {
 	all, c := &s.destinations, s.srv.node.Cluster()
 	if !all.checked && c.Status(core.RootGroup).LeaderID != "" {
-		all.checked, s.delayed = true, true
-		_ = c.WaitLinearizable(s.deadline.Begin(core.StateTimeout), core.RootGroup, false) // if that fails, the map is the best that the node has
-		s.deadline.End()
+		all.checked, s.client.Delays.Ever = true, true
+		_ = c.WaitLinearizable(s.client.Deadline.Begin(core.StateTimeout), core.RootGroup, false) // if that fails, the map is the best that the node has
+		s.client.Deadline.End()
 	}
 	now := s.srv.node.ClusterMap().Group(number)
 	return now == nil || !all.by.Group(number).Slots.Minus(now.Slots).IsEmpty()
@@ -230,8 +228,8 @@ func (s *session) awaitLeader(number int, limit time.Duration) string {
 		if !began.Before(until) {
 			return errs.NoLeader
 		}
-		s.delayed = true
-		ctx := s.deadline.Begin(min(until.Sub(began), core.StateTimeout))
+		s.client.Delays.Ever = true
+		ctx := s.client.Deadline.Begin(min(until.Sub(began), core.StateTimeout))
 		err := c.WaitLinearizable(ctx, number, false)
 		st := c.Status(number)
 		// WaitLinearizable also fails if this node is far behind. So any message from the leader since this attempt began counts too.
@@ -240,9 +238,9 @@ func (s *session) awaitLeader(number int, limit time.Duration) string {
 		if !heard {
 			err = c.AwaitRetry(ctx, number, attempts)
 		}
-		s.deadline.End()
+		s.client.Deadline.End()
 		if !heard || attempts > 0 {
-			s.noteDelay(began)
+			s.client.Delays.Add(began)
 		}
 		if heard {
 			break
@@ -256,7 +254,7 @@ func (s *session) awaitLeader(number int, limit time.Duration) string {
 
 // clusterLinks returns the connections to the other nodes in cluster mode. Otherwise there are none, as in Redis.
 func (s *session) clusterLinks() []topology.Link {
-	if c := s.srv.node.Cluster(); c != nil && s.clustered {
+	if c := s.srv.node.Cluster(); c != nil && s.client.Options.Clustered {
 		return c.Links()
 	}
 	return nil

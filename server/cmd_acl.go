@@ -58,11 +58,11 @@ func aclCommands() []*command.Spec {
 		}}}
 }
 
-func aclWhoami(s *session, _ [][]byte, out reply.Sink) { out.Text(s.user) }
+func aclWhoami(s *session, _ [][]byte, out reply.Sink) { out.Text(s.client.Rights.User) }
 
 // currentUsers returns the ACL users, as recent as the session's reads are, or an error text.
 func (s *session) currentUsers() (*acl.Users, string) {
-	if c := s.srv.node.Cluster(); c != nil && s.readLevel(c.Leads(core.RootGroup)).Kind != consistency.Stale {
+	if c := s.srv.node.Cluster(); c != nil && s.client.ReadLevel(c.Leads(core.RootGroup)).Kind != consistency.Stale {
 		if text := s.awaitCluster(); text != "" {
 			return nil, text
 		}
@@ -285,10 +285,7 @@ func (s *session) awaitReadIndex() string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	changed := s.srv.groups.Root.NextLeaderChange()
-	err := s.srv.node.Cluster().WaitLinearizable(s.beginRequest(), core.RootGroup, false)
-	s.endRequest(changed, errs.OutcomeOf(err))
-	return errs.ReadError(err)
+	return s.client.AwaitLevel(s.srv.groups.Root, consistency.Level{Kind: consistency.Linearizable}, s.srv.node.Settings.RequestTimeout())
 }
 
 // changeUsers proposes an item that changes users. If the session's own user no longer exists afterwards, the session ends
@@ -300,8 +297,8 @@ func (s *session) changeUsers(item []byte, out reply.Sink) {
 	if text == "" {
 		_ = s.awaitOwnWrites() // on an error, the session ends once this node has applied the change
 	}
-	u := s.srv.node.Machine.Access().Users.Named(s.user)
-	s.closing = s.closing || u == nil || u.Generation() != s.generation
+	u := s.srv.node.Machine.Access().Users.Named(s.client.Rights.User)
+	s.closing = s.closing || u == nil || u.Generation() != s.client.Rights.Generation
 	if text != "" {
 		out.Error(text)
 		return

@@ -218,23 +218,20 @@ func clientUnblock(s *session, args [][]byte, out reply.Sink) {
 		b.Finish(why)
 		out.Int(1)
 	default:
-		s.in(b.Group, func() { s.proposeUnblock(fsm.Unblock(*b.Origin, how)) })
+		s.proposeUnblock(b.Group, fsm.Unblock(*b.Origin, how))
 	}
 }
 
-// proposeUnblock proposes the item of CLIENT UNBLOCK to the group of the session, and writes the reply.
-func (s *session) proposeUnblock(item []byte) {
-	if s.group.Enter() == nil { // this node is leaving the group, and ends the waiting itself
-		s.out.Int(0)
-		return
+// proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. A node that is leaving the group ends the waiting by itself.
+func (s *session) proposeUnblock(g *groups.Copy, item []byte) {
+	if g.Enter() != nil {
+		defer g.Exit()
+		if result := &s.client.Propose(g, item)[0]; !result.Refused {
+			s.out.WriteReply(result.Reply)
+			return
+		}
 	}
-	defer s.group.Exit()
-	answer, text := s.proposeItem(item)
-	if text != "" {
-		s.out.Error(text)
-		return
-	}
-	s.out.WriteRaw(answer)
+	s.out.Int(0)
 }
 
 func clientPause(s *session, args [][]byte, out reply.Sink) {

@@ -10,7 +10,9 @@ import (
 	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/rediscluster"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -50,7 +52,7 @@ func clusterCommands() []*command.Spec {
 			own("cancelslotmigrations", "", "Cancel the moves of this node's slots", clusterCancelMigrations),
 			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, varies,
 				"Count the failure reports about a node", clusterFailureReports),
-			sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot", clusterCountKeys),
+			inSlot(countKeys, sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot", clusterCountKeys)),
 			sub("delslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
 				"Remove slots from a node", withSlots(false, delSlots)),
 			sub("delslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
@@ -59,8 +61,8 @@ func clusterCommands() []*command.Spec {
 			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node", clusterFlushSlots),
 			sub("forget", "node-id:string", "3.0.0", "O(1)", change, nil,
 				"Remove a node from the list of nodes", clusterForget),
-			sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", query, varies,
-				"Return some keys of a slot", clusterGetKeys),
+			inSlot(listKeys, sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", query, varies,
+				"Return some keys of a slot", clusterGetKeys)),
 			sub("info", "", "3.0.0", "O(1)", query, varies, "Return the state of the cluster", clusterInfo),
 			sub("keyslot", "key:string", "3.0.0", "O(N) where N is the length of the key", query, nil,
 				"Return the slot of a key", clusterKeyslot),
@@ -91,7 +93,7 @@ func clusterCommands() []*command.Spec {
 // inClusterMode returns a handler that calls run in cluster mode, and replies with an error otherwise.
 func inClusterMode(run handler) handler {
 	return func(s *session, args [][]byte, out reply.Sink) {
-		if !s.clustered {
+		if !s.client.Options.Clustered {
 			out.Error(errs.NoCluster)
 			return
 		}
@@ -121,7 +123,7 @@ func (s *session) topologyAfterElection() (_ topology.Map, current bool) {
 	current, m := s.srv.node.Ready.Load(), s.srv.node.ClusterMap()
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !g.Slots.IsEmpty() && s.srv.groups.Hosted(g.Number) != nil {
-			s.untimed(func() string {
+			s.client.Untimed(func() string {
 				text := s.awaitLeader(g.Number, time.Until(until))
 				s.awaitSuccessor(g.Number, until)
 				return text
@@ -215,9 +217,7 @@ func clusterCountKeys(s *session, args [][]byte, out reply.Sink) {
 	case !s.covers(int(slot)):
 		out.Int(0)
 	default:
-		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output.Buffer) {
-			out.Int(int64(s.group.Machine.CountKeysInSlot(uint16(slot))))
-		}))
+		s.runAtSlot(int(slot), args)
 	}
 }
 
@@ -233,31 +233,49 @@ func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
 		out.Array(0)
 	default:
 		s.worker.Load().HandOff() // a slot may have millions of keys
-		s.passOn(s.runAtSlot(int(slot), args, s.awaitKeys, func(out *output.Buffer) {
-			keys := s.group.Machine.KeysInSlot(uint16(slot), int(count))
-			out.Array(len(keys))
-			for _, key := range keys {
-				out.Text(key)
-			}
-		}))
+		s.runAtSlot(int(slot), args)
 	}
 }
 
 // covers reports whether a slot is in the scope of the session. As in Redis, a node has no keys in the slots of other shards.
 func (s *session) covers(slot int) bool {
-	if !s.usesMap() {
+	if !s.srv.node.ClusterMap().IsSpread() {
 		return true
 	}
-	scope := s.scope(s.srv.node.ClusterMap())
+	scope := s.client.Scope(s.srv.node.ClusterMap())
 	return scope.Has(slot)
 }
 
-// awaitKeys waits until the keys of the session's group are as recent as its reads require. It returns an error text if that fails.
-func (s *session) awaitKeys() string {
-	if text := s.untimed(s.awaitCluster); text != "" {
-		return text
+// runAtSlot runs the Task of the present command in the group that has a slot, and writes the reply.
+func (s *session) runAtSlot(slot int, args [][]byte) {
+	if text := s.client.Untimed(s.awaitCluster); text != "" {
+		s.out.Error(text)
+		return
 	}
-	return s.untimed(s.awaitLevel)
+	s.out.WriteReply(s.client.RunTask(s.command.Load(), s.db, slot, args))
+}
+
+// inSlot gives a subcommand whose first argument is a slot a Task that calls answer.
+func inSlot(answer func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink), spec *command.Spec) *command.Spec {
+	spec.Hooks = hooks{inCopy: always(func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+		n, _ := fsm.ParseInt(call.Args[2])
+		slot := uint16(n) % command.Slots
+		router.ReadSlot(c, g, c.ReadLevel(g.Leads()), int(slot), out, func() { answer(g.Machine, slot, call.Args, out) })
+	})}
+	return spec
+}
+
+func countKeys(m *fsm.Machine, slot uint16, _ [][]byte, out reply.Sink) {
+	out.Int(int64(m.CountKeysInSlot(slot)))
+}
+
+func listKeys(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink) {
+	count, _ := fsm.ParseInt(args[3])
+	keys := m.KeysInSlot(slot, int(max(0, count)))
+	out.Array(len(keys))
+	for _, key := range keys {
+		out.Text(key)
+	}
 }
 
 // clusterFailover makes this node the leader. FORCE and TAKEOVER change nothing: no node can lead without the votes of a majority.
@@ -272,7 +290,7 @@ func clusterFailover(s *session, args [][]byte, out reply.Sink) {
 	case s.srv.node.Leads():
 		out.Error(errs.FailoverMaster)
 	default:
-		if text := s.untimed(s.takeLeadership); text != "" {
+		if text := s.client.Untimed(s.takeLeadership); text != "" {
 			out.Error(text)
 			return
 		}
@@ -291,8 +309,8 @@ func (s *session) takeLeadership() string {
 		return errs.FailoverNoLeader
 	}
 	if st := c.Status(core.RootGroup); st.LeaderID != st.NodeID {
-		err := c.RequestTransfer(s.beginRequest(), core.RootGroup, st.Term, st.NodeID)
-		s.deadline.End()
+		err := c.RequestTransfer(s.client.Begin(), core.RootGroup, st.Term, st.NodeID)
+		s.client.Deadline.End()
 		if err != nil {
 			return errs.FailoverFailed + oneLine(err.Error())
 		}

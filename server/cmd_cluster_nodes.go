@@ -351,7 +351,7 @@ func (s *Server) leave(ctx context.Context) error {
 // clusterSetEpoch accepts an epoch where Redis does, and ignores it: the epochs of the masters differ anyway.
 func clusterSetEpoch(s *session, args [][]byte, out reply.Sink) {
 	epoch, ok := fsm.ParseInt(args[2])
-	text := s.untimed(s.awaitCluster)
+	text := s.client.Untimed(s.awaitCluster)
 	switch {
 	case text != "":
 	case !ok:

@@ -68,7 +68,7 @@ func withSlots(ranges bool, run func(s *session, set slots.Set) string) handler 
 		}
 		set, text := parseSlotArgs(args[2:], ranges)
 		if text == "" {
-			text = s.untimed(s.awaitCluster)
+			text = s.client.Untimed(s.awaitCluster)
 		}
 		if text == "" {
 			text = run(s, set)
@@ -182,7 +182,7 @@ func delSlots(s *session, set slots.Set) string {
 
 // clusterFlushSlots succeeds on a node that has no slots, and on one that is alone and empty.
 func clusterFlushSlots(s *session, _ [][]byte, out reply.Sink) {
-	text := s.untimed(s.awaitCluster)
+	text := s.client.Untimed(s.awaitCluster)
 	switch {
 	case text != "":
 	case s.srv.isAlone() && s.srv.holdsKeys():

@@ -111,7 +111,7 @@ func (s *session) parseDatabase(arg []byte) (n int, text string) {
 	switch {
 	case err != nil:
 		return 0, errs.NotInteger
-	case n != 0 && s.clustered:
+	case n != 0 && s.client.Options.Clustered:
 		return 0, errs.ClusterSelect
 	case n < 0 || n >= s.srv.node.Machine.Databases():
 		return 0, errs.DBIndex
@@ -132,7 +132,7 @@ func resetCommand(s *session, _ [][]byte, out reply.Sink) {
 // setReadOnly returns the handler of READONLY or READWRITE. Outside cluster mode every node accepts reads at all times.
 func setReadOnly(on bool) handler {
 	return func(s *session, _ [][]byte, out reply.Sink) {
-		s.show(func(p *profile) { p.readOnly = on && s.clustered })
+		s.show(func(p *profile) { p.readOnly = on && s.client.Options.Clustered })
 		out.Status("OK")
 	}
 }

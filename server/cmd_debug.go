@@ -17,6 +17,7 @@ func debugCommands() []*command.Spec {
 			Complexity: "Depends on subcommand.",
 			Flags:      command.Admin | command.NoScript | command.Loading | command.Stale | command.Protected | command.SysCmd,
 			Handler:    handler(debugCommand),
+			Hooks:      hooks{inCopy: always(debugInCopy)},
 			InScript:   fsm.DebugInScript,
 			Differs: "SLEEP suspends the clients of this node only. RELOAD and LOADAOF write and read a snapshot in memory, on this node. " +
 				"Subcommands that would have no effect are missing. DEBUG HELP lists the others."},
@@ -91,9 +92,9 @@ func debugSleep(s *session, args [][]byte, out reply.Sink) {
 	if d := time.Duration(seconds * float64(time.Second)); d > 0 {
 		s.srv.asleep.begin(pauseAll, time.Now().Add(d))
 		defer s.srv.asleep.end()
-		ctx := s.deadline.Begin(d)
+		ctx := s.client.Deadline.Begin(d)
 		<-ctx.Done()
-		s.deadline.End()
+		s.client.Deadline.End()
 	}
 	out.Status("OK")
 }

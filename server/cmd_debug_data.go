@@ -1,93 +1,65 @@
 package server
 
 import (
-	"bytes"
 	"errors"
 	"strconv"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
 )
 
 // awaitLinearizable waits until this node's data are as recent as a linearizable read requires. If that fails, it returns
 // the error text.
-func (s *session) awaitLinearizable() string { return s.awaitLinearizableIn(core.RootGroup) }
-
-func (s *session) awaitLinearizableIn(number int) string {
+func (s *session) awaitLinearizable() string {
 	if text := s.awaitCluster(); text != "" {
 		return text
 	}
-	err := s.srv.node.Cluster().WaitLinearizable(s.beginRequest(), number, false)
-	s.deadline.End()
+	err := s.srv.node.Cluster().WaitLinearizable(s.client.Begin(), core.RootGroup, false)
+	s.client.Deadline.End()
 	if err != nil {
 		return errs.ReadWait
 	}
 	return ""
 }
 
-// awaitGroup is awaitLinearizable for the group of the session.
-func (s *session) awaitGroup() string { return s.awaitLinearizableIn(s.group.Number) }
-
 func debugDigest(s *session, args [][]byte, out reply.Sink) {
-	if s.pinned {
-		s.passOn(s.withOwnership(s.digestOfSlots))
-		return
-	}
-	text := s.awaitLinearizable()
-	var found []groupReply
-	if text == "" && s.usesMap() {
-		found, text = s.collectReplies(s.command.Load(), args, true, s.digestOfSlots)
+	text, spread := s.awaitLinearizable(), s.srv.node.ClusterMap().IsSpread()
+	var parts [][]byte
+	if text == "" && spread {
+		parts, text = s.client.Gather(s.command.Load(), args)
 	}
 	switch {
 	case text != "":
 		out.Error(text)
-	case found == nil && !s.usesMap():
+	case !spread:
 		out.Status(s.srv.node.Machine.DebugDigest())
 	default:
-		parts := make([][]byte, len(found))
-		for i := range found {
-			parts[i], _ = output.BulkIn(found[i].reply)
+		for i := range parts {
+			parts[i], _ = output.BulkIn(parts[i])
 		}
 		out.Status(s.srv.node.Machine.DebugDigestWith(parts))
 	}
 }
 
-// digestOfSlots returns the part that the session's group has in DEBUG DIGEST, as a reply.
-func (s *session) digestOfSlots() []byte {
-	out := output.New(2, nil)
-	if text := s.awaitGroup(); text != "" {
-		out.Error(text)
-	} else {
-		out.Bulk(s.group.Machine.DebugDigestPart())
-	}
-	return out.Buf
-}
-
 func debugDigestValue(s *session, args [][]byte, out reply.Sink) {
 	var digests []byte
-	var awaited *groups.Copy
-	await := func() string {
-		if awaited == s.group {
-			return ""
-		}
-		awaited = s.group
-		return s.awaitGroup()
-	}
 	for _, key := range args[2:] {
-		one := s.runAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key}, await, func(out *output.Buffer) {
-			out.Array(1)
-			out.Status(s.group.Machine.DebugDigestValue(s.db, key))
-		})
-		if output.ErrorIn(one) != "" {
-			s.passOn(one)
+		if text := s.awaitCluster(); text != "" {
+			out.Error(text)
+			return
+		}
+		one := s.client.RunTask(s.command.Load(), s.db, int(command.Slot(key)), [][]byte{args[0], args[1], key})
+		if !output.IsArray(one) {
+			s.out.WriteReply(one)
 			return
 		}
 		digests = append(digests, one[output.ReplyHead(one):]...)
@@ -97,13 +69,35 @@ func debugDigestValue(s *session, args [][]byte, out reply.Sink) {
 }
 
 func debugObject(s *session, args [][]byte, _ reply.Sink) {
-	s.passOn(s.runAtSlot(int(command.Slot(args[2])), args, s.awaitGroup, func(out *output.Buffer) {
-		if text, found := s.group.Machine.DebugObject(s.db, args[2], s.group.ClockLag()); found {
+	s.runAtSlot(int(command.Slot(args[2])), args)
+}
+
+// debugInCopy is the Task of DEBUG: DIGEST, or OBJECT or DIGEST-VALUE with one key.
+func debugInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+	if len(call.Args) < 3 {
+		router.WithOwnership(digestOfSlots)(c, g, call, out)
+		return
+	}
+	key, slot := call.Args[2], command.NoSlot
+	if call.DB == 0 {
+		slot = int(command.Slot(key))
+	}
+	router.ReadSlot(c, g, consistency.Level{Kind: consistency.Linearizable}, slot, out, func() {
+		if !command.IsWord(call.Args[1], "OBJECT") {
+			out.Array(1)
+			out.Status(g.Machine.DebugDigestValue(call.DB, key))
+		} else if text, found := g.Machine.DebugObject(call.DB, key, g.ClockLag()); found {
 			out.Status(text)
 		} else {
 			out.Error(errs.NoSuchKey)
 		}
-	}))
+	})
+}
+
+// digestOfSlots answers with the part that a group has in DEBUG DIGEST.
+func digestOfSlots(c *router.Client, g *groups.Copy, _ *router.Call, out *output.Buffer) {
+	level := consistency.Level{Kind: consistency.Linearizable}
+	router.ReadSlot(c, g, level, command.NoSlot, out, func() { out.Bulk(g.Machine.DebugDigestPart()) })
 }
 
 // debugReload takes a snapshot of this node's state and replaces the state by loading it. The data are the same afterwards,
@@ -143,9 +137,9 @@ func debugReload(s *session, args [][]byte, out reply.Sink) {
 
 // reload calls Machine.Reload. If a snapshot is being written, it waits for its end first.
 func (s *session) reload(m *fsm.Machine, keepExisting bool) error {
-	ctx := s.beginRequest()
-	defer s.deadline.End()
-	tick := time.NewTicker(waitPoll)
+	ctx := s.client.Begin()
+	defer s.client.Deadline.End()
+	tick := time.NewTicker(router.PollInterval)
 	defer tick.Stop()
 	for {
 		err := m.Reload(keepExisting)
@@ -216,8 +210,8 @@ func debugPopulate(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errs.ItemLength)
 		return
 	}
-	if s.srv.node.Cluster() == nil {
-		out.Error(errs.NotJoined)
+	if text := s.awaitCluster(); text != "" {
+		out.Error(text)
 		return
 	}
 	atOnce := min(populateBatch, max(1, core.BatchBytes/(size+1)))
@@ -233,8 +227,7 @@ func debugPopulate(s *session, args [][]byte, out reply.Sink) {
 // populate stores the strings with the numbers from from to to, which is excluded, in one entry. It returns the first error.
 func (s *session) populate(prefix string, size, from, to int64) string {
 	setnx := s.srv.node.Commands.Of(s.srv.node.Commands.Specs.Named("setnx"))
-	var items [][]byte
-	var cmds []routedCommand
+	var parts [][][]byte
 	for n := from; n < to; n++ {
 		digits := strconv.FormatInt(n, 10)
 		value := []byte("value:" + digits)
@@ -243,23 +236,9 @@ func (s *session) populate(prefix string, size, from, to int64) string {
 			copy(sized, value)
 			value = sized
 		}
-		args := [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value}
-		item := logitem.Append(nil, s.db, args)
-		items = append(items, item)
-		cmds = append(cmds, routedCommand{Info: setnx, args: args, slot: s.slotOf(setnx, s.db, args), item: item})
+		parts = append(parts, [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value})
 	}
-	if s.usesMap() {
-		return s.runParts(cmds)
-	}
-	replies, text := s.proposeItems(items)
-	if bytes.Contains(replies, []byte(output.SlotRefusal)) {
-		return s.runParts(cmds)
-	}
-	for line := range bytes.Lines(replies) { // SETNX answers with one line
-		if line[0] == '-' {
-			return string(bytes.TrimSpace(line[1:]))
-		}
-	}
+	_, text := s.client.RunParts(setnx, s.db, parts, false)
 	return text
 }
 

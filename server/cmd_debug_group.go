@@ -57,8 +57,8 @@ func (s *session) awaitCopy(number int) (g *groups.Copy, text string) {
 	if g = s.srv.groups.Hosted(number); g == nil {
 		return nil, "ERR " + groups.ErrNoCopy.Error()
 	}
-	defer s.deadline.End()
-	return g, errs.ReadError(s.srv.node.Cluster().WaitLinearizable(s.beginRequest(), number, false))
+	defer s.client.Deadline.End()
+	return g, errs.ReadError(s.srv.node.Cluster().WaitLinearizable(s.client.Begin(), number, false))
 }
 
 // writeSlotDigests writes the digest of each slot that has keys, whether the machine owns it or not. Entries may be applied

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -20,7 +21,9 @@ import (
 	"github.com/redraftdb/redraft/server/deadline"
 	"github.com/redraftdb/redraft/server/internal/dial"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -31,7 +34,7 @@ func migrateCommands() []*command.Spec {
 		{Name: "migrate", Usage: usage, Summary: "Move keys to another server", Since: "2.6.0", Group: "generic",
 			Complexity: "That of DUMP and DEL here, and of RESTORE on the other server, and O(N) where N is the number of bytes sent", Flags: command.Write | command.NoMulti,
 			Categories: command.CatDangerous, Keys: command.MigrateKeys(), Tips: []string{"nondeterministic_output"}, Handler: handler(migrateCommand),
-			Hooks:   hooks{secrets: migrateSecrets},
+			Hooks:   hooks{secrets: migrateSecrets, inCopy: migrateInCopy},
 			Differs: "Other clients do not wait meanwhile. A key that changes during the transfer is sent again. The command is refused in transactions and in scripts. Connections are not reused."},
 	}
 }
@@ -56,7 +59,7 @@ const (
 	errMigrateChanges    = "ERR a key changes faster than it can be moved; the other server has an older state of it, and it stays here"
 )
 
-// A migration holds the arguments of MIGRATE.
+// A migration is a call of MIGRATE: its arguments, and where it runs.
 type migration struct {
 	addr          string
 	db            []byte // on the target
@@ -64,6 +67,11 @@ type migration struct {
 	copy, replace bool
 	auth          [][]byte // the AUTH command to send first, if any
 	keys          []*migratingKey
+
+	srv    *Server
+	client *router.Client
+	from   *groups.Copy
+	fromDB int
 }
 
 // A migratingKey is a key that is being migrated. Its watcher detects changes in the meantime.
@@ -76,25 +84,33 @@ type migratingKey struct {
 }
 
 func migrateCommand(s *session, args [][]byte, out reply.Sink) {
-	if text := s.refusesWrite(s.command.Load(), args); text != "" {
+	e := s.command.Load()
+	_, problem := parseMigration(args)
+	if text := cmp.Or(s.client.RefusesWrite(e, args), problem); text != "" {
 		out.Error(text)
 		return
 	}
-	m, text := parseMigration(args)
-	if text != "" {
-		out.Error(text)
-		return
-	}
-	s.runRouted(s.command.Load(), args, func(s *session, _ [][]byte, _ reply.Sink) {
-		switch status, text := s.migrate(m); text {
-		case "":
-			s.out.Status(status)
-		case output.SlotRefusal:
-			s.out.RefuseSlot()
-		default:
-			s.out.Error(text)
+	s.runAtSlot(router.SlotOf(e.Spec, args), args)
+}
+
+// migrateInCopy returns the Task of MIGRATE.
+func migrateInCopy(srv *Server) router.Task {
+	return func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+		m, text := parseMigration(call.Args)
+		status := ""
+		if text == "" {
+			m.srv, m.client, m.from, m.fromDB = srv, c, g, call.DB
+			status, text = m.migrate()
 		}
-	})
+		switch text {
+		case "":
+			out.Status(status)
+		case errs.SlotMoving:
+			out.RefuseSlot()
+		default:
+			out.Error(text)
+		}
+	}
 }
 
 // parseMigration parses the arguments of MIGRATE. If they are invalid, problem is the error text.
@@ -146,19 +162,19 @@ options:
 }
 
 // migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that has
-// changed is sent again. problem is output.SlotRefusal if the group of the session does not have the keys, and nothing was sent.
-func (s *session) migrate(m *migration) (status, problem string) {
-	if text := s.group.ReplicasError(); text != "" { // in a spread cluster, replicasGate has not known the group
+// changed is sent again. problem is errs.SlotMoving if the copy does not have the keys, and nothing was sent.
+func (m *migration) migrate() (status, problem string) {
+	if text := m.from.ReplicasError(); text != "" { // the keys could not be deleted afterwards
 		return "", text
 	}
 	defer func() {
 		for _, k := range m.keys {
-			s.group.Machine.Unwatch(&k.watcher)
+			m.from.Machine.Unwatch(&k.watcher)
 		}
 	}()
 	moving := m.keys
 	for attempt := range migrateAttempts {
-		if text := s.dumpKeys(moving, !m.copy); text == output.SlotRefusal && attempt > 0 {
+		if text := m.dumpKeys(moving, !m.copy); text == errs.SlotMoving && attempt > 0 {
 			return "", errMigrateMoved
 		} else if text != "" {
 			return "", text
@@ -167,11 +183,11 @@ func (s *session) migrate(m *migration) (status, problem string) {
 		if len(moving) == 0 {
 			return "NOKEY", ""
 		}
-		if s.dropsWrite() {
+		if m.client.Delays.DropsWrite() {
 			return "", errs.NoLeader
 		}
-		arrived, text := m.send(s.deadline, s.srv, moving)
-		changed, fault := s.deleteMigrated(m, arrived)
+		arrived, text := m.send(m.client.Deadline, m.srv, moving)
+		changed, fault := m.deleteMigrated(arrived)
 		switch {
 		case text != "":
 			return "", text
@@ -186,23 +202,23 @@ func (s *session) migrate(m *migration) (status, problem string) {
 }
 
 // dumpKeys reads the present values of keys. If watch is set, it also watches them for changes from now on.
-func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
-	if text := s.untimed(s.awaitWatch); text != "" {
+func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
+	if text := m.client.AwaitWatch(m.from); text != "" {
 		return text
 	}
-	machine, table := s.group.Machine, s.srv.node.Commands.Specs
+	machine, table := m.from.Machine, m.srv.node.Commands.Specs
 	out := output.New(2, nil)
 	var calls []fsm.Call
 	for _, k := range keys {
 		if machine.Unwatch(&k.watcher); watch {
-			machine.Watch(&k.watcher, s.db, [][]byte{k.key})
+			machine.Watch(&k.watcher, m.fromDB, [][]byte{k.key})
 		}
 		for _, name := range []string{"pttl", "dump"} {
-			calls = append(calls, fsm.Call{Spec: table.Named(name), DB: s.db, Args: [][]byte{[]byte(name), k.key}, Out: out, User: s.user})
+			calls = append(calls, fsm.Call{Spec: table.Named(name), DB: m.fromDB, Args: [][]byte{[]byte(name), k.key}, Out: out})
 		}
 	}
-	if machine.Read(s.group.ClockLag(), rand.Uint64(), calls) < len(calls) {
-		return output.SlotRefusal
+	if machine.Read(m.from.ClockLag(), rand.Uint64(), calls) < len(calls) {
+		return errs.SlotMoving
 	}
 	rest := out.Buf
 	next := func() (b []byte) {
@@ -232,7 +248,7 @@ func (s *session) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
 
 // deleteMigrated deletes the keys that the target has received, unless the command copies them. It returns those that have
 // changed since they were sent.
-func (s *session) deleteMigrated(m *migration, arrived []*migratingKey) (changed []*migratingKey, problem string) {
+func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratingKey, problem string) {
 	if m.copy {
 		return nil, ""
 	}
@@ -240,31 +256,27 @@ func (s *session) deleteMigrated(m *migration, arrived []*migratingKey) (changed
 		var items [][]byte
 		var asked []*migratingKey
 		for _, k := range keys {
-			switch watched, same := s.group.Machine.Vouch(&k.watcher); {
+			switch watched, same := m.from.Machine.Vouch(&k.watcher); {
 			case !same:
 				changed = append(changed, k)
 			case k.payload != nil:
-				item := logitem.Append(nil, s.db, [][]byte{[]byte("DEL"), k.key})
-				items = append(items, fsm.Transaction(s.author(false), watched, [][]byte{item}))
+				item := logitem.Append(nil, m.fromDB, [][]byte{[]byte("DEL"), k.key})
+				items = append(items, fsm.Transaction(m.client.Author(false), watched, [][]byte{item}))
 				asked = append(asked, k)
 			}
 		}
 		if len(items) == 0 {
 			continue
 		}
-		replies, text := s.proposeItems(items)
-		if text != "" {
-			return nil, text
-		}
-		for _, k := range asked {
-			if output.IsRefusal(replies) {
+		for i, result := range m.client.Propose(m.from, items...) {
+			switch {
+			case result.Refused:
 				return nil, errMigrateMoved
+			case result.Failure != "":
+				return nil, result.Failure
+			case string(result.Reply) != "*1\r\n:1\r\n":
+				changed = append(changed, asked[i])
 			}
-			n := resp.ReplyLen(replies)
-			if string(replies[:n]) != "*1\r\n:1\r\n" {
-				changed = append(changed, k)
-			}
-			replies = replies[n:]
 		}
 	}
 	return changed, ""

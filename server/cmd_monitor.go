@@ -21,7 +21,7 @@ func monitorCommands() []*command.Spec {
 // are shown when they are accepted, so a script is shown before the commands that it calls. Redis needs the flag SkipMonitor for
 // that; here it has no effect.
 func (s *session) monitored(e *commands.Info, db int, args [][]byte) {
-	if s.srv.node.Monitors.Count.Load() > 0 && !s.pinned && !e.Spec.Is(command.Admin) {
+	if s.srv.node.Monitors.Count.Load() > 0 && !e.Spec.Is(command.Admin) {
 		s.srv.node.Monitors.Show(db, s.conn.source(), s.srv.redacted(e, args))
 	}
 }

@@ -3,8 +3,10 @@ package server
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
-	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
 )
 
 func multiCommands() []*command.Spec {
@@ -13,15 +15,15 @@ func multiCommands() []*command.Spec {
 	const now = brief | command.RunInMulti
 	return []*command.Spec{
 		{Name: "multi", Summary: "Begin a transaction", Since: "1.2.0", Group: "transactions", Complexity: "O(1)",
-			Flags: now, Handler: handler(multiCommand)},
+			Flags: now, Handler: handler(multiCommand), Hooks: hooks{joins: multiJoins}},
 		{Name: "exec", Summary: "Execute the commands of a transaction, unless a watched key has changed", Since: "1.2.0",
 			Group: "transactions", Complexity: "Depends on commands in the transaction", Flags: flags | command.SkipSlowlog | command.RunInMulti | command.RunQueue,
-			Handler: handler(execCommand)},
+			Handler: handler(execCommand), Hooks: hooks{joins: execJoins}},
 		{Name: "discard", Summary: "Discard the commands of a transaction", Since: "2.0.0", Group: "transactions",
 			Complexity: "O(N), when N is the number of queued commands", Flags: now, Handler: handler(discardCommand)},
 		{Name: "watch", Usage: "key [key ...]", Summary: "Watch keys: the next transaction is executed only if they have not changed", Since: "2.2.0",
 			Group: "transactions", Complexity: "O(1) for every key.", Flags: now,
-			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: handler(watchCommand)},
+			Keys: command.KeyRange(1, -1, 1, command.RO), Handler: handler(watchCommand), Hooks: hooks{inCopy: always(router.WatchKeys)}},
 		{Name: "unwatch", Summary: "Forget all watched keys", Since: "2.2.0", Group: "transactions", Complexity: "O(1)",
 			Flags: brief, Handler: handler(unwatchCommand)},
 	}
@@ -36,25 +38,51 @@ func multiCommand(s *session, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-func execCommand(s *session, _ [][]byte, out reply.Sink) {
+// multiJoins answers MULTI behind the pending request, so that the transaction can join that.
+func multiJoins(s *session, e *commands.Info, args [][]byte) bool {
+	if s.multi.open || s.request.Last() == nil || !s.mixed || !s.mixes(s.remembers()) {
+		return false
+	}
+	s.beginMulti()
+	s.command.Store(e)
+	s.countCall(e, args, 0)
+	s.addReply(output.OK())
+	return true
+}
+
+// execJoins adds a transaction to the pending request, if it has only commands on data and no keys are watched.
+func execJoins(s *session, e *commands.Info, args [][]byte) bool {
+	if !s.multi.open || s.multi.broken || s.client.Watches() || !s.mixes(s.remembers()) {
+		return false
+	}
+	call := s.dataCall(&s.multi, e, args)
+	if len(call.Queue) < len(s.multi.queue) {
+		return false
+	}
+	s.endMulti()
+	s.addCall(&call)
+	return true
+}
+
+func execCommand(s *session, args [][]byte, out reply.Sink) {
 	if !s.multi.open {
 		out.Error(errs.ExecWithout)
 		return
 	}
 	t := s.endMulti()
 	if t.broken {
-		s.unwatch()
+		s.client.Unwatch()
 		out.Error(errs.ExecAbort)
 		return
 	}
 	for _, q := range t.queue {
 		if s.srv.rules[q.Index].hooks.abortsExec != "" {
-			s.unwatch()
+			s.client.Unwatch()
 			out.Error(errs.ExecRefused(s.srv.rules[q.Index].hooks.abortsExec))
 			return
 		}
 	}
-	s.executeMulti(&t)
+	s.executeMulti(&t, args)
 	s.caching = false // also if a CLIENT CACHING in the transaction has set it
 }
 
@@ -64,7 +92,7 @@ func discardCommand(s *session, _ [][]byte, out reply.Sink) {
 		return
 	}
 	s.endMulti()
-	s.unwatch()
+	s.client.Unwatch()
 	out.Status("OK")
 }
 
@@ -75,42 +103,14 @@ func watchCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errs.WatchInside)
 		return
 	}
-	if text := s.untimed(func() string { return s.watchKeys(args) }); text != "" {
+	if text := s.client.Watch(s.command.Load(), s.db, args); text != "" {
 		out.Error(text)
 		return
 	}
 	out.Status("OK")
 }
 
-func (s *session) awaitWatch() string {
-	if s.srv.node.Cluster() == nil {
-		return ""
-	}
-	if text := s.awaitLevel(); text != "" {
-		return text
-	}
-	return s.awaitOwnWrites()
-}
-
-// awaitOwnWrites waits until this node has applied the session's own writes.
-func (s *session) awaitOwnWrites() string { return s.awaitOwnWritesIn(s.group) }
-
-func (s *session) awaitOwnWritesIn(g *groups.Copy) string {
-	last := s.lastWriteIn(g.Number)
-	if !last.behind {
-		return ""
-	}
-	changed := g.NextLeaderChange()
-	err := s.srv.node.Cluster().WaitApplied(s.beginRequest(), g.Number, last.index)
-	s.endRequest(changed, errs.OutcomeOf(err))
-	if err != nil {
-		return errs.ReadWait
-	}
-	last.behind = false
-	return ""
-}
-
 func unwatchCommand(s *session, _ [][]byte, out reply.Sink) {
-	s.unwatch()
+	s.client.Unwatch()
 	out.Status("OK")
 }

@@ -131,12 +131,13 @@ const (
 // awaitPublished waits until this node has applied everything that was acknowledged before the current batch of commands, and the
 // session's own writes, so that a new subscriber gets no earlier messages. It waits at most once for each batch.
 func (s *session) awaitPublished() {
-	if s.published && !s.lastWrite().behind {
+	wroteAt := s.client.WroteAt(core.RootGroup)
+	if s.published && s.publishedAfter == wroteAt {
 		return
 	}
-	s.published = true
-	ctx := s.deadline.Begin(min(publishedTimeout, s.srv.node.Settings.RequestTimeout()))
-	defer s.deadline.End()
+	s.published, s.publishedAfter = true, wroteAt
+	ctx := s.client.Deadline.Begin(min(publishedTimeout, s.srv.node.Settings.RequestTimeout()))
+	defer s.client.Deadline.End()
 	for s.srv.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false) != nil {
 		select {
 		case <-ctx.Done():
@@ -144,7 +145,6 @@ func (s *session) awaitPublished() {
 		case <-time.After(publishedRetry):
 		}
 	}
-	s.lastWrite().behind = false
 }
 
 // subscribedNames returns the names of a kind that have subscribers at any node. A name may be there several times.

@@ -145,8 +145,8 @@ func raftDigest(s *session, _ [][]byte, out reply.Sink) {
 	}
 	for i := 1; i < len(m.Groups); i++ {
 		number := m.Groups[i].Number
-		answer, _, err := s.srv.groups.ProposeTo(s.beginRequest(), number, fsm.TakeDigest())
-		if s.deadline.End(); err != nil {
+		answer, _, err := s.srv.groups.ProposeTo(s.client.Begin(), number, fsm.TakeDigest())
+		if s.client.Deadline.End(); err != nil {
 			out.Error("ERR " + err.Error())
 			return
 		}
@@ -158,11 +158,11 @@ func raftDigest(s *session, _ [][]byte, out reply.Sink) {
 
 func raftConsistency(s *session, args [][]byte, out reply.Sink) {
 	if len(args) == 2 {
-		out.Text(s.readLevel(s.srv.node.Leads()).String())
+		out.Text(s.client.ReadLevel(s.srv.node.Leads()).String())
 		return
 	}
 	if strings.EqualFold(string(args[2]), "default") {
-		s.level, s.led = consistency.Level{}, false
+		s.client.Options.Level, s.client.Options.Led = consistency.Level{}, false
 		out.Status("OK")
 		return
 	}
@@ -171,7 +171,7 @@ func raftConsistency(s *session, args [][]byte, out reply.Sink) {
 		out.Error("ERR " + err.Error())
 		return
 	}
-	s.level = l
+	s.client.Options.Level = l
 	out.Status("OK")
 }
 
@@ -192,8 +192,8 @@ func raftReady(s *session, _ [][]byte, out reply.Sink) {
 		out.Error(errs.CatchingUp)
 		return
 	}
-	err := c.WaitLinearizable(s.deadline.Begin(min(readyTimeout, s.srv.node.Settings.RequestTimeout())), core.RootGroup, false)
-	s.deadline.End()
+	err := c.WaitLinearizable(s.client.Deadline.Begin(min(readyTimeout, s.srv.node.Settings.RequestTimeout())), core.RootGroup, false)
+	s.client.Deadline.End()
 	if text := errs.ReadError(err); text != "" {
 		out.Error(text)
 		return
@@ -207,7 +207,7 @@ func raftReady(s *session, _ [][]byte, out reply.Sink) {
 
 // raftSafeToStop needs no authentication, like RAFT READY. Only a client that has authenticated gets the names of nodes.
 func raftSafeToStop(s *session, _ [][]byte, out reply.Sink) {
-	okOrError(out, s.untimed(func() string {
+	okOrError(out, s.client.Untimed(func() string {
 		s.worker.Load().HandOff()
 		err := s.srv.CheckSafeToStop()
 		var brief interface{ Summary() string }
@@ -240,10 +240,10 @@ func raftMembers(s *session, _ [][]byte, out reply.Sink) {
 		out.Error(errs.NotJoined)
 		return
 	}
-	ctx, cancel := context.WithTimeout(s.beginRequest(), membersTimeout)
+	ctx, cancel := context.WithTimeout(s.client.Begin(), membersTimeout)
 	c.AskMembers(ctx, core.RootGroup)
 	cancel()
-	s.deadline.End()
+	s.client.Deadline.End()
 	members := c.Members(core.RootGroup)
 	out.Array(len(members))
 	for _, m := range members {

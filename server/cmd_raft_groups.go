@@ -86,7 +86,7 @@ func (s *session) tryReplan(plan func(m *clustermap.Map) ([]clustermap.Step, str
 }
 
 // awaitCurrentMap waits until this node has started, and knows the newest cluster map. It returns an error text if that fails.
-func (s *session) awaitCurrentMap() string { return s.untimed(s.awaitReadIndex) }
+func (s *session) awaitCurrentMap() string { return s.client.Untimed(s.awaitReadIndex) }
 
 func raftSpread(s *session, _ [][]byte, out reply.Sink) {
 	s.replan(out, func(*clustermap.Map) ([]clustermap.Step, string) {
@@ -268,8 +268,8 @@ func (s *session) planWaits() []placement.Wait {
 		return nil
 	}
 	s.srv.leaders.AskMembers() // only a request with more time shows that a node hangs
-	ctx, cancel := context.WithCancel(s.beginRequest())
-	defer s.deadline.End()
+	ctx, cancel := context.WithCancel(s.client.Begin())
+	defer s.client.Deadline.End()
 	defer cancel()
 	defer time.AfterFunc(waitsTimeout, cancel).Stop() // unlike a deadline, this does not make a slow node count as down
 	s.srv.node.Cluster().AskMembers(ctx, core.RootGroup)

@@ -46,7 +46,7 @@ func raftAbandon(s *session, args [][]byte, out reply.Sink) {
 	}
 	text := s.awaitCurrentMap()
 	if text == "" {
-		text = s.untimed(func() string { s.worker.Load().HandOff(); return s.srv.checkLost(steps) })
+		text = s.client.Untimed(func() string { s.worker.Load().HandOff(); return s.srv.checkLost(steps) })
 	}
 	if text != "" {
 		out.Error(text)
@@ -108,7 +108,7 @@ func raftSalvage(s *session, args [][]byte, out reply.Sink) {
 		text = s.awaitCurrentMap()
 	}
 	if text == "" {
-		text = s.untimed(func() string {
+		text = s.client.Untimed(func() string {
 			s.worker.Load().HandOff() // it reads a whole group
 			if err := s.srv.salvage(out, number, withCopy, empty); err != nil {
 				return "ERR " + oneLine(err.Error())

@@ -76,7 +76,7 @@ func (s *session) leaveSource(out reply.Sink) {
 func (s *session) followServer(addr string, out reply.Sink) {
 	var cluster string
 	var err error
-	s.untimed(func() string {
+	s.client.Untimed(func() string {
 		s.worker.Load().HandOff() // the worker must serve other sessions meanwhile: the address may be this node's
 		cluster, err = s.srv.clusterAt(addr)
 		return ""
@@ -107,7 +107,7 @@ func (s *session) changeSource(item []byte, out reply.Sink) bool {
 		return false
 	}
 	status := output.FirstLine(answer)
-	_ = s.untimed(s.awaitOwnWrites) // so that sourceGate sees the change on this node; an error does not undo it
+	_ = s.client.Untimed(s.awaitOwnWrites) // so that sourceGate sees the change on this node; an error does not undo it
 	out.Status(status)
 	return true
 }
@@ -174,7 +174,7 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 		return false
 	}
 	s.srv.node.Log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
-	return s.keepTrying(func() string { return s.untimed(func() string { return s.prepareSync(q) }) })
+	return s.keepTrying(func() string { return s.client.Untimed(func() string { return s.prepareSync(q) }) })
 }
 
 // tryCutOver proposes the cut-over once, unless the source has left. It has then given up its FAILOVER, and accepts writes again.
@@ -194,10 +194,10 @@ func (s *session) tryCutOver(at replicas.Position) (answer []byte, text string) 
 func (s *session) keepTrying(try func() string) bool {
 	const pause = 100 * time.Millisecond
 	for try() != "" {
-		ctx := s.deadline.Begin(pause)
+		ctx := s.client.Deadline.Begin(pause)
 		<-ctx.Done()
 		ended := errors.Is(ctx.Err(), context.Canceled)
-		s.deadline.End()
+		s.client.Deadline.End()
 		if ended || s.srv.node.Stopping.Load() || s.conn.ReadAhead() {
 			s.hangUp()
 			return false

@@ -150,8 +150,8 @@ func (s *session) administer(out reply.Sink, change func(ctx context.Context, c 
 		out.Error(errs.NotJoined)
 		return
 	}
-	err := change(s.beginRequest(), c)
-	s.deadline.End()
+	err := change(s.client.Begin(), c)
+	s.client.Deadline.End()
 	if err == nil {
 		out.Status("OK")
 		return

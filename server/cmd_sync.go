@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/replicas"
@@ -69,7 +70,7 @@ func (s *session) synchronize(q replicas.Request, out reply.Sink) {
 	if s.isReplica() || s.monitoring {
 		return
 	}
-	if text := s.untimed(func() string { return s.prepareSync(q) }); text != "" {
+	if text := s.client.Untimed(func() string { return s.prepareSync(q) }); text != "" {
 		out.Error(syncRefusal(text))
 		return
 	}
@@ -91,7 +92,11 @@ func (s *session) prepareSync(q replicas.Request) string {
 	if s.srv.node.Removed.Load() {
 		return errs.Removed
 	}
-	if text := s.awaitLevelOf(!q.OnlySnapshot); text != "" {
+	level := s.client.ReadLevel(s.srv.node.Leads())
+	if !q.OnlySnapshot {
+		level = consistency.Level{Kind: max(level.Kind, consistency.Linearizable)}
+	}
+	if text := s.client.AwaitLevel(s.srv.groups.Root, level, s.srv.node.Settings.RequestTimeout()); text != "" {
 		return text
 	}
 	switch {

@@ -118,15 +118,15 @@ func (r *trackingRequest) overlap(old []string) string {
 }
 
 func clientTracking(s *session, args [][]byte, out reply.Sink) {
-	r, text := parseTracking(args[2:], s.tracks, func(id uint64) bool { return s.srv.sessions.client(id) != nil })
+	r, text := parseTracking(args[2:], s.client.Tracks, func(id uint64) bool { return s.srv.sessions.get(id) != nil })
 	switch {
 	case text != "":
 		out.Error(text)
 		return
 	case r.on:
 		s.outbox.Enable()
-		s.tracks = s.srv.node.Tracking.Enable(receiver{s}, r.Options, r.prefixes)
-		s.relayBroadcast()
+		s.client.Tracks = s.srv.node.Tracking.Enable(receiver{s}, r.Options, r.prefixes)
+		s.client.RelayBroadcast()
 	default:
 		s.untrack()
 	}
@@ -134,7 +134,7 @@ func clientTracking(s *session, args [][]byte, out reply.Sink) {
 }
 
 func clientCaching(s *session, args [][]byte, out reply.Sink) {
-	if text := refuseCaching(s.tracks, args[2]); text != "" {
+	if text := refuseCaching(s.client.Tracks, args[2]); text != "" {
 		out.Error(text)
 		return
 	}
@@ -167,7 +167,7 @@ func clientTrackinginfo(s *session, _ [][]byte, out reply.Sink) {
 	words := []string{"off"}
 	var prefixes []string
 	shown, redirect := s.srv.node.Tracking.Describe(s.id)
-	if t := s.tracks; t != nil {
+	if t := s.client.Tracks; t != nil {
 		prefixes = t.Prefixes
 		words[0] = "on"
 		for _, w := range []struct {

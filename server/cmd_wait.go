@@ -24,8 +24,6 @@ func waitCommands() []*command.Spec {
 	}
 }
 
-const waitPoll = 5 * time.Millisecond // interval at which a waiting session checks its condition
-
 // waitCommand returns the number of replicas that have the connection's last write on disk. An acknowledged write is already on a
 // majority. For more replicas, the node relies on the progress that they report.
 func waitCommand(s *session, args [][]byte, out reply.Sink) {
@@ -40,14 +38,14 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	enough := func() bool {
-		_, replicas := s.leastCopies()
+		_, replicas := s.client.Copies()
 		return replicas >= want
 	}
 	if s.awaitReplicas(limit, enough) == groups.EndError {
 		out.Error(errs.Unblocked)
 		return
 	}
-	_, replicas := s.leastCopies()
+	_, replicas := s.client.Copies()
 	out.Int(replicas)
 }
 
@@ -69,7 +67,7 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	enough := func() bool {
-		local, replicas := s.leastCopies()
+		local, replicas := s.client.Copies()
 		return local >= here && replicas >= there
 	}
 	if s.awaitReplicas(limit, enough) == groups.EndError {
@@ -77,30 +75,9 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	out.Array(2)
-	local, replicas := s.leastCopies()
+	local, replicas := s.client.Copies()
 	out.Int(local)
 	out.Int(replicas)
-}
-
-// leastCopies returns the least results of LocalCopies and ReplicasWith for the session's last write in each group. For a group of which
-// this node has no copy, a member counts in its place.
-func (s *session) leastCopies() (local, replicas int64) {
-	local, replicas = math.MaxInt64, math.MaxInt64
-	for _, w := range s.written {
-		if w.index == 0 {
-			continue
-		}
-		if g := s.srv.groups.Serving(w.group); g != nil {
-			local, replicas = min(local, g.LocalCopies(w.index)), min(replicas, g.ReplicasWith(w.index))
-		} else {
-			here, there := s.relayedCopies(w.group, w.index)
-			local, replicas = min(local, here), min(replicas, there)
-		}
-	}
-	if local == math.MaxInt64 {
-		return s.group.LocalCopies(0), s.group.ReplicasWith(0)
-	}
-	return local, replicas
 }
 
 // waitLimit parses the timeout of WAIT and WAITAOF; 0 means no limit. It returns an error text if the timeout is invalid.
@@ -117,7 +94,7 @@ func (s *session) awaitReplicas(limit time.Duration, enough func() bool) groups.
 	if enough() || s.inMulti {
 		return groups.EndDone
 	}
-	return s.wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
+	return s.client.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
 		s.srv.leaders.AskMembers()
 		return enough()
 	})

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"io"
+	"net"
 
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -50,3 +51,6 @@ func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadClos
 //
 // In a spread cluster the groups of the map are shards, in which each node appears once (topology.Shards).
 func (s *Server) Topology() topology.Map { return s.leaders.Topology() }
+
+// HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
+func (s *Server) HandleSession(from string, conn net.Conn) { s.members.Serve(from, conn) }

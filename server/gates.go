@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/router"
 )
 
 // A gate is a check that a command must pass before it runs. It returns the error text for the client, or an empty
@@ -33,9 +34,7 @@ func gates(clusterGates ...gate) []gate {
 		spreadGate,
 		monitorGate,
 		sourceGate,
-		memoryGate,
-		diskGate,
-		replicasGate,
+		queueGate,
 	})
 }
 
@@ -101,10 +100,9 @@ func arityGate(_ *session, e *commands.Info, args [][]byte) string {
 	return errs.Arity(e.Name)
 }
 
-// debugGate refuses protected commands, such as DEBUG, to clients that enable-debug-command does not allow. For a relayed command, the
-// client's node has decided that.
+// debugGate refuses protected commands, such as DEBUG, to clients that enable-debug-command does not allow.
 func debugGate(s *session, e *commands.Info, _ [][]byte) string {
-	if !e.Spec.Is(command.Protected) || s.pinned {
+	if !e.Spec.Is(command.Protected) {
 		return ""
 	}
 	switch s.srv.node.Config.Get("enable-debug-command") {
@@ -168,4 +166,15 @@ func isLocal(addr net.Addr) bool {
 		return true
 	}
 	return false
+}
+
+// spreadGate refuses what cannot work in a spread cluster.
+func spreadGate(s *session, e *commands.Info, args [][]byte) string {
+	switch {
+	case !s.srv.node.ClusterMap().IsSpread():
+		return ""
+	case s.multi.open:
+		return router.SpreadRefusal(e.Spec, s.multi.db, args, true)
+	}
+	return router.SpreadRefusal(e.Spec, s.db, args, false)
 }

@@ -103,7 +103,7 @@ func (s *session) keep() bool {
 	if len(s.out.Buf) > 0 {
 		c.replies = slices.Clone(s.out.Buf)
 	}
-	if u := s.srv.node.Access().Users.Named(acl.Default); s.authenticated && s.user == acl.Default && u.Unrestricted() {
+	if u := s.srv.node.Access().Users.Named(acl.Default); s.authenticated && s.client.Rights.User == acl.Default && u.Unrestricted() {
 		password, _ := s.srv.node.Machine.Setting(fsm.ParamRequirePass) // CONFIG GET would have told it
 		c.password = []byte(password)
 	}
@@ -122,8 +122,8 @@ func (s *session) keep() bool {
 
 // hasState reports whether the session has state that the next Server would not know.
 func (s *session) hasState() bool {
-	return s.multi.open || s.watched != nil || s.quiet() || s.isReplica() || s.tracks != nil || s.silent || s.skip > 0 || s.db != 0 ||
-		s.provisional || s.level != consistency.Level{}
+	return s.multi.open || s.client.Watches() || s.quiet() || s.isReplica() || s.client.Tracks != nil || s.silent || s.skip > 0 || s.db != 0 ||
+		s.provisional || s.client.Options.Level != consistency.Level{}
 }
 
 // keepIfIdle is keep for other goroutines. It does nothing while the session executes commands, or before its first turn.

@@ -44,7 +44,7 @@ func (s *Server) spreadFigures(keys map[int]int) *SpreadFigures {
 	if c == nil || !m.IsSpread() {
 		return nil
 	}
-	f := &SpreadFigures{Map: m, RelayStreams: s.relayPool.Streams(), RelaySessions: s.sessions.countPinned(),
+	f := &SpreadFigures{Map: m, RelayStreams: s.router.Streams(), RelaySessions: s.members.Len(),
 		LostSlots: s.leaders.LostSlots(m).Len()}
 	for i := range m.Groups {
 		mapped := &m.Groups[i]

@@ -29,10 +29,10 @@ func keyspaceLines(v *view, line func(name, value string)) {
 
 // countKeys sets view.keyspace.
 func countKeys(s *session, v *view) {
-	if v.keyspace = v.machine.Databases; !s.usesMap() || !s.srv.node.Ready.Load() {
+	if v.keyspace = v.machine.Databases; !s.srv.node.ClusterMap().IsSpread() || !s.srv.node.Ready.Load() {
 		return
 	}
-	s.untimed(func() string {
+	s.client.Untimed(func() string {
 		s.worker.Load().HandOff()
 		v.keyspace = s.countSpreadKeys()
 		return ""
@@ -58,7 +58,7 @@ func (s *session) countSpreadKeys() []fsm.DatabaseStats {
 			continue
 		}
 		if srv.node.Cluster().Status(g.Number).LeaderID != "" {
-			_ = s.waitFor(ctx, g, s.readLevel(g.Leads())) // after an error the figures are older
+			_ = s.waitFor(ctx, g, s.client.ReadLevel(g.Leads())) // after an error the figures are older
 		}
 		parts[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
 	}
@@ -73,7 +73,7 @@ func (s *session) countSpreadKeys() []fsm.DatabaseStats {
 // countedGroups returns the groups whose keys of database 0 count for the session.
 func (s *session) countedGroups() []clustermap.Group {
 	m := s.srv.node.ClusterMap()
-	scope := s.scope(m)
+	scope := s.client.Scope(m)
 	return slices.DeleteFunc(slices.Clone(m.Groups), func(g clustermap.Group) bool { return g.Slots.Intersect(scope).IsEmpty() })
 }
 

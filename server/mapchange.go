@@ -90,13 +90,13 @@ func spreadSteps() []clustermap.Step { return []clustermap.Step{{SetMode: new(cl
 
 // await runs work for a command, for at most limit, and returns the text of its error. Other sessions are served meanwhile.
 func (s *session) await(limit time.Duration, work func(ctx context.Context) error) string {
-	return s.untimed(func() string {
+	return s.client.Untimed(func() string {
 		if text := s.awaitCluster(); text != "" {
 			return text
 		}
 		s.worker.Load().HandOff()
-		ctx, cancel := context.WithCancel(s.deadline.Begin(limit))
-		defer s.deadline.End()
+		ctx, cancel := context.WithCancel(s.client.Deadline.Begin(limit))
+		defer s.client.Deadline.End()
 		defer cancel()
 		if err := work(ctx); err != nil {
 			return err.Error()

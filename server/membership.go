@@ -26,6 +26,7 @@ func (s *Server) noteRemoval(since *int) {
 	}
 	if *since++; *since == ticksToLeave {
 		s.node.Log.Warn("all clients are disconnected, because this node was removed from the cluster")
+		s.members.Disconnect()
 	}
 	if *since == ticksToLeave || *since == ticksToReset {
 		for _, ss := range s.sessions.all() {

@@ -1,31 +1,21 @@
 package server
 
 import (
-	"bytes"
-	"math/rand/v2"
 	"slices"
-	"sync/atomic"
-	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
-	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
-	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// transactionState is the state of MULTI and WATCH. Watched keys stay watched until EXEC, DISCARD or UNWATCH.
+// transactionState is the state of MULTI.
 type transactionState struct {
-	multi     transaction
-	inMulti   bool                        // EXEC is running the queued commands that run on the session
-	watchedIn atomic.Pointer[groups.Copy] // watched.group, for other goroutines
-	watch     watch.Watcher               // the keys that WATCH watches
-	watched   *watchedKeys                // where they are; nil unless WATCH was called after the last unwatch
+	multi   transaction
+	inMulti bool // EXEC is running the queued commands that run on the session
 }
 
 // A transaction holds the commands that a session has queued since MULTI, until EXEC runs them. Only the session uses it. The
@@ -63,19 +53,6 @@ func (s *session) endMulti() transaction {
 	return t
 }
 
-// unwatch stops watching keys.
-func (s *session) unwatch() {
-	switch {
-	case s.watched == nil:
-	case s.watched.group == nil:
-		s.relayUnwatch()
-	default:
-		s.watched.group.Machine.Unwatch(&s.watch)
-	}
-	s.watched = nil
-	s.watchedIn.Store(nil)
-}
-
 // enqueue adds a command to the transaction, or refuses it if it is too long or this node takes no writes.
 func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	t := &s.multi
@@ -84,10 +61,13 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	switch {
 	case t.size+size > s.srv.node.Settings.MaxItem:
 		text = errs.ItemLength
+	case e.Writes() && t.broken: // the wait for a leader may have taken too long already
+		text = s.srv.groups.Root.RefusesWrite(e, args)
 	case e.Writes():
-		text = s.refusesWrite(e, args)
+		text = s.client.RefusesWrite(e, args)
 	}
 	if text != "" {
+		s.flushPending()
 		s.refuse(e, text)
 		return
 	}
@@ -104,19 +84,7 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 		}
 	}
 	if s.answers() {
-		s.appendPushes()
-		s.out.Status("QUEUED")
-	}
-}
-
-// refusesWrite is groups.Copy.RefusesWrite, but if there is no leader, it waits for one. If that took too long for one command of a
-// transaction, it does not wait again for the next.
-func (s *session) refusesWrite(e *commands.Info, args [][]byte) string {
-	for t := (retries{}); ; {
-		text := s.group.RefusesWrite(e, args)
-		if text != errs.NoLeader || s.multi.broken || !s.awaitRetry(&t) {
-			return text
-		}
+		s.addReply(output.Queued())
 	}
 }
 
@@ -141,135 +109,41 @@ func (t *transaction) writes() bool {
 	return slices.ContainsFunc(t.queue, func(q queued) bool { return q.Info.Writes() && q.refused == "" })
 }
 
-// executeMulti executes a transaction and writes its reply. First it proposes the commands on data as one item, or if none
-// writes, executes them under one lock. Then it runs the others, on the session. The replies are in the order of the queue.
-func (s *session) executeMulti(t *transaction) {
+// dataCall authorizes the commands of a transaction, and returns the call for those on data. args are those of EXEC.
+func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) router.Call {
 	for i := range t.queue {
 		s.authorizeQueued(&t.queue[i])
 	}
-	replies, text := s.routeMulti(t)
-	s.unwatch()
-	switch {
-	case text == errs.OOM || text == errs.DisksFull || text == errs.NoReplicas:
-		s.out.Error(errs.ExecRefused(text))
-	case text != "":
-		s.out.Error(text)
-	case len(replies) > 0 && replies[0] != '*' || bytes.HasPrefix(replies, []byte("*-")):
-		s.out.WriteRaw(replies) // a null, because a watched key has changed, or an error
-	default:
-		s.answerMulti(t, replies[output.ReplyHead(replies):])
-	}
-}
-
-// dataReplies runs a transaction's commands on data. It returns an array of their replies, or a null if a watched key has
-// changed, both in RESP. If text is not empty, it is the error that EXEC returns.
-func (s *session) dataReplies(t *transaction) (replies []byte, text string) {
-	m := s.group.Machine
-	if t = s.prepareMulti(t); t.writes() {
-		watched, same := m.Vouch(&s.watch)
-		if same {
-			replies, text = s.proposeMulti(t, watched)
-			for _, q := range t.queue {
-				if q.Spec.Is(command.WholeDatabase) && q.refused == "" {
-					s.logWholeDatabaseWrite(q.Info, text)
-				}
-			}
-			return replies, text
-		}
-	} else if replies, text, same := s.readMulti(t); same {
-		return replies, text
-	}
-	return s.nullArray(), ""
-}
-
-// nullArray returns the reply to an EXEC whose watched keys have changed.
-func (s *session) nullArray() []byte {
-	null := output.New(s.out.Protocol(), nil)
-	null.NullArray()
-	return null.Buf
-}
-
-// proposeMulti proposes a transaction's commands on data as one item.
-func (s *session) proposeMulti(t *transaction, watched []byte) (replies []byte, text string) {
-	marks, reads := s.remembered(t, s.srv.rules), false
-	var items [][]byte
-	var first *queued
+	calls, marks := make([]router.Call, 0, len(t.queue)), s.remembered(t)
 	for i := range t.queue {
-		q := &t.queue[i]
-		if q.Route == commands.OnSession || q.refused != "" {
-			continue
+		if q := &t.queue[i]; q.Route != commands.OnSession && q.refused == "" {
+			calls = append(calls, router.Call{Info: q.Info, Args: q.args, DB: q.db, Remember: marks != nil && marks[i]})
 		}
-		if first == nil && q.Writes() {
-			first = q
-		}
-		read := marks[i] && q.MayRead()
-		reads = reads || read
-		item := logitem.Header{DB: q.db, Tracked: read, Partial: s.scriptSeesShard(q.Info)}.
-			Append(make([]byte, 0, logitem.Size(q.args)), q.args)
-		if q.Route == commands.AsScript {
-			item = fsm.ForScript(s.user, item)
-		}
-		items = append(items, item)
 	}
-	item := fsm.Transaction(s.author(reads), watched, items)
-	if len(item) > s.srv.node.Settings.MaxItem {
-		return nil, errs.ItemLength
-	}
-	if text := s.refusesWrite(first.Info, first.args); text != "" {
-		return nil, text
-	}
-	return s.proposeItem(item)
+	return router.NewTransaction(e, args, calls)
 }
 
-// readMulti executes a transaction's commands on data, none of which writes, at the session's consistency level. If same is
-// false, a watched key has changed, and nothing was executed.
-func (s *session) readMulti(t *transaction) (replies []byte, text string, same bool) {
-	out := s.newOutput(nil)
-	var calls []fsm.Call
-	marks := s.remembered(t, s.srv.rules)
-	for i, q := range t.queue {
-		if q.Reads() && q.refused == "" {
-			calls = append(calls, s.read(q.Info, q.db, q.args, out, s.afterRead(marks[i])))
-		}
+// executeMulti executes a transaction and writes its reply. First the commands on data run together, and then the others, on the session.
+// The replies are in the order of the queue.
+func (s *session) executeMulti(t *transaction, args [][]byte) {
+	call := s.client.Execute(s.dataCall(t, s.command.Load(), args))
+	if output.IsArray(call.Reply) || call.Failure != "" {
+		s.logWholeDatabaseWrites(call)
 	}
-	elapsed := int64(0)
-	if len(calls) > 0 || s.watched != nil && s.srv.node.Cluster() != nil {
-		if text := s.untimed(func() string { return s.awaitLevelAndACL(false) }); text != "" {
-			return nil, text, true
-		}
-		elapsed = s.group.ClockLag()
+	if !output.IsArray(call.Reply) {
+		s.out.WriteReply(call.Reply) // a null, because a watched key has changed, or an error
+		return
 	}
-	out.Array(len(calls))
-	script := s.srv.node.Scripts.Begin(false, false, nil)
-	defer s.srv.node.Scripts.End(script)
-	for i := range calls {
-		calls[i].Interrupted = s.srv.node.Interrupted(script)
-	}
-	started := time.Now()
-	s.pushesInserted = false
-	same = s.group.Machine.Consistent(&s.watch, elapsed, rand.Uint64(), calls)
-	if len(calls) > 0 && calls[0].Refused {
-		return []byte(output.SlotRefusal), "", true
-	}
-	s.execTimes = s.execTimes[:0].AppendReads(calls, time.Since(started))
-	for _, c := range calls {
-		if c.Spec.Script == command.BySource {
-			s.replicateScript(c)
-		}
-	}
-	replies, text = s.completeReplies(out)
-	return replies, text, same
+	s.answerMulti(t, call.Queue, call.Reply[output.ReplyHead(call.Reply):])
 }
 
-// answerMulti writes the reply to EXEC. replies are the concatenated replies of the commands on data, and execTimes has
-// their execution times. The commands that run on the session are executed now.
-func (s *session) answerMulti(t *transaction, replies []byte) {
+// answerMulti writes the reply to EXEC. calls are the commands on data, and replies their concatenated replies. The commands that run on
+// the session are executed now.
+func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byte) {
 	s.out.Array(len(t.queue))
-	inMulti, took := s.inMulti, slices.Clone(s.execTimes)
 	s.inMulti = true
 	for i := range t.queue {
-		q := &t.queue[i]
-		mark := len(s.out.Buf)
+		q, mark := &t.queue[i], len(s.out.Buf)
 		if q.Route == commands.OnSession {
 			s.authorizeQueued(q) // an earlier command may have changed the user
 		}
@@ -277,36 +151,21 @@ func (s *session) answerMulti(t *transaction, replies []byte) {
 		case q.refused != "":
 			s.refuseQueued(q)
 		case q.Route == commands.OnSession:
-			s.runQueued(q)
+			s.runTimed(q.Info, q.args)
 		default:
 			n := resp.ReplyLen(replies)
 			s.out.WriteRaw(replies[:n])
-			replies = replies[n:]
-			took = took.Padded(max(1, len(took)))
 			s.monitored(q.Info, q.db, q.args)
-			s.countCall(q.Info, q.args, took[0])
-			took = took[1:]
+			s.countCall(q.Info, q.args, calls[0].Took)
+			calls, replies = calls[1:], replies[n:]
 		}
 		if s.out.Overflowed {
 			s.out.Buf = s.out.Buf[:mark] // it will not be sent
 		}
-		if b := s.out.Buf[mark:]; len(b) > 0 && b[0] == '-' && !s.pinned {
-			q.Stats.Failed.Add(1)
-			s.srv.node.Stats.Errors.Add(string(b[1 : resp.ReplyLen(b)-2]))
-		}
+		s.countError(q.Info, s.out.Buf[mark:])
 	}
-	s.inMulti = inMulti
-	s.out.Errors = 0
+	s.inMulti = false
 	s.invalidateUntracked(t)
-}
-
-// runQueued executes a queued command that runs on the session.
-func (s *session) runQueued(q *queued) {
-	s.command.Store(q.Info)
-	started, before := time.Now(), s.waited
-	s.srv.rules[q.Index].run(s, q.args, s.out)
-	s.monitored(q.Info, s.db, q.args)
-	s.countCall(q.Info, q.args, int64(time.Since(started)-(s.waited-before)))
 }
 
 // refuseQueued writes the error for a command that the user may no longer run.

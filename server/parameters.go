@@ -3,6 +3,7 @@ package server
 import (
 	"log/slog"
 	"strconv"
+	"time"
 
 	"github.com/redraftdb/redraft/server/config"
 )
@@ -48,4 +49,12 @@ func (s *Server) applyTrackingLimit(value string) error {
 	n, err := strconv.Atoi(value)
 	s.node.Tracking.SetMaxKeys(n)
 	return err
+}
+
+// shortestElectionLimit is the least value of electionLimit. On a busy machine an election takes longer than the timeouts say.
+const shortestElectionLimit = 1500 * time.Millisecond
+
+// electionLimit returns how long an ordinary election takes at most: the nodes notice the silence of the leader, and vote up to twice.
+func electionLimit(c *config.Config) time.Duration {
+	return max(shortestElectionLimit, duration(c.Int("heartbeat-timeout")+2*c.Int("election-timeout")))
 }

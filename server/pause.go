@@ -90,7 +90,7 @@ func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.
 // because its conditions may have changed.
 func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 	if s.srv.paused.kind.Load() == int32(pauseNone) && s.srv.asleep.kind.Load() == int32(pauseNone) ||
-		s.monitoring || s.pinned || s.isReplica() {
+		s.monitoring || s.isReplica() {
 		return false
 	}
 	least := pauseAll
@@ -106,7 +106,7 @@ func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 			}
 			held = true
 			s.flushPending()
-			s.wait(&groups.Blocked{}, left, ended, nil)
+			s.client.Wait(&groups.Blocked{}, left, ended, nil)
 		}
 	}
 	if held && !s.closing && s.conn.hasEnded() { // the client may have left just before the pause ended

@@ -1,11 +1,8 @@
 package server
 
 import (
-	"slices"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/tracking"
@@ -14,11 +11,8 @@ import (
 // replyState holds what has not been sent to the client: replies, and messages that it gets without a request.
 type replyState struct {
 	out            *output.Buffer // replies that have not been passed to the connection yet
-	mark           int            // offset in out of the replies of the current command or read batch; see insertPushesAtMark
 	outbox         *push.Outbox
-	pushesInserted bool        // messages that precede the current part of a read batch are already in front of its replies
-	shouldFlush    func() bool // reports whether replies must be sent before more reads are executed
-	turnLock       turnLock    // held during a turn
+	turnLock       turnLock // held during a turn
 	slow           slowReader
 	softLimitSince time.Time // since when the waiting output has been at the soft limit; only Server.tick uses it
 }
@@ -65,55 +59,11 @@ func (r receiver) ID() uint64 { return r.id }
 // Invalidate implements tracking.Session.
 func (r receiver) Invalidate(m *push.Message, redirected bool) {
 	switch {
-	case r.pinned: // for the origin, which tells it from replies by its type
-		r.outbox.PushBytes(m.Bytes(true))
 	case redirected && r.subscriber.Subscribed():
 		r.outbox.Push(m)
 	default:
 		r.outbox.PushRESP3(m)
 	}
-}
-
-// appendPushes writes the messages that precede the next reply.
-func (r *replyState) appendPushes() {
-	if r.outbox.Active() {
-		r.out.Writer.WriteRaw(r.outbox.Take())
-		r.mark = len(r.out.Buf)
-	}
-}
-
-// insertPushesAtMark inserts the messages that have arrived before the replies since mark. It is called with the
-// machine's lock held.
-func (r *replyState) insertPushesAtMark() {
-	b := r.outbox.Take()
-	r.out.Buf = slices.Insert(r.out.Buf, r.mark, b...)
-	r.mark += len(b)
-}
-
-// insertPushes inserts the messages pushed so far before the replies of a read batch. They precede all reads of the batch.
-// Later messages follow the replies.
-func (r *replyState) insertPushes(*fsm.Call) {
-	if !r.pushesInserted {
-		r.pushesInserted = true
-		r.insertPushesAtMark()
-	}
-}
-
-// newOutput returns an output for replies to the client. It appends to buf and observes the hard limit.
-func (r *replyState) newOutput(buf []byte) *output.Buffer {
-	out := output.New(r.out.Protocol(), buf)
-	out.OverLimit = r.out.OverLimit
-	return out
-}
-
-// completeReplies returns the replies in out. If they exceed the hard limit they are incomplete. Then it returns an error instead, the
-// next flush ends the session, and the client does not learn the result of the command.
-func (r *replyState) completeReplies(out *output.Buffer) (replies []byte, text string) {
-	if out.Overflowed {
-		r.out.Overflowed = true
-		return nil, errs.Uncertain
-	}
-	return out.Buf, ""
 }
 
 // setProtocol changes the version of the protocol. Messages in the old version are sent first, except within EXEC, whose reply

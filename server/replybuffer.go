@@ -17,7 +17,9 @@ const (
 // in between.
 type turnLock struct {
 	mu     waitlock.Mutex
-	served atomic.Bool // a worker has the lock
+	served atomic.Bool // a worker has the lock, or suspended is set
+	// suspended is set between the turns of a session whose request is in flight. Only workers may have the lock then.
+	suspended bool
 }
 
 func (l *turnLock) lock() {
@@ -26,7 +28,7 @@ func (l *turnLock) lock() {
 }
 
 func (l *turnLock) unlock() {
-	l.served.Store(false)
+	l.served.Store(l.suspended)
 	l.mu.Unlock()
 }
 
@@ -34,7 +36,9 @@ func (l *turnLock) unlock() {
 func (l *turnLock) tryLocked(do func()) {
 	if l.mu.TryLock() {
 		defer l.mu.Unlock()
-		do()
+		if !l.suspended {
+			do()
+		}
 	}
 }
 
@@ -57,7 +61,10 @@ func (s *session) fitReplies() {
 func (s *session) trimBuffers(now time.Time) {
 	idle, replyIdle := now.UnixMilli()-s.active.Load(), s.srv.replyIdle.Load()
 	if _, spare := s.conn.QueryBuffer(); spare > 0 && idle >= queryIdle {
-		s.turnLock.tryLocked(s.conn.Tidy)
+		s.turnLock.tryLocked(func() {
+			s.conn.Tidy()
+			s.request.Shrink()
+		})
 	}
 	if replyIdle < 0 || s.replyRoom.Load() <= minReplyBuffer || idle < replyIdle {
 		return

@@ -10,21 +10,16 @@ import (
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// authorization holds the user of a session, and the ACL state by which its last command was authorized.
-type authorization struct {
-	user          string
-	generation    uint64 // of the user; a later user of the same name has another one
+// authentication says whether the client has proved that it is the user of router.Rights.
+type authentication struct {
 	authenticated bool
 	provisional   bool // authenticated was determined before Ready, so it is checked again; password is the one given, if any
 	password      []byte
-
-	access *fsm.Access
-	rules  *acl.User // the user in access; nil if it was deleted
-	upTo   uint64    // index of the entry up to which the user is known to be unchanged
 }
 
 // forgetUser makes the session that of the default user, as before AUTH. It then counts as authenticated as long
@@ -38,7 +33,8 @@ func (s *session) forgetUser() {
 
 // setUser sets the user of the session.
 func (s *session) setUser(u *acl.User, authenticated bool) {
-	s.authorization = authorization{user: u.Name(), generation: u.Generation(), authenticated: authenticated}
+	s.authentication = authentication{authenticated: authenticated}
+	s.client.Rights = router.Rights{User: u.Name(), Generation: u.Generation()}
 	s.show(func(p *profile) { p.user, p.userGeneration, p.configuredUser = u.Name(), u.Generation(), false })
 	if s.conn != nil {
 		s.conn.SetAuthenticated(authenticated)
@@ -64,7 +60,9 @@ func (s *session) login(user, password, verb []byte) bool {
 	s.setUser(u, true)
 	if early {
 		s.provisional, s.password = true, slices.Clone(password)
-		s.show(func(p *profile) { p.configuredUser = u == s.srv.node.Start.ConfiguredAccess.Users.Named(s.user) })
+		s.show(func(p *profile) {
+			p.configuredUser = u == s.srv.node.Start.ConfiguredAccess.Users.Named(s.client.Rights.User)
+		})
 	}
 	return true
 }
@@ -73,7 +71,7 @@ func (s *session) login(user, password, verb []byte) bool {
 func (s *session) isAuthenticated() bool {
 	if s.provisional {
 		s.provisional = !s.srv.node.Ready.Load()
-		s.access = nil
+		s.client.Rights.Access = nil
 		s.adoptClusterUser()
 		u := s.currentUser()
 		s.authenticated = u != nil && (s.password == nil && u.NeedsNoAuth() || s.password != nil && u.CheckPassword(s.password))
@@ -87,42 +85,34 @@ func (s *session) isAuthenticated() bool {
 // checks the password again.
 func (s *session) adoptClusterUser() {
 	now := s.srv.node.Access()
-	if u := now.Users.Named(s.user); u != nil && now != s.srv.node.Start.ConfiguredAccess && s.shown.Load().configuredUser {
-		s.generation = u.Generation()
+	if u := now.Users.Named(s.client.Rights.User); u != nil && now != s.srv.node.Start.ConfiguredAccess && s.shown.Load().configuredUser {
+		s.client.Rights.Generation = u.Generation()
 		s.show(func(p *profile) { p.userGeneration, p.configuredUser = u.Generation(), false })
 	}
 }
 
 // currentUser returns the session's user as this node knows it now, or nil if it was deleted. When users have changed, it first
-// executes the pending batch, which was authorized by the old ones.
+// executes the pending request, which was authorized by the old ones.
 func (s *session) currentUser() *acl.User {
-	if now := s.srv.node.Access(); now != s.access {
+	if now := s.srv.node.Access(); now != s.client.Rights.Access {
 		s.flushPending()
-		s.authorization.update(now)
+		s.client.Rights.Update(now)
 	}
-	return s.rules
-}
-
-// update sets the ACL state by which the next commands are authorized.
-func (a *authorization) update(now *fsm.Access) {
-	a.access, a.rules = now, now.Users.Named(a.user)
-	if a.rules != nil && a.rules.Generation() != a.generation {
-		a.rules = nil // another user of the same name
-	}
+	return s.client.Rights.Rules
 }
 
 // awaitNewerAccess calls awaitState, and reports whether the ACL users have changed since the command was refused. It is called
 // before the client gets the error, since the user may just have got the right through another node.
 func (s *session) awaitNewerAccess() bool {
 	s.awaitState()
-	return s.srv.node.Access() != s.access
+	return s.srv.node.Access() != s.client.Rights.Access
 }
 
 func authGate(s *session, e *commands.Info, _ [][]byte) string {
 	if s.isAuthenticated() || e.Spec.Is(command.NoAuth) || s.awaitNewerAccess() && s.isAuthenticated() {
 		return ""
 	}
-	s.closing = s.closing || s.rules == nil
+	s.closing = s.closing || s.client.Rights.Rules == nil
 	return errs.NoAuth
 }
 
@@ -153,7 +143,7 @@ func aclGate(s *session, e *commands.Info, args [][]byte) string {
 // refused if the user may not, or if cluster mode does not allow the command.
 func (s *session) authorizeQueued(q *queued) {
 	q.verdict, q.refused = acl.Decision{}, ""
-	if s.srv.rules[q.Index].clusterRefusal != nil && s.clustered {
+	if s.srv.rules[q.Index].clusterRefusal != nil && s.client.Options.Clustered {
 		q.refused = s.srv.rules[q.Index].clusterRefusal(s.srv, q.args)
 	}
 	u := s.currentUser()
@@ -165,77 +155,6 @@ func (s *session) authorizeQueued(q *queued) {
 	} else if option := q.Spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeys(q.Spec, q.args) {
 		q.refused = acl.DynamicKeysError(option)
 	}
-}
-
-// aclIndex returns the index of the entry up to which this node knew all ACL changes when it authorized
-// the session's last command.
-func (a *authorization) aclIndex() uint64 {
-	if a.access == nil {
-		return 0
-	}
-	return max(a.access.Index, a.upTo)
-}
-
-// recheckACL checks, before a proposal on this node, that ACL users have not changed since the session's last command was
-// authorized. They may have while the command waited, and this node may have become the leader meanwhile. If the user's rights
-// have changed, it returns the error text for the client.
-func (s *session) recheckACL() string {
-	if g := s.group; g.Number != core.RootGroup && s.access != nil && g.UsersChangedAt() > s.aclIndex() {
-		return s.reauthorizeAfter(g.UsersChangedAt())
-	}
-	if now := s.srv.node.Access(); s.access != nil && now != s.access {
-		return s.reauthorizeAfter(now.Index)
-	}
-	return ""
-}
-
-// recheckReads authorizes the reads in r.calls[from:] again if ACL users have changed during the wait for newer state. If refusal
-// is empty, r.calls[from:to] may run. Otherwise refusal is the reply to each of them.
-func (s *session) recheckReads(r *readBatch, from int) (to int, refusal string) {
-	now := s.srv.node.Access()
-	if s.access == nil || now == s.access {
-		return len(r.calls), ""
-	}
-	u := now.Users.Named(s.user)
-	if u == nil || u.Generation() != s.generation {
-		return len(r.calls), errs.Rights
-	}
-	for to = from; to < len(r.calls); to++ {
-		v := u.Check(r.calls[to].Spec, r.calls[to].Args)
-		if v.Reason == acl.Allowed {
-			continue
-		}
-		if to > from {
-			break
-		}
-		s.deniedCommand(r.entries[to], r.calls[to].Args, v, "")
-		return to + 1, errs.DeniedCommand(r.entries[to].Name, v.Reason)
-	}
-	return to, ""
-}
-
-// reauthorizeAfter authorizes commands again that were authorized before the entry at index changed ACL users. The leader returns a
-// frame if this node did not know that entry, so reauthorizeAfter waits for it. If the user's rights are the same, it returns an empty
-// string, and the frame may be sent again. Otherwise it returns the error text for the client.
-func (s *session) reauthorizeAfter(index uint64) string {
-	changed := s.srv.groups.Root.NextLeaderChange()
-	err := s.srv.node.Cluster().WaitApplied(s.beginRequest(), core.RootGroup, index)
-	s.endRequest(changed, errs.OutcomeOf(err))
-	if err != nil || !s.authorization.renew(s.srv.node.Access(), index) {
-		return errs.Rights
-	}
-	return ""
-}
-
-// renew makes what was authorized by earlier ACL users count as authorized by those of now, which include the change at index. It
-// returns false if the rights of the user are not the same any more.
-func (a *authorization) renew(now *fsm.Access, index uint64) bool {
-	u := now.Users.Named(a.user)
-	if a.rules == nil || u != a.rules && (u == nil || u.Generation() != a.generation || !u.SameRights(a.rules)) {
-		return false
-	}
-	a.access, a.rules, a.upTo = now, u, index
-	return true
 }
 
 // accessChanged disconnects sessions whose user was deleted, and subscribers whose user may no longer listen to their
@@ -253,9 +172,6 @@ func (s *Server) accessChanged(earlier, now *fsm.Access) {
 		return keep
 	}
 	for _, ss := range s.sessions.all() {
-		if ss.pinned { // the origin disconnects its client
-			continue
-		}
 		p := ss.shown.Load()
 		u := now.Users.Named(p.user)
 		gone := u == nil || u.Generation() != p.userGeneration
@@ -292,10 +208,10 @@ func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
 // accessChanged may have run before they existed.
 func (s *session) reviewSubscriptions() {
 	now := s.srv.node.Access()
-	if now == s.access {
+	if now == s.client.Rights.Access {
 		return
 	}
-	u, left := now.Users.Named(s.user), reviewLimit // log entries wait for the subscriptions meanwhile
+	u, left := now.Users.Named(s.client.Rights.User), reviewLimit // log entries wait for the subscriptions meanwhile
 	s.closing = s.closing || u == nil || listensBeyond(s.subscriber, u, &left)
 }
 
@@ -307,10 +223,10 @@ func (s *session) denied(d stats.Denial) {
 			d.Context = "multi"
 		}
 	}
-	s.srv.node.Stats.ACLLog.Add(d, string(s.appendLine(nil, time.Now())), int(s.srv.node.Config.Int("acllog-max-len")))
+	s.srv.node.LogDenial(d, string(s.appendLine(nil, time.Now())))
 }
 
 // deniedCommand adds the denial of a command to ACL LOG.
 func (s *session) deniedCommand(e *commands.Info, args [][]byte, v acl.Decision, context string) {
-	s.denied(core.Denial(e.Name, args, v, context, s.user))
+	s.denied(core.Denial(e.Name, args, v, context, s.client.Rights.User))
 }

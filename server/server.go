@@ -25,7 +25,6 @@ package server
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -37,11 +36,12 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/internal/member"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
-	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/tracking"
 )
@@ -97,10 +97,12 @@ type Options struct {
 // Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
 // goroutine.
 type Server struct {
-	options Options       // for Machine, Config, Log and Fatal, use node
-	node    *core.Node    // what all parts of the server share
-	groups  *groups.Set   // the Raft groups of which this node has a copy
-	leaders *leaders.View // who leads which group
+	options Options        // for Machine, Config, Log and Fatal, use node
+	node    *core.Node     // what all parts of the server share
+	groups  *groups.Set    // the Raft groups of which this node has a copy
+	leaders *leaders.View  // who leads which group
+	router  *router.Router // runs the commands on data
+	members *member.Host   // runs those that other nodes relay
 
 	rules    []commandRules // by commands.Info.Index
 	gates    []gate
@@ -118,7 +120,6 @@ type Server struct {
 	feeding    // Redis servers that replicate this node (feed.go)
 	longWork   // loads that INFO shows (info_loading.go)
 	pauses     // CLIENT PAUSE and its like (pause.go)
-	relaying   // commands that run at other nodes, or for them (relay.go)
 	background // goroutines of the server
 }
 
@@ -188,9 +189,7 @@ func New(o Options) (*Server, error) {
 	s.node.Hub = pubsub.NewHub(s.node.Log)
 	s.node.Peers = peers.New(s.node.Hub, s.node.Log)
 	s.node.Tracking = tracking.New(tracking.Config{Log: s.node.Log, Session: s.receiver, Local: s.node.LocalAuthor})
-	s.relayHost.Patience = time.Duration(o.Config.Int("heartbeat-timeout")) * time.Millisecond
-	s.relayPool = relay.NewPool(s.relayHost.Patience, s.dialMember)
-	s.node.Peers.Fatal, s.relayHost.Fatal, s.relayPool.Fatal = s.node.Fatal, s.node.Fatal, s.node.Fatal
+	s.node.Peers.Fatal = s.node.Fatal
 	s.groups = groups.NewSet(node)
 	s.leaders = leaders.NewView(node, s.groups)
 	s.node.Config.ReplicatedFrom(s.node.Machine)
@@ -204,7 +203,10 @@ func New(o Options) (*Server, error) {
 	}
 	s.updateLimits()
 	s.startFeed()
-	s.relayHost.Snapshots = func(group int) (io.ReadCloser, int64, error) { return s.groups.OpenOwnSnapshot(s.node.Ctx, group) }
+	patience := duration(o.Config.Int("heartbeat-timeout"))
+	s.router = router.New(s.node, s.groups, s.leaders, s.tasks(), patience)
+	s.members = member.NewHost(member.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, NewID: s.sessions.newID,
+		Patience: patience})
 	if !o.SharedProcess {
 		s.node.Stats.MemoryAtStart = heapBytes()
 	}

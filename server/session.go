@@ -7,15 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/consistency"
-	"github.com/redraftdb/redraft/server/deadline"
 	"github.com/redraftdb/redraft/server/eventloop"
-	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 )
@@ -25,33 +20,25 @@ import (
 //
 // Each of the embedded types holds the state of one concern, and is declared in the file that deals with it.
 type session struct {
-	srv  *Server
-	id   uint64
-	conn *clientConn
+	srv    *Server
+	id     uint64
+	conn   *clientConn
+	client *router.Client // runs the commands on data
 
 	db         int
-	group      *groups.Copy   // where the present command runs; between commands group 0, or that of a pinned session
-	pinned     bool           // the session runs the commands of another node's client, all in one group; see relay_member.go
-	clustered  bool           // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
-	member     *memberSession // nil unless pinned
-	request    uint64         // number of the last forwarded frame or blocking command
-	monitoring bool           // MONITOR was called
+	input      inputState
+	caching    bool // CLIENT CACHING applies to the next command or transaction
+	monitoring bool // MONITOR was called
 	subscriber *pubsub.Subscriber
 	download   download                         // RAFT BACKUP
-	deadline   *deadline.Context                // context of requests to the cluster
 	events     *eventloop.Conn                  // the connection in the event loop
 	worker     atomic.Pointer[eventloop.Worker] // that serves the present turn
-	leaderWait leaderWait                       // decides whether a write is dropped
 
-	authorization    // who the client is (rights.go)
-	pendingCommands  // the current batch (batches.go)
+	authentication   // who the client is (rights.go)
+	pendingCommands  // the current batch (requests.go)
 	replyState       // replies and pushed messages that have not been sent (receiver.go)
 	replyMode        // CLIENT REPLY (pipeline.go)
-	commandTimer     // how long commands take (timing.go)
 	transactionState // MULTI and WATCH (multi.go)
-	readState        // the consistency of reads (route.go)
-	cachingState     // CLIENT TRACKING (caching.go)
-	relayState       // commands that a member runs (relay.go)
 	replicaState     // SYNC and PSYNC (feed.go)
 	clientStatus     // what other goroutines may read (clientstatus.go)
 	lifecycle        // how the session ends
@@ -61,7 +48,6 @@ type session struct {
 type lifecycle struct {
 	closing  bool        // close the connection after the replies have been sent; only the session uses it
 	meets    bool        // the node is to join another cluster because of this session, which ends; see Handover
-	delayed  bool        // the session has waited at least once for the node's start or for a leader
 	ended    atomic.Bool // execute no further command: the client that changed the user may have its reply already
 	killed   atomic.Bool // kill was called; the session no longer counts as connected
 	killOnce sync.Once
@@ -71,15 +57,15 @@ type lifecycle struct {
 }
 
 func newSession(srv *Server, id uint64, conn *clientConn) *session {
-	s := &session{srv: srv, id: id, conn: conn, group: srv.groups.Root, clustered: srv.node.ClusterMode != nil && !conn.plain}
-	s.deadline = deadline.New(func() { s.worker.Load().HandOff() }) // while the client waits, others get their turns
+	s := &session{srv: srv, id: id, conn: conn}
 	s.events = srv.loop.Add(s.turn)
 	s.out, s.created = output.New(2, nil), time.Now()
 	s.outbox, s.subscriber = push.NewOutbox(receiver{s}), pubsub.NewSubscriber(receiver{s})
 	s.outbox.Fatal = srv.node.Fatal
-	s.subscriber.Clustered, s.listedOnly = s.clustered, !s.clustered
+	s.client = srv.router.NewClient(id, conn.remote, routed{s}, s.out, s.outbox)
+	s.request, s.client.Options.Clustered = s.client.NewRequest(routed{s}), srv.node.ClusterMode != nil && !conn.plain
+	s.subscriber.Clustered, s.listedOnly = s.client.Options.Clustered, !s.client.Options.Clustered
 	s.out.OverLimit = s.overLimit
-	s.shouldFlush = func() bool { return len(s.out.Buf) >= flushBytes }
 	s.active.Store(s.created.UnixMilli())
 	s.reset()
 	return s
@@ -89,25 +75,18 @@ func newSession(srv *Server, id uint64, conn *clientConn) *session {
 func (s *session) reset() {
 	library := s.profile() // the client library stays the same
 	s.endMulti()
-	s.unwatch()
+	s.client.Unwatch()
 	s.endMonitor()
 	s.subscriptionsChanged = s.subscriptionsChanged || s.subscriber.Subscribed()
 	s.srv.node.Hub.UnsubscribeAll(s.subscriber)
 	s.untrack()
 	s.download.close()
-	s.db, s.level, s.led = 0, consistency.Level{}, false
+	s.db, s.client.Options = 0, router.Options{Clustered: s.client.Options.Clustered}
 	s.noteLeadership()
 	s.silent, s.skip = false, 0
 	s.setProtocol(2)
 	s.shown.Store(&profile{resp: 2, libName: library.libName, libVersion: library.libVersion})
 	s.forgetUser()
-}
-
-// read returns a reading command as a call for the machine. With CLIENT NO-TOUCH the command does not change access times, unless
-// that is its purpose (command.AlwaysTouch).
-func (s *session) read(e *commands.Info, db int, args [][]byte, out reply.Sink, then func(*fsm.Call)) fsm.Call {
-	return fsm.Call{Spec: e.Spec, DB: db, Args: args, Out: out, User: s.user, Then: then, Partial: s.scriptSeesShard(e),
-		NoTouch: s.shown.Load().noTouch && !e.Spec.Is(command.AlwaysTouch)}
 }
 
 // quiet reports whether the client may be silent without being idle, because it subscribes or monitors.
@@ -122,8 +101,8 @@ func (s *session) kill() {
 		if !s.conn.kept.Load() {
 			_ = s.conn.Close()
 		}
-		s.deadline.Cancel() // after Close, so that a command that was waiting gets no reply
-		s.events.Wake()     // for its last turn
+		s.client.Deadline.Cancel() // after Close, so that a command that was waiting gets no reply
+		s.events.Wake()            // for its last turn
 	})
 }
 
@@ -142,14 +121,13 @@ func (s *session) killSoon() {
 
 // sessions holds the connected sessions.
 type sessions struct {
-	mu     sync.Mutex
-	byID   map[uint64]*session
-	next   uint64
-	pinned int // number of pinned sessions in byID
-	wait   sync.WaitGroup
+	mu   sync.Mutex
+	byID map[uint64]*session
+	next uint64
+	wait sync.WaitGroup
 }
 
-// add adds the session that make returns, unless that is nil.
+// add adds the session that make returns.
 func (l *sessions) add(make func(id uint64) *session) *session {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,38 +136,24 @@ func (l *sessions) add(make func(id uint64) *session) *session {
 	}
 	l.next++
 	s := make(l.next)
-	if s == nil {
-		return nil
-	}
-	if l.byID[s.id] = s; s.pinned {
-		l.pinned++
-	}
+	l.byID[s.id] = s
 	l.wait.Add(1)
 	return s
-}
-
-// countPinned returns the number of sessions that run commands for other nodes.
-func (l *sessions) countPinned() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.pinned
 }
 
 func (l *sessions) remove(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.byID[s.id] == s {
-		if delete(l.byID, s.id); s.pinned {
-			l.pinned--
-		}
+		delete(l.byID, s.id)
 		l.wait.Done()
 	}
 }
 
 // blocked returns what the session with this ID waits for, or nil if it does not wait or does not exist.
 func (l *sessions) blocked(id uint64) *groups.Blocked {
-	if s := l.client(id); s != nil {
-		return s.blocked.Load()
+	if s := l.get(id); s != nil {
+		return s.client.Blocked.Load()
 	}
 	return nil
 }
@@ -201,19 +165,11 @@ func (l *sessions) get(id uint64) *session {
 	return l.byID[id]
 }
 
-// client returns the session with an ID, or nil if there is none or it is pinned.
-func (l *sessions) client(id uint64) *session {
-	if s := l.get(id); s != nil && !s.pinned {
-		return s
-	}
-	return nil
-}
-
-// count returns the number of clients. Pinned sessions do not count.
+// count returns the number of clients.
 func (l *sessions) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.byID) - l.pinned
+	return len(l.byID)
 }
 
 // all returns all sessions in no particular order, except those that are being ended.
@@ -229,9 +185,28 @@ func (l *sessions) all() []*session {
 	return all
 }
 
-// list returns the sessions that are not pinned, the oldest first.
+// list returns the sessions, the oldest first.
 func (l *sessions) list() []*session {
-	list := slices.DeleteFunc(l.all(), func(s *session) bool { return s.pinned })
+	list := l.all()
 	slices.SortFunc(list, func(a, b *session) int { return cmp.Compare(a.id, b.id) })
 	return list
+}
+
+// deadlines returns how many sessions wait with a timeout on this node only.
+func (c *clients) deadlines() int {
+	n := 0
+	for _, ss := range c.sessions.all() {
+		if b := ss.client.Blocked.Load(); b != nil && b.Timed {
+			n++
+		}
+	}
+	return n
+}
+
+// newID returns an ID that no session gets.
+func (l *sessions) newID() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.next++
+	return l.next
 }

@@ -57,8 +57,9 @@ func (s *Server) halt() {
 	for _, ss := range s.sessions.all() {
 		ss.ended.Store(true)
 		_ = ss.conn.socket().Close()
-		ss.deadline.Cancel()
+		ss.client.Deadline.Cancel()
 	}
+	s.members.Disconnect()
 	s.shutdown.abort()
 	s.cancel()
 }
@@ -67,7 +68,7 @@ func (s *Server) halt() {
 func (s *session) panicked(err error) {
 	defer panics.Catch(s.srv.node.Fatal, nil)
 	s.srv.node.Fatal(err)
-	s.closing = true
+	s.closing, s.turnLock.suspended = true, false
 	s.end()
 }
 
@@ -102,14 +103,16 @@ func (s *Server) shutDown() {
 	s.listeners.Close()
 	s.sentinel.close()
 	s.closeClients()
-	s.relayHost.Drain(s.node.Grace)
+	s.members.Drain(s.node.Grace)
 	s.cancel()
 	for _, ss := range s.sessions.all() {
 		ss.kill()
 	}
+	s.members.Disconnect()
 	s.listeners.Wait()
 	s.sessions.wait.Wait()
-	s.relayPool.Close()
+	s.members.Wait()
+	s.router.Close()
 	s.loop.Close()
 	s.feed.Wait()
 	s.node.Wait()

@@ -62,9 +62,9 @@ func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
 		return ""
 	}
 	if c := s.srv.node.Cluster(); c != nil && !c.Leads(core.RootGroup) && s.srv.node.Ready.Load() {
-		s.untimed(func() string {
-			defer s.deadline.End()
-			return errs.ReadError(c.WaitLinearizable(s.deadline.Begin(core.StateTimeout), core.RootGroup, false))
+		s.client.Untimed(func() string {
+			defer s.client.Deadline.End()
+			return errs.ReadError(c.WaitLinearizable(s.client.Deadline.Begin(core.StateTimeout), core.RootGroup, false))
 		})
 	}
 	return s.refusedBy(s.srv.node.Machine.Source(), e)

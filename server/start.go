@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/router"
 )
 
 // This file says what clients get until the node is ready. The package comment lists the stages of a start.
@@ -26,10 +27,10 @@ func (s *session) awaitUsers() {
 	if left > 0 && !s.srv.node.Ready.Load() {
 		select {
 		case <-s.srv.node.Start.CaughtUp:
-		case <-s.deadline.Begin(left).Done():
+		case <-s.client.Deadline.Begin(left).Done():
 		}
-		s.deadline.End()
-		s.noteDelay(s.created)
+		s.client.Deadline.End()
+		s.client.Delays.Add(s.created)
 		s.forgetUser()
 	}
 	if s.authenticated && !s.srv.node.Leads() { // a password may just have been set through another node
@@ -72,7 +73,7 @@ func (s *session) awaitPassword(user, password []byte) string {
 	case c.Status(core.RootGroup).LeaderID == "":
 		return ""
 	}
-	return s.untimed(s.awaitStart)
+	return s.client.Untimed(s.awaitStart)
 }
 
 // startGate returns LOADING before Attach, to commands that Redis refuses while it loads. From then until Ready, commands that
@@ -91,7 +92,7 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 	case outlasts:
 	case e.Route == commands.OnSession && !e.Spec.Is(command.Admin) && !e.Writes():
 		return ""
-	case e.Reads() && s.readLevel(c.Leads(core.RootGroup)).Kind == consistency.Stale:
+	case e.Reads() && s.client.ReadLevel(c.Leads(core.RootGroup)).Kind == consistency.Stale:
 		return ""
 	}
 	if text := s.awaitStart(); text != "" {
@@ -106,7 +107,7 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 // mayOutlastStart reports whether a command could go on after Ready, even if its client turned out to need a password: messages
 // follow it, it waits for data, or it runs queued commands of which one may wait.
 func (s *session) mayOutlastStart(e *commands.Info, args [][]byte) bool {
-	return s.srv.rules[e.Index].hooks.startsMessages || e.Route == commands.AsBlockingRead && wantsToWait(args) ||
+	return s.srv.rules[e.Index].hooks.startsMessages || e.Route == commands.AsBlockingRead && router.WantsToWait(args) ||
 		e.Spec.Is(command.RunQueue) && slices.ContainsFunc(s.multi.queue, func(q queued) bool { return q.Route == commands.OnSession })
 }
 
@@ -119,11 +120,11 @@ func (s *session) awaitCluster() string {
 	if text := s.awaitStart(); text != "" || !s.provisional {
 		return text
 	}
-	before := s.rules
+	before := s.client.Rights.Rules
 	switch {
 	case !s.isAuthenticated():
 		return errs.NoAuth
-	case before != nil && !before.SameRights(s.rules):
+	case before != nil && !before.SameRights(s.client.Rights.Rules):
 		return errs.Rights
 	}
 	return ""
@@ -135,9 +136,9 @@ func (s *session) awaitStart() string {
 	if s.srv.node.Ready.Load() {
 		return ""
 	}
-	defer s.noteDelay(time.Now())
-	ctx := s.beginRequest()
-	defer s.deadline.End()
+	defer s.client.Delays.Add(time.Now())
+	ctx := s.client.Begin()
+	defer s.client.Deadline.End()
 	select {
 	case <-s.srv.node.Start.CaughtUp:
 		return ""

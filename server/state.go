@@ -10,10 +10,18 @@ func (s *session) awaitState() {
 	if c == nil || !s.srv.node.Ready.Load() || c.Status(core.RootGroup).LeaderID == "" {
 		return
 	}
-	s.untimed(func() string {
-		ctx := s.deadline.Begin(min(core.StateTimeout, s.srv.node.Settings.RequestTimeout()))
-		defer s.deadline.End()
-		_ = s.waitFor(ctx, s.srv.groups.Root, s.readLevel(c.Leads(core.RootGroup)))
-		return ""
+	s.client.Untimed(func() string {
+		timeout := min(core.StateTimeout, s.srv.node.Settings.RequestTimeout())
+		return s.client.AwaitLevel(s.srv.groups.Root, s.client.ReadLevel(c.Leads(core.RootGroup)), timeout)
 	})
 }
+
+// noteLeadership records whether this node leads. It is called when the connection is made, and for each batch of commands.
+func (s *session) noteLeadership() {
+	if c := s.srv.node.Cluster(); !s.client.Options.Led && c != nil && c.Leads(core.RootGroup) {
+		s.client.Options.Led = true
+	}
+}
+
+// awaitOwnWrites waits until this node has applied the session's own writes in group 0.
+func (s *session) awaitOwnWrites() string { return s.client.AwaitOwnWrites(s.srv.groups.Root) }

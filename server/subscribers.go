@@ -64,7 +64,7 @@ const subscriptionsTimeout = time.Second
 func (s *session) awaitSubscriptions() {
 	if s.subscriptionsChanged {
 		s.subscriptionsChanged = false
-		s.srv.node.Peers.AwaitAcknowledged(s.deadline.Begin(subscriptionsTimeout))
-		s.deadline.End()
+		s.srv.node.Peers.AwaitAcknowledged(s.client.Deadline.Begin(subscriptionsTimeout))
+		s.client.Deadline.End()
 	}
 }

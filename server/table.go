@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -15,23 +16,19 @@ type handler func(s *session, args [][]byte, out reply.Sink)
 
 // commandRules say how a session runs a command.
 type commandRules struct {
-	run   handler // nil for commands.AsRead and commands.AsWrite
+	run   handler // nil for commands on data
 	hooks hooks   // only of commands that this package declares
 	// clusterRefusal returns the error for arguments that cluster mode does not allow, or an empty string. It is nil for most commands.
 	clusterRefusal func(s *Server, args [][]byte) string
-	// spread runs a read or a write in a spread cluster if it has no key, or keys in several slots. It writes the reply, and does not send
-	// it. If spread is nil, a command without keys runs in group 0, and one with several slots gets CROSSSLOT.
-	spread handler
-	// spreadRefusal returns an error text if a spread cluster does not allow the command in the database db, and otherwise "". queued is
-	// set in a transaction. It is nil for most commands.
-	spreadRefusal func(db int, args [][]byte, queued bool) string
-	// readsAllKeys is set for reads such as DBSIZE. A pinned session adds the slots of its group to their replies; see allkeys.go.
-	readsAllKeys bool
 }
 
 // hooks are functions that a command of this package has in addition to its handler (command.Spec.Hooks). Code that serves all
 // commands calls them. Most commands have none.
 type hooks struct {
+	// joins runs the command without running the pending request first. If it returns false, the handler runs as usual.
+	joins func(s *session, e *commands.Info, args [][]byte) bool
+	// inCopy returns the part of the command that runs in a copy of a group, on this node or at a member; see router.Client.RunTask.
+	inCopy func(*Server) router.Task
 	// selects returns the database that the command selects, if it does. Commands that are queued after it use that database.
 	selects func(s *session, args [][]byte) (db int, ok bool)
 	// secrets returns the indexes of the arguments that MONITOR and the slow log must not show.
@@ -73,18 +70,9 @@ func newCommandTable() (*commands.Table, []commandRules, error) {
 func newRules(e *commands.Info, run handler) commandRules {
 	r := commandRules{run: run}
 	r.hooks, _ = e.Spec.Hooks.(hooks)
-	switch {
-	case run != nil:
-	case e.Route == commands.AsScript:
-		r.run = scriptHandler(e)
-	case e.Route == commands.AsBlockingWrite:
-		r.run = blockingWrite(e)
-	case e.Route == commands.AsBlockingRead:
-		r.run = blockingRead
-	case e.Spec.IsHelp():
+	if run == nil && e.Spec.IsHelp() {
 		r.run = helpCommand
 	}
-	r.setSpreadRules(e)
 	return r
 }
 
@@ -126,4 +114,20 @@ func secretsBehind(secrets []int, args [][]byte, word string, n int) []int {
 		}
 	}
 	return secrets
+}
+
+// tasks returns the router.Task of each command that has one.
+func (s *Server) tasks() map[*commands.Info]router.Task {
+	tasks := map[*commands.Info]router.Task{}
+	for _, e := range s.node.Commands.All {
+		if h := s.rules[e.Index].hooks; h.inCopy != nil {
+			tasks[e] = h.inCopy(s)
+		}
+	}
+	return tasks
+}
+
+// always is hooks.inCopy for a Task that needs nothing of the server.
+func always(task router.Task) func(*Server) router.Task {
+	return func(*Server) router.Task { return task }
 }

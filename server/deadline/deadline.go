@@ -16,6 +16,7 @@ import (
 type Context struct {
 	timer      *time.Timer
 	beforeWait func()
+	expired    func()    // see OnExpiry
 	began      time.Time // see Began
 
 	mu       sync.Mutex
@@ -43,6 +44,9 @@ func New(beforeWait func()) *Context {
 	c.timer.Stop()
 	return c
 }
+
+// OnExpiry makes the Context call f when a request has timed out. f must not use the Context. Call OnExpiry before the first request.
+func (c *Context) OnExpiry(f func()) { c.expired = f }
 
 // Begin starts a request with a timeout and returns its context. Later requests may share that context.
 //
@@ -88,6 +92,9 @@ func (c *Context) expire() {
 		c.timer.Reset(left)
 	default:
 		c.current.end(context.DeadlineExceeded)
+		if c.expired != nil {
+			c.expired()
+		}
 	}
 }
 

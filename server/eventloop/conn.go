@@ -15,6 +15,7 @@ type Conn struct {
 	state        state
 	next         *Conn         // in the queue
 	disconnected bool          // the client sends nothing more
+	input        bool          // something may have arrived since the last turn began
 	arrivals     chan struct{} // nil until Arrivals is called
 }
 
@@ -69,6 +70,11 @@ func (c *Conn) arrived(disconnected bool) {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
 	c.event(disconnected)
+	c.announce()
+}
+
+// announce finds a worker for a connection that was queued without a poll. The mutex is locked.
+func (c *Conn) announce() {
 	if !c.loop.PollsSockets() {
 		c.loop.beginRound()
 	}
@@ -86,6 +92,27 @@ func (c *Conn) Rearm(more bool) {
 	} else {
 		c.state = resting
 	}
+}
+
+// Suspend is Rearm for a connection that waits for something besides its client, and cannot end before that. Only a new event causes the
+// next turn.
+func (c *Conn) Suspend() {
+	c.loop.mu.Lock()
+	defer c.loop.mu.Unlock()
+	if c.state == servedNotified {
+		c.loop.ready.push(c)
+		c.loop.wakeWorkerIfNeeded()
+	} else {
+		c.state = resting
+	}
+}
+
+// Resume is Wake, but it does not count for Worker.HasInput.
+func (c *Conn) Resume() {
+	c.loop.mu.Lock()
+	defer c.loop.mu.Unlock()
+	c.schedule()
+	c.announce()
 }
 
 // Wake causes a turn although nothing may have arrived. Before Start it has no effect, since Start causes one.
@@ -115,7 +142,13 @@ func (c *Conn) Arrivals() <-chan struct{} {
 // locked.
 func (c *Conn) event(disconnected bool) {
 	c.disconnected = c.disconnected || disconnected
+	c.input = true
 	c.signal()
+	c.schedule()
+}
+
+// schedule causes a turn. The mutex is locked.
+func (c *Conn) schedule() {
 	switch c.state {
 	case served, servedNotified:
 		c.state = servedNotified

@@ -127,13 +127,17 @@ func (l *Loop) watch() {
 
 // Worker is a goroutine that serves connections.
 type Worker struct {
-	loop *Loop
-	wake chan struct{} // gets a value when the worker is woken
+	loop  *Loop
+	wake  chan struct{} // gets a value when the worker is woken
+	input bool          // see HasInput
 
 	// The mutex of the loop protects these.
 	turn uint64 // counts the turns that this worker has served
 	seen uint64 // the value of turn at the last call of watch
 }
+
+// HasInput reports whether something may have arrived on the connection between the beginnings of its last turn and of this one.
+func (w *Worker) HasInput() bool { return w.input }
 
 // HandOff lets another worker go on with the loop, because this one is about to wait for something. It may be called again. A nil Worker
 // does nothing.
@@ -195,7 +199,7 @@ func (w *Worker) next() *Conn {
 func (w *Worker) beginTurn() *Conn {
 	l := w.loop
 	c := l.ready.pop()
-	c.state = served
+	c.state, c.input, w.input = served, false, c.input
 	l.round--
 	w.turn++
 	l.active = append(l.active, w)

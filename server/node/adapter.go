@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -168,3 +169,6 @@ func (m *member) Members(group int) []server.Member {
 	}
 	return list
 }
+
+// NewSubmission implements core.Submitter.
+func (m *member) NewSubmission(ready func()) core.Submission { return m.Node.NewSubmission(ready) }

@@ -62,7 +62,7 @@ type Options struct {
 
 const (
 	minBuffer     = 4 << 10   // query buffer of a client that has not authenticated
-	maxBuffer     = 64 << 10  // query buffer of a client that pipelines. Only a longer command needs a larger one
+	maxBuffer     = 256 << 10 // query buffer of a client that pipelines. Only a longer command needs a larger one
 	maxReadAhead  = 64 << 20  // bytes after which ReadAhead stops
 	maxErrorQuery = 128       // bytes of CloseError.Query
 	writeChunk    = 256 << 10 // bytes that a client must accept within Limits.WriteTimeout

@@ -32,6 +32,18 @@ func (c *Conn) ReadAhead() (gone bool) {
 	return false
 }
 
+// ReceiveAhead is Receive while the commands that Commands has returned are still in use. It reads only into the free part of the query
+// buffer. After an error it reports that there is more, and the next call of Receive returns the error.
+func (c *Conn) ReceiveAhead() (more bool) {
+	if len(c.buf) == cap(c.buf) {
+		return true
+	}
+	c.lent = true
+	more, err := c.Receive()
+	c.lent = false
+	return more || err != nil
+}
+
 // Offsets returns two offsets in the client's input. next lies within the first command that Commands has not returned, or at its
 // start. end is the number of bytes that have been read.
 func (c *Conn) Offsets() (next, end int64) {

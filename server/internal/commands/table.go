@@ -2,6 +2,8 @@
 package commands
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -45,7 +47,35 @@ func NewTable(data, own []*command.Spec, hasHandler func(*command.Spec) bool) (*
 			c.All = append(c.All, c.add(sub, routeFor(sub, hasHandler(sub))))
 		}
 	}
+	for _, e := range c.All {
+		if err := e.checkSpread(); err != nil {
+			return nil, fmt.Errorf("command %q: %w", e.Name, err)
+		}
+	}
 	return c, nil
+}
+
+// checkSpread returns an error unless the router can run a command in a spread cluster. Without a Scope, a command on all keys would run in
+// group 0 and miss the keys of database 0.
+func (e *Info) checkSpread() error {
+	joins := []command.Join{0}
+	switch scope := e.Spec.Spread.Scope; {
+	case e.Route == OnSession || e.Spec.Container():
+	case len(e.Spec.Keys) == 0 && (scope == command.ScopeOneSlot || scope == command.ScopeEachSlot):
+		return errors.New("a command on data without keys must declare a Spread.Scope that needs none")
+	case scope == command.ScopeEachSlot:
+		joins = []command.Join{command.JoinSum, command.JoinOK, command.JoinInKeyOrder}
+	case scope == command.ScopeAllKeys && !e.Writes():
+		joins = []command.Join{command.JoinSum, command.JoinKeys, command.JoinRandomKey, command.JoinByCursor}
+	case scope == command.ScopeAllKeys || scope == command.ScopeAllDatabases:
+		if joins = nil; e.Spec.Is(command.WholeDatabase) {
+			joins = []command.Join{command.JoinOK}
+		}
+	}
+	if !slices.Contains(joins, e.Spec.Spread.Join) {
+		return errors.New("its Spread.Join does not suit its Spread.Scope")
+	}
+	return nil
 }
 
 // Of returns the command with a spec, or nil if clients cannot send it.

@@ -37,5 +37,10 @@ func Denial(name string, args [][]byte, v acl.Decision, context, user string) st
 
 // DeniedScript adds the denial of a command in a script to ACL LOG. The log does not say which client ran the script.
 func (n *Node) DeniedScript(user string, v acl.Decision, spec *command.Spec, args [][]byte) {
-	n.Stats.ACLLog.Add(Denial(spec.FullName(), args, v, "lua", user), "user="+user, int(n.Config.Int("acllog-max-len")))
+	n.LogDenial(Denial(spec.FullName(), args, v, "lua", user), "user="+user)
+}
+
+// LogDenial adds a denial to ACL LOG. client describes the client.
+func (n *Node) LogDenial(d stats.Denial, client string) {
+	n.Stats.ACLLog.Add(d, client, int(n.Config.Int("acllog-max-len")))
 }

@@ -2,6 +2,7 @@ package errs
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/redraftdb/redraft/server/forward"
 )
@@ -80,4 +81,28 @@ func ReadError(err error) string {
 	default:
 		return ReadWait
 	}
+}
+
+// IsShortage reports whether an error says that the cluster is short of memory, disk space or replicas.
+func IsShortage(text string) bool { return text == OOM || text == DisksFull || text == NoReplicas }
+
+// InvitesRetry reports whether an error comes from the cluster, and makes client libraries send commands again by themselves.
+func InvitesRetry(text string) bool {
+	switch text {
+	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights:
+		return true
+	}
+	return false
+}
+
+// IsUncertain reports whether a write with this error may have been applied.
+func IsUncertain(text string) bool { return strings.HasPrefix(text, "UNCERTAIN ") }
+
+// IsOutcome reports whether an error tells what became of a request to the cluster, and is no reply of a command.
+func IsOutcome(text string) bool { return text == Uncertain || InvitesRetry(text) }
+
+// NotApplied returns an error for which InvitesRetry is true with a code that no client library repeats.
+func NotApplied(text string) string {
+	_, reason, _ := strings.Cut(text, " ")
+	return "NOTAPPLIED " + reason + ". Later commands of the pipeline may have been applied"
 }

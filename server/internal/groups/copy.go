@@ -5,7 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/maxmemory"
 )
 
@@ -22,11 +24,12 @@ type Copy struct {
 	Acknowledged  Acknowledged
 	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to Acknowledged
 	replicas      replicaCount
-	tallied       core.MachineCounters            // what the tally has of the machine's counters
-	groupMessages                                 // messages.go
-	Use           copyUse                         // leaving.go
-	leaderChange  atomic.Pointer[<-chan struct{}] // see NextLeaderChange
-	KeptIn        atomic.Uint64                   // the last term whose leader has said that it keeps the group
+	tallied       core.MachineCounters // what the tally has of the machine's counters
+	groupMessages                      // messages.go
+	Use           copyUse              // leaving.go
+	leader        leaderCache
+	confirmed     confirmations // confirmed.go
+	KeptIn        atomic.Uint64 // the last term whose leader has said that it keeps the group
 
 	// For commands that wait in the replicated state (waiters.go).
 	blocked    blockedList
@@ -53,12 +56,54 @@ func (g *Copy) ClockLag() int64 {
 	return 0
 }
 
+// leaderCache has results of Cluster.LeaderChanged.
+type leaderCache struct {
+	change     atomic.Pointer[<-chan struct{}] // the last one
+	knownUntil atomic.Pointer[<-chan struct{}] // the last one after which a leader was known
+}
+
 // NextLeaderChange is core.Cluster.LeaderChanged for every request: it takes no lock while the leader stays the same.
 func (g *Copy) NextLeaderChange() <-chan struct{} {
-	if known := g.leaderChange.Load(); known != nil && !core.IsClosed(*known) {
+	if known := g.leader.change.Load(); known != nil && !core.IsClosed(*known) {
 		return *known
 	}
 	next := g.node.Cluster().LeaderChanged(g.Number)
-	g.leaderChange.Store(&next)
+	g.leader.change.Store(&next)
 	return next
+}
+
+// IsGone reports whether this node has given up the copy, or is doing so.
+func (g *Copy) IsGone() bool { return g.Use.Closed.Load() }
+
+// KnowsLeader reports whether this node knows a leader of the group. It takes no lock while that stays the same.
+func (g *Copy) KnowsLeader() bool {
+	if g.node.Cluster() == nil {
+		return false
+	}
+	if known := g.leader.knownUntil.Load(); known != nil && !core.IsClosed(*known) {
+		return true
+	}
+	until := g.NextLeaderChange()
+	if g.node.Cluster().Status(g.Number).LeaderID == "" {
+		return false
+	}
+	g.leader.knownUntil.Store(new(until))
+	return true
+}
+
+// TakesWrites reports whether this node leads the group, or forwards writes to the leader.
+func (g *Copy) TakesWrites() bool { return g.node.ReplicaWrites() == core.WritesForward || g.Leads() }
+
+// RefusesWrite returns the error with which this node refuses a write because it does not lead, or an empty string.
+func (g *Copy) RefusesWrite(e *commands.Info, args [][]byte) string {
+	if g.node.Cluster() == nil || g.Leads() {
+		return ""
+	}
+	switch g.node.ReplicaWrites() {
+	case core.WritesReadOnly:
+		return errs.ReadOnly
+	case core.WritesMoved:
+		return g.node.Moved(e.Spec, args)
+	}
+	return ""
 }

@@ -3,7 +3,6 @@ package groups
 import (
 	"context"
 	"errors"
-	"sync"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server/forward"
@@ -11,35 +10,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// frameBuffers holds the buffers for serving one frame. They are reused unless the outcome of the log entry is unknown.
-type frameBuffers struct {
-	frame forward.Frame
-	out   *output.Buffer
-	local []any
-}
-
 // forwardedMost is the largest size of the replies to a frame, in bytes. The connection between nodes takes no more.
 const forwardedMost = 64 << 20
-
-// forwardedPool holds frameBuffers that are not in use. Each of them is used by one goroutine at a time.
-type forwardedPool struct{ pool sync.Pool }
-
-func (p *forwardedPool) get() *frameBuffers {
-	if f, ok := p.pool.Get().(*frameBuffers); ok {
-		return f
-	}
-	f := &frameBuffers{out: output.New(2, nil)}
-	f.out.OverLimit = func(bytes int64) bool { return bytes > forwardedMost }
-	return f
-}
-
-func (p *forwardedPool) put(f *frameBuffers) {
-	clear(f.frame.Items)
-	f.frame.Items, f.local = f.frame.Items[:0], f.local[:0]
-	f.out.Reset()
-	f.out.Errors, f.out.Times = 0, f.out.Times[:0]
-	p.pool.Put(f)
-}
 
 // HandleForward serves a frame that another node has sent because it believes that this node leads. It
 // proposes the items to the group number and returns the encoded answer. It never forwards them again. from is
@@ -48,30 +20,29 @@ func (p *forwardedPool) put(f *frameBuffers) {
 // fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
 func (s *Set) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	defer panics.Catch(s.node.Fatal, nil)
-	f := s.forwards.get()
-	a := forward.Answer{Outcome: forward.NotApplied}
-	g, err := s.readFrame(&f.frame, b, number, from)
+	p, ok := s.forwards.Get().(*Proposal)
+	if !ok {
+		p = &Proposal{Out: output.New(2, nil), submission: s.node.NewSubmission(nil)}
+		p.Out.OverLimit = func(bytes int64) bool { return bytes > forwardedMost }
+	}
+	g, err := s.readFrame(&p.Frame, b, number, from)
 	if err != nil {
 		if !errors.Is(err, ErrNoCopy) {
 			s.node.Log.Warn("a forwarded frame was refused", "from", s.node.NodeName(from), "error", err)
 		}
-		a.Request = f.frame.Request
-		s.forwards.put(f)
-		return a.Append(nil)
+		return (&forward.Answer{Outcome: forward.NotApplied, Request: p.Frame.Request}).Append(nil)
 	}
-	f.out.SetProtocol(int(f.frame.Protocol))
+	p.Out.SetProtocol(int(p.Frame.Protocol))
 	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
-	a = g.propose(ctx, &f.frame, f.out, &f.local)
+	p.startHere(ctx, g)
+	a := p.answer(ctx)
 	if a.Outcome == forward.Uncertain {
-		return nil // the log entry may still use f
+		return nil // the log entry may still use p
 	}
-	if f.out.Overflowed {
-		s.forwards.put(f)
-		return nil
-	}
-	answer := a.Append(make([]byte, 0, len(a.Replies)+32))
-	s.forwards.put(f)
+	answer := a.Append(make([]byte, 0, len(a.Replies)+3*len(a.Times)+32))
+	p.Clear()
+	s.forwards.Put(p)
 	return answer
 }
 

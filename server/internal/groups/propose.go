@@ -7,83 +7,25 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/forward"
-	"github.com/redraftdb/redraft/server/internal/commands"
-	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// propose proposes the items of a frame on this node, which leads, except those that need what the cluster is short of. The replies are
-// written to out, and *local is reused for the sinks. If the outcome is unknown, both belong to the entry.
-func (g *Copy) propose(ctx context.Context, f *forward.Frame, out *output.Buffer, local *[]any) forward.Answer {
-	a := forward.Answer{Request: f.Request}
-	if changed := g.UsersChangedAt(); changed > f.ACLIndex {
-		a.Outcome, a.Index = forward.StaleACL, changed
-		return a
-	}
-	items, refused := g.AdmitItems(ctx, f.Items)
-	if len(items) > 0 && refused != nil && g.Machine.HasLevel(fsm.LevelFailover) {
-		items, refused = withRefusalItems(items, refused), nil
-	}
-	for range items {
-		*local = append(*local, out)
-	}
-	allRefused := len(items) == 0 && len(f.Items) > 0 // a frame without items asks for an empty entry
-	switch {
-	case g.TooFewReplicas() && g.node.AsksReplicas(f.Items):
-		a.Outcome = forward.RefusedReplicas
-	case allRefused && refused.First() == errs.DisksFull:
-		a.Outcome = forward.RefusedDisks
-	case allRefused:
-		a.Outcome = forward.RefusedMemory
-	default:
-		index, err := g.node.Cluster().Propose(ctx, g.Number, items, *local)
-		a.Index, a.Outcome = index, errs.OutcomeOf(err)
-	}
-	if a.Outcome == forward.Applied && !out.Overflowed {
-		a.Times, a.Replies = out.Times, withRefusals(out.Buf, refused)
-	}
-	return a
+// This file proposes the items of the node itself.
+
+// submit proposes items once, here or on the leader.
+func (g *Copy) submit(ctx context.Context, items [][]byte) forward.Answer {
+	p := g.set.NewProposal(output.New(2, nil), nil)
+	p.Frame.Items = items
+	p.Start(ctx, g)
+	return p.answer(ctx)
 }
 
-// Forward sends a frame to the leader, once. The replies are written to out if this node applies the items before the answer comes. If
-// out overflows then, the outcome counts as unknown.
-func (g *Copy) Forward(ctx context.Context, f *forward.Frame, out *output.Buffer) (a forward.Answer) {
-	size, local := 128, make([]any, len(f.Items))
-	for i, item := range f.Items {
-		size, local[i] = size+len(item)+8, out
-	}
-	answer, index, err := g.node.Cluster().Forward(ctx, g.Number, f.Append(make([]byte, 0, size)), len(f.Items), local)
-	switch {
-	case err != nil:
-		return forward.Answer{Outcome: errs.OutcomeOf(err)}
-	case answer == nil && !out.Overflowed:
-		return forward.Answer{Outcome: forward.Applied, Index: index, Times: out.Times, Replies: out.Buf}
-	case a.Decode(answer) != nil || a.Request != f.Request:
-		return forward.Answer{Outcome: forward.Uncertain}
-	}
-	return a
-}
-
-// Submit proposes the items of a frame once, here or on the leader. If out overflows, the outcome counts as unknown. No sink is used
-// after Submit has returned.
-func (g *Copy) Submit(ctx context.Context, f *forward.Frame, out *output.Buffer) forward.Answer {
-	if !g.Leads() {
-		return g.Forward(ctx, f, out)
-	}
-	a := g.propose(ctx, f, out, new([]any))
-	if a.Outcome == forward.Applied && out.Overflowed {
-		a.Outcome = forward.Uncertain
-	}
-	return a
-}
-
-// OwnFrame returns a frame for items of the node itself, which need no ACL check.
-func (s *Set) OwnFrame(number int, items [][]byte) *forward.Frame {
+// ownFrame returns a frame for items of the node itself, which need no ACL check.
+func (s *Set) ownFrame(number int, items [][]byte) *forward.Frame {
 	return &forward.Frame{Group: number, Node: s.node.ID, Incarnation: s.node.Incarnation, User: acl.Default, ACLIndex: math.MaxUint64,
 		Protocol: 2, Items: items}
 }
@@ -101,7 +43,7 @@ func (g *Copy) ProposeOnce(timeout time.Duration, items ...[]byte) bool {
 		_, err := g.node.Cluster().Propose(ctx, g.Number, items, nil)
 		return err == nil
 	}
-	return g.Forward(ctx, g.set.OwnFrame(g.Number, items), output.New(2, nil)).Outcome == forward.Applied
+	return g.submit(ctx, items).Outcome == forward.Applied
 }
 
 // A proposalError is the outcome of a proposal that was not applied, or is not known to be.
@@ -128,7 +70,7 @@ func (e *proposalError) OutOfSpace() bool {
 func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (replies []byte, index uint64, err error) {
 	for attempt := 0; ; attempt++ {
 		changed := s.MapChanged()
-		a, err := s.proposeToOnce(ctx, s.OwnFrame(number, items), attempt)
+		a, err := s.proposeToOnce(ctx, s.ownFrame(number, items), attempt)
 		switch {
 		case err != nil:
 			return nil, 0, err
@@ -144,7 +86,7 @@ func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (repli
 // members in turn.
 func (s *Set) proposeToOnce(ctx context.Context, f *forward.Frame, attempt int) (a forward.Answer, err error) {
 	if g := s.Hosted(f.Group); g != nil && (!g.Use.Closed.Load() || g.Leads()) {
-		return g.Submit(ctx, f, output.New(2, nil)), nil
+		return g.submit(ctx, f.Items), nil
 	}
 	g := s.node.ClusterMap().Group(f.Group)
 	if g == nil {
@@ -184,18 +126,4 @@ func AwaitRoute(ctx context.Context, changed <-chan struct{}, attempts int) bool
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
-}
-
-// RefusesWrite returns the error with which this node refuses a write because it does not lead, or an empty string.
-func (g *Copy) RefusesWrite(e *commands.Info, args [][]byte) string {
-	if g.node.Cluster() == nil || g.Leads() {
-		return ""
-	}
-	switch g.node.ReplicaWrites() {
-	case core.WritesReadOnly:
-		return errs.ReadOnly
-	case core.WritesMoved:
-		return g.node.Moved(e.Spec, args)
-	}
-	return ""
 }

@@ -3,8 +3,6 @@ package groups
 import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/server/internal/commands"
-	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/running"
 )
@@ -45,18 +43,6 @@ func (g *Copy) calledByScript(spec *command.Spec, db int, args [][]byte) {
 	g.node.Log.Warn("clients that monitor disconnected: it takes too long to show them what a script calls", "clients", count,
 		"command", spec.FullName(), "entry", g.Machine.Applying())
 	m.Disconnect()
-}
-
-// IsPrepared reports whether prepareScript has nothing to do for a command.
-func (g *Copy) IsPrepared(e *commands.Info, args [][]byte) bool {
-	switch {
-	case g.Number == core.RootGroup:
-	case e.Spec.Script == command.BySource:
-		return g.node.Machine.FindScript(fsm.ScriptDigest(args[1])).Found
-	case e.Spec.Script == command.ByDigest:
-		return g.HasScript(args[1])
-	}
-	return true
 }
 
 // HasScript reports whether a data group has a script that SCRIPT FLUSH has not removed, as far as this node knows.

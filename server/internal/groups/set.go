@@ -31,8 +31,9 @@ type Set struct {
 	relayedUpTo map[int]uint64 // the highest index of NoteRelayed for each group
 
 	Controller   atomic.Pointer[controller.Controller] // set before core.Node.Attach
-	forwards     forwardedPool
-	SharedCopies sharedCopies
+	forwards     sync.Pool                             // of *Proposal, for HandleForward
+	moment       atomic.Uint64                         // see Moment
+	sharedCopies sharedCopies
 	tally        tally
 
 	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 
+	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -15,12 +17,30 @@ import (
 
 // sharedCopies is what a node knows of the copies of the shared state that its sessions have proposed.
 type sharedCopies struct {
-	Version atomic.Uint64 // the last version that awaitShared has proposed to all data groups, successfully or not
+	version atomic.Uint64 // the last version that Share has proposed to all data groups, successfully or not
 	uploads atomic.Uint64 // for the ids of items in parts
 }
 
-// CopyShared proposes the item with a version of the shared state to a data group, until that has it or ctx ends.
-func (s *Set) CopyShared(ctx context.Context, number int, item []byte, version uint64) {
+// Share proposes the shared state to all data groups at once, unless it has done so for this version. It waits for at most request-timeout.
+func (s *Set) Share() {
+	if s.node.Machine.SharedVersion() <= s.sharedCopies.version.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(s.node.Ctx, s.node.Settings.RequestTimeout())
+	defer cancel()
+	item, version := s.node.Machine.SharedItem()
+	var copies sync.WaitGroup
+	for _, g := range s.node.ClusterMap().Groups[1:] {
+		if g.Founder == 0 { // otherwise it may have no log yet, and it has no slots
+			copies.Go(panics.Guard(s.node.Fatal, func() { s.copyShared(ctx, g.Number, item, version) }))
+		}
+	}
+	copies.Wait()
+	s.sharedCopies.version.Store(version) // an older version of a slower client only causes another copy
+}
+
+// copyShared proposes the item with a version of the shared state to a data group, until that has it or ctx ends.
+func (s *Set) copyShared(ctx context.Context, number int, item []byte, version uint64) {
 	for attempt := 0; ; attempt++ {
 		g := s.Hosted(number)
 		if g != nil && g.Machine.SharedVersion() >= version {
@@ -49,7 +69,7 @@ func (s *Set) proposeShared(ctx context.Context, number int, item []byte) (index
 		}
 		return err
 	}
-	id := fmt.Sprintf("%s-%x-copy-%d", s.node.ID, s.node.Incarnation, s.SharedCopies.uploads.Add(1))
+	id := fmt.Sprintf("%s-%x-copy-%d", s.node.ID, s.node.Incarnation, s.sharedCopies.uploads.Add(1))
 	parts, last := fsm.Split(id, item, s.node.Settings.MaxItem)
 	for part := range parts {
 		if err := propose(part); err != nil {
@@ -67,10 +87,15 @@ func (g *Copy) UsersChangedAt() uint64 {
 	return max(g.node.Machine.Access().Index, g.Machine.Access().Index)
 }
 
-// AwaitUsers waits until this node's users are as new as those of the group.
+// HasUsers reports whether this node's users are as new as those of the group.
+func (g *Copy) HasUsers() bool {
+	return g.Number == core.RootGroup || g.Machine.Access().Index <= g.node.Machine.Access().Index
+}
+
+// AwaitUsers waits until HasUsers is true.
 func (g *Copy) AwaitUsers(ctx context.Context) error {
-	if index := g.Machine.Access().Index; g.Number != core.RootGroup && index > g.node.Machine.Access().Index {
-		return g.node.Cluster().WaitApplied(ctx, core.RootGroup, index)
+	if g.HasUsers() {
+		return nil
 	}
-	return nil
+	return g.node.Cluster().WaitApplied(ctx, core.RootGroup, g.Machine.Access().Index)
 }

@@ -36,9 +36,9 @@ func (r Refusals) First() string {
 	return ""
 }
 
-// AdmitItems returns the items that may go into the log, in the form for the log, and the errors of the others. It refuses items if
+// admitItems returns the items that may go into the log, in the form for the log, and the errors of the others. It refuses items if
 // this node, which leads, is out of memory, or the disks are out of space.
-func (g *Copy) AdmitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
+func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
 	full, poor := g.DisksFull(), g.OverMemory() && !g.MakeRoom(ctx)
 	if !full && !poor {
 		return items, nil

@@ -134,3 +134,14 @@ func (v *View) reportedLeader(g *clustermap.Group) string {
 	}
 	return g.Status.Leader
 }
+
+// HasNoLeader reports whether a group is known to have no leader now. g may be nil.
+func (v *View) HasNoLeader(g *clustermap.Group) bool {
+	if g == nil {
+		return false
+	}
+	if own := v.groups.Serving(g.Number); own != nil {
+		return !own.KnowsLeader()
+	}
+	return !v.searches.of(g).missing.IsZero()
+}

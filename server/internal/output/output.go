@@ -1,17 +1,19 @@
 // Package output buffers the replies to a client within its output limit, and reads the parts of encoded replies.
 package output
 
-import "github.com/redraftdb/redraft/server/resp"
+import (
+	"slices"
 
-// Buffer is the reply buffer of a session: a resp.Writer that counts errors and respects client-output-buffer-limit.
-//
-// While the writes of a session are being applied, their replies are written to the output by the goroutine that applies the
-// entry. If the session stops waiting for the entry, that can still happen at any later time. The session then abandons the
-// output and continues with a new one.
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// Buffer collects replies. It is a resp.Writer that counts errors and respects client-output-buffer-limit.
 type Buffer struct {
 	resp.Writer
-	Errors int
-	Times  Durations // execution times of the items whose replies were written here
+	Mark     int       // offset in Buf of the replies to the present commands
+	Errors   int       // since SetMark
+	Refusals []int     // the offsets in Buf at which commands were refused instead of answered
+	Times    Durations // execution times of the items whose replies were written here
 
 	// OverLimit reports whether the client may not have so many bytes of replies; nil means that there is no limit. After it has
 	// reported true, Overflowed is set and replies are incomplete: nothing may be sent, and the connection is to be closed.
@@ -41,23 +43,31 @@ func (o *Buffer) Protocol() int {
 // Took implements fsm.Timed.
 func (o *Buffer) Took(ns int64) { o.Times = append(o.Times, ns) }
 
-// Reset discards the replies.
+// Reset empties the buffer.
 func (o *Buffer) Reset() {
 	o.Writer.Reset()
-	o.Overflowed = false
+	o.Mark, o.Errors, o.Refusals, o.Times, o.Overflowed = 0, 0, o.Refusals[:0], o.Times[:0], false
 }
+
+// SetMark begins the replies to the next commands.
+func (o *Buffer) SetMark() { o.Mark, o.Errors = len(o.Buf), 0 }
+
+// InsertAtMark inserts messages before the replies to the present commands.
+func (o *Buffer) InsertAtMark(messages []byte) {
+	o.Buf = slices.Insert(o.Buf, o.Mark, messages...)
+	o.Mark += len(messages)
+}
+
+// FlushBytes is the size from which on replies are sent before further ones are made.
+const FlushBytes = 1 << 20
+
+// IsLarge reports whether the replies should be sent now.
+func (o *Buffer) IsLarge() bool { return len(o.Buf) >= FlushBytes || o.Overflowed }
 
 // Truncate discards the replies after the first n bytes.
 func (o *Buffer) Truncate(n int) {
 	o.Buf = o.Buf[:min(n, len(o.Buf))]
 	o.Overflowed = false
-}
-
-// Append appends the replies of another output.
-func (o *Buffer) Append(other *Buffer) {
-	o.WriteRaw(other.Buf)
-	o.Errors += other.Errors
-	o.Overflowed = o.Overflowed || other.Overflowed
 }
 
 // fits reports whether n more bytes are within the limit. It is called before a string is copied, since a few short commands can
@@ -78,21 +88,6 @@ func (o *Buffer) Error(text string) {
 	if o.fits(len(text)) {
 		o.Writer.Error(text)
 	}
-}
-
-// SlotRefusal stands in the place of the reply to a command that a machine has refused (fsm.SlotRefuser). No command can produce it,
-// because errors never contain a line break. Clients never get it.
-const SlotRefusal = "-\r\r\n"
-
-// IsRefusal reports whether replies begin with SlotRefusal.
-func IsRefusal(replies []byte) bool {
-	return len(replies) >= len(SlotRefusal) && string(replies[:len(SlotRefusal)]) == SlotRefusal
-}
-
-// RefuseSlot implements fsm.SlotRefuser.
-func (o *Buffer) RefuseSlot() {
-	o.Errors++
-	o.Buf = append(o.Buf, SlotRefusal...)
 }
 
 // Status implements reply.Sink.
@@ -136,3 +131,18 @@ func (o *Buffer) WriteRaw(b []byte) {
 		o.Writer.WriteRaw(b)
 	}
 }
+
+// WriteReply appends one encoded reply, and counts it if it is an error.
+func (o *Buffer) WriteReply(reply []byte) {
+	if o.WriteRaw(reply); len(reply) > 0 && reply[0] == '-' {
+		o.Errors++
+	}
+}
+
+var ok, queued = []byte("+OK\r\n"), []byte("+QUEUED\r\n")
+
+// OK returns that reply. The caller must not change it.
+func OK() []byte { return ok }
+
+// Queued returns the reply to a command in a transaction. The caller must not change it.
+func Queued() []byte { return queued }

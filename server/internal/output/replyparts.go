@@ -5,29 +5,17 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
 // This file reads the replies that a session gets from groups, before it combines them or passes them on.
 
-// ErrorText returns the text of an error reply, and an empty string for other replies and for SlotRefusal.
+// ErrorText returns the text of an error reply, and an empty string for other replies.
 func ErrorText(reply []byte) string {
-	if len(reply) < 3 || reply[0] != '-' || IsRefusal(reply) {
+	if len(reply) < 3 || reply[0] != '-' {
 		return ""
 	}
 	return string(lineIn(reply))
-}
-
-// ErrorIn is ErrorText, but it also returns an error text for SlotRefusal and for a missing reply.
-func ErrorIn(reply []byte) string {
-	switch {
-	case len(reply) < 3:
-		return errs.Uncertain
-	case IsRefusal(reply):
-		return errs.SlotMoving
-	}
-	return ErrorText(reply)
 }
 
 // lineIn returns the first line of a reply, without the byte for its type.
@@ -72,3 +60,6 @@ func ReplyHead(b []byte) int { return bytes.IndexByte(b, '\n') + 1 }
 
 // FirstLine returns the text of a status or an error in RESP.
 func FirstLine(answer []byte) string { return strings.TrimSuffix(string(answer[1:]), "\r\n") }
+
+// IsArray reports whether a reply is an array, and not a null.
+func IsArray(reply []byte) bool { return len(reply) > 1 && reply[0] == '*' && reply[1] != '-' }

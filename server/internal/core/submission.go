@@ -1,0 +1,64 @@
+package core
+
+import (
+	"context"
+	"slices"
+)
+
+// A Submission splits Cluster.Propose and Cluster.Forward into a start, which does not block, and a wait. Each start is followed by one call
+// of Wait, which has the results of these methods.
+type Submission interface {
+	Propose(group int, items [][]byte, local []any)
+	Forward(group int, frame []byte, items int, local []any)
+	Wait(ctx context.Context) (answer []byte, index uint64, err error)
+}
+
+// A Submitter is a Cluster that needs no goroutine for each proposal.
+type Submitter interface {
+	// NewSubmission returns a Submission that calls ready, on any goroutine, when Wait has the outcome or has work to do. It may also call
+	// ready at other times.
+	NewSubmission(ready func()) Submission
+}
+
+// NewSubmission is Submitter.NewSubmission for any Cluster. If ready is nil, or the Cluster is no Submitter, the request is made by Wait,
+// with its context.
+func (n *Node) NewSubmission(ready func()) Submission {
+	if s, ok := n.Cluster().(Submitter); ok && ready != nil {
+		return s.NewSubmission(ready)
+	}
+	return &lateSubmission{node: n, ready: ready}
+}
+
+// A lateSubmission keeps its request until Wait.
+type lateSubmission struct {
+	node  *Node
+	ready func()
+
+	group int
+	items [][]byte
+	frame []byte // nil for Propose
+	count int    // of the items in frame
+	local []any
+}
+
+// Propose implements Submission.
+func (s *lateSubmission) Propose(group int, items [][]byte, local []any) {
+	s.items = items
+	s.Forward(group, nil, 0, local)
+}
+
+// Forward implements Submission.
+func (s *lateSubmission) Forward(group int, frame []byte, items int, local []any) {
+	if s.group, s.frame, s.count, s.local = group, frame, items, local; s.ready != nil {
+		s.ready()
+	}
+}
+
+// Wait implements Submission.
+func (s *lateSubmission) Wait(ctx context.Context) (answer []byte, index uint64, err error) {
+	if s.frame != nil {
+		return s.node.Cluster().Forward(ctx, s.group, slices.Clone(s.frame), s.count, s.local) // the Cluster may keep the frame
+	}
+	index, err = s.node.Cluster().Propose(ctx, s.group, s.items, s.local)
+	return nil, index, err
+}

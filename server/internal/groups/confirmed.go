@@ -1,0 +1,50 @@
+package groups
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// A linearizable read must see every write that was acknowledged before the read arrived. Cluster.WaitLinearizable confirms that for all
+// reads that arrived before it began, whichever connections they came on. So one check of the lease, or one question to the leader, serves
+// many reads:
+//
+//  1. After a connection has been read, its commands get the present Moment (Set.Now).
+//  2. A confirmation takes a new Moment (Set.Next) before it begins, and records that in the copy when it has succeeded.
+//  3. A read needs no confirmation of its own if the recorded Moment is later than its own.
+//
+// A later Moment was taken after step 1, so its confirmation began after the read arrived. When it succeeded, the machine had every write
+// that was acknowledged before it began, and a machine never goes back. It does not matter how much later the read runs, or whether this
+// node still leads then. An equal Moment proves nothing: another leader may have acknowledged a write between the check and the arrival.
+
+// A Moment orders events on this node without a clock.
+type Moment uint64
+
+// Now returns the present Moment.
+func (s *Set) Now() Moment { return Moment(s.moment.Load()) }
+
+// Next returns a Moment that is later than all that Now has returned.
+func (s *Set) Next() Moment { return Moment(s.moment.Add(1)) }
+
+// confirmations has the Moments of a copy's last confirmations. If a slow one replaces a later Moment, reads only ask once more.
+type confirmations struct{ plain, strict atomic.Uint64 }
+
+// Confirm calls Cluster.WaitLinearizable, and records its success for ConfirmedAfter.
+func (g *Copy) Confirm(ctx context.Context, strict bool) error {
+	began := uint64(g.set.Next())
+	if err := g.node.Cluster().WaitLinearizable(ctx, g.Number, strict); err != nil {
+		return err
+	}
+	if g.confirmed.plain.Store(began); strict {
+		g.confirmed.strict.Store(began)
+	}
+	return nil
+}
+
+// ConfirmedAfter reports whether a call of Confirm that began after a Moment has succeeded.
+func (g *Copy) ConfirmedAfter(m Moment, strict bool) bool {
+	if strict {
+		return g.confirmed.strict.Load() > uint64(m)
+	}
+	return g.confirmed.plain.Load() > uint64(m)
+}

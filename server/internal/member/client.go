@@ -1,0 +1,84 @@
+package member
+
+import (
+	"context"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/push"
+	"github.com/redraftdb/redraft/server/relay"
+	"github.com/redraftdb/redraft/server/tracking"
+)
+
+// This file makes the stream's router.Client stand for the client that the header of a request describes.
+
+// adoptUser takes the user of a request, once this node knows as much about users as the origin. It returns false if that takes too long,
+// or the user has been deleted since.
+func (s *stream) adoptUser(h *relay.Header) bool {
+	c := s.client
+	if s.node.Access().Index < h.ACLIndex {
+		err := s.node.Cluster().WaitApplied(c.Deadline.Begin(core.StateTimeout), core.RootGroup, h.ACLIndex)
+		if c.Deadline.End(); err != nil {
+			return false
+		}
+	}
+	c.Rights = router.Rights{User: h.User, Generation: h.Generation}
+	c.Rights.Update(s.node.Access())
+	return c.Rights.Rules != nil
+}
+
+// adopt takes the rest of the header. The stream ends when this node gives up the copy, because the origin relies on that for watched and
+// tracked keys.
+func (s *stream) adopt(g *groups.Copy, h *relay.Header) {
+	c := s.client
+	if !h.Watching {
+		c.Unwatch()
+	}
+	if g != s.copy {
+		s.release()
+		c.Untrack()
+		s.copy, s.release = g, context.AfterFunc(g.Ctx, func() { s.node.Go(s.endSoon) })
+	}
+	s.confirms, s.result = h.Confirms, relay.Result{Times: s.result.Times[:0]}
+	c.Addr, c.Options = h.Addr, router.Options{Level: h.Level, NoTouch: h.NoTouch}
+	c.BeginPipeline()
+	c.SetWroteAt(g.Number, h.WroteAt)
+	c.Out.SetProtocol(h.Protocol)
+	s.adoptTracking(h)
+}
+
+func (s *stream) adoptTracking(h *relay.Header) {
+	c := s.client
+	if t := c.Tracks; t != nil {
+		dropped := func(prefix string) bool { _, found := slices.BinarySearch(h.Prefixes, prefix); return !found }
+		if !h.Tracks || t.Bcast != h.Broadcast || slices.ContainsFunc(t.Prefixes, dropped) {
+			c.Untrack()
+		}
+	}
+	if !h.Tracks {
+		return
+	}
+	o := tracking.Options{Bcast: h.Broadcast, NoLoop: h.NoLoop}
+	if c.Tracks == nil || c.Tracks.Options != o || len(c.Tracks.Prefixes) != len(h.Prefixes) {
+		c.Outbox.Enable()
+		c.Tracks = s.node.Tracking.Enable(tracker{c, s.copy}, o, h.Prefixes)
+	}
+}
+
+// A tracker passes the invalidations of one group on to the origin.
+type tracker struct {
+	client *router.Client
+	copy   *groups.Copy
+}
+
+// ID implements tracking.Session.
+func (t tracker) ID() uint64 { return t.client.ID }
+
+// Invalidate implements tracking.Session. The origin tells the message from replies by its type in RESP3.
+func (t tracker) Invalidate(m *push.Message, _ bool) { t.client.Outbox.PushBytes(m.Bytes(true)) }
+
+// Wants implements tracking.Filter. The client hears of other groups from other members.
+func (t tracker) Wants(key []byte) bool { return t.copy.Owns(int(command.Slot(key))) }

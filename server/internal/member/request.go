@@ -1,0 +1,160 @@
+package member
+
+import (
+	"bytes"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/relay"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// serve runs a request, and reports whether the stream goes on. If it declines the request, the origin learns that nothing has run.
+func (s *stream) serve(request *relay.Request) bool {
+	s.serving.Lock()
+	defer s.serving.Unlock()
+	c, g := s.client, s.host.cfg.Groups.Hosted(request.Group).Enter()
+	defer g.Exit()
+	if g == nil || request.DB >= g.Machine.Databases() || !s.host.takesRequests() || !s.adoptUser(&request.Header) || !s.conn.Begin() {
+		return false
+	}
+	c.Outbox.Hold()
+	if s.adopt(g, &request.Header); !s.addCommands(request) {
+		return false
+	}
+	s.request.RunIn(g)
+	if c.AppendPushes(); c.Delays.Abandoned() {
+		return false
+	}
+	s.completeResult(&request.Header)
+	c.Out.Buf = relay.AppendResult(c.Out.Buf, s.result)
+	if s.Flush(); s.killed.Load() {
+		return false
+	}
+	c.Outbox.Release()
+	s.conn.End()
+	return true
+}
+
+// A transaction has the commands since the beginning of a relayed transaction.
+type transaction struct {
+	open, broken bool
+	queue        []router.Call
+}
+
+// addCommands adds the commands of a relayed request to the router's. It returns false if they are malformed.
+func (s *stream) addCommands(request *relay.Request) bool {
+	t := transaction{open: request.Multi}
+	for rest := request.Commands; len(rest) > 0; {
+		if after, begins := bytes.CutPrefix(rest, []byte(router.BeginTransaction)); begins {
+			rest, t = after, transaction{open: true}
+			continue
+		}
+		args, after, ok := resp.ParseCommand(rest, nil)
+		if !ok || len(args) == 0 {
+			return false
+		}
+		rest = after
+		s.addCommand(&t, &request.Header, args)
+	}
+	return true
+}
+
+func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
+	e, text := s.check(args)
+	if e != nil && e.Spec.Is(command.RunQueue) && t.open {
+		s.addTransaction(t, e, args, text)
+		return
+	}
+	var call router.Call
+	if ok := false; text == "" {
+		if call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks); !ok || t.open && e.Route == commands.OnSession {
+			text = commandinfo.UnknownCommand(args)
+		}
+	}
+	switch {
+	case text != "":
+		t.broken = t.open
+		s.request.AddReply(resp.AppendError(nil, text))
+	case t.open:
+		t.queue = append(t.queue, call)
+		s.request.AddReply(output.Queued())
+	default:
+		s.request.Add(call)
+	}
+}
+
+// addTransaction adds EXEC. text is the result of its check.
+func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte, text string) {
+	switch {
+	case text != "":
+		s.request.AddReply(resp.AppendError(nil, errs.ExecRefused(text)))
+	case t.broken:
+		s.request.AddReply(resp.AppendError(nil, errs.ExecAbort))
+	default:
+		s.request.Add(router.NewTransaction(e, args, t.queue))
+	}
+	*t = transaction{}
+}
+
+// check looks a command up, and returns an error text if it must not run. The origin has checked it, but may know older users, and does not
+// know whether a script keeps this node busy.
+func (s *stream) check(args [][]byte) (*commands.Info, string) {
+	spec, found := s.node.Commands.Specs.Lookup(args)
+	if found != command.Found || !spec.Accepts(len(args)) {
+		return nil, commandinfo.UnknownCommand(args)
+	}
+	e := s.node.Commands.Of(spec)
+	if e.Route != commands.OnSession && !s.node.Machine.Introduced(spec) {
+		return nil, errs.NotIntroduced(spec, args)
+	}
+	if u := s.client.Rights.Rules; !u.Unrestricted() {
+		if v := u.Check(spec, args); v.Reason != acl.Allowed {
+			s.Denied(e, args, v)
+			return e, errs.DeniedCommand(e.Name, v.Reason)
+		}
+	}
+	if script := s.node.Overdue(); script != nil && !spec.Is(command.AllowBusy) {
+		return e, errs.BusyText(script)
+	}
+	return e, ""
+}
+
+// Answered implements router.Receiver. The result gets an execution time for each reply.
+func (s *stream) Answered(calls []router.Call) {
+	for i := range calls {
+		call := &calls[i]
+		own, queued := call.Took, s.result.Times[len(s.result.Times)-len(call.Queue):]
+		for j := range call.Queue {
+			queued[j], own = call.Queue[j].Took, own-call.Queue[j].Took
+		}
+		s.result.Times = append(s.result.Times, max(0, own))
+		if call.Refused {
+			s.client.Out.RefuseSlot()
+		}
+		if call.Refused && call.Route == commands.AsBlockingRead {
+			s.result.RepeatWith = resp.AppendCommand(nil, call.Args)
+		}
+		if call.Info != nil && call.Spec.Is(command.RunQueue) {
+			s.client.Unwatch()
+		}
+	}
+	if s.client.Out.IsLarge() {
+		s.Flush()
+	}
+}
+
+func (s *stream) completeResult(h *relay.Header) {
+	r, g := &s.result, s.copy
+	r.WroteAt, r.Dropped, r.Delayed = s.client.WroteAt(g.Number), g.Ctx.Err() != nil, s.client.Delays.Total > 0
+	r.Applied, _ = g.Machine.Applied()
+	if h.Copies {
+		s.host.cfg.Leaders.AskMembers()
+		r.Local, r.Replicas = g.LocalCopies(h.WroteAt), g.ReplicasWith(h.WroteAt)
+	}
+}

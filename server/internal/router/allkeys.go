@@ -1,0 +1,250 @@
+package router
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// A read of all keys, such as DBSIZE, goes to several groups. The cluster map cannot tell which slots their replies cover: a source stops
+// counting keys at GIVE, the target begins at TAKE, and the map changes later still. So each group says which slots it has owned while it
+// made its reply. The node asks again until the replies cover each slot once.
+
+// A gathering is what a call on all keys has achieved in its rounds so far.
+type gathering struct {
+	covered slots.Set    // by the replies to a read
+	found   []groupReply // these replies
+
+	left        slots.Set // that a flush has not reached yet
+	others      bool      // it has not reached the other databases yet
+	applied     bool      // it has reached a group
+	reachedRoot bool      // it has reached group 0
+}
+
+// A groupReply is the reply of one group to a read of all keys.
+type groupReply struct {
+	slots slots.Set // those that the reply covers, and no earlier one. It is not empty
+	reply []byte
+}
+
+// readsAllKeys reports whether each group answers a command with WithOwnership.
+func readsAllKeys(spec *command.Spec) bool {
+	return spec.Spread.Scope == command.ScopeAllKeys && !spec.IsWrite() && spec.Spread.Join != command.JoinByCursor
+}
+
+// Gather runs the Task of a command, which must be made by WithOwnership, in the groups of the client's scope. It returns replies that
+// cover each slot exactly once, or an error text.
+func (c *Client) Gather(e *commands.Info, args [][]byte) (replies [][]byte, text string) {
+	call := taskCall(e, 0, command.NoSlot, args, c.router.tasks[e])
+	call.gathering = new(gathering)
+	text = output.ErrorText(c.do(rules{}, call).Reply)
+	for _, f := range call.gathering.found {
+		replies = append(replies, f.reply)
+	}
+	return replies, text
+}
+
+// gather is one round of a read of all keys.
+func gather(c *Client, call *Call, out *output.Buffer) {
+	if call.gathering == nil {
+		call.gathering = new(gathering)
+	}
+	join := call.Spec.Spread.Join
+	addsUp := join == command.JoinSum || join == command.JoinKeys // a client would count the keys of a former master twice
+	if addsUp && isFormerMaster(c, false) {
+		out.Error(errs.NoMaster)
+		return
+	}
+	switch complete, text := call.gathering.ask(c, call); {
+	case text != "":
+		out.Error(text)
+	case !complete:
+		out.RefuseSlot()
+	case addsUp && isFormerMaster(c, false): // the node has lost its groups meanwhile
+		out.Error(errs.NoMaster)
+	case join == command.JoinSum:
+		joinSum(out, call.gathering.found)
+	case join == command.JoinKeys:
+		joinKeys(out, call.gathering.found)
+	case join == command.JoinRandomKey:
+		joinRandomKey(out, call.gathering.found)
+	}
+}
+
+// ask asks the groups whose slots are not covered yet. It reports whether the replies cover the scope now, or returns an error text.
+//
+// Only keys can be divided by slots. For other replies, such as a count, one round must cover each slot exactly once.
+func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
+	join := call.Spec.Spread.Join
+	divisible, overlap := join == command.JoinKeys || join == command.JoinRandomKey, false
+	if !divisible {
+		*g = gathering{}
+	}
+	scope, settled := settledScope(c)
+	if !settled {
+		return false, ""
+	}
+	for _, part := range askGroups(c, call, scope.Minus(g.covered)) {
+		if part.Refused {
+			continue
+		}
+		f, text := parseGroupReply(part.Reply)
+		if text != "" {
+			return false, text
+		}
+		overlap = overlap || !f.slots.Intersect(g.covered).IsEmpty()
+		if f.slots = f.slots.Minus(g.covered); !f.slots.IsEmpty() {
+			g.found, g.covered = append(g.found, f), g.covered.Union(f.slots)
+		}
+	}
+	return scope.Minus(g.covered).IsEmpty() && (divisible || !overlap), ""
+}
+
+// askGroups sends a call once to each group that has some of the slots.
+func askGroups(c *Client, call *Call, wanted slots.Set) []Call {
+	r, m, task := Request{client: c, rules: rules{parts: true, once: true}}, c.node.ClusterMap(), call.task
+	if task == nil {
+		task = WithOwnership(plainRead)
+	}
+	for i := range m.Groups {
+		if slot, found := new(m.Groups[i].Slots.Intersect(wanted)).Next(0); found {
+			r.Add(taskCall(call.Info, 0, slot, call.Args, task))
+		}
+	}
+	return r.do()
+}
+
+// plainRead is the Task that runs a read of the machine.
+func plainRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	c.do(rules{in: g}, c.NewCall(call.Info, call.DB, call.Args, false)).writeTo(out)
+}
+
+// WithOwnership returns a Task that answers with an array of the slots that the group owns, as text, and the reply of read. It refuses the
+// call if the slots have changed meanwhile, or may have.
+func WithOwnership(read Task) Task {
+	return func(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+		before := g.Machine.Ownership()
+		out.Array(2)
+		out.Text(before.Owned.String())
+		read(c, g, call, out)
+		after := g.Machine.Ownership()
+		if before.Owned != after.Owned || before.LastAttempt != after.LastAttempt || out.Errors > 0 && g.IsGone() ||
+			(before.Stage == ownership.None) != (after.Stage == ownership.None) { // the slots may have been given, and taken back
+			out.RefuseSlot()
+		}
+	}
+}
+
+// parseGroupReply reads a reply of WithOwnership. It returns an error text if the answer or the reply in it is an error.
+func parseGroupReply(answer []byte) (f groupReply, text string) {
+	elements := output.ElementsOf(answer)
+	if len(elements) != 2 {
+		return f, cmp.Or(output.ErrorText(answer), errs.Uncertain)
+	}
+	owned, _ := output.BulkIn(elements[0])
+	if err := f.slots.UnmarshalText(owned); err != nil {
+		return f, errs.Uncertain
+	}
+	f.reply = elements[1]
+	return f, output.ErrorText(f.reply)
+}
+
+func joinSum(out *output.Buffer, found []groupReply) {
+	var sum int64
+	for i := range found {
+		sum += output.IntegerIn(found[i].reply)
+	}
+	out.Int(sum)
+}
+
+func joinKeys(out *output.Buffer, found []groupReply) {
+	var keys [][]byte
+	for i := range found {
+		for _, element := range output.ElementsOf(found[i].reply) {
+			if key, _ := output.BulkIn(element); found[i].slots.Has(int(command.Slot(key))) {
+				keys = append(keys, element)
+			}
+		}
+	}
+	out.Array(len(keys))
+	for _, key := range keys {
+		out.WriteRaw(key)
+	}
+}
+
+// joinRandomKey chooses among the keys that the groups have drawn, by their numbers of slots.
+func joinRandomKey(out *output.Buffer, found []groupReply) {
+	var chosen []byte
+	total := 0
+	for i := range found {
+		if key, ok := output.BulkIn(found[i].reply); ok {
+			weight := found[i].slots.Len()
+			if total += weight; rand.IntN(total) < weight {
+				chosen = key
+			}
+		}
+	}
+	if total == 0 {
+		out.Null()
+		return
+	}
+	out.Bulk(chosen)
+}
+
+// cursorSlotShift is the position of the slot in a cursor of SCAN.
+const cursorSlotShift = 32
+
+// scan sends SCAN to the owner of the cursor's slot. That stops at the first slot that it does not own, and returns a cursor for it.
+// All groups order keys in the same way, so a cursor stays valid when its slot moves.
+//
+// A former master scans all slots, so that a client with an old list of masters misses no key. The client gets some keys twice, which
+// SCAN allows.
+func scan(c *Client, call *Call, out *output.Buffer) {
+	scope, settled := settledScope(c)
+	if !settled {
+		out.RefuseSlot()
+		return
+	}
+	if isFormerMaster(c, false) {
+		scope = slots.All()
+	}
+	page := c.NewCall(call.Info, 0, slices.Clone(call.Args), false) // without a slot, group 0 checks the arguments
+	page.Args[1], page.slot = cursorIn(&scope, call.Args[1])
+	reply := c.do(rules{parts: true}, page).Reply
+	elements := output.ElementsOf(reply)
+	if len(elements) != 2 {
+		out.WriteRaw(reply)
+		return
+	}
+	next, _ := output.BulkIn(elements[0])
+	if _, slot := cursorIn(&scope, next); slot == command.NoSlot {
+		next = []byte("0")
+	}
+	out.Array(2)
+	out.Bulk(next)
+	out.WriteRaw(elements[1])
+}
+
+// cursorIn returns the first cursor in a scope from a cursor on. If there is none, it is one behind all slots.
+func cursorIn(scope *slots.Set, text []byte) (cursor []byte, slot int) {
+	n, err := strconv.ParseUint(string(text), 10, 64)
+	from := int(min(n>>cursorSlotShift, slots.Count))
+	switch slot, found := scope.Next(from); {
+	case err != nil:
+		return text, command.NoSlot
+	case !found:
+		return strconv.AppendUint(nil, slots.Count<<cursorSlotShift, 10), command.NoSlot
+	case slot > from:
+		return strconv.AppendUint(nil, uint64(slot)<<cursorSlotShift, 10), slot
+	}
+	return text, from
+}

@@ -1,0 +1,163 @@
+package router
+
+import (
+	"context"
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// PollInterval is the interval at which Wait checks a condition.
+const PollInterval = 5 * time.Millisecond
+
+// Wait sends the replies so far. Then it waits until done is closed, poll returns true, limit has passed, another goroutine ends b, or
+// the client disconnects. In the last case it closes the connection. done and poll may be nil.
+func (c *Client) Wait(b *groups.Blocked, limit time.Duration, done <-chan struct{}, poll func() bool) groups.Ending {
+	c.conn.Flush()
+	c.Outbox.Release()
+	defer c.Outbox.Hold()
+	started, ctx := time.Now(), c.Deadline.Begin(limit)
+	b.Timed = limit < math.MaxInt64
+	if c.Blocked.Store(b); b.Group != nil {
+		b.Group.AddBlocked(b)
+		defer b.Group.RemoveBlocked(b)
+	}
+	c.conn.SetWaiting(true)
+	why := awaitEnding(ctx, c.conn, b, done, poll)
+	c.conn.SetWaiting(false)
+	c.Blocked.Store(nil)
+	c.Deadline.End()
+	if c.Waited += time.Since(started); why == groups.EndGone {
+		c.conn.HangUp() // the client no longer counts as blocked when it sees this
+	}
+	return why
+}
+
+func awaitEnding(ctx context.Context, conn Conn, b *groups.Blocked, done <-chan struct{}, poll func() bool) groups.Ending {
+	var again <-chan time.Time
+	if poll != nil {
+		ticker := time.NewTicker(PollInterval)
+		defer ticker.Stop()
+		again = ticker.C
+	}
+	for arrivals := conn.Arrivals(); ; {
+		select {
+		case <-done:
+			return groups.EndDone
+		case <-again:
+			if poll() {
+				return groups.EndDone
+			}
+		case why := <-b.End:
+			return why
+		case <-arrivals:
+			if conn.HasLeft() {
+				return groups.EndGone
+			}
+		case <-ctx.Done():
+			if ctx.Err() == context.Canceled {
+				return groups.EndGone
+			}
+			return groups.EndTimeout
+		}
+	}
+}
+
+// mayNotBlock reports whether a command that takes an element must not begin. A client that had to wait may have disconnected.
+func (c *Client) mayNotBlock() bool {
+	return c.node.Stopping.Load() || c.Delays.Ever && c.conn.HasLeft()
+}
+
+// blockingWrite is the Task of a command that may wait in the replicated state, such as BLPOP. The machine of this node writes the reply,
+// whichever node leads: when it applies the command, or later, when there is an element, the timeout passes, or the command is unblocked.
+//
+// If the waiting ends without a reply, the connection is closed: client libraries connect again and go on, while an error would end many
+// applications.
+func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	if c.mayNotBlock() {
+		c.conn.HangUp()
+		return
+	}
+	m, done, began := g.Machine, make(chan struct{}), time.Now()
+	w := &fsm.Waiter{Origin: c.node.Origin(c.ID, c.nextSerial()), Out: out, Wake: func() { c.Outbox.Fence(); close(done) }}
+	m.Await(w)
+	proposal := c.do(rules{in: g}, itemCall(call.Info, call.Args, fsm.Blocking(w.Origin, call.DB, call.Args)))
+	if proposal.Failure == "" {
+		if m.Sent(w, c.WroteAt(g.Number)); !core.IsClosed(done) {
+			c.Wait(&groups.Blocked{Group: g, Origin: &w.Origin, End: make(chan groups.Ending, 1)}, math.MaxInt64, done, nil)
+		}
+	}
+	answered := m.Leave(w)
+	if early := time.Duration(w.TimedOut)*time.Millisecond - time.Since(began); early > 0 {
+		// The command has timed out early, because a new leader's clock is ahead. Wait for the rest of the timeout.
+		c.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, early, nil, nil)
+	}
+	switch {
+	case answered:
+		c.AppendPushes()
+	case proposal.Failure != "" && proposal.Failure != errs.Uncertain:
+		proposal.writeTo(out)
+	default:
+		if !w.Lost {
+			g.EndInLog(w.Origin)
+		}
+		c.conn.HangUp()
+	}
+}
+
+// WantsToWait reports whether XREAD has its option BLOCK.
+func WantsToWait(args [][]byte) bool {
+	for _, a := range args[1:] {
+		switch {
+		case command.IsWord(a, "BLOCK"):
+			return true
+		case command.IsWord(a, "STREAMS"):
+			return false
+		}
+	}
+	return false
+}
+
+// blockingRead is the Task of a read that may wait, such as XREAD BLOCK. It waits on this node only.
+func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	if text := c.awaitRead(g, c.ReadLevel(g.Leads())); text != "" {
+		out.Error(text)
+		return
+	}
+	m, done := g.Machine, make(chan struct{})
+	t := &fsm.Tail{Wake: func() { c.Outbox.Fence(); close(done) }}
+	c.setRead(&t.Call, call, out)
+	ms, waits := m.Follow(t, g.ClockLag(), rand.Uint64())
+	if !waits {
+		if t.Call.Refused {
+			out.RefuseSlot()
+		}
+		return
+	}
+	if g.IsGone() { // since the command began
+		m.RefuseTails()
+	}
+	limit := time.Duration(math.MaxInt64)
+	if ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+		limit = time.Duration(ms) * time.Millisecond
+	}
+	why := c.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, done, nil)
+	switch answered := m.Unfollow(t); {
+	case t.Call.Refused:
+		call.Args = t.Call.Args // without $, so that no entry is missed
+		out.RefuseSlot()
+	case answered:
+		c.AppendPushes()
+	case why == groups.EndError:
+		out.Error(errs.Unblocked)
+	default:
+		out.NullArray()
+	}
+}

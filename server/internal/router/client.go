@@ -1,0 +1,147 @@
+package router
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/deadline"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/push"
+	"github.com/redraftdb/redraft/server/tracking"
+)
+
+// Conn is the connection on which a client's commands arrive: its own, or the stream of a node that relays them. Only HandOff and Wake
+// may be called while the client's goroutine does something else.
+type Conn interface {
+	// HandOff is called before the client's goroutine waits.
+	HandOff()
+	// Wake is called when a request that Request.Start has left in flight may be ready. It must not wait.
+	Wake()
+	// Flush sends the replies so far.
+	Flush()
+	// HangUp sends the replies so far, and closes the connection. Later replies are discarded.
+	HangUp()
+	// Closed reports whether this node has closed the connection.
+	Closed() bool
+	// Arrivals returns a channel that gets a value when HasLeft may have become true. It may be nil.
+	Arrivals() <-chan struct{}
+	// HasLeft reports whether the client has disconnected.
+	HasLeft() bool
+	// GivesUp reports whether the client no longer wants a write that has waited. overdue says that it has waited for longer than an
+	// election takes.
+	GivesUp(overdue bool) bool
+	// SetWaiting is called when the client begins and ends to wait in Client.Wait.
+	SetWaiting(waits bool)
+	// Denied records that the user may not run a command.
+	Denied(e *commands.Info, args [][]byte, v acl.Decision)
+	// Redirection returns the error that sends the client elsewhere with a blocking command whose slot has moved, or "".
+	Redirection(e *commands.Info, args [][]byte) string
+}
+
+// Options are a client's settings that change how its commands run. They may change only between requests.
+type Options struct {
+	Level     consistency.Level // RAFT CONSISTENCY
+	Led       bool              // this node has led since the connection was made; see ReadLevel
+	NoTouch   bool              // CLIENT NO-TOUCH
+	Clustered bool              // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
+	ReadOnly  bool              // READONLY, in cluster mode
+}
+
+// A Client is the state that the requests of one connection share. One goroutine at a time owns it. Others may only use Deadline.Cancel,
+// Outbox, Blocked and WatchedKeyChanged.
+type Client struct {
+	ID       uint64
+	Addr     string
+	Options  Options
+	Rights   Rights
+	Tracks   *tracking.Client  // nil unless CLIENT TRACKING is on
+	Out      *output.Buffer    // replies that have not been sent
+	Outbox   *push.Outbox      // messages that have not been sent
+	Deadline *deadline.Context // context of requests to the cluster
+	Delays   Delays
+	Waited   time.Duration                  // grows by all time that does not count as a command's execution time
+	Blocked  atomic.Pointer[groups.Blocked] // what the client waits for, or nil
+
+	router  *Router
+	node    *core.Node
+	conn    Conn
+	serial  uint64        // number of the last proposal, blocking command or upload
+	written []ownWrite    // one for each group to which the client has written
+	since   groups.Moment // the present reads must see all that was acknowledged before it
+	refusal string        // the error that later writes share; see repeats.go
+	pushes  pushState
+	watch   watchState
+	relays  relayState
+
+	suspended atomic.Bool // a request is in flight, and no goroutine waits for it
+}
+
+// NewClient returns the Client of a new connection. Its owner calls Close at the end.
+func (r *Router) NewClient(id uint64, addr string, conn Conn, out *output.Buffer, outbox *push.Outbox) *Client {
+	c := &Client{ID: id, Addr: addr, Out: out, Outbox: outbox, Deadline: deadline.New(conn.HandOff), router: r, node: r.node, conn: conn}
+	c.Delays.client = c
+	c.Deadline.OnExpiry(c.wake)
+	return c
+}
+
+// Close releases what the client holds in machines and at members.
+func (c *Client) Close() {
+	c.Unwatch()
+	c.Untrack()
+}
+
+// Begin starts a request to the cluster, and returns its context, which expires after request-timeout. The caller calls Deadline.End
+// afterwards.
+func (c *Client) Begin() context.Context { return c.Deadline.Begin(c.node.Settings.RequestTimeout()) }
+
+// Untimed calls wait, and excludes its duration from the execution time of the present command.
+func (c *Client) Untimed(wait func() string) string {
+	started, waited := time.Now(), c.Waited
+	text := wait()
+	c.Waited = waited + time.Since(started)
+	return text
+}
+
+// newOutput returns an empty buffer with the client's protocol and output limit.
+func (c *Client) newOutput() *output.Buffer {
+	out := output.New(c.Out.Protocol(), nil)
+	out.OverLimit = c.Out.OverLimit
+	return out
+}
+
+func (c *Client) nextSerial() uint64 {
+	c.serial++
+	return c.serial
+}
+
+// Propose proposes internal items to a copy that the caller has entered, whatever replica-writes says. It returns a call with the result of
+// each item.
+func (c *Client) Propose(g *groups.Copy, items ...[]byte) []Call {
+	r := Request{client: c, rules: rules{in: g}}
+	for _, item := range items {
+		r.Add(itemCall(nil, nil, item))
+	}
+	return r.do()
+}
+
+// RunTask runs the Task of a command in the group that has a slot of the database db, and returns the reply.
+func (c *Client) RunTask(e *commands.Info, db, slot int, args [][]byte) []byte {
+	if db != 0 {
+		slot = command.NoSlot
+	}
+	return c.do(rules{}, taskCall(e, db, slot, args, c.router.tasks[e])).Reply
+}
+
+// do runs a request of one call, and returns the call with its result.
+func (c *Client) do(how rules, call Call) *Call {
+	r := Request{client: c, rules: how}
+	r.Add(call)
+	return &r.do()[0]
+}

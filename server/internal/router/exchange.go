@@ -1,0 +1,223 @@
+package router
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/relay"
+)
+
+// relayCheck is the interval at which a client that waits for a member checks whether that still makes sense.
+const relayCheck = 100 * time.Millisecond
+
+// errWriteDropped is the failure of a request that was not sent because of Delays.DropsWrite.
+var errWriteDropped = errors.New("the client has given up the write")
+
+// An exchange is a request to a member, with the answer so far.
+type exchange struct {
+	client  *Client
+	group   int
+	leader  string        // of the group, when the request was sent
+	stream  *relay.Stream // nil if no member was reached
+	began   time.Time
+	sent    bool
+	wroteAt uint64 // of the client, before the request
+
+	readsOnly bool            // the commands may be repeated although they have run
+	blocking  bool            // the command may wait for data
+	blocked   *groups.Blocked // not nil once it has begun to
+	leaving   bool            // the waiting is being ended because this node stops
+
+	replies  [][]byte // complete, and not taken yet
+	partial  []byte   // the beginning of the next one
+	buffered int      // bytes of both
+	ended    bool     // no more replies will come
+	result   relay.Result
+	err      error // why the request has failed
+}
+
+// openExchange returns an exchange with a member of a group that is ready to be sent, or has failed. The caller closes it.
+func (c *Client) openExchange(group int) *exchange {
+	x := &exchange{client: c, group: group, began: time.Now()}
+	if c.node.Cluster() == nil { // the map is from a snapshot, and the node has no connections to other nodes yet
+		x.ended, x.err = true, core.ErrNotReady
+		return x
+	}
+	if g := c.node.ClusterMap().Group(group); g != nil {
+		c.conn.HandOff()
+		x.leader = g.Status.Leader
+		x.stream, _ = c.relays.streamsOf(c).Acquire(c.node.Ctx, c.router.relayRoute(g))
+	}
+	if x.stream == nil {
+		x.ended, x.err = true, relay.ErrNotRun
+	}
+	if x.ended || time.Since(x.began) > relayCheck { // a member does not answer
+		c.Delays.Add(x.began)
+	}
+	return x
+}
+
+// relayHeader describes the client for a member of a group. Data groups have only database 0.
+func (c *Client) relayHeader(group int) relay.Header {
+	h := relay.Header{Group: group, User: c.Rights.User, Generation: c.Rights.Generation, ACLIndex: c.Rights.index(), Addr: c.Addr,
+		Protocol: c.Out.Protocol(), Level: c.ReadLevel(false), WroteAt: c.WroteAt(group), NoTouch: c.Options.NoTouch}
+	if h.Level.Kind == consistency.Session { // the member does not know what this node's clients have seen at other members
+		h.Level.Kind = consistency.Linearizable
+	}
+	if t := c.Tracks; t != nil {
+		h.Tracks, h.Broadcast, h.NoLoop, h.Prefixes = true, t.Bcast, t.NoLoop, t.Prefixes
+	}
+	return h
+}
+
+// isWatching reports whether the member watches the client's keys on the stream.
+func (x *exchange) isWatching() bool {
+	return x.stream != nil && x.stream == x.client.relays.streams.Watched()
+}
+
+// keepWatching keeps the stream for the client, because the member watches keys on it.
+func (x *exchange) keepWatching() { x.client.relays.streams.Watch(x.group, x.stream) }
+
+// send sends the request, unless it has failed.
+func (x *exchange) send(h relay.Header, commands []byte) {
+	if !x.readsOnly && x.client.Delays.DropsWrite() {
+		x.ended, x.err = true, errWriteDropped
+	}
+	if x.wroteAt = h.WroteAt; !x.ended {
+		h.Watching, h.Confirms = x.isWatching(), true
+		x.stream.Send(&h, commands)
+		x.sent = true
+	}
+}
+
+// take returns the next reply, or nil if there is none. It reads on to the result of the request, unless the replies are large.
+func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
+	for !x.ended && (len(x.replies) == 0 || isLast || x.buffered < output.FlushBytes) {
+		x.add(x.awaitPart())
+	}
+	if len(x.replies) == 0 {
+		return nil, false
+	}
+	reply = x.replies[0]
+	x.replies[0], x.replies, x.buffered = nil, x.replies[1:], x.buffered-len(reply)
+	// Members below fsm.LevelPipelines report some refusals as errors.
+	if text := output.ErrorText(reply); output.IsEncodedRefusal(reply) || x.readsOnly && text == errs.SlotMoving ||
+		x.result.Dropped && (text == errs.NoLeader || text == errs.ReadWait) {
+		return nil, true
+	}
+	return reply, false
+}
+
+// add handles a part of the answer.
+func (x *exchange) add(p relay.Part) {
+	c := x.client
+	switch p.Kind {
+	case relay.Reply:
+		x.addReply(p)
+	case relay.Waiting:
+		if x.blocking && x.blocked == nil {
+			x.blocked = &groups.Blocked{End: make(chan groups.Ending, 1), Relayed: true}
+		}
+	case relay.Question:
+		if c.Delays.Add(x.began); x.shouldGiveUp() || c.Delays.DropsWrite() {
+			x.stream.Close()
+		} else {
+			x.stream.Proceed()
+		}
+	case relay.Done:
+		if x.ended, x.result = true, p.Result; p.Result.Delayed {
+			c.Delays.Add(x.began)
+		}
+		if p.Result.WroteAt > x.wroteAt {
+			c.SetWroteAt(x.group, p.Result.WroteAt)
+		}
+		c.router.groups.NoteRelayed(x.group, max(p.Result.WroteAt, p.Result.Applied))
+	case relay.Failed:
+		x.ended, x.err = true, p.Err
+		c.Delays.Add(x.began)
+		c.Out.Overflowed = c.Out.Overflowed || errors.Is(p.Err, relay.ErrOverflow)
+	}
+}
+
+// addReply adds a piece of a reply. It gives up the request if the reply exceeds the client's output limit.
+func (x *exchange) addReply(p relay.Part) {
+	if size := len(x.partial) + len(p.Data); size > output.AlwaysAllowed && x.client.Out.OverLimit(int64(size)) {
+		x.add(relay.Part{Kind: relay.Failed, Err: relay.ErrOverflow})
+		return
+	}
+	if x.buffered += len(p.Data); x.partial == nil {
+		x.partial = p.Data // it has no spare capacity, so append does not change what follows
+	} else {
+		x.partial = append(x.partial, p.Data...)
+	}
+	if p.Last {
+		x.replies, x.partial = append(x.replies, x.partial), nil
+	}
+}
+
+// awaitPart waits for the next part of the answer. The stream breaks if the member is silent, and the member has the usual time limits.
+func (x *exchange) awaitPart() relay.Part {
+	for {
+		if p, ok := x.stream.Next(); ok {
+			return p
+		}
+		if x.blocked != nil && len(x.replies) == 0 && x.partial == nil {
+			x.awaitData()
+			continue
+		}
+		ctx := x.client.Deadline.Begin(relayCheck)
+		select {
+		case <-x.stream.Arrivals():
+		case <-ctx.Done():
+			if ctx.Err() == context.Canceled || x.shouldGiveUp() {
+				x.stream.Close()
+			}
+		}
+		x.client.Deadline.End()
+	}
+}
+
+// shouldGiveUp reports whether to give up a request that takes long. A blocking command must not take an element for a client that has
+// left. Reads are better repeated if the group has another leader, because the member may be cut off from it.
+func (x *exchange) shouldGiveUp() bool {
+	if x.blocking && x.client.conn.HasLeft() {
+		x.client.conn.HangUp()
+		return true
+	}
+	g := x.client.node.ClusterMap().Group(x.group)
+	return x.readsOnly && g != nil && g.Status.Leader != x.leader && g.Status.Leader != x.stream.Member()
+}
+
+// awaitData waits like a blocked client until something arrives from the member. It passes on what ends the waiting here.
+func (x *exchange) awaitData() {
+	switch why := x.client.Wait(x.blocked, math.MaxInt64, x.stream.Arrivals(), nil); {
+	case why == groups.EndGone:
+		x.stream.Close()
+	case why == groups.EndLost && !x.leaving:
+		x.leaving = true
+		x.stream.Unblock(true)
+	case why == groups.EndTimeout || why == groups.EndError:
+		x.stream.Unblock(why == groups.EndError)
+	}
+}
+
+// close ends the exchange, and discards the replies that have not been taken. After writes it reads on to the result, which has their index.
+func (x *exchange) close() {
+	if x.stream == nil {
+		return
+	}
+	for x.sent && !x.readsOnly && !x.ended {
+		x.take(false)
+	}
+	if !x.sent { // Acquire may have made it the stream on which the client tracks, and the member has not been told
+		x.stream.Close()
+	}
+	x.client.relays.streams.Release(x.group, x.stream)
+}

@@ -1,0 +1,82 @@
+package router
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// flush is one round of FLUSHDB in database 0, or of FLUSHALL. It flushes the slots of the client's scope.
+//
+// Slots may move between groups that are flushed and groups that are not. Each slot must be flushed exactly once: a second flush would
+// delete what a client has written after it saw the first. So each group is told which slots to flush, no slot is named to two groups at a
+// time, and a group answers with the slots that it has flushed. The others are named again, to the groups of a later map.
+func (r *Request) flush(call *Call, out *output.Buffer) {
+	c := r.client
+	if call.gathering == nil {
+		call.gathering = &gathering{left: slots.All(), others: call.Spec.Spread.Scope == command.ScopeAllDatabases && !c.Options.Clustered}
+	}
+	g, text, before := call.gathering, "", call.gathering.left
+	scope, settled := settledScope(c)
+	switch {
+	case !settled:
+	case !isFormerMaster(c, true):
+		g.left = g.left.Intersect(scope)
+		text = g.flushGroups(c, call)
+	case g.applied:
+		text = errs.Partial + "this node is no longer the master of all its slots"
+	default:
+		text = errs.NoMaster
+	}
+	switch {
+	case text != "":
+		out.Error(text)
+	case g.left.IsEmpty() && !g.others:
+		out.Status("OK")
+	default:
+		if out.RefuseSlot(); g.applied {
+			call.Failure = errs.Partial + cmp.Or(call.Failure, errs.SlotMoving)
+		}
+		if g.left != before {
+			r.retries.restart()
+		}
+	}
+}
+
+// flushGroups sends a part to each group that has something left to flush. It returns an error text, or "". If a part is refused,
+// call.Failure says why.
+func (g *gathering) flushGroups(c *Client, call *Call) string {
+	r, m := Request{client: c, rules: rules{parts: true, once: true}}, c.node.ClusterMap()
+	for i := range m.Groups {
+		number, wanted := m.Groups[i].Number, m.Groups[i].Slots.Intersect(g.left)
+		if wanted.IsEmpty() && !(number == core.RootGroup && g.others) {
+			continue
+		}
+		args := append(slices.Clone(call.Args), []byte(wanted.String())) // see logitem.Header.Partial
+		if number == core.RootGroup && g.reachedRoot {
+			args[0] = []byte("FLUSHDB") // the other databases are done
+		}
+		r.Add(Call{Info: call.Info, Args: args, kind: writeKind, traits: writes | logged | partial, slot: command.NoSlot, group: number})
+	}
+	parts := r.do()
+	if text := errorOfParts(parts, g.applied); text != "" {
+		return text
+	}
+	for _, part := range parts {
+		if part.Refused {
+			call.Failure = part.Failure
+			continue
+		}
+		text, _ := output.BulkIn(part.Reply)
+		flushed, _ := slots.Parse(string(text))
+		if g.left, g.applied = g.left.Minus(flushed), true; part.group == core.RootGroup {
+			g.others, g.reachedRoot = false, true
+		}
+	}
+	return ""
+}

@@ -1,0 +1,71 @@
+package router
+
+import (
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// This file waits for the proposals of a round, with or without a goroutine.
+
+// awaitsProposals reports whether the round waits for nothing but proposals, none of which needs its goroutine. Then Conn.Wake is called
+// when that may have changed.
+func (r *Request) awaitsProposals() bool {
+	if r.ctx == nil {
+		return false
+	}
+	r.client.suspended.Store(true) // first, so that a proposal that becomes ready now wakes the connection
+	waits, must := false, r.ctx.Err() != nil
+	for _, b := range r.batches {
+		switch t := &b.local; {
+		case b.target != target(t):
+			must = true
+		case t.sent == nil:
+		case !t.proposal.IsReady():
+			waits = true
+		case t.proposal.WasForwarded(): // it may have to be sent again
+			must = true
+		}
+	}
+	if waits && !must {
+		return true
+	}
+	r.client.suspended.Store(false)
+	return false
+}
+
+// wake calls Conn.Wake if a request is in flight without a goroutine. Any goroutine may call it.
+func (c *Client) wake() {
+	if c.suspended.Load() {
+		c.conn.Wake()
+	}
+}
+
+// awaitProposals waits for the outcomes of the round's proposals.
+func (r *Request) awaitProposals() {
+	if r.ctx == nil {
+		return
+	}
+	c := r.client
+	// A forwarded proposal is sent again only while somebody waits for it. So it must not be held up by a group without a leader.
+	ownGoroutine := func(i int) bool { return i > 0 && r.batches[i].local.proposal.WasForwarded() }
+	for i, b := range r.batches {
+		if b.local.sent != nil && ownGoroutine(i) {
+			c.conn.HandOff()
+			r.waiters.Go(panics.Guard(c.node.Fatal, b.local.wait))
+		}
+	}
+	for i, b := range r.batches {
+		if b.local.sent != nil && !ownGoroutine(i) {
+			b.local.wait()
+		}
+	}
+	r.waiters.Wait()
+	c.Deadline.End()
+	r.ctx = nil
+	for _, b := range r.batches {
+		if t := &b.local; t.sent != nil {
+			c.Delays.addRequest(t.changed, t.outcome)
+			c.node.Stats.Latencies.Since(stats.EventCommit, t.started)
+		}
+	}
+}

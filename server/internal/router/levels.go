@@ -1,0 +1,171 @@
+package router
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"time"
+
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/relay"
+)
+
+// This file makes reads wait until a copy is as new as the client's consistency level demands.
+
+// An ownWrite is the last write of a client in a group.
+type ownWrite struct {
+	group    int
+	index    uint64        // of the entry; 0 if there was none
+	behind   bool          // this node may not have applied the entry yet
+	proposed groups.Moment // a moment before it was proposed; 0 if another node has done that
+}
+
+// lastWrite returns the client's last write in a group. The result is valid until the next call.
+func (c *Client) lastWrite(group int) *ownWrite {
+	for i := range c.written {
+		if c.written[i].group == group {
+			return &c.written[i]
+		}
+	}
+	c.written = append(c.written, ownWrite{group: group})
+	return &c.written[len(c.written)-1]
+}
+
+// WroteAt returns the index of the client's last write in a group, or 0.
+func (c *Client) WroteAt(group int) uint64 { return c.lastWrite(group).index }
+
+// SetWroteAt records the index of a write that the client has made through another node.
+func (c *Client) SetWroteAt(group int, index uint64) {
+	*c.lastWrite(group) = ownWrite{group: group, index: index, behind: index != 0}
+}
+
+// ReadLevel returns the consistency of the client's reads: its own choice, or the default. On a leader the default is linearizable.
+// It stays at least that when the node no longer leads, since the client does not notice the change.
+func (c *Client) ReadLevel(leads bool) consistency.Level {
+	o := &c.Options
+	if o.Led = o.Led || leads; o.Level.Kind != consistency.Default {
+		return o.Level
+	}
+	if l := *c.node.Settings.ReadLevel.Load(); !o.Led || l.Kind >= consistency.Linearizable {
+		return l
+	}
+	return consistency.Level{Kind: consistency.Linearizable}
+}
+
+// AwaitLevel waits until a copy is new enough for a read at a level that begins now. It returns an error text after the timeout.
+func (c *Client) AwaitLevel(g *groups.Copy, l consistency.Level, timeout time.Duration) string {
+	c.since = c.router.groups.Now()
+	return c.awaitLevel(g, l, timeout)
+}
+
+// awaitLevel is AwaitLevel for the reads of the present request.
+func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Duration) string {
+	if c.hasLevel(g, l) {
+		return ""
+	}
+	changed := g.NextLeaderChange()
+	err := c.waitFor(c.Deadline.Begin(timeout), g, l)
+	c.Deadline.End()
+	c.Delays.addRequest(changed, errs.OutcomeOf(err))
+	return errs.ReadError(err)
+}
+
+// hasLevel reports whether a copy is known to be new enough for the reads of the present request.
+func (c *Client) hasLevel(g *groups.Copy, l consistency.Level) bool {
+	switch l.Kind {
+	case consistency.Stale:
+		return true
+	case consistency.Bounded:
+		return false
+	case consistency.Session:
+		return g.Acknowledged.Applied() && g.CoversMessages()
+	}
+	own := c.lastWrite(g.Number)
+	return !own.behind && (own.proposed > c.since || g.ConfirmedAfter(c.since, l.Kind == consistency.LinearizableStrict)) && g.HasUsers()
+}
+
+func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Level) (err error) {
+	cluster, own := c.node.Cluster(), c.lastWrite(g.Number)
+	switch {
+	case l.Kind == consistency.Bounded:
+		return cluster.WaitFresh(ctx, g.Number, l.MaxAge)
+	case l.Kind == consistency.Session:
+		err = cmp.Or(g.Acknowledged.Wait(ctx, cluster, g.Number), g.AwaitMessages(ctx))
+	case own.proposed > c.since: // the entry is behind all that was acknowledged before it was proposed, so it serves as the read index
+		err = cluster.WaitApplied(ctx, g.Number, own.index)
+	default:
+		err = g.Confirm(ctx, l.Kind == consistency.LinearizableStrict)
+	}
+	if err != nil {
+		return err
+	}
+	if own.behind = false; l.Kind == consistency.Session {
+		return nil
+	}
+	return g.AwaitUsers(ctx)
+}
+
+// awaitRead is awaitLevel for a task. In a data group it also checks the user's rights, because the group may know of a newer change.
+func (c *Client) awaitRead(g *groups.Copy, l consistency.Level) string {
+	return c.Untimed(func() string {
+		if text := c.awaitLevel(g, l, c.node.Settings.RequestTimeout()); text != "" || g.Number == core.RootGroup {
+			return text
+		}
+		return c.recheckRights(g)
+	})
+}
+
+// AwaitOwnWrites waits until a copy has applied the client's own writes. It returns an error text if that takes too long.
+func (c *Client) AwaitOwnWrites(g *groups.Copy) string {
+	own := c.lastWrite(g.Number)
+	if own.behind && c.awaitApplied(g, own.index) != nil {
+		return errs.ReadWait
+	}
+	own.behind = false
+	return ""
+}
+
+func (c *Client) awaitApplied(g *groups.Copy, index uint64) error {
+	changed := g.NextLeaderChange()
+	err := c.node.Cluster().WaitApplied(c.Begin(), g.Number, index)
+	c.Deadline.End()
+	c.Delays.addRequest(changed, errs.OutcomeOf(err))
+	return err
+}
+
+// Copies returns whether this node has the client's writes on disk, as 0 or 1, and how many other nodes have. These are the least values
+// of all groups. For a group of which this node has no copy, a member counts in its place. Copies may be called during Wait.
+func (c *Client) Copies() (local, replicas int64) {
+	local, replicas = math.MaxInt64, math.MaxInt64
+	for _, w := range c.written {
+		if w.index != 0 {
+			here, there := c.copiesOf(w)
+			local, replicas = min(local, here), min(replicas, there)
+		}
+	}
+	if local == math.MaxInt64 {
+		return c.copiesOf(ownWrite{group: core.RootGroup})
+	}
+	return local, replicas
+}
+
+// copiesOf is Copies for one write. If no member answers, it counts what every committed entry has.
+func (c *Client) copiesOf(w ownWrite) (local, replicas int64) {
+	if g := c.router.groups.Serving(w.group); g != nil {
+		return g.LocalCopies(w.index), g.ReplicasWith(w.index)
+	}
+	mapped := c.node.ClusterMap().Group(w.group)
+	if mapped == nil { // its slots have moved, and the keys are in the log of another group
+		return 1, c.router.groups.Root.ReplicasWith(0)
+	}
+	c.conn.HandOff()
+	ctx, cancel := context.WithTimeout(c.node.Ctx, core.StateTimeout)
+	defer cancel()
+	h := relay.Header{User: c.Rights.User, Generation: c.Rights.Generation, ACLIndex: c.Rights.index(), Protocol: 2, WroteAt: w.index,
+		Copies: true}
+	result, _ := c.router.pool.Ask(ctx, c.router.relayRoute(mapped), h)
+	return result.Local, max(result.Replicas, int64(len(mapped.Status.Voters)/2))
+}

@@ -1,0 +1,145 @@
+package router
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// This file splits the commands that do not fit into one slot of a spread cluster, as their command.Spread says. allkeys.go and flush.go
+// have the commands on all keys.
+
+// SpreadRefusal returns the error for a command in the database db that a spread cluster does not allow, or "". queued is set in a
+// transaction.
+func SpreadRefusal(spec *command.Spec, db int, args [][]byte, queued bool) string {
+	switch crosses := spec.Spread.CrossesDatabase0; {
+	case queued && usesAllKeys(spec, db):
+		return errs.SpreadMulti
+	case crosses != nil && crosses(db, args):
+		return errs.SpreadDatabase
+	}
+	if option := spec.DynamicKeysOption(args); option != "" && db == 0 {
+		return "ERR " + option + " option of SORT denied in database 0 of a spread cluster"
+	}
+	return ""
+}
+
+// usesAllKeys reports whether a command in the database db uses all keys of database 0.
+func usesAllKeys(spec *command.Spec, db int) bool {
+	return spec.Spread.Scope == command.ScopeAllDatabases || spec.Spread.Scope == command.ScopeAllKeys && db == 0
+}
+
+// needsSplit reports whether no single group can run a call.
+func (r *Request) needsSplit(call *Call) bool {
+	if call.kind == transactionKind {
+		return r.client.transactionRefusal(call) != ""
+	}
+	return call.slot == command.SeveralSlots || usesAllKeys(call.Spec, call.DB) || call.gathering != nil
+}
+
+// split runs a call as a request of its parts, or answers that it cannot be split. A call on all keys may end as refused. It then goes on
+// in the next round.
+func (r *Request) split(call *Call) {
+	c := r.client
+	r.measure(call, func(out *output.Buffer) {
+		held := c.pushes.held
+		c.pushes.held = true
+		switch spread := call.Spec.Spread; {
+		case call.kind == transactionKind:
+			out.Error(c.transactionRefusal(call))
+		case spread.Scope == command.ScopeEachSlot:
+			splitBySlot(c, call, out)
+		case call.slot == command.SeveralSlots:
+			out.Error(errs.CrossSlot)
+		case spread.Join == command.JoinByCursor:
+			scan(c, call, out)
+		case call.Spec.IsWrite():
+			r.flush(call, out)
+		default:
+			gather(c, call, out)
+		}
+		c.pushes.held = held
+	})
+}
+
+// splitBySlot runs a command as one command for each slot of its keys. A part is repeated only if it was refused, so none is applied twice.
+func splitBySlot(c *Client, call *Call, out *output.Buffer) {
+	step := call.Spec.Step()
+	if (len(call.Args)-1)%step != 0 {
+		out.Error(errs.Arity(call.Name))
+		return
+	}
+	var args [][][]byte
+	partOf, bySlot := make([]int, 0, len(call.Args)), map[uint16]int{}
+	for key := range slices.Chunk(call.Args[1:], step) {
+		slot := command.Slot(key[0])
+		i, found := bySlot[slot]
+		if !found {
+			i, bySlot[slot], args = len(args), len(args), append(args, call.Args[:1:1])
+		}
+		args[i], partOf = append(args[i], key...), append(partOf, i)
+	}
+	parts, text := c.RunParts(call.Info, 0, args, call.Remember)
+	switch {
+	case text != "":
+		out.Error(text)
+	case call.Spec.Spread.Join == command.JoinInKeyOrder:
+		joinInKeyOrder(out, parts, partOf)
+	case call.Spec.Spread.Join == command.JoinSum:
+		var sum int64
+		for i := range parts {
+			sum += output.IntegerIn(parts[i].Reply)
+		}
+		out.Int(sum)
+	default:
+		out.Status("OK")
+	}
+}
+
+// RunParts runs the command e once for each list of arguments, whose keys must be in one slot. It returns the calls with their replies, or
+// the error of the whole.
+func (c *Client) RunParts(e *commands.Info, db int, args [][][]byte, remember bool) (parts []Call, text string) {
+	r := Request{client: c, rules: rules{parts: true}, calls: make([]Call, 0, len(args))}
+	for _, a := range args {
+		r.Add(c.NewCall(e, db, a, remember))
+	}
+	parts = r.do()
+	return parts, errorOfParts(parts, false)
+}
+
+// errorOfParts returns the error of a command whose parts have their results, or "". applied says whether earlier parts have succeeded.
+// Every error but UNCERTAIN promises that nothing has changed, so a write that has succeeded in part must not return one.
+func errorOfParts(parts []Call, applied bool) (text string) {
+	for i := range parts {
+		switch problem := output.ErrorText(parts[i].Reply); {
+		case parts[i].Refused:
+		case problem == "":
+			applied = true
+		case text == "" || errs.IsUncertain(problem):
+			text = problem
+		}
+	}
+	if text != "" && applied && parts[0].has(writes) && !errs.IsUncertain(text) {
+		return errs.Partial + text
+	}
+	return text
+}
+
+// joinInKeyOrder merges the arrays of parts. partOf has the index of the part for each key.
+func joinInKeyOrder(out *output.Buffer, parts []Call, partOf []int) {
+	values := make([][][]byte, len(parts))
+	for i := range parts {
+		if values[i] = output.ElementsOf(parts[i].Reply); len(values[i]) != len(parts[i].Args)-1 {
+			out.Error(errs.Uncertain) // the reply is incomplete
+			return
+		}
+	}
+	out.Array(len(partOf))
+	for _, i := range partOf {
+		out.WriteRaw(values[i][0])
+		values[i] = values[i][1:]
+	}
+}

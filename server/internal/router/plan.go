@@ -1,0 +1,247 @@
+package router
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// A batch is the calls of one group in a round, in their order.
+type batch struct {
+	request *Request
+	number  int // of the group
+	calls   []*Call
+	target  target
+	local   copyTarget // keeps its buffers for later rounds and requests
+}
+
+// A target runs a batch. In a round, prepare, send and receive are called in this order or not at all. release ends the round.
+type target interface {
+	// answer is called for the first call of the request that has no result. It returns false if the call must be sent first. Otherwise it
+	// has changed the call, and perhaps later ones of the batch.
+	answer(call *Call) bool
+	// prepare decides what to send. It may wait.
+	prepare()
+	// send sends that, without waiting for the outcome.
+	send()
+	// receive gives their results to the writes that were sent.
+	receive()
+	// release frees what the target holds. No call is in the state sent afterwards.
+	release()
+}
+
+// unsent returns the calls of the batch that have not run. They are at its end.
+func (b *batch) unsent() []*Call {
+	i, _ := slices.BinarySearchFunc(b.calls, waiting, func(c *Call, s state) int {
+		if c.state == s {
+			return 0
+		}
+		return -1
+	})
+	return b.calls[i:]
+}
+
+// plan begins a round. It puts the calls that may run into batches, up to one that must run alone.
+func (r *Request) plan() {
+	c := r.client
+	if m := c.node.ClusterMap(); m != r.by {
+		if r.by != nil {
+			c.since = c.router.groups.Now() // a slot may have come to a group since that was found to be current
+		}
+		r.by = m
+	}
+	r.batches = r.batches[:0]
+	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split goes on after RAFT GATHER
+	var order ordering
+	r.resetCalls()
+	for i := r.next; i < len(r.calls); i++ {
+		call := &r.calls[i]
+		if call.state == answered {
+			continue
+		}
+		if spread {
+			r.locate(call)
+		}
+		if !r.rules.parts && (call.kind == taskKind || spread && r.concernsOtherGroups(call)) {
+			if i == r.next {
+				r.planAlone(call, spread)
+			}
+			return
+		}
+		if !spread || !order.postpones(r, call) {
+			r.assign(call)
+		}
+	}
+}
+
+// resetCalls makes the calls that have no result wait for a place in the round, or fails them if they must not run any more.
+func (r *Request) resetCalls() {
+	c := r.client
+	abandoned, shares := c.Delays.Abandoned(), c.refusal != "" && r.receiver != nil
+	for i := r.next; i < len(r.calls); i++ {
+		switch call := &r.calls[i]; {
+		case call.state == answered:
+		case abandoned:
+			call.fail(errs.NoLeader)
+		case shares && call.has(writes):
+			call.fail(c.refusal)
+		default:
+			call.state, call.Failure, call.batch = waiting, "", nil
+		}
+	}
+}
+
+// planAlone plans a round with one call. A call for several groups runs at once.
+func (r *Request) planAlone(call *Call, spread bool) {
+	if spread && r.needsSplit(call) {
+		r.split(call)
+		return
+	}
+	r.assign(call)
+}
+
+// assign adds a call to the batch of its group.
+func (r *Request) assign(call *Call) {
+	if !r.by.IsSpread() && (call.slot >= 0 || !r.rules.parts) { // an earlier round may have had another map
+		call.group = core.RootGroup
+	}
+	i := slices.IndexFunc(r.batches, func(b *batch) bool { return b.number == call.group })
+	if i < 0 {
+		i = len(r.batches)
+		if r.batches = slices.Grow(r.batches, 1)[:i+1]; r.batches[i] == nil {
+			r.batches[i] = &batch{request: r}
+		}
+		b := r.batches[i]
+		b.number, b.calls = call.group, b.calls[:0]
+		b.target = r.chooseTarget(b)
+	}
+	call.batch = r.batches[i]
+	call.batch.calls = append(call.batch.calls, call)
+}
+
+// chooseTarget decides where a batch runs: in this node's copy of the group, unless it has none or is giving it up.
+func (r *Request) chooseTarget(b *batch) target {
+	g := r.rules.in
+	if g == nil && !r.rules.atWatcher {
+		g = r.client.router.groups.Hosted(b.number).Enter()
+	}
+	if g == nil {
+		return &relayTarget{batch: b, client: r.client}
+	}
+	return b.local.open(b, g)
+}
+
+// locate sets the slot and the group of a call in a spread cluster. Only database 0 is divided into slots. Shard channels belong to no
+// database, so they go with the slots of database 0.
+func (r *Request) locate(call *Call) {
+	c := r.client
+	if call.slot == unknownSlot {
+		if call.is(command.PubSub) {
+			call.DB = 0
+		}
+		if call.slot = c.slotOf(call); call.slot == otherDatabases {
+			call.slot = command.NoSlot
+		}
+	}
+	switch {
+	case call.slot >= 0:
+		call.group = c.router.groups.GroupOf(r.by, call.slot)
+	case call.kind == scriptKind && c.Options.Clustered:
+		call.group = c.router.ledGroup(r.by) // as in Redis Cluster, a script without keys may use those of the master that it was sent to
+	}
+}
+
+// otherDatabases stands in the place of a slot for the keys of all databases but 0. They are in group 0.
+const otherDatabases = command.Slots
+
+// slotOf returns the slot of a call, or otherDatabases, command.NoSlot or command.SeveralSlots. The watched keys count for a transaction.
+func (c *Client) slotOf(call *Call) int {
+	switch {
+	case call.kind == transactionKind:
+		slot := c.watch.commonSlot(command.NoSlot)
+		for i := range call.Queue {
+			slot = command.CommonSlot(slot, c.slotOf(&call.Queue[i]))
+		}
+		return slot
+	case call.DB != 0 && !call.is(command.PubSub):
+		return otherDatabases
+	}
+	return SlotOf(call.Spec, call.Args)
+}
+
+// SlotOf is command.Spec.SlotOf, but also counts the keys of invalid arguments, such as the destination of ZUNIONSTORE with too few
+// sources. A machine checks these keys too, so only their group answers with the error. Any other one refuses the command.
+func SlotOf(spec *command.Spec, args [][]byte) int {
+	slot := spec.SlotOf(args)
+	if slot == command.NoSlot {
+		spec.EachKey(args, func(key []byte, _ bool) { slot = command.CommonSlot(slot, int(command.Slot(key))) })
+	}
+	return slot
+}
+
+// ledGroup returns the number of a group with slots that this node leads, or that of group 0.
+func (r *Router) ledGroup(m *clustermap.Map) int {
+	for _, g := range r.groups.HostedGroups() {
+		if mapped := m.Group(g.Number); mapped != nil && !mapped.Slots.IsEmpty() && g.Leads() {
+			return g.Number
+		}
+	}
+	return core.RootGroup
+}
+
+// concernsOtherGroups reports whether a call of a spread cluster must run alone, because it runs in several groups or changes what they
+// share. A new script does so too: EVALSHA may follow in another group.
+func (r *Request) concernsOtherGroups(call *Call) bool {
+	if call.kind == readKind && call.slot >= 0 {
+		return false
+	}
+	m := r.client.node.Machine
+	return r.needsSplit(call) || call.anyCommand(func(c *Call) bool {
+		return c.is(command.AllGroups) || c.Spec.Script == command.BySource && !m.FindScript(fsm.ScriptDigest(c.Args[1])).Found
+	})
+}
+
+// An ordering decides which calls of a spread cluster wait for a later round. The first one never does.
+//
+//  1. A message waits for the writes to other slots before it, because it may tell of them. So does any command without keys in
+//     database 0.
+//  2. A write waits if an earlier call is for another group that has no leader; see repeats.go.
+//  3. A call waits if an earlier one of its slot does. Calls without a slot count as those of one more slot.
+type ordering struct {
+	write      *Call // the last one so far that is no message
+	several    bool  // the writes so far are not all in one slot
+	checked    int   // number of batches that rule 2 has looked at
+	leaderless *batch
+	waiting    map[int]bool // by slot
+}
+
+func (o *ordering) postpones(r *Request, call *Call) bool {
+	message, followsOthers := call.is(command.PubSub), o.several || o.write != nil && o.write.slot != call.slot
+	waits := o.waiting[call.slot] || followsOthers && (message || call.DB == 0 && call.slot < 0)
+	if call.has(writes) {
+		waits = waits || o.followsLeaderless(r, call)
+		if !message {
+			o.write, o.several = call, followsOthers
+		}
+	}
+	if waits {
+		if o.waiting == nil {
+			o.waiting = map[int]bool{}
+		}
+		o.waiting[call.slot] = true
+	}
+	return waits
+}
+
+func (o *ordering) followsLeaderless(r *Request, call *Call) bool {
+	for ; r.guardsRepetition() && o.leaderless == nil && o.checked < len(r.batches); o.checked++ {
+		if b := r.batches[o.checked]; r.client.router.leaders.HasNoLeader(r.by.Group(b.number)) {
+			o.leaderless = b
+		}
+	}
+	return o.leaderless != nil && o.leaderless.number != call.group
+}

@@ -1,0 +1,38 @@
+package router
+
+import (
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// Client libraries such as go-redis repeat a whole pipeline if its first reply is CLUSTERDOWN or TRYAGAIN. A later write of the pipeline
+// that was applied would then be applied twice. So among the commands that have arrived together, no such error is followed by one:
+//
+//  1. A write is not sent while an earlier call waits for a group that is known to have no leader (ordering).
+//  2. After such an error, the writes that have not been sent get the same error.
+//  3. If a later write may have been applied all the same, the error begins with NOTAPPLIED instead, which no library repeats.
+//
+// Clients in cluster mode repeat only the commands that have failed, so the rules do not apply to them.
+
+// BeginPipeline is called before commands that have arrived together.
+func (c *Client) BeginPipeline() { c.refusal, c.Delays.Total = "", 0 }
+
+func (r *Request) guardsRepetition() bool { return r.receiver != nil && !r.client.Options.Clustered }
+
+// guardRepetition applies rules 2 and 3 to the call at an index, which has failed.
+func (r *Request) guardRepetition(index int) {
+	call := &r.calls[index]
+	if !r.guardsRepetition() || r.client.refusal != "" || !errs.InvitesRetry(call.Failure) {
+		return
+	}
+	for i := len(r.calls) - 1; i > index; i-- {
+		if r.calls[i].mayHaveWritten() {
+			call.fail(errs.NotApplied(call.Failure))
+			return
+		}
+	}
+	r.client.refusal = call.Failure
+}
+
+func (c *Call) mayHaveWritten() bool {
+	return c.has(writes) && (c.state == sent || c.state == answered && (c.Failure == "" || errs.IsUncertain(c.Failure)))
+}

@@ -1,0 +1,230 @@
+package router
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// A Receiver gets the results of a request.
+type Receiver interface {
+	// Answered is called for consecutive calls, in their order. Their replies are in the client's output from its Mark on, and its Errors
+	// is 0 if none of them is an error. A call that is Refused comes alone.
+	Answered(calls []Call)
+}
+
+// A Request is an ordered run of a client's commands. After it has run it is empty, and can be used again without allocating.
+type Request struct {
+	client   *Client
+	receiver Receiver // nil for a request within a command, whose replies stay in its calls
+	rules    rules
+
+	calls  []Call
+	size   int // of all calls
+	writes int // number of calls that may write
+	next   int // index of the first call that has not been passed on
+	reach  int // if not 0, a proposal has at most so many items; see copyTarget.readWasRefused
+
+	by       *clustermap.Map // of the present round
+	batches  []*batch        // of the present round. Further ones are kept within the capacity
+	inFlight bool            // the round is between send and receive
+	ctx      context.Context // of its proposals; nil if it has none
+	waiters  sync.WaitGroup  // goroutines that wait for them
+	retries  retries
+	reading  readBuffers
+}
+
+// rules say where the calls of a request may run, and which are repeated.
+type rules struct {
+	in         *groups.Copy  // if not nil, all calls run in this copy, which the caller has entered. They do not follow their slots
+	atWatcher  bool          // the calls run only at the member that watches the client's keys
+	once       bool          // a call that would have to wait for a slot or a leader ends as Refused
+	parts      bool          // the calls are the parts of one command, so none is split or runs alone
+	idempotent bool          // a call is also repeated if its outcome is unknown
+	extraWait  time.Duration // added to request-timeout for a proposal
+}
+
+// NewRequest returns an empty request, whose replies go to the client's output.
+func (c *Client) NewRequest(receiver Receiver) *Request {
+	return &Request{client: c, receiver: receiver}
+}
+
+// Add adds a call. Its arguments must stay as they are until the request has run.
+func (r *Request) Add(call Call) {
+	r.calls, r.size = append(r.calls, call), r.size+call.size
+	if call.has(writes) {
+		r.writes++
+	}
+}
+
+// AddReply adds a reply that is known already, such as QUEUED, so that it keeps its place.
+func (r *Request) AddReply(reply []byte) {
+	r.Add(Call{Reply: reply, state: answered, size: len(reply)})
+}
+
+// Last returns the last call, or nil if the request is empty.
+func (r *Request) Last() *Call {
+	if len(r.calls) == 0 {
+		return nil
+	}
+	return &r.calls[len(r.calls)-1]
+}
+
+// IsFull reports whether the request should run before more is added. Reads gain nothing from a long request.
+func (r *Request) IsFull() bool {
+	return r.size >= proposalBytes || r.writes == 0 && len(r.calls) >= readsAtOnce
+}
+
+// Run runs the request. Its reads see what was acknowledged before the moment since, by which all its commands must have arrived.
+func (r *Request) Run(since groups.Moment) {
+	r.client.since = since
+	r.run(false)
+}
+
+// RunIn is Run in one copy, which the caller has entered. If that refuses a call, the call and all later ones that have not run are Refused.
+func (r *Request) RunIn(g *groups.Copy) {
+	r.rules.in = g
+	r.Run(r.client.router.groups.Now())
+	r.rules.in = nil
+}
+
+// Start is Run, but it returns false instead of waiting for proposals. Then Conn.Wake is called later. Until Resume has returned true,
+// the owner must not use the client or the request in any other way.
+func (r *Request) Start(since groups.Moment) (done bool) {
+	r.client.since = since
+	return r.run(true)
+}
+
+// Resume goes on with a request that Start has left in flight, if its proposals are ready. It reports whether the request is done.
+func (r *Request) Resume() (done bool) { return !r.awaitsProposals() && r.run(true) }
+
+// do runs a request within a command, and returns its calls. Of its duration, only their execution counts for the command.
+func (r *Request) do() []Call {
+	c := r.client
+	started, waited := time.Now(), c.Waited
+	r.Run(c.router.groups.Now())
+	c.Waited = waited + time.Since(started)
+	for i := range r.calls {
+		c.Waited -= time.Duration(r.calls[i].Took)
+	}
+	return r.calls
+}
+
+// run is the loop that the package comment describes.
+func (r *Request) run(mayReturn bool) (done bool) {
+	for r.next < len(r.calls) {
+		if !r.inFlight {
+			if r.plan(); r.answer() {
+				r.send()
+			}
+			if mayReturn && r.inFlight && r.awaitsProposals() {
+				return false
+			}
+		}
+		if r.inFlight {
+			r.receive()
+			r.answer()
+		}
+		for _, b := range r.batches {
+			b.target.release()
+		}
+		if r.next < len(r.calls) && r.calls[r.next].state == refused && r.calls[r.next].Failure != "" {
+			r.pause(&r.calls[r.next])
+		}
+	}
+	if r.receiver != nil {
+		r.Clear()
+	}
+	return true
+}
+
+// send starts the batches. All of them are prepared first, because that may wait.
+func (r *Request) send() {
+	r.appendPushes()
+	for _, b := range r.batches {
+		b.target.prepare()
+	}
+	for _, b := range r.batches {
+		b.target.send()
+	}
+	r.inFlight = true
+	if c := r.client; r.receiver != nil && r.writes > 0 && len(r.calls) > 1 && c.caches(r.Last().Remember) {
+		c.pushes.held = true
+	}
+}
+
+// receive waits until the writes that were sent have their results.
+func (r *Request) receive() {
+	r.awaitProposals()
+	for _, b := range r.batches {
+		b.target.receive()
+	}
+	r.inFlight = false
+}
+
+// answer passes on results and runs calls, in the order of the request. It reports whether it has stopped at a call that must be sent.
+func (r *Request) answer() (mustSend bool) {
+	for refusal := r.client.refusal; r.next < len(r.calls); {
+		switch call := &r.calls[r.next]; {
+		case call.state == answered:
+			r.passOn()
+		case call.state == refused || call.batch == nil:
+			return false
+		case call.state == waiting && (r.client.refusal != refusal || r.client.Delays.Abandoned()): // the plan is out of date
+			return false
+		case !call.batch.target.answer(call):
+			return true
+		}
+	}
+	return false
+}
+
+// passOn gives the next calls to the receiver, as far as they are answered.
+func (r *Request) passOn() {
+	if r.receiver == nil {
+		r.next++
+		return
+	}
+	out, end := r.client.Out, r.next
+	out.SetMark()
+	for ; end < len(r.calls) && r.calls[end].state == answered && !r.calls[end].Refused; end++ {
+		call := &r.calls[end]
+		if call.Failure != "" {
+			r.guardRepetition(end)
+		}
+		out.WriteReply(call.Reply)
+		call.Reply = nil
+	}
+	r.written(max(end-r.next, 1))
+}
+
+// written tells the receiver that the replies to the next n calls are in the output.
+func (r *Request) written(n int) {
+	r.next += n
+	r.receiver.Answered(r.calls[r.next-n : r.next])
+}
+
+// appendPushes writes the client's messages, unless the request is within a command.
+func (r *Request) appendPushes() {
+	if r.receiver != nil {
+		r.client.AppendPushes()
+	}
+}
+
+// Clear empties a request that is not in flight.
+func (r *Request) Clear() {
+	clear(r.calls)
+	r.calls, r.size, r.writes, r.next, r.reach, r.by, r.retries = r.calls[:0], 0, 0, 0, 0, nil, retries{}
+	r.client.pushes.held = false
+	for _, b := range r.batches[:cap(r.batches)] {
+		if b != nil {
+			b.local.clear()
+		}
+	}
+}
+
+// Shrink frees the buffers of an empty request.
+func (r *Request) Shrink() { r.calls, r.batches, r.reading = nil, nil, readBuffers{} }

@@ -1,0 +1,98 @@
+package router
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// retries is the state of a request whose next call is refused.
+type retries struct {
+	call    *Call
+	group   int // that has refused it
+	count   int
+	until   time.Time
+	expired bool // a call has failed after request-timeout, so later ones do not wait again
+}
+
+// pause waits until it makes sense to repeat a call that was refused. If it must not be repeated, pause gives it a result.
+func (r *Request) pause(call *Call) {
+	c, in := r.client, r.rules.in
+	if r.rules.once || in != nil && (call.Failure == errs.SlotMoving || in.IsGone()) {
+		r.refuseRest()
+		return
+	}
+	if !r.awaitChange(call) {
+		r.giveUp()
+		return
+	}
+	if !call.is(command.Blocking) || call.kind == readKind {
+		return
+	}
+	if call.has(writes) && c.conn.HasLeft() { // the command would take an element for nobody
+		c.conn.HangUp()
+	} else if in == nil {
+		if text := c.conn.Redirection(call.Info, call.Args); text != "" {
+			call.fail(text)
+		}
+	}
+}
+
+// awaitChange waits for a new leader or a new map, or for a moment. It returns false if the call has been refused for request-timeout,
+// or the connection is closed.
+func (r *Request) awaitChange(call *Call) bool {
+	c, t, now := r.client, &r.retries, time.Now()
+	if !t.expired && (t.call != call || t.group != call.group) { // each move of a slot has its own time limit
+		*t = retries{call: call, group: call.group, until: now.Add(c.node.Settings.RequestTimeout())}
+	}
+	changed := c.router.groups.MapChanged()
+	if t.count++; !now.Before(t.until) || c.node.ClusterMap() != r.by {
+		return now.Before(t.until)
+	}
+	ctx := c.Deadline.Begin(t.until.Sub(now))
+	defer c.Deadline.End()
+	defer c.Delays.Add(now)
+	if call.Failure != errs.SlotMoving && !r.by.IsSpread() {
+		return c.node.Cluster().AwaitRetry(ctx, core.RootGroup, t.count-1) == nil
+	}
+	return groups.AwaitRoute(ctx, changed, t.count-1)
+}
+
+// restart gives the next call a new time limit, because it has made progress or has waited for data.
+func (t *retries) restart() { t.call = nil }
+
+// giveUp fails the calls that are refused. Reads that have only travelled with them get a try of their own if they need no leader.
+func (r *Request) giveUp() {
+	r.retries.expired = true
+	needsLeader := r.client.ReadLevel(false).Kind >= consistency.Linearizable
+	for i := r.next; i < len(r.calls); i++ {
+		switch call := &r.calls[i]; {
+		case call.state != refused || call.Failure == "":
+		case call.kind == readKind && !call.has(stays) && !needsLeader:
+			call.traits |= stays
+		default:
+			call.fail(call.Failure)
+		}
+	}
+}
+
+// refuseRest ends the calls that have no result as Refused.
+func (r *Request) refuseRest() {
+	for i := r.next; i < len(r.calls); i++ {
+		if call := &r.calls[i]; call.state != answered {
+			call.state, call.Refused, call.Failure = answered, true, cmp.Or(call.Failure, errs.SlotMoving)
+		}
+	}
+}
+
+// restartAfterWait restarts the time limit of a blocking command that was refused after it had waited for long.
+func (r *Request) restartAfterWait(call *Call, waited time.Duration) {
+	if call.kind == taskKind && call.is(command.Blocking) && waited > r.client.node.Settings.RequestTimeout()/2 {
+		r.retries.restart()
+	}
+}

@@ -1,0 +1,95 @@
+package router
+
+import (
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// Rights are the user of a client, and the ACL state by which its last command was authorized.
+type Rights struct {
+	User       string
+	Generation uint64      // of the user; a later user of the same name has another one
+	Access     *fsm.Access // nil until a command has been authorized
+	Rules      *acl.User   // the user in Access; nil if it was deleted
+	upTo       uint64      // index of the entry up to which the user is known to be unchanged
+}
+
+// Update sets the ACL state by which the next commands are authorized.
+func (r *Rights) Update(now *fsm.Access) { r.Access, r.Rules = now, r.userIn(now) }
+
+// userIn returns the client's user in an ACL state, or nil if it was deleted.
+func (r *Rights) userIn(a *fsm.Access) *acl.User {
+	if u := a.Users.Named(r.User); u != nil && u.Generation() == r.Generation {
+		return u
+	}
+	return nil
+}
+
+// index returns the index of the entry up to which this node knew all changes of users when it authorized the last command.
+func (r *Rights) index() uint64 {
+	if r.Access == nil {
+		return 0
+	}
+	return max(r.Access.Index, r.upTo)
+}
+
+// renew makes what was authorized by earlier ACL users count as authorized by those of now, which include the change at index. It
+// returns false if the rights of the user are not the same any more.
+func (r *Rights) renew(now *fsm.Access, index uint64) bool {
+	u := r.userIn(now)
+	if r.Rules == nil || u == nil || u != r.Rules && !u.SameRights(r.Rules) {
+		return false
+	}
+	r.Access, r.Rules, r.upTo = now, u, index
+	return true
+}
+
+// recheckRights returns an error text if the user's rights have changed since the last command was authorized, as far as this node or
+// its copy g knows. They may have while the command waited.
+func (c *Client) recheckRights(g *groups.Copy) string {
+	switch now := c.node.Access(); {
+	case c.Rights.Access == nil:
+	case g.Number != core.RootGroup && g.UsersChangedAt() > c.Rights.index():
+		return c.reauthorizeAfter(g.UsersChangedAt())
+	case now != c.Rights.Access:
+		return c.reauthorizeAfter(now.Index)
+	}
+	return ""
+}
+
+// reauthorizeAfter waits for the entry at index, which has changed ACL users. It returns an error text unless the user's rights are
+// still the same.
+func (c *Client) reauthorizeAfter(index uint64) string {
+	if c.awaitApplied(c.router.groups.Root, index) != nil || !c.Rights.renew(c.node.Access(), index) {
+		return errs.Rights
+	}
+	return ""
+}
+
+// allowedReads authorizes reads again if users have changed while they waited. It returns those before the first one that is denied now.
+// If that is the very first, it gets its error.
+func (c *Client) allowedReads(calls []Call) []Call {
+	now := c.node.Access()
+	if c.Rights.Access == nil || now == c.Rights.Access {
+		return calls
+	}
+	u := c.Rights.userIn(now)
+	if u == nil {
+		calls[0].fail(errs.Rights)
+		return nil
+	}
+	for i := range calls {
+		call := &calls[i]
+		if v := u.Check(call.Spec, call.Args); v.Reason != acl.Allowed {
+			if i == 0 {
+				c.conn.Denied(call.Info, call.Args, v)
+				call.fail(errs.DeniedCommand(call.Name, v.Reason))
+			}
+			return calls[:i]
+		}
+	}
+	return calls
+}

@@ -1,0 +1,60 @@
+package router
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/relay"
+)
+
+// Router has what all clients of a node share. Any goroutine may use it.
+type Router struct {
+	node    *core.Node
+	groups  *groups.Set
+	leaders *leaders.View
+	pool    *relay.Pool
+	tasks   map[*commands.Info]Task
+}
+
+// New returns the router of a node. tasks has the Task of each command that the server declares and that runs in the group of its keys.
+// patience is how long to wait for a silent member.
+func New(node *core.Node, set *groups.Set, view *leaders.View, tasks map[*commands.Info]Task, patience time.Duration) *Router {
+	r := &Router{node: node, groups: set, leaders: view, tasks: tasks}
+	r.pool = relay.NewPool(patience, r.dialMember)
+	r.pool.Fatal = node.Fatal
+	return r
+}
+
+// Close closes the connections to members. All clients must have ended.
+func (r *Router) Close() { r.pool.Close() }
+
+// Streams returns the number of open streams to members.
+func (r *Router) Streams() int { return r.pool.Streams() }
+
+func (r *Router) dialMember(ctx context.Context, id string) (net.Conn, error) {
+	c := r.node.Cluster()
+	if c == nil {
+		return nil, core.ErrNotReady
+	}
+	return c.DialSession(ctx, id)
+}
+
+// relayRoute returns the members that may run commands for a group. The leader is first.
+func (r *Router) relayRoute(g *clustermap.Group) relay.Route {
+	route := relay.Route{Group: g.Number}
+	for _, ids := range [...][]string{{g.Status.Leader}, g.Members, g.Leaving} {
+		for _, id := range ids {
+			if id != "" && id != r.node.ID && !slices.Contains(route.Members, id) {
+				route.Members = append(route.Members, id)
+			}
+		}
+	}
+	return route
+}

@@ -1,0 +1,96 @@
+package router
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+)
+
+// A client for Redis Cluster sends commands on all keys to each master in its list, and gets no MOVED if the list is old. This file and
+// server/controller/leadership.go see to it that such a client gets all keys or an error.
+
+// Scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads, and
+// those of LeaderlessSlots. If it leads none, they are those of the master that clients see it replicate.
+func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
+	if !c.Options.Clustered {
+		return slots.All()
+	}
+	if scope = c.router.leaders.LedSlots(m); !scope.IsEmpty() {
+		return scope.Union(c.router.leaders.LeaderlessSlots(m))
+	}
+	for _, shard := range c.router.leaders.Topology().Groups {
+		if _, member := shard.Node(c.node.ID); member {
+			for _, r := range shard.Slots {
+				scope = scope.Union(slots.Range(r.First, r.Last))
+			}
+		}
+	}
+	return scope
+}
+
+// settledScope returns the client's Scope, if the groups have leaders that stay.
+//
+// A group may be in an election, or a replica that has won one may be about to pass the group on to a master. Until then no master in a
+// client's list covers that group, and the client would miss its keys. So in cluster mode a master waits for all groups of which it has a
+// copy.
+func settledScope(c *Client) (_ slots.Set, settled bool) {
+	m := c.node.ClusterMap()
+	scope := c.Scope(m)
+	// A node is listed as a master from a moment before it leads a group until a moment after.
+	if !c.Options.Clustered || c.router.leaders.LedSlots(m).IsEmpty() && !c.router.leaders.IsMaster(true) {
+		return scope, true
+	}
+	changing := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return leaderMayChange(c, m, &g) })
+	return scope, !changing && scope == c.Scope(m) // a group may have been passed to this node meanwhile
+}
+
+// leaderMayChange reports whether a group is in an election, or its leader may still pass it on to a master. It returns false for group 0,
+// for a group without slots or without a copy here, and for one that is lost or abandoned: the other masters go on without that.
+//
+// It asks the leader. After a no, groups.Copy.KeptIn has the term, and the leader is not asked again in that term. A leader that does not
+// answer, or does not know the request, counts as one that keeps the group.
+func leaderMayChange(c *Client, m *clustermap.Map, mapped *clustermap.Group) bool {
+	number, id := mapped.Number, c.node.ID
+	g := c.router.groups.Hosted(number) // nil also after a start, until the copy has caught up
+	isVoter := slices.Contains(mapped.Members, id) && slices.Contains(mapped.Status.Voters, id)
+	if number == core.RootGroup || mapped.Slots.IsEmpty() || m.IsAbandoned(number) || g == nil && !isVoter {
+		return false
+	}
+	cluster := c.node.Cluster()
+	own := cluster.Status(number)
+	switch {
+	case own.LeaderID == id || cluster.Leads(number):
+		return g == nil || c.router.leaders.MayPass(number)
+	case own.LeaderID == "":
+		return !c.router.leaders.IsLost(mapped)
+	case g != nil && own.Term == g.KeptIn.Load():
+		return false
+	}
+	defer c.Deadline.End()
+	request := strconv.AppendInt([]byte{leaders.AskMayPass}, int64(number), 10)
+	answer, err := cluster.Ask(c.Deadline.Begin(core.StateTimeout), core.RootGroup, own.LeaderID, request)
+	if err == nil && len(answer) == 0 && g != nil {
+		g.KeptIn.Store(own.Term)
+	}
+	return len(answer) > 0
+}
+
+// isFormerMaster reports whether this node is a replica that the client may still have in its list of masters. Such a node must not answer
+// a command on all keys for its present master. The client would count those keys twice, and could miss the node's former slots.
+// writes says whether the command writes.
+//
+// The result is false in two cases, in which a replica answers for its master as in Redis:
+//   - The node stays with one master: CLUSTER REPLICATE has formed its shard, or it is a read-only replica.
+//   - The command only reads, and the client has sent READONLY, so it expects a replica.
+func isFormerMaster(c *Client, writes bool) bool {
+	if !c.Options.Clustered || !writes && c.Options.ReadOnly {
+		return false
+	}
+	m, id := c.node.ClusterMap(), c.node.ID
+	return c.router.leaders.LedSlots(m).IsEmpty() && controller.IsPlaced(m, id) && !leaders.HasFixedShard(m, id) && !c.router.leaders.IsMaster(true)
+}

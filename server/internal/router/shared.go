@@ -1,0 +1,31 @@
+package router
+
+import (
+	"bytes"
+
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// shareChange completes a call that group 0 of a spread cluster has applied, if it has changed the shared state. ACL SETUSER and
+// FUNCTION LOAD do so, for example.
+//
+//  1. It waits until this node has applied the entry.
+//  2. It proposes the shared state to all data groups at once, and waits for at most request-timeout.
+//
+// So the client's next command finds the change in every group that has answered. The leader of each data group also copies the shared
+// state whenever its own is older. That repairs the groups that have not answered.
+func (c *Client) shareChange(call *Call) {
+	set, isShared := c.router.groups, call.is(command.AllGroups)
+	if call.state != answered || !isShared && (call.item == nil || !c.node.Machine.ConcernsAllGroups(call.item)) {
+		return
+	}
+	if c.AwaitOwnWrites(set.Root) == "" {
+		c.conn.HandOff()
+		set.Share()
+	}
+	if isShared && c.Options.Clustered && bytes.HasPrefix(call.Reply, []byte("-ERR")) { // such clients send the command to every master
+		if out := c.newOutput(); c.node.Machine.AnswerRepeated(call.Spec, call.Args, out) {
+			call.Reply = out.Buf
+		}
+	}
+}

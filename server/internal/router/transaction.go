@@ -1,0 +1,166 @@
+package router
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// NewTransaction returns the call for EXEC, which is e with args. queue has its commands on data, each with Info, Args, DB and Remember.
+// The reply is an array of their replies, an error, or a null if a watched key has changed. A client that watches keys must use Execute.
+func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
+	call := Call{Info: e, Args: args, Queue: queue, kind: transactionKind, slot: unknownSlot, size: logitem.Size(args)}
+	for i := range queue {
+		q := &queue[i]
+		if call.size, call.Remember = call.size+logitem.Size(q.Args), call.Remember || q.Remember; q.Info.Writes() {
+			call.traits = writes | logged
+		}
+	}
+	return call
+}
+
+// Execute runs a transaction, and returns it with its result. Afterwards no keys are watched. If the slot of watched keys has moved or
+// is moving, the reply is null.
+func (c *Client) Execute(transaction Call) *Call {
+	defer c.Unwatch()
+	switch {
+	case c.refusal != "" && transaction.has(writes): // see repeats.go
+		transaction.fail(c.refusal)
+		return &transaction
+	case !c.watch.active:
+		return c.do(rules{}, transaction)
+	}
+	if c.node.ClusterMap().IsSpread() {
+		if text := c.transactionRefusal(&transaction); text != "" {
+			transaction.fail(text)
+			return &transaction
+		}
+	}
+	call := c.atWatcher(transaction)
+	if call.Refused {
+		call.Refused, call.Failure, call.Reply = false, "", c.nullArray()
+	}
+	return call
+}
+
+// transactionRefusal returns the error for a transaction that a spread cluster does not allow, or "". Its commands may have been queued
+// before this node knew that the cluster is spread.
+func (c *Client) transactionRefusal(call *Call) string {
+	for i := range call.Queue {
+		if q := &call.Queue[i]; SpreadRefusal(q.Spec, q.DB, q.Args, true) != "" {
+			return errs.ExecRefused(SpreadRefusal(q.Spec, q.DB, q.Args, true))
+		}
+	}
+	if c.slotOf(call) == command.SeveralSlots {
+		return errs.CrossSlot
+	}
+	return ""
+}
+
+func (c *Client) nullArray() []byte {
+	out := c.newOutput()
+	out.NullArray()
+	return out.Buf
+}
+
+// anyCommand reports whether f is true of the call, or of a command in it.
+func (c *Call) anyCommand(f func(*Call) bool) bool {
+	for i := range c.Queue {
+		if f(&c.Queue[i]) {
+			return true
+		}
+	}
+	return f(c)
+}
+
+// firstWrite returns the first write of a transaction that has one.
+func (c *Call) firstWrite() *Call {
+	return &c.Queue[slices.IndexFunc(c.Queue, func(q Call) bool { return q.Info.Writes() })]
+}
+
+// transactionItem returns the item of a transaction that writes. If a watched key has changed, it answers the call instead.
+//
+// A client cannot repeat a part of a transaction. So in a data group the item contains the source of each script once, whatever the group
+// has cached.
+func (c *Client) transactionItem(g *groups.Copy, call *Call) []byte {
+	items, room, tracked := make([][]byte, len(call.Queue)), make([]byte, 0, call.size), false
+	digests := map[string]bool{}
+	for i := range call.Queue {
+		q := &call.Queue[i]
+		if q.Route == commands.AsScript && !digests[string(q.Args[1])] {
+			digests[string(q.Args[1])] = q.Spec.Script == command.ByDigest
+			q = c.prepareScript(g, q, true)
+		}
+		h, start := c.itemHeader(q), len(room)
+		h.Author, tracked = nil, tracked || h.Tracked
+		room = h.Append(room, q.Args)
+		if items[i] = room[start:]; q.Route == commands.AsScript {
+			items[i] = fsm.ForScript(c.Rights.User, items[i])
+		}
+	}
+	watched, same := g.Machine.Vouch(&c.watch.keys)
+	if !same {
+		call.answer(c.nullArray())
+		return nil
+	}
+	return fsm.Transaction(c.Author(tracked), watched, items)
+}
+
+// readTransaction is the Task that runs a transaction without writes, under one lock and at the client's consistency level.
+func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	reads := make([]fsm.Call, len(call.Queue))
+	for i := range call.Queue {
+		c.setRead(&reads[i], c.prepareScript(g, &call.Queue[i], false), out)
+	}
+	if len(reads) > 0 || c.watch.active && c.node.Cluster() != nil {
+		if text := c.awaitRead(g, c.ReadLevel(g.Leads())); text != "" {
+			out.Error(text)
+			return
+		}
+	}
+	running := c.node.Scripts.Begin(false, false, nil)
+	for i := range reads {
+		reads[i].Interrupted = c.node.Interrupted(running)
+	}
+	out.Array(len(reads))
+	started := time.Now()
+	same := g.Machine.Consistent(&c.watch.keys, g.ClockLag(), rand.Uint64(), reads)
+	c.node.Scripts.End(running)
+	switch {
+	case !same:
+		out.Reset()
+		out.NullArray()
+	case len(reads) > 0 && reads[0].Refused:
+		out.RefuseSlot()
+	default:
+		call.takeTimes(output.Durations(nil).AppendReads(reads, time.Since(started)), true)
+		for i := range reads {
+			c.replicateScript(g, &reads[i])
+		}
+	}
+}
+
+// RefusesWrite returns the error with which this node refuses a write because of replica-writes, or "". If the error would name the leader
+// and there is none, it waits for one.
+func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
+	root := c.router.groups.Root
+	if root.TakesWrites() {
+		return ""
+	}
+	check := func(_ *Client, _ *groups.Copy, call *Call, out *output.Buffer) {
+		if call.Failure = root.RefusesWrite(e, args); call.Failure == errs.NoLeader {
+			out.RefuseSlot()
+		} else if call.Failure != "" {
+			out.Error(call.Failure)
+		}
+	}
+	return output.ErrorText(c.do(rules{in: root}, Call{kind: taskKind, task: check}).Reply)
+}

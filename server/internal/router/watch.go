@@ -1,0 +1,126 @@
+package router
+
+import (
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/watch"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// watchState says which keys a client watches, and where. In a spread cluster they must be in one slot of database 0, or all in other
+// databases, together with the keys of the transaction.
+type watchState struct {
+	active bool
+	slot   int                         // as Client.slotOf returns it
+	group  int                         // that had the slot at WATCH
+	copy   atomic.Pointer[groups.Copy] // that watches the keys; nil if a member does
+	keys   watch.Watcher
+	missed bool // some keys are not watched, so EXEC answers null
+}
+
+// commonSlot is command.CommonSlot of a slot and that of the watched keys.
+func (w *watchState) commonSlot(slot int) int {
+	if !w.active {
+		return slot
+	}
+	return command.CommonSlot(slot, w.slot)
+}
+
+// Watches reports whether the client watches keys.
+func (c *Client) Watches() bool { return c.watch.active }
+
+// WatchedKeyChanged reports whether this node knows that a watched key has changed.
+func (c *Client) WatchedKeyChanged() bool {
+	g := c.watch.copy.Load()
+	return g != nil && g.Machine.Marked(&c.watch.keys)
+}
+
+// Watch executes WATCH, which is e. It returns an error text, or "".
+func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
+	w, call := &c.watch, taskCall(e, db, unknownSlot, args, WatchKeys)
+	call.traits |= watches
+	slot := w.commonSlot(c.slotOf(&call))
+	if slot == command.SeveralSlots && c.node.ClusterMap().IsSpread() {
+		return errs.CrossSlot
+	}
+	if w.active { // more keys join the earlier ones
+		result := c.atWatcher(call)
+		w.slot, w.missed = slot, w.missed || result.Refused
+		return output.ErrorText(result.Reply)
+	}
+	result := c.do(rules{}, call)
+	text := output.ErrorText(result.Reply)
+	w.active, w.slot, w.group = text == "", slot, result.group
+	return text
+}
+
+// atWatcher runs a call where the client's keys are watched. It is Refused if they no longer are, or their slot has moved.
+func (c *Client) atWatcher(call Call) *Call {
+	w, owner := &c.watch, core.RootGroup
+	if m := c.node.ClusterMap(); m.IsSpread() && w.slot != otherDatabases {
+		owner = c.router.groups.GroupOf(m, w.slot)
+	}
+	switch g := w.copy.Load(); {
+	case w.missed || owner != w.group:
+	case g == nil:
+		call.slot, call.group = command.NoSlot, w.group
+		return c.do(rules{atWatcher: true, once: true, parts: true}, call)
+	case g.Enter() != nil:
+		defer g.Exit()
+		return c.do(rules{in: g}, call)
+	}
+	call.Refused = true
+	return &call
+}
+
+// WatchKeys is the Task of WATCH.
+func WatchKeys(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	if text := c.AwaitWatch(g); text != "" {
+		out.Error(text)
+		return
+	}
+	w, first := &c.watch, !c.watch.active
+	g.Machine.Watch(&w.keys, call.DB, call.Args[1:])
+	w.active = true
+	w.copy.Store(g)
+	// A copy that does not own the slot would not notice changes of the keys, and may own it again at EXEC.
+	if slot := c.slotOf(call); first && slot >= 0 && slot != otherDatabases && !g.Owns(slot) {
+		c.Unwatch()
+		out.RefuseSlot()
+		return
+	}
+	out.Status("OK")
+}
+
+// AwaitWatch waits until keys can be watched in a copy: for what a read would wait for, and at any level for the client's own writes.
+// These would otherwise count as changes by others. It returns an error text if that takes too long.
+func (c *Client) AwaitWatch(g *groups.Copy) string {
+	if c.node.Cluster() == nil {
+		return ""
+	}
+	return c.Untimed(func() string {
+		if text := c.AwaitLevel(g, c.ReadLevel(g.Leads()), c.node.Settings.RequestTimeout()); text != "" {
+			return text
+		}
+		return c.AwaitOwnWrites(g)
+	})
+}
+
+// Unwatch stops watching keys.
+func (c *Client) Unwatch() {
+	w := &c.watch
+	if !w.active {
+		return
+	}
+	w.active, w.missed = false, false
+	if g := w.copy.Swap(nil); g != nil {
+		g.Machine.Unwatch(&w.keys)
+	} else if c.relays.streams != nil {
+		c.relays.streams.Unwatch()
+	}
+}
