@@ -144,9 +144,9 @@ func TestConfiguredUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !users.Named("lena").CheckPassword([]byte("two words")) || !users.Named("default").CheckPassword([]byte("secret")) || users.Named("default").NeedsNoAuth() {
-		t.Errorf("the configured users have wrong passwords:\n%s", users.Text(srv.commands.table))
+		t.Errorf("the configured users have wrong passwords:\n%s", users.Text(commandTable(srv)))
 	}
-	if got := users.Named("kim").Describe(srv.commands.table); got != "on nopass resetchannels +@all (~x resetchannels -@all +get)" {
+	if got := users.Named("kim").Describe(commandTable(srv)); got != "on nopass resetchannels +@all (~x resetchannels -@all +get)" {
 		t.Errorf("user kim has the rules %s", got)
 	}
 	for lines, want := range map[string]string{
@@ -184,7 +184,7 @@ func TestACLCat(t *testing.T) {
 	}
 	for _, category := range list(ours, "acl cat") {
 		a := slices.DeleteFunc(list(ours, "acl cat "+category), func(name string) bool { return !known[name] })
-		b := slices.DeleteFunc(list(redis, "acl cat "+category), func(name string) bool { return n.srv.commands.table.Named(name) == nil })
+		b := slices.DeleteFunc(list(redis, "acl cat "+category), func(name string) bool { return commandTable(n.srv).Named(name) == nil })
 		if !slices.Equal(a, b) {
 			t.Errorf("@%s:\nredraft has %v\n  Redis has %v", category, a, b)
 		}

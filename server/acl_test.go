@@ -1,9 +1,13 @@
 package server
 
 import (
+	"bytes"
+	"context"
 	"io"
 	"math"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -53,7 +57,9 @@ func TestForwardedPermissions(t *testing.T) {
 	t.Parallel()
 	n := start(t)
 	n.dial().expect("acl setuser u on", "+OK")
-	for index, want := range map[uint64]forward.Outcome{0: forward.StaleACL, n.srv.machine.Access().Index: forward.Applied, math.MaxUint64: forward.Applied} {
+	for index, want := range map[uint64]forward.Outcome{
+		0: forward.StaleACL, n.cluster.m.Access().Index: forward.Applied, math.MaxUint64: forward.Applied,
+	} {
 		f := forward.Frame{Node: "n2", User: "default", ACLIndex: index, Protocol: 2, Items: [][]byte{logitem.Append(nil, 0, [][]byte{[]byte("get"), []byte("a")})}}
 		var a forward.Answer
 		if err := a.Decode(n.srv.HandleForward(t.Context(), 0, "n2", f.Append(nil))); err != nil || a.Outcome != want {
@@ -107,7 +113,7 @@ func TestSnapshotDisconnectsUsers(t *testing.T) {
 	stays, goes := n.dial(), n.dial()
 	stays.expect("auth stays x", "+OK")
 	goes.expect("auth goes x", "+OK")
-	if err := n.srv.machine.Restore(strings.NewReader(image)); err != nil {
+	if err := n.cluster.m.Restore(strings.NewReader(image)); err != nil {
 		t.Fatal(err)
 	}
 	goes.expectClosed()
@@ -117,7 +123,7 @@ func TestSnapshotDisconnectsUsers(t *testing.T) {
 // image returns a snapshot of the node's data.
 func (n *node) image() string {
 	n.t.Helper()
-	write, release, err := n.srv.machine.Snapshot()
+	write, release, err := n.cluster.m.Snapshot()
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -177,26 +183,25 @@ func TestPipelineChangesItsUser(t *testing.T) {
 func TestProtectedModeAndUsers(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	outside := func() string { return n.srv.protectedMode(remoteConn{}.RemoteAddr()) }
-	if text := outside(); text != errDenied {
+	if text := n.remoteRefusal(); text != errDenied {
 		t.Errorf("a remote client without a password got %q, want errDenied", text)
 	}
 	c := n.dial()
 	c.expect("acl setuser default off", "+OK")
-	if text := outside(); text != errDenied { // Redis refuses such clients as well
+	if text := n.remoteRefusal(); text != errDenied { // Redis refuses such clients as well
 		t.Errorf("with a disabled default user, a remote client got %q, want errDenied", text)
 	}
 	c.expect("acl setuser default on >x", "+OK")
-	if text := outside(); text != "" {
+	if text := n.remoteRefusal(); text != "" {
 		t.Errorf("with a password, a remote client got %q, want no error", text)
 	}
 	c.expect("config set requirepass y", "+OK")
 	c.expect("config set requirepass ''", "+OK")
-	if text := outside(); text != errDenied {
+	if text := n.remoteRefusal(); text != errDenied {
 		t.Errorf("after the password was removed, a remote client got %q, want errDenied", text)
 	}
 	c.expect("config set protected-mode no", "+OK")
-	if text := outside(); text != "" {
+	if text := n.remoteRefusal(); text != "" {
 		t.Errorf("without protected mode, a remote client got %q, want no error", text)
 	}
 }
@@ -205,21 +210,32 @@ func TestProtectedModeAndUsers(t *testing.T) {
 // check the command again.
 func TestUserChangesBeforeProposal(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	s := newSession(n.srv, 99, nil)
-	set := logitem.Append(nil, 0, [][]byte{[]byte("set"), []byte("a"), []byte("1")})
-	change := func(item []byte) {
-		if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{item}, nil); err != nil {
-			t.Fatal(err)
-		}
+	for _, test := range []struct{ user, line, want, exists string }{
+		{"another", "set a marker", "+OK", ":1"},
+		{"default", "set a marker", "-" + errRights, ":0"},
+		{"another", `eval "return redis.call('set', 'a', 'marker')" 0`, "+OK", ":1"},
+		{"default", `eval "return redis.call('set', 'a', 'marker')" 0`, "-" + errRights, ":0"},
+	} {
+		n := startLoading(t)
+		n.srv.Attach(&overtakenWrite{fakeCluster: n.cluster, first: fsm.SetUser(test.user, []string{"-set"})})
+		n.srv.Ready()
+		c := n.dial()
+		c.expect(test.line, test.want)
+		c.expect("exists a", test.exists)
 	}
-	s.currentUser()
-	change(fsm.SetUser("another", []string{"on"}))
-	if _, text := s.proposeItem(set); text != "" {
-		t.Errorf("after a change of another user: got %s, want no error", text)
+}
+
+// overtakenWrite is a cluster that refuses the first proposal with the word marker, and applies another item instead.
+type overtakenWrite struct {
+	*fakeCluster
+	first   []byte
+	refused atomic.Bool
+}
+
+func (c *overtakenWrite) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
+	if bytes.Contains(slices.Concat(items...), []byte("marker")) && !c.refused.Swap(true) {
+		c.applyItems(c.first)
+		return 0, &fakeError{}
 	}
-	change(fsm.SetUser("default", []string{"-set"}))
-	if _, text := s.proposeItem(set); text != errRights {
-		t.Errorf("after a change of the client's user: got %q, want errRights", text)
-	}
+	return c.fakeCluster.Propose(ctx, group, items, local)
 }

@@ -1,82 +1,94 @@
 package server
 
 import (
+	"bufio"
+	"bytes"
 	"context"
-	"net"
+	"io"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
-
-	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server/resp"
 )
-
-// sinkConn is a connection that discards what is written to it.
-type sinkConn struct {
-	net.Conn
-	written int
-}
-
-func (c *sinkConn) SetWriteDeadline(time.Time) error { return nil }
-
-// fixedLimits returns options for a connection whose limits do not change.
-func fixedLimits(l resp.Limits) *resp.Options {
-	o := &resp.Options{Limits: new(atomic.Pointer[resp.Limits])}
-	o.Limits.Store(&l)
-	return o
-}
-
-func (c *sinkConn) Write(b []byte) (int, error) {
-	c.written += len(b)
-	return len(b), nil
-}
 
 // quickCluster is a cluster of one node that applies proposals at once. Unlike fakeCluster, it records nothing and does not
 // allocate.
-type quickCluster struct{ *fakeCluster }
-
-func (q *quickCluster) Propose(_ context.Context, _ int, items [][]byte, local []any) (uint64, error) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.index++
-	q.m.Apply(q.index, 1, int64(q.index), q.index, items, local)
-	return q.index, nil
+type quickCluster struct {
+	*fakeCluster
+	groups []*fakeCluster // by number
 }
 
-func (q *quickCluster) WaitLinearizable(context.Context, int, bool) error { return nil }
-func (q *quickCluster) ClockLag(int) int64                                { return 0 }
+func (q quickCluster) Propose(_ context.Context, group int, items [][]byte, local []any) (uint64, error) {
+	g := q.groups[group]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.index++
+	g.m.Apply(g.index, 1, g.m.Clock()+1, g.index, items, local)
+	return g.index, nil
+}
 
-// bench returns a function that executes a batch of the same command in a session, without a network.
-func bench(t testing.TB, line string, batch int) (run func()) {
-	m := fsm.New()
-	srv, err := New(Options{Machine: m})
-	if err != nil {
-		t.Fatal(err)
+func (q quickCluster) WaitLinearizable(context.Context, int, bool) error { return nil }
+func (q quickCluster) ClockLag(int) int64                                { return 0 }
+
+// dialQuick returns a client of a new server with a quickCluster. The server does not see the socket, because each wait for epoll
+// allocates twice.
+func dialQuick(t testing.TB, spread bool, settings ...string) *client {
+	var n *node
+	if spread {
+		c := startThreeGroups(t, settings...)
+		n = c.node
+		setCluster(n.srv, quickCluster{n.cluster, c.groups})
+	} else {
+		n = startLoading(t, settings...)
+		n.srv.Attach(quickCluster{n.cluster, []*fakeCluster{n.cluster}})
+		n.srv.Ready()
 	}
-	t.Cleanup(func() { _ = srv.Close(context.Background()) })
-	srv.Attach(&quickCluster{newFakeCluster(m, fsm.NewestLevel)})
-	srv.Ready()
-	conn, _ := net.Pipe()
-	s := newSession(srv, 1, newClientConn(resp.NewConn(&sinkConn{Conn: conn}, fixedLimits(resp.DefaultLimits()))))
-	execute := func(batch []byte) {
-		s.executeBatch(batch)
-		s.answerBatch()
+	l := listenLocal(t)
+	n.srv.Serve(opaqueListener{l})
+	return dialAddr(t, l.Addr().String())
+}
+
+// repeater returns a function that sends a batch of the same command and checks the replies. The function does not allocate.
+func (c *client) repeater(line string, batch int) (run func()) {
+	c.expect("set key value", "+OK")
+	c.send(line)
+	var one bytes.Buffer
+	if got, err := readReply(bufio.NewReader(io.TeeReader(c.in, &one))); err != nil || strings.HasPrefix(got, "-") {
+		c.t.Fatalf("%s: got %s, %v", line, got, err)
 	}
-	execute([]byte(request("set", "key", "value")))
-	in := []byte(strings.Repeat(request(words(line)...), batch))
-	return func() { execute(in) }
+	commands, want := bytes.Repeat([]byte(requests(line)), batch), bytes.Repeat(one.Bytes(), batch)
+	got := make([]byte, len(want))
+	return func() {
+		if _, err := c.conn.Write(commands); err != nil {
+			c.t.Fatal(err)
+		}
+		if _, err := io.ReadFull(c.in, got); err != nil || !bytes.Equal(got, want) {
+			c.t.Fatalf("%s: got %q, %v, want %q", line, got, err, want)
+		}
+	}
+}
+
+// allocations returns how often the process allocates for a batch. The average is rounded down, so the periodic work does not count.
+func (c *client) allocations(line string, batch int) float64 {
+	return testing.AllocsPerRun(1000, c.repeater(line, batch))
 }
 
 // TestHotPathDoesNotAllocate: a session must execute GET and SET without allocating memory.
 func TestHotPathDoesNotAllocate(t *testing.T) {
+	c := dialQuick(t, false)
 	for _, line := range []string{"get key", "set key value2"} {
 		for _, batch := range []int{1, 16} {
-			run := bench(t, line, batch)
-			run()
-			if n := testing.AllocsPerRun(200, run); n > 0.5 {
+			if n := c.allocations(line, batch); n > 0 {
 				t.Errorf("a batch of %[2]d × %[1]s allocates %.1[3]f times, want 0", line, batch, n)
 			}
+		}
+	}
+}
+
+// TestSlotGateDoesNotAllocate: cluster mode must add no allocation to a command.
+func TestSlotGateDoesNotAllocate(t *testing.T) {
+	plain, clustered := dialQuick(t, false), dialQuick(t, false, "cluster-enabled", "yes")
+	for _, line := range []string{"get key", "zunionstore {a} 2 {a}1 {a}2", "copy {a}1 {a}2 replace", "mset {a}1 v {a}2 v"} {
+		if got, want := clustered.allocations(line, 1), plain.allocations(line, 1); got > want {
+			t.Errorf("%s allocates %.0f times in cluster mode, want %.0f", line, got, want)
 		}
 	}
 }
@@ -84,7 +96,7 @@ func TestHotPathDoesNotAllocate(t *testing.T) {
 func BenchmarkServe(b *testing.B) {
 	for _, line := range []string{"get key", "set key value2"} {
 		b.Run(words(line)[0], func(b *testing.B) {
-			run := bench(b, line, 16)
+			run := dialQuick(b, false).repeater(line, 16)
 			b.ReportAllocs()
 			for b.Loop() {
 				run()

@@ -27,7 +27,7 @@ func (b *fakeBackups) Status() BackupStatus {
 	return BackupStatus{DumpFile: "foreign", Archived: 7, BackupErr: errors.New("no\r\nspace")}
 }
 
-func (b *fakeBackups) awaitClosed(t *testing.T) {
+func (b *fakeBackups) awaitClosed(t testing.TB) {
 	t.Helper()
 	select {
 	case <-b.closed:
@@ -38,11 +38,8 @@ func (b *fakeBackups) awaitClosed(t *testing.T) {
 
 // startWithBackups returns a connection to a server with one backup.
 func startWithBackups(t testing.TB, r io.Reader) (*client, *fakeBackups) {
-	n, b := startLoading(t), newFakeBackups(r)
-	n.srv.options.Backups = b
-	n.srv.Attach(n.cluster)
-	n.srv.Ready()
-	return n.dial(), b
+	b := newFakeBackups(r)
+	return startReady(t, Options{Backups: b}).dial(), b
 }
 
 func TestRaftBackup(t *testing.T) {
@@ -76,7 +73,10 @@ func TestBackupIsClosed(t *testing.T) {
 	c.expect("quit", "+OK")
 	b.awaitClosed(t)
 
-	b = newFakeBackups(nil)
-	new(download).begin(b, time.Millisecond)
-	b.awaitClosed(t)
+	simulate(t, func(t testing.TB) {
+		c, b := startWithBackups(t, strings.NewReader("abc"))
+		c.expect("raft backup begin", ":3")
+		time.Sleep(time.Minute)
+		b.awaitClosed(t)
+	})
 }

@@ -16,7 +16,7 @@ import (
 // waitBlocked waits until the given number of the node's clients are blocked.
 func (n *node) waitBlocked(want int) {
 	n.t.Helper()
-	redistest.Eventually(n.t, fmt.Sprintf("%d blocked clients", want), func() bool { return n.srv.blocked.Load() == int64(want) })
+	redistest.Eventually(n.t, fmt.Sprintf("%d blocked clients", want), func() bool { return blockedCount(n.srv) == int64(want) })
 }
 
 // applyTicks makes the fake cluster apply an empty entry whenever something is due, as a real leader does.
@@ -79,7 +79,7 @@ func TestBlockingClientHangsUp(t *testing.T) {
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
-			other := leader.dial()
+			other, id := leader.dial(), n.cluster.Status(0).NodeID
 			defer func() { _ = other.conn.Close() }() // otherwise the next subtest would count it
 			for i, leave := range []func(c *client){
 				func(c *client) { c.conn.Close() },
@@ -95,10 +95,10 @@ func TestBlockingClientHangsUp(t *testing.T) {
 				if i == 1 {
 					other.conn.Close()
 					other = nil
-					redistest.Eventually(t, "one session to be left", func() bool { return n.srv.sessions.count() == 1 })
+					redistest.Eventually(t, "one session to be left", func() bool { return clientCount(n.srv) == 1 })
 				}
 				leave(c)
-				redistest.Eventually(t, "the command to stop waiting", func() bool { return !leader.cluster.m.Waits(n.srv.nodeID, 0) })
+				redistest.Eventually(t, "the command to stop waiting", func() bool { return !leader.cluster.m.Waits(id, 0) })
 				n.waitBlocked(0)
 				if other == nil {
 					other = leader.dial()
@@ -108,7 +108,7 @@ func TestBlockingClientHangsUp(t *testing.T) {
 				other.expect("get never", "(nil)")
 			}
 			other.conn.Close() // otherwise the leader would have one session too many in the next subtest
-			redistest.Eventually(t, "all sessions to end", func() bool { return leader.srv.sessions.count() == 0 })
+			redistest.Eventually(t, "all sessions to end", func() bool { return clientCount(leader.srv) == 0 })
 		})
 	}
 }
@@ -199,7 +199,7 @@ func TestClientLeavesWithoutLeader(t *testing.T) {
 	n.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{} })
 	gone.conn.Close()
 	n.waitBlocked(1)
-	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 1 })
 	leader.cluster.set(func(f *fakeCluster) { f.status.Term = 2 })
 	d := leader.dial()
 	d.expect("rpush list x", ":1")
@@ -317,7 +317,8 @@ func TestSilentNode(t *testing.T) {
 func TestLateBlockingCommand(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	item := fsm.Blocking(n.srv.origin(99, 1), 0, [][]byte{[]byte("BLPOP"), []byte("list"), []byte("0")})
+	origin := logitem.Origin{Node: "n1", Incarnation: n.cluster.Status(0).Incarnation, Session: 99, Request: 1}
+	item := fsm.Blocking(origin, 0, [][]byte{[]byte("BLPOP"), []byte("list"), []byte("0")})
 	if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{item}, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -95,8 +95,7 @@ func TestSlowCommandIsNotIdle(t *testing.T) {
 		c := n.dial()
 		n.delayLog(2500 * time.Millisecond)
 		c.expect("set key value", "+OK")
-		ticks := n.srv.now.Load()
-		redistest.Eventually(t, "the server to look for idle clients", func() bool { return n.srv.now.Load() > ticks+200 })
+		time.Sleep(500 * time.Millisecond) // the server looks for idle clients
 		c.expect("ping", "+PONG")
 	})
 }
@@ -168,7 +167,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	mute := n.dial()
 	mute.send(slices.Repeat([]string{"get k"}, 64)...)
 	c.expect("strlen k", ":1048576")
-	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return clientCount(n.srv) == 1 })
 	c.expect("config set client-output-buffer-limit 'normal 500kb 0 0'", "+OK")
 	c.send("get k")
 	c.expectClosed()
@@ -187,7 +186,7 @@ func TestListen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv.startWait.Store(0)
+	setStartWait(srv, 0)
 	if err := srv.Listen(); err != nil {
 		t.Fatal(err)
 	}
@@ -217,8 +216,7 @@ func TestListen(t *testing.T) {
 func TestShutdown(t *testing.T) {
 	t.Parallel()
 	asked := make(chan [2]bool, 1)
-	n := start(t)
-	n.srv.options.Shutdown = func(save, now bool) error { asked <- [2]bool{save, now}; return nil }
+	n := startReady(t, Options{Shutdown: func(save, now bool) error { asked <- [2]bool{save, now}; return nil }})
 	c := n.dial()
 	c.send("shutdown save now")
 	c.expectClosed()

@@ -54,7 +54,7 @@ func TestClientEviction(t *testing.T) {
 	shielded.expect("client no-evict on", "+OK")
 	shielded.expect("multi", "+OK")
 	shielded.expect("set k "+strings.Repeat("x", 8*mb), "+QUEUED")
-	held := func() int64 { return n.srv.clientMemory.Load() }
+	held := func() int { return c.infoNumber("memory", "mem_clients_normal") }
 	redistest.Eventually(t, "the memory of the clients to be measured", func() bool { return held() > 19*mb })
 
 	c.expect(fmt.Sprint("config set maxmemory-clients ", 16*mb), "+OK")
@@ -69,7 +69,7 @@ func TestClientEviction(t *testing.T) {
 	}
 	c.expect("config set maxmemory-clients 1", "+OK")
 	small.expectClosed()
-	redistest.Eventually(t, "all clients without protection to be disconnected", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "all clients without protection to be disconnected", func() bool { return clientCount(n.srv) == 2 })
 	shielded.expect("exec", "[+OK]")
 	c.expect("config resetstat", "+OK")
 	if got := c.info("stats")["evicted_clients"]; got != "0" {

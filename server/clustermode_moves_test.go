@@ -26,7 +26,7 @@ func (c *lateMap) Status(group int) Status {
 }
 
 func (c *lateMap) WaitLinearizable(_ context.Context, group int, _ bool) error {
-	if group == rootGroup {
+	if group == 0 {
 		return c.catchUp()
 	}
 	return nil
@@ -36,7 +36,7 @@ func startWithLateMap(t testing.TB) *lateMap {
 	c, spread := startBeforeSpread(t, "cluster-enabled", "yes")
 	spread()
 	c.setMembers(Member{ID: "n1", Voter: true}, Member{ID: "n2", Voter: true})
-	c.apply(rootGroup, fsm.SetNode("n2", "127.0.0.1:7001"))
+	c.apply(0, fsm.SetNode("n2", "127.0.0.1:7001"))
 	return &lateMap{threeGroups: c}
 }
 
@@ -49,7 +49,7 @@ func TestNoRedirectionByOldMap(t *testing.T) {
 		c.move(slots.Range(12182, 12182), 2, 1)
 		return nil
 	})
-	c.srv.attached.Store(&attachment{c})
+	setCluster(c.srv, c)
 	c.client.send("set foo 1", "incr foo")
 	c.client.expectReplies("+OK", ":2")
 	c.client.expect("set a 1", "-MOVED 15495 127.0.0.1:7001")
@@ -60,6 +60,6 @@ func TestRedirectionWithoutRoot(t *testing.T) {
 	t.Parallel()
 	c := startWithLateMap(t)
 	c.catchUp = func() error { return &fakeError{} }
-	c.srv.attached.Store(&attachment{c})
+	setCluster(c.srv, c)
 	c.client.expect("set foo 1", movedFoo)
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha1"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"regexp"
 	"slices"
@@ -29,13 +30,13 @@ func startShardPair(t *testing.T) *shardPair {
 	var servers [2]*client
 	var bus [2]string
 	for i := range servers {
-		_, bus[i] = splitAddr(redistest.FreeAddr(t))
+		_, bus[i], _ = net.SplitHostPort(redistest.FreeAddr(t))
 		p.addrs[i] = redistest.StartTCP(t, "--cluster-enabled", "yes", "--cluster-port", bus[i], "--repl-diskless-sync-delay", "0",
 			"--cluster-announce-ip", "127.0.0.1", "--repl-ping-replica-period", "1")
 		servers[i] = dialAddr(t, p.addrs[i])
 		p.theirs[i] = servers[i].do("cluster myid")
 	}
-	_, port := splitAddr(p.addrs[0])
+	_, port, _ := net.SplitHostPort(p.addrs[0])
 	servers[0].expect("cluster addslotsrange 0 16383", "+OK")
 	servers[1].expect("cluster meet 127.0.0.1 "+port+" "+bus[0], "+OK")
 	redistest.Eventually(t, "the replica to know its master", func() bool { return servers[1].do("cluster replicate "+p.theirs[0]) == "+OK" })
@@ -93,7 +94,7 @@ func TestClusterModeReplies(t *testing.T) {
 		}
 	}
 	p.nodes[1].t = t
-	compareRouting(t, dialPair(t, p.nodes[1], p.addrs[1], 2), p.nodes[1].srv.commands.all)
+	compareRouting(t, dialPair(t, p.nodes[1], p.addrs[1], 2), withSubcommands(commandTable(p.nodes[1].srv)))
 }
 
 // compareDescriptions compares the replies that describe the cluster or the connection.
@@ -122,17 +123,20 @@ func (p *shardPair) compareDescriptions(pair *rawPair) {
 }
 
 // compareRouting sends random invocations of all commands with keys to the replicas. Both must answer with the same MOVED, or with CROSSSLOT.
-func compareRouting(t *testing.T, pair *rawPair, all []*commandInfo) {
+func compareRouting(t *testing.T, pair *rawPair, all []*command.Spec) {
+	redirects := func(r rawReply) bool {
+		return strings.HasPrefix(r[0], "-MOVED ") || strings.HasPrefix(r[0], "-CROSSSLOT ")
+	}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd, counts := rand.New(rand.NewPCG(seed, 0)), map[string]int{}
-	for _, e := range all {
-		if !e.spec.HasKeys() || e.spec.Is(command.Own) || e.spec.Since > "7.0.9" {
+	for _, spec := range all {
+		if !spec.HasKeys() || spec.Is(command.Own) || spec.Since > "7.0.9" {
 			continue
 		}
 		for range 20 {
 			var line []string
-			for _, arg := range e.spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
+			for _, arg := range spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
 				if a.Type == usage.Key {
 					return fmt.Appendf(nil, "{%d}%d", rnd.IntN(2), rnd.IntN(9))
 				}
@@ -144,7 +148,7 @@ func compareRouting(t *testing.T, pair *rawPair, all []*commandInfo) {
 				continue // Redis looks only at the last of these keys
 			}
 			ours, theirs := pair.ask(line...)
-			if !isRedirection(strings.TrimSpace(ours[0][1:])) && !isRedirection(strings.TrimSpace(theirs[0][1:])) {
+			if !redirects(ours) && !redirects(theirs) {
 				continue // the invocation has no keys
 			}
 			if counts[strings.Fields(ours[0])[0]]++; !slices.Equal(ours, theirs) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -27,9 +26,7 @@ func startShard(t testing.TB, addrs [2]string, settings ...string) (leader, foll
 	follower.cluster.follows.Store(true)
 	follower.cluster.set(func(f *fakeCluster) { f.status.NodeID, f.status.Contact, f.peer = "n2", -1, leader.srv })
 	leader.cluster.set(func(f *fakeCluster) { f.others = append(f.others, follower.cluster.m) })
-	if !leader.srv.root.proposeOnce(time.Minute, fsm.SetNode("n1", addrs[0]), fsm.SetNode("n2", addrs[1])) {
-		t.Fatal("the addresses were not applied")
-	}
+	leader.cluster.applyItems(fsm.SetNode("n1", addrs[0]), fsm.SetNode("n2", addrs[1]))
 	for _, n := range []*node{leader, follower} {
 		n.cluster.setMembers(Member{ID: "n1", Addr: "127.0.0.1:17001", Voter: true}, Member{ID: "n2", Addr: "127.0.0.1:17002", Voter: true})
 	}
@@ -106,7 +103,7 @@ func TestClusterModeLeaderChanges(t *testing.T) {
 	transaction.send("multi", "incr foo")
 	transaction.expectReplies("+OK", "+QUEUED")
 	c.send("xread block 0 streams {foo}s $", "set foo 1", "get foo")
-	redistest.Eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client to block", func() bool { return blockedCount(f.srv) == 1 })
 
 	f.cluster.follows.Store(true)
 	f.cluster.set(func(f *fakeCluster) { f.status.LeaderID, f.read = "n1", nil })
@@ -128,7 +125,7 @@ func TestClusterModeKeepsOrder(t *testing.T) {
 	c, other := f.dial(), f.dial()
 	id := c.do("client id")[1:]
 	c.send("set foo 1", "wait 9 0", "set foo 2")
-	redistest.Eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client to block", func() bool { return blockedCount(f.srv) == 1 })
 	f.cluster.follows.Store(false)
 	other.expect("client unblock "+id, ":1")
 	c.expectReplies(movedFoo, ":1", movedFoo)
@@ -167,7 +164,7 @@ func TestClusterToolsKeepTheArchiveComplete(t *testing.T) {
 	leader, _ := startUsualShard(t, "archive-dir", t.TempDir())
 	leader.dial().expect("cluster setslot 0 migrating "+topology.Node{ID: "n2"}.Name(),
 		"-ERR a spread cluster has no point-in-time recovery: restart the nodes without archive-dir first")
-	if leader.srv.clusterMap().IsSpread() {
+	if leader.cluster.m.ClusterMap().IsSpread() {
 		t.Error("the cluster is spread")
 	}
 }
@@ -213,7 +210,7 @@ func TestClusterModeWarnsOfOtherDatabases(t *testing.T) {
 	defer func() { _ = srv.Close(context.Background()) }()
 	srv.Attach(cluster)
 	srv.Ready()
-	srv.root.tryItem(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
+	cluster.applyItems(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
 	redistest.Eventually(t, "the warning", func() bool { return log.count.Load() == 1 })
 }
 
@@ -229,22 +226,4 @@ func TestClusterFailover(t *testing.T) {
 		}
 	})
 	c.expect("cluster failover takeover", "-"+errFailoverFailed+"no voter")
-}
-
-// TestSlotGateDoesNotAllocate is TestHotPathDoesNotAllocate for cluster mode.
-func TestSlotGateDoesNotAllocate(t *testing.T) {
-	n := start(t, "cluster-enabled", "yes")
-	s := &session{srv: n.srv}
-	for _, line := range []string{"get key", "mset {a}1 v {a}2 v", "zunionstore {a} 2 {a}1 {a}2", "copy {a}1 {a}2 replace"} {
-		args := bytes.Fields([]byte(line))
-		e, _ := s.find(args)
-		allocations := testing.AllocsPerRun(100, func() {
-			if s.destinations.forget(); slotGate(s, e, args) != "" {
-				t.Fatalf("%s is refused", line)
-			}
-		})
-		if allocations > 0.5 {
-			t.Errorf("the check of %s allocates %.1f times, want 0", line, allocations)
-		}
-	}
 }

@@ -8,17 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
 // commandPage returns the content of docs/reference/commands.md.
 func commandPage(t *testing.T) string {
-	all, err := newCommands(fsm.Commands(), sessionCommands())
-	if err != nil {
-		t.Fatal(err)
-	}
-	specs := all.table.Public()
+	specs := commandTable(startLoading(t).srv).Public()
 	slices.SortStableFunc(specs, func(a, b *command.Spec) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Name, b.Name))
 	})

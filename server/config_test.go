@@ -3,6 +3,7 @@ package server
 import (
 	"flag"
 	"fmt"
+	"syscall"
 	"testing"
 )
 
@@ -13,6 +14,11 @@ func TestConfigCommands(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n := start(t)
 		c := n.dial()
+		const reserved = 96 // files that are not for clients
+		var files syscall.Rlimit
+		if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+			t.Fatal(err)
+		}
 		failed := func(name, why string) string {
 			return "-ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why
 		}
@@ -27,7 +33,9 @@ func TestConfigCommands(t *testing.T) {
 			{"config set a b c", "-ERR syntax error"},
 			{"config set maxclients abc", failed("maxclients", "argument couldn't be parsed into an integer")},
 			{"config set maxclients 0", failed("maxclients", "argument must be between 1 and 4294967295 inclusive")},
-			{"config set maxclients 4000000000", failed("maxclients", fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", n.srv.possibleClients()))},
+			{"config set maxclients 4000000000", failed("maxclients",
+				fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d",
+					files.Cur-reserved))},
 			{"config set unixsocket 1", failed("unixsocket", "can't set immutable config")},
 			{"config set databases 3", failed("databases", "can't set immutable config")},
 			{"config set appendonly maybe", failed("appendonly", "argument must be 'yes' or 'no'")},

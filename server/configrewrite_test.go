@@ -58,7 +58,7 @@ func TestConfigRewrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range again.Parameters() {
-		if got, want := again.Get(p.Name), n.srv.config.Current(p); got != want {
+		if got, want := again.Get(p.Name), n.config.Current(p); got != want {
 			t.Errorf("parameter %s is %q in the file, but %q in the server", p.Name, got, want)
 		}
 	}
@@ -77,10 +77,9 @@ func TestConfigRewrite(t *testing.T) {
 func TestConfigRewriteFails(t *testing.T) {
 	t.Parallel()
 	n, path := withFile(t, "timeout 10\n")
-	n.srv.options.ConfigFile = filepath.Join(path, "nosuch")
-	c := n.dial()
+	c := startReady(t, Options{ConfigFile: filepath.Join(path, "nosuch")}).dial()
 	c.expect("config rewrite", "-ERR Rewriting config file: Not a directory")
-	n.srv.options.ConfigFile = path
+	c = n.dial()
 	if err := os.WriteFile(path, []byte("nonsense\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

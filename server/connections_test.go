@@ -4,17 +4,23 @@ import (
 	"io"
 	"runtime"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // TestOrderOfArrival: two clients begin to wait for the same list, one right after the other. The first one must get the first element.
 func TestOrderOfArrival(t *testing.T) {
 	n := start(t)
-	if !n.srv.loop.PollsSockets() {
+	loop, err := eventloop.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer loop.Close()
+	if !loop.PollsSockets() {
 		t.Skip("only epoll knows the order of arrival")
 	}
 	first, second, other := n.dial(), n.dial(), n.dial()
@@ -43,7 +49,7 @@ func TestGoneBehindData(t *testing.T) {
 	gone.expect("ping", "+PONG") // both sessions have begun
 	gone.send("blpop list 0", "echo "+strings.Repeat("x", 2<<20))
 	_ = gone.conn.Close()
-	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 && !n.cluster.m.Waits("n1", 0) })
+	redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 1 && !n.cluster.m.Waits("n1", 0) })
 	c.expect("rpush list a", ":1")
 	c.expect("llen list", ":1")
 }
@@ -51,17 +57,16 @@ func TestGoneBehindData(t *testing.T) {
 // TestDeafSubscriber: a subscriber reads nothing until the write timeout has passed. Its session must end.
 func TestDeafSubscriber(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	n.srv.cronPaused.Store(true) // tick would reset the limits
-	limits := *n.srv.connLimits.Load()
-	limits.WriteTimeout = 100 * time.Millisecond
-	n.srv.connLimits.Store(&limits)
-	deaf, c := n.dial(), n.dial()
+	n := start(t, "enable-debug-command", "yes")
+	c := n.dial()
+	c.expect("debug pause-cron 1", "+OK")
+	changeConnLimits(n.srv, func(l *resp.Limits) { l.WriteTimeout = 100 * time.Millisecond })
+	deaf := n.dial()
 	deaf.expect("subscribe channel", "[subscribe channel :1]")
 	for range 20 {
 		c.do("publish channel " + strings.Repeat("x", 1<<20))
 	}
-	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 1 })
 }
 
 // TestLongPipeline: a client sends a pipeline that is longer than the buffers of the sockets before it reads a reply, as redis-py does.
@@ -105,10 +110,7 @@ func TestEndedSessionIsFreed(t *testing.T) {
 		conns = append(conns, c)
 	}
 	n.waitBlocked(clients)
-	var freed atomic.Int64
-	for _, s := range n.srv.sessions.all() {
-		runtime.AddCleanup(s, func(count *atomic.Int64) { count.Add(1) }, &freed)
-	}
+	freed := countFreedSessions(n.srv)
 	for _, c := range conns {
 		_ = c.conn.Close()
 	}
@@ -121,15 +123,20 @@ func TestEndedSessionIsFreed(t *testing.T) {
 // TestErrorsAreSentEarly: the errors for a long batch of refused commands must not pile up in memory.
 func TestErrorsAreSentEarly(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	c := n.dial()
-	c.expect("ping", "+PONG")
-	go func() { _, _ = io.Copy(io.Discard, c.conn) }()
-	s := n.srv.sessions.all()[0]
-	s.turnLock.lock()
-	defer s.turnLock.unlock()
-	s.executeBatch([]byte(strings.Repeat(request("unknown"), 100_000)))
-	if len(s.out.Buf) > flushBytes {
-		t.Errorf("%d bytes of replies wait, want at most %d", len(s.out.Buf), flushBytes)
-	}
+	simulate(t, func(t testing.TB) {
+		const count, most = 100_000, 1<<20 + 100 // the error that fills the buffer is sent with it
+		n := start(t)
+		c := n.dial()
+		c.send("blpop list 0") // the commands behind it pile up
+		n.waitBlocked(1)
+		c.write(strings.Repeat(request("unknown"), count))
+		time.Sleep(time.Second)
+		n.dial().expect("rpush list a", ":1")
+		for range 1 + count {
+			c.read()
+		}
+		if peak := c.number(field(c.do("client info"), "rbp")); peak > most {
+			t.Errorf("%d bytes of replies have waited, want at most %d", peak, most)
+		}
+	})
 }

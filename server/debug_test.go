@@ -40,12 +40,12 @@ func TestReloadDuringSnapshot(t *testing.T) {
 	n := start(t, "enable-debug-command", "yes")
 	c := n.dial()
 	c.expect("set k v", "+OK")
-	_, release, err := n.srv.machine.Snapshot()
+	_, release, err := n.cluster.m.Snapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.send("debug reload", "get k")
-	_ = c.conn.SetReadDeadline(time.Now().Add(10 * waitPoll))
+	_ = c.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 	if b, err := c.in.Peek(1); err == nil {
 		t.Errorf("DEBUG RELOAD replied with %q... during the snapshot", b)
 	}

@@ -39,7 +39,7 @@ func TestEventsOfNode(t *testing.T) {
 	c.expect("sadd s b", ":1")
 	c.expect("set k v", "+OK")
 	s.expectReplies("[pmessage __key* __keyevent@0__:set k]")
-	if value, ok := n.srv.machine.Setting(fsm.ParamEvents); value != "$E" || !ok {
+	if value, ok := n.cluster.m.Setting(fsm.ParamEvents); value != "$E" || !ok {
 		t.Errorf("the cluster's value is %q, %v, want $E", value, ok)
 	}
 }

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"strconv"
@@ -10,7 +12,10 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/forward"
 )
 
 // TestEvictionBoundsMemory writes several times as much as maxmemory allows, through a leader and a follower, with each policy.
@@ -25,7 +30,7 @@ func TestEvictionBoundsMemory(t *testing.T) {
 			f := n.follower()
 			us, them := n.dial(), f.dial()
 			us.expect("set stays here", "+OK")
-			limit := n.srv.usedMemory() + 1<<20
+			limit := n.usedMemory() + 1<<20
 			us.expect(fmt.Sprintf("config set maxmemory %d maxmemory-policy %s", limit, policy), "+OK")
 			volatile := strings.HasPrefix(policy, "volatile")
 			for i := range 400 {
@@ -46,11 +51,11 @@ func TestEvictionBoundsMemory(t *testing.T) {
 						t.Fatalf("%.30s: %s", line, got)
 					}
 				}
-				if used := n.srv.usedMemory(); used > limit+slack {
+				if used := n.usedMemory(); used > limit+slack {
 					t.Fatalf("used memory is %d bytes after round %d, %d more than the limit", used, i, used-limit)
 				}
 			}
-			redistest.Eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
+			redistest.Eventually(t, "memory to be within its limit", func() bool { return n.usedMemory() <= limit })
 			if volatile {
 				us.expect("get stays", "here")
 				for i := 0; i < 400; i += 20 {
@@ -60,8 +65,8 @@ func TestEvictionBoundsMemory(t *testing.T) {
 			// Another eviction may have been proposed before memory was within its limit.
 			var evicted uint64
 			redistest.Eventually(t, "both nodes to have evicted the same", func() bool {
-				evicted = n.srv.machine.Stats().Evicted
-				return f.srv.machine.Stats().Evicted == evicted && n.srv.machine.DebugDigest() == f.srv.machine.DebugDigest() &&
+				evicted = n.cluster.m.Stats().Evicted
+				return f.cluster.m.Stats().Evicted == evicted && n.cluster.m.DebugDigest() == f.cluster.m.DebugDigest() &&
 					strings.Contains(us.do("info stats"), "evicted_keys:"+strconv.FormatUint(evicted, 10)+"\r\n")
 			})
 			if evicted < 1000 {
@@ -82,16 +87,17 @@ func TestEvictionByItself(t *testing.T) {
 	for range 2000 {
 		c.read()
 	}
-	limit := n.srv.usedMemory() - 100<<10
+	limit := n.usedMemory() - 100<<10
 	c.expect(fmt.Sprintf("config set maxmemory-policy allkeys-lru maxmemory %d maxmemory-eviction-tenacity 0", limit), "+OK")
-	redistest.Eventually(t, "memory to be within its limit", func() bool { return !n.srv.root.overMemory() })
-	evicted := n.srv.machine.Stats().Evicted
+	redistest.Eventually(t, "memory to be within its limit", func() bool { return n.usedMemory() <= limit })
+	evicted := n.cluster.m.Stats().Evicted
 	if evicted == 0 || evicted > 1500 {
 		t.Errorf("%d keys were evicted, want 1 to 1500", evicted)
 	}
-	total, present := n.srv.root.eviction.Exceeded(n.srv.stats.started)
+	f := c.info("stats")
+	total, present := c.number(f["total_eviction_exceeded_time"]), c.number(f["current_eviction_exceeded_time"])
 	if present > 0 && total == 0 {
-		t.Errorf("memory exceeds its limit for %v now, but for %v in total", present, total)
+		t.Errorf("memory exceeds its limit for %d ms now, but for %d ms in total", present, total)
 	}
 	// An empty server needs more than this limit. So all keys must be evicted, and then writes must be refused.
 	c.expect("config set maxmemory 1", "+OK")
@@ -108,15 +114,13 @@ func TestEvictionOnLeaderOnly(t *testing.T) {
 	c := n.dial()
 	c.expect("set k v", "+OK")
 	n.cluster.follows.Store(true)
-	n.cluster.mu.Lock()
-	n.cluster.index++
-	n.cluster.applyLocked([][]byte{fsm.SetParameters(fsm.Setting{Name: "maxmemory", Value: "1"}, fsm.Setting{Name: "maxmemory-policy", Value: "allkeys-random"})}, nil)
-	n.cluster.mu.Unlock()
-	for range 3 { // as tick does
-		n.srv.root.eviction.Check(time.Now())
-		n.srv.root.eviction.MakeRoom(t.Context())
-	}
-	if n.srv.machine.Stats().Evicted != 0 {
+	n.cluster.applyItems(fsm.SetParameters(fsm.Setting{Name: "maxmemory", Value: "1"},
+		fsm.Setting{Name: "maxmemory-policy", Value: "allkeys-random"}))
+	time.Sleep(600 * time.Millisecond) // for the periodic work
+	frame := forward.Frame{Node: "n2", User: acl.Default, ACLIndex: math.MaxUint64, Protocol: 2,
+		Items: [][]byte{logitem.Append(nil, 0, bytes.Fields([]byte("set other v")))}}
+	n.srv.HandleForward(t.Context(), 0, "n2", frame.Append(nil)) // from a node that takes this one for the leader
+	if n.cluster.m.Stats().Evicted != 0 {
 		t.Error("a follower evicted keys")
 	}
 	c.expect("get k", "v")

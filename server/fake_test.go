@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -25,11 +24,13 @@ import (
 	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/internal/dial"
 	"github.com/redraftdb/redraft/server/topology"
+	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeCluster is a Cluster with a single node. It applies a proposal at once, unless a test has set other behaviour.
+// fakeCluster is a Cluster with a single node. It applies a proposal at once, unless a test has set other behaviour. Like the real
+// cluster, it uses no sink after Propose or Forward has returned.
 type fakeCluster struct {
 	snapshots sync.Mutex   // a test locks it to delay TakeSnapshot
 	paced     bytes.Buffer // what was written to the paced writers of BetweenSnapshots; guarded by snapshots
@@ -134,7 +135,7 @@ func (f *fakeCluster) OpenGroup(context.Context, controller.GroupOptions) error 
 }
 func (f *fakeCluster) DropGroup(int) error { return nil }
 func (f *fakeCluster) OpenSnapshot(context.Context, int) (io.ReadCloser, int64, error) {
-	return nil, 0, errNotServed
+	return nil, 0, errors.ErrUnsupported
 }
 
 func (f *fakeCluster) SetGroupAside(int) error { return nil }
@@ -279,6 +280,7 @@ type node struct {
 	t       testing.TB
 	srv     *Server
 	cluster *fakeCluster
+	config  *config.Config
 	addr    string
 }
 
@@ -298,8 +300,14 @@ func startFrom(t testing.TB, path string) *node {
 	if err := c.Load(path); err != nil {
 		t.Fatal(err)
 	}
-	n := startConfigured(t, c)
-	n.srv.options.ConfigFile = path
+	return startReady(t, Options{Config: c, ConfigFile: path})
+}
+
+// startReady is start with options.
+func startReady(t testing.TB, o Options) *node {
+	t.Helper()
+	o.Config, o.SharedProcess = cmp.Or(o.Config, config.New()), true
+	n := startWith(t, o, fsm.NewestLevel)
 	n.srv.Attach(n.cluster)
 	n.srv.Ready()
 	return n
@@ -338,7 +346,7 @@ func startWith(t testing.TB, o Options, level uint64) *node {
 		t.Fatal(err)
 	}
 	l := listenLocal(t)
-	srv.startWait.Store(0)
+	setStartWait(srv, 0)
 	srv.Serve(l)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), redistest.Timeout)
@@ -347,7 +355,7 @@ func startWith(t testing.TB, o Options, level uint64) *node {
 			t.Errorf("closing: %v", err)
 		}
 	})
-	return &node{t: t, srv: srv, cluster: newFakeCluster(m, level), addr: l.Addr().String()}
+	return &node{t: t, srv: srv, cluster: newFakeCluster(m, level), config: o.Config, addr: l.Addr().String()}
 }
 
 // delayLog makes every entry take d until it is applied.

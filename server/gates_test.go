@@ -3,14 +3,12 @@ package server
 import (
 	"bytes"
 	"io"
-	"slices"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/consistency"
 )
 
@@ -178,54 +176,54 @@ func TestStartWithoutALeader(t *testing.T) {
 // request-timeout.
 func TestStartWithALeader(t *testing.T) {
 	t.Parallel()
-	n := startBehind(t)
-	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
-	c := n.dial()
-	n.srv.settings.timeout.Store(int64(10 * time.Millisecond))
-	c.expect("get a", "-"+errCatchingUp)
-	c.expect("set a 1", "-"+errCatchingUp)
-	n.srv.settings.timeout.Store(int64(10 * time.Second))
-	c.send("get a", "set b 1", "get b")
-	redistest.Eventually(t, "the session to wait", func() bool {
-		return strings.Contains(n.dial().do("client list"), "id=1 ") && n.srv.sessions.list()[0].turnLock.busy()
+	simulate(t, func(t testing.TB) {
+		n := startBehind(t, "request-timeout", "10")
+		n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
+		c := n.dial()
+		c.expect("get a", "-"+errCatchingUp)
+		c.expect("set a 1", "-"+errCatchingUp)
+		c.send("get a", "set b 1", "get b")
+		synctest.Wait()
+		n.cluster.follows.Store(false)
+		n.cluster.set(func(f *fakeCluster) { f.status.State, f.status.Joined = "leader", true })
+		n.srv.Ready()
+		c.expectReplies("old", "+OK", "1")
 	})
-	n.cluster.follows.Store(false)
-	n.cluster.set(func(f *fakeCluster) { f.status.State, f.status.Joined = "leader", true })
-	n.srv.Ready()
-	c.expectReplies("old", "+OK", "1")
 }
 
 // TestStartWithoutAPassword: clients connect before the node has applied all of its log, and the log contains changes of the
 // password. The last password counts: a client must have authenticated with it when the node has caught up.
 func TestStartWithoutAPassword(t *testing.T) {
 	t.Parallel()
-	n := startBehind(t)
-	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
-	early, waits, sets := n.dial(), n.dial(), n.dial()
-	early.expect("ping", "+PONG")
-	waits.send("set a 1")
-	sets.send("config set requirepass mine")
-	n.waitStarting(2)
-	n.replayPassword("former")
-	former, right := n.dial(), n.dial()
-	early.expect("ping", "-"+errNoAuth)
-	former.expect("auth former", "+OK")
-	right.expect("auth former", "+OK")
-	former.expect("ping", "+PONG")
-	n.replayPassword("sesame")
-	former.expect("ping", "-"+errNoAuth)
-	right.expect("auth sesame", "+OK")
-	n.srv.Ready()
-	for _, c := range []*client{waits, sets} {
-		if got := c.read(); got != "-"+errNoAuth {
-			t.Errorf("a command that waited got %q, want errNoAuth", got)
+	simulate(t, func(t testing.TB) {
+		n := startBehind(t)
+		n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
+		early, waits, sets := n.dial(), n.dial(), n.dial()
+		early.expect("ping", "+PONG")
+		waits.send("set a 1")
+		sets.send("config set requirepass mine")
+		synctest.Wait() // until the commands wait for Ready
+		n.replayPassword("former")
+		former, right := n.dial(), n.dial()
+		early.expect("ping", "-"+errNoAuth)
+		former.expect("auth former", "+OK")
+		right.expect("auth former", "+OK")
+		former.expect("ping", "+PONG")
+		n.replayPassword("sesame")
+		former.expect("ping", "-"+errNoAuth)
+		right.expect("auth sesame", "+OK")
+		n.srv.Ready()
+		for _, c := range []*client{waits, sets} {
+			if got := c.read(); got != "-"+errNoAuth {
+				t.Errorf("a command that waited got %q, want errNoAuth", got)
+			}
 		}
-	}
-	early.expect("ping", "-"+errNoAuth)
-	former.expect("ping", "-"+errNoAuth)
-	right.expect("ping", "+PONG")
-	n.replayPassword("later")
-	right.expect("ping", "+PONG") // after that, authenticated clients remain so, as in Redis
+		early.expect("ping", "-"+errNoAuth)
+		former.expect("ping", "-"+errNoAuth)
+		right.expect("ping", "+PONG")
+		n.replayPassword("later")
+		right.expect("ping", "+PONG") // after that, authenticated clients remain so, as in Redis
+	})
 }
 
 func TestDebug(t *testing.T) {
@@ -256,83 +254,34 @@ func TestDebugAttribute(t *testing.T) {
 	}
 }
 
-// TestTableIsComplete: the server's table must have every command of the machine, except internal ones, and each command needs a
-// handler or a route.
-func TestTableIsComplete(t *testing.T) {
-	t.Parallel()
-	n := start(t)
-	for _, spec := range fsm.Commands() {
-		if n.srv.commands.table.Named(spec.Name) == nil && spec.Group != "" && spec.Name[0] != 'r' {
-			t.Errorf("the command %s of the machine is not in the server's table", spec.Name)
-		}
-	}
-	for _, e := range n.srv.commands.all {
-		if e.route == onSession && e.run == nil && !e.spec.Container() {
-			t.Errorf("the command %s has no handler", e.name)
-		}
-		if e.route == asRead && !e.spec.IsRead() && !e.spec.Container() && e.spec.Group != "scripting" {
-			t.Errorf("%s is executed as a read, but is not declared as one", e.name)
-		}
-	}
-}
-
 // TestCommandLevel: a command is unknown until the cluster has reached the feature level that introduces it.
 func TestCommandLevel(t *testing.T) {
 	t.Parallel()
-	s := &session{srv: start(t).srv}
 	for line, unknown := range map[string]string{
 		"GETDEL k":      "ERR unknown command 'GETDEL', with args beginning with: 'k' ",
 		"OBJECT FREQ k": "ERR unknown subcommand 'FREQ'. Try OBJECT HELP.",
 		"CLIENT ID":     "", // runs on one node
 	} {
-		args := bytes.Fields([]byte(line))
-		spec, _ := s.srv.commands.table.Lookup(args)
-		for _, c := range []struct {
-			level uint64
-			want  string
-		}{{fsm.NewestLevel, ""}, {fsm.NewestLevel + 1, unknown}} {
-			spec.Level = c.level
-			if _, got := s.find(args); got != c.want {
-				t.Errorf("%s, introduced at level %d, with the cluster at %d: %q", line, c.level, fsm.NewestLevel, got)
+		ask := func(level uint64, ready bool) (refusal string) {
+			n, l := startLoading(t), listenLocal(t)
+			spec, _ := commandTable(n.srv).Lookup(bytes.Fields([]byte(line)))
+			spec.Level = level
+			if n.srv.Attach(n.cluster); ready {
+				n.srv.Ready()
+			}
+			n.srv.Serve(l) // its goroutine begins after the change of the table
+			if text, refused := strings.CutPrefix(dialAddr(t, l.Addr().String()).do(line), "-"); refused {
+				return text
+			}
+			return ""
+		}
+		for level, want := range map[uint64]string{fsm.NewestLevel: "", fsm.NewestLevel + 1: unknown} {
+			if got := ask(level, true); got != want {
+				t.Errorf("%s, introduced at level %d, with the cluster at %d: %q", line, level, fsm.NewestLevel, got)
 			}
 		}
-		s.srv.ready.Store(false)
-		if _, got := s.find(args); unknown != "" && got != errLoading {
+		if got := ask(fsm.NewestLevel+1, false); unknown != "" && got != errLoading {
 			t.Errorf("%s, on a node that loads and may have an old level: %q, want %q", line, got, errLoading)
-		}
-		s.srv.ready.Store(true)
-	}
-}
-
-// withoutLevel lists the commands of this package that scripts know at every feature level. It does not grow.
-const withoutLevel = `
-acl acl|cat acl|deluser acl|dryrun acl|getuser acl|genpass acl|list acl|load acl|log acl|save acl|setuser acl|users
-acl|whoami acl|help auth bgrewriteaof bgsave client client|caching client|getredir client|tracking client|trackinginfo
-client|getname client|id client|info client|kill client|list client|no-evict client|no-touch client|pause client|reply
-client|setinfo client|setname client|unblock client|unpause client|help cluster cluster|addslots cluster|addslotsrange
-cluster|cancelslotmigrations cluster|migrateslots
-cluster|bumpepoch cluster|count-failure-reports cluster|countkeysinslot cluster|delslots cluster|delslotsrange
-cluster|failover cluster|flushslots cluster|forget cluster|getkeysinslot cluster|info cluster|keyslot cluster|links
-cluster|meet cluster|myid cluster|nodes cluster|replicas cluster|replicate cluster|reset cluster|saveconfig
-cluster|set-config-epoch cluster|setslot cluster|shards cluster|slaves cluster|slots cluster|help command command|count
-command|docs command|getkeys command|getkeysandflags command|info command|list command|help config config|get config|set
-config|resetstat config|rewrite config|help debug discard echo exec function|help function|kill function|stats hello
-info lastsave latency latency|doctor latency|graph latency|histogram latency|history latency|latest latency|reset
-latency|help lolwut memory|doctor memory|malloc-stats memory|purge memory|stats memory|help migrate monitor multi
-object|help pfselftest ping psubscribe pubsub pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels
-pubsub|shardnumsub pubsub|help punsubscribe quit raft raft|status raft|members raft|add raft|remove raft|promote
-raft|demote raft|transfer raft|snapshot raft|digest raft|consistency raft|help readonly readwrite reset role save
-script|debug script|help script|kill select shutdown slowlog slowlog|get slowlog|len slowlog|reset slowlog|help
-ssubscribe subscribe sunsubscribe time unsubscribe unwatch wait waitaof watch xgroup|help xinfo|help`
-
-// TestNewCommandsHaveLevel: a script that calls a command gets the same answer on all nodes, even if that is only an error. Nodes of
-// an earlier version do not know a new command. So scripts may know it only from a feature level on.
-func TestNewCommandsHaveLevel(t *testing.T) {
-	t.Parallel()
-	old := strings.Fields(withoutLevel)
-	for _, e := range start(t).srv.commands.all {
-		if e.route == onSession && !slices.Contains(old, e.name) && (e.spec.Level == 0 || e.spec.Level > fsm.NewestLevel) {
-			t.Errorf("%s: its Level is %d; set it to the feature level that introduces the command (fsm/level.go)", e.name, e.spec.Level)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import "testing"
 // TestProposeNoItems: the controller proves with an empty entry that a change of the members is committed.
 func TestProposeNoItems(t *testing.T) {
 	t.Parallel()
-	if _, index, err := start(t).srv.proposeTo(t.Context(), rootGroup); err != nil || index == 0 {
+	if index, err := proposeEmptyEntry(t.Context(), start(t).srv); err != nil || index == 0 {
 		t.Errorf("got the index %d and the error %v", index, err)
 	}
 }

@@ -147,7 +147,7 @@ func TestRaftCommands(t *testing.T) {
 		t.Errorf("the calls of the cluster are %s, want %s", got, want)
 	}
 	c.expect("bgsave", "+Background saving started")
-	redistest.Eventually(t, "the snapshot to complete", func() bool { return !n.srv.saving.Load() })
+	redistest.Eventually(t, "the snapshot to complete", func() bool { return c.info("persistence")["rdb_bgsave_in_progress"] == "0" })
 	c.expect("raft members", "[[id n1 addr 127.0.0.1:17001 client_addr  voter :1 leader :1 last_index :5 applied :4 heard_ms_ago :0 down :0 lag :0]]")
 	if got := c.do("raft status"); !strings.Contains(got, "node_id n1 cluster_id c1 joined 1 state leader") {
 		t.Errorf("got %q, want a reply that contains %q", got, "node_id n1 cluster_id c1 joined 1 state leader")
@@ -169,7 +169,7 @@ func TestRaftCommandsWithAddresses(t *testing.T) {
 	n := start(t)
 	n.cluster.setMembers(Member{ID: "n1", Addr: "a:17001", Leader: true}, Member{ID: "n2", Addr: "b:17002"}, Member{ID: "n3", Addr: "c:17003"})
 	setAddr := func(id, addr string) {
-		if _, err := n.cluster.Propose(t.Context(), rootGroup, [][]byte{fsm.SetNode(id, addr)}, nil); err != nil {
+		if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{fsm.SetNode(id, addr)}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -230,19 +230,21 @@ func TestInfoOfSnapshots(t *testing.T) {
 
 func TestSavePoints(t *testing.T) {
 	t.Parallel()
-	n := start(t, "save", "1 3")
-	c := n.dial()
-	n.cluster.set(func(f *fakeCluster) { f.status.LastSnapshot = time.Now().Add(-time.Hour) })
-	n.srv.saveIfDue(time.Now())
-	c.send("set a 1", "set b 1", "set c 1")
-	for range 3 {
-		c.read()
-	}
-	n.srv.saveIfDue(time.Now())
-	redistest.Eventually(t, "a snapshot to be requested", func() bool {
-		n.cluster.mu.Lock()
-		defer n.cluster.mu.Unlock()
-		return len(n.cluster.done) > 0
+	simulate(t, func(t testing.TB) {
+		n := start(t, "save", "1 3")
+		c := n.dial()
+		n.cluster.set(func(f *fakeCluster) { f.status.LastSnapshot = time.Now().Add(-time.Hour) })
+		time.Sleep(time.Second) // the server checks its save points
+		c.send("set a 1", "set b 1", "set c 1")
+		for range 3 {
+			c.read()
+		}
+		time.Sleep(time.Second) // the server checks its save points
+		redistest.Eventually(t, "a snapshot to be requested", func() bool {
+			n.cluster.mu.Lock()
+			defer n.cluster.mu.Unlock()
+			return len(n.cluster.done) > 0
+		})
 	})
 }
 
@@ -258,13 +260,11 @@ func TestRemovedNode(t *testing.T) {
 		waits.send("subscribe news")
 		waits.read()
 		n.cluster.removed.Store(true)
-		redistest.Eventually(t, "the server to notice the removal", n.srv.removed.Load)
-		n.srv.cronPaused.Store(true) // a later tick disconnects c
+		redistest.Eventually(t, "the server to notice the removal", func() bool { return c.do("get a") != "1" })
 		for _, line := range []string{"get a", "set a 2", "publish news x", "subscribe news", "raft ready", "eval_ro 'return 1' 0"} {
 			c.expect(line, "-"+errRemoved)
 		}
 		c.expect("ping", "+PONG")
-		n.srv.cronPaused.Store(false)
 		waits.expectClosed()
 		c = n.dial()
 		c.expect("raft consistency stale", "+OK")
@@ -286,8 +286,9 @@ func TestReady(t *testing.T) {
 	c.expect("raft ready", "+OK")
 	n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
 	c.expect("raft ready", "-"+errNoLeader)
-	n.srv.ready.Store(false)
-	c.expect("raft ready", "-"+errCatchingUp)
+	n = startLoading(t, "requirepass", "pass")
+	n.srv.Attach(n.cluster)
+	n.dial().expect("raft ready", "-"+errCatchingUp)
 }
 
 // TestSnapshotInProgress: INFO must report a snapshot as soon as BGSAVE has replied, also if the cluster has not begun it yet. Backup

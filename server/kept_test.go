@@ -1,6 +1,7 @@
 package server
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -30,18 +31,23 @@ func TestStoredTextsAreLimited(t *testing.T) {
 			t.Errorf("%s keeps a text of %d bytes, want at most %d: %.20s…", where, len(text), most, text)
 		}
 	}
-	for kind := range n.srv.stats.errors.ByKind() {
+	for kind := range n.srv.Figures(MachineFigures{}).Errors {
 		check("INFO errorstats", kind, stats.MaxText)
 	}
-	denials := n.srv.aclLog.Newest(10)
+	denials := regexp.MustCompile(`(?s) object (\S*) username (\S*) age-seconds \S+ client-info (.*?)(?: entry-id |\])`).
+		FindAllStringSubmatch(c.do("acl log"), -1)
 	if len(denials) < 2 {
 		t.Errorf("ACL LOG has %d entries, want at least 2", len(denials))
 	}
 	for _, d := range denials {
-		check("ACL LOG", d.Object+d.User, 2*stats.MaxText)
-		check("ACL LOG", d.Client, stats.MaxClientInfo)
+		check("ACL LOG", d[1]+d[2], 2*stats.MaxText)
+		check("ACL LOG", d[3], stats.MaxClientInfo)
 	}
-	for _, e := range n.srv.slowlog.Newest(1000) {
-		check("SLOWLOG", e.Name, stats.MaxText)
+	names := regexp.MustCompile(`127\.0\.0\.1:\d+ (x[^\]]*)\]`).FindAllStringSubmatch(c.do("slowlog get 1000"), -1)
+	if len(names) == 0 {
+		t.Error("SLOWLOG has no entry with the name of the client")
+	}
+	for _, name := range names {
+		check("SLOWLOG", name[1], stats.MaxText)
 	}
 }

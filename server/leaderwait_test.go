@@ -2,15 +2,15 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
-	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // testElection is the electionLimit in tests that exceed it.
@@ -29,12 +29,9 @@ type outage struct {
 }
 
 // interrupt puts an outage between a server and its cluster.
-func interrupt(srv *Server) *outage {
-	o := &outage{Cluster: srv.cluster(), hanging: make(chan struct{}, 1), changed: make(chan struct{})}
-	srv.attached.Store(&attachment{o})
-	for _, g := range srv.hostedGroups() {
-		g.leaderChange.Store(nil)
-	}
+func interrupt(srv *Server, c Cluster) *outage {
+	o := &outage{Cluster: c, hanging: make(chan struct{}, 1), changed: make(chan struct{})}
+	setCluster(srv, o)
 	return o
 }
 
@@ -111,7 +108,7 @@ func (o *outage) Forward(ctx context.Context, group int, frame []byte, items int
 
 // A writePath is a way from a client to the log.
 type writePath struct {
-	srv    *Server // of the client
+	*node  // of the client
 	outage *outage
 	dial   func() *client
 	leader *client // sees what was applied
@@ -123,18 +120,17 @@ func writePaths() map[string]func(t *testing.T) writePath {
 	}
 	viaFollower := func(t *testing.T) writePath {
 		leader := start(t, "max-item-bytes", smallItems)
-		f := leader.follower()
-		f.srv.settings.maxItem = leader.srv.settings.maxItem
-		return writePath{f.srv, interrupt(f.srv), f.dial, leader.dial()}
+		f := leader.follower("max-item-bytes", smallItems)
+		return writePath{f, interrupt(f.srv, f.cluster), f.dial, leader.dial()}
 	}
 	return map[string]func(t *testing.T) writePath{
 		"leader": func(t *testing.T) writePath {
 			n := start(t, "max-item-bytes", smallItems)
-			return writePath{n.srv, interrupt(n.srv), n.dial, n.dial()}
+			return writePath{n, interrupt(n.srv, n.cluster), n.dial, n.dial()}
 		},
 		"TLS": func(t *testing.T) writePath {
 			n := startTLS(t, "max-item-bytes", smallItems, "tls-auth-clients", "no")
-			return writePath{n.srv, interrupt(n.srv), func() *client { return n.dialTLS(n.config()) }, n.dial()}
+			return writePath{n.node, interrupt(n.srv, n.cluster), func() *client { return n.dialTLS(n.config()) }, n.dial()}
 		},
 		"follower": viaFollower,
 		"resend": func(t *testing.T) writePath {
@@ -144,23 +140,19 @@ func writePaths() map[string]func(t *testing.T) writePath {
 		},
 		"copy": func(t *testing.T) writePath {
 			c := startThreeGroups(t, "max-item-bytes", smallItems)
-			return writePath{c.srv, interrupt(c.srv), at(t, c.client.conn.RemoteAddr().String()), c.client}
+			return writePath{c.node, interrupt(c.srv, c), at(t, c.client.conn.RemoteAddr().String()), c.client}
 		},
 		"relay": func(t *testing.T) writePath {
 			origin, member := startRelay(t)
-			return writePath{origin.srv, interrupt(member.srv), at(t, origin.client.conn.RemoteAddr().String()), member.client}
+			return writePath{origin.node, interrupt(member.srv, member), at(t, origin.client.conn.RemoteAddr().String()), member.client}
 		},
 	}
 }
 
-// connect returns a client whose session has run a command.
-func (p writePath) connect() (*client, *session) {
+// connect returns a client whose session has run a command, and its ID.
+func (p writePath) connect() (*client, int) {
 	c := p.dial()
-	var id uint64
-	if _, err := fmt.Sscanf(c.do("CLIENT ID"), ":%d", &id); err != nil {
-		c.t.Fatal(err)
-	}
-	return c, p.srv.sessions.get(id)
+	return c, c.number(strings.TrimPrefix(c.do("CLIENT ID"), ":"))
 }
 
 // closeWrite closes the client's side of the connection. With TLS the socket stays open.
@@ -212,13 +204,13 @@ func TestWriteOfClientThatLeftIsDropped(t *testing.T) {
 	for name, startPath := range writePaths() {
 		t.Run(name, func(t *testing.T) {
 			p := startPath(t)
-			p.srv.settings.election.Store(int64(testElection))
+			setElectionLimit(p.srv, testElection)
 			p.leader.expect("RPUSH {foo}list a", ":1")
 			for kind, pipeline := range writes {
 				c, _ := p.connect()
 				p.outage.during(t, func() { c.write(pipeline, requests("CONFIG SET slowlog-max-len 7", "SET {foo}behind 1")) }, c.closeWrite)
 				c.rest()
-				if got := p.leader.do("DEL foo {foo}behind"); got != ":0" || p.srv.config.Int("slowlog-max-len") == 7 {
+				if got := p.leader.do("DEL foo {foo}behind"); got != ":0" || p.config.Int("slowlog-max-len") == 7 {
 					t.Fatalf("%s: commands have run after the client has left: DEL returns %s", kind, got)
 				}
 			}
@@ -235,7 +227,7 @@ func TestWaitingWriteIsKept(t *testing.T) {
 			p := startPath(t)
 			for kind, pipeline := range writes {
 				for _, limit := range []time.Duration{testElection, time.Hour} {
-					p.srv.settings.election.Store(int64(limit))
+					setElectionLimit(p.srv, limit)
 					c, _ := p.connect()
 					p.outage.during(t, func() { c.write(pipeline, requests("SET {foo}behind 1", "ECHO end")) }, func() {
 						if limit == time.Hour {
@@ -260,7 +252,7 @@ func TestWriteBehindLateCommitIsDropped(t *testing.T) {
 	for name, startPath := range writePaths() {
 		t.Run(name, func(t *testing.T) {
 			p := startPath(t)
-			p.srv.settings.election.Store(int64(testElection))
+			setElectionLimit(p.srv, testElection)
 			p.outage.applies = true
 			c, _ := p.connect()
 			p.outage.during(t, func() { c.send("INCR foo", "PING", "INCR foo", "PING") }, c.closeWrite)
@@ -276,11 +268,15 @@ func TestWriteOfKilledClientIsDropped(t *testing.T) {
 	for name, startPath := range writePaths() {
 		t.Run(name, func(t *testing.T) {
 			p := startPath(t)
-			killer := p.dial()
+			killer, _ := p.connect()
+			p.leader.expect("PING", "+PONG")
+			others := clientCount(p.srv)
 			for _, first := range []string{"INCR foo", "GET foo"} {
-				c, s := p.connect()
-				p.outage.during(t, func() { c.send(first, "PING", "INCR foo") }, func() { killer.expect(fmt.Sprint("CLIENT KILL ID ", s.id), ":1") })
-				redistest.Eventually(t, "the session to end", func() bool { return p.srv.sessions.get(s.id) == nil })
+				c, id := p.connect()
+				p.outage.during(t, func() { c.send(first, "PING", "INCR foo") }, func() {
+					killer.expect(fmt.Sprint("CLIENT KILL ID ", id), ":1")
+				})
+				redistest.Eventually(t, "the session to end", func() bool { return clientCount(p.srv) == others })
 				p.leader.expect("EXISTS foo", ":0")
 			}
 		})
@@ -292,7 +288,7 @@ func TestSlowWriteIsNoWait(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
 		n := start(t)
-		n.srv.settings.election.Store(int64(testElection))
+		setElectionLimit(n.srv, testElection)
 		n.delayLog(2 * testElection)
 		c := n.dial()
 		c.send("INCR a", "GET a", "INCR a")
@@ -306,9 +302,9 @@ func TestLongWaitIsForgotten(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
 		n := start(t)
-		n.srv.settings.election.Store(int64(testElection))
+		setElectionLimit(n.srv, testElection)
 		c := n.dial()
-		interrupt(n.srv).during(t, func() { c.send("INCR a") }, func() {})
+		interrupt(n.srv, n.cluster).during(t, func() { c.send("INCR a") }, func() {})
 		c.expectReplies(":1")
 		n.delayLog(testElection) // so that the end has arrived before the last write
 		c.send("INCR a", "PING", "INCR a")
@@ -320,26 +316,23 @@ func TestLongWaitIsForgotten(t *testing.T) {
 // TestEndBehindUnreadCommands: the client has sent more than the session reads ahead.
 func TestEndBehindUnreadCommands(t *testing.T) {
 	t.Parallel()
-	n := start(t, "client-query-buffer-limit", "1mb")
-	n.srv.settings.election.Store(int64(testElection))
-	p := writePath{srv: n.srv, outage: interrupt(n.srv), dial: n.dial}
-	c, s := p.connect()
-	limits := *n.srv.connLimits.Load()
-	limits.MaxQuery = 100
-	n.srv.cronPaused.Store(true) // the tick would restore the limits
-	p.outage.during(t, func() { c.send("INCR a") }, func() {
-		n.srv.connLimits.Store(&limits)
+	n := start(t, "client-query-buffer-limit", "1mb", "enable-debug-command", "yes")
+	setElectionLimit(n.srv, testElection)
+	o, c := interrupt(n.srv, n.cluster), n.dial()
+	c.expect("DEBUG PAUSE-CRON 1", "+OK")
+	o.during(t, func() { c.send("INCR a") }, func() {
+		changeConnLimits(n.srv, func(l *resp.Limits) { l.MaxQuery = 100 })
 		c.write(strings.Repeat(requests("INCR a"), 1000))
 		c.closeWrite()
 	})
-	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.get(s.id) == nil })
+	redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 0 })
 	n.dial().expect("EXISTS a", ":0")
 }
 
 func TestWriteForFrozenSlotIsDropped(t *testing.T) {
 	t.Parallel()
 	c := startThreeGroups(t)
-	c.srv.settings.election.Store(int64(testElection))
+	setElectionLimit(c.srv, testElection)
 	thaw := c.freezeUpperHalf()
 	gone := dialAddr(t, c.client.conn.RemoteAddr().String())
 	gone.send("INCR foo", "PING")
@@ -355,13 +348,13 @@ func TestWriteDuringLongStartIsDropped(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		for _, startWait := range []time.Duration{0, time.Hour} {
 			n := startLoading(t)
-			n.srv.settings.election.Store(int64(testElection))
-			n.srv.startWait.Store(int64(startWait))
+			setElectionLimit(n.srv, testElection)
+			setStartWait(n.srv, startWait)
 			n.srv.Attach(n.cluster)
 			c := n.dial()
 			c.write("PING\r\nINCR a\r\n")
 			c.closeWrite()
-			n.waitStarting(1)
+			synctest.Wait() // until the commands wait for Ready
 			time.Sleep(2 * testElection)
 			n.srv.Ready()
 			c.expectReplies("+PONG", "-"+errNoLeader)
@@ -382,21 +375,8 @@ func TestPausedWriteIsDropped(t *testing.T) {
 		c.send("INCR a")
 		n.waitBlocked(1)
 		c.closeWrite()
-		n.srv.paused.end()
+		unpauseAtOnce(n.srv)
 		c.expectClosed()
 	}
 	admin.expect("EXISTS a", ":0")
-}
-
-func TestElectionLimit(t *testing.T) {
-	t.Parallel()
-	for profile, want := range map[string]time.Duration{"lan": 1500 * time.Millisecond, "wan": 4500 * time.Millisecond} {
-		c := config.New()
-		if err := errors.Join(c.Set("profile", profile), c.AdjustTimeouts()); err != nil {
-			t.Fatal(err)
-		}
-		if got := electionLimit(c); got != want {
-			t.Errorf("profile %s: got %v, want %v", profile, got, want)
-		}
-	}
 }

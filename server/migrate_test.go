@@ -162,13 +162,14 @@ func TestMigrateChanges(t *testing.T) {
 		t.Errorf("the target received\n %s, want\n %s", got, want)
 	}
 
+	const attempts = 16 // after which MIGRATE gives up
 	changes = nil
-	for i := range 2 * migrateAttempts {
+	for i := range 2 * attempts {
 		changes = append(changes, fmt.Sprint("set k ", i))
 	}
 	c.expect("set k x", "+OK")
 	c.expect(migrate(s.l.Addr().String())+"k 0 10000", "-"+errMigrateChanges)
-	c.expect("get k", fmt.Sprint(migrateAttempts-1))
+	c.expect("get k", fmt.Sprint(attempts-1))
 	c.expect("multi", "+OK")
 	c.expect(migrate(s.l.Addr().String())+"k 0 10000", "-ERR Command not allowed inside a transaction")
 }
@@ -198,7 +199,7 @@ func TestMigrateInterrupted(t *testing.T) {
 		began := time.Now()
 		n.dial().expect("client kill type normal skipme yes", ":1")
 		c.expectClosed()
-		redistest.Eventually(t, "the killed session to end", func() bool { return n.srv.sessions.count() == 1 })
+		redistest.Eventually(t, "the killed session to end", func() bool { return clientCount(n.srv) == 1 })
 		if d := time.Since(began); redistest.TooSlow(d, 5*time.Second) {
 			t.Errorf("the killed session ended after %v, want at most 5s", d)
 		}

@@ -26,8 +26,8 @@ func TestMultiRandom(t *testing.T) {
 }
 
 // follower starts a node that follows n. It applies the entries of n, and forwards writes to n.
-func (n *node) follower() *node {
-	f := startLoading(n.t)
+func (n *node) follower(settings ...string) *node {
+	f := startLoading(n.t, settings...)
 	f.cluster.follows.Store(true)
 	f.cluster.set(func(c *fakeCluster) { c.status.NodeID = "n2" })
 	f.srv.Attach(f.cluster)

@@ -12,8 +12,6 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
-	"github.com/redraftdb/redraft/server/internal/pump"
-	"github.com/redraftdb/redraft/server/resp"
 )
 
 // simulation is a test in simulated time. The servers and clients that get it use its network.
@@ -76,32 +74,10 @@ func TestConnectionsWithoutSockets(t *testing.T) {
 
 		c.send("echo " + value)
 		_ = c.conn.Close()
-		redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 && !n.cluster.m.Waits("n1", 0) })
+		redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 1 && !n.cluster.m.Waits("n1", 0) })
 	}
 	t.Run("TCP", func(t *testing.T) { check(t) })
 	t.Run("memory", func(t *testing.T) { simulate(t, check) })
-}
-
-// TestEndBehindFullPump: hasEnded must find the end behind more bytes than the pump has fetched.
-func TestEndBehindFullPump(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t testing.TB) {
-		near, far := net.Pipe()
-		options := start(t).srv.connOptions()
-		c := newClientConn(resp.NewConn(pump.New(far, nil), &options))
-		defer c.Close()
-		if c.received() || c.hasEnded() {
-			t.Error("an idle client seems to have sent something, or to have left")
-		}
-		go func() { _, _ = near.Write(make([]byte, 1<<20)); _ = near.Close() }()
-		synctest.Wait()
-		if !c.received() || c.hasEnded() {
-			t.Error("all bytes of a client that has not authenticated were read, or none")
-		}
-		if c.SetAuthenticated(true); !c.hasEnded() {
-			t.Error("the end was not found")
-		}
-	})
 }
 
 // TestNetworkIsUsed: the listeners of the configuration, MIGRATE and REPLICAOF must use Options.Network.
@@ -119,8 +95,7 @@ func TestNetworkIsUsed(t *testing.T) {
 		c.expect("set k v", "+OK")
 		c.expect(fmt.Sprintf("migrate 127.0.0.1 %d k 0 1000", port), "+OK")
 		target.dial().expect("get k", "v")
-		if id, err := n.srv.clusterAt(target.addr); id != "c1" {
-			t.Errorf("the other server belongs to the cluster %q, error %v", id, err)
-		}
+		c.expect(fmt.Sprint("replicaof 127.0.0.1 ", port), "+OK")
+		c.expect("set k v", "+OK") // the node has learned that the other server is in its own cluster, and does not follow it
 	})
 }

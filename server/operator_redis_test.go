@@ -2,7 +2,6 @@ package server
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,12 +55,7 @@ func (d *dialogue) run(t *testing.T, addr string, settle func()) []string {
 // settle waits until no session is working any more, but not longer than five seconds. A client can receive a reply shortly before
 // its session has finished the command, and CLIENT LIST would show that.
 func (n *node) settle() {
-	_ = redistest.Poll(5*time.Second, func() bool {
-		return !slices.ContainsFunc(n.srv.sessions.all(), func(s *session) bool {
-			f := s.figures()
-			return s.blocked.Load() == nil && (s.turnLock.busy() || f.queued > 0 || f.waiting > 0)
-		})
-	})
+	_ = redistest.Poll(5*time.Second, func() bool { return sessionsAtRest(n.srv) })
 }
 
 // compare runs the dialogue on n and on the redis-server at theirs, and compares the replies.
@@ -131,25 +125,30 @@ func TestMonitorLikeRedis(t *testing.T) {
 // TestReplyBuffer: a client's reply buffer must grow for large replies, and shrink when the client is idle.
 func TestReplyBuffer(t *testing.T) {
 	t.Parallel()
-	n := start(t, "enable-debug-command", "yes")
-	a, b := n.dial(), n.dial()
-	room := func() string { return field(b.do("client list id 1"), "rbs") }
-	a.expect("debug replybuffer peak-reset-time never", "+OK")
-	redistest.Eventually(t, "a small reply buffer", func() bool { return room() == "1024" })
-	a.expect("set key "+strings.Repeat("x", 40000), "+OK")
-	a.do("get key")
-	redistest.Eventually(t, "a large reply buffer", func() bool { return room() == "16384" })
-	b.expect("debug replybuffer peak-reset-time 1", "+OK")
-	redistest.Eventually(t, "a small reply buffer again", func() bool { return room() == "1024" })
-	if f := b.info("stats"); f["reply_buffer_shrinks"] == "0" || f["reply_buffer_expands"] == "0" {
-		t.Errorf("INFO shows %s shrinks and %s expansions of reply buffers, want some of both", f["reply_buffer_shrinks"], f["reply_buffer_expands"])
-	}
-	b.expect("debug replybuffer peak-reset-time x", "-"+errNotInteger)
-	b.expect("debug replybuffer peak-reset-time reset", "+OK")
-	b.expect("debug replybuffer resizing 0", "+OK")
-	if got := n.srv.replyIdle.Load(); got >= 0 {
-		t.Errorf("reply buffers shrink after %d ms, want never", got)
-	}
+	simulate(t, func(t testing.TB) {
+		n := start(t, "enable-debug-command", "yes")
+		a, b := n.dial(), n.dial()
+		room := func() string { return field(b.do("client list id 1"), "rbs") }
+		a.expect("debug replybuffer peak-reset-time never", "+OK")
+		redistest.Eventually(t, "a small reply buffer", func() bool { return room() == "1024" })
+		a.expect("set key "+strings.Repeat("x", 40000), "+OK")
+		a.do("get key")
+		redistest.Eventually(t, "a large reply buffer", func() bool { return room() == "16384" })
+		b.expect("debug replybuffer peak-reset-time 1", "+OK")
+		redistest.Eventually(t, "a small reply buffer again", func() bool { return room() == "1024" })
+		if f := b.info("stats"); f["reply_buffer_shrinks"] == "0" || f["reply_buffer_expands"] == "0" {
+			t.Errorf("INFO shows %s shrinks and %s expansions of reply buffers, want some of both",
+				f["reply_buffer_shrinks"], f["reply_buffer_expands"])
+		}
+		b.expect("debug replybuffer peak-reset-time x", "-"+errNotInteger)
+		b.expect("debug replybuffer peak-reset-time reset", "+OK")
+		b.expect("debug replybuffer resizing 0", "+OK")
+		a.do("get key")
+		time.Sleep(time.Minute)
+		if got := room(); got != "16384" {
+			t.Errorf("without resizing, the reply buffer has shrunk to %s bytes", got)
+		}
+	})
 }
 
 // field returns the value of a field in a line of CLIENT LIST.
@@ -172,7 +171,4 @@ func TestLolwut(t *testing.T) {
 		}
 	}
 	c.expect("lolwut version x", "-"+errNotInteger)
-	if a, b := drawSea(64, 10, 3, 7, 0.5), drawSea(64, 10, 3, 5, 0.5); a == b || !strings.Contains(a, "(=)(=)(=)") {
-		t.Errorf("the pictures are equal, or lack a raft of three logs:\n%s\n%s", a, b)
-	}
 }

@@ -120,14 +120,14 @@ func TestPushToBlockedClient(t *testing.T) {
 			c.send("client reply off")
 		}
 		c.send("blpop list 0")
-		redistest.Eventually(t, "a blocked client", func() bool { return n.srv.blocked.Load() == 1 })
+		redistest.Eventually(t, "a blocked client", func() bool { return blockedCount(n.srv) == 1 })
 		p.expect("publish c hello", ":1")
 		c.expectReplies(">[message c hello]")
 		p.expect("rpush list a", ":1")
 		if !silent {
 			c.expectReplies("[list a]")
 		}
-		redistest.Eventually(t, "no blocked client", func() bool { return n.srv.blocked.Load() == 0 })
+		redistest.Eventually(t, "no blocked client", func() bool { return blockedCount(n.srv) == 0 })
 		p.expect("publish c bye", ":1")
 		c.expectReplies(">[message c bye]")
 		c.send("unsubscribe")

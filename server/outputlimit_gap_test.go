@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // TestNoReplyAfterDroppedReplies: replies that exceed the output limit are dropped, and the client is disconnected. It must not
@@ -66,10 +67,13 @@ func TestSilentSubscriberLosesNothing(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 		n.delayLog(400 * time.Millisecond)
 		publish := func(mark byte, size int) (received bool) {
-			n.cluster.set(func(*fakeCluster) { // no entry is applied at the same time, as with a real PUBLISH
-				received = n.srv.hub.Publish(fsm.Publication{Channel: []byte("ch"), Message: bytes.Repeat([]byte{mark}, size)}, n.srv.root.budget) == 1
+			var out resp.Writer
+			item := logitem.Append(nil, 0, [][]byte{[]byte("publish"), []byte("ch"), bytes.Repeat([]byte{mark}, size)})
+			n.cluster.set(func(f *fakeCluster) { // without the delay
+				f.index++
+				f.applyLocked([][]byte{item}, []any{&out})
 			})
-			return received
+			return string(out.Buf) != ":0\r\n"
 		}
 		c.send("set a 1", "get a", "set b 1", "get b")
 		time.Sleep(200 * time.Millisecond)
@@ -113,9 +117,9 @@ func TestChangedRulesDoNotDelayEntries(t *testing.T) {
 		_, _ = c.conn.Write([]byte(request(words...)))
 		_, _ = io.Copy(io.Discard, c.in)
 	}()
-	redistest.Eventually(t, "the first subscriptions", func() bool { return n.srv.hub.Len() > 1000 })
+	redistest.Eventually(t, "the first subscriptions", func() bool { return admin.infoNumber("stats", "pubsub_channels") > 1000 })
 	admin.expect("acl setuser u resetchannels &c* &*"+strings.Repeat("a", 60_000)+"b", "+OK")
-	redistest.Eventually(t, "all subscriptions", func() bool { return n.srv.hub.Len() > 400_000 })
+	redistest.Eventually(t, "all subscriptions", func() bool { return admin.infoNumber("stats", "pubsub_channels") > 400_000 })
 	time.Sleep(100 * time.Millisecond)
 	began := time.Now()
 	admin.expect("acl setuser u &x", "+OK")

@@ -48,8 +48,7 @@ func TestRestoreInParts(t *testing.T) {
 	t.Parallel()
 	restore := largeRestore(t)
 	leader := start(t, "max-item-bytes", smallItems)
-	f := leader.follower()
-	f.srv.settings.maxItem = leader.srv.settings.maxItem
+	f := leader.follower("max-item-bytes", smallItems)
 	for _, n := range []*node{leader, f} {
 		c := n.dial()
 		c.write(request("select", "3"), request("set", "k", "old"), restore, request("del", "k"), restore, request("append", "k", "x"))
@@ -74,7 +73,7 @@ func TestRestoreInParts(t *testing.T) {
 	c := f.dial()
 	c.write(request("config", "set", "replica-writes", "readonly"), restore)
 	c.expectReplies("+OK", "-"+errReadOnly)
-	if due := leader.srv.machine.Due(); due != 0 {
+	if due := leader.cluster.m.Due(); due != 0 {
 		t.Error("an upload is left")
 	}
 }
@@ -120,7 +119,7 @@ func TestPartsAreRefused(t *testing.T) {
 	for want, change := range map[string]func(n *node, admin *client){
 		errDisksFull: func(n *node, _ *client) { n.cluster.full.Store(true) },
 		errOOM: func(n *node, admin *client) {
-			admin.expect(fmt.Sprint("config set maxmemory ", n.srv.memoryAtStart+1<<20), "+OK")
+			admin.expect(fmt.Sprint("config set maxmemory ", admin.infoNumber("memory", "used_memory_startup")+1<<20), "+OK")
 		},
 		errRights: func(_ *node, admin *client) { admin.expect("acl setuser default -restore", "+OK") },
 	} {
@@ -140,7 +139,7 @@ func TestPartsAreRefused(t *testing.T) {
 		close(changed)
 		c.expectReplies("-" + want)
 		admin.expect("exists k", ":0")
-		if used := n.srv.machine.Used(); used != 0 {
+		if used := n.cluster.m.Used(); used != 0 {
 			t.Errorf("after %s, %d bytes are used", want, used)
 		}
 	}

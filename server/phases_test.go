@@ -58,28 +58,29 @@ func phasesOf(t *testing.T, n *node, spread bool) []phase {
 	openGroup, dropGroup := func() {}, func() {}
 	if spread {
 		c := loadSpread(t, n)
-		var g *group
 		cluster = c
-		openGroup = func() { g = n.srv.newGroup(1, c.groups[1].m); n.srv.addGroup(g) }
-		dropGroup = func() { n.srv.removeGroup(g) }
+		openGroup = func() { openDataGroup(n.srv, 1, c.groups[1].m)() }
+		dropGroup = func() { dropDataGroup(n.srv, 1) }
 	}
+	stop, hurry, cancel := stagesOfClose(n.srv)
 	return []phase{
 		{"loading", func() {}},
 		{"attached", func() { n.srv.Attach(cluster) }},
 		{"ready", n.srv.Ready},
 		{"with data groups", openGroup},
-		{"stopping", func() { n.srv.stopping.Store(true) }},
-		{"hurrying", func() { n.srv.hurrying.Store(true) }},
-		{"canceled", func() { n.srv.cancel(); dropGroup() }},
+		{"stopping", stop},
+		{"hurrying", hurry},
+		{"canceled", func() { cancel(); dropGroup() }},
 	}
 }
 
 // everyCommand returns two calls of each command and subcommand, one with each key. Each host in them is this one, and each port is
 // port. The calls that disconnect other clients or make the node a replica are in last.
-func everyCommand(srv *Server, rnd *rand.Rand, port string) (calls, last [][]string) {
-	specs := srv.commands.table.All()
-	if srv.commands.unlisted != nil {
-		specs = slices.Concat(specs, srv.commands.unlisted.All())
+func everyCommand(n *node, rnd *rand.Rand, port string) (calls, last [][]string) {
+	listed, unlisted := commandTables(n.srv)
+	specs := listed.All()
+	if unlisted != nil {
+		specs = slices.Concat(specs, unlisted.All())
 	}
 	for _, key := range []string{"foo", "bar"} {
 		value := func(a *usage.Argument) []byte {
@@ -100,19 +101,37 @@ func everyCommand(srv *Server, rnd *rand.Rand, port string) (calls, last [][]str
 				calls = append(calls, call)
 			}
 		}
-		for _, v := range debugVerbs() {
-			arg := "1"
-			if strings.Contains(v.usage, "<key>") {
-				arg = key
-			} else if v.name == "sleep" {
-				arg = "0"
-			}
-			calls = append(calls, append([]string{"DEBUG", v.name}, slices.Repeat([]string{arg}, min(v.maxArgs, max(v.minArgs, 1)))...))
-		}
+		calls = append(calls, debugCalls(n, key)...)
 		calls = append(calls, []string{"EVAL", "return redis.call('incr', KEYS[1])", "1", key}, []string{"CLIENT", "TRACKING", "ON", "BCAST"},
 			[]string{"INFO", "EVERYTHING"})
 	}
 	return calls, last
+}
+
+// debugCalls returns a call of each subcommand that DEBUG HELP lists.
+func debugCalls(n *node, key string) (calls [][]string) {
+	c := n.dial()
+	defer c.conn.Close()
+	lines := strings.Split(c.do("DEBUG HELP"), " +")
+	for i := 1; i < len(lines); i += 2 { // a description follows each subcommand
+		name, syntax, _ := strings.Cut(lines[i], " ")
+		call := []string{"DEBUG", name}
+		switch {
+		case strings.Contains(syntax, "<key>"):
+			call = append(call, key)
+		case name == "SLEEP":
+			call = append(call, "0")
+		case name == "REPLYBUFFER":
+			call = append(call, "1", "1")
+		case syntax != "":
+			call = append(call, "1")
+		}
+		calls = append(calls, call)
+	}
+	if len(calls) < 16 {
+		n.t.Fatalf("DEBUG HELP returns only %q", lines)
+	}
+	return calls
 }
 
 // callOf returns the words of a random call of a command.
@@ -134,16 +153,18 @@ func TestEveryCommandInEveryPhase(t *testing.T) {
 			for i, p := range phasesOf(t, startLoading(t), false) {
 				t.Run(fmt.Sprintf("spread=%v/cluster-enabled=%s/%s", spread, clusterMode, p.name), func(t *testing.T) {
 					n := startLoading(t, "enable-debug-command", "yes", "request-timeout", "10", "cluster-enabled", clusterMode)
-					calls, last := everyCommand(n.srv, rand.New(rand.NewPCG(seed, uint64(i))), port)
+					calls, last := everyCommand(n, rand.New(rand.NewPCG(seed, uint64(i))), port)
 					clients := make([]*client, len(calls)+len(last)) // a node that stops accepts no connections
 					for j := range clients {
 						clients[j] = n.dial()
 					}
 					clients[len(clients)-1].expect("PING", "-"+errLoading)
+					ready := false
 					for _, p := range phasesOf(t, n, spread)[:i+1] {
 						p.enter()
+						ready = ready || p.name == "ready"
 					}
-					if n.srv.ready.Load() { // PFSELFTEST uses nothing of the node, and computes for a second
+					if ready { // PFSELFTEST uses nothing of the node, and computes for a second
 						calls = slices.DeleteFunc(calls, func(call []string) bool { return strings.EqualFold(call[0], "pfselftest") })
 					}
 					sendEach(t, clients, calls)

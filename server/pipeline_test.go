@@ -22,10 +22,13 @@ func TestPipelineKeepsOrder(t *testing.T) {
 	}
 }
 
+// relayedRefusal is the reply by which a member tells another node that a group has refused a slot.
+const relayedRefusal = "-\r\r\n"
+
 // A value may contain the bytes that stand for a refusal. The commands around it must run once.
 func TestValueThatLooksLikeARefusal(t *testing.T) {
 	t.Parallel()
-	value, got := strconv.Quote(slotRefusal), slotRefusal
+	value, got := strconv.Quote(relayedRefusal), relayedRefusal
 	const notInteger = "-ERR value is not an integer or out of range"
 	for name, n := range map[string]*node{"leader": start(t), "follower": start(t).follower()} {
 		t.Run(name, func(t *testing.T) {
@@ -58,11 +61,12 @@ func TestConsecutiveWritesShareEntries(t *testing.T) {
 	}
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
+	const mostItems = 256
 	items := 0
 	for _, e := range n.cluster.entries {
 		items += len(e)
-		if len(e) > batchCommands {
-			t.Errorf("an entry has %d items, want at most %d", len(e), batchCommands)
+		if len(e) > mostItems {
+			t.Errorf("an entry has %d items, want at most %d", len(e), mostItems)
 		}
 	}
 	if items != 301 || len(n.cluster.entries) > 100 { // one item raises the feature level

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
-	"github.com/redraftdb/redraft/server/pubsub"
 )
 
 // TestPubsubRandom sends random commands about subscriptions to redraft and to redis-server over several connections. It compares
@@ -106,11 +105,13 @@ func TestSubscribeOnFollower(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n := start(t)
 		f := n.follower()
-		c, p := f.dial(), n.dial()
+		const patience = time.Second // for which SUBSCRIBE waits for a leader
+		c, p, observer := f.dial(), n.dial(), f.dial()
+		observer.expect("ping", "+PONG")
 		f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
 		c.send("subscribe c")
 		time.Sleep(50 * time.Millisecond)
-		if f.srv.hub.Count(pubsub.Channel) != 0 {
+		if observer.infoNumber("stats", "pubsub_channels") != 0 {
 			t.Error("the client was subscribed before the follower knew what was published")
 		}
 		f.cluster.set(func(f *fakeCluster) { f.readIndex = nil })
@@ -120,8 +121,8 @@ func TestSubscribeOnFollower(t *testing.T) {
 		f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
 		began := time.Now()
 		c.expect("subscribe d", "[subscribe d :2]")
-		if took := time.Since(began); took < publishedTimeout*9/10 || redistest.TooSlow(took, 10*publishedTimeout) {
-			t.Errorf("without a leader, SUBSCRIBE took %v, want about %v", took, publishedTimeout)
+		if took := time.Since(began); took < patience*9/10 || redistest.TooSlow(took, 10*patience) {
+			t.Errorf("without a leader, SUBSCRIBE took %v, want about %v", took, patience)
 		}
 		// PUBLISH on a follower is forwarded to the leader, and returns the number of subscribers there.
 		leading, sends := n.dial(), f.dial()
@@ -183,7 +184,10 @@ func TestSnapshotDisconnects(t *testing.T) {
 		s.expectClosed()
 	}
 	c.expect("get k", "v")
-	redistest.Eventually(t, "all subscriptions to be removed", func() bool { return n.srv.hub.Len() == 0 })
+	redistest.Eventually(t, "all subscriptions to be removed", func() bool {
+		f := c.info("stats")
+		return f["pubsub_channels"] == "0" && f["pubsub_patterns"] == "0" && f["pubsubshard_channels"] == "0"
+	})
 	c.expect("publish c x", ":0")
 }
 
@@ -235,7 +239,7 @@ func TestChannelNames(t *testing.T) {
 func TestExpensivePatterns(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.srv.root.budget.Limit = 14_000
+	setEntryBudget(n.srv, 14_000)
 	patterns, channels, sends := n.dial(), n.dial(), n.dial()
 	long := strings.Repeat("a", 1000)
 	channels.do("subscribe " + long)
@@ -280,7 +284,7 @@ func TestExpensiveMessages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := start(t)
-			n.srv.root.budget.Limit = 25_000
+			setEntryBudget(n.srv, 25_000)
 			other, sends := n.dial(), n.dial()
 			other.do("ssubscribe c")
 			var clients []*client
@@ -315,7 +319,7 @@ func TestExpensiveMessages(t *testing.T) {
 func TestExpensivePattern(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.srv.root.budget.Limit = 5_000_000
+	setEntryBudget(n.srv, 5_000_000)
 	c, other, sends := n.dial(), n.dial(), n.dial()
 	long := strings.Repeat("a", 1<<20)
 	c.do("psubscribe *" + long[:1<<19] + "b")

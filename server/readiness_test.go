@@ -27,7 +27,7 @@ func TestReadyDuringMigration(t *testing.T) {
 	}
 	stop := func() {
 		t.Helper()
-		if _, err := n.cluster.Propose(context.Background(), rootGroup, [][]byte{n.srv.machine.Source().Stop("refused")}, nil); err != nil {
+		if _, err := n.cluster.Propose(context.Background(), 0, [][]byte{n.cluster.m.Source().Stop("refused")}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

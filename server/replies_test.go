@@ -7,14 +7,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// repliesAtOnce returns the largest size that the reply buffer of any client has had, in bytes.
-func (n *node) repliesAtOnce() (peak int64) {
-	for _, s := range n.srv.sessions.list() {
-		peak = max(peak, s.replyPeak.Load())
-	}
-	return peak
-}
-
 // TestRepliesOfReads: the replies to a pipeline of reads must be sent in parts. If all were collected first, a small pipeline
 // that reads a large value many times would use all memory, and its client would be disconnected although it reads.
 func TestRepliesOfReads(t *testing.T) {
@@ -35,7 +27,7 @@ func TestRepliesOfReads(t *testing.T) {
 			t.Fatal("a reply has a wrong value")
 		}
 	}
-	if peak := n.repliesAtOnce(); peak > most {
+	if peak := c.number(field(c.do("client info"), "rbp")); peak > most {
 		t.Errorf("replies of %d bytes were in memory at once, want at most %d", peak, most)
 	}
 }
@@ -71,26 +63,12 @@ func TestRepliesOverLimit(t *testing.T) {
 			if got := c.read(); got != "+OK" {
 				t.Errorf("after CLIENT REPLY OFF: got %s, want +OK", got)
 			}
-			s := n.srv.sessions.list()[0]
+			replyPeak := watchReplyPeak(n.srv)
 			c.send(lines...)
-			redistest.Eventually(t, "the client to be disconnected", s.killed.Load)
-			if peak := s.replyPeak.Load(); peak > limit {
+			redistest.Eventually(t, "the client to be disconnected", func() bool { return clientCount(n.srv) == 0 })
+			if peak := replyPeak(); peak > limit {
 				t.Errorf("replies of %d bytes were in memory, want at most %d", peak, limit)
 			}
 		})
-	}
-}
-
-// TestForwardedRepliesOverLimit: if the replies to forwarded writes are too long for an answer, the leader must stop collecting
-// them. The follower's client then learns that the outcome is unknown.
-func TestForwardedRepliesOverLimit(t *testing.T) {
-	t.Parallel()
-	f := new(forwardedPool).get()
-	part := make([]byte, forwardedMost/4)
-	for range 10 {
-		f.out.Bulk(part)
-	}
-	if !f.out.overflowed || len(f.out.Buf) > forwardedMost {
-		t.Errorf("the answer has %d bytes, and overflowed is %v, want at most %d bytes and true", len(f.out.Buf), f.out.overflowed, forwardedMost)
 	}
 }

@@ -103,7 +103,7 @@ func TestRawReplies(t *testing.T) {
 			t.Logf("seed %d", seed)
 			rnd := rand.New(rand.NewPCG(seed, 0))
 			var specs []*command.Spec
-			for _, s := range n.srv.commands.table.All() {
+			for _, s := range commandTable(n.srv).All() {
 				specs = append(specs, rawSpecs(s)...)
 			}
 			rounds := randomRounds(2000, 8000)
@@ -210,7 +210,7 @@ func TestRawSessionReplies(t *testing.T) {
 			case <-done:
 				return
 			case <-time.After(5 * time.Millisecond):
-				_, _ = n.cluster.Propose(context.Background(), rootGroup, nil, nil)
+				_, _ = n.cluster.Propose(context.Background(), 0, nil, nil)
 			}
 		}
 	}()

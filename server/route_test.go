@@ -79,7 +79,6 @@ func follower(t testing.TB, settings ...string) (leader, follows *node) {
 	for i, it := range [][]byte{fsm.SetNode("n1", "127.0.0.1:7001")} {
 		follows.cluster.m.Apply(uint64(i+2), 1, 1, 1, [][]byte{it}, nil)
 	}
-	follows.srv.nodeID = "n1"
 	return leader, follows
 }
 

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -125,7 +124,10 @@ func TestScriptExceedsLimit(t *testing.T) {
 	other.expect("config set lua-max-steps 60000000", "+OK")
 	slow.send(`eval "redis.call('set','x',1) while true do end" 0`)
 	// Until its first write, the script runs outside of the log and can be killed. On a busy machine that may exceed the threshold.
-	redistest.Eventually(t, "the script to run in the log", func() bool { s := n.srv.overdue(); return s != nil && s.Logged })
+	redistest.Eventually(t, "the script to run in the log", func() bool {
+		s := runningScripts(n.srv).Overdue(10 * time.Millisecond)
+		return s != nil && s.Logged
+	})
 	other.expect("ping", "-"+errBusyScript)
 	other.expect("script kill", "-"+errUnkillable)
 	if got := slow.read(); !strings.Contains(got, "lua-max-steps") {
@@ -140,10 +142,11 @@ func TestScriptEndsWithServer(t *testing.T) {
 	t.Parallel()
 	n := start(t, "busy-reply-threshold", "10")
 	n.dial().send(`eval "while true do end" 0`)
-	redistest.Eventually(t, "the script to run", func() bool { return n.srv.overdue() != nil })
+	redistest.Eventually(t, "the script to run", func() bool { return runningScripts(n.srv).Overdue(10*time.Millisecond) != nil })
 	began := time.Now()
-	n.srv.cancel()
-	redistest.Eventually(t, "the script to end", func() bool { return n.srv.scripts.Overdue(1) == nil })
+	_, _, cancel := stagesOfClose(n.srv)
+	cancel()
+	redistest.Eventually(t, "the script to end", func() bool { return runningScripts(n.srv).Overdue(1) == nil })
 	t.Logf("the script ended after %v", time.Since(began))
 }
 
@@ -151,20 +154,17 @@ func TestScriptEndsWithServer(t *testing.T) {
 // hooks. Their replies and their data must be equal.
 func TestScriptDeterminism(t *testing.T) {
 	t.Parallel()
-	table, err := newCommands(fsm.Commands(), sessionCommands())
-	if err != nil {
-		t.Fatal(err)
-	}
+	table := commandTable(startLoading(t).srv)
 	var machines [2]*scriptMachine
 	for i := range machines {
 		machines[i] = newScriptMachine(i, table)
 	}
-	for _, e := range table.all {
-		if e.spec.Container() {
+	for _, spec := range withSubcommands(table) {
+		if spec.Container() {
 			continue
 		}
 		for seed := range uint64(8) {
-			args := randomWords(seed, e.spec)
+			args := randomWords(seed, spec)
 			a, b := machines[0].run(args), machines[1].run(args)
 			if a != b {
 				t.Fatalf("%q: one machine replied\n%s\nthe other\n%s", args, a, b)
@@ -220,7 +220,7 @@ func TestMonitorShowsOriginalScript(t *testing.T) {
 func TestScriptMonitoredExpensive(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.srv.root.budget.Limit = 20_000
+	setEntryBudget(n.srv, 20_000)
 	c, seen := n.dial(), n.dial()
 	seen.expect("monitor", "+OK")
 	const line = `eval%s "%s for i=1,%d do redis.call('echo',string.rep('x',1000)) end" 0`

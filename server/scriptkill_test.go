@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 type slowReply struct {
 	resp.Writer
 	entered, release chan struct{}
+	proposed         atomic.Bool
 }
 
 func (r *slowReply) Int(int64) {
@@ -30,7 +32,7 @@ type lateScript struct {
 }
 
 func (c lateScript) WaitLinearizable(ctx context.Context, group int, strict bool) error {
-	if _, ofSession := ctx.(interface{ Began() time.Time }); !ofSession || isClosed(c.write.entered) {
+	if _, ofSession := ctx.(interface{ Began() time.Time }); !ofSession || c.write.proposed.Swap(true) {
 		return c.Cluster.WaitLinearizable(ctx, group, strict)
 	}
 	ctx.Done() // other sessions get their turns
@@ -41,13 +43,13 @@ func (c lateScript) WaitLinearizable(ctx context.Context, group int, strict bool
 }
 
 // killWaitingScript sends a script that has to wait behind a slow write at the node srv, and kills it there. It must not write afterwards.
-func killWaitingScript(t *testing.T, srv *Server, runs, killer *client, call, kill string) {
+func killWaitingScript(t *testing.T, srv *Server, c Cluster, runs, killer *client, call, kill string) {
 	t.Helper()
 	killer.expect("CONFIG SET busy-reply-threshold 1", "+OK")
 	write := &slowReply{entered: make(chan struct{}), release: make(chan struct{})}
-	srv.attached.Store(&attachment{lateScript{srv.cluster(), write}})
+	setCluster(srv, lateScript{c, write})
 	runs.send(call)
-	redistest.Eventually(t, "the script to be overdue", func() bool { return srv.overdue() != nil })
+	redistest.Eventually(t, "the script to be overdue", func() bool { return runningScripts(srv).Overdue(time.Millisecond) != nil })
 	killer.expect(kill, "+OK")
 	close(write.release)
 	if got := runs.read(); !strings.HasPrefix(got, "-ERR Script killed by user") {
@@ -62,18 +64,18 @@ func TestKilledScriptDoesNotWrite(t *testing.T) {
 	const script = `EVAL "return redis.call('incr', KEYS[1])" 1 foo`
 	t.Run("script", func(t *testing.T) {
 		n := start(t)
-		killWaitingScript(t, n.srv, n.dial(), n.dial(), script, "SCRIPT KILL")
+		killWaitingScript(t, n.srv, n.cluster, n.dial(), n.dial(), script, "SCRIPT KILL")
 	})
 	t.Run("function", func(t *testing.T) {
 		n := start(t)
 		c := n.dial()
 		c.expect(`FUNCTION LOAD "#!lua name=l\nredis.register_function('f', function(keys) return redis.call('incr', keys[1]) end)"`, "l")
-		killWaitingScript(t, n.srv, c, n.dial(), "FCALL f 1 foo", "FUNCTION KILL")
+		killWaitingScript(t, n.srv, n.cluster, c, n.dial(), "FCALL f 1 foo", "FUNCTION KILL")
 	})
 	t.Run("relayed", func(t *testing.T) {
 		origin, member := startRelay(t)
-		member.apply(rootGroup, fsm.KeepScript([]byte(words(script)[1])))
-		killWaitingScript(t, member.srv, origin.client, member.client, script, "SCRIPT KILL")
+		member.apply(0, fsm.KeepScript([]byte(words(script)[1])))
+		killWaitingScript(t, member.srv, member, origin.client, member.client, script, "SCRIPT KILL")
 	})
 }
 
@@ -81,9 +83,9 @@ func TestKilledScriptDoesNotWrite(t *testing.T) {
 func TestKillWithOverdueScriptInLog(t *testing.T) {
 	t.Parallel()
 	n := start(t, "busy-reply-threshold", "1")
-	waiting, logged := n.srv.scripts.Begin(false, false, nil), n.srv.scripts.Begin(false, true, nil)
-	defer n.srv.scripts.End(waiting)
-	defer n.srv.scripts.End(logged)
+	waiting, logged := runningScripts(n.srv).Begin(false, false, nil), runningScripts(n.srv).Begin(false, true, nil)
+	defer runningScripts(n.srv).End(waiting)
+	defer runningScripts(n.srv).End(logged)
 	time.Sleep(2 * time.Millisecond)
 	n.dial().expect("SCRIPT KILL", "-"+errUnkillable)
 }

@@ -18,9 +18,9 @@ type scriptMachine struct {
 }
 
 // newScriptMachine creates the machine of node i. The nodes differ in their subscribers, observers and script hooks.
-func newScriptMachine(i int, table *commands) *scriptMachine {
+func newScriptMachine(i int, table *command.Table) *scriptMachine {
 	m := fsm.New()
-	m.SetCommandTable(table.table)
+	m.SetCommandTable(table)
 	m.Deliver(func(fsm.Publication) int { return 7 * i })
 	if i > 0 {
 		m.Observe(func(string, bool) fsm.Observer { return func(fsm.EventClass, string, int, []byte) {} })

@@ -11,7 +11,8 @@ import (
 func (n *node) dialSentinel(t testing.TB) *client {
 	t.Helper()
 	l := listenLocal(t)
-	n.srv.sentinel.listeners.Add(listen.Listener{Listener: l})
+	listeners, _ := sentinelParts(n.srv)
+	listeners.Add(listen.Listener{Listener: l})
 	return dialAddr(t, l.Addr().String())
 }
 
@@ -51,7 +52,8 @@ func TestSentinelPortAccess(t *testing.T) {
 		{"config set sentinel-password other", "", true},
 	} {
 		c.expect(step.command, "+OK")
-		if got := n.srv.sentinel.Access(remoteConn{}.RemoteAddr()); got.Refusal != step.refusal || got.MayFailOver != step.mayFailOver {
+		_, port := sentinelParts(n.srv)
+		if got := port.Access(remoteConn{}.RemoteAddr()); got.Refusal != step.refusal || got.MayFailOver != step.mayFailOver {
 			t.Errorf("after %s, a client on another machine has the access %+v", step.command, got)
 		}
 	}

@@ -25,7 +25,7 @@ type rootAndData struct {
 }
 
 func (c *rootAndData) of(group int) *fakeCluster {
-	if group == rootGroup {
+	if group == 0 {
 		return c.fakeCluster
 	}
 	return c.data
@@ -50,8 +50,9 @@ func (f *fakeCluster) applyItems(items ...[]byte) {
 func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 	t.Helper()
 	n := startLoading(t, settings...)
-	g := n.srv.newGroup(1, fsm.NewDataMachine(1))
-	c := &rootAndData{fakeCluster: n.cluster, data: newFakeCluster(g.machine, fsm.NewestLevel), node: n}
+	m := fsm.NewDataMachine(1)
+	serve := openDataGroup(n.srv, 1, m)
+	c := &rootAndData{fakeCluster: n.cluster, data: newFakeCluster(m, fsm.NewestLevel), node: n}
 	shared, _ := c.m.SharedItem()
 	a, mode := fsm.Attempt{From: 0, To: 1, Number: 1, Slots: slots.All()}, clustermap.Spread
 	c.data.applyItems(shared, fsm.Arrive(a))
@@ -71,7 +72,7 @@ func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 		clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}},
 		clustermap.Step{Moved: &clustermap.Moved{Slots: a.Slots, Attempt: 1, To: 1}})))
 	n.srv.Attach(c)
-	n.srv.addGroup(g)
+	serve()
 	n.srv.Ready()
 	return c
 }

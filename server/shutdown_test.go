@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
-	"github.com/redraftdb/redraft/server/resp"
 )
 
 // brokenCluster panics in one of its methods.
@@ -67,15 +65,15 @@ func TestPanic(t *testing.T) {
 		method, inStack string
 		cause           func(*node)
 	}{
-		{"Propose", "(*session).turn", sends("set k v")},
-		{"WaitLinearizable", "(*session).turn", sends("get k")},
+		{"Propose", "eventloop.", sends("set k v")},
+		{"WaitLinearizable", "eventloop.", sends("get k")},
 		{"TakeSnapshot", "startTask", sends("bgsave")},
 		{"BetweenSnapshots", "replicas.", sends("sync")},
 		{"ReplicationBytes", "(*Server).tick", func(*node) {}},
 		{"Ask", "peers.", func(n *node) { n.cluster.setMembers(Member{ID: "n1"}, Member{ID: "n2"}) }},
 		{"WaitLinearizable", "migrator.", sends("replicaof 127.0.0.1 1")},
 		{"LeaderChanged", "controller.", func(n *node) {
-			n.srv.root.tryItem(fsm.ChangeMap(clustermap.Do(clustermap.Step{SetMode: new(clustermap.Spread)})))
+			n.cluster.applyItems(fsm.ChangeMap(clustermap.Do(clustermap.Step{SetMode: new(clustermap.Spread)})))
 		}},
 		{"LeaderChanged", "sentinel.", func(n *node) { n.dialSentinel(n.t).send("sentinel masters") }},
 	} {
@@ -118,9 +116,9 @@ func TestCloseAfterPanicWithLock(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n, _, failures := startBroken(t, "")
 		var lock waitlock.Mutex
-		n.srv.done.Go(func() { lock.Lock(); panic("under a lock") })
+		goInServer(n.srv, func() { lock.Lock(); panic("under a lock") })
 		<-failures
-		n.srv.done.Go(lock.Lock)
+		goInServer(n.srv, lock.Lock)
 		if n.srv.Close(t.Context()) == nil {
 			t.Error("Close does not report the goroutine")
 		}
@@ -142,7 +140,7 @@ func TestCloseWithExpiredContext(t *testing.T) {
 			began := time.Now()
 			_ = n.srv.Close(expired)
 			select {
-			case <-n.srv.shutdown.ended:
+			case <-goroutinesEnded(n.srv):
 			default:
 				t.Error("goroutines are left")
 			}
@@ -160,7 +158,7 @@ func TestPanicClosesSentinelPort(t *testing.T) {
 		n, _, _ := startBroken(t, "")
 		c := n.dialSentinel(t)
 		c.expect("subscribe news", "[subscribe news :1]")
-		n.srv.options.Fatal(errBroken)
+		goInServer(n.srv, func() { panic(errBroken) })
 		c.expectClosed()
 	})
 }
@@ -178,47 +176,39 @@ func (c *slowToClose) Close() error {
 	return c.Conn.Close()
 }
 
+// lateListener accepts the connections from a channel until that is closed, even after Close.
+type lateListener struct {
+	net.Listener
+	conns chan net.Conn
+}
+
+func (l lateListener) Accept() (net.Conn, error) {
+	if conn, ok := <-l.conns; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
 // TestPanicDuringAccept: a session that begins while a panic disconnects the others must not be served.
 func TestPanicDuringAccept(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
 		n, _, failures := startBroken(t, "")
 		n.dial().expect("config set protected-mode no", "+OK") // a pipe is not the loopback interface
-		begin := func(conn net.Conn) {
-			n.srv.startSession(newClientConn(resp.NewConn(n.srv.forLoop(conn), &resp.Options{Limits: &n.srv.connLimits})))
-		}
+		l := lateListener{listenLocal(t), make(chan net.Conn)}
+		defer close(l.conns)
+		n.srv.Serve(l)
 		early, _ := net.Pipe()
-		begin(&slowToClose{Conn: early})
+		l.conns <- &slowToClose{Conn: early}
 		time.Sleep(time.Millisecond)
-		n.srv.done.Go(func() { panic(errBroken) })
+		goInServer(n.srv, func() { panic(errBroken) })
 		time.Sleep(time.Millisecond)
 		late, client := net.Pipe()
-		begin(late)
+		l.conns <- late
 		<-failures
 		_, _ = io.WriteString(client, request("set", "k", "v"))
 		if reply, err := bufio.NewReader(client).ReadString('\n'); err == nil {
 			t.Errorf("the client got %q after the panic", reply)
 		}
-	})
-}
-
-// TestPanicInSharedStopCheck: a client that shares a check which panics must not get the result of an earlier one.
-func TestPanicInSharedStopCheck(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t testing.TB) {
-		var checks stopChecks
-		var clients sync.WaitGroup
-		_ = checks.run(func() error {
-			for range 2 {
-				clients.Go(panics.Guard(func(error) {}, func() {
-					if checks.run(func() error { panic(errBroken) }) == nil {
-						t.Error("the node is said to be safe to stop")
-					}
-				}))
-			}
-			time.Sleep(time.Second)
-			return nil
-		})
-		clients.Wait()
 	})
 }

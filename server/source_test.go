@@ -34,9 +34,9 @@ func fakeAddress(t testing.TB, serve func(net.Conn)) string {
 // finishLoad applies the steps of an empty snapshot, after which the source's stream is at offset 100.
 func (n *node) finishLoad() {
 	n.t.Helper()
-	items := [][]byte{n.srv.machine.Source().Load(1001, 0),
+	items := [][]byte{n.cluster.m.Source().Load(1001, 0),
 		fsm.SourcePosition{Generation: 1001}.Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: sourceID})}
-	if _, err := n.cluster.Propose(context.Background(), rootGroup, items, nil); err != nil {
+	if _, err := n.cluster.Propose(context.Background(), 0, items, nil); err != nil {
 		n.t.Fatal(err)
 	}
 }
@@ -72,7 +72,7 @@ func TestReplicaof(t *testing.T) {
 	n.finishLoad()
 	c.expect("debug populate 2", readOnly)
 	got = f.info("migration")
-	if addr, ok := got["migration_leader"]; !ok || addr != n.srv.leaderAddr() {
+	if addr, ok := got["migration_leader"]; !ok || addr != n.cluster.m.ClientAddr("n1") {
 		t.Errorf("INFO on a follower does not name the leader: %v", got)
 	}
 	if got["migration_stage"] != "streaming" || got["migration_link"] != "elsewhere" || got["migration_offset"] != "100" {
@@ -98,7 +98,7 @@ func TestSourceThatReplicatesTheCluster(t *testing.T) {
 		}
 	})
 	c.expect("replicaof "+source, "+OK")
-	redistest.Eventually(t, "the migration to stop", func() bool { return n.srv.machine.Source().Stopped != "" })
+	redistest.Eventually(t, "the migration to stop", func() bool { return n.cluster.m.Source().Stopped != "" })
 	if got := c.info("migration")["migration_error"]; !strings.Contains(got, "is a replica of this cluster") {
 		t.Errorf("the migration has stopped because of %q", got)
 	}
@@ -120,7 +120,7 @@ func TestFailoverAtFollower(t *testing.T) {
 
 	n.cluster.set(func(c *fakeCluster) { c.propose, c.applyAnyway = &fakeError{unknown: true}, true })
 	source.send(fmt.Sprintf("psync %s 101 failover", sourceID))
-	redistest.Eventually(t, "the cut-over", func() bool { return !n.srv.machine.Source().Following() })
+	redistest.Eventually(t, "the cut-over", func() bool { return !n.cluster.m.Source().Following() })
 	n.cluster.set(func(c *fakeCluster) { c.propose = nil })
 	if got := source.syncLine(); !strings.HasPrefix(got, "+FULLRESYNC") {
 		t.Fatalf("PSYNC FAILOVER: %s", got)

@@ -136,13 +136,12 @@ func (c formerLeader) Status(group int) Status {
 func TestAllKeysIncludeLeaderlessGroup(t *testing.T) {
 	t.Parallel()
 	for leader, want := range map[string]slots.Set{"": slots.All(), "n3": slots.Range(8192, 16383)} {
-		c := startThreeGroups(t)
+		c := startThreeGroups(t, "cluster-enabled", "yes")
 		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n1"}}})
-		c.srv.attached.Store(&attachment{formerLeader{c, leader}})
-		s := &session{srv: c.srv}
-		s.clustered = true
-		if got := s.scope(c.m.ClusterMap()); got != want {
-			t.Errorf("with the leader %q, commands on all keys cover the slots %v, want %v", leader, got, want)
+		setCluster(c.srv, formerLeader{c, leader})
+		keys := len(populatedKeys(want))
+		if got := c.client.info("keyspace")["db0"]; !strings.HasPrefix(got, fmt.Sprintf("keys=%d,", keys)) { // DBSIZE would wait
+			t.Errorf("with the leader %q, INFO shows %q, want the %d keys of the slots %v", leader, got, keys, want)
 		}
 	}
 }
@@ -169,7 +168,7 @@ func TestAllKeysWaitForPassedGroup(t *testing.T) {
 	t.Parallel()
 	c := startThreeGroups(t, "cluster-enabled", "yes")
 	passing := &passingLeader{threeGroups: c}
-	c.srv.attached.Store(&attachment{passing})
+	setCluster(c.srv, passing)
 	for _, line := range []string{"KEYS *", "SCAN 0 COUNT 1000"} {
 		passing.asked.Store(2)
 		want := c.client.do(line)
@@ -204,7 +203,7 @@ func TestAllKeysWaitForElection(t *testing.T) {
 	t.Parallel()
 	c := startThreeGroups(t, "cluster-enabled", "yes")
 	c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}})
-	c.srv.attached.Store(&attachment{&electingGroup{threeGroups: c}})
+	setCluster(c.srv, &electingGroup{threeGroups: c})
 	c.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
 }
 
@@ -212,10 +211,11 @@ func TestAllKeysWaitForElection(t *testing.T) {
 func TestNoListOfMastersBeforeReady(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
-		c, _ := startBeforeSpread(t, "cluster-enabled", "yes", "request-timeout", "100")
-		c.srv.ready.Store(false)
-		c.client.expect("CLUSTER SLOTS", "-"+errCatchingUp)
-		c.client.expect("CLUSTER SHARDS", "-"+errCatchingUp)
+		n := startLoading(t, "cluster-enabled", "yes", "request-timeout", "100")
+		n.srv.Attach(n.cluster)
+		c := n.dial()
+		c.expect("CLUSTER SLOTS", "-"+errCatchingUp)
+		c.expect("CLUSTER SHARDS", "-"+errCatchingUp)
 	})
 }
 
@@ -226,8 +226,8 @@ func TestAllKeysWaitForUnservedGroup(t *testing.T) {
 		c := startThreeGroups(t, "cluster-enabled", "yes", "request-timeout", "100")
 		status := clustermap.Status{Term: 1, Leader: "n2", Voters: []string{"n1", "n2"}}
 		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: status}})
-		c.srv.attached.Store(&attachment{formerLeader{c, ""}})
-		c.srv.removeGroup(c.srv.hosted(1))
+		setCluster(c.srv, formerLeader{c, ""})
+		dropDataGroup(c.srv, 1)
 		c.client.expect("DBSIZE", "-"+errSlotMoving)
 	})
 }

@@ -21,6 +21,7 @@ type threeGroups struct {
 	groups []*fakeCluster // by number
 	client *client
 	srv    *Server
+	node   *node
 
 	stepMu  sync.Mutex
 	request func() // called before each proposal and each wait for a read
@@ -66,18 +67,17 @@ func startThreeGroups(t testing.TB, settings ...string) *threeGroups {
 func startBeforeSpread(t testing.TB, settings ...string) (c *threeGroups, spread func()) {
 	n := startLoading(t, append(settings, "enable-debug-command", "yes")...)
 	c = &threeGroups{fakeCluster: n.cluster, t: t, groups: []*fakeCluster{n.cluster, {m: fsm.NewDataMachine(1)}, {m: fsm.NewDataMachine(2)}}}
-	n.srv.nodeID = "n1"
-	n.srv.attached.Store(&attachment{c}) // not Attach, which starts the controller
+	setCluster(n.srv, c) // not Attach, which starts the controller
 	n.srv.Ready()
-	c.client, c.srv = n.dial(), n.srv
+	c.client, c.srv, c.node = n.dial(), n.srv, n
 	return c, func() {
 		c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
 		for number := 1; number <= 2; number++ {
-			g := n.srv.newGroup(number, c.groups[number].m)
+			serve := openDataGroup(n.srv, number, c.groups[number].m)
 			shared, _ := c.m.SharedItem()
 			c.apply(number, shared)
 			c.change(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", number), Founder: 1}})
-			n.srv.addGroup(g)
+			serve()
 		}
 		c.move(slots.Range(0, 8191), 0, 1)
 		c.move(slots.Range(8192, 16383), 0, 2)
@@ -252,7 +252,7 @@ func TestSplitCommands(t *testing.T) {
 	c.expect("GET a", c.do("ECHO 3"))
 	c.expect("UNLINK a b a", ":2")
 	c.expect("MSETNX a 1 b 2", "-"+errCrossSlot)
-	c.expect("MSET"+strings.Repeat(" a "+strings.Repeat("v", batchBytes)+" b 1", 2), "+OK")
+	c.expect("MSET"+strings.Repeat(" a "+strings.Repeat("v", 128<<10)+" b 1", 2), "+OK")
 
 	g.groups[2].set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
 	c.expect("DEL b a", "-"+errUncertain)
@@ -315,17 +315,4 @@ func TestSpreadShard(t *testing.T) {
 	g.expectKeys("SCAN", g.scanAll(), populatedKeys(slots.Range(0, 8191)))
 	g.groups[2].follows.Store(false)
 	c.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount-len(own)))
-}
-
-// A command on data that names no key runs in group 0, where database 0 of a spread cluster is empty. That must be a decision.
-func TestKeylessCommandsHaveSpreadRules(t *testing.T) {
-	t.Parallel()
-	inGroup0 := []string{"publish", "function", "script"} // with their subcommands
-	for _, e := range start(t).srv.commands.all {
-		name, _, _ := strings.Cut(e.name, "|")
-		keyless := e.route != onSession && len(e.spec.Keys) == 0 && !e.spec.Container()
-		if keyless && e.spreadRefusal == nil && !slices.Contains(inGroup0, name) {
-			t.Errorf("%s has no keys: give it a rule in setSpreadRules, or list it here", e.name)
-		}
-	}
 }

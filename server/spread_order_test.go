@@ -42,7 +42,7 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 		c := startThreeGroups(t)
 		thaw := c.freezeUpperHalf()
 		var tries, messages atomic.Int32
-		c.srv.attached.Store(&attachment{watchedProposals{c, func(item []byte) {
+		setCluster(c.srv, watchedProposals{c, func(item []byte) {
 			switch {
 			case bytes.Contains(item, []byte("new-value")) && tries.Add(1) == 2:
 				thaw()
@@ -53,7 +53,7 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 			case bytes.Contains(item, []byte("afterwards")) && publish == "SPUBLISH" && messages.Load() == 0:
 				t.Error("a write has overtaken a message of its slot")
 			}
-		}}})
+		}})
 		c.client.send("SET foo new-value", publish+" bar has-changed", "SET bar afterwards", publish+" foo done", "GET foo")
 		c.client.expectReplies("+OK", ":0", "+OK", ":0", "new-value")
 	}
@@ -102,7 +102,7 @@ func TestRelayedScriptFollowsRefusal(t *testing.T) {
 		commands := resp.AppendCommand(nil, bytes.Fields([]byte("SET foo 1")))
 		commands = resp.AppendCommand(commands, bytes.Fields([]byte("EVAL return(redis.call('exists',KEYS[1])) 1 foo")))
 		commands = resp.AppendCommand(commands, bytes.Fields([]byte("INCR foo")))
-		u := c.srv.access().Users.Named(acl.Default)
+		u := c.m.Access().Users.Named(acl.Default)
 		stream.Send(&relay.Header{Group: 2, User: u.Name(), Generation: u.Generation(), Protocol: 2}, commands)
 		for {
 			switch p, ok := stream.Next(); {
@@ -115,7 +115,7 @@ func TestRelayedScriptFollowsRefusal(t *testing.T) {
 			}
 		}
 	}
-	if got := request(); got != slotRefusal+slotRefusal+slotRefusal {
+	if got := request(); got != relayedRefusal+relayedRefusal+relayedRefusal {
 		t.Errorf("while the slot is frozen: %q", got)
 	}
 	thaw()

@@ -31,7 +31,7 @@ func TestUnblockInDataGroup(t *testing.T) {
 	waiter := dialAddr(t, c.client.conn.RemoteAddr().String())
 	id := strings.TrimPrefix(waiter.do("CLIENT ID"), ":")
 	waiter.send("BLPOP foo 0")
-	redistest.Eventually(t, "the client waits", func() bool { return c.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client waits", func() bool { return blockedCount(c.srv) == 1 })
 	c.client.expect("CLIENT UNBLOCK "+id+" ERROR", ":1")
 	waiter.expectReplies("-" + errUnblocked)
 }
@@ -83,8 +83,8 @@ func (c relayingTo) DialSession(context.Context, string) (net.Conn, error) {
 func startRelay(t testing.TB) (origin, member *threeGroups) {
 	const patience = "30000" // so that a slow node does not count as failed
 	member, origin = startThreeGroups(t, "heartbeat-timeout", patience), startThreeGroups(t, "heartbeat-timeout", patience)
-	origin.srv.attached.Store(&attachment{relayingTo{origin, member.srv}})
-	origin.srv.removeGroup(origin.srv.hosted(2))
+	setCluster(origin.srv, relayingTo{origin, member.srv})
+	dropDataGroup(origin.srv, 2)
 	return origin, member
 }
 
@@ -119,7 +119,7 @@ func TestRelayedDebug(t *testing.T) {
 	origin, member := startRelay(t)
 	member.client.expect("SET foo 1", "+OK")
 	want := member.client.do("DEBUG DIGEST-VALUE foo")
-	member.srv.config.Adjust("enable-debug-command", "local")
+	member.node.config.Adjust("enable-debug-command", "local")
 	origin.client.expect("DEBUG DIGEST-VALUE foo", want)
 }
 
@@ -153,7 +153,7 @@ func TestCloseWaitsForOrigins(t *testing.T) {
 	t.Parallel()
 	origin, member := startRelay(t)
 	var notified atomic.Bool
-	origin.srv.attached.Store(&attachment{slowRelay{relayingTo{origin, member.srv}, &notified}})
+	setCluster(origin.srv, slowRelay{relayingTo{origin, member.srv}, &notified})
 	origin.client.expect("INCR foo", ":1")
 	began := time.Now()
 	if err := member.srv.Close(t.Context()); err != nil {

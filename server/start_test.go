@@ -2,9 +2,9 @@ package server
 
 import (
 	"bytes"
-	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -26,29 +26,15 @@ func (n *node) replay(item []byte) {
 	})
 }
 
-// waitStarting waits until so many sessions have begun a request, which before Ready is to wait for it.
-func (n *node) waitStarting(want int) {
-	n.t.Helper()
-	redistest.Eventually(n.t, "sessions to wait", func() bool {
-		waiting := 0
-		for _, s := range n.srv.sessions.all() {
-			if until, _ := s.deadline.Deadline(); !until.IsZero() {
-				waiting++
-			}
-		}
-		return waiting == want
-	})
-}
-
 // TestShortStart: clients that connect during a short start must get the replies of a node that is ready.
 func TestShortStart(t *testing.T) {
 	t.Parallel()
 	n := startLoading(t)
-	n.srv.startWait.Store(int64(time.Minute))
+	setStartWait(n.srv, time.Minute)
 	known, stranger := n.dial(), n.dial()
 	known.send("auth sesame", "set a 1")
 	stranger.send("config get masterauth")
-	redistest.Eventually(t, "two sessions", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "two sessions", func() bool { return clientCount(n.srv) == 2 })
 	_ = known.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 	if early, err := known.in.Peek(1); err == nil {
 		t.Fatalf("a reply before the node is ready begins with %q", early)
@@ -64,7 +50,6 @@ func TestShortStart(t *testing.T) {
 // TestConfiguredUsersDuringStart: a node that does not know the users of its cluster yet must use those of its configuration.
 func TestConfiguredUsersDuringStart(t *testing.T) {
 	t.Parallel()
-	remote := remoteConn{}.RemoteAddr()
 	for name, value := range map[string]string{"requirepass": "sesame", "user": "default on >sesame +@all"} {
 		n := startBehind(t, name, value)
 		c := n.dial()
@@ -72,13 +57,13 @@ func TestConfiguredUsersDuringStart(t *testing.T) {
 		c.expect("auth wrong", "-"+errWrongPass)
 		c.expect("auth sesame", "+OK")
 		c.expect("ping", "+PONG")
-		if text := n.srv.protectedMode(remote); text != "" {
+		if text := n.remoteRefusal(); text != "" {
 			t.Errorf("with %s, a remote client got %q, want no error", name, text)
 		}
 		n.replayPassword("newer")
 		c.expect("ping", "-"+errNoAuth)
 	}
-	if text := startLoading(t).srv.protectedMode(remote); text != errLoading {
+	if text := startLoading(t).remoteRefusal(); text != errLoading {
 		t.Errorf("a node that cannot know yet whether there is a password answers %q, want errLoading", text)
 	}
 }
@@ -86,17 +71,19 @@ func TestConfiguredUsersDuringStart(t *testing.T) {
 // TestPasswordDuringLongStart: a password that the node is about to learn must not be called wrong.
 func TestPasswordDuringLongStart(t *testing.T) {
 	t.Parallel()
-	startLoading(t).dial().expect("auth sesame", "-"+errLoading)
-	n := startBehind(t)
-	n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
-	right, wrong := n.dial(), n.dial()
-	right.send("auth sesame")
-	wrong.send("hello 2 auth nobody x")
-	n.waitStarting(2)
-	n.replayPassword("sesame")
-	n.srv.Ready()
-	right.expectReplies("+OK")
-	wrong.expectReplies("-" + errWrongPass)
+	simulate(t, func(t testing.TB) {
+		startLoading(t).dial().expect("auth sesame", "-"+errLoading)
+		n := startBehind(t)
+		n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
+		right, wrong := n.dial(), n.dial()
+		right.send("auth sesame")
+		wrong.send("hello 2 auth nobody x")
+		synctest.Wait() // until the commands wait for Ready
+		n.replayPassword("sesame")
+		n.srv.Ready()
+		right.expectReplies("+OK")
+		wrong.expectReplies("-" + errWrongPass)
+	})
 }
 
 // TestNoMessagesWithoutPassword: a client must not begin to get messages before the node knows whether it needs a password.
@@ -143,8 +130,8 @@ func TestClientLeavesDuringStart(t *testing.T) {
 	n.srv.Attach(n.cluster)
 	c := n.dial()
 	c.send("set heartbeat 1", "blpop jobs 0")
-	_ = c.conn.(*net.TCPConn).CloseWrite()
-	n.waitStarting(1)
+	c.closeWrite()
+	redistest.Eventually(t, "the session to wait", func() bool { return hasBegunRequest(n.srv) })
 	n.srv.Ready()
 	c.expectReplies("+OK")
 	c.expectClosed()
@@ -155,22 +142,24 @@ func TestClientLeavesDuringStart(t *testing.T) {
 // cluster turns out to have one.
 func TestNothingOutlastsTheStart(t *testing.T) {
 	t.Parallel()
-	for _, lines := range [][]string{
-		{"multi", "acl setuser first on", "config get requirepass", "exec"},
-		{"raft consistency stale", "xread block 5000 streams s 0"},
-		{"acl list"},
-	} {
-		n := startBehind(t)
-		c, last := n.dial(), len(lines)-1
-		for _, line := range lines[:last] {
-			c.do(line)
+	simulate(t, func(t testing.TB) {
+		for _, lines := range [][]string{
+			{"multi", "acl setuser first on", "config get requirepass", "exec"},
+			{"raft consistency stale", "xread block 5000 streams s 0"},
+			{"acl list"},
+		} {
+			n := startBehind(t)
+			c, last := n.dial(), len(lines)-1
+			for _, line := range lines[:last] {
+				c.do(line)
+			}
+			c.send(lines[last])
+			synctest.Wait() // until the commands wait for Ready
+			n.replayPassword("sesame")
+			n.srv.Ready()
+			if got := c.read(); !strings.HasPrefix(got, "-") || !strings.Contains(got, "NOAUTH") {
+				t.Errorf("%q: got %s, want NOAUTH", lines, got)
+			}
 		}
-		c.send(lines[last])
-		n.waitStarting(1)
-		n.replayPassword("sesame")
-		n.srv.Ready()
-		if got := c.read(); !strings.HasPrefix(got, "-") || !strings.Contains(got, "NOAUTH") {
-			t.Errorf("%q: got %s, want NOAUTH", lines, got)
-		}
-	}
+	})
 }

@@ -90,7 +90,7 @@ func TestLevelDoesNotWeaken(t *testing.T) {
 	before := n.dial()
 	before.expect("ping", "+PONG")
 	idle := n.dial()
-	redistest.Eventually(t, "the session of the idle client", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "the session of the idle client", func() bool { return clientCount(n.srv) == 2 })
 	n.cluster.follows.Store(true)
 	after := n.dial()
 	for _, c := range []struct {

@@ -196,7 +196,7 @@ func TestSnapshotOnly(t *testing.T) {
 		}
 		r.expectClosed()
 	}
-	if at := n.srv.machine.Replication(); at.ID != "" {
+	if at := n.cluster.m.Replication(); at.ID != "" {
 		t.Errorf("the stream is on, at %v", at)
 	}
 }
@@ -278,7 +278,7 @@ func TestReplicaAfterSnapshot(t *testing.T) {
 	r.expect(psync, "+CONTINUE")
 	n.cluster.set(func(f *fakeCluster) { f.others = nil })
 	c.expect("set missed 1", "+OK")
-	if err := other.srv.machine.Restore(strings.NewReader(n.image())); err != nil {
+	if err := other.cluster.m.Restore(strings.NewReader(n.image())); err != nil {
 		t.Fatal(err)
 	}
 	r.expectClosed()

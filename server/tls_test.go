@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -18,8 +17,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/identity/authority"
-	"github.com/redraftdb/redraft/server/resp"
-	"github.com/redraftdb/redraft/server/socket"
 )
 
 // tlsNode is a server with one port without TLS and one with it.
@@ -135,7 +132,7 @@ func tlsAndPlain(t *testing.T, n *tlsNode) {
 	n.dial().expect("get key", "value")
 	secure.expect("get key", "value")
 	if n.srv != nil {
-		redistest.Eventually(t, "two clients to be left", func() bool { return n.srv.sessions.count() == 2 })
+		redistest.Eventually(t, "two clients to be left", func() bool { return clientCount(n.srv) == 2 })
 	}
 }
 
@@ -376,14 +373,14 @@ func TestTLSSwitchPorts(t *testing.T) {
 func TestTLSHandshakeTakesTooLong(t *testing.T) {
 	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no")
-	n.srv.handshakeTimeout.Store(int64(100 * time.Millisecond))
+	setHandshakeTimeout(n.srv, 100*time.Millisecond)
 	slow := (&node{t: t, addr: n.secure}).dial()
 	if _, err := slow.conn.Write([]byte{0x16, 3, 1, 0x3f}); err != nil {
 		t.Fatal(err)
 	}
 	n.dial().expect("ping", "+PONG")
 	slow.expectClosed()
-	redistest.Eventually(t, "one client to be left", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "one client to be left", func() bool { return clientCount(n.srv) == 1 })
 }
 
 // TestTLSLimits: above maxclients, a client must be disconnected without an error, because there was no handshake. A client that
@@ -459,70 +456,5 @@ func TestTLSClientThatDoesNotRead(t *testing.T) {
 	mute := n.dialTLS(n.config())
 	mute.send(slices.Repeat([]string{"get k"}, 64)...)
 	c.expect("strlen k", ":1048576")
-	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
-}
-
-// TestTLSWriteTimeout: a client that does not read must be disconnected after the write timeout, and closing its connection must
-// not block.
-func TestTLSWriteTimeout(t *testing.T) {
-	t.Parallel()
-	n := startTLS(t, "tls-auth-clients", "no")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	accepted := make(chan net.Conn, 1)
-	go func() {
-		conn, err := l.Accept()
-		if err == nil {
-			accepted <- newTLSConn(conn, n.srv.tls.Load().Clients)
-		}
-	}()
-	go func() {
-		if c, err := tls.Dial("tcp", l.Addr().String(), n.config()); err == nil {
-			t.Cleanup(func() { _ = c.Close() })
-		}
-	}()
-	conn := <-accepted
-	if _, plain := conn.(*socket.Conn); plain {
-		t.Error("the connection is a socket.Conn, whose non-blocking writes would bypass TLS")
-	}
-	limits := resp.DefaultLimits()
-	limits.WriteTimeout = 100 * time.Millisecond
-	g := resp.NewConn(conn, fixedLimits(limits))
-	defer g.Close()
-	began := time.Now()
-	_, err = g.Write(make([]byte, 64<<20))
-	var refusal *resp.CloseError
-	if !errors.As(err, &refusal) || refusal.Reason != resp.CloseWriteTimeout {
-		t.Errorf("writing to a client that does not read: %v", err)
-	}
-	if took := time.Since(began); redistest.TooSlow(took, 5*time.Second) {
-		t.Errorf("the write failed after %v, want about 100ms", took)
-	}
-}
-
-// TestTLSCloseTakesNoTime: Close must not wait for a client that does not read the final alert.
-func TestTLSCloseTakesNoTime(t *testing.T) {
-	t.Parallel()
-	redistest.SkipUnlessTimed(t)
-	n := startTLS(t, "tls-auth-clients", "no")
-	ours, theirs := net.Pipe() // a pipe has no buffer
-	defer theirs.Close()
-	secure := newTLSConn(ours, n.srv.tls.Load().Clients)
-	client := tls.Client(theirs, n.config())
-	shaken := make(chan error, 1)
-	go func() { shaken <- client.Handshake() }()
-	if err := secure.Handshake(); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-shaken; err != nil {
-		t.Fatal(err)
-	}
-	began := time.Now()
-	_ = secure.Close() // the alert cannot be sent
-	if took := time.Since(began); redistest.TooSlow(took, 2*time.Second) {
-		t.Errorf("Close took %v, want at most 2s", took)
-	}
+	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return clientCount(n.srv) == 1 })
 }

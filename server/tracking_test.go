@@ -280,7 +280,9 @@ func TestTrackingSilent(t *testing.T) {
 	c.send("client reply off", "get j", "get l")
 	c.send("blpop nothing 0.001", "hget h f")
 	other.expect("mset k 1", "+OK")
-	redistest.Eventually(t, "all keys to be read", func() bool { return other.do("set time passes") == "+OK" && n.srv.tracking.Stats().Keys == 3 })
+	redistest.Eventually(t, "all keys to be read", func() bool {
+		return other.do("set time passes") == "+OK" && other.trackingStats().Keys == 3
+	})
 	other.expect("hset h f v", ":1")
 	c.send("client reply skip", "get k", "client reply on")
 	c.expectReplies(">[invalidate [k]]", ">[invalidate [h]]", "+OK")
@@ -309,8 +311,8 @@ func TestTrackingTableLimit(t *testing.T) {
 	for range 2 {
 		seen[c.read()] = true // the reply, and the invalidation of one of the two keys
 	}
-	if len(seen) != 251 || n.srv.tracking.Stats().Keys != 1 {
-		t.Errorf("got %d different lines, and the table has %+v, want 251 and one key", len(seen), n.srv.tracking.Stats())
+	if len(seen) != 251 || other.trackingStats().Keys != 1 {
+		t.Errorf("got %d different lines, and the table has %+v, want 251 and one key", len(seen), other.trackingStats())
 	}
 	other.expect("config set tracking-table-max-keys 0", "+OK")
 	c.do("mget 1 2 3")
@@ -330,9 +332,9 @@ func TestTrackingForgets(t *testing.T) {
 			c.do("get own:" + fmt.Sprint(i))
 		}
 		c.conn.Close()
-		redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+		redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 1 })
 	}
-	if f := n.srv.tracking.Stats(); f != (tracking.Stats{}) {
+	if f := other.trackingStats(); f != (tracking.Stats{}) {
 		t.Errorf("without tracking clients, the table has %+v", f)
 	}
 	stays := n.tracker("")
@@ -342,16 +344,16 @@ func TestTrackingForgets(t *testing.T) {
 		c.expect("client tracking on", "+OK")
 		c.do("get k")
 		c.conn.Close()
-		redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 2 })
+		redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 2 })
 	}
-	if f := n.srv.tracking.Stats(); f.Items > 16 || f.Prefixes != 0 || f.Clients != 1 {
+	if f := other.trackingStats(); f.Items > 16 || f.Prefixes != 0 || f.Clients != 1 {
 		t.Errorf("with one tracking client, the table has %+v", f)
 	}
 	if info := other.do("info clients"); !strings.Contains(info, "tracking_clients:1\r\n") {
 		t.Errorf("got %q, want a reply that contains %q", info, "tracking_clients:1\r\n")
 	}
 	stays.expect("reset", "+RESET")
-	if f := n.srv.tracking.Stats(); f != (tracking.Stats{}) {
+	if f := other.trackingStats(); f != (tracking.Stats{}) {
 		t.Errorf("after RESET of the last tracking client, the table has %+v", f)
 	}
 }
@@ -375,7 +377,7 @@ func TestTrackingInClientList(t *testing.T) {
 	shows(" redir=" + id + " ")
 	c.do("get k")
 	gone.conn.Close()
-	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 2 })
 	other.expect("set k 1", "+OK")
 	c.expectPushes(">[tracking-redir-broken :" + id + "]")
 	shows(" flags=tR ")
@@ -464,7 +466,7 @@ func TestTrackingFlushedOften(t *testing.T) {
 func TestTrackingExpensive(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.srv.root.budget.Limit = 20_000
+	setEntryBudget(n.srv, 20_000)
 	c, b, own, other := n.tracker(""), n.tracker("bcast prefix k"), n.tracker("bcast noloop prefix k"), n.dial()
 	const many = `eval "for i=1,%d do redis.call('set','k'..i,'v') end" 0`
 	for range 5 { // each of these is a separate entry
@@ -490,7 +492,7 @@ func TestTrackingExpensive(t *testing.T) {
 func TestTrackingNestedPrefixes(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.srv.root.budget.Limit = 50_000
+	setEntryBudget(n.srv, 50_000)
 	var clients []*client
 	for i := range 100 {
 		clients = append(clients, n.tracker("bcast prefix a"+strings.Repeat("b", 1+i)))
@@ -505,7 +507,7 @@ func TestTrackingNestedPrefixes(t *testing.T) {
 func TestManyPrefixes(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.srv.root.budget.Limit = 1_000_000
+	setEntryBudget(n.srv, 1_000_000)
 	c, other := n.dial(), n.dial()
 	c.do("hello 3")
 	line := []string{"client", "tracking", "on", "bcast"}

@@ -1,0 +1,125 @@
+package server
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/listen"
+	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/running"
+	"github.com/redraftdb/redraft/server/sentinel"
+)
+
+// This file has all that tests with a running server need of its unexported parts. Use the wire or the exported API where they suffice.
+
+// setStartWait sets for how long after the start new connections wait for Ready.
+func setStartWait(s *Server, d time.Duration) { s.startWait.Store(int64(d)) }
+
+// setElectionLimit sets how long a write may wait before it is dropped if its connection has ended.
+func setElectionLimit(s *Server, d time.Duration) { s.settings.election.Store(int64(d)) }
+
+// setHandshakeTimeout sets how long the TLS handshake of a client may take.
+func setHandshakeTimeout(s *Server, d time.Duration) { s.handshakeTimeout.Store(int64(d)) }
+
+// setEntryBudget sets how much work an entry of group 0 may spend on messages.
+func setEntryBudget(s *Server, limit int) { s.root.budget.Limit = limit }
+
+// prolongClose makes Close wait an hour for busy clients. It adds extraQuiet to the time for which Close keeps a quiet client.
+func prolongClose(s *Server, extraQuiet time.Duration) {
+	s.closeTimes = closeTimes{quiet: s.closeTimes.quiet + extraQuiet, hurry: time.Hour, finish: time.Hour}
+}
+
+// changeConnLimits changes the limits of all connections. The periodic work restores them, so send DEBUG PAUSE-CRON 1 first.
+func changeConnLimits(s *Server, change func(*resp.Limits)) {
+	limits := *s.connLimits.Load()
+	change(&limits)
+	s.connLimits.Store(&limits)
+}
+
+// setCluster gives a server its cluster, or replaces it. Unlike Attach, it does not run the controller.
+func setCluster(s *Server, c Cluster) {
+	if s.cluster() == nil {
+		s.nodeID = c.Status(0).NodeID
+		s.controller.Store(s.newController(c))
+	}
+	s.attached.Store(&attachment{c})
+	for _, g := range s.hostedGroups() {
+		g.leaderChange.Store(nil)
+	}
+}
+
+// openDataGroup gives a server a copy of a data group. Sessions use the copy after the call of serve.
+func openDataGroup(s *Server, number int, m *fsm.Machine) (serve func()) {
+	g := s.newGroup(number, m)
+	return func() { s.addGroup(g) }
+}
+
+// dropDataGroup removes a copy that sessions use.
+func dropDataGroup(s *Server, number int) { s.removeGroup(s.hosted(number)) }
+
+// proposeEmptyEntry proposes an entry without items to group 0, as the controller does.
+func proposeEmptyEntry(ctx context.Context, s *Server) (index uint64, err error) {
+	_, index, err = s.proposeTo(ctx, 0)
+	return index, err
+}
+
+// stagesOfClose returns functions that each put the server into one stage of Close, but close no connection.
+func stagesOfClose(s *Server) (stop, hurry, cancel func()) {
+	return func() { s.stopping.Store(true) }, func() { s.hurrying.Store(true) }, s.cancel
+}
+
+// goroutinesEnded returns a channel that Close closes when all goroutines of the server have ended.
+func goroutinesEnded(s *Server) <-chan struct{} { return s.shutdown.ended }
+
+// goInServer runs f in a goroutine of the server.
+func goInServer(s *Server, f func()) { s.done.Go(f) }
+
+// manualTick returns a function that does the periodic work once, and reports whether the server is busy.
+func manualTick(s *Server) func() (busy bool) {
+	var state tickState
+	return func() bool { return s.doPeriodicWork(time.Now(), &state) }
+}
+
+// unpauseAtOnce is CLIENT UNPAUSE without the event loop, so it can overtake the end of a connection.
+func unpauseAtOnce(s *Server) { s.paused.end() }
+
+// commandTables returns the table of commands, and the table of those that only cluster mode has. The second may be nil.
+func commandTables(s *Server) (listed, unlisted *command.Table) {
+	return s.commands.table, s.commands.unlisted
+}
+
+// runningScripts returns the registry of the scripts that run on the server.
+func runningScripts(s *Server) *running.Registry { return &s.scripts }
+
+// sentinelParts returns the listeners of the Sentinel port, and its view of the node.
+func sentinelParts(s *Server) (*listen.Set, sentinel.Node) { return s.sentinel.listeners, &s.sentinel }
+
+// sessionsAtRest reports whether each session is blocked, or has nothing to execute and nothing to send.
+func sessionsAtRest(s *Server) bool {
+	return !slices.ContainsFunc(s.sessions.all(), func(s *session) bool {
+		f := s.figures()
+		return s.blocked.Load() == nil && (s.turnLock.busy() || f.queued > 0 || f.waiting > 0)
+	})
+}
+
+// watchReplyPeak returns a function that reads rbp of CLIENT LIST for the oldest client, even after it is disconnected.
+func watchReplyPeak(s *Server) func() int64 { return s.sessions.list()[0].replyPeak.Load }
+
+// countFreedSessions returns a counter of the present sessions that the garbage collector has freed.
+func countFreedSessions(s *Server) *atomic.Int64 {
+	freed := new(atomic.Int64)
+	for _, ss := range s.sessions.all() {
+		runtime.AddCleanup(ss, func(count *atomic.Int64) { count.Add(1) }, freed)
+	}
+	return freed
+}
+
+// hasBegunRequest reports whether a session has begun a request, which before Ready is to wait for it.
+func hasBegunRequest(s *Server) bool {
+	return slices.ContainsFunc(s.sessions.all(), func(s *session) bool { until, _ := s.deadline.Deadline(); return !until.IsZero() })
+}

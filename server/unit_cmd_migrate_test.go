@@ -1,0 +1,51 @@
+package server
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// TestServerUsesOnlyDeclaredKeys is TestHandlersUseOnlyDeclaredKeys of package fsm for the commands with keys that the server runs itself.
+func TestServerUsesOnlyDeclaredKeys(t *testing.T) {
+	t.Parallel()
+	all, err := newCommands(fsm.Commands(), sessionCommands())
+	if err != nil {
+		t.Fatal(err)
+	}
+	table := all.table
+	for _, spec := range table.Public() {
+		if _, own := spec.Handler.(handler); own && spec.HasKeys() && spec.Name != "migrate" && spec.Name != "watch" { // WATCH has only keys
+			t.Errorf("%s has keys; check them here", spec.Name)
+		}
+	}
+	words := bytes.Split([]byte("KEYS keys AUTH AUTH2 COPY REPLACE k "), []byte(" "))
+	rnd, valid := rand.New(rand.NewPCG(12, 6)), 0
+	for range 20_000 {
+		args := [][]byte{[]byte("migrate"), words[0], words[0], words[len(words)-1-rnd.IntN(2)], []byte("0"), []byte("1")}
+		for range rnd.IntN(8) {
+			args = append(args, words[rnd.IntN(len(words))])
+		}
+		m, problem := parseMigration(args)
+		if problem != "" {
+			continue
+		}
+		valid++
+		declared, _ := table.Named("migrate").AppendKeys(nil, args)
+		for _, k := range m.keys {
+			if !slices.ContainsFunc(declared, func(key []byte) bool { return bytes.Equal(key, k.key) }) {
+				t.Fatalf("%q declares %q, and moves %q", args, declared, k.key)
+			}
+		}
+		if len(m.keys) > 0 && table.Named("migrate").SlotOf(args) == command.NoSlot {
+			t.Fatalf("%q has no slot", args)
+		}
+	}
+	if valid < 1000 {
+		t.Errorf("only %d commands were valid", valid)
+	}
+}
