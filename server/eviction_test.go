@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -119,7 +120,9 @@ func TestEvictionOnLeaderOnly(t *testing.T) {
 	time.Sleep(600 * time.Millisecond) // for the periodic work
 	frame := forward.Frame{Node: "n2", User: acl.Default, ACLIndex: math.MaxUint64, Protocol: 2,
 		Items: [][]byte{logitem.Append(nil, 0, bytes.Fields([]byte("set other v")))}}
-	n.srv.HandleForward(t.Context(), 0, "n2", frame.Append(nil)) // from a node that takes this one for the leader
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	n.srv.HandleForward(ctx, 0, "n2", frame.Append(nil)) // from a node that takes this one for the leader
 	if n.cluster.m.Stats().Evicted != 0 {
 		t.Error("a follower evicted keys")
 	}

@@ -19,7 +19,8 @@ func TestServerUsesOnlyDeclaredKeys(t *testing.T) {
 	}
 	table := all.table
 	for _, spec := range table.Public() {
-		if _, own := spec.Handler.(handler); own && spec.HasKeys() && spec.Name != "migrate" && spec.Name != "watch" { // WATCH has only keys
+		_, own := spec.Handler.(handler)
+		if own && spec.HasKeys() && spec.Name != "migrate" && spec.Name != "watch" { // WATCH has only keys
 			t.Errorf("%s has keys; check them here", spec.Name)
 		}
 	}

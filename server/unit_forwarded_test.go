@@ -12,6 +12,7 @@ func TestForwardedRepliesOverLimit(t *testing.T) {
 		f.out.Bulk(part)
 	}
 	if !f.out.overflowed || len(f.out.Buf) > forwardedMost {
-		t.Errorf("the answer has %d bytes, and overflowed is %v, want at most %d bytes and true", len(f.out.Buf), f.out.overflowed, forwardedMost)
+		t.Errorf("the answer has %d bytes, and overflowed is %v, want at most %d bytes and true",
+			len(f.out.Buf), f.out.overflowed, forwardedMost)
 	}
 }

@@ -11,7 +11,8 @@ func TestMembershipWithoutCluster(t *testing.T) {
 	t.Parallel()
 	g := &group{srv: new(Server)}
 	m := &g.srv.membership
-	if m.cluster() != nil || m.leads() || g.disksFull() || g.clockLag() != 0 || m.clusterID() != "" || g.localCopies(1) != 0 || g.replicasWith(1) != 0 {
+	if m.cluster() != nil || m.leads() || g.disksFull() || g.clockLag() != 0 || m.clusterID() != "" ||
+		g.localCopies(1) != 0 || g.replicasWith(1) != 0 {
 		t.Error("a method returned another value than zero without a cluster")
 	}
 }
