@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // TestRevocationReachesFollowers: a follower has not applied a change of a user yet, and accepts a write that the change forbids.
@@ -40,12 +41,12 @@ func TestRevocationReachesFollowers(t *testing.T) {
 	d.expect("set k 5", "+OK")
 	c.expect("set k 6", "-NOPERM this user has no permissions to access one of the keys used as arguments")
 	n.dial().expect("acl setuser u resetkeys ~b", "+OK")
-	c.expect("set a 7", "-"+errRights)
+	c.expect("set a 7", "-"+errs.Rights)
 	c.expect("set a 7", "-NOPERM this user has no permissions to access one of the keys used as arguments")
 	n.dial().expect("acl deluser u", ":1")
 	n.dial().expect("acl setuser u on nopass +@all ~*", "+OK")
 	_, _ = io.WriteString(c.conn, request("set", "b", "8"))
-	if got, err := readReply(c.in); err == nil && got != "-"+errRights { // the node may already have closed the connection
+	if got, err := readReply(c.in); err == nil && got != "-"+errs.Rights { // the node may already have closed the connection
 		t.Errorf("the write of a deleted user was answered with %s", got)
 	}
 	n.dial().expect("get b", "(nil)")
@@ -155,7 +156,7 @@ func TestStartWithUsers(t *testing.T) {
 	w.expect("auth w one", "+OK")
 	apply(fsm.SetUser("u", []string{"#" + strings.Repeat("0", 64)}), fsm.DeleteUsers("w"))
 	n.srv.Ready()
-	u.expect("ping", "-"+errNoAuth)
+	u.expect("ping", "-"+errs.NoAuth)
 	v.expect("acl whoami", "v")
 	w.expectClosed()
 	u.expect("auth default x", "+OK")
@@ -183,12 +184,12 @@ func TestPipelineChangesItsUser(t *testing.T) {
 func TestProtectedModeAndUsers(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	if text := n.remoteRefusal(); text != errDenied {
+	if text := n.remoteRefusal(); text != errs.Denied {
 		t.Errorf("a remote client without a password got %q, want errDenied", text)
 	}
 	c := n.dial()
 	c.expect("acl setuser default off", "+OK")
-	if text := n.remoteRefusal(); text != errDenied { // Redis refuses such clients as well
+	if text := n.remoteRefusal(); text != errs.Denied { // Redis refuses such clients as well
 		t.Errorf("with a disabled default user, a remote client got %q, want errDenied", text)
 	}
 	c.expect("acl setuser default on >x", "+OK")
@@ -197,7 +198,7 @@ func TestProtectedModeAndUsers(t *testing.T) {
 	}
 	c.expect("config set requirepass y", "+OK")
 	c.expect("config set requirepass ''", "+OK")
-	if text := n.remoteRefusal(); text != errDenied {
+	if text := n.remoteRefusal(); text != errs.Denied {
 		t.Errorf("after the password was removed, a remote client got %q, want errDenied", text)
 	}
 	c.expect("config set protected-mode no", "+OK")
@@ -212,9 +213,9 @@ func TestUserChangesBeforeProposal(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ user, line, want, exists string }{
 		{"another", "set a marker", "+OK", ":1"},
-		{"default", "set a marker", "-" + errRights, ":0"},
+		{"default", "set a marker", "-" + errs.Rights, ":0"},
 		{"another", `eval "return redis.call('set', 'a', 'marker')" 0`, "+OK", ":1"},
-		{"default", `eval "return redis.call('set', 'a', 'marker')" 0`, "-" + errRights, ":0"},
+		{"default", `eval "return redis.call('set', 'a', 'marker')" 0`, "-" + errs.Rights, ":0"},
 	} {
 		n := startLoading(t)
 		n.srv.Attach(&overtakenWrite{fakeCluster: n.cluster, first: fsm.SetUser(test.user, []string{"-set"})})

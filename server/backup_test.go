@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // fakeBackups has one backup.
@@ -46,7 +48,7 @@ func TestRaftBackup(t *testing.T) {
 	t.Parallel()
 	c, b := startWithBackups(t, iotest.OneByteReader(strings.NewReader("abc")))
 	c.expect("raft backup next", "-"+errNoBackup)
-	c.expect("raft backup all", "-"+errSyntax)
+	c.expect("raft backup all", "-"+errs.Syntax)
 	c.expect("raft backup begin", ":3")
 	c.expect("raft backup next", "abc")
 	c.expect("raft backup next", "")

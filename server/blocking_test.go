@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // waitBlocked waits until the given number of the node's clients are blocked.
@@ -126,9 +127,9 @@ func TestClientUnblock(t *testing.T) {
 			for _, step := range []struct{ wait, how, counted, want string }{
 				{"blpop list 0", "", ":1", "(nil)"},
 				{"blpop list 0", "timeout", ":1", "(nil)"},
-				{"blmove list to left left 0", "error", ":1", "-" + errUnblocked},
+				{"blmove list to left left 0", "error", ":1", "-" + errs.Unblocked},
 				{"wait 3 0", "", ":1", ":0"},
-				{"wait 3 0", "error", ":1", "-" + errUnblocked},
+				{"wait 3 0", "error", ":1", "-" + errs.Unblocked},
 			} {
 				c.send(step.wait)
 				n.waitBlocked(1)
@@ -141,7 +142,7 @@ func TestClientUnblock(t *testing.T) {
 			other.expect("client unblock "+id, ":0")
 			other.expect("client unblock 999", ":0")
 			other.expect("client unblock -1", ":0")
-			other.expect("client unblock x", "-"+errNotInteger)
+			other.expect("client unblock x", "-"+errs.NotInteger)
 			other.expect("client unblock 1 foo", "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 		})
 	}
@@ -280,7 +281,7 @@ func TestBlockingUncertain(t *testing.T) {
 		c = n.dial()
 		c.expect("blpop list 0", "[list x]") // the command was applied nevertheless, so its reply is known
 		n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{queueFull: true}, false })
-		c.expect("blpop list 0", "-"+errMovingOn)
+		c.expect("blpop list 0", "-"+errs.MovingOn)
 		n.cluster.set(func(f *fakeCluster) { f.propose = nil })
 		c.expect("get list", "(nil)")
 	})
@@ -344,15 +345,15 @@ func TestBlockingIsRefused(t *testing.T) {
 		n := leader.follower()
 		c := n.dial()
 		c.expect("config set replica-writes readonly", "+OK")
-		c.expect("blpop list 0", "-"+errReadOnly)
+		c.expect("blpop list 0", "-"+errs.ReadOnly)
 		c.expect("multi", "+OK")
-		c.expect("set a 1", "-"+errReadOnly)
-		c.expect("exec", "-"+errExecAbort)
+		c.expect("set a 1", "-"+errs.ReadOnly)
+		c.expect("exec", "-"+errs.ExecAbort)
 		c.expect("multi", "+OK")
 		c.expect("get a", "+QUEUED")
 		c.expect("exec", "[(nil)]")
 		c.expect("config set replica-writes moved request-timeout 10", "+OK")
-		c.expect("blpop list 0", "-"+errNoLeader)
+		c.expect("blpop list 0", "-"+errs.NoLeader)
 	})
 }
 
@@ -384,7 +385,7 @@ func TestBlockingXread(t *testing.T) {
 			n.waitBlocked(1)
 			other.expect("client unblock 999", ":0")
 			n.dial().expect("client unblock "+id+" error", ":1")
-			c.expectReplies("-" + errUnblocked)
+			c.expectReplies("-" + errs.Unblocked)
 			for _, line := range []string{"multi", "xread block 0 streams s $"} {
 				c.do(line)
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func TestClientList(t *testing.T) {
@@ -64,7 +65,7 @@ func TestMaxclients(t *testing.T) {
 	a := n.dial()
 	a.expect("ping", "+PONG")
 	b := n.dial()
-	b.expectReplies("-" + errMaxClients)
+	b.expectReplies("-" + errs.MaxClients)
 	b.expectClosed()
 	if got := a.info("stats")["rejected_connections"]; got != "1" {
 		t.Errorf("rejected_connections:%s", got)
@@ -147,10 +148,10 @@ func TestProtectedMode(t *testing.T) {
 	n.srv.Serve(remoteListener{l})
 	home, far := n.dial(), &node{t: t, addr: l.Addr().String()}
 	c := far.dial()
-	c.expectReplies("-" + errDenied)
+	c.expectReplies("-" + errs.Denied)
 	c.expectClosed()
 	home.expect("config set requirepass x", "+OK")
-	far.dial().expect("ping", "-"+errNoAuth)
+	far.dial().expect("ping", "-"+errs.NoAuth)
 	home.expect("config set requirepass ''", "+OK")
 	home.expect("config set protected-mode no", "+OK")
 	far.dial().expect("ping", "+PONG")

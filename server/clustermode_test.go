@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -79,8 +80,8 @@ func TestClusterModeWithoutLeader(t *testing.T) {
 	c := f.dial()
 	f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = &fakeError{}, "" })
 	c.send(slices.Repeat([]string{"get foo"}, 1000)...) // one wait for each would take longer than the client waits
-	c.expectReplies(slices.Repeat([]string{"-" + errNoLeader}, 1000)...)
-	c.expect("cluster failover force", "-"+errFailoverNoLeader)
+	c.expectReplies(slices.Repeat([]string{"-" + errs.NoLeader}, 1000)...)
+	c.expect("cluster failover force", "-"+errs.FailoverNoLeader)
 	redistest.Eventually(t, "the state fail", func() bool { return strings.HasPrefix(c.do("cluster info"), "cluster_state:fail") })
 
 	// A follower that is far behind cannot read, but it hears the leader.
@@ -114,7 +115,7 @@ func TestClusterModeLeaderChanges(t *testing.T) {
 	}
 	c.expect("get foo", movedFoo)
 	transaction.expect("exec", movedFoo)
-	transaction.expect("exec", "-"+errExecWithout)
+	transaction.expect("exec", "-"+errs.ExecWithout)
 	leader.dial().expect("get foo", "1")
 }
 
@@ -148,10 +149,10 @@ func TestClusterModeAtFollower(t *testing.T) {
 	c.expect("replicaof no one", "+OK")
 	c.expect("cluster links", "[[direction to node "+topology.Node{ID: "n2"}.Name()+
 		" create-time :1700000000000 events rw send-buffer-allocated :30 send-buffer-used :30]]")
-	c.expect("cluster meet 127.0.0.1 1", "-"+errChangeJoin)
+	c.expect("cluster meet 127.0.0.1 1", "-"+errs.ChangeJoin)
 	c.expect("cluster forget x", "-ERR Unknown node x")
-	c.expect("cluster delslots 1", "-"+errNoOwner)
-	c.expect("cluster bumpepoch", "-"+errChangeEpoch)
+	c.expect("cluster delslots 1", "-"+errs.NoOwner)
+	c.expect("cluster bumpepoch", "-"+errs.ChangeEpoch)
 
 	f.cluster.setMembers(Member{ID: "n2"}) // the map lacks the leader, so the node forwards
 	c.expect("set foo 2", "+OK")
@@ -180,7 +181,7 @@ func TestClusterModeLeavesApplyAlone(t *testing.T) {
 		with.expect(line, without.do(line))
 	}
 	without.expect("asking", "-ERR unknown command 'asking', with args beginning with: ")
-	without.expect("cluster slots", "-"+errNoCluster)
+	without.expect("cluster slots", "-"+errs.NoCluster)
 }
 
 // warningCounter is a log handler that counts the warnings about databases.
@@ -219,11 +220,11 @@ func TestClusterFailover(t *testing.T) {
 	t.Parallel()
 	_, f := startUsualShard(t)
 	c := f.dial()
-	c.expect("cluster failover", "-"+errFailoverFailed+"this node has not won the election; try again")
+	c.expect("cluster failover", "-"+errs.FailoverFailed+"this node has not won the election; try again")
 	f.cluster.set(func(f *fakeCluster) {
 		if f.admin = errors.New("no voter"); !slices.Equal(f.done, []string{"transfer n2"}) {
 			t.Errorf("the cluster was asked for %q", f.done)
 		}
 	})
-	c.expect("cluster failover takeover", "-"+errFailoverFailed+"no voter")
+	c.expect("cluster failover takeover", "-"+errs.FailoverFailed+"no voter")
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/commands.md")
@@ -69,7 +71,7 @@ func TestConfigCommands(t *testing.T) {
 		}
 		// The cluster refuses the replicated parameter, so the node's own parameter must not change either.
 		n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })
-		c.expect("config set timeout 9 hash-max-listpack-value 9", "-"+errMovingOn)
+		c.expect("config set timeout 9 hash-max-listpack-value 9", "-"+errs.MovingOn)
 		c.expect("config get timeout hash-max-listpack-value", "[timeout 5 hash-max-listpack-value 64]")
 	})
 }

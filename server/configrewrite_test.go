@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // withFile starts a server with a configuration file of the given content.
@@ -70,7 +71,7 @@ func TestConfigRewrite(t *testing.T) {
 	if left, _ := filepath.Glob(path + ".*"); len(left) > 0 {
 		t.Errorf("CONFIG REWRITE left temporary files: %v", left)
 	}
-	start(t).dial().expect("config rewrite", "-"+errNoConfig)
+	start(t).dial().expect("config rewrite", "-"+errs.NoConfig)
 }
 
 // TestConfigRewriteFails: if CONFIG REWRITE fails, the file must not change.

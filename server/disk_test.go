@@ -3,6 +3,8 @@ package server
 import (
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // TestDisksFull: when the disks are nearly full, commands that need space must be refused, on the leader and through a follower.
@@ -13,7 +15,7 @@ func TestDisksFull(t *testing.T) {
 	us, them := n.dial(), n.follower().dial()
 	n.raiseLevel()
 	us.expect("mset a 1 b 2 c 3 d 4", "+OK")
-	refused := "-" + errDisksFull
+	refused := "-" + errs.DisksFull
 	n.cluster.full.Store(true)
 	for _, c := range []*client{us, them} {
 		c.expect("set x 1", refused)
@@ -28,10 +30,10 @@ func TestDisksFull(t *testing.T) {
 	}
 	us.expect("multi", "+OK")
 	us.expect("set x 1", refused)
-	us.expect("exec", "-"+errExecAbort)
+	us.expect("exec", "-"+errs.ExecAbort)
 	them.expect("multi", "+OK")
 	them.expect("set x 1", "+QUEUED") // only the leader knows whether there is space
-	them.expect("exec", "-"+errExecRefused(errDisksFull))
+	them.expect("exec", "-"+errs.ExecRefused(errs.DisksFull))
 	us.expect("del b", ":1")
 	them.expect("del c", ":1")
 	them.send("set x 1", "del d", "incr a")
@@ -54,12 +56,12 @@ func TestDisksFillUp(t *testing.T) {
 	c.expect("multi", "+OK")
 	c.expect("set x 1", "+QUEUED")
 	n.cluster.full.Store(true)
-	c.expect("exec", "-"+errExecRefused(errDisksFull))
+	c.expect("exec", "-"+errs.ExecRefused(errs.DisksFull))
 	n.cluster.full.Store(false)
 	// The server sees enough space, but the cluster refuses the proposal.
 	n.cluster.set(func(f *fakeCluster) { f.propose = noSpaceError{} })
-	c.expect("set x 1", "-"+errDisksFull)
-	c.expect("del x", "-"+errDisksFull)
+	c.expect("set x 1", "-"+errs.DisksFull)
+	c.expect("del x", "-"+errs.DisksFull)
 }
 
 type noSpaceError struct{}

@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // TestEvictionBoundsMemory writes several times as much as maxmemory allows, through a leader and a follower, with each policy.
@@ -103,7 +104,7 @@ func TestEvictionByItself(t *testing.T) {
 	// An empty server needs more than this limit. So all keys must be evicted, and then writes must be refused.
 	c.expect("config set maxmemory 1", "+OK")
 	redistest.Eventually(t, "all keys to be evicted", func() bool { return c.do("dbsize") == ":0" })
-	c.expect("set k v", "-"+errOOM)
+	c.expect("set k v", "-"+errs.OOM)
 	c.expect("config set maxmemory 0", "+OK")
 	c.expect("set k v", "+OK")
 }
@@ -138,7 +139,7 @@ func TestRefusedAmongForwarded(t *testing.T) {
 	c.expect("set a 1", "+OK")
 	n.dial().expect("config set maxmemory 1", "+OK")
 	c.send("set b 1", "del a", "incr a", "rpush l x", "expire a 10", "lpush l y")
-	oom := "-" + errOOM
+	oom := "-" + errs.OOM
 	for i, want := range []string{oom, ":1", oom, oom, ":0", oom} {
 		if got := c.read(); got != want {
 			t.Errorf("reply %d is %s, want %s", i, got, want)

@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/goleak"
+
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -24,7 +26,6 @@ import (
 	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/internal/dial"
 	"github.com/redraftdb/redraft/server/topology"
-	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // repeatUntil repeats a command until its reply contains text, and returns that reply.
@@ -85,6 +87,6 @@ func TestFunctionReload(t *testing.T) {
 	c.expect("debug reload noflush merge", "+OK")
 	c.expect("debug reload", "+OK")
 	c.expect("function load "+endless, "-ERR Library 'endless' already exists")
-	c.expect("debug reload sometimes", "-"+errReloadOption)
-	c.expect("debug reload nosave", "-"+errReloadNoSave)
+	c.expect("debug reload sometimes", "-"+errs.ReloadOption)
+	c.expect("debug reload nosave", "-"+errs.ReloadNoSave)
 }

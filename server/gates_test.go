@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func TestErrorTexts(t *testing.T) {
@@ -24,15 +25,15 @@ func TestErrorTexts(t *testing.T) {
 		{"config get", "-ERR wrong number of arguments for 'config|get' command"},
 		{"client id x", "-ERR wrong number of arguments for 'client|id' command"},
 		{"get", "-ERR wrong number of arguments for 'get' command"},
-		{"auth a", "-" + errNoPassword},
-		{"auth a b", "-" + errWrongPass},
+		{"auth a", "-" + errs.NoPassword},
+		{"auth a b", "-" + errs.WrongPass},
 		{"auth default whatever", "+OK"},
 		{"auth a b c", "-ERR syntax error"},
-		{"hello a", "-" + errProtover},
-		{"hello 4", "-" + errNoProto},
+		{"hello a", "-" + errs.Protover},
+		{"hello 4", "-" + errs.NoProto},
 		{"hello 3 setname", "-ERR Syntax error in HELLO option 'setname'"},
 		{"hello 3 auth a", "-ERR Syntax error in HELLO option 'auth'"},
-		{`hello 3 setname "a b"`, "-" + errClientName},
+		{`hello 3 setname "a b"`, "-" + errs.ClientName},
 		{"hello", "[server redis version 7.0.15 proto :2 id :1 mode standalone role master modules []]"},
 		{"hello 3 setname me", "{server redis version 7.0.15 proto :3 id :1 mode standalone role master modules []}"},
 		{"client getname", "me"},
@@ -46,8 +47,8 @@ func TestErrorTexts(t *testing.T) {
 		{"client getname", "(nil)"},
 		{"echo x", "x"},
 		{"ping x", "x"},
-		{"debug sleep 0", "-" + errDebug},
-		{"debug nonsense", "-" + errDebug},
+		{"debug sleep 0", "-" + errs.Debug},
+		{"debug nonsense", "-" + errs.Debug},
 		{"function flush", "+OK"},
 		{"function flush async", "+OK"},
 		{"function flush foo", "-ERR FUNCTION FLUSH only supports SYNC|ASYNC option"},
@@ -87,19 +88,19 @@ func TestAuthentication(t *testing.T) {
 	before.expect("set a 1", "+OK") // clients that are connected already remain authenticated
 	c := n.dial()
 	for _, step := range []struct{ line, want string }{
-		{"ping", "-" + errNoAuth},
+		{"ping", "-" + errs.NoAuth},
 		{"foo", "-ERR unknown command 'foo', with args beginning with: "},
 		{"get", "-ERR wrong number of arguments for 'get' command"},
-		{"get a", "-" + errNoAuth},
-		{"hello", "-" + errHelloNoAuth},
-		{"hello 3", "-" + errHelloNoAuth},
-		{"hello 3 auth default wrong", "-" + errWrongPass},
-		{"auth wrong", "-" + errWrongPass},
-		{"auth other sesame", "-" + errWrongPass},
+		{"get a", "-" + errs.NoAuth},
+		{"hello", "-" + errs.HelloNoAuth},
+		{"hello 3", "-" + errs.HelloNoAuth},
+		{"hello 3 auth default wrong", "-" + errs.WrongPass},
+		{"auth wrong", "-" + errs.WrongPass},
+		{"auth other sesame", "-" + errs.WrongPass},
 		{"auth sesame", "+OK"},
 		{"get a", "1"},
 		{"reset", "+RESET"},
-		{"get a", "-" + errNoAuth},
+		{"get a", "-" + errs.NoAuth},
 		{"auth default sesame", "+OK"},
 		{"config get requirepass", "[requirepass sesame]"},
 		{"reset", "+RESET"},
@@ -114,16 +115,16 @@ func TestLoading(t *testing.T) {
 	t.Parallel()
 	n := startLoading(t)
 	c := n.dial()
-	c.expect("get a", "-"+errLoading)
-	c.expect("ping", "-"+errLoading)
+	c.expect("get a", "-"+errs.Loading)
+	c.expect("ping", "-"+errs.Loading)
 	c.expect("echo x", "x")
 	if got := c.do("info replication"); got == "" {
 		t.Error("no answer to INFO")
 	}
 	c.expect("role", "[slave ? :0 connect :0]")
-	c.expect("raft members", "-"+errNotJoined)
-	c.expect("config set requirepass x", "-"+errNotJoined)
-	c.expect("bgsave", "-"+errLoading)
+	c.expect("raft members", "-"+errs.NotJoined)
+	c.expect("config set requirepass x", "-"+errs.NotJoined)
+	c.expect("bgsave", "-"+errs.Loading)
 	if f := c.info("persistence"); f["loading"] != "1" || f["rdb_last_bgsave_time_sec"] != "-1" {
 		t.Errorf("INFO of a node that has not joined: %v", f)
 	}
@@ -149,18 +150,18 @@ func TestStartWithoutALeader(t *testing.T) {
 		c := n.dial()
 		for _, step := range []struct{ line, want string }{
 			{"ping", "+PONG"},
-			{"get a", "-" + errNoLeader},
-			{"set a 1", "-" + errNoLeader},
-			{"raft remove n2", "-" + errNoLeader},
-			{"raft digest", "-" + errNoLeader},
-			{"config set requirepass x", "-" + errNoLeader},
-			{"bgsave", "-" + errNoLeader},
+			{"get a", "-" + errs.NoLeader},
+			{"set a 1", "-" + errs.NoLeader},
+			{"raft remove n2", "-" + errs.NoLeader},
+			{"raft digest", "-" + errs.NoLeader},
+			{"config set requirepass x", "-" + errs.NoLeader},
+			{"bgsave", "-" + errs.NoLeader},
 			{"role", "[slave ? :0 connect :2]"},
 			{"raft consistency stale", "+OK"},
 			{"get a", "old"},
-			{"set a 1", "-" + errNoLeader},
+			{"set a 1", "-" + errs.NoLeader},
 			{"raft consistency linearizable", "+OK"},
-			{"get a", "-" + errNoLeader},
+			{"get a", "-" + errs.NoLeader},
 		} {
 			c.expect(step.line, step.want)
 		}
@@ -180,8 +181,8 @@ func TestStartWithALeader(t *testing.T) {
 		n := startBehind(t, "request-timeout", "10")
 		n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
 		c := n.dial()
-		c.expect("get a", "-"+errCatchingUp)
-		c.expect("set a 1", "-"+errCatchingUp)
+		c.expect("get a", "-"+errs.CatchingUp)
+		c.expect("set a 1", "-"+errs.CatchingUp)
 		c.send("get a", "set b 1", "get b")
 		synctest.Wait()
 		n.cluster.follows.Store(false)
@@ -205,21 +206,21 @@ func TestStartWithoutAPassword(t *testing.T) {
 		synctest.Wait() // until the commands wait for Ready
 		n.replayPassword("former")
 		former, right := n.dial(), n.dial()
-		early.expect("ping", "-"+errNoAuth)
+		early.expect("ping", "-"+errs.NoAuth)
 		former.expect("auth former", "+OK")
 		right.expect("auth former", "+OK")
 		former.expect("ping", "+PONG")
 		n.replayPassword("sesame")
-		former.expect("ping", "-"+errNoAuth)
+		former.expect("ping", "-"+errs.NoAuth)
 		right.expect("auth sesame", "+OK")
 		n.srv.Ready()
 		for _, c := range []*client{waits, sets} {
-			if got := c.read(); got != "-"+errNoAuth {
+			if got := c.read(); got != "-"+errs.NoAuth {
 				t.Errorf("a command that waited got %q, want errNoAuth", got)
 			}
 		}
-		early.expect("ping", "-"+errNoAuth)
-		former.expect("ping", "-"+errNoAuth)
+		early.expect("ping", "-"+errs.NoAuth)
+		former.expect("ping", "-"+errs.NoAuth)
 		right.expect("ping", "+PONG")
 		n.replayPassword("later")
 		right.expect("ping", "+PONG") // after that, authenticated clients remain so, as in Redis
@@ -280,8 +281,8 @@ func TestCommandLevel(t *testing.T) {
 				t.Errorf("%s, introduced at level %d, with the cluster at %d: %q", line, level, fsm.NewestLevel, got)
 			}
 		}
-		if got := ask(fsm.NewestLevel+1, false); unknown != "" && got != errLoading {
-			t.Errorf("%s, on a node that loads and may have an old level: %q, want %q", line, got, errLoading)
+		if got := ask(fsm.NewestLevel+1, false); unknown != "" && got != errs.Loading {
+			t.Errorf("%s, on a node that loads and may have an old level: %q, want %q", line, got, errs.Loading)
 		}
 	}
 }

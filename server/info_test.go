@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // info returns the fields of the given sections of INFO.
@@ -157,7 +158,7 @@ func TestRaftCommands(t *testing.T) {
 		t.Errorf("RAFT DIGEST returned %s, but INFO shows %s", one, two["raft_digest"])
 	}
 	n.cluster.set(func(f *fakeCluster) { f.admin = &fakeError{} })
-	c.expect("raft remove n2", "-"+errNotLead)
+	c.expect("raft remove n2", "-"+errs.NotLead)
 	if help := c.do("raft help"); !strings.Contains(help, "CONSISTENCY") {
 		t.Errorf("got %q, want a reply that contains %q", help, "CONSISTENCY")
 	}
@@ -179,9 +180,9 @@ func TestRaftCommandsWithAddresses(t *testing.T) {
 	for _, line := range []string{"raft remove b:7002", "raft promote b:17002", "raft demote c:17003", "raft transfer b:7002"} {
 		c.expect(line, "+OK")
 	}
-	c.expect("raft remove b:7003", "-"+errNoSuchMember+"a:7001, b:7002, c:17003")
+	c.expect("raft remove b:7003", "-"+errs.NoSuchMember+"a:7001, b:7002, c:17003")
 	setAddr("n3", "b:7002")
-	c.expect("raft remove b:7002", "-"+errSeveralMembers+"n2, n3")
+	c.expect("raft remove b:7002", "-"+errs.SeveralMembers+"n2, n3")
 	if got, want := strings.Join(n.cluster.done, ","), "remove n2,promote n2,demote n3,transfer n2"; got != want {
 		t.Errorf("the calls of the cluster are %s, want %s", got, want)
 	}
@@ -225,7 +226,7 @@ func TestInfoOfSnapshots(t *testing.T) {
 		"rdb_last_bgsave_status": "err", "rdb_saves": "2", "rdb_last_save_time": "1700000000", "raft_snapshot_bytes": "12",
 		"raft_since_snapshot_entries": "34", "raft_since_snapshot_bytes": "56"})
 	c.expect("lastsave", ":1700000000")
-	c.expect("bgsave", "-"+errSnapshot)
+	c.expect("bgsave", "-"+errs.Snapshot)
 }
 
 func TestSavePoints(t *testing.T) {
@@ -262,13 +263,13 @@ func TestRemovedNode(t *testing.T) {
 		n.cluster.removed.Store(true)
 		redistest.Eventually(t, "the server to notice the removal", func() bool { return c.do("get a") != "1" })
 		for _, line := range []string{"get a", "set a 2", "publish news x", "subscribe news", "raft ready", "eval_ro 'return 1' 0"} {
-			c.expect(line, "-"+errRemoved)
+			c.expect(line, "-"+errs.Removed)
 		}
 		c.expect("ping", "+PONG")
 		waits.expectClosed()
 		c = n.dial()
 		c.expect("raft consistency stale", "+OK")
-		c.expect("get a", "-"+errRemoved)
+		c.expect("get a", "-"+errs.Removed)
 		time.Sleep(1100 * time.Millisecond)
 		c.expect("ping", "+PONG") // clients are disconnected only once
 		n.cluster.removed.Store(false)
@@ -282,13 +283,13 @@ func TestReady(t *testing.T) {
 	n := start(t)
 	n.dial().expect("config set requirepass pass", "+OK")
 	c := n.dial()
-	c.expect("get a", "-"+errNoAuth)
+	c.expect("get a", "-"+errs.NoAuth)
 	c.expect("raft ready", "+OK")
 	n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
-	c.expect("raft ready", "-"+errNoLeader)
+	c.expect("raft ready", "-"+errs.NoLeader)
 	n = startLoading(t, "requirepass", "pass")
 	n.srv.Attach(n.cluster)
-	n.dial().expect("raft ready", "-"+errCatchingUp)
+	n.dial().expect("raft ready", "-"+errs.CatchingUp)
 }
 
 // TestSnapshotInProgress: INFO must report a snapshot as soon as BGSAVE has replied, also if the cluster has not begun it yet. Backup

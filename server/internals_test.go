@@ -2,14 +2,18 @@ package server
 
 import (
 	"context"
+	"reflect"
 	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/listen"
+	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/running"
 	"github.com/redraftdb/redraft/server/sentinel"
@@ -21,13 +25,15 @@ import (
 func setStartWait(s *Server, d time.Duration) { s.startWait.Store(int64(d)) }
 
 // setElectionLimit sets how long a write may wait before it is dropped if its connection has ended.
-func setElectionLimit(s *Server, d time.Duration) { s.settings.election.Store(int64(d)) }
+func setElectionLimit(s *Server, d time.Duration) { s.node.Settings.Election.Store(int64(d)) }
 
 // setHandshakeTimeout sets how long the TLS handshake of a client may take.
 func setHandshakeTimeout(s *Server, d time.Duration) { s.handshakeTimeout.Store(int64(d)) }
 
 // setEntryBudget sets how much work an entry of group 0 may spend on messages.
-func setEntryBudget(s *Server, limit int) { s.root.budget.Limit = limit }
+func setEntryBudget(s *Server, limit int) {
+	(*copyField[*push.Budget](s.groups.Root, "budget")).Limit = limit
+}
 
 // prolongClose makes Close wait an hour for busy clients. It adds extraQuiet to the time for which Close keeps a quiet client.
 func prolongClose(s *Server, extraQuiet time.Duration) {
@@ -43,41 +49,41 @@ func changeConnLimits(s *Server, change func(*resp.Limits)) {
 
 // setCluster gives a server its cluster, or replaces it. Unlike Attach, it does not run the controller.
 func setCluster(s *Server, c Cluster) {
-	if s.cluster() == nil {
-		s.nodeID = c.Status(0).NodeID
-		s.controller.Store(s.newController(c))
+	if s.node.Cluster() == nil {
+		s.node.ID = c.Status(0).NodeID
+		s.groups.Controller.Store(s.groups.NewController(c, s.leaders.AnyClusterMode))
 	}
-	s.attached.Store(&attachment{c})
-	for _, g := range s.hostedGroups() {
-		g.leaderChange.Store(nil)
+	s.node.Attach(c)
+	for _, g := range s.groups.HostedGroups() {
+		copyField[atomic.Pointer[<-chan struct{}]](g, "leaderChange").Store(nil)
 	}
 }
 
 // openDataGroup gives a server a copy of a data group. Sessions use the copy after the call of serve.
 func openDataGroup(s *Server, number int, m *fsm.Machine) (serve func()) {
-	g := s.newGroup(number, m)
-	return func() { s.addGroup(g) }
+	g := newGroup(s.groups, number, m)
+	return func() { s.groups.AddGroup(g) }
 }
 
 // dropDataGroup removes a copy that sessions use.
-func dropDataGroup(s *Server, number int) { s.removeGroup(s.hosted(number)) }
+func dropDataGroup(s *Server, number int) { removeGroup(s.groups, s.groups.Hosted(number)) }
 
 // proposeEmptyEntry proposes an entry without items to group 0, as the controller does.
 func proposeEmptyEntry(ctx context.Context, s *Server) (index uint64, err error) {
-	_, index, err = s.proposeTo(ctx, 0)
+	_, index, err = s.groups.ProposeTo(ctx, 0)
 	return index, err
 }
 
 // stagesOfClose returns functions that each put the server into one stage of Close, but close no connection.
 func stagesOfClose(s *Server) (stop, hurry, cancel func()) {
-	return func() { s.stopping.Store(true) }, func() { s.hurrying.Store(true) }, s.cancel
+	return func() { s.node.Stopping.Store(true) }, func() { s.hurrying.Store(true) }, s.cancel
 }
 
 // goroutinesEnded returns a channel that Close closes when all goroutines of the server have ended.
 func goroutinesEnded(s *Server) <-chan struct{} { return s.shutdown.ended }
 
 // goInServer runs f in a goroutine of the server.
-func goInServer(s *Server, f func()) { s.done.Go(f) }
+func goInServer(s *Server, f func()) { s.node.Go(f) }
 
 // manualTick returns a function that does the periodic work once, and reports whether the server is busy.
 func manualTick(s *Server) func() (busy bool) {
@@ -90,11 +96,11 @@ func unpauseAtOnce(s *Server) { s.paused.end() }
 
 // commandTables returns the table of commands, and the table of those that only cluster mode has. The second may be nil.
 func commandTables(s *Server) (listed, unlisted *command.Table) {
-	return s.commands.table, s.commands.unlisted
+	return s.node.Commands.Specs, s.node.Commands.Unlisted
 }
 
 // runningScripts returns the registry of the scripts that run on the server.
-func runningScripts(s *Server) *running.Registry { return &s.scripts }
+func runningScripts(s *Server) *running.Registry { return &s.node.Scripts }
 
 // sentinelParts returns the listeners of the Sentinel port, and its view of the node.
 func sentinelParts(s *Server) (*listen.Set, sentinel.Node) { return s.sentinel.listeners, &s.sentinel }
@@ -123,3 +129,15 @@ func countFreedSessions(s *Server) *atomic.Int64 {
 func hasBegunRequest(s *Server) bool {
 	return slices.ContainsFunc(s.sessions.all(), func(s *session) bool { until, _ := s.deadline.Deadline(); return !until.IsZero() })
 }
+
+// copyField returns the address of an unexported field of a copy. It panics unless the field has the type T.
+func copyField[T any](g *groups.Copy, name string) *T {
+	f := reflect.ValueOf(g).Elem().FieldByName(name)
+	return reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Interface().(*T)
+}
+
+//go:linkname newGroup github.com/redraftdb/redraft/server/internal/groups.(*Set).newGroup
+func newGroup(s *groups.Set, number int, m *fsm.Machine) *groups.Copy
+
+//go:linkname removeGroup github.com/redraftdb/redraft/server/internal/groups.(*Set).removeGroup
+func removeGroup(s *groups.Set, g *groups.Copy)

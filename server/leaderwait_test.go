@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -256,7 +257,7 @@ func TestWriteBehindLateCommitIsDropped(t *testing.T) {
 			p.outage.applies = true
 			c, _ := p.connect()
 			p.outage.during(t, func() { c.send("INCR foo", "PING", "INCR foo", "PING") }, c.closeWrite)
-			c.expectReplies(":1", "+PONG", "-"+errNoLeader)
+			c.expectReplies(":1", "+PONG", "-"+errs.NoLeader)
 			c.expectClosed()
 			p.leader.expect("GET foo", "1")
 		})
@@ -337,7 +338,7 @@ func TestWriteForFrozenSlotIsDropped(t *testing.T) {
 	gone := dialAddr(t, c.client.conn.RemoteAddr().String())
 	gone.send("INCR foo", "PING")
 	gone.closeWrite()
-	gone.expectReplies("-" + errNoLeader)
+	gone.expectReplies("-" + errs.NoLeader)
 	gone.expectClosed()
 	thaw()
 	c.client.expect("EXISTS foo", ":0")
@@ -357,7 +358,7 @@ func TestWriteDuringLongStartIsDropped(t *testing.T) {
 			synctest.Wait() // until the commands wait for Ready
 			time.Sleep(2 * testElection)
 			n.srv.Ready()
-			c.expectReplies("+PONG", "-"+errNoLeader)
+			c.expectReplies("+PONG", "-"+errs.NoLeader)
 			c.expectClosed()
 			n.dial().expect("EXISTS a", ":0")
 		}

@@ -13,7 +13,9 @@ const recountTime = 300 * time.Millisecond
 // have it.
 func TestReplicasWith(t *testing.T) {
 	t.Parallel()
-	voter := func(id string, last uint64) Member { return Member{ID: id, Voter: true, Known: true, Last: last} }
+	voter := func(id string, last uint64) Member {
+		return Member{ID: id, Voter: true, Known: true, Last: last}
+	}
 	silent := Member{ID: "silent", Voter: true}
 	learner := Member{ID: "learner", Known: true, Last: 9}
 	for _, c := range []struct {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // TestOutOfMemory sends the same commands to redraft and redis-server, while their memory is full and while it is not, and
@@ -44,7 +45,7 @@ func TestOutOfMemory(t *testing.T) {
 				queueing, refused = true, false
 			case line == "EXEC" || line == "DISCARD":
 				queueing = false
-			case who == 0 && queueing && follows && want == "-"+errOOM:
+			case who == 0 && queueing && follows && want == "-"+errs.OOM:
 				refused = true
 				want = "+QUEUED"
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // simulation is a test in simulated time. The servers and clients that get it use its network.
@@ -70,7 +71,7 @@ func TestConnectionsWithoutSockets(t *testing.T) {
 		n.waitBlocked(1)
 		other.expect("rpush list a", ":1")
 		c.expectReplies("[list a]")
-		dialAddr(t, l.Addr().String()).expectReplies("-" + errMaxClients)
+		dialAddr(t, l.Addr().String()).expectReplies("-" + errs.MaxClients)
 
 		c.send("echo " + value)
 		_ = c.conn.Close()

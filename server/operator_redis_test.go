@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // dialogue is a list of commands that are sent over several connections, which are named by letters:
@@ -140,7 +141,7 @@ func TestReplyBuffer(t *testing.T) {
 			t.Errorf("INFO shows %s shrinks and %s expansions of reply buffers, want some of both",
 				f["reply_buffer_shrinks"], f["reply_buffer_expands"])
 		}
-		b.expect("debug replybuffer peak-reset-time x", "-"+errNotInteger)
+		b.expect("debug replybuffer peak-reset-time x", "-"+errs.NotInteger)
 		b.expect("debug replybuffer peak-reset-time reset", "+OK")
 		b.expect("debug replybuffer resizing 0", "+OK")
 		a.do("get key")
@@ -170,5 +171,5 @@ func TestLolwut(t *testing.T) {
 			t.Errorf("%s returned\n%s\nwant a picture and the versions", line, got)
 		}
 	}
-	c.expect("lolwut version x", "-"+errNotInteger)
+	c.expect("lolwut version x", "-"+errs.NotInteger)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 const smallItems = "1048576" // the least value of max-item-bytes
@@ -59,7 +60,7 @@ func TestRestoreInParts(t *testing.T) {
 		c.write(request("del", "k"), request("client", "reply", "skip"), restore, request("strlen", "k"))
 		c.expectReplies(":1", ":3500000")
 		c.write(request("multi"), restore, request("exec"), strings.Replace(restore, "01234", "43210", 1))
-		c.expectReplies("+OK", "-"+errItemLength, "-"+errExecAbort, "-BUSYKEY Target key name already exists.")
+		c.expectReplies("+OK", "-"+errs.ItemLength, "-"+errs.ExecAbort, "-BUSYKEY Target key name already exists.")
 		c.write(request("del", "k"), strings.Replace(restore, "01234", "43210", 1))
 		c.expectReplies(":1", "-ERR DUMP payload version or checksum are wrong")
 	}
@@ -72,7 +73,7 @@ func TestRestoreInParts(t *testing.T) {
 	})
 	c := f.dial()
 	c.write(request("config", "set", "replica-writes", "readonly"), restore)
-	c.expectReplies("+OK", "-"+errReadOnly)
+	c.expectReplies("+OK", "-"+errs.ReadOnly)
 	if due := leader.cluster.m.Due(); due != 0 {
 		t.Error("an upload is left")
 	}
@@ -89,7 +90,7 @@ func TestRestoreInPartsNeedsLevel(t *testing.T) {
 	n.srv.Ready()
 	client := n.dial()
 	client.write(largeRestore(t))
-	client.expectReplies("-" + errItemLength)
+	client.expectReplies("-" + errs.ItemLength)
 }
 
 // TestPartsSurviveLeaderChanges: proposals are refused, or end with an unknown outcome. The client must not notice.
@@ -117,11 +118,11 @@ func TestPartsAreRefused(t *testing.T) {
 	t.Parallel()
 	restore := largeRestore(t)
 	for want, change := range map[string]func(n *node, admin *client){
-		errDisksFull: func(n *node, _ *client) { n.cluster.full.Store(true) },
-		errOOM: func(n *node, admin *client) {
+		errs.DisksFull: func(n *node, _ *client) { n.cluster.full.Store(true) },
+		errs.OOM: func(n *node, admin *client) {
 			admin.expect(fmt.Sprint("config set maxmemory ", admin.infoNumber("memory", "used_memory_startup")+1<<20), "+OK")
 		},
-		errRights: func(_ *node, admin *client) { admin.expect("acl setuser default -restore", "+OK") },
+		errs.Rights: func(_ *node, admin *client) { admin.expect("acl setuser default -restore", "+OK") },
 	} {
 		reached, changed := make(chan struct{}), make(chan struct{})
 		n := startIntercepted(t, func(_ *node, proposal int, _ func()) error {

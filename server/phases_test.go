@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // loadSpread gives a node that is loading the state of a spread cluster, as a snapshot of group 0 does. The node has no data group yet.
@@ -42,7 +43,7 @@ func TestKeysOfOtherNodeWhileLoading(t *testing.T) {
 	loadSpread(t, n)
 	c := n.dial()
 	for _, line := range []string{"WATCH foo", "DEBUG OBJECT foo", "DEBUG DIGEST-VALUE foo"} {
-		c.expect(line, "-"+errLoading)
+		c.expect(line, "-"+errs.Loading)
 	}
 }
 
@@ -158,7 +159,7 @@ func TestEveryCommandInEveryPhase(t *testing.T) {
 					for j := range clients {
 						clients[j] = n.dial()
 					}
-					clients[len(clients)-1].expect("PING", "-"+errLoading)
+					clients[len(clients)-1].expect("PING", "-"+errs.Loading)
 					ready := false
 					for _, p := range phasesOf(t, n, spread)[:i+1] {
 						p.enter()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // TestPubsubRandom sends random commands about subscriptions to redraft and to redis-server over several connections. It compares
@@ -133,7 +134,7 @@ func TestSubscribeOnFollower(t *testing.T) {
 			subscriber.expectReplies("[message c again]")
 		}
 		sends.expect("config set replica-writes readonly", "+OK")
-		sends.expect("publish c x", "-"+errReadOnly)
+		sends.expect("publish c x", "-"+errs.ReadOnly)
 	})
 }
 
@@ -143,8 +144,8 @@ func TestOldMessagesAreNotDelivered(t *testing.T) {
 	t.Parallel()
 	n := startLoading(t, "notify-keyspace-events", "KEA")
 	c := n.dial()
-	c.expect("subscribe c", "-"+errLoading)
-	c.expect("publish c x", "-"+errLoading)
+	c.expect("subscribe c", "-"+errs.Loading)
+	c.expect("publish c x", "-"+errs.Loading)
 	n.cluster.status.LastIndex = 6
 	n.srv.Attach(n.cluster)
 	n.srv.Ready()
@@ -336,6 +337,6 @@ func TestListingWithExpensivePattern(t *testing.T) {
 	long := strings.Repeat("a", 1<<20)
 	n.dial().do("subscribe " + long)
 	c := n.dial()
-	c.expect("pubsub channels *"+long[:1<<19]+"b", "-"+errPatternLong)
+	c.expect("pubsub channels *"+long[:1<<19]+"b", "-"+errs.PatternLong)
 	c.expect("pubsub channels a*", "["+long+"]")
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // TestReadyDuringMigration: RAFT READY and CheckReady fail exactly while a migration makes clients get LOADING.
@@ -16,7 +18,7 @@ func TestReadyDuringMigration(t *testing.T) {
 		t.Helper()
 		for _, n := range nodes {
 			c, err := n.dial(), n.srv.CheckReady(context.Background())
-			loading := c.do("get k") == "-"+errLoading
+			loading := c.do("get k") == "-"+errs.Loading
 			switch ready := c.do("raft ready"); {
 			case want == "" && (loading || err != nil || ready != "+OK"):
 				t.Errorf("LOADING: %v, CheckReady: %v, RAFT READY: %s; want a node that is ready", loading, err, ready)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // TestMinReplicas: the leader must refuse writes if it has heard from fewer followers than min-replicas-to-write. This includes
@@ -37,7 +39,7 @@ func TestMinReplicas(t *testing.T) {
 		c.expect("config set min-replicas-to-write 2", "+QUEUED")
 		c.expect("discard", "+OK")
 		c.expect("config set min-replicas-to-write 2", "+OK")
-		refused := "-" + errNoReplicas
+		refused := "-" + errs.NoReplicas
 		for _, who := range []*client{c, f} {
 			for _, line := range []string{"set k w", "del k", "blpop k 0", "lmove k k left left", "blmove k k left left 0"} {
 				who.expect(line, refused)
@@ -45,7 +47,7 @@ func TestMinReplicas(t *testing.T) {
 			who.expect("get k", "v")
 			who.expect("exists k", ":1")
 		}
-		queueing.expect("exec", "-"+errExecRefused(errNoReplicas))
+		queueing.expect("exec", "-"+errs.ExecRefused(errs.NoReplicas))
 		f.expect("get k", "v")
 		c.expect("config set min-replicas-max-lag 20", "+OK")
 		hear(time.Second, 11*time.Second, -1)
@@ -69,7 +71,7 @@ func TestMinReplicasWithoutData(t *testing.T) {
 	c.expect("set k v", "+OK")
 	n.cluster.setMembers(Member{ID: "n1", Leader: true, Known: true}, Member{ID: "emptied", Voter: true, Known: true})
 	c.expect("config set min-replicas-to-write 1", "+OK")
-	c.expect("set k w", "-"+errNoReplicas)
+	c.expect("set k w", "-"+errs.NoReplicas)
 	if got := c.info("replication")["min_slaves_good_slaves"]; got != "0" {
 		t.Errorf("min_slaves_good_slaves is %s, want 0", got)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // set changes the cluster while it is locked.
@@ -29,10 +30,10 @@ func TestOutcomes(t *testing.T) {
 			err  fakeError
 			want string
 		}{
-			{fakeError{unknown: true}, errUncertain},
-			{fakeError{queueFull: true}, errMovingOn},
-			{fakeError{tooLarge: true}, errItemLength},
-			{fakeError{}, errNoLeader},
+			{fakeError{unknown: true}, errs.Uncertain},
+			{fakeError{queueFull: true}, errs.MovingOn},
+			{fakeError{tooLarge: true}, errs.ItemLength},
+			{fakeError{}, errs.NoLeader},
 		} {
 			n.cluster.set(func(f *fakeCluster) { f.propose = &step.err })
 			c.send("get a", "set a 2", "incr a", "ping")
@@ -45,9 +46,9 @@ func TestOutcomes(t *testing.T) {
 		n.cluster.set(func(f *fakeCluster) { f.propose = nil })
 		c.expect("get a", "1")
 		n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
-		c.expect("get a", "-"+errNoLeader)
+		c.expect("get a", "-"+errs.NoLeader)
 		n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{unknown: true} })
-		c.expect("get a", "-"+errReadWait)
+		c.expect("get a", "-"+errs.ReadWait)
 	})
 }
 
@@ -59,7 +60,7 @@ func TestUncertainRunIsAbandoned(t *testing.T) {
 	c := n.dial()
 	n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{unknown: true}, true })
 	c.send("echo first", "set a 1", "set b 2", "echo last")
-	c.expectReplies("first", "-"+errUncertain, "-"+errUncertain, "last")
+	c.expectReplies("first", "-"+errs.Uncertain, "-"+errs.Uncertain, "last")
 	n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = nil, false })
 	c.send("mget a b", "set a 3", "get a")
 	c.expectReplies("[1 2]", "+OK", "3")
@@ -113,15 +114,15 @@ func TestForwardedWrites(t *testing.T) {
 		}
 		c.expect("config set request-timeout 10", "+OK")
 		leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })
-		c.expect("set a 1", "-"+errMovingOn)
+		c.expect("set a 1", "-"+errs.MovingOn)
 		leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{} })
-		c.expect("set a 1", "-"+errNoLeader)
+		c.expect("set a 1", "-"+errs.NoLeader)
 		leader.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
-		c.expect("set a 1", "-"+errUncertain)
+		c.expect("set a 1", "-"+errs.Uncertain)
 		f.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{} })
-		c.expect("set a 1", "-"+errNoLeader)
+		c.expect("set a 1", "-"+errs.NoLeader)
 		f.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{unknown: true} })
-		c.expect("set a 1", "-"+errUncertain)
+		c.expect("set a 1", "-"+errs.Uncertain)
 	})
 }
 
@@ -162,7 +163,7 @@ func TestReplicaWrites(t *testing.T) {
 	c.send("set a 1", "set b 1", "flushall")
 	c.expectReplies("-MOVED 15495 127.0.0.1:7001", "-MOVED 3300 127.0.0.1:7001", "-MOVED 0 127.0.0.1:7001")
 	c.expect("config set replica-writes readonly", "+OK")
-	c.expect("set a 1", "-"+errReadOnly)
+	c.expect("set a 1", "-"+errs.ReadOnly)
 	c.expect("config set replica-writes forward", "+OK")
 	c.expect("set a 1", "+OK")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // applied returns the index of the last entry that the node's machine has applied.
@@ -105,8 +106,8 @@ func TestScriptBusy(t *testing.T) {
 	slow, other := n.dial(), n.dial()
 	slow.send(`eval "while true do pcall(redis.call,'get','x') end" 0`)
 	redistest.Eventually(t, "other clients to get -BUSY", func() bool { return strings.HasPrefix(other.do("ping"), "-BUSY") })
-	other.expect("get x", "-"+errBusyScript)
-	other.expect("function kill", "-"+errBusyScript)
+	other.expect("get x", "-"+errs.BusyScript)
+	other.expect("function kill", "-"+errs.BusyScript)
 	other.expect("script kill", "+OK")
 	if got := slow.read(); !strings.HasPrefix(got, "-ERR Script killed by user with SCRIPT KILL... script: ") {
 		t.Errorf("got %q, want a reply that begins with %q", got, "-ERR Script killed by user with SCRIPT KILL... script: ")
@@ -128,8 +129,8 @@ func TestScriptExceedsLimit(t *testing.T) {
 		s := runningScripts(n.srv).Overdue(10 * time.Millisecond)
 		return s != nil && s.Logged
 	})
-	other.expect("ping", "-"+errBusyScript)
-	other.expect("script kill", "-"+errUnkillable)
+	other.expect("ping", "-"+errs.BusyScript)
+	other.expect("script kill", "-"+errs.Unkillable)
 	if got := slow.read(); !strings.Contains(got, "lua-max-steps") {
 		t.Errorf("got %q, want a reply that contains %q", got, "lua-max-steps")
 	}

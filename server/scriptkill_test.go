@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -87,5 +88,5 @@ func TestKillWithOverdueScriptInLog(t *testing.T) {
 	defer runningScripts(n.srv).End(waiting)
 	defer runningScripts(n.srv).End(logged)
 	time.Sleep(2 * time.Millisecond)
-	n.dial().expect("SCRIPT KILL", "-"+errUnkillable)
+	n.dial().expect("SCRIPT KILL", "-"+errs.Unkillable)
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/listen"
 )
 
@@ -33,8 +34,8 @@ func TestSentinelPortSharesMaxclients(t *testing.T) {
 	n := start(t, "sentinel-port", "26379", "maxclients", "2")
 	n.dial().expect("sentinel masters", "-ERR unknown command 'sentinel', with args beginning with: 'masters' ")
 	n.dialSentinel(t).expect("ping", "+PONG")
-	n.dialSentinel(t).expectReplies("-" + errMaxClients)
-	n.dial().expectReplies("-" + errMaxClients)
+	n.dialSentinel(t).expectReplies("-" + errs.MaxClients)
+	n.dial().expectReplies("-" + errs.MaxClients)
 }
 
 func TestSentinelPortAccess(t *testing.T) {
@@ -46,9 +47,9 @@ func TestSentinelPortAccess(t *testing.T) {
 		refusal     string
 		mayFailOver bool
 	}{
-		{"config set protected-mode yes", errDenied, true},
+		{"config set protected-mode yes", errs.Denied, true},
 		{"config set requirepass sesame", "", false},
-		{"acl setuser default nopass -raft", errDenied, false},
+		{"acl setuser default nopass -raft", errs.Denied, false},
 		{"config set sentinel-password other", "", true},
 	} {
 		c.expect(step.command, "+OK")
@@ -70,7 +71,7 @@ func TestTransactionOfRedisSentinel(t *testing.T) {
 		c.expect("set queued 1", "+QUEUED")
 		c.expect(command, "+QUEUED")
 		c.expect("client kill type normal", "+QUEUED")
-		c.expect("exec", "-"+errExecRefused(errReplicaofMulti))
+		c.expect("exec", "-"+errs.ExecRefused(errs.ReplicaofMulti))
 		c.expect("exists queued", ":0") // the transaction is closed
 		other.expect("set a b", "+OK")
 	}

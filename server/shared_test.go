@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // rootAndData is a Cluster with group 0, and group 1 which has all slots. The node leads both. No controller copies the shared state.
@@ -196,7 +197,7 @@ func TestRightsRevokedElsewhere(t *testing.T) {
 			client.do(line)
 		}
 		c.changeElsewhere(t, fsm.SetUser("alice", []string{"resetkeys"}))
-		if got := client.do(lines[last]); !strings.HasPrefix(got, "-NOPERM") && got != "-"+errRights {
+		if got := client.do(lines[last]); !strings.HasPrefix(got, "-NOPERM") && got != "-"+errs.Rights {
 			t.Errorf("%q: got %s", lines, got)
 		}
 	}

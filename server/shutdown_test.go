@@ -67,7 +67,7 @@ func TestPanic(t *testing.T) {
 	}{
 		{"Propose", "eventloop.", sends("set k v")},
 		{"WaitLinearizable", "eventloop.", sends("get k")},
-		{"TakeSnapshot", "startTask", sends("bgsave")},
+		{"TakeSnapshot", "StartTask", sends("bgsave")},
 		{"BetweenSnapshots", "replicas.", sends("sync")},
 		{"ReplicationBytes", "(*Server).tick", func(*node) {}},
 		{"Ask", "peers.", func(n *node) { n.cluster.setMembers(Member{ID: "n1"}, Member{ID: "n2"}) }},

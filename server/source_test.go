@@ -11,6 +11,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 const sourceID = "0123456789012345678901234567890123456789"
@@ -43,7 +44,7 @@ func (n *node) finishLoad() {
 
 func TestReplicaof(t *testing.T) {
 	t.Parallel()
-	const readOnly, loading = "-" + errReadOnly, "-" + errLoading
+	const readOnly, loading = "-" + errs.ReadOnly, "-" + errs.Loading
 	n, source := start(t, "enable-debug-command", "yes"), deadAddress(t)
 	f := n.follower().dial()
 	c, queued := n.dial(), n.dial()
@@ -51,7 +52,7 @@ func TestReplicaof(t *testing.T) {
 	if got := f.do("replicaof " + source); !strings.Contains(got, "holds keys") {
 		t.Fatalf("REPLICAOF with a key: %s", got)
 	}
-	c.expect("replicaof a,b 1", "-"+errMasterHost)
+	c.expect("replicaof a,b 1", "-"+errs.MasterHost)
 	c.expect("replicaof "+strings.Replace(n.addr, ":", " ", 1), "+OK") // itself
 	c.expect("del k", ":1")
 	queued.send("multi", "set k v")
@@ -59,7 +60,7 @@ func TestReplicaof(t *testing.T) {
 
 	f.expect("replicaof "+source, "+OK")
 	f.expect("slaveof "+source, "+OK Already connected to specified master")
-	queued.expect("exec", "-EXECABORT Transaction discarded because of: "+errReadOnly)
+	queued.expect("exec", "-EXECABORT Transaction discarded because of: "+errs.ReadOnly)
 	for _, c := range []*client{c, f} {
 		c.send("set k v", "get k", "psync ? -1", "ping")
 		c.expectReplies(readOnly, loading, loading, "+PONG")
@@ -116,7 +117,7 @@ func TestFailoverAtFollower(t *testing.T) {
 	if got := source.do("psync " + sourceID + " 102 failover"); !strings.Contains(got, "would lose writes") {
 		t.Fatalf("PSYNC FAILOVER with a write that the cluster lacks: %s", got)
 	}
-	c.expect("set k v", "-"+errReadOnly)
+	c.expect("set k v", "-"+errs.ReadOnly)
 
 	n.cluster.set(func(c *fakeCluster) { c.propose, c.applyAnyway = &fakeError{unknown: true}, true })
 	source.send(fmt.Sprintf("psync %s 101 failover", sourceID))
@@ -141,5 +142,5 @@ func TestSourceLeavesBeforeCutOver(t *testing.T) {
 	_ = source.conn.(*net.TCPConn).CloseWrite()
 	source.expectClosed()
 	n.cluster.set(func(f *fakeCluster) { f.propose = nil })
-	c.expect("set k v", "-"+errReadOnly)
+	c.expect("set k v", "-"+errs.ReadOnly)
 }

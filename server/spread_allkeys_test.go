@@ -11,12 +11,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // The session takes the cluster for a single group, like a follower that is behind. The slots have moved when its request arrives.
 func TestAllKeysWithOldMap(t *testing.T) {
 	t.Parallel()
-	refused := "-" + errExecRefused(errSpreadMulti)
+	refused := "-" + errs.ExecRefused(errs.SpreadMulti)
 	for _, test := range []struct {
 		lines, want string
 		left        int
@@ -214,8 +215,8 @@ func TestNoListOfMastersBeforeReady(t *testing.T) {
 		n := startLoading(t, "cluster-enabled", "yes", "request-timeout", "100")
 		n.srv.Attach(n.cluster)
 		c := n.dial()
-		c.expect("CLUSTER SLOTS", "-"+errCatchingUp)
-		c.expect("CLUSTER SHARDS", "-"+errCatchingUp)
+		c.expect("CLUSTER SLOTS", "-"+errs.CatchingUp)
+		c.expect("CLUSTER SHARDS", "-"+errs.CatchingUp)
 	})
 }
 
@@ -228,6 +229,6 @@ func TestAllKeysWaitForUnservedGroup(t *testing.T) {
 		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: status}})
 		setCluster(c.srv, formerLeader{c, ""})
 		dropDataGroup(c.srv, 1)
-		c.client.expect("DBSIZE", "-"+errSlotMoving)
+		c.client.expect("DBSIZE", "-"+errs.SlotMoving)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // threeGroups is one node with group 0 and two data groups. Tests take the steps of moves themselves, between the requests of a command.
@@ -246,43 +247,43 @@ func TestSplitCommands(t *testing.T) {
 	g := startThreeGroups(t)
 	c := g.client
 	c.expect("MSET a 1 b 2 a 3 {b}x 4", "+OK") // a is in group 2, b in group 1
-	c.expect("MSET a 5 b", "-"+errArity("mset"))
+	c.expect("MSET a 5 b", "-"+errs.Arity("mset"))
 	c.expect("EXISTS a b a nothing {b}x", ":4")
 	c.expect("TOUCH a b", ":2")
 	c.expect("GET a", c.do("ECHO 3"))
 	c.expect("UNLINK a b a", ":2")
-	c.expect("MSETNX a 1 b 2", "-"+errCrossSlot)
+	c.expect("MSETNX a 1 b 2", "-"+errs.CrossSlot)
 	c.expect("MSET"+strings.Repeat(" a "+strings.Repeat("v", 128<<10)+" b 1", 2), "+OK")
 
 	g.groups[2].set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
-	c.expect("DEL b a", "-"+errUncertain)
-	c.expect("FLUSHDB", "-"+errUncertain)
+	c.expect("DEL b a", "-"+errs.Uncertain)
+	c.expect("FLUSHDB", "-"+errs.Uncertain)
 	g.groups[2].set(func(f *fakeCluster) { f.propose = &fakeError{tooLarge: true} })
-	c.expect("MSET a 1 b 2", "-"+errPartial+errItemLength)
+	c.expect("MSET a 1 b 2", "-"+errs.Partial+errs.ItemLength)
 	g.groups[1].set(func(f *fakeCluster) { f.propose = &fakeError{tooLarge: true} })
-	c.expect("MSET a 1 b 2", "-"+errItemLength)
+	c.expect("MSET a 1 b 2", "-"+errs.ItemLength)
 }
 
 func TestSpreadDatabases(t *testing.T) {
 	t.Parallel()
 	c := startThreeGroups(t).client
 	for _, line := range []string{"MOVE a 1", "COPY a {a}2 DB 1", "SWAPDB 1 0"} {
-		c.expect(line, "-"+errSpreadDatabase)
+		c.expect(line, "-"+errs.SpreadDatabase)
 	}
 	c.expect("SORT a BY w*", "-ERR BY option of SORT denied in database 0 of a spread cluster")
 	c.expect("MULTI", "+OK")
-	c.expect("DBSIZE", "-"+errSpreadMulti)
+	c.expect("DBSIZE", "-"+errs.SpreadMulti)
 	c.expect("DISCARD", "+OK")
 	c.expect("SCAN x", "-ERR invalid cursor")
-	c.expect("FLUSHDB x", "-"+errSyntax)
+	c.expect("FLUSHDB x", "-"+errs.Syntax)
 
 	c.expect("SELECT 1", "+OK")
 	c.expect("MSET a 1 b 2", "+OK")
-	c.expect("MOVE a 0", "-"+errSpreadDatabase)
+	c.expect("MOVE a 0", "-"+errs.SpreadDatabase)
 	c.expect("MOVE a 2", ":1")
 	c.expect("MULTI", "+OK")
 	c.expect("DBSIZE", "+QUEUED")
-	c.expect("FLUSHALL", "-"+errSpreadMulti)
+	c.expect("FLUSHALL", "-"+errs.SpreadMulti)
 	c.expect("DISCARD", "+OK")
 	c.expect("FLUSHDB", "+OK")
 	c.expect("DBSIZE", ":0")
@@ -306,7 +307,7 @@ func TestSpreadShard(t *testing.T) {
 	c.expect("DBSIZE", fmt.Sprint(":", len(own)))
 	g.expectKeys("KEYS", keysIn(g.raw("KEYS *")), own)
 	g.expectKeys("SCAN", g.scanAll(), own)
-	c.expect("MGET a b", "-"+errCrossSlot)
+	c.expect("MGET a b", "-"+errs.CrossSlot)
 	c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(own[0]))), ":1")
 	c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(populatedKeys(slots.Range(0, 8191))[0]))), ":0")
 	c.expect("FLUSHALL", "+OK")

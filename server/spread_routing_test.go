@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // A group that does not have the keys refuses these commands, although their arguments are invalid.
@@ -33,7 +34,7 @@ func TestUnblockInDataGroup(t *testing.T) {
 	waiter.send("BLPOP foo 0")
 	redistest.Eventually(t, "the client waits", func() bool { return blockedCount(c.srv) == 1 })
 	c.client.expect("CLIENT UNBLOCK "+id+" ERROR", ":1")
-	waiter.expectReplies("-" + errUnblocked)
+	waiter.expectReplies("-" + errs.Unblocked)
 }
 
 // The slot moves before each attempt, for longer than request-timeout.
@@ -59,10 +60,10 @@ func TestMinReplicasAtLeaderOfGroup(t *testing.T) {
 	c.client.expect("CONFIG SET min-replicas-to-write 9", "+OK")
 	for _, db := range []string{"1", "0"} {
 		c.client.send("SELECT "+db, "MULTI", "RPUSH foo b", "EXEC")
-		c.client.expectReplies("+OK", "+OK", "+QUEUED", "-"+errExecRefused(errNoReplicas))
+		c.client.expectReplies("+OK", "+OK", "+QUEUED", "-"+errs.ExecRefused(errs.NoReplicas))
 	}
-	c.client.expect("BLPOP foo 0", "-"+errNoReplicas)
-	c.client.expect("MIGRATE 127.0.0.1 0 foo 0 1000", "-"+errNoReplicas) // before the other server gets the key
+	c.client.expect("BLPOP foo 0", "-"+errs.NoReplicas)
+	c.client.expect("MIGRATE 127.0.0.1 0 foo 0 1000", "-"+errs.NoReplicas) // before the other server gets the key
 	c.client.expect("CONFIG SET min-replicas-to-write 0", "+OK")
 	c.client.expect("LRANGE foo 0 -1", "[a]")
 }
@@ -95,18 +96,18 @@ func TestRelayedTransactionSaysWhyItIsRefused(t *testing.T) {
 		t.Helper()
 		for _, c := range []*client{member.client, origin.client} {
 			c.send("MULTI", "SET foo 1", "DEL foo", "EXEC")
-			c.expectReplies("+OK", "+QUEUED", "+QUEUED", "-"+errExecRefused(text))
+			c.expectReplies("+OK", "+QUEUED", "+QUEUED", "-"+errs.ExecRefused(text))
 		}
 	}
 	member.full.Store(true)
-	refused(errDisksFull)
+	refused(errs.DisksFull)
 	member.full.Store(false)
 	member.client.expect("CONFIG SET min-replicas-to-write 9", "+OK")
-	refused(errNoReplicas)
+	refused(errs.NoReplicas)
 	member.client.expect("CONFIG SET min-replicas-to-write 0 maxmemory 1", "+OK")
 	shared, _ := member.m.SharedItem()
 	member.apply(2, shared)
-	refused(errOOM)
+	refused(errs.OOM)
 	for _, c := range []*client{member.client, origin.client} {
 		c.send("MULTI", "DEL foo", "EXEC")
 		c.expectReplies("+OK", "+QUEUED", "[:0]")

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // replayPassword applies an entry that sets requirepass.
@@ -44,7 +45,7 @@ func TestShortStart(t *testing.T) {
 	n.srv.Attach(n.cluster)
 	n.srv.Ready()
 	known.expectReplies("+OK", "+OK")
-	stranger.expectReplies("-" + errNoAuth)
+	stranger.expectReplies("-" + errs.NoAuth)
 }
 
 // TestConfiguredUsersDuringStart: a node that does not know the users of its cluster yet must use those of its configuration.
@@ -53,17 +54,17 @@ func TestConfiguredUsersDuringStart(t *testing.T) {
 	for name, value := range map[string]string{"requirepass": "sesame", "user": "default on >sesame +@all"} {
 		n := startBehind(t, name, value)
 		c := n.dial()
-		c.expect("config set protected-mode no", "-"+errNoAuth)
-		c.expect("auth wrong", "-"+errWrongPass)
+		c.expect("config set protected-mode no", "-"+errs.NoAuth)
+		c.expect("auth wrong", "-"+errs.WrongPass)
 		c.expect("auth sesame", "+OK")
 		c.expect("ping", "+PONG")
 		if text := n.remoteRefusal(); text != "" {
 			t.Errorf("with %s, a remote client got %q, want no error", name, text)
 		}
 		n.replayPassword("newer")
-		c.expect("ping", "-"+errNoAuth)
+		c.expect("ping", "-"+errs.NoAuth)
 	}
-	if text := startLoading(t).remoteRefusal(); text != errLoading {
+	if text := startLoading(t).remoteRefusal(); text != errs.Loading {
 		t.Errorf("a node that cannot know yet whether there is a password answers %q, want errLoading", text)
 	}
 }
@@ -72,7 +73,7 @@ func TestConfiguredUsersDuringStart(t *testing.T) {
 func TestPasswordDuringLongStart(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
-		startLoading(t).dial().expect("auth sesame", "-"+errLoading)
+		startLoading(t).dial().expect("auth sesame", "-"+errs.Loading)
 		n := startBehind(t)
 		n.cluster.set(func(f *fakeCluster) { f.status.LeaderID = "n1" })
 		right, wrong := n.dial(), n.dial()
@@ -82,7 +83,7 @@ func TestPasswordDuringLongStart(t *testing.T) {
 		n.replayPassword("sesame")
 		n.srv.Ready()
 		right.expectReplies("+OK")
-		wrong.expectReplies("-" + errWrongPass)
+		wrong.expectReplies("-" + errs.WrongPass)
 	})
 }
 
@@ -92,7 +93,7 @@ func TestNoMessagesWithoutPassword(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		for _, line := range []string{"monitor", "subscribe c", "psubscribe *", "ssubscribe c", "client tracking on bcast"} {
 			n := startBehind(t, "request-timeout", "10")
-			n.dial().expect(line, "-"+errNoLeader)
+			n.dial().expect(line, "-"+errs.NoLeader)
 		}
 	})
 }
@@ -102,7 +103,7 @@ func TestOldUsersDoNotOpenTheNode(t *testing.T) {
 	t.Parallel()
 	n := startBehind(t, "requirepass", "sesame")
 	n.replay(fsm.SetUser("other", []string{"on"}))
-	n.dial().expect("config set protected-mode no", "-"+errNoAuth)
+	n.dial().expect("config set protected-mode no", "-"+errs.NoAuth)
 	n.dial().expect("auth sesame", "+OK")
 }
 
@@ -117,7 +118,7 @@ func TestConfiguredUserStaysConnected(t *testing.T) {
 	n.replay(fsm.SetUser("app", []string{"on", "#" + acl.Hash([]byte("right")), "+@all"}))
 	n.srv.Ready()
 	right.expect("acl whoami", "app")
-	revoked.expect("acl whoami", "-"+errNoAuth)
+	revoked.expect("acl whoami", "-"+errs.NoAuth)
 	n.replay(fsm.DeleteUsers("app"))
 	right.expectClosed()
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // delay makes the follower f apply what the leader n writes only when something waits for it there.
@@ -131,7 +132,7 @@ func TestNewConnectionNeedsNewPassword(t *testing.T) {
 	f := n.follower()
 	n.delay(f)
 	n.dial().expect("config set requirepass secret", "+OK")
-	f.dial().expect("get a", "-"+errNoAuth)
+	f.dial().expect("get a", "-"+errs.NoAuth)
 }
 
 // TestNewPasswordDoesNotDisturb: a client that has authenticated must not notice that the passwords of its user change.

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // startMaster starts a node whose replicas get their snapshots at once, and no PING.
@@ -205,21 +206,21 @@ func TestSyncErrors(t *testing.T) {
 	t.Parallel()
 	n, c := startMaster(t)
 	for _, line := range [][2]string{
-		{"psync ? x", errNotInteger},
-		{"psync ? -1 failover", errFailoverToMaster},
-		{"replconf capa", errSyntax},
+		{"psync ? x", errs.NotInteger},
+		{"psync ? -1 failover", errs.FailoverToMaster},
+		{"replconf capa", errs.Syntax},
 		{"replconf nosuch 1", "ERR Unrecognized REPLCONF option: nosuch"},
-		{"replconf listening-port x", errNotInteger},
-		{"replconf rdb-only 2", errZeroOrOne},
+		{"replconf listening-port x", errs.NotInteger},
+		{"replconf rdb-only 2", errs.ZeroOrOne},
 		{"replconf rdb-filter-only keys", "ERR Unsupported rdb-filter-only option: keys"},
-		{`replconf rdb-filter-only '"'`, errFilterValues},
-		{`replconf ip-address "a\r\nrole:slave"`, errSyntax},
+		{`replconf rdb-filter-only '"'`, errs.FilterValues},
+		{`replconf ip-address "a\r\nrole:slave"`, errs.Syntax},
 		{"replconf ip-address " + strings.Repeat("a", 256), "ERR REPLCONF ip-address provided by replica instance is too long: 256 bytes"},
 	} {
 		c.expect(line[0], "-"+line[1])
 	}
 	c.send("replconf ack 1", "multi", "replconf ack 1", "exec", "multi", "sync", "discard")
-	c.expectReplies("+OK", "+QUEUED", "[+OK]", "+OK", "-"+errInsideMulti, "+OK")
+	c.expectReplies("+OK", "+QUEUED", "[+OK]", "+OK", "-"+errs.InsideMulti, "+OK")
 	c.expect("acl setuser app on nopass +@all -@admin ~*", "+OK")
 	app := n.dial()
 	app.expect("auth app x", "+OK")
@@ -230,7 +231,7 @@ func TestSyncErrors(t *testing.T) {
 	old := startAtLevel(t, config.New(), fsm.LevelFailover)
 	old.srv.Attach(old.cluster)
 	old.srv.Ready()
-	old.dial().expect("psync ? -1", "-"+errSyncLevel)
+	old.dial().expect("psync ? -1", "-"+errs.SyncLevel)
 }
 
 // TestSyncWithoutCluster: a node that cannot catch up must disconnect its replicas, and refuse them with the one error after which a

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/identity/authority"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // tlsNode is a server with one port without TLS and one with it.
@@ -403,7 +404,7 @@ func TestTLSLimits(t *testing.T) {
 	}
 	n.srv.ServeTLS(remoteListener{l})
 	far := &tlsNode{node: n.node, ca: n.ca, secure: l.Addr().String()}
-	if _, err := far.tryTLS(n.config()); err == nil || !strings.Contains(err.Error(), errDenied) {
+	if _, err := far.tryTLS(n.config()); err == nil || !strings.Contains(err.Error(), errs.Denied) {
 		t.Errorf("a remote client in protected mode: %v, want errDenied", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -243,7 +244,7 @@ func TestTrackingRefusedCaching(t *testing.T) {
 	for range 3 {
 		c.read()
 	}
-	c.expectReplies("[-" + errCachingNo + " (nil)]")
+	c.expectReplies("[-" + errs.CachingNo + " (nil)]")
 	other.expect("set a x", "+OK")
 	c.expectPushes()
 }
@@ -266,7 +267,7 @@ func TestTrackingCachingInsideMulti(t *testing.T) {
 	c.do("get b")
 	other.expect("mset a x b x", "+OK")
 	c.expectPushes(">[invalidate [b]]")
-	transaction(func() { other.expect("acl setuser default -client|caching", "+OK") }, "[-"+errDeniedQueued(acl.DeniedCommand)+" x]")
+	transaction(func() { other.expect("acl setuser default -client|caching", "+OK") }, "[-"+errs.DeniedQueued(acl.DeniedCommand)+" x]")
 	other.expect("set a y", "+OK")
 	c.expectPushes(">[invalidate [a]]")
 }

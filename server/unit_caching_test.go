@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/tracking"
 )
@@ -13,7 +12,7 @@ import (
 // the command are remembered.
 func TestRemembered(t *testing.T) {
 	t.Parallel()
-	table, err := newCommands(fsm.Commands(), sessionCommands())
+	table, rules, err := newCommandTable()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,10 +36,10 @@ func TestRemembered(t *testing.T) {
 			if text != "" {
 				t.Fatal(text)
 			}
-			multi.queue = append(multi.queue, queued{commandInfo: e, args: args})
+			multi.queue = append(multi.queue, queued{Info: e, args: args})
 		}
 		got := ""
-		for _, marked := range (&cachingState{tracks: c.client}).remembered(&multi) {
+		for _, marked := range (&cachingState{tracks: c.client}).remembered(&multi, rules) {
 			got += map[bool]string{true: "R", false: "-"}[marked]
 		}
 		if got != c.want {

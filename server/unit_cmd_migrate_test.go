@@ -6,18 +6,17 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
 // TestServerUsesOnlyDeclaredKeys is TestHandlersUseOnlyDeclaredKeys of package fsm for the commands with keys that the server runs itself.
 func TestServerUsesOnlyDeclaredKeys(t *testing.T) {
 	t.Parallel()
-	all, err := newCommands(fsm.Commands(), sessionCommands())
+	all, _, err := newCommandTable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := all.table
+	table := all.Specs
 	for _, spec := range table.Public() {
 		_, own := spec.Handler.(handler)
 		if own && spec.HasKeys() && spec.Name != "migrate" && spec.Name != "watch" { // WATCH has only keys

@@ -13,7 +13,7 @@ func TestMemberLag(t *testing.T) {
 		{ID: "never heard"},
 	}
 	for i, want := range []int64{3, 0, 43, 4000, -1} {
-		if got := members[i].lag(members); got != want {
+		if got := lagOf(members[i], members); got != want {
 			t.Errorf("%s: got a lag of %d, want %d", members[i].ID, got, want)
 		}
 	}

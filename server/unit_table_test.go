@@ -6,33 +6,34 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/commands"
 )
 
-func newTestCommands(t *testing.T) *commands {
+func newTestCommands(t *testing.T) (*commands.Table, []commandRules) {
 	t.Helper()
-	table, err := newCommands(fsm.Commands(), sessionCommands())
+	table, rules, err := newCommandTable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return table
+	return table, rules
 }
 
 // TestTableIsComplete: the server's table must have every command of the machine, except internal ones, and each command needs a
 // handler or a route.
 func TestTableIsComplete(t *testing.T) {
 	t.Parallel()
-	table := newTestCommands(t)
+	table, rules := newTestCommands(t)
 	for _, spec := range fsm.Commands() {
-		if table.table.Named(spec.Name) == nil && spec.Group != "" && spec.Name[0] != 'r' {
+		if table.Specs.Named(spec.Name) == nil && spec.Group != "" && spec.Name[0] != 'r' {
 			t.Errorf("the command %s of the machine is not in the server's table", spec.Name)
 		}
 	}
-	for _, e := range table.all {
-		if e.route == onSession && e.run == nil && !e.spec.Container() {
-			t.Errorf("the command %s has no handler", e.name)
+	for _, e := range table.All {
+		if e.Route == commands.OnSession && rules[e.Index].run == nil && !e.Spec.Container() {
+			t.Errorf("the command %s has no handler", e.Name)
 		}
-		if e.route == asRead && !e.spec.IsRead() && !e.spec.Container() && e.spec.Group != "scripting" {
-			t.Errorf("%s is executed as a read, but is not declared as one", e.name)
+		if e.Route == commands.AsRead && !e.Spec.IsRead() && !e.Spec.Container() && e.Spec.Group != "scripting" {
+			t.Errorf("%s is executed as a read, but is not declared as one", e.Name)
 		}
 	}
 }
@@ -63,9 +64,10 @@ ssubscribe subscribe sunsubscribe time unsubscribe unwatch wait waitaof watch xg
 func TestNewCommandsHaveLevel(t *testing.T) {
 	t.Parallel()
 	old := strings.Fields(withoutLevel)
-	for _, e := range newTestCommands(t).all {
-		if e.route == onSession && !slices.Contains(old, e.name) && (e.spec.Level == 0 || e.spec.Level > fsm.NewestLevel) {
-			t.Errorf("%s: its Level is %d; set it to the feature level that introduces the command (fsm/level.go)", e.name, e.spec.Level)
+	table, _ := newTestCommands(t)
+	for _, e := range table.All {
+		if e.Route == commands.OnSession && !slices.Contains(old, e.Name) && (e.Spec.Level == 0 || e.Spec.Level > fsm.NewestLevel) {
+			t.Errorf("%s: its Level is %d; set it to the feature level that introduces the command (fsm/level.go)", e.Name, e.Spec.Level)
 		}
 	}
 }
@@ -74,11 +76,12 @@ func TestNewCommandsHaveLevel(t *testing.T) {
 func TestKeylessCommandsHaveSpreadRules(t *testing.T) {
 	t.Parallel()
 	inGroup0 := []string{"publish", "function", "script"} // with their subcommands
-	for _, e := range newTestCommands(t).all {
-		name, _, _ := strings.Cut(e.name, "|")
-		keyless := e.route != onSession && len(e.spec.Keys) == 0 && !e.spec.Container()
-		if keyless && e.spreadRefusal == nil && !slices.Contains(inGroup0, name) {
-			t.Errorf("%s has no keys: give it a rule in setSpreadRules, or list it here", e.name)
+	table, rules := newTestCommands(t)
+	for _, e := range table.All {
+		name, _, _ := strings.Cut(e.Name, "|")
+		keyless := e.Route != commands.OnSession && len(e.Spec.Keys) == 0 && !e.Spec.Container()
+		if keyless && rules[e.Index].spreadRefusal == nil && !slices.Contains(inGroup0, name) {
+			t.Errorf("%s has no keys: give it a rule in setSpreadRules, or list it here", e.Name)
 		}
 	}
 }

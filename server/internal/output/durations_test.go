@@ -1,4 +1,4 @@
-package server
+package output
 
 import (
 	"slices"
@@ -25,7 +25,7 @@ func TestReadTimes(t *testing.T) {
 		for _, ns := range c.measured {
 			calls = append(calls, fsm.Call{Took: ns})
 		}
-		if got := durations(nil).appendReads(calls, c.total); !slices.Equal(got, c.want) {
+		if got := Durations(nil).AppendReads(calls, c.total); !slices.Equal(got, c.want) {
 			t.Errorf("measured %v: got %v, want %v", c.measured, got, c.want)
 		}
 	}

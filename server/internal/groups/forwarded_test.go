@@ -1,4 +1,4 @@
-package server
+package groups
 
 import "testing"
 
@@ -11,8 +11,8 @@ func TestForwardedRepliesOverLimit(t *testing.T) {
 	for range 10 {
 		f.out.Bulk(part)
 	}
-	if !f.out.overflowed || len(f.out.Buf) > forwardedMost {
+	if !f.out.Overflowed || len(f.out.Buf) > forwardedMost {
 		t.Errorf("the answer has %d bytes, and overflowed is %v, want at most %d bytes and true",
-			len(f.out.Buf), f.out.overflowed, forwardedMost)
+			len(f.out.Buf), f.out.Overflowed, forwardedMost)
 	}
 }
