@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // fakeBackups has one backup.
@@ -27,7 +29,7 @@ func (b *fakeBackups) Status() BackupStatus {
 	return BackupStatus{DumpFile: "foreign", Archived: 7, BackupErr: errors.New("no\r\nspace")}
 }
 
-func (b *fakeBackups) awaitClosed(t *testing.T) {
+func (b *fakeBackups) awaitClosed(t testing.TB) {
 	t.Helper()
 	select {
 	case <-b.closed:
@@ -38,18 +40,15 @@ func (b *fakeBackups) awaitClosed(t *testing.T) {
 
 // startWithBackups returns a connection to a server with one backup.
 func startWithBackups(t testing.TB, r io.Reader) (*client, *fakeBackups) {
-	n, b := startLoading(t), newFakeBackups(r)
-	n.srv.options.Backups = b
-	n.srv.Attach(n.cluster)
-	n.srv.Ready()
-	return n.dial(), b
+	b := newFakeBackups(r)
+	return startReady(t, Options{Backups: b}).dial(), b
 }
 
 func TestRaftBackup(t *testing.T) {
 	t.Parallel()
 	c, b := startWithBackups(t, iotest.OneByteReader(strings.NewReader("abc")))
 	c.expect("raft backup next", "-"+errNoBackup)
-	c.expect("raft backup all", "-"+errSyntax)
+	c.expect("raft backup all", "-"+errs.Syntax)
 	c.expect("raft backup begin", ":3")
 	c.expect("raft backup next", "abc")
 	c.expect("raft backup next", "")
@@ -76,7 +75,10 @@ func TestBackupIsClosed(t *testing.T) {
 	c.expect("quit", "+OK")
 	b.awaitClosed(t)
 
-	b = newFakeBackups(nil)
-	new(download).begin(b, time.Millisecond)
-	b.awaitClosed(t)
+	simulate(t, func(t testing.TB) {
+		c, b := startWithBackups(t, strings.NewReader("abc"))
+		c.expect("raft backup begin", ":3")
+		time.Sleep(time.Minute)
+		b.awaitClosed(t)
+	})
 }

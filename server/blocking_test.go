@@ -11,12 +11,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // waitBlocked waits until the given number of the node's clients are blocked.
 func (n *node) waitBlocked(want int) {
 	n.t.Helper()
-	redistest.Eventually(n.t, fmt.Sprintf("%d blocked clients", want), func() bool { return n.srv.blocked.Load() == int64(want) })
+	redistest.Eventually(n.t, fmt.Sprintf("%d blocked clients", want), func() bool { return blockedCount(n.srv) == int64(want) })
 }
 
 // applyTicks makes the fake cluster apply an empty entry whenever something is due, as a real leader does.
@@ -79,7 +80,7 @@ func TestBlockingClientHangsUp(t *testing.T) {
 	leader := start(t)
 	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
 		t.Run(name, func(t *testing.T) {
-			other := leader.dial()
+			other, id := leader.dial(), n.cluster.Status(0).NodeID
 			defer func() { _ = other.conn.Close() }() // otherwise the next subtest would count it
 			for i, leave := range []func(c *client){
 				func(c *client) { c.conn.Close() },
@@ -95,10 +96,10 @@ func TestBlockingClientHangsUp(t *testing.T) {
 				if i == 1 {
 					other.conn.Close()
 					other = nil
-					redistest.Eventually(t, "one session to be left", func() bool { return n.srv.sessions.count() == 1 })
+					redistest.Eventually(t, "one session to be left", func() bool { return clientCount(n.srv) == 1 })
 				}
 				leave(c)
-				redistest.Eventually(t, "the command to stop waiting", func() bool { return !leader.cluster.m.Waits(n.srv.nodeID, 0) })
+				redistest.Eventually(t, "the command to stop waiting", func() bool { return !leader.cluster.m.Waits(id, 0) })
 				n.waitBlocked(0)
 				if other == nil {
 					other = leader.dial()
@@ -108,7 +109,7 @@ func TestBlockingClientHangsUp(t *testing.T) {
 				other.expect("get never", "(nil)")
 			}
 			other.conn.Close() // otherwise the leader would have one session too many in the next subtest
-			redistest.Eventually(t, "all sessions to end", func() bool { return leader.srv.sessions.count() == 0 })
+			redistest.Eventually(t, "all sessions to end", func() bool { return clientCount(leader.srv) == 0 })
 		})
 	}
 }
@@ -126,9 +127,9 @@ func TestClientUnblock(t *testing.T) {
 			for _, step := range []struct{ wait, how, counted, want string }{
 				{"blpop list 0", "", ":1", "(nil)"},
 				{"blpop list 0", "timeout", ":1", "(nil)"},
-				{"blmove list to left left 0", "error", ":1", "-" + errUnblocked},
+				{"blmove list to left left 0", "error", ":1", "-" + errs.Unblocked},
 				{"wait 3 0", "", ":1", ":0"},
-				{"wait 3 0", "error", ":1", "-" + errUnblocked},
+				{"wait 3 0", "error", ":1", "-" + errs.Unblocked},
 			} {
 				c.send(step.wait)
 				n.waitBlocked(1)
@@ -141,7 +142,7 @@ func TestClientUnblock(t *testing.T) {
 			other.expect("client unblock "+id, ":0")
 			other.expect("client unblock 999", ":0")
 			other.expect("client unblock -1", ":0")
-			other.expect("client unblock x", "-"+errNotInteger)
+			other.expect("client unblock x", "-"+errs.NotInteger)
 			other.expect("client unblock 1 foo", "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 		})
 	}
@@ -199,7 +200,7 @@ func TestClientLeavesWithoutLeader(t *testing.T) {
 	n.cluster.set(func(f *fakeCluster) { f.forward = &fakeError{} })
 	gone.conn.Close()
 	n.waitBlocked(1)
-	redistest.Eventually(t, "the session to end", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the session to end", func() bool { return clientCount(n.srv) == 1 })
 	leader.cluster.set(func(f *fakeCluster) { f.status.Term = 2 })
 	d := leader.dial()
 	d.expect("rpush list x", ":1")
@@ -280,7 +281,7 @@ func TestBlockingUncertain(t *testing.T) {
 		c = n.dial()
 		c.expect("blpop list 0", "[list x]") // the command was applied nevertheless, so its reply is known
 		n.cluster.set(func(f *fakeCluster) { f.propose, f.applyAnyway = &fakeError{queueFull: true}, false })
-		c.expect("blpop list 0", "-"+errMovingOn)
+		c.expect("blpop list 0", "-"+errs.MovingOn)
 		n.cluster.set(func(f *fakeCluster) { f.propose = nil })
 		c.expect("get list", "(nil)")
 	})
@@ -317,7 +318,8 @@ func TestSilentNode(t *testing.T) {
 func TestLateBlockingCommand(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	item := fsm.Blocking(n.srv.origin(99, 1), 0, [][]byte{[]byte("BLPOP"), []byte("list"), []byte("0")})
+	origin := logitem.Origin{Node: "n1", Incarnation: n.cluster.Status(0).Incarnation, Session: 99, Request: 1}
+	item := fsm.Blocking(origin, 0, [][]byte{[]byte("BLPOP"), []byte("list"), []byte("0")})
 	if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{item}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -343,15 +345,15 @@ func TestBlockingIsRefused(t *testing.T) {
 		n := leader.follower()
 		c := n.dial()
 		c.expect("config set replica-writes readonly", "+OK")
-		c.expect("blpop list 0", "-"+errReadOnly)
+		c.expect("blpop list 0", "-"+errs.ReadOnly)
 		c.expect("multi", "+OK")
-		c.expect("set a 1", "-"+errReadOnly)
-		c.expect("exec", "-"+errExecAbort)
+		c.expect("set a 1", "-"+errs.ReadOnly)
+		c.expect("exec", "-"+errs.ExecAbort)
 		c.expect("multi", "+OK")
 		c.expect("get a", "+QUEUED")
 		c.expect("exec", "[(nil)]")
 		c.expect("config set replica-writes moved request-timeout 10", "+OK")
-		c.expect("blpop list 0", "-"+errNoLeader)
+		c.expect("blpop list 0", "-"+errs.NoLeader)
 	})
 }
 
@@ -383,7 +385,7 @@ func TestBlockingXread(t *testing.T) {
 			n.waitBlocked(1)
 			other.expect("client unblock 999", ":0")
 			n.dial().expect("client unblock "+id+" error", ":1")
-			c.expectReplies("-" + errUnblocked)
+			c.expectReplies("-" + errs.Unblocked)
 			for _, line := range []string{"multi", "xread block 0 streams s $"} {
 				c.do(line)
 			}

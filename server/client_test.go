@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func TestClientList(t *testing.T) {
@@ -64,7 +65,7 @@ func TestMaxclients(t *testing.T) {
 	a := n.dial()
 	a.expect("ping", "+PONG")
 	b := n.dial()
-	b.expectReplies("-" + errMaxClients)
+	b.expectReplies("-" + errs.MaxClients)
 	b.expectClosed()
 	if got := a.info("stats")["rejected_connections"]; got != "1" {
 		t.Errorf("rejected_connections:%s", got)
@@ -95,8 +96,7 @@ func TestSlowCommandIsNotIdle(t *testing.T) {
 		c := n.dial()
 		n.delayLog(2500 * time.Millisecond)
 		c.expect("set key value", "+OK")
-		ticks := n.srv.now.Load()
-		redistest.Eventually(t, "the server to look for idle clients", func() bool { return n.srv.now.Load() > ticks+200 })
+		time.Sleep(500 * time.Millisecond) // the server looks for idle clients
 		c.expect("ping", "+PONG")
 	})
 }
@@ -148,10 +148,10 @@ func TestProtectedMode(t *testing.T) {
 	n.srv.Serve(remoteListener{l})
 	home, far := n.dial(), &node{t: t, addr: l.Addr().String()}
 	c := far.dial()
-	c.expectReplies("-" + errDenied)
+	c.expectReplies("-" + errs.Denied)
 	c.expectClosed()
 	home.expect("config set requirepass x", "+OK")
-	far.dial().expect("ping", "-"+errNoAuth)
+	far.dial().expect("ping", "-"+errs.NoAuth)
 	home.expect("config set requirepass ''", "+OK")
 	home.expect("config set protected-mode no", "+OK")
 	far.dial().expect("ping", "+PONG")
@@ -168,7 +168,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	mute := n.dial()
 	mute.send(slices.Repeat([]string{"get k"}, 64)...)
 	c.expect("strlen k", ":1048576")
-	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return n.srv.sessions.count() == 1 })
+	redistest.Eventually(t, "the client that does not read to be disconnected", func() bool { return clientCount(n.srv) == 1 })
 	c.expect("config set client-output-buffer-limit 'normal 500kb 0 0'", "+OK")
 	c.send("get k")
 	c.expectClosed()
@@ -187,7 +187,7 @@ func TestListen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv.startWait.Store(0)
+	setStartWait(srv, 0)
 	if err := srv.Listen(); err != nil {
 		t.Fatal(err)
 	}
@@ -217,8 +217,7 @@ func TestListen(t *testing.T) {
 func TestShutdown(t *testing.T) {
 	t.Parallel()
 	asked := make(chan [2]bool, 1)
-	n := start(t)
-	n.srv.options.Shutdown = func(save, now bool) error { asked <- [2]bool{save, now}; return nil }
+	n := startReady(t, Options{Shutdown: func(save, now bool) error { asked <- [2]bool{save, now}; return nil }})
 	c := n.dial()
 	c.send("shutdown save now")
 	c.expectClosed()

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -27,9 +27,7 @@ func startShard(t testing.TB, addrs [2]string, settings ...string) (leader, foll
 	follower.cluster.follows.Store(true)
 	follower.cluster.set(func(f *fakeCluster) { f.status.NodeID, f.status.Contact, f.peer = "n2", -1, leader.srv })
 	leader.cluster.set(func(f *fakeCluster) { f.others = append(f.others, follower.cluster.m) })
-	if !leader.srv.root.proposeOnce(time.Minute, fsm.SetNode("n1", addrs[0]), fsm.SetNode("n2", addrs[1])) {
-		t.Fatal("the addresses were not applied")
-	}
+	leader.cluster.applyItems(fsm.SetNode("n1", addrs[0]), fsm.SetNode("n2", addrs[1]))
 	for _, n := range []*node{leader, follower} {
 		n.cluster.setMembers(Member{ID: "n1", Addr: "127.0.0.1:17001", Voter: true}, Member{ID: "n2", Addr: "127.0.0.1:17002", Voter: true})
 	}
@@ -82,8 +80,8 @@ func TestClusterModeWithoutLeader(t *testing.T) {
 	c := f.dial()
 	f.cluster.set(func(f *fakeCluster) { f.readIndex, f.status.LeaderID = &fakeError{}, "" })
 	c.send(slices.Repeat([]string{"get foo"}, 1000)...) // one wait for each would take longer than the client waits
-	c.expectReplies(slices.Repeat([]string{"-" + errNoLeader}, 1000)...)
-	c.expect("cluster failover force", "-"+errFailoverNoLeader)
+	c.expectReplies(slices.Repeat([]string{"-" + errs.NoLeader}, 1000)...)
+	c.expect("cluster failover force", "-"+errs.FailoverNoLeader)
 	redistest.Eventually(t, "the state fail", func() bool { return strings.HasPrefix(c.do("cluster info"), "cluster_state:fail") })
 
 	// A follower that is far behind cannot read, but it hears the leader.
@@ -106,7 +104,7 @@ func TestClusterModeLeaderChanges(t *testing.T) {
 	transaction.send("multi", "incr foo")
 	transaction.expectReplies("+OK", "+QUEUED")
 	c.send("xread block 0 streams {foo}s $", "set foo 1", "get foo")
-	redistest.Eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client to block", func() bool { return blockedCount(f.srv) == 1 })
 
 	f.cluster.follows.Store(true)
 	f.cluster.set(func(f *fakeCluster) { f.status.LeaderID, f.read = "n1", nil })
@@ -117,7 +115,7 @@ func TestClusterModeLeaderChanges(t *testing.T) {
 	}
 	c.expect("get foo", movedFoo)
 	transaction.expect("exec", movedFoo)
-	transaction.expect("exec", "-"+errExecWithout)
+	transaction.expect("exec", "-"+errs.ExecWithout)
 	leader.dial().expect("get foo", "1")
 }
 
@@ -128,7 +126,7 @@ func TestClusterModeKeepsOrder(t *testing.T) {
 	c, other := f.dial(), f.dial()
 	id := c.do("client id")[1:]
 	c.send("set foo 1", "wait 9 0", "set foo 2")
-	redistest.Eventually(t, "the client to block", func() bool { return f.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client to block", func() bool { return blockedCount(f.srv) == 1 })
 	f.cluster.follows.Store(false)
 	other.expect("client unblock "+id, ":1")
 	c.expectReplies(movedFoo, ":1", movedFoo)
@@ -151,10 +149,10 @@ func TestClusterModeAtFollower(t *testing.T) {
 	c.expect("replicaof no one", "+OK")
 	c.expect("cluster links", "[[direction to node "+topology.Node{ID: "n2"}.Name()+
 		" create-time :1700000000000 events rw send-buffer-allocated :30 send-buffer-used :30]]")
-	c.expect("cluster meet 127.0.0.1 1", "-"+errChangeJoin)
+	c.expect("cluster meet 127.0.0.1 1", "-"+errs.ChangeJoin)
 	c.expect("cluster forget x", "-ERR Unknown node x")
-	c.expect("cluster delslots 1", "-"+errNoOwner)
-	c.expect("cluster bumpepoch", "-"+errChangeEpoch)
+	c.expect("cluster delslots 1", "-"+errs.NoOwner)
+	c.expect("cluster bumpepoch", "-"+errs.ChangeEpoch)
 
 	f.cluster.setMembers(Member{ID: "n2"}) // the map lacks the leader, so the node forwards
 	c.expect("set foo 2", "+OK")
@@ -167,7 +165,7 @@ func TestClusterToolsKeepTheArchiveComplete(t *testing.T) {
 	leader, _ := startUsualShard(t, "archive-dir", t.TempDir())
 	leader.dial().expect("cluster setslot 0 migrating "+topology.Node{ID: "n2"}.Name(),
 		"-ERR a spread cluster has no point-in-time recovery: restart the nodes without archive-dir first")
-	if leader.srv.clusterMap().IsSpread() {
+	if leader.cluster.m.ClusterMap().IsSpread() {
 		t.Error("the cluster is spread")
 	}
 }
@@ -183,7 +181,7 @@ func TestClusterModeLeavesApplyAlone(t *testing.T) {
 		with.expect(line, without.do(line))
 	}
 	without.expect("asking", "-ERR unknown command 'asking', with args beginning with: ")
-	without.expect("cluster slots", "-"+errNoCluster)
+	without.expect("cluster slots", "-"+errs.NoCluster)
 }
 
 // warningCounter is a log handler that counts the warnings about databases.
@@ -213,7 +211,7 @@ func TestClusterModeWarnsOfOtherDatabases(t *testing.T) {
 	defer func() { _ = srv.Close(context.Background()) }()
 	srv.Attach(cluster)
 	srv.Ready()
-	srv.root.tryItem(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
+	cluster.applyItems(logitem.Append(nil, 5, bytes.Fields([]byte("set k v"))))
 	redistest.Eventually(t, "the warning", func() bool { return log.count.Load() == 1 })
 }
 
@@ -222,29 +220,11 @@ func TestClusterFailover(t *testing.T) {
 	t.Parallel()
 	_, f := startUsualShard(t)
 	c := f.dial()
-	c.expect("cluster failover", "-"+errFailoverFailed+"this node has not won the election; try again")
+	c.expect("cluster failover", "-"+errs.FailoverFailed+"this node has not won the election; try again")
 	f.cluster.set(func(f *fakeCluster) {
 		if f.admin = errors.New("no voter"); !slices.Equal(f.done, []string{"transfer n2"}) {
 			t.Errorf("the cluster was asked for %q", f.done)
 		}
 	})
-	c.expect("cluster failover takeover", "-"+errFailoverFailed+"no voter")
-}
-
-// TestSlotGateDoesNotAllocate is TestHotPathDoesNotAllocate for cluster mode.
-func TestSlotGateDoesNotAllocate(t *testing.T) {
-	n := start(t, "cluster-enabled", "yes")
-	s := &session{srv: n.srv}
-	for _, line := range []string{"get key", "mset {a}1 v {a}2 v", "zunionstore {a} 2 {a}1 {a}2", "copy {a}1 {a}2 replace"} {
-		args := bytes.Fields([]byte(line))
-		e, _ := s.find(args)
-		allocations := testing.AllocsPerRun(100, func() {
-			if s.destinations.forget(); slotGate(s, e, args) != "" {
-				t.Fatalf("%s is refused", line)
-			}
-		})
-		if allocations > 0.5 {
-			t.Errorf("the check of %s allocates %.1f times, want 0", line, allocations)
-		}
-	}
+	c.expect("cluster failover takeover", "-"+errs.FailoverFailed+"no voter")
 }

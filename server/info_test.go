@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // info returns the fields of the given sections of INFO.
@@ -147,7 +148,7 @@ func TestRaftCommands(t *testing.T) {
 		t.Errorf("the calls of the cluster are %s, want %s", got, want)
 	}
 	c.expect("bgsave", "+Background saving started")
-	redistest.Eventually(t, "the snapshot to complete", func() bool { return !n.srv.saving.Load() })
+	redistest.Eventually(t, "the snapshot to complete", func() bool { return c.info("persistence")["rdb_bgsave_in_progress"] == "0" })
 	c.expect("raft members", "[[id n1 addr 127.0.0.1:17001 client_addr  voter :1 leader :1 last_index :5 applied :4 heard_ms_ago :0 down :0 lag :0]]")
 	if got := c.do("raft status"); !strings.Contains(got, "node_id n1 cluster_id c1 joined 1 state leader") {
 		t.Errorf("got %q, want a reply that contains %q", got, "node_id n1 cluster_id c1 joined 1 state leader")
@@ -157,7 +158,7 @@ func TestRaftCommands(t *testing.T) {
 		t.Errorf("RAFT DIGEST returned %s, but INFO shows %s", one, two["raft_digest"])
 	}
 	n.cluster.set(func(f *fakeCluster) { f.admin = &fakeError{} })
-	c.expect("raft remove n2", "-"+errNotLead)
+	c.expect("raft remove n2", "-"+errs.NotLead)
 	if help := c.do("raft help"); !strings.Contains(help, "CONSISTENCY") {
 		t.Errorf("got %q, want a reply that contains %q", help, "CONSISTENCY")
 	}
@@ -169,7 +170,7 @@ func TestRaftCommandsWithAddresses(t *testing.T) {
 	n := start(t)
 	n.cluster.setMembers(Member{ID: "n1", Addr: "a:17001", Leader: true}, Member{ID: "n2", Addr: "b:17002"}, Member{ID: "n3", Addr: "c:17003"})
 	setAddr := func(id, addr string) {
-		if _, err := n.cluster.Propose(t.Context(), rootGroup, [][]byte{fsm.SetNode(id, addr)}, nil); err != nil {
+		if _, err := n.cluster.Propose(t.Context(), 0, [][]byte{fsm.SetNode(id, addr)}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -179,9 +180,9 @@ func TestRaftCommandsWithAddresses(t *testing.T) {
 	for _, line := range []string{"raft remove b:7002", "raft promote b:17002", "raft demote c:17003", "raft transfer b:7002"} {
 		c.expect(line, "+OK")
 	}
-	c.expect("raft remove b:7003", "-"+errNoSuchMember+"a:7001, b:7002, c:17003")
+	c.expect("raft remove b:7003", "-"+errs.NoSuchMember+"a:7001, b:7002, c:17003")
 	setAddr("n3", "b:7002")
-	c.expect("raft remove b:7002", "-"+errSeveralMembers+"n2, n3")
+	c.expect("raft remove b:7002", "-"+errs.SeveralMembers+"n2, n3")
 	if got, want := strings.Join(n.cluster.done, ","), "remove n2,promote n2,demote n3,transfer n2"; got != want {
 		t.Errorf("the calls of the cluster are %s, want %s", got, want)
 	}
@@ -225,24 +226,26 @@ func TestInfoOfSnapshots(t *testing.T) {
 		"rdb_last_bgsave_status": "err", "rdb_saves": "2", "rdb_last_save_time": "1700000000", "raft_snapshot_bytes": "12",
 		"raft_since_snapshot_entries": "34", "raft_since_snapshot_bytes": "56"})
 	c.expect("lastsave", ":1700000000")
-	c.expect("bgsave", "-"+errSnapshot)
+	c.expect("bgsave", "-"+errs.Snapshot)
 }
 
 func TestSavePoints(t *testing.T) {
 	t.Parallel()
-	n := start(t, "save", "1 3")
-	c := n.dial()
-	n.cluster.set(func(f *fakeCluster) { f.status.LastSnapshot = time.Now().Add(-time.Hour) })
-	n.srv.saveIfDue(time.Now())
-	c.send("set a 1", "set b 1", "set c 1")
-	for range 3 {
-		c.read()
-	}
-	n.srv.saveIfDue(time.Now())
-	redistest.Eventually(t, "a snapshot to be requested", func() bool {
-		n.cluster.mu.Lock()
-		defer n.cluster.mu.Unlock()
-		return len(n.cluster.done) > 0
+	simulate(t, func(t testing.TB) {
+		n := start(t, "save", "1 3")
+		c := n.dial()
+		n.cluster.set(func(f *fakeCluster) { f.status.LastSnapshot = time.Now().Add(-time.Hour) })
+		time.Sleep(time.Second) // the server checks its save points
+		c.send("set a 1", "set b 1", "set c 1")
+		for range 3 {
+			c.read()
+		}
+		time.Sleep(time.Second) // the server checks its save points
+		redistest.Eventually(t, "a snapshot to be requested", func() bool {
+			n.cluster.mu.Lock()
+			defer n.cluster.mu.Unlock()
+			return len(n.cluster.done) > 0
+		})
 	})
 }
 
@@ -258,17 +261,15 @@ func TestRemovedNode(t *testing.T) {
 		waits.send("subscribe news")
 		waits.read()
 		n.cluster.removed.Store(true)
-		redistest.Eventually(t, "the server to notice the removal", n.srv.removed.Load)
-		n.srv.cronPaused.Store(true) // a later tick disconnects c
+		redistest.Eventually(t, "the server to notice the removal", func() bool { return c.do("get a") != "1" })
 		for _, line := range []string{"get a", "set a 2", "publish news x", "subscribe news", "raft ready", "eval_ro 'return 1' 0"} {
-			c.expect(line, "-"+errRemoved)
+			c.expect(line, "-"+errs.Removed)
 		}
 		c.expect("ping", "+PONG")
-		n.srv.cronPaused.Store(false)
 		waits.expectClosed()
 		c = n.dial()
 		c.expect("raft consistency stale", "+OK")
-		c.expect("get a", "-"+errRemoved)
+		c.expect("get a", "-"+errs.Removed)
 		time.Sleep(1100 * time.Millisecond)
 		c.expect("ping", "+PONG") // clients are disconnected only once
 		n.cluster.removed.Store(false)
@@ -282,12 +283,13 @@ func TestReady(t *testing.T) {
 	n := start(t)
 	n.dial().expect("config set requirepass pass", "+OK")
 	c := n.dial()
-	c.expect("get a", "-"+errNoAuth)
+	c.expect("get a", "-"+errs.NoAuth)
 	c.expect("raft ready", "+OK")
 	n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
-	c.expect("raft ready", "-"+errNoLeader)
-	n.srv.ready.Store(false)
-	c.expect("raft ready", "-"+errCatchingUp)
+	c.expect("raft ready", "-"+errs.NoLeader)
+	n = startLoading(t, "requirepass", "pass")
+	n.srv.Attach(n.cluster)
+	n.dial().expect("raft ready", "-"+errs.CatchingUp)
 }
 
 // TestSnapshotInProgress: INFO must report a snapshot as soon as BGSAVE has replied, also if the cluster has not begun it yet. Backup

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // applied returns the index of the last entry that the node's machine has applied.
@@ -106,8 +106,8 @@ func TestScriptBusy(t *testing.T) {
 	slow, other := n.dial(), n.dial()
 	slow.send(`eval "while true do pcall(redis.call,'get','x') end" 0`)
 	redistest.Eventually(t, "other clients to get -BUSY", func() bool { return strings.HasPrefix(other.do("ping"), "-BUSY") })
-	other.expect("get x", "-"+errBusyScript)
-	other.expect("function kill", "-"+errBusyScript)
+	other.expect("get x", "-"+errs.BusyScript)
+	other.expect("function kill", "-"+errs.BusyScript)
 	other.expect("script kill", "+OK")
 	if got := slow.read(); !strings.HasPrefix(got, "-ERR Script killed by user with SCRIPT KILL... script: ") {
 		t.Errorf("got %q, want a reply that begins with %q", got, "-ERR Script killed by user with SCRIPT KILL... script: ")
@@ -125,9 +125,12 @@ func TestScriptExceedsLimit(t *testing.T) {
 	other.expect("config set lua-max-steps 60000000", "+OK")
 	slow.send(`eval "redis.call('set','x',1) while true do end" 0`)
 	// Until its first write, the script runs outside of the log and can be killed. On a busy machine that may exceed the threshold.
-	redistest.Eventually(t, "the script to run in the log", func() bool { s := n.srv.overdue(); return s != nil && s.Logged })
-	other.expect("ping", "-"+errBusyScript)
-	other.expect("script kill", "-"+errUnkillable)
+	redistest.Eventually(t, "the script to run in the log", func() bool {
+		s := runningScripts(n.srv).Overdue(10 * time.Millisecond)
+		return s != nil && s.Logged
+	})
+	other.expect("ping", "-"+errs.BusyScript)
+	other.expect("script kill", "-"+errs.Unkillable)
 	if got := slow.read(); !strings.Contains(got, "lua-max-steps") {
 		t.Errorf("got %q, want a reply that contains %q", got, "lua-max-steps")
 	}
@@ -140,10 +143,11 @@ func TestScriptEndsWithServer(t *testing.T) {
 	t.Parallel()
 	n := start(t, "busy-reply-threshold", "10")
 	n.dial().send(`eval "while true do end" 0`)
-	redistest.Eventually(t, "the script to run", func() bool { return n.srv.overdue() != nil })
+	redistest.Eventually(t, "the script to run", func() bool { return runningScripts(n.srv).Overdue(10*time.Millisecond) != nil })
 	began := time.Now()
-	n.srv.cancel()
-	redistest.Eventually(t, "the script to end", func() bool { return n.srv.scripts.Overdue(1) == nil })
+	_, _, cancel := stagesOfClose(n.srv)
+	cancel()
+	redistest.Eventually(t, "the script to end", func() bool { return runningScripts(n.srv).Overdue(1) == nil })
 	t.Logf("the script ended after %v", time.Since(began))
 }
 
@@ -151,20 +155,17 @@ func TestScriptEndsWithServer(t *testing.T) {
 // hooks. Their replies and their data must be equal.
 func TestScriptDeterminism(t *testing.T) {
 	t.Parallel()
-	table, err := newCommands(fsm.Commands(), sessionCommands())
-	if err != nil {
-		t.Fatal(err)
-	}
+	table := commandTable(startLoading(t).srv)
 	var machines [2]*scriptMachine
 	for i := range machines {
 		machines[i] = newScriptMachine(i, table)
 	}
-	for _, e := range table.all {
-		if e.spec.Container() {
+	for _, spec := range withSubcommands(table) {
+		if spec.Container() {
 			continue
 		}
 		for seed := range uint64(8) {
-			args := randomWords(seed, e.spec)
+			args := randomWords(seed, spec)
 			a, b := machines[0].run(args), machines[1].run(args)
 			if a != b {
 				t.Fatalf("%q: one machine replied\n%s\nthe other\n%s", args, a, b)
@@ -220,7 +221,7 @@ func TestMonitorShowsOriginalScript(t *testing.T) {
 func TestScriptMonitoredExpensive(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	n.srv.root.budget.Limit = 20_000
+	setEntryBudget(n.srv, 20_000)
 	c, seen := n.dial(), n.dial()
 	seen.expect("monitor", "+OK")
 	const line = `eval%s "%s for i=1,%d do redis.call('echo',string.rep('x',1000)) end" 0`

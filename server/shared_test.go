@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // rootAndData is a Cluster with group 0, and group 1 which has all slots. The node leads both. No controller copies the shared state.
@@ -25,7 +26,7 @@ type rootAndData struct {
 }
 
 func (c *rootAndData) of(group int) *fakeCluster {
-	if group == rootGroup {
+	if group == 0 {
 		return c.fakeCluster
 	}
 	return c.data
@@ -50,8 +51,9 @@ func (f *fakeCluster) applyItems(items ...[]byte) {
 func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 	t.Helper()
 	n := startLoading(t, settings...)
-	g := n.srv.newGroup(1, fsm.NewDataMachine(1))
-	c := &rootAndData{fakeCluster: n.cluster, data: newFakeCluster(g.machine, fsm.NewestLevel), node: n}
+	m := fsm.NewDataMachine(1)
+	serve := openDataGroup(n.srv, 1, m)
+	c := &rootAndData{fakeCluster: n.cluster, data: newFakeCluster(m, fsm.NewestLevel), node: n}
 	shared, _ := c.m.SharedItem()
 	a, mode := fsm.Attempt{From: 0, To: 1, Number: 1, Slots: slots.All()}, clustermap.Spread
 	c.data.applyItems(shared, fsm.Arrive(a))
@@ -71,7 +73,7 @@ func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 		clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}},
 		clustermap.Step{Moved: &clustermap.Moved{Slots: a.Slots, Attempt: 1, To: 1}})))
 	n.srv.Attach(c)
-	n.srv.addGroup(g)
+	serve()
 	n.srv.Ready()
 	return c
 }
@@ -195,7 +197,7 @@ func TestRightsRevokedElsewhere(t *testing.T) {
 			client.do(line)
 		}
 		c.changeElsewhere(t, fsm.SetUser("alice", []string{"resetkeys"}))
-		if got := client.do(lines[last]); !strings.HasPrefix(got, "-NOPERM") && got != "-"+errRights {
+		if got := client.do(lines[last]); !strings.HasPrefix(got, "-NOPERM") && got != "-"+errs.Rights {
 			t.Errorf("%q: got %s", lines, got)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 const sourceID = "0123456789012345678901234567890123456789"
@@ -34,16 +35,16 @@ func fakeAddress(t testing.TB, serve func(net.Conn)) string {
 // finishLoad applies the steps of an empty snapshot, after which the source's stream is at offset 100.
 func (n *node) finishLoad() {
 	n.t.Helper()
-	items := [][]byte{n.srv.machine.Source().Load(1001, 0),
+	items := [][]byte{n.cluster.m.Source().Load(1001, 0),
 		fsm.SourcePosition{Generation: 1001}.Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: sourceID})}
-	if _, err := n.cluster.Propose(context.Background(), rootGroup, items, nil); err != nil {
+	if _, err := n.cluster.Propose(context.Background(), 0, items, nil); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
 func TestReplicaof(t *testing.T) {
 	t.Parallel()
-	const readOnly, loading = "-" + errReadOnly, "-" + errLoading
+	const readOnly, loading = "-" + errs.ReadOnly, "-" + errs.Loading
 	n, source := start(t, "enable-debug-command", "yes"), deadAddress(t)
 	f := n.follower().dial()
 	c, queued := n.dial(), n.dial()
@@ -51,7 +52,7 @@ func TestReplicaof(t *testing.T) {
 	if got := f.do("replicaof " + source); !strings.Contains(got, "holds keys") {
 		t.Fatalf("REPLICAOF with a key: %s", got)
 	}
-	c.expect("replicaof a,b 1", "-"+errMasterHost)
+	c.expect("replicaof a,b 1", "-"+errs.MasterHost)
 	c.expect("replicaof "+strings.Replace(n.addr, ":", " ", 1), "+OK") // itself
 	c.expect("del k", ":1")
 	queued.send("multi", "set k v")
@@ -59,7 +60,7 @@ func TestReplicaof(t *testing.T) {
 
 	f.expect("replicaof "+source, "+OK")
 	f.expect("slaveof "+source, "+OK Already connected to specified master")
-	queued.expect("exec", "-EXECABORT Transaction discarded because of: "+errReadOnly)
+	queued.expect("exec", "-EXECABORT Transaction discarded because of: "+errs.ReadOnly)
 	for _, c := range []*client{c, f} {
 		c.send("set k v", "get k", "psync ? -1", "ping")
 		c.expectReplies(readOnly, loading, loading, "+PONG")
@@ -72,7 +73,7 @@ func TestReplicaof(t *testing.T) {
 	n.finishLoad()
 	c.expect("debug populate 2", readOnly)
 	got = f.info("migration")
-	if addr, ok := got["migration_leader"]; !ok || addr != n.srv.leaderAddr() {
+	if addr, ok := got["migration_leader"]; !ok || addr != n.cluster.m.ClientAddr("n1") {
 		t.Errorf("INFO on a follower does not name the leader: %v", got)
 	}
 	if got["migration_stage"] != "streaming" || got["migration_link"] != "elsewhere" || got["migration_offset"] != "100" {
@@ -98,7 +99,7 @@ func TestSourceThatReplicatesTheCluster(t *testing.T) {
 		}
 	})
 	c.expect("replicaof "+source, "+OK")
-	redistest.Eventually(t, "the migration to stop", func() bool { return n.srv.machine.Source().Stopped != "" })
+	redistest.Eventually(t, "the migration to stop", func() bool { return n.cluster.m.Source().Stopped != "" })
 	if got := c.info("migration")["migration_error"]; !strings.Contains(got, "is a replica of this cluster") {
 		t.Errorf("the migration has stopped because of %q", got)
 	}
@@ -116,11 +117,11 @@ func TestFailoverAtFollower(t *testing.T) {
 	if got := source.do("psync " + sourceID + " 102 failover"); !strings.Contains(got, "would lose writes") {
 		t.Fatalf("PSYNC FAILOVER with a write that the cluster lacks: %s", got)
 	}
-	c.expect("set k v", "-"+errReadOnly)
+	c.expect("set k v", "-"+errs.ReadOnly)
 
 	n.cluster.set(func(c *fakeCluster) { c.propose, c.applyAnyway = &fakeError{unknown: true}, true })
 	source.send(fmt.Sprintf("psync %s 101 failover", sourceID))
-	redistest.Eventually(t, "the cut-over", func() bool { return !n.srv.machine.Source().Following() })
+	redistest.Eventually(t, "the cut-over", func() bool { return !n.cluster.m.Source().Following() })
 	n.cluster.set(func(c *fakeCluster) { c.propose = nil })
 	if got := source.syncLine(); !strings.HasPrefix(got, "+FULLRESYNC") {
 		t.Fatalf("PSYNC FAILOVER: %s", got)
@@ -141,5 +142,5 @@ func TestSourceLeavesBeforeCutOver(t *testing.T) {
 	_ = source.conn.(*net.TCPConn).CloseWrite()
 	source.expectClosed()
 	n.cluster.set(func(f *fakeCluster) { f.propose = nil })
-	c.expect("set k v", "-"+errReadOnly)
+	c.expect("set k v", "-"+errs.ReadOnly)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // A group that does not have the keys refuses these commands, although their arguments are invalid.
@@ -31,9 +32,9 @@ func TestUnblockInDataGroup(t *testing.T) {
 	waiter := dialAddr(t, c.client.conn.RemoteAddr().String())
 	id := strings.TrimPrefix(waiter.do("CLIENT ID"), ":")
 	waiter.send("BLPOP foo 0")
-	redistest.Eventually(t, "the client waits", func() bool { return c.srv.blocked.Load() == 1 })
+	redistest.Eventually(t, "the client waits", func() bool { return blockedCount(c.srv) == 1 })
 	c.client.expect("CLIENT UNBLOCK "+id+" ERROR", ":1")
-	waiter.expectReplies("-" + errUnblocked)
+	waiter.expectReplies("-" + errs.Unblocked)
 }
 
 // The slot moves before each attempt, for longer than request-timeout.
@@ -59,10 +60,10 @@ func TestMinReplicasAtLeaderOfGroup(t *testing.T) {
 	c.client.expect("CONFIG SET min-replicas-to-write 9", "+OK")
 	for _, db := range []string{"1", "0"} {
 		c.client.send("SELECT "+db, "MULTI", "RPUSH foo b", "EXEC")
-		c.client.expectReplies("+OK", "+OK", "+QUEUED", "-"+errExecRefused(errNoReplicas))
+		c.client.expectReplies("+OK", "+OK", "+QUEUED", "-"+errs.ExecRefused(errs.NoReplicas))
 	}
-	c.client.expect("BLPOP foo 0", "-"+errNoReplicas)
-	c.client.expect("MIGRATE 127.0.0.1 0 foo 0 1000", "-"+errNoReplicas) // before the other server gets the key
+	c.client.expect("BLPOP foo 0", "-"+errs.NoReplicas)
+	c.client.expect("MIGRATE 127.0.0.1 0 foo 0 1000", "-"+errs.NoReplicas) // before the other server gets the key
 	c.client.expect("CONFIG SET min-replicas-to-write 0", "+OK")
 	c.client.expect("LRANGE foo 0 -1", "[a]")
 }
@@ -83,8 +84,8 @@ func (c relayingTo) DialSession(context.Context, string) (net.Conn, error) {
 func startRelay(t testing.TB) (origin, member *threeGroups) {
 	const patience = "30000" // so that a slow node does not count as failed
 	member, origin = startThreeGroups(t, "heartbeat-timeout", patience), startThreeGroups(t, "heartbeat-timeout", patience)
-	origin.srv.attached.Store(&attachment{relayingTo{origin, member.srv}})
-	origin.srv.removeGroup(origin.srv.hosted(2))
+	setCluster(origin.srv, relayingTo{origin, member.srv})
+	dropDataGroup(origin.srv, 2)
 	return origin, member
 }
 
@@ -95,18 +96,18 @@ func TestRelayedTransactionSaysWhyItIsRefused(t *testing.T) {
 		t.Helper()
 		for _, c := range []*client{member.client, origin.client} {
 			c.send("MULTI", "SET foo 1", "DEL foo", "EXEC")
-			c.expectReplies("+OK", "+QUEUED", "+QUEUED", "-"+errExecRefused(text))
+			c.expectReplies("+OK", "+QUEUED", "+QUEUED", "-"+errs.ExecRefused(text))
 		}
 	}
 	member.full.Store(true)
-	refused(errDisksFull)
+	refused(errs.DisksFull)
 	member.full.Store(false)
 	member.client.expect("CONFIG SET min-replicas-to-write 9", "+OK")
-	refused(errNoReplicas)
+	refused(errs.NoReplicas)
 	member.client.expect("CONFIG SET min-replicas-to-write 0 maxmemory 1", "+OK")
 	shared, _ := member.m.SharedItem()
 	member.apply(2, shared)
-	refused(errOOM)
+	refused(errs.OOM)
 	for _, c := range []*client{member.client, origin.client} {
 		c.send("MULTI", "DEL foo", "EXEC")
 		c.expectReplies("+OK", "+QUEUED", "[:0]")
@@ -119,7 +120,7 @@ func TestRelayedDebug(t *testing.T) {
 	origin, member := startRelay(t)
 	member.client.expect("SET foo 1", "+OK")
 	want := member.client.do("DEBUG DIGEST-VALUE foo")
-	member.srv.config.Adjust("enable-debug-command", "local")
+	member.node.config.Adjust("enable-debug-command", "local")
 	origin.client.expect("DEBUG DIGEST-VALUE foo", want)
 }
 
@@ -153,7 +154,7 @@ func TestCloseWaitsForOrigins(t *testing.T) {
 	t.Parallel()
 	origin, member := startRelay(t)
 	var notified atomic.Bool
-	origin.srv.attached.Store(&attachment{slowRelay{relayingTo{origin, member.srv}, &notified}})
+	setCluster(origin.srv, slowRelay{relayingTo{origin, member.srv}, &notified})
 	origin.client.expect("INCR foo", ":1")
 	began := time.Now()
 	if err := member.srv.Close(t.Context()); err != nil {

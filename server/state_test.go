@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // delay makes the follower f apply what the leader n writes only when something waits for it there.
@@ -90,7 +91,7 @@ func TestLevelDoesNotWeaken(t *testing.T) {
 	before := n.dial()
 	before.expect("ping", "+PONG")
 	idle := n.dial()
-	redistest.Eventually(t, "the session of the idle client", func() bool { return n.srv.sessions.count() == 2 })
+	redistest.Eventually(t, "the session of the idle client", func() bool { return clientCount(n.srv) == 2 })
 	n.cluster.follows.Store(true)
 	after := n.dial()
 	for _, c := range []struct {
@@ -131,7 +132,7 @@ func TestNewConnectionNeedsNewPassword(t *testing.T) {
 	f := n.follower()
 	n.delay(f)
 	n.dial().expect("config set requirepass secret", "+OK")
-	f.dial().expect("get a", "-"+errNoAuth)
+	f.dial().expect("get a", "-"+errs.NoAuth)
 }
 
 // TestNewPasswordDoesNotDisturb: a client that has authenticated must not notice that the passwords of its user change.
