@@ -78,7 +78,7 @@ E2E       := ./cmd/redraft/internal/e2e
 GOTEST := run ./cmd/internal/gotest -vet=off
 
 # go test starts packages in the order in which they are named. The slow ones come first, so that none of them runs alone at the end.
-SLOW_FIRST := $(E2E)/upgrade $(E2E)/spread ./fsm ./cluster ./server $(E2E)/... ./fsm/lua ./fsm/value ./...
+SLOW_FIRST := $(E2E)/upgrade $(E2E)/spread ./fsm ./cluster ./server $(E2E)/routing $(E2E)/... ./fsm/lua ./fsm/value ./...
 
 # Many tests wait, so more of them run at once than a small machine has cores.
 .PHONY: test

@@ -11,7 +11,7 @@
 //	}
 //
 // Choose the first that will do of [Simulated], [Loopback] and [Processes]. Each runs the test in parallel with others. Nodes take the same
-// arguments in all three, and with REDRAFT_PROCESSES=1 they are always processes.
+// arguments in all three, and with REDRAFT_PROCESSES=1 they are processes.
 package harness
 
 import (
@@ -54,6 +54,11 @@ func Simulated(t *testing.T, test func(*T)) {
 		Processes(t, test)
 		return
 	}
+	AlwaysSimulated(t, test)
+}
+
+// AlwaysSimulated is like Simulated, but ignores REDRAFT_PROCESSES. That is for tests that call [Node.Stall], or depend on exact timing.
+func AlwaysSimulated(t *testing.T, test func(*T)) {
 	t.Parallel()
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {

@@ -35,17 +35,25 @@ func NewPipeline(t *T, p *Node, tag string) Pipeline {
 func (c Pipeline) Send(lines ...string) {
 	c.t.Helper()
 	_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
-	var b strings.Builder
+	var b []byte
 	for _, line := range lines {
-		words := strings.Split(strings.ReplaceAll(line, "@", c.Tag), " ")
-		fmt.Fprintf(&b, "*%d\r\n", len(words))
-		for _, w := range words {
-			fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), strings.ReplaceAll(w, "_", " "))
-		}
+		b = append(b, Encode(strings.ReplaceAll(line, "@", c.Tag))...)
 	}
-	if _, err := io.WriteString(c, b.String()); err != nil {
+	if _, err := c.Write(b); err != nil {
 		c.t.Fatal(err)
 	}
+}
+
+// Encode returns commands in RESP. Spaces separate their words, and _ stands for a space within a word.
+func Encode(lines ...string) (b []byte) {
+	for _, line := range lines {
+		words := strings.Split(line, " ")
+		b = fmt.Appendf(b, "*%d\r\n", len(words))
+		for _, w := range words {
+			b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(w), strings.ReplaceAll(w, "_", " "))
+		}
+	}
+	return b
 }
 
 // Reply returns the next reply as text. Of an error it returns the first word, and "closed" if the connection has ended.
