@@ -136,8 +136,9 @@ func (r *Run) Verdict() string {
 	}
 	all := r.history.Count(func(*history.Event) bool { return true })
 	open := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Unknown })
-	return fmt.Sprintf("%d faults, %.0f op/s, %d events, %d unknown, %d values that grow; %s",
-		r.injector.count, r.rate, all, open, len(r.finals), verdict)
+	pipelined := r.history.Count(func(e *history.Event) bool { return e.Seq != 0 && e.Outcome == history.Acknowledged })
+	return fmt.Sprintf("%d faults, %.0f op/s, %d events, %d pipelined, %d unknown, %d values that grow; %s",
+		r.injector.count, r.rate, all, pipelined, open, len(r.finals), verdict)
 }
 
 // options returns the nodes' flags and disks.
@@ -255,8 +256,8 @@ func (r *Run) startClients() (stop func()) {
 	end, running := new(atomic.Bool), new(sync.WaitGroup)
 	client := func(i int) *worker {
 		seed := rand.NewPCG(r.Seed, uint64(r.Number)<<8+uint64(i)+1)
-		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end, late: i >= workers,
-			noExpiry: r.noExpiry, tagged: r.Kind.spread, announced: announced}
+		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end,
+			late: i >= workers && i < firstPipeliner, noExpiry: r.noExpiry, tagged: r.Kind.spread, announced: announced}
 	}
 	if r.Kind.spread {
 		r.operator = &operator{rnd: rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+252)), nodes: nodes, dial: r.cluster.network.Dial,
@@ -268,6 +269,10 @@ func (r *Run) startClients() (stop func()) {
 	}
 	for i := range workers {
 		running.Go(client(i).run)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	for _, p := range newPipeliners(firstPipeliner, client) {
+		running.Go(func() { p.run(ctx) })
 	}
 	for i := range lateReaders {
 		running.Go(func() { client(workers + i).readLate(nodes[i%len(nodes)]) })
@@ -293,6 +298,7 @@ func (r *Run) startClients() (stop func()) {
 	}
 	return func() {
 		end.Store(true)
+		cancel()
 		running.Wait()
 	}
 }

@@ -158,10 +158,7 @@ func (c *worker) do(words []string) time.Duration {
 	e.Called = time.Since(c.h.Began)
 	answer, err := c.send(words)
 	returned := time.Since(c.h.Began)
-	if e.Outcome = outcome(err); e.Outcome != history.Unknown {
-		e.Returned = returned
-	}
-	e.Answer = history.AnswerText(e.Verb(), answer, err)
+	complete(e, answer, err, returned)
 	c.h.Add(e)
 	var refusal node.ErrorReply
 	if err != nil && !errors.As(err, &refusal) {
@@ -177,6 +174,14 @@ func (c *worker) do(words []string) time.Duration {
 		}
 	}
 	return returned - e.Called
+}
+
+// complete stores the result of a command in its event.
+func complete(e *history.Event, answer any, err error, returned time.Duration) {
+	if e.Outcome = outcome(err); e.Outcome != history.Unknown {
+		e.Returned = returned
+	}
+	e.Answer = history.AnswerText(e.Verb(), answer, err)
 }
 
 // redirection returns the address of the node to which an error reply sends the client, or an empty string.
@@ -198,7 +203,7 @@ func outcome(err error) history.Outcome {
 		return history.NotApplied
 	}
 	switch code, _, _ := strings.Cut(string(refusal), " "); code {
-	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "MOVED", "CROSSSLOT", "EXECABORT":
+	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "MOVED", "CROSSSLOT", "EXECABORT", "NOTAPPLIED":
 		return history.NotApplied
 	case "UNCERTAIN":
 		return history.Unknown
@@ -213,6 +218,11 @@ func (c *worker) draw() []string {
 	if c.rnd.IntN(100) < 30 || !strong && c.rnd.IntN(100) < 60 {
 		return c.grow(slot)
 	}
+	return c.textOrHash(slot)
+}
+
+// textOrHash returns a random command on one of the keys that Porcupine checks.
+func (c *worker) textOrHash(slot int) []string {
 	for {
 		words := c.text(c.key("text", slot))
 		if c.rnd.IntN(3) == 0 {

@@ -17,12 +17,17 @@ const porcupinePatience = 2 * time.Minute
 // expired at any time.
 func (h *History) Check(finals map[string]string, clocksSet bool) []string {
 	var violations []string
+	var values []*monotonicValue
 	for _, prefix := range []string{"log:", "count:", "hcount:"} {
 		events := h.byKey(prefix)
 		for _, key := range h.Keys(prefix) {
 			g := &monotonicValue{key: key, events: events[key], final: finals[key]}
 			violations = append(violations, g.check()...)
+			values = append(values, g)
 		}
+	}
+	if len(violations) == 0 { // otherwise it would report one of them again
+		violations = checkAcrossKeys(values)
 	}
 	h.checkModels(clocksSet, func(key string, ops []porcupine.Operation, result porcupine.CheckResult, _ porcupine.LinearizationInfo) {
 		violations = append(violations, fmt.Sprintf("%s: the history of %d events is not linearizable (Porcupine: %s)", key, len(ops), result))

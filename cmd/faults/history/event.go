@@ -3,7 +3,7 @@
 //
 // A client adds an [Event] to the [History] for each command. When the run is over and the final values are known,
 // [History.Check] looks for violations: [keyModel] checks the events of each key with Porcupine, and [growing] checks those of
-// values that only ever grow.
+// values that only ever grow. For these values, [checkAcrossKeys] also checks the order of pipelines, and that transactions are atomic.
 package history
 
 import (
@@ -39,6 +39,10 @@ type Event struct {
 	Outcome     Outcome       `json:"outcome"`
 	Answer      string        `json:"answer"`            // as text; an error begins with its code
 	AfterExpiry bool          `json:"settled,omitempty"` // called when every deadline had long passed
+
+	// Seq counts the requests of a connection that sends without waiting for replies, from 1 on. The commands of a transaction or script
+	// have the same number. It is 0 on other connections.
+	Seq int `json:"seq,omitempty"`
 }
 
 // Verb is the command's name.
@@ -78,7 +82,7 @@ type History struct {
 	conns  int
 }
 
-// Add records an event.
+// Add records an event. The events of a connection must be added in the order in which they were sent.
 func (h *History) Add(e *Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -129,7 +133,7 @@ func (h *History) byKey(prefix string) map[string][]*Event {
 		}
 	}
 	for _, list := range byKey {
-		slices.SortFunc(list, func(a, b *Event) int { return int(a.Called - b.Called) })
+		slices.SortStableFunc(list, func(a, b *Event) int { return int(a.Called - b.Called) })
 	}
 	return byKey
 }

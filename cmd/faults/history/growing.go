@@ -16,6 +16,7 @@ type monotonicValue struct {
 	events []*Event // in order of calls
 	final  string   // what all nodes have in the end, empty for no key
 
+	ends   map[string]int // where each token ends in final; checkTokens sets it
 	faults []string
 }
 
@@ -30,7 +31,8 @@ func (g *monotonicValue) fault(format string, args ...any) {
 //   - Every read returns a state that existed.
 //   - The answer to a write or a linearizable read shows a state at least as new as the newest that any client
 //     knew when the command was called. For bounded:MS, what was known MS before the call counts.
-//   - A read at session or above shows a state at least as new as what its connection knew.
+//   - A read at session or above shows a state at least as new as the answers to the earlier commands of its connection.
+//   - No answer shows a write that its connection has sent later.
 func (g *monotonicValue) check() []string {
 	if strings.HasPrefix(g.key, "log:") {
 		g.checkTokens()
@@ -39,18 +41,19 @@ func (g *monotonicValue) check() []string {
 	}
 	g.checkOrder()
 	g.checkSessions()
+	g.checkOvertaking()
 	return g.faults
 }
 
 // checkTokens checks a string.
 func (g *monotonicValue) checkTokens() {
 	count := map[string]int{}
-	end := map[string]int{}
+	g.ends = map[string]int{}
 	at := 0
 	for _, token := range strings.SplitAfter(g.final, ";") {
 		at += len(token)
 		count[token]++
-		end[token] = at
+		g.ends[token] = at
 	}
 	for _, e := range g.events {
 		if e.reads() {
@@ -65,8 +68,8 @@ func (g *monotonicValue) checkTokens() {
 		switch {
 		case e.Outcome == Acknowledged && n != 1, e.Outcome == Unknown && n > 1, e.Outcome == NotApplied && n > 0:
 			g.fault("%d times there: %v (%s)", n, e, e.Answer)
-		case e.Outcome == Acknowledged && e.Answer != strconv.Itoa(end[token]):
-			g.fault("it ends at %d: %v", end[token], e)
+		case e.Outcome == Acknowledged && e.Answer != strconv.Itoa(g.ends[token]):
+			g.fault("it ends at %d: %v", g.ends[token], e)
 		}
 	}
 	for token, n := range count {
@@ -181,5 +184,23 @@ func (g *monotonicValue) checkSessions() {
 			g.fault("its own connection had seen %d before %v", last[e.Conn], e)
 		}
 		last[e.Conn] = max(last[e.Conn], size)
+	}
+}
+
+// checkOvertaking checks that no write takes effect before an acknowledged command that its connection has sent earlier. A write with an
+// unknown outcome may itself be overtaken.
+func (g *monotonicValue) checkOvertaking() {
+	seen := map[int]int{} // the largest size in the answers of each connection
+	for _, e := range g.events {
+		size, ok := g.size(e)
+		if e.Outcome == Unknown && e.Verb() == "APPEND" {
+			size, ok = g.ends[e.Words[2]]
+		}
+		if ok && !e.reads() && size <= seen[e.Conn] {
+			g.fault("%v (conn %d, seq %d) has overtaken an earlier command of its connection, which saw %d", e, e.Conn, e.Seq, seen[e.Conn])
+		}
+		if e.Outcome == Acknowledged {
+			seen[e.Conn] = max(seen[e.Conn], size)
+		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Client sends commands to a node in RESP2, one at a time. It shares no code with the program, so that a bug in one cannot hide a
+// Client sends commands to a node in RESP2. It shares no code with the program, so that a bug in one cannot hide a
 // bug in the other.
 type Client struct {
 	conn net.Conn
@@ -48,18 +48,27 @@ func (c *Client) SetDeadline(t time.Time) { _ = c.conn.SetDeadline(t) }
 // Do sends a command and returns its answer: a string, an int64, nil, or a slice of answers. An error reply is returned as an
 // ErrorReply. After any other error the connection is unusable.
 func (c *Client) Do(words ...string) (any, error) {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(words))
-	for _, w := range words {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), w)
-	}
-	if _, err := io.WriteString(c.conn, b.String()); err != nil {
+	if err := c.Send(words); err != nil {
 		return nil, err
 	}
-	return c.read()
+	return c.Receive()
 }
 
-func (c *Client) read() (any, error) {
+// Send sends commands in one write, and does not wait for their answers. It may run in parallel with Receive.
+func (c *Client) Send(commands ...[]string) error {
+	var b strings.Builder
+	for _, words := range commands {
+		fmt.Fprintf(&b, "*%d\r\n", len(words))
+		for _, w := range words {
+			fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), w)
+		}
+	}
+	_, err := io.WriteString(c.conn, b.String())
+	return err
+}
+
+// Receive returns the next answer, in the same form as Do.
+func (c *Client) Receive() (any, error) {
 	line, err := c.in.ReadString('\n')
 	if err != nil {
 		return nil, err
@@ -96,7 +105,7 @@ func (c *Client) read() (any, error) {
 func (c *Client) readArray(size int64) (any, error) {
 	list := make([]any, 0, size)
 	for range size {
-		part, err := c.read()
+		part, err := c.Receive()
 		var refusal ErrorReply
 		if errors.As(err, &refusal) {
 			part = refusal

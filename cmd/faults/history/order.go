@@ -1,0 +1,151 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// An operation is what takes effect at one instant: a command, or all commands of a transaction or script. Operations are the vertices of
+// a graph whose edges say which one took effect first.
+type operation struct {
+	event  *Event       // its first command
+	before []*operation // the operations that must precede it
+
+	onPath bool       // the search is among its predecessors
+	latest *Event     // the last call among it and all its predecessors; nil until the search has visited them
+	via    *operation // the predecessor that leads to latest; nil if that is its own call
+}
+
+// follow adds an edge from an earlier operation, which may be nil.
+func (o *operation) follow(earlier *operation) {
+	if earlier != nil && earlier != o {
+		o.before = append(o.before, earlier)
+	}
+}
+
+// checkAcrossKeys looks for one order of the acknowledged writes and linearizable reads of all values. The order must agree with:
+//
+//  1. the sizes in the replies for each value;
+//  2. the order in which a connection has sent its commands on keys with the same hash tag, or on keys without one;
+//  3. transactions and scripts, which have one place for all their commands;
+//  4. real time.
+//
+// The first three define the graph. The order exists if the graph has no cycle, and no path from an operation to one that had returned
+// before it was called. The result has at most one violation.
+func checkAcrossKeys(values []*monotonicValue) []string {
+	g := &orderGraph{pipelined: map[[2]int]*operation{}}
+	for _, v := range values {
+		g.addValue(v)
+	}
+	g.addConnections()
+	for _, o := range g.operations {
+		if violation := o.visit(nil); violation != "" {
+			return []string{violation}
+		}
+	}
+	return nil
+}
+
+// orderGraph collects the operations and their edges.
+type orderGraph struct {
+	operations []*operation
+	pipelined  map[[2]int]*operation // by Event.Conn and Event.Seq
+}
+
+// operationOf returns the operation of an event, and adds it if it is new.
+func (g *orderGraph) operationOf(e *Event) *operation {
+	id := [2]int{e.Conn, e.Seq}
+	if o := g.pipelined[id]; o != nil {
+		return o
+	}
+	o := &operation{event: e}
+	if e.Seq != 0 {
+		g.pipelined[id] = o
+	}
+	g.operations = append(g.operations, o)
+	return o
+}
+
+// addValue adds the operations on a value, and orders them by rank.
+func (g *orderGraph) addValue(v *monotonicValue) {
+	byRank := map[int][]*operation{}
+	for _, e := range v.events {
+		if size, ok := v.size(e); ok && e.linear() {
+			byRank[rank(e, size)] = append(byRank[rank(e, size)], g.operationOf(e))
+		}
+	}
+	var previous []*operation
+	for _, r := range slices.Sorted(maps.Keys(byRank)) {
+		for _, o := range byRank[r] {
+			for _, earlier := range previous {
+				o.follow(earlier)
+			}
+		}
+		previous = byRank[r]
+	}
+}
+
+// rank returns the place of an event among those of its value. The write that has produced a size precedes the reads that saw it.
+func rank(e *Event, size int) int {
+	if e.reads() {
+		return 2*size + 1
+	}
+	return 2 * size
+}
+
+// addConnections orders the pipelined operations of each connection and hash tag.
+func (g *orderGraph) addConnections() {
+	type scope struct {
+		conn int
+		tag  string
+	}
+	last := map[scope]*operation{}
+	bySeq := func(a, b *operation) int { return cmp.Compare(a.event.Seq, b.event.Seq) }
+	for _, o := range slices.SortedFunc(maps.Values(g.pipelined), bySeq) {
+		_, tag, _ := strings.Cut(o.event.key(), "{")
+		s := scope{o.event.Conn, tag}
+		o.follow(last[s])
+		last[s] = o
+	}
+}
+
+// visit searches an operation and its predecessors depth first, and returns the first violation or an empty string. path leads to it.
+func (o *operation) visit(path []*operation) string {
+	if o.onPath {
+		return "the order has a cycle: " + describe(append(path[slices.Index(path, o):], o))
+	}
+	if o.latest != nil {
+		return ""
+	}
+	o.onPath, path = true, append(path, o)
+	latest := o.event
+	for _, earlier := range o.before {
+		if violation := earlier.visit(path); violation != "" {
+			return violation
+		}
+		if earlier.latest.Called > latest.Called {
+			latest, o.via = earlier.latest, earlier
+		}
+	}
+	o.onPath, o.latest = false, latest
+	if latest.Called <= o.event.Returned {
+		return ""
+	}
+	var chain []*operation
+	for ; o != nil; o = o.via {
+		chain = append(chain, o)
+	}
+	return "the first had returned before the last was called: " + describe(chain)
+}
+
+// describe formats operations of which each must follow the next.
+func describe(chain []*operation) string {
+	var parts []string
+	for _, o := range chain {
+		parts = append(parts, fmt.Sprintf("%.60v (conn %d, seq %d, called at %v)", o.event, o.event.Conn, o.event.Seq, o.event.Called))
+	}
+	return strings.Join(parts, " follows ")
+}
