@@ -22,6 +22,7 @@ FAULTS_FROM ?= 0
 FAULTS_SEED ?= 1
 FAULTS_KEEP ?=
 FAULTS_KINDS ?=
+FAULTS_OLD  ?=
 FAULTS_BUGS ?=
 FAULTS_BUGS_RUNS ?= 30
 
@@ -168,7 +169,8 @@ determinism: ## DETERMINISM_COMMANDS (200000) random commands on two machines, o
 .PHONY: faults
 faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) under faults, from number FAULTS_FROM of seed FAULTS_SEED
 	$(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.runs $(or $(FAULTS_RUNS),100) -faults.for $(FAULTS_FOR) \
-	  -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' -faults.kinds '$(FAULTS_KINDS)'
+	  -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' \
+	  -faults.kinds '$(FAULTS_KINDS)' -faults.old '$(abspath $(FAULTS_OLD))'
 
 .PHONY: faults-short
 faults-short: ## five runs under faults and one with a spread cluster; which of them the commit says
@@ -182,7 +184,7 @@ faults-short: ## five runs under faults and one with a spread cluster; which of 
 faults-spread: ## as faults, with spread clusters whose slots move all the time; FAULTS_RUNS is 200 by default
 	$(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.spread -faults.runs $(or $(FAULTS_RUNS),200) \
 	  -faults.for $(FAULTS_FOR) -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' \
-	  -faults.kinds '$(FAULTS_KINDS)'
+	  -faults.kinds '$(FAULTS_KINDS)' -faults.old '$(abspath $(FAULTS_OLD))'
 
 .PHONY: faults-bugs
 faults-bugs: ## see that runs under faults find mistakes made on purpose: FAULTS_BUGS (all) within FAULTS_BUGS_RUNS (30) runs

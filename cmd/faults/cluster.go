@@ -30,6 +30,7 @@ type links interface {
 // it. Clients know only the nodes' addresses.
 type cluster struct {
 	nodes   []*node.Node
+	bin     string // the program to test; some nodes may have an older one
 	network links
 	proxy   *network.Proxy // the same as network, if the nodes have proxies
 	root    string         // directory of all that the nodes write
@@ -45,6 +46,7 @@ type cluster struct {
 // clusterOptions describes the cluster to start.
 type clusterOptions struct {
 	bin  string
+	old  string // an older program for some of the nodes; empty for none
 	size int
 	args []string // of every node
 	disk string   // options of a tmpfs for each node's directory; empty for none
@@ -61,7 +63,7 @@ type clusterOptions struct {
 
 // newCluster starts nodes that form a cluster. The caller must close it, even after an error.
 func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
-	c := &cluster{spread: o.spread, announced: map[string]*node.Node{}}
+	c := &cluster{bin: o.bin, spread: o.spread, announced: map[string]*node.Node{}}
 	err := removeLeftovers()
 	if err != nil {
 		return c, err
@@ -93,6 +95,9 @@ func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
 		if err != nil {
 			return c, err
 		}
+	}
+	if o.old != "" {
+		c.mixVersions(rnd, o.old)
 	}
 	if o.wrongClocks {
 		if err := c.setFirstClocks(rnd); err != nil {

@@ -27,6 +27,7 @@ var (
 	kinds    = flag.String("faults.kinds", "", "the `kinds` of runs to alternate, separated by commas; empty for all that are not rare")
 	spread   = flag.Bool("faults.spread", false, "alternate the kinds of runs with a spread cluster, unless faults.kinds names some")
 	program  = flag.String("faults.program", "", "`path` of a program to test instead of a new build; without the tag seededbug no mover is held")
+	oldBin   = flag.String("faults.old", "", "`path` of an older program that some nodes of each run have")
 	keepAll  = flag.Bool("faults.all", false, "keep the files of every run, not only of those that fail")
 	keep     = flag.String("faults.keep", "", "`directory` for the files of failed runs; empty for a new one")
 )
@@ -58,6 +59,7 @@ func TestFaults(t *testing.T) {
 	stepped := map[string]int{}
 	for i := *from; i < *from+*runs; i++ {
 		r := NewRun(chosen, seed, i, *lasts)
+		r.oldBin = *oldBin
 		if r.Bin = *program; r.Bin == "" {
 			r.Bin = build(t, r.Kind, "")
 		}
@@ -136,6 +138,9 @@ func play(t *testing.T, r *Run) {
 		r.Seed, r.Number, r.Duration, *kinds)
 	if *spread {
 		command += " -faults.spread"
+	}
+	if r.oldBin != "" {
+		command += fmt.Sprintf(" -faults.old %q", r.oldBin)
 	}
 	dir := *keep
 	if dir == "" {

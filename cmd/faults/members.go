@@ -53,7 +53,7 @@ func (i *injector) replaceOne() {
 	}
 	i.wait(i.between(0, time.Second))
 	i.note("start %s with an empty directory", n.ID)
-	i.recordError(renew(n))
+	i.recordError(i.renew(n))
 }
 
 // change asks the leader for a change of the membership until it is acknowledged or the time is over.
@@ -73,9 +73,11 @@ func (i *injector) change(verb string, n *node.Node) bool {
 	return false
 }
 
-// renew kills a node and starts it with an empty directory.
-func renew(n *node.Node) error {
+// renew kills a node and starts it with an empty directory. A node with an older program gets the new one, because the cluster may
+// have raised its feature level without the node.
+func (c *cluster) renew(n *node.Node) error {
 	n.Kill()
+	n.Bin = c.bin
 	return errors.Join(n.Empty(), n.Start())
 }
 
@@ -102,7 +104,7 @@ func (c *cluster) readmit() error {
 	for _, n := range c.nodes {
 		in := func(m any) bool { return node.Field(m, "id") == n.ID }
 		if !slices.ContainsFunc(members, in) {
-			if err := renew(n); err != nil {
+			if err := c.renew(n); err != nil {
 				return err
 			}
 		}

@@ -39,7 +39,7 @@ func (i *injector) replaceInTurn() {
 			i.change("REMOVE", n) // otherwise the node is a member that has lost its directory
 		}
 		i.note("start %s with an empty directory", n.ID)
-		i.recordError(renew(n))
+		i.recordError(i.renew(n))
 		i.replaced++
 	}
 }

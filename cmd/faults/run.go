@@ -36,6 +36,8 @@ type Run struct {
 	Number   int
 	Duration time.Duration // how long the clients are at work
 
+	oldBin string // path of an older program for some of the nodes; empty for none
+
 	size     int  // of the cluster
 	smallLog bool // snapshots are taken often, and the log is short
 	boltdb   bool
@@ -123,6 +125,9 @@ func (r *Run) Verdict() string {
 	if r.cluster.noTCP != nil {
 		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
 	}
+	if r.oldBin != "" {
+		verdict = fmt.Sprintf("old at the end: %v; %s", r.cluster.oldNodes(), verdict)
+	}
 	if r.Kind.impatient {
 		verdict = fmt.Sprintf("%d abandoned writes; %s", len(r.injector.abandoned), verdict)
 	}
@@ -144,7 +149,7 @@ func (r *Run) Verdict() string {
 // options returns the nodes' flags and disks.
 func (r *Run) options() clusterOptions {
 	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power, spread: r.Kind.spread,
-		wrongClocks: r.Kind.wrongClocks}
+		wrongClocks: r.Kind.wrongClocks, old: r.oldBin}
 	if r.Kind.spread {
 		o.clusterMode = r.clusterMode
 		o.args = append(o.args, "--enable-debug-command", "yes", "--loglevel", "debug")

@@ -228,7 +228,7 @@ func (i *injector) replaceDead() {
 	i.change("REMOVE", n) // if this fails, the node is a member that has lost its directory
 	i.wait(i.between(0, 3*time.Second))
 	i.note("start %s with an empty directory", n.ID)
-	i.recordError(renew(n))
+	i.recordError(i.renew(n))
 	if i.chance(50) {
 		i.wait(i.between(0, time.Second))
 		i.disturbStep()
