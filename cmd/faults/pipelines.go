@@ -99,7 +99,8 @@ func (s *sharedConn) do(client int, pipeline []request) {
 	defer close(read)
 
 	s.mu.Lock()
-	e := history.Event{Client: client, Conn: s.conn.number, Seq: s.sent, Node: s.conn.addr, Level: s.conn.level, Called: time.Since(s.h.Began)}
+	e := history.Event{Client: client, Conn: s.conn.number, Seq: s.sent, Node: s.conn.addr, Level: s.conn.level,
+		Called: time.Since(s.h.Began)}
 	previous := s.lastRead
 	s.sent, s.lastRead = s.sent+len(pipeline), read
 	s.conn.SetDeadline(time.Now().Add(s.patience))

@@ -66,7 +66,8 @@ func TestOrderAcrossKeys(t *testing.T) {
 	} {
 		a, b := "count:a"+c.tagA, "count:b"+c.tagB
 		expand := strings.NewReplacer("A", a, "B", b, "L", "linearizable GET").Replace
-		h := pipelines([]string{expand("1/1 1-9 stale INCR A > 1"), expand(c.place + " 1-9 stale INCR B > 1"), expand(c.first), expand(c.second)})
+		h := pipelines([]string{expand("1/1 1-9 stale INCR A > 1"), expand(c.place + " 1-9 stale INCR B > 1"),
+			expand(c.first), expand(c.second)})
 		wantViolation(t, c.name, h.Check(map[string]string{a: "1", b: "1"}, false), c.fault)
 	}
 }
