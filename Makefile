@@ -229,9 +229,12 @@ conformance-cluster: build ## Redis' own tests of Redis Cluster; REDIS_SRC is th
 	./cmd/redraft/testdata/conformance-cluster.sh $(BIN)
 
 .PHONY: bench
-bench: build ## what docs/reference/performance.md reports, beside redis-server: about a quarter of an hour on an idle machine
+bench: build ## what docs/reference/performance.md reports, beside redis-server: about 20 minutes on an idle machine
 	$(GO) run ./cmd/bench throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
 	$(GO) run ./cmd/bench throughput redis-none,redraft R1 R2 M1
+	$(GO) run ./cmd/bench throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
+	$(GO) run ./cmd/bench -rtt 1ms throughput redis-wait,redraft A1 A2m A3x
+	$(GO) run ./cmd/bench -rtt 10ms throughput redis-wait,redraft W2
 	$(GO) run ./cmd/bench throughput redis-always,redraft-one W2 W4
 	$(GO) run ./cmd/bench throughput redraft,redraft-3,redraft-6 W2 W4 W5
 	$(GO) run ./cmd/bench node-memory redraft,redraft-3,redraft-6

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/bench/load"
@@ -51,7 +52,7 @@ func (c *cluster) readLeaders(leaders *[slots.Count]string) error {
 			return fmt.Errorf("a group has not settled: %v", g)
 		}
 		for slot := range own.Slots() {
-			leaders[slot] = fmt.Sprint(field("leader"))
+			leaders[slot] = strings.Replace(fmt.Sprint(field("leader")), delayedHost, directHost, 1)
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"time"
 )
@@ -24,6 +25,7 @@ type options struct {
 	rounds int
 	length time.Duration // of a run
 	keys   int
+	rtt    time.Duration // added to each round trip between two nodes
 }
 
 func main() {
@@ -40,6 +42,7 @@ func run(args []string) error {
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 1000000 otherwise")
+	flags.DurationVar(&o.rtt, "rtt", 0, "time that a proxy adds to each round trip between two nodes; clients are not delayed")
 	flags.Usage = func() {
 		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory|node-memory|files|latency SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
 		flags.PrintDefaults()
@@ -59,6 +62,10 @@ func run(args []string) error {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	o.dir = dir
+	if o.rtt > 0 {
+		// A goroutine in sleepUntil keeps its processor for a while. The other goroutines must not have to wait for that.
+		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 8)
+	}
 	what, systems := flags.Arg(0), strings.Split(flags.Arg(1), ",")
 	if o.keys == 0 {
 		if o.keys = 1_000_000; what == "throughput" {

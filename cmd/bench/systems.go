@@ -54,12 +54,15 @@ type cluster struct {
 	dir    string
 	nodes  []*node.Node       // the first one leads when it starts
 	keysAt map[string][]int32 // see load.Options.KeysAt; nil unless the system is spread
+
+	rtt     time.Duration  // added to each round trip between two nodes
+	proxies []net.Listener // that add it
 }
 
 // newCluster returns a system, named as on the command line, with a directory and no nodes.
 func newCluster(o *options, label string) (*cluster, error) {
 	name, binary, other := strings.Cut(label, "=")
-	c := &cluster{label: label, binary: binary}
+	c := &cluster{label: label, binary: binary, rtt: o.rtt}
 	for _, s := range systems() {
 		if s.name == name {
 			c.system = s
@@ -136,22 +139,43 @@ func (c *cluster) prepare() (*node.Node, error) {
 		return nil, err
 	}
 	id := fmt.Sprint("node", len(c.nodes)+1)
-	n := &node.Node{ID: id, Bin: c.binary, Addr: "127.0.0.1:" + strconv.Itoa(ports[0]), Dir: filepath.Join(c.dir, id),
+	n := &node.Node{ID: id, Bin: c.binary, Addr: directHost + ":" + strconv.Itoa(ports[0]), Dir: filepath.Join(c.dir, id),
 		Log: filepath.Join(c.dir, id+".log"), Launch: (*exec.Cmd).Start, Dialer: dialTCP}
 	if err := os.Mkdir(n.Dir, 0o700); err != nil {
 		return nil, err
 	}
-	n.Args = []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(ports[0]), "--dir", n.Dir}
+	n.Args = []string{"--bind", directHost, "--port", strconv.Itoa(ports[0]), "--dir", n.Dir}
 	if c.redis != nil {
 		n.Args = append(append(n.Args, "--save", ""), c.redis...)
 	} else {
 		n.Args = append(n.Args, "--raft-port", strconv.Itoa(ports[1]))
 	}
+	host := directHost
+	if c.rtt > 0 {
+		host = delayedHost
+		if err := c.delay(n, ports); err != nil {
+			return nil, err
+		}
+	}
 	if len(c.nodes) > 0 {
-		host, port, _ := net.SplitHostPort(c.nodes[0].Addr)
+		_, port, _ := net.SplitHostPort(c.nodes[0].Addr)
 		n.Args = append(n.Args, "--replicaof", host+" "+port)
 	}
 	return n, nil
+}
+
+// delay starts a proxy for each port of a node, and makes the node announce the proxies' host.
+func (c *cluster) delay(n *node.Node, ports []int) error {
+	n.Args = append(n.Args, "--replica-announce-ip", delayedHost)
+	for _, port := range ports {
+		l, err := net.Listen("tcp", net.JoinHostPort(delayedHost, strconv.Itoa(port)))
+		if err != nil {
+			return err
+		}
+		c.proxies = append(c.proxies, l)
+		go serveDelayed(l, net.JoinHostPort(directHost, strconv.Itoa(port)), c.rtt/2)
+	}
+	return nil
 }
 
 func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
@@ -185,6 +209,9 @@ func await(limit time.Duration, f func() error) error {
 func (c *cluster) stop() {
 	for _, n := range c.nodes {
 		n.Kill()
+	}
+	for _, l := range c.proxies {
+		_ = l.Close()
 	}
 }
 

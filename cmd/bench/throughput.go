@@ -17,28 +17,50 @@ type workload struct {
 	mix         []load.Share
 	connections int
 	pipeline    int
-	allNodes    bool // the connections are distributed over all nodes
+	traits      traits
 	valueSize   int
 }
+
+// traits is a set of ways in which a workload differs from batches of random commands at the first node.
+type traits int
+
+const (
+	allNodes   traits = 1 << iota // the connections are distributed over all nodes
+	atFollower                    // they go to a follower of redraft. A replica of Redis takes no writes, so Redis gets them at its master
+	inTurn                        // the commands of the mix alternate
+	shared                        // each connection has sharedBy commands outstanding
+	piped                         // redis-cli --pipe sends the commands
+)
+
+// sharedBy is the number of an application's threads that share a connection.
+const sharedBy = 64
 
 func workloads() []workload {
 	one := func(c load.Command) []load.Share { return []load.Share{{Command: c, Weight: 1}} }
 	mixed := []load.Share{{Command: load.Get, Weight: 80}, {Command: load.Set, Weight: 20}}
+	both := []load.Share{{Command: load.Get, Weight: 1}, {Command: load.Set, Weight: 1}}
 	return []workload{
-		{"W1", "SET, 1 connection", one(load.Set), 1, 1, false, valueSize},
-		{"W2", "SET, 50 connections", one(load.Set), 50, 1, false, valueSize},
-		{"W3", "SET, 200 connections", one(load.Set), 200, 1, false, valueSize},
-		{"W4", "SET, 50 connections, pipelines of 16", one(load.Set), 50, 16, false, valueSize},
-		{"W5", "SET, 200 connections, pipelines of 16", one(load.Set), 200, 16, false, valueSize},
-		{"R1", "GET, 50 connections", one(load.Get), 50, 1, false, valueSize},
-		{"R2", "GET, 50 connections, pipelines of 16", one(load.Get), 50, 16, false, valueSize},
-		{"R3", "GET, 51 connections to all nodes", one(load.Get), 51, 1, true, valueSize},
-		{"M1", "80 % GET, 20 % SET, 50 connections", mixed, 50, 1, false, valueSize},
-		{"L1", "SET of 4 KB, 50 connections", one(load.Set), 50, 1, false, 4096},
-		{"I1", "INCR, 50 connections", one(load.Incr), 50, 1, false, valueSize},
-		{"H1", "HSET on one hash, 50 connections", one(load.HSet), 50, 1, false, valueSize},
-		{"Z1", "ZADD on one sorted set, 50 connections", one(load.ZAdd), 50, 1, false, valueSize},
-		{"Q1", "LPUSH on one list, 50 connections", one(load.LPush), 50, 1, false, valueSize},
+		{"W1", "SET, 1 connection", one(load.Set), 1, 1, 0, valueSize},
+		{"W2", "SET, 50 connections", one(load.Set), 50, 1, 0, valueSize},
+		{"W3", "SET, 200 connections", one(load.Set), 200, 1, 0, valueSize},
+		{"W4", "SET, 50 connections, pipelines of 16", one(load.Set), 50, 16, 0, valueSize},
+		{"W5", "SET, 200 connections, pipelines of 16", one(load.Set), 200, 16, 0, valueSize},
+		{"R1", "GET, 50 connections", one(load.Get), 50, 1, 0, valueSize},
+		{"R2", "GET, 50 connections, pipelines of 16", one(load.Get), 50, 16, 0, valueSize},
+		{"R3", "GET, 51 connections to all nodes", one(load.Get), 51, 1, allNodes, valueSize},
+		{"M1", "80 % GET, 20 % SET, 50 connections", mixed, 50, 1, 0, valueSize},
+		{"L1", "SET of 4 KB, 50 connections", one(load.Set), 50, 1, 0, 4096},
+		{"I1", "INCR, 50 connections", one(load.Incr), 50, 1, 0, valueSize},
+		{"H1", "HSET on one hash, 50 connections", one(load.HSet), 50, 1, 0, valueSize},
+		{"Z1", "ZADD on one sorted set, 50 connections", one(load.ZAdd), 50, 1, 0, valueSize},
+		{"Q1", "LPUSH on one list, 50 connections", one(load.LPush), 50, 1, 0, valueSize},
+		{"A1", "GET and SET in turn, 1 connection, pipelines of 16", both, 1, 16, inTurn, valueSize},
+		{"A1c", "GET and SET in turn, 50 connections, pipelines of 16", both, 50, 16, inTurn, valueSize},
+		{"A2m", "80 % GET, 20 % SET, a shared connection", mixed, 1, 8, shared, valueSize},
+		{"A3x", "MULTI, INCR, EXPIRE, EXEC, a shared connection", one(load.Transaction), 1, 8, shared, valueSize},
+		{"A8m", "80 % GET, 20 % SET, a shared connection to a follower", mixed, 1, 8, shared | atFollower, valueSize},
+		{"A8x", "EVALSHA of a token bucket, a shared connection to a follower", one(load.Script), 1, 8, shared | atFollower, valueSize},
+		{"A2p", "SET of each key with redis-cli --pipe", nil, 1, 0, piped, valueSize},
 	}
 }
 
@@ -90,14 +112,34 @@ func throughput(o *options, names, chosen []string) error {
 	return nil
 }
 
+// loadOn returns the options that run the workload on a cluster.
+func (w workload) loadOn(o *options, c *cluster) load.Options {
+	l := load.Options{Addrs: c.addrs(), Connections: w.connections, Pipeline: w.pipeline, Mix: w.mix, Keys: o.keys,
+		ValueSize: w.valueSize, Duration: o.length, Replicas: c.replicas, KeysAt: c.keysAt, InTurn: w.traits&inTurn != 0}
+	if w.traits&shared != 0 {
+		l.Outstanding = sharedBy
+	}
+	switch {
+	case w.traits&atFollower != 0 && c.redis == nil:
+		l.Addrs, l.KeysAt = l.Addrs[len(l.Addrs)-1:], nil
+	case w.traits&allNodes == 0 && !c.spread:
+		l.Addrs = l.Addrs[:1]
+	}
+	return l
+}
+
 func measure(o *options, w workload, c *cluster) (sample, error) {
-	addrs := c.addrs()
-	if !w.allNodes && !c.spread {
-		addrs = addrs[:1]
+	if w.traits&piped != 0 {
+		return measurePipe(o, w, c)
+	}
+	l := w.loadOn(o, c)
+	if w.mix[0].Command == load.Script {
+		if _, err := c.nodes[0].Ask(10*time.Second, "SCRIPT", "LOAD", load.TokenBucket); err != nil {
+			return sample{}, err
+		}
 	}
 	used, usedFirst := c.cpuTime(), cpuTimeOf(c.nodes[0])
-	r, err := load.Run(load.Options{Addrs: addrs, Connections: w.connections, Pipeline: w.pipeline, Mix: w.mix, Keys: o.keys,
-		ValueSize: w.valueSize, Duration: o.length, Replicas: c.replicas, KeysAt: c.keysAt})
+	r, err := load.Run(l)
 	if err != nil {
 		return sample{}, err
 	}

@@ -2,7 +2,7 @@
 //
 // One thread drives all connections with epoll, so that most of the CPU time is left to the servers, which run on the same machine. Each
 // connection works in a closed loop: it sends a batch of commands, waits for all replies, and sends the next batch. Every command of a
-// batch has the time of the whole batch as its latency.
+// batch has the time of the whole batch as its latency. With [Options.Outstanding], the batches of a connection overlap.
 package load
 
 import (
@@ -27,6 +27,14 @@ type Options struct {
 
 	// KeysAt, if not nil, has for each address the numbers of the keys that its connections use.
 	KeysAt map[string][]int32
+
+	// InTurn sends the commands of Mix one after the other, each as often as its weight says, instead of at random.
+	InTurn bool
+
+	// Outstanding, if not 0, is the number of commands that each connection keeps in flight, as if so many threads shared it. A batch
+	// replaces the commands that have just completed, and is sent in parts of Pipeline commands. A command is complete with its own reply,
+	// or if it is a write and Replicas is set, with the WAIT of its batch.
+	Outstanding int
 }
 
 // Share is a command and how often it is sent, relative to the others.

@@ -18,7 +18,8 @@ func TestReplySize(t *testing.T) {
 		ok   bool
 	}{
 		{"", 0, true}, {"+OK\r", 0, true}, {"+OK\r\n+", 5, true}, {"-ERR x\r\n", 8, true}, {":12\r\n", 5, true},
-		{"$-1\r\n$", 5, true}, {"$3\r\nab", 0, true}, {"$3\r\nabc\r\n+", 9, true}, {"$x\r\n", 0, false}, {"*1\r\n", 0, false},
+		{"$-1\r\n$", 5, true}, {"$3\r\nab", 0, true}, {"$3\r\nabc\r\n+", 9, true}, {"$x\r\n", 0, false}, {"%1\r\n", 0, false},
+		{"*2\r\n:1\r\n", 0, true}, {"*2\r\n:1\r\n:2\r\n+", 12, true}, {"*1\r\n?\r\n", 0, false},
 	} {
 		if size, ok := replySize([]byte(c.in)); size != c.size || ok != c.ok {
 			t.Errorf("replySize(%q) = %d, %t, want %d, %t", c.in, size, ok, c.size, c.ok)
@@ -91,6 +92,25 @@ func TestFillWritesEachKeyOnce(t *testing.T) {
 	}
 	if len(keys) != 1000 || !keys[Key(0)] || !keys[Key(999)] {
 		t.Errorf("%d different keys were written, want 1000", len(keys))
+	}
+}
+
+// TestOutstanding: a transaction counts as one command, and only if all its parts and its WAIT succeed.
+func TestOutstanding(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		exec, wait string
+		want       int
+	}{
+		{"*2\r\n:1\r\n:1\r\n", ":1\r\n", 20}, {"*2\r\n:1\r\n-OOM\r\n", ":1\r\n", 10}, {"*2\r\n:1\r\n:1\r\n", ":0\r\n", 10},
+	} {
+		addr, _ := listen(t, map[string]string{"GET": "$-1\r\n", "MULTI": "+OK\r\n", "INCR": "+QUEUED\r\n", "EXPIRE": "+QUEUED\r\n",
+			"EXEC": c.exec, "WAIT": c.wait})
+		r, err := Run(Options{Addrs: []string{addr}, Connections: 1, Pipeline: 3, Outstanding: 8, Mix: []Share{{Get, 1}, {Transaction, 1}},
+			InTurn: true, Keys: 20, Fill: true, Replicas: 1})
+		if err != nil || r.Commands != c.want {
+			t.Errorf("EXEC %q, WAIT %q: the result is %+v, %v, want %d commands", c.exec, c.wait, r, err, c.want)
+		}
 	}
 }
 

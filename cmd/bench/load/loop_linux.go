@@ -30,17 +30,25 @@ type loop struct {
 	errors           map[string]int
 }
 
-// connection is a connection to a server, with the batch that it is working on.
+// connection is a connection to a server, with the batches that it is working on.
 type connection struct {
-	fd       int
-	addr     string
-	out      []byte // what is not sent yet
-	in       []byte // received bytes of an incomplete reply
-	commands int    // of the batch
-	failed   int    // those with an error reply
-	replies  int    // still awaited, that of WAIT included
-	waits    bool   // the last reply is that of WAIT
-	sent     time.Time
+	fd   int
+	addr string
+	out  []byte // what is not sent yet
+	in   []byte // received bytes of an incomplete reply
+
+	awaited  []awaitedReply // in the order of the requests
+	open     int            // commands that are not complete
+	answered int            // those of them that have succeeded, and are complete at the end of their batch
+	failed   bool           // the present command has got an error reply
+}
+
+// awaitedReply describes a reply that has not arrived yet.
+type awaitedReply struct {
+	sent        time.Time
+	endsCommand bool // it is the last reply to a command
+	completes   bool // that command does not wait for the end of its batch
+	endsBatch   bool // it is the last reply of a batch. Unless it ends a command, it is that of WAIT
 }
 
 // run is Run for valid options.
@@ -129,7 +137,7 @@ func (l *loop) disconnect(c *connection) {
 // run sends batches and reads replies until the end of the run.
 func (l *loop) run() error {
 	for _, c := range l.connections {
-		if err := l.sendBatch(c); err != nil {
+		if err := l.refill(c, time.Now()); err != nil {
 			return err
 		}
 	}
@@ -161,48 +169,64 @@ func (l *loop) handle(c *connection, events uint32) error {
 	if events&^unix.EPOLLOUT == 0 {
 		return nil
 	}
-	if err := l.receive(c); err != nil || c.replies > 0 {
+	if err := c.receive(); err != nil {
 		return err
 	}
 	now := time.Now()
-	if good := c.commands - c.failed; !now.Before(l.measureFrom) && now.Before(l.end) {
-		l.succeeded += good
-		for range good {
-			l.latency.Add(int64(now.Sub(c.sent)))
-		}
+	if err := l.consume(c, now); err != nil {
+		return err
 	}
 	if l.stop.Load() && now.Before(l.end) {
 		l.end = now
 	}
-	if !now.Before(l.end) {
-		l.disconnect(c)
-		return nil
-	}
-	return l.sendBatch(c)
+	return l.refill(c, now)
 }
 
-// sendBatch sends the next batch, or closes the connection if there is none.
-func (l *loop) sendBatch(c *connection) error {
-	c.commands, c.failed, c.waits = l.o.Pipeline, 0, false
+// refill sends the next batch if the connection may have more in flight. It closes the connection if nothing is left to send or to await.
+func (l *loop) refill(c *connection, now time.Time) error {
+	size := 0
+	if l.o.Outstanding > 0 {
+		size = l.o.Outstanding - c.open
+	} else if len(c.awaited) == 0 {
+		size = l.o.Pipeline
+	}
 	if l.o.Fill {
-		c.commands = min(c.commands, l.left)
-		l.left -= c.commands
+		size = min(size, l.left)
+		l.left -= size
 	}
-	if c.commands == 0 {
+	if size > 0 && now.Before(l.end) {
+		return l.sendBatch(c, size)
+	}
+	if len(c.awaited) == 0 {
 		l.disconnect(c)
-		return nil
 	}
+	return nil
+}
+
+// sendBatch sends size commands, at most Options.Pipeline in one system call.
+func (l *loop) sendBatch(c *connection, size int) error {
 	l.requests.own = l.o.KeysAt[c.addr]
-	for range c.commands {
+	sent, waits := time.Now(), false
+	for i := range size {
+		if i > 0 && i%l.o.Pipeline == 0 {
+			if err := l.send(c); err != nil {
+				return err
+			}
+		}
 		command := l.requests.choose()
-		c.waits = c.waits || command != Get && l.o.Replicas > 0
+		needsWait := command != Get && l.o.Replicas > 0
+		waits = waits || needsWait
 		c.out = l.requests.appendCommand(c.out, command)
+		for left := command.replies(); left > 0; left-- {
+			c.awaited = append(c.awaited, awaitedReply{sent: sent, endsCommand: left == 1, completes: l.o.Outstanding > 0 && !needsWait})
+		}
 	}
-	if c.replies = c.commands; c.waits {
+	if waits {
 		c.out = appendWait(c.out, l.o.Replicas)
-		c.replies++
+		c.awaited = append(c.awaited, awaitedReply{sent: sent})
 	}
-	c.sent = time.Now()
+	c.awaited[len(c.awaited)-1].endsBatch = true
+	c.open += size
 	return l.send(c)
 }
 
@@ -221,8 +245,8 @@ func (l *loop) send(c *connection) error {
 	return unix.EpollCtl(l.epoll, unix.EPOLL_CTL_MOD, c.fd, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLET, Fd: int32(c.fd)})
 }
 
-// receive reads what has arrived, and counts complete replies.
-func (l *loop) receive(c *connection) error {
+// receive reads what has arrived.
+func (c *connection) receive() error {
 	for {
 		const room = 16 << 10
 		have := len(c.in)
@@ -242,37 +266,75 @@ func (l *loop) receive(c *connection) error {
 			break
 		}
 	}
-	rest := c.in
-	for c.replies > 0 {
+	return nil
+}
+
+// consume counts the complete replies that were received, and removes them.
+func (l *loop) consume(c *connection, now time.Time) error {
+	rest, awaited := c.in, c.awaited
+	for len(awaited) > 0 {
 		size, ok := replySize(rest)
 		if !ok {
 			return fmt.Errorf("%s has sent an invalid reply: %.40q", c.addr, rest)
 		} else if size == 0 {
 			break
 		}
-		c.replies--
-		l.check(c, rest[:size])
-		rest = rest[size:]
+		l.count(c, awaited[0], rest[:size], now)
+		rest, awaited = rest[size:], awaited[1:]
 	}
-	c.in = c.in[:copy(c.in, rest)]
+	c.in, c.awaited = c.in[:copy(c.in, rest)], c.awaited[:copy(c.awaited, awaited)]
 	return nil
 }
 
-// check counts a reply that is an error, or that of a WAIT for which too few replicas have answered.
-func (l *loop) check(c *connection, reply []byte) {
+// count records the errors in a reply, and the commands that it completes. If a WAIT fails, so do the commands that have waited for it.
+func (l *loop) count(c *connection, a awaitedReply, reply []byte, now time.Time) {
+	isWait := a.endsBatch && !a.endsCommand
+	if text := l.errorIn(reply, isWait); text != "" {
+		l.errors[text]++
+		c.failed = true
+	}
+	good := 0
 	switch {
-	case reply[0] == '-':
-		l.errors[string(bytes.TrimSpace(reply[1:]))]++
-		c.failed = min(c.failed+1, c.commands)
-	case c.waits && c.replies == 0:
-		if n, err := strconv.Atoi(string(bytes.TrimSpace(reply[1:]))); err != nil || n < l.o.Replicas {
-			l.errors["WAIT: too few replicas"]++
-			c.failed = c.commands
+	case c.failed && isWait:
+		c.open, c.answered, c.failed = c.open-c.answered, 0, false
+	case !a.endsCommand:
+	case c.failed:
+		c.open, c.failed = c.open-1, false
+	case a.completes:
+		good = 1
+	default:
+		c.answered++
+	}
+	if a.endsBatch {
+		good, c.answered = good+c.answered, 0
+	}
+	c.open -= good
+	if good > 0 && !now.Before(l.measureFrom) && now.Before(l.end) {
+		l.succeeded += good
+		for range good {
+			l.latency.Add(int64(now.Sub(a.sent)))
 		}
 	}
 }
 
-// replySize returns the size of the first reply in b: a simple string, an error, an integer or a bulk string. It is 0 if
+// errorIn returns the text of the first error in a reply, or an empty string.
+func (l *loop) errorIn(reply []byte, isWait bool) string {
+	switch {
+	case reply[0] == '-':
+		return string(bytes.TrimSpace(reply[1:]))
+	case reply[0] == '*': // of EXEC, whose other elements are integers
+		_, rest, _ := bytes.Cut(reply, []byte("\n-"))
+		text, _, _ := bytes.Cut(rest, []byte("\r"))
+		return string(text)
+	case isWait:
+		if n, err := strconv.Atoi(string(bytes.TrimSpace(reply[1:]))); err != nil || n < l.o.Replicas {
+			return "WAIT: too few replicas"
+		}
+	}
+	return ""
+}
+
+// replySize returns the size of the first reply in b: a simple string, an error, an integer, a bulk string or an array. It is 0 if
 // the reply is incomplete, and ok is false if it is anything else.
 func replySize(b []byte) (size int, ok bool) {
 	end := bytes.IndexByte(b, '\n') + 1
@@ -281,6 +343,18 @@ func replySize(b []byte) (size int, ok bool) {
 	}
 	switch b[0] {
 	case '+', '-', ':':
+		return end, true
+	case '*':
+		n, err := strconv.Atoi(string(bytes.TrimSpace(b[1:end])))
+		if err != nil || n < 0 {
+			return 0, false
+		}
+		for range n {
+			if size, ok = replySize(b[end:]); size == 0 {
+				return 0, ok
+			}
+			end += size
+		}
 		return end, true
 	case '$':
 		n, err := strconv.Atoi(string(bytes.TrimSpace(b[1:end])))

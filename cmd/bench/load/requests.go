@@ -1,8 +1,11 @@
 package load
 
 import (
+	"crypto/sha1"
+	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"time"
 )
 
 // Command is a command that a load can send.
@@ -16,7 +19,27 @@ const (
 	HSet
 	ZAdd
 	LPush
+	Transaction // MULTI, INCR, EXPIRE and EXEC on one key, which count as one command
+	Script      // EVALSHA of TokenBucket on one key
 )
+
+// TokenBucket is a rate limiter in Lua. The servers must have loaded it before a run with Script. Its argument is the time in ms.
+const TokenBucket = `local capacity, perMs, now = 100, 0.01, tonumber(ARGV[1])
+local stored = redis.call('HMGET', KEYS[1], 'left', 'at')
+local left = capacity
+if stored[1] then left = math.min(capacity, stored[1] + (now - stored[2]) * perMs) end
+local taken = left >= 1 and 1 or 0
+redis.call('HSET', KEYS[1], 'left', left - taken, 'at', ARGV[1])
+redis.call('EXPIRE', KEYS[1], 3600)
+return taken`
+
+// replies returns the number of replies that the command gets.
+func (c Command) replies() int {
+	if c == Transaction {
+		return 4
+	}
+	return 1
+}
 
 const keySize = 16
 
@@ -29,10 +52,13 @@ type requests struct {
 	own     []int32 // the keys of the present connection; nil for all
 	text    []byte  // values are parts of it
 	key     [keySize]byte
+	turn    int    // commands so far, if o.InTurn
+	sha     []byte // of TokenBucket, in hexadecimal
 }
 
 func newRequests(o *Options) *requests {
 	r := &requests{o: o, random: rand.New(rand.NewPCG(rand.Uint64(), 0)), text: make([]byte, 1<<20+o.ValueSize)}
+	r.sha = fmt.Appendf(nil, "%x", sha1.Sum([]byte(TokenBucket)))
 	for _, s := range o.Mix {
 		r.weights += s.Weight
 	}
@@ -45,6 +71,10 @@ func newRequests(o *Options) *requests {
 // choose returns the command to send next.
 func (r *requests) choose() Command {
 	at := r.random.IntN(r.weights)
+	if r.o.InTurn {
+		at = r.turn % r.weights
+		r.turn++
+	}
 	for _, s := range r.o.Mix {
 		if at -= s.Weight; at < 0 {
 			return s.Command
@@ -66,6 +96,14 @@ func (r *requests) appendCommand(b []byte, c Command) []byte {
 		return AppendRequest(b, "HSET", []byte("hash"), r.nextKey("fld:"), r.value())
 	case ZAdd:
 		return AppendRequest(b, "ZADD", []byte("zset"), strconv.AppendInt(nil, int64(r.random.IntN(1e6)), 10), r.nextKey("mem:"))
+	case Transaction:
+		key := r.nextKey("txn:")
+		b = AppendRequest[string](b, "MULTI")
+		b = AppendRequest(b, "INCR", key)
+		b = AppendRequest(b, "EXPIRE", key, []byte("3600"))
+		return AppendRequest[string](b, "EXEC")
+	case Script:
+		return AppendRequest(b, "EVALSHA", r.sha, []byte("1"), r.nextKey("lim:"), strconv.AppendInt(nil, time.Now().UnixMilli(), 10))
 	default:
 		return AppendRequest(b, "LPUSH", []byte("list"), r.value())
 	}
