@@ -36,6 +36,8 @@ type Run struct {
 	Number   int
 	Duration time.Duration // how long the clients are at work
 
+	oldBin string // path of an older program for some of the nodes; empty for none
+
 	size     int  // of the cluster
 	smallLog bool // snapshots are taken often, and the log is short
 	boltdb   bool
@@ -123,6 +125,9 @@ func (r *Run) Verdict() string {
 	if r.cluster.noTCP != nil {
 		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
 	}
+	if r.oldBin != "" {
+		verdict = fmt.Sprintf("old at the end: %v; %s", r.cluster.oldNodes(), verdict)
+	}
 	if r.Kind.impatient {
 		verdict = fmt.Sprintf("%d abandoned writes; %s", len(r.injector.abandoned), verdict)
 	}
@@ -136,14 +141,15 @@ func (r *Run) Verdict() string {
 	}
 	all := r.history.Count(func(*history.Event) bool { return true })
 	open := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Unknown })
-	return fmt.Sprintf("%d faults, %.0f op/s, %d events, %d unknown, %d values that grow; %s",
-		r.injector.count, r.rate, all, open, len(r.finals), verdict)
+	pipelined := r.history.Count(func(e *history.Event) bool { return e.Seq != 0 && e.Outcome == history.Acknowledged })
+	return fmt.Sprintf("%d faults, %.0f op/s, %d events, %d pipelined, %d unknown, %d values that grow; %s",
+		r.injector.count, r.rate, all, pipelined, open, len(r.finals), verdict)
 }
 
 // options returns the nodes' flags and disks.
 func (r *Run) options() clusterOptions {
 	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power, spread: r.Kind.spread,
-		wrongClocks: r.Kind.wrongClocks}
+		wrongClocks: r.Kind.wrongClocks, old: r.oldBin}
 	if r.Kind.spread {
 		o.clusterMode = r.clusterMode
 		o.args = append(o.args, "--enable-debug-command", "yes", "--loglevel", "debug")
@@ -255,8 +261,8 @@ func (r *Run) startClients() (stop func()) {
 	end, running := new(atomic.Bool), new(sync.WaitGroup)
 	client := func(i int) *worker {
 		seed := rand.NewPCG(r.Seed, uint64(r.Number)<<8+uint64(i)+1)
-		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end, late: i >= workers,
-			noExpiry: r.noExpiry, tagged: r.Kind.spread, announced: announced}
+		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end,
+			late: i >= workers && i < firstPipeliner, noExpiry: r.noExpiry, tagged: r.Kind.spread, announced: announced}
 	}
 	if r.Kind.spread {
 		r.operator = &operator{rnd: rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+252)), nodes: nodes, dial: r.cluster.network.Dial,
@@ -268,6 +274,10 @@ func (r *Run) startClients() (stop func()) {
 	}
 	for i := range workers {
 		running.Go(client(i).run)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	for _, p := range newPipeliners(firstPipeliner, client) {
+		running.Go(func() { p.run(ctx) })
 	}
 	for i := range lateReaders {
 		running.Go(func() { client(workers + i).readLate(nodes[i%len(nodes)]) })
@@ -293,6 +303,7 @@ func (r *Run) startClients() (stop func()) {
 	}
 	return func() {
 		end.Store(true)
+		cancel()
 		running.Wait()
 	}
 }
