@@ -28,8 +28,7 @@ func (q quickCluster) Propose(_ context.Context, group int, items [][]byte, loca
 func (q quickCluster) WaitLinearizable(context.Context, int, bool) error { return nil }
 func (q quickCluster) ClockLag(int) int64                                { return 0 }
 
-// dialQuick returns a client of a new server with a quickCluster. The server does not see the socket, because each wait for epoll
-// allocates twice.
+// dialQuick returns a client of a new server with a quickCluster.
 func dialQuick(t testing.TB, spread bool, settings ...string) *client {
 	var n *node
 	if spread {
@@ -42,19 +41,22 @@ func dialQuick(t testing.TB, spread bool, settings ...string) *client {
 		n.srv.Ready()
 	}
 	l := listenLocal(t)
-	n.srv.Serve(opaqueListener{l})
+	n.srv.Serve(l)
 	return dialAddr(t, l.Addr().String())
 }
 
-// repeater returns a function that sends a batch of the same command and checks the replies. The function does not allocate.
+// repeater returns a function that sends a line batch times and checks the replies, without allocating. ";" separates commands.
 func (c *client) repeater(line string, batch int) (run func()) {
 	c.expect("set key value", "+OK")
-	c.send(line)
 	var one bytes.Buffer
-	if got, err := readReply(bufio.NewReader(io.TeeReader(c.in, &one))); err != nil || strings.HasPrefix(got, "-") {
-		c.t.Fatalf("%s: got %s, %v", line, got, err)
+	lines := strings.Split(line, ";")
+	for _, line := range lines {
+		c.send(line)
+		if got, err := readReply(bufio.NewReader(io.TeeReader(c.in, &one))); err != nil || strings.HasPrefix(got, "-") {
+			c.t.Fatalf("%s: got %s, %v", line, got, err)
+		}
 	}
-	commands, want := bytes.Repeat([]byte(requests(line)), batch), bytes.Repeat(one.Bytes(), batch)
+	commands, want := bytes.Repeat([]byte(requests(lines...)), batch), bytes.Repeat(one.Bytes(), batch)
 	got := make([]byte, len(want))
 	return func() {
 		if _, err := c.conn.Write(commands); err != nil {
@@ -71,13 +73,15 @@ func (c *client) allocations(line string, batch int) float64 {
 	return testing.AllocsPerRun(1000, c.repeater(line, batch))
 }
 
-// TestHotPathDoesNotAllocate: a session must execute GET and SET without allocating memory.
+// TestHotPathDoesNotAllocate: a session must execute GET and SET without allocating memory, also mixed and in several groups.
 func TestHotPathDoesNotAllocate(t *testing.T) {
-	c := dialQuick(t, false)
-	for _, line := range []string{"get key", "set key value2"} {
-		for _, batch := range []int{1, 16} {
-			if n := c.allocations(line, batch); n > 0 {
-				t.Errorf("a batch of %[2]d × %[1]s allocates %.1[3]f times, want 0", line, batch, n)
+	for _, spread := range []bool{false, true} {
+		c := dialQuick(t, spread)
+		for _, line := range []string{"get key", "set key value2", "get key;set a 1;get a;set b 2;get b;set c 3;set a 4;get a"} {
+			for _, batch := range []int{1, 16} {
+				if n := c.allocations(line, batch); n > 0 {
+					t.Errorf("spread %v: a batch of %d × %s allocates %.1f times, want 0", spread, batch, line, n)
+				}
 			}
 		}
 	}

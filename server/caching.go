@@ -26,8 +26,8 @@ func (s *session) endCaching(e *commands.Info) {
 
 // remembered reports for each command of a transaction whether the keys that it reads are remembered. CLIENT CACHING applies to
 // the commands after it. So should CLIENT TRACKING, but it runs after all data have been read. Keys that are read by commands
-// after it are therefore not remembered, and invalidateUntracked invalidates them.
-func (s *session) remembered(t *transaction, rules []commandRules) []bool {
+// after it are therefore not remembered, and invalidateUntracked invalidates them. Without tracking the result is nil.
+func (s *session) remembered(t *transaction) []bool {
 	if s.client.Tracks == nil {
 		return nil
 	}
@@ -35,10 +35,10 @@ func (s *session) remembered(t *transaction, rules []commandRules) []bool {
 	caching := s.caching
 	for i, q := range t.queue {
 		switch {
-		case rules[q.Index].hooks.switchesTracking:
+		case s.srv.rules[q.Index].hooks.switchesTracking:
 			return marks
-		case rules[q.Index].hooks.caches != nil:
-			caching = caching || q.refused == "" && rules[q.Index].hooks.caches(s.client.Tracks, q.args)
+		case s.srv.rules[q.Index].hooks.caches != nil:
+			caching = caching || q.refused == "" && s.srv.rules[q.Index].hooks.caches(s.client.Tracks, q.args)
 		case q.MayRead():
 			marks[i] = s.client.Tracks.Remembers(caching)
 		}

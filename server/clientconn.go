@@ -87,14 +87,18 @@ func (c *clientConn) received() bool {
 
 // hasEnded reports whether the client has closed the connection, or its own side of it. It reads ahead, because the end may be behind
 // commands that wait in the sockets. If there are more of these than ReadAhead takes, the kernel may still know.
-func (c *clientConn) hasEnded() (ended bool) {
-	if pumped, ok := c.socket().(*pump.Conn); ok {
-		ended = c.readAheadOf(pumped)
-	} else {
-		ended = c.ReadAhead()
-	}
+func (c *clientConn) hasEnded() bool {
+	ended := c.hasLeft()
 	c.withSocket(func(fd int) { ended = ended || peerHasClosed(fd) })
 	return ended
+}
+
+// hasLeft reads ahead, and reports whether it has reached the end of the client's input.
+func (c *clientConn) hasLeft() bool {
+	if pumped, ok := c.socket().(*pump.Conn); ok {
+		return c.readAheadOf(pumped)
+	}
+	return c.ReadAhead()
 }
 
 // readAheadOf is ReadAhead for a connection with a pump. It also waits for what has arrived and the pump has not fetched yet.

@@ -67,7 +67,7 @@ func (s *session) currentUsers() (*acl.Users, string) {
 			return nil, text
 		}
 	}
-	if text := s.awaitWatch(); text != "" {
+	if text := s.client.AwaitWatch(s.srv.groups.Root); text != "" {
 		return nil, text
 	}
 	return s.srv.node.Machine.Access().Users, ""

@@ -118,13 +118,13 @@ func clientNoTouch(s *session, args [][]byte, out reply.Sink) {
 }
 
 // setOnOff parses ON or OFF, applies it to the profile with set, and replies.
-func (c *clientStatus) setOnOff(word []byte, out reply.Sink, set func(p *profile, on bool)) {
+func (s *session) setOnOff(word []byte, out reply.Sink, set func(p *profile, on bool)) {
 	on := command.IsWord(word, "ON")
 	if !on && !command.IsWord(word, "OFF") {
 		out.Error(errs.Syntax)
 		return
 	}
-	c.show(func(p *profile) { set(p, on) })
+	s.show(func(p *profile) { set(p, on) })
 	out.Status("OK")
 }
 

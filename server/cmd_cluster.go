@@ -52,7 +52,7 @@ func clusterCommands() []*command.Spec {
 			own("cancelslotmigrations", "", "Cancel the moves of this node's slots", clusterCancelMigrations),
 			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, varies,
 				"Count the failure reports about a node", clusterFailureReports),
-			inSlot(countKeys, sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot", clusterCountKeys)),
+			inSlot(countKeysIn, sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot", clusterCountKeys)),
 			sub("delslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
 				"Remove slots from a node", withSlots(false, delSlots)),
 			sub("delslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change, nil,
@@ -61,7 +61,7 @@ func clusterCommands() []*command.Spec {
 			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node", clusterFlushSlots),
 			sub("forget", "node-id:string", "3.0.0", "O(1)", change, nil,
 				"Remove a node from the list of nodes", clusterForget),
-			inSlot(listKeys, sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", query, varies,
+			inSlot(listKeysIn, sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for", query, varies,
 				"Return some keys of a slot", clusterGetKeys)),
 			sub("info", "", "3.0.0", "O(1)", query, varies, "Return the state of the cluster", clusterInfo),
 			sub("keyslot", "key:string", "3.0.0", "O(N) where N is the length of the key", query, nil,
@@ -265,11 +265,11 @@ func inSlot(answer func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Si
 	return spec
 }
 
-func countKeys(m *fsm.Machine, slot uint16, _ [][]byte, out reply.Sink) {
+func countKeysIn(m *fsm.Machine, slot uint16, _ [][]byte, out reply.Sink) {
 	out.Int(int64(m.CountKeysInSlot(slot)))
 }
 
-func listKeys(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink) {
+func listKeysIn(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink) {
 	count, _ := fsm.ParseInt(args[3])
 	keys := m.KeysInSlot(slot, int(max(0, count)))
 	out.Array(len(keys))

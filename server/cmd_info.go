@@ -50,7 +50,7 @@ func infoSections() []infoSection {
 		{title: "Commandstats", lines: commandstatsLines, extra: true},
 		{title: "Errorstats", lines: errorstatsLines},
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
-		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(v *view) string { return yesNo(v.client.clustered) }}}},
+		{title: "Cluster", fields: []infoField{{"cluster_enabled", func(v *view) string { return yesNo(v.client.client.Options.Clustered) }}}},
 		{title: "Keyspace", lines: keyspaceLines, prepare: countKeys},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields(), lines: digestLines},

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -179,14 +178,14 @@ func (s *session) cutOver(at replicas.Position, q replicas.Request, out reply.Si
 
 // tryCutOver proposes the cut-over once, unless the source has left. It has then given up its FAILOVER, and accepts writes again.
 func (s *session) tryCutOver(at replicas.Position) (answer []byte, text string) {
-	if text := cmp.Or(s.awaitCluster(), s.recheckACL()); text != "" {
+	if text := s.awaitCluster(); text != "" {
 		return nil, text
 	}
 	if s.conn.ReadAhead() {
 		return nil, errs.NoLeader // nobody gets it: keepTrying ends the session
 	}
-	answer, _, text = s.tryItems([][]byte{fsm.CutOver(at.ID, at.Offset)})
-	return answer, text
+	result := s.client.ProposeOnce(s.srv.groups.Root, fsm.CutOver(at.ID, at.Offset))
+	return result.Reply, result.Failure
 }
 
 // keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and

@@ -58,7 +58,7 @@ func (s *Server) Figures(machine MachineFigures) Figures {
 	memory := s.readMemory(machine.Stats)
 	f := Figures{
 		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: s.node.Machine.MaxMemory(), SystemMemory: memory.total,
-		Clients: int64(s.sessions.count()), BlockedClients: s.client.Blocked.Load(), MaxClients: s.node.Config.Int("maxclients"),
+		Clients: int64(s.sessions.count()), BlockedClients: s.blocked.Load(), MaxClients: s.node.Config.Int("maxclients"),
 		Accepted: s.node.Stats.Connections.Load(), Rejected: s.node.Stats.Rejected.Load(),
 		Received: s.node.Stats.NetIn.Load(), Sent: s.node.Stats.NetOut.Load(),
 		Commands: s.commandFigures(), Errors: maps.Collect(s.node.Stats.Errors.ByKind()),

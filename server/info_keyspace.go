@@ -44,8 +44,7 @@ const countTimeout = 250 * time.Millisecond
 
 func (s *session) countSpreadKeys() []fsm.DatabaseStats {
 	srv, counted := s.srv, s.countedGroups()
-	ctx, cancel := context.WithTimeout(srv.node.Ctx, countTimeout)
-	defer cancel()
+	until := time.Now().Add(countTimeout)
 	parts, copies := make([]fsm.DatabaseStats, len(counted)), make([]*groups.Copy, len(counted))
 	var asking sync.WaitGroup
 	for i, mapped := range counted {
@@ -58,7 +57,7 @@ func (s *session) countSpreadKeys() []fsm.DatabaseStats {
 			continue
 		}
 		if srv.node.Cluster().Status(g.Number).LeaderID != "" {
-			_ = s.waitFor(ctx, g, s.client.ReadLevel(g.Leads())) // after an error the figures are older
+			_ = s.client.AwaitLevel(g, s.client.ReadLevel(g.Leads()), time.Until(until)) // after an error the figures are older
 		}
 		parts[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
 	}

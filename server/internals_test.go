@@ -2,18 +2,14 @@ package server
 
 import (
 	"context"
-	"reflect"
 	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/listen"
-	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/running"
 	"github.com/redraftdb/redraft/server/sentinel"
@@ -32,7 +28,7 @@ func setHandshakeTimeout(s *Server, d time.Duration) { s.handshakeTimeout.Store(
 
 // setEntryBudget sets how much work an entry of group 0 may spend on messages.
 func setEntryBudget(s *Server, limit int) {
-	(*copyField[*push.Budget](s.groups.Root, "budget")).Limit = limit
+	s.groups.Root.Budget.Limit = limit
 }
 
 // prolongClose makes Close wait an hour for busy clients. It adds extraQuiet to the time for which Close keeps a quiet client.
@@ -55,18 +51,18 @@ func setCluster(s *Server, c Cluster) {
 	}
 	s.node.Attach(c)
 	for _, g := range s.groups.HostedGroups() {
-		copyField[atomic.Pointer[<-chan struct{}]](g, "leaderChange").Store(nil)
+		g.ForgetLeader()
 	}
 }
 
 // openDataGroup gives a server a copy of a data group. Sessions use the copy after the call of serve.
 func openDataGroup(s *Server, number int, m *fsm.Machine) (serve func()) {
-	g := newGroup(s.groups, number, m)
+	g := s.groups.NewGroup(number, m)
 	return func() { s.groups.AddGroup(g) }
 }
 
 // dropDataGroup removes a copy that sessions use.
-func dropDataGroup(s *Server, number int) { removeGroup(s.groups, s.groups.Hosted(number)) }
+func dropDataGroup(s *Server, number int) { s.groups.RemoveGroup(s.groups.Hosted(number)) }
 
 // proposeEmptyEntry proposes an entry without items to group 0, as the controller does.
 func proposeEmptyEntry(ctx context.Context, s *Server) (index uint64, err error) {
@@ -109,7 +105,7 @@ func sentinelParts(s *Server) (*listen.Set, sentinel.Node) { return s.sentinel.l
 func sessionsAtRest(s *Server) bool {
 	return !slices.ContainsFunc(s.sessions.all(), func(s *session) bool {
 		f := s.figures()
-		return s.blocked.Load() == nil && (s.turnLock.busy() || f.queued > 0 || f.waiting > 0)
+		return s.client.Blocked.Load() == nil && (s.turnLock.busy() || f.queued > 0 || f.waiting > 0)
 	})
 }
 
@@ -127,17 +123,5 @@ func countFreedSessions(s *Server) *atomic.Int64 {
 
 // hasBegunRequest reports whether a session has begun a request, which before Ready is to wait for it.
 func hasBegunRequest(s *Server) bool {
-	return slices.ContainsFunc(s.sessions.all(), func(s *session) bool { until, _ := s.deadline.Deadline(); return !until.IsZero() })
+	return slices.ContainsFunc(s.sessions.all(), func(s *session) bool { until, _ := s.client.Deadline.Deadline(); return !until.IsZero() })
 }
-
-// copyField returns the address of an unexported field of a copy. It panics unless the field has the type T.
-func copyField[T any](g *groups.Copy, name string) *T {
-	f := reflect.ValueOf(g).Elem().FieldByName(name)
-	return reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Interface().(*T)
-}
-
-//go:linkname newGroup github.com/redraftdb/redraft/server/internal/groups.(*Set).newGroup
-func newGroup(s *groups.Set, number int, m *fsm.Machine) *groups.Copy
-
-//go:linkname removeGroup github.com/redraftdb/redraft/server/internal/groups.(*Set).removeGroup
-func removeGroup(s *groups.Set, g *groups.Copy)

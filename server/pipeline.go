@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 const (
@@ -122,6 +123,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	s.forceReply = false
 	if s.runTimed(e, args); s.out.Errors > 0 && !s.out.Overflowed {
 		s.countError(e, s.out.Buf[s.out.Mark:])
+		s.client.NoteError(output.ErrorText(s.out.Buf[s.out.Mark:]))
 	}
 	if s.silent || silently && !s.forceReply {
 		s.out.Truncate(s.out.Mark)
@@ -154,7 +156,7 @@ func (s *session) executeSilently(e *commands.Info, args [][]byte) {
 
 // refuse replies with an error to a command that is not executed.
 func (s *session) refuse(e *commands.Info, text string) {
-	if e != nil {
+	if s.client.NoteError(text); e != nil {
 		e.Stats.Rejected.Add(1)
 	}
 	switch {

@@ -39,7 +39,7 @@ func (r routed) Closed() bool { return r.s.killed.Load() }
 func (r routed) Arrivals() <-chan struct{} { return r.s.events.Arrivals() }
 
 // HasLeft implements router.Conn.
-func (r routed) HasLeft() bool { return r.s.conn.ReadAhead() }
+func (r routed) HasLeft() bool { return r.s.conn.hasLeft() }
 
 // GivesUp implements router.Conn.
 func (r routed) GivesUp(overdue bool) bool {

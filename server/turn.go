@@ -129,7 +129,7 @@ func (s *session) endBatch() {
 		next, _ := s.conn.Offsets()
 		d.Overdue = next < s.input.overdueUntil
 	}
-	s.client.BeginPipeline()
+	s.client.EndPipeline()
 	s.srv.node.Stats.Reads.Add(1)
 	s.srv.node.Stats.Commands.Add(uint64(s.executed))
 	s.client.AppendPushes()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -22,7 +23,7 @@ func TestRemembered(t *testing.T) {
 		queue  string
 		want   string
 	}{
-		{nil, "get a; get b", "--"},
+		{nil, "get a; get b", ""},
 		{&tracking.Client{}, "get a; set a 1; get b", "R-R"},
 		{&tracking.Client{Options: tracking.Options{OptIn: true}}, "get a; client caching yes; get b; get c", "--RR"},
 		{&tracking.Client{Options: tracking.Options{OptOut: true}}, "get a; client caching no; get b; get c", "R---"},
@@ -38,8 +39,8 @@ func TestRemembered(t *testing.T) {
 			}
 			multi.queue = append(multi.queue, queued{Info: e, args: args})
 		}
-		got := ""
-		for _, marked := range (&cachingState{tracks: c.client}).remembered(&multi, rules) {
+		got, s := "", &session{srv: &Server{rules: rules}, client: &router.Client{Tracks: c.client}}
+		for _, marked := range s.remembered(&multi) {
 			got += map[bool]string{true: "R", false: "-"}[marked]
 		}
 		if got != c.want {

@@ -71,17 +71,3 @@ func TestNewCommandsHaveLevel(t *testing.T) {
 		}
 	}
 }
-
-// A command on data that names no key runs in group 0, where database 0 of a spread cluster is empty. That must be a decision.
-func TestKeylessCommandsHaveSpreadRules(t *testing.T) {
-	t.Parallel()
-	inGroup0 := []string{"publish", "function", "script"} // with their subcommands
-	table, rules := newTestCommands(t)
-	for _, e := range table.All {
-		name, _, _ := strings.Cut(e.Name, "|")
-		keyless := e.Route != commands.OnSession && len(e.Spec.Keys) == 0 && !e.Spec.Container()
-		if keyless && rules[e.Index].spreadRefusal == nil && !slices.Contains(inGroup0, name) {
-			t.Errorf("%s has no keys: give it a rule in setSpreadRules, or list it here", e.Name)
-		}
-	}
-}

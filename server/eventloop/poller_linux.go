@@ -18,6 +18,11 @@ type poller struct {
 	file   *os.File // the epoll instance. Go's scheduler waits until it has events
 	raw    syscall.RawConn
 	events [128]event
+
+	// The state of get. A closure for each call would be allocated.
+	read  func(fd uintptr) (done bool)
+	wait  bool
+	count int
 }
 
 func newPoller() (*poller, error) {
@@ -27,6 +32,10 @@ func newPoller() (*poller, error) {
 	}
 	_ = syscall.SetNonblock(fd, true) // so that NewFile leaves waiting to the scheduler. It cannot fail for an open descriptor
 	p := &poller{file: os.NewFile(uintptr(fd), "epoll")}
+	p.read = func(fd uintptr) bool {
+		p.count = p.poll(fd)
+		return p.count > 0 || !p.wait
+	}
 	if p.raw, err = p.file.SyscallConn(); err != nil {
 		return nil, err
 	}
@@ -61,12 +70,9 @@ func (p *poller) add(socket net.Conn, id uint64) error {
 
 // get returns the next events, which are valid until the next call. If there are none, it waits if wait is true. After close there are none.
 func (p *poller) get(wait bool) []event {
-	n := 0
-	_ = p.raw.Read(func(fd uintptr) bool {
-		n = p.poll(fd)
-		return n > 0 || !wait
-	})
-	return p.events[:n]
+	p.wait, p.count = wait, 0
+	_ = p.raw.Read(p.read)
+	return p.events[:p.count]
 }
 
 // poll returns the number of events now. It does not tell Go's scheduler of the system call, which returns at once (see package socket).

@@ -83,6 +83,8 @@ func (ev *Evictor) MakeRoom(ctx context.Context) bool {
 			return true
 		case bytes == 0:
 			return false
+		case !ev.c.Leads(): // the deletions would fail again and again. So does the write, which then goes to the leader
+			return true
 		}
 		select { // pending deletions may be enough
 		case <-progress:

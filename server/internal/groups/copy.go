@@ -62,6 +62,12 @@ type leaderCache struct {
 	knownUntil atomic.Pointer[<-chan struct{}] // the last one after which a leader was known
 }
 
+// ForgetLeader empties the leaderCache. Tests call it when they replace the cluster.
+func (g *Copy) ForgetLeader() {
+	g.leader.change.Store(nil)
+	g.leader.knownUntil.Store(nil)
+}
+
 // NextLeaderChange is core.Cluster.LeaderChanged for every request: it takes no lock while the leader stays the same.
 func (g *Copy) NextLeaderChange() <-chan struct{} {
 	if known := g.leader.change.Load(); known != nil && !core.IsClosed(*known) {

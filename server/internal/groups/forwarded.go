@@ -13,6 +13,16 @@ import (
 // forwardedMost is the largest size of the replies to a frame, in bytes. The connection between nodes takes no more.
 const forwardedMost = 64 << 20
 
+// proposalForFrame returns an empty Proposal for a frame of another node.
+func (s *Set) proposalForFrame() *Proposal {
+	p, ok := s.forwards.Get().(*Proposal)
+	if !ok {
+		p = &Proposal{Out: output.New(2, nil), submission: s.node.NewSubmission(nil)}
+		p.Out.OverLimit = func(bytes int64) bool { return bytes > forwardedMost }
+	}
+	return p
+}
+
 // HandleForward serves a frame that another node has sent because it believes that this node leads. It
 // proposes the items to the group number and returns the encoded answer. It never forwards them again. from is
 // the ID of the sending node, which the connection has authenticated. b belongs to the call, and if the
@@ -20,11 +30,7 @@ const forwardedMost = 64 << 20
 // fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
 func (s *Set) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	defer panics.Catch(s.node.Fatal, nil)
-	p, ok := s.forwards.Get().(*Proposal)
-	if !ok {
-		p = &Proposal{Out: output.New(2, nil), submission: s.node.NewSubmission(nil)}
-		p.Out.OverLimit = func(bytes int64) bool { return bytes > forwardedMost }
-	}
+	p := s.proposalForFrame()
 	g, err := s.readFrame(&p.Frame, b, number, from)
 	if err != nil {
 		if !errors.Is(err, ErrNoCopy) {

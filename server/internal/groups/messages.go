@@ -24,7 +24,7 @@ import (
 
 // groupMessages is a group's part in delivering messages.
 type groupMessages struct {
-	budget  *push.Budget // of messages to clients, for each entry
+	Budget  *push.Budget // of messages to clients, for each entry
 	tracker *tracking.Tracker
 	told    atomic.Uint64 // the messages of entries after this index are delivered
 	covered atomic.Uint64 // the value of Set.Delivered at the start of the last successful AwaitMessages
@@ -34,8 +34,8 @@ type groupMessages struct {
 
 // connectMessages makes the machine report messages and changed keys. It delivers no message before TellAfter.
 func (g *Copy) connectMessages() {
-	g.budget = push.NewBudget(g.Machine.Applying)
-	g.tracker = g.node.Tracking.Add(g.Machine, g.budget)
+	g.Budget = push.NewBudget(g.Machine.Applying)
+	g.tracker = g.node.Tracking.Add(g.Machine, g.Budget)
 	g.passing.wake, g.source = make(chan struct{}, 1), new(messageSource)
 	g.TellAfter(math.MaxUint64)
 	g.Machine.Deliver(g.publish)
@@ -70,10 +70,10 @@ func (g *Copy) restored() {
 // its lock.
 func (g *Copy) publish(p fsm.Publication) (receivers int) {
 	if to := g.audience(p); to != 0 {
-		receivers = g.node.Hub.PublishTo(to, p, g.budget)
+		receivers = g.node.Hub.PublishTo(to, p, g.Budget)
 	}
 	if p.Counted {
-		receivers += g.node.Peers.Receivers(p, g.budget, nil)
+		receivers += g.node.Peers.Receivers(p, g.Budget, nil)
 	}
 	if g.Number != core.RootGroup && g.node.Peers.Any() && g.Leads() {
 		g.passOn(p)
@@ -143,7 +143,7 @@ type passQueue struct {
 // cluster-enabled and plain-port as itself.
 func (g *Copy) passOn(p fsm.Publication) {
 	mapped, mode := g.node.ClusterMap().Group(g.Number), g.node.ClusterMode
-	if mapped == nil || p.Event && mode != nil && !mode.PlainPort || g.node.Peers.Receivers(p, g.budget, stayingVoters(mapped)) == 0 {
+	if mapped == nil || p.Event && mode != nil && !mode.PlainPort || g.node.Peers.Receivers(p, g.Budget, stayingVoters(mapped)) == 0 {
 		return
 	}
 	if p.From, p.Index = g.Number, g.Machine.Applying(); p.Index == 0 {

@@ -36,7 +36,7 @@ func (g *Copy) calledByScript(spec *command.Spec, db int, args [][]byte) {
 	for _, a := range args {
 		size += 4 * len(a) // as long as it may become in quotes
 	}
-	if g.budget.Allow(push.MonitorShare, monitorCallCost+push.SendCost(count, size)) {
+	if g.Budget.Allow(push.MonitorShare, monitorCallCost+push.SendCost(count, size)) {
 		m.Show(db, "lua", args)
 		return
 	}

@@ -46,13 +46,13 @@ type Set struct {
 // after AddGroup.
 func NewSet(node *core.Node) *Set {
 	s := &Set{node: node, relayedUpTo: map[int]uint64{}}
-	s.Root = s.newGroup(core.RootGroup, node.Machine)
+	s.Root = s.NewGroup(core.RootGroup, node.Machine)
 	return s
 }
 
-// newGroup connects a machine to the server. It must be called before the machine applies anything. Sessions use the group only after
+// NewGroup connects a machine to the server. It must be called before the machine applies anything. Sessions use the group only after
 // AddGroup.
-func (s *Set) newGroup(number int, m *fsm.Machine) *Copy {
+func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	g := &Copy{node: s.node, set: s, Number: number, Machine: m}
 	g.Ctx, g.cancel = context.WithCancel(s.node.Ctx)
 	g.Eviction = g.newEvictor()
@@ -96,8 +96,8 @@ func (s *Set) AddGroup(g *Copy) {
 	})
 }
 
-// removeGroup ends the use of a group, whether it was added or not. Commands that are running in it fail, or are repeated elsewhere.
-func (s *Set) removeGroup(g *Copy) {
+// RemoveGroup ends the use of a group, whether it was added or not. Commands that are running in it fail, or are repeated elsewhere.
+func (s *Set) RemoveGroup(g *Copy) {
 	g.Use.Closed.Store(true)
 	if s.Hosted(g.Number) == g {
 		s.formerSources.Store(g.Number, g.source)

@@ -44,7 +44,6 @@ func (s *stream) adopt(g *groups.Copy, h *relay.Header) {
 	}
 	s.confirms, s.result = h.Confirms, relay.Result{Times: s.result.Times[:0]}
 	c.Addr, c.Options = h.Addr, router.Options{Level: h.Level, NoTouch: h.NoTouch}
-	c.BeginPipeline()
 	c.SetWroteAt(g.Number, h.WroteAt)
 	c.Out.SetProtocol(h.Protocol)
 	s.adoptTracking(h)

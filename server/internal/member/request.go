@@ -32,6 +32,7 @@ func (s *stream) serve(request *relay.Request) bool {
 		return false
 	}
 	s.completeResult(&request.Header)
+	c.EndPipeline()
 	c.Out.Buf = relay.AppendResult(c.Out.Buf, s.result)
 	if s.Flush(); s.killed.Load() {
 		return false

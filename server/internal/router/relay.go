@@ -3,7 +3,6 @@ package router
 import (
 	"cmp"
 	"errors"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -154,9 +153,9 @@ func (t *relayTarget) endBlocking(call *Call, lost bool) {
 	}
 	if x.blocked != nil {
 		t.client.AppendPushes()
+		t.batch.request.retries.restart()
 	}
 	if call.state == refused {
-		t.batch.request.restartAfterWait(call, time.Since(x.began))
 		if again := resp.DecodeCommand(x.result.RepeatWith); again != nil {
 			call.Args = again
 		}

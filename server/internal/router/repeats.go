@@ -13,8 +13,15 @@ import (
 //
 // Clients in cluster mode repeat only the commands that have failed, so the rules do not apply to them.
 
-// BeginPipeline is called before commands that have arrived together.
-func (c *Client) BeginPipeline() { c.refusal, c.Delays.Total = "", 0 }
+// EndPipeline is called after commands that have arrived together.
+func (c *Client) EndPipeline() { c.refusal, c.Delays.Total = "", 0 }
+
+// NoteError applies rule 2 to an error that the client gets outside of a request.
+func (c *Client) NoteError(text string) {
+	if c.refusal == "" && !c.Options.Clustered && errs.InvitesRetry(text) {
+		c.refusal = text
+	}
+}
 
 func (r *Request) guardsRepetition() bool { return r.receiver != nil && !r.client.Options.Clustered }
 

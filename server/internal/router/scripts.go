@@ -130,7 +130,7 @@ func (c *Client) sourceOf(g *groups.Copy, digest []byte) (source string, ok bool
 // group 0 has no leader.
 func (c *Client) keepInRoot(source []byte) {
 	if root := c.router.groups.Root; !root.Machine.FindScript(fsm.ScriptDigest(source)).Found {
-		c.do(rules{in: root, once: true}, itemCall(nil, nil, fsm.KeepScript(source)))
+		c.ProposeOnce(root, fsm.KeepScript(source))
 		_ = c.Untimed(func() string { return c.AwaitOwnWrites(root) }) // otherwise the next EVAL adds the script again
 	}
 }

@@ -39,6 +39,6 @@ func largeWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 // that case, and if the attempt fails, the machine drops the upload a minute later.
 func dropUpload(c *Client, g *groups.Copy, id, failure string) {
 	if failure != errs.NoLeader && failure != errs.MovingOn && failure != errs.Uncertain {
-		c.do(rules{in: g, once: true}, itemCall(nil, nil, fsm.DropParts(id)))
+		c.ProposeOnce(g, fsm.DropParts(id))
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package router
 
 import (
 	"strings"
@@ -9,9 +9,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// TestAuthorizationRenew: a command was authorized before ACL users changed. It may still run if the change does not concern its
+// TestRenewRights: a command was authorized before ACL users changed. It may still run if the change does not concern its
 // user.
-func TestAuthorizationRenew(t *testing.T) {
+func TestRenewRights(t *testing.T) {
 	t.Parallel()
 	table, err := command.NewTable(fsm.Commands()...)
 	if err != nil {
@@ -36,17 +36,17 @@ func TestAuthorizationRenew(t *testing.T) {
 		{"the user is deleted", acl.New(), false},
 		{"the user is deleted and created", before.With(user("u", 9, "on +get ~*")), false},
 	} {
-		a := authorization{user: "u", generation: 3}
-		a.update(&fsm.Access{Users: before, Index: 5})
+		a := Rights{User: "u", Generation: 3}
+		a.Update(&fsm.Access{Users: before, Index: 5})
 		if got := a.renew(&fsm.Access{Users: c.now, Index: 7}, 8); got != c.same {
 			t.Errorf("%s: renew returned %v, want %v", c.change, got, c.same)
 		}
-		if want := map[bool]uint64{true: 8, false: 5}[c.same]; a.aclIndex() != want {
-			t.Errorf("%s: aclIndex returned %d, want %d", c.change, a.aclIndex(), want)
+		if want := map[bool]uint64{true: 8, false: 5}[c.same]; a.index() != want {
+			t.Errorf("%s: index returned %d, want %d", c.change, a.index(), want)
 		}
 	}
-	a := authorization{user: "u", generation: 2}
-	if a.update(&fsm.Access{Users: before}); a.rules != nil {
+	a := Rights{User: "u", Generation: 2}
+	if a.Update(&fsm.Access{Users: before}); a.Rules != nil {
 		t.Error("a client of a deleted user got the rules of a new user with the same name")
 	}
 }
