@@ -14,6 +14,8 @@ import (
 const (
 	// resendPause is how long a request waits for news in this node's log before it is sent to the same leader again.
 	resendPause = 200 * time.Millisecond
+	// lastAnswerWait limits awaitLastAnswer.
+	lastAnswerWait = 500 * time.Millisecond
 	// keptBodyBytes is the largest buffer that a forwarder keeps for its next request.
 	keptBodyBytes = 16 << 10
 )
@@ -167,7 +169,7 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 		case outcome == proposal.NotApplied, f.group.ctx.Err() != nil && f.copies == 0:
 			return nil, 0, f.group.notLeader()
 		case f.group.ctx.Err() != nil:
-			return nil, 0, &proposal.UnknownError{Cause: proposal.ErrStopping}
+			return f.awaitLastAnswer(ctx)
 		case outcome == proposal.Unknown:
 			return nil, 0, &proposal.UnknownError{Cause: errNoAnswer}
 		default:
@@ -192,6 +194,20 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 		}
 		again = time.After(resendPause)
 	}
+}
+
+// awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log tells nothing any more.
+// A node that was behind often drops a group right after it has sent a request there.
+func (f *forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index uint64, err error) {
+	select {
+	case r := <-f.results:
+		if r.final {
+			return r.answer, 0, r.err
+		}
+	case <-time.After(lastAnswerWait):
+	case <-ctx.Done():
+	}
+	return nil, 0, &proposal.UnknownError{Cause: proposal.ErrStopping}
 }
 
 // dial returns a channel that tells whether there is a connection to the leader. It tells nothing if the group stops. The dial is a step

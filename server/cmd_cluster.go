@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/rediscluster"
+	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -217,7 +218,7 @@ func clusterCountKeys(s *session, args [][]byte, out reply.Sink) {
 	case !s.covers(int(slot)):
 		out.Int(0)
 	default:
-		s.runAtSlot(int(slot), args)
+		s.out.WriteReply(s.runAtSlot(int(slot), args))
 	}
 }
 
@@ -233,7 +234,7 @@ func clusterGetKeys(s *session, args [][]byte, out reply.Sink) {
 		out.Array(0)
 	default:
 		s.worker.Load().HandOff() // a slot may have millions of keys
-		s.runAtSlot(int(slot), args)
+		s.out.WriteReply(s.runAtSlot(int(slot), args))
 	}
 }
 
@@ -246,13 +247,15 @@ func (s *session) covers(slot int) bool {
 	return scope.Has(slot)
 }
 
-// runAtSlot runs the Task of the present command in the group that has a slot, and writes the reply.
-func (s *session) runAtSlot(slot int, args [][]byte) {
-	if text := s.client.Untimed(s.awaitCluster); text != "" {
-		s.out.Error(text)
-		return
+// runAtSlot runs the Task of the present command in the group that has a slot, and returns the reply.
+func (s *session) runAtSlot(slot int, args [][]byte) []byte {
+	if s.srv.node.Cluster() == nil && s.srv.node.ClusterMap().IsSpread() {
+		return resp.AppendError(nil, errs.Loading)
 	}
-	s.out.WriteReply(s.client.RunTask(s.command.Load(), s.db, slot, args))
+	if text := s.client.Untimed(s.awaitCluster); text != "" {
+		return resp.AppendError(nil, text)
+	}
+	return s.client.RunTask(s.command.Load(), s.db, slot, args)
 }
 
 // inSlot gives a subcommand whose first argument is a slot a Task that calls answer.

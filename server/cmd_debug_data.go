@@ -53,11 +53,7 @@ func debugDigest(s *session, args [][]byte, out reply.Sink) {
 func debugDigestValue(s *session, args [][]byte, out reply.Sink) {
 	var digests []byte
 	for _, key := range args[2:] {
-		if text := s.awaitCluster(); text != "" {
-			out.Error(text)
-			return
-		}
-		one := s.client.RunTask(s.command.Load(), s.db, int(command.Slot(key)), [][]byte{args[0], args[1], key})
+		one := s.runAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key})
 		if !output.IsArray(one) {
 			s.out.WriteReply(one)
 			return
@@ -69,7 +65,7 @@ func debugDigestValue(s *session, args [][]byte, out reply.Sink) {
 }
 
 func debugObject(s *session, args [][]byte, _ reply.Sink) {
-	s.runAtSlot(int(command.Slot(args[2])), args)
+	s.out.WriteReply(s.runAtSlot(int(command.Slot(args[2])), args))
 }
 
 // debugInCopy is the Task of DEBUG: DIGEST, or OBJECT or DIGEST-VALUE with one key.

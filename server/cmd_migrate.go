@@ -90,7 +90,7 @@ func migrateCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	s.runAtSlot(router.SlotOf(e.Spec, args), args)
+	s.out.WriteReply(s.runAtSlot(router.SlotOf(e.Spec, args), args))
 }
 
 // migrateInCopy returns the Task of MIGRATE.

@@ -83,11 +83,8 @@ func TestEvictionByItself(t *testing.T) {
 	t.Parallel()
 	n := start(t)
 	c := n.dial()
-	for i := range 2000 {
-		c.send(fmt.Sprintf("set k%d %s", i, strings.Repeat("v", 100)))
-	}
-	for range 2000 {
-		c.read()
+	for i := range 2000 { // without a pipeline, whose query buffer would count only from the next tick on
+		c.expect(fmt.Sprintf("set k%d %s", i, strings.Repeat("v", 100)), "+OK")
 	}
 	limit := n.usedMemory() - 100<<10
 	c.expect(fmt.Sprintf("config set maxmemory-policy allkeys-lru maxmemory %d maxmemory-eviction-tenacity 0", limit), "+OK")

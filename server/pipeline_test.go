@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -47,32 +48,48 @@ func TestValueThatLooksLikeARefusal(t *testing.T) {
 	}
 }
 
-func TestConsecutiveWritesShareEntries(t *testing.T) {
+// TestProposalsAreBoundedInBytes: what has piled up behind a pause becomes a few proposals, none of which is larger than an entry.
+func TestProposalsAreBoundedInBytes(t *testing.T) {
 	t.Parallel()
 	n := start(t)
 	c := n.dial()
-	var lines []string
-	for i := range 300 {
-		lines = append(lines, fmt.Sprintf("SET k%d %d", i, i))
-	}
+	lines := slices.Repeat([]string{"SET k " + strings.Repeat("v", 500)}, 3000)
+	c.expect("CLIENT PAUSE 50", "+OK")
 	c.send(lines...)
-	for range lines {
-		if got := c.read(); got != "+OK" {
-			t.Fatalf("got %s, want +OK", got)
+	c.expectReplies(slices.Repeat([]string{"+OK"}, len(lines))...)
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
+	items, most := 0, 0
+	for _, e := range n.cluster.entries {
+		if items, most = items+len(e), max(most, len(e)); len(slices.Concat(e...)) > 512<<10 {
+			t.Errorf("a proposal has %d bytes", len(slices.Concat(e...)))
 		}
+	}
+	if items != len(lines) || most <= 256 {
+		t.Errorf("got %d items, and at most %d in a proposal", items, most)
+	}
+}
+
+// TestExpensiveReadsBetweenWrites: reads that are too expensive for an entry still see exactly the writes before them, and the rest of the
+// pipeline is not proposed again for each of them.
+func TestExpensiveReadsBetweenWrites(t *testing.T) {
+	t.Parallel()
+	const size, pairs = 3 << 20, 40
+	n := start(t)
+	for _, c := range []*client{n.dial(), n.follower().dial()} {
+		c.send("DEL k", fmt.Sprintf("SETBIT k %d 0", 8*size))
+		_, _ = c.read(), c.read()
+		var lines, want []string
+		for i := range pairs {
+			lines, want = append(lines, fmt.Sprintf("SETBIT k %d 1", i), "BITCOUNT k"), append(want, ":0", fmt.Sprintf(":%d", i+1))
+		}
+		c.send(lines...)
+		c.expectReplies(want...)
 	}
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
-	const mostItems = 256
-	items := 0
-	for _, e := range n.cluster.entries {
-		items += len(e)
-		if len(e) > mostItems {
-			t.Errorf("an entry has %d items, want at most %d", len(e), mostItems)
-		}
-	}
-	if items != 301 || len(n.cluster.entries) > 100 { // one item raises the feature level
-		t.Errorf("there are %d items in %d entries, want 301 in at most 100", items, len(n.cluster.entries))
+	if entries, items := len(n.cluster.entries), len(slices.Concat(n.cluster.entries...)); entries < 2*pairs || items > 2*6*pairs {
+		t.Errorf("got %d entries with %d items", entries, items)
 	}
 }
 

@@ -31,6 +31,7 @@ func (r *Request) pause(call *Call) {
 		r.giveUp()
 		return
 	}
+	c.since = c.router.groups.Now() // the copy may have to catch up before it serves the slot
 	if !call.is(command.Blocking) || call.kind == readKind {
 		return
 	}

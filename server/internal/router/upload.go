@@ -39,6 +39,7 @@ func largeWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 // that case, and if the attempt fails, the machine drops the upload a minute later.
 func dropUpload(c *Client, g *groups.Copy, id, failure string) {
 	if failure != errs.NoLeader && failure != errs.MovingOn && failure != errs.Uncertain {
-		c.ProposeOnce(g, fsm.DropParts(id))
+		c.conn.HandOff()
+		g.TryItem(fsm.DropParts(id)) // as an item of the node: the client may just have lost its rights
 	}
 }

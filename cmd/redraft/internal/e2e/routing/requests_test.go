@@ -16,6 +16,7 @@ type class int
 const (
 	reads           class = iota
 	readsAtomically       // EXEC or a script without writes
+	travels               // a read between writes. It is answered like a read, or shares their unknown outcome
 	flushes               // a write to all keys
 	readsAll              // a read of all keys, which needs every group
 	writes                // also EXEC and scripts
@@ -55,7 +56,7 @@ func kinds() []kind {
 	return []kind{
 		{"reads", set, []step{get, length, {reads, "MGET @k @none", "[v <nil>]", ""}}},
 		{"writes", nil, []step{push("a"), push("b"), push("c")}},
-		{"mixed pipeline", set, []step{push("a"), length, get, push("b"), length}},
+		{"mixed pipeline", set, []step{push("a"), {travels, length.line, "#", ""}, {travels, get.line, "v", ""}, push("b"), length}},
 		{"script and transaction", nil, []step{eval("a"), multi, queue("RPUSH @log b"), {writes, "EXEC", "[#]", "b"}, push("c")}},
 		{"transaction", nil, []step{multi, queue("RPUSH @log a"), queue("LLEN @log"), queue("RPUSH @log b"),
 			{writes, "EXEC", "[1 1 2]", "ab"}}},
@@ -77,6 +78,9 @@ func kinds() []kind {
 type allowed map[class]string
 
 func (a allowed) has(c class, reply string) bool {
+	if c == travels {
+		return a.has(reads, reply) || reply == "UNCERTAIN" && a.has(writes, reply)
+	}
 	if c == readsAtomically && a[c] == "" {
 		c = reads
 	}
