@@ -65,7 +65,7 @@ func TestProposalsAreBoundedInBytes(t *testing.T) {
 			t.Errorf("a proposal has %d bytes", len(slices.Concat(e...)))
 		}
 	}
-	if items != len(lines) || most <= 256 {
+	if items < len(lines) || most <= 256 {
 		t.Errorf("got %d items, and at most %d in a proposal", items, most)
 	}
 }

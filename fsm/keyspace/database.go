@@ -37,8 +37,6 @@ type Database struct {
 	now       Access // the access word of keys that are added or replaced
 
 	onAdd func(key []byte) // is called with each key that is added; may be nil
-
-	intBytes [8]byte // for PutInt, whose local variable would be allocated
 }
 
 // position is where a key comes in the canonical order of all keys: by slot, then by the upper half of the hash, then by

@@ -72,7 +72,9 @@ func (db *Database) PutText(key, v []byte, deadline int64) {
 
 // PutInt makes an integer the value of key.
 func (db *Database) PutInt(key []byte, n, deadline int64) {
-	db.put(key, encodingInt, binary.LittleEndian.AppendUint64(db.intBytes[:0], uint64(n)), deadline)
+	var b [8]byte
+	binary.LittleEndian.PutUint64(b[:], uint64(n))
+	db.put(key, encodingInt, b[:], deadline)
 }
 
 // PutRaw makes a string the value of key, in the encoding raw, as commands do that change a part of a string. v may be part

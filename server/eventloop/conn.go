@@ -87,11 +87,24 @@ func (c *Conn) Rearm(more bool) {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
 	if more || c.disconnected || c.state == servedNotified { // the end of what the client has sent comes without a further event
-		c.loop.ready.push(c)
+		c.enqueue()
 		c.loop.wakeWorkerIfNeeded()
 	} else {
 		c.state = resting
 	}
+}
+
+// Defer puts the rest of the turn off until all connections of the round have had theirs. Then serve is called again, in the same order.
+// Defer returns false, and does nothing, if the connection is alone. A turn may be deferred only once.
+func (c *Conn) Defer() bool {
+	l := c.loop
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.PollsSockets() || l.round <= 0 && l.deferred.length == 0 { // without a poller, a round may never end
+		return false
+	}
+	l.deferred.push(c)
+	return true
 }
 
 // Suspend is Rearm for a connection that waits for something besides its client, and cannot end before that. Only a new event causes the
@@ -100,7 +113,7 @@ func (c *Conn) Suspend() {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
 	if c.state == servedNotified {
-		c.loop.ready.push(c)
+		c.enqueue()
 		c.loop.wakeWorkerIfNeeded()
 	} else {
 		c.state = resting
@@ -153,8 +166,14 @@ func (c *Conn) schedule() {
 	case served, servedNotified:
 		c.state = servedNotified
 	case resting:
-		c.loop.ready.push(c)
+		c.enqueue()
 	}
+}
+
+// enqueue lets the connection wait for its turn. The mutex is locked.
+func (c *Conn) enqueue() {
+	c.state = queued
+	c.loop.ready.push(c)
 }
 
 // signal sends a value to arrivals.
@@ -172,7 +191,6 @@ type queue struct {
 }
 
 func (q *queue) push(c *Conn) {
-	c.state = queued
 	if q.first == nil {
 		q.first = c
 	} else {

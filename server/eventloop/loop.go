@@ -38,6 +38,7 @@ type Loop struct {
 	conns    map[uint64]*Conn // by their ids
 	lastID   uint64
 	ready    queue
+	deferred queue     // connections that go on with their turns at the end of the round
 	active   []*Worker // those that serve a connection, and have not called HandOff
 	limit    int       // for the length of active: one worker keeps the order, several are faster
 	idle     []*Worker
@@ -94,7 +95,7 @@ func (l *Loop) Close() {
 // wakeWorkerIfNeeded wakes or starts a worker, if another one may be active, and a connection is ready or nobody polls. If one is on its way
 // already, it does nothing. The mutex is locked.
 func (l *Loop) wakeWorkerIfNeeded() {
-	if l.waking > 0 || len(l.active) >= l.limit || l.ready.length == 0 && l.polling || l.closed {
+	if l.waking > 0 || len(l.active) >= l.limit || l.ready.length+l.deferred.length == 0 && l.polling || l.closed {
 		return
 	}
 	l.waking++
@@ -178,6 +179,9 @@ func (w *Worker) next() *Conn {
 	l := w.loop
 	for !l.closed {
 		switch full := len(l.active) >= l.limit; {
+		case l.deferred.length > 0 && !full && l.round <= 0:
+			w.activate()
+			return l.deferred.pop()
 		case l.ready.length > 0 && !full && (l.round > 0 || l.polling):
 			return w.beginTurn()
 		case !l.polling && !full:
@@ -201,16 +205,22 @@ func (w *Worker) beginTurn() *Conn {
 	c := l.ready.pop()
 	c.state, c.input, w.input = served, false, c.input
 	l.round--
+	w.activate()
+	return c
+}
+
+// activate records that the worker begins to serve a connection. The mutex is locked.
+func (w *Worker) activate() {
+	l := w.loop
 	w.turn++
 	l.active = append(l.active, w)
-	if l.ready.length >= helpFrom {
+	if l.ready.length+l.deferred.length >= helpFrom {
 		l.wakeWorkerIfNeeded()
 	}
 	if !l.watching {
 		l.watching = true
 		l.timer.Reset(watchEvery)
 	}
-	return c
 }
 
 // poll gets events, and queues their connections. If no connection is ready, it waits for events. The mutex is not locked meanwhile.

@@ -44,7 +44,7 @@ func (p *proposing) clear() {
 // goesToLog reports whether a call must be proposed. behindWrite says that there is a proposal anyway.
 func (t *copyTarget) goesToLog(call *Call, behindWrite bool) bool {
 	if call.kind == scriptKind && !call.has(logged|stays) {
-		call.traits |= t.client.placeScript(t.copy, call, behindWrite)
+		call.traits |= t.placeScript(call, behindWrite)
 	}
 	return call.has(logged)
 }
@@ -119,9 +119,9 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 	for i, call := range calls {
 		switch call.kind {
 		case scriptKind:
-			call.item = c.scriptItem(t.copy, call)
+			call.item = t.scriptItem(call)
 		case transactionKind:
-			call.item = c.transactionItem(t.copy, call)
+			call.item = t.transactionItem(call)
 		}
 		if call.size = cmp.Or(len(call.item), call.size); call.size > c.node.Settings.MaxItem && call.kind != writeKind && call.has(logged) {
 			call.fail(errs.ItemLength)
@@ -272,7 +272,7 @@ func (t *copyTarget) afterEntry() {
 	}
 	if g.Number == core.RootGroup && c.node.ClusterMap().IsSpread() {
 		for _, call := range t.sent {
-			c.shareChange(call)
+			t.shareChange(call)
 		}
 	}
 }

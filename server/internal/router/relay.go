@@ -34,7 +34,7 @@ func (t *relayTarget) prepare() {
 		c.conn.HangUp()
 		return
 	}
-	t.exchange = c.openExchange(t.batch.number)
+	t.exchange = openExchange(c, t.batch.number)
 	if t.batch.request.rules.atWatcher && !t.exchange.isWatching() {
 		refuseAll(calls, errs.SlotMoving)
 		return
@@ -51,7 +51,7 @@ func (t *relayTarget) send() {
 	if t.sent == nil {
 		return
 	}
-	h, size := t.client.relayHeader(t.batch.number), 0
+	h, size := relayHeader(t.client, t.batch.number), 0
 	for _, call := range t.sent {
 		size += call.size
 	}

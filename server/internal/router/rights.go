@@ -71,7 +71,8 @@ func (c *Client) reauthorizeAfter(index uint64) string {
 
 // allowedReads authorizes reads again if users have changed while they waited. It returns those before the first one that is denied now.
 // If that is the very first, it gets its error.
-func (c *Client) allowedReads(calls []Call) []Call {
+func (t *copyTarget) allowedReads(calls []Call) []Call {
+	c := t.client
 	now := c.node.Access()
 	if c.Rights.Access == nil || now == c.Rights.Access {
 		return calls

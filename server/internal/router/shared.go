@@ -14,7 +14,8 @@ import (
 //
 // So the client's next command finds the change in every group that has answered. The leader of each data group also copies the shared
 // state whenever its own is older. That repairs the groups that have not answered.
-func (c *Client) shareChange(call *Call) {
+func (t *copyTarget) shareChange(call *Call) {
+	c := t.client
 	set, isShared := c.router.groups, call.is(command.AllGroups)
 	if call.state != answered || !isShared && (call.item == nil || !c.node.Machine.ConcernsAllGroups(call.item)) {
 		return

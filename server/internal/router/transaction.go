@@ -90,14 +90,15 @@ func (c *Call) firstWrite() *Call {
 //
 // A client cannot repeat a part of a transaction. So in a data group the item contains the source of each script once, whatever the group
 // has cached.
-func (c *Client) transactionItem(g *groups.Copy, call *Call) []byte {
+func (t *copyTarget) transactionItem(call *Call) []byte {
+	c, g := t.client, t.copy
 	items, room, tracked := make([][]byte, len(call.Queue)), make([]byte, 0, call.size), false
 	digests := map[string]bool{}
 	for i := range call.Queue {
 		q := &call.Queue[i]
 		if q.Route == commands.AsScript && !digests[string(q.Args[1])] {
 			digests[string(q.Args[1])] = q.Spec.Script == command.ByDigest
-			q = c.prepareScript(g, q, true)
+			q = scriptCache{c, g}.prepare(q, true)
 		}
 		h, start := c.itemHeader(q), len(room)
 		h.Author, tracked = nil, tracked || h.Tracked
@@ -118,7 +119,7 @@ func (c *Client) transactionItem(g *groups.Copy, call *Call) []byte {
 func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	reads := make([]fsm.Call, len(call.Queue))
 	for i := range call.Queue {
-		c.setRead(&reads[i], c.prepareScript(g, &call.Queue[i], false), out)
+		c.setRead(&reads[i], scriptCache{c, g}.prepare(&call.Queue[i], false), out)
 	}
 	if len(reads) > 0 || c.watch.active && c.node.Cluster() != nil {
 		if text := c.awaitRead(g, c.ReadLevel(g.Leads())); text != "" {
@@ -143,7 +144,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 	default:
 		call.takeTimes(output.Durations(nil).AppendReads(reads, time.Since(started)), true)
 		for i := range reads {
-			c.replicateScript(g, &reads[i])
+			scriptCache{c, g}.replicate(&reads[i])
 		}
 	}
 }

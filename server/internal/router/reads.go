@@ -1,0 +1,150 @@
+package router
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// readsAtOnce is the number of reads in a call of Machine.Read.
+const readsAtOnce = 256
+
+// readBuffers are reused by the reads of a request.
+type readBuffers struct {
+	calls  []fsm.Call
+	times  output.Durations
+	enough func() bool
+}
+
+// read runs a read, and those of the batch that follow it directly.
+func (t *copyTarget) read(first *Call) {
+	r, c := t.batch.request, t.client
+	switch text := t.awaitReads(); {
+	case t.failsWithCopy(text), !r.by.IsSpread() && c.node.ClusterMap().IsSpread(): // a node that was behind may know that only now
+		first.refuse(errs.SlotMoving)
+		return
+	case text != "":
+		first.fail(text)
+		return
+	}
+	calls := r.calls[r.next:min(len(r.calls), r.next+readsAtOnce)]
+	for i := 1; i < len(calls); i++ {
+		// After a command such as PFCOUNT, the next one must see what proposeUnfinished proposes.
+		if next := &calls[i]; next.kind != readKind || next.state != waiting || next.batch != t.batch || calls[i-1].is(command.MayReplicate) {
+			calls = calls[:i]
+		}
+	}
+	if calls = t.allowedReads(calls); len(calls) == 0 {
+		return
+	}
+	if r.receiver == nil {
+		out := c.newOutput()
+		t.distribute(calls[:t.execute(calls, out, nil)], out)
+		return
+	}
+	// From output.FlushBytes on, the replies are sent first. So a client that asks for much and reads nothing costs about one reply.
+	if r.reading.enough == nil {
+		r.reading.enough = c.Out.IsLarge
+	}
+	c.Out.SetMark()
+	if n := t.execute(calls, c.Out, r.reading.enough); n > 0 {
+		r.written(n)
+	}
+}
+
+// awaitReads waits until reads may run in the copy. It returns an error text if that takes too long.
+func (t *copyTarget) awaitReads() string {
+	c, g, leads := t.client, t.copy, t.copy.Leads()
+	if c.Tracks != nil && leads && g.OverMemory() { // the client is to get the invalidations of evicted keys first
+		g.Eviction.WaitEvicted(c.Begin())
+		c.Deadline.End()
+	}
+	if t.readFailure == "" {
+		started := c.node.Stats.Latencies.Start()
+		t.readFailure = c.awaitLevel(g, c.ReadLevel(leads), c.node.Settings.RequestTimeout())
+		c.node.Stats.Latencies.Since(stats.EventReadIndex, started)
+	}
+	return t.readFailure
+}
+
+// execute calls Machine.Read, and returns how many calls have their replies in out.
+func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() bool) int {
+	c, g, buffers := t.client, t.copy, &t.batch.request.reading
+	reads := slices.Grow(buffers.calls[:0], len(calls))[:len(calls)]
+	for i := range calls {
+		c.setRead(&reads[i], &calls[i], out)
+		reads[i].Enough = enough
+	}
+	started := time.Now()
+	n := g.Machine.Read(g.ClockLag(), rand.Uint64(), reads)
+	buffers.calls, buffers.times = reads, buffers.times[:0].AppendReads(reads[:n], time.Since(started))
+	for i := range n {
+		if calls[i].state, calls[i].Took = answered, buffers.times[i]; reads[i].Unfinished {
+			c.proposeUnfinished(g, logitem.Header{DB: calls[i].DB, Author: c.Author(false)}.Append(nil, calls[i].Args))
+		}
+	}
+	if n < len(calls) && reads[n].Refused {
+		calls[n].refuse(errs.SlotMoving)
+	}
+	clear(reads)
+	return n
+}
+
+// distribute gives each call its reply from out.
+func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
+	replies := out.Replies()
+	for i := range calls {
+		if out.Overflowed {
+			t.client.Out.Overflowed = true
+			calls[i].fail(errs.Uncertain)
+			continue
+		}
+		calls[i].Reply, _ = replies.Next()
+	}
+}
+
+// setRead makes a zero fsm.Call that of a call. With CLIENT NO-TOUCH the command does not change access times, unless that is its purpose.
+func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
+	read.Spec, read.DB, read.Args, read.Out, read.User = call.Spec, call.DB, call.Args, out, c.Rights.User
+	read.Then, read.Partial = c.afterRead(call.Remember), c.scriptSeesShard(call)
+	read.NoTouch = c.Options.NoTouch && !call.is(command.AlwaysTouch)
+}
+
+// proposeUnfinished proposes a change that a read has left undone (fsm.Call.Unfinished). The reply is correct without it, so errors are
+// ignored.
+func (c *Client) proposeUnfinished(g *groups.Copy, item []byte) {
+	if c.proposesUnfinished(g) {
+		c.Propose(g, item)
+	}
+}
+
+// proposesUnfinished reports whether reads may wait for the leader. Those at the level stale must not.
+func (c *Client) proposesUnfinished(g *groups.Copy) bool {
+	return c.node.Ready.Load() && (g.Leads() || c.node.ReplicaWrites() == core.WritesForward && c.ReadLevel(false).Kind != consistency.Stale)
+}
+
+// ReadSlot is for a Task that looks at a machine directly. It waits for a consistency level, and calls answer. It refuses the call unless
+// the copy owns the slot before and after that. slot may be command.NoSlot.
+func ReadSlot(c *Client, g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, answer func()) {
+	if text := c.awaitRead(g, l); text != "" {
+		out.Error(text)
+		return
+	}
+	owned := slot < 0 || g.Owns(slot)
+	if owned {
+		answer()
+	}
+	if !owned || slot >= 0 && !g.Owns(slot) {
+		out.RefuseSlot()
+	}
+}

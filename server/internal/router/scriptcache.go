@@ -1,0 +1,73 @@
+package router
+
+import (
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// A scriptCache makes a spread cluster seem to have one script cache: that of group 0, which every node has. A data group caches only the
+// scripts that it has run.
+//
+//   - Before EVAL runs in a data group, its script is added to group 0, unless it is there already.
+//   - EVALSHA runs as EVAL, with the source from group 0, if the data group does not have the script.
+type scriptCache struct {
+	client *Client
+	copy   *groups.Copy // in which the script runs
+}
+
+// prepare returns the call to run, which usually is the same. With certain, it has the source even if the group has the script now.
+// ACL rules and statistics apply to the client's command.
+func (s scriptCache) prepare(call *Call, certain bool) *Call {
+	c, g := s.client, s.copy
+	switch {
+	case g.Number == core.RootGroup:
+	case call.Spec.Script == command.BySource:
+		if !call.Spec.IsRead() || c.proposesUnfinished(g) {
+			s.keepInRoot(call.Args[1])
+		}
+	case call.Spec.Script == command.ByDigest && (certain || !g.HasScript(call.Args[1])):
+		if source, ok := s.sourceOf(call.Args[1]); ok {
+			args := fsm.WithSource(call.Spec, call.Args, source)
+			spec, _ := c.node.Commands.Specs.Lookup(args)
+			return &Call{Info: c.node.Commands.Of(spec), Args: args, DB: call.DB, Remember: call.Remember}
+		}
+	}
+	return call
+}
+
+// sourceOf returns the source of a script for a data group. The script may just have been loaded through another node, so sourceOf asks the
+// leader of group 0 before it gives up.
+func (s scriptCache) sourceOf(digest []byte) (source string, ok bool) {
+	c, g := s.client, s.copy
+	own, root := g.Machine.FindScript(digest), c.node.Machine.FindScript(digest)
+	if own.Found && own.Flushes >= root.Flushes {
+		return own.Source, true
+	}
+	if (!root.Found || root.Flushes < own.Flushes) && c.router.groups.Root.KnowsLeader() {
+		c.since = c.router.groups.Now()                                                          // a member may have added the script for an earlier call of this request
+		_ = c.awaitRead(c.router.groups.Root, consistency.Level{Kind: consistency.Linearizable}) // the cache is the best that there is
+		root = c.node.Machine.FindScript(digest)
+	}
+	return root.Source, root.Found && root.Flushes >= own.Flushes
+}
+
+// keepInRoot adds a script to the cache of group 0, unless that has it. It tries once, and ignores errors, so that data groups work while
+// group 0 has no leader.
+func (s scriptCache) keepInRoot(source []byte) {
+	c := s.client
+	if root := c.router.groups.Root; !root.Machine.FindScript(fsm.ScriptDigest(source)).Found {
+		c.ProposeOnce(root, fsm.KeepScript(source))
+		_ = c.Untimed(func() string { return c.AwaitOwnWrites(root) }) // otherwise the next EVAL adds the script again
+	}
+}
+
+// replicate replicates the source of an EVAL that ran as a read, so that EVALSHA finds it on all nodes.
+func (s scriptCache) replicate(read *fsm.Call) {
+	c, g := s.client, s.copy
+	if read.Unfinished && !read.Abandoned && read.Spec.Script == command.BySource {
+		c.proposeUnfinished(g, fsm.KeepScript(read.Args[1]))
+	}
+}
