@@ -51,7 +51,7 @@ type Machine struct {
 	shortage shortage        // what the leader was short of when it proposed the present item
 	unsent   unsent          // what the present command has changed, for replicas
 	refusals refusals        // see guard.go
-	travel   travel          // see travel.go
+	pipeline pipeline        // see pipeline.go
 	author   *logitem.Origin // the client whose command runs, nil if the tracker need not know
 
 	// Hooks and clients of this node. They are not replicated.
@@ -196,8 +196,8 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.timing.stale = true
 	applied = len(items)
 	for i, item := range items {
-		followsRefusal := m.travel.next()
-		if i > 0 && m.worked >= m.state.entryWork() && !followsRefusal {
+		overBudget := m.pipeline.next()
+		if i > 0 && m.worked >= m.state.entryWork() && !overBudget {
 			if !m.refusals.any {
 				applied = i
 				break
@@ -213,14 +213,16 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		}
 		item, m.shortage = unwrapShortage(item)
 		m.timing.start(out)
-		m.writer.Budget = m.state.itemWork()
-		m.worked += m.writer.Budget
-		if followsRefusal {
+		budget := m.state.itemWork()
+		m.writer.Budget = budget
+		m.worked += budget
+		if overBudget {
 			refuseSlot(out)
 		} else {
 			m.apply(m.writer, item, itemSeed(seed, i), out)
 		}
 		m.worked -= m.writer.Budget
+		m.pipeline.work += budget - m.writer.Budget
 		m.state.Replication.EndItem()
 		m.timing.lap(out)
 		m.serveReady()
@@ -228,7 +230,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.refusals.any {
 		m.refusals = refusals{}
 	}
-	m.travel = travel{}
+	m.pipeline = pipeline{}
 	m.writer.end()
 	m.inner.end()
 	if m.tracker != nil {
@@ -250,6 +252,9 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	if err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", m.state.index, err))
 	}
+	if h.Following > 0 && ctx == m.writer {
+		m.pipeline.left = h.Following
+	}
 	// A command that waits is not checked again: Freeze has ended those that must not run.
 	if (m.state.Guarded || m.refusals.any) && ctx.Waiting.Ready == nil && m.refusesItem(spec, h, args) {
 		refuseSlot(out)
@@ -264,7 +269,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	m.reportAdded()
 	switch {
 	case h.Travels && ctx == m.writer:
-		ended = ctx.handleTravelling(h, len(item))
+		ended = ctx.handleTravelling(len(item))
 	case spec.Is(command.Internal) && hooksOf(spec).unlimited:
 		ended = ctx.handleUnlimited(m.state.handlerOf(spec), len(item))
 	default:
@@ -324,8 +329,8 @@ func (m *Machine) CheckItem(item []byte) error {
 	if err != nil {
 		return err
 	}
-	if h.Travels && !m.HasLevel(call.LevelPipelines) {
-		return fmt.Errorf("fsm: reads travel only from feature level %d on", call.LevelPipelines)
+	if (h.Travels || h.Following > 0) && !m.HasLevel(call.LevelPipelines) {
+		return fmt.Errorf("fsm: the flags of an item need feature level %d", call.LevelPipelines)
 	}
 	if check := hooksOf(spec).check; check != nil {
 		return check(m, args)

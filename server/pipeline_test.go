@@ -88,7 +88,7 @@ func TestExpensiveReadsBetweenWrites(t *testing.T) {
 	}
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
-	if entries, items := len(n.cluster.entries), len(slices.Concat(n.cluster.entries...)); entries < 2*pairs || items > 2*6*pairs {
+	if entries, items := len(n.cluster.entries), len(slices.Concat(n.cluster.entries...)); entries < 2*pairs || items > 2*10*pairs {
 		t.Errorf("got %d entries with %d items", entries, items)
 	}
 }

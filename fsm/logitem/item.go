@@ -5,8 +5,9 @@
 //	              1<<33: the author's client-side cache keeps what the command reads
 //	              1<<34: the command may cover only the keys of this group (feature level 5)
 //	              1<<35: a read that travels with writes (feature level 7)
+//	              1<<36: further items of the same pipeline follow (feature level 7)
 //	origin        the author, only with 1<<32
-//	number        of the items that follow in the same proposal, only with 1<<35
+//	number        of these items, only with 1<<36
 //	number        of arguments, the command's name included: at least 1
 //	byte strings  the arguments
 //
@@ -22,11 +23,12 @@ import (
 )
 
 const (
-	flagAuthor  = 1 << 32
-	flagTracked = 1 << 33
-	flagPartial = 1 << 34
-	flagTravels = 1 << 35
-	flags       = flagAuthor | flagTracked | flagPartial | flagTravels
+	flagAuthor    = 1 << 32
+	flagTracked   = 1 << 33
+	flagPartial   = 1 << 34
+	flagTravels   = 1 << 35
+	flagFollowing = 1 << 36
+	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing
 
 	databasesMost = 1 << 31
 	followingMost = 1 << 30
@@ -47,9 +49,10 @@ type Header struct {
 	// applies to the commands of a script too. FLUSHDB and FLUSHALL outside of a script then have one more argument: the slots to flush.
 	// They answer with those that they have flushed.
 	Partial bool
-	// Travels is set for a read that is proposed together with the writes around it. Following is then the number of items behind it in
-	// the proposal. If the read is too expensive for an entry, it is refused together with them.
-	Travels   bool
+	// Travels is set for a read that is proposed together with the writes around it.
+	Travels bool
+	// Following, if not 0, is the number of items behind this one that belong to the same pipeline. They may be refused if the pipeline is
+	// expensive. An item with Travels needs it.
 	Following int
 }
 
@@ -58,6 +61,23 @@ func Append(dst []byte, db int, args [][]byte) []byte { return Header{DB: db}.Ap
 
 // Append appends the item of a command with this header to dst.
 func (h Header) Append(dst []byte, args [][]byte) []byte {
+	dst = h.appendHeader(dst, uint64(len(args)))
+	for _, a := range args {
+		dst = wire.AppendBytes(dst, a)
+	}
+	return dst
+}
+
+// AppendFollowed appends a valid item to dst, with another value of Header.Following.
+func AppendFollowed(dst, item []byte, following int) []byte {
+	r := wire.NewReader(item)
+	h, args := readHeader(&r)
+	h.Following = following
+	return append(h.appendHeader(dst, args), item[len(item)-r.Len():]...)
+}
+
+// appendHeader appends what readHeader reads.
+func (h Header) appendHeader(dst []byte, args uint64) []byte {
 	first := uint64(h.DB)
 	if h.Tracked {
 		first |= flagTracked
@@ -68,19 +88,18 @@ func (h Header) Append(dst []byte, args [][]byte) []byte {
 	if h.Travels {
 		first |= flagTravels
 	}
+	if h.Following > 0 {
+		first |= flagFollowing
+	}
 	if h.Author != nil {
 		dst = h.Author.Append(binary.AppendUvarint(dst, first|flagAuthor))
 	} else {
 		dst = binary.AppendUvarint(dst, first)
 	}
-	if h.Travels {
+	if h.Following > 0 {
 		dst = binary.AppendUvarint(dst, uint64(h.Following))
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(args)))
-	for _, a := range args {
-		dst = wire.AppendBytes(dst, a)
-	}
-	return dst
+	return binary.AppendUvarint(dst, args)
 }
 
 // Size returns the size of the item that Append would append, or a little more.
@@ -116,9 +135,9 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 		h.Author = &o
 	}
 	h.Tracked, h.Partial = first&flagTracked != 0, first&flagPartial != 0
-	if h.Travels = first&flagTravels != 0; h.Travels {
+	if h.Travels = first&flagTravels != 0; first&flagFollowing != 0 {
 		following := r.Uvarint()
-		if following > followingMost {
+		if following == 0 || following > followingMost {
 			return h, 0
 		}
 		h.Following = int(following)

@@ -10,7 +10,8 @@ import (
 // proposed at once. A wrong prediction costs time and nothing else. Any goroutine may use it. The zero value is ready to use.
 type Predictor struct {
 	mu    sync.Mutex
-	known map[string]int // by the name in EVAL or EVALSHA: how often it wrote, minus how often it did not
+	known map[string]int  // by the name in EVAL or EVALSHA: how often it wrote, minus how often it did not
+	wrote map[string]bool // whether it ever has
 }
 
 const (
@@ -35,15 +36,24 @@ func (p *Predictor) Writes(name string) bool {
 	return true
 }
 
+// HasWritten reports whether a script is known to have written at least once.
+func (p *Predictor) HasWritten(name string) bool {
+	name = stats.Truncate(name)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.wrote[name]
+}
+
 // Record records whether a script has written when it was run as a read.
 func (p *Predictor) Record(name string, wrote bool) {
 	name = stats.Truncate(name) // clients can send any name, of any length
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.known == nil || len(p.known) >= mostKnown {
-		p.known = map[string]int{}
+		p.known, p.wrote = map[string]int{}, map[string]bool{}
 	}
 	if wrote {
+		p.wrote[name] = true
 		p.known[name] = min(p.known[name]+1, certain)
 	} else {
 		p.known[name] = max(p.known[name]-1, -certain)

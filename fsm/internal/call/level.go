@@ -31,7 +31,7 @@ const (
 	//   - migration-one-shard is a replicated parameter.
 	LevelSafeguards = 6
 
-	// LevelPipelines lets reads travel in the proposal of the writes around them (fsm/travel.go).
+	// LevelPipelines lets reads travel in the proposal of the writes around them, and limits the work of a pipeline (fsm/pipeline.go).
 	LevelPipelines = 7
 )
 

@@ -49,7 +49,8 @@ func (s *lateSubmission) Propose(group int, items [][]byte, local []any) {
 
 // Forward implements Submission.
 func (s *lateSubmission) Forward(group int, frame []byte, items int, local []any) {
-	if s.group, s.frame, s.count, s.local = group, frame, items, local; s.ready != nil {
+	s.group, s.frame, s.count, s.local = group, frame, items, local
+	if s.ready != nil {
 		s.ready()
 	}
 }

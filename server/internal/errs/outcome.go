@@ -99,7 +99,7 @@ func InvitesRetry(text string) bool {
 func IsUncertain(text string) bool { return strings.HasPrefix(text, "UNCERTAIN ") }
 
 // IsOutcome reports whether an error tells what became of a request to the cluster, and is no reply of a command.
-func IsOutcome(text string) bool { return text == Uncertain || InvitesRetry(text) }
+func IsOutcome(text string) bool { return text == Uncertain || InvitesRetry(text) && text != Loading }
 
 // NotApplied returns an error for which InvitesRetry is true with a code that no client library repeats.
 func NotApplied(text string) string {

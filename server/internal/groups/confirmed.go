@@ -35,7 +35,8 @@ func (g *Copy) Confirm(ctx context.Context, strict bool) error {
 	if err := g.node.Cluster().WaitLinearizable(ctx, g.Number, strict); err != nil {
 		return err
 	}
-	if g.confirmed.plain.Store(began); strict {
+	g.confirmed.plain.Store(began)
+	if strict {
 		g.confirmed.strict.Store(began)
 	}
 	return nil

@@ -41,7 +41,7 @@ func (s *Set) HandleForward(ctx context.Context, number int, from string, b []by
 	p.Out.SetProtocol(int(p.Frame.Protocol))
 	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
-	p.startHere(ctx, g)
+	p.admitHere(ctx, g)
 	a := p.answer(ctx)
 	if a.Outcome == forward.Uncertain {
 		return nil // the log entry may still use p

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -14,8 +15,8 @@ import (
 )
 
 // A Proposal brings the items of a frame into the log of a group, once: on this node if it leads, and otherwise through the leader. It has
-// one owner, who fills Frame and calls Start and Wait. After Clear it can be used again, unless the outcome was unknown: then it belongs
-// to the entry, with its items.
+// one owner, who fills Frame and calls Admit, Start and Wait. After Clear it can be used again, unless the outcome was unknown: then it
+// belongs to the entry, with its items.
 type Proposal struct {
 	Frame forward.Frame  // the owner sets Items, and for a client Request, Client, User and ACLIndex
 	Out   *output.Buffer // has the replies, refusals and execution times when the items are applied
@@ -25,8 +26,9 @@ type Proposal struct {
 	sinks      []any
 	encoded    []byte // Frame, if it was forwarded
 	forwarded  bool
-	verdict    forward.Answer // says why nothing was submitted, unless its Outcome is Applied
-	leftOut    Refusals       // below fsm.LevelFailover: the items that are not in the entry
+	rejection  *forward.Answer // says why nothing is submitted, or is nil
+	admitted   [][]byte        // the items in the form for the log
+	leftOut    Refusals        // below fsm.LevelFailover: the items that are not in the entry
 }
 
 // keptBytes is the largest encoded frame that a Proposal keeps for the next one.
@@ -47,48 +49,51 @@ func (s *Set) NewProposal(out *output.Buffer, ready func()) *Proposal {
 // Clear removes the items and the replies.
 func (p *Proposal) Clear() {
 	clear(p.Frame.Items)
-	p.Frame.Items = p.Frame.Items[:0]
-	if p.Out.Reset(); cap(p.encoded) > keptBytes {
+	p.Frame.Items, p.admitted = p.Frame.Items[:0], nil
+	p.Out.Reset()
+	if cap(p.encoded) > keptBytes {
 		p.encoded = nil
 	}
 }
 
-// Start submits the items. It waits only while keys are evicted to make room for them.
-func (p *Proposal) Start(ctx context.Context, g *Copy) {
-	p.ready.Store(false)
+// Admit decides where the items go, and on the leader whether they may. It waits only while keys are evicted to make room for them.
+func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 	if g.Leads() {
-		p.startHere(ctx, g)
+		p.admitHere(ctx, g)
 		return
 	}
-	f := &p.Frame
-	f.Group, f.Protocol = g.Number, byte(p.Out.Protocol())
-	p.forwarded, p.verdict, p.encoded = true, forward.Answer{}, f.Append(p.encoded[:0])
-	p.submission.Forward(g.Number, p.encoded, len(f.Items), p.sinksFor(f.Items))
+	p.Frame.Group, p.Frame.Protocol = g.Number, byte(p.Out.Protocol())
+	p.forwarded, p.rejection, p.encoded = true, nil, p.Frame.Append(p.encoded[:0])
 }
 
-// startHere is Start on the leader. This is where writes are admitted: it checks that their sender knew the present users, and that the
-// group has the replicas, the memory and the disk space for them.
-func (p *Proposal) startHere(ctx context.Context, g *Copy) {
-	p.forwarded, p.verdict = false, forward.Answer{}
-	items, refused := g.admitItems(ctx, p.Frame.Items)
+// admitHere checks that the sender of the items knew the present users, and that the group has the replicas, the memory and the disk space
+// for them.
+func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
+	p.Frame.Group, p.forwarded, p.rejection = g.Number, false, nil
+	p.admitted, p.leftOut = g.admitItems(ctx, p.Frame.Items)
+	noWriteLeft := p.leftOut != nil && !slices.ContainsFunc(p.admitted, func(item []byte) bool { return !logitem.Travels(item) })
 	switch changed := g.UsersChangedAt(); {
 	case changed > p.Frame.ACLIndex:
-		p.verdict = forward.Answer{Outcome: forward.StaleACL, Index: changed}
-	case refused != nil && !slices.ContainsFunc(items, func(item []byte) bool { return !logitem.Travels(item) }):
-		if p.verdict.Outcome = forward.RefusedMemory; refused.First() == errs.DisksFull {
-			p.verdict.Outcome = forward.RefusedDisks
-		}
+		p.rejection = &forward.Answer{Outcome: forward.StaleACL, Index: changed}
+	case noWriteLeft && p.leftOut.First() == errs.DisksFull:
+		p.rejection = &forward.Answer{Outcome: forward.RefusedDisks}
+	case noWriteLeft:
+		p.rejection = &forward.Answer{Outcome: forward.RefusedMemory}
 	case g.TooFewReplicas() && g.node.AsksReplicas(p.Frame.Items):
-		p.verdict.Outcome = forward.RefusedReplicas
-	default:
-		if refused != nil && g.Machine.HasLevel(fsm.LevelFailover) {
-			items, refused = withRefusalItems(items, refused), nil
-		}
-		p.leftOut = refused
-		p.submission.Propose(g.Number, items, p.sinksFor(items))
-		return
+		p.rejection = &forward.Answer{Outcome: forward.RefusedReplicas}
+	case p.leftOut != nil && g.Machine.HasLevel(fsm.LevelFailover):
+		p.admitted, p.leftOut = withRefusalItems(p.admitted, p.leftOut), nil
 	}
-	p.ready.Store(true)
+}
+
+// Start submits the items. It does not wait.
+func (p *Proposal) Start() {
+	p.ready.Store(p.rejection != nil)
+	if p.forwarded {
+		p.submission.Forward(p.Frame.Group, p.encoded, len(p.Frame.Items), p.sinksFor(p.Frame.Items))
+	} else if p.rejection == nil {
+		p.submission.Propose(p.Frame.Group, p.admitted, p.sinksFor(p.admitted))
+	}
 }
 
 func (p *Proposal) sinksFor(items [][]byte) []any {
@@ -107,8 +112,8 @@ func (p *Proposal) WasForwarded() bool { return p.forwarded }
 
 // Wait returns the outcome, with the index that a forward.Answer has for it. After Applied, Out may have overflowed.
 func (p *Proposal) Wait(ctx context.Context) (_ forward.Outcome, index uint64) {
-	if p.verdict.Outcome != forward.Applied {
-		return p.verdict.Outcome, p.verdict.Index
+	if p.rejection != nil {
+		return p.rejection.Outcome, p.rejection.Index
 	}
 	answer, index, err := p.submission.Wait(ctx)
 	switch {
@@ -134,8 +139,9 @@ func (p *Proposal) decode(answer []byte) (_ forward.Outcome, index uint64) {
 	return a.Outcome, a.Index
 }
 
-// answer is Wait, with the result in the form for another node. If the replies have overflowed, the outcome counts as unknown.
+// answer is Start and Wait, with the result in the form for another node. If the replies have overflowed, the outcome is unknown.
 func (p *Proposal) answer(ctx context.Context) forward.Answer {
+	p.Start()
 	a := forward.Answer{Request: p.Frame.Request}
 	switch a.Outcome, a.Index = p.Wait(ctx); {
 	case a.Outcome != forward.Applied:
@@ -146,4 +152,9 @@ func (p *Proposal) answer(ctx context.Context) forward.Answer {
 		a.Times, a.Replies = p.Out.Times, p.Out.Buf
 	}
 	return a
+}
+
+// IsShort reports whether this node leads the group, and is likely to refuse writes for lack of replicas, memory or disk space.
+func (g *Copy) IsShort() bool {
+	return g.Leads() && (g.DisksFull() || g.TooFewReplicas() || g.OverMemory() && g.Machine.EvictionPolicy() == eviction.NoEviction)
 }

@@ -20,7 +20,7 @@ import (
 func (g *Copy) submit(ctx context.Context, items [][]byte) forward.Answer {
 	p := g.set.NewProposal(output.New(2, nil), nil)
 	p.Frame.Items = items
-	p.Start(ctx, g)
+	p.Admit(ctx, g)
 	return p.answer(ctx)
 }
 

@@ -21,7 +21,8 @@ func (s *stream) adoptUser(h *relay.Header) bool {
 	c := s.client
 	if s.node.Access().Index < h.ACLIndex {
 		err := s.node.Cluster().WaitApplied(c.Deadline.Begin(core.StateTimeout), core.RootGroup, h.ACLIndex)
-		if c.Deadline.End(); err != nil {
+		c.Deadline.End()
+		if err != nil {
 			return false
 		}
 	}

@@ -24,17 +24,21 @@ func (s *stream) serve(request *relay.Request) bool {
 		return false
 	}
 	c.Outbox.Hold()
-	if s.adopt(g, &request.Header); !s.addCommands(request) {
+	s.adopt(g, &request.Header)
+	if !s.addCommands(request) {
 		return false
 	}
 	s.request.RunIn(g)
-	if c.AppendPushes(); c.Delays.Abandoned() {
+	c.AppendPushes()
+	if c.Delays.Abandoned() {
 		return false
 	}
 	s.completeResult(&request.Header)
 	c.EndPipeline()
+	c.Delays.Total = 0
 	c.Out.Buf = relay.AppendResult(c.Out.Buf, s.result)
-	if s.Flush(); s.killed.Load() {
+	s.Flush()
+	if s.killed.Load() {
 		return false
 	}
 	c.Outbox.Release()
@@ -73,8 +77,10 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
 		return
 	}
 	var call router.Call
-	if ok := false; text == "" {
-		if call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks); !ok || t.open && e.Route == commands.OnSession {
+	if text == "" {
+		var ok bool
+		call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks)
+		if !ok || t.open && e.Route == commands.OnSession {
 			text = commandinfo.UnknownCommand(args)
 		}
 	}

@@ -102,7 +102,8 @@ func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 			return false, text
 		}
 		overlap = overlap || !f.slots.Intersect(g.covered).IsEmpty()
-		if f.slots = f.slots.Minus(g.covered); !f.slots.IsEmpty() {
+		f.slots = f.slots.Minus(g.covered)
+		if !f.slots.IsEmpty() {
 			g.found, g.covered = append(g.found, f), g.covered.Union(f.slots)
 		}
 	}
@@ -111,7 +112,7 @@ func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 
 // askGroups sends a call once to each group that has some of the slots.
 func askGroups(c *Client, call *Call, wanted slots.Set) []Call {
-	r, m, task := Request{client: c, rules: rules{parts: true, once: true}}, c.node.ClusterMap(), call.task
+	r, m, task := Request{client: c, rules: rules{whole: true, once: true}}, c.node.ClusterMap(), call.task
 	if task == nil {
 		task = WithOwnership(plainRead)
 	}
@@ -188,7 +189,8 @@ func joinRandomKey(out *output.Buffer, found []groupReply) {
 	for i := range found {
 		if key, ok := output.BulkIn(found[i].reply); ok {
 			weight := found[i].slots.Len()
-			if total += weight; rand.IntN(total) < weight {
+			total += weight
+			if rand.IntN(total) < weight {
 				chosen = key
 			}
 		}
@@ -219,7 +221,7 @@ func scan(c *Client, call *Call, out *output.Buffer) {
 	}
 	page := c.NewCall(call.Info, 0, slices.Clone(call.Args), false) // without a slot, group 0 checks the arguments
 	page.Args[1], page.slot = cursorIn(&scope, call.Args[1])
-	reply := c.do(rules{parts: true}, page).Reply
+	reply := c.do(rules{whole: true}, page).Reply
 	elements := output.ElementsOf(reply)
 	if len(elements) != 2 {
 		out.WriteRaw(reply)

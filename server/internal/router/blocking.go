@@ -25,7 +25,8 @@ func (c *Client) Wait(b *groups.Blocked, limit time.Duration, done <-chan struct
 	defer c.Outbox.Hold()
 	started, ctx := time.Now(), c.Deadline.Begin(limit)
 	b.Timed = limit < math.MaxInt64
-	if c.Blocked.Store(b); b.Group != nil {
+	c.Blocked.Store(b)
+	if b.Group != nil {
 		b.Group.AddBlocked(b)
 		defer b.Group.RemoveBlocked(b)
 	}
@@ -34,7 +35,8 @@ func (c *Client) Wait(b *groups.Blocked, limit time.Duration, done <-chan struct
 	c.conn.SetWaiting(false)
 	c.Blocked.Store(nil)
 	c.Deadline.End()
-	if c.Waited += time.Since(started); why == groups.EndGone {
+	c.Waited += time.Since(started)
+	if why == groups.EndGone {
 		c.conn.HangUp() // the client no longer counts as blocked when it sees this
 	}
 	return why
@@ -90,7 +92,8 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	m.Await(w)
 	proposal := c.do(rules{in: g}, itemCall(call.Info, call.Args, fsm.Blocking(w.Origin, call.DB, call.Args)))
 	if proposal.Failure == "" {
-		if m.Sent(w, c.WroteAt(g.Number)); !core.IsClosed(done) {
+		m.Sent(w, c.WroteAt(g.Number))
+		if !core.IsClosed(done) {
 			c.Wait(&groups.Blocked{Group: g, Origin: &w.Origin, End: make(chan groups.Ending, 1)}, math.MaxInt64, done, nil)
 		}
 	}

@@ -55,7 +55,7 @@ type state uint8
 const (
 	waiting  state = iota // it has not run
 	sent                  // it is at its target
-	refused               // it has had no effect, and waits for the next round. Failure is set if that needs a pause
+	retrying              // it has had no effect, and waits for the next round. Failure is set if that needs a pause
 	answered              // it has its result
 )
 
@@ -97,7 +97,8 @@ func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool)
 			call.kind, call.traits, call.task = taskKind, writes, largeWrite
 		}
 	case commands.AsScript:
-		if call.kind = scriptKind; e.Writes() {
+		call.kind = scriptKind
+		if e.Writes() {
 			call.traits = writes
 		}
 	case commands.AsBlockingWrite:
@@ -119,7 +120,8 @@ func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remembe
 	case readsAllKeys(e.Spec):
 		return taskCall(e, db, command.NoSlot, args, WithOwnership(plainRead)), true
 	}
-	if call = c.NewCall(e, db, args, remember); e.Spec.Is(command.WholeDatabase) {
+	call = c.NewCall(e, db, args, remember)
+	if e.Spec.Is(command.WholeDatabase) {
 		call.traits |= partial
 	}
 	return call, true
@@ -151,7 +153,8 @@ func (c *Call) answer(reply []byte) {
 
 // fail answers the call with an error of the cluster.
 func (c *Call) fail(text string) {
-	if c.Failure, c.state = text, answered; c.kind == transactionKind && c.Rejected() {
+	c.Failure, c.state = text, answered
+	if c.kind == transactionKind && c.Rejected() {
 		text = errs.ExecRefused(text)
 	}
 	c.Reply = resp.AppendError(nil, text)
@@ -159,7 +162,7 @@ func (c *Call) fail(text string) {
 
 // refuse leaves the call for the next round. failure is the error that it gets if it is refused for request-timeout. If it is empty,
 // the next round needs no pause.
-func (c *Call) refuse(failure string) { c.Failure, c.state = failure, refused }
+func (c *Call) refuse(failure string) { c.Failure, c.state = failure, retrying }
 
 // writeTo passes the result of the call on to the buffer of a Task.
 func (c *Call) writeTo(out *output.Buffer) {
@@ -207,4 +210,11 @@ func (c *Call) takeTimes(times []int64, queued bool) []int64 {
 	}
 	c.Took += times[0]
 	return times[1:]
+}
+
+// reset makes a call wait for a place in a round, unless it has its result.
+func (c *Call) reset() {
+	if c.state != answered {
+		c.state, c.Failure, c.batch = waiting, "", nil
+	}
 }

@@ -33,10 +33,10 @@ func (t *copyTarget) release() {
 	t.copy, t.sent = nil, nil
 }
 
-func (t *copyTarget) answer(call *Call) bool {
+func (t *copyTarget) advance(call *Call) (mustSend bool) {
 	switch {
-	case t.goesToLog(call, false), call.kind == readKind && t.firstReadTravels():
-		return false
+	case t.place(call, false) == logged, call.kind == readKind && t.firstReadTravels():
+		return true
 	case call.kind == readKind:
 		t.read(call)
 	case call.kind == scriptKind:
@@ -46,7 +46,7 @@ func (t *copyTarget) answer(call *Call) bool {
 	default:
 		t.runTask(call, call.task)
 	}
-	return true
+	return false
 }
 
 // firstReadTravels reports whether a read that could run now goes with the writes behind it instead. That saves a follower the question to
@@ -60,10 +60,8 @@ func (t *copyTarget) firstReadTravels() bool {
 }
 
 func (t *copyTarget) runTask(call *Call, task Task) {
-	r := t.batch.request
-	if r.measure(call, func(out *output.Buffer) { task(t.client, t.copy, call, out) }); call.has(logged) {
-		call.state = waiting // a script has tried to write
-	} else if call.state == answered && t.failsWithCopy(call.Failure) {
+	t.batch.request.measure(call, func(out *output.Buffer) { task(t.client, t.copy, call, out) })
+	if call.state == answered && t.failsWithCopy(call.Failure) {
 		call.refuse(errs.SlotMoving)
 	}
 }
@@ -71,7 +69,8 @@ func (t *copyTarget) runTask(call *Call, task Task) {
 // measure gives a call the result that run writes to a buffer, and its execution time.
 func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	c := r.client
-	if r.appendPushes(); r.receiver != nil {
+	r.appendPushes()
+	if r.receiver != nil {
 		c.Out.SetMark()
 	}
 	out, started, waited := c.newOutput(), time.Now(), c.Waited
@@ -79,6 +78,7 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	took := time.Since(started)
 	call.Took = int64(max(0, took-(c.Waited-waited)))
 	switch {
+	case call.kind == scriptKind && call.has(logged) && len(out.Buf) == 0: // it has tried to write, and is proposed next
 	case out.Overflowed:
 		c.Out.Overflowed = true
 		call.fail(errs.Uncertain)

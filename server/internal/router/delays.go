@@ -23,7 +23,7 @@ import (
 //
 // A member knows neither the client nor how long it has waited before. So if it has waited at all, it leaves step 3 to the origin.
 type Delays struct {
-	Total   time.Duration // of the waits since Client.EndPipeline
+	Total   time.Duration // of the waits of the present commands; the owner resets it
 	Overdue bool          // the present commands have arrived during a long wait of earlier ones
 	Ever    bool          // the client has waited at least once
 

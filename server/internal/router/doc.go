@@ -4,11 +4,11 @@
 //
 //  1. plan gives each group its calls as a batch, and chooses a target for each batch: this node's copy of the group, or a member behind
 //     a relay. A cluster with one group has one batch.
-//  2. answer runs the first calls of the request as far as they need no other node, such as reads on the leader.
+//  2. advance runs the first calls of the request as far as they need no other node, such as reads on the leader.
 //  3. send starts all batches at once. A copy makes one proposal of its writes and of the reads between them.
 //  4. receive waits for the outcomes.
-//  5. answer passes the replies on, in the order of the request. On its way it runs the reads that had no write behind them.
-//  6. If the next call was refused, because its slot moves or its group has no leader, pause waits for a change.
+//  5. advance passes the replies on, in the order of the request. On its way it runs the reads that had no write behind them.
+//  6. If the next call was refused, because its slot moves or its group has no leader, pauseIfRefused waits for a change.
 //
 // Most requests take one round. A command for several groups, such as MGET or DBSIZE, has a round of its own, in which it makes a request
 // of its parts (parts.go).

@@ -90,7 +90,8 @@ func (x *exchange) send(h relay.Header, commands []byte) {
 	if !x.readsOnly && x.client.Delays.DropsWrite() {
 		x.ended, x.err = true, errWriteDropped
 	}
-	if x.wroteAt = h.WroteAt; !x.ended {
+	x.wroteAt = h.WroteAt
+	if !x.ended {
 		h.Watching, h.Confirms = x.isWatching(), true
 		x.stream.Send(&h, commands)
 		x.sent = true
@@ -126,13 +127,15 @@ func (x *exchange) add(p relay.Part) {
 			x.blocked = &groups.Blocked{End: make(chan groups.Ending, 1), Relayed: true}
 		}
 	case relay.Question:
-		if c.Delays.Add(x.began); x.shouldGiveUp() || c.Delays.DropsWrite() {
+		c.Delays.Add(x.began)
+		if x.shouldGiveUp() || c.Delays.DropsWrite() {
 			x.stream.Close()
 		} else {
 			x.stream.Proceed()
 		}
 	case relay.Done:
-		if x.ended, x.result = true, p.Result; p.Result.Delayed {
+		x.ended, x.result = true, p.Result
+		if p.Result.Delayed {
 			c.Delays.Add(x.began)
 		}
 		if p.Result.WroteAt > x.wroteAt {
@@ -142,7 +145,12 @@ func (x *exchange) add(p relay.Part) {
 	case relay.Failed:
 		x.ended, x.err = true, p.Err
 		c.Delays.Add(x.began)
-		c.Out.Overflowed = c.Out.Overflowed || errors.Is(p.Err, relay.ErrOverflow)
+		if errors.Is(p.Err, relay.ErrOverflow) {
+			c.Out.Overflowed = true
+			if !x.readsOnly {
+				c.conn.HangUp() // writes may not have run, and with CLIENT REPLY OFF the client would go on
+			}
+		}
 	}
 }
 
@@ -152,7 +160,8 @@ func (x *exchange) addReply(p relay.Part) {
 		x.add(relay.Part{Kind: relay.Failed, Err: relay.ErrOverflow})
 		return
 	}
-	if x.buffered += len(p.Data); x.partial == nil {
+	x.buffered += len(p.Data)
+	if x.partial == nil {
 		x.partial = p.Data // it has no spare capacity, so append does not change what follows
 	} else {
 		x.partial = append(x.partial, p.Data...)

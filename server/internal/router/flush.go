@@ -39,7 +39,8 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 	case g.left.IsEmpty() && !g.others:
 		out.Status("OK")
 	default:
-		if out.RefuseSlot(); g.applied {
+		out.RefuseSlot()
+		if g.applied {
 			call.Failure = errs.Partial + cmp.Or(call.Failure, errs.SlotMoving)
 		}
 		if g.left != before {
@@ -51,7 +52,7 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 // flushGroups sends a part to each group that has something left to flush. It returns an error text, or "". If a part is refused,
 // call.Failure says why.
 func (g *gathering) flushGroups(c *Client, call *Call) string {
-	r, m := Request{client: c, rules: rules{parts: true, once: true}}, c.node.ClusterMap()
+	r, m := Request{client: c, rules: rules{whole: true, once: true}}, c.node.ClusterMap()
 	for i := range m.Groups {
 		number, wanted := m.Groups[i].Number, m.Groups[i].Slots.Intersect(g.left)
 		if wanted.IsEmpty() && !(number == core.RootGroup && g.others) {
@@ -74,7 +75,8 @@ func (g *gathering) flushGroups(c *Client, call *Call) string {
 		}
 		text, _ := output.BulkIn(part.Reply)
 		flushed, _ := slots.Parse(string(text))
-		if g.left, g.applied = g.left.Minus(flushed), true; part.group == core.RootGroup {
+		g.left, g.applied = g.left.Minus(flushed), true
+		if part.group == core.RootGroup {
 			g.others, g.reachedRoot = false, true
 		}
 	}

@@ -46,7 +46,8 @@ func (c *Client) SetWroteAt(group int, index uint64) {
 // It stays at least that when the node no longer leads, since the client does not notice the change.
 func (c *Client) ReadLevel(leads bool) consistency.Level {
 	o := &c.Options
-	if o.Led = o.Led || leads; o.Level.Kind != consistency.Default {
+	o.Led = o.Led || leads
+	if o.Level.Kind != consistency.Default {
 		return o.Level
 	}
 	if l := *c.node.Settings.ReadLevel.Load(); !o.Led || l.Kind >= consistency.Linearizable {
@@ -102,7 +103,8 @@ func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Leve
 	if err != nil {
 		return err
 	}
-	if own.behind = false; l.Kind == consistency.Session {
+	own.behind = false
+	if l.Kind == consistency.Session {
 		return nil
 	}
 	return g.AwaitUsers(ctx)

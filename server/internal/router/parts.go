@@ -102,7 +102,7 @@ func splitBySlot(c *Client, call *Call, out *output.Buffer) {
 // RunParts runs the command e once for each list of arguments, whose keys must be in one slot. It returns the calls with their replies, or
 // the error of the whole.
 func (c *Client) RunParts(e *commands.Info, db int, args [][][]byte, remember bool) (parts []Call, text string) {
-	r := Request{client: c, rules: rules{parts: true}, calls: make([]Call, 0, len(args))}
+	r := Request{client: c, rules: rules{whole: true}, calls: make([]Call, 0, len(args))}
 	for _, a := range args {
 		r.Add(c.NewCall(e, db, a, remember))
 	}
@@ -132,7 +132,8 @@ func errorOfParts(parts []Call, applied bool) (text string) {
 func joinInKeyOrder(out *output.Buffer, parts []Call, partOf []int) {
 	values := make([][][]byte, len(parts))
 	for i := range parts {
-		if values[i] = output.ElementsOf(parts[i].Reply); len(values[i]) != len(parts[i].Args)-1 {
+		values[i] = output.ElementsOf(parts[i].Reply)
+		if len(values[i]) != len(parts[i].Args)-1 {
 			out.Error(errs.Uncertain) // the reply is incomplete
 			return
 		}

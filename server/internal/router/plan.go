@@ -15,15 +15,17 @@ type batch struct {
 	request *Request
 	number  int // of the group
 	calls   []*Call
+	started int  // the calls before this index have run or were sent
+	closed  bool // it has a read that must run in this node's copy before a later write is proposed
 	target  target
 	local   copyTarget // keeps its buffers for later rounds and requests
 }
 
 // A target runs a batch. In a round, prepare, send and receive are called in this order or not at all. release ends the round.
 type target interface {
-	// answer is called for the first call of the request that has no result. It returns false if the call must be sent first. Otherwise it
-	// has changed the call, and perhaps later ones of the batch.
-	answer(call *Call) bool
+	// advance works on the first call of the request that has no result, and perhaps on later ones of the batch. It does nothing if the
+	// call must be sent first.
+	advance(call *Call) (mustSend bool)
 	// prepare decides what to send. It may wait.
 	prepare()
 	// send sends that, without waiting for the outcome.
@@ -34,15 +36,12 @@ type target interface {
 	release()
 }
 
-// unsent returns the calls of the batch that have not run. They are at its end.
+// unsent returns the calls of the batch from the first one that has not run.
 func (b *batch) unsent() []*Call {
-	i, _ := slices.BinarySearchFunc(b.calls, waiting, func(c *Call, s state) int {
-		if c.state == s {
-			return 0
-		}
-		return -1
-	})
-	return b.calls[i:]
+	for b.started < len(b.calls) && b.calls[b.started].state != waiting {
+		b.started++
+	}
+	return b.calls[b.started:]
 }
 
 // plan begins a round. It puts the calls that may run into batches, up to one that must run alone.
@@ -54,44 +53,64 @@ func (r *Request) plan() {
 		}
 		r.by = m
 	}
-	r.batches = r.batches[:0]
+	r.batches, r.abandoned = r.batches[:0], c.Delays.Abandoned()
 	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split goes on after RAFT GATHER
 	var order ordering
-	r.resetCalls()
-	for i := r.next; i < len(r.calls); i++ {
+	planned := 0
+	for i := r.next; i < len(r.calls) && (r.window == 0 || planned < r.window); i++ {
 		call := &r.calls[i]
+		r.failIfBarred(call)
 		if call.state == answered {
 			continue
 		}
 		if spread {
 			r.locate(call)
+		} else if call.slot >= 0 || call.kind == scriptKind {
+			call.group = core.RootGroup // an earlier round may have had another map
 		}
-		if !r.rules.parts && (call.kind == taskKind || spread && r.concernsOtherGroups(call)) {
+		if !r.rules.whole && (call.kind == taskKind || spread && r.concernsOtherGroups(call)) {
 			if i == r.next {
 				r.planAlone(call, spread)
 			}
 			return
 		}
-		if !spread || !order.postpones(r, call) {
-			r.assign(call)
+		planned++
+		postponed := spread && order.postpones(r, call)
+		if !postponed && !r.assign(call) {
+			return
 		}
 	}
 }
 
-// resetCalls makes the calls that have no result wait for a place in the round, or fails them if they must not run any more.
-func (r *Request) resetCalls() {
-	c := r.client
-	abandoned, shares := c.Delays.Abandoned(), c.refusal != "" && r.receiver != nil
-	for i := r.next; i < len(r.calls); i++ {
-		switch call := &r.calls[i]; {
-		case call.state == answered:
-		case abandoned:
-			call.fail(errs.NoLeader)
-		case shares && call.has(writes):
-			call.fail(c.refusal)
-		default:
-			call.state, call.Failure, call.batch = waiting, "", nil
+// failIfBarred fails a call that has no result and must not run any more.
+func (r *Request) failIfBarred(call *Call) {
+	switch c := r.client; {
+	case call.state == answered:
+	case r.abandoned:
+		call.fail(errs.NoLeader)
+	case c.refusal != "" && r.receiver != nil && call.has(writes):
+		call.fail(c.refusal)
+	}
+}
+
+// endRound makes the calls that have no result wait for the next round. If there were such calls, although others have made progress, the
+// next round takes fewer. Otherwise a pipeline with many expensive reads would send its whole rest again for each of them.
+func (r *Request) endRound() {
+	planned, done := 0, 0
+	for _, b := range r.batches {
+		planned += len(b.calls)
+		for _, call := range b.calls {
+			if call.state == answered {
+				done++
+			}
+			call.reset()
 		}
+	}
+	r.calls[r.next].reset() // a call that was split has no batch
+	if done == planned && r.window > 0 {
+		r.window = max(r.window, 2*planned)
+	} else if done < planned && done > 0 {
+		r.window = max(planned/2, done+2)
 	}
 }
 
@@ -104,23 +123,28 @@ func (r *Request) planAlone(call *Call, spread bool) {
 	r.assign(call)
 }
 
-// assign adds a call to the batch of its group.
-func (r *Request) assign(call *Call) {
-	if !r.by.IsSpread() && (call.slot >= 0 || !r.rules.parts) { // an earlier round may have had another map
-		call.group = core.RootGroup
-	}
+// assign adds a call to the batch of its group. It returns false for a write that cannot be sent in this round.
+func (r *Request) assign(call *Call) bool {
 	i := slices.IndexFunc(r.batches, func(b *batch) bool { return b.number == call.group })
 	if i < 0 {
 		i = len(r.batches)
-		if r.batches = slices.Grow(r.batches, 1)[:i+1]; r.batches[i] == nil {
+		r.batches = slices.Grow(r.batches, 1)[:i+1]
+		if r.batches[i] == nil {
 			r.batches[i] = &batch{request: r}
 		}
 		b := r.batches[i]
-		b.number, b.calls = call.group, b.calls[:0]
+		b.number, b.calls, b.started, b.closed = call.group, b.calls[:0], 0, false
 		b.target = r.chooseTarget(b)
 	}
-	call.batch = r.batches[i]
-	call.batch.calls = append(call.batch.calls, call)
+	b := r.batches[i]
+	if call.has(writes) && b.closed {
+		return false
+	}
+	if r.writes > 0 && !call.has(writes) && b.local.copy != nil && !(call.mayTravel() && b.local.readsTravel()) {
+		b.closed = true
+	}
+	call.batch, b.calls = b, append(b.calls, call)
+	return true
 }
 
 // chooseTarget decides where a batch runs: in this node's copy of the group, unless it has none or is giving it up.
@@ -143,7 +167,8 @@ func (r *Request) locate(call *Call) {
 		if call.is(command.PubSub) {
 			call.DB = 0
 		}
-		if call.slot = c.slotOf(call); call.slot == otherDatabases {
+		call.slot = c.slotOf(call)
+		if call.slot == otherDatabases {
 			call.slot = command.NoSlot
 		}
 	}
@@ -220,11 +245,12 @@ type ordering struct {
 }
 
 func (o *ordering) postpones(r *Request, call *Call) bool {
-	message, followsOthers := call.is(command.PubSub), o.several || o.write != nil && o.write.slot != call.slot
+	message := call.anyCommand(func(c *Call) bool { return c.is(command.PubSub) })
+	followsOthers := o.several || o.write != nil && o.write.slot != call.slot
 	waits := o.waiting[call.slot] || followsOthers && (message || call.DB == 0 && call.slot < 0)
 	if call.has(writes) {
 		waits = waits || o.followsLeaderless(r, call)
-		if !message {
+		if !call.is(command.PubSub) {
 			o.write, o.several = call, followsOthers
 		}
 	}

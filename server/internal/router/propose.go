@@ -6,12 +6,11 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/forward"
-	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
-	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // proposalBytes limits the items of a proposal, unless it has only one. It is a little below the size at which the leader ends an entry.
@@ -33,7 +32,8 @@ type proposing struct {
 
 // clear is called at the end of a request. It frees what a large command has left.
 func (p *proposing) clear() {
-	if p.lent = nil; p.proposal != nil {
+	p.lent = nil
+	if p.proposal != nil {
 		p.proposal.Clear()
 	}
 	if cap(p.items) > 2*proposalBytes {
@@ -41,33 +41,48 @@ func (p *proposing) clear() {
 	}
 }
 
-// goesToLog reports whether a call must be proposed. behindWrite says that there is a proposal anyway.
-func (t *copyTarget) goesToLog(call *Call, behindWrite bool) bool {
+// place returns logged if a call must be proposed, and otherwise 0. For a script it decides that, once. behindWrite says that there is a
+// proposal anyway.
+func (t *copyTarget) place(call *Call, behindWrite bool) traits {
 	if call.kind == scriptKind && !call.has(logged|stays) {
 		call.traits |= t.placeScript(call, behindWrite)
 	}
-	return call.has(logged)
+	return call.traits & logged
 }
 
 // nextProposal returns the calls that can be proposed together now: writes, and the reads before and between them.
 func (t *copyTarget) nextProposal() []*Call {
-	g, calls := t.copy, t.batch.unsent()
-	if reach := t.batch.request.reach; reach > 0 {
-		calls = calls[:min(len(calls), reach)]
-	}
-	readsTravel := g.Machine.HasLevel(fsm.LevelPipelines) && !t.client.Options.NoTouch && g.TakesWrites()
-	end, size := 0, 0
+	calls, readsTravel, short := t.batch.unsent(), t.readsTravel(), t.copy.IsShort()
+	end, size, shared := 0, 0, false
 	for i, call := range calls {
-		if size += call.size; i > 0 && size > proposalBytes {
+		shared = shared || call.is(command.AllGroups)
+		if shared && call.kind == scriptKind && call.Spec.Script == command.ByFunction { // it may be another function by then
 			break
 		}
-		if t.goesToLog(call, end > 0) {
+		size += call.size
+		if i > 0 && size > proposalBytes || short && end > 0 && !admittedAlike(call, calls[end-1]) {
+			break
+		}
+		if t.place(call, end > 0) == logged {
 			end = i + 1
-		} else if !readsTravel || call.kind != readKind || call.has(stays) || !fsm.MayTravel(call.Spec) {
+		} else if !readsTravel || !call.mayTravel() {
 			break
 		}
 	}
 	return calls[:end]
+}
+
+// readsTravel reports whether the client's reads may be part of a proposal.
+func (t *copyTarget) readsTravel() bool {
+	return t.copy.Machine.HasLevel(fsm.LevelPipelines) && !t.client.Options.NoTouch && t.copy.TakesWrites()
+}
+
+func (c *Call) mayTravel() bool { return c.kind == readKind && !c.has(stays) && fsm.MayTravel(c.Spec) }
+
+// admittedAlike reports whether a shortage affects two calls in the same way. Only such calls share a proposal then, so that DEL makes
+// room for the SET behind it, and PUBLISH is not refused together with a write.
+func admittedAlike(a, b *Call) bool {
+	return a.is(command.DenyOOM) == b.is(command.DenyOOM) && a.is(command.Write) == b.is(command.Write)
 }
 
 func (t *copyTarget) prepare() {
@@ -78,7 +93,8 @@ func (t *copyTarget) prepare() {
 	if len(calls) == 0 || !t.copy.TakesWrites() && t.redirect(calls) {
 		return
 	}
-	if calls = t.encodeNested(calls); len(calls) == 0 {
+	calls = t.encodeNested(calls)
+	if len(calls) == 0 {
 		return
 	}
 	if text := t.client.recheckRights(t.copy); text != "" {
@@ -87,6 +103,12 @@ func (t *copyTarget) prepare() {
 	}
 	t.sent = calls
 	t.fillProposal()
+	ctx := t.copy.Ctx
+	if t.copy.OverMemory() { // only then does Admit wait
+		ctx = t.client.Begin()
+		defer t.client.Deadline.End()
+	}
+	t.proposal.Admit(ctx, t.copy)
 }
 
 // redirect answers writes as replica-writes says. It reports false if it has left them alone.
@@ -123,10 +145,12 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 		case transactionKind:
 			call.item = t.transactionItem(call)
 		}
-		if call.size = cmp.Or(len(call.item), call.size); call.size > c.node.Settings.MaxItem && call.kind != writeKind && call.has(logged) {
+		call.size = cmp.Or(len(call.item), call.size)
+		if call.size > c.node.Settings.MaxItem && call.kind != writeKind && call.has(logged) {
 			call.fail(errs.ItemLength)
 		}
-		if size += call.size; i > 0 && size > proposalBytes || call.state == answered {
+		size += call.size
+		if i > 0 && size > proposalBytes || call.state == answered {
 			break
 		}
 		if call.has(logged) {
@@ -150,16 +174,34 @@ func (t *copyTarget) fillProposal() {
 	p.Out.SetProtocol(c.Out.Protocol())
 	p.Frame.Request, p.Frame.Client, p.Frame.User, p.Frame.ACLIndex = c.nextSerial(), c.ID, c.Rights.User, c.Rights.index()
 	t.items = t.items[:0]
+	counts := t.copy.Machine.HasLevel(fsm.LevelPipelines)
 	for i, call := range t.sent {
-		item := call.item
-		if item == nil {
-			h, start := c.itemHeader(call), len(t.items)
-			h.Travels, h.Following = call.kind == readKind, len(t.sent)-1-i
-			t.items = h.Append(t.items, call.Args)
-			item = slices.Clip(t.items[start:])
+		following := 0
+		if counts && (call.kind == readKind || i%countEvery == 0) {
+			following = len(t.sent) - 1 - i
 		}
-		p.Frame.Items, call.state = append(p.Frame.Items, item), sent
+		p.Frame.Items, call.state = append(p.Frame.Items, t.encode(call, following)), sent
 	}
+}
+
+// countEvery is the distance between writes that say how many items follow. The first one does not suffice: if its entry ends early, the
+// rest goes on in another.
+const countEvery = 16
+
+// encode returns the item of a call.
+func (t *copyTarget) encode(call *Call, following int) []byte {
+	start := len(t.items)
+	switch {
+	case call.item == nil:
+		h := t.client.itemHeader(call)
+		h.Travels, h.Following = call.kind == readKind, following
+		t.items = h.Append(t.items, call.Args)
+	case following > 0:
+		t.items = logitem.AppendFollowed(t.items, call.item, following)
+	default:
+		return call.item
+	}
+	return slices.Clip(t.items[start:])
 }
 
 // itemHeader returns the header for the item of a command.
@@ -182,97 +224,5 @@ func (t *copyTarget) send() {
 		r.ctx = c.Delays.beginProposal(c.node.Settings.RequestTimeout() + r.rules.extraWait)
 	}
 	t.moment, t.started, t.changed = c.router.groups.Next(), c.node.Stats.Latencies.Start(), t.copy.NextLeaderChange()
-	t.proposal.Start(r.ctx, t.copy)
-}
-
-// wait waits for the outcome of the proposal. It may run on any goroutine.
-func (t *copyTarget) wait() {
-	t.outcome = forward.Uncertain // stays after a panic
-	t.outcome, t.index = t.proposal.Wait(t.batch.request.ctx)
-}
-
-func (t *copyTarget) receive() {
-	if t.sent == nil {
-		return
-	}
-	switch text := errs.OutcomeText(t.outcome); {
-	case t.outcome == forward.Applied:
-		t.takeReplies()
-		t.afterEntry()
-	case t.outcome == forward.Uncertain:
-		t.proposal, t.items = nil, nil
-		if t.batch.request.rules.idempotent {
-			refuseAll(t.sent, errs.NoLeader)
-		} else {
-			failAll(t.sent, text) // the reads too: if they ran now, they could see later writes
-		}
-	case errs.Repeatable(t.outcome):
-		refuseAll(t.sent, text)
-	case t.outcome == forward.StaleACL && t.client.reauthorizeAfter(t.index) == "":
-		refuseAll(t.sent, "")
-	default:
-		failWrites(t.sent, text)
-	}
-}
-
-// takeReplies gives the calls of a proposal that was applied their results.
-func (t *copyTarget) takeReplies() {
-	c, out := t.client, t.proposal.Out
-	if out.Overflowed {
-		if c.Out.Overflowed = true; len(out.Refusals) > 0 {
-			c.conn.HangUp() // nobody knows which writes were refused, and with CLIENT REPLY OFF the client would go on
-		}
-		failAll(t.sent, errs.Uncertain)
-		return
-	}
-	replies, times, firstRefused := out.Replies(), out.Times, -1
-	for i, call := range t.sent {
-		reply, isRefusal := replies.Next()
-		times = call.takeTimes(times, output.IsArray(reply))
-		switch {
-		case isRefusal:
-			if call.refuse(errs.SlotMoving); firstRefused < 0 {
-				firstRefused = i
-			}
-		case len(reply) == 0: // the leader's answer is damaged
-			call.fail(errs.Uncertain)
-		default:
-			call.answer(reply)
-			t.lent = call
-		}
-	}
-	if r := t.batch.request; firstRefused >= 0 && t.sent[firstRefused].kind == readKind {
-		t.readWasRefused(firstRefused)
-	} else {
-		r.reach = min(2*r.reach, len(r.calls))
-	}
-}
-
-// readWasRefused lets a read that was probably too expensive for an entry run by itself, without a pause. Later proposals are shortened to
-// about what was applied of this one. Otherwise a pipeline with many such reads would propose its whole rest for each of them.
-func (t *copyTarget) readWasRefused(index int) {
-	t.sent[index].traits |= stays
-	t.sent[index].refuse("")
-	t.batch.request.reach = index + 1
-}
-
-// afterEntry records a proposal that was applied, and waits for what must precede its replies.
-func (t *copyTarget) afterEntry() {
-	c, g, forwarded := t.client, t.copy, t.proposal.WasForwarded()
-	if *c.lastWrite(g.Number) = (ownWrite{group: g.Number, index: t.index, behind: forwarded, proposed: t.moment}); forwarded {
-		g.Acknowledged.Add(t.index)
-	}
-	// Monitors must see what a script calls before the client's next command. Invalidations precede a read that sees the change.
-	hasRead := c.Outbox.Active() && slices.ContainsFunc(t.sent, func(call *Call) bool { return call.kind == readKind })
-	if hasRead || c.node.Monitors.Count.Load() > 0 {
-		_ = c.AwaitOwnWrites(g) // the proposal was applied in any case
-	}
-	if hasRead {
-		t.batch.request.appendPushes()
-	}
-	if g.Number == core.RootGroup && c.node.ClusterMap().IsSpread() {
-		for _, call := range t.sent {
-			t.shareChange(call)
-		}
-	}
+	t.proposal.Start()
 }

@@ -44,7 +44,8 @@ func (t *copyTarget) read(first *Call) {
 			calls = calls[:i]
 		}
 	}
-	if calls = t.allowedReads(calls); len(calls) == 0 {
+	calls = t.allowedReads(calls)
+	if len(calls) == 0 {
 		return
 	}
 	if r.receiver == nil {
@@ -89,7 +90,8 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 	n := g.Machine.Read(g.ClockLag(), rand.Uint64(), reads)
 	buffers.calls, buffers.times = reads, buffers.times[:0].AppendReads(reads[:n], time.Since(started))
 	for i := range n {
-		if calls[i].state, calls[i].Took = answered, buffers.times[i]; reads[i].Unfinished {
+		calls[i].state, calls[i].Took = answered, buffers.times[i]
+		if reads[i].Unfinished {
 			c.proposeUnfinished(g, logitem.Header{DB: calls[i].DB, Author: c.Author(false)}.Append(nil, calls[i].Args))
 		}
 	}

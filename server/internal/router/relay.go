@@ -40,7 +40,8 @@ func (t *relayTarget) prepare() {
 		return
 	}
 	for i, call := range calls {
-		if call.state = sent; call.has(writes) {
+		call.state = sent
+		if call.has(writes) {
 			t.writes = i + 1
 		}
 	}
@@ -80,22 +81,26 @@ func (t *relayTarget) receive() {
 	}
 }
 
-func (t *relayTarget) answer(call *Call) bool {
+func (t *relayTarget) advance(call *Call) (mustSend bool) {
 	if call.state == waiting {
-		return false
+		return true
 	}
 	t.batch.request.appendPushes()
 	t.takeNext()
-	return true
+	return false
 }
 
 // release discards the replies of the reads behind the last write. Invalidations that follow the replies reach the outbox now, so a reply
 // that the client caches must not wait for a later round.
 func (t *relayTarget) release() {
-	for t.taken < t.writes {
-		t.takeNext()
+	for size := 0; t.taken < t.writes; {
+		size += len(t.takeNext().Reply)
+		if size > output.FlushBytes && !t.exchange.ended && t.client.Out.OverLimit(int64(size)) {
+			t.exchange.add(relay.Part{Kind: relay.Failed, Err: relay.ErrOverflow})
+		}
 	}
-	if refuseAll(t.sent[t.taken:], ""); t.exchange != nil {
+	refuseAll(t.sent[t.taken:], "")
+	if t.exchange != nil {
 		t.exchange.close()
 	}
 }
@@ -120,7 +125,8 @@ func (t *relayTarget) takeNext() *Call {
 	case notQueued != "" && output.ErrorText(reply) == errs.ExecAbort:
 		call.fail(errs.ExecRefused(notQueued))
 	default:
-		if call.answer(reply); call.has(watches) && output.ErrorText(reply) == "" {
+		call.answer(reply)
+		if call.has(watches) && output.ErrorText(reply) == "" {
 			x.keepWatching()
 		}
 	}
@@ -147,7 +153,7 @@ func (t *relayTarget) withoutReply(call *Call) {
 // endBlocking ends a blocking command. If its waiting has ended without a reply, it closes the connection, as blockingWrite does.
 func (t *relayTarget) endBlocking(call *Call, lost bool) {
 	x := t.exchange
-	if lost && (x.blocked != nil || call.state != refused) || x.leaving && output.ErrorText(call.Reply) == errs.Unblocked {
+	if lost && (x.blocked != nil || call.state != retrying) || x.leaving && output.ErrorText(call.Reply) == errs.Unblocked {
 		t.client.conn.HangUp()
 		return
 	}
@@ -155,7 +161,7 @@ func (t *relayTarget) endBlocking(call *Call, lost bool) {
 		t.client.AppendPushes()
 		t.batch.request.retries.restart()
 	}
-	if call.state == refused {
+	if call.state == retrying {
 		if again := resp.DecodeCommand(x.result.RepeatWith); again != nil {
 			call.Args = again
 		}

@@ -13,8 +13,11 @@ import (
 //
 // Clients in cluster mode repeat only the commands that have failed, so the rules do not apply to them.
 
-// EndPipeline is called after commands that have arrived together.
-func (c *Client) EndPipeline() { c.refusal, c.Delays.Total = "", 0 }
+// SharesRefusal reports whether rule 2 is in force.
+func (c *Client) SharesRefusal() bool { return c.refusal != "" }
+
+// EndPipeline ends rule 2. It is called behind the commands that had arrived when the error was sent.
+func (c *Client) EndPipeline() { c.refusal = "" }
 
 // NoteError applies rule 2 to an error that the client gets outside of a request.
 func (c *Client) NoteError(text string) {

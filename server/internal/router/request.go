@@ -26,15 +26,17 @@ type Request struct {
 	size   int // of all calls
 	writes int // number of calls that may write
 	next   int // index of the first call that has not been passed on
-	reach  int // if not 0, a proposal has at most so many items; see copyTarget.readWasRefused
+	window int // if not 0, a round takes at most so many calls; see endRound
+	small  int // number of requests in a row that have needed only a little of the buffers
 
-	by       *clustermap.Map // of the present round
-	batches  []*batch        // of the present round. Further ones are kept within the capacity
-	inFlight bool            // the round is between send and receive
-	ctx      context.Context // of its proposals; nil if it has none
-	waiters  sync.WaitGroup  // goroutines that wait for them
-	retries  retries
-	reading  readBuffers
+	by        *clustermap.Map // of the present round
+	batches   []*batch        // of the present round. Further ones are kept within the capacity
+	abandoned bool            // the result of Delays.Abandoned when it began
+	inFlight  bool            // the round is between send and receive
+	ctx       context.Context // of its proposals; nil if it has none
+	waiters   sync.WaitGroup  // goroutines that wait for them
+	retries   retries
+	reading   readBuffers
 }
 
 // rules say where the calls of a request may run, and which are repeated.
@@ -42,7 +44,7 @@ type rules struct {
 	in         *groups.Copy  // if not nil, all calls run in this copy, which the caller has entered. They do not follow their slots
 	atWatcher  bool          // the calls run only at the member that watches the client's keys
 	once       bool          // a call that would have to wait for a slot or a leader ends as Refused
-	parts      bool          // the calls are the parts of one command, so none is split or runs alone
+	whole      bool          // no call is split or runs alone, for example because all are parts of one command
 	idempotent bool          // a call is also repeated if its outcome is unknown
 	extraWait  time.Duration // added to request-timeout for a proposal
 }
@@ -117,7 +119,8 @@ func (r *Request) do() []Call {
 func (r *Request) run(mayReturn bool) (done bool) {
 	for r.next < len(r.calls) {
 		if !r.inFlight {
-			if r.plan(); r.answer() {
+			r.plan()
+			if mustSend := r.advance(); mustSend {
 				r.send()
 			}
 			if mayReturn && r.inFlight && r.awaitsProposals() {
@@ -126,13 +129,14 @@ func (r *Request) run(mayReturn bool) (done bool) {
 		}
 		if r.inFlight {
 			r.receive()
-			r.answer()
+			r.advance()
 		}
 		for _, b := range r.batches {
 			b.target.release()
 		}
-		if r.next < len(r.calls) && r.calls[r.next].state == refused && r.calls[r.next].Failure != "" {
-			r.pause(&r.calls[r.next])
+		if r.next < len(r.calls) {
+			r.pauseIfRefused(&r.calls[r.next])
+			r.endRound()
 		}
 	}
 	if r.receiver != nil {
@@ -165,17 +169,17 @@ func (r *Request) receive() {
 	r.inFlight = false
 }
 
-// answer passes on results and runs calls, in the order of the request. It reports whether it has stopped at a call that must be sent.
-func (r *Request) answer() (mustSend bool) {
+// advance passes on results and runs calls, in the order of the request. It reports whether it has stopped at a call that must be sent.
+func (r *Request) advance() (mustSend bool) {
 	for refusal := r.client.refusal; r.next < len(r.calls); {
 		switch call := &r.calls[r.next]; {
 		case call.state == answered:
 			r.passOn()
-		case call.state == refused || call.batch == nil:
+		case call.state == retrying || call.batch == nil:
 			return false
 		case call.state == waiting && (r.client.refusal != refusal || r.client.Delays.Abandoned()): // the plan is out of date
 			return false
-		case !call.batch.target.answer(call):
+		case call.batch.target.advance(call):
 			return true
 		}
 	}
@@ -197,6 +201,10 @@ func (r *Request) passOn() {
 		}
 		out.WriteReply(call.Reply)
 		call.Reply = nil
+		if out.IsLarge() {
+			end++
+			break
+		}
 	}
 	r.written(max(end-r.next, 1))
 }
@@ -214,10 +222,19 @@ func (r *Request) appendPushes() {
 	}
 }
 
+// shrinkAfter is the number of small requests after which the buffers of a large one are freed.
+const shrinkAfter = 16
+
 // Clear empties a request that is not in flight.
 func (r *Request) Clear() {
+	if r.small++; len(r.calls) > cap(r.calls)/8 || cap(r.calls) <= readsAtOnce {
+		r.small = 0
+	}
+	if r.small > shrinkAfter {
+		r.Shrink()
+	}
 	clear(r.calls)
-	r.calls, r.size, r.writes, r.next, r.reach, r.by, r.retries = r.calls[:0], 0, 0, 0, 0, nil, retries{}
+	r.calls, r.size, r.writes, r.next, r.window, r.by, r.retries = r.calls[:0], 0, 0, 0, 0, nil, retries{}
 	r.client.pushes.held = false
 	for _, b := range r.batches[:cap(r.batches)] {
 		if b != nil {

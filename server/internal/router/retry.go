@@ -2,6 +2,7 @@ package router
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -17,11 +18,14 @@ type retries struct {
 	group   int // that has refused it
 	count   int
 	until   time.Time
-	expired bool // a call has failed after request-timeout, so later ones do not wait again
+	expired []int // groups for which a call has failed after request-timeout. Later calls do not wait for them again
 }
 
-// pause waits until it makes sense to repeat a call that was refused. If it must not be repeated, pause gives it a result.
-func (r *Request) pause(call *Call) {
+// pauseIfRefused waits until it makes sense to repeat a call that was refused. If it must not be repeated, it gets a result.
+func (r *Request) pauseIfRefused(call *Call) {
+	if call.state != retrying || call.Failure == "" {
+		return
+	}
 	c, in := r.client, r.rules.in
 	if r.rules.once || in != nil && (call.Failure == errs.SlotMoving || in.IsGone()) {
 		r.refuseRest()
@@ -48,11 +52,15 @@ func (r *Request) pause(call *Call) {
 // or the connection is closed.
 func (r *Request) awaitChange(call *Call) bool {
 	c, t, now := r.client, &r.retries, time.Now()
-	if !t.expired && (t.call != call || t.group != call.group) { // each move of a slot has its own time limit
-		*t = retries{call: call, group: call.group, until: now.Add(c.node.Settings.RequestTimeout())}
+	if slices.Contains(t.expired, call.group) {
+		return false
+	}
+	if t.call != call || t.group != call.group { // each move of a slot has its own time limit
+		*t = retries{call: call, group: call.group, until: now.Add(c.node.Settings.RequestTimeout()), expired: t.expired}
 	}
 	changed := c.router.groups.MapChanged()
-	if t.count++; !now.Before(t.until) || c.node.ClusterMap() != r.by {
+	t.count++
+	if !now.Before(t.until) || c.node.ClusterMap() != r.by {
 		return now.Before(t.until)
 	}
 	ctx := c.Deadline.Begin(t.until.Sub(now))
@@ -69,14 +77,18 @@ func (t *retries) restart() { t.call = nil }
 
 // giveUp fails the calls that are refused. Reads that have only travelled with them get a try of their own if they need no leader.
 func (r *Request) giveUp() {
-	r.retries.expired = true
 	needsLeader := r.client.ReadLevel(false).Kind >= consistency.Linearizable
 	for i := r.next; i < len(r.calls); i++ {
-		switch call := &r.calls[i]; {
-		case call.state != refused || call.Failure == "":
-		case call.kind == readKind && !call.has(stays) && !needsLeader:
+		call := &r.calls[i]
+		if call.state != retrying || call.Failure == "" {
+			continue
+		}
+		if !slices.Contains(r.retries.expired, call.group) {
+			r.retries.expired = append(r.retries.expired, call.group)
+		}
+		if call.mayTravel() && !needsLeader {
 			call.traits |= stays
-		default:
+		} else {
 			call.fail(call.Failure)
 		}
 	}

@@ -20,7 +20,8 @@ func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
 	if !c.Options.Clustered {
 		return slots.All()
 	}
-	if scope = c.router.leaders.LedSlots(m); !scope.IsEmpty() {
+	scope = c.router.leaders.LedSlots(m)
+	if !scope.IsEmpty() {
 		return scope.Union(c.router.leaders.LeaderlessSlots(m))
 	}
 	for _, shard := range c.router.leaders.Topology().Groups {

@@ -28,7 +28,8 @@ func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
 	case g.TooFewReplicas(): // a script without flags is refused only if it writes
 		proposes = hint.Declared
 	case !g.DisksFull():
-		proposes = behindWrite || c.node.ScriptWrites.Writes(hint.Name)
+		// A script that never writes stays out of the log, where every node would run it and SCRIPT KILL could not stop it.
+		proposes = behindWrite && c.node.ScriptWrites.HasWritten(hint.Name) || c.node.ScriptWrites.Writes(hint.Name)
 	}
 	if proposes {
 		return logged

@@ -47,7 +47,8 @@ func (s *relayState) endBroadcast() {
 
 // untrack ends tracking at all members.
 func (s *relayState) untrack() {
-	if s.endBroadcast(); s.tracks {
+	s.endBroadcast()
+	if s.tracks {
 		s.streams.Untrack()
 		s.tracks = false
 	}

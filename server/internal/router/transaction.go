@@ -20,7 +20,8 @@ func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 	call := Call{Info: e, Args: args, Queue: queue, kind: transactionKind, slot: unknownSlot, size: logitem.Size(args)}
 	for i := range queue {
 		q := &queue[i]
-		if call.size, call.Remember = call.size+logitem.Size(q.Args), call.Remember || q.Remember; q.Info.Writes() {
+		call.size, call.Remember = call.size+logitem.Size(q.Args), call.Remember || q.Remember
+		if q.Info.Writes() {
 			call.traits = writes | logged
 		}
 	}
@@ -103,7 +104,8 @@ func (t *copyTarget) transactionItem(call *Call) []byte {
 		h, start := c.itemHeader(q), len(room)
 		h.Author, tracked = nil, tracked || h.Tracked
 		room = h.Append(room, q.Args)
-		if items[i] = room[start:]; q.Route == commands.AsScript {
+		items[i] = room[start:]
+		if q.Route == commands.AsScript {
 			items[i] = fsm.ForScript(c.Rights.User, items[i])
 		}
 	}
@@ -157,7 +159,8 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 		return ""
 	}
 	check := func(_ *Client, _ *groups.Copy, call *Call, out *output.Buffer) {
-		if call.Failure = root.RefusesWrite(e, args); call.Failure == errs.NoLeader {
+		call.Failure = root.RefusesWrite(e, args)
+		if call.Failure == errs.NoLeader {
 			out.RefuseSlot()
 		} else if call.Failure != "" {
 			out.Error(call.Failure)

@@ -22,7 +22,8 @@ func largeWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	for part := range parts {
 		result := c.do(rules{in: g, idempotent: true}, itemCall(call.Info, call.Args, part))
 		if result.Failure != "" || output.ErrorText(result.Reply) != "" {
-			if result.writeTo(out); begun {
+			result.writeTo(out)
+			if begun {
 				dropUpload(c, g, id, result.Failure)
 			}
 			return
@@ -30,7 +31,8 @@ func largeWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		begun = true
 	}
 	result := c.do(rules{in: g, extraWait: time.Duration(call.size/appliedPerSecond) * time.Second}, itemCall(call.Info, call.Args, last))
-	if result.writeTo(out); result.Failure != "" && !result.Refused {
+	result.writeTo(out)
+	if result.Failure != "" && !result.Refused {
 		dropUpload(c, g, id, result.Failure)
 	}
 }

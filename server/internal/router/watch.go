@@ -69,7 +69,7 @@ func (c *Client) atWatcher(call Call) *Call {
 	case w.missed || owner != w.group:
 	case g == nil:
 		call.slot, call.group = command.NoSlot, w.group
-		return c.do(rules{atWatcher: true, once: true, parts: true}, call)
+		return c.do(rules{atWatcher: true, once: true, whole: true}, call)
 	case g.Enter() != nil:
 		defer g.Exit()
 		return c.do(rules{in: g}, call)

@@ -89,3 +89,15 @@ func TestCheckTravellingItem(t *testing.T) {
 		}
 	}
 }
+
+// TestPipelineBudget: no write begins when those before it in its pipeline have used up the budget.
+func TestPipelineBudget(t *testing.T) {
+	t.Parallel()
+	l := newLog(t)
+	l.apply(nil, SetLevel(NewestLevel))
+	first := logitem.AppendFollowed(nil, item("SETRANGE", "a", "1500000", "v"), 3)
+	items := [][]byte{first, item("SETRANGE", "b", "1500000", "v"), item("INCR", "n"), item("INCR", "n"), item("INCR", "other")}
+	if got := l.firstBytes(items); got != "::--:" {
+		t.Errorf("the replies begin with %q", got)
+	}
+}

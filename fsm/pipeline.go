@@ -1,0 +1,60 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// The commands of a client's pipeline are consecutive items, and some of them say how many follow (logitem.Header.Following). A read between
+// two writes travels with them (logitem.Header.Travels).
+//
+// The replies stay in memory until all items are applied, and maxmemory was checked before the first. So the items share two budgets of
+// work. When one is used up, the rest of the pipeline is refused (SlotRefuser). The client's node sends the replies so far, runs a refused
+// read itself, and proposes the rest again. If the rest ran at once, that read would see writes that the client has sent after it.
+const (
+	// travelWork limits the reads, which every node executes: about 1,200 GETs of short strings, or 2 MiB of replies.
+	travelWork = 1 << 15
+	// pipelineWork is the work of all items after which no further one begins: about 7,000 SETs of short strings, or 16 MiB.
+	pipelineWork = 1 << 18
+)
+
+// pipeline is the state of the pipeline whose items are being applied. It is zero between entries.
+type pipeline struct {
+	left     int   // items that follow the present one, as far as that is known
+	work     int64 // of its items so far
+	readWork int64 // of the reads among them
+	stopped  bool  // a read was refused
+}
+
+// next is called before each item of an entry. It reports whether the item must be refused.
+func (p *pipeline) next() (refused bool) {
+	if p.left == 0 {
+		*p = pipeline{}
+		return false
+	}
+	p.left--
+	return p.stopped || p.work >= pipelineWork
+}
+
+// MayTravel reports whether a command may be an item with logitem.Header.Travels.
+func MayTravel(spec *command.Spec) bool {
+	return spec.IsRead() && len(spec.Keys) > 0 && spec.Script == 0 && spec.Check == nil && !spec.Is(command.MayReplicate)
+}
+
+// handleTravelling is handle for a read that travels.
+func (ctx *commandContext) handleTravelling(size int) (ended bool) {
+	m, p := ctx.machine, &ctx.machine.pipeline
+	whole, allowed := ctx.Budget, min(ctx.Budget, travelWork-p.readWork)
+	ctx.Budget, ctx.retries, ctx.Result.Hits, ctx.Result.Misses = allowed, true, 0, 0
+	ended = ctx.handleAndReplicate(m.state.handlerOf(ctx.Spec), size)
+	spent := allowed - ctx.Budget
+	p.readWork, p.stopped = p.readWork+spent, ctx.again
+	ctx.Budget, ctx.retries, ctx.again = whole-spent, false, false
+	if p.stopped {
+		refuseSlot(ctx.Out)
+	} else if ctx.Out != reply.Discard {
+		m.hits.Add(ctx.Result.Hits)
+		m.misses.Add(ctx.Result.Misses)
+	}
+	return ended
+}

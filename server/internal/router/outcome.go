@@ -1,0 +1,103 @@
+package router
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// This file turns the outcome of a proposal into the results of its calls.
+
+// wait waits for the outcome of the proposal. It may run on any goroutine.
+func (t *copyTarget) wait() {
+	t.outcome = forward.Uncertain // stays after a panic
+	t.outcome, t.index = t.proposal.Wait(t.batch.request.ctx)
+}
+
+func (t *copyTarget) receive() {
+	if t.sent == nil {
+		return
+	}
+	switch text := errs.OutcomeText(t.outcome); {
+	case t.outcome == forward.Applied:
+		t.takeReplies()
+		t.afterEntry()
+	case t.outcome == forward.Uncertain:
+		t.proposal, t.items = nil, nil
+		if t.batch.request.rules.idempotent {
+			refuseAll(t.sent, errs.NoLeader)
+		} else {
+			failAll(t.sent, text) // the reads too: if they ran now, they could see later writes
+		}
+	case errs.Repeatable(t.outcome):
+		refuseAll(t.sent, text)
+	case t.outcome == forward.StaleACL && t.client.reauthorizeAfter(t.index) == "":
+		refuseAll(t.sent, "")
+	default:
+		failWrites(t.sent, text)
+	}
+}
+
+// takeReplies gives the calls of a proposal that was applied their results.
+func (t *copyTarget) takeReplies() {
+	c, out := t.client, t.proposal.Out
+	if out.Overflowed {
+		c.Out.Overflowed = true
+		if len(out.Refusals) > 0 {
+			c.conn.HangUp() // nobody knows which writes were refused, and with CLIENT REPLY OFF the client would go on
+		}
+		failAll(t.sent, errs.Uncertain)
+		return
+	}
+	replies, times, firstRefused := out.Replies(), out.Times, -1
+	for i, call := range t.sent {
+		reply, isRefusal := replies.Next()
+		times = call.takeTimes(times, output.IsArray(reply))
+		switch {
+		case isRefusal:
+			call.refuse(errs.SlotMoving)
+			if firstRefused < 0 {
+				firstRefused = i
+			}
+		case len(reply) == 0: // the leader's answer is damaged
+			call.fail(errs.Uncertain)
+		default:
+			call.answer(reply)
+			t.lent = call
+		}
+	}
+	// The machine refuses calls for a slot that moves, and those of an expensive pipeline, in the same way. The next attempt tells: it runs a
+	// read by itself, and a write first.
+	if firstRefused > 0 || firstRefused == 0 && t.sent[0].kind == readKind {
+		t.sent[firstRefused].traits |= stays
+		t.sent[firstRefused].refuse("")
+	}
+}
+
+// afterEntry records a proposal that was applied, and waits for what must precede its replies.
+func (t *copyTarget) afterEntry() {
+	c, g, forwarded := t.client, t.copy, t.proposal.WasForwarded()
+	*c.lastWrite(g.Number) = ownWrite{group: g.Number, index: t.index, behind: forwarded, proposed: t.moment}
+	if forwarded {
+		g.Acknowledged.Add(t.index)
+	}
+	// Monitors must see what a script calls before the client's next command. Invalidations precede a read that sees the change. And a
+	// later read must not see older data than one that has travelled, even if its level waits for nothing.
+	readsMatter := c.Outbox.Active() || forwarded && c.ReadLevel(false).Kind < consistency.Session
+	hasRead := readsMatter && slices.ContainsFunc(t.sent, func(call *Call) bool { return call.kind == readKind })
+	if hasRead || c.node.Monitors.Count.Load() > 0 {
+		_ = c.AwaitOwnWrites(g) // the proposal was applied in any case
+	}
+	if hasRead {
+		t.batch.request.appendPushes()
+	}
+	if g.Number == core.RootGroup && c.node.ClusterMap().IsSpread() {
+		for _, call := range t.sent {
+			t.shareChange(call)
+		}
+	}
+}
