@@ -13,7 +13,7 @@ import (
 // The clock may stand still while a hypervisor pauses a virtual machine; docs/internals/consensus.md, rule 3, says what follows.
 func BootTime() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(systemClock, &ts); err != nil {
+	if err := readClock(&ts); err != nil {
 		panic(fmt.Sprintf("reading the clock for leases: %v", err))
 	}
 	return time.Duration(ts.Nano())

@@ -5,7 +5,6 @@ package lease
 import "golang.org/x/sys/unix"
 
 // Systems differ in whether CLOCK_MONOTONIC goes on while the machine sleeps.
-const (
-	systemClock = unix.CLOCK_MONOTONIC
-	countsSleep = false
-)
+const countsSleep = false
+
+func readClock(ts *unix.Timespec) error { return unix.ClockGettime(unix.CLOCK_MONOTONIC, ts) }
