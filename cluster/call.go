@@ -86,6 +86,9 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	case err != nil:
 		return nil, err
 	}
+	if kind == callForward || kind == callRequest || kind == callReadIndex || kind == callReadIndexCommit {
+		g.transport.Expedite(raft.ServerID(from))
+	}
 	switch kind {
 	case callStatus:
 		g.leaderTime.hear(body)

@@ -74,12 +74,7 @@ func (t *Transport) EntriesAppended() {
 }
 
 // wake ends sleepWhileIdle, or its next call. It does not block.
-func (p *pipeline) wake() {
-	select {
-	case p.wakeUp <- struct{}{}:
-	default: // the last signal has not been taken yet
-	}
-}
+func (p *pipeline) wake() { signal(p.wakeUp) }
 
 // delayHeartbeat waits until a follower needs a heartbeat. A follower answers heartbeats even while a write to its disk blocks its other
 // answers. An idle leader rarely needs that, because a follower answers messages without entries at once.

@@ -97,6 +97,7 @@ type pipeline struct {
 	closed     chan struct{}
 	closeOnce  sync.Once
 
+	pause      sparePause
 	wakeUp     chan struct{} // ends sleepWhileIdle; it has room for one
 	unaccepted atomic.Int32  // messages without entries that the follower has not accepted yet
 
@@ -113,6 +114,7 @@ type pipeline struct {
 func newPipeline(t *Transport, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
 	p := &pipeline{AppendPipeline: inner, transport: t, id: id, answers: make(chan raft.AppendFuture), room: make(chan struct{}, 1),
 		closed: make(chan struct{}), wakeUp: make(chan struct{}, 1)}
+	p.pause.changed = make(chan struct{}, 1)
 	go panics.Guard(t.options.Fatal, p.passAnswers)()
 	return p
 }
@@ -139,14 +141,19 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	}
 }
 
-// AppendEntries sends entries, or a message without entries. After a message without entries, it may block in sleepWhileIdle.
+// AppendEntries sends entries, or a message without entries. Afterwards it may block in pauseIfSpare or sleepWhileIdle.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (_ raft.AppendFuture, err error) {
 	defer panics.Catch(p.transport.options.Fatal, &err)
+	offered := len(args.Entries)
 	p.sending.Lock()
 	future, err := p.send(args, resp)
 	p.sending.Unlock()
-	if err == nil && len(args.Entries) == 0 {
+	switch {
+	case err != nil:
+	case len(args.Entries) == 0:
 		p.sleepWhileIdle(args.PrevLogEntry)
+	case len(args.Entries) == offered && offered < maxSpareEntries: // otherwise the follower has to catch up
+		p.pauseIfSpare()
 	}
 	return future, err
 }
@@ -220,10 +227,7 @@ func (p *pipeline) passAnswers() {
 			return
 		}
 		p.unanswered.Add(-1)
-		select {
-		case p.room <- struct{}{}:
-		default:
-		}
+		signal(p.room)
 	}
 }
 
@@ -232,6 +236,7 @@ func (p *pipeline) noteAnswer(future raft.AppendFuture) {
 	switch {
 	case len(future.Request().Entries) > 0:
 		p.transport.noteBusy()
+		p.noteSpare(lastOf(future.Request()))
 	case future.Error() == nil:
 		p.transport.answered.Store(p.id, time.Now())
 		if future.Response().Success {

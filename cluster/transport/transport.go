@@ -11,6 +11,7 @@
 //     entry of its log), and would commit whatever else its log ends with. Nor does it announce the commit of entries that are
 //     not on this node's disk.
 //   - Followers are told soon that an entry is committed (TellCommits).
+//   - A follower that the majority does not need gets several entries in one message (pauseIfSpare).
 //   - An idle leader sends each follower one message every 100 ms (sleepWhileIdle), and few heartbeats (delayHeartbeat).
 //   - A node that could not be reached gets entries again as soon as it can be reached (waitForPeer).
 //   - When a follower's log differs, the leader finds the point where it does in few messages (backtrack).

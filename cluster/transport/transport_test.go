@@ -60,7 +60,7 @@ func (emptyStorage) Install(install func() bool) (_, _ bool)  { install(); retur
 func TestPipelineWindow(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		for distant, want := range map[bool]int{false: nearWindow, true: distantWindow} {
-			tr := &Transport{storage: emptyStorage{}}
+			tr := &Transport{storage: emptyStorage{}, raft: func() *raft.Raft { return nil }}
 			tr.SetDistant(distant)
 			p, inner := newRecordedPipeline(t, tr)
 			inner.answer.delay = time.Second
@@ -84,7 +84,7 @@ func TestStuckPipeline(t *testing.T) {
 		"watched":  func(l *pipelines) { l.closeStuck(5 * time.Millisecond) },
 		"shutdown": func(l *pipelines) { l.closeAll() },
 	} {
-		tr := &Transport{stop: make(chan struct{}), storage: emptyStorage{}}
+		tr := &Transport{stop: make(chan struct{}), storage: emptyStorage{}, raft: func() *raft.Raft { return nil }}
 		p := newPipeline(tr, "", &recordingPipeline{answers: make(chan raft.AppendFuture, nearWindow)}) // nobody takes the answers
 		tr.pipelines.add(p)
 		back := make(chan error, 1)

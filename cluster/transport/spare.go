@@ -1,0 +1,88 @@
+package transport
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A message costs a follower a sync of its disk and several wake-ups, however many entries it has. But a commit needs only a majority. So
+// the other followers get fewer messages, with more entries in each:
+//
+//  1. A follower is spare if the entries of its last answer were committed before that answer came.
+//  2. After a message with entries, the sender to a spare follower pauses.
+//  3. The pause ends early when the follower is no longer spare, or its clients wait for entries (Expedite).
+//
+// The followers that have made the newest commit are not spare, so a majority always gets new entries at once. If one of them stalls, a
+// spare follower answers first after one pause, and takes its place. To raft, a pause is a delay of the network.
+//
+// docs/internals/decisions/spare-followers.md has the gain and the price.
+
+const (
+	// maxSparePause is the pause, unless that is more than half of Options.CommitDelay.
+	maxSparePause = 2 * time.Millisecond
+	// maxSpareEntries is the number of entries in a message from which no pause follows. It is below the library's limit for a message.
+	maxSpareEntries = 64
+	// expediteFor is how long a call of Expedite lasts.
+	expediteFor = time.Second
+)
+
+// sparePause is the pause of one pipeline.
+type sparePause struct {
+	spare    atomic.Bool
+	notUntil atomic.Int64  // there is no pause until then, in ns since Transport.began
+	changed  chan struct{} // the pause may be over; it has room for one
+}
+
+// Expedite makes a follower get each entry at once for the next second, because its clients wait for entries. It does not block.
+func (t *Transport) Expedite(follower raft.ServerID) {
+	until := time.Since(t.began) + expediteFor
+	t.pipelines.mu.Lock()
+	defer t.pipelines.mu.Unlock()
+	for p := range t.pipelines.open {
+		if p.id == follower {
+			p.pause.notUntil.Store(int64(until))
+			signal(p.pause.changed)
+		}
+	}
+}
+
+// noteSpare records whether the follower is spare. It has answered the entries up to last, and raft does not know that yet.
+func (p *pipeline) noteSpare(last uint64) {
+	r := p.transport.raft()
+	spare := r != nil && r.CommitIndex() >= last
+	if was := p.pause.spare.Swap(spare); was && !spare {
+		signal(p.pause.changed)
+	}
+}
+
+// pauseIfSpare blocks the library's goroutine that sends entries, for one pause at most.
+func (p *pipeline) pauseIfSpare() {
+	if !p.mayPause() {
+		return
+	}
+	timer := time.NewTimer(min(maxSparePause, p.transport.options.CommitDelay/2))
+	defer timer.Stop()
+	for p.mayPause() {
+		select {
+		case <-p.pause.changed:
+		case <-timer.C:
+			return
+		}
+	}
+}
+
+// mayPause reports whether nobody waits for the follower. Distant followers have no pauses: Expedite would come too late for them.
+func (p *pipeline) mayPause() bool {
+	t := p.transport
+	return p.pause.spare.Load() && !t.pipelines.distant.Load() && int64(time.Since(t.began)) >= p.pause.notUntil.Load()
+}
+
+// signal puts a value into a channel, unless the last one is still there.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
