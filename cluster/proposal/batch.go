@@ -39,6 +39,10 @@ type Batch struct {
 	leadership *Leadership
 	sources    []entry.Source // the requests of other nodes among the proposals
 
+	// othersQueued is the number of proposals in the queue just before the sessions learned the outcome. A later count could include their
+	// next proposals, and batchDelay would wait for writers that do not exist.
+	othersQueued int
+
 	doubtIndex uint64 // inDoubt: the index of the entry, if it is still in the log
 
 	ready []func()      // called after done is closed; see Proposer.Start

@@ -19,3 +19,18 @@ func TestStartDoesNotAllocate(t *testing.T) {
 		t.Errorf("%d owners were not called", open)
 	}
 }
+
+// TestFastWriterIsNotDelayed: a single writer makes its next proposal before Raft has answered the entry with its last one.
+func TestFastWriterIsNotDelayed(t *testing.T) {
+	p, began := newTestProposer(), time.Now()
+	b := p.sent(t, nil)
+	p.window.sent(b.size, began)
+	p.Finish(p.Take(p.head(b), 1), 1, 1, 1)
+	if _, _, err := p.enqueue(&Pending{}); err != nil {
+		t.Fatal(err)
+	}
+	p.entryDone(b, began.Add(-time.Second))
+	if _, wait := p.dequeueLocked(began); wait > 0 {
+		t.Errorf("the next entry waits for %v", wait)
+	}
+}

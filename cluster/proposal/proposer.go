@@ -316,7 +316,7 @@ func (p *Proposer) entryDone(b *Batch, started time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	p.delay.entryDone(len(b.starts), p.queuedProposalsLocked(), now.Sub(started), now)
+	p.delay.entryDone(len(b.starts), b.othersQueued, now.Sub(started), now)
 	p.window.answered(b.size, now.Sub(started))
 	p.notifyLocked()
 }

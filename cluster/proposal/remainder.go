@@ -46,6 +46,7 @@ func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 		}
 		p.notifyLocked()
 	}
+	b.othersQueued = p.queuedProposalsLocked()
 	p.finishLocked(b, index, nil)
 }
 
