@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
-	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/listen"
@@ -65,25 +65,17 @@ func (s *Server) port() int {
 	return int(s.node.Config.Int("tls-port"))
 }
 
-// port is Server.port, or plain-port for a client that is connected there.
-func (s *session) port() int {
-	if s.conn.plain {
-		return int(s.srv.node.Config.Int("plain-port"))
-	}
-	return s.srv.port()
-}
-
 // acceptFrom accepts clients until the listener is closed, and starts a session for each.
 func (s *Server) acceptFrom(listener listen.Listener) {
-	s.acceptEach(listener, s.connOptions(), func(conn *resp.Conn) {
+	s.acceptEach(listener, s.limits.connOptions(), func(conn *resp.Conn) {
 		s.node.Stats.Connections.Add(1)
 		if s.hasRoomForClient() {
-			client := newClientConn(conn)
-			client.plain = listener.Plain
-			s.startSession(client)
+			client := clientconn.New(conn)
+			client.Plain = listener.Plain
+			s.sessions.Serve(client)
 			return
 		}
-		_, usesTLS := conn.Conn.(*tlsConn)
+		_, usesTLS := conn.Conn.(*clientconn.TLS)
 		s.rejectClient(conn.Conn, usesTLS)
 	})
 }
@@ -127,7 +119,7 @@ func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 
 // hasRoomForClient reports whether maxclients allows another connection. Those at the Sentinel port count too.
 func (s *Server) hasRoomForClient() bool {
-	return int64(s.sessions.count()+s.sentinel.clients()) < s.node.Config.Int("maxclients")
+	return int64(s.sessions.Len()+s.sentinel.clients()) < s.node.Config.Int("maxclients")
 }
 
 // connections is a listener that prepares each connection: with keepalive probes, and with TLS if the endpoint has it. The
@@ -158,43 +150,5 @@ func (l *connections) Accept() (net.Conn, error) {
 		_ = conn.Close()
 		return nil, net.ErrClosed
 	}
-	return newTLSConn(conn, now.Clients), nil
-}
-
-func (s *Server) startSession(conn *clientConn) {
-	ss := s.sessions.add(func(id uint64) *session { return newSession(s, id, conn) })
-	if s.node.Ctx.Err() != nil || s.shutdown.halted.Load() { // Close or halt may have listed the sessions just before
-		ss.kill()
-	}
-	s.node.Go(ss.run)
-}
-
-// end ends the session, and releases what it holds in the server. It is called in the last turn, or by run if there are none.
-func (s *session) end() {
-	defer s.srv.sessions.remove(s)
-	s.kill()
-	s.events.Remove()
-	s.client.Unwatch()
-	s.endMonitor()
-	if r := s.replica.Load(); r != nil {
-		r.Close()
-	}
-	s.srv.node.Hub.UnsubscribeAll(s.subscriber)
-	s.untrack()
-	s.download.close()
-	s.outbox.Close()
-}
-
-// protectedMode returns the error for a client that protected mode refuses, or "".
-func (s *Server) protectedMode(remote net.Addr) string {
-	ready := s.node.Ready.Load()
-	switch {
-	case !s.node.Config.Bool("protected-mode") || !s.node.Access().Users.Named(acl.Default).NoPass() || isLocal(remote):
-		return ""
-	case ready:
-		return errs.Denied
-	case s.node.Cluster() == nil: // here and below, the cluster may have a password that this node does not know yet
-		return errs.Loading
-	}
-	return errs.CatchingUp
+	return clientconn.NewTLS(conn, now.Clients), nil
 }

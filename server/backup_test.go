@@ -82,3 +82,5 @@ func TestBackupIsClosed(t *testing.T) {
 		b.awaitClosed(t)
 	})
 }
+
+const errNoBackup = "ERR no backup is open on this connection, or it was not read for a minute: begin with RAFT BACKUP BEGIN"

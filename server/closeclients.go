@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
 // closeTimes are the times of closeClients. They differ only in tests.
@@ -34,14 +33,9 @@ func (s *Server) closeClients() {
 	for s.node.Grace.Err() == nil {
 		passed := time.Since(began)
 		if passed > s.closeTimes.hurry {
-			s.hurrying.Store(true)
+			s.sessions.Hurry()
 		}
-		left := s.members.EndIdle()
-		for _, ss := range s.sessions.all() {
-			if !ss.endIfQuiet(began) {
-				left++
-			}
-		}
+		left := s.members.EndIdle() + s.sessions.EndQuiet(began, s.closeTimes.quiet)
 		if left == 0 || passed > s.closeTimes.finish {
 			return
 		}
@@ -51,46 +45,5 @@ func (s *Server) closeClients() {
 			}
 		}
 		time.Sleep(time.Millisecond)
-	}
-}
-
-// endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when closeClients began.
-// It reports whether the session has ended.
-func (s *session) endIfQuiet(began time.Time) bool {
-	if b := s.client.Blocked.Load(); b != nil && b.Relayed {
-		b.Finish(groups.EndLost)
-		return false
-	} else if b != nil && b.Origin == nil { // it waits on this node only
-		s.kill()
-		return true
-	}
-	if s.srv.keeper.wanted.Load() && s.keepIfIdle() {
-		return true
-	}
-	if s.unsent() > 0 {
-		return false
-	}
-	answered := s.srv.node.Stats.Started.Add(time.Duration(s.answered.Load()))
-	if min(time.Since(began), time.Since(answered)) < s.srv.closeTimes.quiet && !s.srv.hurrying.Load() {
-		return false
-	}
-	idle := false
-	s.turnLock.tryLocked(func() { // unless it executes commands
-		used, _ := s.conn.QueryBuffer() // of a command that has not arrived completely
-		if idle = used == 0 && !s.conn.received(); idle {
-			s.ended.Store(true) // a command that arrives from now on is not executed
-		}
-	})
-	if idle {
-		s.kill()
-	}
-	return idle
-}
-
-// batchAnswered is called at the end of each batch while the server stops.
-func (s *session) batchAnswered() {
-	s.answered.Store(int64(time.Since(s.srv.node.Stats.Started)))
-	if s.srv.hurrying.Load() {
-		s.closing = true
 	}
 }

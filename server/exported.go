@@ -4,13 +4,20 @@ import (
 	"context"
 	"io"
 	"net"
+	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/topology"
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
 // This file has the exported names that the packages below internal implement.
+
+// RedisVersion is the version of Redis that the server is compatible with, and reports to clients.
+const RedisVersion = core.RedisVersion
 
 type (
 	// Cluster is the part of the replicated log that the server needs.
@@ -27,6 +34,20 @@ type (
 	KeptCopy = core.KeptCopy
 	// Storage is the state of the logs and snapshots of all copies of a node together.
 	Storage = groups.Storage
+	// Backups is what the server needs of the node's backups.
+	Backups = core.Backups
+	// BackupStatus is what INFO says about the node's backups and its archive.
+	BackupStatus = core.BackupStatus
+	// Figures are numbers of INFO, for monitoring.
+	Figures = info.Figures
+	// MachineFigures are the figures of the machines of all copies.
+	MachineFigures = info.MachineFigures
+	// CommandFigures are the counters of one command or subcommand.
+	CommandFigures = info.CommandFigures
+	// SpreadFigures describe the groups and the moves of a spread cluster, as one node sees them.
+	SpreadFigures = info.SpreadFigures
+	// GroupFigures describe one group.
+	GroupFigures = info.GroupFigures
 )
 
 // HandleForward serves a frame that another node has sent because it believes that this node leads. It
@@ -54,3 +75,60 @@ func (s *Server) Topology() topology.Map { return s.leaders.Topology() }
 
 // HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
 func (s *Server) HandleSession(from string, conn net.Conn) { s.members.Serve(from, conn) }
+
+// Took records an event for LATENCY if it took long enough. The names of events are in package stats.
+func (s *Server) Took(event string, d time.Duration) { s.node.Stats.Latencies.Add(event, d) }
+
+// SetReplicated sets replicated parameters for the whole cluster, and reports whether that has succeeded. This node may not have applied
+// the change yet. It must be called after Attach.
+func (s *Server) SetReplicated(settings ...fsm.Setting) bool {
+	return s.groups.Root.TryItem(fsm.SetParameters(settings...))
+}
+
+// CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed.
+// Otherwise the error says why not, in a sentence for an operator. The sentence names no key and no address.
+//
+// In a spread cluster the node must also have caught up with its data groups once, so that a rolling restart waits for that. Later only
+// group 0 counts: without one data group, a node still serves the slots of the others.
+//
+// CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
+func (s *Server) CheckReady(ctx context.Context) error {
+	return s.health.CheckReady(ctx)
+}
+
+// CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
+// sentence for an operator. What cannot be found out counts against stopping.
+//
+// It relies only on answers that the other nodes give after it was called. That takes three seconds at most. It does not lock the machine.
+func (s *Server) CheckSafeToStop() error {
+	return s.health.CheckSafeToStop()
+}
+
+// CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
+// group 0. It asks the voters of these groups, and may wait for request-timeout.
+func (s *Server) CheckRemove(id string) error {
+	return s.health.CheckRemove(id)
+}
+
+// MachineFigures returns the figures of the machine. It waits for the machine's lock, which a long command or the load of a snapshot
+// may hold for minutes.
+func (s *Server) MachineFigures() MachineFigures {
+	return s.families.info.MachineFigures()
+}
+
+// Figures returns the present figures. Those about keys and memory follow from machine, which may be old. Figures does not lock the
+// machine.
+func (s *Server) Figures(machine MachineFigures) Figures {
+	return s.families.info.Figures(machine)
+}
+
+// ShowLoad makes INFO show that data are being loaded into the machine, in the fields loading and loading_*. m counts their bytes. The
+// caller calls hide when the work has ended.
+func (s *Server) ShowLoad(m *meter.Meter) (hide func()) {
+	return s.longWork.ShowLoad(m)
+}
+
+// ShowReceive is like ShowLoad, for a snapshot that the leader sends and the fields master_sync_*.
+func (s *Server) ShowReceive(m *meter.Meter) (hide func()) {
+	return s.longWork.ShowReceive(m)
+}

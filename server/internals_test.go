@@ -2,13 +2,13 @@ package server
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/session"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/running"
@@ -18,13 +18,13 @@ import (
 // This file has all that tests with a running server need of its unexported parts. Use the wire or the exported API where they suffice.
 
 // setStartWait sets for how long after the start new connections wait for Ready.
-func setStartWait(s *Server, d time.Duration) { s.startWait.Store(int64(d)) }
+func setStartWait(s *Server, d time.Duration) { s.sessions.StartWait.Store(int64(d)) }
 
 // setElectionLimit sets how long a write may wait before it is dropped if its connection has ended.
 func setElectionLimit(s *Server, d time.Duration) { s.node.Settings.Election.Store(int64(d)) }
 
 // setHandshakeTimeout sets how long the TLS handshake of a client may take.
-func setHandshakeTimeout(s *Server, d time.Duration) { s.handshakeTimeout.Store(int64(d)) }
+func setHandshakeTimeout(s *Server, d time.Duration) { s.sessions.HandshakeTimeout.Store(int64(d)) }
 
 // setEntryBudget sets how much work an entry of group 0 may spend on messages.
 func setEntryBudget(s *Server, limit int) {
@@ -38,9 +38,9 @@ func prolongClose(s *Server, extraQuiet time.Duration) {
 
 // changeConnLimits changes the limits of all connections. The periodic work restores them, so send DEBUG PAUSE-CRON 1 first.
 func changeConnLimits(s *Server, change func(*resp.Limits)) {
-	limits := *s.connLimits.Load()
+	limits := *s.limits.input.Load()
 	change(&limits)
-	s.connLimits.Store(&limits)
+	s.limits.input.Store(&limits)
 }
 
 // setCluster gives a server its cluster, or replaces it. Unlike Attach, it does not run the controller.
@@ -72,7 +72,7 @@ func proposeEmptyEntry(ctx context.Context, s *Server) (index uint64, err error)
 
 // stagesOfClose returns functions that each put the server into one stage of Close, but close no connection.
 func stagesOfClose(s *Server) (stop, hurry, cancel func()) {
-	return func() { s.node.Stopping.Store(true) }, func() { s.hurrying.Store(true) }, s.cancel
+	return func() { s.node.Stopping.Store(true) }, s.sessions.Hurry, s.cancel
 }
 
 // goroutinesEnded returns a channel that Close closes when all goroutines of the server have ended.
@@ -88,7 +88,7 @@ func manualTick(s *Server) func() (busy bool) {
 }
 
 // unpauseAtOnce is CLIENT UNPAUSE without the event loop, so it can overtake the end of a connection.
-func unpauseAtOnce(s *Server) { s.paused.end() }
+func unpauseAtOnce(s *Server) { s.sessions.Unpause() }
 
 // commandTables returns the table of commands, and the table of those that only cluster mode has. The second may be nil.
 func commandTables(s *Server) (listed, unlisted *command.Table) {
@@ -103,25 +103,22 @@ func sentinelParts(s *Server) (*listen.Set, sentinel.Node) { return s.sentinel.l
 
 // sessionsAtRest reports whether each session is blocked, or has nothing to execute and nothing to send.
 func sessionsAtRest(s *Server) bool {
-	return !slices.ContainsFunc(s.sessions.all(), func(s *session) bool {
-		f := s.figures()
-		return s.client.Blocked.Load() == nil && (s.turnLock.busy() || f.queued > 0 || f.waiting > 0)
-	})
+	return !slices.ContainsFunc(s.sessions.Probes(), session.Probe.Busy)
 }
 
 // watchReplyPeak returns a function that reads rbp of CLIENT LIST for the oldest client, even after it is disconnected.
-func watchReplyPeak(s *Server) func() int64 { return s.sessions.list()[0].replyPeak.Load }
+func watchReplyPeak(s *Server) func() int64 { return s.sessions.Probes()[0].ReplyPeak }
 
 // countFreedSessions returns a counter of the present sessions that the garbage collector has freed.
 func countFreedSessions(s *Server) *atomic.Int64 {
 	freed := new(atomic.Int64)
-	for _, ss := range s.sessions.all() {
-		runtime.AddCleanup(ss, func(count *atomic.Int64) { count.Add(1) }, freed)
+	for _, p := range s.sessions.Probes() {
+		p.OnFree(func() { freed.Add(1) })
 	}
 	return freed
 }
 
 // hasBegunRequest reports whether a session has begun a request, which before Ready is to wait for it.
 func hasBegunRequest(s *Server) bool {
-	return slices.ContainsFunc(s.sessions.all(), func(s *session) bool { until, _ := s.client.Deadline.Deadline(); return !until.IsZero() })
+	return slices.ContainsFunc(s.sessions.Probes(), session.Probe.HasBegunRequest)
 }

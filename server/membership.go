@@ -29,11 +29,7 @@ func (s *Server) noteRemoval(since *int) {
 		s.members.Disconnect()
 	}
 	if *since == ticksToLeave || *since == ticksToReset {
-		for _, ss := range s.sessions.all() {
-			if ss.conn.listsNodes.Load() == (*since == ticksToReset) {
-				ss.killSoon()
-			}
-		}
+		s.sessions.DisconnectSoon(*since == ticksToReset)
 	}
 }
 
@@ -41,19 +37,4 @@ func (s *Server) noteRemoval(since *int) {
 func (s *Server) IsStandby(id string) bool {
 	m := s.node.ClusterMap()
 	return m.IsSpread() && controller.IsPlaced(m, id)
-}
-
-// CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
-// group 0. It asks the voters of these groups, and may wait for request-timeout.
-func (s *Server) CheckRemove(id string) error {
-	switch {
-	case !s.node.ClusterMap().IsSpread():
-		return nil
-	case s.node.Cluster() == nil:
-		return core.ErrNotReady
-	}
-	if err := s.groups.Controller.Load().CheckRemove(id); err != nil {
-		return err
-	}
-	return s.checkGroupsOf(id)
 }

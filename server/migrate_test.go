@@ -230,3 +230,5 @@ func TestMigrateLargeValue(t *testing.T) {
 	c.expect("migrate 127.0.0.1 1 s 0 1000", want)
 	c.expect("scard s", ":200000")
 }
+
+const errMigrateChanges = "ERR a key changes faster than it can be moved; the other server has an older state of it, and it stays here"

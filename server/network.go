@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/socket"
 )
@@ -25,15 +26,8 @@ func newLoop(network Network) (*eventloop.Loop, error) {
 	return eventloop.New()
 }
 
-// loopConn is a connection that the event loop can serve: a socket.Conn or a pump.Conn.
-type loopConn interface {
-	net.Conn
-	ReadNow(p []byte) (int, error)
-	OnWriteWait(f func())
-}
-
 // forLoop prepares an accepted connection for the event loop.
-func (s *Server) forLoop(conn net.Conn) loopConn {
+func (s *Server) forLoop(conn net.Conn) clientconn.Pollable {
 	if c, ok := socket.Of(conn).(*socket.Conn); ok && s.loop.PollsSockets() {
 		return c
 	}

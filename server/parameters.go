@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // registerParameters registers the functions that put parameters into force, at the start and after each change.
@@ -15,7 +16,7 @@ func (s *Server) registerParameters(c *config.Config) {
 		"tls-client-key-file-pass", "tls-ca-cert-file", "tls-ca-cert-dir", "tls-auth-clients", "tls-cluster", "tls-replication",
 		"tls-protocols", "tls-ciphers", "tls-session-caching", "tls-session-cache-timeout")
 
-	c.OnChange("maxclients", s.applyMaxclients)
+	c.OnChange("maxclients", s.limits.applyMaxclients)
 	c.OnChange("tracking-table-max-keys", s.applyTrackingLimit)
 	c.OnChange("client-output-buffer-limit", s.node.Settings.ApplyOutputLimits)
 	c.OnChange("notify-keyspace-events", s.groups.ApplyEvents)
@@ -56,5 +57,11 @@ const shortestElectionLimit = 1500 * time.Millisecond
 
 // electionLimit returns how long an ordinary election takes at most: the nodes notice the silence of the leader, and vote up to twice.
 func electionLimit(c *config.Config) time.Duration {
-	return max(shortestElectionLimit, duration(c.Int("heartbeat-timeout")+2*c.Int("election-timeout")))
+	return max(shortestElectionLimit, core.Milliseconds(c.Int("heartbeat-timeout")+2*c.Int("election-timeout")))
+}
+
+// configChanged is called after each CONFIG SET. It updates what follows from several parameters, or from replicated ones.
+func (s *Server) configChanged() {
+	s.limits.update()
+	s.feed.Configure()
 }

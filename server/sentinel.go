@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/resp"
@@ -36,7 +37,7 @@ func (s *Server) prepareSentinel() (err error) {
 		MasterName:   s.node.Config.Get("sentinel-master-name"),
 		DownAfter:    ms("heartbeat-timeout"),
 		ElectionTime: ms("heartbeat-timeout") + 3*ms("election-timeout"), // enough for a second round of votes
-		RedisVersion: RedisVersion,
+		RedisVersion: core.RedisVersion,
 		Version:      s.options.Version,
 		RunID:        s.options.RunID,
 		Port:         int(s.node.Config.Int("sentinel-port")),
@@ -64,7 +65,7 @@ func (p *sentinelPort) acceptFrom(listener listen.Listener) {
 		case !s.hasRoomForClient():
 			s.rejectClient(conn, usesTLS)
 		case usesTLS:
-			p.protocol.Serve(newTLSConn(conn, secure.Clients))
+			p.protocol.Serve(clientconn.NewTLS(conn, secure.Clients))
 		default:
 			p.protocol.Serve(conn)
 		}
@@ -156,5 +157,5 @@ func (p *sentinelPort) Access(remote net.Addr) sentinel.Access {
 	}
 	user := s.node.Access().Users.Named(acl.Default)
 	verdict := user.Check(s.node.Commands.Specs.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")})
-	return sentinel.Access{Refusal: s.protectedMode(remote), MayFailOver: user.NeedsNoAuth() && verdict.Reason == acl.Allowed}
+	return sentinel.Access{Refusal: s.sessions.ProtectedMode(remote), MayFailOver: user.NeedsNoAuth() && verdict.Reason == acl.Allowed}
 }

@@ -1,32 +1,11 @@
-// Package server serves Redis clients. It keeps a session for each connection, and executes each command where it belongs:
-//
-//	bytes → resp.Conn → session → command table → gates → route
-//	  command of the node    its handler in this package                                          → reply
-//	  read                   waits as the consistency level demands, then Machine.Read            → reply
-//	  write                  core.Cluster.Propose on the leader; on a follower what replica-writes says → reply
-//
-// In a spread cluster a node has a Machine for each group of which it has a copy (package groups). A read or a write first finds the group
-// of its slot (routing.go). If the node has no copy of that group, a member runs the command (relay.go).
-//
-// The workers of an event loop serve the connections in turns (package eventloop). During a turn, the worker owns the session and
-// executes its commands in order. Commands that arrive together are executed together: consecutive writes are one proposal,
-// consecutive reads are one call of Machine.Read, and the replies are sent at once.
-//
-// The server needs the Machine from the start, and the Cluster later. So a start has three stages (startGate):
-//
-//  1. Until Attach, commands get -LOADING, as in Redis.
-//  2. Then the Machine has the data of this node's disk, which may be old. Stale reads are served. Other commands wait for Ready,
-//     or get an error after request-timeout.
-//  3. From Ready on, the node has everything that the cluster had acknowledged when the node started. All commands are served.
-//
-// Clients see the first two stages only if they last for longer than startWait.
 package server
 
 import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
+	"runtime"
+	"runtime/metrics"
 	"sync/atomic"
 	"time"
 
@@ -34,20 +13,20 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/feed"
 	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/health"
+	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/leaders"
 	"github.com/redraftdb/redraft/server/internal/member"
 	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
-	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/tracking"
 )
-
-// RedisVersion is the version of Redis that the server is compatible with, and reports to clients.
-const RedisVersion = "7.0.15"
 
 // Options are the parts and settings of a Server. Only Machine is required.
 type Options struct {
@@ -97,61 +76,30 @@ type Options struct {
 // Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
 // goroutine.
 type Server struct {
-	options Options        // for Machine, Config, Log and Fatal, use node
-	node    *core.Node     // what all parts of the server share
-	groups  *groups.Set    // the Raft groups of which this node has a copy
-	leaders *leaders.View  // who leads which group
-	router  *router.Router // runs the commands on data
-	members *member.Host   // runs those that other nodes relay
+	options  Options            // for Machine, Config, Log and Fatal, use node
+	node     *core.Node         // what all parts of the server share
+	groups   *groups.Set        // the Raft groups of which this node has a copy
+	leaders  *leaders.View      // who leads which group
+	router   *router.Router     // runs the commands on data
+	members  *member.Host       // runs those that other nodes relay
+	sessions *session.Host      // the clients
+	loop     *eventloop.Loop    // serves their connections
+	families families           // the administrative commands, and INFO
+	feed     *feed.Feed         // Redis servers that replicate this node
+	migrator *migrator.Migrator // the Redis server that the cluster follows
+	health   *health.Checker
+	longWork info.LongWork
 
-	rules    []commandRules // by commands.Info.Index
-	gates    []gate
-	migrator *migrator.Migrator
-	sentinel sentinelPort
+	listeners *listen.Set
+	sentinel  sentinelPort
+	announcer announcer
+	limits    clientLimits
+	tls       atomic.Pointer[config.TLS] // nil without TLS
 
-	tools        toolState
-	stopChecks   stopChecks
-	traffic      replicationTraffic
-	remoteCounts sync.Map // a *remoteCount for the numbers of some groups
-
-	// Each of these types holds the state of one concern.
-	acceptor   // listeners, and what new connections get
-	clients    // the sessions
-	feeding    // Redis servers that replicate this node (feed.go)
-	longWork   // loads that INFO shows (info_loading.go)
-	pauses     // CLIENT PAUSE and its like (pause.go)
-	background // goroutines of the server
-}
-
-// acceptor holds the listeners and what new connections get.
-type acceptor struct {
-	listeners        *listen.Set
-	connLimits       atomic.Pointer[resp.Limits]
-	tls              atomic.Pointer[config.TLS] // nil without TLS
-	handshakeTimeout atomic.Int64               // ns for the whole of a client's TLS handshake; tests shorten it
-	startWait        atomic.Int64               // ns; the constant of that name, except in tests
-}
-
-// clients holds the sessions, and figures about all of them.
-type clients struct {
-	sessions  sessions
-	loop      *eventloop.Loop // serves their connections
-	blocked   atomic.Int64    // number of sessions that wait
-	replyIdle atomic.Int64    // idle time in ms after which a client's reply buffer is made small; negative for never
-	now       atomic.Int64    // ms since the epoch, as of the last tick
-	keeper    keeper
-}
-
-// background controls the goroutines of the server. Each flag for StartTask is set while its goroutine runs.
-type background struct {
-	cancel       context.CancelFunc // ends core.Node.Ctx
-	shutdown     shutdown
-	hurrying     atomic.Bool // sessions end after their next replies, see closeClients
-	announcing   atomic.Bool // announcePort is proposing an item
-	salvaging    atomic.Bool // RAFT SALVAGE is running
 	notingSpread atomic.Bool // noteSpread is telling the backups
-	saving       atomic.Bool // a snapshot that a client asked for is being taken
 
+	cancel     context.CancelFunc // ends core.Node.Ctx
+	shutdown   shutdown
 	closeTimes closeTimes
 }
 
@@ -166,64 +114,81 @@ func New(o Options) (*Server, error) {
 	if o.Shutdown == nil {
 		o.Shutdown = func(bool, bool) error { return errors.New("ERR Errors trying to SHUTDOWN. Check logs.") }
 	}
-	table, rules, err := newCommandTable()
+	s := &Server{options: o, node: &core.Node{Machine: o.Machine, Config: o.Config, Log: o.Log}, closeTimes: defaultCloseTimes()}
+	rules, err := s.declareCommands()
 	if err != nil {
 		return nil, err
 	}
-	node := &core.Node{Machine: o.Machine, Config: o.Config, Log: o.Log, Commands: table}
-	s := &Server{options: o, node: node, rules: rules, gates: gates()}
-	if err := s.setUpClusterMode(); err != nil {
+	s.prepareNode()
+	if err := s.applyConfig(); err != nil {
 		return nil, err
 	}
-	s.node.Start.CaughtUp = make(chan struct{})
-	s.node.Settings.MaxItem = int(o.Config.Int("max-item-bytes"))
-	s.node.Settings.Election.Store(int64(electionLimit(o.Config)))
-	s.prepareShutdown()
-	s.listeners = listen.NewSetOn(o.Network, s.acceptFrom)
-	s.handshakeTimeout.Store(int64(handshakeTimeout))
-	s.startWait.Store(int64(startWait))
-	s.closeTimes = defaultCloseTimes()
-	s.node.Stats.Started = time.Now()
-	s.now.Store(s.node.Stats.Started.UnixMilli())
-	s.replyIdle.Store(replyIdleDefault)
-	s.node.Hub = pubsub.NewHub(s.node.Log)
-	s.node.Peers = peers.New(s.node.Hub, s.node.Log)
-	s.node.Tracking = tracking.New(tracking.Config{Log: s.node.Log, Session: s.receiver, Local: s.node.LocalAuthor})
-	s.node.Peers.Fatal = s.node.Fatal
-	s.groups = groups.NewSet(node)
-	s.leaders = leaders.NewView(node, s.groups)
-	s.node.Config.ReplicatedFrom(s.node.Machine)
-	s.registerParameters(s.node.Config)
-	s.lowerMaxclients()
-	if err := s.node.Config.ApplyAll(); err != nil {
+	if err := s.prepareClients(rules); err != nil {
 		return nil, err
 	}
-	if err := s.loadConfiguredAccess(); err != nil {
-		return nil, err
-	}
-	s.updateLimits()
-	s.startFeed()
-	patience := duration(o.Config.Int("heartbeat-timeout"))
-	s.router = router.New(s.node, s.groups, s.leaders, s.tasks(), patience)
-	s.members = member.NewHost(member.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, NewID: s.sessions.newID,
-		Patience: patience})
-	if !o.SharedProcess {
-		s.node.Stats.MemoryAtStart = heapBytes()
-	}
-	s.migrator = s.newMigrator()
-	if err := s.prepareSentinel(); err != nil {
-		return nil, err
-	}
-	if s.loop, err = newLoop(o.Network); err != nil {
-		return nil, err
-	}
-	s.node.Machine.ObserveAccess(s.accessChanged)
+	s.wireFamilies()
+	s.node.Machine.ObserveAccess(s.sessions.AccessChanged)
 	s.node.Machine.OnClusterMap(s.groups.MapApplied)
 	s.node.Machine.OnShared(s.groups.WakeController)
 	s.groups.AddGroup(s.groups.Root)
 	s.node.Go(s.tick)
 	s.node.Go(func() { s.migrator.Run(s.node.Ctx) })
 	return s, nil
+}
+
+// prepareNode makes the parts that parameters act on.
+func (s *Server) prepareNode() {
+	node := s.node
+	node.Start.CaughtUp = make(chan struct{})
+	node.Settings.MaxItem = int(node.Config.Int("max-item-bytes"))
+	node.Settings.Election.Store(int64(electionLimit(node.Config)))
+	s.prepareShutdown()
+	s.listeners = listen.NewSetOn(s.options.Network, s.acceptFrom)
+	node.Stats.Started = time.Now()
+	node.Hub = pubsub.NewHub(node.Log)
+	node.Peers = peers.New(node.Hub, node.Log)
+	node.Peers.Fatal = node.Fatal
+	findSession := func(id uint64) tracking.Session { return s.sessions.Receiver(id) } // s.sessions is set later
+	node.Tracking = tracking.New(tracking.Config{Log: node.Log, Session: findSession, Local: node.LocalAuthor})
+	s.groups = groups.NewSet(node)
+	s.leaders = leaders.NewView(node, s.groups)
+	s.health = &health.Checker{Node: node, Groups: s.groups, Leaders: s.leaders}
+	s.limits = clientLimits{node: node, peerFiles: s.options.PeerFiles}
+	s.announcer = announcer{node: node, root: s.groups.Root, listeners: s.listeners}
+}
+
+// applyConfig puts the parameters and the users of the configuration into force.
+func (s *Server) applyConfig() error {
+	s.node.Config.ReplicatedFrom(s.node.Machine)
+	s.registerParameters(s.node.Config)
+	s.limits.lowerMaxclients()
+	if err := s.node.Config.ApplyAll(); err != nil {
+		return err
+	}
+	s.limits.update()
+	return s.loadConfiguredAccess()
+}
+
+// prepareClients makes the parts that talk to clients, Redis servers and other nodes.
+func (s *Server) prepareClients(rules session.Rules) (err error) {
+	patience := core.Milliseconds(s.node.Config.Int("heartbeat-timeout"))
+	s.feed = feed.New(s.node, s.groups.Root)
+	s.router = router.New(s.node, s.groups, s.leaders, rules.Tasks(s.node.Commands), patience)
+	if !s.options.SharedProcess {
+		s.node.Stats.MemoryAtStart = heapBytes()
+	}
+	s.migrator = s.newMigrator()
+	if err := s.prepareSentinel(); err != nil {
+		return err
+	}
+	if s.loop, err = newLoop(s.options.Network); err != nil { // nothing may fail after this, because a loop has to be closed
+		return err
+	}
+	s.sessions = session.NewHost(session.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Rules: rules,
+		Loop: s.loop})
+	s.members = member.NewHost(member.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, NewID: s.sessions.NewID,
+		Patience: patience})
+	return nil
 }
 
 // Attach gives the server its cluster, and ends the loading state. The Machine must have the data of this node's disk.
@@ -235,7 +200,7 @@ func (s *Server) Attach(c Cluster) {
 	s.node.Attach(c)
 	s.node.Go(func() { s.groups.Controller.Load().Run(s.node.Ctx) })
 	s.node.Go(func() { s.node.Peers.Run(s.node.Ctx, others{c, st.NodeID}) })
-	s.node.Go(func() { s.feed.Run(s.node.Ctx) })
+	s.node.Go(func() { s.feed.Hub.Run(s.node.Ctx) })
 	c.KeepLog(s.node.Config.Int("repl-backlog-size"))
 }
 
@@ -248,4 +213,12 @@ func (s *Server) Ready() {
 	close(s.node.Start.CaughtUp)
 	s.groups.WakeController()
 	s.sentinel.nodeReady()
+}
+
+// heapBytes returns the size of the live objects in the Go heap. Garbage would make it differ by megabytes from one start to the next.
+func heapBytes() int64 {
+	runtime.GC()
+	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -13,23 +12,18 @@ import (
 
 // This file ends a Server: by Close, or by a panic.
 //
-// Every goroutine that runs the server's code defers panics.Catch with Server.options.Fatal. After a panic nothing in the server can be
+// Every goroutine that runs the server's code defers panics.Catch with core.Node.Fatal. After a panic nothing in the server can be
 // trusted. So its clients are disconnected before those who wait for the goroutine go on, and none gets a reply made of half a result.
 
 // abortWait is how long Close waits for goroutines after it has cancelled all that they wait for. They need that long only if they are
 // stuck, for example at a lock that a panic has left locked.
 const abortWait = 2 * time.Second
 
-// errPanicked is the result of work that a panic has cut short.
-var errPanicked = errors.New("the server has failed with a panic")
-
 // shutdown is the state of Close.
 type shutdown struct {
 	begin sync.Once
 	abort context.CancelFunc // ends core.Node.Grace
 	ended chan struct{}      // closed when all goroutines have ended
-
-	halted atomic.Bool // halt has begun; core.Node.Ctx ends only when it has disconnected the clients
 }
 
 // prepareShutdown makes the contexts of a new server, and puts halt in front of Options.Fatal.
@@ -48,28 +42,15 @@ func (s *Server) prepareShutdown() {
 	}
 }
 
-// halt stops serving after a panic. Unlike session.kill, it needs none of the locks that the panic may have left locked.
+// halt stops serving after a panic. It needs none of the locks that the panic may have left locked.
 func (s *Server) halt() {
-	s.shutdown.halted.Store(true)
 	s.node.Stopping.Store(true)
 	s.listeners.Close()
 	s.sentinel.close()
-	for _, ss := range s.sessions.all() {
-		ss.ended.Store(true)
-		_ = ss.conn.socket().Close()
-		ss.client.Deadline.Cancel()
-	}
+	s.sessions.Halt()
 	s.members.Disconnect()
 	s.shutdown.abort()
 	s.cancel()
-}
-
-// panicked reports a panic of the goroutine that owns the session, and ends the session in its place.
-func (s *session) panicked(err error) {
-	defer panics.Catch(s.srv.node.Fatal, nil)
-	s.srv.node.Fatal(err)
-	s.closing, s.turnLock.suspended = true, false
-	s.end()
 }
 
 // Close closes the listeners, ends all sessions, and waits for all goroutines. Commands that are being executed have a second to finish,
@@ -105,16 +86,14 @@ func (s *Server) shutDown() {
 	s.closeClients()
 	s.members.Drain(s.node.Grace)
 	s.cancel()
-	for _, ss := range s.sessions.all() {
-		ss.kill()
-	}
+	s.sessions.Disconnect()
 	s.members.Disconnect()
 	s.listeners.Wait()
-	s.sessions.wait.Wait()
+	s.sessions.Wait()
 	s.members.Wait()
 	s.router.Close()
 	s.loop.Close()
-	s.feed.Wait()
+	s.feed.Hub.Wait()
 	s.node.Wait()
 	close(s.shutdown.ended)
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
@@ -33,9 +34,9 @@ func (s *Server) tick() {
 		case <-timer.C:
 		}
 		now := time.Now()
-		s.now.Store(now.UnixMilli())
+		s.sessions.SetClock(now)
 		interval := idleTickEvery
-		if !s.cronPaused.Load() && s.doPeriodicWork(now, &state) {
+		if !s.families.debug.CronPaused() && s.doPeriodicWork(now, &state) {
 			interval = tickEvery
 		}
 		// At the same moments as the periodic tasks of package cluster, so that an idle process wakes up less often.
@@ -50,37 +51,42 @@ func (s *Server) tick() {
 // It reports whether the server is busy: clients have been active lately, memory remains to be freed, this node leads and other nodes have
 // blocked clients, or this node was removed.
 func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
-	s.node.Stats.Throughput.Sample(now, stats.Totals{Commands: s.node.Stats.Commands.Load(), Received: s.node.Stats.NetIn.Load(),
-		Written: s.node.Stats.NetOut.Load()})
-	s.traffic.throughput.Sample(now, s.replicationBytes())
-	s.updateLimits()
-	s.disconnect(now)
-	s.feed.Check(now)
+	s.families.info.SampleRates(now)
+	s.limits.update()
+	s.sessions.EnforceLimits(now, idleTickEvery)
+	s.feed.Hub.Check(now)
 	s.node.Tracking.Trim()
 	s.migrator.Check()
-	s.measureMigration()
+	s.families.info.MeasureMigration()
 	for _, g := range s.groups.HostedGroups() {
 		g.Eviction.Check(now)
 		moreToFree, hasRemoteWaiters := g.Tidy(now.Add(tickEvery/4)), g.LookAfterWaiters()
 		busy = busy || moreToFree || hasRemoteWaiters
 	}
 	s.noteRemoval(&state.ticksSinceRemoval)
-	s.proposeClaim()
+	s.families.cluster.ProposeClaim()
 	if now.Unix() != state.lastSecond {
 		state.lastSecond = now.Unix()
 		s.node.Stats.RaisePeak(s.groups.UsedMemory())
-		s.saveIfDue(now)
+		s.families.persistence.SaveIfDue(now)
 		s.noteSpread()
 		for _, g := range s.groups.HostedGroups() {
 			g.DropOrphanedWaiters()
 			g.WatchReplicas()
 		}
-		s.announcePort()
-		s.keepStreamAlive(now)
+		s.announcer.announcePort()
+		s.feed.KeepAlive(now)
 		s.node.Peers.RefreshMembers()
 		s.leaders.SearchLeaders(now)
 		s.leaders.WatchClusterMode()
-		state.checkedRDBVersion = state.checkedRDBVersion || s.checkRDBVersion()
+		state.checkedRDBVersion = state.checkedRDBVersion || checkRDBVersion(s.node)
 	}
 	return s.node.Stats.Throughput.Rates() != stats.Rates{} || busy || s.node.Removed.Load()
+}
+
+// noteSpread tells the backups if group 0 does not have all slots. tick calls it once a second.
+func (s *Server) noteSpread() {
+	if s.options.Backups != nil && s.node.Ready.Load() && s.node.Machine.Ownership().Owned != slots.All() {
+		s.node.StartTask(&s.notingSpread, s.options.Backups.NoteSpread)
+	}
 }

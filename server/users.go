@@ -3,16 +3,15 @@ package server
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
-	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/admin"
 )
 
 var (
@@ -23,20 +22,25 @@ var (
 // ConfiguredUsers returns the users with which a new cluster starts, from aclfile or from the user lines of the configuration;
 // nil if there are neither. If the user lines do not define the default user, requirepass is its password.
 func (s *Server) ConfiguredUsers() (*acl.Users, error) {
-	path, lines := s.node.Config.Get("aclfile"), s.node.Config.Get("user")
-	channels := s.node.Config.Get(fsm.ParamChannels) == "allchannels"
+	return configuredUsers(s.node.Config, s.node.Commands.Specs)
+}
+
+func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error) {
+	path, lines := c.Get("aclfile"), c.Get("user")
+	channels := c.Get(fsm.ParamChannels) == "allchannels"
 	switch {
 	case path != "" && lines != "":
 		return nil, errTwoKinds
 	case path != "":
-		return s.loadUsers(path, channels)
+		return admin.LoadUsers(path, table, channels)
 	case lines == "":
 		return nil, nil
 	}
-	users := s.onlyDefaultUser()
+	users := onlyDefaultUser(c)
 	seen := map[string]bool{}
 	for _, line := range strings.Split(lines, "\n") {
-		words := strings.FieldsFunc(line, func(r rune) bool { return r < utf8.RuneSelf && unicode.IsSpace(r) }) // patterns may have the others
+		// patterns may have the others
+		words := strings.FieldsFunc(line, func(r rune) bool { return r < utf8.RuneSelf && unicode.IsSpace(r) })
 		if len(words) == 0 {
 			continue
 		}
@@ -45,7 +49,7 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 			return nil, fmt.Errorf("user %s: %w", name, errDuplicateUser)
 		}
 		seen[name] = true
-		u, _, err := acl.NewUser(name, 0, channels).Set(words[1:], s.node.Commands.Specs, channels)
+		u, _, err := acl.NewUser(name, 0, channels).Set(words[1:], table, channels)
 		if err != nil {
 			return nil, fmt.Errorf("user %s: %w", name, err)
 		}
@@ -56,17 +60,17 @@ func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 
 // CheckUsers returns the error with which New refuses the aclfile or the user lines of a configuration, or nil.
 func CheckUsers(c *config.Config) error {
-	table, _, err := newCommandTable()
+	table, _, err := new(families).table()
 	if err == nil {
-		_, err = (&Server{node: &core.Node{Config: c, Commands: table}}).ConfiguredUsers()
+		_, err = configuredUsers(c, table.Specs)
 	}
 	return err
 }
 
 // onlyDefaultUser returns the default user alone, with the configuration's requirepass as its password.
-func (s *Server) onlyDefaultUser() *acl.Users {
+func onlyDefaultUser(c *config.Config) *acl.Users {
 	users := acl.New()
-	return users.With(users.Named(acl.Default).WithPassword(s.node.Config.Get(fsm.ParamRequirePass)))
+	return users.With(users.Named(acl.Default).WithPassword(c.Get(fsm.ParamRequirePass)))
 }
 
 // UsersDiffer reports whether the users of the cluster differ from those that the configuration has for a new cluster. It returns
@@ -76,16 +80,18 @@ func (s *Server) UsersDiffer() bool {
 	return err == nil && users != nil && users.Text(s.node.Commands.Specs) != s.node.Machine.Access().Users.Text(s.node.Commands.Specs)
 }
 
-// loadUsers reads an ACL file. Its errors have the texts of ACL LOAD.
-func (s *Server) loadUsers(path string, channels bool) (*acl.Users, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		var e *fs.PathError
-		if errors.As(err, &e) {
-			err = e.Err
-		}
-		why := err.Error()
-		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", path, strings.ToUpper(why[:1])+why[1:])
+// HasNoPassword reports whether an ACL user exists, and accepts every password.
+func (s *Server) HasNoPassword(user string) bool {
+	u := s.node.Access().Users.Named(user)
+	return u != nil && u.NoPass()
+}
+
+// loadConfiguredAccess sets ConfiguredAccess.
+func (s *Server) loadConfiguredAccess() error {
+	users, err := s.ConfiguredUsers()
+	if users == nil {
+		users = onlyDefaultUser(s.node.Config)
 	}
-	return acl.Load(path, string(text), s.node.Commands.Specs, channels)
+	s.node.Start.ConfiguredAccess = &fsm.Access{Users: users}
+	return err
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -80,3 +81,6 @@ func IsClosed(c <-chan struct{}) bool {
 		return false
 	}
 }
+
+// ErrPanicked is the result of work that a panic has cut short.
+var ErrPanicked = errors.New("the server has failed with a panic")

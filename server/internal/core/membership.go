@@ -23,7 +23,7 @@ type attachment struct{ cluster Cluster }
 // ErrNotReady is the error of a request that a node cannot serve yet, because it is starting.
 var ErrNotReady = errors.New("this node is still loading")
 
-// StateTimeout is how long awaitState waits at most.
+// StateTimeout is how long a command waits for recent state if it can also do without.
 const StateTimeout = 500 * time.Millisecond
 
 // Attach gives the node its cluster. ID and Incarnation must be set.

@@ -56,3 +56,6 @@ type Node struct {
 type ClusterMode struct {
 	PlainPort bool // some clients may not be in cluster mode
 }
+
+// RedisVersion is the version of Redis that the server is compatible with, and reports to clients.
+const RedisVersion = "7.0.15"

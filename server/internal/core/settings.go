@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -92,4 +93,9 @@ func (n *Node) ApplyBacklog(value string) error {
 		c.KeepLog(bytes)
 	}
 	return err
+}
+
+// Milliseconds converts ms to a Duration, or returns the largest Duration if ms is larger.
+func Milliseconds(ms int64) time.Duration {
+	return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// A Submission splits Cluster.Propose and Cluster.Forward into a start, which does not block, and a wait. Each start is followed by one call
-// of Wait, which has the results of these methods.
+// A Submission splits Cluster.Propose and Cluster.Forward into a start, which does not block, and a wait. Each start is followed by one
+// call of Wait, which has the results of these methods.
 type Submission interface {
 	Propose(group int, items [][]byte, local []any)
 	Forward(group int, frame []byte, items int, local []any)

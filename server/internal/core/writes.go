@@ -8,10 +8,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/commands"
 )
 
-// The limits of a batch.
+// The limits of a proposal that the node makes on its own account.
 const (
-	BatchCommands = 256       // commands in a write batch or a read batch
-	BatchBytes    = 128 << 10 // bytes of items in a write batch, unless it is a single write
+	BatchCommands = 256       // items
+	BatchBytes    = 128 << 10 // bytes of items together, unless there is only one
 )
 
 // ReplicaWrites returns what a node does with a write for a group that it does not lead. In a spread cluster it forwards the write,

@@ -11,21 +11,26 @@ import (
 	"github.com/redraftdb/redraft/server/running"
 )
 
-// These are the errors with which a session answers instead of running a command. Where Redis has the same
+// These are the errors with which the server answers instead of running a command. Where Redis has the same
 // error, the text is that of Redis.
 const (
-	Loading          = "LOADING Redis is loading the dataset in memory"
-	NoAuth           = "NOAUTH Authentication required."
-	HelloNoAuth      = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
-	WrongPass        = "WRONGPASS invalid username-password pair or user is disabled."
-	NoPassword       = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
-	OOM              = "OOM command not allowed when used memory > 'maxmemory'."
-	DisksFull        = "MISCONF the disks of the nodes are nearly full, so commands that need space are refused. Delete data or free disk space: INFO persistence names the nodes"
-	NoReplicas       = "NOREPLICAS Not enough good replicas to write."
-	ReadOnly         = "READONLY You can't write against a read only replica."
-	MaxClients       = "ERR max number of clients reached"
-	Debug            = "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server."
-	Module           = "ERR MODULE command not allowed. If the enable-module-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server."
+	Loading     = "LOADING Redis is loading the dataset in memory"
+	NoAuth      = "NOAUTH Authentication required."
+	HelloNoAuth = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
+		"option can be used to authenticate the client and select the RESP protocol version at the same time"
+	WrongPass  = "WRONGPASS invalid username-password pair or user is disabled."
+	NoPassword = "ERR AUTH <password> called without any password configured for the default user. " +
+		"Are you sure your configuration is correct?"
+	OOM       = "OOM command not allowed when used memory > 'maxmemory'."
+	DisksFull = "MISCONF the disks of the nodes are nearly full, so commands that need space are refused. " +
+		"Delete data or free disk space: INFO persistence names the nodes"
+	NoReplicas = "NOREPLICAS Not enough good replicas to write."
+	ReadOnly   = "READONLY You can't write against a read only replica."
+	MaxClients = "ERR max number of clients reached"
+	Debug      = "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a " +
+		"local connection, otherwise you need to set this option in the configuration file, and then restart the server."
+	Module = "ERR MODULE command not allowed. If the enable-module-command option is set to \"local\", you can run it from a " +
+		"local connection, otherwise you need to set this option in the configuration file, and then restart the server."
 	MasterPort       = "ERR Invalid master port"
 	MasterHost       = "ERR Invalid master host"
 	ReplicaofLevel   = "ERR REPLICAOF needs feature level 4: upgrade all nodes first"
@@ -53,9 +58,10 @@ const (
 	BusyScript   = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
 	BusyFunction = "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
 	NotBusy      = "NOTBUSY No scripts in execution right now."
-	Unkillable   = "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."
-	DebugWord    = "ERR Use SCRIPT DEBUG YES/SYNC/NO"
-	NoDebugger   = "ERR scripts have no debugger here"
+	Unkillable   = "UNKILLABLE Sorry the script already executed write commands against the dataset. " +
+		"You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."
+	DebugWord  = "ERR Use SCRIPT DEBUG YES/SYNC/NO"
+	NoDebugger = "ERR scripts have no debugger here"
 
 	Reload       = "ERR Error trying to load the RDB dump"
 	ReloadOption = "ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options."
@@ -118,13 +124,15 @@ const (
 
 // The errors of client-side caching.
 const (
-	RedirectTwice    = "ERR A client can only redirect to a single other client"
-	RedirectNobody   = "ERR The client ID you want redirect to does not exist"
-	PrefixAlone      = "ERR PREFIX option requires BCAST mode to be enabled"
-	SwitchBcast      = "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode."
-	BcastOpt         = "ERR OPTIN and OPTOUT are not compatible with BCAST"
-	OptBoth          = "ERR You can't specify both OPTIN mode and OPTOUT mode"
-	SwitchOpt        = "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode."
+	RedirectTwice  = "ERR A client can only redirect to a single other client"
+	RedirectNobody = "ERR The client ID you want redirect to does not exist"
+	PrefixAlone    = "ERR PREFIX option requires BCAST mode to be enabled"
+	SwitchBcast    = "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with " +
+		"a different mode."
+	BcastOpt  = "ERR OPTIN and OPTOUT are not compatible with BCAST"
+	OptBoth   = "ERR You can't specify both OPTIN mode and OPTOUT mode"
+	SwitchOpt = "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with " +
+		"a different mode."
 	CachingUntracked = "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
 	CachingYes       = "ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode."
 	CachingNo        = "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode."
@@ -134,9 +142,11 @@ const (
 const Denied = "DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the default user. " +
 	"In this mode connections are only accepted from the loopback interface. " +
 	"If you want to connect from external computers to Redis you may adopt one of the following solutions: " +
-	"1) Just disable protected mode sending the command 'CONFIG SET protected-mode no' from the loopback interface by connecting to Redis from the same host the server is running, " +
+	"1) Just disable protected mode sending the command 'CONFIG SET protected-mode no' from the loopback interface by connecting to " +
+	"Redis from the same host the server is running, " +
 	"however MAKE SURE Redis is not publicly accessible from internet if you do so. Use CONFIG REWRITE to make this change permanent. " +
-	"2) Alternatively you can just disable the protected mode by editing the Redis configuration file, and setting the protected mode option to 'no', and then restarting the server. " +
+	"2) Alternatively you can just disable the protected mode by editing the Redis configuration file, and setting the protected mode " +
+	"option to 'no', and then restarting the server. " +
 	"3) If you started the server manually just for testing, restart it with the '--protected-mode no' option. " +
 	"4) Setup a an authentication password for the default user. " +
 	"NOTE: You only need to do one of the above things in order for the server to start accepting connections from the outside."
@@ -145,12 +155,13 @@ const Denied = "DENIED Redis is running in protected mode because protected mode
 // UNCERTAIN is the only reply to a write that guarantees nothing; clients do not retry by themselves after this prefix.
 // docs/errors.md has the table.
 const (
-	Removed        = "CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied"
-	NoLeader       = "CLUSTERDOWN the cluster has no leader that this node can reach; the command was not applied"
-	NotJoined      = "CLUSTERDOWN this node has not joined a cluster yet; the command was not applied"
-	CatchingUp     = "CLUSTERDOWN this node has not caught up with its cluster since its start; the command was not applied"
-	ReadWait       = "CLUSTERDOWN this node could not make sure in time that its data are recent enough"
-	NoMaster       = "CLUSTERDOWN this node is not a master: reload the list of masters, or send READONLY to read; the command was not applied"
+	Removed    = "CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied"
+	NoLeader   = "CLUSTERDOWN the cluster has no leader that this node can reach; the command was not applied"
+	NotJoined  = "CLUSTERDOWN this node has not joined a cluster yet; the command was not applied"
+	CatchingUp = "CLUSTERDOWN this node has not caught up with its cluster since its start; the command was not applied"
+	ReadWait   = "CLUSTERDOWN this node could not make sure in time that its data are recent enough"
+	NoMaster   = "CLUSTERDOWN this node is not a master: reload the list of masters, or send READONLY to read; the command was not " +
+		"applied"
 	MovingOn       = "TRYAGAIN the leader takes no more commands at the moment; the command was not applied"
 	Uncertain      = "UNCERTAIN the command may or may not have been applied, or may be applied later"
 	Rights         = "TRYAGAIN the user or its permissions have just changed; the command was not applied"
@@ -209,7 +220,8 @@ func BusyText(r *running.Script) string {
 
 // ReplicaofMulti protects the cluster from Redis Sentinel, which sends REPLICAOF in one transaction with CONFIG REWRITE and CLIENT
 // KILL. The error discards all three.
-const ReplicaofMulti = "ERR REPLICAOF is not allowed inside a transaction; if Redis Sentinel has sent it, switch that off and use sentinel-port"
+const ReplicaofMulti = "ERR REPLICAOF is not allowed inside a transaction; if Redis Sentinel has sent it, switch that off and use " +
+	"sentinel-port"
 
 // Arity is the error for a command with the wrong number of arguments.
 func Arity(name string) string {

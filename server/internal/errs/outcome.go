@@ -106,3 +106,6 @@ func NotApplied(text string) string {
 	_, reason, _ := strings.Cut(text, " ")
 	return "NOTAPPLIED " + reason + ". Later commands of the pipeline may have been applied"
 }
+
+// OneLine replaces line breaks and other runs of white space by one space.
+func OneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

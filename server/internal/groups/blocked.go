@@ -47,19 +47,19 @@ type blockedList struct {
 // AddBlocked records that a session waits for a command in the replicated state of the group. b must have an origin. Until RemoveBlocked,
 // the copy ends the waiting if the node leaves the group, or knows no leader for too long.
 func (g *Copy) AddBlocked(b *Blocked) {
-	g.blocked.mu.Lock()
-	defer g.blocked.mu.Unlock()
-	if g.blocked.waiting == nil {
-		g.blocked.waiting = map[*Blocked]struct{}{}
+	g.waiters.blocked.mu.Lock()
+	defer g.waiters.blocked.mu.Unlock()
+	if g.waiters.blocked.waiting == nil {
+		g.waiters.blocked.waiting = map[*Blocked]struct{}{}
 	}
-	g.blocked.waiting[b] = struct{}{}
+	g.waiters.blocked.waiting[b] = struct{}{}
 }
 
 // RemoveBlocked undoes AddBlocked.
 func (g *Copy) RemoveBlocked(b *Blocked) {
-	g.blocked.mu.Lock()
-	defer g.blocked.mu.Unlock()
-	delete(g.blocked.waiting, b)
+	g.waiters.blocked.mu.Lock()
+	defer g.waiters.blocked.mu.Unlock()
+	delete(g.waiters.blocked.waiting, b)
 }
 
 // all returns the commands in no particular order.
@@ -71,7 +71,7 @@ func (l *blockedList) all() []*Blocked {
 
 // endWaiting ends the waiting of all sessions of this node whose commands wait in the replicated state of the group.
 func (g *Copy) endWaiting(why Ending) {
-	for _, b := range g.blocked.all() {
+	for _, b := range g.waiters.blocked.all() {
 		b.Finish(why)
 	}
 }

@@ -31,12 +31,8 @@ type Copy struct {
 	confirmed     confirmations // confirmed.go
 	KeptIn        atomic.Uint64 // the last term whose leader has said that it keeps the group
 
-	// For commands that wait in the replicated state (waiters.go).
-	blocked    blockedList
-	abandoned  abandonedCommands
-	Dropping   atomic.Bool // dropWaiting, markSilentNodes or the closing server is proposing an item
-	returning  atomic.Bool // announceReturn is proposing an item
-	leaderless int         // for how many seconds this node has known no leader; only DropOrphanedWaiters uses it
+	waiters  waiterState // waiters.go
+	Dropping atomic.Bool // dropWaiting, markSilentNodes or the closing server is proposing an item
 }
 
 // Leads reports whether this node leads the group, as far as it knows.

@@ -53,8 +53,8 @@ func (s *Set) Serving(number int) *Copy {
 func (g *Copy) vacate() (done bool) {
 	g.Use.Closed.Store(true)
 	g.Machine.RefuseTails()
-	items := g.abandoned.items()
-	for _, b := range g.blocked.all() {
+	items := g.waiters.abandoned.items()
+	for _, b := range g.waiters.blocked.all() {
 		items = append(items, fsm.Unblock(*b.Origin, fsm.UnblockRefusal))
 	}
 	if len(items) > 0 {

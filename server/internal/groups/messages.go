@@ -61,7 +61,8 @@ func (g *Copy) restored() {
 		return
 	}
 	if n := hub.Len(); n > 0 {
-		g.node.Log.Warn("subscribers disconnected: this node was sent a snapshot, and does not know the messages in between", "subscriptions", n)
+		g.node.Log.Warn("subscribers disconnected: this node was sent a snapshot, and does not know the messages in between",
+			"subscriptions", n)
 	}
 	hub.DisconnectAll()
 }

@@ -3,6 +3,7 @@ package groups
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -11,6 +12,14 @@ import (
 )
 
 // This file looks after the commands that wait in the replicated state of a group, when their clients or nodes are gone.
+
+// waiterState is what a Copy knows of this node's commands that wait in the replicated state.
+type waiterState struct {
+	blocked    blockedList
+	abandoned  abandonedCommands
+	returning  atomic.Bool // announceReturn is proposing an item
+	leaderless int         // for how many seconds this node has known no leader; only DropOrphanedWaiters uses it
+}
 
 // abandonedCommands are the blocked commands whose sessions no longer wait, until the log has ended them.
 type abandonedCommands struct {
@@ -47,9 +56,9 @@ func (d *abandonedCommands) items() [][]byte {
 // EndInLog ends a blocked command that nobody waits for any more. It proposes that in the background until it has been applied, at least
 // once even if the server is closing.
 func (g *Copy) EndInLog(o logitem.Origin) {
-	g.abandoned.add(o)
+	g.waiters.abandoned.add(o)
 	g.node.Go(func() {
-		defer g.abandoned.remove(o)
+		defer g.waiters.abandoned.remove(o)
 		for !g.TryItem(fsm.Unblock(o, fsm.UnblockTimeout)) {
 			select {
 			case <-g.Ctx.Done():
@@ -106,7 +115,8 @@ func (g *Copy) markSilentNodes(served []string, members []core.Member) {
 			g.dropWaiting(id, 0)
 		case i >= 0 && members[i].Silent:
 			g.node.StartTask(&g.Dropping, func() {
-				g.node.Log.Warn("a node does not answer; its clients that wait for data get none until it does", "node", g.node.NodeName(id))
+				g.node.Log.Warn("a node does not answer; its clients that wait for data get none until it does",
+					"node", g.node.NodeName(id))
 				g.TryItem(fsm.NodeAway(id))
 			})
 		}
@@ -117,9 +127,10 @@ func (g *Copy) markSilentNodes(served []string, members []core.Member) {
 // it under its lock when this node is marked as away. The same entry ends the commands of clients that have left meanwhile.
 // Otherwise they could be given something.
 func (g *Copy) announceReturn() {
-	g.node.StartTask(&g.returning, func() {
+	g.node.StartTask(&g.waiters.returning, func() {
 		for g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
-			g.ProposeOnce(g.node.Settings.RequestTimeout(), append(g.abandoned.items(), fsm.NodeReturned(g.node.ID, g.node.Incarnation))...)
+			g.ProposeOnce(g.node.Settings.RequestTimeout(),
+				append(g.waiters.abandoned.items(), fsm.NodeReturned(g.node.ID, g.node.Incarnation))...)
 			select {
 			case <-g.Ctx.Done():
 				return
@@ -140,10 +151,10 @@ func (g *Copy) DropOrphanedWaiters() {
 		return
 	}
 	g.dropWaiting(g.node.ID, g.node.Incarnation)
-	g.leaderless++
+	g.waiters.leaderless++
 	if c.Status(g.Number).LeaderID != "" {
-		g.leaderless = 0
-	} else if time.Duration(g.leaderless)*time.Second > g.node.Settings.RequestTimeout() {
+		g.waiters.leaderless = 0
+	} else if time.Duration(g.waiters.leaderless)*time.Second > g.node.Settings.RequestTimeout() {
 		g.endWaiting(EndLost)
 	}
 	if !c.Leads(g.Number) || g.Machine.HasLevel(fsm.LevelFailover) {

@@ -110,5 +110,6 @@ func (v *View) WatchClusterMode() {
 
 // ClusterStateOK reports whether cluster_state is ok: this node serves clients, and no slot is lost.
 func (v *View) ClusterStateOK(m topology.Map) bool {
-	return v.node.Ready.Load() && !v.node.Removed.Load() && !slices.ContainsFunc(m.Groups, func(g topology.Group) bool { return g.Lost > 0 })
+	return v.node.Ready.Load() && !v.node.Removed.Load() &&
+		!slices.ContainsFunc(m.Groups, func(g topology.Group) bool { return g.Lost > 0 })
 }

@@ -9,14 +9,6 @@ import (
 // Durations are the execution times of successive commands, in ns.
 type Durations []int64
 
-// Padded returns t with n elements. Commands that were not executed or not measured count as 0.
-func (t Durations) Padded(n int) Durations {
-	for len(t) < n {
-		t = append(t, 0)
-	}
-	return t[:n]
-}
-
 // Sum returns the time of all commands together.
 func (t Durations) Sum() (d time.Duration) {
 	for _, ns := range t {

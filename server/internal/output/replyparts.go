@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// This file reads the replies that a session gets from groups, before it combines them or passes them on.
+// This file reads the replies that the router gets from groups, before it combines them or passes them on.
 
 // ErrorText returns the text of an error reply, and an empty string for other replies.
 func ErrorText(reply []byte) string {

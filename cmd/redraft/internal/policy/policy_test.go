@@ -134,6 +134,7 @@ func allowedImports() map[string][]string {
 	}
 	maps.Copy(all, testImports())
 	maps.Copy(all, serverImports())
+	maps.Copy(all, serverLayerImports())
 	maps.Copy(all, clusterImports())
 	maps.Copy(all, nodeImports())
 	return all
@@ -172,19 +173,55 @@ func serverImports() map[string][]string {
 		"server/mover":              {"fsm", "fsm/clustermap", "fsm/command", "fsm/ownership", "fsm/slots", "snapshot/meter"},
 		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot", "snapshot/bigcopy", "snapshot/meter", "server/internal/dial"},
 		"server/running":            {"server/stats"},
-		"server":                    {"fsm", "fsm/command", "fsm/command/usage", "fsm/reply", "fsm/glob", "fsm/acl", "fsm/logitem", "fsm/parameter", "fsm/watch", "fsm/wire", "fsm/slots", "fsm/clustermap", "fsm/ownership", "server/*", "snapshot/meter"},
+		"server":                    {"fsm", "fsm/acl", "fsm/command", "fsm/parameter", "fsm/reply", "fsm/slots", "server/*", "snapshot/meter"},
+	}
+}
 
+// serverLayerImports is allowedImports for the layers of package server, the lowest first.
+func serverLayerImports() map[string][]string {
+	return map[string][]string{
 		"server/internal/errs":     {"fsm/acl", "fsm/command", "server/commandinfo", "server/forward", "server/running"},
-		"server/internal/output":   {"fsm", "server/internal/errs", "server/resp"},
+		"server/internal/output":   {"fsm", "server/resp"},
 		"server/internal/commands": {"fsm", "fsm/command", "server/stats"},
-		"server/internal/core": {"fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem", "server/config", "server/consistency",
-			"server/controller", "server/internal/commands", "server/internal/errs", "server/pubsub", "server/pubsub/peers", "server/resp",
-			"server/running", "server/stats", "server/topology", "server/tracking"},
-		"server/internal/groups": {"fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem", "server/controller", "server/forward",
-			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/output", "server/maxmemory",
-			"server/pubsub", "server/push", "server/relay", "server/resp", "server/running", "server/tracking"},
-		"server/internal/leaders": {"fsm/clustermap", "fsm/command", "fsm/slots", "server/internal/core", "server/internal/groups",
-			"server/topology"},
+		"server/internal/core": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
+			"fsm/logitem", "server/config", "server/consistency", "server/controller", "server/internal/commands", "server/internal/errs",
+			"server/pubsub", "server/pubsub/peers", "server/resp", "server/running", "server/stats", "server/topology",
+			"server/tracking"},
+		"server/internal/groups": {"cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
+			"server/controller", "server/forward", "server/internal/commands", "server/internal/core", "server/internal/errs",
+			"server/internal/output", "server/maxmemory", "server/pubsub", "server/push", "server/relay", "server/resp", "server/running",
+			"server/tracking"},
+		"server/internal/leaders": {"cluster/panics", "fsm/clustermap", "fsm/command", "fsm/slots", "server/internal/core",
+			"server/internal/groups", "server/topology"},
+		"server/internal/router": {"cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
+			"fsm/ownership", "fsm/slots", "fsm/watch", "server/consistency", "server/controller", "server/deadline", "server/forward",
+			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/groups",
+			"server/internal/leaders", "server/internal/output", "server/push", "server/relay", "server/resp", "server/stats",
+			"server/tracking"},
+		"server/internal/member": {"cluster/panics", "fsm", "fsm/acl", "fsm/command", "server/commandinfo", "server/config",
+			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/groups",
+			"server/internal/leaders", "server/internal/output", "server/internal/router", "server/push", "server/relay", "server/resp",
+			"server/tracking"},
+		"server/internal/feed": {"fsm", "server/config", "server/internal/core", "server/internal/groups", "server/replicas"},
+		"server/internal/health": {"cluster/panics", "cluster/waitlock", "fsm/clustermap", "server/internal/core",
+			"server/internal/groups", "server/internal/leaders"},
+		"server/internal/clientconn": {"server/internal/pump", "server/resp"},
+		"server/internal/session": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
+			"fsm/logitem", "fsm/reply", "server/commandinfo", "server/config", "server/consistency", "server/eventloop",
+			"server/internal/clientconn", "server/internal/commands", "server/internal/core", "server/internal/errs",
+			"server/internal/groups", "server/internal/leaders", "server/internal/output", "server/internal/router", "server/pubsub",
+			"server/push", "server/rediscluster", "server/replicas", "server/resp", "server/stats", "server/topology", "server/tracking"},
+		"server/internal/info": {"cluster/panics", "fsm", "fsm/clustermap", "fsm/command", "fsm/reply", "server/commandinfo",
+			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/groups",
+			"server/internal/leaders", "server/internal/member", "server/internal/router", "server/internal/session", "server/migrator",
+			"server/mover", "server/pubsub", "server/replicas", "server/resp", "server/stats", "server/topology", "server/tracking",
+			"snapshot/meter"},
+		"server/internal/admin": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/glob",
+			"fsm/logitem", "fsm/ownership", "fsm/parameter", "fsm/reply", "fsm/slots", "fsm/watch", "server/commandinfo", "server/config",
+			"server/consistency", "server/controller", "server/deadline", "server/forward", "server/internal/core",
+			"server/internal/dial", "server/internal/errs", "server/internal/groups", "server/internal/health", "server/internal/leaders",
+			"server/internal/output", "server/internal/router", "server/internal/session", "server/migrator", "server/mover",
+			"server/placement", "server/rediscluster", "server/replicas", "server/resp", "server/topology"},
 	}
 }
 
@@ -193,7 +230,7 @@ func nodeImports() map[string][]string {
 	const setup = "server/node/internal/setup"
 	return map[string][]string{
 		"server/node": {"cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
-			"server/*", "snapshot"},
+			"server/*", "server/internal/core", "snapshot"},
 		setup: {"server/config"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},

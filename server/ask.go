@@ -1,0 +1,58 @@
+package server
+
+import (
+	"context"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/internal/admin"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/info"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+)
+
+// others is the cluster as package peers sees it.
+type others struct {
+	cluster core.Cluster
+	self    string
+}
+
+// Others implements peers.Cluster.
+func (o others) Others() []string {
+	var ids []string
+	for _, m := range o.cluster.Members(core.RootGroup) {
+		if m.ID != o.self {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// Ask implements peers.Cluster.
+func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
+	return o.cluster.Ask(ctx, core.RootGroup, id, request)
+}
+
+// HandleAsk answers a request of the server on another node, which core.Cluster.Ask has sent. The first byte says what it is about; by
+// default, subscriptions.
+func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (answer []byte, err error) {
+	err = core.ErrPanicked
+	defer panics.Catch(s.node.Fatal, nil)
+	if len(request) > 0 {
+		switch rest := request[1:]; request[0] {
+		case admin.AskRemove:
+			return nil, s.families.cluster.RemoveDrained(ctx, string(rest))
+		case info.AskKeys:
+			return s.families.info.AnswerKeys(string(rest))
+		case leaders.AskClusterMode:
+			return leaders.YesOrNo(s.node.ClusterMode != nil), nil
+		case groups.AskUnready:
+			return leaders.YesOrNo(!s.node.ServesClients()), nil
+		case leaders.AskLost:
+			return s.leaders.AnswerLost(string(rest)), nil
+		case leaders.AskMayPass:
+			return s.leaders.AnswerMayPass(string(rest)), nil
+		}
+	}
+	return s.node.Peers.Answer(ctx, from, request)
+}

@@ -1,0 +1,97 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/server/internal/admin"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/info"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// families has the families of commands that need parts of the server. Most of those parts need the command table in turn. So the table
+// is built first, with handlers that point to zero values, and wireFamilies fills these in before any client is served.
+type families struct {
+	acl         admin.ACL
+	catalog     admin.Catalog
+	cluster     admin.Cluster
+	config      admin.Config
+	debug       admin.Debug
+	lolwut      admin.Lolwut
+	migrate     admin.Migrate
+	persistence admin.Persistence
+	raft        admin.Raft
+	replication admin.Replication
+	scripts     admin.Scripts
+	selfTest    admin.SelfTest
+	info        info.Reporter
+	latency     info.Latency
+	slowlog     info.Slowlog
+}
+
+// table returns the table of all commands, and the rules by which sessions run them.
+func (f *families) table() (*commands.Table, session.Rules, error) {
+	return session.NewTable(slices.Concat(
+		session.ConnectionCommands(),
+		session.MultiCommands(),
+		session.PubSubCommands(),
+		session.AuthCommands(),
+		f.acl.Commands(),
+		session.ClientCommands(),
+		session.MonitorCommands(),
+		f.slowlog.Commands(),
+		f.latency.Commands(),
+		f.lolwut.Commands(),
+		f.config.Commands(),
+		f.catalog.Commands(),
+		f.info.InfoCommands(),
+		f.info.MemoryCommands(),
+		f.persistence.Commands(),
+		f.info.ServerCommands(),
+		f.replication.ReplicaofCommands(),
+		f.replication.SyncCommands(),
+		admin.ModuleCommands(),
+		session.WaitCommands(),
+		f.migrate.Commands(),
+		f.debug.Commands(),
+		f.selfTest.Commands(),
+		f.cluster.Commands(),
+		f.raft.Commands(f.info.RaftStatus, f.persistence.Save),
+	), f.scripts.Handlers())
+}
+
+// declareCommands gives the node its command table, and its cluster mode if cluster-enabled is set.
+func (s *Server) declareCommands() (rules session.Rules, err error) {
+	s.node.Commands, rules, err = s.families.table()
+	if err == nil && s.node.Config.Bool("cluster-enabled") {
+		s.node.ClusterMode = &core.ClusterMode{PlainPort: s.node.Config.Int("plain-port") != 0}
+		err = rules.EnableClusterMode(s.node.Commands, admin.ClusterOnlyCommands())
+	}
+	return rules, err
+}
+
+// wireFamilies gives each family of commands the parts that it needs.
+func (s *Server) wireFamilies() {
+	f, node, o := &s.families, s.node, &s.options
+	f.acl = admin.ACL{Node: node, Groups: s.groups}
+	f.catalog = admin.Catalog{Node: node}
+	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Meet: o.Meet, Shutdown: o.Shutdown}
+	f.config = admin.Config{Node: node, ConfigFile: o.ConfigFile, Changed: s.configChanged, ResetStats: f.info.ResetStats}
+	f.debug = admin.Debug{Node: node, Groups: s.groups, Sessions: s.sessions}
+	f.lolwut = admin.Lolwut{Node: node, Version: o.Version}
+	f.migrate = admin.Migrate{Node: node, Dialer: o.Network, ClusterTLS: s.ClusterTLS}
+	f.persistence = admin.Persistence{Node: node, Groups: s.groups, Shutdown: o.Shutdown}
+	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Backups: o.Backups}
+	f.replication = admin.Replication{Node: node, Groups: s.groups, Feed: s.feed.Hub, Migrator: s.migrator,
+		SourceSettings: s.sourceSettings, Dialer: o.Network, Join: o.Join}
+	f.scripts = admin.Scripts{Node: node}
+	f.selfTest = admin.SelfTest{Node: node}
+	f.info = info.Reporter{
+		Node: node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Members: s.members, Sessions: s.sessions,
+		Feed: s.feed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port,
+		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
+	}
+	f.latency = info.Latency{Node: node}
+	f.slowlog = info.Slowlog{Log: &node.Stats.Slowlog}
+}

@@ -1,0 +1,28 @@
+// Package server serves Redis clients. It has the listeners, the periodic work and the shutdown, and it connects the packages below
+// internal, which do the rest. A command takes this way:
+//
+//	bytes → clientconn → session: command table → gates
+//	    command about the connection   its handler in session
+//	    command about the node         its handler in admin or info
+//	    command on data                router → this node's copy of a group (groups), or another node (member)
+//
+// Each of these packages knows only those in later rows:
+//
+//	admin, info              the commands about the node and the cluster
+//	session, member          a client of this node; a client whose commands another node relays
+//	router, feed, health     where a command runs; the stream for Redis replicas; the checks for probes
+//	leaders                  who leads which group
+//	groups                   this node's copies of Raft groups
+//	core                     what all parts share
+//
+// Start reading at New, and at commands.go for the list of commands.
+//
+// The server needs the Machine from the start, and the Cluster later. So a start has three stages:
+//
+//  1. Until Attach, commands get -LOADING, as in Redis.
+//  2. Then the Machine has the data of this node's disk, which may be old. Stale reads are served. Other commands wait for Ready,
+//     or get an error after request-timeout.
+//  3. From Ready on, the node has everything that the cluster had acknowledged when the node started. All commands are served.
+//
+// Clients see the first two stages only if they last for longer than three seconds.
+package server

@@ -1,0 +1,371 @@
+package admin
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// ACL implements ACL. Users are replicated, so each change is an entry of group 0.
+type ACL struct {
+	Node   *core.Node
+	Groups *groups.Set
+}
+
+// Commands declares ACL.
+func (ac *ACL) Commands() []*command.Spec {
+	const (
+		own       = command.NoScript | command.Loading | command.Stale
+		admin     = own | command.Admin
+		perUser   = "O(N). Where N is the number of configured users."
+		onAll     = "The change applies to all nodes."
+		onThis    = "Each node has its own list."
+		fromFile  = "Each node has its own file. " + onAll
+		summedUp  = "Rules are returned in their shortest form, which also depends on the commands that only redraft has."
+		onlyNeeds = "O(N). Where N is the number of password, command and pattern rules that the user has."
+	)
+	return []*command.Spec{{Name: "acl", Summary: "A container for users and their permissions", Since: "6.0.0",
+		Group: "server", Complexity: "Depends on subcommand.", Sub: []*command.Spec{
+			{Name: "cat", Usage: "[categoryname]", Summary: "List the categories of commands, or the commands of a category",
+				Since:      "6.0.0",
+				Complexity: "O(1) since the categories and commands are a fixed set.", Flags: own, Handler: session.Handler(ac.aclCat)},
+			{Name: "deluser", Usage: "username [username ...]", Summary: "Delete users and end their connections", Since: "6.0.0",
+				Complexity: "O(1) amortized time considering the typical user.", Flags: admin, Handler: session.Handler(aclDeluser),
+				Differs: onAll},
+			{Name: "dryrun", Usage: "username command [arg [arg ...]]",
+				Summary: "Check whether a user may run a command, without running it",
+				Since:   "7.0.0", Complexity: "O(1).", Flags: admin, Handler: session.Handler(ac.aclDryrun)},
+			{Name: "getuser", Usage: "username", Summary: "Return the flags, passwords and rules of a user", Since: "6.0.0",
+				Complexity: onlyNeeds,
+				Flags:      admin, Handler: session.Handler(ac.aclGetuser), Differs: summedUp},
+			{Name: "genpass", Usage: "[bits]", Summary: "Generate a random password", Since: "6.0.0", Complexity: "O(1)",
+				Flags: own, Handler: session.Handler(aclGenpass)},
+			{Name: "list", Summary: "List the users in the format of ACL files", Since: "6.0.0", Complexity: perUser, Flags: admin,
+				Handler: session.Handler(ac.aclList), Differs: summedUp},
+			{Name: "load", Summary: "Replace all users with those in the ACL file", Since: "6.0.0", Complexity: perUser, Flags: admin,
+				Handler: session.Handler(ac.aclLoad), Differs: fromFile},
+			{Name: "log", Usage: "operation=[count | RESET]", Summary: "List recent denials, or clear the list", Since: "6.0.0",
+				Complexity: "O(N) with N being the number of entries shown.", Flags: admin, Handler: session.Handler(ac.aclLogCommand),
+				Differs: onThis},
+			{Name: "save", Summary: "Write the users to the ACL file", Since: "6.0.0", Complexity: perUser, Flags: admin,
+				Handler: session.Handler(ac.aclSave), Differs: "Each node has its own file."},
+			{Name: "setuser", Usage: "username [rule [rule ...]]", Summary: "Create a user, or change its rules", Since: "6.0.0",
+				Complexity: "O(N). Where N is the number of rules provided.", Flags: admin, Handler: session.Handler(ac.aclSetuser),
+				Differs: onAll,
+				Hooks:   session.Hooks{Secrets: session.SecretsFrom(2)}},
+			{Name: "users", Summary: "List the names of the users", Since: "6.0.0", Complexity: perUser, Flags: admin,
+				Handler: session.Handler(ac.aclUsers)},
+			{Name: "whoami", Summary: "Return the name of the connection's user", Since: "6.0.0", Complexity: "O(1)", Flags: own,
+				Handler: session.Handler(aclWhoami)},
+			command.HelpSub("6.0.0", session.Handler(session.Help)),
+		}}}
+}
+
+func aclWhoami(caller session.Caller, _ [][]byte, out reply.Sink) {
+	out.Text(caller.Client().Rights.User)
+}
+
+// currentUsers returns the ACL users, as recent as the session's reads are, or an error text.
+func (ac *ACL) currentUsers(caller session.Caller) (*acl.Users, string) {
+	if c := ac.Node.Cluster(); c != nil && caller.Client().ReadLevel(c.Leads(core.RootGroup)).Kind != consistency.Stale {
+		if text := caller.AwaitCluster(); text != "" {
+			return nil, text
+		}
+	}
+	if text := caller.Client().AwaitWatch(ac.Groups.Root); text != "" {
+		return nil, text
+	}
+	return ac.Node.Machine.Access().Users, ""
+}
+
+func (ac *ACL) aclUsers(caller session.Caller, _ [][]byte, out reply.Sink) {
+	ac.listUsers(caller, out, func(u *acl.User) string { return u.Name() })
+}
+
+func (ac *ACL) aclList(caller session.Caller, _ [][]byte, out reply.Sink) {
+	table := ac.Node.Commands.Specs
+	ac.listUsers(caller, out, func(u *acl.User) string { return "user " + u.Name() + " " + u.Describe(table) })
+}
+
+func (ac *ACL) listUsers(caller session.Caller, out reply.Sink, line func(*acl.User) string) {
+	users, text := ac.currentUsers(caller)
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	out.Array(len(users.All()))
+	for _, u := range users.All() {
+		out.Text(line(u))
+	}
+}
+
+func (ac *ACL) aclGetuser(caller session.Caller, args [][]byte, out reply.Sink) {
+	users, text := ac.currentUsers(caller)
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	u := users.Named(string(args[2]))
+	if u == nil {
+		out.Null()
+		return
+	}
+	selectors := u.Selectors(ac.Node.Commands.Specs)
+	out.Map(6)
+	out.Text("flags")
+	out.Set(len(u.Flags()))
+	for _, f := range u.Flags() {
+		out.Text(f)
+	}
+	out.Text("passwords")
+	out.Array(len(u.Passwords()))
+	for _, p := range u.Passwords() {
+		out.Text(p)
+	}
+	writeSelector(out, selectors[0])
+	out.Text("selectors")
+	out.Array(len(selectors) - 1)
+	for _, d := range selectors[1:] {
+		out.Map(3)
+		writeSelector(out, d)
+	}
+}
+
+// writeSelector writes the three fields of a selector.
+func writeSelector(out reply.Sink, d acl.Selector) {
+	for _, text := range []string{"commands", d.Commands, "keys", d.Keys, "channels", d.Channels} {
+		out.Text(text)
+	}
+}
+
+func (ac *ACL) aclCat(_ session.Caller, args [][]byte, out reply.Sink) {
+	if len(args) > 3 {
+		out.Error(errs.SubcommandArgs("ACL", args[1]))
+		return
+	}
+	if len(args) == 2 {
+		writeTexts(out, command.AnyCategory.Words())
+		return
+	}
+	c, ok := command.Category(string(args[2]))
+	if !ok {
+		out.Error("ERR Unknown category '" + commandinfo.CText(args[2], commandinfo.QuotedBytes) + "'")
+		return
+	}
+	var names []string
+	for _, e := range ac.Node.Commands.All {
+		if e.Spec.AllCategories()&c != 0 {
+			names = append(names, e.Name)
+		}
+	}
+	writeTexts(out, names)
+}
+
+const maxGenpassBits = 4096 // bits
+
+func aclGenpass(_ session.Caller, args [][]byte, out reply.Sink) {
+	bits := int64(256)
+	if len(args) > 3 {
+		out.Error(errs.SubcommandArgs("ACL", args[1]))
+		return
+	}
+	if len(args) == 3 {
+		var err error
+		if bits, err = strconv.ParseInt(string(args[2]), 10, 64); err != nil {
+			out.Error(errs.NotInteger)
+			return
+		}
+	}
+	if bits <= 0 || bits > maxGenpassBits {
+		out.Error("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to " +
+			strconv.Itoa(maxGenpassBits))
+		return
+	}
+	digits := (bits + 3) / 4
+	password := make([]byte, (digits+1)/2)
+	_, _ = rand.Read(password) // rand.Read never fails
+	out.Text(hex.EncodeToString(password)[:digits])
+}
+
+func (ac *ACL) aclDryrun(caller session.Caller, args [][]byte, out reply.Sink) {
+	users, text := ac.currentUsers(caller)
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	u := users.Named(string(args[2]))
+	if u == nil {
+		out.Error("ERR User '" + string(args[2]) + "' not found")
+		return
+	}
+	args = args[3:]
+	spec, found := ac.Node.Commands.Specs.Lookup(args)
+	switch {
+	case found != command.Found && found != command.MissingSub:
+		out.Error("ERR Command '" + string(args[0]) + "' not found")
+		return
+	case !spec.Accepts(len(args)):
+		out.Error(errs.Arity(spec.FullName()))
+		return
+	}
+	switch v := u.Check(spec, args); v.Reason {
+	case acl.Allowed:
+		out.Status("OK")
+	case acl.DeniedCommand:
+		out.Text("This user has no permissions to run the '" + spec.FullName() + "' command")
+	case acl.DeniedKey:
+		out.Text("This user has no permissions to access the '" + string(args[v.Index]) + "' key")
+	default:
+		out.Text("This user has no permissions to access the '" + string(args[v.Index]) + "' channel")
+	}
+}
+
+func (ac *ACL) aclLogCommand(_ session.Caller, args [][]byte, out reply.Sink) {
+	count := int64(10)
+	switch {
+	case len(args) > 3:
+		out.Error(errs.SubcommandArgs("ACL", args[1]))
+		return
+	case len(args) == 3 && command.IsWord(args[2], "RESET"):
+		ac.Node.Stats.ACLLog.Reset()
+		out.Status("OK")
+		return
+	case len(args) == 3:
+		var err error
+		if count, err = strconv.ParseInt(string(args[2]), 10, 64); err != nil {
+			out.Error(errs.NotInteger)
+			return
+		}
+	}
+	entries := ac.Node.Stats.ACLLog.Newest(int(max(0, min(count, 1<<30))))
+	out.Array(len(entries))
+	for _, e := range entries {
+		out.Map(7)
+		out.Text("count")
+		out.Int(e.Count)
+		for _, text := range []string{"reason", e.Reason, "context", e.Context, "object", e.Object, "username", e.User, "age-seconds"} {
+			out.Text(text)
+		}
+		out.Double(float64(time.Since(e.Time).Milliseconds()) / 1000)
+		out.Text("client-info")
+		out.Text(e.Client)
+	}
+}
+
+// aclSetuser first tries the rules on the user's present state, so that most errors quote the rules as the client wrote them.
+// Then it proposes the resulting rules.
+func (ac *ACL) aclSetuser(caller session.Caller, args [][]byte, out reply.Sink) {
+	name := string(args[2])
+	if !acl.ValidName(name) {
+		out.Error("ERR Usernames can't contain spaces or null characters")
+		return
+	}
+	if text := caller.AwaitReadIndex(); text != "" {
+		out.Error(text)
+		return
+	}
+	channels := ac.Node.Machine.AllChannels()
+	u := ac.Node.Machine.Access().Users.Named(name)
+	if u == nil {
+		u = acl.NewUser(name, 0, channels)
+	}
+	_, words, err := u.Set(stringsOf(args[3:]), ac.Node.Commands.Specs, channels)
+	if err != nil {
+		out.Error("ERR " + err.Error())
+		return
+	}
+	caller.ChangeUsers(fsm.SetUser(name, words), out)
+}
+
+func aclDeluser(caller session.Caller, args [][]byte, out reply.Sink) {
+	names := stringsOf(args[2:])
+	for _, name := range names {
+		if name == acl.Default {
+			out.Error("ERR The 'default' user cannot be removed")
+			return
+		}
+	}
+	caller.ChangeUsers(fsm.DeleteUsers(names...), out)
+}
+
+func stringsOf(args [][]byte) []string {
+	texts := make([]string, len(args))
+	for i, a := range args {
+		texts[i] = string(a)
+	}
+	return texts
+}
+
+// aclFile returns the path of the ACL file. If none is configured, it writes an error to out and returns an empty string.
+func aclFile(c *config.Config, out reply.Sink) (path string) {
+	if path = c.Get("aclfile"); path == "" {
+		out.Error("ERR This Redis instance is not configured to use an ACL file. " +
+			"You may want to specify users via the ACL SETUSER command " +
+			"and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis " +
+			"configuration.")
+	}
+	return path
+}
+
+func (ac *ACL) aclLoad(caller session.Caller, _ [][]byte, out reply.Sink) {
+	path := aclFile(ac.Node.Config, out)
+	if path == "" {
+		return
+	}
+	users, err := LoadUsers(path, ac.Node.Commands.Specs, ac.Node.Machine.AllChannels())
+	if err != nil {
+		out.Error("ERR " + err.Error())
+		return
+	}
+	caller.ChangeUsers(fsm.ReplaceUsers(users), out)
+}
+
+func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
+	path := aclFile(ac.Node.Config, out)
+	if path == "" {
+		return
+	}
+	users, text := ac.currentUsers(caller)
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	if err := config.ReplaceFile(path, []byte(users.Text(ac.Node.Commands.Specs)), 0o600); err != nil {
+		ac.Node.Log.Warn("the ACL file cannot be written", "error", err)
+		out.Error("ERR There was an error trying to save the ACLs. Please check the server logs for more information")
+		return
+	}
+	out.Status("OK")
+}
+
+// LoadUsers reads an ACL file. Its errors have the texts of ACL LOAD.
+func LoadUsers(path string, table *command.Table, channels bool) (*acl.Users, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		var e *fs.PathError
+		if errors.As(err, &e) {
+			err = e.Err
+		}
+		why := err.Error()
+		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", path, strings.ToUpper(why[:1])+why[1:])
+	}
+	return acl.Load(path, string(text), table, channels)
+}

@@ -1,0 +1,358 @@
+package admin
+
+import (
+	"context"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/rediscluster"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// Cluster implements CLUSTER, for the clients and tools of Redis Cluster.
+type Cluster struct {
+	Node     *core.Node
+	Groups   *groups.Set
+	Leaders  *leaders.View
+	Shutdown func(save, now bool) error // stops the process; see server.Options
+	// Meet joins this node and another one; see server.Options. It may be nil.
+	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
+
+	tools toolState
+}
+
+// Commands returns the commands of Redis Cluster. Without cluster-enabled, all of them reply with an error, as in Redis.
+func (cl *Cluster) Commands() []*command.Spec {
+	const (
+		query  = command.Stale
+		admin  = command.Admin | command.Stale
+		change = admin | command.NoAsyncLoading
+		nodes  = "O(N) where N is the number of nodes"
+		slots  = "O(N) where N is the number of slots that are named"
+	)
+	varies := []string{"nondeterministic_output"}
+	sub := func(name, usage, since, complexity string, flags command.Flags, tips []string, summary string,
+		run session.Handler) *command.Spec {
+		return &command.Spec{Name: name, Usage: usage, Since: since, Complexity: complexity, Flags: flags, Tips: tips,
+			Summary: summary, Handler: inClusterMode(run)}
+	}
+	slavesSub := sub("slaves", "node-id:string", "3.0.0", "O(1)", admin, varies, "List the replicas of a master", cl.clusterReplicas)
+	slavesSub.Deprecated, slavesSub.ReplacedBy = "5.0.0", "`CLUSTER REPLICAS`"
+	slotsSub := sub("slots", "", "3.0.0", nodes, query, varies, "Return the nodes that serve each range of slots", cl.clusterSlots)
+	slotsSub.Deprecated, slotsSub.ReplacedBy = "7.0.0", "`CLUSTER SHARDS`"
+	own := func(name, usage, summary string, run session.Handler) *command.Spec {
+		spec := sub(name, usage, "", slots, change|command.Own, nil, summary, run)
+		spec.Level = fsm.LevelGroups
+		return spec
+	}
+	return []*command.Spec{{Name: "cluster", Group: "cluster", Since: "3.0.0", Complexity: "Depends on subcommand.",
+		Summary: "A container for commands about Redis Cluster",
+		Differs: "It needs [cluster mode](cluster-mode.md). Slots move as a whole, and always have an owner. " +
+			"MEET needs one empty node, and FORGET removes a node from the whole cluster.",
+		Sub: []*command.Spec{
+			sub("addslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
+				"Assign slots to a node", withSlots(false, cl.addSlots)),
+			sub("addslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change,
+				nil, "Assign ranges of slots to a node", withSlots(true, cl.addSlots)),
+			sub("bumpepoch", "", "3.0.0", "O(1)", change, varies, "Advance the configuration epoch", cl.clusterBumpEpoch),
+			own("cancelslotmigrations", "", "Cancel the moves of this node's slots", cl.clusterCancelMigrations),
+			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, varies,
+				"Count the failure reports about a node", cl.clusterFailureReports),
+			inSlot(countKeysIn, sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot",
+				cl.clusterCountKeys)),
+			sub("delslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
+				"Remove slots from a node", withSlots(false, cl.delSlots)),
+			sub("delslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change,
+				nil, "Remove ranges of slots from a node", withSlots(true, cl.delSlots)),
+			sub("failover", "options=[FORCE | TAKEOVER]", "3.0.0", "O(1)", change, nil, "Make a replica the master", cl.clusterFailover),
+			sub("flushslots", "", "3.0.0", "O(1)", change, nil, "Remove all slots from a node", cl.clusterFlushSlots),
+			sub("forget", "node-id:string", "3.0.0", "O(1)", change, nil,
+				"Remove a node from the list of nodes", cl.clusterForget),
+			inSlot(listKeysIn, sub("getkeysinslot", "slot:integer count", "3.0.0", "O(N) where N is the number of keys that are asked for",
+				query, varies, "Return some keys of a slot", cl.clusterGetKeys)),
+			sub("info", "", "3.0.0", "O(1)", query, varies, "Return the state of the cluster", cl.clusterInfo),
+			sub("keyslot", "key:string", "3.0.0", "O(N) where N is the length of the key", query, nil,
+				"Return the slot of a key", clusterKeyslot),
+			sub("links", "", "7.0.0", nodes, query, varies, "List the connections between nodes", clusterLinks),
+			sub("meet", "ip:string port:integer [cluster_bus_port:integer]", "3.0.0", "O(1)", change, nil,
+				"Connect to another node", cl.clusterMeet),
+			own("migrateslots", "SLOTSRANGE start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...] "+
+				"NODE node-id:string",
+				"Move ranges of slots to another node", cl.clusterMigrateSlots),
+			sub("myid", "", "3.0.0", "O(1)", query, nil, "Return the ID of the node", cl.clusterMyID),
+			sub("nodes", "", "3.0.0", nodes, query, varies, "List the nodes in the format of the node's configuration file",
+				cl.clusterNodes),
+			sub("replicas", "node-id:string", "5.0.0", "O(1)", admin, varies, "List the replicas of a master", cl.clusterReplicas),
+			sub("replicate", "node-id:string", "3.0.0", "O(1)", change, nil,
+				"Make a node the replica of a master", cl.clusterReplicate),
+			sub("reset", "hard_soft=[HARD | SOFT]", "3.0.0", nodes, admin|command.NoScript, nil,
+				"Reset a node", cl.clusterReset),
+			sub("saveconfig", "", "3.0.0", "O(1)", change, nil, "Write the configuration file of the node", clusterSaveConfig),
+			sub("set-config-epoch", "config-epoch:integer", "3.0.0", "O(1)", change, nil,
+				"Set the configuration epoch of a new node", cl.clusterSetEpoch),
+			sub("setslot", "slot:integer subcommand=<IMPORTING node-id:string | MIGRATING node-id:string | NODE node-id:string | STABLE>",
+				"3.0.0", "O(1)", change, nil, "Assign a slot to a node, or mark it as migrating", cl.clusterSetSlot),
+			sub("shards", "", "7.0.0", nodes, query, varies, "Return the slots and nodes of each shard", cl.clusterShards),
+			slavesSub,
+			slotsSub,
+			command.HelpSub("5.0.0", inClusterMode(session.Help)),
+		}}}
+}
+
+// inClusterMode returns a handler that calls run in cluster mode, and replies with an error otherwise.
+func inClusterMode(run session.Handler) session.Handler {
+	return func(caller session.Caller, args [][]byte, out reply.Sink) {
+		if !caller.Client().Options.Clustered {
+			out.Error(errs.NoCluster)
+			return
+		}
+		run(caller, args, out)
+	}
+}
+
+// topologyAfterElection returns the map for a client. During an election it first waits for the new leader, for at most readyTimeout.
+// A client asks for the map when its master has failed, and most clients give up after a few attempts.
+//
+// After a start it also waits until the node has caught up, and current says whether it has. Until then the map may be of any age, and lack
+// masters.
+func (cl *Cluster) topologyAfterElection(caller session.Caller) (_ topology.Map, current bool) {
+	until := time.Now().Add(min(readyTimeout, cl.Node.Settings.RequestTimeout()))
+	if !cl.Node.Ready.Load() {
+		caller.HandOff()
+		select {
+		case <-cl.Node.Start.CaughtUp:
+		case <-time.After(time.Until(until)):
+		}
+	}
+	current, m := cl.Node.Ready.Load(), cl.Node.ClusterMap()
+	for i := range m.Groups {
+		if g := &m.Groups[i]; !g.Slots.IsEmpty() && cl.Groups.Hosted(g.Number) != nil {
+			caller.Client().Untimed(func() string {
+				text := caller.AwaitLeader(g.Number, time.Until(until))
+				cl.awaitSuccessor(caller, g.Number, until)
+				return text
+			})
+		}
+	}
+	return cl.Leaders.Topology(), current
+}
+
+func (cl *Cluster) clusterSlots(caller session.Caller, _ [][]byte, out reply.Sink) {
+	if m, current := cl.topologyAfterElection(caller); current {
+		rediscluster.WriteSlots(out, m)
+	} else {
+		out.Error(errs.CatchingUp)
+	}
+}
+
+func (cl *Cluster) clusterShards(caller session.Caller, _ [][]byte, out reply.Sink) {
+	if m, current := cl.topologyAfterElection(caller); current {
+		rediscluster.WriteShards(out, m)
+	} else {
+		out.Error(errs.CatchingUp)
+	}
+}
+
+// clusterNodes answers also with an old map, because operators use it to look at a node that does not get ready.
+func (cl *Cluster) clusterNodes(caller session.Caller, _ [][]byte, out reply.Sink) {
+	m, _ := cl.topologyAfterElection(caller)
+	if cl.seesNewNode(caller) && len(m.Groups) == 1 {
+		m.Groups[0].Slots = topology.Ranges(cl.tools.claimed())
+	}
+	cl.tools.list(m)
+	caller.NoteNodes()
+	out.Verbatim("txt", rediscluster.Nodes(m, time.Now()))
+}
+
+func (cl *Cluster) clusterInfo(_ session.Caller, _ [][]byte, out reply.Sink) {
+	m := cl.Leaders.Topology()
+	out.Verbatim("txt", rediscluster.Info(m, cl.Leaders.ClusterStateOK(m)))
+}
+
+func (cl *Cluster) clusterMyID(_ session.Caller, _ [][]byte, out reply.Sink) {
+	out.Text(topology.Node{ID: cl.Node.ID}.Name())
+}
+
+func clusterKeyslot(_ session.Caller, args [][]byte, out reply.Sink) {
+	out.Int(int64(command.Slot(args[2])))
+}
+
+func clusterLinks(caller session.Caller, _ [][]byte, out reply.Sink) {
+	rediscluster.WriteLinks(out, caller.ClusterLinks())
+}
+
+// clusterSaveConfig has nothing left to write: a change of the members is on disk before it is acknowledged.
+func clusterSaveConfig(_ session.Caller, _ [][]byte, out reply.Sink) { out.Status("OK") }
+
+func (cl *Cluster) clusterReplicas(caller session.Caller, args [][]byte, out reply.Sink) {
+	m, _ := cl.topologyAfterElection(caller)
+	g, n, ok := rediscluster.Find(m, string(args[2]))
+	switch {
+	case !ok:
+		out.Error(errUnknownNode(args[2]))
+	case n.ID != g.Leader:
+		out.Error(errs.NotMaster)
+	default:
+		rediscluster.WriteReplicas(out, m, g, time.Now())
+	}
+}
+
+// clusterFailureReports replies 1 if this node finds the other one down, and otherwise 0. Nodes do not report failures to each other.
+func (cl *Cluster) clusterFailureReports(_ session.Caller, args [][]byte, out reply.Sink) {
+	switch _, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(args[2])); {
+	case !ok:
+		out.Error(errUnknownNode(args[2]))
+	case n.Down:
+		out.Int(1)
+	default:
+		out.Int(0)
+	}
+}
+
+func errUnknownNode(name []byte) string {
+	return "ERR Unknown node " + commandinfo.CText(name, commandinfo.QuotedBytes)
+}
+
+func (cl *Cluster) clusterCountKeys(caller session.Caller, args [][]byte, out reply.Sink) {
+	slot, ok := fsm.ParseInt(args[2])
+	switch {
+	case !ok:
+		out.Error(errs.NotInteger)
+	case slot < 0 || slot >= command.Slots:
+		out.Error(errs.Slot)
+	case !cl.covers(caller, int(slot)):
+		out.Int(0)
+	default:
+		caller.Out().WriteReply(caller.RunAtSlot(int(slot), args))
+	}
+}
+
+func (cl *Cluster) clusterGetKeys(caller session.Caller, args [][]byte, out reply.Sink) {
+	slot, slotOK := fsm.ParseInt(args[2])
+	count, countOK := fsm.ParseInt(args[3])
+	switch {
+	case !slotOK || !countOK:
+		out.Error(errs.NotInteger)
+	case slot < 0 || slot >= command.Slots || count < 0:
+		out.Error(errs.SlotOrCount)
+	case cl.isMoving(int(slot)) || !cl.covers(caller, int(slot)):
+		out.Array(0)
+	default:
+		caller.HandOff() // a slot may have millions of keys
+		caller.Out().WriteReply(caller.RunAtSlot(int(slot), args))
+	}
+}
+
+// covers reports whether a slot is in the scope of the session. As in Redis, a node has no keys in the slots of other shards.
+func (cl *Cluster) covers(caller session.Caller, slot int) bool {
+	if !cl.Node.ClusterMap().IsSpread() {
+		return true
+	}
+	scope := caller.Client().Scope(cl.Node.ClusterMap())
+	return scope.Has(slot)
+}
+
+// inSlot gives a subcommand whose first argument is a slot a Task that calls answer.
+func inSlot(answer func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink), spec *command.Spec) *command.Spec {
+	spec.Hooks = session.Hooks{InCopy: func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+		n, _ := fsm.ParseInt(call.Args[2])
+		slot := uint16(n) % command.Slots
+		router.ReadSlot(c, g, c.ReadLevel(g.Leads()), int(slot), out, func() { answer(g.Machine, slot, call.Args, out) })
+	}}
+	return spec
+}
+
+func countKeysIn(m *fsm.Machine, slot uint16, _ [][]byte, out reply.Sink) {
+	out.Int(int64(m.CountKeysInSlot(slot)))
+}
+
+func listKeysIn(m *fsm.Machine, slot uint16, args [][]byte, out reply.Sink) {
+	count, _ := fsm.ParseInt(args[3])
+	keys := m.KeysInSlot(slot, int(max(0, count)))
+	out.Array(len(keys))
+	for _, key := range keys {
+		out.Text(key)
+	}
+}
+
+// clusterFailover makes this node the leader. FORCE and TAKEOVER change nothing: no node can lead without the votes of a majority.
+func (cl *Cluster) clusterFailover(caller session.Caller, args [][]byte, out reply.Sink) {
+	switch {
+	case len(args) > 3:
+		out.Error(errs.SubcommandArgs("CLUSTER", args[1]))
+	case len(args) == 3 && !command.IsWord(args[2], "FORCE") && !command.IsWord(args[2], "TAKEOVER"):
+		out.Error(errs.Syntax)
+	case cl.Node.ClusterMap().IsSpread():
+		okOrError(out, cl.awaitGoal(caller, changeTimeout, cl.takeOverShard()))
+	case cl.Node.Leads():
+		out.Error(errs.FailoverMaster)
+	default:
+		if text := caller.Client().Untimed(func() string { return cl.takeLeadership(caller) }); text != "" {
+			out.Error(text)
+			return
+		}
+		out.Status("OK")
+	}
+}
+
+// takeLeadership asks the leader to transfer its leadership to this node, and waits until this node leads. It returns an error text
+// otherwise.
+func (cl *Cluster) takeLeadership(caller session.Caller) string {
+	if text := caller.AwaitCluster(); text != "" {
+		return text
+	}
+	c, timeout := cl.Node.Cluster(), cl.Node.Settings.RequestTimeout()
+	if caller.AwaitLeader(core.RootGroup, timeout) != "" {
+		return errs.FailoverNoLeader
+	}
+	if st := c.Status(core.RootGroup); st.LeaderID != st.NodeID {
+		err := c.RequestTransfer(caller.Client().Begin(), core.RootGroup, st.Term, st.NodeID)
+		caller.Client().Deadline.End()
+		if err != nil {
+			return errs.FailoverFailed + errs.OneLine(err.Error())
+		}
+	}
+	if caller.AwaitLeader(core.RootGroup, timeout) != "" || !c.Leads(core.RootGroup) {
+		return errs.FailoverFailed + "this node has not won the election; try again"
+	}
+	return ""
+}
+
+// ClusterOnlyCommands returns the commands that exist only in cluster mode; see commands.Table.Unlisted.
+func ClusterOnlyCommands() []*command.Spec {
+	return []*command.Spec{
+		{Name: "asking", Summary: "Allow the next command on a slot that is being imported", Since: "3.0.0", Group: "cluster",
+			Complexity: "O(1)", Flags: command.Fast, Categories: command.CatConnection, Handler: session.Handler(askingCommand)},
+		{Name: "failover", Usage: "[arg [arg ...]]", Summary: "Refused in favour of CLUSTER FAILOVER", Since: "6.2.0", Group: "server",
+			Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale, Handler: refuseWith(errs.ClusterFailover)},
+	}
+}
+
+// askingCommand has no effect on the next command, since a slot moves as a whole.
+func askingCommand(_ session.Caller, _ [][]byte, out reply.Sink) { out.Status("OK") }
+
+// awaitSuccessor waits while a group has an interim leader (controller.Interim), at most until a time.
+func (cl *Cluster) awaitSuccessor(caller session.Caller, number int, until time.Time) {
+	for time.Now().Before(until) && !cl.Node.Stopping.Load() {
+		changed, m, own := cl.Groups.MapChanged(), cl.Node.ClusterMap(), cl.Node.Cluster().Status(number)
+		if g := m.Group(number); g == nil || !controller.Interim(m, g, own.LeaderID, own.Term) {
+			return
+		}
+		caller.HandOff()
+		select {
+		case <-changed:
+		case <-time.After(goalPause):
+		}
+	}
+}

@@ -1,0 +1,389 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/placement"
+	"github.com/redraftdb/redraft/server/rediscluster"
+)
+
+// This file has the subcommands of CLUSTER that add and remove nodes, and change their roles.
+
+// busPortOffset is what Redis Cluster adds to a port for clients to get that for nodes.
+const busPortOffset = 10000
+
+// clusterMeet makes this node and another one members of the same cluster; see Cluster.Meet. Unlike Redis, it replies when they are.
+func (cl *Cluster) clusterMeet(caller session.Caller, args [][]byte, out reply.Sink) {
+	addr, clusterAddr, text := parseMeet(args)
+	if text == "" && cl.Meet == nil {
+		text = errs.ChangeJoin
+	}
+	var leave func()
+	if text == "" {
+		text = await(caller, 2*changeTimeout, func(ctx context.Context) (err error) {
+			if leave, err = cl.Meet(ctx, addr, clusterAddr); err != nil {
+				return errors.New("ERR cannot meet " + addr + ": " + errs.OneLine(err.Error()))
+			}
+			return nil
+		})
+	}
+	if text == "" && leave != nil {
+		caller.HandOver()
+		leave()
+	}
+	okOrError(out, text)
+}
+
+// parseMeet returns the addresses of the other node, for clients and for nodes, or an error text.
+func parseMeet(args [][]byte) (addr, clusterAddr, text string) {
+	if len(args) > 5 {
+		return "", "", errs.SubcommandArgs("CLUSTER", args[1])
+	}
+	quote := func(word []byte) string { return commandinfo.CText(word, commandinfo.QuotedBytes) }
+	port, ok := fsm.ParseInt(args[3])
+	if !ok {
+		return "", "", "ERR Invalid TCP base port specified: " + quote(args[3])
+	}
+	bus := port + busPortOffset
+	if len(args) == 5 {
+		if bus, ok = fsm.ParseInt(args[4]); !ok {
+			return "", "", "ERR Invalid TCP bus port specified: " + quote(args[4])
+		}
+	}
+	host := string(args[2])
+	isName := host != "" && len(host) <= 255 && !strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' })
+	if !isName || min(port, bus) <= 0 || max(port, bus) > 65535 {
+		return "", "", "ERR Invalid node address specified: " + quote(args[2]) + ":" + quote(args[3])
+	}
+	return net.JoinHostPort(host, strconv.FormatInt(port, 10)), net.JoinHostPort(host, strconv.FormatInt(bus, 10)), ""
+}
+
+// clusterReplicate makes this node a member of a master's group, instead of having a group of its own. It replies when the node has a vote
+// there, or has waited for that long enough: a group has three members at most, and a copy takes its time.
+func (cl *Cluster) clusterReplicate(caller session.Caller, args [][]byte, out reply.Sink) {
+	recorded := false
+	text := cl.awaitGoal(caller, replicateWait, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		g, err := cl.groupOfMaster(m, args[2])
+		if g == nil {
+			return nil, err
+		}
+		if recorded = m.Role(cl.Node.ID).ReplicaOf == g.Number; !recorded {
+			return cl.replicateSteps(m, g)
+		}
+		replicas := 0
+		for i := range m.Roles {
+			if m.Roles[i].ReplicaOf == g.Number {
+				replicas++
+			}
+		}
+		if m.HomeGroup(cl.Node.ID) != nil || replicas < placement.GroupSize && !slices.Contains(g.Status.Voters, cl.Node.ID) {
+			return nil, errPending
+		}
+		return nil, nil
+	})
+	if recorded {
+		text = ""
+	}
+	okOrError(out, text)
+}
+
+// replicateWait is how long REPLICATE waits.
+const replicateWait = 15 * time.Second
+
+// groupOfMaster returns the group that a replica of the named node is to join. It returns nil and no error if there is nothing to do.
+func (cl *Cluster) groupOfMaster(m *clustermap.Map, name []byte) (*clustermap.Group, error) {
+	shard, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(name))
+	switch {
+	case !ok && cl.tools.wasListed(name): // redis-cli may choose the node that it is deleting, which has gone already
+		return nil, nil
+	case !ok:
+		return nil, errors.New(errUnknownNode(name))
+	case n.ID == cl.Node.ID:
+		return nil, errors.New(errs.ReplicateSelf)
+	case n.ID != shard.Leader:
+		return nil, errors.New(errs.ReplicateReplica)
+	case !m.IsSpread() || cl.Node.Config.Bool("replica"): // such a node replicates all that it can
+		return nil, nil
+	}
+	if home := m.HomeGroup(n.ID); home != nil {
+		return home, nil
+	}
+	if len(shard.Slots) > 0 && m.Owner(shard.Slots[0].First).Number != 0 {
+		return m.Owner(shard.Slots[0].First), nil
+	}
+	return nil, errPending // it is about to get a home group
+}
+
+// replicateSteps makes this node a replica of a group. Its own replicas follow it.
+func (cl *Cluster) replicateSteps(m *clustermap.Map, g *clustermap.Group) ([]clustermap.Step, error) {
+	home := m.HomeGroup(cl.Node.ID)
+	if cl.ownsSlots(m) {
+		return nil, errors.New(errs.ReplicateNotEmpty)
+	}
+	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: cl.Node.ID, ReplicaOf: g.Number}}}
+	for _, role := range m.Roles {
+		if home != nil && role.ReplicaOf == home.Number {
+			role.ReplicaOf = g.Number
+			steps = append(steps, clustermap.Step{SetRole: &role})
+		}
+	}
+	return steps, nil
+}
+
+// ownsSlots reports whether this node's home group has slots, or is to get some.
+func (cl *Cluster) ownsSlots(m *clustermap.Map) bool {
+	set := m.Role(cl.Node.ID).Claim
+	if home := m.HomeGroup(cl.Node.ID); home != nil {
+		set = set.Union(home.Slots).Union(home.Incoming)
+	}
+	return !set.IsEmpty()
+}
+
+// takeOverShard is the goal of FAILOVER in a spread cluster: this node is the home and the leader of the group of which it is a replica.
+// The former home becomes a replica. The home node then asks for the leadership. So FAILOVER also gives a node that has
+// returned its home group back.
+func (cl *Cluster) takeOverShard() goal {
+	began := false
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		t, home := cl.Leaders.Topology(), m.HomeGroup(cl.Node.ID)
+		number := m.Role(cl.Node.ID).ReplicaOf // not 0 for a replica that leads only because its master is down
+		if shard := t.ShardOf(cl.Node.ID); !began && number == 0 && shard != nil && shard.Leader == cl.Node.ID {
+			return nil, errors.New(errs.FailoverMaster)
+		}
+		began = true
+		g := m.Group(number)
+		switch {
+		case number == 0 && home != nil && home.Status.Leader == cl.Node.ID:
+			return nil, nil
+		case home != nil:
+			cl.Groups.Controller.Load().ClaimHome()
+			return nil, errPending
+		case number == 0 || g == nil || !slices.Contains(g.Members, cl.Node.ID) || !slices.Contains(g.Status.Voters, cl.Node.ID):
+			return nil, errors.New(errs.FailoverNoVote)
+		}
+		steps := []clustermap.Step{
+			{SetMembers: &clustermap.SetMembers{Group: number, Home: cl.Node.ID, Members: g.Members}},
+			{SetRole: &clustermap.Role{Node: cl.Node.ID, Claim: m.Role(g.Home).Claim}},
+		}
+		if g.Home != "" {
+			steps = append(steps, clustermap.Step{SetRole: &clustermap.Role{Node: g.Home, ReplicaOf: number,
+				Draining: m.Role(g.Home).Draining}})
+		}
+		return steps, nil
+	}
+}
+
+// clusterForget removes a node from the whole cluster. Tools send FORGET to each of the other nodes, so it also succeeds for a node that
+// has gone since this one has listed it.
+func (cl *Cluster) clusterForget(caller session.Caller, args [][]byte, out reply.Sink) {
+	okOrError(out, await(caller, moveTimeout, func(ctx context.Context) error {
+		t := cl.Leaders.Topology()
+		shard, n, ok := rediscluster.Find(t, string(args[2]))
+		_, ownShard := shard.Node(cl.Node.ID)
+		switch {
+		case !ok && cl.tools.wasListed(args[2]):
+			return nil
+		case !ok:
+			return errors.New(errUnknownNode(args[2]))
+		case n.ID == cl.Node.ID:
+			return errors.New(errs.ForgetSelf)
+		case ownShard && n.ID == shard.Leader && len(shard.Slots) > 0:
+			return errors.New(errs.ForgetMaster)
+		}
+		cl.tools.list(t)
+		return cl.removeNode(ctx, n.ID)
+	}))
+}
+
+// removeNode drains a node, and then has the leader of group 0 remove it. So each group has replaced the node before it goes.
+func (cl *Cluster) removeNode(ctx context.Context, id string) error {
+	c := cl.Node.Cluster()
+	isMember := func() bool {
+		return slices.ContainsFunc(c.Members(core.RootGroup), func(m core.Member) bool { return m.ID == id })
+	}
+	err := cl.reach(ctx, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		switch {
+		case isDrained(m, id) || !isMember():
+			return nil, nil
+		case !m.Role(id).Draining:
+			return drainSteps(m, id), nil
+		}
+		return nil, errPending
+	})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*cl.Node.Settings.RequestTimeout())
+	defer cancel()
+	for isMember() {
+		if failure := cl.askToRemove(ctx, id); failure != nil && (err == nil || ctx.Err() == nil) {
+			err = failure
+		}
+		select {
+		case <-time.After(goalPause):
+		case <-ctx.Done():
+			return errors.New("ERR the node was not removed: " + errs.OneLine(cmp.Or(err, ctx.Err()).Error()))
+		}
+	}
+	return nil
+}
+
+// drainSteps makes a node draining. If it has a replica with a vote, that gets its home group, so that no slot has to move.
+func drainSteps(m *clustermap.Map, id string) []clustermap.Step {
+	steps := []clustermap.Step{{SetRole: &clustermap.Role{Node: id, Draining: true}}}
+	g := m.HomeGroup(id)
+	if g == nil || g.Slots.IsEmpty() {
+		return steps
+	}
+	for _, other := range g.Members {
+		role := m.Role(other)
+		if role.ReplicaOf == g.Number && !role.Draining && m.HomeGroup(other) == nil && slices.Contains(g.Status.Voters, other) {
+			return append(steps, clustermap.Step{SetRole: &clustermap.Role{Node: other}},
+				clustermap.Step{SetMembers: &clustermap.SetMembers{Group: g.Number, Home: other, Members: g.Members}})
+		}
+	}
+	return steps
+}
+
+// AskRemove is the first byte of a request for server.Server.HandleAsk that calls RemoveDrained. The ID follows.
+const AskRemove = 'R'
+
+// RemoveDrained removes a node from group 0, which this node leads, unless a data group needs it.
+func (cl *Cluster) RemoveDrained(ctx context.Context, id string) error {
+	c := cl.Node.Cluster()
+	if c == nil || !isDrained(cl.Node.ClusterMap(), id) {
+		return errors.New("the node has not left its groups")
+	}
+	return c.RemoveMember(ctx, core.RootGroup, id)
+}
+
+// isDrained reports whether a node is in no data group, and will not be added to one.
+func isDrained(m *clustermap.Map, id string) bool {
+	return !m.IsSpread() || m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], func(g clustermap.Group) bool { return g.Hosts(id) })
+}
+
+// askToRemove asks the leader of group 0, which may be this node, to remove a member.
+func (cl *Cluster) askToRemove(ctx context.Context, id string) error {
+	c := cl.Node.Cluster()
+	if c.Leads(core.RootGroup) {
+		return cl.RemoveDrained(ctx, id)
+	}
+	_, err := c.Ask(ctx, core.RootGroup, c.Status(core.RootGroup).LeaderID, append([]byte{AskRemove}, id...))
+	return err
+}
+
+// clusterReset forgets the slots of ADDSLOTS on a node that is alone. Any other node leaves its cluster, if it has not been removed
+// already, and shuts down: its directory still belongs to that cluster.
+func (cl *Cluster) clusterReset(caller session.Caller, args [][]byte, out reply.Sink) {
+	switch {
+	case len(args) > 3:
+		out.Error(errs.SubcommandArgs("CLUSTER", args[1]))
+	case len(args) == 3 && !command.IsWord(args[2], "HARD") && !command.IsWord(args[2], "SOFT"):
+		out.Error(errs.Syntax)
+	default:
+		okOrError(out, await(caller, moveTimeout, cl.reset))
+	}
+}
+
+func (cl *Cluster) reset(ctx context.Context) error {
+	c := cl.Node.Cluster()
+	switch {
+	case c.Removed(core.RootGroup):
+	case cl.isAlone() && cl.holdsKeys():
+		return errors.New(errs.ResetKeys)
+	case cl.isAlone():
+		cl.tools.claim(slots.Set{})
+		return nil
+	case cl.ownsSlots(cl.Node.ClusterMap()) || !cl.slotsOf(cl.Node.ID).IsEmpty() || len(c.Members(core.RootGroup)) == 1:
+		return errors.New(errs.ResetSlots)
+	default:
+		if err := cl.leave(ctx); err != nil {
+			return err
+		}
+	}
+	cl.Node.Log.Info("this node is no longer a member, and a client has sent CLUSTER RESET. " +
+		"To use it again, start it with an empty directory")
+	return cl.Shutdown(false, true)
+}
+
+// leave removes this node from its cluster. It may have been removed a moment ago without knowing it. Then no leader answers it any more,
+// so leave also ends when the node finds that out.
+func (cl *Cluster) leave(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	result := make(chan error, 1)
+	cl.Node.Go(func() {
+		err := core.ErrPanicked
+		defer func() { result <- err }()
+		err = cl.removeNode(ctx, cl.Node.ID)
+	})
+	for {
+		select {
+		case err := <-result:
+			if cl.Node.Cluster().Removed(core.RootGroup) {
+				return nil
+			}
+			return err
+		case <-time.After(goalPause):
+			if cl.Node.Cluster().Removed(core.RootGroup) {
+				cancel()
+			}
+		}
+	}
+}
+
+// clusterSetEpoch accepts an epoch where Redis does, and ignores it: the epochs of the masters differ anyway.
+func (cl *Cluster) clusterSetEpoch(caller session.Caller, args [][]byte, out reply.Sink) {
+	epoch, ok := fsm.ParseInt(args[2])
+	text := caller.Client().Untimed(caller.AwaitCluster)
+	switch {
+	case text != "":
+	case !ok:
+		text = errs.NotInteger
+	case epoch < 0:
+		text = fmt.Sprintf("ERR Invalid config epoch specified: %d", epoch)
+	case len(cl.Node.Cluster().Members(core.RootGroup)) > 1:
+		text = errs.EpochNotAlone
+	}
+	okOrError(out, text)
+}
+
+// clusterBumpEpoch raises the epochs of all masters, by a change of the map that has no other effect.
+func (cl *Cluster) clusterBumpEpoch(caller session.Caller, _ [][]byte, out reply.Sink) {
+	var first *clustermap.Map
+	word := "BUMPED "
+	text := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		switch first = cmp.Or(first, m); {
+		case cl.isAlone():
+			word = "STILL "
+		case !m.IsSpread():
+			return nil, errors.New(errs.ChangeEpoch)
+		case m.Epoch == first.Epoch:
+			return spreadSteps(), nil
+		}
+		return nil, nil
+	})
+	t := cl.Leaders.Topology()
+	if shard := t.ShardOf(t.Self); text == "" && shard != nil {
+		out.Status(word + strconv.FormatUint(shard.Term, 10))
+		return
+	}
+	out.Error(cmp.Or(text, errs.Removed))
+}

@@ -1,0 +1,366 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/rediscluster"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// This file has the subcommands of CLUSTER that assign and move slots. A slot always has an owner. What Redis calls an unassigned slot is
+// here one that is still in group 0, and that no node has claimed.
+
+// parseSlotArgs reads slots, or with ranges pairs of a first and a last slot. It returns an error text if one is invalid or repeated.
+func parseSlotArgs(words [][]byte, ranges bool) (set slots.Set, text string) {
+	numbers := make([]int, len(words))
+	for i, word := range words {
+		n, ok := fsm.ParseInt(word)
+		if !ok || n < 0 || n >= slots.Count {
+			return set, errs.SlotRange
+		}
+		numbers[i] = int(n)
+	}
+	width := 1
+	if ranges {
+		width = 2
+	}
+	for r := range slices.Chunk(numbers, width) {
+		first, last := r[0], r[len(r)-1]
+		if first > last {
+			return set, fmt.Sprintf("ERR start slot number %d is greater than end slot number %d", first, last)
+		}
+		for slot := first; slot <= last; slot++ {
+			if set.Has(slot) {
+				return set, fmt.Sprintf(errs.SlotRepeated, slot)
+			}
+			set.Add(slot)
+		}
+	}
+	return set, ""
+}
+
+// withSlots returns the handler of a subcommand whose arguments are slots, or ranges of slots. run returns an error text.
+func withSlots(ranges bool, run func(caller session.Caller, set slots.Set) string) session.Handler {
+	return func(caller session.Caller, args [][]byte, out reply.Sink) {
+		if ranges && len(args)%2 == 1 {
+			out.Error(errs.Arity("cluster|" + string(bytes.ToLower(args[1]))))
+			return
+		}
+		set, text := parseSlotArgs(args[2:], ranges)
+		if text == "" {
+			text = caller.Client().Untimed(caller.AwaitCluster)
+		}
+		if text == "" {
+			text = run(caller, set)
+		}
+		okOrError(out, text)
+	}
+}
+
+// slotError returns an error that names the lowest slot of a set, or nil if the set is empty.
+func slotError(format string, set slots.Set) error {
+	if slot, ok := set.Next(0); ok {
+		return fmt.Errorf(format, slot)
+	}
+	return nil
+}
+
+// addSlots implements ADDSLOTS and ADDSLOTSRANGE. A node that is alone only remembers the slots, so that it can still join another cluster.
+func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
+	if cl.isAlone() {
+		earlier := cl.tools.claimed()
+		busy := set.Intersect(earlier)
+		if cl.holdsKeys() {
+			busy = set
+		}
+		if err := slotError(errs.SlotBusy, busy); err != nil {
+			return err.Error()
+		}
+		cl.tools.claim(earlier.Union(set))
+		return ""
+	}
+	if home := cl.Node.ClusterMap().HomeGroup(cl.Node.ID); home != nil {
+		if err := slotError(errs.SlotBusy, set.Intersect(home.Slots)); err != nil { // claimSteps accepts these, because it is repeated
+			return err.Error()
+		}
+	}
+	claimed := false
+	text := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if !claimed {
+			steps, err := cl.claimSteps(m, set)
+			if claimed = len(steps) == 0 && err == nil; !claimed {
+				return steps, err
+			}
+		}
+		if home := m.HomeGroup(cl.Node.ID); home == nil || !set.Minus(home.Slots).IsEmpty() {
+			return nil, errPending
+		}
+		return nil, nil
+	})
+	if claimed { // the slots move as soon as they can
+		return ""
+	}
+	return text
+}
+
+// seesNewNode reports whether CLUSTER NODES is to list only the slots of ADDSLOTS, as a new node of Redis does.
+//
+// A node that is alone and empty serves all slots, and client libraries must see that. But redis-cli --cluster create adds its plan to the
+// slots that a node lists, so each node would claim all. redis-cli differs from the libraries: it has no name, and first sends INFO.
+func (cl *Cluster) seesNewNode(caller session.Caller) bool {
+	return caller.LooksLikeCLI() && cl.Node.Cluster() != nil && cl.isAlone() && !cl.holdsKeys()
+}
+
+// holdsKeys reports whether group 0 has keys in database 0.
+func (cl *Cluster) holdsKeys() bool {
+	return slices.ContainsFunc(cl.Node.Machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
+}
+
+// claimSteps returns the steps with which this node claims slots, and none if it has done so. It returns an error if a slot is taken. In a
+// cluster that is in use and not spread, all are.
+func (cl *Cluster) claimSteps(m *clustermap.Map, set slots.Set) (steps []clustermap.Step, err error) {
+	role := m.Role(cl.Node.ID)
+	set = set.Minus(role.Claim)
+	if home := m.HomeGroup(cl.Node.ID); home != nil {
+		set = set.Minus(home.Slots).Minus(home.Incoming)
+	}
+	free := m.Groups[0].Slots.Minus(m.Moving())
+	for i := range m.Roles {
+		free = free.Minus(m.Roles[i].Claim)
+	}
+	switch {
+	case set.IsEmpty():
+		return nil, nil
+	case role.ReplicaOf != 0 || role.Draining || cl.Node.Config.Bool("replica"):
+		return nil, errors.New(errs.ReplicaSlots)
+	case m.Balancing || !m.IsSpread() && cl.holdsKeys():
+		free = slots.Set{}
+	case !m.IsSpread():
+		steps = spreadSteps()
+	}
+	if err := slotError(errs.SlotBusy, set.Minus(free)); err != nil {
+		return nil, err
+	}
+	role.Claim = role.Claim.Union(set)
+	return append(steps, clustermap.Step{SetRole: &role}), nil
+}
+
+// delSlots implements DELSLOTS and DELSLOTSRANGE. It can only take back what addSlots has remembered.
+func (cl *Cluster) delSlots(_ session.Caller, set slots.Set) string {
+	claim := cl.tools.claimed()
+	if !cl.isAlone() || cl.holdsKeys() {
+		return errs.NoOwner
+	}
+	if err := slotError(errs.SlotUnassigned, set.Minus(claim)); err != nil {
+		return err.Error()
+	}
+	cl.tools.claim(claim.Minus(set))
+	return ""
+}
+
+// clusterFlushSlots succeeds on a node that has no slots, and on one that is alone and empty.
+func (cl *Cluster) clusterFlushSlots(caller session.Caller, _ [][]byte, out reply.Sink) {
+	text := caller.Client().Untimed(caller.AwaitCluster)
+	switch {
+	case text != "":
+	case cl.isAlone() && cl.holdsKeys():
+		text = errs.FlushSlots
+	case cl.isAlone():
+		cl.tools.claim(slots.Set{})
+	case !cl.slotsOf(cl.Node.ID).IsEmpty():
+		text = errs.NoOwner
+	}
+	okOrError(out, text)
+}
+
+// slotsOf returns the slots of which a node is the master.
+func (cl *Cluster) slotsOf(id string) (set slots.Set) {
+	m := cl.Node.ClusterMap()
+	for i := range m.Groups {
+		if leader, _ := cl.Leaders.LeaderID(&m.Groups[i]); leader == id {
+			set = set.Union(m.Groups[i].Slots)
+		}
+	}
+	return set
+}
+
+// nodeNamed returns the node with a name of CLUSTER NODES.
+func (cl *Cluster) nodeNamed(name []byte) (topology.Node, bool) {
+	_, n, ok := rediscluster.Find(cl.Leaders.Topology(), string(name))
+	return n, ok
+}
+
+// clusterSetSlot implements SETSLOT. The tools send IMPORTING to the target, MIGRATING to the source, and then NODE to all masters. Between
+// the last two they would migrate the keys that GETKEYSINSLOT names. Here the cluster moves the slot, and GETKEYSINSLOT names none.
+func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out reply.Sink) {
+	set, text := parseSlotArgs(args[2:3], false)
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	var g goal
+	switch action := args[3]; {
+	case command.IsWord(action, "STABLE") && len(args) == 4:
+		g = cancelMoves(set)
+	case command.IsWord(action, "IMPORTING") && len(args) == 5:
+		g = cl.importSlot(set, args[4])
+	case command.IsWord(action, "MIGRATING") && len(args) == 5:
+		g = cl.migrateSlots(set, args[4])
+	case command.IsWord(action, "NODE") && len(args) == 5:
+		g = cl.assignSlot(set, args[4])
+	default:
+		out.Error(errs.SetSlot)
+		return
+	}
+	okOrError(out, cl.awaitGoal(caller, moveTimeout, g))
+}
+
+func errDontKnowNode(name []byte) error {
+	return errors.New("ERR I don't know about node " + commandinfo.CText(name, commandinfo.QuotedBytes))
+}
+
+// cancelMoves is the goal that no slot of a set is to move.
+func cancelMoves(set slots.Set) goal {
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if moving := m.Moving().Intersect(set); !moving.IsEmpty() {
+			return []clustermap.Step{{CancelMove: &clustermap.CancelMove{Slots: moving}}}, nil
+		}
+		return nil, nil
+	}
+}
+
+// importSlot only checks the arguments of IMPORTING: a target needs no preparation.
+func (cl *Cluster) importSlot(set slots.Set, source []byte) goal {
+	return func(*clustermap.Map) ([]clustermap.Step, error) {
+		if err := slotError(errs.OwnerAlready, set.Intersect(cl.slotsOf(cl.Node.ID))); err != nil {
+			return nil, err
+		}
+		if _, ok := cl.nodeNamed(source); !ok {
+			return nil, errDontKnowNode(source)
+		}
+		return nil, nil
+	}
+}
+
+// migrateSlots is the goal that slots of this node are on their way to another node, or have arrived.
+func (cl *Cluster) migrateSlots(set slots.Set, target []byte) goal {
+	checked := false
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if err := slotError(errs.NotOwner, set.Minus(cl.slotsOf(cl.Node.ID))); err != nil && !checked {
+			return nil, err
+		}
+		checked = true
+		n, ok := cl.nodeNamed(target)
+		if !ok {
+			return nil, errDontKnowNode(target)
+		}
+		return planSteps(m, set, n.ID)
+	}
+}
+
+// planSteps returns the steps that plan the move of slots to the home group of a node, and none if they are there or planned.
+func planSteps(m *clustermap.Map, set slots.Set, node string) ([]clustermap.Step, error) {
+	role, home := m.Role(node), m.HomeGroup(node)
+	switch {
+	case !m.IsSpread():
+		return spreadSteps(), nil
+	case role.ReplicaOf != 0 || role.Draining:
+		return nil, errors.New(errs.TargetNoMaster)
+	case m.Mode == clustermap.Gathering:
+		return nil, errors.New(errs.ToolsGathering)
+	case home == nil:
+		return nil, errPending
+	case set.Minus(home.Slots.Minus(m.Moving())).Minus(home.Incoming).IsEmpty():
+		return nil, nil
+	}
+	return []clustermap.Step{{PlanMove: &clustermap.PlanMove{Slots: set, To: home.Number}}}, nil
+}
+
+// assignSlot is the goal that a node is the master of a slot. It fails if the move is given up or cancelled.
+func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
+	var plannedAt uint64 // the first epoch that had the plan, or was to get it
+	seen := false        // the plan was in a map
+	return func(m *clustermap.Map) ([]clustermap.Step, error) {
+		n, ok := cl.nodeNamed(target)
+		if !ok {
+			return nil, errors.New(errUnknownNode(target))
+		}
+		home, resting := m.HomeGroup(n.ID), set.Intersect(m.Moving()).IsEmpty()
+		if resting && (set.Minus(cl.slotsOf(n.ID)).IsEmpty() || home != nil && set.Minus(home.Slots).IsEmpty()) {
+			return nil, nil
+		}
+		if f := &m.Failure; plannedAt != 0 && f.Epoch > plannedAt && !f.Slots.Intersect(set).IsEmpty() {
+			return nil, errors.New(errs.MoveFailed + errs.OneLine(f.Reason))
+		}
+		steps, err := planSteps(m, set, n.ID)
+		switch {
+		case err != nil || !m.IsSpread():
+			return steps, err
+		case len(steps) == 0:
+			seen = true
+			err = errPending
+		case seen:
+			return nil, errors.New(errs.MoveFailed + "it was cancelled, or the slot was planned for another node")
+		}
+		plannedAt = cmp.Or(plannedAt, m.Epoch)
+		return steps, err
+	}
+}
+
+// clusterMigrateSlots implements MIGRATESLOTS of Valkey: SLOTSRANGE first last … NODE name, once or several times. It replies when the
+// moves are planned. Either all are, or none.
+func (cl *Cluster) clusterMigrateSlots(caller session.Caller, args [][]byte, out reply.Sink) {
+	var goals []goal
+	var all slots.Set
+	for rest := args[2:]; len(rest) > 0; {
+		end := slices.IndexFunc(rest, func(word []byte) bool { return command.IsWord(word, "NODE") })
+		if !command.IsWord(rest[0], "SLOTSRANGE") || end < 3 || end%2 == 0 || end+1 == len(rest) {
+			out.Error(errs.Syntax)
+			return
+		}
+		set, text := parseSlotArgs(rest[1:end], true)
+		if err := slotError(errs.SlotRepeated, set.Intersect(all)); text == "" && err != nil {
+			text = err.Error()
+		}
+		if text != "" {
+			out.Error(text)
+			return
+		}
+		goals, all, rest = append(goals, cl.migrateSlots(set, rest[end+1])), all.Union(set), rest[end+2:]
+	}
+	okOrError(out, cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
+		for _, g := range goals {
+			more, err := g(m)
+			if err != nil {
+				return nil, err
+			}
+			steps = append(steps, more...)
+		}
+		return steps, nil
+	}))
+}
+
+// clusterCancelMigrations cancels the moves of this node's slots.
+func (cl *Cluster) clusterCancelMigrations(caller session.Caller, _ [][]byte, out reply.Sink) {
+	okOrError(out, cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		return cancelMoves(cl.slotsOf(cl.Node.ID))(m)
+	}))
+}
+
+// isMoving reports whether a slot is moving, or is planned to move. Tools must not get its keys: they would migrate them.
+func (cl *Cluster) isMoving(slot int) bool {
+	moving := cl.Node.ClusterMap().Moving()
+	return moving.Has(slot)
+}

@@ -1,0 +1,167 @@
+package admin
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/glob"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// Catalog implements COMMAND, which describes the command table.
+type Catalog struct {
+	Node *core.Node
+}
+
+// Commands declares COMMAND.
+func (ct *Catalog) Commands() []*command.Spec {
+	const flags = command.Loading | command.Stale
+	const each = "O(N) where N is the number of commands to look up"
+	unordered := []string{"nondeterministic_output_order"}
+	return []*command.Spec{{Name: "command", Summary: "Describe all commands", Since: "2.8.13", Group: "server",
+		Complexity: "O(N) where N is the total number of Redis commands", Flags: flags, Categories: command.CatConnection,
+		Tips: unordered, Handler: session.Handler(ct.commandCommand), Sub: []*command.Spec{
+			{Name: "count", Summary: "Get the total number of commands", Since: "2.8.13", Complexity: "O(1)", Flags: flags,
+				Categories: command.CatConnection, Handler: session.Handler(ct.commandCount)},
+			{Name: "docs", Usage: "[command-name [command-name ...]]", Summary: "Get the documentation of commands", Since: "7.0.0",
+				Complexity: each, Flags: flags, Categories: command.CatConnection, Tips: unordered,
+				Handler: session.Handler(ct.commandDocs)},
+			{Name: "getkeys", Usage: "command arg [arg ...]", Summary: "Return the keys of a full command", Since: "2.8.13",
+				Complexity: "O(N) where N is the number of arguments to the command", Flags: flags,
+				Categories: command.CatConnection, Handler: session.Handler(ct.commandGetkeys)},
+			{Name: "getkeysandflags", Usage: "command arg [arg ...]",
+				Summary: "Return the keys of a full command, with what the command does to each",
+				Since:   "7.0.0", Complexity: "O(N) where N is the number of arguments to the command", Flags: flags,
+				Categories: command.CatConnection, Handler: session.Handler(ct.commandGetkeys)},
+			{Name: "info", Usage: "[command-name [command-name ...]]", Summary: "Describe some commands, or all", Since: "2.8.13",
+				Complexity: each, Flags: flags, Categories: command.CatConnection, Tips: unordered,
+				Handler: session.Handler(ct.writeCommandInfo)},
+			{Name: "list", Usage: "[FILTERBY filterby=<MODULE module-name | ACLCAT category | PATTERN pattern>]",
+				Summary: "List the names of commands", Since: "7.0.0", Complexity: "O(N) where N is the total number of Redis commands",
+				Flags: flags, Categories: command.CatConnection, Tips: unordered, Handler: session.Handler(ct.commandList)},
+			commandHelp(),
+		}}}
+}
+
+func commandHelp() *command.Spec {
+	spec := command.HelpSub("5.0.0", session.Handler(session.Help))
+	spec.Categories = command.CatConnection
+	return spec
+}
+
+// commandCommand is COMMAND without a subcommand.
+func (ct *Catalog) commandCommand(_ session.Caller, _ [][]byte, out reply.Sink) {
+	all := ct.Node.Commands.Specs.Public()
+	out.Array(len(all))
+	for _, spec := range all {
+		commandinfo.WriteSpec(out, spec)
+	}
+}
+
+func (ct *Catalog) commandCount(_ session.Caller, _ [][]byte, out reply.Sink) {
+	out.Int(int64(ct.Node.Commands.Specs.Count()))
+}
+
+func (ct *Catalog) writeCommandInfo(caller session.Caller, args [][]byte, out reply.Sink) {
+	if len(args) == 2 {
+		ct.commandCommand(caller, args, out)
+		return
+	}
+	out.Array(len(args) - 2)
+	for _, name := range args[2:] {
+		if spec := ct.Node.Commands.Specs.Named(string(name)); spec != nil {
+			commandinfo.WriteSpec(out, spec)
+		} else {
+			out.Null()
+		}
+	}
+}
+
+func (ct *Catalog) commandDocs(_ session.Caller, args [][]byte, out reply.Sink) {
+	specs := ct.Node.Commands.Specs.Public()
+	if len(args) > 2 {
+		specs = nil
+		for _, name := range args[2:] {
+			if spec := ct.Node.Commands.Specs.Named(string(name)); spec != nil {
+				specs = append(specs, spec)
+			}
+		}
+	}
+	out.Map(len(specs))
+	for _, spec := range specs {
+		out.Text(spec.FullName())
+		commandinfo.WriteDocs(out, spec)
+	}
+}
+
+func (ct *Catalog) commandGetkeys(_ session.Caller, args [][]byte, out reply.Sink) {
+	withFlags := strings.EqualFold(string(args[1]), "getkeysandflags")
+	request := args[2:]
+	spec, found := ct.Node.Commands.Specs.Lookup(request)
+	if found != command.Found {
+		out.Error("ERR Invalid command specified")
+		return
+	}
+	refs, err := spec.AppendKeyRefs(nil, request)
+	if err != nil {
+		out.Error("ERR " + err.Error())
+		return
+	}
+	out.Array(len(refs))
+	for _, ref := range refs {
+		if withFlags {
+			out.Array(2)
+		}
+		out.Bulk(request[ref.Index])
+		if withFlags {
+			commandinfo.WriteWords(out, ref.Flags.Words())
+		}
+	}
+}
+
+// specFilter selects the commands that COMMAND LIST returns.
+type specFilter func(spec *command.Spec) bool
+
+var errFilter = errors.New("no such filter")
+
+func parseFilter(args [][]byte) (specFilter, error) {
+	if len(args) == 0 {
+		return func(*command.Spec) bool { return true }, nil
+	}
+	if len(args) != 3 || !strings.EqualFold(string(args[0]), "filterby") {
+		return nil, errFilter
+	}
+	switch strings.ToLower(string(args[1])) {
+	case "module":
+		return func(*command.Spec) bool { return false }, nil
+	case "aclcat":
+		category, ok := command.Category(string(args[2]))
+		return func(spec *command.Spec) bool { return ok && spec.AllCategories()&category != 0 }, nil
+	case "pattern":
+		return func(spec *command.Spec) bool { return glob.MatchFold(args[2], []byte(spec.FullName())) }, nil
+	}
+	return nil, errFilter
+}
+
+func (ct *Catalog) commandList(_ session.Caller, args [][]byte, out reply.Sink) {
+	keep, err := parseFilter(args[2:])
+	if err != nil {
+		out.Error(errs.Syntax)
+		return
+	}
+	var names []string
+	for _, e := range ct.Node.Commands.All {
+		if keep(e.Spec) {
+			names = append(names, e.Name)
+		}
+	}
+	out.Array(len(names))
+	for _, name := range names {
+		out.Text(name)
+	}
+}

@@ -1,0 +1,249 @@
+package admin
+
+import (
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/parameter"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// awaitLinearizable waits until this node's data are as recent as a linearizable read requires. If that fails, it returns
+// the error text.
+func (dbg *Debug) awaitLinearizable(caller session.Caller) string {
+	if text := caller.AwaitCluster(); text != "" {
+		return text
+	}
+	err := dbg.Node.Cluster().WaitLinearizable(caller.Client().Begin(), core.RootGroup, false)
+	caller.Client().Deadline.End()
+	if err != nil {
+		return errs.ReadWait
+	}
+	return ""
+}
+
+func (dbg *Debug) debugDigest(caller session.Caller, args [][]byte, out reply.Sink) {
+	text, spread := dbg.awaitLinearizable(caller), dbg.Node.ClusterMap().IsSpread()
+	var parts [][]byte
+	if text == "" && spread {
+		parts, text = caller.Client().Gather(caller.Command(), args)
+	}
+	switch {
+	case text != "":
+		out.Error(text)
+	case !spread:
+		out.Status(dbg.Node.Machine.DebugDigest())
+	default:
+		for i := range parts {
+			parts[i], _ = output.BulkIn(parts[i])
+		}
+		out.Status(dbg.Node.Machine.DebugDigestWith(parts))
+	}
+}
+
+func debugDigestValue(caller session.Caller, args [][]byte, out reply.Sink) {
+	var digests []byte
+	for _, key := range args[2:] {
+		one := caller.RunAtSlot(int(command.Slot(key)), [][]byte{args[0], args[1], key})
+		if !output.IsArray(one) {
+			caller.Out().WriteReply(one)
+			return
+		}
+		digests = append(digests, one[output.ReplyHead(one):]...)
+	}
+	out.Array(len(args) - 2)
+	caller.Out().WriteRaw(digests)
+}
+
+func debugObject(caller session.Caller, args [][]byte, _ reply.Sink) {
+	caller.Out().WriteReply(caller.RunAtSlot(int(command.Slot(args[2])), args))
+}
+
+// debugInCopy is the Task of DEBUG: DIGEST, or OBJECT or DIGEST-VALUE with one key.
+func debugInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+	if len(call.Args) < 3 {
+		router.WithOwnership(digestOfSlots)(c, g, call, out)
+		return
+	}
+	key, slot := call.Args[2], command.NoSlot
+	if call.DB == 0 {
+		slot = int(command.Slot(key))
+	}
+	router.ReadSlot(c, g, consistency.Level{Kind: consistency.Linearizable}, slot, out, func() {
+		if !command.IsWord(call.Args[1], "OBJECT") {
+			out.Array(1)
+			out.Status(g.Machine.DebugDigestValue(call.DB, key))
+		} else if text, found := g.Machine.DebugObject(call.DB, key, g.ClockLag()); found {
+			out.Status(text)
+		} else {
+			out.Error(errs.NoSuchKey)
+		}
+	})
+}
+
+// digestOfSlots answers with the part that a group has in DEBUG DIGEST.
+func digestOfSlots(c *router.Client, g *groups.Copy, _ *router.Call, out *output.Buffer) {
+	level := consistency.Level{Kind: consistency.Linearizable}
+	router.ReadSlot(c, g, level, command.NoSlot, out, func() { out.Bulk(g.Machine.DebugDigestPart()) })
+}
+
+// debugReload takes a snapshot of this node's state and replaces the state by loading it. The data are the same afterwards,
+// unless there is a fault. With NOFLUSH, the existing data stay, so it fails if there are any keys or libraries; MERGE allows
+// them. Other nodes are not affected.
+func (dbg *Debug) debugReload(caller session.Caller, args [][]byte, out reply.Sink) {
+	beside, merge := false, false
+	for _, word := range args[2:] {
+		switch {
+		case command.IsWord(word, "NOFLUSH"):
+			beside = true
+		case command.IsWord(word, "MERGE"):
+			merge = true
+		case command.IsWord(word, "NOSAVE"):
+			out.Error(errs.ReloadNoSave)
+			return
+		default:
+			out.Error(errs.ReloadOption)
+			return
+		}
+	}
+	if text := dbg.awaitLinearizable(caller); text != "" {
+		out.Error(text)
+		return
+	}
+	for _, g := range dbg.Groups.HostedGroups() {
+		if err := reload(caller, g.Machine, beside && !merge); errors.Is(err, fsm.ErrReloadTwice) {
+			out.Error(errs.Reload)
+			return
+		} else if err != nil {
+			out.Error("ERR " + err.Error())
+			return
+		}
+	}
+	out.Status("OK")
+}
+
+// reload calls Machine.Reload. If a snapshot is being written, it waits for its end first.
+func reload(caller session.Caller, m *fsm.Machine, keepExisting bool) error {
+	ctx := caller.Client().Begin()
+	defer caller.Client().Deadline.End()
+	tick := time.NewTicker(router.PollInterval)
+	defer tick.Stop()
+	for {
+		err := m.Reload(keepExisting)
+		if !errors.Is(err, fsm.ErrSnapshotRunning) {
+			return err
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+func debugActiveExpire(caller session.Caller, args [][]byte, out reply.Sink) {
+	debugSwitch(caller, fsm.ParamActiveExpire, args[2], out)
+}
+
+func debugDenyScripts(caller session.Caller, args [][]byte, out reply.Sink) {
+	debugSwitch(caller, fsm.ParamAllowScripts, args[2], out)
+}
+
+// debugSwitch turns a replicated parameter on or off.
+func debugSwitch(caller session.Caller, name string, word []byte, out reply.Sink) {
+	n, err := strconv.Atoi(string(word))
+	value := "1"
+	if err != nil || n == 0 { // like C's atoi, an invalid number is 0
+		value = "0"
+	}
+	if text := setReplicated(caller, fsm.Setting{Name: name, Value: value}); text != "" {
+		out.Error(text)
+		return
+	}
+	out.Status("OK")
+}
+
+func debugListPacked(caller session.Caller, args [][]byte, out reply.Sink) {
+	n, ok := parameter.ParseMemory(string(args[2]))
+	if n == 0 {
+		n = 1 << 30
+	}
+	if !ok || setReplicated(caller, fsm.Setting{Name: fsm.ParamListPacked, Value: strconv.FormatInt(n, 10)}) != "" {
+		out.Error("ERR argument must be a memory value bigger than 1 and smaller than 4gb")
+		return
+	}
+	out.Status("OK")
+}
+
+const populateBatch = 256 // keys that one entry of DEBUG POPULATE stores
+
+// debugPopulate stores the requested number of strings. It uses several entries, so that other clients do not have to wait
+// for all of them.
+func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.Sink) {
+	count, prefix, size := int64(0), "key", int64(0)
+	var ok bool
+	if count, ok = positive(args[2], out); !ok {
+		return
+	}
+	if len(args) > 3 {
+		prefix = string(args[3])
+	}
+	if len(args) > 4 {
+		if size, ok = positive(args[4], out); !ok {
+			return
+		}
+	}
+	if size > int64(dbg.Node.Settings.MaxItem)/2 {
+		out.Error(errs.ItemLength)
+		return
+	}
+	if text := caller.AwaitCluster(); text != "" {
+		out.Error(text)
+		return
+	}
+	atOnce := min(populateBatch, max(1, core.BatchBytes/(size+1)))
+	for from := int64(0); from < count; from += atOnce {
+		if text := dbg.populate(caller, prefix, size, from, min(count, from+atOnce)); text != "" {
+			out.Error(text)
+			return
+		}
+	}
+	out.Status("OK")
+}
+
+// populate stores the strings with the numbers from from to to, which is excluded, in one entry. It returns the first error.
+func (dbg *Debug) populate(caller session.Caller, prefix string, size, from, to int64) string {
+	setnx := dbg.Node.Commands.Of(dbg.Node.Commands.Specs.Named("setnx"))
+	var parts [][][]byte
+	for n := from; n < to; n++ {
+		digits := strconv.FormatInt(n, 10)
+		value := []byte("value:" + digits)
+		if size > 0 {
+			sized := make([]byte, size)
+			copy(sized, value)
+			value = sized
+		}
+		parts = append(parts, [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value})
+	}
+	_, text := caller.Client().RunParts(setnx, caller.DB(), parts, false)
+	return text
+}
+
+func positive(arg []byte, out reply.Sink) (int64, bool) {
+	n, err := strconv.ParseInt(string(arg), 10, 64)
+	if err != nil || n < 0 {
+		out.Error(errs.NotPositive)
+		return 0, false
+	}
+	return n, true
+}

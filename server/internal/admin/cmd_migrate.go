@@ -1,0 +1,399 @@
+package admin
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/watch"
+	"github.com/redraftdb/redraft/server/deadline"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/dial"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// Migrate implements MIGRATE, which moves keys to another server.
+type Migrate struct {
+	Node       *core.Node
+	Dialer     dial.Dialer                       // nil means TCP
+	ClusterTLS func() (accept, dial *tls.Config) // returns nil without tls-cluster
+}
+
+// Commands declares MIGRATE.
+func (mg *Migrate) Commands() []*command.Spec {
+	const usage = `host port key_or_empty_string=<key | ""> destination-db timeout:integer [COPY] [REPLACE] ` +
+		`authentication=[[AUTH password] | [AUTH2 username password]] [KEYS key [key ...]]`
+	return []*command.Spec{
+		{Name: "migrate", Usage: usage, Summary: "Move keys to another server", Since: "2.6.0", Group: "generic",
+			Complexity: "That of DUMP and DEL here, and of RESTORE on the other server, and O(N) where N is the number of bytes sent",
+			Flags:      command.Write | command.NoMulti,
+			Categories: command.CatDangerous, Keys: command.MigrateKeys(), Tips: []string{"nondeterministic_output"},
+			Handler: session.Handler(migrateCommand), Hooks: session.Hooks{Secrets: migrateSecrets, InCopy: mg.migrateInCopy},
+			Differs: "Other clients do not wait meanwhile. A key that changes during the transfer is sent again. " +
+				"The command is refused in transactions and in scripts. Connections are not reused."},
+	}
+}
+
+func migrateSecrets(args [][]byte) []int {
+	return session.SecretsBehind(session.SecretsBehind(nil, args, "AUTH", 1), args, "AUTH2", 2)
+}
+
+const (
+	migrateAttempts       = 16   // a key that still changes after that many attempts is not moved
+	defaultMigrateTimeout = 1000 // ms
+	migrateDeleteBatch    = 256  // keys that one entry deletes
+)
+
+const (
+	errMigrateKeys       = "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string"
+	errMigrateConnecting = "IOERR error or timeout connecting to the client"
+	errMigrateWriting    = "IOERR error or timeout writing to target instance"
+	errMigrateReading    = "IOERR error or timeout reading to target instance"
+	errMigrateRefused    = "ERR Target instance replied with error: " // followed by that error
+	errMigrateMoved      = "ERR the slot of a key is moving; the other server has the key, and it stays here too"
+	errMigrateChanges    = "ERR a key changes faster than it can be moved; the other server has an older state of it, and it stays here"
+)
+
+// A migration is a call of MIGRATE: its arguments, and where it runs.
+type migration struct {
+	addr          string
+	db            []byte // on the target
+	timeout       time.Duration
+	copy, replace bool
+	auth          [][]byte // the AUTH command to send first, if any
+	keys          []*migratingKey
+
+	family *Migrate
+	client *router.Client
+	from   *groups.Copy
+	fromDB int
+}
+
+// A migratingKey is a key that is being migrated. Its watcher detects changes in the meantime.
+type migratingKey struct {
+	key     []byte
+	watcher watch.Watcher
+	ttl     int64  // ms, 0 for none
+	payload []byte // as returned by DUMP; nil if the key does not exist
+	sent    bool   // the target has the key, possibly in an older state
+}
+
+func migrateCommand(caller session.Caller, args [][]byte, out reply.Sink) {
+	e := caller.Command()
+	_, problem := parseMigration(args)
+	if text := cmp.Or(caller.Client().RefusesWrite(e, args), problem); text != "" {
+		out.Error(text)
+		return
+	}
+	caller.Out().WriteReply(caller.RunAtSlot(router.SlotOf(e.Spec, args), args))
+}
+
+// migrateInCopy is the Task of MIGRATE.
+func (mg *Migrate) migrateInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+	m, text := parseMigration(call.Args)
+	status := ""
+	if text == "" {
+		m.family, m.client, m.from, m.fromDB = mg, c, g, call.DB
+		status, text = m.migrate()
+	}
+	switch text {
+	case "":
+		out.Status(status)
+	case errs.SlotMoving:
+		out.RefuseSlot()
+	default:
+		out.Error(text)
+	}
+}
+
+// parseMigration parses the arguments of MIGRATE. If they are invalid, problem is the error text.
+func parseMigration(args [][]byte) (m *migration, problem string) {
+	m = &migration{addr: net.JoinHostPort(string(args[1]), string(args[2])), db: args[4], timeout: defaultMigrateTimeout * time.Millisecond}
+	keys := args[3:4]
+options:
+	for rest := args[6:]; len(rest) > 0; {
+		n := 1
+		switch {
+		case command.IsWord(rest[0], "COPY"):
+			m.copy = true
+		case command.IsWord(rest[0], "REPLACE"):
+			m.replace = true
+		case command.IsWord(rest[0], "AUTH") && len(rest) > 1:
+			n = 2
+			m.auth = [][]byte{[]byte("AUTH"), rest[1]}
+		case command.IsWord(rest[0], "AUTH2") && len(rest) > 2:
+			n = 3
+			m.auth = [][]byte{[]byte("AUTH"), rest[1], rest[2]}
+		case command.IsWord(rest[0], "KEYS"):
+			if len(args[3]) > 0 {
+				return nil, errMigrateKeys
+			}
+			keys = rest[1:]
+			break options
+		default:
+			return nil, errs.Syntax
+		}
+		rest = rest[n:]
+	}
+	timeout, ok := fsm.ParseInt(args[5])
+	_, okay := fsm.ParseInt(m.db)
+	if !ok || !okay {
+		return nil, errs.NotInteger
+	}
+	if timeout > 0 {
+		m.timeout = time.Duration(min(timeout, int64(24*time.Hour/time.Millisecond))) * time.Millisecond
+	}
+	named := map[string]bool{}
+	for _, key := range keys {
+		if m.replace && named[string(key)] {
+			continue // deleting the first one would look like a change of the second; without REPLACE the target rejects it
+		}
+		named[string(key)] = true
+		m.keys = append(m.keys, &migratingKey{key: key})
+	}
+	return m, ""
+}
+
+// migrate moves or copies keys. It deletes a moved key here only if the key has not changed since it was sent. A key that has
+// changed is sent again. problem is errs.SlotMoving if the copy does not have the keys, and nothing was sent.
+func (m *migration) migrate() (status, problem string) {
+	if text := m.from.ReplicasError(); text != "" { // the keys could not be deleted afterwards
+		return "", text
+	}
+	defer func() {
+		for _, k := range m.keys {
+			m.from.Machine.Unwatch(&k.watcher)
+		}
+	}()
+	moving := m.keys
+	for attempt := range migrateAttempts {
+		if text := m.dumpKeys(moving, !m.copy); text == errs.SlotMoving && attempt > 0 {
+			return "", errMigrateMoved
+		} else if text != "" {
+			return "", text
+		}
+		moving = slices.DeleteFunc(slices.Clone(moving), func(k *migratingKey) bool { return k.payload == nil && !k.sent })
+		if len(moving) == 0 {
+			return "NOKEY", ""
+		}
+		if m.client.Delays.DropsWrite() {
+			return "", errs.NoLeader
+		}
+		arrived, text := m.send(m.client.Deadline, moving)
+		changed, fault := m.deleteMigrated(arrived)
+		switch {
+		case text != "":
+			return "", text
+		case fault != "":
+			return "", fault
+		case len(changed) == 0:
+			return "OK", ""
+		}
+		moving = changed
+	}
+	return "", errMigrateChanges
+}
+
+// dumpKeys reads the present values of keys. If watch is set, it also watches them for changes from now on.
+func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) {
+	if text := m.client.AwaitWatch(m.from); text != "" {
+		return text
+	}
+	machine, table := m.from.Machine, m.family.Node.Commands.Specs
+	out := output.New(2, nil)
+	var calls []fsm.Call
+	for _, k := range keys {
+		if machine.Unwatch(&k.watcher); watch {
+			machine.Watch(&k.watcher, m.fromDB, [][]byte{k.key})
+		}
+		for _, name := range []string{"pttl", "dump"} {
+			calls = append(calls, fsm.Call{Spec: table.Named(name), DB: m.fromDB, Args: [][]byte{[]byte(name), k.key}, Out: out})
+		}
+	}
+	if machine.Read(m.from.ClockLag(), rand.Uint64(), calls) < len(calls) {
+		return errs.SlotMoving
+	}
+	rest := out.Buf
+	next := func() (b []byte) {
+		n := resp.ReplyLen(rest)
+		b, rest = rest[:n], rest[n:]
+		return b
+	}
+	for _, k := range keys {
+		ttl, dump := next(), next()
+		for _, b := range [][]byte{ttl, dump} {
+			if b[0] == '-' { // the value takes more work than a command may do
+				return string(b[1 : len(b)-2])
+			}
+		}
+		left, _ := fsm.ParseInt(ttl[1 : len(ttl)-2])
+		k.ttl = max(0, left)
+		if k.ttl == 0 && ttl[1] != '-' {
+			k.ttl = 1 // it has less than a ms left
+		}
+		k.payload = nil
+		if dump[1] != '-' {
+			k.payload = dump[output.ReplyHead(dump) : len(dump)-2]
+		}
+	}
+	return ""
+}
+
+// deleteMigrated deletes the keys that the target has received, unless the command copies them. It returns those that have
+// changed since they were sent.
+func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratingKey, problem string) {
+	if m.copy {
+		return nil, ""
+	}
+	for keys := range slices.Chunk(arrived, migrateDeleteBatch) {
+		var items [][]byte
+		var asked []*migratingKey
+		for _, k := range keys {
+			switch watched, same := m.from.Machine.Vouch(&k.watcher); {
+			case !same:
+				changed = append(changed, k)
+			case k.payload != nil:
+				item := logitem.Append(nil, m.fromDB, [][]byte{[]byte("DEL"), k.key})
+				items = append(items, fsm.Transaction(m.client.Author(false), watched, [][]byte{item}))
+				asked = append(asked, k)
+			}
+		}
+		if len(items) == 0 {
+			continue
+		}
+		for i, result := range m.client.Propose(m.from, items...) {
+			switch {
+			case result.Refused:
+				return nil, errMigrateMoved
+			case result.Failure != "":
+				return nil, result.Failure
+			case string(result.Reply) != "*1\r\n:1\r\n":
+				changed = append(changed, asked[i])
+			}
+		}
+	}
+	return changed, ""
+}
+
+// request appends the command that gives the key its present state on the target. The target already has an older state if the
+// key was sent before.
+func (k *migratingKey) request(dst []byte, replace bool) []byte {
+	if k.payload == nil {
+		return resp.AppendCommand(dst, [][]byte{[]byte("DEL"), k.key})
+	}
+	words := [][]byte{[]byte("RESTORE"), k.key, strconv.AppendInt(nil, k.ttl, 10), k.payload}
+	if replace || k.sent {
+		words = append(words, []byte("REPLACE"))
+	}
+	return resp.AppendCommand(dst, words)
+}
+
+const (
+	migrateChunk = 64 << 10 // bytes that are written at once; each write may take as long as MIGRATE's timeout
+	migrateLine  = 4 << 10  // longest line of a reply, in bytes
+)
+
+// send sends keys to the other server, with TLS under tls-cluster. It returns those that were accepted, and an error text if there are
+// others.
+func (m *migration) send(requests *deadline.Context, keys []*migratingKey) (arrived []*migratingKey, problem string) {
+	_, secure := m.family.ClusterTLS()
+	ctx := requests.Begin(m.timeout)
+	conn, err := dial.TCP(ctx, m.family.Dialer, m.addr, secure)
+	requests.End()
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return nil, errMigrateWriting
+	case err != nil:
+		return nil, errMigrateConnecting
+	}
+	defer func() { _ = conn.Close() }()
+	ctx = requests.Begin(24 * time.Hour) // each read and write has its own deadline; this context only ends with the session
+	defer requests.End()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+
+	l := migrationLink{conn, bufio.NewReaderSize(conn, migrateLine), m.timeout}
+	greeting := [][][]byte{{[]byte("SELECT"), m.db}}
+	if m.auth != nil {
+		greeting = [][][]byte{m.auth, greeting[0]}
+	}
+	for _, words := range greeting {
+		if refused, fault := l.ask(resp.AppendCommand(nil, words)); refused != "" || fault != "" {
+			return nil, refused + fault
+		}
+	}
+	var request []byte
+	for _, k := range keys {
+		request = k.request(request, m.replace)
+	}
+	if fault := l.send(request); fault != "" {
+		return nil, fault
+	}
+	for _, k := range keys {
+		switch refused, fault := l.answer(); {
+		case fault != "":
+			return arrived, fault
+		case refused == "":
+			k.sent = true
+			arrived = append(arrived, k)
+		case problem == "":
+			problem = refused
+		}
+	}
+	return arrived, problem
+}
+
+// A migrationLink is a connection to the other server. Each read and write on it may take as long as MIGRATE's timeout.
+type migrationLink struct {
+	conn    net.Conn
+	in      *bufio.Reader
+	timeout time.Duration
+}
+
+func (l *migrationLink) ask(request []byte) (refused, fault string) {
+	if fault := l.send(request); fault != "" {
+		return "", fault
+	}
+	return l.answer()
+}
+
+func (l *migrationLink) send(request []byte) (fault string) {
+	for len(request) > 0 {
+		_ = l.conn.SetDeadline(time.Now().Add(l.timeout))
+		n, err := l.conn.Write(request[:min(len(request), migrateChunk)])
+		if err != nil {
+			return errMigrateWriting
+		}
+		request = request[n:]
+	}
+	return ""
+}
+
+// answer reads the reply to one request. The reply is a single line: OK, a number, or an error.
+func (l *migrationLink) answer() (refused, fault string) {
+	_ = l.conn.SetDeadline(time.Now().Add(l.timeout))
+	switch line, err := l.in.ReadSlice('\n'); {
+	case err != nil:
+		return "", errMigrateReading
+	case line[0] == '-':
+		return errMigrateRefused + strings.TrimRight(string(line[1:]), "\r\n"), ""
+	}
+	return "", ""
+}

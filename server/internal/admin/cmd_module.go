@@ -1,0 +1,37 @@
+package admin
+
+import (
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// ModuleCommands returns the commands for modules. There are none, so all of them reply as a Redis server without modules does.
+func ModuleCommands() []*command.Spec {
+	const (
+		flags  = command.Admin | command.NoScript
+		change = flags | command.NoAsyncLoading
+		none   = "Always refused: there are no modules."
+	)
+	return []*command.Spec{{Name: "module", Group: "server", Since: "4.0.0", Summary: "A container for commands about modules",
+		Complexity: "Depends on subcommand.", Level: fsm.LevelFailover, Sub: []*command.Spec{
+			{Name: "list", Summary: "List the modules of the server", Since: "4.0.0",
+				Complexity: "O(N) where N is the number of loaded modules.",
+				Flags:      flags, Tips: []string{"nondeterministic_output_order"}, Handler: session.Handler(moduleList),
+				Differs: "The list is always empty."},
+			{Name: "load", Usage: "path [arg [arg ...]]", Summary: "Load a module", Since: "4.0.0", Complexity: "O(1)", Flags: change,
+				Handler: session.Handler(moduleChange), Differs: none},
+			{Name: "loadex", Usage: "path [CONFIG name value [CONFIG name value ...]] [ARGS arg [arg ...]]",
+				Summary: "Load a module with its own configuration",
+				Since:   "7.0.0", Complexity: "O(1)", Flags: change, Handler: session.Handler(moduleChange), Differs: none},
+			{Name: "unload", Usage: "name", Summary: "Unload a module", Since: "4.0.0", Complexity: "O(1)", Flags: change,
+				Handler: session.Handler(moduleChange), Differs: none},
+			command.HelpSub("5.0.0", session.Handler(session.Help)),
+		}}}
+}
+
+func moduleList(_ session.Caller, _ [][]byte, out reply.Sink) { out.Array(0) }
+
+func moduleChange(_ session.Caller, _ [][]byte, out reply.Sink) { out.Error(errs.Module) }

@@ -1,0 +1,344 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/health"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// Raft implements RAFT, which administers members, groups and backups.
+type Raft struct {
+	Node    *core.Node
+	Groups  *groups.Set
+	Leaders *leaders.View
+	Health  *health.Checker
+	Backups core.Backups // nil means that BACKUP is refused
+
+	salvaging atomic.Bool // SALVAGE is running
+}
+
+// Commands returns the commands that administer the cluster. Redis does not have them. status and snapshot are the handlers of
+// the subcommands that do the same as INFO raft and SAVE.
+func (rf *Raft) Commands(status, snapshot session.Handler) []*command.Spec {
+	const look = command.NoScript | command.Loading | command.Stale
+	const change = command.NoScript | command.Admin
+	return []*command.Spec{{Name: "raft", Summary: "A container for commands that administer the cluster",
+		Group: "server", Complexity: "Depends on subcommand.", Flags: command.Own, Sub: slices.Concat([]*command.Spec{
+			{Name: "status", Summary: "Return the state of this node and its group", Complexity: "O(1)",
+				Flags: look, Tips: []string{"nondeterministic_output"}, Handler: status},
+			{Name: "members", Summary: "List the nodes of the group", Complexity: "O(N) where N is the number of nodes",
+				Flags: look, Tips: []string{"nondeterministic_output"}, Handler: session.Handler(rf.raftMembers)},
+			{Name: "ready", Summary: "Return OK if this node can serve clients: it has caught up, and reaches a leader with a majority",
+				Complexity: "O(1)", Flags: look | command.NoAuth, Level: fsm.LevelFailover, Handler: session.Handler(rf.raftReady)},
+			{Name: "safetostop", Summary: "Return OK if this node can be stopped now without any group losing its majority",
+				Complexity: "O(N) where N is the number of groups", Flags: look | command.NoAuth | command.NoMulti,
+				Level: fsm.LevelSafeguards, Handler: session.Handler(rf.raftSafeToStop)},
+			{Name: "add", Usage: "id host:port", Summary: "Add a node with this ID, and its address for other nodes",
+				Complexity: "O(1)", Flags: change, Handler: session.Handler(rf.raftAdd)},
+			{Name: "remove", Usage: "node", Summary: "Remove a node permanently; node is its address or its ID", Complexity: "O(1)",
+				Flags: change, Handler: session.Handler(rf.raftRemove)},
+			{Name: "promote", Usage: "node", Summary: "Make a node a voter", Complexity: "O(1)", Flags: change,
+				Handler: session.Handler(rf.raftPromote)},
+			{Name: "demote", Usage: "node", Summary: "Make a voter a node without a vote", Complexity: "O(1)", Flags: change,
+				Handler: session.Handler(rf.raftDemote)},
+			{Name: "transfer", Usage: "[node]", Summary: "Transfer leadership to a node, or to the most up-to-date one",
+				Complexity: "O(1)", Flags: change, Handler: session.Handler(rf.raftTransfer)},
+			{Name: "snapshot", Summary: "Take a snapshot on this node and wait for it",
+				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change, Handler: snapshot},
+			{Name: "backup", Usage: "<BEGIN | NEXT>", Summary: "Begin a backup and return its size, or return its next bytes",
+				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change | command.NoMulti,
+				Level: fsm.LevelMigration, Handler: session.Handler(rf.raftBackup)},
+			{Name: "digest", Summary: "Record a digest of the data on all nodes, at the same index, and return that of this node",
+				Complexity: "O(N) where N is the total number of keys in all databases", Flags: command.NoScript | command.Admin,
+				Handler: session.Handler(rf.raftDigest)},
+			{Name: "consistency", Usage: "[level]", Summary: "Get or set the consistency level for reads of this connection",
+				Complexity: "O(1)", Flags: look, Handler: session.Handler(rf.raftConsistency)},
+		}, rf.raftGroupCommands(), []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}
+}
+
+func (rf *Raft) raftAdd(caller session.Caller, args [][]byte, out reply.Sink) {
+	rf.administer(caller, out, func(ctx context.Context, c core.Cluster) error {
+		return c.AddMember(ctx, core.RootGroup, string(args[2]), string(args[3]))
+	})
+}
+
+func (rf *Raft) raftRemove(caller session.Caller, args [][]byte, out reply.Sink) {
+	rf.administerMember(caller, out, string(args[2]), func(c core.Cluster, ctx context.Context, group int, id string) error {
+		if c.Leads(group) {
+			caller.HandOff() // CheckRemove asks other nodes
+			if err := rf.Health.CheckRemove(id); err != nil {
+				return err
+			}
+		}
+		return c.RemoveMember(ctx, group, id)
+	})
+}
+
+func (rf *Raft) raftPromote(caller session.Caller, args [][]byte, out reply.Sink) {
+	rf.administerMember(caller, out, string(args[2]), core.Cluster.Promote)
+}
+
+func (rf *Raft) raftDemote(caller session.Caller, args [][]byte, out reply.Sink) {
+	rf.administerMember(caller, out, string(args[2]), core.Cluster.Demote)
+}
+
+func (rf *Raft) raftTransfer(caller session.Caller, args [][]byte, out reply.Sink) {
+	to := ""
+	if len(args) > 2 {
+		to = string(args[2])
+	}
+	rf.administerMember(caller, out, to, core.Cluster.TransferLeadership)
+}
+
+// A memberChange is a method of core.Cluster that concerns one member, such as Promote.
+type memberChange func(c core.Cluster, ctx context.Context, group int, id string) error
+
+// administerMember is administer for a change that concerns one member. node is the member's ID, or one of its addresses.
+func (rf *Raft) administerMember(caller session.Caller, out reply.Sink, node string, change memberChange) {
+	if rf.Node.Leads() { // any other node refuses the change, and may not know the newest members
+		id, text := rf.findMember(node)
+		if text != "" {
+			out.Error(text)
+			return
+		}
+		node = id
+	}
+	rf.administer(caller, out, func(ctx context.Context, c core.Cluster) error { return change(c, ctx, core.RootGroup, node) })
+}
+
+// findMember returns the ID of a member, or an error text. node is the member's address for clients, its address for other nodes, or its
+// ID. A word without a colon counts as an ID, and is not checked.
+func (rf *Raft) findMember(node string) (id, text string) {
+	var ids, names []string
+	for _, m := range rf.Node.Cluster().Members(core.RootGroup) {
+		client := rf.Node.ClientAddr(m.ID)
+		switch {
+		case node == m.ID || !strings.Contains(node, ":"):
+			return node, ""
+		case node == m.Addr || node == client:
+			ids = append(ids, m.ID)
+		}
+		names = append(names, cmp.Or(client, m.Addr))
+	}
+	switch len(ids) {
+	case 0:
+		return "", errs.NoSuchMember + strings.Join(names, ", ")
+	case 1:
+		return ids[0], ""
+	}
+	return "", errs.SeveralMembers + strings.Join(ids, ", ")
+}
+
+// raftDigest makes every node record the digest of its data at the index of the same entry. INFO raft on each node then shows
+// whether the nodes agree.
+//
+// In a spread cluster each group records its own. The reply is that of group 0, followed by an array for each data group: its number, the
+// index and the digest.
+func (rf *Raft) raftDigest(caller session.Caller, _ [][]byte, out reply.Sink) {
+	answer, text := caller.ProposeItem(fsm.TakeDigest())
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	elements, m := output.ElementsOf(answer), rf.Node.ClusterMap()
+	if len(m.Groups) == 1 || elements == nil {
+		caller.Out().WriteRaw(answer)
+		return
+	}
+	for i := 1; i < len(m.Groups); i++ {
+		number := m.Groups[i].Number
+		answer, _, err := rf.Groups.ProposeTo(caller.Client().Begin(), number, fsm.TakeDigest())
+		if caller.Client().Deadline.End(); err != nil {
+			out.Error("ERR " + err.Error())
+			return
+		}
+		elements = append(elements, fmt.Appendf(nil, "*3\r\n:%d\r\n%s", number, answer[output.ReplyHead(answer):]))
+	}
+	out.Array(len(elements))
+	caller.Out().WriteRaw(bytes.Join(elements, nil))
+}
+
+func (rf *Raft) raftConsistency(caller session.Caller, args [][]byte, out reply.Sink) {
+	if len(args) == 2 {
+		out.Text(caller.Client().ReadLevel(rf.Node.Leads()).String())
+		return
+	}
+	if strings.EqualFold(string(args[2]), "default") {
+		caller.Client().Options.Level, caller.Client().Options.Led = consistency.Level{}, false
+		out.Status("OK")
+		return
+	}
+	l, err := consistency.Parse(string(args[2]))
+	if err != nil {
+		out.Error("ERR " + err.Error())
+		return
+	}
+	caller.Client().Options.Level = l
+	out.Status("OK")
+}
+
+// readyTimeout is how long RAFT READY waits for a leader: longer than an election.
+const readyTimeout = time.Second
+
+// raftReady returns OK if a linearizable read would succeed now. It needs no authentication: health checks have no password.
+func (rf *Raft) raftReady(caller session.Caller, _ [][]byte, out reply.Sink) {
+	c := rf.Node.Cluster()
+	switch {
+	case c == nil:
+		out.Error(errs.NotJoined)
+		return
+	case c.Removed(core.RootGroup):
+		out.Error(errs.Removed)
+		return
+	case !rf.Node.Ready.Load(), !rf.Groups.Controller.Load().CaughtUp():
+		out.Error(errs.CatchingUp)
+		return
+	}
+	err := c.WaitLinearizable(caller.Client().Deadline.Begin(min(readyTimeout, rf.Node.Settings.RequestTimeout())), core.RootGroup, false)
+	caller.Client().Deadline.End()
+	if text := errs.ReadError(err); text != "" {
+		out.Error(text)
+		return
+	}
+	if err := rf.Health.CheckSourceLoaded(); err != nil {
+		out.Error("LOADING " + err.Error())
+		return
+	}
+	out.Status("OK")
+}
+
+// raftSafeToStop needs no authentication, like RAFT READY. Only a client that has authenticated gets the names of nodes.
+func (rf *Raft) raftSafeToStop(caller session.Caller, _ [][]byte, out reply.Sink) {
+	okOrError(out, caller.Client().Untimed(func() string {
+		caller.HandOff()
+		err := rf.Health.CheckSafeToStop()
+		var brief interface{ Summary() string }
+		switch {
+		case err == nil:
+			return ""
+		case errors.As(err, &brief) && !caller.IsAuthenticated():
+			return "ERR " + brief.Summary()
+		}
+		return "ERR " + errs.OneLine(err.Error())
+	}))
+}
+
+// membersTimeout is how long RAFT MEMBERS waits for nodes that do not answer.
+const membersTimeout = 500 * time.Millisecond
+
+func (rf *Raft) raftMembers(caller session.Caller, _ [][]byte, out reply.Sink) {
+	c := rf.Node.Cluster()
+	if c == nil {
+		out.Error(errs.NotJoined)
+		return
+	}
+	ctx, cancel := context.WithTimeout(caller.Client().Begin(), membersTimeout)
+	c.AskMembers(ctx, core.RootGroup)
+	cancel()
+	caller.Client().Deadline.End()
+	members := c.Members(core.RootGroup)
+	out.Array(len(members))
+	for _, m := range members {
+		out.Map(10)
+		out.Text("id")
+		out.Text(m.ID)
+		out.Text("addr")
+		out.Text(m.Addr)
+		out.Text("client_addr")
+		out.Text(rf.Node.ClientAddr(m.ID))
+		out.Text("voter")
+		out.Bool(m.Voter)
+		out.Text("leader")
+		out.Bool(m.Leader)
+		writeProgress(out, m)
+		out.Text("down")
+		out.Bool(m.Down)
+		out.Text("lag")
+		out.Int(lagOf(m, members))
+	}
+}
+
+// lagOf returns by how many entries a member is behind the most advanced member; -1 if that is unknown.
+//
+// Members report at different times, so lag compares Ahead and not Applied. For a member that is down, Ahead is out of date. Its lag
+// follows from the index that it reported last.
+func lagOf(m core.Member, all []core.Member) int64 {
+	if !m.Known {
+		return -1
+	}
+	newest, ahead := m.Applied, m.Ahead
+	for _, other := range all {
+		if other.Known && !other.Down {
+			newest, ahead = max(newest, other.Applied), max(ahead, other.Ahead)
+		}
+	}
+	if m.Down {
+		return int64(newest - m.Applied)
+	}
+	return ahead - m.Ahead
+}
+
+// writeProgress writes what this node knows about a member's progress, as three pairs of a name and a number.
+// -1 means unknown.
+func writeProgress(out reply.Sink, m core.Member) {
+	last, applied, heard := int64(-1), int64(-1), int64(-1)
+	if m.Known {
+		last, applied, heard = int64(m.Last), int64(m.Applied), m.Contact.Milliseconds()
+	}
+	out.Text("last_index")
+	out.Int(last)
+	out.Text("applied")
+	out.Int(applied)
+	out.Text("heard_ms_ago")
+	out.Int(heard)
+}
+
+// administer makes a change that only the leader can make, and replies with the outcome.
+func (rf *Raft) administer(caller session.Caller, out reply.Sink, change func(ctx context.Context, c core.Cluster) error) {
+	c := rf.Node.Cluster()
+	if c == nil {
+		out.Error(errs.NotJoined)
+		return
+	}
+	err := change(caller.Client().Begin(), c)
+	caller.Client().Deadline.End()
+	if err == nil {
+		out.Status("OK")
+		return
+	}
+	switch o := errs.OutcomeOf(err); {
+	case o == forward.NotApplied:
+		out.Error(rf.notLeaderError())
+	case o == forward.RefusedFull:
+		out.Error(errs.MovingOn)
+	default:
+		out.Error("ERR " + err.Error())
+	}
+}
+
+// notLeaderError returns the error for an administrative command that this node cannot execute, because it is not the leader.
+func (rf *Raft) notLeaderError() string {
+	if addr := rf.Node.LeaderAddr(); addr != "" {
+		return "ERR this node does not lead the group; ask the leader at " + addr
+	}
+	return errs.NotLead
+}

@@ -1,0 +1,199 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/mover"
+)
+
+// raftSalvageCommands returns the subcommands of RAFT for a data group that has lost its majority for good. docs/recovery.md has the steps.
+func (rf *Raft) raftSalvageCommands() []*command.Spec {
+	const flags = command.NoScript | command.Admin | command.NoMulti
+	return []*command.Spec{
+		{Name: "abandon", Usage: "group [group ...]", Summary: "Give up data groups that have lost their majority for good",
+			Level: fsm.LevelGroups, Complexity: "O(N) where N is the number of groups", Flags: flags,
+			Handler: session.Handler(rf.raftAbandon)},
+		{Name: "salvage", Usage: "group [COPY | EMPTY slots]",
+			Summary: "Describe this node's copy of an abandoned group, or serve its slots again: with the keys of that copy, or empty",
+			Level:   fsm.LevelGroups, Complexity: "O(N) where N is the number of keys in the group", Flags: flags,
+			Handler: session.Handler(rf.raftSalvage)},
+	}
+}
+
+func (rf *Raft) raftAbandon(caller session.Caller, args [][]byte, out reply.Sink) {
+	var steps []clustermap.Step
+	for _, arg := range args[2:] {
+		number, err := strconv.Atoi(string(arg))
+		if err != nil {
+			out.Error(errs.NotInteger)
+			return
+		}
+		steps = append(steps, clustermap.Step{Abandon: &number})
+	}
+	text := awaitCurrentMap(caller)
+	if text == "" {
+		text = caller.Client().Untimed(func() string { caller.HandOff(); return rf.checkLost(steps) })
+	}
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	rf.replan(caller, out, func(*clustermap.Map) ([]clustermap.Step, string) { return steps, "" })
+}
+
+// checkLost returns an error text if the groups of the steps cannot be abandoned, or if one of them applies an item within request-timeout.
+func (rf *Raft) checkLost(steps []clustermap.Step) string {
+	m := rf.Node.ClusterMap()
+	if len(steps) > len(m.Groups) {
+		return "ERR " + clustermap.ErrNoGroup.Error()
+	} else if _, err := m.Apply(clustermap.Do(steps...)); err != nil {
+		return "ERR " + err.Error()
+	}
+	ctx, cancel := context.WithTimeout(rf.Node.Ctx, rf.Node.Settings.RequestTimeout())
+	defer cancel()
+	var asking sync.WaitGroup
+	alive := make([]bool, len(steps))
+	for i, step := range steps {
+		if number := *step.Abandon; !m.IsAbandoned(number) {
+			alive[i] = true // stays if isAlive panics
+			asking.Go(panics.Guard(rf.Node.Fatal, func() { alive[i] = rf.isAlive(ctx, number) }))
+		}
+	}
+	asking.Wait()
+	if i := slices.Index(alive, true); i >= 0 {
+		return fmt.Sprintf(errs.GroupAlive, *steps[i].Abandon)
+	}
+	return ""
+}
+
+// isAlive reports whether a data group applies an item before ctx ends. The item has no effect.
+func (rf *Raft) isAlive(ctx context.Context, number int) bool {
+	item := fsm.Abort(fsm.Attempt{From: number, Number: ownership.Fenced, Slots: slots.All()})
+	for attempts := 0; groups.AwaitRoute(ctx, nil, attempts); attempts++ {
+		if _, _, err := rf.Groups.ProposeTo(ctx, number, item); err == nil {
+			return true
+		}
+	}
+	return false
+}
+
+func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink) {
+	number, err := strconv.Atoi(string(args[2]))
+	withCopy := len(args) == 4 && command.IsWord(args[3], "COPY")
+	var empty slots.Set
+	text := ""
+	switch {
+	case err != nil:
+		text = errs.NotInteger
+	case len(args) == 5 && command.IsWord(args[3], "EMPTY"):
+		empty, text = parseSlots(args[4])
+	case len(args) > 3 && !withCopy:
+		text = errs.Syntax
+	}
+	if text == "" {
+		text = awaitCurrentMap(caller)
+	}
+	if text == "" {
+		text = caller.Client().Untimed(func() string {
+			caller.HandOff() // it reads a whole group
+			if err := rf.salvage(out, number, withCopy, empty); err != nil {
+				return "ERR " + errs.OneLine(err.Error())
+			}
+			return ""
+		})
+	}
+	if text != "" {
+		out.Error(text)
+	}
+}
+
+var (
+	errNoKeptCopy  = errors.New("this node has no copy of the group: ask the other nodes with RAFT SALVAGE and the number alone")
+	errNotItsSlots = errors.New("the group does not have all of these slots: RAFT SALVAGE with the number alone shows which it has")
+	errStillOpen   = errors.New("this node has not set its copy aside yet: see its log, and try again")
+	errSalvaging   = errors.New("this node is executing another RAFT SALVAGE")
+)
+
+// salvage executes RAFT SALVAGE. It writes a reply unless it returns an error.
+func (rf *Raft) salvage(out reply.Sink, number int, withCopy bool, empty slots.Set) error {
+	m := rf.Node.ClusterMap()
+	g := m.Group(number)
+	switch {
+	case g == nil || !m.IsAbandoned(number):
+		return mover.ErrNotAbandoned
+	case !empty.Minus(g.Slots).IsEmpty():
+		return errNotItsSlots
+	case !rf.salvaging.CompareAndSwap(false, true):
+		return errSalvaging
+	}
+	defer rf.salvaging.Store(false)
+	machine, available := fsm.NewDataMachine(number), empty
+	machine.SetCommandTable(rf.Node.Commands.Specs)
+	switch {
+	case !withCopy && empty.IsEmpty():
+		return rf.describeKeptCopy(out, g)
+	case withCopy && !g.Slots.IsEmpty():
+		if kept, err := rf.readKeptCopy(number, machine); err != nil {
+			return err
+		} else if kept.Path == "" {
+			return errNoKeptCopy
+		}
+		available = machine.Ownership().Complete()
+	}
+	result, err := rf.Groups.Controller.Load().Salvage(rf.Node.Ctx, number, machine, available)
+	if err != nil {
+		return err
+	}
+	rf.Node.Log.Warn("slots of an abandoned group are served again", "group", number, "slots", result.Slots.String(), "keys", result.Keys,
+		"from_copy", withCopy, "slots_left", result.Left.String())
+	out.Map(3)
+	writeTextField(out, "salvaged", result.Slots.String())
+	writeNumberField(out, "keys", int64(result.Keys))
+	writeTextField(out, "left", result.Left.String())
+	return nil
+}
+
+func (rf *Raft) describeKeptCopy(out reply.Sink, g *clustermap.Group) error {
+	kept, err := rf.readKeptCopy(g.Number, nil)
+	if err != nil {
+		return err
+	}
+	out.Map(4)
+	writeTextField(out, "slots", g.Slots.String())
+	writeTextField(out, "copy", kept.Path)
+	writeNumberField(out, "last_term", int64(kept.Term))
+	writeNumberField(out, "last_index", int64(kept.Last))
+	return nil
+}
+
+// setAsideTimeout is how long readKeptCopy waits for the controller.
+const setAsideTimeout = 30 * time.Second
+
+// readKeptCopy is core.Cluster.ReadKeptCopy, after the controller has set this node's copy aside.
+func (rf *Raft) readKeptCopy(number int, into *fsm.Machine) (core.KeptCopy, error) {
+	ctx, cancel := context.WithTimeout(rf.Node.Ctx, setAsideTimeout)
+	defer cancel()
+	for attempts := 0; slices.Contains(rf.Node.Cluster().StoredGroups(), number); attempts++ {
+		if !groups.AwaitRoute(ctx, nil, attempts) {
+			return core.KeptCopy{}, errStillOpen
+		}
+	}
+	return rf.Node.Cluster().ReadKeptCopy(rf.Node.Ctx, number, into)
+}

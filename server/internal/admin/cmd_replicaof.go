@@ -1,0 +1,225 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/dial"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/migrator"
+	"github.com/redraftdb/redraft/server/replicas"
+)
+
+// Replication implements Redis' replication in both directions. With REPLICAOF the cluster follows a Redis server, its source. With
+// SYNC and PSYNC a Redis server follows this node.
+type Replication struct {
+	Node           *core.Node
+	Groups         *groups.Set
+	Feed           *replicas.Hub
+	Migrator       *migrator.Migrator
+	SourceSettings func() migrator.Settings // returns the present parameters for a connection to a source
+	Dialer         dial.Dialer              // nil means TCP
+	Join           func(addr string) error  // joins another cluster; see server.Options. It may be nil
+}
+
+// identifyTimeout is how long REPLICAOF tries to find out what kind of server has an address. After that it assumes a Redis server.
+const identifyTimeout = 2 * time.Second
+
+// ReplicaofCommands declares REPLICAOF and SLAVEOF.
+func (rp *Replication) ReplicaofCommands() []*command.Spec {
+	const own = "The whole cluster follows a Redis or Valkey server, and only if it holds no keys ([migration](../migration.md)). " +
+		"With the address of a member nothing changes. With that of another redraft node it means `--join`. " +
+		"EXEC refuses a transaction that has it, which is how [Redis Sentinel](sentinel.md#switch-redis-sentinel-off) sends it."
+	replicaof := func(name, since string) *command.Spec {
+		return &command.Spec{Name: name, Usage: "args=<host port | NO ONE>",
+			Summary: "Make the server a replica of another one, or a master", Since: since, Group: "server", Complexity: "O(1)",
+			Flags: command.Admin | command.NoScript | command.Stale | command.NoAsyncLoading,
+			Level: fsm.LevelFailover, Handler: session.Handler(rp.replicaofCommand), Differs: own,
+			Hooks: session.Hooks{AbortsExec: errs.ReplicaofMulti}}
+	}
+	slaveof := replicaof("slaveof", "1.0.0")
+	slaveof.Deprecated, slaveof.ReplacedBy = "5.0.0", "`REPLICAOF`"
+	return []*command.Spec{replicaof("replicaof", "5.0.0"), slaveof}
+}
+
+func (rp *Replication) replicaofCommand(caller session.Caller, args [][]byte, out reply.Sink) {
+	if command.IsWord(args[1], "NO") && command.IsWord(args[2], "ONE") {
+		rp.leaveSource(caller, out)
+		return
+	}
+	port, ok := fsm.ParseInt(args[2])
+	if !ok || port < 0 || port > 65535 {
+		out.Error(errs.MasterPort)
+		return
+	}
+	const longest = 255 // bytes of a host name
+	host := strings.ToLower(string(args[1]))
+	if host == "" || len(host) > longest || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }) {
+		out.Error(errs.MasterHost)
+		return
+	}
+	if text := caller.AwaitCluster(); text != "" {
+		out.Error(text)
+		return
+	}
+	rp.followServer(caller, net.JoinHostPort(host, strconv.FormatInt(port, 10)), out)
+}
+
+// leaveSource implements REPLICAOF NO ONE.
+func (rp *Replication) leaveSource(caller session.Caller, out reply.Sink) {
+	if !rp.Node.Machine.HasLevel(fsm.LevelMigration) {
+		out.Status("OK")
+		return
+	}
+	addr := rp.Node.Machine.Source().Addr
+	if changeSource(caller, fsm.LeaveSource(), out) && addr != "" {
+		rp.Node.Log.Info("the migration has ended: a client has sent REPLICAOF NO ONE", "source", addr, "client", caller.Client().Addr)
+	}
+}
+
+// followServer implements REPLICAOF with an address.
+func (rp *Replication) followServer(caller session.Caller, addr string, out reply.Sink) {
+	var cluster string
+	var err error
+	caller.Client().Untimed(func() string {
+		caller.HandOff() // the worker must serve other sessions meanwhile: the address may be this node's
+		cluster, err = rp.clusterAt(addr)
+		return ""
+	})
+	switch {
+	case errors.Is(err, migrator.ErrStarting):
+		out.Error("TRYAGAIN " + err.Error())
+	case cluster != "" && cluster == rp.Node.ClusterID():
+		out.Status("OK")
+	case cluster != "":
+		rp.joinOther(addr, out)
+	case !rp.Node.Machine.HasLevel(fsm.LevelMigration):
+		out.Error(errs.ReplicaofLevel)
+	case changeSource(caller, fsm.FollowSource(addr), out):
+		rp.Node.Log.Info("the cluster follows another server: a client has sent REPLICAOF", "source", addr, "client", caller.Client().Addr)
+		rp.Migrator.Check()
+	}
+}
+
+// changeSource proposes an item that answers with a status or an error, and passes that on. It reports whether it was a status.
+func changeSource(caller session.Caller, item []byte, out reply.Sink) bool {
+	answer, text := caller.ProposeItem(item)
+	if text == "" && answer[0] == '-' {
+		text = output.FirstLine(answer)
+	}
+	if text != "" {
+		out.Error(text)
+		return false
+	}
+	status := output.FirstLine(answer)
+	// so that the client's next command sees the change on this node; an error does not undo it
+	_ = caller.Client().Untimed(caller.AwaitOwnWrites)
+	out.Status(status)
+	return true
+}
+
+// joinOther makes this node a member of the cluster that the node at addr belongs to.
+func (rp *Replication) joinOther(addr string, out reply.Sink) {
+	if rp.Join == nil || len(rp.Node.Cluster().Members(core.RootGroup)) > 1 || rp.Node.Machine.Source().Following() {
+		out.Error(errs.ReplicaofJoin)
+		return
+	}
+	if err := rp.Join(addr); err != nil {
+		out.Error(errs.ReplicaofJoin + "; " + err.Error())
+		return
+	}
+	out.Status("OK")
+}
+
+// clusterAt returns the id of the cluster that the server at addr belongs to. It is empty if that is not a redraft node, and
+// after an error. Members are recognised by their addresses, because they may be down or need a password.
+func (rp *Replication) clusterAt(addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(rp.Node.Ctx, identifyTimeout)
+	defer cancel()
+	wanted := rp.resolve(ctx, addr)
+	for _, n := range rp.Node.Machine.Nodes() {
+		if slices.ContainsFunc(rp.resolve(ctx, n.Addr), func(a string) bool { return slices.Contains(wanted, a) }) {
+			return rp.Node.ClusterID(), nil
+		}
+	}
+	return migrator.Identify(ctx, addr, rp.SourceSettings())
+}
+
+// resolve returns host:port, and the same with each address that the host has. The system's resolver knows nothing of a Network.
+func (rp *Replication) resolve(ctx context.Context, addr string) []string {
+	if rp.Dialer != nil {
+		return []string{addr}
+	}
+	host, port := core.SplitAddr(addr)
+	found, _ := net.DefaultResolver.LookupHost(ctx, host) // after an error, only the name is compared
+	all := []string{addr}
+	for _, ip := range found {
+		all = append(all, net.JoinHostPort(ip, port))
+	}
+	return all
+}
+
+// cutOver implements PSYNC … FAILOVER. The source sends it after it has paused its writes, to become a replica of the cluster.
+// The cluster ends the migration if it has everything up to the position at. cutOver reports whether the migration has ended and this node
+// is ready to serve q.
+//
+// The source takes any error as a refusal, and accepts writes again. So cutOver replies with an error only if the cluster has refused.
+// Otherwise both might accept writes. After any other failure cutOver tries again, for as long as the source waits.
+func (rp *Replication) cutOver(caller session.Caller, at replicas.Position, q replicas.Request, out reply.Sink) bool {
+	if !rp.Node.Machine.HasLevel(fsm.LevelMigration) || caller.IsReplicaOrMonitor() {
+		out.Error(errs.FailoverToMaster)
+		return false
+	}
+	var answer []byte
+	if !rp.keepTrying(caller, func() (text string) { answer, text = rp.tryCutOver(caller, at); return text }) {
+		return false
+	}
+	if answer[0] == '-' {
+		rp.Node.Log.Warn("migration: a FAILOVER was refused", "client", caller.Client().Addr, "reason", output.FirstLine(answer))
+		out.Error(output.FirstLine(answer))
+		return false
+	}
+	rp.Node.Log.Info("the migration is complete: the cluster has all writes of the source, and accepts its own", "offset", at.Offset)
+	return rp.keepTrying(caller, func() string { return caller.Client().Untimed(func() string { return rp.prepareSync(caller, q) }) })
+}
+
+// tryCutOver proposes the cut-over once, unless the source has left. It has then given up its FAILOVER, and accepts writes again.
+func (rp *Replication) tryCutOver(caller session.Caller, at replicas.Position) (answer []byte, text string) {
+	if text := caller.AwaitCluster(); text != "" {
+		return nil, text
+	}
+	if caller.InputEnded() {
+		return nil, errs.NoLeader // nobody gets it: keepTrying ends the session
+	}
+	result := caller.Client().ProposeOnce(rp.Groups.Root, fsm.CutOver(at.ID, at.Offset))
+	return result.Reply, result.Failure
+}
+
+// keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and
+// returns false.
+func (rp *Replication) keepTrying(caller session.Caller, try func() string) bool {
+	const pause = 100 * time.Millisecond
+	for try() != "" {
+		ctx := caller.Client().Deadline.Begin(pause)
+		<-ctx.Done()
+		ended := errors.Is(ctx.Err(), context.Canceled)
+		caller.Client().Deadline.End()
+		if ended || rp.Node.Stopping.Load() || caller.InputEnded() {
+			caller.HangUp()
+			return false
+		}
+	}
+	return true
+}

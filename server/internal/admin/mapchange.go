@@ -1,0 +1,222 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/placement"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// This file changes the cluster map for the subcommands of CLUSTER. They only say in the map what is wanted, and wait until the
+// controllers have done it. A command that gives up waiting can be sent again. The subcommands of RAFT do not wait; see Raft.replan.
+
+const (
+	// changeTimeout is how long a command waits for a change of roles or members. moveTimeout is how long it waits for slots to move.
+	changeTimeout = time.Minute
+	moveTimeout   = 10 * time.Minute
+	// goalPause is the time after which a goal is checked again although the map has not changed.
+	goalPause = 50 * time.Millisecond
+)
+
+// A goal compares a map with what is wanted. It returns steps that lead there, or errPending if there is only something to wait for.
+// Without steps and without an error the goal is reached. The text of any other error is the reply to the client.
+type goal func(m *clustermap.Map) ([]clustermap.Step, error)
+
+var errPending = errors.New(errs.StillChanging)
+
+// reach proposes the steps of a goal until it is reached, or ctx ends. Steps take effect only on the map that they were derived from, so
+// it does not matter what becomes of a proposal. The goal gets no map that is older than the call.
+func (cl *Cluster) reach(ctx context.Context, g goal) error {
+	for stale := true; ; {
+		if stale {
+			read, cancel := context.WithTimeout(ctx, cl.Node.Settings.RequestTimeout())
+			text := errs.ReadError(cl.Node.Cluster().WaitLinearizable(read, core.RootGroup, false))
+			cancel()
+			if text != "" {
+				return errors.New(text)
+			}
+		}
+		changed, m := cl.Groups.MapChanged(), cl.Node.ClusterMap()
+		steps, err := g(m)
+		if stale = len(steps) > 0; stale {
+			err = cl.proposeSteps(m, steps)
+		}
+		if !errors.Is(err, errPending) {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-time.After(goalPause):
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil || cl.Node.Stopping.Load() {
+			return errPending
+		}
+	}
+}
+
+// proposeSteps proposes a change of m. It returns errPending, or the reason why the change is not possible.
+func (cl *Cluster) proposeSteps(m *clustermap.Map, steps []clustermap.Step) error {
+	change := clustermap.Change{IfEpoch: new(m.Epoch), Steps: placement.Request(m, steps...)}
+	if !cl.Node.Machine.HasLevel(fsm.LevelGroups) {
+		return errors.New(errs.ToolsLevel)
+	}
+	if m.Mode == clustermap.Gathering {
+		return errors.New(errs.ToolsGathering)
+	}
+	if !m.IsSpread() { // so the steps begin with spreadSteps
+		if err := cl.Groups.Controller.Load().CheckSpread(); err != nil {
+			return errors.New("ERR " + err.Error())
+		}
+	}
+	if _, err := m.Apply(change); err != nil {
+		return errors.New("ERR " + err.Error())
+	}
+	cl.Groups.Root.TryItem(fsm.ChangeMap(change))
+	return errPending
+}
+
+// spreadSteps returns the step that makes a cluster spread, without moving any slot.
+func spreadSteps() []clustermap.Step { return []clustermap.Step{{SetMode: new(clustermap.Spread)}} }
+
+// await runs work for a command, for at most limit, and returns the text of its error. Other sessions are served meanwhile.
+func await(caller session.Caller, limit time.Duration, work func(ctx context.Context) error) string {
+	return caller.Client().Untimed(func() string {
+		if text := caller.AwaitCluster(); text != "" {
+			return text
+		}
+		caller.HandOff()
+		ctx, cancel := context.WithCancel(caller.Client().Deadline.Begin(limit))
+		defer caller.Client().Deadline.End()
+		defer cancel()
+		if err := work(ctx); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+}
+
+// awaitGoal is await for Cluster.reach.
+func (cl *Cluster) awaitGoal(caller session.Caller, limit time.Duration, g goal) string {
+	return await(caller, limit, func(ctx context.Context) error { return cl.reach(ctx, g) })
+}
+
+// toolState is what a node remembers between the commands of a tool for Redis Cluster. It is not on disk.
+type toolState struct {
+	hasClaim atomic.Bool
+	claiming atomic.Bool // ProposeClaim runs
+
+	mu     sync.Mutex
+	slots  slots.Set       // of ADDSLOTS while the node was alone; not in the map yet
+	listed map[string]bool // names of the nodes that CLUSTER NODES has ever listed
+}
+
+// claim sets the slots that this node is to get as soon as it is no longer alone.
+func (t *toolState) claim(s slots.Set) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.slots = s
+	t.hasClaim.Store(!s.IsEmpty())
+}
+
+func (t *toolState) claimed() slots.Set {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.slots
+}
+
+// list notes the nodes of a map.
+func (t *toolState) list(m topology.Map) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.listed == nil {
+		t.listed = map[string]bool{}
+	}
+	for _, g := range m.Groups {
+		for _, n := range g.Nodes {
+			t.listed[n.Name()] = true
+		}
+	}
+}
+
+func (t *toolState) wasListed(name []byte) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.listed[string(name)]
+}
+
+// isAlone reports whether this node is the only member of a cluster that is not spread.
+func (cl *Cluster) isAlone() bool {
+	return len(cl.Node.Cluster().Members(core.RootGroup)) == 1 && !cl.Node.ClusterMap().IsSpread()
+}
+
+// ProposeClaim puts the slots of toolState into the map, if the node is no longer alone. The server's tick calls it.
+func (cl *Cluster) ProposeClaim() {
+	if !cl.tools.hasClaim.Load() || cl.isAlone() {
+		return
+	}
+	cl.Node.StartTask(&cl.tools.claiming, func() {
+		ctx, cancel := context.WithTimeout(cl.Node.Ctx, changeTimeout)
+		defer cancel()
+		claim := cl.tools.claimed()
+		var refusal error
+		if err := cl.reach(ctx, func(m *clustermap.Map) (steps []clustermap.Step, _ error) {
+			steps, refusal = cl.claimSteps(m, claim)
+			return steps, nil
+		}); err != nil {
+			return // the next tick tries again
+		}
+		if refusal != nil {
+			cl.Node.Log.Warn("this node does not get the slots that it was given with CLUSTER ADDSLOTS before it has joined",
+				"reason", refusal)
+		}
+		cl.tools.claim(slots.Set{})
+	})
+}
+
+// AwaitMasterRole waits until a node that has joined by MEET is what the tools expect: a master with the slots that it has claimed. It
+// gives up after changeTimeout, and the work goes on without it.
+func (cl *Cluster) AwaitMasterRole(claim slots.Set) {
+	ctx, cancel := context.WithTimeout(cl.Node.Ctx, changeTimeout)
+	defer cancel()
+	cl.ProposeClaim()
+	_ = cl.reach(ctx, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		if cl.tools.hasClaim.Load() {
+			return nil, errPending
+		}
+		if m.Mode != clustermap.Spread || cl.Node.Config.Bool("replica") {
+			return nil, nil
+		}
+		home := m.HomeGroup(cl.Node.ID)
+		if home == nil || home.Founder != 0 || !claim.IsEmpty() && !claimsDone(m) {
+			return nil, errPending
+		}
+		return nil, nil
+	})
+}
+
+// claimsDone reports whether all claims have become plans, and no slot is still to leave group 0.
+func claimsDone(m *clustermap.Map) bool {
+	for i := range m.Roles {
+		if !m.Roles[i].Claim.IsEmpty() {
+			return false
+		}
+	}
+	return m.Moving().Intersect(m.Groups[0].Slots).IsEmpty()
+}
+
+// Claim returns the slots of ADDSLOTS that are not in the cluster map yet.
+func (cl *Cluster) Claim() slots.Set { return cl.tools.claimed() }
+
+// SetClaim takes over the Claim of the last server of the process.
+func (cl *Cluster) SetClaim(set slots.Set) { cl.tools.claim(set) }

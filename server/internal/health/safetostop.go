@@ -1,0 +1,115 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/waitlock"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// stopCheckTimeout limits one check of CheckSafeToStop.
+const stopCheckTimeout = 1500 * time.Millisecond
+
+// CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
+// sentence for an operator. What cannot be found out counts against stopping.
+//
+// It relies only on answers that the other nodes give after it was called. That takes three seconds at most. It does not lock the machine.
+func (ch *Checker) CheckSafeToStop() error { return ch.stopChecks.run(ch.checkSafeToStop) }
+
+func (ch *Checker) checkSafeToStop() error {
+	c := ch.Node.Cluster()
+	poller, ok := c.(core.Poller)
+	switch {
+	case c == nil:
+		return errors.New("the node is loading its data, or waits to join a cluster")
+	case c.Removed(core.RootGroup):
+		return nil
+	case !ok:
+		return errors.New("the node cannot ask the other nodes")
+	}
+	ctx, cancel := context.WithTimeout(ch.Node.Ctx, stopCheckTimeout)
+	defer cancel()
+	if c.WaitLinearizable(ctx, core.RootGroup, false) != nil { // an old cluster map may lack groups
+		return errors.New("the node cannot confirm that it knows all groups: it lags behind, or reaches no majority of the voters")
+	}
+	return ch.checkGroups(ch.Node.ClusterMap(), func(g *clustermap.Group) error {
+		ids := ch.Leaders.ContactsOf(g)
+		if g.Number != core.RootGroup && g.Slots.IsEmpty() && g.Incoming.IsEmpty() {
+			if id, _ := poller.FindLeader(ctx, g.Number, ids); id == "" { // it has neither a majority nor keys to lose
+				return nil
+			}
+		}
+		return poller.CheckWithout(ctx, g.Number, ids, ch.Node.ID)
+	})
+}
+
+// checkGroupsOf returns an error unless each data group with slots of which a node has a copy has a majority without that node.
+func (ch *Checker) checkGroupsOf(id string) error {
+	poller, ok := ch.Node.Cluster().(core.Poller)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ch.Node.Ctx, ch.Node.Settings.RequestTimeout()) // a group that the node has led may be electing
+	defer cancel()
+	return ch.checkGroups(ch.Node.ClusterMap(), func(g *clustermap.Group) error {
+		if g.Number == core.RootGroup || !g.Hosts(id) || g.Slots.IsEmpty() {
+			return nil
+		}
+		return poller.CheckWithout(ctx, g.Number, ch.Leaders.ContactsOf(g), id)
+	})
+}
+
+// checkGroups calls check for all groups that are not abandoned, side by side. It returns the error of the group with the lowest number.
+func (ch *Checker) checkGroups(m *clustermap.Map, check func(*clustermap.Group) error) error {
+	failures := make([]error, len(m.Groups))
+	var checks sync.WaitGroup
+	for i := range m.Groups {
+		if g := &m.Groups[i]; !m.IsAbandoned(g.Number) {
+			failures[i] = core.ErrPanicked
+			checks.Go(panics.Guard(ch.Node.Fatal, func() { failures[i] = check(g) }))
+		}
+	}
+	checks.Wait()
+	return cmp.Or(failures...)
+}
+
+// stopChecks lets one check run at a time, however many clients ask. Those who ask while it runs share the next one.
+type stopChecks struct {
+	mu    waitlock.Mutex // held during a check
+	begun atomic.Uint64  // number of checks that have begun
+	err   error          // the result of the last one
+}
+
+// run returns the result of a call of check that has begun after run was called.
+func (c *stopChecks) run(check func() error) error {
+	before := c.begun.Load()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.begun.CompareAndSwap(before, before+1) {
+		c.err = core.ErrPanicked // stays if check panics
+		c.err = check()
+	}
+	return c.err
+}
+
+// CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
+// group 0. It asks the voters of these groups, and may wait for request-timeout.
+func (ch *Checker) CheckRemove(id string) error {
+	switch {
+	case !ch.Node.ClusterMap().IsSpread():
+		return nil
+	case ch.Node.Cluster() == nil:
+		return core.ErrNotReady
+	}
+	if err := ch.Groups.Controller.Load().CheckRemove(id); err != nil {
+		return err
+	}
+	return ch.checkGroupsOf(id)
+}

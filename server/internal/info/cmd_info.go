@@ -1,0 +1,116 @@
+package info
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// InfoCommands declares INFO.
+func (rep *Reporter) InfoCommands() []*command.Spec {
+	return []*command.Spec{
+		{Name: "info", Usage: "[section [section ...]]", Summary: "Get information and statistics about the server", Since: "1.0.0",
+			Group: "server", Complexity: "O(1)", Flags: command.Loading | command.Stale, Categories: command.CatDangerous,
+			Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
+			Handler: session.Handler(rep.infoCommand), InScript: fsm.InfoInScript},
+	}
+}
+
+// field is a line of INFO: its name, and a function that returns its present value.
+type field struct {
+	name  string
+	value func(v *view) string
+}
+
+// section is a section of INFO. It has either fixed fields, or lines that depend on the present state.
+type section struct {
+	title  string
+	fields []field
+	lines  func(v *view, line func(name, value string))
+	extra  bool // shown by "all" and "everything" only
+	// prepare, if not nil, adds to the view what only this section needs. present, if not nil, reports whether there is such a section.
+	prepare func(caller session.Caller, v *view)
+	present func(v *view) bool
+}
+
+// sections lists the sections in the order of the answer.
+func (rep *Reporter) sections() []section {
+	return []section{
+		{title: "Server", fields: serverFields()},
+		{title: "Clients", fields: clientFields()},
+		{title: "Memory", fields: memoryFields()},
+		{title: "Persistence", fields: persistenceFields(), lines: loadingLines},
+		{title: "Stats", fields: statsFields()},
+		{title: "Replication", lines: replicationLines},
+		{title: "CPU", fields: cpuFields()},
+		{title: "Modules"},
+		{title: "Commandstats", lines: commandstatsLines, extra: true},
+		{title: "Errorstats", lines: errorstatsLines},
+		{title: "Latencystats", lines: latencystatsLines, extra: true},
+		{title: "Cluster", fields: []field{{"cluster_enabled",
+			func(v *view) string { return yesNo(v.caller.Client().Options.Clustered) }}}},
+		{title: "Keyspace", lines: keyspaceLines, prepare: rep.countKeys},
+		{title: "Migration", lines: migrationLines},
+		{title: "Raft", fields: raftFields(), lines: digestLines},
+		{title: "Groups", lines: groupLines, present: func(v *view) bool { return v.spread != nil }},
+		{title: "Events", lines: eventLines, extra: true},
+	}
+}
+
+// wantedSections parses the arguments of INFO: the sections given by name, and whether "default" (usual) or "all"
+// was among them.
+func wantedSections(args [][]byte) (names []string, defaults, all bool) {
+	for _, a := range args {
+		switch name := strings.ToLower(string(a)); name {
+		case "default":
+			defaults = true
+		case "all", "everything":
+			all = true
+		default:
+			names = append(names, name)
+		}
+	}
+	return names, defaults || len(args) == 0, all
+}
+
+func (rep *Reporter) infoCommand(caller session.Caller, args [][]byte, out reply.Sink) {
+	if len(args) == 1 {
+		caller.NoteInfo()
+	}
+	names, usual, all := wantedSections(args[1:])
+	caller.AwaitState()
+	v := rep.viewFor(caller)
+	var b strings.Builder
+	for _, section := range rep.sections() {
+		if !(all || usual && !section.extra || slices.Contains(names, strings.ToLower(section.title))) {
+			continue
+		}
+		if section.present != nil && !section.present(v) {
+			continue
+		}
+		if section.prepare != nil {
+			section.prepare(caller, v)
+		}
+		if b.Len() > 0 {
+			b.WriteString("\r\n")
+		}
+		section.write(&b, v)
+	}
+	out.Verbatim("txt", b.String())
+}
+
+func (section *section) write(b *strings.Builder, v *view) {
+	line := func(name, value string) { resp.WriteInfoField(b, name, value) }
+	b.WriteString("# " + section.title + "\r\n")
+	for _, f := range section.fields {
+		line(f.name, f.value(v))
+	}
+	if section.lines != nil {
+		section.lines(v, line)
+	}
+}

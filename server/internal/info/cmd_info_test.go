@@ -1,0 +1,16 @@
+package info
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+func TestInfoValueStaysOneLine(t *testing.T) {
+	t.Parallel()
+	var b strings.Builder
+	s := section{title: "T", fields: []field{{"id", func(*view) string { return "a\r\nrole:slave\u0085é\xff" }}}}
+	if s.write(&b, nil); b.String() != "# T\r\nid:a  role:slave é \r\n" || !utf8.ValidString(b.String()) {
+		t.Errorf("got %q", b.String())
+	}
+}

@@ -1,0 +1,94 @@
+package info
+
+import (
+	"maps"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// MachineFigures are the figures of the machines of all copies. Reading Stats needs their locks.
+type MachineFigures struct {
+	Stats fsm.Stats
+	Nodes []fsm.NodeAddr
+	keys  map[int]int // by group
+}
+
+// MachineFigures returns the figures of the machine. It waits for the machine's lock, which a long command or the load of a snapshot
+// may hold for minutes.
+func (rep *Reporter) MachineFigures() MachineFigures {
+	total, keys := rep.Groups.MachineStats()
+	return MachineFigures{total, rep.Node.Machine.Nodes(), keys}
+}
+
+// Figures are numbers of INFO, for monitoring. Counters count from the start of the process or the last CONFIG RESETSTAT.
+type Figures struct {
+	Hits, Misses, Expired, Evicted uint64 // keys; 0 until Ready, so that entries replayed at the start do not count
+	UsedMemory, DataMemory         int64  // bytes: used_memory and used_memory_dataset
+	MaxMemory, SystemMemory        int64  // bytes: maxmemory and total_system_memory
+	FeatureLevel                   uint64
+
+	Clients, BlockedClients, MaxClients int64  // Clients includes Redis servers that are replicas
+	Accepted, Rejected                  uint64 // connections
+	Received, Sent                      int64  // bytes
+
+	Commands []CommandFigures  // only commands that were called or rejected
+	Errors   map[string]uint64 // the number of error replies by their first word, which a script may have chosen
+
+	Backups              core.BackupStatus
+	BackupsOn, ArchiveOn bool
+
+	Storage groups.Storage // zero before core.Node.Attach
+	Spread  *SpreadFigures // nil unless the cluster is spread
+}
+
+// CommandFigures are the counters of one command or subcommand.
+type CommandFigures struct {
+	Name                    string // as in INFO commandstats
+	Calls, Rejected, Failed uint64
+	Took                    time.Duration       // execution time of all calls
+	Durations               *stats.Distribution // nil if there are none, or latency-tracking is off
+}
+
+// Figures returns the present figures. Those about keys and memory follow from machine, which may be old. Figures does not lock the
+// machine.
+func (rep *Reporter) Figures(machine MachineFigures) Figures {
+	memory := rep.readMemory(machine.Stats)
+	f := Figures{
+		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: rep.Node.Machine.MaxMemory(), SystemMemory: memory.total,
+		Clients: int64(rep.Sessions.Len()), BlockedClients: rep.Sessions.Blocked(), MaxClients: rep.Node.Config.Int("maxclients"),
+		Accepted: rep.Node.Stats.Connections.Load(), Rejected: rep.Node.Stats.Rejected.Load(),
+		Received: rep.Node.Stats.NetIn.Load(), Sent: rep.Node.Stats.NetOut.Load(),
+		Commands: rep.commandFigures(), Errors: maps.Collect(rep.Node.Stats.Errors.ByKind()),
+		Backups: rep.backupStatus(), BackupsOn: rep.backupsOn(), ArchiveOn: rep.Node.Config.Get("archive-dir") != "",
+	}
+	f.FeatureLevel, _ = rep.Node.Machine.FeatureLevels()
+	if c := rep.Node.Cluster(); c != nil {
+		f.Storage, f.Spread = rep.Groups.Storage(c, c.Status(core.RootGroup)), rep.spreadFigures(machine.keys)
+	}
+	if rep.Node.Ready.Load() {
+		since := rep.Node.Stats.SinceReset(machine.Stats)
+		f.Hits, f.Misses, f.Expired, f.Evicted = since.Hits, since.Misses, since.Expired, since.Evicted
+	}
+	return f
+}
+
+// commandFigures returns Figures.Commands.
+func (rep *Reporter) commandFigures() []CommandFigures {
+	var list []CommandFigures
+	for _, e := range rep.Node.Commands.All {
+		c := CommandFigures{Name: e.Name, Calls: e.Stats.Calls.Load(), Rejected: e.Stats.Rejected.Load(), Failed: e.Stats.Failed.Load(),
+			Took: time.Duration(e.Stats.Nanos.Load())}
+		if c.Calls == 0 && c.Rejected == 0 && c.Failed == 0 {
+			continue
+		}
+		if rep.Node.Stats.TracksLatency.Load() {
+			c.Durations = e.Stats.Durations()
+		}
+		list = append(list, c)
+	}
+	return list
+}

@@ -1,0 +1,119 @@
+package info
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/mover"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// SpreadFigures describe the groups and the moves of a spread cluster, as one node sees them.
+type SpreadFigures struct {
+	Map    *clustermap.Map
+	Groups []GroupFigures // one for each group of Map, in its order
+	// Moves are the sums for the moves that this node has driven, in the groups of which it has a copy now. The pauses are the highest
+	// values of these groups. The fields about the present attempt are not set.
+	Moves mover.Progress
+	// RelayStreams counts the connections on which members run commands for this node. RelaySessions counts those in the other direction.
+	RelayStreams, RelaySessions int
+	// LostSlots counts the slots whose groups are abandoned, or have had no leader for longer than request-timeout.
+	LostSlots int
+}
+
+// GroupFigures describe one group.
+type GroupFigures struct {
+	*clustermap.Group
+	Leader string // the ID; empty during an election that this node knows of
+	Bytes  int64  // of this node's copy, or as last reported
+	// Copy is set if this node has a copy, and Current if that has caught up. Raft and LogBytes need a copy.
+	Copy, Current bool
+	Raft          core.Status
+	LogBytes      int64
+	Keys          int // 0 unless Current
+}
+
+// Leads reports whether this node leads the group.
+func (g *GroupFigures) Leads() bool { return g.Copy && g.Raft.State == "leader" }
+
+// spreadFigures returns nil unless the cluster is spread. keys is the result of MachineStats. It locks no machine.
+func (rep *Reporter) spreadFigures(keys map[int]int) *SpreadFigures {
+	c, m := rep.Node.Cluster(), rep.Node.ClusterMap()
+	if c == nil || !m.IsSpread() {
+		return nil
+	}
+	f := &SpreadFigures{Map: m, RelayStreams: rep.Router.Streams(), RelaySessions: rep.Members.Len(),
+		LostSlots: rep.Leaders.LostSlots(m).Len()}
+	for i := range m.Groups {
+		mapped := &m.Groups[i]
+		g := GroupFigures{Group: mapped, Bytes: rep.Groups.GroupBytes(mapped), Copy: rep.Groups.CopyOf(mapped.Number) != nil,
+			Current: rep.Groups.Hosted(mapped.Number) != nil, Keys: keys[mapped.Number]}
+		if id, electing := rep.Leaders.LeaderID(mapped); !electing {
+			g.Leader = id
+		}
+		if g.Copy {
+			g.Raft, g.LogBytes = c.Status(g.Number), c.LogBytes(g.Number)
+		}
+		if driver := rep.Groups.Controller.Load().Mover(g.Number); driver != nil {
+			addProgress(&f.Moves, driver.Progress())
+		}
+		f.Groups = append(f.Groups, g)
+	}
+	return f
+}
+
+func addProgress(all *mover.Progress, p mover.Progress) {
+	all.Attempts += p.Attempts
+	all.Succeeded += p.Succeeded
+	all.Failed += p.Failed
+	all.SlotsMoved += p.SlotsMoved
+	all.KeysMoved += p.KeysMoved
+	all.BytesSent += p.BytesSent
+	all.MedianPause, all.LongestPause = max(all.MedianPause, p.MedianPause), max(all.LongestPause, p.LongestPause)
+}
+
+// count returns the number of data groups that match.
+func (f *SpreadFigures) count(match func(*GroupFigures) bool) (n int) {
+	for i := 1; i < len(f.Groups); i++ {
+		if match(&f.Groups[i]) {
+			n++
+		}
+	}
+	return n
+}
+
+// groupLines writes the section Groups, which only a spread cluster has.
+func groupLines(v *view, line func(name, value string)) {
+	f := v.spread
+	line("groups_mode", string(f.Map.Mode))
+	line("groups_epoch", decimalOf(f.Map.Epoch))
+	line("groups_total", decimalOf(len(f.Groups)-1))
+	line("groups_hosted", decimalOf(f.count(func(g *GroupFigures) bool { return g.Copy })))
+	line("groups_catching_up", decimalOf(f.count(func(g *GroupFigures) bool { return g.Copy && !g.Current })))
+	line("groups_led", decimalOf(f.count((*GroupFigures).Leads)))
+	line("groups_without_leader", decimalOf(f.count(func(g *GroupFigures) bool { return g.Leader == "" })))
+	line("moves_pending_slots", decimalOf(f.Map.Moving().Len()))
+	line("moves_attempts", decimalOf(f.Moves.Attempts))
+	line("moves_attempts_succeeded", decimalOf(f.Moves.Succeeded))
+	line("moves_attempts_failed", decimalOf(f.Moves.Failed))
+	line("moves_slots", decimalOf(f.Moves.SlotsMoved))
+	line("moves_keys", decimalOf(f.Moves.KeysMoved))
+	line("moves_sent_bytes", decimalOf(f.Moves.BytesSent))
+	line("moves_median_pause_usec", decimalOf(f.Moves.MedianPause.Microseconds()))
+	line("moves_longest_pause_usec", decimalOf(f.Moves.LongestPause.Microseconds()))
+	line("relay_streams", decimalOf(f.RelayStreams))
+	line("relay_sessions", decimalOf(f.RelaySessions))
+	for _, g := range f.Groups {
+		role := "none"
+		if g.Current {
+			role = g.Raft.State
+		} else if g.Copy {
+			role = "catching-up"
+		}
+		leader := cmp.Or(v.reporter.Node.ClientAddr(g.Leader), resp.InfoName(g.Leader)) // an ID may contain a comma
+		line("group"+decimalOf(g.Number), fmt.Sprintf("role=%s,leader=%s,slots=%d,incoming=%d,bytes=%d,keys=%d,applied=%d",
+			role, leader, g.Slots.Len(), g.Incoming.Len(), g.Bytes, g.Keys, g.Raft.Applied))
+	}
+}

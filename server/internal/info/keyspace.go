@@ -1,0 +1,128 @@
+package info
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// In a spread cluster, INFO keyspace counts what DBSIZE counts on the same connection: in cluster mode the keys of this node's master, and
+// otherwise those of all groups. Unlike DBSIZE it never fails. For a group that does not answer, it uses the figures that it has.
+
+func keyspaceLines(v *view, line func(name, value string)) {
+	for _, db := range v.keyspace {
+		if db.Keys > 0 {
+			line(fmt.Sprintf("db%d", db.Number), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", db.Keys, db.Expires, db.AverageTTL))
+		}
+	}
+}
+
+// countKeys sets view.keyspace.
+func (rep *Reporter) countKeys(caller session.Caller, v *view) {
+	if v.keyspace = v.machine.Databases; !rep.Node.ClusterMap().IsSpread() || !rep.Node.Ready.Load() {
+		return
+	}
+	caller.Client().Untimed(func() string {
+		caller.HandOff()
+		v.keyspace = rep.countSpreadKeys(caller)
+		return ""
+	})
+}
+
+// countTimeout is how long INFO waits for all groups together.
+const countTimeout = 250 * time.Millisecond
+
+func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats {
+	counted := rep.countedGroups(caller)
+	until := time.Now().Add(countTimeout)
+	parts, copies := make([]fsm.DatabaseStats, len(counted)), make([]*groups.Copy, len(counted))
+	var asking sync.WaitGroup
+	for i, mapped := range counted {
+		if copies[i] = rep.Groups.Serving(mapped.Number); copies[i] == nil {
+			asking.Go(panics.Guard(rep.Node.Fatal, func() { parts[i] = rep.countElsewhere(&mapped) }))
+		}
+	}
+	for i, g := range copies {
+		if g == nil {
+			continue
+		}
+		if rep.Node.Cluster().Status(g.Number).LeaderID != "" {
+			// after an error the figures are older
+			_ = caller.Client().AwaitLevel(g, caller.Client().ReadLevel(g.Leads()), time.Until(until))
+		}
+		parts[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
+	}
+	asking.Wait()
+	list := slices.DeleteFunc(rep.Node.Machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
+	for _, part := range parts {
+		list = groups.AddDatabase(list, part)
+	}
+	return list
+}
+
+// countedGroups returns the groups whose keys of database 0 count for the session.
+func (rep *Reporter) countedGroups(caller session.Caller) []clustermap.Group {
+	m := rep.Node.ClusterMap()
+	scope := caller.Client().Scope(m)
+	return slices.DeleteFunc(slices.Clone(m.Groups), func(g clustermap.Group) bool { return g.Slots.Intersect(scope).IsEmpty() })
+}
+
+// A remoteCount is what this node knows of the keys of a group of which it has no copy.
+type remoteCount struct {
+	last   atomic.Pointer[fsm.DatabaseStats]
+	silent atomic.Bool // the last request has failed
+	asking atomic.Bool // for StartTask
+}
+
+// countElsewhere asks the leader of a group for its keys. After a failure it returns the last answer, and asks only in the background until
+// there is an answer again.
+func (rep *Reporter) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
+	entry, _ := rep.remoteCounts.LoadOrStore(g.Number, new(remoteCount))
+	count := entry.(*remoteCount)
+	ask := func() {
+		ctx, cancel := context.WithTimeout(rep.Node.Ctx, countTimeout)
+		defer cancel()
+		var db fsm.DatabaseStats
+		answer, err := rep.Node.Cluster().Ask(ctx, core.RootGroup, g.Status.Leader, strconv.AppendInt([]byte{AskKeys}, int64(g.Number), 10))
+		if err == nil {
+			_, err = fmt.Sscan(string(answer), &db.Keys, &db.Expires, &db.AverageTTL)
+		}
+		if count.silent.Store(err != nil); err == nil {
+			count.last.Store(&db)
+		}
+	}
+	if count.silent.Load() {
+		rep.Node.StartTask(&count.asking, ask)
+	} else {
+		ask()
+	}
+	if last := count.last.Load(); last != nil {
+		return *last
+	}
+	return fsm.DatabaseStats{}
+}
+
+// AskKeys is the first byte of a request for server.Server.HandleAsk that calls AnswerKeys. The number of a group follows, in decimal.
+const AskKeys = 'K'
+
+// AnswerKeys answers a request of countElsewhere.
+func (rep *Reporter) AnswerKeys(group string) ([]byte, error) {
+	number, err := strconv.Atoi(group)
+	g := rep.Groups.Hosted(number)
+	if err != nil || g == nil {
+		return nil, groups.ErrNoCopy
+	}
+	db := groups.FirstDatabase(g.Machine.Stats().Databases)
+	return fmt.Append(nil, db.Keys, db.Expires, db.AverageTTL), nil
+}

@@ -1,0 +1,115 @@
+package info
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+// This file has the parts of INFO that show long work and events.
+
+// LongWork has the meters of the work that is under way. A pointer is nil while there is no such work.
+type LongWork struct {
+	load      atomic.Pointer[meter.Meter] // data are loaded into the machine
+	receive   atomic.Pointer[meter.Meter] // the leader sends a snapshot
+	migration atomic.Pointer[meter.Meter] // the cluster loads the snapshot of a migration; see MeasureMigration
+}
+
+// ShowLoad makes INFO show that data are being loaded into the machine, in the fields loading and loading_*. m counts their bytes. The
+// caller calls hide when the work has ended.
+func (w *LongWork) ShowLoad(m *meter.Meter) (hide func()) { return show(&w.load, m) }
+
+// ShowReceive is like ShowLoad, for a snapshot that the leader sends and the fields master_sync_*.
+func (w *LongWork) ShowReceive(m *meter.Meter) (hide func()) { return show(&w.receive, m) }
+
+func show(slot *atomic.Pointer[meter.Meter], m *meter.Meter) (hide func()) {
+	slot.Store(m)
+	return func() { slot.CompareAndSwap(m, nil) }
+}
+
+// MeasureMigration copies the progress of a migration's load from the replicated state into a meter. Followers need that, because only
+// the leader has the migrator's meter. The server's tick calls it.
+func (rep *Reporter) MeasureMigration() {
+	source, m := rep.Node.Machine.Source(), rep.LongWork.migration.Load()
+	if !source.Incomplete() {
+		rep.LongWork.migration.Store(nil)
+		return
+	}
+	if m == nil || m.At(time.Now()).Total != source.Total || m.At(time.Now()).Done > source.Offset { // another load has begun
+		m = meter.New(source.Total, meter.Bytes)
+		rep.LongWork.migration.Store(m)
+	}
+	m.Set(source.Offset)
+}
+
+// loadState is what INFO says about loading.
+type loadState struct {
+	// loading says that the node does not have its data yet. async says that it loads new data while it serves the old ones.
+	loading, async bool
+	meter.Reading
+}
+
+func (rep *Reporter) loadState(now time.Time) loadState {
+	ready, m := rep.Node.Ready.Load(), rep.LongWork.load.Load()
+	l := loadState{Reading: meter.Reading{Began: rep.Node.Stats.Started}}
+	l.loading = rep.Node.Cluster() == nil || rep.Node.Machine.Source().Incomplete() || m != nil && !ready
+	l.async = m != nil && !l.loading
+	if m == nil {
+		m = rep.LongWork.migration.Load()
+	}
+	if m != nil {
+		l.Reading = m.At(now)
+	}
+	return l
+}
+
+// loadingLines writes the fields that Redis has only while it loads. Like Redis, it estimates 1 second while it has no estimate.
+func loadingLines(v *view, line func(name, value string)) {
+	l := &v.load
+	if !l.loading && !l.async {
+		return
+	}
+	left, ok := l.Left()
+	if !ok {
+		left = time.Second
+	}
+	line("loading_start_time", decimalOf(l.Began.Unix()))
+	line("loading_total_bytes", decimalOf(l.Total))
+	line("loading_rdb_used_mem", decimalOf(l.Memory))
+	line("loading_loaded_bytes", decimalOf(l.Done))
+	line("loading_loaded_perc", fmt.Sprintf("%.2f", l.Percent()))
+	line("loading_eta_seconds", decimalOf(int64(left/time.Second)))
+}
+
+// syncLines writes master_sync_in_progress, and how much of the leader's snapshot has arrived. A sync is in progress while a follower
+// catches up after its start, or receives a snapshot.
+func syncLines(v *view, line func(name, value string)) {
+	m := v.reporter.LongWork.receive.Load()
+	inProgress := m != nil || !v.replication.known
+	line("master_sync_in_progress", yesNo(inProgress))
+	if !inProgress {
+		return
+	}
+	r := meter.Reading{Idle: -time.Second} // INFO shows -1 until a snapshot begins
+	if m != nil {
+		r = m.At(v.now)
+	}
+	line("master_sync_total_bytes", decimalOf(r.Total))
+	line("master_sync_read_bytes", decimalOf(r.Done))
+	line("master_sync_left_bytes", decimalOf(r.Total-r.Done))
+	line("master_sync_perc", fmt.Sprintf("%.2f", r.Percent()))
+	line("master_sync_last_io_seconds_ago", decimalOf(int64(r.Idle/time.Second)))
+}
+
+// eventLines writes the section Events. The text is last, because it may contain commas.
+func eventLines(v *view, line func(name, value string)) {
+	if v.reporter.Events == nil {
+		return
+	}
+	v.reporter.Events(func(number uint64, at time.Time, kind, text string) {
+		line("event"+decimalOf(number), fmt.Sprintf("time=%d,kind=%s,text=%s", at.UnixMilli(), kind, errs.OneLine(text)))
+	})
+}

@@ -1,0 +1,53 @@
+package info
+
+import (
+	"cmp"
+	"runtime/metrics"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// memory holds the figures for INFO and MEMORY STATS, in bytes.
+type memory struct {
+	use     fsm.MemoryUse
+	used    int64 // used memory: startup, clients, and what use counts
+	startup int64
+	clients int64
+	peak    int64
+
+	allocated int64 // objects in the Go heap, including garbage
+	active    int64 // spans of the Go heap that contain objects
+	mapped    int64 // held by the Go runtime, without what it has returned to the system
+	resident  int64 // the resident set size of the process
+	total     int64 // the memory of the computer
+}
+
+// readMemory returns the current figures.
+func (rep *Reporter) readMemory(machine fsm.Stats) memory {
+	m := memory{use: machine.Memory, startup: rep.Node.Stats.MemoryAtStart, clients: rep.Node.Stats.ClientMemory.Load()}
+	m.used = m.startup + m.use.Used() + m.use.Pending + m.clients
+	rep.Node.Stats.RaisePeak(m.used)
+	m.peak = rep.Node.Stats.PeakMemory.Load()
+	names := []string{"/memory/classes/heap/objects:bytes", "/memory/classes/heap/unused:bytes",
+		"/memory/classes/total:bytes", "/memory/classes/heap/released:bytes"}
+	sample := make([]metrics.Sample, len(names))
+	for i, name := range names {
+		sample[i].Name = name
+	}
+	metrics.Read(sample)
+	at := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
+	m.allocated, m.active, m.mapped = at(0), at(0)+at(1), at(2)-at(3)
+	resident, total := systemMemory()
+	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // without a figure from the system, an estimate
+	return m
+}
+
+// overhead returns how much of the used memory is not data.
+func (m *memory) overhead() int64 { return m.used - m.dataset() }
+
+// dataset returns the size of all keys and values.
+func (m *memory) dataset() int64 { return m.use.Data }
+
+// datasetShare returns the size of the data as a percentage of the memory that was added since the start.
+func (m *memory) datasetShare() float64 { return 100 * core.Fraction(m.dataset(), m.used-m.startup) }

@@ -1,0 +1,171 @@
+package session
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/router"
+)
+
+// authentication says whether the client has proved that it is the user of router.Rights.
+type authentication struct {
+	node         *core.Node
+	conn         *clientconn.Conn
+	client       *router.Client
+	status       *status
+	waiter       *waiter
+	flushPending func() // runs the commands that have been authorized so far
+
+	authenticated bool
+	provisional   bool // authenticated was determined before Ready, so it is checked again; password is the one given, if any
+	password      []byte
+	// changesUsers is set while the session changes ACL users. If it deletes its own user, it still gets the reply.
+	changesUsers atomic.Bool
+}
+
+// forgetUser makes the session that of the default user, as before AUTH. It then counts as authenticated as long
+// as that user needs no password.
+func (a *authentication) forgetUser() {
+	early := !a.node.Ready.Load() // first, as in login
+	u := a.node.Access().Users.Named(acl.Default)
+	a.setUser(u, u.NeedsNoAuth())
+	a.provisional = early
+}
+
+// setUser sets the user of the session.
+func (a *authentication) setUser(u *acl.User, authenticated bool) {
+	a.authenticated, a.provisional, a.password = authenticated, false, nil
+	a.client.Rights = router.Rights{User: u.Name(), Generation: u.Generation()}
+	a.status.show(func(p *profile) { p.user, p.userGeneration, p.configuredUser = u.Name(), u.Generation(), false })
+	a.conn.RESP.SetAuthenticated(authenticated)
+}
+
+// login authenticates the session if user and password are right, and reports whether they are.
+//
+// Until the node has caught up, its users may be old or missing. So login keeps the password until then, and isAuthenticated
+// checks it again with every command, up to the first one after Ready. Whether the node has caught up must be determined
+// before the password is checked.
+func (a *authentication) login(user, password []byte) bool {
+	early := !a.node.Ready.Load()
+	u := a.node.Access().Users.Named(string(user))
+	if u == nil {
+		u = acl.NewUser(string(user), 0, false) // so that refusing an unknown user takes as long as refusing a wrong password
+	}
+	if !u.CheckPassword(password) {
+		return false
+	}
+	a.setUser(u, true)
+	if early {
+		a.provisional, a.password = true, slices.Clone(password)
+		a.status.show(func(p *profile) {
+			p.configuredUser = u == a.node.Start.ConfiguredAccess.Users.Named(a.client.Rights.User)
+		})
+	}
+	return true
+}
+
+// isAuthenticated reports whether the session may use commands that require authentication.
+func (a *authentication) isAuthenticated() bool {
+	if a.provisional {
+		a.provisional = !a.node.Ready.Load()
+		a.client.Rights.Access = nil
+		a.adoptClusterUser()
+		u := a.currentUser()
+		a.authenticated = u != nil && (a.password == nil && u.NeedsNoAuth() || a.password != nil && u.CheckPassword(a.password))
+		a.conn.RESP.SetAuthenticated(a.authenticated)
+	}
+	u := a.currentUser()
+	return u != nil && (a.authenticated || u.NeedsNoAuth())
+}
+
+// adoptClusterUser replaces a user of the configuration by the cluster's user of the same name, once the node knows that one. The caller
+// checks the password again.
+func (a *authentication) adoptClusterUser() {
+	now := a.node.Access()
+	if u := now.Users.Named(a.client.Rights.User); u != nil && now != a.node.Start.ConfiguredAccess &&
+		a.status.shown.Load().configuredUser {
+		a.client.Rights.Generation = u.Generation()
+		a.status.show(func(p *profile) { p.userGeneration, p.configuredUser = u.Generation(), false })
+	}
+}
+
+// currentUser returns the session's user as this node knows it now, or nil if it was deleted. When users have changed, it first
+// executes the pending request, which was authorized by the old ones.
+func (a *authentication) currentUser() *acl.User {
+	if now := a.node.Access(); now != a.client.Rights.Access {
+		a.flushPending()
+		a.client.Rights.Update(now)
+	}
+	return a.client.Rights.Rules
+}
+
+// awaitNewerAccess calls awaitState, and reports whether the ACL users have changed since the command was refused. It is called
+// before the client gets the error, since the user may just have got the right through another node.
+func (a *authentication) awaitNewerAccess() bool {
+	a.waiter.awaitState()
+	return a.node.Access() != a.client.Rights.Access
+}
+
+// awaitUsers waits until the node knows whether a new connection needs a password, as far as that is possible within a short time. Then
+// it authenticates the connection if it needs none.
+func (a *authentication) awaitUsers(startWait time.Duration) {
+	left := startWait - time.Since(a.node.Stats.Started)
+	if left > 0 && !a.node.Ready.Load() {
+		select {
+		case <-a.node.Start.CaughtUp:
+		case <-a.client.Deadline.Begin(left).Done():
+		}
+		a.client.Deadline.End()
+		a.client.Delays.Add(a.status.created)
+		a.forgetUser()
+	}
+	if a.authenticated && !a.node.Leads() { // a password may just have been set through another node
+		a.waiter.awaitState()
+		a.forgetUser()
+	}
+}
+
+// awaitPassword waits until the node can check a password. It returns an error text if that is not possible yet.
+//
+// A node that is not ready may have an old password. If the client's password does not match, the node first catches up. Without a leader
+// it does not wait, and checks against the password that it has.
+func (a *authentication) awaitPassword(user, password []byte) string {
+	if a.node.Ready.Load() {
+		a.waiter.awaitState()
+		return ""
+	}
+	u, c := a.node.Access().Users.Named(string(user)), a.node.Cluster()
+	switch {
+	case u != nil && u.CheckPassword(password) && !(u.NoPass() && u.Name() == acl.Default): // the default user begins without a password
+		return ""
+	case c == nil:
+		return errs.Loading
+	case c.Status(core.RootGroup).LeaderID == "":
+		return ""
+	}
+	return a.client.Untimed(a.waiter.awaitStart)
+}
+
+// awaitCluster is for handlers that may run before Ready, and are about to wait for the cluster. It waits for Ready, and checks the client
+// against the cluster's users. It returns an error text if the command must not go on.
+func (a *authentication) awaitCluster() string {
+	if a.node.Cluster() == nil {
+		return errs.NotJoined
+	}
+	if text := a.waiter.awaitStart(); text != "" || !a.provisional {
+		return text
+	}
+	before := a.client.Rights.Rules
+	switch {
+	case !a.isAuthenticated():
+		return errs.NoAuth
+	case before != nil && !before.SameRights(a.client.Rights.Rules):
+		return errs.Rights
+	}
+	return ""
+}

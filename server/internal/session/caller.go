@@ -1,0 +1,170 @@
+package session
+
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// A Caller is the client that has sent a command, as a Handler sees it. It is valid until the Handler returns, on that goroutine.
+// Methods that wait return the error text for the client, or an empty string.
+type Caller struct{ s *session }
+
+// A Resource is something that a command leaves open for later commands of the same client.
+type Resource interface {
+	// Release is called when the Resource is replaced, at RESET, or when the session ends.
+	Release()
+}
+
+// Client returns the caller's settings, rights and deadline. It also runs commands on data.
+func (c Caller) Client() *router.Client { return c.s.client }
+
+// Out returns the buffer behind the Handler's reply.Sink, which also takes encoded replies.
+func (c Caller) Out() *output.Buffer { return c.s.out }
+
+// Command returns the command that is running.
+func (c Caller) Command() *commands.Info { return c.s.status.command.Load() }
+
+// DB returns the selected database.
+func (c Caller) DB() int { return c.s.db }
+
+// InExec reports whether the command is part of a transaction.
+func (c Caller) InExec() bool { return c.s.batch.inExec }
+
+// IsAuthenticated reports whether the caller may use commands that require authentication.
+func (c Caller) IsAuthenticated() bool { return c.s.auth.isAuthenticated() }
+
+// AtPlainPort reports whether the caller is connected to plain-port.
+func (c Caller) AtPlainPort() bool { return c.s.conn.Plain }
+
+// Mode returns the mode that INFO and HELLO show.
+func (c Caller) Mode() string {
+	if c.s.client.Options.Clustered {
+		return "cluster"
+	}
+	return "standalone"
+}
+
+// NoteInfo records that the caller has sent INFO without arguments; see LooksLikeCLI.
+func (c Caller) NoteInfo() { c.s.status.sentInfo = true }
+
+// LooksLikeCLI reports whether the caller behaves like redis-cli --cluster: it has sent INFO, and has set no names.
+func (c Caller) LooksLikeCLI() bool {
+	p := c.s.status.profile()
+	return c.s.status.sentInfo && p.name == "" && p.libName == ""
+}
+
+// NoteNodes records that the caller has sent CLUSTER NODES; see Host.DisconnectSoon.
+func (c Caller) NoteNodes() { c.s.status.listsNodes.Store(true) }
+
+// Resource returns what SetResource has set, or nil.
+func (c Caller) Resource() Resource { return c.s.life.resource }
+
+// SetResource releases the caller's Resource, and replaces it by r, which may be nil.
+func (c Caller) SetResource(r Resource) { c.s.life.setResource(r) }
+
+// InputEnded reads ahead without waiting, and reports whether it has reached the end of the caller's input.
+func (c Caller) InputEnded() bool { return c.s.conn.RESP.ReadAhead() }
+
+// HangUp sends the replies so far and closes the connection at once. The command gets no reply.
+func (c Caller) HangUp() { c.s.hangUp() }
+
+// CloseSilently closes the connection after the command, which gets no reply.
+func (c Caller) CloseSilently() { c.s.replyMode.silent, c.s.life.closing = true, true }
+
+// HandOver ends the session after the command, and makes the Host keep connections for the next server. That one sends the reply.
+func (c Caller) HandOver() {
+	c.s.host.keeper.wanted.Store(true)
+	c.s.life.meets, c.s.life.closing = true, true
+}
+
+// HandOff lets another worker serve the other clients. A Handler calls it before long work that does not use the Client's Deadline.
+func (c Caller) HandOff() { c.s.turnLock.handOff() }
+
+// AwaitCluster waits until the node is ready, and checks the caller against the cluster's users. A Handler that may run earlier calls it
+// before it waits for the cluster.
+func (c Caller) AwaitCluster() string { return c.s.auth.awaitCluster() }
+
+// AwaitState waits until the replicated state is as new as the caller's reads require. It gives up after core.StateTimeout.
+func (c Caller) AwaitState() { c.s.waiter.awaitState() }
+
+// AwaitLeader waits until this node leads a group or hears from its leader, for at most limit.
+func (c Caller) AwaitLeader(number int, limit time.Duration) string {
+	return c.s.waiter.awaitLeader(number, limit)
+}
+
+// AwaitOwnWrites waits until this node has applied the caller's writes in group 0.
+func (c Caller) AwaitOwnWrites() string { return c.s.client.AwaitOwnWrites(c.s.host.groups.Root) }
+
+// AwaitReadIndex waits until this node has applied everything that the leader had applied at the time of the call. Otherwise a
+// command could be rejected because of a state that has already changed elsewhere.
+func (c Caller) AwaitReadIndex() string {
+	s := c.s
+	if text := s.auth.awaitCluster(); text != "" {
+		return text
+	}
+	return s.client.AwaitLevel(s.host.groups.Root, consistency.Level{Kind: consistency.Linearizable}, s.node.Settings.RequestTimeout())
+}
+
+// ProposeItem proposes an internal item to group 0, and returns its reply or an error text.
+func (c Caller) ProposeItem(item []byte) (reply []byte, text string) {
+	s := c.s
+	if text := s.client.Untimed(s.auth.awaitCluster); text != "" {
+		return nil, text
+	}
+	result := &s.client.Propose(s.host.groups.Root, item)[0]
+	if result.Failure != "" {
+		return nil, result.Failure
+	}
+	return result.Reply, ""
+}
+
+// ChangeUsers proposes an item that changes users. If the session's own user no longer exists afterwards, the session ends
+// after the reply.
+func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
+	s := c.s
+	s.auth.changesUsers.Store(true)
+	defer s.auth.changesUsers.Store(false)
+	answer, text := c.ProposeItem(item)
+	if text == "" {
+		_ = s.client.AwaitOwnWrites(s.host.groups.Root) // on an error, the session ends once this node has applied the change
+	}
+	u := s.node.Machine.Access().Users.Named(s.client.Rights.User)
+	s.life.closing = s.life.closing || u == nil || u.Generation() != s.client.Rights.Generation
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	s.out.WriteRaw(answer)
+	if len(answer) > 0 && answer[0] == '-' {
+		s.out.Errors++
+	}
+}
+
+// RunAtSlot runs the Task of the present command in the group that has a slot, and returns the reply.
+func (c Caller) RunAtSlot(slot int, args [][]byte) []byte {
+	s := c.s
+	if s.node.Cluster() == nil && s.node.ClusterMap().IsSpread() {
+		return resp.AppendError(nil, errs.Loading)
+	}
+	if text := s.client.Untimed(s.auth.awaitCluster); text != "" {
+		return resp.AppendError(nil, text)
+	}
+	return s.client.RunTask(s.status.command.Load(), s.db, slot, args)
+}
+
+// ClusterLinks returns the connections to the other nodes in cluster mode. Otherwise there are none, as in Redis.
+func (c Caller) ClusterLinks() []topology.Link {
+	s := c.s
+	if cluster := s.node.Cluster(); cluster != nil && s.client.Options.Clustered {
+		return cluster.Links()
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package session
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// AuthCommands declares AUTH and HELLO.
+func AuthCommands() []*command.Spec {
+	const flags = command.NoScript | command.Loading | command.Stale | command.Fast | command.NoAuth | command.AllowBusy
+	return []*command.Spec{
+		{Name: "auth", Usage: "[username] password", Summary: "Authenticate to the server", Since: "1.0.0", Group: "connection",
+			Complexity: "O(N) where N is the number of passwords defined for the user", Flags: flags, Handler: handler(authCommand),
+			Hooks: Hooks{Secrets: SecretsFrom(1)}},
+		{Name: "hello", Usage: "arguments=[protover [AUTH username password] [SETNAME clientname]]",
+			Summary: "Handshake with Redis", Since: "6.0.0", Group: "connection", Complexity: "O(1)", Flags: flags,
+			Handler: handler(helloCommand),
+			Hooks:   Hooks{Secrets: func(args [][]byte) []int { return SecretsBehind(nil, args, "AUTH", 2) }}},
+	}
+}
+
+func authCommand(s *session, args [][]byte, out reply.Sink) {
+	user, password := []byte(acl.Default), args[1]
+	if len(args) > 3 {
+		out.Error(errs.Syntax)
+		return
+	}
+	if len(args) == 3 {
+		user, password = args[1], args[2]
+	}
+	switch text := s.auth.awaitPassword(user, password); {
+	case text != "":
+		out.Error(text)
+	case len(args) == 2 && s.node.Access().Users.Named(acl.Default).NoPass():
+		out.Error(errs.NoPassword)
+	case !login(s, user, password, args[0]):
+		out.Error(errs.WrongPass)
+	default:
+		out.Status("OK")
+	}
+}
+
+// greeting holds the arguments of HELLO.
+type greeting struct {
+	protocol       int
+	user, password []byte // user is nil if there is no AUTH
+	name           []byte // nil if there is no SETNAME
+}
+
+// parseHello parses the arguments of HELLO. It returns an error text if they are invalid.
+func parseHello(args [][]byte, protocol int) (greeting, string) {
+	g := greeting{protocol: protocol}
+	if len(args) < 2 {
+		return g, ""
+	}
+	n, err := strconv.ParseInt(string(args[1]), 10, 64)
+	if err != nil {
+		return g, errs.Protover
+	}
+	if n != 2 && n != 3 {
+		return g, errs.NoProto
+	}
+	g.protocol = int(n)
+	for i := 2; i < len(args); i++ {
+		more := len(args) - 1 - i
+		switch option := strings.ToLower(string(args[i])); {
+		case option == "auth" && more >= 2:
+			g.user, g.password = args[i+1], args[i+2]
+			i += 2
+		case option == "setname" && more >= 1:
+			g.name = args[i+1]
+			if !validName(g.name) {
+				return g, errs.ClientName
+			}
+			i++
+		default:
+			return g, "ERR Syntax error in HELLO option '" + string(args[i]) + "'"
+		}
+	}
+	return g, ""
+}
+
+func helloCommand(s *session, args [][]byte, out reply.Sink) {
+	g, text := parseHello(args, s.out.Protocol())
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	if g.user == nil {
+		s.waiter.awaitState()
+	} else if text := s.auth.awaitPassword(g.user, g.password); text != "" {
+		out.Error(text)
+		return
+	}
+	if g.user != nil && !login(s, g.user, g.password, args[0]) {
+		out.Error(errs.WrongPass)
+		return
+	}
+	if !s.auth.isAuthenticated() {
+		out.Error(errs.HelloNoAuth)
+		return
+	}
+	if g.name != nil {
+		s.status.show(func(p *profile) { p.name = string(g.name) })
+	}
+	s.setProtocol(g.protocol)
+	s.status.show(func(p *profile) { p.resp = g.protocol })
+	greet(s, out)
+}
+
+// greet writes the reply to HELLO.
+func greet(s *session, out reply.Sink) {
+	role := "replica"
+	if s.host.leaders.IsMaster(s.client.Options.Clustered) {
+		role = "master"
+	}
+	out.Map(7)
+	out.Text("server")
+	out.Text("redis")
+	out.Text("version")
+	out.Text(core.RedisVersion)
+	out.Text("proto")
+	out.Int(int64(s.out.Protocol()))
+	out.Text("id")
+	out.Int(int64(s.id))
+	out.Text("mode")
+	out.Text(Caller{s}.Mode())
+	out.Text("role")
+	out.Text(role)
+	out.Text("modules")
+	out.Array(0)
+}
+
+// validName reports whether a name has only characters that cannot break the format of CLIENT LIST.
+func validName(name []byte) bool {
+	for _, c := range name {
+		if c < '!' || c > '~' {
+			return false
+		}
+	}
+	return true
+}
+
+// login authenticates the session, or adds the failure to ACL LOG. verb is the command that contained the password.
+func login(s *session, user, password, verb []byte) bool {
+	ok := s.auth.login(user, password)
+	if !ok {
+		s.denied(stats.Denial{Reason: "auth", Object: string(verb), User: string(user)})
+	}
+	return ok
+}

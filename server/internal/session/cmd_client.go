@@ -1,0 +1,259 @@
+package session
+
+import (
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// ClientCommands declares CLIENT.
+func ClientCommands() []*command.Spec {
+	const own = command.NoScript | command.Loading | command.Stale | command.KeepCaching
+	const admin = own | command.Admin
+	const all = "O(N) where N is the number of client connections"
+	return []*command.Spec{{Name: "client", Summary: "A container for client connection commands", Since: "2.4.0",
+		Group: "connection", Complexity: "Depends on subcommand.", Sub: append(trackingCommands(), []*command.Spec{
+			{Name: "getname", Summary: "Get the current connection name", Since: "2.6.9", Complexity: "O(1)", Flags: own,
+				Handler: handler(clientGetname)},
+			{Name: "id", Summary: "Return the ID of the current connection", Since: "5.0.0", Complexity: "O(1)", Flags: own,
+				Handler: handler(clientID)},
+			{Name: "info", Summary: "Return the line of CLIENT LIST for the current connection", Since: "6.2.0", Complexity: "O(1)",
+				Flags: own, Tips: []string{"nondeterministic_output"}, Handler: handler(clientInfo)},
+			{Name: "kill", Usage: killUsage,
+				Summary: "Close the connections that match the filters", Since: "2.4.0", Complexity: all, Flags: admin,
+				Handler: handler(clientKill)},
+			{Name: "list", Usage: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
+				Summary: "List the client connections", Since: "2.4.0", Complexity: all, Flags: admin,
+				Tips: []string{"nondeterministic_output"}, Handler: handler(clientList)},
+			{Name: "no-evict", Usage: "enabled=<ON | OFF>", Summary: "Choose whether the current connection is exempt from client eviction",
+				Since: "7.0.0", Complexity: "O(1)", Flags: admin, Handler: handler(clientNoEvict)},
+			{Name: "no-touch", Usage: "enabled=<ON | OFF>",
+				Summary: "Choose whether reads of the current connection leave the access times of keys unchanged", Since: "7.2.0",
+				Complexity: "O(1)", Flags: own, Handler: handler(clientNoTouch),
+				Differs: "Writes change access times in any case."},
+			{Name: "pause", Usage: "timeout:integer mode=[WRITE | ALL]",
+				Summary: "Suspend the commands of this node's clients for some time", Since: "2.9.50",
+				Complexity: "O(1)", Flags: admin, Handler: handler(clientPause),
+				Differs: "It affects the clients of this node only. Keys still expire during the pause."},
+			{Name: "reply", Usage: "<ON | OFF | SKIP>", Summary: "Choose whether commands get a reply", Since: "3.2.0",
+				Complexity: "O(1)", Flags: own, Handler: handler(clientReply)},
+			{Name: "setinfo", Usage: "<LIB-NAME libname | LIB-VER libver>", Summary: "Set the name or the version of the client library",
+				Since: "7.2.0", Complexity: "O(1)", Flags: own, Handler: handler(clientSetinfo)},
+			{Name: "setname", Usage: "connection-name", Summary: "Set the current connection name", Since: "2.6.9",
+				Complexity: "O(1)", Flags: own, Handler: handler(clientSetname)},
+			{Name: "unblock", Usage: "client-id [TIMEOUT | ERROR]", Summary: "Unblock a client that waits in a blocking command",
+				Since:      "5.0.0",
+				Complexity: "O(log N) where N is the number of client connections", Flags: admin, Handler: handler(clientUnblock)},
+			{Name: "unpause", Summary: "End CLIENT PAUSE before its time", Since: "6.2.0",
+				Complexity: "O(N) Where N is the number of paused clients", Flags: admin, Handler: handler(clientUnpause)},
+			clientHelp(),
+		}...)}}
+}
+
+func clientHelp() *command.Spec {
+	spec := command.HelpSub("5.0.0", Handler(Help))
+	spec.Flags |= command.KeepCaching
+	return spec
+}
+
+// killUsage describes the filters of CLIENT KILL, which can be combined.
+const (
+	killFilters = "[ID client-id] | [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | " +
+		"[LADDR ip:port] | [SKIPME yes/no]"
+	killUsage = "filter=<ip:port | new-format=<" + killFilters + "> [" + killFilters + " ...]>"
+)
+
+func clientID(s *session, _ [][]byte, out reply.Sink) { out.Int(int64(s.id)) }
+
+func clientGetname(s *session, _ [][]byte, out reply.Sink) {
+	if name := s.status.profile().name; name != "" {
+		out.Text(name)
+	} else {
+		out.Null()
+	}
+}
+
+func clientSetname(s *session, args [][]byte, out reply.Sink) {
+	if !validName(args[2]) {
+		out.Error(errs.ClientName)
+		return
+	}
+	s.status.show(func(p *profile) { p.name = string(args[2]) })
+	out.Status("OK")
+}
+
+func clientSetinfo(s *session, args [][]byte, out reply.Sink) {
+	attribute, value := strings.ToLower(string(args[2])), string(args[3])
+	switch {
+	case attribute != "lib-name" && attribute != "lib-ver":
+		out.Error("ERR Unrecognized option '" + string(args[2]) + "'")
+		return
+	case !validName(args[3]):
+		out.Error("ERR " + attribute + " cannot contain spaces, newlines or special characters.")
+		return
+	case attribute == "lib-name":
+		s.status.show(func(p *profile) { p.libName = value })
+	default:
+		s.status.show(func(p *profile) { p.libVersion = value })
+	}
+	out.Status("OK")
+}
+
+func clientNoEvict(s *session, args [][]byte, out reply.Sink) {
+	setOnOff(s, args[2], out, func(p *profile, on bool) { p.noEvict = on })
+}
+
+func clientNoTouch(s *session, args [][]byte, out reply.Sink) {
+	setOnOff(s, args[2], out, func(p *profile, on bool) { p.noTouch = on })
+}
+
+// setOnOff parses ON or OFF, applies it to the profile with set, and replies.
+func setOnOff(s *session, word []byte, out reply.Sink, set func(p *profile, on bool)) {
+	on := command.IsWord(word, "ON")
+	if !on && !command.IsWord(word, "OFF") {
+		out.Error(errs.Syntax)
+		return
+	}
+	s.status.show(func(p *profile) { set(p, on) })
+	out.Status("OK")
+}
+
+// clientReply is the only handler that may leave a command without a reply.
+func clientReply(s *session, args [][]byte, out reply.Sink) {
+	replies, ok := s.replyMode.set(string(args[2]))
+	switch {
+	case !ok:
+		out.Error(errs.Syntax)
+	case replies:
+		out.Status("OK")
+	}
+}
+
+func clientInfo(s *session, args [][]byte, out reply.Sink) {
+	s.status.argBytes.Store(argBytes(args))
+	out.Verbatim("txt", string(append(s.appendLine(nil, time.Now()), '\n')))
+	s.status.argBytes.Store(0)
+}
+
+func clientList(s *session, args [][]byte, out reply.Sink) {
+	f, text := parseClientList(args[2:])
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	var b []byte
+	now := time.Now()
+	s.status.argBytes.Store(argBytes(args))
+	for _, other := range f.from(&s.host.sessions) {
+		b = append(other.appendLine(b, now), '\n')
+	}
+	s.status.argBytes.Store(0)
+	out.Verbatim("txt", string(b))
+}
+
+// clientKill closes connections. The old form, whose only argument is an address, has
+// different replies.
+func clientKill(s *session, args [][]byte, out reply.Sink) {
+	s.waiter.awaitState() // for the names of the users
+	f, text := parseClientKill(args[2:], s.node.Machine.Access().Users)
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	killed := 0
+	for _, other := range s.host.sessions.list() {
+		if f.skipMe && other == s || !f.selects(other) {
+			continue
+		}
+		killed++
+		if other == s {
+			s.life.closing = true // once the reply is out
+		} else {
+			other.kill()
+		}
+	}
+	switch {
+	case len(args) > 3:
+		out.Int(int64(killed))
+	case killed == 0:
+		out.Error("ERR No such client")
+	default:
+		out.Status("OK")
+	}
+}
+
+// clientUnblock ends the blocking command of a client that is connected to this node.
+func clientUnblock(s *session, args [][]byte, out reply.Sink) {
+	why, how := groups.EndTimeout, fsm.UnblockTimeout
+	id, ok := fsm.ParseInt(args[2])
+	switch {
+	case len(args) > 4:
+		out.Error(errs.SubcommandArgs("CLIENT", args[1]))
+		return
+	case len(args) == 4 && command.IsWord(args[3], "ERROR"):
+		why, how = groups.EndError, fsm.UnblockError
+	case len(args) == 4 && !command.IsWord(args[3], "TIMEOUT"):
+		out.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+		return
+	}
+	if !ok {
+		out.Error(errs.NotInteger)
+		return
+	}
+	b := s.host.sessions.blocked(uint64(id))
+	switch {
+	case b == nil || b.End == nil: // not blocked, or only by CLIENT PAUSE
+		out.Int(0)
+	case b.Origin == nil:
+		b.Finish(why)
+		out.Int(1)
+	default:
+		proposeUnblock(s, b.Group, fsm.Unblock(*b.Origin, how))
+	}
+}
+
+// proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. A node that is leaving the group ends the waiting by itself.
+func proposeUnblock(s *session, g *groups.Copy, item []byte) {
+	if g.Enter() != nil {
+		defer g.Exit()
+		if result := &s.client.Propose(g, item)[0]; !result.Refused {
+			s.out.WriteReply(result.Reply)
+			return
+		}
+	}
+	s.out.Int(0)
+}
+
+func clientPause(s *session, args [][]byte, out reply.Sink) {
+	kind := pauseAll
+	switch {
+	case len(args) > 4:
+		out.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try CLIENT HELP.")
+		return
+	case len(args) == 4 && strings.EqualFold(string(args[3]), "write"):
+		kind = pauseWrites
+	case len(args) == 4 && !strings.EqualFold(string(args[3]), "all"):
+		out.Error("ERR CLIENT PAUSE mode must be WRITE or ALL")
+		return
+	}
+	ms, text := parseTimeout(args[2])
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	if ms > 0 {
+		s.host.paused.begin(kind, time.Now().Add(core.Milliseconds(ms)))
+	}
+	out.Status("OK")
+}
+
+func clientUnpause(s *session, _ [][]byte, out reply.Sink) {
+	s.host.Unpause()
+	out.Status("OK")
+}

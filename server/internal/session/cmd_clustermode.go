@@ -1,0 +1,61 @@
+package session
+
+import (
+	"bytes"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// clusterRefusalOf returns commandRules.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other
+// than 0 or keys that they do not name, and scripts with the flag no-cluster.
+func clusterRefusalOf(spec *command.Spec) func(m *fsm.Machine, args [][]byte) string {
+	switch spec.FullName() {
+	case "move":
+		return func(*fsm.Machine, [][]byte) string { return errs.ClusterMove }
+	case "swapdb":
+		return func(*fsm.Machine, [][]byte) string { return errs.ClusterSwap }
+	case "copy":
+		return refuseCopy
+	case "sort", "sort_ro":
+		return func(_ *fsm.Machine, args [][]byte) string {
+			if option := spec.DynamicKeysOption(args); option != "" {
+				return "ERR " + option + " option of SORT denied in Cluster mode."
+			}
+			return ""
+		}
+	}
+	if spec.Script == 0 {
+		return nil
+	}
+	return func(m *fsm.Machine, args [][]byte) string {
+		mayHaveFlags := spec.Script != command.BySource || bytes.HasPrefix(args[1], []byte("#!"))
+		if mayHaveFlags && m.HintScript(spec, args).NoCluster {
+			return errs.ClusterScript
+		}
+		return ""
+	}
+}
+
+// refuseCopy refuses COPY to another database. If an option is invalid, the command replies with that error itself.
+func refuseCopy(m *fsm.Machine, args [][]byte) (text string) {
+	for i := 3; i < len(args); i++ {
+		if command.IsWord(args[i], "REPLACE") {
+			continue
+		}
+		if !command.IsWord(args[i], "DB") || i+1 == len(args) {
+			return ""
+		}
+		i++
+		switch n, ok := fsm.ParseInt(args[i]); {
+		case !ok || n < 0 || n >= int64(m.Databases()):
+			return ""
+		case n == 0:
+			text = "" // of several, the last one counts
+		default:
+			text = errs.ClusterCopy
+		}
+	}
+	return text
+}

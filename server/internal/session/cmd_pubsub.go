@@ -1,0 +1,180 @@
+package session
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/pubsub"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// PubSubCommands declares the commands about subscriptions. PUBLISH goes through the log, so package fsm declares it.
+func PubSubCommands() []*command.Spec {
+	const (
+		flags  = command.PubSub | command.Loading | command.Stale
+		own    = flags | command.NoScript | command.AllowSubscriber
+		joins  = "O(N) where N is the number of channels to subscribe to."
+		leaves = "O(N) where N is the number of channels to unsubscribe."
+		all    = "The subscribers of all nodes count. Those of a node that is down count for up to five seconds."
+		late   = "A follower first waits, for at most a second, until it has applied all messages that were published before. " +
+			"The command is refused while the node loads its data."
+	)
+	channels := func(f command.ChannelFlags) command.ChannelSpec {
+		return command.ChannelSpec{Flags: f, First: 1, Last: -1}
+	}
+	starts := Hooks{StartsMessages: true}
+	return []*command.Spec{
+		{Name: "subscribe", Usage: "channel [channel ...]", Summary: "Subscribe to channels", Since: "2.0.0", Group: "pubsub",
+			Complexity: joins, Flags: own, Channels: channels(command.ChannelSubscribe), Handler: subscribeTo(pubsub.Channel),
+			Hooks: starts, Differs: late},
+		{Name: "psubscribe", Usage: "pattern [pattern ...]", Summary: "Subscribe to channels that match patterns", Since: "2.0.0",
+			Group: "pubsub", Complexity: "O(N) where N is the number of patterns to subscribe to.", Flags: own,
+			Channels: channels(command.ChannelSubscribe | command.ChannelPattern), Handler: subscribeTo(pubsub.Pattern), Hooks: starts,
+			Differs: late},
+		{Name: "ssubscribe", Usage: "shardchannel [shardchannel ...]", Summary: "Subscribe to shard channels", Since: "7.0.0",
+			Group:      "pubsub",
+			Complexity: joins, Flags: own, Keys: command.AllKeys(command.NotKey), Channels: channels(command.ChannelSubscribe),
+			Handler: subscribeTo(pubsub.ShardChannel), Hooks: starts, Differs: late},
+		{Name: "unsubscribe", Usage: "[channel [channel ...]]", Summary: "Unsubscribe from some channels, or from all", Since: "2.0.0",
+			Group:      "pubsub",
+			Complexity: leaves, Flags: own, Channels: channels(command.ChannelUnsubscribe), Handler: unsubscribeFrom(pubsub.Channel)},
+		{Name: "punsubscribe", Usage: "[pattern [pattern ...]]", Summary: "Unsubscribe from some patterns, or from all", Since: "2.0.0",
+			Group: "pubsub", Complexity: "O(N) where N is the number of patterns to unsubscribe.", Flags: own,
+			Channels: channels(command.ChannelUnsubscribe | command.ChannelPattern), Handler: unsubscribeFrom(pubsub.Pattern)},
+		{Name: "sunsubscribe", Usage: "[shardchannel [shardchannel ...]]", Summary: "Unsubscribe from some shard channels, or from all",
+			Since: "7.0.0", Group: "pubsub",
+			Complexity: leaves, Flags: own, Keys: command.AllKeys(command.NotKey), Channels: channels(command.ChannelUnsubscribe),
+			Handler: unsubscribeFrom(pubsub.ShardChannel)},
+		{Name: "pubsub", Summary: "A container for commands about subscriptions", Since: "2.8.0", Group: "pubsub",
+			Complexity: "Depends on subcommand.", Sub: []*command.Spec{
+				{Name: "channels", Usage: "[pattern]", Summary: "List the channels that have subscribers", Since: "2.8.0",
+					Complexity: "O(N) where N is the number of channels with subscribers.", Flags: flags,
+					Handler: listChannels(pubsub.Channel), Differs: all},
+				{Name: "numpat", Summary: "Return the number of patterns that have subscribers", Since: "2.8.0",
+					Complexity: "O(N) where N is the number of patterns.", Flags: flags,
+					Handler: handler(pubsubNumpat), Differs: all},
+				{Name: "numsub", Usage: "[channel [channel ...]]", Summary: "Return the number of subscribers of each channel",
+					Since:      "2.8.0",
+					Complexity: "O(N) for the N channels that are named.", Flags: flags, Handler: countSubscribers(pubsub.Channel),
+					Differs: all},
+				{Name: "shardchannels", Usage: "[pattern]", Summary: "List the shard channels that have subscribers", Since: "7.0.0",
+					Complexity: "O(N) where N is the number of shard channels with subscribers.", Flags: flags,
+					Handler: listChannels(pubsub.ShardChannel), Differs: all},
+				{Name: "shardnumsub", Usage: "[shardchannel [shardchannel ...]]",
+					Summary: "Return the number of subscribers of each shard channel", Since: "7.0.0",
+					Complexity: "O(N) for the N shard channels that are named.", Flags: flags,
+					Handler: countSubscribers(pubsub.ShardChannel), Differs: all},
+				command.HelpSub("6.2.0", Handler(Help)),
+			}},
+	}
+}
+
+// The first words of confirmations.
+var (
+	subscribed   = [pubsub.Kinds]string{"subscribe", "psubscribe", "ssubscribe"}
+	unsubscribed = [pubsub.Kinds]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
+)
+
+// subscribeTo returns the handler of SUBSCRIBE and its variants. Their confirmations are pushed, so CLIENT REPLY OFF does not
+// suppress them.
+func subscribeTo(kind pubsub.Kind) handler {
+	return func(s *session, args [][]byte, out reply.Sink) {
+		if kind == pubsub.ShardChannel && s.batch.inExec {
+			out.Error(errs.DenyBlocking("SSUBSCRIBE"))
+			return
+		}
+		s.subs.awaitPublished()
+		s.outbox.Enable()
+		for _, name := range args[1:] {
+			s.node.Hub.Subscribe(s.subs.subscriber, kind, string(name), func() { confirm(s, subscribed[kind], name, kind) })
+		}
+		s.subs.changed = true
+		s.subs.subscriber.UpdateMode()
+		s.reviewSubscriptions()
+	}
+}
+
+// unsubscribeFrom returns the handler of UNSUBSCRIBE and its variants. Without names, all subscriptions of the kind end.
+func unsubscribeFrom(kind pubsub.Kind) handler {
+	return func(s *session, args [][]byte, _ reply.Sink) {
+		s.outbox.Enable()
+		names := args[1:]
+		if len(names) == 0 {
+			for _, name := range s.subs.subscriber.Names(kind) {
+				names = append(names, []byte(name))
+			}
+		}
+		for _, name := range names {
+			s.node.Hub.Unsubscribe(s.subs.subscriber, kind, string(name), func() { confirm(s, unsubscribed[kind], name, kind) })
+		}
+		if len(names) == 0 {
+			confirm(s, unsubscribed[kind], nil, kind)
+		}
+		s.subs.changed = s.subs.changed || len(names) > 0
+		s.subs.subscriber.UpdateMode()
+	}
+}
+
+// confirm confirms the start or end of a subscription; name is nil if there was none to end. The confirmation goes through the
+// outbox, which keeps it in order with messages. Within EXEC it is a reply among the others.
+func confirm(s *session, word string, name []byte, kind pubsub.Kind) {
+	w := &s.out.Writer
+	if !s.batch.inExec || s.replyMode.silent {
+		w = new(resp.Writer)
+		w.SetProtocol(s.out.Protocol())
+		defer func() { s.outbox.PushBytes(w.Buf) }()
+	}
+	w.Push(3)
+	w.Text(word)
+	if name == nil {
+		w.Null()
+	} else {
+		w.Bulk(name)
+	}
+	w.Int(s.subs.subscriber.Total(kind))
+}
+
+// subscribedNames returns the names of a kind that have subscribers at any node. A name may be there several times.
+func (h *Host) subscribedNames(kind pubsub.Kind) []string {
+	return h.node.Peers.AppendNames(h.node.Hub.Names(kind), kind)
+}
+
+// listChannels returns the handler of PUBSUB CHANNELS and SHARDCHANNELS.
+func listChannels(kind pubsub.Kind) handler {
+	return func(s *session, args [][]byte, out reply.Sink) {
+		var pattern []byte
+		switch len(args) {
+		case 2:
+		case 3:
+			pattern = args[2]
+		default:
+			out.Error(errs.SubcommandArgs("PUBSUB", args[1]))
+			return
+		}
+		names, ok := pubsub.Matching(s.host.subscribedNames(kind), pattern)
+		if !ok {
+			out.Error(errs.PatternLong)
+			return
+		}
+		out.Array(len(names))
+		for _, name := range names {
+			out.Text(name)
+		}
+	}
+}
+
+// countSubscribers returns the handler of PUBSUB NUMSUB and SHARDNUMSUB.
+func countSubscribers(kind pubsub.Kind) handler {
+	return func(s *session, args [][]byte, out reply.Sink) {
+		out.Array(2 * len(args[2:]))
+		for _, name := range args[2:] {
+			out.Bulk(name)
+			out.Int(int64(s.node.Hub.Subscribers(kind, name) + s.node.Peers.Subscribers(kind, name)))
+		}
+	}
+}
+
+func pubsubNumpat(s *session, _ [][]byte, out reply.Sink) {
+	patterns, _ := pubsub.Matching(s.host.subscribedNames(pubsub.Pattern), nil)
+	out.Int(int64(len(patterns)))
+}

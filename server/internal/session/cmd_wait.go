@@ -1,0 +1,106 @@
+package session
+
+import (
+	"math"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// WaitCommands declares WAIT and WAITAOF.
+func WaitCommands() []*command.Spec {
+	const categories = command.CatOnly | command.CatConnection
+	tips := []string{"request_policy:all_shards", "response_policy:agg_min"}
+	return []*command.Spec{
+		{Name: "wait", Usage: "numreplicas timeout:integer", Summary: "Wait until a number of replicas have the writes of the connection",
+			Since: "3.0.0", Group: "generic", Complexity: "O(1)", Flags: command.NoScript,
+			Categories: categories, Tips: tips, Handler: handler(waitCommand)},
+		{Name: "waitaof", Usage: "numlocal numreplicas timeout:integer",
+			Summary: "Wait until a number of nodes have the writes of the connection in their logs on disk",
+			Since:   "7.2.0", Group: "generic", Complexity: "O(1)", Flags: command.NoScript, Categories: categories, Tips: tips,
+			Handler: handler(waitaofCommand),
+			Differs: "The log corresponds to the AOF of Redis. A write is on disk before its reply is sent. " +
+				"Followers accept the command, too."},
+	}
+}
+
+// waitCommand returns the number of replicas that have the connection's last write on disk. An acknowledged write is already on a
+// majority. For more replicas, the node relies on the progress that they report.
+func waitCommand(s *session, args [][]byte, out reply.Sink) {
+	want, ok := fsm.ParseInt(args[1])
+	if !ok {
+		out.Error(errs.NotInteger)
+		return
+	}
+	limit, text := waitLimit(args[2])
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	enough := func() bool {
+		_, replicas := s.client.Copies()
+		return replicas >= want
+	}
+	if awaitReplicas(s, limit, enough) == groups.EndError {
+		out.Error(errs.Unblocked)
+		return
+	}
+	_, replicas := s.client.Copies()
+	out.Int(replicas)
+}
+
+// waitaofCommand returns whether this node has the connection's last write in its log on disk, and how many replicas have it.
+func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
+	here, ok := fsm.ParseInt(args[1])
+	if !ok || here < 0 || here > 1 {
+		out.Error(errs.ZeroOrOne)
+		return
+	}
+	there, ok := fsm.ParseInt(args[2])
+	if !ok || there < 0 {
+		out.Error(errs.NotPositive)
+		return
+	}
+	limit, text := waitLimit(args[3])
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	enough := func() bool {
+		local, replicas := s.client.Copies()
+		return local >= here && replicas >= there
+	}
+	if awaitReplicas(s, limit, enough) == groups.EndError {
+		out.Error(errs.Unblocked)
+		return
+	}
+	out.Array(2)
+	local, replicas := s.client.Copies()
+	out.Int(local)
+	out.Int(replicas)
+}
+
+// waitLimit parses the timeout of WAIT and WAITAOF; 0 means no limit. It returns an error text if the timeout is invalid.
+func waitLimit(arg []byte) (time.Duration, string) {
+	ms, text := parseTimeout(arg)
+	if text == "" && ms == 0 {
+		ms = math.MaxInt64
+	}
+	return core.Milliseconds(ms), text
+}
+
+// awaitReplicas waits until enough nodes have the connection's last write.
+func awaitReplicas(s *session, limit time.Duration, enough func() bool) groups.Ending {
+	if enough() || s.batch.inExec {
+		return groups.EndDone
+	}
+	return s.client.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
+		s.host.leaders.AskMembers()
+		return enough()
+	})
+}

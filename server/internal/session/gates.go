@@ -1,0 +1,232 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/router"
+)
+
+// A gate is a check that a command must pass before it runs. It returns the error text for the client, or an empty
+// string if the command passes.
+type gate func(s *session, e *commands.Info, args [][]byte) string
+
+// gates returns all checks, in the order of Redis. The order decides which error a command gets
+// that fails several of them. clusterGates are the checks that only cluster mode has.
+func gates(clusterGates ...gate) []gate {
+	return slices.Concat([]gate{
+		arityGate,
+		debugGate,
+		authGate,
+		multiGate,
+		aclGate,
+		sizeGate,
+		busyGate,
+		subscriberGate,
+		removedGate,
+		startGate,
+	}, clusterGates, []gate{
+		spreadGate,
+		monitorGate,
+		sourceGate,
+		queueGate,
+	})
+}
+
+// checkCommand looks a command up and applies all checks to it. It returns the error text for the client, or an empty
+// string. The commands.Info is nil if there is no such command.
+func (s *session) checkCommand(args [][]byte) (*commands.Info, string) {
+	e, text := s.finder.find(args)
+	if text != "" {
+		return nil, text
+	}
+	for _, g := range s.host.gates {
+		if text := g(s, e, args); text != "" {
+			if s.host.rules[e.Index].hooks.Refusal != nil {
+				text = s.host.rules[e.Index].hooks.Refusal(text)
+			}
+			return e, text
+		}
+	}
+	return e, ""
+}
+
+func arityGate(_ *session, e *commands.Info, args [][]byte) string {
+	if e.Spec.Accepts(len(args)) || e.Spec.Container() {
+		return ""
+	}
+	return errs.Arity(e.Name)
+}
+
+// debugGate refuses protected commands, such as DEBUG, to clients that enable-debug-command does not allow.
+func debugGate(s *session, e *commands.Info, _ [][]byte) string {
+	if !e.Spec.Is(command.Protected) {
+		return ""
+	}
+	switch s.node.Config.Get("enable-debug-command") {
+	case "yes":
+		return ""
+	case "local":
+		if s.conn.IsLocal() {
+			return ""
+		}
+	}
+	return errs.Debug
+}
+
+func multiGate(s *session, e *commands.Info, _ [][]byte) string {
+	if s.multi.open && e.Spec.Is(command.NoMulti) {
+		return errs.InsideMulti
+	}
+	return ""
+}
+
+func sizeGate(s *session, e *commands.Info, args [][]byte) string {
+	if e.Writes() && logitem.Size(args) > s.node.Settings.MaxItem && !s.node.TakesParts(e) {
+		return errs.ItemLength
+	}
+	return ""
+}
+
+// busyGate refuses most commands while a script exceeds busy-reply-threshold. It precedes all checks that take the machine's
+// lock, because the script holds that lock.
+func busyGate(s *session, e *commands.Info, _ [][]byte) string {
+	if e.Spec.Is(command.AllowBusy) {
+		return ""
+	}
+	if r := s.node.Overdue(); r != nil {
+		return errs.BusyText(r)
+	}
+	return ""
+}
+
+func subscriberGate(s *session, e *commands.Info, _ [][]byte) string {
+	if !e.Spec.Is(command.AllowSubscriber) && s.subs.subscriber.Subscribed() && s.out.Protocol() == 2 {
+		return errs.Subscriber(e.Name)
+	}
+	return ""
+}
+
+// removedGate refuses commands on data, and subscriptions, on a node that was removed from the cluster: it gets no writes any more.
+func removedGate(s *session, e *commands.Info, _ [][]byte) string {
+	if s.node.Removed.Load() && (e.Route != commands.OnSession || e.Writes() || e.Spec.Is(command.PubSub)) {
+		return errs.Removed
+	}
+	return ""
+}
+
+// spreadGate refuses what cannot work in a spread cluster.
+func spreadGate(s *session, e *commands.Info, args [][]byte) string {
+	switch {
+	case !s.node.ClusterMap().IsSpread():
+		return ""
+	case s.multi.open:
+		return router.SpreadRefusal(e.Spec, s.multi.db, args, true)
+	}
+	return router.SpreadRefusal(e.Spec, s.db, args, false)
+}
+
+// queueGate refuses to queue commands in a transaction while the leader is short of memory, disk space or replicas, as Redis does. Without
+// memory that applies to every command, because the queue needs some too. The decision that counts is made when a write is proposed
+// (groups.Proposal). Followers and the nodes of a spread cluster leave it at that.
+func queueGate(s *session, e *commands.Info, args [][]byte) string {
+	if !s.multi.open || e.Spec.Is(command.RunInMulti) {
+		return ""
+	}
+	node, root := s.node, s.host.groups.Root
+	if node.ClusterMap().IsSpread() || !root.Leads() {
+		return ""
+	}
+	if root.OverMemory() {
+		s.flushPending() // it may free some
+		defer s.client.Deadline.End()
+		if !root.MakeRoom(s.client.Begin()) {
+			return errs.OOM
+		}
+	}
+	switch {
+	case e.Spec.Is(command.DenyOOM) && root.DisksFull():
+		return errs.DisksFull
+	case root.TooFewReplicas() && node.DeclaresWrite(e.Spec, args):
+		return errs.NoReplicas
+	}
+	return ""
+}
+
+// sourceGate refuses writes while the cluster follows a source, and reads while it has only a part of the data. The machine refuses them
+// too. The gate keeps writes out of the log, and makes a transaction fail as a whole.
+//
+// A follower may not have applied the end of the migration yet. It catches up first, so that every node takes writes after a cut-over.
+func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
+	if source := s.node.Machine.Source(); !source.Following() || s.multi.refusedBy(source, e) == "" {
+		return ""
+	}
+	if c := s.node.Cluster(); c != nil && !c.Leads(core.RootGroup) && s.node.Ready.Load() {
+		s.client.Untimed(func() string {
+			defer s.client.Deadline.End()
+			return errs.ReadError(c.WaitLinearizable(s.client.Deadline.Begin(core.StateTimeout), core.RootGroup, false))
+		})
+	}
+	return s.multi.refusedBy(s.node.Machine.Source(), e)
+}
+
+// refusedBy returns the error for a command in a state of the migration, or an empty string.
+func (t *transaction) refusedBy(source *fsm.Source, e *commands.Info) string {
+	if source.Following() && e.Spec.Is(command.RunQueue) {
+		for _, q := range t.queue {
+			if text := source.Refuses(q.Spec); text != "" {
+				return text
+			}
+		}
+	}
+	return source.Refuses(e.Spec)
+}
+
+// monitorGate refuses commands on data from monitors and replicas, because pauses do not apply to them.
+func monitorGate(s *session, e *commands.Info, _ [][]byte) string {
+	if (s.subs.monitoring || s.replica.isReplica()) && (e.Reads() || e.Writes() || e.Spec.Flags&(command.Write|command.MayReplicate) != 0) {
+		return errs.ReplicaData
+	}
+	return ""
+}
+
+// startGate returns LOADING before core.Node.Attach, to commands that Redis refuses while it loads. From then until Ready, commands that
+// need more than the data of this node's disk have to wait.
+func startGate(s *session, e *commands.Info, args [][]byte) string {
+	ready := s.node.Ready.Load()
+	if ready && !s.auth.provisional {
+		return ""
+	}
+	switch c, outlasts := s.node.Cluster(), s.mayOutlastStart(e, args); {
+	case ready: // only since authGate has run
+	case e.Spec.Is(command.Loading) && !e.Writes() && !outlasts:
+		return ""
+	case c == nil:
+		return errs.Loading
+	case outlasts:
+	case e.Route == commands.OnSession && !e.Spec.Is(command.Admin) && !e.Writes():
+		return ""
+	case e.Reads() && s.client.ReadLevel(c.Leads(core.RootGroup)).Kind == consistency.Stale:
+		return ""
+	}
+	if text := s.waiter.awaitStart(); text != "" {
+		return text
+	}
+	if text := authGate(s, e, args); text != "" { // the ACL users may have changed meanwhile
+		return text
+	}
+	return aclGate(s, e, args)
+}
+
+// mayOutlastStart reports whether a command could go on after Ready, even if its client turned out to need a password: messages
+// follow it, it waits for data, or it runs queued commands of which one may wait.
+func (s *session) mayOutlastStart(e *commands.Info, args [][]byte) bool {
+	return s.host.rules[e.Index].hooks.StartsMessages || e.Route == commands.AsBlockingRead && router.WantsToWait(args) ||
+		e.Spec.Is(command.RunQueue) && slices.ContainsFunc(s.multi.queue, func(q queued) bool { return q.Route == commands.OnSession })
+}

@@ -1,0 +1,133 @@
+package session
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/tracking"
+)
+
+// handshakeTimeout is how long the whole TLS handshake of a client may take.
+const handshakeTimeout = 10 * time.Second
+
+// startWait is for how long after the start new connections wait for Ready. Most starts are shorter, so that clients notice only a delay.
+// After that time the node answers, so that operators can see why it is not ready.
+const startWait = 3 * time.Second
+
+// A Host has the sessions of a node, and what they share. Any goroutine may call its methods, unless they say otherwise.
+type Host struct {
+	// HandshakeTimeout and StartWait are handshakeTimeout and startWait in ns. Only tests change them.
+	HandshakeTimeout, StartWait atomic.Int64
+
+	node    *core.Node
+	groups  *groups.Set
+	leaders *leaders.View
+	router  *router.Router
+	rules   Rules
+	gates   []gate
+	loop    *eventloop.Loop // serves the connections
+
+	sessions  registry
+	blocked   atomic.Int64 // number of sessions that wait
+	replyIdle atomic.Int64 // see SetReplyIdle
+	now       atomic.Int64 // the coarse clock, in ms since the epoch
+	paused    pause        // CLIENT PAUSE
+	asleep    pause        // DEBUG SLEEP
+
+	hurrying atomic.Bool // see Hurry
+	halted   atomic.Bool // Halt has begun; core.Node.Ctx ends only after it
+	keeper   keeper
+}
+
+// Config has the parts of the server that sessions use. All are required.
+type Config struct {
+	Node    *core.Node
+	Groups  *groups.Set
+	Leaders *leaders.View
+	Router  *router.Router
+	Rules   Rules
+	Loop    *eventloop.Loop
+}
+
+// NewHost returns a Host without sessions.
+func NewHost(c Config) *Host {
+	h := &Host{node: c.Node, groups: c.Groups, leaders: c.Leaders, router: c.Router, rules: c.Rules, loop: c.Loop, gates: gates()}
+	if h.node.ClusterMode != nil {
+		h.gates = gates(slotGate)
+	}
+	h.HandshakeTimeout.Store(int64(handshakeTimeout))
+	h.StartWait.Store(int64(startWait))
+	h.SetClock(h.node.Stats.Started)
+	h.SetReplyIdle(DefaultReplyIdle)
+	return h
+}
+
+// Serve starts a session for a new connection. It returns at once.
+func (h *Host) Serve(conn *clientconn.Conn) { h.start(conn, nil) }
+
+// start starts a session. resumed is nil unless the connection comes from an earlier server.
+func (h *Host) start(conn *clientconn.Conn, resumed *KeptConn) {
+	s := h.sessions.add(func(id uint64) *session { return newSession(h, id, conn) })
+	s.life.resumed = resumed
+	if h.node.Ctx.Err() != nil || h.halted.Load() { // Disconnect or Halt may have listed the sessions just before
+		s.kill()
+	}
+	h.node.Go(s.run)
+}
+
+// Len returns the number of sessions.
+func (h *Host) Len() int { return h.sessions.count() }
+
+// Blocked returns the number of sessions that wait in a blocking command or a pause.
+func (h *Host) Blocked() int64 { return h.blocked.Load() }
+
+// NewID returns a client ID that no session gets.
+func (h *Host) NewID() uint64 { return h.sessions.newID() }
+
+// SetClock sets the coarse clock, which sessions read because the system's clock is slower.
+func (h *Host) SetClock(now time.Time) { h.now.Store(now.UnixMilli()) }
+
+// SetReplyIdle sets the idle time after which a client's reply buffer is made small; negative for never.
+func (h *Host) SetReplyIdle(ms int64) { h.replyIdle.Store(ms) }
+
+// ProtectedMode returns the error for a client that protected mode refuses, or "".
+func (h *Host) ProtectedMode(remote net.Addr) string {
+	ready := h.node.Ready.Load()
+	switch {
+	case !h.node.Config.Bool("protected-mode") || !h.node.Access().Users.Named(acl.Default).NoPass() || clientconn.IsLocal(remote):
+		return ""
+	case ready:
+		return errs.Denied
+	case h.node.Cluster() == nil: // here and below, the cluster may have a password that this node does not know yet
+		return errs.Loading
+	}
+	return errs.CatchingUp
+}
+
+// Receiver returns the receiver of a session, or nil if there is no session with this ID.
+func (h *Host) Receiver(id uint64) tracking.Session {
+	if ss := h.sessions.get(id); ss != nil {
+		return receiver{ss}
+	}
+	return nil
+}
+
+// Deadlines returns how many sessions wait with a timeout on this node only.
+func (h *Host) Deadlines() int {
+	n := 0
+	for _, ss := range h.sessions.all() {
+		if b := ss.client.Blocked.Load(); b != nil && b.Timed {
+			n++
+		}
+	}
+	return n
+}

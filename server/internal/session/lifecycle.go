@@ -1,0 +1,184 @@
+package session
+
+import (
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// lifecycle says whether a session is being ended, and by whom.
+type lifecycle struct {
+	closing  bool        // close the connection after the replies have been sent; only the session uses it
+	meets    bool        // the node is to join another cluster because of this session, which ends; see handover.go
+	ended    atomic.Bool // execute no further command: the client that changed the user may have its reply already
+	killed   atomic.Bool // kill was called; the session no longer counts as connected
+	killOnce sync.Once
+	answered atomic.Int64 // when the last batch since the server began to stop was answered, in ns since the server was created
+
+	kept     atomic.Bool // the connection goes to the next server, and must not be closed
+	resumed  *KeptConn   // what the last server has left; nil after session.resume
+	resource Resource    // see Caller.SetResource; only the session uses it
+}
+
+// setResource releases the resource that the session has, and replaces it by r, which may be nil.
+func (l *lifecycle) setResource(r Resource) {
+	if l.resource != nil {
+		l.resource.Release()
+	}
+	l.resource = r
+}
+
+// accept does the TLS handshake and applies protected mode. It reports whether the session may run commands.
+func (s *session) accept() bool {
+	if err := s.conn.Handshake(time.Duration(s.host.HandshakeTimeout.Load())); err != nil {
+		s.node.Log.Log(s.node.Ctx, slog.LevelInfo-1, "a client's TLS handshake failed", "addr", s.conn.Remote, "error", err)
+		return false
+	}
+	s.auth.awaitUsers(time.Duration(s.host.StartWait.Load()))
+	if text := s.host.ProtectedMode(s.conn.RESP.RemoteAddr()); text != "" {
+		s.node.Stats.CountRejected(text)
+		_, _ = s.conn.Write(resp.AppendError(nil, text)) // the connection ends either way
+		return false
+	}
+	return s.resume()
+}
+
+// kill ends the session: it cancels its subscriptions, closes the connection, and cancels what the session waits
+// for. Any goroutine may call it.
+func (s *session) kill() {
+	s.life.killOnce.Do(func() {
+		s.life.killed.Store(true)
+		s.node.Hub.UnsubscribeAll(s.subs.subscriber) // before the client sees that the connection is closed
+		if !s.life.kept.Load() {
+			_ = s.conn.RESP.Close()
+		}
+		s.client.Deadline.Cancel() // after Close, so that a command that was waiting gets no reply
+		s.events.Wake()            // for its last turn
+	})
+}
+
+// hangUp sends the replies so far and closes the connection. The current command gets no reply. Only the session calls it.
+func (s *session) hangUp() {
+	s.flush()
+	s.life.closing = true
+	s.kill()
+}
+
+// killSoon is kill for callers that must not wait: ending millions of subscriptions takes seconds.
+func (s *session) killSoon() {
+	s.life.killed.Store(true)
+	s.node.Go(s.kill)
+}
+
+// end ends the session, and releases what it holds in the server. It is called in the last turn, or by run if there are none.
+func (s *session) end() {
+	defer s.host.sessions.remove(s)
+	s.kill()
+	s.events.Remove()
+	s.client.Unwatch()
+	s.endMonitor()
+	if r := s.replica.stream.Load(); r != nil {
+		r.Close()
+	}
+	s.node.Hub.UnsubscribeAll(s.subs.subscriber)
+	s.caching.untrack()
+	s.life.setResource(nil)
+	s.outbox.Close()
+}
+
+// panicked reports a panic of the goroutine that owns the session, and ends the session in its place.
+func (s *session) panicked(err error) {
+	defer panics.Catch(s.node.Fatal, nil)
+	s.node.Fatal(err)
+	s.life.closing, s.turnLock.suspended = true, false
+	s.end()
+}
+
+// endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when the shutdown began.
+// It reports whether the session has ended.
+func (s *session) endIfQuiet(began time.Time, quiet time.Duration) bool {
+	if b := s.client.Blocked.Load(); b != nil && b.Relayed {
+		b.Finish(groups.EndLost)
+		return false
+	} else if b != nil && b.Origin == nil { // it waits on this node only
+		s.kill()
+		return true
+	}
+	if s.host.keeper.wanted.Load() && s.keepIfIdle() {
+		return true
+	}
+	if s.replica.unsent() > 0 {
+		return false
+	}
+	answered := s.node.Stats.Started.Add(time.Duration(s.life.answered.Load()))
+	if min(time.Since(began), time.Since(answered)) < quiet && !s.host.hurrying.Load() {
+		return false
+	}
+	idle := false
+	s.turnLock.tryLocked(func() { // unless it executes commands
+		used, _ := s.conn.RESP.QueryBuffer() // of a command that has not arrived completely
+		if idle = used == 0 && !s.conn.Received(); idle {
+			s.life.ended.Store(true) // a command that arrives from now on is not executed
+		}
+	})
+	if idle {
+		s.kill()
+	}
+	return idle
+}
+
+// batchAnswered is called at the end of each batch while the server stops.
+func (s *session) batchAnswered() {
+	s.life.answered.Store(int64(time.Since(s.node.Stats.Started)))
+	if s.host.hurrying.Load() {
+		s.life.closing = true
+	}
+}
+
+// EndQuiet ends the sessions whose clients wait for no reply and have been silent for quiet. began is when the server began to stop.
+// It returns the number of the other sessions.
+func (h *Host) EndQuiet(began time.Time, quiet time.Duration) (left int) {
+	for _, s := range h.sessions.all() {
+		if !s.endIfQuiet(began, quiet) {
+			left++
+		}
+	}
+	return left
+}
+
+// Hurry makes each session of a stopping server end as soon as it has sent its replies.
+func (h *Host) Hurry() { h.hurrying.Store(true) }
+
+// Disconnect ends all sessions at once.
+func (h *Host) Disconnect() {
+	for _, s := range h.sessions.all() {
+		s.kill()
+	}
+}
+
+// DisconnectSoon ends sessions in the background: either those whose clients have sent CLUSTER NODES, or the others.
+func (h *Host) DisconnectSoon(listedNodes bool) {
+	for _, s := range h.sessions.all() {
+		if s.status.listsNodes.Load() == listedNodes {
+			s.killSoon()
+		}
+	}
+}
+
+// Halt disconnects all clients after a panic. Unlike Disconnect, it needs none of the locks that the panic may have left locked.
+func (h *Host) Halt() {
+	h.halted.Store(true)
+	for _, s := range h.sessions.all() {
+		s.life.ended.Store(true)
+		_ = s.conn.Socket().Close()
+		s.client.Deadline.Cancel()
+	}
+}
+
+// Wait waits until all sessions have ended.
+func (h *Host) Wait() { h.sessions.wait.Wait() }

@@ -1,0 +1,133 @@
+package session
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/pubsub"
+	"github.com/redraftdb/redraft/server/push"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// A client is disconnected if it is idle for too long (timeout), does not read its replies (client-output-buffer-limit), or belongs
+// to the largest while all clients use too much memory (maxmemory-clients). Clients beyond maxclients are refused.
+
+// EnforceLimits ends the sessions of clients that are idle for too long, exceed their output limit, or use too much memory. It also
+// records the sizes of their buffers and the memory of all clients. clockAge is the longest time between calls of SetClock.
+func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
+	idle := h.node.Config.Int("timeout") * 1000
+	maxClockAge := clockAge.Milliseconds() // status.active comes from the coarse clock, so it may be this much too early
+	var largest stats.BufferSizes
+	all, limit := int64(0), h.node.Config.ClientMemory(h.node.Machine.MaxMemory())
+	var sizes []clientSize
+	for _, ss := range h.sessions.all() {
+		ss.trimBuffers(now)
+		if ss.replica.isReplica() { // package replicas has its limits, and its memory is shared
+			continue
+		}
+		f := ss.figures()
+		largest = largest.Max(stats.BufferSizes{Query: f.queued + f.spare, Reply: f.room + f.waiting})
+		switch {
+		case ss.limit.overdue(now):
+			ss.cutOff()
+		case idle > 0 && !ss.turnLock.busy() && !ss.quiet() && now.UnixMilli()-ss.status.active.Load() > idle+maxClockAge:
+			ss.killSoon()
+		}
+		if ss.life.killed.Load() {
+			continue // its memory is about to be freed
+		}
+		all += f.total()
+		if limit > 0 {
+			sizes = append(sizes, clientSize{ss, f.total()})
+		}
+	}
+	if limit > 0 && all > limit {
+		all -= h.evictClients(sizes, all-limit)
+	}
+	h.node.Stats.ClientMemory.Store(all)
+	h.node.Stats.Buffers.Sample(now, largest)
+}
+
+// clientSize is the memory that a session uses.
+type clientSize struct {
+	session *session
+	bytes   int64
+}
+
+// evictClients ends the largest sessions until excess bytes are freed, and returns how many bytes are. Sessions with CLIENT
+// NO-EVICT are exempt.
+func (h *Host) evictClients(sizes []clientSize, excess int64) (freed int64) {
+	slices.SortFunc(sizes, func(a, b clientSize) int { return cmp.Compare(b.bytes, a.bytes) })
+	for _, c := range sizes {
+		if freed >= excess {
+			break
+		}
+		if c.session.status.profile().noEvict {
+			continue
+		}
+		freed += c.bytes
+		h.node.Stats.Evicted.Add(1)
+		h.node.Log.Info("client evicted: the memory of all clients exceeds maxmemory-clients", "client",
+			string(c.session.appendLine(nil, time.Now())))
+		c.session.killSoon()
+	}
+	return freed
+}
+
+// cutOff ends a session that exceeds its output limit. It may be called under the machine's lock.
+func (s *session) cutOff() {
+	s.node.Log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.id, "addr", s.conn.Remote)
+	s.killSoon()
+}
+
+// outputLimit compares the output that waits for a client with client-output-buffer-limit.
+type outputLimit struct {
+	node       *core.Node
+	conn       *clientconn.Conn
+	outbox     *push.Outbox
+	subscriber *pubsub.Subscriber
+	replica    *replicaState
+
+	softLimitSince time.Time // since when the waiting output has been at the soft limit
+}
+
+// overdue reports whether the waiting output exceeds the hard limit, or the soft limit for too long. Only Host.EnforceLimits calls it.
+func (l *outputLimit) overdue(now time.Time) bool {
+	waiting, limit := l.waiting(), l.node.Settings.OutputLimits.Load()[l.class()]
+	return l.exceedsSoft(limit, waiting, now) || l.overLimit(waiting)
+}
+
+// exceedsSoft reports whether the waiting output, in bytes, has been at the soft limit for too long. Only Host.EnforceLimits calls it.
+func (l *outputLimit) exceedsSoft(limit config.OutputLimit, waiting int64, now time.Time) bool {
+	switch {
+	case limit.Soft == 0 || waiting < limit.Soft:
+		l.softLimitSince = time.Time{}
+	case l.softLimitSince.IsZero():
+		l.softLimitSince = now
+	}
+	return !l.softLimitSince.IsZero() && now.Sub(l.softLimitSince) >= time.Duration(limit.Seconds)*time.Second
+}
+
+// waiting returns how many bytes of output wait for the client. Replies that the present batch collects do not count.
+func (l *outputLimit) waiting() int64 { return l.conn.Waiting.Load() + l.outbox.Size() }
+
+// overLimit reports whether n bytes of waiting output reach the hard limit of the client.
+func (l *outputLimit) overLimit(n int64) bool {
+	hard := l.node.Settings.OutputLimits.Load()[l.class()].Hard
+	return hard > 0 && n >= hard
+}
+
+// class returns the class of the client, for its output limit. Any goroutine may call it.
+func (l *outputLimit) class() config.ClientClass {
+	switch {
+	case l.replica.isReplica():
+		return config.ReplicaClient
+	case l.subscriber.Subscribed():
+		return config.PubSubClient
+	}
+	return config.NormalClient
+}

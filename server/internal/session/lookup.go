@@ -1,0 +1,55 @@
+package session
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// A finder looks up the commands of one client.
+type finder struct {
+	node       *core.Node
+	listedOnly bool // commands.Table.Unlisted are unknown, because the client is not in cluster mode
+
+	last     *command.Spec // the result of the last lookup
+	lastInfo *commands.Info
+}
+
+// find looks a command up. A command on the data is unknown until the cluster has the feature level that introduces it. For other
+// commands, only scripts look at the level.
+func (f *finder) find(args [][]byte) (*commands.Info, string) {
+	e, text := f.lookup(f.node.Commands, args)
+	if text == "" && e.Route != commands.OnSession && !f.node.Machine.Introduced(e.Spec) {
+		if !f.node.Ready.Load() { // the machine may not have the present level yet
+			return nil, errs.Loading
+		}
+		return nil, errs.NotIntroduced(e.Spec, args)
+	}
+	return e, text
+}
+
+// lookup looks a command up in the table. Clients often repeat the same command, so the session keeps the
+// result of the last lookup.
+func (f *finder) lookup(c *commands.Table, args [][]byte) (*commands.Info, string) {
+	spec, found := c.Specs.Lookup(args)
+	if found != command.Found && c.Unlisted != nil && !f.listedOnly {
+		if other, there := c.Unlisted.Lookup(args); there == command.Found {
+			spec, found = other, there
+		}
+	}
+	switch found {
+	case command.Found:
+	case command.UnknownSub:
+		return nil, commandinfo.UnknownSubcommand(spec.Name, args[1])
+	case command.MissingSub:
+		return nil, errs.Arity(spec.Name)
+	default:
+		return nil, commandinfo.UnknownCommand(args)
+	}
+	if spec != f.last {
+		f.last, f.lastInfo = spec, c.Of(spec)
+	}
+	return f.lastInfo, ""
+}

@@ -1,0 +1,171 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// A transaction holds the commands that a session has queued since MULTI, until EXEC runs them. Only the session uses it. The
+// zero value means that there is none.
+type transaction struct {
+	open   bool
+	broken bool // a command was refused, so EXEC discards the transaction
+	db     int  // database of the next command, after each SELECT in the queue
+	queue  []queued
+	size   int // approximate size of all arguments, in bytes
+}
+
+// queued is a command in a transaction.
+type queued struct {
+	*commands.Info
+	db   int
+	args [][]byte
+
+	verdict acl.Decision // the ACL's, at EXEC
+	refused string       // the error reply if the user may no longer run the command
+}
+
+// beginMulti begins a transaction.
+func (s *session) beginMulti() {
+	s.multi = transaction{open: true, db: s.db}
+	s.status.queued.Store(0)
+}
+
+// endMulti ends the transaction and returns it. The watched keys stay watched.
+func (s *session) endMulti() transaction {
+	t := s.multi
+	s.multi = transaction{}
+	s.status.queued.Store(-1)
+	s.status.multiBytes.Store(0)
+	return t
+}
+
+// enqueue adds a command to the transaction, or refuses it if it is too long or this node takes no writes.
+func (s *session) enqueue(e *commands.Info, args [][]byte) {
+	t := &s.multi
+	size := logitem.Size(args)
+	text := ""
+	switch {
+	case t.size+size > s.node.Settings.MaxItem:
+		text = errs.ItemLength
+	case e.Writes() && t.broken: // the wait for a leader may have taken too long already
+		text = s.host.groups.Root.RefusesWrite(e, args)
+	case e.Writes():
+		text = s.client.RefusesWrite(e, args)
+	}
+	if text != "" {
+		s.flushPending()
+		s.refuse(e, text)
+		return
+	}
+	if !t.broken {
+		t.size += size
+		t.queue = append(t.queue, queued{Info: e, db: t.db, args: cloneArgs(args)})
+		s.status.queued.Store(int32(len(t.queue)))
+		s.status.multiBytes.Add(argBytes(args) + int64(len(args))*8) // and 8 for each argument
+		s.status.command.Store(e)
+		if s.host.rules[e.Index].hooks.selects != nil {
+			if n, ok := s.host.rules[e.Index].hooks.selects(s, args); ok {
+				t.db = n
+			}
+		}
+	}
+	if s.replyMode.answers() {
+		s.addReply(output.Queued())
+	}
+}
+
+// cloneArgs copies arguments out of the query buffer, which later commands overwrite.
+func cloneArgs(args [][]byte) [][]byte {
+	size := 0
+	for _, a := range args {
+		size += len(a)
+	}
+	room := make([]byte, 0, size)
+	clone := make([][]byte, len(args))
+	for i, a := range args {
+		at := len(room)
+		room = append(room, a...)
+		clone[i] = room[at:len(room):len(room)]
+	}
+	return clone
+}
+
+// writes reports whether a command of the transaction goes through the log.
+func (t *transaction) writes() bool {
+	return slices.ContainsFunc(t.queue, func(q queued) bool { return q.Info.Writes() && q.refused == "" })
+}
+
+// dataCall authorizes the commands of a transaction, and returns the call for those on data. args are those of EXEC.
+func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) router.Call {
+	for i := range t.queue {
+		s.authorizeQueued(&t.queue[i])
+	}
+	calls, marks := make([]router.Call, 0, len(t.queue)), s.caching.remembered(t)
+	for i := range t.queue {
+		if q := &t.queue[i]; q.Route != commands.OnSession && q.refused == "" {
+			calls = append(calls, router.Call{Info: q.Info, Args: q.args, DB: q.db, Remember: marks != nil && marks[i]})
+		}
+	}
+	return router.NewTransaction(e, args, calls)
+}
+
+// executeMulti executes a transaction and writes its reply. First the commands on data run together, and then the others, on the session.
+// The replies are in the order of the queue.
+func (s *session) executeMulti(t *transaction, args [][]byte) {
+	call := s.client.Execute(s.dataCall(t, s.status.command.Load(), args))
+	if output.IsArray(call.Reply) || call.Failure != "" {
+		s.recorder.logWholeDatabaseWrites(call)
+	}
+	if !output.IsArray(call.Reply) {
+		s.out.WriteReply(call.Reply) // a null, because a watched key has changed, or an error
+		return
+	}
+	s.answerMulti(t, call.Queue, call.Reply[output.ReplyHead(call.Reply):])
+}
+
+// answerMulti writes the reply to EXEC. calls are the commands on data, and replies their concatenated replies. The commands that run on
+// the session are executed now.
+func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byte) {
+	s.out.Array(len(t.queue))
+	s.batch.inExec = true
+	for i := range t.queue {
+		q, mark := &t.queue[i], len(s.out.Buf)
+		if q.Route == commands.OnSession {
+			s.authorizeQueued(q) // an earlier command may have changed the user
+		}
+		switch {
+		case q.refused != "":
+			s.refuseQueued(q)
+		case q.Route == commands.OnSession:
+			s.runTimed(q.Info, q.args)
+		default:
+			n := resp.ReplyLen(replies)
+			s.out.WriteRaw(replies[:n])
+			s.recorder.monitored(q.Info, q.db, q.args)
+			s.recorder.countCall(q.Info, q.args, calls[0].Took)
+			calls, replies = calls[1:], replies[n:]
+		}
+		if s.out.Overflowed {
+			s.out.Buf = s.out.Buf[:mark] // it will not be sent
+		}
+		s.recorder.countError(q.Info, s.out.Buf[mark:])
+	}
+	s.batch.inExec = false
+	s.caching.invalidateUntracked(t)
+}
+
+// refuseQueued writes the error for a command that the user may no longer run.
+func (s *session) refuseQueued(q *queued) {
+	if q.verdict.Reason != acl.Allowed {
+		s.deniedCommand(q.Info, q.args, q.verdict, "multi")
+	}
+	s.out.Error(q.refused)
+}

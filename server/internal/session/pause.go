@@ -1,0 +1,146 @@
+package session
+
+import (
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// pauseKind says which commands have to wait during a pause.
+type pauseKind int32
+
+const (
+	pauseNone   pauseKind = iota
+	pauseWrites           // commands that change data, or that may have to reach the other nodes
+	pauseAll
+)
+
+// A pause makes the commands of this node's clients wait until its time has passed, or until it is ended. It does not affect the
+// clients of other nodes, or the entries of the log. The zero value means that there is no pause.
+type pause struct {
+	kind atomic.Int32 // a pauseKind; atomic because every command reads it
+
+	mu    sync.Mutex
+	until time.Time
+	ended chan struct{} // closed when it ends
+}
+
+// begin starts a pause. If there is one already, the stricter kind and the later end apply.
+func (p *pause) begin(kind pauseKind, until time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if old := pauseKind(p.kind.Load()); old == pauseNone {
+		p.until, p.ended = until, make(chan struct{})
+		p.kind.Store(int32(kind))
+	} else {
+		p.kind.Store(int32(max(old, kind)))
+		if until.After(p.until) {
+			p.until = until
+		}
+	}
+}
+
+// end ends the pause before its time.
+func (p *pause) end() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.endLocked()
+}
+
+func (p *pause) endLocked() {
+	if pauseKind(p.kind.Load()) != pauseNone {
+		p.kind.Store(int32(pauseNone))
+		close(p.ended)
+	}
+}
+
+// remaining returns for how long a command waits that pauses of the kind least, or stricter, apply to. ended is closed at the end of
+// the pause; it is nil if there is none. remains is the time until then, if the pause is not ended early or extended.
+func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.Duration) {
+	if p.kind.Load() < int32(least) {
+		return nil, 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if remains = time.Until(p.until); remains <= 0 {
+		p.endLocked()
+	}
+	if p.kind.Load() < int32(least) {
+		return nil, 0
+	}
+	return p.ended, remains
+}
+
+// waitPause waits while a pause applies to the command, and reports whether it has waited. Then the command must be checked again,
+// because its conditions may have changed.
+func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
+	if s.host.paused.kind.Load() == int32(pauseNone) && s.host.asleep.kind.Load() == int32(pauseNone) ||
+		s.subs.monitoring || s.replica.isReplica() {
+		return false
+	}
+	least := pauseAll
+	if s.mayReplicate(e, args) {
+		least = pauseWrites
+	}
+	held := false
+	for _, p := range [...]*pause{&s.host.asleep, &s.host.paused} {
+		for !s.life.closing {
+			ended, left := p.remaining(least)
+			if ended == nil {
+				break
+			}
+			held = true
+			s.flushPending()
+			s.client.Wait(&groups.Blocked{}, left, ended, nil)
+		}
+	}
+	if held && !s.life.closing && s.conn.HasEnded() { // the client may have left just before the pause ended
+		s.hangUp()
+	}
+	return held
+}
+
+// mayReplicate reports whether a command may change data or may have to reach the other nodes, so that it
+// waits during a pause of writes.
+func (s *session) mayReplicate(e *commands.Info, args [][]byte) bool {
+	switch {
+	case e.Spec.Is(command.RunQueue):
+		return slices.ContainsFunc(s.multi.queue, func(q queued) bool { return s.mayReplicate(q.Info, q.args) })
+	case e.Route == commands.AsScript:
+		return !s.node.Machine.HintScript(e.Spec, args).ReadsOnly
+	case e.Spec.Is(command.Write):
+		return e.RouteOf(s.node.Machine, args) != commands.AsRead
+	}
+	return e.Spec.Is(command.MayReplicate) && e.Spec.Parent() == nil // SCRIPT changes no data
+}
+
+// parseTimeout parses a timeout in ms, or returns an error text.
+func parseTimeout(arg []byte) (ms int64, text string) {
+	ms, ok := fsm.ParseInt(arg)
+	switch {
+	case !ok:
+		return 0, errs.Timeout
+	case ms < 0:
+		return 0, errs.TimeoutNegative
+	case ms > math.MaxInt64-time.Now().UnixMilli():
+		return 0, errs.TimeoutRange
+	}
+	return ms, ""
+}
+
+// Unpause ends CLIENT PAUSE before its time.
+func (h *Host) Unpause() { h.paused.end() }
+
+// Sleep suspends all commands for d, or until wake is called. It is independent of CLIENT PAUSE.
+func (h *Host) Sleep(d time.Duration) (wake func()) {
+	h.asleep.begin(pauseAll, time.Now().Add(d))
+	return h.asleep.end
+}

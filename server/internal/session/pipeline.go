@@ -1,0 +1,208 @@
+package session
+
+import (
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+const batchArgs = 4 << 10 // arguments for which argRoom allocates storage at most
+
+// argRoom is the storage for the argument lists of all commands of a batch, so that a command does not
+// allocate a list of its own.
+type argRoom struct{ list [][]byte }
+
+// free returns the unused storage as an empty slice.
+func (r *argRoom) free() [][]byte { return r.list[len(r.list):] }
+
+// take marks the storage of args as used. args was appended to the result of free, and may have been reallocated.
+func (r *argRoom) take(args [][]byte) [][]byte {
+	if len(args) <= cap(r.list)-len(r.list) {
+		r.list = r.list[:len(r.list)+len(args)]
+	} else {
+		r.list = make([][]byte, 0, max(64, min(2*cap(r.list), batchArgs))) // earlier commands still use the old list
+	}
+	return args[:len(args):len(args)]
+}
+
+// clear makes the storage available for the next batch.
+func (r *argRoom) clear() {
+	clear(r.list)
+	r.list = r.list[:0]
+}
+
+// execute adds a command to the request, or executes it after that.
+func (s *session) execute(args [][]byte) {
+	if len(args) == 0 {
+		return
+	}
+	e, text := s.checkCommand(args)
+	if s.caching.next {
+		defer s.caching.endCommand(e)
+	}
+	if text != "" {
+		s.flushPending()
+		s.refuse(e, text)
+		s.flushLarge()
+		return
+	}
+	if s.waitPause(e, args) {
+		if s.batch.arrived = s.host.groups.Now(); !s.life.closing {
+			s.execute(args)
+		}
+		return
+	}
+	if !e.Spec.Is(command.AllowSubscriber) {
+		s.subs.awaitPeers()
+	}
+	switch joins := s.host.rules[e.Index].hooks.joins; {
+	case s.multi.open && !e.Spec.Is(command.RunInMulti):
+		s.enqueue(e, args)
+	case s.replyMode.skip > 0:
+		s.flushPending()
+		s.executeSilently(e, args)
+	case e.Route != commands.OnSession:
+		s.addCall(new(s.client.NewCall(e, s.db, args, s.caching.remembers())))
+	case joins == nil || !joins(s, e, args):
+		s.flushPending()
+		s.runHandler(e, args, false)
+	}
+}
+
+// runHandler runs a command by its handler, on the session. The reply is discarded if the session is silent afterwards, or if
+// silently is set and the command is not CLIENT REPLY ON.
+func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
+	if s.client.Delays.Abandoned() { // perhaps only since the request before it has run
+		s.life.closing = true
+		return
+	}
+	s.client.AppendPushes()
+	s.out.SetMark()
+	s.replyMode.forceReply = false
+	if s.runTimed(e, args); s.out.Errors > 0 && !s.out.Overflowed {
+		s.recorder.countError(e, s.out.Buf[s.out.Mark:])
+		s.client.NoteError(output.ErrorText(s.out.Buf[s.out.Mark:]))
+	}
+	if s.replyMode.silent || silently && !s.replyMode.forceReply {
+		s.out.Truncate(s.out.Mark)
+	}
+	s.flushLarge()
+	s.batch.arrived = s.host.groups.Now()
+}
+
+// runTimed calls the handler of a command, and counts the call.
+func (s *session) runTimed(e *commands.Info, args [][]byte) {
+	s.status.command.Store(e)
+	started, waited := time.Now(), s.client.Waited
+	s.host.rules[e.Index].run(s, args, s.out)
+	s.recorder.monitored(e, s.db, args)
+	s.recorder.countCall(e, args, int64(max(0, time.Since(started)-(s.client.Waited-waited))))
+}
+
+// executeSilently runs the command whose reply CLIENT REPLY SKIP suppresses.
+func (s *session) executeSilently(e *commands.Info, args [][]byte) {
+	if s.replyMode.skip--; e.Route == commands.OnSession {
+		s.runHandler(e, args, true)
+		return
+	}
+	before := s.replyMode.silent
+	s.replyMode.silent = true
+	s.addCall(new(s.client.NewCall(e, s.db, args, s.caching.remembers())))
+	s.flushPending()
+	s.replyMode.silent = before
+}
+
+// refuse replies with an error to a command that is not executed.
+func (s *session) refuse(e *commands.Info, text string) {
+	if s.client.NoteError(text); e != nil {
+		e.Stats.Rejected.Add(1)
+	}
+	switch {
+	case e != nil && e.Spec.Is(command.RunQueue):
+		s.endMulti()
+		s.client.Unwatch()
+		if !isRedirection(text) {
+			text = errs.ExecRefused(text)
+		}
+	case s.multi.open:
+		s.multi.broken, s.multi.queue = true, nil
+	}
+	s.node.Stats.Errors.Add(text)
+	if s.replyMode.answers() {
+		s.client.AppendPushes()
+		s.out.Error(text)
+	}
+}
+
+// flush sends the replies. A write error closes the connection.
+func (s *session) flush() {
+	if len(s.out.Buf) == 0 && !s.out.Overflowed {
+		return
+	}
+	s.subs.awaitPeers()
+	if n := int64(len(s.out.Buf)); n > s.status.replyPeak.Load() {
+		s.status.replyPeak.Store(n)
+	}
+	switch {
+	case s.life.killed.Load(): // the client might take these replies for earlier ones that are missing
+		s.life.closing = true
+	case s.replica.isReplica():
+		s.dropReplica()
+	case s.out.Overflowed || s.limit.overLimit(int64(len(s.out.Buf))+s.limit.waiting()):
+		s.life.closing = true
+		s.cutOff()
+	default:
+		if err := s.writer.writeReplies(); err != nil {
+			s.life.closing = true
+		}
+		s.node.Stats.Writes.Add(1)
+	}
+	s.out.Reset()
+}
+
+// flushLarge calls flush if there are at least output.FlushBytes of replies.
+func (s *session) flushLarge() {
+	if s.out.IsLarge() {
+		s.flush()
+	}
+}
+
+// replyMode says which commands get a reply; see CLIENT REPLY.
+type replyMode struct {
+	silent     bool // OFF
+	skip       int  // SKIP: number of commands left that get no reply
+	forceReply bool // the current command is CLIENT REPLY ON, which gets a reply even after SKIP
+}
+
+// answers reports whether the current command gets a reply. It is called once for a command that is queued or refused, because SKIP
+// counts commands.
+func (m *replyMode) answers() bool {
+	if m.skip > 0 {
+		m.skip--
+		return false
+	}
+	return !m.silent
+}
+
+// set applies the argument of CLIENT REPLY. replies says whether CLIENT REPLY itself gets a reply. ok is false if there is no such
+// mode.
+func (m *replyMode) set(mode string) (replies, ok bool) {
+	switch strings.ToLower(mode) {
+	case "on":
+		m.silent, m.forceReply = false, true
+		return true, true
+	case "off":
+		m.silent = true
+	case "skip":
+		if !m.silent {
+			m.skip = 1
+		}
+	default:
+		return false, false
+	}
+	return false, true
+}

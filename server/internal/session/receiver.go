@@ -1,0 +1,62 @@
+package session
+
+import "github.com/redraftdb/redraft/server/push"
+
+// receiver is a session as the packages push, pubsub and tracking see it: a client that gets messages without asking for them.
+type receiver struct{ s *session }
+
+// Write implements push.Client.
+func (r receiver) Write(b []byte) (int, error) {
+	n, err := r.s.conn.Write(b)
+	if err != nil {
+		r.Disconnect() // resp.Conn closes the connection of a client that does not read, and then the event loop has no events for it
+	}
+	return n, err
+}
+
+// Closed implements push.Client.
+func (r receiver) Closed() bool { return r.s.life.killed.Load() }
+
+// Overflows implements push.Client.
+func (r receiver) Overflows(n int) bool { return r.s.limit.overLimit(r.s.limit.waiting() + int64(n)) }
+
+// CutOff implements push.Client.
+func (r receiver) CutOff() { r.s.node.Go(r.s.cutOff) }
+
+// Push implements pubsub.Client.
+func (r receiver) Push(m *push.Message) {
+	if r.s.node.ClusterMap().IsSpread() {
+		r.s.host.groups.Delivered.Add(1)
+	}
+	r.s.outbox.Push(m)
+}
+
+// Disconnect implements pubsub.Client.
+func (r receiver) Disconnect() {
+	if !r.s.life.killed.Load() {
+		r.s.killSoon()
+	}
+}
+
+// ID implements tracking.Session.
+func (r receiver) ID() uint64 { return r.s.id }
+
+// Invalidate implements tracking.Session.
+func (r receiver) Invalidate(m *push.Message, redirected bool) {
+	switch {
+	case redirected && r.s.subs.subscriber.Subscribed():
+		r.s.outbox.Push(m)
+	default:
+		r.s.outbox.PushRESP3(m)
+	}
+}
+
+// setProtocol changes the version of the protocol. Messages in the old version are sent first, except within EXEC, whose reply
+// they would interrupt: there they wait.
+func (s *session) setProtocol(version int) {
+	s.out.Writer.WriteRaw(s.outbox.SetProtocol(version, !s.batch.inExec))
+	if !s.batch.inExec && s.outbox.Active() {
+		s.flush()
+	}
+	s.out.SetProtocol(version)
+}

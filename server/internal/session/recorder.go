@@ -1,0 +1,147 @@
+package session
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// A recorder records the commands of a session: for INFO, LATENCY, the slow log, monitors and the log.
+//
+// The time of a command is its execution time. It does not include waiting: for the log and other nodes, for the consistency
+// level of a read, or for an element to pop. LATENCY has events of its own for what waits for the cluster.
+type recorder struct {
+	node   *core.Node
+	rules  Rules
+	conn   *clientconn.Conn
+	client *router.Client
+	out    *output.Buffer
+	status *status
+
+	executed int // number of commands of the present batch that have run
+}
+
+// countCall counts an executed command with its execution time in ns.
+func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
+	r.executed++
+	e.Stats.Calls.Add(1)
+	e.Stats.Nanos.Add(uint64(ns))
+	r.node.Stats.AddDuration(e, ns)
+	if ns >= r.node.Stats.SlowThreshold() {
+		r.recordSlow(e, args, ns)
+	}
+}
+
+// countCalls counts calls whose replies are behind the mark of the output. It updates the counters once for successive calls of the same
+// command.
+func (r *recorder) countCalls(calls []router.Call) {
+	figures := &r.node.Stats
+	threshold, needsReplies := figures.SlowThreshold(), r.out.Errors > 0
+	count, sum := 0, int64(0)
+	for i := range calls {
+		call := &calls[i]
+		switch {
+		case call.Info == nil:
+			continue
+		case call.Rejected():
+			call.Stats.Rejected.Add(1)
+		default:
+			count, sum, needsReplies = count+1, sum+call.Took, needsReplies || call.Queue != nil
+			if figures.AddDuration(call.Info, call.Took); call.Took >= threshold {
+				r.recordSlow(call.Info, call.Args, call.Took)
+			}
+		}
+		if call.Writes() {
+			r.logWholeDatabaseWrites(call)
+		}
+		if i+1 == len(calls) || calls[i+1].Info != call.Info {
+			call.Stats.Calls.Add(uint64(count))
+			call.Stats.Nanos.Add(uint64(sum))
+			r.executed, count, sum = r.executed+count, 0, 0
+		}
+	}
+	if needsReplies && !r.out.Overflowed {
+		r.countReplies(calls, r.out.Buf[r.out.Mark:])
+	}
+}
+
+// countReplies counts the errors among the replies to calls, and the commands of the transactions that have run.
+func (r *recorder) countReplies(calls []router.Call, replies []byte) {
+	for i := range calls {
+		switch call := &calls[i]; {
+		case call.Rejected():
+			r.node.Stats.Errors.Add(output.ErrorText(replies))
+		case call.Queue != nil && output.IsArray(replies):
+			for j := range call.Queue {
+				r.countCall(call.Queue[j].Info, call.Queue[j].Args, call.Queue[j].Took)
+			}
+			r.countReplies(call.Queue, replies[output.ReplyHead(replies):])
+		default:
+			r.countError(call.Info, replies)
+		}
+		replies = replies[resp.ReplyLen(replies):]
+	}
+}
+
+// countError counts the reply to a command if it is an error.
+func (r *recorder) countError(e *commands.Info, reply []byte) {
+	if len(reply) > 0 && reply[0] == '-' && e != nil {
+		e.Stats.Failed.Add(1)
+		r.node.Stats.Errors.Add(output.ErrorText(reply))
+	}
+}
+
+// logWholeDatabaseWrites calls logWholeDatabaseWrite for a call that needs it, or for the commands in it.
+func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
+	if call.Spec.Is(command.WholeDatabase) {
+		r.logWholeDatabaseWrite(call.Info, call.Failure)
+	}
+	for i := range call.Queue {
+		if q := &call.Queue[i]; q.Spec.Is(command.WholeDatabase) {
+			r.logWholeDatabaseWrite(q.Info, call.Failure)
+		}
+	}
+}
+
+// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal, so that a restore can stop before its entry.
+// text is the error of the proposal, if there was one.
+func (r *recorder) logWholeDatabaseWrite(e *commands.Info, text string) {
+	outcome := slog.Uint64("index", r.client.WroteAt(core.RootGroup))
+	if text != "" {
+		outcome = slog.String("error", text)
+	} else if r.node.ClusterMap().IsSpread() { // each group has an entry of its own, and no restore stops there
+		outcome = slog.Bool("spread", true)
+	}
+	r.node.Log.Info("a client has sent a command that deletes or swaps databases", "command", e.Spec.Name, "client", r.conn.Remote,
+		"user", r.client.Rights.User, outcome)
+}
+
+// recordSlow records a slow command for LATENCY and the slow log, each if its own threshold is reached.
+func (r *recorder) recordSlow(e *commands.Info, args [][]byte, ns int64) {
+	event := stats.EventCommand
+	if e.Fast() {
+		event = stats.EventFast
+	}
+	r.node.Stats.Latencies.Add(event, time.Duration(ns))
+	l := &r.node.Stats.Slowlog
+	if threshold := l.Threshold(); threshold >= 0 && ns/1000 >= threshold && e.LogsSlow() {
+		l.Add(ns/1000, r.rules.redacted(e, args), r.conn.Remote, r.status.profile().name)
+	}
+}
+
+// monitored sends a command of this session to the monitors. Administrative commands are not shown, as in Redis. Commands on data
+// are shown when they are accepted, so a script is shown before the commands that it calls. Redis needs the flag SkipMonitor for
+// that; here it has no effect.
+func (r *recorder) monitored(e *commands.Info, db int, args [][]byte) {
+	if r.node.Monitors.Count.Load() > 0 && !e.Spec.Is(command.Admin) {
+		r.node.Monitors.Show(db, r.conn.Source(), r.rules.redacted(e, args))
+	}
+}

@@ -1,0 +1,204 @@
+package session
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/rediscluster"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// This file routes commands as Redis Cluster does, if cluster-enabled is set: key → slot → group → leader. Sessions at plain-port
+// are not in cluster mode; see router.Options.Clustered.
+//
+// slotGate only decides whether this node accepts a command. An accepted command runs as it does without cluster mode. If the leadership
+// changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated map costs time,
+// but never causes a wrong answer.
+
+// slotGate refuses commands whose keys are in several slots, or belong to another node, and commands that cluster mode does not allow.
+// A transaction is checked command by command, and as a whole at EXEC.
+func slotGate(s *session, e *commands.Info, args [][]byte) string {
+	if !s.client.Options.Clustered {
+		return ""
+	}
+	slot := e.Spec.SlotOf(args)
+	if e.Spec.Is(command.RunQueue) {
+		for _, q := range s.multi.queue {
+			slot = command.CommonSlot(slot, q.Spec.SlotOf(q.args))
+		}
+	}
+	if slot == command.SeveralSlots {
+		return errs.CrossSlot
+	}
+	if slot != command.NoSlot {
+		if text := s.redirector.redirection(slot, e, args); text != "" {
+			return text
+		}
+	}
+	if s.host.rules[e.Index].clusterRefusal != nil && !s.multi.open { // in a transaction, the error is among the replies of EXEC
+		return s.host.rules[e.Index].clusterRefusal(s.node.Machine, args)
+	}
+	return ""
+}
+
+// isRedirection reports whether an error is MOVED or CROSSSLOT. EXEC returns these unchanged, so that clients can act on them.
+func isRedirection(text string) bool {
+	return text == errs.CrossSlot || strings.HasPrefix(text, "MOVED ")
+}
+
+// A redirector decides whether this node accepts the commands of a client in cluster mode, or sends the client to another node.
+type redirector struct {
+	node    *core.Node
+	groups  *groups.Set
+	leaders *leaders.View
+	client  *router.Client
+	waiter  *waiter
+	multi   *transaction
+
+	destinations destinations
+}
+
+// A destination says where the commands for a group belong.
+type destination struct {
+	group   int
+	here    bool          // this node accepts the commands
+	leader  topology.Node // if not here
+	refusal string        // the error for the client if there is no leader
+}
+
+// destinations are decided once for a whole batch, by one cluster map. Otherwise the first write of a pipeline could be redirected and the
+// second one executed. The client would then repeat the first one after the second.
+type destinations struct {
+	by      *clustermap.Map // nil before the first decision
+	checked bool            // the node has tried to update its map since it took by
+	decided []destination
+
+	// The node of the last redirection, how many batches were redirected there, and since when; see redirectsTooOften.
+	node  string
+	count int
+	since time.Time
+}
+
+// forget begins a new batch.
+func (d *destinations) forget() { d.by, d.checked, d.decided = nil, false, d.decided[:0] }
+
+// After maxRedirections batches with a redirection to the same node within redirectionPeriod, the commands of a connection are executed
+// instead, until the period ends. Some clients do not learn from MOVED, or keep a connection busy with it while they reload their map.
+const (
+	maxRedirections   = 100
+	redirectionPeriod = time.Second
+)
+
+// redirectsTooOften counts a batch that is to be redirected to a node, and reports whether there were too many.
+func (d *destinations) redirectsTooOften(node string, now time.Time) bool {
+	if node != d.node || now.Sub(d.since) > redirectionPeriod {
+		d.node, d.count, d.since = node, 0, now
+	}
+	d.count++
+	return d.count > maxRedirections
+}
+
+// redirection returns "" if this node accepts a command for a slot. Otherwise it returns MOVED, or another error if there is no leader.
+func (r *redirector) redirection(slot int, e *commands.Info, args [][]byte) string {
+	all := &r.destinations
+	switch {
+	case r.node.Cluster() == nil:
+		return errs.Loading
+	case all.by == nil:
+		all.by = r.node.ClusterMap()
+	}
+	number := all.by.Owner(slot).Number
+	i := slices.IndexFunc(all.decided, func(d destination) bool { return d.group == number })
+	if i >= 0 && all.decided[i].here {
+		return ""
+	}
+	if g := r.groups.Serving(number); g != nil && !g.Leads() && r.followerServes(e, args) {
+		return ""
+	}
+	if i < 0 {
+		i, all.decided = len(all.decided), append(all.decided, r.findDestination(number))
+	}
+	switch d := &all.decided[i]; {
+	case d.here:
+		r.client.Options.Led = true // the client expects the reads of a master, whatever read-consistency says
+		return ""
+	case d.refusal != "":
+		return d.refusal
+	default:
+		return rediscluster.Moved(slot, d.leader)
+	}
+}
+
+// redirectionAfterMove is redirection for a blocking command that is about to be repeated, because its slot has moved. In cluster mode the
+// client waits at the new master.
+func (r *redirector) redirectionAfterMove(e *commands.Info, args [][]byte) string {
+	slot := e.Spec.SlotOf(args)
+	if !r.client.Options.Clustered || !e.Spec.Is(command.Blocking) || slot < 0 {
+		return ""
+	}
+	r.destinations.forget()
+	return r.redirection(slot, e, args)
+}
+
+// findDestination waits until a group of which this node has a copy has a leader that answers, for at most request-timeout. Without a copy,
+// the node refuses the commands of a lost group at once. If it does not know where clients reach the leader, it accepts the commands.
+func (r *redirector) findDestination(number int) destination {
+	d := destination{group: number}
+	if d.here = r.node.Cluster().Leads(number); d.here {
+		return d
+	}
+	if r.groups.Serving(number) != nil {
+		if d.refusal = r.waiter.awaitLeader(number, r.node.Settings.RequestTimeout()); d.refusal != "" {
+			return d
+		}
+	} else if g := r.node.ClusterMap().Group(number); g != nil && r.leaders.IsLost(g) {
+		d.refusal = errs.NoLeader
+		return d
+	}
+	var known bool
+	d.leader, known = r.leaders.LeaderOf(number)
+	d.here = !known || d.leader.ID == r.node.ID
+	if !d.here && r.node.ClusterMap().IsSpread() {
+		d.here = r.destinations.redirectsTooOften(d.leader.ID, time.Now()) || r.slotsHaveLeft(number)
+	}
+	return d
+}
+
+// slotsHaveLeft updates this node's cluster map, and reports whether a group has given up slots that it has in the map of the batch.
+//
+// Nodes learn of a move at different times. By an old map, the new master would send a client back to the old one, which has just sent it
+// here. Clients follow only a few redirections, and without a pause.
+func (r *redirector) slotsHaveLeft(number int) bool {
+	all, c := &r.destinations, r.node.Cluster()
+	if !all.checked && c.Status(core.RootGroup).LeaderID != "" {
+		all.checked, r.client.Delays.Ever = true, true
+		// if that fails, the map is the best that the node has
+		_ = c.WaitLinearizable(r.client.Deadline.Begin(core.StateTimeout), core.RootGroup, false)
+		r.client.Deadline.End()
+	}
+	now := r.node.ClusterMap().Group(number)
+	return now == nil || !all.by.Group(number).Slots.Minus(now.Slots).IsEmpty()
+}
+
+// followerServes reports whether a follower accepts a command that has a slot. It accepts commands on shard channels, and reads after
+// READONLY.
+func (r *redirector) followerServes(e *commands.Info, args [][]byte) bool {
+	switch {
+	case e.Spec.Is(command.PubSub):
+		return true
+	case !r.client.Options.ReadOnly:
+		return false
+	case e.Spec.Is(command.RunQueue):
+		return !slices.ContainsFunc(r.multi.queue, func(q queued) bool { return r.node.DeclaresWrite(q.Spec, q.args) })
+	}
+	return !r.node.DeclaresWrite(e.Spec, args)
+}

@@ -1,0 +1,70 @@
+package session
+
+import (
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/router"
+)
+
+// batchState is the state of the commands that have arrived together.
+type batchState struct {
+	request    *router.Request // consecutive commands on data that have not run yet
+	mixed      bool            // request may have both reads and writes
+	arrived    groups.Moment   // by which the commands had arrived, or the last one before request had run
+	argStorage argRoom         // storage for their arguments
+	unparsed   bool            // some were left when the session began to close
+	inExec     bool            // EXEC is running the queued commands that have handlers
+	input      inputState
+}
+
+// mixes reports whether a command may share a request with commands of other kinds. A subscriber needs each message at its place among the
+// replies.
+func (s *session) mixes(remember bool) bool {
+	return s.client.Mixes(remember) && !s.subs.subscriber.Subscribed()
+}
+
+// addCall adds a command on data to the request. It runs the request first if the command cannot join it.
+func (s *session) addCall(call *router.Call) {
+	mixes := s.mixes(call.Remember)
+	if last := s.batch.request.Last(); last != nil {
+		sameKind := last.Writes() == call.Writes() && last.Remember == call.Remember
+		if call.Waits() || s.batch.request.IsFull() || mixes != s.batch.mixed || !mixes && !sameKind {
+			s.flushPending()
+		}
+	}
+	s.batch.mixed = mixes
+	s.recorder.monitored(call.Info, s.db, call.Args)
+	if s.batch.request.Add(*call); s.status.command.Load() != call.Info {
+		s.status.command.Store(call.Info)
+	}
+	if call.Waits() || call.Route == commands.AsScript && s.node.Monitors.Count.Load() > 0 {
+		s.flushPending()
+	}
+}
+
+// addReply writes a reply behind those of the request.
+func (s *session) addReply(reply []byte) {
+	if s.batch.request.Last() != nil {
+		s.batch.request.AddReply(reply)
+		return
+	}
+	s.client.AppendPushes()
+	s.out.WriteRaw(reply)
+}
+
+// flushPending runs the request. Later reads also see what others write until it has run.
+func (s *session) flushPending() {
+	if s.hasRequest() {
+		s.batch.request.Run(s.batch.arrived)
+		s.batch.arrived = s.host.groups.Now()
+	}
+}
+
+// hasRequest reports whether there is a request to run. It drops one that is behind a command that was not executed.
+func (s *session) hasRequest() bool {
+	if s.client.Delays.Abandoned() {
+		s.life.closing = true
+		s.batch.request.Clear()
+	}
+	return s.batch.request.Last() != nil
+}

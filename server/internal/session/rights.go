@@ -1,0 +1,137 @@
+package session
+
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/pubsub"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+func authGate(s *session, e *commands.Info, _ [][]byte) string {
+	if s.auth.isAuthenticated() || e.Spec.Is(command.NoAuth) || s.auth.awaitNewerAccess() && s.auth.isAuthenticated() {
+		return ""
+	}
+	s.life.closing = s.life.closing || s.client.Rights.Rules == nil
+	return errs.NoAuth
+}
+
+// aclGate refuses commands, keys and channels that the rules of the user do not allow.
+func aclGate(s *session, e *commands.Info, args [][]byte) string {
+	u := s.auth.currentUser()
+	if u == nil || u.Unrestricted() {
+		return ""
+	}
+	v := u.Check(e.Spec, args)
+	if v.Reason != acl.Allowed && s.auth.awaitNewerAccess() {
+		if u = s.auth.currentUser(); u == nil { // the session ends
+			return errs.NoAuth
+		}
+		v = u.Check(e.Spec, args)
+	}
+	if v.Reason == acl.Allowed {
+		if option := e.Spec.DynamicKeysOption(args); option != "" && !s.multi.open && !u.CanReadAllKeys(e.Spec, args) {
+			return acl.DynamicKeysError(option)
+		}
+		return ""
+	}
+	s.deniedCommand(e, args, v, "")
+	return errs.DeniedCommand(e.Name, v.Reason)
+}
+
+// authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict, and
+// refused if the user may not, or if cluster mode does not allow the command.
+func (s *session) authorizeQueued(q *queued) {
+	q.verdict, q.refused = acl.Decision{}, ""
+	if s.host.rules[q.Index].clusterRefusal != nil && s.client.Options.Clustered {
+		q.refused = s.host.rules[q.Index].clusterRefusal(s.node.Machine, q.args)
+	}
+	u := s.auth.currentUser()
+	if u == nil || u.Unrestricted() {
+		return
+	}
+	if q.verdict = u.Check(q.Spec, q.args); q.verdict.Reason != acl.Allowed {
+		q.refused = errs.DeniedQueued(q.verdict.Reason)
+	} else if option := q.Spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeys(q.Spec, q.args) {
+		q.refused = acl.DynamicKeysError(option)
+	}
+}
+
+// AccessChanged disconnects sessions whose user was deleted, and subscribers whose user may no longer listen to their
+// channels. It is called under the machine's lock, so the time for comparing channels is limited. Subscribers that have not
+// been compared by then are disconnected too.
+func (h *Host) AccessChanged(earlier, now *fsm.Access) {
+	left := reviewLimit
+	keeps := map[*acl.User]bool{} // results of KeepsChannels for users that have changed
+	keepsChannels := func(u, was *acl.User) bool {
+		keep, known := keeps[u]
+		if !known {
+			keep = was != nil && u.KeepsChannels(was)
+			keeps[u] = keep
+		}
+		return keep
+	}
+	for _, ss := range h.sessions.all() {
+		p := ss.status.shown.Load()
+		u := now.Users.Named(p.user)
+		gone := u == nil || u.Generation() != p.userGeneration
+		if !gone {
+			was := earlier.Users.Named(p.user)
+			gone = was != u && !keepsChannels(u, was) && listensBeyond(ss.subs.subscriber, u, &left)
+		}
+		if gone && !p.configuredUser && !ss.auth.changesUsers.Load() {
+			ss.life.ended.Store(true)
+			h.node.Go(ss.kill) // in the background, since a log entry is waiting
+		}
+	}
+}
+
+// reviewLimit is how long subscriptions are compared with changed rules while a log entry waits: about two seconds.
+const reviewLimit acl.Budget = 100_000_000
+
+// listensBeyond reports whether a client has subscribed to a channel that u does not allow, or whether
+// left was not enough to find out.
+func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
+	for kind := range pubsub.Kinds {
+		if s.Len(kind) == 0 {
+			continue
+		}
+		beyond := func(name string) bool { return !u.AllowsChannel([]byte(name), kind == pubsub.Pattern, left) }
+		if s.Any(kind, beyond) {
+			return true
+		}
+	}
+	return false
+}
+
+// reviewSubscriptions closes the session if its user changed while it subscribed, and does not allow the subscriptions any more.
+// AccessChanged may have run before they existed.
+func (s *session) reviewSubscriptions() {
+	now := s.node.Access()
+	if now == s.client.Rights.Access {
+		return
+	}
+	u, left := now.Users.Named(s.client.Rights.User), reviewLimit // log entries wait for the subscriptions meanwhile
+	s.life.closing = s.life.closing || u == nil || listensBeyond(s.subs.subscriber, u, &left)
+}
+
+// denied adds a denial to ACL LOG. An empty context becomes that of the session.
+func (s *session) denied(d stats.Denial) {
+	if d.Context == "" {
+		d.Context = "toplevel"
+		if s.multi.open {
+			d.Context = "multi"
+		}
+	}
+	s.node.LogDenial(d, string(s.appendLine(nil, time.Now())))
+}
+
+// deniedCommand adds the denial of a command to ACL LOG.
+func (s *session) deniedCommand(e *commands.Info, args [][]byte, v acl.Decision, context string) {
+	s.denied(core.Denial(e.Name, args, v, context, s.client.Rights.User))
+}

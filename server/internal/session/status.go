@@ -1,0 +1,187 @@
+package session
+
+import (
+	"cmp"
+	"strconv"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/pubsub"
+	"github.com/redraftdb/redraft/server/push"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// status is what other goroutines may read of a session, for CLIENT LIST, INFO and the limits on clients.
+type status struct {
+	created time.Time
+	active  atomic.Int64                  // when the last batch began or ended, in ms since the epoch
+	command atomic.Pointer[commands.Info] // the last command
+	shown   atomic.Pointer[profile]       // what CLIENT LIST shows
+	queued  atomic.Int32                  // number of commands in the transaction; -1 without one
+
+	// Sizes in bytes, see clientFigures.
+	argBytes, multiBytes, replyRoom, replyPeak atomic.Int64
+
+	listsNodes atomic.Bool // the client has sent CLUSTER NODES
+
+	// Only the session uses these.
+	sentInfo bool            // the client has sent INFO without arguments
+	options  *router.Options // show copies the settings that the router needs to there
+}
+
+// profile is what other goroutines may read of a session. A profile is never changed: show replaces it.
+type profile struct {
+	name, libName, libVersion string
+	user                      string
+	userGeneration            uint64 // generation of the user; a later user of the same name has another one
+	configuredUser            bool   // the user is that of the configuration, so changes of the cluster's users do not end the session
+	db                        int
+	resp                      int
+	readOnly                  bool // READONLY was called in cluster mode
+	noEvict                   bool
+	noTouch                   bool
+	monitor                   bool
+}
+
+// profile returns what other goroutines may read of the session.
+func (c *status) profile() *profile {
+	if p := c.shown.Load(); p != nil {
+		return p
+	}
+	return &profile{}
+}
+
+// show changes the profile of the session.
+func (c *status) show(change func(p *profile)) {
+	p := *c.profile()
+	change(&p)
+	c.shown.Store(&p)
+	c.options.NoTouch, c.options.ReadOnly = p.noTouch, p.readOnly
+}
+
+// clientFigures are the sizes of a session's buffers and state for CLIENT LIST and INFO, in bytes.
+type clientFigures struct {
+	queued, spare int64 // of the query buffer: received but not executed, and unused
+	args          int64 // arguments of the current command; only CLIENT LIST and CLIENT INFO set it
+	multi         int64 // commands of the transaction
+	room, peak    int64 // capacity of the reply buffer, and the most of it that was in use recently
+	waiting       int64 // replies and pushed messages that have not been sent
+	pieces        int64 // number of buffers that these are in
+	chosen        int64 // subscriptions, and the names that the client has set
+}
+
+// figures returns the current sizes. They are read one after the other, so they may not fit together exactly.
+func (s *session) figures() clientFigures {
+	f := clientFigures{
+		args: s.status.argBytes.Load(), multi: s.status.multiBytes.Load(),
+		room: s.status.replyRoom.Load(), peak: s.status.replyPeak.Load(), waiting: s.conn.Waiting.Load() + s.replica.unsent(),
+		chosen: s.subs.subscriber.Size(),
+	}
+	f.queued, f.spare = s.conn.RESP.QueryBuffer()
+	p := s.status.profile()
+	f.chosen += int64(len(p.name) + len(p.libName) + len(p.libVersion))
+	if f.waiting > 0 {
+		f.pieces++
+	}
+	if pushed := s.outbox.Size(); pushed > 0 {
+		f.waiting += pushed
+		f.pieces++
+	}
+	return f
+}
+
+// total returns the memory of the session: the sum of its sizes, and the structs that every session has.
+func (f *clientFigures) total() int64 {
+	return int64(unsafe.Sizeof(session{})+unsafe.Sizeof(resp.Conn{})+unsafe.Sizeof(push.Outbox{})+unsafe.Sizeof(pubsub.Subscriber{})) +
+		f.queued + f.spare + f.args + f.multi + f.room + f.waiting + f.chosen
+}
+
+// appendLine appends the line of CLIENT LIST for the session.
+func (s *session) appendLine(b []byte, now time.Time) []byte {
+	p, f := s.status.profile(), s.figures()
+	command := "NULL"
+	if e := s.status.command.Load(); e != nil {
+		command = e.Name
+	}
+	events := "r"
+	if f.waiting > 0 {
+		events = "rw"
+	}
+	text := func(name, value string) {
+		if len(b) > 0 && b[len(b)-1] != '\n' {
+			b = append(b, ' ')
+		}
+		b = append(append(append(b, name...), '='), resp.OneLine(value)...)
+	}
+	number := func(name string, n int64) { text(name, strconv.FormatInt(n, 10)) }
+	number("id", int64(s.id))
+	text("addr", s.conn.Remote)
+	text("laddr", s.conn.Bound)
+	number("fd", int64(s.conn.Descriptor))
+	text("name", p.name)
+	number("age", int64(now.Sub(s.status.created).Seconds()))
+	number("idle", max(0, now.UnixMilli()-s.status.active.Load())/1000)
+	tracking, redirect := s.node.Tracking.Describe(s.id)
+	text("flags", s.flags(p, tracking))
+	number("db", int64(p.db))
+	number("sub", int64(s.subs.subscriber.Len(pubsub.Channel)))
+	number("psub", int64(s.subs.subscriber.Len(pubsub.Pattern)))
+	number("ssub", int64(s.subs.subscriber.Len(pubsub.ShardChannel)))
+	number("multi", int64(s.status.queued.Load()))
+	number("qbuf", f.queued)
+	number("qbuf-free", f.spare)
+	number("argv-mem", f.args)
+	number("multi-mem", f.multi)
+	number("rbs", f.room)
+	number("rbp", f.peak)
+	number("obl", 0) // replies go out at the end of a batch; what does not is omem
+	number("oll", f.pieces)
+	number("omem", f.waiting)
+	number("tot-mem", f.total())
+	text("events", events)
+	text("cmd", command)
+	text("user", p.user)
+	number("redir", redirect)
+	number("resp", int64(p.resp))
+	text("lib-name", p.libName)
+	text("lib-ver", p.libVersion)
+	return b
+}
+
+// flags returns the flags of CLIENT LIST. tracking has those of CLIENT TRACKING.
+func (s *session) flags(p *profile, tracking string) string {
+	flags := tracking // t, R and B
+	for _, f := range [...]struct {
+		letter string
+		set    bool
+	}{
+		{"O", p.monitor},
+		{"S", s.replica.isReplica()},
+		{"P", s.limit.class() == config.PubSubClient},
+		{"x", s.status.queued.Load() >= 0},
+		{"b", s.client.Blocked.Load() != nil},
+		{"d", s.client.WatchedKeyChanged()},
+		{"U", s.conn.IsUnix()},
+		{"r", p.readOnly},
+		{"e", p.noEvict},
+		{"T", p.noTouch},
+	} {
+		if f.set {
+			flags += f.letter
+		}
+	}
+	return cmp.Or(flags, "N")
+}
+
+// argBytes returns the total length of the arguments.
+func argBytes(args [][]byte) int64 {
+	n := 0
+	for _, a := range args {
+		n += len(a)
+	}
+	return int64(n)
+}

@@ -1,0 +1,58 @@
+package session
+
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/pubsub"
+)
+
+// subscriptions is what a client listens to. It orders new subscriptions with the writes and the subscribers at other nodes.
+type subscriptions struct {
+	node   *core.Node
+	client *router.Client
+
+	subscriber     *pubsub.Subscriber
+	monitoring     bool   // MONITOR was called
+	changed        bool   // subscriptions have begun or ended; see awaitPeers
+	published      bool   // awaitPublished has waited in this batch
+	publishedAfter uint64 // index of the session's last write at that time
+}
+
+const (
+	publishedTimeout = time.Second           // for which SUBSCRIBE waits for a leader; then it subscribes without one
+	publishedRetry   = 20 * time.Millisecond // after which it asks again
+)
+
+// awaitPublished waits until this node has applied everything that was acknowledged before the current batch of commands, and the
+// session's own writes, so that a new subscriber gets no earlier messages. It waits at most once for each batch.
+func (sub *subscriptions) awaitPublished() {
+	wroteAt := sub.client.WroteAt(core.RootGroup)
+	if sub.published && sub.publishedAfter == wroteAt {
+		return
+	}
+	sub.published, sub.publishedAfter = true, wroteAt
+	ctx := sub.client.Deadline.Begin(min(publishedTimeout, sub.node.Settings.RequestTimeout()))
+	defer sub.client.Deadline.End()
+	for sub.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false) != nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(publishedRetry):
+		}
+	}
+}
+
+// subscriptionsTimeout is how long a client waits at most until the other nodes know of its subscriptions.
+const subscriptionsTimeout = time.Second
+
+// awaitPeers waits until the other nodes know which subscriptions of this session have begun and ended. It is called before
+// the client learns of that, and before the session executes commands whose replies may depend on it.
+func (sub *subscriptions) awaitPeers() {
+	if sub.changed {
+		sub.changed = false
+		sub.node.Peers.AwaitAcknowledged(sub.client.Deadline.Begin(subscriptionsTimeout))
+		sub.client.Deadline.End()
+	}
+}

@@ -1,0 +1,171 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/tracking"
+)
+
+// A Handler runs a command during the turn of its client. It writes exactly one reply to out. Other packages use it for
+// command.Spec.Handler.
+type Handler func(caller Caller, args [][]byte, out reply.Sink)
+
+// run is h as a handler.
+func (h Handler) run(s *session, args [][]byte, out reply.Sink) { h(Caller{s}, args, out) }
+
+// A handler is the Handler of a command about the connection, which needs the whole session. CLIENT REPLY may write no reply.
+type handler func(s *session, args [][]byte, out reply.Sink)
+
+// Rules says how sessions run each command, by commands.Info.Index. It does not change once clients are served.
+type Rules []commandRules
+
+// commandRules say how a session runs a command.
+type commandRules struct {
+	run   handler // nil for commands on data
+	hooks Hooks   // only of commands that the server declares
+	// clusterRefusal returns the error for arguments that cluster mode does not allow, or an empty string. It is nil for most commands.
+	clusterRefusal func(m *fsm.Machine, args [][]byte) string
+}
+
+// Hooks are functions that a command of the server has in addition to its handler (command.Spec.Hooks). Code that serves all
+// commands calls them. Most commands have none.
+type Hooks struct {
+	// joins runs the command without running the pending request first. If it returns false, the handler runs as usual.
+	joins func(s *session, e *commands.Info, args [][]byte) bool
+	// InCopy is the part of the command that runs in a copy of a group, on this node or at a member; see router.Client.RunTask.
+	InCopy router.Task
+	// selects returns the database that the command selects, if it does. Commands that are queued after it use that database.
+	selects func(s *session, args [][]byte) (db int, ok bool)
+	// Secrets returns the indexes of the arguments that MONITOR and the slow log must not show.
+	Secrets func(args [][]byte) []int
+	// caches reports whether the command, in a transaction, makes the server remember the keys that later commands read,
+	// for a client with the options t.
+	caches func(t *tracking.Client, args [][]byte) bool
+	// switchesTracking is set for the command that switches client-side caching on and off.
+	switchesTracking bool
+	// StartsMessages is set for commands after which the client gets messages without asking. They wait until the node is ready.
+	StartsMessages bool
+	// AbortsExec, if not empty, makes EXEC refuse a transaction that contains the command, with this error. Redis has no such rule.
+	AbortsExec string
+	// Refusal returns the error for the client, if a gate has refused the command with text.
+	Refusal func(text string) string
+}
+
+// NewTable returns the table of all commands, and their rules. own are the commands that the server declares. byName has the handlers of
+// commands that package fsm declares, but that each node answers itself.
+func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, Rules, error) {
+	handlerOf := func(s *command.Spec) handler {
+		switch h := s.Handler.(type) {
+		case handler:
+			return h
+		case Handler:
+			return h.run
+		}
+		if h := byName[s.FullName()]; h != nil {
+			return h.run
+		}
+		return nil
+	}
+	table, err := commands.NewTable(fsm.Commands(), own, func(s *command.Spec) bool { return handlerOf(s) != nil })
+	if err != nil {
+		return nil, nil, err
+	}
+	rules := make(Rules, len(table.All))
+	for _, e := range table.All {
+		rules[e.Index] = newRules(e, handlerOf(e.Spec))
+	}
+	return table, rules, nil
+}
+
+// EnableClusterMode adds the refusals of cluster mode, and adds the commands that exist only there to table.
+func (r *Rules) EnableClusterMode(table *commands.Table, unlisted []*command.Spec) error {
+	for _, e := range table.All {
+		(*r)[e.Index].clusterRefusal = clusterRefusalOf(e.Spec)
+	}
+	if err := table.AddUnlisted(unlisted); err != nil {
+		return err
+	}
+	for _, spec := range table.Unlisted.All() {
+		*r = append(*r, commandRules{run: spec.Handler.(Handler).run})
+	}
+	return nil
+}
+
+// newRules returns the rules of a command. run is the handler that the server declares for it, or nil.
+func newRules(e *commands.Info, run handler) commandRules {
+	r := commandRules{run: run}
+	r.hooks, _ = e.Spec.Hooks.(Hooks)
+	if run == nil && e.Spec.IsHelp() {
+		r.run = Handler(Help).run
+	}
+	return r
+}
+
+// HasHandler reports whether a command has a handler.
+func (r Rules) HasHandler(e *commands.Info) bool { return r[e.Index].run != nil }
+
+// redacted returns what MONITOR and the slow log may show of a command's arguments: passwords and other secrets are left out
+// (Hooks.Secrets). Without secrets it returns args itself.
+func (r Rules) redacted(e *commands.Info, args [][]byte) [][]byte {
+	if r[e.Index].hooks.Secrets == nil {
+		return args
+	}
+	secrets := r[e.Index].hooks.Secrets(args)
+	if len(secrets) == 0 {
+		return args
+	}
+	shown := slices.Clone(args)
+	for _, i := range secrets {
+		shown[i] = []byte("(redacted)")
+	}
+	return shown
+}
+
+// SecretsFrom is the hook of a command whose arguments are secret from an index on.
+func SecretsFrom(first int) func([][]byte) []int {
+	return func(args [][]byte) (secrets []int) {
+		for i := first; i < len(args); i++ {
+			secrets = append(secrets, i)
+		}
+		return secrets
+	}
+}
+
+// SecretsBehind appends the indexes of the n arguments behind each occurrence of a word.
+func SecretsBehind(secrets []int, args [][]byte, word string, n int) []int {
+	for i := 1; i < len(args); i++ {
+		if command.IsWord(args[i], word) {
+			for end := min(len(args)-1, i+n); i < end; {
+				i++
+				secrets = append(secrets, i)
+			}
+		}
+	}
+	return secrets
+}
+
+// Tasks returns the router.Task of each command that has one.
+func (r Rules) Tasks(table *commands.Table) map[*commands.Info]router.Task {
+	tasks := map[*commands.Info]router.Task{}
+	for _, e := range table.All {
+		if h := r[e.Index].hooks; h.InCopy != nil {
+			tasks[e] = h.InCopy
+		}
+	}
+	return tasks
+}
+
+// Help is the HELP subcommand of every container command.
+func Help(c Caller, args [][]byte, out reply.Sink) {
+	spec, _ := c.s.node.Commands.Specs.Lookup(args)
+	lines := command.Help(spec.Parent())
+	out.Array(len(lines))
+	for _, l := range lines {
+		out.Status(l)
+	}
+}

@@ -1,0 +1,120 @@
+package session
+
+import (
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/push"
+)
+
+// A replyWriter sends replies, also to a client that does not read them as fast as they are made.
+//
+// Many client libraries send a whole pipeline before they read. If the session only waited for such a client, both would wait for ever
+// once the buffers of the sockets are full. So a goroutine reads the client's commands into the query buffer meanwhile.
+type replyWriter struct {
+	node     *core.Node
+	conn     *clientconn.Conn
+	out      *output.Buffer
+	outbox   *push.Outbox
+	events   *eventloop.Conn
+	turnLock *turnLock
+
+	mu      sync.Mutex
+	writing bool          // the session is in writeReplies, and does not use the query buffer
+	stop    chan struct{} // ends the goroutine, and waits until it no longer reads; nil if there is none
+}
+
+// writeReplies sends the replies, and waits until the socket has accepted all of them.
+func (w *replyWriter) writeReplies() error {
+	w.setWriting(true)
+	err := w.outbox.WriteReplies(w.out.Buf, w.beforeWriteWait)
+	if stop := w.setWriting(false); stop != nil {
+		stop <- struct{}{}
+		w.events.Wake() // there may be no event for what the goroutine has read
+	}
+	return err
+}
+
+// setWriting sets writing. If a goroutine reads, it returns the channel with which the caller has to stop it.
+func (w *replyWriter) setWriting(writing bool) (stop chan struct{}) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	stop, w.stop, w.writing = w.stop, nil, writing
+	return stop
+}
+
+// isReadingAhead reports whether the session waits for the client to read.
+func (w *replyWriter) isReadingAhead() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.stop != nil
+}
+
+// beforeWriteWait is called, on any goroutine, before a write to the client has to wait.
+func (w *replyWriter) beforeWriteWait() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.writing && w.stop == nil {
+		w.turnLock.handOff()
+		stop := make(chan struct{})
+		w.stop = stop
+		w.node.Go(func() { w.readAheadUntil(stop) })
+	}
+}
+
+// readAheadUntil reads what the client sends until stop gets a value.
+func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
+	read := panics.Guard(w.node.Fatal, func() { w.conn.RESP.ReadAhead() }) // even after a panic, the session waits to send to stop
+	arrivals := w.events.Arrivals()
+	for {
+		select {
+		case <-arrivals:
+			read() // a client that has only closed its side of the connection still gets its replies
+		case <-stop:
+			return
+		}
+	}
+}
+
+const (
+	queryIdle        = 1000    // ms after which an idle client has no query buffer
+	minReplyBuffer   = 1 << 10 // bytes
+	DefaultReplyIdle = 5000    // ms after which an idle client gets a reply buffer of that size
+)
+
+// fitReplies records the size of the reply buffer at the end of a batch.
+func (s *session) fitReplies() {
+	if cap(s.out.Buf) < minReplyBuffer {
+		s.out.Buf = make([]byte, 0, minReplyBuffer)
+	}
+	if room := int64(cap(s.out.Buf)); room != s.status.replyRoom.Load() {
+		if room > s.status.replyRoom.Swap(room) {
+			s.node.Stats.Expanded.Add(1)
+		}
+	}
+}
+
+// trimBuffers frees the query buffer of an idle session, and makes its reply buffer small.
+func (s *session) trimBuffers(now time.Time) {
+	idle, replyIdle := now.UnixMilli()-s.status.active.Load(), s.host.replyIdle.Load()
+	if _, spare := s.conn.RESP.QueryBuffer(); spare > 0 && idle >= queryIdle {
+		s.turnLock.tryLocked(func() {
+			s.conn.RESP.Tidy()
+			s.batch.request.Shrink()
+		})
+	}
+	if replyIdle < 0 || s.status.replyRoom.Load() <= minReplyBuffer || idle < replyIdle {
+		return
+	}
+	s.turnLock.tryLocked(func() {
+		s.out.Buf = make([]byte, 0, minReplyBuffer)
+		s.status.replyRoom.Store(minReplyBuffer)
+		s.status.replyPeak.Store(0)
+		s.node.Stats.Shrunk.Add(1)
+	})
+}

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"strconv"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// clientLimits applies the parameters that limit the number of clients and the size of their input.
+type clientLimits struct {
+	node      *core.Node
+	peerFiles int                         // Options.PeerFiles
+	input     atomic.Pointer[resp.Limits] // shared by all connections
+}
+
+// connOptions returns the options of client connections.
+func (l *clientLimits) connOptions() resp.Options {
+	return resp.Options{Limits: &l.input, Received: &l.node.Stats.NetIn, Sent: &l.node.Stats.NetOut, OnClose: l.connClosed}
+}
+
+// update applies the parameters that limit the input of clients. Some of them are replicated, so the server's tick calls
+// it.
+func (l *clientLimits) update() {
+	next := resp.DefaultLimits()
+	next.MaxBulk, next.MaxQuery = l.node.Machine.ProtoMaxBulk(), l.node.Config.Int("client-query-buffer-limit")
+	if old := l.input.Load(); old == nil || *old != next {
+		l.input.Store(&next)
+	}
+}
+
+// connClosed logs why a connection is closed, and counts the error that the client gets.
+func (l *clientLimits) connClosed(c *resp.Conn, e *resp.CloseError) {
+	level := slog.LevelWarn
+	if e.Reason == resp.CloseProtocolError {
+		level = slog.LevelInfo - 1
+		l.node.Stats.Errors.Add("ERR")
+	}
+	l.node.Log.Log(l.node.Ctx, level, "client disconnected: "+e.Text, "addr", c.RemoteAddr().String(),
+		"query", strconv.Quote(string(e.Query)))
+}
+
+// reservedFiles is the number of open files that are not available for clients: the log, snapshots and connections between
+// nodes need them. Options.PeerFiles are reserved in addition.
+const reservedFiles = 96
+
+// possibleClients returns how many clients the limit on open files allows. The Go runtime has raised the soft limit to the hard
+// limit.
+func (l *clientLimits) possibleClients() int64 {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || limit.Cur > math.MaxInt64 {
+		return math.MaxInt64
+	}
+	return max(1, int64(limit.Cur)-reservedFiles-int64(l.peerFiles))
+}
+
+// lowerMaxclients lowers maxclients to possibleClients, as Redis does at its start.
+func (l *clientLimits) lowerMaxclients() {
+	if wanted, possible := l.node.Config.Int("maxclients"), l.possibleClients(); wanted > possible {
+		l.node.Log.Warn("maxclients was lowered, because of the limit on open files", "wanted", wanted, "maxclients", possible)
+		l.node.Config.Adjust("maxclients", strconv.FormatInt(possible, 10))
+	}
+}
+
+// applyMaxclients refuses more than possibleClients.
+func (l *clientLimits) applyMaxclients(value string) error {
+	n, err := strconv.ParseInt(value, 10, 64)
+	if possible := l.possibleClients(); err == nil && n > possible {
+		err = fmt.Errorf("The operating system is not able to handle the specified number of clients, try with %d", possible)
+	}
+	return err
+}
