@@ -1,8 +1,6 @@
 package session
 
 import (
-	"slices"
-
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/internal/commands"
@@ -96,11 +94,6 @@ func cloneArgs(args [][]byte) [][]byte {
 		clone[i] = room[at:len(room):len(room)]
 	}
 	return clone
-}
-
-// writes reports whether a command of the transaction goes through the log.
-func (t *transaction) writes() bool {
-	return slices.ContainsFunc(t.queue, func(q queued) bool { return q.Info.Writes() && q.refused == "" })
 }
 
 // dataCall authorizes the commands of a transaction, and returns the call for those on data. args are those of EXEC.
