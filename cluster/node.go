@@ -336,14 +336,6 @@ func (n *Node) WaitLinearizable(ctx context.Context, number int, strict bool) er
 	return n.retryRead(ctx, number, func(g *group) error { return g.reads.linearizable(ctx, strict) })
 }
 
-// HoldsLease reports whether this node leads the group, and a WaitLinearizable that is not strict would return nil at once. It does not
-// block. If it returns true, this node's state covers everything that was acknowledged before the call. So one call serves all reads that
-// arrived before it, however late they run, and no read that arrives after it.
-func (n *Node) HoldsLease(group int) bool {
-	g, err := n.group(group)
-	return err == nil && g.reads.holdsLease()
-}
-
 // WaitApplied returns when the entry at index has been applied on this node.
 func (n *Node) WaitApplied(ctx context.Context, number int, index uint64) error {
 	g, err := n.group(number)

@@ -110,16 +110,6 @@ func (r *reads) deadlinePassed() bool {
 	return l != nil && due != 0 && due <= l.Now()
 }
 
-// holdsLease returns Node.HoldsLease.
-func (r *reads) holdsLease() bool {
-	l := r.group.leadership.Load()
-	if l == nil {
-		return false
-	}
-	index, ok := r.confirmAlone(l, false)
-	return ok && !r.deadlinePassed() && r.group.progress.index() >= index
-}
-
 // confirmAlone takes steps 2 and 3 if the leadership is ready, and no other node has to be asked. It does not block.
 func (r *reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64, ok bool) {
 	g := r.group

@@ -49,7 +49,10 @@ func TestLongRoundTrip(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newDistantCluster(t, avoidElections)
 		leader, follower, ctx := c.leader(), c.followers()[0], testContext(t)
-		redistest.Eventually(t, "a lease", func() bool { return leader.HoldsLease(0) })
+		redistest.Eventually(t, "a lease", func() bool {
+			began := time.Now()
+			return leader.WaitLinearizable(ctx, 0, false) == nil && time.Since(began) == 0
+		})
 		for _, test := range []struct {
 			name       string
 			roundTrips float64

@@ -102,19 +102,3 @@ func TestSubmissionAfterTimeout(t *testing.T) {
 		}
 	})
 }
-
-func TestHoldsLease(t *testing.T) {
-	simtest.Run(t, func(t *simtest.T) {
-		c := newTestCluster(t, 2, avoidElections)
-		leader := c.leader()
-		redistest.Eventually(t, "a lease", func() bool { return leader.HoldsLease(0) })
-		if leader.HoldsLease(1) || c.followers()[0].HoldsLease(0) {
-			t.Error("a follower, or a group that does not exist, holds a lease")
-		}
-		c.net.cut(leader.Addr())
-		time.Sleep(leader.Node.options.LeaseTimeout)
-		if leader.HoldsLease(0) {
-			t.Error("the lease has outlasted its grants")
-		}
-	})
-}

@@ -18,9 +18,9 @@ type batchState struct {
 }
 
 // mixes reports whether a command may share a request with commands of other kinds. A subscriber needs each message at its place among the
-// replies.
+// replies. Without replies, a large read must not keep the writes behind it from running.
 func (s *session) mixes(remember bool) bool {
-	return s.client.Mixes(remember) && !s.subs.subscriber.Subscribed()
+	return s.client.Mixes(remember) && !s.subs.subscriber.Subscribed() && !s.replyMode.silent
 }
 
 // addCall adds a command on data to the request. It runs the request first if the command cannot join it.

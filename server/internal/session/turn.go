@@ -13,8 +13,10 @@ import (
 // inputState says how far a session has read its connection. It lasts over the turns in which a request is in flight.
 type inputState struct {
 	received     bool  // the connection has been read since it was last rearmed
+	deferred     bool  // the turn has read it, and goes on at the end of the round
 	more         bool  // it may have more, for which no event will come
 	overdueUntil int64 // commands that begin before this offset of the input have arrived during a long wait; see router.Delays
+	refusedUntil int64 // likewise, they have arrived behind a command whose refusal they share; 0 if there is none
 }
 
 // run prepares the connection, and adds it to the event loop. From then on, turn serves it.
@@ -51,11 +53,19 @@ func (s *session) turn(w *eventloop.Worker) {
 		defer panics.Catch(s.panicked, nil)
 	}
 	s.turnLock.worker.Store(w)
-	if !s.turnLock.suspended {
-		s.batch.input.received, s.batch.input.more = false, false
-	} else if s.resumeBatch(w.HasInput()) {
+	switch in := &s.batch.input; {
+	case in.deferred:
+		in.deferred = false
+	case !s.turnLock.suspended:
+		in.received, in.more, s.batch.arrived = false, false, s.host.groups.Now()
+	case s.resumeBatch(w.HasInput()):
 		return
 	}
+	s.serve()
+}
+
+// serve reads and executes commands until the turn or the session ends.
+func (s *session) serve() {
 	for !s.life.closing {
 		batch, err := s.conn.RESP.Commands()
 		switch {
@@ -69,12 +79,21 @@ func (s *session) turn(w *eventloop.Worker) {
 			s.status.active.Store(s.host.now.Load()) // a part of a command may have arrived
 			s.events.Rearm(s.batch.input.more)
 			return
-		default:
-			s.batch.input.more, err = s.conn.RESP.Receive()
-			s.batch.input.received, s.life.closing = true, err != nil
+		case s.receive():
+			return
 		}
 	}
 	s.end()
+}
+
+// receive reads the connection. The rest of the turn is deferred until the other connections of the round have been read, so that one
+// check of the lease serves them all (groups.Moment).
+func (s *session) receive() (deferred bool) {
+	in := &s.batch.input
+	more, err := s.conn.RESP.Receive()
+	in.received, in.more, s.life.closing, s.batch.arrived = true, more, err != nil, s.host.groups.Now()
+	in.deferred = s.events.Defer()
+	return in.deferred
 }
 
 // executeBatch executes a batch: complete commands that arrived together, in RESP. Consecutive commands on data form one request. The
@@ -82,7 +101,7 @@ func (s *session) turn(w *eventloop.Worker) {
 func (s *session) executeBatch(batch []byte) (turnEnds bool) {
 	s.status.active.Store(s.host.now.Load())
 	s.outbox.Hold()
-	s.recorder.executed, s.subs.published, s.batch.arrived = 0, false, s.host.groups.Now()
+	s.recorder.executed, s.subs.published = 0, false
 	s.redirector.destinations.forget()
 	s.waiter.noteLeadership()
 	for len(batch) > 0 && !s.life.closing && !s.life.ended.Load() {
@@ -117,7 +136,9 @@ func (s *session) suspendUnless(done bool) (turnEnds bool) {
 	if turnEnds { // before the replies are sent: the client's next command is queued now, and not after those that come later
 		s.events.Rearm(s.batch.input.more)
 	}
-	if s.answerBatch(); turnEnds && s.life.closing {
+	s.answerBatch()
+	s.batch.arrived = s.host.groups.Now() // last, because the connection may have been read ahead until now
+	if turnEnds && s.life.closing {
 		s.events.Wake() // the next turn ends the session
 	}
 	return turnEnds
@@ -125,15 +146,7 @@ func (s *session) suspendUnless(done bool) (turnEnds bool) {
 
 // endBatch is called when all commands of a batch have run.
 func (s *session) endBatch() {
-	if d := &s.client.Delays; d.Total > 0 || d.Overdue {
-		if d.Total > s.node.Settings.ElectionLimit() {
-			s.conn.RESP.ReadAhead()
-			_, s.batch.input.overdueUntil = s.conn.RESP.Offsets()
-		}
-		next, _ := s.conn.RESP.Offsets()
-		d.Overdue = next < s.batch.input.overdueUntil
-	}
-	s.client.EndPipeline()
+	s.carryOver()
 	s.node.Stats.Reads.Add(1)
 	s.node.Stats.Commands.Add(uint64(s.recorder.executed))
 	s.client.AppendPushes()
@@ -143,6 +156,33 @@ func (s *session) endBatch() {
 		}
 		s.node.Hub.UnsubscribeAll(s.subs.subscriber)
 	}
+}
+
+// carryOver extends a long wait or a refusal of a batch to the commands that have arrived behind it. A pipeline may take several batches.
+func (s *session) carryOver() {
+	d, in, refused := &s.client.Delays, &s.batch.input, s.client.SharesRefusal()
+	if d.Total == 0 && !d.Overdue && !refused {
+		return
+	}
+	if d.Total > s.node.Settings.ElectionLimit() {
+		in.overdueUntil = s.endOfInput()
+	}
+	if refused && in.refusedUntil == 0 {
+		in.refusedUntil = s.endOfInput()
+	}
+	next, _ := s.conn.RESP.Offsets()
+	d.Total, d.Overdue = 0, next < in.overdueUntil
+	if next >= in.refusedUntil {
+		in.refusedUntil = 0
+		s.client.EndPipeline()
+	}
+}
+
+// endOfInput returns the offset up to which the client's input has arrived.
+func (s *session) endOfInput() int64 {
+	s.conn.HasLeft() // it reads ahead
+	_, end := s.conn.RESP.Offsets()
+	return end
 }
 
 // answerBatch sends the replies of a batch, and prepares the session for the next one.
