@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"errors"
 	"syscall"
 
@@ -32,6 +33,17 @@ func (c *Conn) ReadAhead() (gone bool) {
 	return false
 }
 
+// ReceiveRest is called when Receive or ReceiveAhead has reported that more may have arrived, and no commands are in use. It reads on, up to
+// 256 KiB, so that a pipeline is not cut where the query buffer happens to end. It treats an error as ReceiveAhead does.
+func (c *Conn) ReceiveRest() (more bool) {
+	for c.authenticated.Load() && len(c.buf)-c.framer.start < maxBuffer {
+		if more, err := c.Receive(); !more || err != nil {
+			return err != nil
+		}
+	}
+	return true
+}
+
 // ReceiveAhead is Receive while the commands that Commands has returned are still in use. It reads only into the free part of the query
 // buffer. After an error it reports that there is more, and the next call of Receive returns the error.
 func (c *Conn) ReceiveAhead() (more bool) {
@@ -42,6 +54,14 @@ func (c *Conn) ReceiveAhead() (more bool) {
 	more, err := c.Receive()
 	c.lent = false
 	return more || err != nil
+}
+
+// Backlog estimates the number of commands that have begun to arrive and that Commands has not returned, without parsing them.
+func (c *Conn) Backlog() int {
+	if c.framer.start == len(c.buf) {
+		return 0
+	}
+	return 1 + bytes.Count(c.buf[c.framer.start:], []byte("\n*"))
 }
 
 // Offsets returns two offsets in the client's input. next lies within the first command that Commands has not returned, or at its

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 )
 
@@ -27,7 +28,12 @@ func (s *Set) Now() Moment { return Moment(s.moment.Load()) }
 func (s *Set) Next() Moment { return Moment(s.moment.Add(1)) }
 
 // confirmations has the Moments of a copy's last confirmations. If a slow one replaces a later Moment, reads only ask once more.
-type confirmations struct{ plain, strict atomic.Uint64 }
+type confirmations struct {
+	plain, strict atomic.Uint64
+
+	mu    sync.Mutex // guards query and its wakers
+	query *Query     // the last one
+}
 
 // Confirm calls Cluster.WaitLinearizable, and records its success for ConfirmedAfter.
 func (g *Copy) Confirm(ctx context.Context, strict bool) error {
@@ -48,4 +54,49 @@ func (g *Copy) ConfirmedAfter(m Moment, strict bool) bool {
 		return g.confirmed.strict.Load() > uint64(m)
 	}
 	return g.confirmed.plain.Load() > uint64(m)
+}
+
+// A Query is a call of Confirm that is not strict, on a goroutine of its own. The reads of a follower share it.
+type Query struct {
+	Done chan struct{} // closed at its end
+	Err  error         // set before that
+
+	began  Moment
+	wakers []Waker
+}
+
+// A Waker is told of the end of a Query.
+type Waker interface {
+	// Wake must not wait.
+	Wake()
+}
+
+// Ask returns a Query that has begun after a Moment, and calls w when that ends. It starts one if none is running.
+func (g *Copy) Ask(after Moment, w Waker) *Query {
+	c := &g.confirmed
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.query == nil || c.query.began <= after {
+		q := &Query{Done: make(chan struct{}), began: g.set.Next()}
+		c.query = q
+		g.node.Go(func() { g.answerQuery(q) })
+	}
+	c.query.wakers = append(c.query.wakers, w)
+	return c.query
+}
+
+func (g *Copy) answerQuery(q *Query) {
+	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout())
+	defer cancel()
+	q.Err = g.Confirm(ctx, false)
+	close(q.Done)
+	c := &g.confirmed
+	c.mu.Lock()
+	if c.query == q {
+		c.query = nil
+	}
+	c.mu.Unlock()
+	for _, w := range q.wakers { // nobody adds one any more
+		w.Wake()
+	}
 }

@@ -15,6 +15,8 @@ type Buffer struct {
 	Refusals []int     // the offsets in Buf at which commands were refused instead of answered
 	Times    Durations // execution times of the items whose replies were written here
 
+	timesBefore int // length of Times at the first refusal
+
 	// OverLimit reports whether the client may not have so many bytes of replies; nil means that there is no limit. After it has
 	// reported true, Overflowed is set and replies are incomplete: nothing may be sent, and the connection is to be closed.
 	OverLimit  func(bytes int64) bool

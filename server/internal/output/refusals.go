@@ -5,7 +5,18 @@ import (
 )
 
 // RefuseSlot implements fsm.SlotRefuser.
-func (o *Buffer) RefuseSlot() { o.Refusals = append(o.Refusals, len(o.Buf)) }
+func (o *Buffer) RefuseSlot() {
+	if len(o.Refusals) == 0 {
+		o.timesBefore = len(o.Times)
+	}
+	o.Refusals = append(o.Refusals, len(o.Buf))
+}
+
+// RefusalsAreLast reports whether a machine has answered no item behind one that it has refused. That is known after an overflow too,
+// because each item has an execution time.
+func (o *Buffer) RefusalsAreLast() bool {
+	return len(o.Refusals) == 0 || len(o.Times)-o.timesBefore == len(o.Refusals)
+}
 
 // Replies iterates over the replies and refusals of a Buffer that has not overflowed.
 type Replies struct {

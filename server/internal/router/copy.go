@@ -17,6 +17,7 @@ type copyTarget struct {
 	copy   *groups.Copy
 	// readFailure is the error of reads that have waited for the copy in vain. The later reads of the round do not wait again.
 	readFailure string
+	query       *groups.Query // for the reads of the round, or nil
 	proposing
 }
 
@@ -30,12 +31,12 @@ func (t *copyTarget) release() {
 	if t.batch.request.rules.in == nil {
 		t.copy.Exit()
 	}
-	t.copy, t.sent = nil, nil
+	t.copy, t.sent, t.query = nil, nil, nil
 }
 
 func (t *copyTarget) advance(call *Call) (mustSend bool) {
 	switch {
-	case t.place(call, false) == logged, call.kind == readKind && t.firstReadTravels():
+	case t.place(call, false) == logged, call.kind == readKind && t.needsLeader() && (t.query == nil && t.mayAsk() || t.proposes()):
 		return true
 	case call.kind == readKind:
 		t.read(call)
@@ -49,14 +50,38 @@ func (t *copyTarget) advance(call *Call) (mustSend bool) {
 	return false
 }
 
-// firstReadTravels reports whether a read that could run now goes with the writes behind it instead. That saves a follower the question to
-// the leader.
-func (t *copyTarget) firstReadTravels() bool {
-	if t.batch.request.writes == 0 || t.copy.Leads() {
+// needsLeader reports whether the copy is that of a follower, and reads there have to hear from the leader first.
+func (t *copyTarget) needsLeader() bool {
+	c, g := t.client, t.copy
+	if g.Leads() || t.readFailure != "" {
 		return false
 	}
-	l := t.client.ReadLevel(false)
-	return l.Kind >= consistency.Linearizable && !t.client.hasLevel(t.copy, l) && len(t.nextProposal()) > 0
+	l := c.ReadLevel(false)
+	return l.Kind >= consistency.Linearizable && !c.isCovered(g, l)
+}
+
+// mayAsk reports whether the client's reads can share a groups.Query.
+func (t *copyTarget) mayAsk() bool { return t.client.ReadLevel(false).Kind == consistency.Linearizable }
+
+// proposes reports whether the next calls of the batch form a proposal. A read that travels in it saves the query.
+func (t *copyTarget) proposes() bool { return t.batch.request.writes > 0 && len(t.nextProposal()) > 0 }
+
+func (t *copyTarget) send() {
+	if t.sent != nil {
+		t.propose()
+	} else if calls := t.batch.unsent(); len(calls) > 0 && calls[0].kind == readKind && t.needsLeader() && t.mayAsk() {
+		t.begin()
+		t.query = t.copy.Ask(t.client.since, t.client)
+	}
+}
+
+// begin is called before a proposal or a query.
+func (t *copyTarget) begin() {
+	r, c := t.batch.request, t.client
+	if r.ctx == nil {
+		r.ctx = c.Delays.beginProposal(c.node.Settings.RequestTimeout() + r.rules.extraWait)
+	}
+	t.started, t.changed = c.node.Stats.Latencies.Start(), t.copy.NextLeaderChange()
 }
 
 func (t *copyTarget) runTask(call *Call, task Task) {

@@ -1,15 +1,19 @@
 package router
 
 import (
+	"context"
+
 	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// This file waits for the proposals of a round, with or without a goroutine.
+// This file waits for the proposals and queries of a round, with or without a goroutine.
 
-// awaitsProposals reports whether the round waits for nothing but proposals, none of which needs its goroutine. Then Conn.Wake is called
+// maySuspend reports whether the round waits for proposals and queries that need no goroutine. Then Conn.Wake is called
 // when that may have changed.
-func (r *Request) awaitsProposals() bool {
+func (r *Request) maySuspend() bool {
 	if r.ctx == nil {
 		return false
 	}
@@ -19,6 +23,8 @@ func (r *Request) awaitsProposals() bool {
 		switch t := &b.local; {
 		case b.target != target(t):
 			must = true
+		case t.query != nil:
+			waits = waits || !core.IsClosed(t.query.Done)
 		case t.sent == nil:
 		case !t.proposal.IsReady():
 			waits = true
@@ -33,15 +39,15 @@ func (r *Request) awaitsProposals() bool {
 	return false
 }
 
-// wake calls Conn.Wake if a request is in flight without a goroutine. Any goroutine may call it.
-func (c *Client) wake() {
+// Wake calls Conn.Wake if a request is in flight without a goroutine. Any goroutine may call it.
+func (c *Client) Wake() {
 	if c.suspended.Load() {
 		c.conn.Wake()
 	}
 }
 
-// awaitProposals waits for the outcomes of the round's proposals.
-func (r *Request) awaitProposals() {
+// awaitLeaders waits for the outcomes of the round's proposals and queries.
+func (r *Request) awaitLeaders() {
 	if r.ctx == nil {
 		return
 	}
@@ -60,6 +66,11 @@ func (r *Request) awaitProposals() {
 		}
 	}
 	r.waiters.Wait()
+	for _, b := range r.batches {
+		if b.local.query != nil {
+			b.local.awaitQuery()
+		}
+	}
 	c.Deadline.End()
 	r.ctx = nil
 	for _, b := range r.batches {
@@ -68,4 +79,23 @@ func (r *Request) awaitProposals() {
 			c.node.Stats.Latencies.Since(stats.EventCommit, t.started)
 		}
 	}
+}
+
+// awaitQuery waits for the end of the query, and sets readFailure.
+func (t *copyTarget) awaitQuery() {
+	c, q, ctx := t.client, t.query, t.batch.request.ctx
+	if !core.IsClosed(q.Done) {
+		select {
+		case <-q.Done:
+		case <-ctx.Done():
+		}
+	}
+	err := context.Canceled
+	if ctx.Err() != context.Canceled {
+		<-q.Done // it has the same time limit, and its error says more than that of ctx
+		err = q.Err
+	}
+	t.readFailure = errs.ReadError(err)
+	c.Delays.addRequest(t.changed, errs.OutcomeOf(err))
+	c.node.Stats.Latencies.Since(stats.EventReadIndex, t.started)
 }

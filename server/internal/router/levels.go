@@ -84,8 +84,13 @@ func (c *Client) hasLevel(g *groups.Copy, l consistency.Level) bool {
 	case consistency.Session:
 		return g.Acknowledged.Applied() && g.CoversMessages()
 	}
-	own := c.lastWrite(g.Number)
-	return !own.behind && (own.proposed > c.since || g.ConfirmedAfter(c.since, l.Kind == consistency.LinearizableStrict)) && g.HasUsers()
+	return !c.lastWrite(g.Number).behind && c.isCovered(g, l) && g.HasUsers()
+}
+
+// isCovered reports whether linearizable reads of the present request only have to wait for the client's last write. That is so after a
+// confirmation, or if the write was proposed after they arrived: its entry is behind all that had been acknowledged by then.
+func (c *Client) isCovered(g *groups.Copy, l consistency.Level) bool {
+	return g.ConfirmedAfter(c.since, l.Kind == consistency.LinearizableStrict) || c.lastWrite(g.Number).proposed > c.since
 }
 
 func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Level) (err error) {
@@ -95,7 +100,7 @@ func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Leve
 		return cluster.WaitFresh(ctx, g.Number, l.MaxAge)
 	case l.Kind == consistency.Session:
 		err = cmp.Or(g.Acknowledged.Wait(ctx, cluster, g.Number), g.AwaitMessages(ctx))
-	case own.proposed > c.since: // the entry is behind all that was acknowledged before it was proposed, so it serves as the read index
+	case c.isCovered(g, l):
 		err = cluster.WaitApplied(ctx, g.Number, own.index)
 	default:
 		err = g.Confirm(ctx, l.Kind == consistency.LinearizableStrict)

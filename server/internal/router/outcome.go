@@ -44,13 +44,9 @@ func (t *copyTarget) receive() {
 
 // takeReplies gives the calls of a proposal that was applied their results.
 func (t *copyTarget) takeReplies() {
-	c, out := t.client, t.proposal.Out
+	out := t.proposal.Out
 	if out.Overflowed {
-		c.Out.Overflowed = true
-		if len(out.Refusals) > 0 {
-			c.conn.HangUp() // nobody knows which writes were refused, and with CLIENT REPLY OFF the client would go on
-		}
-		failAll(t.sent, errs.Uncertain)
+		t.takeOverflow()
 		return
 	}
 	replies, times, firstRefused := out.Replies(), out.Times, -1
@@ -76,6 +72,20 @@ func (t *copyTarget) takeReplies() {
 		t.sent[firstRefused].traits |= stays
 		t.sent[firstRefused].refuse("")
 	}
+}
+
+// takeOverflow is takeReplies if the replies have passed the output limit, and cannot be told apart. A client with CLIENT REPLY OFF goes
+// on, so refused calls must still be repeated. The connection is closed unless they are known to be the last ones.
+func (t *copyTarget) takeOverflow() {
+	out := t.proposal.Out
+	t.client.Out.Overflowed = true
+	ran := len(t.sent) - len(out.Refusals)
+	if !out.RefusalsAreLast() {
+		t.client.conn.HangUp()
+		ran = len(t.sent)
+	}
+	failAll(t.sent[:ran], errs.Uncertain)
+	refuseAll(t.sent[ran:], "")
 }
 
 // afterEntry records a proposal that was applied, and waits for what must precede its replies.

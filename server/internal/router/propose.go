@@ -164,7 +164,7 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 func (t *copyTarget) fillProposal() {
 	c := t.client
 	if t.proposal == nil {
-		t.proposal = c.router.groups.NewProposal(c.newOutput(), c.wake)
+		t.proposal = c.router.groups.NewProposal(c.newOutput(), c.Wake)
 	}
 	p := t.proposal
 	if t.lent != nil && t.lent.Reply != nil {
@@ -210,19 +210,15 @@ func (c *Client) itemHeader(call *Call) logitem.Header {
 	return logitem.Header{DB: call.DB, Author: c.Author(tracked), Tracked: tracked, Partial: call.has(partial) || c.scriptSeesShard(call)}
 }
 
-func (t *copyTarget) send() {
-	r, c := t.batch.request, t.client
-	if t.sent == nil {
-		return
-	}
+// propose starts the proposal that prepare has made.
+func (t *copyTarget) propose() {
+	c := t.client
 	if c.Delays.DropsWrite() {
 		failWrites(t.sent, errs.NoLeader)
 		t.sent = nil
 		return
 	}
-	if r.ctx == nil {
-		r.ctx = c.Delays.beginProposal(c.node.Settings.RequestTimeout() + r.rules.extraWait)
-	}
-	t.moment, t.started, t.changed = c.router.groups.Next(), c.node.Stats.Latencies.Start(), t.copy.NextLeaderChange()
+	t.begin()
+	t.moment = c.router.groups.Next()
 	t.proposal.Start()
 }

@@ -33,7 +33,7 @@ type Request struct {
 	batches   []*batch        // of the present round. Further ones are kept within the capacity
 	abandoned bool            // the result of Delays.Abandoned when it began
 	inFlight  bool            // the round is between send and receive
-	ctx       context.Context // of its proposals; nil if it has none
+	ctx       context.Context // of its proposals and queries; nil if it has none
 	waiters   sync.WaitGroup  // goroutines that wait for them
 	retries   retries
 	reading   readBuffers
@@ -75,6 +75,9 @@ func (r *Request) Last() *Call {
 	return &r.calls[len(r.calls)-1]
 }
 
+// Writes reports whether a call of the request may change data.
+func (r *Request) Writes() bool { return r.writes > 0 }
+
 // IsFull reports whether the request should run before more is added. Reads gain nothing from a long request.
 func (r *Request) IsFull() bool {
 	return r.size >= proposalBytes || r.writes == 0 && len(r.calls) >= readsAtOnce
@@ -93,15 +96,15 @@ func (r *Request) RunIn(g *groups.Copy) {
 	r.rules.in = nil
 }
 
-// Start is Run, but it returns false instead of waiting for proposals. Then Conn.Wake is called later. Until Resume has returned true,
+// Start is Run, but it returns false instead of waiting for leaders. Then Conn.Wake is called later. Until Resume has returned true,
 // the owner must not use the client or the request in any other way.
 func (r *Request) Start(since groups.Moment) (done bool) {
 	r.client.since = since
 	return r.run(true)
 }
 
-// Resume goes on with a request that Start has left in flight, if its proposals are ready. It reports whether the request is done.
-func (r *Request) Resume() (done bool) { return !r.awaitsProposals() && r.run(true) }
+// Resume goes on with a request that Start has left in flight, if the leaders have answered. It reports whether the request is done.
+func (r *Request) Resume() (done bool) { return !r.maySuspend() && r.run(true) }
 
 // do runs a request within a command, and returns its calls. Of its duration, only their execution counts for the command.
 func (r *Request) do() []Call {
@@ -123,7 +126,7 @@ func (r *Request) run(mayReturn bool) (done bool) {
 			if mustSend := r.advance(); mustSend {
 				r.send()
 			}
-			if mayReturn && r.inFlight && r.awaitsProposals() {
+			if mayReturn && r.inFlight && r.maySuspend() {
 				return false
 			}
 		}
@@ -162,7 +165,7 @@ func (r *Request) send() {
 
 // receive waits until the writes that were sent have their results.
 func (r *Request) receive() {
-	r.awaitProposals()
+	r.awaitLeaders()
 	for _, b := range r.batches {
 		b.target.receive()
 	}

@@ -14,6 +14,8 @@ type batchState struct {
 	argStorage argRoom         // storage for their arguments
 	unparsed   bool            // some were left when the session began to close
 	inExec     bool            // EXEC is running the queued commands that have handlers
+	commands   int             // their number
+	linger     linger
 	input      inputState
 }
 

@@ -39,7 +39,7 @@ func (s *session) run() {
 	s.end()
 }
 
-// turn executes the commands that have arrived. It reads from the connection once, so that other clients get their turns.
+// turn executes the commands that have arrived. It reads a limited amount, so that other clients get their turns.
 //
 // If the last of the commands wait for a proposal, the turn ends without them. The session is suspended then, and the outcome causes the
 // next turn.
@@ -56,10 +56,16 @@ func (s *session) turn(w *eventloop.Worker) {
 	switch in := &s.batch.input; {
 	case in.deferred:
 		in.deferred = false
+	case s.batch.linger.waiting:
+		in.more = w.HasInput() && s.conn.RESP.ReceiveRest()
+		s.batch.arrived = s.host.groups.Now()
 	case !s.turnLock.suspended:
 		in.received, in.more, s.batch.arrived = false, false, s.host.groups.Now()
 	case s.resumeBatch(w.HasInput()):
 		return
+	case in.more:
+		in.more = s.conn.RESP.ReceiveRest()
+		s.batch.arrived = s.host.groups.Now()
 	}
 	s.serve()
 }
@@ -67,6 +73,10 @@ func (s *session) turn(w *eventloop.Worker) {
 // serve reads and executes commands until the turn or the session ends.
 func (s *session) serve() {
 	for !s.life.closing {
+		if s.batch.linger.expected > 0 && s.lingers() {
+			s.events.Suspend()
+			return
+		}
 		batch, err := s.conn.RESP.Commands()
 		switch {
 		case err != nil:
@@ -86,12 +96,23 @@ func (s *session) serve() {
 	s.end()
 }
 
+// lingers reports whether the commands that have arrived are to wait for more.
+func (s *session) lingers() bool {
+	if s.batch.input.more { // the query buffer is full, or the client has left
+		s.batch.linger.end()
+		return false
+	}
+	arrived := s.conn.RESP.Backlog()
+	return s.batch.input.received && arrived > 0 && s.batch.linger.waits(arrived, s.events)
+}
+
 // receive reads the connection. The rest of the turn is deferred until the other connections of the round have been read, so that one
 // check of the lease serves them all (groups.Moment).
 func (s *session) receive() (deferred bool) {
 	in := &s.batch.input
 	more, err := s.conn.RESP.Receive()
-	in.received, in.more, s.life.closing, s.batch.arrived = true, more, err != nil, s.host.groups.Now()
+	in.received, in.more, s.life.closing = true, more && s.conn.RESP.ReceiveRest(), err != nil
+	s.batch.arrived = s.host.groups.Now()
 	in.deferred = s.events.Defer()
 	return in.deferred
 }
@@ -101,7 +122,7 @@ func (s *session) receive() (deferred bool) {
 func (s *session) executeBatch(batch []byte) (turnEnds bool) {
 	s.status.active.Store(s.host.now.Load())
 	s.outbox.Hold()
-	s.recorder.executed, s.subs.published = 0, false
+	s.recorder.executed, s.batch.commands, s.subs.published = 0, 0, false
 	s.redirector.destinations.forget()
 	s.waiter.noteLeadership()
 	for len(batch) > 0 && !s.life.closing && !s.life.ended.Load() {
@@ -111,6 +132,7 @@ func (s *session) executeBatch(batch []byte) (turnEnds bool) {
 			break
 		}
 		batch = rest
+		s.batch.commands++
 		s.execute(s.batch.argStorage.take(args))
 	}
 	s.batch.unparsed = len(batch) > 0
@@ -122,7 +144,12 @@ func (s *session) resumeBatch(hasInput bool) (turnEnds bool) {
 	if hasInput {
 		s.batch.input.more = s.conn.RESP.ReceiveAhead()
 	}
-	return s.suspendUnless(s.batch.request.Resume())
+	since, writes := s.client.Deadline.Began(), s.batch.request.Writes()
+	done := s.batch.request.Resume()
+	if done && writes {
+		s.batch.linger.answered(s.batch.commands, s.conn.RESP.Backlog(), since)
+	}
+	return s.suspendUnless(done)
 }
 
 // suspendUnless answers the batch if it is done, and suspends the session otherwise.

@@ -123,13 +123,18 @@ func (r *request) verify(c harness.Pipeline, want allowed) error {
 // compare compares the replies with the letters of @log. A write with its usual reply is there once. One with an unknown outcome may be
 // there once. Any other is not there.
 func (r *request) compare(log string, want allowed) error {
-	rest := log
+	rest, late := log, 0 // late letters have an unknown outcome, and may have been applied only after a read behind them
 	for i, s := range r.steps {
 		var applied bool
 		rest, applied = strings.CutPrefix(rest, s.adds)
 		got := r.replies[i]
-		if got == strings.ReplaceAll(s.reply, "#", strconv.Itoa(len(log)-len(rest))) {
-			got = "ok"
+		for missing := range late + 1 {
+			if got == strings.ReplaceAll(s.reply, "#", strconv.Itoa(len(log)-len(rest)-missing)) && (missing == 0 || s.adds == "") {
+				got = "ok"
+			}
+		}
+		if applied && got == "UNCERTAIN" {
+			late += len(s.adds)
 		}
 		if !want.has(s.class, got) && !want.has(s.class, r.replies[i]) {
 			return fmt.Errorf("%q may not get %s (allowed: %q)", s.line, r.replies[i], want[s.class])

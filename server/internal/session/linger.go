@@ -1,0 +1,66 @@
+package session
+
+import "time"
+
+// linger is a short wait before a batch of a shared connection, so that more commands get into its proposal.
+//
+// Without it, the callers that share a busy connection split into two groups: the commands of one are in flight while those of the other
+// wait, and each command takes two commits. Package proposal has such a delay for the same reason, across connections.
+//
+// The wait ends when as many commands have arrived as were outstanding at the last reply, and lasts at most half of the time that the last
+// proposal took. If they do not come, the next batches do not wait. A client that sends nothing while it waits for replies is never delayed.
+type linger struct {
+	shared   bool      // commands have arrived while others were in flight
+	expected int       // number of commands to wait for; 0 for no wait
+	until    time.Time // when the wait ends at the latest
+	waiting  bool
+	timer    *time.Timer
+	skip     int // number of batches that do not wait
+	nextSkip int // what skip becomes after the next wait in vain
+}
+
+const (
+	lingerFrom  = 16 // outstanding commands; fewer say too little about the next ones
+	maxLinger   = time.Millisecond
+	maxNextSkip = 1024
+)
+
+// answered records that some commands are answered after they were in flight since a time, and that others have arrived meanwhile.
+func (l *linger) answered(commands, arrived int, since time.Time) {
+	l.shared = l.shared || arrived > 0
+	if l.skip > 0 {
+		l.skip--
+	} else if l.shared && commands+arrived >= lingerFrom {
+		now := time.Now()
+		l.expected, l.until = commands+arrived, now.Add(min(now.Sub(since)/2, maxLinger))
+	}
+}
+
+// waits reports whether to wait for more than the commands that have arrived. If so, resume is called when the time is over.
+func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
+	left := time.Until(l.until)
+	switch {
+	case arrived >= l.expected:
+		l.nextSkip /= 2
+	case left > 0:
+		if l.timer == nil {
+			l.timer = time.AfterFunc(left, resume.Resume)
+		} else if !l.waiting {
+			l.timer.Reset(left)
+		}
+		l.waiting = true
+		return true
+	case l.waiting:
+		l.shared, l.skip, l.nextSkip = false, l.nextSkip, min(4*l.nextSkip+1, maxNextSkip)
+	}
+	l.end()
+	return false
+}
+
+// end ends the wait, or cancels it before it has begun.
+func (l *linger) end() {
+	if l.waiting {
+		l.timer.Stop()
+	}
+	l.expected, l.waiting = 0, false
+}
