@@ -18,7 +18,10 @@ type deadline struct {
 
 // earlier is the order of the index.
 func (db *Database) earlier(a, b deadline) bool {
-	if c := cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.slot, b.slot), cmp.Compare(a.frag, b.frag)); c != 0 {
+	if a.at != b.at {
+		return a.at < b.at
+	}
+	if c := cmp.Or(cmp.Compare(a.slot, b.slot), cmp.Compare(a.frag, b.frag)); c != 0 {
 		return c < 0
 	}
 	return a.cell != b.cell && bytes.Compare(db.objects.keyOf(db.recordAt(a.cell)), db.objects.keyOf(db.recordAt(b.cell))) < 0

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -262,17 +263,19 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 	}
 	e.countTemporary(L, size)
 	e.countStepsLevel1(L, size/bytesPerStep)
-	words := make([][]byte, L.GetTop())
+	words, room := make([][]byte, L.GetTop()), make([]byte, 0, size)
 	for i := range words {
+		start := len(room)
 		switch v := L.Get(i + 1).(type) {
 		case lua.LString:
-			words[i] = []byte(v)
+			room = append(room, v...)
 		case lua.LNumber:
 			e.countStepsLevel1(L, stepsOfNumber)
-			words[i] = []byte(formatArgument(float64(v)))
+			room = append(room, formatArgument(float64(v))...)
 		default:
 			return nil, false
 		}
+		words[i] = slices.Clip(room[start:])
 	}
 	return words, true
 }

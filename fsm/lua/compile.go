@@ -47,6 +47,7 @@ func (w *syntaxWalk) compile(source, name string, pay func(steps int) error) (*l
 	if err != nil {
 		return nil, syntaxError(err, name)
 	}
+	chunk.IsVarArg &^= lua.VarArgNeedsArg // a chunk has no local arg, but the interpreter would build that table for each run
 	return chunk, nil
 }
 

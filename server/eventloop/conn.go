@@ -95,7 +95,7 @@ func (c *Conn) Rearm(more bool) {
 }
 
 // Defer puts the rest of the turn off until all connections of the round have had theirs. Then serve is called again, in the same order.
-// Defer returns false, and does nothing, if the connection is alone. A turn may be deferred only once.
+// Defer returns false, and does nothing, if the connection is alone. The loop does not poll while a turn is deferred.
 func (c *Conn) Defer() bool {
 	l := c.loop
 	l.mu.Lock()

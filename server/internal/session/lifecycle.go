@@ -95,7 +95,7 @@ func (s *session) end() {
 func (s *session) panicked(err error) {
 	defer panics.Catch(s.node.Fatal, nil)
 	s.node.Fatal(err)
-	s.life.closing, s.turnLock.suspended = true, false
+	s.life.closing, s.turnLock.stage = true, idle
 	s.end()
 }
 

@@ -13,7 +13,6 @@ import (
 // inputState says how far a session has read its connection. It lasts over the turns in which a request is in flight.
 type inputState struct {
 	received     bool  // the connection has been read since it was last rearmed
-	deferred     bool  // the turn has read it, and goes on at the end of the round
 	more         bool  // it may have more, for which no event will come
 	overdueUntil int64 // commands that begin before this offset of the input have arrived during a long wait; see router.Delays
 	refusedUntil int64 // likewise, they have arrived behind a command whose refusal they share; 0 if there is none
@@ -39,10 +38,19 @@ func (s *session) run() {
 	s.end()
 }
 
-// turn executes the commands that have arrived. It reads a limited amount, so that other clients get their turns.
-//
-// If the last of the commands wait for a proposal, the turn ends without them. The session is suspended then, and the outcome causes the
-// next turn.
+// A stage says where a session goes on when the event loop serves it next.
+type stage uint8
+
+const (
+	idle      stage = iota // with reading its connection
+	hasRead                // with the commands that it has read. The other connections of the round are read first
+	lingering              // the same, when more commands have arrived; see linger
+	inFlight               // with a request that waits for a leader
+	answering              // with sending its replies. The other commands of the round run first
+)
+
+// turn serves the connection until it has to wait: for the client, or as a stage says. It reads a limited amount, so that other clients
+// get their turns.
 func (s *session) turn(w *eventloop.Worker) {
 	if s.writer.isReadingAhead() { // the last turn still has the lock
 		w.HandOff()
@@ -53,28 +61,48 @@ func (s *session) turn(w *eventloop.Worker) {
 		defer panics.Catch(s.panicked, nil)
 	}
 	s.turnLock.worker.Store(w)
-	switch in := &s.batch.input; {
-	case in.deferred:
-		in.deferred = false
-	case s.batch.linger.waiting:
-		in.more = w.HasInput() && s.conn.RESP.ReceiveRest()
-		s.batch.arrived = s.host.groups.Now()
-	case !s.turnLock.suspended:
-		in.received, in.more, s.batch.arrived = false, false, s.host.groups.Now()
-	case s.resumeBatch(w.HasInput()):
+	in, at, turnEnds := &s.batch.input, s.turnLock.stage, false
+	s.turnLock.stage = idle
+	switch at {
+	case idle:
+		in.received, in.more = false, false
+	case lingering:
+		in.more = w.HasInput()
+	case inFlight:
+		turnEnds = s.resumeBatch(w.HasInput())
+	case answering:
+		turnEnds = s.answer()
+	}
+	if turnEnds {
 		return
-	case in.more:
-		in.more = s.conn.RESP.ReceiveRest()
+	}
+	if at != hasRead {
+		in.more = in.more && s.conn.RESP.ReceiveRest()
 		s.batch.arrived = s.host.groups.Now()
 	}
 	s.serve()
+}
+
+// deferTo reports whether the turn ends, to go on at a stage when the other connections of the round have been served.
+func (s *session) deferTo(next stage) bool {
+	if !s.events.Defer() {
+		return false
+	}
+	s.turnLock.stage = next
+	return true
+}
+
+// suspendAt ends the turn until something happens.
+func (s *session) suspendAt(next stage) {
+	s.turnLock.stage = next
+	s.events.Suspend()
 }
 
 // serve reads and executes commands until the turn or the session ends.
 func (s *session) serve() {
 	for !s.life.closing {
 		if s.batch.linger.expected > 0 && s.lingers() {
-			s.events.Suspend()
+			s.suspendAt(lingering)
 			return
 		}
 		batch, err := s.conn.RESP.Commands()
@@ -113,8 +141,7 @@ func (s *session) receive() (deferred bool) {
 	more, err := s.conn.RESP.Receive()
 	in.received, in.more, s.life.closing = true, more && s.conn.RESP.ReceiveRest(), err != nil
 	s.batch.arrived = s.host.groups.Now()
-	in.deferred = s.events.Defer()
-	return in.deferred
+	return s.deferTo(hasRead)
 }
 
 // executeBatch executes a batch: complete commands that arrived together, in RESP. Consecutive commands on data form one request. The
@@ -154,11 +181,21 @@ func (s *session) resumeBatch(hasInput bool) (turnEnds bool) {
 
 // suspendUnless answers the batch if it is done, and suspends the session otherwise.
 func (s *session) suspendUnless(done bool) (turnEnds bool) {
-	if s.turnLock.suspended = !done; !done {
-		s.events.Suspend()
+	if !done {
+		s.suspendAt(inFlight)
 		return true
 	}
 	s.endBatch()
+	mayWait := s.batch.input.received && len(s.out.Buf) < deferredBytes && s.conn.RESP.Backlog() == 0
+	return mayWait && s.deferTo(answering) || s.answer()
+}
+
+// deferredBytes is the size up to which replies wait for the end of the round. Sending those of all connections in a row wakes their
+// clients less often.
+const deferredBytes = 4 << 10
+
+// answer sends the replies of a batch that has run, and ends the turn if nothing else has been read.
+func (s *session) answer() (turnEnds bool) {
 	turnEnds = s.batch.input.received && !s.life.closing && s.conn.RESP.Release()
 	if turnEnds { // before the replies are sent: the client's next command is queued now, and not after those that come later
 		s.events.Rearm(s.batch.input.more)
@@ -230,10 +267,9 @@ func (s *session) answerBatch() {
 // in between.
 type turnLock struct {
 	mu     waitlock.Mutex
-	served atomic.Bool // a worker has the lock, or suspended is set
-	// suspended is set between the turns of a session whose request is in flight. Only workers may have the lock then.
-	suspended bool
-	worker    atomic.Pointer[eventloop.Worker] // serves the present turn, or has served the last one
+	served atomic.Bool                      // a worker has the lock, or stage is not idle
+	stage  stage                            // unless it is idle, only workers may have the lock
+	worker atomic.Pointer[eventloop.Worker] // serves the present turn, or has served the last one
 }
 
 // handOff lets another worker serve the other connections, because this turn is about to wait.
@@ -245,7 +281,7 @@ func (l *turnLock) lock() {
 }
 
 func (l *turnLock) unlock() {
-	l.served.Store(l.suspended)
+	l.served.Store(l.stage != idle)
 	l.mu.Unlock()
 }
 
@@ -253,7 +289,7 @@ func (l *turnLock) unlock() {
 func (l *turnLock) tryLocked(do func()) {
 	if l.mu.TryLock() {
 		defer l.mu.Unlock()
-		if !l.suspended {
+		if l.stage == idle {
 			do()
 		}
 	}
