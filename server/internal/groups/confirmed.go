@@ -27,33 +27,35 @@ func (s *Set) Now() Moment { return Moment(s.moment.Load()) }
 // Next returns a Moment that is later than all that Now has returned.
 func (s *Set) Next() Moment { return Moment(s.moment.Add(1)) }
 
-// confirmations has the Moments of a copy's last confirmations. If a slow one replaces a later Moment, reads only ask once more.
-type confirmations struct {
+// A Confirmer confirms that a copy is current. Any goroutine may use it.
+type Confirmer struct {
+	copy *Copy
+	// The Moments of the last confirmations. If a slow one replaces a later Moment, reads only ask once more.
 	plain, strict atomic.Uint64
 
 	mu    sync.Mutex // guards query and its wakers
-	query *Query     // the last one
+	query *Query     // the last one, while it runs
 }
 
 // Confirm calls Cluster.WaitLinearizable, and records its success for ConfirmedAfter.
-func (g *Copy) Confirm(ctx context.Context, strict bool) error {
-	began := uint64(g.set.Next())
-	if err := g.node.Cluster().WaitLinearizable(ctx, g.Number, strict); err != nil {
+func (c *Confirmer) Confirm(ctx context.Context, strict bool) error {
+	began := uint64(c.copy.set.Next())
+	if err := c.copy.node.Cluster().WaitLinearizable(ctx, c.copy.Number, strict); err != nil {
 		return err
 	}
-	g.confirmed.plain.Store(began)
+	c.plain.Store(began)
 	if strict {
-		g.confirmed.strict.Store(began)
+		c.strict.Store(began)
 	}
 	return nil
 }
 
 // ConfirmedAfter reports whether a call of Confirm that began after a Moment has succeeded.
-func (g *Copy) ConfirmedAfter(m Moment, strict bool) bool {
+func (c *Confirmer) ConfirmedAfter(m Moment, strict bool) bool {
 	if strict {
-		return g.confirmed.strict.Load() > uint64(m)
+		return c.strict.Load() > uint64(m)
 	}
-	return g.confirmed.plain.Load() > uint64(m)
+	return c.plain.Load() > uint64(m)
 }
 
 // A Query is a call of Confirm that is not strict, on a goroutine of its own. The reads of a follower share it.
@@ -72,25 +74,23 @@ type Waker interface {
 }
 
 // Ask returns a Query that has begun after a Moment, and calls w when that ends. It starts one if none is running.
-func (g *Copy) Ask(after Moment, w Waker) *Query {
-	c := &g.confirmed
+func (c *Confirmer) Ask(after Moment, w Waker) *Query {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.query == nil || c.query.began <= after {
-		q := &Query{Done: make(chan struct{}), began: g.set.Next()}
+		q := &Query{Done: make(chan struct{}), began: c.copy.set.Next()}
 		c.query = q
-		g.node.Go(func() { g.answerQuery(q) })
+		c.copy.node.Go(func() { c.answerQuery(q) })
 	}
 	c.query.wakers = append(c.query.wakers, w)
 	return c.query
 }
 
-func (g *Copy) answerQuery(q *Query) {
-	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout())
+func (c *Confirmer) answerQuery(q *Query) {
+	ctx, cancel := context.WithTimeout(c.copy.Ctx, c.copy.node.Settings.RequestTimeout())
 	defer cancel()
-	q.Err = g.Confirm(ctx, false)
+	q.Err = c.Confirm(ctx, false)
 	close(q.Done)
-	c := &g.confirmed
 	c.mu.Lock()
 	if c.query == q {
 		c.query = nil

@@ -22,18 +22,19 @@ func TestConfirmation(t *testing.T) {
 	node, cluster := new(core.Node), &confirming{during: func() error { return errors.New("no leader") }}
 	node.Attach(cluster)
 	g := &Copy{node: node, set: &Set{node: node}}
+	g.Reads.copy = g
 	before, during := g.set.Now(), Moment(0)
-	if g.Confirm(t.Context(), false) == nil || g.ConfirmedAfter(before, false) {
+	if g.Reads.Confirm(t.Context(), false) == nil || g.Reads.ConfirmedAfter(before, false) {
 		t.Error("a confirmation that has failed counts")
 	}
 	cluster.during = func() error { during = g.set.Now(); return nil }
-	if g.Confirm(t.Context(), false) != nil || !g.ConfirmedAfter(before, false) {
+	if g.Reads.Confirm(t.Context(), false) != nil || !g.Reads.ConfirmedAfter(before, false) {
 		t.Error("a read that had arrived is not confirmed")
 	}
-	if g.ConfirmedAfter(during, false) || g.ConfirmedAfter(g.set.Now(), false) {
+	if g.Reads.ConfirmedAfter(during, false) || g.Reads.ConfirmedAfter(g.set.Now(), false) {
 		t.Error("a read that has arrived later is confirmed")
 	}
-	if g.ConfirmedAfter(before, true) {
+	if g.Reads.ConfirmedAfter(before, true) {
 		t.Error("a lease confirms a strict read")
 	}
 }

@@ -28,7 +28,7 @@ type Copy struct {
 	groupMessages                      // messages.go
 	Use           copyUse              // leaving.go
 	leader        leaderCache
-	confirmed     confirmations // confirmed.go
+	Reads         Confirmer
 	KeptIn        atomic.Uint64 // the last term whose leader has said that it keeps the group
 
 	waiters  waiterState // waiters.go

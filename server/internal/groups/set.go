@@ -54,6 +54,7 @@ func NewSet(node *core.Node) *Set {
 // AddGroup.
 func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	g := &Copy{node: s.node, set: s, Number: number, Machine: m}
+	g.Reads.copy = g
 	g.Ctx, g.cancel = context.WithCancel(s.node.Ctx)
 	g.Eviction = g.newEvictor()
 	g.connectMessages()

@@ -71,7 +71,7 @@ func (t *copyTarget) send() {
 		t.propose()
 	} else if calls := t.batch.unsent(); len(calls) > 0 && calls[0].kind == readKind && t.needsLeader() && t.mayAsk() {
 		t.begin()
-		t.query = t.copy.Ask(t.client.since, t.client)
+		t.query = t.copy.Reads.Ask(t.client.since, t.client)
 	}
 }
 

@@ -90,7 +90,7 @@ func (c *Client) hasLevel(g *groups.Copy, l consistency.Level) bool {
 // isCovered reports whether linearizable reads of the present request only have to wait for the client's last write. That is so after a
 // confirmation, or if the write was proposed after they arrived: its entry is behind all that had been acknowledged by then.
 func (c *Client) isCovered(g *groups.Copy, l consistency.Level) bool {
-	return g.ConfirmedAfter(c.since, l.Kind == consistency.LinearizableStrict) || c.lastWrite(g.Number).proposed > c.since
+	return g.Reads.ConfirmedAfter(c.since, l.Kind == consistency.LinearizableStrict) || c.lastWrite(g.Number).proposed > c.since
 }
 
 func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Level) (err error) {
@@ -103,7 +103,7 @@ func (c *Client) waitFor(ctx context.Context, g *groups.Copy, l consistency.Leve
 	case c.isCovered(g, l):
 		err = cluster.WaitApplied(ctx, g.Number, own.index)
 	default:
-		err = g.Confirm(ctx, l.Kind == consistency.LinearizableStrict)
+		err = g.Reads.Confirm(ctx, l.Kind == consistency.LinearizableStrict)
 	}
 	if err != nil {
 		return err

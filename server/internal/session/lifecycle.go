@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/resp"
 )
@@ -182,3 +183,23 @@ func (h *Host) Halt() {
 
 // Wait waits until all sessions have ended.
 func (h *Host) Wait() { h.sessions.wait.Wait() }
+
+// run prepares the connection, and adds it to the event loop. From then on, its driver serves it.
+func (s *session) run() {
+	if s.node.Fatal != nil {
+		defer panics.Catch(s.panicked, nil)
+	}
+	if c, ok := s.conn.Socket().(clientconn.Pollable); ok {
+		c.OnWriteWait(s.writer.beforeWriteWait)
+	}
+	if s.accept() {
+		err := s.events.Start(s.conn.Socket())
+		if err == nil {
+			return
+		}
+		if !s.life.killed.Load() {
+			s.node.Log.Error("a client cannot be served", "addr", s.conn.Remote, "error", err)
+		}
+	}
+	s.end()
+}

@@ -12,11 +12,7 @@ type batchState struct {
 	mixed      bool            // request may have both reads and writes
 	arrived    groups.Moment   // by which the commands had arrived, or the last one before request had run
 	argStorage argRoom         // storage for their arguments
-	unparsed   bool            // some were left when the session began to close
 	inExec     bool            // EXEC is running the queued commands that have handlers
-	commands   int             // their number
-	linger     linger
-	input      inputState
 }
 
 // mixes reports whether a command may share a request with commands of other kinds. A subscriber needs each message at its place among the
@@ -69,4 +65,18 @@ func (s *session) hasRequest() bool {
 		s.batch.request.Clear()
 	}
 	return s.batch.request.Last() != nil
+}
+
+// answerBatch sends the replies of a batch, and prepares the session for the next one.
+func (s *session) answerBatch() {
+	s.flush()
+	s.outbox.Release()
+	s.batch.argStorage.clear()
+	s.fitReplies()
+	if now := s.host.now.Load(); now != s.status.active.Load() {
+		s.status.active.Store(now)
+	}
+	if s.node.Stopping.Load() {
+		s.batchAnswered()
+	}
 }

@@ -53,7 +53,7 @@ type session struct {
 func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 	node, clustered := h.node, h.node.ClusterMode != nil && !conn.Plain
 	s := &session{host: h, node: node, id: id, conn: conn, out: output.New(2, nil)}
-	s.events = h.loop.Add(s.turn)
+	s.events = h.loop.Add((&driver{session: s}).turn)
 	s.outbox = push.NewOutbox(receiver{s})
 	s.outbox.Fatal = node.Fatal
 	s.client = h.router.NewClient(id, conn.Remote, routed{s}, s.out, s.outbox)

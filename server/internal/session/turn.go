@@ -6,36 +6,22 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/server/eventloop"
-	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// inputState says how far a session has read its connection. It lasts over the turns in which a request is in flight.
-type inputState struct {
-	received     bool  // the connection has been read since it was last rearmed
-	more         bool  // it may have more, for which no event will come
+// A driver takes a session through its turns in the event loop. It reads the connection, has the commands executed, and decides when the
+// replies are sent.
+type driver struct {
+	session  *session
+	received bool // the connection has been read since it was last rearmed
+	more     bool // it may have more, for which no event will come
+	linger   linger
+
+	commands int  // of the present batch
+	unparsed bool // some were left when the session began to close
+
 	overdueUntil int64 // commands that begin before this offset of the input have arrived during a long wait; see router.Delays
 	refusedUntil int64 // likewise, they have arrived behind a command whose refusal they share; 0 if there is none
-}
-
-// run prepares the connection, and adds it to the event loop. From then on, turn serves it.
-func (s *session) run() {
-	if s.node.Fatal != nil {
-		defer panics.Catch(s.panicked, nil)
-	}
-	if c, ok := s.conn.Socket().(clientconn.Pollable); ok {
-		c.OnWriteWait(s.writer.beforeWriteWait)
-	}
-	if s.accept() {
-		err := s.events.Start(s.conn.Socket())
-		if err == nil {
-			return
-		}
-		if !s.life.killed.Load() {
-			s.node.Log.Error("a client cannot be served", "addr", s.conn.Remote, "error", err)
-		}
-	}
-	s.end()
 }
 
 // A stage says where a session goes on when the event loop serves it next.
@@ -51,7 +37,8 @@ const (
 
 // turn serves the connection until it has to wait: for the client, or as a stage says. It reads a limited amount, so that other clients
 // get their turns.
-func (s *session) turn(w *eventloop.Worker) {
+func (d *driver) turn(w *eventloop.Worker) {
+	s := d.session
 	if s.writer.isReadingAhead() { // the last turn still has the lock
 		w.HandOff()
 	}
@@ -61,30 +48,31 @@ func (s *session) turn(w *eventloop.Worker) {
 		defer panics.Catch(s.panicked, nil)
 	}
 	s.turnLock.worker.Store(w)
-	in, at, turnEnds := &s.batch.input, s.turnLock.stage, false
+	at, turnEnds := s.turnLock.stage, false
 	s.turnLock.stage = idle
 	switch at {
 	case idle:
-		in.received, in.more = false, false
+		d.received, d.more = false, false
 	case lingering:
-		in.more = w.HasInput()
+		d.more = w.HasInput()
 	case inFlight:
-		turnEnds = s.resumeBatch(w.HasInput())
+		turnEnds = d.resumeBatch(w.HasInput())
 	case answering:
-		turnEnds = s.answer()
+		turnEnds = d.answer()
 	}
 	if turnEnds {
 		return
 	}
 	if at != hasRead {
-		in.more = in.more && s.conn.RESP.ReceiveRest()
+		d.more = d.more && s.conn.RESP.ReceiveRest()
 		s.batch.arrived = s.host.groups.Now()
 	}
-	s.serve()
+	d.serve()
 }
 
 // deferTo reports whether the turn ends, to go on at a stage when the other connections of the round have been served.
-func (s *session) deferTo(next stage) bool {
+func (d *driver) deferTo(next stage) bool {
+	s := d.session
 	if !s.events.Defer() {
 		return false
 	}
@@ -93,16 +81,18 @@ func (s *session) deferTo(next stage) bool {
 }
 
 // suspendAt ends the turn until something happens.
-func (s *session) suspendAt(next stage) {
+func (d *driver) suspendAt(next stage) {
+	s := d.session
 	s.turnLock.stage = next
 	s.events.Suspend()
 }
 
 // serve reads and executes commands until the turn or the session ends.
-func (s *session) serve() {
+func (d *driver) serve() {
+	s := d.session
 	for !s.life.closing {
-		if s.batch.linger.expected > 0 && s.lingers() {
-			s.suspendAt(lingering)
+		if d.linger.expected > 0 && d.lingers() {
+			d.suspendAt(lingering)
 			return
 		}
 		batch, err := s.conn.RESP.Commands()
@@ -110,14 +100,14 @@ func (s *session) serve() {
 		case err != nil:
 			s.life.closing = true
 		case len(batch) > 0:
-			if s.executeBatch(batch) {
+			if d.executeBatch(batch) {
 				return
 			}
-		case s.batch.input.received:
+		case d.received:
 			s.status.active.Store(s.host.now.Load()) // a part of a command may have arrived
-			s.events.Rearm(s.batch.input.more)
+			s.events.Rearm(d.more)
 			return
-		case s.receive():
+		case d.receive():
 			return
 		}
 	}
@@ -125,31 +115,33 @@ func (s *session) serve() {
 }
 
 // lingers reports whether the commands that have arrived are to wait for more.
-func (s *session) lingers() bool {
-	if s.batch.input.more { // the query buffer is full, or the client has left
-		s.batch.linger.end()
+func (d *driver) lingers() bool {
+	s := d.session
+	if d.more { // the query buffer is full, or the client has left
+		d.linger.end()
 		return false
 	}
 	arrived := s.conn.RESP.Backlog()
-	return s.batch.input.received && arrived > 0 && s.batch.linger.waits(arrived, s.events)
+	return d.received && arrived > 0 && d.linger.waits(arrived, s.events)
 }
 
 // receive reads the connection. The rest of the turn is deferred until the other connections of the round have been read, so that one
 // check of the lease serves them all (groups.Moment).
-func (s *session) receive() (deferred bool) {
-	in := &s.batch.input
+func (d *driver) receive() (deferred bool) {
+	s := d.session
 	more, err := s.conn.RESP.Receive()
-	in.received, in.more, s.life.closing = true, more && s.conn.RESP.ReceiveRest(), err != nil
+	d.received, d.more, s.life.closing = true, more && s.conn.RESP.ReceiveRest(), err != nil
 	s.batch.arrived = s.host.groups.Now()
-	return s.deferTo(hasRead)
+	return d.deferTo(hasRead)
 }
 
 // executeBatch executes a batch: complete commands that arrived together, in RESP. Consecutive commands on data form one request. The
 // replies are the same as if the commands ran one by one. Their arguments are slices of batch: code that keeps one for longer must copy it.
-func (s *session) executeBatch(batch []byte) (turnEnds bool) {
+func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
+	s := d.session
 	s.status.active.Store(s.host.now.Load())
 	s.outbox.Hold()
-	s.recorder.executed, s.batch.commands, s.subs.published = 0, 0, false
+	s.recorder.executed, d.commands, s.subs.published = 0, 0, false
 	s.redirector.destinations.forget()
 	s.waiter.noteLeadership()
 	for len(batch) > 0 && !s.life.closing && !s.life.ended.Load() {
@@ -159,35 +151,37 @@ func (s *session) executeBatch(batch []byte) (turnEnds bool) {
 			break
 		}
 		batch = rest
-		s.batch.commands++
+		d.commands++
 		s.execute(s.batch.argStorage.take(args))
 	}
-	s.batch.unparsed = len(batch) > 0
-	return s.suspendUnless(!s.hasRequest() || s.batch.request.Start(s.batch.arrived))
+	d.unparsed = len(batch) > 0
+	return d.suspendUnless(!s.hasRequest() || s.batch.request.Start(s.batch.arrived))
 }
 
 // resumeBatch goes on with a batch whose request is in flight. hasInput says that the client has sent more, which is read meanwhile.
-func (s *session) resumeBatch(hasInput bool) (turnEnds bool) {
+func (d *driver) resumeBatch(hasInput bool) (turnEnds bool) {
+	s := d.session
 	if hasInput {
-		s.batch.input.more = s.conn.RESP.ReceiveAhead()
+		d.more = s.conn.RESP.ReceiveAhead()
 	}
 	since, writes := s.client.Deadline.Began(), s.batch.request.Writes()
 	done := s.batch.request.Resume()
 	if done && writes {
-		s.batch.linger.answered(s.batch.commands, s.conn.RESP.Backlog(), since)
+		d.linger.answered(d.commands, s.conn.RESP.Backlog(), since)
 	}
-	return s.suspendUnless(done)
+	return d.suspendUnless(done)
 }
 
 // suspendUnless answers the batch if it is done, and suspends the session otherwise.
-func (s *session) suspendUnless(done bool) (turnEnds bool) {
+func (d *driver) suspendUnless(done bool) (turnEnds bool) {
+	s := d.session
 	if !done {
-		s.suspendAt(inFlight)
+		d.suspendAt(inFlight)
 		return true
 	}
-	s.endBatch()
-	mayWait := s.batch.input.received && len(s.out.Buf) < deferredBytes && s.conn.RESP.Backlog() == 0
-	return mayWait && s.deferTo(answering) || s.answer()
+	d.endBatch()
+	mayWait := d.received && len(s.out.Buf) < deferredBytes && s.conn.RESP.Backlog() == 0
+	return mayWait && d.deferTo(answering) || d.answer()
 }
 
 // deferredBytes is the size up to which replies wait for the end of the round. Sending those of all connections in a row wakes their
@@ -195,10 +189,11 @@ func (s *session) suspendUnless(done bool) (turnEnds bool) {
 const deferredBytes = 4 << 10
 
 // answer sends the replies of a batch that has run, and ends the turn if nothing else has been read.
-func (s *session) answer() (turnEnds bool) {
-	turnEnds = s.batch.input.received && !s.life.closing && s.conn.RESP.Release()
+func (d *driver) answer() (turnEnds bool) {
+	s := d.session
+	turnEnds = d.received && !s.life.closing && s.conn.RESP.Release()
 	if turnEnds { // before the replies are sent: the client's next command is queued now, and not after those that come later
-		s.events.Rearm(s.batch.input.more)
+		s.events.Rearm(d.more)
 	}
 	s.answerBatch()
 	s.batch.arrived = s.host.groups.Now() // last, because the connection may have been read ahead until now
@@ -209,13 +204,14 @@ func (s *session) answer() (turnEnds bool) {
 }
 
 // endBatch is called when all commands of a batch have run.
-func (s *session) endBatch() {
-	s.carryOver()
+func (d *driver) endBatch() {
+	s := d.session
+	d.carryOver()
 	s.node.Stats.Reads.Add(1)
 	s.node.Stats.Commands.Add(uint64(s.recorder.executed))
 	s.client.AppendPushes()
 	if s.life.closing { // after its last reply the client gets no more messages
-		if s.life.meets && !s.batch.unparsed && s.conn.RESP.Release() {
+		if s.life.meets && !d.unparsed && s.conn.RESP.Release() {
 			s.keep()
 		}
 		s.node.Hub.UnsubscribeAll(s.subs.subscriber)
@@ -223,44 +219,32 @@ func (s *session) endBatch() {
 }
 
 // carryOver extends a long wait or a refusal of a batch to the commands that have arrived behind it. A pipeline may take several batches.
-func (s *session) carryOver() {
-	d, in, refused := &s.client.Delays, &s.batch.input, s.client.SharesRefusal()
-	if d.Total == 0 && !d.Overdue && !refused {
+func (d *driver) carryOver() {
+	s := d.session
+	delays, refused := &s.client.Delays, s.client.SharesRefusal()
+	if delays.Total == 0 && !delays.Overdue && !refused {
 		return
 	}
-	if d.Total > s.node.Settings.ElectionLimit() {
-		in.overdueUntil = s.endOfInput()
+	if delays.Total > s.node.Settings.ElectionLimit() {
+		d.overdueUntil = d.endOfInput()
 	}
-	if refused && in.refusedUntil == 0 {
-		in.refusedUntil = s.endOfInput()
+	if refused && d.refusedUntil == 0 {
+		d.refusedUntil = d.endOfInput()
 	}
 	next, _ := s.conn.RESP.Offsets()
-	d.Total, d.Overdue = 0, next < in.overdueUntil
-	if next >= in.refusedUntil {
-		in.refusedUntil = 0
+	delays.Total, delays.Overdue = 0, next < d.overdueUntil
+	if next >= d.refusedUntil {
+		d.refusedUntil = 0
 		s.client.EndPipeline()
 	}
 }
 
 // endOfInput returns the offset up to which the client's input has arrived.
-func (s *session) endOfInput() int64 {
+func (d *driver) endOfInput() int64 {
+	s := d.session
 	s.conn.HasLeft() // it reads ahead
 	_, end := s.conn.RESP.Offsets()
 	return end
-}
-
-// answerBatch sends the replies of a batch, and prepares the session for the next one.
-func (s *session) answerBatch() {
-	s.flush()
-	s.outbox.Release()
-	s.batch.argStorage.clear()
-	s.fitReplies()
-	if now := s.host.now.Load(); now != s.status.active.Load() {
-		s.status.active.Store(now)
-	}
-	if s.node.Stopping.Load() {
-		s.batchAnswered()
-	}
 }
 
 // turnLock is a lock on the fields of a session that only one goroutine may use: the worker that serves its turn, or the Host
