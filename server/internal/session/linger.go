@@ -40,6 +40,7 @@ func (l *linger) answered(commands, arrived int, since time.Time) {
 func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
 	left := time.Until(l.until)
 	switch {
+	case l.expected == 0:
 	case arrived >= l.expected:
 		l.nextSkip /= 2
 	case left > 0:
