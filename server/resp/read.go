@@ -56,12 +56,13 @@ func (c *Conn) ReceiveAhead() (more bool) {
 	return more || err != nil
 }
 
-// Backlog estimates the number of commands that have begun to arrive and that Commands has not returned, without parsing them.
+// Backlog estimates the number of commands that have begun to arrive and that Commands has not returned, without parsing them. It
+// looks at 256 KiB at most.
 func (c *Conn) Backlog() int {
 	if c.framer.start == len(c.buf) {
 		return 0
 	}
-	return 1 + bytes.Count(c.buf[c.framer.start:], []byte("\n*"))
+	return 1 + bytes.Count(c.buf[c.framer.start:min(len(c.buf), c.framer.start+maxBuffer)], []byte("\n*"))
 }
 
 // Offsets returns two offsets in the client's input. next lies within the first command that Commands has not returned, or at its

@@ -20,14 +20,17 @@ type Submitter interface {
 	NewSubmission(ready func()) Submission
 }
 
-// NewSubmission is Submitter.NewSubmission for any Cluster. If ready is nil, or the Cluster is no Submitter, the request is made by Wait,
-// with its context.
+// NewSubmission is Submitter.NewSubmission for any Cluster. If that is no Submitter, the request is made by Wait.
 func (n *Node) NewSubmission(ready func()) Submission {
-	if s, ok := n.Cluster().(Submitter); ok && ready != nil {
+	if s, ok := n.Cluster().(Submitter); ok {
 		return s.NewSubmission(ready)
 	}
 	return &lateSubmission{node: n, ready: ready}
 }
+
+// NewBlockingSubmission returns a Submission whose request is made by Wait, with its context. A frame of another node needs that: the
+// context identifies the request, so that it is applied only once.
+func (n *Node) NewBlockingSubmission() Submission { return &lateSubmission{node: n} }
 
 // A lateSubmission keeps its request until Wait.
 type lateSubmission struct {

@@ -17,7 +17,7 @@ const forwardedMost = 64 << 20
 func (s *Set) proposalForFrame() *Proposal {
 	p, ok := s.forwards.Get().(*Proposal)
 	if !ok {
-		p = &Proposal{Out: output.New(2, nil), submission: s.node.NewSubmission(nil)}
+		p = &Proposal{Out: output.New(2, nil), submission: s.node.NewBlockingSubmission()}
 		p.Out.OverLimit = func(bytes int64) bool { return bytes > forwardedMost }
 	}
 	return p

@@ -39,7 +39,7 @@ const keptBytes = 1 << 20
 func (s *Set) NewProposal(out *output.Buffer, ready func()) *Proposal {
 	p := &Proposal{Frame: *s.ownFrame(0, nil), Out: out}
 	if ready == nil {
-		p.submission = s.node.NewSubmission(nil)
+		p.submission = s.node.NewBlockingSubmission()
 	} else {
 		p.submission = s.node.NewSubmission(func() { p.ready.Store(true); ready() })
 	}

@@ -1,7 +1,7 @@
 package router
 
 import (
-	"context"
+	"math"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -23,7 +23,7 @@ func (r *Request) maySuspend() bool {
 		switch t := &b.local; {
 		case b.target != target(t):
 			must = true
-		case t.query != nil:
+		case t.query != nil && r.calls[r.next].batch == b: // a later read must not hold up the calls before it
 			waits = waits || !core.IsClosed(t.query.Done)
 		case t.sent == nil:
 		case !t.proposal.IsReady():
@@ -46,12 +46,15 @@ func (c *Client) Wake() {
 	}
 }
 
-// awaitLeaders waits for the outcomes of the round's proposals and queries.
-func (r *Request) awaitLeaders() {
+// awaitProposals waits for the outcomes of the round's proposals.
+func (r *Request) awaitProposals() {
 	if r.ctx == nil {
 		return
 	}
 	c := r.client
+	if r.ctx.Err() != nil { // so long a wait counts, whatever it was for
+		c.Delays.Add(c.Deadline.Began())
+	}
 	// A forwarded proposal is sent again only while somebody waits for it. So it must not be held up by a group without a leader.
 	ownGoroutine := func(i int) bool { return i > 0 && r.batches[i].local.proposal.WasForwarded() }
 	for i, b := range r.batches {
@@ -66,11 +69,6 @@ func (r *Request) awaitLeaders() {
 		}
 	}
 	r.waiters.Wait()
-	for _, b := range r.batches {
-		if b.local.query != nil {
-			b.local.awaitQuery()
-		}
-	}
 	c.Deadline.End()
 	r.ctx = nil
 	for _, b := range r.batches {
@@ -83,19 +81,18 @@ func (r *Request) awaitLeaders() {
 
 // awaitQuery waits for the end of the query, and sets readFailure.
 func (t *copyTarget) awaitQuery() {
-	c, q, ctx := t.client, t.query, t.batch.request.ctx
+	c, q := t.client, t.query
 	if !core.IsClosed(q.Done) {
+		ctx := c.Deadline.Begin(math.MaxInt64) // the query has a time limit of its own
+		defer c.Deadline.End()
 		select {
 		case <-q.Done:
 		case <-ctx.Done():
+			t.readFailure = errs.ReadWait
+			return
 		}
 	}
-	err := context.Canceled
-	if ctx.Err() != context.Canceled {
-		<-q.Done // it has the same time limit, and its error says more than that of ctx
-		err = q.Err
-	}
-	t.readFailure = errs.ReadError(err)
-	c.Delays.addRequest(t.changed, errs.OutcomeOf(err))
+	t.query, t.readFailure = nil, errs.ReadError(q.Err)
+	c.Delays.addRequest(t.changed, errs.OutcomeOf(q.Err))
 	c.node.Stats.Latencies.Since(stats.EventReadIndex, t.started)
 }

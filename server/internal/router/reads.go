@@ -70,6 +70,9 @@ func (t *copyTarget) awaitReads() string {
 		g.Eviction.WaitEvicted(c.Begin())
 		c.Deadline.End()
 	}
+	if t.query != nil {
+		t.awaitQuery()
+	}
 	if t.readFailure == "" {
 		started := c.node.Stats.Latencies.Start()
 		t.readFailure = c.awaitLevel(g, c.ReadLevel(leads), c.node.Settings.RequestTimeout())

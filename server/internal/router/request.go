@@ -165,7 +165,7 @@ func (r *Request) send() {
 
 // receive waits until the writes that were sent have their results.
 func (r *Request) receive() {
-	r.awaitLeaders()
+	r.awaitProposals()
 	for _, b := range r.batches {
 		b.target.receive()
 	}

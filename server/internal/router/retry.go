@@ -32,7 +32,7 @@ func (r *Request) pauseIfRefused(call *Call) {
 		return
 	}
 	if !r.awaitChange(call) {
-		r.giveUp()
+		r.giveUp(call.group)
 		return
 	}
 	c.since = c.router.groups.Now() // the copy may have to catch up before it serves the slot
@@ -75,16 +75,17 @@ func (r *Request) awaitChange(call *Call) bool {
 // restart gives the next call a new time limit, because it has made progress or has waited for data.
 func (t *retries) restart() { t.call = nil }
 
-// giveUp fails the calls that are refused. Reads that have only travelled with them get a try of their own if they need no leader.
-func (r *Request) giveUp() {
+// giveUp fails the calls that a group refuses, or all parts of a command that are refused.
+// Reads that have only travelled with them get a try of their own if they need no leader.
+func (r *Request) giveUp(group int) {
+	if !slices.Contains(r.retries.expired, group) {
+		r.retries.expired = append(r.retries.expired, group)
+	}
 	needsLeader := r.client.ReadLevel(false).Kind >= consistency.Linearizable
 	for i := r.next; i < len(r.calls); i++ {
 		call := &r.calls[i]
-		if call.state != retrying || call.Failure == "" {
+		if call.state != retrying || call.Failure == "" || call.group != group && r.receiver != nil {
 			continue
-		}
-		if !slices.Contains(r.retries.expired, call.group) {
-			r.retries.expired = append(r.retries.expired, call.group)
 		}
 		if call.mayTravel() && !needsLeader {
 			call.traits |= stays

@@ -14,7 +14,7 @@ import (
 type driver struct {
 	session  *session
 	received bool // the connection has been read since it was last rearmed
-	more     bool // it may have more, for which no event will come
+	more     bool // it must be read again without an event, for more bytes or for an error
 	linger   linger
 
 	commands int  // of the present batch
@@ -180,7 +180,8 @@ func (d *driver) suspendUnless(done bool) (turnEnds bool) {
 		return true
 	}
 	d.endBatch()
-	mayWait := d.received && len(s.out.Buf) < deferredBytes && s.conn.RESP.Backlog() == 0
+	next, end := s.conn.RESP.Offsets()
+	mayWait := d.received && len(s.out.Buf) < deferredBytes && next == end
 	return mayWait && d.deferTo(answering) || d.answer()
 }
 
