@@ -45,7 +45,7 @@ func testStableInfo(t *harness.T) {
 func conditionalInfoFields(t *harness.T) map[string][]string {
 	fields := map[string][]string{}
 	part := regexp.MustCompile(`(\w+)=`)
-	files, _ := filepath.Glob(filepath.Join(harness.Repository, "server", "*.go"))
+	files, _ := filepath.Glob(filepath.Join(harness.Repository, "server", "internal", "info", "*.go"))
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
