@@ -197,7 +197,9 @@ func TestConnBatches(t *testing.T) {
 		{one + "*0\r\n" + two + one + two[:10], []string{one, two + one}},
 		{"\r\n" + one + "\r\n*-1\r\n*0\r\n" + one, []string{one, one}},
 		{one + "PING\r\n" + two + two, []string{one, ping, two + two}},
-		{"PING\nPING\n", []string{ping, ping}},
+		{"PING\nPING\n", []string{ping + ping}},
+		{one + "PING\n\nPING\n" + two + "PING\nPI", []string{one, ping + ping, two, ping}},
+		{"PING\nPING 'x\nPING\n", []string{ping}},
 		{one + "*x\r\n", []string{one}},
 		{one + "PING 'x\r\n", []string{one}},
 	} {
