@@ -9,8 +9,9 @@ import "time"
 // the other's wait for the next entry, and each entry carries one of the groups.
 //
 // The delay ends as soon as as many proposals wait as there were writers at the last entry, and lasts at most a quarter of
-// the time that the last entry took. If far fewer come, the clients do not write all the time, and the next entries are sent
-// without a delay. A single writer is never delayed.
+// the time that the last entry took. Behind an entry with many proposals it may last that whole time, because answering them takes about
+// as long. If far fewer come, the clients do not write all the time, and the next entries are sent without a delay. A single writer is
+// never delayed.
 type batchDelay struct {
 	expected int       // proposals in the last entry, and those that waited when it was finished
 	deadline time.Time // when the delay ends at the latest
@@ -20,16 +21,20 @@ type batchDelay struct {
 }
 
 const (
-	delayShare  = 4 // the delay is at most this part of an entry's time: a quarter
-	maxDelay    = time.Millisecond
-	maxNextSkip = 64
+	delayShare    = 4  // the delay is at most this part of an entry's time: a quarter
+	manyProposals = 16 // from here on, delayShare does not apply
+	maxDelay      = time.Millisecond
+	maxNextSkip   = 64
 )
 
 // entryDone records that an entry with a number of proposals was finished at now, in the time that it took, while others were
 // in the queue.
 func (d *batchDelay) entryDone(proposals, queue int, took time.Duration, now time.Time) {
 	d.expected = proposals + queue
-	d.deadline = now.Add(min(took/delayShare, maxDelay))
+	if proposals < manyProposals {
+		took /= delayShare
+	}
+	d.deadline = now.Add(min(took, maxDelay))
 }
 
 // remaining returns how long to wait for more than the proposals in the queue; 0 means that the entry is to be sent now.
