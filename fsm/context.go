@@ -22,6 +22,7 @@ type commandContext struct {
 	user        string      // the ACL user
 	interrupted func() bool // reports whether to stop the script; nil for never
 	abandoned   bool        // see Call.Abandoned
+	script      *scripting  // kept for the next script; nil before the first
 
 	prefetcher keyspace.Prefetcher
 }

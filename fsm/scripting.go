@@ -29,6 +29,12 @@ type scripting struct {
 	late   bool  // the entry has waited for too long
 }
 
+// reset makes h and its inner context as new, so that no script depends on an earlier one.
+func (h *scripting) reset() {
+	*h.inner = commandContext{machine: h.ctx.machine, Context: call.Context{Host: h.inner.Host}}
+	*h = scripting{ctx: h.ctx, inner: h.inner}
+}
+
 // runScript runs a script and answers with its result. Its first numkeys arguments are keys.
 func (ctx *commandContext) runScript(s *lua.Script, readOnly bool, numkeys int) {
 	ctx.runLua(false, readOnly, s.Flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
@@ -49,8 +55,12 @@ func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numk
 		return
 	}
 	ctx.reads = false // until the script calls a command that reads
-	h := &scripting{ctx: ctx, inner: newContext(ctx.machine), table: ctx.machine.callable, db: ctx.DBNumber,
-		readOnly: readOnly || flags.NoWrites, shortage: short}
+	if ctx.script == nil {
+		ctx.script = &scripting{ctx: ctx, inner: newContext(ctx.machine)}
+	}
+	h := ctx.script
+	defer h.reset()
+	h.table, h.db, h.readOnly, h.shortage = ctx.machine.callable, ctx.DBNumber, readOnly || flags.NoWrites, short
 	if hooks := ctx.machine.scripts; ctx.Writing && hooks.Began != nil {
 		hooks.Began(function, ctx.Args)
 		defer hooks.Ended()

@@ -53,29 +53,17 @@ func CommonSlot(a, b int) int {
 	return SeveralSlots
 }
 
-// longKey is the length in bytes from which on crc16 takes eight bytes at a time. That needs more tables in the
-// cache than a short key is worth.
-const longKey = 64
-
-// crc16 returns the CRC-16/XMODEM of b: polynomial 0x1021, initial value 0, not reflected.
+// crc16 returns the CRC-16/XMODEM of b: polynomial 0x1021, initial value 0, not reflected. It takes eight bytes at a time.
 func crc16(b []byte) (crc uint16) {
-	if len(b) >= longKey {
-		crc, b = crc16By8(b)
-	}
-	for _, c := range b {
-		crc = crc<<8 ^ crcTables[0][byte(crc>>8)^c]
-	}
-	return crc
-}
-
-// crc16By8 returns the CRC of b without the last bytes, up to seven, and those bytes.
-func crc16By8(b []byte) (crc uint16, rest []byte) {
 	for ; len(b) >= 8; b = b[8:] {
 		crc = crcTables[7][byte(crc>>8)^b[0]] ^ crcTables[6][byte(crc)^b[1]] ^
 			crcTables[5][b[2]] ^ crcTables[4][b[3]] ^ crcTables[3][b[4]] ^
 			crcTables[2][b[5]] ^ crcTables[1][b[6]] ^ crcTables[0][b[7]]
 	}
-	return crc, b
+	for _, c := range b {
+		crc = crc<<8 ^ crcTables[0][byte(crc>>8)^c]
+	}
+	return crc
 }
 
 // crcTables[n] contains the CRC of each byte followed by n zero bytes. It is not modified after initialization.

@@ -10,7 +10,7 @@ import (
 // calculation.
 func TestSlotOfLongKey(t *testing.T) {
 	t.Parallel()
-	key := make([]byte, 3*longKey)
+	key := make([]byte, 192)
 	for i := range key {
 		key[i] = byte(i*i + 7*i)
 	}

@@ -18,6 +18,7 @@ package logitem
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/wire"
 )
@@ -118,6 +119,7 @@ func Read(item []byte, args [][]byte) (Header, [][]byte, error) {
 	if n == 0 || n > uint64(r.Len()) {
 		return h, nil, ErrFormat
 	}
+	args = slices.Grow(args, int(n))
 	for range n {
 		args = append(args, r.Bytes())
 	}

@@ -271,7 +271,7 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 			room = append(room, v...)
 		case lua.LNumber:
 			e.countStepsLevel1(L, stepsOfNumber)
-			room = append(room, formatArgument(float64(v))...)
+			room = appendArgument(room, float64(v))
 		default:
 			return nil, false
 		}
@@ -280,10 +280,10 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 	return words, true
 }
 
-// formatArgument formats a number as "%.17g" does, and faster if it is a small integer.
-func formatArgument(f float64) string {
+// appendArgument formats a number as "%.17g" does, and faster if it is a small integer.
+func appendArgument(b []byte, f float64) []byte {
 	if n := int64(f); float64(n) == f && -1e15 < f && f < 1e15 && n != 0 {
-		return strconv.FormatInt(n, 10)
+		return strconv.AppendInt(b, n, 10)
 	}
-	return clib.FormatG(f, 17)
+	return append(b, clib.FormatG(f, 17)...)
 }

@@ -85,6 +85,7 @@ type run struct {
 	temporaryBytes int64         // allocated since the last instruction; see countTemporary
 	newTables      []*lua.LTable // created since the last instruction
 
+	reply     commandReply // of the command that the Host is running
 	power     pendingPower
 	protocol  int // version of RESP in which commands reply: 2 or 3
 	random    rand48

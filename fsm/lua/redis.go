@@ -87,8 +87,11 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 		size += len(w)
 	}
 	e.countSteps(L, stepsOfCommand+size/bytesPerStep)
-	out := &commandReply{L: L, protocol: e.protocol, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps, countAll: e.limits.CountAll, countRest: e.limits.CountRest}
-	goOn := e.callHost(words, out)
+	e.reply = commandReply{L: L, protocol: e.protocol, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
+		countAll: e.limits.CountAll, countRest: e.limits.CountRest}
+	goOn := e.callHost(words, &e.reply)
+	out := e.reply
+	e.reply = commandReply{}
 	e.countMemory(L, int(out.cost))
 	e.countSteps(L, int(out.steps))
 	if !goOn {

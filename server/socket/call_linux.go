@@ -5,14 +5,18 @@ package socket
 import (
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
-func readSocket(fd uintptr, p []byte) (int, error) { return call(syscall.SYS_READ, fd, p) }
+// recvfrom and sendto go to the socket directly. read and write would pass through the checks of the file system first.
 
-func writeSocket(fd uintptr, p []byte) (int, error) { return call(syscall.SYS_WRITE, fd, p) }
+func readSocket(fd uintptr, p []byte) (int, error) { return call(unix.SYS_RECVFROM, fd, p) }
+
+func writeSocket(fd uintptr, p []byte) (int, error) { return call(unix.SYS_SENDTO, fd, p) }
 
 func call(trap, fd uintptr, p []byte) (int, error) {
-	n, _, err := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)))
+	n, _, err := syscall.RawSyscall6(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), 0, 0, 0)
 	if err != 0 {
 		return 0, err
 	}

@@ -2,6 +2,7 @@ package hash
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -152,7 +153,7 @@ func hmgetCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	ctx.Parts = ctx.Parts[:0]
+	ctx.Parts = slices.Grow(ctx.Parts[:0], len(ctx.Args)-2)
 	for _, field := range ctx.Args[2:] {
 		var p call.Part
 		if ref.Found() {
