@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,6 +46,27 @@ func TestKeysOfOtherNodeWhileLoading(t *testing.T) {
 	c := n.dial()
 	for _, line := range []string{"WATCH foo", "DEBUG OBJECT foo", "DEBUG DIGEST-VALUE foo"} {
 		c.expect(line, "-"+errs.Loading)
+	}
+}
+
+// TestUsersChangeWhileLoading: a node that loads may learn of other users between the check of a command and its relay.
+func TestUsersChangeWhileLoading(t *testing.T) {
+	t.Parallel()
+	n := startLoading(t)
+	loadSpread(t, n)
+	var stop atomic.Bool
+	var loader sync.WaitGroup
+	defer loader.Wait()
+	defer stop.Store(true)
+	loader.Go(func() {
+		for !stop.Load() {
+			n.replay(fsm.SetUser("other", []string{"on"}))
+		}
+	})
+	c, lines := n.dial(), slices.Repeat([]string{"WATCH foo"}, 500)
+	for range 20 {
+		c.send(lines...)
+		c.expectReplies(slices.Repeat([]string{"-" + errs.Loading}, len(lines))...)
 	}
 }
 

@@ -136,6 +136,9 @@ func (c *Client) AwaitOwnWrites(g *groups.Copy) string {
 }
 
 func (c *Client) awaitApplied(g *groups.Copy, index uint64) error {
+	if c.node.Cluster() == nil {
+		return core.ErrNotReady
+	}
 	changed := g.NextLeaderChange()
 	err := c.node.Cluster().WaitApplied(c.Begin(), g.Number, index)
 	c.Deadline.End()

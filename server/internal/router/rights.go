@@ -54,8 +54,8 @@ func (c *Client) recheckRights(g *groups.Copy) string {
 	case c.Rights.Access == nil:
 	case g.Number != core.RootGroup && g.UsersChangedAt() > c.Rights.index():
 		return c.reauthorizeAfter(g.UsersChangedAt())
-	case now != c.Rights.Access:
-		return c.reauthorizeAfter(now.Index)
+	case now != c.Rights.Access && !c.Rights.renew(now, now.Index): // this node has the change, and may have no cluster yet
+		return errs.Rights
 	}
 	return ""
 }
