@@ -63,6 +63,18 @@ func TestLongPipelineSharesItsRefusal(t *testing.T) {
 	}
 }
 
+// Confirmations go through the outbox. A shared refusal must not overtake them.
+func TestRefusalKeepsItsPlaceBehindConfirmations(t *testing.T) {
+	n := startLoading(t)
+	n.srv.Attach(&oneFailedRead{fakeCluster: n.cluster})
+	n.srv.Ready()
+	c := n.dial()
+	c.send("GET a", "UNSUBSCRIBE", "INCR n")
+	if first, second, last := c.read(), c.read(), c.read(); !strings.Contains(second, "unsubscribe") || last != first {
+		t.Errorf("the replies are %s, %s and %s", first, second, last)
+	}
+}
+
 // An error that a script makes up says nothing about the cluster.
 func TestErrorOfAScriptIsNoRefusal(t *testing.T) {
 	loading := startLoading(t).dial().do("GET a")

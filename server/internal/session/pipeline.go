@@ -90,6 +90,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	if s.replyMode.silent || silently && !s.replyMode.forceReply {
 		s.out.Truncate(s.out.Mark)
 	}
+	s.client.AppendPushes() // they may be the reply, as that of SUBSCRIBE is
 	s.flushLarge()
 	s.batch.arrived = s.host.groups.Now()
 }
