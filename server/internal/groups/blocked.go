@@ -53,6 +53,9 @@ func (g *Copy) AddBlocked(b *Blocked) {
 		g.waiters.blocked.waiting = map[*Blocked]struct{}{}
 	}
 	g.waiters.blocked.waiting[b] = struct{}{}
+	if g.IsGone() && g.Ctx.Err() != nil { // RemoveGroup may have ended the others already
+		b.Finish(EndLost)
+	}
 }
 
 // RemoveBlocked undoes AddBlocked.

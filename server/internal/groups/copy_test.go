@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"context"
 	"testing"
 
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -12,5 +13,17 @@ func TestCopyWithoutCluster(t *testing.T) {
 	g := &Copy{node: new(core.Node)}
 	if g.DisksFull() || g.ClockLag() != 0 || g.LocalCopies(1) != 0 || g.ReplicasWith(1) != 0 {
 		t.Error("a method returned another value than zero without a cluster")
+	}
+}
+
+// A command that begins to wait just after the copy was removed would never be answered.
+func TestBlockedAfterRemoval(t *testing.T) {
+	t.Parallel()
+	g, b := new(Copy), &Blocked{End: make(chan Ending, 1)}
+	g.Ctx, g.cancel = context.WithCancel(t.Context())
+	g.Use.Closed.Store(true)
+	g.cancel()
+	if g.AddBlocked(b); len(b.End) == 0 || <-b.End != EndLost {
+		t.Error("the command still waits")
 	}
 }
