@@ -100,10 +100,8 @@ func TestConnAuthentication(t *testing.T) {
 	long := AppendCommand(nil, bytes.Fields([]byte("PING 1 2 3 4 5 6 7 8 9 10 11")))
 	for _, known := range []bool{true, false} {
 		conn, c := newScripted(false, append([]byte("AUTH secret\r\n*1\r\n$4\r\nPING\r\n"), long...))
-		for _, want := range []string{"*2\r\n$4\r\nAUTH\r\n$6\r\nsecret\r\n", ping} {
-			if batch, err := conn.readCommands(); err != nil || string(batch) != want {
-				t.Fatalf("readCommands returned %q, %v", batch, err)
-			}
+		if batch, err := conn.readCommands(); err != nil || string(batch) != "*2\r\n$4\r\nAUTH\r\n$6\r\nsecret\r\n"+ping {
+			t.Fatalf("readCommands returned %q, %v", batch, err)
 		}
 		if c.answer.Len() > 0 {
 			t.Fatalf("answered %q before AUTH was executed", c.answer.String())
@@ -194,11 +192,11 @@ func TestConnBatches(t *testing.T) {
 		want []string
 	}{
 		{one + two + one, []string{one + two + one}},
-		{one + "*0\r\n" + two + one + two[:10], []string{one, two + one}},
-		{"\r\n" + one + "\r\n*-1\r\n*0\r\n" + one, []string{one, one}},
-		{one + "PING\r\n" + two + two, []string{one, ping, two + two}},
+		{one + "*0\r\n" + two + one + two[:10], []string{one + two + one}},
+		{"\r\n" + one + "\r\n*-1\r\n*0\r\n" + one, []string{one + one}},
+		{one + "PING\r\n" + two + two, []string{one + ping + two + two}},
 		{"PING\nPING\n", []string{ping + ping}},
-		{one + "PING\n\nPING\n" + two + "PING\nPI", []string{one, ping + ping, two, ping}},
+		{one + "PING\n\nPING\n" + two + "PING\nPI", []string{one + ping + ping + two + ping}},
 		{"PING\nPING 'x\nPING\n", []string{ping}},
 		{one + "*x\r\n", []string{one}},
 		{one + "PING 'x\r\n", []string{one}},
@@ -332,4 +330,20 @@ func TestConnWriteTimeout(t *testing.T) {
 			t.Errorf("Sent is %d bytes, want only those that the client has read", o.Sent.Load())
 		}
 	})
+}
+
+// A large command is not copied because of the inline commands around it, and a batch of copies is bounded.
+func TestJoinedBatchesAreBounded(t *testing.T) {
+	large := string(AppendCommand(nil, [][]byte{[]byte("ECHO"), make([]byte, 4*maxBuffer)}))
+	conn, _ := newScripted(true)
+	conn.buf = []byte("PING\n" + large + "*0\r\n" + large + strings.Repeat("PING\n", maxBuffer))
+	var got []byte
+	for batch, _ := conn.scan(); len(batch) > 0; batch, _ = conn.scan() {
+		if got = append(got, batch...); len(conn.joined) > maxBuffer+len(ping) {
+			t.Fatalf("a batch has %d copied bytes", len(conn.joined))
+		}
+	}
+	if want := ping + large + large + strings.Repeat(ping, maxBuffer); string(got) != want {
+		t.Errorf("the batches differ from the input: got %d bytes, want %d", len(got), len(want))
+	}
 }

@@ -66,7 +66,7 @@ type framer struct {
 	failed bool   // after foundError
 }
 
-// next returns the next event in b. After foundCommand and foundInline the bytes are b[f.from:f.start].
+// next returns the next event in b. After foundCommand, foundInline and foundEmpty the bytes are b[f.from:f.start].
 func (f *framer) next(b []byte, limits *Limits, authenticated bool) event {
 	if f.failed {
 		return foundError
@@ -115,7 +115,7 @@ func (f *framer) readCount(b []byte, limits *Limits, authenticated bool) event {
 	b[cr+1] = '\n'
 	f.pos, f.line = cr+2, cr+2
 	if n <= 0 {
-		f.start = f.pos
+		f.from, f.start = f.start, f.pos
 		return foundEmpty
 	}
 	f.args, f.first = int(n), true
@@ -212,7 +212,7 @@ func (f *framer) failNoAuth(text string) event {
 }
 
 // unread makes the last complete command or line the current one again.
-func (f *framer) unread() { f.start, f.line = f.from, f.from }
+func (f *framer) unread() { f.start, f.line, f.pos = f.from, f.from, f.from }
 
 // shift adjusts the offsets after the bytes from f.start on have moved to the start of the buffer.
 func (f *framer) shift() {

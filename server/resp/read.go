@@ -68,11 +68,7 @@ func (c *Conn) Backlog() int {
 // Offsets returns two offsets in the client's input. next lies within the first command that Commands has not returned, or at its
 // start. end is the number of bytes that have been read.
 func (c *Conn) Offsets() (next, end int64) {
-	next = c.received - int64(len(c.buf)-c.framer.start)
-	if len(c.pending) > 0 {
-		next--
-	}
-	return next, c.received
+	return c.received - int64(len(c.buf)-c.framer.start), c.received
 }
 
 // receive reads from the socket once. It returns the number of bytes, and whether they fill the buffer. If nothing has arrived, there is no
@@ -113,8 +109,8 @@ func (c *Conn) noteBuffer() {
 
 // Tidy frees the query buffer of an idle client, unless a part of a command is in it. It must not be called while another goroutine reads.
 func (c *Conn) Tidy() {
-	if len(c.buf) == c.framer.start && len(c.pending) == 0 && c.buf != nil {
-		c.buf, c.inline = nil, nil
+	if len(c.buf) == c.framer.start && c.buf != nil {
+		c.buf, c.joined = nil, nil
 		c.framer.shift()
 		c.size, c.smallReads = minBuffer, 0
 		c.noteBuffer()
@@ -146,8 +142,8 @@ func (c *Conn) makeRoom(size int) {
 	if len(c.buf) < cap(c.buf) && (c.lent || live > 0 && c.framer.start == 0) {
 		return
 	}
-	if len(c.pending) == 0 && cap(c.inline) > minBuffer {
-		c.inline = nil
+	if cap(c.joined) > minBuffer {
+		c.joined = nil
 	}
 	if live >= size {
 		size = 2 * live

@@ -1,7 +1,9 @@
 package routing
 
 import (
+	"io"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -31,7 +33,7 @@ func workloads() []workload {
 func TestOneEntry(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
 		c := startCluster(t, 4)
-		c.everywhere(check{"one group", func(p place) { p.expectOneEntry(p.group) }})
+		c.everywhere(check{"one group", func(p place) { p.expectOneEntry(p.group) }}, check{"inline", inlineCommands})
 		if !testing.Short() {
 			t.Run("all groups", func(t *harness.T) { c.place(t, home).expectOneEntry(c.Groups()[1:]...) })
 		}
@@ -49,6 +51,22 @@ func (p place) expectOneEntry(groups ...harness.Group) {
 		if least != 1 {
 			p.t.Errorf("%s: the pipeline takes %d entries of a group, want 1", w.name, least)
 		}
+	}
+}
+
+// inlineCommands sends a text file, as redis-cli --pipe does. It too counts the best of three attempts.
+func inlineCommands(p place) {
+	c, least := p.dial(), int64(math.MaxInt64)
+	for attempt := 0; attempt < 3 && least > 1; attempt++ {
+		before := p.applied(p.group)
+		if _, err := io.WriteString(c, strings.Repeat("SET "+p.tag+" 'a b'\r\n\r\nGET "+p.tag+"\n", 100)); err != nil {
+			p.t.Fatal(err)
+		}
+		c.Expect(slices.Repeat([]string{"OK", "a b"}, 100)...)
+		least = min(least, p.applied(p.group)-before)
+	}
+	if least != 1 {
+		p.t.Errorf("the commands take %d entries, want 1", least)
 	}
 }
 
