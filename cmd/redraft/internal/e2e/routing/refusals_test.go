@@ -83,10 +83,23 @@ func groupDown(p place) {
 		}
 	}
 	c.Run("INCR "+other+"alone", "1")
+	p.expectEarlierReadRuns(other + "early")
 	first.Start()
 	second.Start()
 	first.Ready()
 	second.Ready()
+}
+
+// expectEarlierReadRuns checks that a read of a healthy key does not wait for a later read in the place's group, which is down.
+func (p place) expectEarlierReadRuns(key string) {
+	c := p.dial()
+	c.Send("SET "+key+" first", "GET "+key, "GET @a")
+	time.Sleep(requestTimeout / 2)
+	p.node.Must("SET", key, "second")
+	c.Expect("OK", "first")
+	if got := c.Reply(); !isRepeated(got) {
+		p.t.Errorf("a read in the group that is down has answered %s", got)
+	}
 }
 
 // TestSilentMembers: if no member of a group answers, relayed scripts and blocking commands fail after a time, as other commands do.
