@@ -52,7 +52,7 @@ var (
 
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
 // or by its level if the directories were added in the commit that made the level final.
-var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6}
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -127,16 +127,16 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 			files = append(files, b...)
 		}
 	}
-	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, nil, nil}
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4}
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6}
 	case "spread-log":
-		byLevel = [][]string{5: loggedIfSpread, 6: nil}
+		byLevel = [][]string{5: loggedIfSpread}
 	case "spread-snapshot":
-		byLevel = [][]string{5: snapshotIfSpread, 6: nil}
+		byLevel = [][]string{5: snapshotIfSpread}
 	}
-	for _, name := range slices.Concat(byLevel[:versionLevels[version]+1]...) {
+	for _, name := range slices.Concat(byLevel[:min(len(byLevel), versionLevels[version]+1)]...) {
 		if !bytes.Contains(files, []byte(name)) {
 			t.Errorf("the %s does not contain the name %s", content, name)
 		}

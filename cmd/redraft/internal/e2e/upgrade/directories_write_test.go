@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,7 +65,7 @@ func (w *directoryWriter) write(store string) {
 	if err := os.WriteFile(acl, []byte("user default on nopass ~* &* +@all\nuser alice on >secret ~a* +@read\n"), 0o600); err != nil {
 		w.t.Fatal(err)
 	}
-	w.node = w.t.NewNode("node1", "--log-store", store, "--aclfile", acl)
+	w.node = w.t.NewNode("node1", "--log-store", store, "--aclfile", acl, "--max-log-bytes", "0") // fillDisk needs the default reserve
 	w.node.Bin = w.bin
 	if w.level >= 4 {
 		w.node.Args = append(w.node.Args, "--dbfilename", "", "--max-item-bytes", "1mb")
@@ -85,6 +86,9 @@ func (w *directoryWriter) write(store string) {
 	w.scripts()
 	if w.level >= 6 {
 		w.safeguards()
+	}
+	if w.level >= 7 {
+		w.pipelines()
 	}
 	w.otherNode()
 	w.c.Close()
@@ -252,6 +256,24 @@ func (w *directoryWriter) safeguards() {
 	w.do("CONFIG", "SET", "migration-one-shard", "yes")
 }
 
+// pipelines exceeds both budgets of a pipeline. The log then has increments that were refused and proposed again, so the counter is
+// right only if a version refuses the same items.
+func (w *directoryWriter) pipelines() {
+	c := harness.NewPipeline(w.t, w.node, "{tag}")
+	defer c.Close()
+	w.do("SETRANGE", "page", "1000000", "x")
+	for _, expensive := range []string{"GET page", "GETEX page"} {
+		lines := slices.Repeat([]string{"INCR pipelined", "GET number", expensive}, 20)
+		c.Send(lines...)
+		for _, line := range lines {
+			if _, err := c.Receive(); err != nil {
+				w.t.Fatalf("%s: %v", line, err)
+			}
+		}
+	}
+	c.Run("GET pipelined", "40")
+}
+
 // otherNode blocks clients at a second node, which is restarted, stopped, and removed.
 func (w *directoryWriter) otherNode() {
 	other := w.t.NewNode("node2", "--join", w.node.Addr, "--replica", "yes")
@@ -350,6 +372,9 @@ func (w *directoryWriter) questions() (list []question) {
 		ask("GET", "{small hash} payload")
 		ask("DUMP", "small hash")
 		ask("CONFIG", "GET", "migration-one-shard")
+	}
+	if w.level >= 7 {
+		ask("GET", "pipelined")
 	}
 	ask("PFCOUNT", "hyperloglog")
 	ask("GEOPOS", "places", "Palermo")
