@@ -1,6 +1,8 @@
 package server
 
 import (
+	"bytes"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -206,6 +209,20 @@ func TestDueKeyIsGone(t *testing.T) {
 	c.expect("set a 1 px 20", "+OK")
 	redistest.Eventually(t, "the key to expire", func() bool { return c.do("get a") == "(nil)" })
 	c.expect("dbsize", ":0")
+}
+
+// The members of a sealed group drop it at any moment. A write that its leader took then would never get an outcome.
+func TestSealedGroupTakesNoWrites(t *testing.T) {
+	t.Parallel()
+	c := startThreeGroups(t)
+	c.move(slots.Range(0, 8191), 1, 2)
+	c.apply(1, fsm.Seal())
+	f := forward.Frame{Group: 1, Node: "n2", Client: 7, User: "default", ACLIndex: math.MaxUint64, Protocol: 2,
+		Items: [][]byte{logitem.Append(nil, 0, bytes.Fields([]byte("incr bar")))}}
+	var a forward.Answer
+	if err := a.Decode(c.srv.HandleForward(t.Context(), 1, "n2", f.Append(nil))); err != nil || a.Outcome != forward.NotApplied {
+		t.Errorf("the answer is %+v, %v, want NotApplied", a, err)
+	}
 }
 
 func TestHandleForwardRefuses(t *testing.T) {
