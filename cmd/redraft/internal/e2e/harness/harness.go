@@ -60,6 +60,11 @@ func Simulated(t *testing.T, test func(*T)) {
 // AlwaysSimulated is like Simulated, but ignores REDRAFT_PROCESSES. That is for tests that call [Node.Stall], or depend on exact timing.
 func AlwaysSimulated(t *testing.T, test func(*T)) {
 	t.Parallel()
+	SimulatedAlone(t, test)
+}
+
+// SimulatedAlone is like AlwaysSimulated, but no other test of the package runs meanwhile. That is for tests that measure the heap.
+func SimulatedAlone(t *testing.T, test func(*T)) {
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(now)) // a bubble begins in the year 2000, long before the times in files

@@ -13,7 +13,7 @@ import (
 func TestRelayedPipelines(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
 		c := startSpread(t, 4)
-		c.runAs([]role{relay}, check{"reads run once", readsRunOnce}, check{"unread replies", unreadReplies})
+		c.runAs([]role{relay}, check{"reads run once", readsRunOnce})
 		c.runAs([]role{home, localCopy, relay}, check{"script cache", scriptLoadedInPipeline}, check{"silent overflow", silentOverflow})
 	})
 }
@@ -33,6 +33,12 @@ func readsRunOnce(p place) {
 	}
 }
 
+func TestUnreadRelayedReplies(t *testing.T) {
+	harness.SimulatedAlone(t, func(t *harness.T) {
+		startSpread(t, 4).runAs([]role{relay}, check{"unread replies", unreadReplies})
+	})
+}
+
 func heapMiB() int {
 	var m runtime.MemStats
 	runtime.GC()
@@ -48,8 +54,10 @@ func unreadReplies(p place) {
 	c.Send(slices.Concat([]string{"INCR " + local, "PFCOUNT " + local + "h", "INCR " + local},
 		slices.Repeat([]string{"GET @large"}, 150), []string{"INCR @n"})...)
 	time.Sleep(2 * time.Second)
-	if grown := heapMiB() - before; grown > 50 {
-		p.t.Errorf("a client that reads nothing costs %d MiB", grown)
+	grown := heapMiB() - before
+	p.t.Logf("a client that reads nothing costs %d MiB", grown)
+	if grown > 50 {
+		p.t.Errorf("want at most 50 MiB")
 	}
 	_ = c.Close()
 }
