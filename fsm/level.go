@@ -10,8 +10,8 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 7 is final: versions with it are in use. A further change needs level 8.
-const NewestLevel = call.LevelPipelines
+// Level 8 is not final: no release has it yet.
+const NewestLevel = call.LevelSizes
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.
 const (
@@ -20,6 +20,7 @@ const (
 	LevelGroups     = call.LevelGroups
 	LevelSafeguards = call.LevelSafeguards
 	LevelPipelines  = call.LevelPipelines
+	LevelSizes      = call.LevelSizes
 )
 
 const nameLevel = "redraft-level"

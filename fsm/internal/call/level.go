@@ -33,6 +33,9 @@ const (
 
 	// LevelPipelines lets reads travel in the proposal of the writes around them, and limits the work of a pipeline (fsm/pipeline.go).
 	LevelPipelines = 7
+
+	// LevelSizes lets commands, scripts and keys be as large as in Redis.
+	LevelSizes = 8
 )
 
 // AcceptsVersion reports whether the feature level allows the version of a payload of DUMP or FUNCTION DUMP.
