@@ -1,0 +1,18 @@
+package bigcopy
+
+import (
+	"strings"
+	"unsafe"
+)
+
+// Reserve returns an empty slice with room for n bytes. Unlike make, it does not clear that room, so it returns at once, and pages take
+// memory only when they are written. The room has arbitrary bytes: the caller must write them before it reads them.
+func Reserve(n int) []byte {
+	if n <= piece {
+		return make([]byte, 0, n)
+	}
+	var b strings.Builder // the standard library's only way to memory that is not cleared
+	b.Grow(n)
+	b.WriteByte(0)
+	return unsafe.Slice(unsafe.StringData(b.String()), n)[:0]
+}
