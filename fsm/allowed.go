@@ -43,7 +43,7 @@ func (h *scripting) denied(spec *command.Spec, args [][]byte, out lua.CommandRep
 	out.Work(work)
 	if work > most {
 		h.inner.again = ctx.retries
-		return errTooMuchWork
+		return ctx.state.tooMuchWork(ctx.state.parameters.luaSteps, work-most)
 	}
 	if hook := ctx.machine.scripts.Denied; hook != nil && v.Reason != acl.Allowed && ctx.Out != reply.Discard {
 		hook(ctx.user, v, spec, args)

@@ -471,7 +471,7 @@ func TestManyAwaitedKeys(t *testing.T) {
 	parameters := l.m.state.parameters
 	l.m.state.parameters.commandWork, l.m.state.parameters.luaSteps = blocked.KeysMost, 0
 	for _, command := range []string{"FLUSHDB", "FLUSHALL", "SWAPDB 0 1"} {
-		if got := l.ask(commandWords(command)...); got != "-"+errTooMuchWork+"\n" {
+		if got := l.ask(commandWords(command)...); !isTooMuchWork(got) {
 			t.Errorf("%s: got %s, want an error about too much work", command, got)
 		}
 	}

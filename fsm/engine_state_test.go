@@ -65,7 +65,7 @@ func TestExpensivePatterns(t *testing.T) {
 	l.apply(nil, SetParameters(Setting{paramLuaSteps, "1000000"}, Setting{paramWork, "1000000"})) // 20 ms
 	for _, words := range [][]string{{"KEYS", pattern}, {"SCAN", "0", "MATCH", pattern}, {"SSCAN", "set", "0", "MATCH", pattern},
 		{"HSCAN", "hash", "0", "MATCH", pattern}, {"ZSCAN", "zset", "0", "MATCH", pattern}, {"FUNCTION", "LIST", "LIBRARYNAME", pattern}} {
-		if got := l.ask(words...); got != "-"+errTooMuchWork+"\n" {
+		if got := l.ask(words...); !isTooMuchWork(got) {
 			t.Errorf("%s as a read: got %.100s, want an error about too much work", words[0], got)
 		}
 		var out reply.Recorder

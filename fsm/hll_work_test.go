@@ -53,7 +53,7 @@ func TestStoppedPFADDCopiesNothing(t *testing.T) {
 	out := errorSink{Sink: reply.Discard}
 	l.apply([]reply.Sink{&out}, add)
 	runtime.ReadMemStats(&after)
-	if n := after.TotalAlloc - before.TotalAlloc; out.text != errTooMuchWork || n > 1<<20 {
+	if n := after.TotalAlloc - before.TotalAlloc; !isTooMuchWork(out.text) || n > 1<<20 {
 		t.Errorf("allocated %d bytes, want at most 1 MiB; got the error %q", n, out.text)
 	}
 }

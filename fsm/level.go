@@ -74,6 +74,9 @@ func levelCommand(ctx *commandContext) {
 		if ctx.state.Level < call.LevelSafeguards && level >= call.LevelSafeguards {
 			ctx.setParameters(ctx.state.parameters.withoutDefaults())
 		}
+		if ctx.state.Level < call.LevelSizes && level >= call.LevelSizes {
+			ctx.setParameters(ctx.state.parameters.withRaisedDefaults())
+		}
 		ctx.state.Level = level
 		ctx.state.sharedChanged()
 	}

@@ -75,7 +75,7 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 	l := &Loader{target: m, scratch: New(), options: o, engine: lua.NewEngine()}
 	l.scratch.callable = m.callable
 	st := l.scratch.state
-	st.Level, st.term = NewestLevel, 1
+	st.Level, st.term, st.parameters = NewestLevel, 1, st.parameters.withRaisedDefaults()
 	st.begin(1, o.Now, o.Seed)
 	for _, s := range o.Settings {
 		if err := st.readNamed(auxParameter+s.Name, s.Value); err != nil {
@@ -227,7 +227,8 @@ func (l *Loader) readParameter(name, value string) error {
 	}
 	l.summary.Own = true
 	if name != ParamRequirePass && slices.Contains(l.options.Fixed, name) ||
-		l.level < call.LevelSafeguards && isExplicitDefault(name, value) {
+		l.level < call.LevelSafeguards && isExplicitDefault(name, value) ||
+		l.level < call.LevelSizes && isEarlierDefault(name, value) {
 		return nil
 	}
 	defer l.scratch.publish() // for Run

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -132,13 +133,13 @@ func Parameters() []*parameter.Spec {
 			Help: "bytes of a stream's listpack; 0 for no limit"},
 		{Name: paramStreamEntries, Kind: parameter.Int, Default: "100", Max: most,
 			Help: "entries of a stream's listpack; 0 for no limit"},
-		{Name: paramWork, Kind: parameter.Int, Default: "100000000", Min: 1000, Max: 1 << 60, Level: call.LevelBoundedWork,
+		{Name: paramWork, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60, Level: call.LevelBoundedWork,
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},
 		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: call.LevelMigration,
 			Help: "bytes of all values together that are on their way into the cluster in parts, because they are longer than max-item-bytes"},
-		{Name: paramLuaSteps, Kind: parameter.Int, Default: "100000000", Min: 1000, Max: 1 << 60,
+		{Name: paramLuaSteps, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60,
 			Help: "instructions that a script may execute as part of an entry"},
-		{Name: paramLuaMemory, Kind: parameter.Memory, Default: "268435456", Min: 1 << 20, Max: 1 << 40,
+		{Name: paramLuaMemory, Kind: parameter.Memory, Default: "1073741824", Min: 1 << 20, Max: 1 << 40,
 			Help: "bytes that a script may have at a time"},
 		{Name: ParamAllowScripts, Kind: parameter.Int, Default: "0", Max: 1, Flags: parameter.Internal,
 			Help: "whether scripts may call commands that are denied to them otherwise"},
@@ -177,10 +178,11 @@ type parameters struct {
 // Setting is the name and the value of a parameter.
 type Setting struct{ Name, Value string }
 
+// defaultParameters returns the parameters of an empty machine, which has feature level 0.
 func defaultParameters() parameters {
 	p := parameters{}
 	for _, d := range Parameters() {
-		value := d.Default
+		value := cmp.Or(earlierDefault(d.Name), d.Default)
 		if d.Is(parameter.OwnFirst) || d.Is(parameter.Explicit) {
 			value = notSet
 		}

@@ -192,7 +192,7 @@ func TestWorkOfItemInParts(t *testing.T) {
 	args := [][]byte{[]byte("RESTORE"), []byte("to"), []byte("0"), []byte(payload)}
 	for _, c := range []struct{ limit, problem, answer string }{{"1000000", errTooMuchWork, errTooMuchWork}, {"2500000", "", "OK"}} {
 		l.expect("OK", SetParameters(Setting{paramWork, c.limit}, Setting{paramLuaSteps, c.limit}))
-		if problem := l.m.Check(l.m.table.Named("restore"), args); problem != c.problem {
+		if problem := l.m.Check(l.m.table.Named("restore"), args); withoutFigures(problem) != c.problem {
 			t.Errorf("with a limit of %s, Check returns %q", c.limit, problem)
 		}
 		parts, last := Split("a", item("RESTORE", "to", "0", payload), bytesPerWorkLimit)

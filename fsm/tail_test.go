@@ -208,7 +208,7 @@ func TestTailsShareALimit(t *testing.T) {
 		switch out := outs[i].String(); {
 		case out == "":
 			t.Error("a reader has no reply")
-		case out != "-"+errTooMuchWork+"\n":
+		case !isTooMuchWork(out):
 			served++
 		}
 	}

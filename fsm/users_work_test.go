@@ -28,7 +28,7 @@ func TestUserWork(t *testing.T) {
 		l.apply(nil, SetLevel(level), SetParameters(Setting{paramWork, "100000"}, Setting{paramLuaSteps, "100000"}))
 		l.setUser("small", "on", "~a", "+get")
 		words := manyPatterns(10_000)
-		if got := l.setUser("u", words...); refused != (got == "-"+errTooMuchWork+"\n") {
+		if got := l.setUser("u", words...); refused != isTooMuchWork(got) {
 			t.Errorf("level %d: large user: got %s", level, got)
 		}
 		if exists := l.m.Access().Users.Named("u") != nil; exists == refused {

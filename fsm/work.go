@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"fmt"
+
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/lua"
 )
@@ -38,7 +40,7 @@ func (ctx *commandContext) runCheck(check call.Checker) (problem string) {
 		if ctx.Stopped != call.NotStopped {
 			ctx.Stopped = call.NotStopped
 			_ = recover()
-			problem = errTooMuchWork
+			problem = ctx.overBudget()
 		}
 	}()
 	return check(&ctx.Context)
@@ -52,9 +54,26 @@ func (ctx *commandContext) recoverStopped() {
 		if why == call.NonLocal {
 			ctx.Out.Error(errNonLocal)
 		} else if ctx.again = ctx.retries; !ctx.again {
-			ctx.Out.Error(errTooMuchWork)
+			ctx.Out.Error(ctx.overBudget())
 		}
 	}
+}
+
+// overBudget returns the error for a handler that Spend has stopped.
+func (ctx *commandContext) overBudget() string {
+	if ctx.Scripted && ctx.Writing {
+		return ctx.state.tooMuchWork(ctx.state.parameters.luaSteps, ctx.Lacking)
+	}
+	return ctx.state.tooMuchWork(ctx.state.readWork(), ctx.Lacking)
+}
+
+// tooMuchWork returns the error for a command that needs lacking units more than a limit. A script can store the text, so it depends on
+// the feature level.
+func (st *state) tooMuchWork(limit, lacking int64) string {
+	if st.Level < call.LevelSizes {
+		return errTooMuchWork
+	}
+	return fmt.Sprintf("%s: at least %d units, and the limit is %d", errTooMuchWork, uint64(limit)+uint64(lacking), limit)
 }
 
 // itemWork returns the limit for an item of an entry.
@@ -70,7 +89,11 @@ func (st *state) entryWork() int64 {
 	if st.Level < call.LevelAllWork {
 		return st.itemWork()
 	}
-	return st.itemWork() / 10
+	if st.Level < call.LevelSizes {
+		return st.itemWork() / 10
+	}
+	const most = 10_000_000 // about 200 ms
+	return min(st.itemWork()/10, most)
 }
 
 // bounded reports whether the command's work is limited. At feature level 0 the work of entries is not, because nodes of an

@@ -127,7 +127,7 @@ func TestRepeatedElementsInReply(t *testing.T) {
 		"XREADGROUP GROUP g c COUNT 1 STREAMS" + repeat("stream") + repeat("0"),
 		"XCLAIM stream g c 0" + repeat("1-1"),
 	} {
-		if size, failed, _ := replySize(l, strings.Fields(words)...); size != 0 || failed != errTooMuchWork {
+		if size, failed, _ := replySize(l, strings.Fields(words)...); size != 0 || !isTooMuchWork(failed) {
 			t.Errorf("%.60s: got a reply of %d bytes and the error %q, want only an error about too much work", words, size, failed)
 		}
 	}

@@ -67,7 +67,7 @@ func (w *workload) stopAt(rnd *rand.Rand, args [][]byte, times int) (stopped int
 		all.luaSteps, all.commandWork = 0, rnd.Int64N(need)
 		var out reply.Recorder
 		w.apply([]reply.Sink{&out}, item)
-		if out.String() != "-"+errTooMuchWork+"\n" {
+		if !isTooMuchWork(out.String()) {
 			if !out.Complete() || strings.Contains(out.String(), errTooMuchWork) {
 				w.t.Errorf("%.200q: got an incomplete reply: %.200s", args, out.String())
 			}

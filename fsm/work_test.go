@@ -27,10 +27,10 @@ func TestWorkIsBounded(t *testing.T) {
 	const refused = "-" + errTooMuchWork + "\n"
 	store := append([]string{"SUNIONSTORE", "d"}, slices.Repeat([]string{"s"}, 20_000)...)
 	digest := l.m.DebugDigest()
-	if got := l.ask(store...); got != refused {
+	if got := l.ask(store...); !isTooMuchWork(got) {
 		t.Errorf("write: got %.200s", got)
 	}
-	if got := l.ask(append([]string{"SUNION"}, store[2:]...)...); got != refused {
+	if got := l.ask(append([]string{"SUNION"}, store[2:]...)...); !isTooMuchWork(got) {
 		t.Errorf("read: got %.200s", got)
 	}
 	script := "local s = {} for i = 1, 7000 do s[i] = 's' end return redis.call('sunionstore', 'd', unpack(s))"
@@ -41,7 +41,7 @@ func TestWorkIsBounded(t *testing.T) {
 		t.Error("a stopped command has changed the data")
 	}
 	got := replies(l, [][]byte{Transaction(nil, nil, [][]byte{item("SET", "a", "1"), item(store...), item("SET", "b", "1")})})
-	if got != "*3\n  +OK\n  "+refused+"  "+refused { // the work of the stopped command counts, so the next one is stopped too
+	if withoutFigures(got) != "*3\n  +OK\n  "+refused+"  "+refused { // the work of the stopped command counts for the next one
 		t.Errorf("transaction: got %.200s", got)
 	}
 }

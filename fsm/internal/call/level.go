@@ -35,6 +35,8 @@ const (
 	LevelPipelines = 7
 
 	// LevelSizes lets commands, scripts and keys be as large as in Redis.
+	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/defaults.go), and the limit of an entry does not.
+	//     The error for too much work names the limit and the size.
 	LevelSizes = 8
 )
 

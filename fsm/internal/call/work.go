@@ -37,6 +37,7 @@ const UnboundedWork = 1 << 62
 type Meter struct {
 	Budget  int64 // units left
 	Stopped Stop  // why the stack is unwinding; the machine resets it
+	Lacking int64 // units that were missing when the handler was stopped with OverBudget
 }
 
 // A Stop is the reason for which a handler was stopped.
@@ -59,6 +60,7 @@ func (m *Meter) Spend(n int64) {
 // Afford checks whether n units are left, like Spend, but does not count them. The caller counts them as it does the work.
 func (m *Meter) Afford(n int64) {
 	if n > m.Budget {
+		m.Lacking = n - m.Budget
 		m.stop(OverBudget)
 	}
 }
