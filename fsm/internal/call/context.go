@@ -29,6 +29,7 @@ type Context struct {
 	Access  Access
 	Waiting Waiting
 	Result  Result
+	Effects Effects
 
 	// Memory that one command leaves to the next, so that handlers need not allocate.
 	Digits    [24]byte // room for the digits of an integer

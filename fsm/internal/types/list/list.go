@@ -290,6 +290,9 @@ func dropEnd(ctx *call.Context, key []byte, l value.List, ref keyspace.Ref, fron
 		l.Delete(l.Len()-n, n)
 	}
 	ctx.DB.PutList(key, l, ref.Deadline())
+	if ctx.Effects.Wanted {
+		ctx.Effect(popEvent(front), key, call.Decimal(n))
+	}
 	ctx.TouchedN(key, n)
 	ctx.Event(call.EventList, popEvent(front), key)
 	ctx.Emptied(key, l.Len())
@@ -326,10 +329,22 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 		l.Delete(at, 1)
 		ctx.DB.PutList(from, l, ref.Deadline())
 	}
+	if ctx.Effects.Wanted {
+		moveEffects(ctx, from, to, fromFront, toFront)
+	}
 	ctx.Touched(to)
 	ctx.Event(call.EventList, pushEvent(toFront), to)
 	ctx.TouchedN(from, 0)
 	ctx.Event(call.EventList, popEvent(fromFront), from)
 	ctx.Emptied(from, l.Len())
 	return true, true
+}
+
+// moveEffects states the effects of moveList, whose element is in ctx.Scratch. The events have the names of the commands.
+func moveEffects(ctx *call.Context, from, to []byte, fromFront, toFront bool) {
+	ctx.Effect(popEvent(fromFront), from)
+	ctx.Effect(pushEvent(toFront), to, ctx.Scratch)
+	if ref, _ := ctx.DB.Find(to); string(from) == string(to) && ctx.DB.LargeLen(ref) <= 1 {
+		ctx.Effects.Incomplete = true // the pop may delete the key, with its deadline
+	}
 }

@@ -85,6 +85,7 @@ func popMembers(ctx *call.Context) {
 	popped(ctx, key, s, ref, n)
 	if s.Large() != nil && s.Len() > 0 && s.Len()*spopRebuildRatio <= n {
 		renewSet(ctx, key, at)
+		ctx.Effects.Incomplete = true
 	}
 }
 
@@ -156,13 +157,16 @@ func randomMembers(ctx *call.Context) {
 	}
 }
 
-// sendRemoved sends SREM for members of the set at key.
+// sendRemoved sends SREM for members of the set at key, to replicas and as an effect.
 func sendRemoved(ctx *call.Context, key []byte, members ...value.Value) {
-	if s := &ctx.State.Replication; s.Open() {
-		s.Begin(ctx.DBNumber, "SREM", 1+len(members))
-		s.Argument(key)
-		for _, v := range members {
-			s.Argument(v.Bytes(ctx.Digits[:]))
-		}
+	if !ctx.State.Replicating() && !ctx.Effects.Wanted {
+		return
+	}
+	args := append(make([][]byte, 0, 1+len(members)), key)
+	for _, v := range members {
+		args = append(args, v.Bytes(nil))
+	}
+	if ctx.Send("SREM", args...); ctx.Effects.Wanted {
+		ctx.Effect("SREM", args...)
 	}
 }

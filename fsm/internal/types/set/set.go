@@ -126,6 +126,10 @@ func smoveCommand(ctx *call.Context) {
 		ctx.Touched(to)
 		ctx.Event(call.EventSet, "sadd", to)
 	}
+	if ctx.Effects.Wanted {
+		ctx.Effect("SREM", from, ctx.Args[3])
+		ctx.Effect("SADD", to, ctx.Args[3])
+	}
 	ctx.Out.Int(1)
 }
 

@@ -159,7 +159,19 @@ func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) 
 	}
 	a.key = key
 	countChange(ctx)
+	if ctx.Effects.Wanted {
+		q.stateEffect(ctx, i)
+	}
 	return a, true
+}
+
+// stateEffect states XREADGROUP for the i-th stream alone.
+func (q *streamReader) stateEffect(ctx *call.Context, i int) {
+	args := [][]byte{[]byte("GROUP"), q.group, q.consumer, []byte("COUNT"), call.Decimal(q.count)}
+	if q.noack {
+		args = append(args, []byte("NOACK"))
+	}
+	ctx.Effect("XREADGROUP", append(args, []byte("STREAMS"), q.keys[i], stream.AppendID(nil, q.after[i]))...)
 }
 
 // groupConsumer returns the reader's group of a stream, in a form that may be changed, and its consumer. It creates the consumer
