@@ -263,6 +263,9 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 			a.group.fatal(fmt.Errorf("restoring a snapshot: %w", err))
 		}
 	}()
+	if a.group.runs() {
+		a.unload()
+	}
 	about := snapshotMeta(source)
 	if err := a.group.loads.load(about, source, a.machine.Restore); err != nil {
 		return err
@@ -277,6 +280,22 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 	}
 	a.restored()
 	return nil
+}
+
+// collectFrom is the size of the data, in bytes, from which on unload runs the garbage collector.
+const collectFrom = 16 << 20
+
+// unload frees the memory of the Machine's old state. The leader's snapshot has replaced that state on disk already.
+func (a *applier) unload() {
+	m, ok := a.machine.(Unloader)
+	if !ok {
+		return
+	}
+	large := a.group.dataBytes() >= collectFrom
+	m.Unload()
+	if large { // by default the next collection would come when the heap has doubled
+		debug.FreeOSMemory()
+	}
 }
 
 // restored publishes that the Machine has the state of a snapshot.

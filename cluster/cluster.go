@@ -70,3 +70,9 @@ type Machine interface {
 	// Restore replaces the state, with its index, term and clock, by what write of a Snapshot has written.
 	Restore(io.Reader) error
 }
+
+// An Unloader is a Machine that can drop its data, so that a follower does not hold two states while it restores the leader's snapshot.
+type Unloader interface {
+	// Unload is called directly before Restore, when the snapshot is on disk and verified. If Restore then fails, the node stops.
+	Unload()
+}

@@ -37,6 +37,11 @@ func TestSnapshotDamagedOnTheWay(t *testing.T) {
 		if arrived.Load() < 2 || len(f.fatalErrors()) > 0 {
 			t.Errorf("%d snapshots arrived, want at least 2; fatal errors: %v", arrived.Load(), f.fatalErrors())
 		}
+		f.machine.mu.Lock()
+		defer f.machine.mu.Unlock()
+		if n := f.machine.unloads; n == 0 || n >= int(arrived.Load()) {
+			t.Errorf("the old state was dropped %d times for %d snapshots, of which one was damaged", n, arrived.Load())
+		}
 	})
 }
 

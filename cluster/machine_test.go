@@ -25,6 +25,7 @@ type testMachine struct {
 	maxLoadable uint64
 	newest      uint64
 	neverPanics bool // items that begin with "!" are applied
+	unloads     int  // calls of Unload
 	maxItems    int  // how many items of an entry Apply applies; 0 means all
 
 	applying, restoring waitlock.Mutex // while the test has locked one, Apply or Restore waits
@@ -229,4 +230,10 @@ func (m *testMachine) setDue(at int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.due = at
+}
+
+func (m *testMachine) Unload() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.unloads++
 }

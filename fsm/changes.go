@@ -142,6 +142,9 @@ func (m *Machine) replaceState(st *state) {
 	m.watchersRestored(m.state, st)
 	m.waiters.restored(st)
 	m.state = st
+	if m.Unloaded() {
+		m.unloads.Add(1)
+	}
 	m.loaded.Store(st.keys())
 	m.publishNodes(st.nodes)
 	m.publishMap()

@@ -78,6 +78,7 @@ func (ctx *commandContext) then(c *Call) {
 func (ctx *commandContext) end() {
 	ctx.Release()
 	ctx.tail, ctx.interrupted = nil, nil
+	ctx.DB = nil // an idle context must not keep a flushed database in memory
 }
 
 // itemSeed returns the seed for the i-th item of an entry, given the seed of the entry.

@@ -101,8 +101,8 @@ func (m *Machine) Reload(keep bool) error {
 	if keep && !m.state.isEmpty() {
 		return ErrReloadTwice
 	}
-	if m.frozen != nil {
-		return ErrSnapshotRunning
+	if err := m.checkFreeze(); err != nil {
+		return err
 	}
 	v := m.state.freeze()
 	var image bytes.Buffer

@@ -41,8 +41,8 @@ type ExportOptions struct {
 func (m *Machine) Export() (*Export, error) {
 	m.lock()
 	defer m.mu.Unlock()
-	if m.frozen != nil {
-		return nil, ErrSnapshotRunning
+	if err := m.checkFreeze(); err != nil {
+		return nil, err
 	}
 	st := m.state
 	if err := st.source.CheckNotLoading(); err != nil {

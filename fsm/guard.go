@@ -133,7 +133,7 @@ func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byt
 func (st *state) refusesCall(c *Call, queued bool) bool {
 	f := footprint{state: st, partial: !queued}
 	f.addCommand(c.Spec, c.DB, c.Args)
-	return f.refused
+	return f.refused || st.unloaded != nil
 }
 
 // nonLocal returns the error for a command that the script must not call because of its slots, or an empty string.

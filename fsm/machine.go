@@ -89,6 +89,7 @@ type Machine struct {
 	ownership  atomic.Pointer[Ownership]
 	used       atomic.Int64 // bytes; see Used
 	untidy     atomic.Bool  // there is work for Tidy
+	unloads    atomic.Int64 // counts when the keys are dropped, and when they are back; see Unload
 
 	// Copies of the shared state's counters, for readers without the lock; see publishShared.
 	sharedVersion, scriptFlushes atomic.Uint64

@@ -10,6 +10,9 @@ type MemoryUse = keyspace.MemoryUse
 
 // memory returns how much memory the databases take. Uploads count as data.
 func (st *state) memory() MemoryUse {
+	if st.unloaded != nil {
+		return st.unloaded.memory
+	}
 	u := MemoryUse{Data: st.uploads.Bytes()}
 	for _, db := range st.Databases {
 		u.Add(db.MemoryUse())

@@ -58,7 +58,8 @@ const (
 	auxReplication = "redraft-replication"
 )
 
-// Restore replaces the state by that of a snapshot. If it returns an error nothing has changed.
+// Restore replaces the state by that of a snapshot. If it returns an error nothing has changed. It needs memory for both states,
+// unless Unload was called.
 func (m *Machine) Restore(r io.Reader) error {
 	st, err := readState(r)
 	if err == nil {

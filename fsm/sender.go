@@ -46,7 +46,8 @@ func (m *Machine) Send(a Attempt) (*Sender, error) {
 
 func (s *Sender) ended() bool {
 	o := s.machine.state.ownership
-	return s.closed || s.machine.state != s.state || o.Stage != ownership.Leaving && o.Stage != ownership.Frozen || o.Outgoing != s.attempt
+	return s.closed || s.machine.state != s.state || s.state.unloaded != nil ||
+		o.Stage != ownership.Leaving && o.Stage != ownership.Frozen || o.Outgoing != s.attempt
 }
 
 // changedForSenders notes that a key has changed in any way, or is about to be deleted.

@@ -37,6 +37,7 @@ type state struct {
 	uploads     upload.Set // items that come in parts; see parts.go
 
 	// These are used only while a snapshot is read.
+	unloaded     *unloadedData    // not nil if the keys were dropped; see Machine.Unload
 	librarySteps map[string]int64 // lua.Library.Steps by the name of the library
 	format       uint64           // the version of the redraft-* fields; 0 for an RDB file of another server
 }
@@ -75,6 +76,9 @@ func (st *state) resize() {
 
 // begin must be called before an entry is applied. It sets the index and the clock and, if this is the first entry, the seed.
 func (st *state) begin(index uint64, stamp int64, seed uint64) {
+	if st.unloaded != nil {
+		panic("fsm: an entry is applied between Unload and Restore")
+	}
 	st.index = index
 	st.Clock = max(st.Clock, stamp)
 	st.updateAccessTime()

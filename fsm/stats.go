@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // Stats contains figures about a machine for INFO.
 type Stats struct {
 	Databases     []DatabaseStats // those that have keys
@@ -45,17 +47,28 @@ func (m *Machine) Stats() Stats {
 	if v := m.frozen; v != nil {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}
-	for i, db := range st.Databases {
+	s.Databases = st.databaseStats()
+	for _, db := range st.Databases {
 		a := db.Memory().Arena.Stats()
 		s.Mapped += a.Mapped
 		s.Live += a.Live
 		s.ExpiredStale += db.CountExpired(st.Clock)
 		s.LazyPending += uint64(db.Unfreed())
-		if db.Len() > 0 {
-			s.Databases = append(s.Databases, DatabaseStats{i, db.Len(), db.Expires(), db.AverageTTL(st.Clock), db.MemoryUse()})
-		}
 	}
 	return s
+}
+
+// databaseStats returns the figures of the databases that have keys.
+func (st *state) databaseStats() (list []DatabaseStats) {
+	if st.unloaded != nil {
+		return slices.Clone(st.unloaded.databases)
+	}
+	for i, db := range st.Databases {
+		if db.Len() > 0 {
+			list = append(list, DatabaseStats{i, db.Len(), db.Expires(), db.AverageTTL(st.Clock), db.MemoryUse()})
+		}
+	}
+	return list
 }
 
 // FunctionCounts returns the numbers of libraries and of functions.

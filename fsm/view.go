@@ -124,8 +124,8 @@ func (st *state) aux() [][2]string {
 func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	m.lock()
 	defer m.mu.Unlock()
-	if m.frozen != nil {
-		return nil, nil, ErrSnapshotRunning
+	if err := m.checkFreeze(); err != nil {
+		return nil, nil, err
 	}
 	v := m.state.freeze()
 	m.setFrozen(v)
@@ -138,6 +138,17 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 		return err
 	}
 	return write, func() { m.release(v) }, nil
+}
+
+// checkFreeze returns an error if the state cannot be written now. The caller holds the lock.
+func (m *Machine) checkFreeze() error {
+	switch {
+	case m.state.unloaded != nil:
+		return ErrUnloaded
+	case m.frozen != nil:
+		return ErrSnapshotRunning
+	}
+	return nil
 }
 
 // setFrozen makes v the view that is being written, and counts its written keys for Stats. The caller holds the lock.

@@ -49,6 +49,9 @@ func (st *state) lookup(db int, name []byte) (exists, expired bool) {
 	if db >= len(st.Databases) {
 		return false, false
 	}
+	if st.unloaded != nil { // the safe answer: every deletion then counts as a change
+		return true, false
+	}
 	return st.lookupIn(st.Databases[db], name)
 }
 

@@ -38,16 +38,21 @@ func (dbg *Debug) debugDigest(caller session.Caller, args [][]byte, out reply.Si
 	if text == "" && spread {
 		parts, text = caller.Client().Gather(caller.Command(), args)
 	}
+	for i := range parts {
+		parts[i], _ = output.BulkIn(parts[i])
+	}
+	var digest string
+	sum := func() { digest = dbg.Node.Machine.DebugDigest() }
+	if spread {
+		sum = func() { digest = dbg.Node.Machine.DebugDigestWith(parts) }
+	}
 	switch {
 	case text != "":
 		out.Error(text)
-	case !spread:
-		out.Status(dbg.Node.Machine.DebugDigest())
+	case !dbg.Node.Machine.WithData(sum):
+		out.Error(errs.Loading)
 	default:
-		for i := range parts {
-			parts[i], _ = output.BulkIn(parts[i])
-		}
-		out.Status(dbg.Node.Machine.DebugDigestWith(parts))
+		out.Status(digest)
 	}
 }
 

@@ -65,13 +65,33 @@ func (c *Client) AwaitLevel(g *groups.Copy, l consistency.Level, timeout time.Du
 // awaitLevel is AwaitLevel for the reads of the present request.
 func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Duration) string {
 	if c.hasLevel(g, l) {
-		return ""
+		return c.awaitData(g, timeout)
 	}
 	changed := g.NextLeaderChange()
 	err := c.waitFor(c.Deadline.Begin(timeout), g, l)
 	c.Deadline.End()
 	c.Delays.addRequest(changed, errs.OutcomeOf(err))
-	return errs.ReadError(err)
+	if err != nil {
+		return errs.ReadError(err)
+	}
+	return c.awaitData(g, timeout)
+}
+
+// awaitData returns LOADING if a copy has dropped its keys for the leader's snapshot. It waits a moment first, so that clients do not
+// notice a short load.
+func (c *Client) awaitData(g *groups.Copy, timeout time.Duration) string {
+	if !g.Machine.Unloaded() {
+		return ""
+	}
+	index, _ := g.Machine.Applied()
+	if cluster := c.node.Cluster(); cluster != nil && g.Machine.Unloaded() { // so index is that of the old state
+		_ = cluster.WaitApplied(c.Deadline.Begin(min(timeout, core.StateTimeout)), g.Number, index+1) // the machine has the outcome
+		c.Deadline.End()
+	}
+	if g.Machine.Unloaded() {
+		return errs.Loading
+	}
+	return ""
 }
 
 // hasLevel reports whether a copy is known to be new enough for the reads of the present request.

@@ -139,17 +139,14 @@ func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 }
 
 // ReadSlot is for a Task that looks at a machine directly. It waits for a consistency level, and calls answer. It refuses the call unless
-// the copy owns the slot before and after that. slot may be command.NoSlot.
+// the copy owns the slot before and after that, and has its keys meanwhile. slot may be command.NoSlot.
 func ReadSlot(c *Client, g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, answer func()) {
 	if text := c.awaitRead(g, l); text != "" {
 		out.Error(text)
 		return
 	}
 	owned := slot < 0 || g.Owns(slot)
-	if owned {
-		answer()
-	}
-	if !owned || slot >= 0 && !g.Owns(slot) {
+	if !owned || !g.Machine.WithData(answer) || slot >= 0 && !g.Owns(slot) {
 		out.RefuseSlot()
 	}
 }
