@@ -116,6 +116,23 @@ func TestLostAnswer(t *testing.T) {
 	})
 }
 
+// TestTimeoutDuringApply: the time of a request ends while the sender's machine applies it. The sender must return the replies.
+func TestTimeoutDuringApply(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newRequestCluster(t, 2, avoidElections, func(propose func() error) error {
+			return errors.Join(propose(), &proposal.UnknownError{Cause: errNoOutcome})
+		})
+		follower, sink := c.followers()[0], &testSink{}
+		follower.machine.applying.Lock()
+		time.AfterFunc(2*time.Second, follower.machine.applying.Unlock)
+		ctx, cancel := context.WithTimeout(testContext(t), time.Second)
+		defer cancel()
+		if _, _, err := follower.Forward(ctx, 0, []byte("a=1"), 1, []any{sink}); err != nil || len(sink.applied()) != 1 {
+			t.Errorf("Forward returned %v, and the sink got %q", err, sink.applied())
+		}
+	})
+}
+
 // TestLostRefusal: the leader refuses a request, and the answer is lost. It must refuse each later copy too, although the reason is gone.
 func TestLostRefusal(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {

@@ -186,7 +186,7 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 			case <-f.group.ctx.Done():
 				continue
 			case <-ctx.Done():
-				return nil, 0, &proposal.UnknownError{Cause: context.Cause(ctx)}
+				return f.giveUp(context.Cause(ctx))
 			}
 		}
 		if r.final {
@@ -194,6 +194,15 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 		}
 		again = time.After(resendPause)
 	}
+}
+
+// giveUp ends a request whose time is over. That waits for a machine that is applying the items, so a long command still gets its replies.
+func (f *forwarder) giveUp(cause error) (answer []byte, index uint64, err error) {
+	f.request.End()
+	if outcome, index, _ := f.request.Outcome(); outcome == proposal.Applied {
+		return nil, index, nil
+	}
+	return nil, 0, &proposal.UnknownError{Cause: cause}
 }
 
 // awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log tells nothing any more.
