@@ -21,7 +21,7 @@ type clientLimits struct {
 
 // connOptions returns the options of client connections.
 func (l *clientLimits) connOptions() resp.Options {
-	return resp.Options{Limits: &l.input, Received: &l.node.Stats.NetIn, Sent: &l.node.Stats.NetOut, OnClose: l.connClosed}
+	return resp.Options{Limits: &l.input, Received: &l.node.Stats.NetIn, Sent: &l.node.Stats.NetOut, OnClose: l.connClosed, NameLimits: true}
 }
 
 // update applies the parameters that limit the input of clients. Some of them are replicated, so the server's tick calls

@@ -1,11 +1,13 @@
 package push
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/waitlock"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Client is the connection that an Outbox belongs to. The Outbox calls all methods but Write with its mutex locked.
@@ -76,7 +78,7 @@ func (o *Outbox) Push(m *Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if !o.deaf() {
-		o.push(m.Bytes(o.resp3))
+		o.push(m.Bytes(o.resp3), true)
 	}
 }
 
@@ -85,7 +87,7 @@ func (o *Outbox) PushRESP3(m *Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.resp3 && !o.deaf() {
-		o.push(m.Bytes(true))
+		o.push(m.Bytes(true), true)
 	}
 }
 
@@ -93,14 +95,17 @@ func (o *Outbox) PushRESP3(m *Message) {
 func (o *Outbox) PushBytes(b []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.push(b)
+	o.push(b, false)
 }
 
 // deaf reports whether messages are to be discarded. The mutex is locked.
 func (o *Outbox) deaf() bool { return o.closed || o.client.Closed() }
 
-// push adds an encoded message. The mutex is locked.
-func (o *Outbox) push(b []byte) {
+// sharedFrom is the size from which on clients that keep up share the bytes of a message.
+const sharedFrom = 64 << 10
+
+// push adds an encoded message. constant says that its bytes never change. The mutex is locked.
+func (o *Outbox) push(b []byte, constant bool) {
 	if o.deaf() {
 		return
 	}
@@ -111,7 +116,11 @@ func (o *Outbox) push(b []byte) {
 		o.client.CutOff()
 		return
 	}
-	o.pending = append(o.pending, b...)
+	if constant && len(o.pending) == 0 && len(b) >= sharedFrom {
+		o.pending = slices.Clip(b)
+	} else {
+		o.pending = bigcopy.Append(o.pending, b)
+	}
 	o.size.Store(int64(len(o.pending)))
 	o.startSending()
 }
@@ -122,7 +131,8 @@ func (o *Outbox) discard() {
 	o.size.Store(0)
 }
 
-// Take removes and returns the messages that precede the next reply: after Fence those until then, otherwise all.
+// Take removes and returns the messages that precede the next reply: after Fence those until then, otherwise all. The caller must not
+// change them.
 func (o *Outbox) Take() []byte {
 	if !o.active.Load() {
 		return nil

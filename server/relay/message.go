@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // A connection begins with the version, its kind, and the token of the heartbeat connection that it is or belongs to.
@@ -44,7 +45,7 @@ func readFrame(r io.Reader) (kind byte, body []byte, err error) {
 	if size > maxFrame {
 		return 0, nil, errMalformed
 	}
-	body = make([]byte, size)
+	body = bigcopy.Reserve(int(size))[:size]
 	_, err = io.ReadFull(r, body)
 	return head[0], body, err
 }

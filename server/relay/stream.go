@@ -3,6 +3,7 @@ package relay
 import (
 	"bytes"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -46,7 +47,7 @@ type Stream struct {
 	peer      *peer
 	conn      net.Conn
 	arrivals  chan struct{}
-	frame     []byte    // buffer of Send
+	frame     frameWriter
 	idleSince time.Time // protected by the mutex of the Pool
 
 	mu      sync.Mutex
@@ -68,31 +69,36 @@ type Stream struct {
 }
 
 func newStream(p *peer, conn net.Conn) *Stream {
-	s := &Stream{peer: p, conn: conn, arrivals: make(chan struct{}, 1)}
+	s := &Stream{peer: p, conn: conn, frame: frameWriter{conn: conn}, arrivals: make(chan struct{}, 1)}
 	s.hasRoom.L = &s.mu
 	return s
 }
 
 // Send sends a request. If that fails, Next says so. It may wait for the network.
 func (s *Stream) Send(h *Header, commands []byte) {
-	s.frame = appendRequest(s.frame[:0], h, len(commands))
-	tooLong := len(s.frame)+len(commands) > maxFrame
-	if len(commands) <= maxCopied {
-		s.frame, commands = append(s.frame, commands...), nil
-	}
+	s.send(h, len(commands), func() { s.frame.write(commands) })
+}
+
+// SendCommands is Send for commands that are not encoded yet.
+func (s *Stream) SendCommands(h *Header, commands Commands) {
+	s.send(h, commands.Size(), func() { s.frame.writeCommands(commands) })
+}
+
+// send sends a request whose commands have size bytes.
+func (s *Stream) send(h *Header, size int, writeCommands func()) {
+	s.frame.buf = slices.Grow(appendRequest(s.frame.buf[:0], h, size), min(size, maxCopied))
+	tooLong := size > maxFrame-len(s.frame.buf)
 	s.mu.Lock()
 	s.open = true
 	failed := s.err != nil || s.retired || tooLong
 	s.mu.Unlock()
 	if !failed {
-		_, err := s.conn.Write(s.frame)
-		if err == nil && commands != nil {
-			_, err = s.conn.Write(commands)
-		}
-		failed = err != nil
+		writeCommands()
+		s.frame.flush()
+		failed = s.frame.err != nil
 	}
-	if cap(s.frame) > readSize {
-		s.frame = nil
+	if cap(s.frame.buf) > readSize {
+		s.frame.buf = nil
 	}
 	if failed { // the member runs only complete requests
 		s.fail(ErrNotRun)

@@ -12,6 +12,11 @@ import (
 //
 // It may panic on bytes that a Conn has not checked. Use DecodeCommand for those.
 func ParseCommand(batch []byte, buf [][]byte) (args [][]byte, rest []byte, ok bool) {
+	if len(batch) > maxBuffer && batch[2] != '\r' { // a list of millions of arguments must not grow by append
+		if count, _ := cutHeader(batch, '*'); count > cap(buf) {
+			buf = make([][]byte, 0, count)
+		}
+	}
 	complete, args, _, rest, err := redcon.ReadNextCommand(batch, buf)
 	return args, rest, complete && err == nil
 }

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 )
 
@@ -63,6 +64,7 @@ type framer struct {
 
 	hidden bool   // the current line has a NUL
 	err    string // text of the error, after needAuth and foundError
+	excess string // the size and the limit, if that is what the error is about
 	failed bool   // after foundError
 }
 
@@ -133,7 +135,10 @@ func (f *framer) readBulk(b []byte, limits *Limits, authenticated bool) event {
 	}
 	n, ok := parseLength(b[f.line+1 : cr])
 	switch {
-	case !ok || n < 0 || n > limits.MaxBulk || n > maxAddressable:
+	case !ok || n < 0 || n > maxAddressable:
+		return f.fail(errBulk)
+	case n > limits.MaxBulk:
+		f.excess = fmt.Sprintf("%d bytes, and proto-max-bulk-len is %d", n, limits.MaxBulk)
 		return f.fail(errBulk)
 	case n > maxBulkNoAuth && !authenticated:
 		return f.failNoAuth(errBulkNoAuth)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"syscall"
 
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
@@ -19,13 +20,24 @@ func (c *Conn) Receive() (more bool, err error) {
 // disconnected. At 64 MiB or Limits.MaxQuery it stops reading, and no longer notices that. For a client that has not authenticated, it stops
 // at 4 KiB.
 func (c *Conn) ReadAhead() (gone bool) {
-	c.lent = true
-	defer func() { c.lent = false }()
 	limit := min(maxReadAhead, c.options.Limits.Load().MaxQuery)
 	if !c.authenticated.Load() {
 		limit = minBuffer
 	}
-	for int64(len(c.buf)-c.framer.start) < limit {
+	return c.readUpTo(limit)
+}
+
+// unread returns the number of bytes in the query buffer that Commands has not returned.
+func (c *Conn) unread() int { return len(c.buf) - c.framer.start }
+
+// readUpTo is ReadAhead with a limit in bytes.
+func (c *Conn) readUpTo(limit int64) (gone bool) {
+	if c.overflowed {
+		return c.Discard()
+	}
+	c.lent = true
+	defer func() { c.lent = false }()
+	for int64(c.unread()) < limit {
 		if n, _, err := c.receive(); n == 0 || err != nil {
 			return err != nil
 		}
@@ -36,7 +48,7 @@ func (c *Conn) ReadAhead() (gone bool) {
 // ReceiveRest is called when Receive or ReceiveAhead has reported that more may have arrived, and no commands are in use. It reads on, up to
 // 256 KiB, so that a pipeline is not cut where the query buffer happens to end. It treats an error as ReceiveAhead does.
 func (c *Conn) ReceiveRest() (more bool) {
-	for c.authenticated.Load() && len(c.buf)-c.framer.start < maxBuffer {
+	for c.authenticated.Load() && c.unread() < maxBuffer {
 		if more, err := c.Receive(); !more || err != nil {
 			return err != nil
 		}
@@ -47,7 +59,7 @@ func (c *Conn) ReceiveRest() (more bool) {
 // ReceiveAhead is Receive while the commands that Commands has returned are still in use. It reads only into the free part of the query
 // buffer. After an error it reports that there is more, and the next call of Receive returns the error.
 func (c *Conn) ReceiveAhead() (more bool) {
-	if len(c.buf) == cap(c.buf) {
+	if len(c.buf) == cap(c.buf) || c.overflowed || int64(c.unread()) >= c.options.Limits.Load().MaxQuery {
 		return true
 	}
 	c.lent = true
@@ -68,7 +80,7 @@ func (c *Conn) Backlog() int {
 // Offsets returns two offsets in the client's input. next lies within the first command that Commands has not returned, or at its
 // start. end is the number of bytes that have been read.
 func (c *Conn) Offsets() (next, end int64) {
-	return c.received - int64(len(c.buf)-c.framer.start), c.received
+	return c.received - int64(c.unread()), c.received
 }
 
 // receive reads from the socket once. It returns the number of bytes, and whether they fill the buffer. If nothing has arrived, there is no
@@ -77,11 +89,11 @@ func (c *Conn) receive() (n int, full bool, err error) {
 	if c.readErr != nil {
 		return 0, false, c.readErr
 	}
-	if int64(len(c.buf)-c.framer.start) > c.options.Limits.Load().MaxQuery {
-		return 0, false, c.fail(CloseQueryBuffer, "the query buffer limit was reached", c.buf[c.framer.start:])
+	if c.overflowed || int64(c.unread()) > c.options.Limits.Load().MaxQuery {
+		return 0, false, c.refuseInput()
 	}
 	c.makeRoom(c.size)
-	space := c.buf[len(c.buf):cap(c.buf)]
+	space := c.buf[len(c.buf):min(cap(c.buf), len(c.buf)+maxRead)]
 	n, err = c.read(space)
 	c.buf, c.received = c.buf[:len(c.buf)+n], c.received+int64(n)
 	if n > 0 {
@@ -103,7 +115,7 @@ func (c *Conn) receive() (n int, full bool, err error) {
 
 // noteBuffer records the size of the query buffer.
 func (c *Conn) noteBuffer() {
-	c.used.Store(int64(len(c.buf) - c.framer.start))
+	c.used.Store(int64(c.unread()))
 	c.free.Store(int64(cap(c.buf) - len(c.buf)))
 }
 
@@ -134,11 +146,11 @@ func (c *Conn) fitSize(n, space int) {
 	}
 }
 
-// makeRoom makes room for at least one more byte. It moves what has not been returned yet to the start of the buffer, and doubles
+// makeRoom makes room for at least one more byte. It moves what has not been returned yet to the start of the buffer, and grows
 // the buffer if that is full then. It allocates a new buffer if this one is much larger than needed, or if it is full
 // and ReadAhead must not change it.
 func (c *Conn) makeRoom(size int) {
-	live := len(c.buf) - c.framer.start
+	live := c.unread()
 	if len(c.buf) < cap(c.buf) && (c.lent || live > 0 && c.framer.start == 0) {
 		return
 	}
@@ -146,16 +158,35 @@ func (c *Conn) makeRoom(size int) {
 		c.joined = nil
 	}
 	if live >= size {
-		size = 2 * live
+		size = c.grownSize()
 	}
 	most := 2 * size
 	if live == 0 {
 		most = size
 	}
-	if c.lent || cap(c.buf) < size || cap(c.buf) > most {
-		c.buf, c.lent = bigcopy.Append(make([]byte, 0, size), c.buf[c.framer.start:]), false
+	if c.lent || cap(c.buf) < size || cap(c.buf) > most || live > bigbuf.Small {
+		if !c.lent {
+			bigbuf.Free(c.buf[:c.framer.start])
+		}
+		c.buf, c.lent = bigbuf.Move(bigcopy.Reserve(size), c.buf[c.framer.start:]), false
 	} else {
 		c.buf = append(c.buf[:0], c.buf[c.framer.start:]...)
 	}
 	c.framer.shift()
+}
+
+// trustFactor is how many times larger than what has arrived the buffer becomes because of an announced length.
+const trustFactor = 16
+
+// grownSize returns the next size of a full buffer: twice its bytes, or enough for a long argument of which a fair part has arrived.
+func (c *Conn) grownSize() int {
+	live := c.unread()
+	size := 2 * live
+	if announced := c.framer.end - c.framer.start; live >= maxBuffer && announced/trustFactor <= live {
+		size = max(size, announced+minBuffer)
+	}
+	if limit := c.options.Limits.Load().MaxQuery; int64(size) > limit {
+		size = max(int(limit), live) + minBuffer
+	}
+	return size
 }

@@ -87,10 +87,21 @@ func (c *Conn) write(p []byte) (int, error) {
 // startTimeout sets the deadline for the next write. A timeout of 0 means none.
 func (c *Conn) startTimeout(timeout time.Duration) error {
 	if timeout > 0 {
+		c.timedMu.Lock()
+		defer c.timedMu.Unlock()
 		c.timed = true
 		return c.SetWriteDeadline(time.Now().Add(timeout))
 	}
 	return c.stopTimeout()
+}
+
+// restartTimeout gives a write that waits on another goroutine its full time again.
+func (c *Conn) restartTimeout() {
+	c.timedMu.Lock()
+	defer c.timedMu.Unlock()
+	if timeout := c.options.Limits.Load().WriteTimeout; c.timed && timeout > 0 {
+		_ = c.SetWriteDeadline(time.Now().Add(timeout)) // if it fails, so does the write
+	}
 }
 
 // stopTimeout removes the deadline.
@@ -98,6 +109,8 @@ func (c *Conn) stopTimeout() error {
 	if !c.timed {
 		return nil
 	}
+	c.timedMu.Lock()
+	defer c.timedMu.Unlock()
 	c.timed = false
 	return c.SetWriteDeadline(time.Time{})
 }

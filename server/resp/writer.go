@@ -34,7 +34,7 @@ func (w *Writer) Reset() {
 }
 
 // WriteRaw appends replies that are encoded already, for example by another node.
-func (w *Writer) WriteRaw(b []byte) { w.Buf = append(w.Buf, b...) }
+func (w *Writer) WriteRaw(b []byte) { w.Buf = bigcopy.Append(w.Buf, b) }
 
 // writeHeader appends the header of a string or an aggregate.
 func (w *Writer) writeHeader(kind byte, n int) {
@@ -91,7 +91,7 @@ func (w *Writer) Bulk(b []byte) {
 // Text implements reply.Sink.
 func (w *Writer) Text(s string) {
 	w.writeHeader('$', len(s))
-	w.Buf = append(w.Buf, s...)
+	w.Buf = bigcopy.Append(w.Buf, s)
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 

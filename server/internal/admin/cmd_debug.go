@@ -48,7 +48,7 @@ type debugSubcommand struct {
 }
 
 func (dbg *Debug) debugVerbs() []debugSubcommand {
-	const any = 1 << 20 // the maximum number of arguments of a request
+	const any = 1<<31 - 1 // the maximum number of arguments of a request
 	return []debugSubcommand{
 		{"digest", "", 0, 0, dbg.debugDigest, "Return a digest of all data, including everything that was acknowledged before."},
 		{"digest-value", "<key> [<key> ...]", 0, any, debugDigestValue, "Return a digest of the value of each key."},

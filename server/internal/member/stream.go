@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -48,12 +49,23 @@ func newStream(h *Host, id uint64, conn *relay.Conn) *stream {
 func (s *stream) Run() {
 	defer s.host.remove(s)
 	defer panics.Catch(s.node.Fatal, nil)
-	for request, ok := s.conn.Next(); ok && s.serve(&request); request, ok = s.conn.Next() {
+	for s.serveNext() {
 	}
 	s.release()
 	s.Kill()
 	s.client.Close()
 	s.client.Outbox.Close()
+}
+
+// serveNext waits for a request and runs it. It reports whether the stream goes on.
+func (s *stream) serveNext() bool {
+	request, ok := s.conn.Next()
+	defer bigbuf.Free(request.Commands)
+	if ok = ok && s.serve(&request); ok && len(request.Commands) > bigbuf.Small { // the stream may be idle for long
+		s.request.Shrink()
+		s.result = relay.Result{}
+	}
+	return ok
 }
 
 // Kill implements relay.Session.
@@ -120,7 +132,7 @@ func (s *stream) Flush() {
 	case len(out.Buf) > 0:
 		s.send(out.Buf)
 	}
-	out.Reset()
+	out.Free()
 }
 
 // HangUp implements router.Conn.

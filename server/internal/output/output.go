@@ -4,10 +4,13 @@ package output
 import (
 	"slices"
 
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Buffer collects replies. It is a resp.Writer that counts errors and respects client-output-buffer-limit.
+// Buffer collects replies. It is a resp.Writer that counts errors and respects client-output-buffer-limit. A large Buf is freed
+// when it grows (package bigbuf), so slices of it are valid only until the next reply is written.
 type Buffer struct {
 	resp.Writer
 	Mark     int       // offset in Buf of the replies to the present commands
@@ -51,12 +54,23 @@ func (o *Buffer) Reset() {
 	o.Mark, o.Errors, o.Refusals, o.Times, o.Overflowed = 0, 0, o.Refusals[:0], o.Times[:0], false
 }
 
+// Free is Reset for replies of which nobody has a slice, for example because they have been sent. It frees a large buffer at once.
+func (o *Buffer) Free() {
+	bigbuf.Free(o.Buf)
+	o.Reset()
+}
+
 // SetMark begins the replies to the next commands.
 func (o *Buffer) SetMark() { o.Mark, o.Errors = len(o.Buf), 0 }
 
 // InsertAtMark inserts messages before the replies to the present commands.
 func (o *Buffer) InsertAtMark(messages []byte) {
-	o.Buf = slices.Insert(o.Buf, o.Mark, messages...)
+	if len(o.Buf) > bigbuf.Small && len(messages) > 0 {
+		front := bigbuf.Move(bigcopy.Reserve(len(o.Buf)+len(messages)), o.Buf[:o.Mark])
+		o.Buf = bigbuf.Move(bigcopy.Append(front, messages), o.Buf[o.Mark:])
+	} else {
+		o.Buf = slices.Insert(o.Buf, o.Mark, messages...)
+	}
 	o.Mark += len(messages)
 }
 
@@ -72,15 +86,26 @@ func (o *Buffer) Truncate(n int) {
 	o.Overflowed = false
 }
 
-// fits reports whether n more bytes are within the limit. It is called before a string is copied, since a few short commands can
-// ask for a large value many times. It is not called for numbers, arrays and the like: the limit on the work of a command bounds
-// those.
-func (o *Buffer) fits(n int) bool {
-	size := len(o.Buf) + n
-	if size <= AlwaysAllowed || o.OverLimit == nil {
-		return true
+// fits reports whether n more bytes are within the limit, and makes room for them in a large buffer. It is called before a string is copied,
+// since a few short commands can ask for a large value many times.
+func (o *Buffer) fits(n int) bool { return len(o.Buf)+n <= AlwaysAllowed || o.reserve(n) }
+
+// maxFraming is more than the bytes of a number, or of the header and the end of a string.
+const maxFraming = 64
+
+func (o *Buffer) reserve(n int) bool {
+	if !o.allows(n) {
+		return false
 	}
-	o.Overflowed = o.Overflowed || o.OverLimit(int64(size))
+	if len(o.Buf)+n > bigbuf.Small {
+		o.Buf = bigbuf.Grow(o.Buf, n+maxFraming)
+	}
+	return true
+}
+
+// allows reports whether n more bytes are within the limit.
+func (o *Buffer) allows(n int) bool {
+	o.Overflowed = o.Overflowed || o.OverLimit != nil && o.OverLimit(int64(len(o.Buf)+n))
 	return !o.Overflowed
 }
 
@@ -134,11 +159,25 @@ func (o *Buffer) WriteRaw(b []byte) {
 	}
 }
 
-// WriteReply appends one encoded reply, and counts it if it is an error.
+// MoveRaw is WriteRaw for bytes that the caller gives up. Large ones become the buffer, or are freed while they are copied.
+func (o *Buffer) MoveRaw(b []byte) {
+	switch {
+	case len(b) <= bigbuf.Small:
+		o.WriteRaw(b)
+	case !o.allows(len(b)):
+	case len(o.Buf) == 0:
+		o.Buf = slices.Clip(b)
+	default:
+		o.Buf = bigbuf.Move(o.Buf, b)
+	}
+}
+
+// WriteReply appends one encoded reply with MoveRaw, and counts it if it is an error.
 func (o *Buffer) WriteReply(reply []byte) {
-	if o.WriteRaw(reply); len(reply) > 0 && reply[0] == '-' {
+	if len(reply) > 0 && reply[0] == '-' {
 		o.Errors++
 	}
+	o.MoveRaw(reply)
 }
 
 var ok, queued = []byte("+OK\r\n"), []byte("+QUEUED\r\n")

@@ -1,7 +1,9 @@
 package output
 
 import (
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // RefuseSlot implements fsm.SlotRefuser.
@@ -51,11 +53,11 @@ func (o *Buffer) Encode() {
 	if len(o.Refusals) == 0 {
 		return
 	}
-	encoded, done := make([]byte, 0, len(o.Buf)+len(o.Refusals)*len(encodedRefusal)), 0
+	encoded, done := bigcopy.Reserve(len(o.Buf)+len(o.Refusals)*len(encodedRefusal)), 0
 	for _, at := range o.Refusals {
-		encoded, done = append(append(encoded, o.Buf[done:at]...), encodedRefusal...), at
+		encoded, done = append(bigbuf.Move(encoded, o.Buf[done:at]), encodedRefusal...), at
 	}
-	o.Buf, o.Refusals = append(encoded, o.Buf[done:]...), o.Refusals[:0]
+	o.Buf, o.Refusals = bigbuf.Move(encoded, o.Buf[done:]), o.Refusals[:0]
 }
 
 // Decode appends the replies and refusals that another node has encoded. It does not observe the output limit.

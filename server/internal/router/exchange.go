@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -86,14 +87,14 @@ func (x *exchange) isWatching() bool {
 func (x *exchange) keepWatching() { x.client.relays.streams.Watch(x.group, x.stream) }
 
 // send sends the request, unless it has failed.
-func (x *exchange) send(h relay.Header, commands []byte) {
+func (x *exchange) send(h relay.Header, commands relay.Commands) {
 	if !x.readsOnly && x.client.Delays.DropsWrite() {
 		x.ended, x.err = true, errWriteDropped
 	}
 	x.wroteAt = h.WroteAt
 	if !x.ended {
 		h.Watching, h.Confirms = x.isWatching(), true
-		x.stream.Send(&h, commands)
+		x.stream.SendCommands(&h, commands)
 		x.sent = true
 	}
 }
@@ -164,7 +165,7 @@ func (x *exchange) addReply(p relay.Part) {
 	if x.partial == nil {
 		x.partial = p.Data // it has no spare capacity, so append does not change what follows
 	} else {
-		x.partial = append(x.partial, p.Data...)
+		x.partial = append(bigbuf.Grow(x.partial, len(p.Data)), p.Data...)
 	}
 	if p.Last {
 		x.replies, x.partial = append(x.replies, x.partial), nil

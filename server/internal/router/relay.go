@@ -3,6 +3,7 @@ package router
 import (
 	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -16,7 +17,8 @@ import (
 type relayTarget struct {
 	batch    *batch
 	client   *Client
-	exchange *exchange // nil until prepare
+	exchange *exchange      // nil until prepare
+	commands relay.Commands // from prepare until send
 	sent     []*Call
 	taken    int // number of calls in sent that have their results
 	writes   int // index in sent behind the last write
@@ -34,6 +36,11 @@ func (t *relayTarget) prepare() {
 		c.conn.HangUp()
 		return
 	}
+	commands := relayedCommands(calls)
+	if size := commands.Size(); size > relay.MaxCommands {
+		failAll(calls, errs.RelayTooLong(size, relay.MaxCommands))
+		return
+	}
 	t.exchange = openExchange(c, t.batch.number)
 	if t.batch.request.rules.atWatcher && !t.exchange.isWatching() {
 		refuseAll(calls, errs.SlotMoving)
@@ -45,34 +52,40 @@ func (t *relayTarget) prepare() {
 			t.writes = i + 1
 		}
 	}
-	t.sent, t.exchange.readsOnly, t.exchange.blocking = calls, t.writes == 0, blocking
+	t.sent, t.commands, t.exchange.readsOnly, t.exchange.blocking = calls, commands, t.writes == 0, blocking
 }
 
 func (t *relayTarget) send() {
 	if t.sent == nil {
 		return
 	}
-	h, size := relayHeader(t.client, t.batch.number), 0
-	for _, call := range t.sent {
-		size += call.size
-	}
-	encoded := make([]byte, 0, size+size/2)
-	for i, call := range t.sent {
-		if call.kind == transactionKind && i == 0 {
-			h.Multi = true
-		} else if call.kind == transactionKind {
-			encoded = append(encoded, BeginTransaction...)
+	h := relayHeader(t.client, t.batch.number)
+	h.Multi = t.sent[0].kind == transactionKind
+	h.Remember = slices.ContainsFunc(t.sent, func(call *Call) bool { return call.Remember })
+	t.exchange.send(h, t.commands)
+	t.commands = nil
+}
+
+// relayedCommands returns the commands that a member gets for calls.
+func relayedCommands(calls []*Call) relay.Commands {
+	commands := make(relay.Commands, 0, len(calls))
+	for i, call := range calls {
+		if call.kind == transactionKind && i > 0 {
+			commands = append(commands, beginTransaction)
 		}
+		commands = slices.Grow(commands, len(call.Queue)+1)
 		for j := range call.Queue {
-			encoded = resp.AppendCommand(encoded, call.Queue[j].Args)
+			commands = append(commands, call.Queue[j].Args)
 		}
-		encoded, h.Remember = resp.AppendCommand(encoded, call.Args), h.Remember || call.Remember
+		commands = append(commands, call.Args)
 	}
-	t.exchange.send(h, encoded)
+	return commands
 }
 
 // BeginTransaction stands before the commands of a relayed transaction, unless that is the first call. It gets no reply.
 const BeginTransaction = "*1\r\n$5\r\nMULTI\r\n"
+
+var beginTransaction = resp.DecodeCommand([]byte(BeginTransaction))
 
 // receive takes the replies up to the last write, unless they are large. The others are taken one at a time, when it is their turn.
 func (t *relayTarget) receive() {

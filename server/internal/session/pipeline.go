@@ -153,8 +153,9 @@ func (s *session) flush() {
 		s.life.closing = true
 	case s.replica.isReplica():
 		s.dropReplica()
-	case s.out.Overflowed || s.limit.overLimit(int64(len(s.out.Buf))+s.limit.waiting()):
+	case s.out.Overflowed || s.repliesOverLimit(int64(len(s.out.Buf))+s.limit.waiting()):
 		s.life.closing = true
+		s.reportOverflow()
 		s.cutOff()
 	default:
 		if err := s.writer.writeReplies(); err != nil {
@@ -162,7 +163,7 @@ func (s *session) flush() {
 		}
 		s.node.Stats.Writes.Add(1)
 	}
-	s.out.Reset()
+	s.out.Free()
 }
 
 // flushLarge calls flush if there are at least output.FlushBytes of replies.

@@ -72,7 +72,7 @@ func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 	s.limit = outputLimit{node: node, conn: conn, outbox: s.outbox, subscriber: subscriber, replica: &s.replica}
 	s.writer = replyWriter{node: node, conn: conn, out: s.out, outbox: s.outbox, events: s.events, turnLock: &s.turnLock}
 
-	s.out.OverLimit = s.limit.overLimit
+	s.out.OverLimit = s.repliesOverLimit
 	s.status.active.Store(s.status.created.UnixMilli())
 	s.reset()
 	return s

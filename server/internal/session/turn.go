@@ -111,6 +111,9 @@ func (d *driver) serve() {
 			return
 		}
 	}
+	if s.conn.RESP.ExceededLimit() {
+		s.drainInput()
+	}
 	s.end()
 }
 

@@ -2,12 +2,14 @@ package session
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/push"
 )
@@ -23,6 +25,7 @@ type replyWriter struct {
 	outbox   *push.Outbox
 	events   *eventloop.Conn
 	turnLock *turnLock
+	refused  atomic.Int64 // the size of the last replies that have reached the hard output limit
 
 	mu      sync.Mutex
 	writing bool          // the session is in writeReplies, and does not use the query buffer
@@ -67,17 +70,80 @@ func (w *replyWriter) beforeWriteWait() {
 	}
 }
 
-// readAheadUntil reads what the client sends until stop gets a value.
+const (
+	stallCheck = 100 * time.Millisecond // a client that has read nothing for so long is taken to be sending
+	fullWait   = 5 * time.Second        // for such a client to read after all, when its query buffer is full
+)
+
+// readAheadUntil reads what the client sends until stop gets a value. A client that reads slowly soon has to wait with further commands. One
+// that does not read may fill its query buffer. One that has only closed its side of the connection still gets its replies.
 func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
-	read := panics.Guard(w.node.Fatal, func() { w.conn.RESP.ReadAhead() }) // even after a panic, the session waits to send to stop
-	arrivals := w.events.Arrivals()
-	for {
+	waiting, stalled, hadRoom := w.conn.Waiting.Load(), false, time.Now()
+	read := panics.Guard(w.node.Fatal, func() { // even after a panic, the session waits to send to stop
+		switch {
+		case !stalled:
+			w.conn.RESP.ReadAhead()
+			hadRoom = time.Now()
+		case !w.conn.RESP.ReadPipeline():
+			hadRoom = time.Now()
+		case time.Since(hadRoom) >= fullWait:
+			w.conn.RESP.DropPipeline()
+		}
+	})
+	check := time.NewTicker(stallCheck)
+	defer check.Stop()
+	for arrivals := w.events.Arrivals(); ; read() {
 		select {
 		case <-arrivals:
-			read() // a client that has only closed its side of the connection still gets its replies
+		case <-check.C:
+			now := w.conn.Waiting.Load()
+			waiting, stalled = now, now == waiting
 		case <-stop:
 			return
 		}
+	}
+}
+
+// repliesOverLimit reports whether n bytes of replies reach the hard output limit, and records such a size. Any goroutine may call it.
+func (s *session) repliesOverLimit(n int64) bool {
+	over := s.limit.overLimit(n)
+	if over {
+		s.writer.refused.Store(n)
+	}
+	return over
+}
+
+// reportedFrom is the default hard limit of normal clients, which Redis does not have. At a lower limit a client gets no error, as in Redis.
+const reportedFrom = 1 << 30
+
+// reportOverflow sends an error in place of replies that exceed the output limit. The caller ends the session.
+func (s *session) reportOverflow() {
+	hard := s.node.Settings.OutputLimits.Load()[s.limit.class()].Hard
+	if hard < reportedFrom {
+		return
+	}
+	s.out.Free()
+	s.out.Error(errs.RepliesTooLong(s.writer.refused.Load(), hard))
+	if s.writer.writeReplies() == nil {
+		s.drainInput()
+	}
+}
+
+const (
+	drainQuiet = time.Second // of silence, after which a client is taken to have sent everything
+	drainMost  = time.Minute
+)
+
+// drainInput drops what the client still sends after its last error, so that it gets to read that error.
+func (s *session) drainInput() {
+	arrivals, quiet := s.events.Arrivals(), false
+	for began := time.Now(); !s.conn.RESP.Discard() && !quiet && time.Since(began) < drainMost && !s.node.Stopping.Load(); {
+		select {
+		case <-arrivals:
+		case <-s.client.Deadline.Begin(drainQuiet).Done():
+			quiet = true
+		}
+		s.client.Deadline.End()
 	}
 }
 

@@ -1,0 +1,69 @@
+// Package bigbuf lets a buffer of hundreds of megabytes take about as much memory as it has bytes, and none after its use.
+//
+// A slice that grows by append leaves several times its size as garbage, which stays resident until long after the next collection. And
+// make clears the spare capacity, which makes that resident too. Here the capacity stays untouched, and the pages of a large buffer go back
+// to the kernel while its bytes are copied to the next one.
+//
+// The buffers are ordinary slices, and the garbage collector still owns them. So nothing has to be freed. But bytes that were freed or
+// moved may read as zeros: only an owner who could overwrite them may do that.
+package bigbuf
+
+import (
+	"os"
+	"unsafe"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+const (
+	// Small is the size up to which the built-in make and append are good enough.
+	Small = 1 << 20
+	// Large is the size from which on pages go back to the kernel. Smaller buffers are common, and to reuse their pages is faster.
+	Large = 16 << 20
+
+	step  = 4 << 20 // bytes that are freed at a time
+	spare = 4 << 10 // bytes of room behind what Grow is asked for
+)
+
+// Grow returns b with room for n more bytes. If that takes a new buffer, it frees b.
+func Grow(b []byte, n int) []byte {
+	if n <= cap(b)-len(b) {
+		return b
+	}
+	return Move(bigcopy.Reserve(len(b)+max(n, len(b))+spare), b)
+}
+
+// Move appends src to dst, and frees src. They must not overlap.
+func Move(dst, src []byte) []byte {
+	dst = Grow(dst, len(src))
+	if len(src) < Large {
+		return bigcopy.Append(dst, src)
+	}
+	for len(src) > 0 {
+		n := min(len(src), toPage(src)+step)
+		dst = bigcopy.Append(dst, src[:n])
+		freePages(src[:n])
+		src = src[n:]
+	}
+	return dst
+}
+
+// Free gives the memory of b back to the kernel if b is Large. It changes no byte outside of b.
+func Free(b []byte) {
+	if len(b) >= Large {
+		freePages(b)
+	}
+}
+
+// freePages frees the pages that lie within b. It takes steps, because the process cannot map memory during one.
+func freePages(b []byte) {
+	b = b[min(len(b), toPage(b)):]
+	for b = b[:len(b)-len(b)%os.Getpagesize()]; len(b) > 0; b = b[min(len(b), step):] {
+		discard(b[:min(len(b), step)])
+	}
+}
+
+// toPage returns the distance from the start of b to the next start of a page.
+func toPage(b []byte) int {
+	return int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % uintptr(os.Getpagesize()))
+}

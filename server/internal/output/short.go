@@ -1,0 +1,71 @@
+package output
+
+import "github.com/redraftdb/redraft/server/internal/bigbuf"
+
+// This file writes the short parts of replies. Only millions of them need the output limit, and more room than append should make.
+
+// fitsShort is fits for a number, a null or the header of an aggregate.
+func (o *Buffer) fitsShort() bool { return len(o.Buf) <= bigbuf.Small || o.reserve(0) }
+
+// Int implements reply.Sink.
+func (o *Buffer) Int(n int64) {
+	if o.fitsShort() {
+		o.Writer.Int(n)
+	}
+}
+
+// Double implements reply.Sink.
+func (o *Buffer) Double(f float64) {
+	if o.fitsShort() {
+		o.Writer.Double(f)
+	}
+}
+
+// Decimal implements reply.Sink.
+func (o *Buffer) Decimal(digits []byte) {
+	if o.fitsShort() {
+		o.Writer.Decimal(digits)
+	}
+}
+
+// Bool implements reply.Sink.
+func (o *Buffer) Bool(b bool) {
+	if o.fitsShort() {
+		o.Writer.Bool(b)
+	}
+}
+
+// Null implements reply.Sink.
+func (o *Buffer) Null() {
+	if o.fitsShort() {
+		o.Writer.Null()
+	}
+}
+
+// NullArray implements reply.Sink.
+func (o *Buffer) NullArray() {
+	if o.fitsShort() {
+		o.Writer.NullArray()
+	}
+}
+
+// Array implements reply.Sink.
+func (o *Buffer) Array(n int) {
+	if o.fitsShort() {
+		o.Writer.Array(n)
+	}
+}
+
+// Map implements reply.Sink.
+func (o *Buffer) Map(n int) {
+	if o.fitsShort() {
+		o.Writer.Map(n)
+	}
+}
+
+// Set implements reply.Sink.
+func (o *Buffer) Set(n int) {
+	if o.fitsShort() {
+		o.Writer.Set(n)
+	}
+}

@@ -1,0 +1,73 @@
+package resp
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
+)
+
+// This file serves clients that send very much before they read: up to the limits, and beyond them until they can read the error.
+
+// ReadPipeline is ReadAhead while a write waits for a client that reads nothing, probably because it sends its whole pipeline first. It reads
+// up to Limits.MaxQuery, and reports whether it has got there. The write does not time out while the client sends. It does nothing
+// for a client that has not authenticated.
+func (c *Conn) ReadPipeline() (full bool) {
+	if !c.authenticated.Load() {
+		return false
+	}
+	before, limit := c.received, c.options.Limits.Load().MaxQuery
+	if c.readUpTo(limit); c.received/writeChunk > before/writeChunk && !c.overflowed {
+		c.restartTimeout()
+	}
+	return int64(c.unread()) >= limit
+}
+
+// DropPipeline gives up on a client that waits for room in a full query buffer. The commands that Commands has not returned are dropped, and
+// so is all further input. The client gets the replies to the earlier commands, and then an error. It may be called like ReadAhead.
+func (c *Conn) DropPipeline() {
+	c.overflow("commands that were sent without reading replies")
+	c.Discard()
+}
+
+// refuseInput is called instead of a read beyond Limits.MaxQuery. The error has to wait while earlier commands are not answered.
+func (c *Conn) refuseInput() error {
+	if c.lent {
+		return nil
+	}
+	if !c.overflowed {
+		c.overflow("an incomplete command")
+	}
+	return c.refuse()
+}
+
+// overflow ends the input because of Limits.MaxQuery. what describes the contents of the query buffer.
+func (c *Conn) overflow(what string) {
+	f := &c.framer
+	f.fail("the query buffer limit was reached")
+	f.excess = fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.unread(), what, c.options.Limits.Load().MaxQuery)
+	kept := f.start + min(c.unread(), maxErrorQuery)
+	bigbuf.Free(c.buf[kept:])
+	c.buf, f.line, c.overflowed = c.buf[:kept], f.start, true
+}
+
+// ExceededLimit reports whether the client was sent an error that names a limit. It is probably still sending then. If the connection is
+// closed with unread input, TCP resets it, and the client cannot read the error. See Discard.
+func (c *Conn) ExceededLimit() bool { return c.namesLimit() && c.closeErr.Load() != nil }
+
+func (c *Conn) namesLimit() bool {
+	return c.framer.excess != "" && c.options.NameLimits && c.authenticated.Load()
+}
+
+// Discard reads and drops what has arrived, up to 64 MiB. It reports whether the client has disconnected. It may be called like ReadAhead.
+func (c *Conn) Discard() (gone bool) {
+	scratch := make([]byte, 32<<10)
+	for total := 0; total < maxReadAhead; {
+		n, err := c.read(scratch)
+		if total += n; n == 0 {
+			return err != nil && !errors.Is(err, syscall.EAGAIN)
+		}
+	}
+	return false
+}
