@@ -2,7 +2,9 @@
 package output
 
 import (
+	"iter"
 	"slices"
+	"strconv"
 
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/resp"
@@ -19,6 +21,7 @@ type Buffer struct {
 	Times    Durations // execution times of the items whose replies were written here
 
 	timesBefore int // length of Times at the first refusal
+	forecast    forecast
 
 	// OverLimit reports whether the client may not have so many bytes of replies; nil means that there is no limit. After it has
 	// reported true, Overflowed is set and replies are incomplete: nothing may be sent, and the connection is to be closed.
@@ -51,6 +54,7 @@ func (o *Buffer) Took(ns int64) { o.Times = append(o.Times, ns) }
 // Reset empties the buffer.
 func (o *Buffer) Reset() {
 	o.Writer.Reset()
+	o.forecast.elements = 0
 	o.Mark, o.Errors, o.Refusals, o.Times, o.Overflowed = 0, 0, o.Refusals[:0], o.Times[:0], false
 }
 
@@ -97,9 +101,10 @@ func (o *Buffer) reserve(n int) bool {
 	if !o.allows(n) {
 		return false
 	}
-	if len(o.Buf)+n > bigbuf.Small {
-		o.Buf = bigbuf.Grow(o.Buf, n+maxFraming)
+	if size := len(o.Buf) + n; size > bigbuf.Small && size+maxFraming > cap(o.Buf) {
+		o.Buf = bigbuf.Grow(o.Buf, n+maxFraming+o.forecast.rest(len(o.Buf)))
 	}
+	o.forecast.written++
 	return true
 }
 
@@ -129,6 +134,19 @@ func (o *Buffer) Bulk(b []byte) {
 	if o.fits(len(b)) {
 		o.Writer.Bulk(b)
 	}
+}
+
+// BulkPieces writes a string of size bytes, which it gets in pieces.
+func (o *Buffer) BulkPieces(size int, pieces iter.Seq[[]byte]) {
+	if !o.fits(size) {
+		return
+	}
+	o.Buf = append(slices.Grow(o.Buf, size+maxFraming), '$')
+	o.Buf = append(strconv.AppendInt(o.Buf, int64(size), 10), "\r\n"...)
+	for piece := range pieces {
+		o.Writer.WriteRaw(piece)
+	}
+	o.Buf = append(o.Buf, "\r\n"...)
 }
 
 // Text implements reply.Sink.

@@ -2,6 +2,7 @@ package output
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
@@ -36,5 +37,32 @@ func TestNumbersObserveTheLimit(t *testing.T) {
 	}
 	if !out.Overflowed || len(out.Buf) > limit+maxFraming {
 		t.Errorf("%d bytes, and Overflowed is %v", len(out.Buf), out.Overflowed)
+	}
+}
+
+func TestLongArrayIsNotCopiedAgain(t *testing.T) {
+	const elements = 200_000
+	out, element, copied := New(2, nil), make([]byte, 100), 0
+	out.Array(elements)
+	for range elements {
+		before := out.Buf
+		if out.Bulk(element); cap(out.Buf) != cap(before) && len(before) > bigbuf.Small {
+			copied += len(before)
+		}
+	}
+	if copied > len(out.Buf)/10 || cap(out.Buf) > len(out.Buf)*5/4 {
+		t.Errorf("for %d bytes, %d were copied, and the capacity is %d", len(out.Buf), copied, cap(out.Buf))
+	}
+}
+
+func TestBulkPieces(t *testing.T) {
+	out := &Buffer{OverLimit: func(int64) bool { return true }}
+	out.BulkPieces(5, slices.Chunk([]byte("hello"), 2))
+	out.BulkPieces(AlwaysAllowed, nil)
+	if string(out.Buf) != "$5\r\nhello\r\n" || !out.Overflowed {
+		t.Errorf("the buffer has %q, and Overflowed is %v", out.Buf, out.Overflowed)
+	}
+	if n := MissingBytes(out.Buf[:6]); n != len(out.Buf)-6 {
+		t.Errorf("MissingBytes returned %d", n)
 	}
 }

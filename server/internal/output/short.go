@@ -53,6 +53,7 @@ func (o *Buffer) NullArray() {
 func (o *Buffer) Array(n int) {
 	if o.fitsShort() {
 		o.Writer.Array(n)
+		o.forecast.begin(n, len(o.Buf))
 	}
 }
 
@@ -60,6 +61,7 @@ func (o *Buffer) Array(n int) {
 func (o *Buffer) Map(n int) {
 	if o.fitsShort() {
 		o.Writer.Map(n)
+		o.forecast.begin(2*n, len(o.Buf))
 	}
 }
 
@@ -67,5 +69,6 @@ func (o *Buffer) Map(n int) {
 func (o *Buffer) Set(n int) {
 	if o.fitsShort() {
 		o.Writer.Set(n)
+		o.forecast.begin(n, len(o.Buf))
 	}
 }

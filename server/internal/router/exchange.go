@@ -165,7 +165,7 @@ func (x *exchange) addReply(p relay.Part) {
 	if x.partial == nil {
 		x.partial = p.Data // it has no spare capacity, so append does not change what follows
 	} else {
-		x.partial = append(bigbuf.Grow(x.partial, len(p.Data)), p.Data...)
+		x.partial = append(bigbuf.Grow(x.partial, max(len(p.Data), output.MissingBytes(x.partial))), p.Data...)
 	}
 	if p.Last {
 		x.replies, x.partial = append(x.replies, x.partial), nil

@@ -1,0 +1,31 @@
+package output
+
+// A forecast estimates the size of a long aggregate from its first elements. Without it the buffer would double again and again, and the
+// reply would take twice as many new pages, perhaps under the machine's lock. A wrong estimate costs only address space, or a further copy.
+type forecast struct {
+	elements int // that were announced
+	written  int // about
+	start    int // offset of the first element
+}
+
+const (
+	forecastFrom   = 1 << 10 // elements
+	forecastFactor = 32      // limits the estimate to so many times the bytes that it is based on
+	forecastMost   = 1 << 30 // bytes
+)
+
+// begin records the header of an aggregate, which ends at an offset.
+func (f *forecast) begin(elements, offset int) {
+	if elements >= forecastFrom {
+		*f = forecast{elements: elements, start: offset}
+	}
+}
+
+// rest returns how many bytes are expected behind an offset, with an eighth to spare.
+func (f *forecast) rest(offset int) int {
+	if f.written == 0 || f.written >= f.elements || offset < f.start {
+		return 0
+	}
+	factor := min(1.125*float64(f.elements-f.written)/float64(f.written), forecastFactor)
+	return int(min(factor*float64(offset-f.start), forecastMost))
+}
