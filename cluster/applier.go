@@ -61,13 +61,8 @@ func (a *applier) Apply(l *raft.Log) any {
 	if a.stopped.Load() {
 		return nil
 	}
-	if entry.IsUnreadable(l) { // storage.Log.GetLog has ended the node
+	if l = a.fromDisk(l); l == nil {
 		a.stopped.Store(true)
-		return nil
-	}
-	if !a.group.logs.WaitDurable(l.Index) { // the disk has failed
-		a.stopped.Store(true)
-		a.group.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
 		return nil
 	}
 	var b *proposal.Batch
@@ -117,6 +112,20 @@ func (a *applier) Apply(l *raft.Log) any {
 			report(now.Sub(b.Created()), applied, len(l.Data))
 		}
 		a.group.proposer.Finish(b, l.Index, l.Term, applied)
+	}
+	return nil
+}
+
+// fromDisk waits until a committed entry is on this node's disk, and returns it with its bytes. It returns nil if the node has to stop.
+func (a *applier) fromDisk(l *raft.Log) *raft.Log {
+	switch l, err := a.group.logs.Fill(l); {
+	case err != nil:
+		a.group.fatal(err)
+	case entry.IsUnreadable(l): // storage.Log.GetLog has ended the node
+	case !a.group.logs.WaitDurable(l.Index): // the disk has failed
+		a.group.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
+	default:
+		return l
 	}
 	return nil
 }

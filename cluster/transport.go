@@ -21,6 +21,9 @@ type notifyingLog struct {
 	confirmed datadir.Position
 }
 
+// GetLog implements raft.LogStore. The transport and the applier fill the stubs that it returns.
+func (l notifyingLog) GetLog(index uint64, e *raft.Log) error { return l.GetLogOrStub(index, e) }
+
 var errLacksConfirmed = errors.New("a node cannot lead before it has the entry with which this one has joined")
 
 // StoreLogs implements raft.LogStore. It refuses an entry that contradicts the confirmed one; see step 6 of package join. If this node has
@@ -53,6 +56,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		CommitDelay:      g.options.CommitTimeout,
 		Raft:             g.started.Load,
 		Storage:          g.committed,
+		Fill:             g.logs.Fill,
 		Voter:            g.voter,
 		ConfirmedTerm:    confirmed.Term,
 		ConfirmedIndex:   confirmed.Index,

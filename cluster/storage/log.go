@@ -44,6 +44,7 @@ type Log struct {
 	guard     *failStop
 	async     asyncWrites
 	cache     entryCache
+	large     largeEntries
 	reached   *reachedMark
 	log       *slog.Logger
 	closed    atomic.Bool
@@ -187,11 +188,15 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 func (l *Log) store(entries []*raft.Log) (err error) {
 	defer panics.Catch(l.guard.abort, &err)
 	started := time.Now()
+	_, removals := l.large.termOf(entries[0].Index)
 	if err := l.guard.write(func() error { return l.backend.StoreLogs(entries) }); err != nil {
 		return l.guard.fail(fmt.Errorf("writing entry %d to the log: %w", entries[0].Index, err))
 	}
 	l.stored(time.Since(started))
 	l.growth.add(entries)
+	for _, e := range entries {
+		l.large.add(e, removals)
+	}
 	if before := entries[0].Index - 1; before < l.compacted.Load() {
 		l.compacted.Store(before) // the log was emptied and begins earlier now
 	}
@@ -205,6 +210,7 @@ func (l *Log) store(entries []*raft.Log) (err error) {
 func (l *Log) DeleteRange(min, max uint64) error {
 	l.async.wait()
 	l.cache.remove(min, max)
+	defer l.large.remove(min, max)
 	first, err := l.FirstIndex()
 	if err == nil {
 		err = l.guard.write(func() error { return l.delete(first, min, max) })

@@ -127,8 +127,18 @@ func (t *Transport) discard(rpc raft.RPC, request *raft.InstallSnapshotRequest) 
 	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: t.header(), Term: term, Success: term == request.Term}, nil)
 }
 
+// isRoutine reports whether a heartbeat has no news: it is from the leader that this follower knows, in the current term.
+func (t *Transport) isRoutine(heartbeat *raft.AppendEntriesRequest) bool {
+	r := t.raft()
+	if r == nil || r.CurrentTerm() != heartbeat.Term || r.State() != raft.Follower {
+		return false
+	}
+	addr, id := r.LeaderWithID()
+	return id != "" && string(id) == string(heartbeat.ID) && string(addr) == string(heartbeat.Addr)
+}
+
 // follow makes raft a follower of the leader that sends a snapshot, by a heartbeat of that leader. Otherwise a candidate would
-// stay one during the installation, and could not answer the leader's heartbeats. It returns false if the Transport is closed.
+// stay one during the installation. It returns false if the Transport is closed.
 func (t *Transport) follow(request *raft.InstallSnapshotRequest) bool {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: request.RPCHeader, Term: request.Term, Leader: request.Leader}
 	if t.isRoutine(heartbeat) {

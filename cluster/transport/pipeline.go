@@ -1,14 +1,12 @@
 package transport
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
@@ -175,11 +173,9 @@ func (p *pipeline) emptyMessage() *raft.AppendEntriesRequest {
 // send sends a message. The caller holds sending.
 func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (_ raft.AppendFuture, err error) {
 	defer panics.Catch(p.transport.options.Fatal, &err)
-	if p.transport.Silenced() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
-		return nil, errSilenced
+	if err := p.transport.prepare(args); err != nil {
+		return nil, err
 	}
-	limit(args, p.transport.storage.DurableIndex())
-	p.transport.noteEntries(args)
 	p.next = following(args)
 	p.told.Store(args.LeaderCommitIndex)
 	p.setWaiting(time.Now())

@@ -24,9 +24,10 @@
 //
 // Incoming messages:
 //
-//   - A heartbeat without news is answered at once, without raft's main loop. So a follower that is busy with its disk or a
+//   - A heartbeat, also the first of a term, is answered at once, without raft's main loop. So a follower that is busy with its disk or a
 //     snapshot does not make its leader step down. The library's own fast path is not used: it changes raft's state outside of
 //     the main loop.
+//   - Entries wait while the state machine is far behind, so that raft's main loop stays free for votes (receiveLater).
 //   - Entries with a wrong checksum are refused, and the leader sends them again.
 //   - A vote request does not reach raft while this node is bound by a lease grant. If the leader has been silent for long, raft
 //     does not refuse the vote because of it (ignoreSilentLeader). Nor does it refuse the vote because this node does not know yet
@@ -47,7 +48,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/panics"
 )
@@ -72,10 +72,11 @@ var (
 	errSilenced   = errors.New("this node cannot go on, and sends nothing any more")
 	errTimeoutNow = errors.New("a leadership transfer needs its term, and is sent as a call")
 	errNoVote     = errors.New("no vote is requested: the other node does not answer, or this one has lost something")
+	errBacklog    = errors.New("this node has yet to apply earlier entries")
 	errClosed     = errors.New("the transport is closed")
 )
 
-// Options configure a Transport. All fields but Fatal are required.
+// Options configure a Transport. All fields but Fatal and Fill are required.
 type Options struct {
 	Streams          raft.StreamLayer
 	ID               raft.ServerID      // of this node
@@ -89,6 +90,8 @@ type Options struct {
 	// ConfirmedTerm and ConfirmedIndex are those of a committed entry that this node may lack, or 0. A candidate without it gets no vote.
 	ConfirmedTerm, ConfirmedIndex uint64
 
+	// Fill returns an entry with its bytes, which raft's log may have left out. nil: it leaves nothing out.
+	Fill func(*raft.Log) (*raft.Log, error)
 	// Locate returns where to find a member whose address in the membership is target. It may have moved.
 	Locate func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress
 	// SendTimeoutNow asks the node at an address that Locate has returned to stand for election in a term: it calls HandleTimeoutNow there.
@@ -153,12 +156,14 @@ type Transport struct {
 	pipelines pipelines
 	teller    commitTeller
 	commits   commits
+	backlog   backlog
 	busyAt    atomic.Int64 // when noteBusy was last called, in ns since began
 	silenced  atomic.Bool
 	sending   atomic.Int32 // snapshots that are being sent
 
 	consumer   chan raft.RPC // messages for raft
 	heartbeats chan raft.RPC // copies of heartbeats for raft, at most one
+	delayed    chan raft.RPC // messages from receiveLater
 	stop       chan struct{} // closed by Close
 	closeOnce  sync.Once
 	goroutines sync.WaitGroup
@@ -189,6 +194,7 @@ func New(o Options) *Transport {
 
 		consumer:   make(chan raft.RPC),
 		heartbeats: make(chan raft.RPC, 1),
+		delayed:    make(chan raft.RPC),
 		teller:     commitTeller{delay: o.CommitDelay},
 		commits:    commits{news: make(chan struct{}, 1)},
 		stop:       make(chan struct{}),
@@ -232,6 +238,8 @@ func (t *Transport) run() {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
 			t.Receive(rpc)
+		case rpc := <-t.delayed:
+			t.Receive(rpc)
 		case rpc := <-t.heartbeats:
 			t.Deliver(rpc)
 		case <-t.commits.news:
@@ -256,6 +264,10 @@ func (t *Transport) Receive(rpc raft.RPC) {
 			t.options.Log.Warn("the leader sent a damaged entry; it is refused, and the leader sends it again. If this goes on, look at the "+
 				"leader's disk and memory", "leader", t.options.Name(string(request.ID)), "error", err)
 			rpc.Respond(nil, err)
+			return
+		}
+		if len(request.Entries) > 0 && !t.backlog.admits(t.raft()) {
+			t.receiveLater(rpc)
 			return
 		}
 		t.commits.announce(request)
@@ -286,7 +298,7 @@ func (t *Transport) Deliver(rpc raft.RPC) bool {
 func (t *Transport) receiveHeartbeat(rpc raft.RPC) {
 	defer panics.Catch(t.options.Fatal, nil)
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
-	if !ok || !t.isRoutine(request) {
+	if !ok || !t.isCurrent(request) {
 		if !t.Deliver(rpc) {
 			rpc.Respond(nil, errClosed)
 		}
@@ -306,14 +318,11 @@ func (t *Transport) receiveHeartbeat(rpc raft.RPC) {
 	}, nil)
 }
 
-// isRoutine reports whether a heartbeat has no news: it is from the leader that this follower knows, in the current term.
-func (t *Transport) isRoutine(heartbeat *raft.AppendEntriesRequest) bool {
+// isCurrent reports whether a heartbeat is from the current term or a later one. Then raft would accept it. The answer tells the leader
+// only that this node knows no later term, so the new term need not be on disk first.
+func (t *Transport) isCurrent(heartbeat *raft.AppendEntriesRequest) bool {
 	r := t.raft()
-	if r == nil || r.CurrentTerm() != heartbeat.Term || r.State() != raft.Follower {
-		return false
-	}
-	addr, id := r.LeaderWithID()
-	return id != "" && string(id) == string(heartbeat.ID) && string(addr) == string(heartbeat.Addr)
+	return r != nil && r.CurrentTerm() <= heartbeat.Term && r.State() != raft.Shutdown
 }
 
 // header returns the header of messages of this node.
@@ -328,11 +337,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if isHeartbeat(args) && !t.delayHeartbeat(id, args.Term) {
 		return nil // the library ignores the answer
 	}
-	if t.Silenced() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
-		return errSilenced
+	if err := t.prepare(args); err != nil {
+		return err
 	}
-	limit(args, t.storage.DurableIndex())
-	t.noteEntries(args)
 	send := func() error {
 		*resp = raft.AppendEntriesResponse{}
 		return t.NetworkTransport.AppendEntries(id, t.options.Locate(id, target), args, resp)
@@ -407,22 +414,4 @@ func (t *Transport) pollPeer(id raft.ServerID, target raft.ServerAddress, term u
 		}
 	}
 	return false
-}
-
-// limit reduces a message to maxAppendBytes, but at least one entry, and the commit index in it to the last of its entries and to
-// what is durable on this node. raft looks at the message afterwards to see how far it went, and sends the rest next.
-func limit(args *raft.AppendEntriesRequest, durable uint64) {
-	bytes := 0
-	for i, e := range args.Entries {
-		bytes += len(e.Data)
-		if i > 0 && bytes > maxAppendBytes {
-			clear(args.Entries[i:])
-			args.Entries = args.Entries[:i]
-			break
-		}
-	}
-	if args.LeaderCommitIndex == 0 {
-		return
-	}
-	args.LeaderCommitIndex = min(args.LeaderCommitIndex, lastOf(args), durable)
 }

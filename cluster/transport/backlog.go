@@ -1,0 +1,60 @@
+package transport
+
+import (
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+)
+
+// raft's main loop blocks when 128 batches of entries wait for the state machine, for example behind a command that takes seconds. Then
+// it answers no vote request. So further entries wait here instead, before that queue is full.
+const (
+	maxBacklog   = 64 // batches
+	backlogEvery = 16 // messages between two looks at the queue, which are expensive. A message adds two batches at most, as a rule
+	backlogPoll  = time.Millisecond
+)
+
+// backlog decides when to look at the queue of the state machine.
+type backlog struct {
+	unchecked atomic.Int32 // messages since the queue was last short
+}
+
+// admits reports whether raft may get another message with entries. r may be nil.
+func (b *backlog) admits(r *raft.Raft) bool {
+	if r == nil || b.unchecked.Load() < backlogEvery {
+		b.unchecked.Add(1)
+		return true
+	}
+	batches, _ := strconv.Atoi(r.Stats()["fsm_pending"]) // always a number
+	if batches < maxBacklog {
+		b.unchecked.Store(0)
+	}
+	return batches < maxBacklog
+}
+
+// receiveLater receives a message when the state machine has caught up. Its stream has no further message until this one is answered.
+func (t *Transport) receiveLater(rpc raft.RPC) {
+	t.goroutines.Go(panics.Guard(t.options.Fatal, func() {
+		for began := time.Now(); !t.backlog.admits(t.raft()); {
+			select {
+			case <-t.stop:
+				rpc.Respond(nil, errClosed)
+				return
+			case <-time.After(backlogPoll):
+			}
+			if time.Since(began) > messageTimeout { // the leader has given up
+				rpc.Respond(nil, errBacklog)
+				return
+			}
+		}
+		select {
+		case t.delayed <- rpc:
+		case <-t.stop:
+			rpc.Respond(nil, errClosed)
+		}
+	}))
+}

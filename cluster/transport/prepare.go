@@ -1,0 +1,47 @@
+package transport
+
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/entry"
+)
+
+// prepare turns a message of raft into the one to send. After an error nothing may be sent.
+func (t *Transport) prepare(args *raft.AppendEntriesRequest) (err error) {
+	for i, bytes := 0, 0; t.options.Fill != nil && i < len(args.Entries); i++ {
+		if bytes > maxAppendBytes*3/4 { // an entry of 1 MiB would be read in vain
+			args.Entries = slices.Delete(args.Entries, i, len(args.Entries))
+			break
+		}
+		if args.Entries[i], err = t.options.Fill(args.Entries[i]); err != nil {
+			return err
+		}
+		bytes += len(args.Entries[i].Data)
+	}
+	if t.Silenced() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
+		return errSilenced
+	}
+	limit(args, t.storage.DurableIndex())
+	t.noteEntries(args)
+	return nil
+}
+
+// limit reduces a message to maxAppendBytes, but at least one entry, and the commit index in it to the last of its entries and to
+// what is durable on this node. raft looks at the message afterwards to see how far it went, and sends the rest next.
+func limit(args *raft.AppendEntriesRequest, durable uint64) {
+	bytes := 0
+	for i, e := range args.Entries {
+		bytes += len(e.Data)
+		if i > 0 && bytes > maxAppendBytes {
+			clear(args.Entries[i:])
+			args.Entries = args.Entries[:i]
+			break
+		}
+	}
+	if args.LeaderCommitIndex == 0 {
+		return
+	}
+	args.LeaderCommitIndex = min(args.LeaderCommitIndex, lastOf(args), durable)
+}
