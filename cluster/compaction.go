@@ -17,6 +17,10 @@ func (s *snapshotter) snapshotBytes() int64 {
 	if limit := n.logLimit(); limit > 0 {
 		return min(n.options.SnapshotBytes, limit/logShares*logShare)
 	}
+	// The parts of unfinished commands do not count: a snapshot would only write them once more.
+	if m, ok := s.group.options.Machine.(interface{ UploadedBytes() int64 }); ok {
+		return n.options.SnapshotBytes + m.UploadedBytes()
+	}
 	return n.options.SnapshotBytes
 }
 

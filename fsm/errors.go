@@ -6,10 +6,12 @@ import "errors"
 
 // Errors of items that come in parts. Redis does not have them.
 const (
-	errPartsMissing = "TRYAGAIN the parts of this long command took too long to reach the log; the command was not applied"
-	errPartsInvalid = "ERR the parts of this long command do not fit together; the command was not applied"
-	errUploadLength = "TOOLARGE the command is longer than max-upload-bytes; it was not applied"
-	errUploadsFull  = "TRYAGAIN other long commands use all of max-upload-bytes at the moment; the command was not applied"
+	// UploadIncomplete answers a part or a last item if earlier parts are missing.
+	UploadIncomplete = "TRYAGAIN the parts of this long command took too long to reach the log; the command was not applied"
+	errPartsInvalid  = "ERR the parts of this long command do not fit together; the command was not applied"
+	errUploadLength  = "TOOLARGE the command is longer than max-upload-bytes; it was not applied"
+	// UploadsFull answers a first part that should be repeated later.
+	UploadsFull = "TRYAGAIN other long commands use all of max-upload-bytes at the moment; the command was not applied"
 )
 
 // errUnblocked is the answer to a blocking command after CLIENT UNBLOCK … ERROR.

@@ -36,6 +36,8 @@ type internalHooks struct {
 	carriesShortage bool
 	// countsAs are the flags that HasFlag reports for the item.
 	countsAs command.Flags
+	// standsFor is countsAs for an item whose arguments decide.
+	standsFor func(args [][]byte) command.Flags
 	// neverInParts is set if the item is refused when it is the content of an upload.
 	neverInParts bool
 	// unlimited is set if max-command-work does not apply to the item, because the cluster cannot go on without it.

@@ -88,6 +88,7 @@ type Machine struct {
 	clusterMap atomic.Pointer[clustermap.Map]
 	ownership  atomic.Pointer[Ownership]
 	used       atomic.Int64 // bytes; see Used
+	uploaded   atomic.Int64 // see UploadedBytes
 	untidy     atomic.Bool  // there is work for Tidy
 	unloads    atomic.Int64 // counts when the keys are dropped, and when they are back; see Unload
 

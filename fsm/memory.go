@@ -27,12 +27,16 @@ func (m *Machine) measure() {
 		untidy = untidy || db.Unfreed() > 0 || db.Fragmented()
 	}
 	m.used.Store(m.state.memory().Used())
+	m.uploaded.Store(m.state.uploads.Bytes())
 	m.untidy.Store(untidy)
 }
 
 // Used returns how many bytes the data took after the last entry. Deleted data do not count, even if their memory has not been
 // freed yet.
 func (m *Machine) Used() int64 { return m.used.Load() }
+
+// UploadedBytes returns how many bytes of Used are parts of items that have not run yet.
+func (m *Machine) UploadedBytes() int64 { return m.uploaded.Load() }
 
 // MaxMemory returns how many bytes the leader may use, 0 for no limit.
 func (m *Machine) MaxMemory() int64 { return m.parameters.Load().maxMemory }

@@ -136,7 +136,7 @@ func Parameters() []*parameter.Spec {
 		{Name: paramWork, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60, Level: call.LevelBoundedWork,
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},
 		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: call.LevelMigration,
-			Help: "bytes of all values together that are on their way into the cluster in parts, because they are longer than max-item-bytes"},
+			Help: "bytes of all writes together that are on their way into the cluster in parts, because they are longer than about 1 MiB"},
 		{Name: paramLuaSteps, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60,
 			Help: "instructions that a script may execute as part of an entry"},
 		{Name: paramLuaMemory, Kind: parameter.Memory, Default: "1073741824", Min: 1 << 20, Max: 1 << 40,

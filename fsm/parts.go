@@ -2,14 +2,12 @@ package fsm
 
 import (
 	"errors"
-	"hash/crc32"
-	"iter"
 	"math"
-	"strconv"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/upload"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -22,59 +20,52 @@ const (
 	nameDropParts = "redraft-drop-parts"
 )
 
+// bytesPerWorkLimit is the size for which an item in parts gets the work limit of one more item.
+const bytesPerWorkLimit = 16 << 20
+
+// The leader sees only parts, so from call.LevelSizes on they name the class of the whole item.
 const (
-	// partBytes is the largest size of an item that carries a part. So a large write delays others by one part at most.
-	partBytes = 1 << 20
-	// partOverhead is an upper bound for the bytes of such an item that are not data.
-	partOverhead = upload.MaxID + 128
-	// bytesPerWorkLimit is the default of max-item-bytes. An item in parts gets the work limit of one item for each bytesPerWorkLimit.
-	bytesPerWorkLimit = 16 << 20
+	classGrows  = "grows"  // a write that needs memory; also the class of parts without one
+	classWrites = "writes" // any other write, or a script
+	classOther  = "other"  // for example PUBLISH
 )
+
+// optionalArg returns the argument at an index, or nil.
+func optionalArg(args [][]byte, i int) []byte {
+	if i < len(args) {
+		return args[i]
+	}
+	return nil
+}
+
+// classAt returns internalHooks.standsFor for an item whose class is the argument at an index.
+func classAt(i int) func(args [][]byte) command.Flags {
+	return func(args [][]byte) command.Flags {
+		switch string(optionalArg(args, i)) {
+		case classWrites:
+			return command.Write
+		case classOther:
+			return 0
+		}
+		return command.Write | command.DenyOOM
+	}
+}
+
+func watchedByUpload(args [][]byte) []byte { return optionalArg(args, 4) }
 
 func partCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
-	grows := internalHooks{countsAs: command.Write | command.DenyOOM, neverInParts: true}
 	return []*command.Spec{
-		{Name: namePart, Usage: "id size offset data", Group: "server", Level: call.LevelMigration,
-			Summary: "Add a part to an upload", Flags: flags, Handler: handler(partCommand), Hooks: grows},
-		{Name: nameRunParts, Usage: "id checksum", Group: "server", Level: call.LevelMigration,
-			Summary: "Apply the item that an upload contains", Flags: flags, Handler: handler(runPartsCommand), Hooks: grows},
+		{Name: namePart, Usage: "id size offset data [class]", Group: "server", Level: call.LevelMigration,
+			Summary: "Add a part to an upload", Flags: flags, Handler: handler(partCommand),
+			Hooks: internalHooks{standsFor: classAt(5), neverInParts: true}},
+		{Name: nameRunParts, Usage: "id checksum [class watched]", Group: "server", Level: call.LevelMigration,
+			Summary: "Apply the item that an upload contains", Flags: flags, Handler: handler(runPartsCommand),
+			Hooks: internalHooks{standsFor: classAt(3), neverInParts: true, carriesShortage: true, watched: watchedByUpload,
+				check: func(m *Machine, args [][]byte) error { return m.checkWatched(watchedByUpload(args)) }}},
 		{Name: nameDropParts, Usage: "id", Group: "server", Level: call.LevelMigration,
 			Summary: "Drop an upload", Flags: flags, Handler: handler(dropPartsCommand), Hooks: internalHooks{neverInParts: true}},
 	}
-}
-
-// Split returns the items to propose instead of one that may be longer than limit bytes: first the parts, in order, and then the item last.
-// If the item fits, there are no parts, and last is the item itself. Otherwise the cluster must have LevelMigration. limit must be
-// at least 1024. id names the upload: it has at most 256 bytes, and must never be used for another item.
-//
-// A part answers OK or an error. It may be proposed again if its outcome is unknown. last applies the whole item and answers for
-// it; it must not be proposed again unless it is certain that it was not applied. If a part is missing, last answers with an error
-// that begins with TRYAGAIN, and applies nothing. If last never comes, the parts are dropped after a minute, or by DropParts.
-//
-// Each part is a copy, which is made when the sequence yields it. The item must not change until then.
-func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
-	if len(whole) <= limit {
-		return func(func([]byte) bool) {}, whole
-	}
-	step, size := min(limit, partBytes)-partOverhead, strconv.AppendInt(nil, int64(len(whole)), 10)
-	parts = func(yield func([]byte) bool) {
-		for at := 0; at < len(whole); at += step {
-			args := [][]byte{[]byte(namePart), []byte(id), size, strconv.AppendInt(nil, int64(at), 10), whole[at:min(len(whole), at+step)]}
-			if !yield(logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)) {
-				return
-			}
-		}
-	}
-	return parts, item(nameRunParts, id, uploadChecksum(whole))
-}
-
-// DropParts returns the item that drops the parts of an upload that will not be completed. It answers OK.
-func DropParts(id string) []byte { return item(nameDropParts, id) }
-
-// uploadChecksum returns the checksum of a whole item, as text. It shows if the parts of two items were mixed.
-func uploadChecksum(whole []byte) string {
-	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(whole)), 10)
 }
 
 func partCommand(ctx *commandContext) {
@@ -93,42 +84,78 @@ func partCommand(ctx *commandContext) {
 	case err == nil:
 		ctx.Out.Status("OK")
 	case errors.Is(err, upload.ErrMissing):
-		ctx.Out.Error(errPartsMissing)
+		ctx.Out.Error(UploadIncomplete)
 	case errors.Is(err, upload.ErrTooLarge):
 		ctx.Out.Error(errUploadLength)
 	case errors.Is(err, upload.ErrFull):
-		ctx.Out.Error(errUploadsFull)
+		ctx.Out.Error(UploadsFull)
 	default:
 		ctx.Out.Error(errPartsInvalid)
 	}
 }
 
 func runPartsCommand(ctx *commandContext) {
-	whole := ctx.state.uploads.Take(string(ctx.Args[1]))
+	whole, watched := ctx.state.uploads.Finish(string(ctx.Args[1])), watchedByUpload(ctx.Args)
 	switch {
-	case whole == nil:
-		ctx.Out.Error(errPartsMissing)
-	case uploadChecksum(whole) != string(ctx.Args[2]) || !ctx.machine.mayRunUpload(whole):
+	case whole.Data == nil:
+		ctx.Out.Error(UploadIncomplete)
+	case formatChecksum(whole.Checksum) != string(ctx.Args[2]):
 		ctx.Out.Error(errPartsInvalid)
+	case len(watched) > 0 && !ctx.watchedUnchanged(watched):
+		ctx.Out.NullArray()
 	default:
-		// A context of its own, because the item may contain others, which run in Machine.inner.
-		limit := ctx.state.workLimitOfUpload(len(whole))
-		own := newContext(ctx.machine)
-		own.Budget = limit
-		ctx.machine.apply(own, whole, uint64(ctx.Random), ctx.Out)
-		ctx.Overspend(limit - own.Budget)
+		ctx.runUpload(whole)
 	}
+}
+
+// runUpload runs the item that an upload contains.
+func (ctx *commandContext) runUpload(whole upload.Whole) {
+	m := ctx.machine
+	spec, args, h, err := m.readItem(whole.Data, nil)
+	if err != nil || !m.mayRunUpload(spec, args) {
+		ctx.Out.Error(errPartsInvalid)
+		return
+	}
+	// A value keeps the whole upload in memory, so it must be nearly all of it.
+	if db, v := m.longArgument(spec, h.DB, args, len(whole.Data)/16*15); v != nil && !whole.Shared {
+		db.Offer(v)
+		defer db.Offer(nil)
+	}
+	// A context of its own, because the item may contain others, which run in Machine.inner.
+	limit := ctx.state.workLimitOfUpload(len(whole.Data))
+	own := newContext(m)
+	own.Budget, own.Args = limit, args
+	m.apply(own, whole.Data, uint64(ctx.Random), ctx.Out)
+	ctx.Overspend(limit - own.Budget)
+}
+
+// longArgument returns an argument of at least least bytes that a command on data has, and the database of that command. It looks into
+// transactions, but not into scripts, which could use an argument again after they have stored and changed it.
+func (m *Machine) longArgument(spec *command.Spec, db int, args [][]byte, least int) (*keyspace.Database, []byte) {
+	if items := hooksOf(spec).items; items != nil {
+		args = items(args)
+	} else if spec.Is(command.Internal) || spec.Script != 0 {
+		return nil, nil
+	}
+	i := slices.IndexFunc(args, func(a []byte) bool { return len(a) >= least })
+	if i < 0 {
+		return nil, nil
+	}
+	if !spec.Is(command.Internal) {
+		return m.state.Databases[db], args[i]
+	}
+	spec, args, h, err := m.readItem(args[i], nil)
+	if err != nil {
+		return nil, nil
+	}
+	return m.longArgument(spec, h.DB, args, least)
 }
 
 // mayRunUpload is CheckItem for the item that an upload contains. No node has checked that item before it got into the log. All nodes get
 // the same result, even if they run different versions. It does not call Check, because handlers check the same.
-func (m *Machine) mayRunUpload(whole []byte) bool {
-	spec, args, _, err := m.readItem(whole, nil)
-	if err != nil || !m.state.introduced(spec) {
-		return false
-	}
+func (m *Machine) mayRunUpload(spec *command.Spec, args [][]byte) bool {
 	h := hooksOf(spec)
-	return !h.neverInParts && (h.check == nil || h.check(m, args) == nil)
+	return m.state.introduced(spec) && !h.neverInParts && (h.check == nil || h.check(m, args) == nil)
 }
 
 func dropPartsCommand(ctx *commandContext) {
@@ -136,9 +163,14 @@ func dropPartsCommand(ctx *commandContext) {
 	ctx.Out.Status("OK")
 }
 
-// workLimitOfUpload returns the work limit for an item of size bytes that comes in parts: the usual limit times size / bytesPerWorkLimit,
-// rounded up.
+// workLimitOfUpload returns the work limit for an item of size bytes that comes in parts. Beyond the first bytesPerWorkLimit, it grows
+// with each further one: by the usual limit, and from call.LevelSizes on by at most workPerFurtherBytes.
 func (st *state) workLimitOfUpload(size int) int64 {
+	const workPerFurtherBytes = 100_000_000
 	times := int64(max(1, (size+bytesPerWorkLimit-1)/bytesPerWorkLimit))
-	return min(st.itemWork(), call.UnboundedWork/times) * times
+	each := min(st.itemWork(), call.UnboundedWork/times)
+	if st.Level < call.LevelSizes {
+		return each * times
+	}
+	return each + (times-1)*min(each, workPerFurtherBytes)
 }

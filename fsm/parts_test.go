@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,16 +75,16 @@ func TestPartsTwiceLateOrNever(t *testing.T) {
 	t.Parallel()
 	l := newPartsLog(t)
 	parts, last := inParts("a", item("APPEND", "k", longText))
-	l.expect(errPartsMissing, parts[1], last)
+	l.expect(UploadIncomplete, parts[1], last)
 	l.expect("OK", parts[0], parts[0], parts[1], parts[0])
-	l.expect(errPartsMissing, parts[3])
+	l.expect(UploadIncomplete, parts[3])
 	l.expect("OK", parts[1:]...)
 	l.expect("OK", parts[2])
 	l.expect("3000", last)
-	l.expect(errPartsMissing, last, parts[1])
+	l.expect(UploadIncomplete, last, parts[1])
 
 	l.expect("OK", parts[:len(parts)-1]...)
-	l.expect(errPartsMissing, last)
+	l.expect(UploadIncomplete, last)
 
 	other, _ := inParts("a", item("APPEND", "K", longText))
 	l.expect("OK", other[0])
@@ -109,7 +110,7 @@ func TestInvalidParts(t *testing.T) {
 		Transaction(nil, nil, [][]byte{item("NOSUCH")}), Transaction(nil, nil, [][]byte{nested[0]}), ForScript("default", []byte("x")),
 	} {
 		l.expect("OK", item(namePart, "w", strconv.Itoa(len(whole)), "0", string(whole)))
-		l.expect(errPartsInvalid, item(nameRunParts, "w", uploadChecksum(whole)))
+		l.expect(errPartsInvalid, item(nameRunParts, "w", formatChecksum(crc32.ChecksumIEEE(whole))))
 	}
 
 	old := partsLog{newLog(t)}
@@ -138,7 +139,7 @@ func TestAbandonedUpload(t *testing.T) {
 	if l.apply(nil); l.m.Used() != 0 || l.m.Due() != 0 {
 		t.Errorf("an abandoned upload has left %d bytes", l.m.Used())
 	}
-	l.expect(errPartsMissing, parts[2])
+	l.expect(UploadIncomplete, parts[2])
 }
 
 func TestUploadsAreLimited(t *testing.T) {
@@ -146,12 +147,12 @@ func TestUploadsAreLimited(t *testing.T) {
 	l := newPartsLog(t)
 	l.expect("OK", SetParameters(Setting{paramUpload, "2000000"}), item(namePart, "a", "1500000", "0", "x"))
 	l.expect(errUploadLength, item(namePart, "b", "2000001", "0", "x"))
-	l.expect(errUploadsFull, item(namePart, "b", "500001", "0", "x"))
+	l.expect(UploadsFull, item(namePart, "b", "500001", "0", "x"))
 	l.expect("OK", DropParts("a"))
 	for i := range upload.MaxCount {
 		l.expect("OK", item(namePart, strconv.Itoa(i), "1000", "0", "x"))
 	}
-	l.expect(errUploadsFull, item(namePart, "b", "2", "0", "x"))
+	l.expect(UploadsFull, item(namePart, "b", "2", "0", "x"))
 }
 
 func TestUploadInSnapshot(t *testing.T) {
@@ -198,5 +199,36 @@ func TestWorkOfItemInParts(t *testing.T) {
 		parts, last := Split("a", item("RESTORE", "to", "0", payload), bytesPerWorkLimit)
 		l.expect("OK", slices.Collect(parts)...)
 		l.expect(c.answer, last)
+	}
+}
+
+// TestValueKeepsUpload: a value may use the memory of its upload. Changing it must not change a snapshot that has the parts.
+func TestValueKeepsUpload(t *testing.T) {
+	t.Parallel()
+	for _, duringSnapshot := range []bool{false, true} {
+		l, value := newPartsLog(t), strings.Repeat(longText, 10)
+		parts, last := inParts("a", Transaction(nil, nil, [][]byte{item("SET", "k", value), item("SETRANGE", "k", "0", "changed"),
+			item("APPEND", "k", strings.Repeat("x", 100)), item("SET", "next", "intact")}))
+		l.expect("OK", parts...)
+		want := l.image()
+		write, release, err := l.m.Snapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !duringSnapshot {
+			release()
+		}
+		l.ask("FLUSHALL") // no view sees the new database
+		l.expect("30100", last)
+		if got, _ := bulk(l.ask("GET", "k")); !strings.HasPrefix(got, "changed"+value[7:]) || !strings.Contains(l.ask("GET", "next"), "intact") {
+			t.Errorf("the values are %.20q and %s", got, l.ask("GET", "next"))
+		}
+		if duringSnapshot {
+			var got bytes.Buffer
+			if err := write(&got); err != nil || !bytes.Equal(got.Bytes(), want) {
+				t.Errorf("the snapshot has changed, or failed: %v", err)
+			}
+			release()
+		}
 	}
 }

@@ -122,11 +122,15 @@ func (m *Machine) NeedsSpace(item []byte) bool {
 // commands are ignored, except for internalHooks.countsAs. A script counts as a command with only the flag Write.
 func (m *Machine) HasFlag(item []byte, flag command.Flags) bool {
 	spec, args, _, err := m.readItem(item, nil)
-	if err != nil {
-		return false
-	}
+	return err == nil && m.commandHasFlag(spec, args, flag)
+}
+
+// commandHasFlag is HasFlag for a decoded item.
+func (m *Machine) commandHasFlag(spec *command.Spec, args [][]byte, flag command.Flags) bool {
 	h := hooksOf(spec)
 	switch {
+	case h.standsFor != nil:
+		return h.standsFor(args)&flag == flag
 	case h.script:
 		return flag == command.Write
 	case h.countsAs != 0:

@@ -140,7 +140,7 @@ func (st *state) freeze() *view {
 			v.keys += int64(db.Stored())
 		}
 	}
-	v.aux, v.recent = st.aux(), st.recent.Clone()
+	v.aux, v.uploads, v.recent = st.aux(), st.uploads.Freeze(), st.recent.Clone()
 	return v
 }
 

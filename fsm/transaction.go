@@ -31,20 +31,35 @@ func transactionCommands() []*command.Spec {
 // item applies items and answers with an array of their answers. Otherwise it answers with NullArray. author is the client, and
 // may be nil; see logitem.Header.
 func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte {
-	args := make([][]byte, 0, 2+len(items))
-	args = append(args, []byte(nameTransaction), watched)
-	return logitem.Header{Author: author}.Append(nil, append(args, items...))
+	d := DraftTransaction(author, watched, nil)
+	d.Args = append(d.Args, items...)
+	return d.Encode()
+}
+
+// DraftTransaction is Transaction for items that are not encoded yet.
+func DraftTransaction(author *logitem.Origin, watched []byte, items []logitem.Draft) logitem.Draft {
+	return logitem.Draft{Header: logitem.Header{Author: author}, Args: [][]byte{[]byte(nameTransaction), watched}, Inner: items}
+}
+
+// DraftScript is ForScript for an item that is not encoded yet.
+func DraftScript(user string, item logitem.Draft) logitem.Draft {
+	return logitem.Draft{Args: [][]byte{[]byte(nameScript), []byte(user)}, Inner: []logitem.Draft{item}}
 }
 
 // workWatched is the work, in units, of finding out whether a watched key has changed.
 const workWatched = 40
 
-func transactionCommand(ctx *commandContext) {
+// watchedUnchanged reports whether none of the keys that Vouch has returned has changed since.
+func (ctx *commandContext) watchedUnchanged(keys []byte) bool {
 	if ctx.CountsAll() {
-		ctx.Spend(int64(watch.CountKeys(ctx.Args[1])) * workWatched)
+		ctx.Spend(int64(watch.CountKeys(keys)) * workWatched)
 	}
-	watched, _ := ctx.state.readWatched(ctx.Args[1])
-	if !watched.Unchanged(&ctx.state.recent, ctx.state.lookup) {
+	watched, _ := ctx.state.readWatched(keys)
+	return watched.Unchanged(&ctx.state.recent, ctx.state.lookup)
+}
+
+func transactionCommand(ctx *commandContext) {
+	if !ctx.watchedUnchanged(ctx.Args[1]) {
 		ctx.Out.NullArray()
 		return
 	}
@@ -58,15 +73,23 @@ func transactionCommand(ctx *commandContext) {
 
 var errNested = errors.New("an item contains one that it must not contain")
 
+func (m *Machine) checkWatched(keys []byte) error {
+	if _, ok := watch.ReadKeys(keys, m.Databases(), 0); !ok {
+		return fmt.Errorf("the watched keys of a transaction: %w", logitem.ErrFormat)
+	}
+	return nil
+}
+
 // checkTransaction is CheckItem for the arguments of a transaction. It does not call Check for the commands, because the error of
 // a command is a part of the transaction's answer.
 func (m *Machine) checkTransaction(args [][]byte) error {
-	if _, ok := watch.ReadKeys(args[1], m.Databases(), 0); !ok {
-		return fmt.Errorf("the watched keys of a transaction: %w", logitem.ErrFormat)
+	if err := m.checkWatched(args[1]); err != nil {
+		return err
 	}
+	var room [][]byte
 	for _, item := range args[2:] {
-		spec, args, _, err := m.readItem(item, nil)
-		if err != nil {
+		spec, args, _, err := m.readItem(item, room[:0])
+		if room = args; err != nil {
 			return err
 		}
 		if hooksOf(spec).script {

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/scripts"
+	"github.com/redraftdb/redraft/fsm/upload"
 	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -19,6 +20,7 @@ var ErrSnapshotRunning = errors.New("a snapshot is being written already")
 // Apply; see keyspace.View.
 type view struct {
 	aux       [][2]string
+	uploads   upload.View
 	recent    watch.Changes
 	functions *scripts.Libraries
 	databases []numberedView // without empty databases
@@ -38,6 +40,7 @@ func (v *view) write(w io.Writer) error {
 	for _, kv := range v.aux {
 		out.Aux(kv[0], []byte(kv[1]))
 	}
+	v.uploads.Encode(func(head string) { out.Aux(auxUpload, []byte(head)) }, func(part string) { out.Aux(auxPart, []byte(part)) })
 	out.Aux(auxRecent, v.recent.Append(nil))
 	v.writeFunctions(out)
 	v.writeKeys(out)
@@ -114,8 +117,6 @@ func (st *state) aux() [][2]string {
 	for _, field := range st.scripts.Encode() {
 		out = append(out, [2]string{auxScript, field})
 	}
-	st.uploads.Encode(func(head string) { out = append(out, [2]string{auxUpload, head}) },
-		func(part string) { out = append(out, [2]string{auxPart, part}) })
 	return out
 }
 
@@ -179,5 +180,6 @@ func (m *Machine) release(v *view) {
 	}
 	m.mu.Lock()
 	m.frozen = nil
+	v.uploads.Release()
 	m.mu.Unlock()
 }

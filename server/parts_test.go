@@ -60,7 +60,7 @@ func TestRestoreInParts(t *testing.T) {
 		c.write(request("del", "k"), request("client", "reply", "skip"), restore, request("strlen", "k"))
 		c.expectReplies(":1", ":3500000")
 		c.write(request("multi"), restore, request("exec"), strings.Replace(restore, "01234", "43210", 1))
-		c.expectReplies("+OK", "-"+errs.ItemLength, "-"+errs.ExecAbort, "-BUSYKEY Target key name already exists.")
+		c.expectReplies("+OK", "+QUEUED", "[-BUSYKEY Target key name already exists.]", "-BUSYKEY Target key name already exists.")
 		c.write(request("del", "k"), strings.Replace(restore, "01234", "43210", 1))
 		c.expectReplies(":1", "-ERR DUMP payload version or checksum are wrong")
 	}

@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 func TestPipelineKeepsOrder(t *testing.T) {
@@ -108,8 +106,8 @@ func TestLargeRepliesAndItems(t *testing.T) {
 	if got := c.read(); got != "+PONG" {
 		t.Fatalf("got %s, want +PONG", got)
 	}
-	c.expect("SET k "+big+big+big, "-"+errs.ItemLength)
-	c.expect("STRLEN k", ":900000")
+	c.expect("SET k "+big+big+big, "+OK")
+	c.expect("STRLEN k", ":2700000")
 	c.send("SET a "+big, "SET b "+big, "STRLEN b")
 	for _, want := range []string{"+OK", "+OK", ":900000"} {
 		if got := c.read(); got != want {

@@ -18,7 +18,7 @@ func (s *Server) newMigrator() *migrator.Migrator {
 		Machine:  s.node.Machine,
 		Log:      s.node.Log,
 		Fatal:    s.node.Fatal,
-		MaxItem:  s.node.Settings.MaxItem,
+		MaxItem:  core.SmallItem,
 		Settings: s.sourceSettings,
 		ShowLoad: s.ShowLoad,
 		Leads:    func() bool { return s.node.Ready.Load() && s.node.Leads() },

@@ -64,7 +64,7 @@ const (
 	AlwaysTouch
 	// KeepCaching: does not end the effect of CLIENT CACHING on the next command (the subcommands of CLIENT).
 	KeepCaching
-	// Large: may be longer than an entry of the log, outside of transactions and scripts; it goes through the log in parts (RESTORE).
+	// Large: may be longer than max-item-bytes even below feature level 8, outside of transactions and scripts (RESTORE).
 	Large
 	// WholeDatabase: a write that deletes or swaps whole databases. The node that a client sends it to notes that in its log (FLUSHALL).
 	WholeDatabase

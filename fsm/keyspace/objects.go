@@ -16,6 +16,8 @@ type objects struct {
 	free    []uint32 // numbers without an object
 	retired []uint32 // dropped, but a view sees them
 
+	offered []byte // see Database.Offer
+
 	bytes        int64 // memory of the objects outside of the arena
 	retiredBytes int64 // the same of those that only a view sees
 }

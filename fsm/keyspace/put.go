@@ -12,7 +12,7 @@ import (
 func (db *Database) put(key []byte, k Encoding, v []byte, deadline int64) {
 	ref, found := db.Find(key)
 	if !fits(key, len(v)) {
-		db.putAt(ref, found, key, k, object{value: bigcopy.Append([]byte{}, v)}, deadline)
+		db.putAt(ref, found, key, k, object{value: db.objects.own(v)}, deadline)
 		return
 	}
 	if found && db.overwrite(ref, k, v, deadline) {

@@ -10,6 +10,7 @@ package upload
 import (
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/wire"
@@ -48,10 +49,22 @@ func (p Part) valid() bool {
 
 type upload struct {
 	id       string
-	size     int64    // when it is complete
-	received int64    // the length of all parts
-	deadline int64    // when it is dropped
-	parts    []string // strings do not change, so a snapshot can use them without a copy
+	size     int64  // when it is complete
+	deadline int64  // when it is dropped
+	data     []byte // the parts so far. Only appending changes it, so a View can use it without a copy
+	checksum uint32 // of data
+	views    int    // that use data
+}
+
+func (u *upload) received() int64 { return int64(len(u.data)) }
+
+// append adds bytes. Usually the first part reserves room for all, so that the last item need not join them while everybody waits.
+func (u *upload) append(b []byte) {
+	const ahead = 4096 // limits what a short part with a wrong size can reserve
+	if need := len(u.data) + len(b); need > cap(u.data) {
+		u.data = bigcopy.Append(bigcopy.Reserve(int(min(u.size, ahead*int64(need)))), u.data)
+	}
+	u.data, u.checksum = append(u.data, b...), crc32.Update(u.checksum, crc32.IEEETable, b)
 }
 
 // A Set holds the uploads that have begun. The zero value is empty.
@@ -78,12 +91,12 @@ func (s *Set) Add(p Part, now, limit int64) error {
 	}
 	u := s.uploads[i]
 	switch end := p.Offset + int64(len(p.Data)); {
-	case p.Size != u.size || p.Offset < u.received && end > u.received:
+	case p.Size != u.size || p.Offset < u.received() && end > u.received():
 		return ErrInvalid
-	case p.Offset > u.received:
+	case p.Offset > u.received():
 		return ErrMissing
-	case p.Offset == u.received:
-		u.parts, u.received = append(u.parts, string(p.Data)), end
+	case p.Offset == u.received():
+		u.append(p.Data)
 	}
 	u.deadline = now + Patience
 	return nil
@@ -106,23 +119,29 @@ func (s *Set) admit(p Part, limit int64) error {
 	return nil
 }
 
-// Take removes an upload, and returns its bytes. It returns nil if there is no such upload, or if it is not complete.
-func (s *Set) Take(id string) []byte {
+// A Whole is a complete upload.
+type Whole struct {
+	Data     []byte
+	Checksum uint32 // the CRC-32 (IEEE) of Data
+	Shared   bool   // a View uses Data, so it must not be changed. This differs between nodes
+}
+
+// Finish removes an upload, and returns it. Data is nil if there is no such upload, or if it is not complete.
+func (s *Set) Finish(id string) Whole {
 	i := s.index(id)
 	if i < 0 {
-		return nil
+		return Whole{}
 	}
 	u := s.uploads[i]
 	s.Drop(id)
-	if u.received < u.size {
-		return nil
+	if u.received() < u.size {
+		return Whole{}
 	}
-	whole := make([]byte, 0, u.size)
-	for _, part := range u.parts {
-		whole = bigcopy.Append(whole, part)
-	}
-	return whole
+	return Whole{Data: u.data, Checksum: u.checksum, Shared: u.views > 0}
 }
+
+// Take is Finish for a caller that only reads the bytes.
+func (s *Set) Take(id string) []byte { return s.Finish(id).Data }
 
 // Drop removes an upload, if it is there.
 func (s *Set) Drop(id string) {
@@ -147,20 +166,50 @@ func (s *Set) NextDeadline() (at int64) {
 // Bytes returns the length of all parts.
 func (s *Set) Bytes() (n int64) {
 	for _, u := range s.uploads {
-		n += u.received
+		n += u.received()
 	}
 	return n
 }
 
-// Encode calls head for each upload, and then part for each of its parts. The parts are not copied. DecodeHead and DecodePart
-// rebuild the Set from the same sequence.
+// A View is a Set as it was when Freeze was called. It can be encoded while the Set changes.
+type View struct {
+	frozen    Set
+	originals []*upload
+}
+
+// Freeze returns a View. It copies no parts.
+func (s *Set) Freeze() View {
+	v := View{originals: slices.Clone(s.uploads)}
+	for _, u := range s.uploads {
+		u.views++
+		v.frozen.uploads = append(v.frozen.uploads, new(*u))
+	}
+	return v
+}
+
+// Encode is Set.Encode.
+func (v *View) Encode(head, part func(text string)) { v.frozen.Encode(head, part) }
+
+// Release ends the View. It counts as a change of the Set.
+func (v *View) Release() {
+	for _, u := range v.originals {
+		u.views--
+	}
+	*v = View{}
+}
+
+// encodedPart is the length of the parts of Encode, in bytes.
+const encodedPart = 1 << 20
+
+// Encode calls head for each upload, and then part for its bytes, piece by piece. DecodeHead and DecodePart rebuild the Set from the
+// same sequence.
 func (s *Set) Encode(head, part func(text string)) {
 	for _, u := range s.uploads {
 		b := wire.AppendBytes(nil, u.id)
 		b = binary.AppendUvarint(b, uint64(u.size))
 		head(string(binary.AppendUvarint(b, uint64(u.deadline))))
-		for _, p := range u.parts {
-			part(p)
+		for p := range slices.Chunk(u.data, encodedPart) {
+			part(string(p))
 		}
 	}
 }
@@ -182,9 +231,9 @@ func (s *Set) DecodePart(text string) error {
 		return ErrInvalid
 	}
 	u := s.uploads[len(s.uploads)-1]
-	if int64(len(text)) > u.size-u.received {
+	if int64(len(text)) > u.size-u.received() {
 		return ErrInvalid
 	}
-	u.parts, u.received = append(u.parts, text), u.received+int64(len(text))
+	u.append([]byte(text))
 	return nil
 }

@@ -101,7 +101,7 @@ type Config struct {
 	Incarnation     uint64 // new at each start, and not 0
 	ReadOnlyReplica bool   // the node was started as one
 	Archives        bool   // the node has an archive-dir
-	MaxItem         int    // max-item-bytes
+	MaxItem         int    // bytes of an item; a longer one goes in parts
 	Cluster         Cluster
 	Root            *fsm.Machine // the machine of group 0
 	Log             *slog.Logger

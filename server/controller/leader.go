@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
@@ -28,7 +27,7 @@ func (hc *hostedCopy) copyShared(ctx context.Context) error {
 		return nil
 	}
 	item, _ := hc.Root.SharedItem()
-	parts, last := fsm.Split(fmt.Sprintf("%s-%x-shared-%d", hc.NodeID, hc.Incarnation, hc.uploads.Add(1)), item, hc.MaxItem)
+	parts, last := hc.Root.Split(fmt.Sprintf("%s-%x-shared-%d", hc.NodeID, hc.Incarnation, hc.uploads.Add(1)), item, hc.MaxItem)
 	for part := range parts {
 		if err := hc.apply(ctx, hc.number, part); err != nil {
 			return err

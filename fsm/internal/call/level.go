@@ -37,6 +37,7 @@ const (
 	// LevelSizes lets commands, scripts and keys be as large as in Redis.
 	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/defaults.go), and the limit of an entry does not.
 	//     The error for too much work names the limit and the size.
+	//   - Any write may come in parts. The parts name its class, and the last item the watched keys (fsm/parts.go).
 	LevelSizes = 8
 )
 

@@ -208,8 +208,8 @@ func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.
 			return
 		}
 	}
-	if size > int64(dbg.Node.Settings.MaxItem)/2 {
-		out.Error(errs.ItemLength)
+	if limit := dbg.Node.Machine.ProtoMaxBulk(); size > max(limit, int64(dbg.Node.Settings.MaxItem)/2) {
+		out.Error(errs.TooLong(fsm.ParamProtoMaxBulk, size, limit))
 		return
 	}
 	if text := caller.AwaitCluster(); text != "" {

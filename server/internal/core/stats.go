@@ -31,6 +31,7 @@ type Stats struct {
 
 	MemoryAtStart int64        // bytes of the heap in use when the server was created; 0 if the process also runs other things
 	ClientMemory  atomic.Int64 // bytes, as of the last tick
+	Uploaded      atomic.Int64 // bytes of clients' commands that the machines have as parts, too
 
 	ACLLog        stats.ACLLog
 	Slowlog       stats.Slowlog

@@ -3,9 +3,7 @@ package core
 import (
 	"slices"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/server/internal/commands"
 )
 
 // The limits of a proposal that the node makes on its own account.
@@ -42,9 +40,4 @@ func (n *Node) DeclaresWrite(spec *command.Spec, args [][]byte) bool {
 	}
 	hint := n.Machine.HintScript(spec, args)
 	return hint.Declared && !hint.ReadsOnly
-}
-
-// TakesParts reports whether a command may be longer than max-item-bytes, because it can go through the log in parts.
-func (n *Node) TakesParts(e *commands.Info) bool {
-	return e.Spec.Is(command.Large) && n.Machine.HasLevel(fsm.LevelMigration)
 }

@@ -19,7 +19,7 @@ func (s *Set) NewController(c core.Cluster, anyClusterMode func(context.Context)
 		Incarnation:     s.node.Incarnation,
 		ReadOnlyReplica: s.node.Config.Bool("replica"),
 		Archives:        s.node.Config.Get("archive-dir") != "",
-		MaxItem:         s.node.Settings.MaxItem,
+		MaxItem:         core.SmallItem,
 		Cluster:         c,
 		Root:            s.node.Machine,
 		Log:             s.node.Log,

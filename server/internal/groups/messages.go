@@ -153,7 +153,7 @@ func (g *Copy) passOn(p fsm.Publication) {
 	item, q := fsm.PassOn(p), &g.passing
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.bytes+len(item) > passBytes || len(item) > g.node.Settings.MaxItem {
+	if q.bytes >= passBytes {
 		q.dropped++
 	} else {
 		q.items, q.bytes = append(q.items, item), q.bytes+len(item)
@@ -188,16 +188,24 @@ func (q *passQueue) take() (items [][]byte, dropped int) {
 	return items, dropped
 }
 
+// proposeMessages proposes a result of passQueue.take to group 0.
+func (g *Copy) proposeMessages(items [][]byte) (err error) {
+	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout()+core.TimeFor(len(items[0])))
+	defer cancel()
+	if g.node.NeedsParts(len(items[0])) { // then it is the only one
+		_, err = g.set.proposeInParts(ctx, core.RootGroup, items[0])
+	} else {
+		_, _, err = g.set.ProposeTo(ctx, core.RootGroup, items...)
+	}
+	return err
+}
+
 // passMessagesOn proposes the queued messages to group 0, in their order, until the node gives up the group.
 func (g *Copy) passMessagesOn() {
 	for failing := false; ; {
 		items, lost := g.passing.take()
-		if len(items) > 0 {
-			ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout())
-			if _, _, err := g.set.ProposeTo(ctx, core.RootGroup, items...); err != nil {
-				lost += len(items)
-			}
-			cancel()
+		if len(items) > 0 && g.proposeMessages(items) != nil {
+			lost += len(items)
 		}
 		if lost > 0 && !failing {
 			g.node.Log.Warn("subscribers at nodes that are not members of a group miss messages: group 0 does not take them in time",

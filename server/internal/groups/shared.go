@@ -1,24 +1,19 @@
 package groups
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster/panics"
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/internal/core"
-	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // sharedCopies is what a node knows of the copies of the shared state that its sessions have proposed.
 type sharedCopies struct {
 	version atomic.Uint64 // the last version that Share has proposed to all data groups, successfully or not
-	uploads atomic.Uint64 // for the ids of items in parts
 }
 
 // Share proposes the shared state to all data groups at once, unless it has done so for this version. It waits for at most request-timeout.
@@ -46,7 +41,7 @@ func (s *Set) copyShared(ctx context.Context, number int, item []byte, version u
 		if g != nil && g.Machine.SharedVersion() >= version {
 			return
 		}
-		index, err := s.proposeShared(ctx, number, item)
+		index, err := s.proposeInParts(ctx, number, item)
 		if err == nil && g != nil {
 			g.Acknowledged.Add(index)
 		}
@@ -58,27 +53,6 @@ func (s *Set) copyShared(ctx context.Context, number int, item []byte, version u
 			return
 		}
 	}
-}
-
-// proposeShared proposes the item with the shared state to a data group, in parts if it is large. It returns the index of the entry.
-func (s *Set) proposeShared(ctx context.Context, number int, item []byte) (index uint64, err error) {
-	propose := func(item []byte) (err error) {
-		var answer []byte
-		if answer, index, err = s.ProposeTo(ctx, number, item); err == nil && bytes.HasPrefix(answer, []byte("-")) {
-			err = errors.New(output.FirstLine(answer))
-		}
-		return err
-	}
-	id := fmt.Sprintf("%s-%x-copy-%d", s.node.ID, s.node.Incarnation, s.sharedCopies.uploads.Add(1))
-	parts, last := fsm.Split(id, item, s.node.Settings.MaxItem)
-	for part := range parts {
-		if err := propose(part); err != nil {
-			_ = propose(fsm.DropParts(id)) // if this fails too, the group drops the parts a minute later
-			return 0, err
-		}
-	}
-	err = propose(last)
-	return index, err
 }
 
 // UsersChangedAt returns the index in group 0 of the last change of users that this node knows of. This node's copy of group 0 may be

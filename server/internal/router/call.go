@@ -4,6 +4,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
@@ -82,7 +83,7 @@ func (c *Call) Writes() bool { return c.has(writes) }
 
 // Waits reports whether the call may take long, for example because it waits for data. No command should be authorized behind it before it
 // is answered.
-func (c *Call) Waits() bool { return c.kind == taskKind }
+func (c *Call) Waits() bool { return c.kind == taskKind || c.size > core.SmallItem }
 
 // Rejected reports whether the call has not run because the cluster is short of memory, disk space or replicas.
 func (c *Call) Rejected() bool { return errs.IsShortage(c.Failure) }
@@ -93,9 +94,6 @@ func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool)
 	switch e.RouteOf(c.node.Machine, args) {
 	case commands.AsWrite:
 		call.kind, call.traits = writeKind, writes|logged
-		if call.size > c.node.Settings.MaxItem && c.node.TakesParts(e) {
-			call.kind, call.traits, call.task = taskKind, writes, largeWrite
-		}
 	case commands.AsScript:
 		call.kind = scriptKind
 		if e.Writes() {

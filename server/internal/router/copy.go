@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
@@ -28,10 +29,11 @@ func (t *copyTarget) open(b *batch, g *groups.Copy) *copyTarget {
 }
 
 func (t *copyTarget) release() {
+	t.upload.end()
 	if t.batch.request.rules.in == nil {
 		t.copy.Exit()
 	}
-	t.copy, t.sent, t.query = nil, nil, nil
+	t.copy, t.sent, t.query, t.upload = nil, nil, nil, nil
 }
 
 func (t *copyTarget) advance(call *Call) (mustSend bool) {
@@ -79,7 +81,7 @@ func (t *copyTarget) send() {
 func (t *copyTarget) begin() {
 	r, c := t.batch.request, t.client
 	if r.ctx == nil {
-		r.ctx = c.Delays.beginProposal(c.node.Settings.RequestTimeout() + r.rules.extraWait)
+		r.ctx = c.Delays.beginProposal(c.node.Settings.RequestTimeout() + core.TimeFor(r.size))
 	}
 	t.started, t.changed = c.node.Stats.Latencies.Start(), t.copy.NextLeaderChange()
 }

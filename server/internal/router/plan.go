@@ -68,7 +68,7 @@ func (r *Request) plan() {
 		} else if call.slot >= 0 || call.kind == scriptKind {
 			call.group = core.RootGroup // an earlier round may have had another map
 		}
-		if !r.rules.whole && (call.kind == taskKind || spread && r.concernsOtherGroups(call)) {
+		if !r.rules.whole && (call.Waits() || spread && r.concernsOtherGroups(call)) {
 			if i == r.next {
 				r.planAlone(call, spread)
 			}

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -21,6 +20,7 @@ type proposing struct {
 	proposal *groups.Proposal // nil until it is needed. After an unknown outcome it belongs to the entry, and so does items
 	items    []byte           // the items of the proposal that are made from arguments, concatenated
 	sent     []*Call          // the calls of the proposal
+	upload   *upload          // of the only call, if that is too large for an entry; otherwise nil
 	lent     *Call            // the last call whose reply is in the proposal's output
 
 	moment  groups.Moment   // before the proposal
@@ -134,30 +134,50 @@ func (t *copyTarget) redirect(calls []*Call) (done bool) {
 	return done
 }
 
-// encodeNested sets the items of scripts and transactions. It returns the calls that can still be proposed together, because these items
-// may turn out larger than expected, and their calls may end without one.
+// encodeNested sets the items of scripts and transactions, and uploads a call that is too large for an entry. It returns the calls that
+// can still be proposed together, because these items may turn out larger than expected, and their calls may end without one.
 func (t *copyTarget) encodeNested(calls []*Call) []*Call {
-	c, end, size := t.client, 0, 0
+	node, end, size := t.client.node, 0, 0
 	for i, call := range calls {
-		switch call.kind {
-		case scriptKind:
-			call.item = t.scriptItem(call)
-		case transactionKind:
-			call.item = t.transactionItem(call)
-		}
-		call.size = cmp.Or(len(call.item), call.size)
-		if call.size > c.node.Settings.MaxItem && call.kind != writeKind && call.has(logged) {
-			call.fail(errs.ItemLength)
+		var whole logitem.Draft
+		nested := call.kind == scriptKind || call.kind == transactionKind
+		if nested || node.NeedsParts(call.size) {
+			whole = t.draft(call)
+			call.size = whole.Len()
 		}
 		size += call.size
-		if i > 0 && size > proposalBytes || call.state == answered {
-			break
+		switch {
+		case i > 0 && size > proposalBytes || call.state == answered:
+			return calls[:end]
+		case node.NeedsParts(call.size):
+			if t.startUpload(call, whole); call.state != waiting {
+				return nil
+			}
+			return calls[:1]
+		case nested:
+			call.item = whole.Encode()
 		}
 		if call.has(logged) {
 			end = i + 1
 		}
 	}
 	return calls[:end]
+}
+
+// draft returns the item of a call. It answers a transaction whose watched keys have changed.
+func (t *copyTarget) draft(call *Call) logitem.Draft {
+	c := t.client
+	switch {
+	case call.kind == transactionKind:
+		return t.draftTransaction(call)
+	case call.kind == scriptKind:
+		script := scriptCache{c, t.copy}.prepare(call, false)
+		return fsm.DraftScript(c.Rights.User, logitem.Draft{Header: c.itemHeader(script), Args: script.Args})
+	case call.item != nil:
+		h, args, _ := logitem.Read(call.item, nil) // this node has made it
+		return logitem.Draft{Header: h, Args: args}
+	}
+	return logitem.Draft{Header: c.itemHeader(call), Args: call.Args}
 }
 
 // fillProposal makes the proposal of the calls in sent.
@@ -192,6 +212,8 @@ const countEvery = 16
 func (t *copyTarget) encode(call *Call, following int) []byte {
 	start := len(t.items)
 	switch {
+	case t.upload != nil:
+		return t.upload.last
 	case call.item == nil:
 		h := t.client.itemHeader(call)
 		h.Travels, h.Following = call.kind == readKind, following

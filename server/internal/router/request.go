@@ -41,12 +41,11 @@ type Request struct {
 
 // rules say where the calls of a request may run, and which are repeated.
 type rules struct {
-	in         *groups.Copy  // if not nil, all calls run in this copy, which the caller has entered. They do not follow their slots
-	atWatcher  bool          // the calls run only at the member that watches the client's keys
-	once       bool          // a call that would have to wait for a slot or a leader ends as Refused
-	whole      bool          // no call is split or runs alone, for example because all are parts of one command
-	idempotent bool          // a call is also repeated if its outcome is unknown
-	extraWait  time.Duration // added to request-timeout for a proposal
+	in         *groups.Copy // if not nil, all calls run in this copy, which the caller has entered. They do not follow their slots
+	atWatcher  bool         // the calls run only at the member that watches the client's keys
+	once       bool         // a call that would have to wait for a slot or a leader ends as Refused
+	whole      bool         // no call is split or runs alone, for example because all are parts of one command
+	idempotent bool         // a call is also repeated if its outcome is unknown
 }
 
 // NewRequest returns an empty request, whose replies go to the client's output.

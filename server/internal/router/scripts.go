@@ -69,13 +69,6 @@ func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	}
 }
 
-// scriptItem returns the item of a command that runs a script.
-func (t *copyTarget) scriptItem(call *Call) []byte {
-	c, g := t.client, t.copy
-	script := scriptCache{c, g}.prepare(call, false)
-	return fsm.ForScript(c.Rights.User, c.itemHeader(script).Append(make([]byte, 0, call.size), script.Args))
-}
-
 // scriptSeesShard reports whether a call runs a script whose commands on all keys may cover only its group. A member does not know the
 // mode of a relayed client.
 func (c *Client) scriptSeesShard(call *Call) bool {

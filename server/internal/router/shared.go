@@ -17,7 +17,7 @@ import (
 func (t *copyTarget) shareChange(call *Call) {
 	c := t.client
 	set, isShared := c.router.groups, call.is(command.AllGroups)
-	if call.state != answered || !isShared && (call.item == nil || !c.node.Machine.ConcernsAllGroups(call.item)) {
+	if call.state != answered || !c.changesShared(call) {
 		return
 	}
 	if c.AwaitOwnWrites(set.Root) == "" {
@@ -29,4 +29,12 @@ func (t *copyTarget) shareChange(call *Call) {
 			call.Reply = out.Buf
 		}
 	}
+}
+
+// changesShared reports whether a call may change the shared state.
+func (c *Client) changesShared(call *Call) bool {
+	if call.Info == nil {
+		return c.node.Machine.ConcernsAllGroups(call.item)
+	}
+	return call.anyCommand(func(c *Call) bool { return c.is(command.AllGroups) })
 }

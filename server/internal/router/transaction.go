@@ -87,13 +87,13 @@ func (c *Call) firstWrite() *Call {
 	return &c.Queue[slices.IndexFunc(c.Queue, func(q Call) bool { return q.Info.Writes() })]
 }
 
-// transactionItem returns the item of a transaction that writes. If a watched key has changed, it answers the call instead.
+// draftTransaction returns the item of a transaction that writes. If a watched key has changed, it answers the call instead.
 //
 // A client cannot repeat a part of a transaction. So in a data group the item contains the source of each script once, whatever the group
 // has cached.
-func (t *copyTarget) transactionItem(call *Call) []byte {
+func (t *copyTarget) draftTransaction(call *Call) logitem.Draft {
 	c, g := t.client, t.copy
-	items, room, tracked := make([][]byte, len(call.Queue)), make([]byte, 0, call.size), false
+	items, tracked := make([]logitem.Draft, len(call.Queue)), false
 	digests := map[string]bool{}
 	for i := range call.Queue {
 		q := &call.Queue[i]
@@ -101,20 +101,23 @@ func (t *copyTarget) transactionItem(call *Call) []byte {
 			digests[string(q.Args[1])] = q.Spec.Script == command.ByDigest
 			q = scriptCache{c, g}.prepare(q, true)
 		}
-		h, start := c.itemHeader(q), len(room)
+		h := c.itemHeader(q)
 		h.Author, tracked = nil, tracked || h.Tracked
-		room = h.Append(room, q.Args)
-		items[i] = room[start:]
+		items[i] = logitem.Draft{Header: h, Args: q.Args}
 		if q.Route == commands.AsScript {
-			items[i] = fsm.ForScript(c.Rights.User, items[i])
+			items[i] = fsm.DraftScript(c.Rights.User, items[i])
 		}
 	}
-	watched, same := g.Machine.Vouch(&c.watch.keys)
-	if !same {
-		call.answer(c.nullArray())
-		return nil
+	watched, _ := t.vouch(call)
+	return fsm.DraftTransaction(c.Author(tracked), watched, items)
+}
+
+// vouch returns the watched keys for the item of a transaction. If one of them has changed, it answers the call.
+func (t *copyTarget) vouch(call *Call) (watched []byte, same bool) {
+	if watched, same = t.copy.Machine.Vouch(&t.client.watch.keys); !same {
+		call.answer(t.client.nullArray())
 	}
-	return fsm.Transaction(c.Author(tracked), watched, items)
+	return watched, same
 }
 
 // readTransaction is the Task that runs a transaction without writes, under one lock and at the client's consistency level.

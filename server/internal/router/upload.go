@@ -1,47 +1,95 @@
 package router
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// appliedPerSecond is how many bytes of a large write a slow node applies in a second. The resulting time is added to request-timeout.
-const appliedPerSecond = 2 << 20
+// An upload brings an item that is too large for an entry into the log, in parts (fsm.Upload). These are replicated state, so it does not
+// matter if the leader changes between them. Then the last item is proposed in the place of the call, like any other.
+//
+// An upload belongs to one round. If the call is refused, the next round begins a new one, because the slot may have moved.
+type upload struct {
+	client *Client
+	copy   *groups.Copy
+	call   *Call
+	id     string
+	sent   int    // bytes of the parts that may be in the log
+	last   []byte // nil until all parts are applied
+}
 
-// largeWrite is the Task of a write that is too large for an entry. It uploads the item in parts (fsm.Split). These are replicated state,
-// so it does not matter if the leader changes between them. A part does no harm if it is applied twice.
-func largeWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-	id := fmt.Sprintf("%s-%x-%d-%d", c.node.ID, c.node.Incarnation, c.ID, c.nextSerial())
-	parts, last := fsm.Split(id, c.itemHeader(call).Append(nil, call.Args), c.node.Settings.MaxItem)
-	begun := false
-	for part := range parts {
-		result := c.do(rules{in: g, idempotent: true}, itemCall(call.Info, call.Args, part))
-		if result.Failure != "" || output.ErrorText(result.Reply) != "" {
-			result.writeTo(out)
-			if begun {
-				dropUpload(c, g, id, result.Failure)
-			}
-			return
-		}
-		begun = true
+// startUpload sends the parts of a call. If that fails, the call gets its result, or is refused.
+func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
+	c := t.client
+	if text := c.node.SizeError(call.Info, call.size); text != "" {
+		call.fail(text)
+		return
 	}
-	result := c.do(rules{in: g, extraWait: time.Duration(call.size/appliedPerSecond) * time.Second}, itemCall(call.Info, call.Args, last))
-	result.writeTo(out)
-	if result.Failure != "" && !result.Refused {
-		dropUpload(c, g, id, result.Failure)
+	c.conn.HandOff()
+	u := &upload{client: c, copy: t.copy, call: call, id: fmt.Sprintf("%s-%x-%d-%d", c.node.ID, c.node.Incarnation, c.ID, c.nextSerial())}
+	t.upload = u
+	// The machine remembers changes only for a short time, which the parts may outlast. So the last item names the watched keys.
+	watchesLast := call.kind == transactionKind && len(whole.Args[1]) <= proposalBytes
+	if watchesLast {
+		whole = fsm.DraftTransaction(whole.Author, nil, whole.Inner)
+	}
+	items := c.node.Machine.NewUpload(u.id, whole)
+	if !u.sendParts(items, rules{in: t.copy, idempotent: true, once: t.batch.request.rules.once}) {
+		return
+	}
+	if !watchesLast {
+		u.last = items.Last(nil)
+	} else if watched, same := t.vouch(call); same {
+		u.last = items.Last(watched)
 	}
 }
 
-// dropUpload frees the memory of an upload whose write has failed. It does not try if the cluster has just failed to answer in time. In
-// that case, and if the attempt fails, the machine drops the upload a minute later.
-func dropUpload(c *Client, g *groups.Copy, id, failure string) {
-	if failure != errs.NoLeader && failure != errs.MovingOn && failure != errs.Uncertain {
-		c.conn.HandOff()
-		g.TryItem(fsm.DropParts(id)) // as an item of the node: the client may just have lost its rights
+// sendParts reports whether all parts were applied.
+func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
+	c, began := u.client, time.Now()
+	if !u.copy.BeginUpload() {
+		c.Delays.Add(began)
+		u.call.refuse(errs.NoLeader)
+		return false
+	}
+	defer u.copy.EndUpload()
+	for part := range items.Parts {
+		result := c.do(how, itemCall(nil, nil, part))
+		text := cmp.Or(result.Failure, output.ErrorText(result.Reply))
+		switch {
+		case text == "":
+			u.sent += len(part)
+			c.node.Stats.Uploaded.Add(int64(len(part)))
+			continue
+		case result.Refused || text == fsm.UploadsFull:
+			u.call.refuse(text)
+		default:
+			u.call.fail(text)
+		}
+		return false
+	}
+	return true
+}
+
+// end drops the parts, unless the last item has used them or may still do so. u may be nil.
+func (u *upload) end() {
+	if u == nil || u.sent == 0 {
+		return
+	}
+	defer u.client.node.Stats.Uploaded.Add(-int64(u.sent))
+	switch failure := u.call.Failure; {
+	case u.last != nil && u.call.state == answered && (failure == "" || failure == errs.Uncertain):
+	case failure == errs.NoLeader || failure == errs.MovingOn: // the client should not wait for that
+		u.client.node.Go(func() { u.copy.DropUpload(u.id) })
+	default:
+		u.client.conn.HandOff()
+		u.copy.DropUpload(u.id)
 	}
 }

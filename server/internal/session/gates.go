@@ -88,8 +88,8 @@ func multiGate(s *session, e *commands.Info, _ [][]byte) string {
 }
 
 func sizeGate(s *session, e *commands.Info, args [][]byte) string {
-	if e.Writes() && logitem.Size(args) > s.node.Settings.MaxItem && !s.node.TakesParts(e) {
-		return errs.ItemLength
+	if e.Writes() {
+		return s.node.SizeError(e, logitem.Size(args))
 	}
 	return ""
 }

@@ -48,7 +48,7 @@ func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
 	if limit > 0 && all > limit {
 		all -= h.evictClients(sizes, all-limit)
 	}
-	h.node.Stats.ClientMemory.Store(all)
+	h.node.Stats.ClientMemory.Store(max(0, all-h.node.Stats.Uploaded.Load())) // a large command counts once, as in Redis
 	h.node.Stats.Buffers.Sample(now, largest)
 }
 

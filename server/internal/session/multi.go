@@ -4,10 +4,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // A transaction holds the commands that a session has queued since MULTI, until EXEC runs them. Only the session uses it. The
@@ -49,10 +51,9 @@ func (s *session) endMulti() transaction {
 func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	t := &s.multi
 	size := logitem.Size(args)
-	text := ""
+	text := s.queueSizeError(t.size + size)
 	switch {
-	case t.size+size > s.node.Settings.MaxItem:
-		text = errs.ItemLength
+	case text != "":
 	case e.Writes() && t.broken: // the wait for a leader may have taken too long already
 		text = s.host.groups.Root.RefusesWrite(e, args)
 	case e.Writes():
@@ -64,6 +65,9 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 		return
 	}
 	if !t.broken {
+		if size > core.SmallItem {
+			s.turnLock.handOff() // the copy takes long
+		}
 		t.size += size
 		t.queue = append(t.queue, queued{Info: e, db: t.db, args: cloneArgs(args)})
 		s.status.queued.Store(int32(len(t.queue)))
@@ -80,17 +84,30 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	}
 }
 
+// queueSizeError returns the error for a transaction of size bytes that is too long, or "". As in Redis, the queue counts as a part of
+// the query buffer.
+func (s *session) queueSizeError(size int) string {
+	if size <= s.node.Settings.MaxItem {
+		return ""
+	}
+	const parameter = "client-query-buffer-limit"
+	if limit := s.node.Config.Int(parameter); int64(size) > limit {
+		return errs.TooLong(parameter, int64(size), limit)
+	}
+	return s.node.SizeError(nil, size)
+}
+
 // cloneArgs copies arguments out of the query buffer, which later commands overwrite.
 func cloneArgs(args [][]byte) [][]byte {
 	size := 0
 	for _, a := range args {
 		size += len(a)
 	}
-	room := make([]byte, 0, size)
+	room := bigcopy.Reserve(size)
 	clone := make([][]byte, len(args))
 	for i, a := range args {
 		at := len(room)
-		room = append(room, a...)
+		room = bigcopy.Append(room, a)
 		clone[i] = room[at:len(room):len(room)]
 	}
 	return clone

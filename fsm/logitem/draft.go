@@ -1,0 +1,89 @@
+package logitem
+
+import (
+	"encoding/binary"
+	"iter"
+	"math/bits"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+// A Draft is an item that is not encoded yet. It refers to its arguments, so a large item can be encoded part by part, without a copy
+// of the whole.
+type Draft struct {
+	Header
+	Args  [][]byte // the command's name first
+	Inner []Draft  // items that are further arguments, behind Args
+}
+
+// headerRoom is enough for most headers.
+const headerRoom = 96
+
+// Len returns the length of the item.
+func (d *Draft) Len() int {
+	var room [headerRoom]byte
+	n := len(d.appendHead(room[:0]))
+	for _, a := range d.Args {
+		n += withLength(len(a))
+	}
+	for i := range d.Inner {
+		n += withLength(d.Inner[i].Len())
+	}
+	return n
+}
+
+// withLength returns the size of a byte string of n bytes.
+func withLength(n int) int { return (bits.Len(uint(n)|1)+6)/7 + n }
+
+func (d *Draft) appendHead(dst []byte) []byte {
+	return d.appendHeader(dst, uint64(len(d.Args)+len(d.Inner)))
+}
+
+// Encode returns the item.
+func (d *Draft) Encode() []byte {
+	n := d.Len()
+	e := encoder{buf: make([]byte, 0, n), limit: n}
+	e.item(d)
+	return e.buf
+}
+
+// Parts yields the item in parts of size bytes. Only the last one may be shorter. A part is valid until the next one.
+func (d *Draft) Parts(size int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		e := encoder{buf: make([]byte, 0, size), limit: size, yield: yield}
+		if e.item(d); !e.stopped {
+			yield(e.buf)
+		}
+	}
+}
+
+// An encoder writes items to a buffer. It passes the buffer to yield when more than limit bytes would be in it.
+type encoder struct {
+	buf     []byte
+	limit   int
+	yield   func([]byte) bool
+	stopped bool // yield has returned false
+}
+
+func (e *encoder) item(d *Draft) {
+	var room [headerRoom]byte
+	e.write(d.appendHead(room[:0]))
+	for _, a := range d.Args {
+		e.write(binary.AppendUvarint(room[:0], uint64(len(a))))
+		e.write(a)
+	}
+	for i := range d.Inner {
+		e.write(binary.AppendUvarint(room[:0], uint64(d.Inner[i].Len())))
+		e.item(&d.Inner[i])
+	}
+}
+
+func (e *encoder) write(b []byte) {
+	for !e.stopped {
+		n := min(len(b), e.limit-len(e.buf))
+		if e.buf, b = bigcopy.Append(e.buf, b[:n]), b[n:]; len(b) == 0 {
+			return
+		}
+		e.stopped, e.buf = !e.yield(e.buf), e.buf[:0]
+	}
+}

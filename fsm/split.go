@@ -1,0 +1,130 @@
+package fsm
+
+import (
+	"hash/crc32"
+	"iter"
+	"slices"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/upload"
+)
+
+// This file makes the items of an upload. parts.go applies them.
+
+const (
+	// partBytes is the largest size of an item that carries a part. So a large write delays others by one part at most.
+	partBytes = 1 << 20
+	// partOverhead is an upper bound for the bytes of such an item that are not data.
+	partOverhead = upload.MaxID + 128
+	// harmlessBytes is the size from which a script or a message counts as needing memory, because each node collects its parts.
+	harmlessBytes = 64 << 20
+)
+
+// An Upload makes the items to propose instead of a long one: first Parts, in order, and then Last.
+//
+// A part answers OK or an error. It may be proposed again if its outcome is unknown. The last item applies the whole and answers for it.
+// It must not be proposed again unless it is certain that it was not applied. If a part is missing, it answers with UploadIncomplete, and
+// applies nothing. If it never comes, the parts are dropped after a minute, or by DropParts.
+type Upload struct {
+	id       string
+	size     int
+	data     iter.Seq[[]byte]
+	class    string // empty below call.LevelSizes
+	checksum uint32 // of the parts so far
+}
+
+// NewUpload returns the Upload for an item, whose arguments must not change until the last part is made. The cluster must have
+// LevelMigration. id has at most 256 bytes, and must never be used for another item.
+func (m *Machine) NewUpload(id string, whole logitem.Draft) *Upload {
+	size := whole.Len()
+	return &Upload{id: id, size: size, data: whole.Parts(partBytes - partOverhead), class: m.uploadClass(&whole, size)}
+}
+
+// uploadClass returns the word that tells a leader whether to admit the parts of an item while it is short of something.
+func (m *Machine) uploadClass(whole *logitem.Draft, size int) string {
+	has := func(flag command.Flags) bool {
+		return m.anyCommand(whole, func(spec *command.Spec, args [][]byte) bool { return m.commandHasFlag(spec, args, flag) })
+	}
+	freesNothing := func(spec *command.Spec, _ [][]byte) bool { return spec.Script != 0 || spec.Is(command.PubSub) }
+	switch {
+	case !m.HasLevel(call.LevelSizes):
+		return ""
+	case has(command.DenyOOM), size > harmlessBytes && m.anyCommand(whole, freesNothing):
+		return classGrows
+	case has(command.Write):
+		return classWrites
+	}
+	return classOther
+}
+
+// anyCommand reports whether f is true of the command of an item, or of one within it.
+func (m *Machine) anyCommand(d *logitem.Draft, f func(spec *command.Spec, args [][]byte) bool) bool {
+	if spec, found := m.table.Lookup(d.Args); found == command.Found && f(spec, d.Args) {
+		return true
+	}
+	for i := range d.Inner {
+		if m.anyCommand(&d.Inner[i], f) {
+			return true
+		}
+	}
+	return false
+}
+
+// Parts yields the items that carry the parts. Each one is a copy.
+func (u *Upload) Parts(yield func(item []byte) bool) {
+	at := 0
+	u.checksum = 0
+	for data := range u.data {
+		args := [][]byte{[]byte(namePart), []byte(u.id), []byte(strconv.Itoa(u.size)), []byte(strconv.Itoa(at)), data}
+		if u.class != "" {
+			args = append(args, []byte(u.class))
+		}
+		at, u.checksum = at+len(data), crc32.Update(u.checksum, crc32.IEEETable, data)
+		if !yield(logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)) {
+			return
+		}
+	}
+}
+
+// Last returns the last item, after all parts were made. watched are keys as Vouch returns them, or nil. If one of them has changed, the
+// item drops the upload and answers like a transaction. That needs LevelSizes.
+func (u *Upload) Last(watched []byte) []byte {
+	if u.class == "" {
+		return item(nameRunParts, u.id, formatChecksum(u.checksum))
+	}
+	return item(nameRunParts, u.id, formatChecksum(u.checksum), u.class, string(watched))
+}
+
+func formatChecksum(sum uint32) string { return strconv.FormatUint(uint64(sum), 10) }
+
+// Split returns the items of an Upload for an encoded item that may be longer than limit bytes, which is at least 1024. If the item fits,
+// there are no parts, and last is the item itself. The items count as writes that need memory.
+func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
+	return split(id, whole, limit, "")
+}
+
+// Split is the function Split, but from LevelSizes on the items need memory only if the whole does.
+func (m *Machine) Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
+	class := ""
+	if _, args, _, err := m.readItem(whole, nil); err == nil && len(whole) > limit {
+		class = m.uploadClass(&logitem.Draft{Args: args}, len(whole))
+	}
+	return split(id, whole, limit, class)
+}
+
+func split(id string, whole []byte, limit int, class string) (parts iter.Seq[[]byte], last []byte) {
+	if len(whole) <= limit {
+		return func(func([]byte) bool) {}, whole
+	}
+	u := &Upload{id: id, size: len(whole), data: slices.Chunk(whole, min(limit, partBytes)-partOverhead), class: class}
+	for data := range u.data {
+		u.checksum = crc32.Update(u.checksum, crc32.IEEETable, data)
+	}
+	return u.Parts, u.Last(nil)
+}
+
+// DropParts returns the item that drops the parts of an upload that will not be completed. It answers OK.
+func DropParts(id string) []byte { return item(nameDropParts, id) }

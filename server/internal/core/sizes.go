@@ -1,0 +1,46 @@
+package core
+
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+const (
+	// SmallItem is the size up to which no item needs parts, in bytes.
+	SmallItem = 1 << 20
+	// wholeItem is the usual ItemLimit. It leaves room for the key of a value of 1 MiB.
+	wholeItem = SmallItem + 64<<10
+	// slowBytes is how many bytes of a large write a slow node handles in a second.
+	slowBytes = 2 << 20
+)
+
+// ItemLimit returns the size above which an item goes through the log in parts, in bytes.
+func (n *Node) ItemLimit() int {
+	// A low max-upload-bytes must not refuse what max-item-bytes allows.
+	if !n.Machine.HasLevel(fsm.LevelSizes) || n.Machine.MaxUpload() < int64(n.Settings.MaxItem) {
+		return n.Settings.MaxItem
+	}
+	return min(n.Settings.MaxItem, wholeItem)
+}
+
+// NeedsParts reports whether an item of size bytes exceeds ItemLimit.
+func (n *Node) NeedsParts(size int) bool { return size > SmallItem && size > n.ItemLimit() }
+
+// SizeError returns the error for a write of size bytes that is too long, or "". e is nil for a transaction or an internal item.
+func (n *Node) SizeError(e *commands.Info, size int) string {
+	switch m := n.Machine; {
+	case size <= n.Settings.MaxItem:
+	case !m.HasLevel(fsm.LevelSizes) && !(e != nil && e.Spec.Is(command.Large) && m.HasLevel(fsm.LevelMigration)):
+		return errs.ItemLength
+	case int64(size) > m.MaxUpload():
+		return errs.TooLong("max-upload-bytes", int64(size), m.MaxUpload())
+	}
+	return ""
+}
+
+// TimeFor returns the time that is added to request-timeout for a write of size bytes.
+func TimeFor(size int) time.Duration { return time.Duration(size/slowBytes) * time.Second }

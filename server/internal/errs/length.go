@@ -1,0 +1,9 @@
+package errs
+
+import "fmt"
+
+// TooLong returns the error for a command or a transaction of size bytes that exceeds the limit of a parameter.
+func TooLong(parameter string, size, limit int64) string {
+	return fmt.Sprintf("TOOLARGE the command is longer than %s; it was not applied. It has %d bytes, and the limit is %d",
+		parameter, size, limit)
+}

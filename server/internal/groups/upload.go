@@ -1,0 +1,63 @@
+package groups
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// uploadsAtOnce is how many clients of a node send parts to a group at a time. A short write waits behind one part of each.
+const uploadsAtOnce = 8
+
+// BeginUpload waits until a client may send parts. If it returns true, the caller calls EndUpload afterwards. It gives up when the group
+// has no leader, or this node no copy.
+func (g *Copy) BeginUpload() bool {
+	check := time.NewTicker(g.node.Settings.RequestTimeout())
+	defer check.Stop()
+	for {
+		select {
+		case g.uploads <- struct{}{}:
+			return true
+		case <-check.C:
+			if g.Ctx.Err() != nil || !g.KnowsLeader() {
+				return false
+			}
+		}
+	}
+}
+
+// EndUpload lets the next client send parts.
+func (g *Copy) EndUpload() { <-g.uploads }
+
+// DropUpload frees the parts of an upload that has failed. If that fails too, the machine drops them a minute later.
+func (g *Copy) DropUpload(id string) {
+	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout())
+	defer cancel()
+	_, _, _ = g.set.ProposeTo(ctx, g.Number, fsm.DropParts(id))
+}
+
+// proposeInParts is ProposeTo for one item of any size. An error reply becomes an error.
+func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (index uint64, err error) {
+	propose := func(item []byte) (err error) {
+		var answer []byte
+		if answer, index, err = s.ProposeTo(ctx, number, item); err == nil && bytes.HasPrefix(answer, []byte("-")) {
+			err = errors.New(output.FirstLine(answer))
+		}
+		return err
+	}
+	id := "node-" + rand.Text()
+	parts, last := s.node.Machine.Split(id, item, s.node.ItemLimit())
+	for part := range parts {
+		if err := propose(part); err != nil {
+			_ = propose(fsm.DropParts(id)) // if this fails too, the group drops the parts a minute later
+			return 0, err
+		}
+	}
+	err = propose(last)
+	return index, err
+}
