@@ -9,6 +9,7 @@ type Kind struct {
 	power  bool   // every node has a block device
 	large  int    // size in bytes of the values that are written all the time, so that the log grows; 0 for none
 	costly bool   // some clients send expensive commands
+	bulk   bool   // some clients write values and transactions that go in parts, and add to large keys
 	clocks bool   // wall clocks are set, so keys may expire at any time
 	// wrongClocks: a minority of the wall clocks is wrong from the start, and no key may expire early.
 	wrongClocks bool
@@ -49,6 +50,8 @@ func Kinds() []Kind {
 		{Name: "wrong-clocks", inject: (*injector).disturbClocks, wrongClocks: true},
 		{Name: "impatient", inject: (*injector).abandonWrites, impatient: true},
 		{Name: "rolling-replace", inject: (*injector).replaceInTurn, rolling: true, snapshots: often},
+		{Name: "large", bulk: true, inject: oneOf((*injector).killSome, (*injector).killAll, (*injector).pauseSome, (*injector).isolate,
+			(*injector).flap, (*injector).transfer)},
 	}
 }
 
@@ -81,6 +84,7 @@ func SpreadKinds() []Kind {
 		{Name: "wrong-clocks", inject: (*injector).disturbClocks, wrongClocks: true, reshape: true},
 		{Name: "impatient", inject: (*injector).abandonWrites, impatient: true},
 		{Name: "rolling-replace", inject: (*injector).replaceInTurn, rolling: true, snapshots: often},
+		{Name: "large", inject: (*injector).mixSpread, bulk: true},
 	}
 	for at := range kinds {
 		kinds[at].Name, kinds[at].spread = "spread-"+kinds[at].Name, true

@@ -56,6 +56,7 @@ type Run struct {
 	operator *operator         // of a spread run
 	digests  map[int]string    // of the slots with keys, at the start of a spread run
 	queue    [queueClients]queueLog
+	bulk     bulkClients
 
 	lastingSince time.Time // just before the lasting keys were stored; see storeLasting
 
@@ -95,6 +96,8 @@ func (r *Run) Inconclusive() string {
 		return "no client gave up on a write"
 	case r.Kind.rolling && r.injector.replaced < leastReplacements:
 		return fmt.Sprintf("less than %d replacements", leastReplacements)
+	case r.Kind.bulk && r.bulk.acknowledged() < leastBulk:
+		return fmt.Sprintf("less than %d large writes", leastBulk)
 	case !r.Kind.spread && r.rate < leastRate:
 		return fmt.Sprintf("less than %d op/s", leastRate)
 	case r.Kind.spread && (r.rate < leastSpreadRate || r.operator.moves < leastMoves):
@@ -130,6 +133,9 @@ func (r *Run) Verdict() string {
 	}
 	if r.Kind.impatient {
 		verdict = fmt.Sprintf("%d abandoned writes; %s", len(r.injector.abandoned), verdict)
+	}
+	if r.Kind.bulk {
+		verdict = fmt.Sprintf("%d large writes; %s", r.bulk.acknowledged(), verdict)
 	}
 	if r.Kind.rolling {
 		verdict = fmt.Sprintf("%d replacements; %s", r.injector.replaced, verdict)
@@ -188,6 +194,11 @@ func (r *Run) Play() error {
 			return err
 		}
 	}
+	if r.Kind.bulk {
+		if err := r.storeLargeKeys(); err != nil {
+			return err
+		}
+	}
 	if r.Kind.spread {
 		if err := r.prepareSpread(); err != nil || len(r.violations) > 0 {
 			return err
@@ -220,6 +231,9 @@ func (r *Run) check() {
 		}
 		r.checkAbandoned()
 		r.readAll()
+		if r.Kind.bulk {
+			r.checkBulk()
+		}
 		r.violations = append(r.violations, r.history.Check(r.finals, r.Kind.clocks)...)
 		if r.Kind.spread {
 			r.checkQueue()
@@ -271,6 +285,9 @@ func (r *Run) startClients() (stop func()) {
 		for i := range r.queue {
 			running.Go(func() { r.queue[i] = client(workers + lateReaders + i).useQueue(i == 0) })
 		}
+	}
+	if r.Kind.bulk {
+		r.bulk.start(running, func(i int) *worker { return client(firstBulkClient + i) })
 	}
 	for i := range workers {
 		running.Go(client(i).run)
