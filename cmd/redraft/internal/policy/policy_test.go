@@ -89,7 +89,7 @@ func allowedImports() map[string][]string {
 		"fsm/hll":              nil,
 		"fsm/glob":             nil,
 		"fsm/wire":             {"snapshot/bigcopy"},
-		"fsm/logitem":          {"fsm/wire"},
+		"fsm/logitem":          {"fsm/wire", "snapshot/bigcopy"},
 		"fsm/blocked":          {"fsm/logitem", "fsm/wire"},
 		"fsm/upload":           {"fsm/wire", "snapshot/bigcopy"},
 		"fsm/watch":            {"fsm/wire"},
@@ -180,7 +180,7 @@ func serverImports() map[string][]string {
 // serverLayerImports is allowedImports for the layers of package server, the lowest first.
 func serverLayerImports() map[string][]string {
 	return map[string][]string{
-		"server/internal/errs":     {"fsm/acl", "fsm/command", "server/commandinfo", "server/forward", "server/running"},
+		"server/internal/errs":     {"fsm", "fsm/acl", "fsm/command", "server/commandinfo", "server/forward", "server/running"},
 		"server/internal/bigbuf":   {"snapshot/bigcopy"},
 		"server/internal/output":   {"fsm", "server/resp", "server/internal/bigbuf", "snapshot/bigcopy"},
 		"server/internal/commands": {"fsm", "fsm/command", "server/stats"},
@@ -207,7 +207,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/health": {"cluster/panics", "cluster/waitlock", "fsm/clustermap", "server/internal/core",
 			"server/internal/groups", "server/internal/leaders"},
 		"server/internal/clientconn": {"server/internal/pump", "server/resp"},
-		"server/internal/session": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
+		"server/internal/session": {"snapshot/bigcopy", "cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
 			"fsm/logitem", "fsm/reply", "server/commandinfo", "server/config", "server/consistency", "server/eventloop",
 			"server/internal/clientconn", "server/internal/commands", "server/internal/core", "server/internal/errs",
 			"server/internal/groups", "server/internal/leaders", "server/internal/output", "server/internal/router", "server/pubsub",
