@@ -2,6 +2,8 @@ package output
 
 import (
 	"bytes"
+	"iter"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,18 +43,22 @@ func BulkIn(reply []byte) (b []byte, ok bool) {
 }
 
 // ElementsOf returns the elements of a reply that is an array, and nil for other replies.
-func ElementsOf(reply []byte) (elements [][]byte) {
-	if len(reply) == 0 || reply[0] != '*' {
-		return nil
-	}
-	for rest := reply[ReplyHead(reply):]; len(rest) > 0; {
-		n := resp.ReplyLen(rest)
-		if n <= 0 {
-			return nil
+func ElementsOf(reply []byte) (elements [][]byte) { return slices.Collect(Elements(reply)) }
+
+// Elements is ElementsOf without a list, which for millions of elements would be larger than the reply.
+func Elements(reply []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if len(reply) == 0 || reply[0] != '*' {
+			return
 		}
-		elements, rest = append(elements, rest[:n]), rest[n:]
+		for rest := reply[ReplyHead(reply):]; len(rest) > 0; {
+			n := resp.ReplyLen(rest)
+			if n <= 0 || !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
 	}
-	return elements
 }
 
 // ReplyHead returns the length of the first line of b.

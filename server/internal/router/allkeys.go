@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -167,18 +168,24 @@ func joinSum(out *output.Buffer, found []groupReply) {
 	out.Int(sum)
 }
 
-func joinKeys(out *output.Buffer, found []groupReply) {
-	var keys [][]byte
-	for i := range found {
-		for _, element := range output.ElementsOf(found[i].reply) {
-			if key, _ := output.BulkIn(element); found[i].slots.Has(int(command.Slot(key))) {
-				keys = append(keys, element)
-			}
+// eachKey calls do with the encoded keys of the reply that are in its slots.
+func (f *groupReply) eachKey(do func(element []byte)) {
+	for element := range output.Elements(f.reply) {
+		if key, _ := output.BulkIn(element); f.slots.Has(int(command.Slot(key))) {
+			do(element)
 		}
 	}
-	out.Array(len(keys))
-	for _, key := range keys {
-		out.WriteRaw(key)
+}
+
+func joinKeys(out *output.Buffer, found []groupReply) {
+	keys := 0
+	for i := range found {
+		found[i].eachKey(func([]byte) { keys++ })
+	}
+	out.Array(keys)
+	for i := range found {
+		found[i].eachKey(out.WriteRaw)
+		bigbuf.Free(found[i].reply)
 	}
 }
 
