@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/push"
 )
 
 func TestManyArguments(t *testing.T) {
@@ -81,4 +82,34 @@ func TestDefaultOutputLimitIsNamed(t *testing.T) {
 	if c.expectLastError(`^-UNCERTAIN the replies have at least \d{10} bytes, and client-output-buffer-limit is 1073741824;`) > 0 {
 		t.Error("the client got a reply")
 	}
+}
+
+// TestLargeMessages: a large message counts once for the budget, however many clients get it. One above the output limit disconnects only
+// its receivers.
+func TestLargeMessages(t *testing.T) {
+	t.Parallel()
+	n, mb := start(t, "client-output-buffer-limit", "pubsub 3mb 0 0"), strings.Repeat("x", 1<<20)
+	setEntryBudget(n.srv, 3*len(mb)/push.BytesEncoded)
+	c, other, receivers := n.dial(), n.dial(), []*client{n.dial(), n.dial(), n.dial()}
+	other.expect("subscribe other", "[subscribe other :1]")
+	for _, r := range receivers {
+		r.expect("subscribe c", "[subscribe c :1]")
+	}
+	messages := []string{"a", mb, "b", mb + "y", "c"}
+	for _, m := range messages {
+		c.write(request("publish", "c", m))
+		c.expectReplies(":3")
+	}
+	for _, r := range receivers {
+		for i, m := range messages {
+			if r.read() != "[message c "+m+"]" {
+				t.Fatalf("message %d is wrong", i)
+			}
+		}
+	}
+	c.write(request("publish", "c", strings.Repeat(mb, 4)))
+	c.expectReplies(":3")
+	receivers[0].expectClosed()
+	c.expect("publish other x", ":1")
+	other.expectReplies("[message other x]")
 }

@@ -214,17 +214,22 @@ func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word s
 	for _, part := range parts {
 		size += len(part)
 	}
-	if !budget.Allow(share, push.SendCost(len(t.members), size)) {
-		h.cutOffKind(budget, kind, "the messages of an entry take too long to send", parts[len(parts)-2])
-		return 0
-	}
-	m := push.NewMessage(func(w *resp.Writer) {
+	m := push.NewSizedMessage(size, func(w *resp.Writer) {
+		budget.Spend(size / push.BytesEncoded)
 		w.Push(1 + len(parts))
 		w.Text(word)
 		for _, part := range parts {
 			w.Bulk(part)
 		}
 	})
+	perClient := push.ClientCost
+	if !m.IsLarge() {
+		perClient += size / push.BytesEncoded
+	}
+	if !budget.Allow(share, len(t.members)*perClient) {
+		h.cutOffKind(budget, kind, "the messages of an entry take too long to send", parts[len(parts)-2])
+		return 0
+	}
 	for _, sub := range t.members {
 		if sub.of.isIn(to) {
 			sub.of.client.Push(m)

@@ -7,10 +7,22 @@ import "github.com/redraftdb/redraft/server/resp"
 type Message struct {
 	encode  func(w *resp.Writer)
 	encoded [2][]byte // in RESP2 and RESP3; nil until needed
+	size    int       // a lower bound of their lengths
 }
 
 // NewMessage returns a message that encode writes. encode is called at most once for each version of the protocol, by Bytes.
 func NewMessage(encode func(w *resp.Writer)) *Message { return &Message{encode: encode} }
+
+// largeFrom is the size from which on a message is large.
+const largeFrom = 256 << 10
+
+// NewSizedMessage is NewMessage for a message with strings of size bytes.
+func NewSizedMessage(size int, encode func(w *resp.Writer)) *Message {
+	return &Message{encode: encode, size: size}
+}
+
+// IsLarge reports whether the outboxes share the message instead of copying it. It is then encoded only if a client has room for it.
+func (m *Message) IsLarge() bool { return m.size >= largeFrom }
 
 // Bytes returns the encoded message. The caller must not change it.
 func (m *Message) Bytes(resp3 bool) []byte {

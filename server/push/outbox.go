@@ -1,7 +1,6 @@
 package push
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -44,13 +43,14 @@ type Outbox struct {
 	active atomic.Bool // see Enable
 
 	writing waitlock.Mutex // held while messages or replies are written
-	size    atomic.Int64   // of pending
+	size    atomic.Int64   // of earlier and pending
 
 	mu      sync.Mutex
+	earlier [][]byte // precede pending: large messages, which are shared with other clients, and the runs of messages between them
 	pending []byte
 	resp3   bool // the protocol of new messages
 	fenced  bool // Fence was called, and
-	before  int  // the first so many bytes of pending precede the reply
+	before  int  // the first so many bytes precede the reply
 	held    bool // the session sends the messages
 	sending bool // the goroutine does
 	closed  bool
@@ -77,8 +77,8 @@ func (o *Outbox) Size() int64 { return o.size.Load() }
 func (o *Outbox) Push(m *Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !o.deaf() {
-		o.push(m.Bytes(o.resp3), true)
+	if !o.deaf() && (!m.IsLarge() || o.admits(m.size)) {
+		o.push(m.Bytes(o.resp3), m.IsLarge())
 	}
 }
 
@@ -87,7 +87,7 @@ func (o *Outbox) PushRESP3(m *Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.resp3 && !o.deaf() {
-		o.push(m.Bytes(true), true)
+		o.push(m.Bytes(true), m.IsLarge())
 	}
 }
 
@@ -101,38 +101,63 @@ func (o *Outbox) PushBytes(b []byte) {
 // deaf reports whether messages are to be discarded. The mutex is locked.
 func (o *Outbox) deaf() bool { return o.closed || o.client.Closed() }
 
-// sharedFrom is the size from which on clients that keep up share the bytes of a message.
-const sharedFrom = 64 << 10
-
-// push adds an encoded message. constant says that its bytes never change. The mutex is locked.
-func (o *Outbox) push(b []byte, constant bool) {
-	if o.deaf() {
-		return
-	}
+// admits reports whether n more bytes may wait. Otherwise it cuts the client off. The mutex is locked.
+func (o *Outbox) admits(n int) bool {
 	o.active.Store(true) // a client to which another one redirects its invalidations did not call Enable
-	if o.client.Overflows(len(b)) {
-		o.discard()
-		o.closed = true
-		o.client.CutOff()
+	if !o.client.Overflows(n) {
+		return true
+	}
+	o.discard()
+	o.closed = true
+	o.client.CutOff()
+	return false
+}
+
+// push adds an encoded message, and copies it unless it is shared. The mutex is locked.
+func (o *Outbox) push(b []byte, shared bool) {
+	switch {
+	case o.deaf() || !o.admits(len(b)):
 		return
-	}
-	if constant && len(o.pending) == 0 && len(b) >= sharedFrom {
-		o.pending = slices.Clip(b)
-	} else {
+	case !shared:
 		o.pending = bigcopy.Append(o.pending, b)
+	case len(o.pending) > 0:
+		o.earlier, o.pending = append(o.earlier, o.pending, b), nil
+	default:
+		o.earlier = append(o.earlier, b)
 	}
-	o.size.Store(int64(len(o.pending)))
+	o.size.Add(int64(len(b)))
 	o.startSending()
+}
+
+// join copies all messages into pending. The mutex is locked.
+func (o *Outbox) join() {
+	all := bigcopy.Reserve(int(o.size.Load()))
+	for _, b := range o.earlier {
+		all = bigcopy.Append(all, b)
+	}
+	o.earlier, o.pending = nil, bigcopy.Append(all, o.pending)
+}
+
+// takeFirst removes and returns the first messages, without copying them. The mutex is locked.
+func (o *Outbox) takeFirst() (b []byte) {
+	if len(o.earlier) == 0 {
+		b = o.pending
+		o.discard()
+		return b
+	}
+	b, o.earlier[0] = o.earlier[0], nil
+	o.earlier, o.before, o.fenced = o.earlier[1:], 0, false
+	o.size.Add(-int64(len(b)))
+	return b
 }
 
 // discard empties the outbox and frees its memory. The mutex is locked.
 func (o *Outbox) discard() {
-	o.pending, o.before, o.fenced = nil, 0, false
+	o.earlier, o.pending, o.before, o.fenced = nil, nil, 0, false
 	o.size.Store(0)
 }
 
-// Take removes and returns the messages that precede the next reply: after Fence those until then, otherwise all. The caller must not
-// change them.
+// Take removes and returns the messages that precede the next reply: after Fence those until then, otherwise all.
 func (o *Outbox) Take() []byte {
 	if !o.active.Load() {
 		return nil
@@ -144,6 +169,9 @@ func (o *Outbox) Take() []byte {
 
 // take is Take with the mutex locked.
 func (o *Outbox) take() []byte {
+	if len(o.earlier) > 0 {
+		o.join()
+	}
 	b := o.pending
 	if o.fenced && o.before < len(b) {
 		b, o.pending = b[:o.before:o.before], b[o.before:]
@@ -184,7 +212,7 @@ func (o *Outbox) Fence() {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.held, o.fenced, o.before = true, true, len(o.pending)
+	o.held, o.fenced, o.before = true, true, int(o.size.Load())
 }
 
 // Release lets messages be sent as they come.
@@ -200,7 +228,7 @@ func (o *Outbox) Release() {
 
 // startSending starts the goroutine that sends messages, if it is needed. The mutex is locked.
 func (o *Outbox) startSending() {
-	if len(o.pending) > 0 && !o.held && !o.sending && !o.deaf() {
+	if o.size.Load() > 0 && !o.held && !o.sending && !o.deaf() {
 		o.sending = true
 		go o.send()
 	}
@@ -213,13 +241,12 @@ func (o *Outbox) send() {
 	defer o.writing.Unlock()
 	for {
 		o.mu.Lock()
-		b := o.pending
-		if len(b) == 0 || o.held {
+		if o.size.Load() == 0 || o.held {
 			o.sending = false
 			o.mu.Unlock()
 			return
 		}
-		o.discard()
+		b := o.takeFirst()
 		o.mu.Unlock()
 		_, _ = o.client.Write(b)
 	}
