@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-// TestBitsInPlace checks that changes of single bits and integers do not copy a long string, except once while
-// there is a view.
+// TestBitsInPlace checks that changes of single bits and integers do not copy a long string, and only their pages
+// while there is a view.
 func TestBitsInPlace(t *testing.T) {
 	const size = 32 << 20
 	l := newLog(t)
-	l.ask("SETBIT", "bits", strconv.Itoa(8*size-1), "1")
+	l.ask("SET", "bits", string(make([]byte, size)))
 	change := func() {
 		for i := range 200 {
 			l.ask("SETBIT", "bits", strconv.Itoa(i*1_000_003), strconv.Itoa(i%2))
@@ -24,8 +24,8 @@ func TestBitsInPlace(t *testing.T) {
 	}
 	want := l.m.DebugDigest()
 	write := l.view()
-	if n := allocated(change); n < size || n > 2*size+size/2+1<<20 {
-		t.Errorf("400 changes while there is a view allocate %d bytes, want one copy of the string", n)
+	if n := allocated(change); n > size/2 {
+		t.Errorf("400 changes while there is a view allocate %d bytes, want only their pages", n)
 	}
 	old := newLog(t)
 	if err := old.m.Restore(bytes.NewReader(write())); err != nil {

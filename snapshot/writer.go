@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"iter"
 	"math"
 	"strconv"
 
@@ -167,6 +168,16 @@ func (w *Writer) Length(n uint64) {
 func (w *Writer) String(b []byte) {
 	w.Length(uint64(len(b)))
 	w.bytes(b)
+}
+
+// StringPieces is String for a string of size bytes that comes in pieces.
+func (w *Writer) StringPieces(size int, pieces iter.Seq[[]byte]) {
+	if w.Length(uint64(size)); w.payload {
+		w.room(size)
+	}
+	for piece := range pieces {
+		w.bytes(piece)
+	}
 }
 
 // Text is String for a Go string.

@@ -65,6 +65,7 @@ type Arena struct {
 	slabs     int64 // number of slabs with memory
 	cells     int64
 	live      int64 // total size of live cells in granules
+	readOnly  bool  // see Reader.Arena
 }
 
 // Stats says how much memory an Arena uses, in bytes, and the number of cells.
@@ -121,7 +122,9 @@ func (a *Arena) Free(r Ref) {
 // until the cell is freed, and only while the caller holds the lock that protects the Arena.
 func (a *Arena) Bytes(r Ref) []byte {
 	s := a.slab(uint32(r) >> slabBits)
-	s.checkLive(uint16(r % slabGranules))
+	if poisoned && !a.readOnly { // the owner changes what the check reads
+		s.checkLive(uint16(r % slabGranules))
+	}
 	return s.cell(r)
 }
 
@@ -150,6 +153,9 @@ func (a *Arena) slab(id uint32) *slab {
 
 // openSlab allocates a slab for cells of a size in granules and returns its ID.
 func (a *Arena) openSlab(c *class, granules uint16) uint32 {
+	if a.readOnly {
+		panic("arena: allocation in a Reader")
+	}
 	id := a.newID()
 	s := a.slab(id)
 	*s = slab{bytes: a.newBlock(), granules: granules, freeList: noCell}

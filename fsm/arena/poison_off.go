@@ -2,6 +2,8 @@
 
 package arena
 
+const poisoned = false
+
 // poisonState is what a slab records to detect misuse of its cells: without the build tag poison, nothing.
 type poisonState struct{}
 

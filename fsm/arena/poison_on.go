@@ -4,6 +4,8 @@ package arena
 
 import "fmt"
 
+const poisoned = true
+
 // Patterns of cells that were allocated but not written yet, and of freed ones. Neither is zero, which code could
 // rely on by mistake.
 const (

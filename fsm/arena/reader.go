@@ -17,3 +17,6 @@ func (r Reader) Bytes(cell Ref) []byte {
 	id := uint32(cell) >> slabBits
 	return r.regions[id>>regionBits][id%regionSlabs].cell(cell)
 }
+
+// Arena returns the Reader in the form of an Arena, of which only Bytes may be called.
+func (r Reader) Arena() *Arena { return &Arena{regions: r.regions, readOnly: true} }

@@ -57,7 +57,7 @@ func (db *Database) Check() error {
 	if expiringHashes != db.fields.len() || expiringHashes != len(db.fields.at) {
 		report("%d hashes with deadlines counted as %d and %d", expiringHashes, db.fields.len(), len(db.fields.at))
 	}
-	if live := len(db.objects.items) - len(db.objects.free) - len(db.objects.retired); live != objects {
+	if live := len(db.objects.items) - len(db.objects.free) - db.objects.retired; live != objects {
 		report("%d objects for %d records", live, objects)
 	}
 	return errors.Join(append(errs, db.checkVisible())...)

@@ -34,7 +34,9 @@ type Database struct {
 	fields    fieldIndex              // deadlines of fields of hashes
 	lazyFree  lazyFree
 	defrag    defragCursor
-	now       Access // the access word of keys that are added or replaced
+	now       Access   // the access word of keys that are added or replaced
+	forked    []uint32 // numbers of objects, in order; see compactStrings
+	spliced   []byte   // room in which WriteAt builds a short string
 
 	onAdd func(key []byte) // is called with each key that is added; may be nil
 }

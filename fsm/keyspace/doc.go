@@ -27,7 +27,7 @@
 //
 // # Views
 //
-// Freeze returns a View of the database as it is at that moment. Another goroutine can write it to a snapshot while the database
+// Freeze returns a View of the database as it is at that moment. Another goroutine can read it while the database
 // changes. What the View can see is copied before it is changed, and is not freed before the View is released. To know this,
 // records, objects, large values and parts of tables contain the epoch in which they were created (value.Memory).
 package keyspace

@@ -21,7 +21,7 @@ type MemoryUse struct {
 	Data    int64 // keys and values
 	Tables  int64 // the tables by which keys are found
 	Expires int64 // the indexes of deadlines
-	Pending int64 // deleted, but not free yet: a snapshot that is being written sees it, or it is freed later
+	Pending int64 // deleted, but not free yet: a view sees it, or it is freed later
 }
 
 // Used returns the sum without Pending.
@@ -64,9 +64,10 @@ func (db *Database) Size(ref Ref) int64 {
 	}
 	if ref.has(flagObject) {
 		it := &db.objects.items[ref.object()]
-		n += it.size()
 		if l, ok := it.value.(value.Large); ok {
-			n += l.CellBytes()
+			n += objectSize + int64(len(it.key)) + l.Bytes() // a view must not call CellBytes, whose result a fork changes
+		} else {
+			n += it.size()
 		}
 	}
 	return n

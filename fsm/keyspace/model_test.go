@@ -141,6 +141,11 @@ func (m *model) changeAt(op int, name string, ref Ref, deadline int64) {
 func (m *model) compare(db *Database) {
 	m.t.Helper()
 	check(m.t, db)
+	m.compareContents(db)
+}
+
+func (m *model) compareContents(db *Database) {
+	m.t.Helper()
 	have := map[string]modelValue{}
 	i := 0
 	db.Each(func(ref Ref) {
@@ -212,4 +217,59 @@ func image(t *testing.T, v *View) []byte {
 		t.Fatal(err)
 	}
 	return b.Bytes()
+}
+
+// TestOverlappingViews begins and ends views in random order, also between the steps in which others are released.
+func TestOverlappingViews(t *testing.T) {
+	t.Parallel()
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	m := &model{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), db: New(seed), want: map[string]modelValue{}}
+	var views [4]*View
+	var frozen [len(views)]model
+	var ending []*View
+	step := func() { ending = slices.DeleteFunc(ending, func(v *View) bool { return !v.Release(m.rnd.IntN(2)) }) }
+	for range 300 {
+		i := m.rnd.IntN(len(views))
+		if f := &frozen[i]; views[i] == nil {
+			*f = model{t: t, rnd: m.rnd, want: maps.Clone(m.want)}
+			views[i], f.db = m.db.FreezeReadable()
+		} else {
+			f.compareContents(f.db)
+			ending, views[i] = append(ending, views[i]), nil
+		}
+		for range 30 {
+			m.change()
+			step()
+		}
+	}
+	ending = append(ending, slices.DeleteFunc(views[:], func(v *View) bool { return v == nil })...)
+	for len(ending) > 0 {
+		step()
+	}
+	m.db.FreeAll()
+	if m.compare(m.db); m.db.MemoryUse().Pending != 0 {
+		t.Errorf("memory is kept without a view: %+v", m.db.MemoryUse())
+	}
+}
+
+// TestViewsKeepOnlyWhatTheySee: neither a view that stays nor views that always overlap let old values pile up.
+func TestViewsKeepOnlyWhatTheySee(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1000, 20_000} {
+		db := New(1)
+		put := func() { db.PutRaw([]byte("k"), make([]byte, size), 0) }
+		put()
+		db.Freeze()
+		last := db.Freeze()
+		for range 20 {
+			next := db.Freeze()
+			put()
+			last.Release(100)
+			last = next
+		}
+		if got := db.MemoryUse().Pending; got < int64(2*size) || got >= int64(3*size) {
+			t.Errorf("two views of %d bytes keep %d", size, got)
+		}
+	}
 }

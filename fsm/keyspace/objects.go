@@ -14,7 +14,7 @@ import (
 type objects struct {
 	items   []object
 	free    []uint32 // numbers without an object
-	retired []uint32 // dropped, but a view sees them
+	retired int      // objects that are dropped, but that a view sees
 
 	offered []byte // see Database.Offer
 
@@ -71,11 +71,12 @@ func (o *objects) add(it object) uint32 {
 	return uint32(len(o.items) - 1)
 }
 
-// drop removes object n: at once if it is private, otherwise when the view that sees it is released.
-func (o *objects) drop(n uint32, private bool) {
+// drop removes object n: at once if it is private, otherwise when the views that see it are released.
+func (o *objects) drop(m *value.Memory, n, born uint32) {
 	o.bytes -= o.items[n].bytes
-	if !private {
-		o.retired = append(o.retired, n)
+	if !m.Private(born) {
+		m.RetireObject(n, born)
+		o.retired++
 		o.retiredBytes += o.items[n].bytes
 		return
 	}
@@ -88,12 +89,11 @@ func (o *objects) recycle(n uint32) {
 	o.free = append(o.free, n)
 }
 
-// release removes what drop has kept for a view.
-func (o *objects) release() {
-	for _, n := range o.retired {
-		o.recycle(n)
-	}
-	o.retired, o.retiredBytes = nil, 0
+// release removes an object that drop has kept for views.
+func (o *objects) release(n uint32) {
+	o.retired--
+	o.retiredBytes -= o.items[n].bytes
+	o.recycle(n)
 }
 
 // keyOf returns the key of a record, wherever it is.

@@ -35,6 +35,7 @@ func (db *Database) putAt(ref Ref, found bool, key []byte, k Encoding, o object,
 		o.key = bytes.Clone(key)
 	}
 	n := db.objects.add(o)
+	db.compactLater(n)
 	keyLen := len(key)
 	if o.key != nil {
 		keyLen = keyInObject
@@ -121,13 +122,12 @@ func (db *Database) dispose(ref Ref) {
 		db.removeDeadline(deadline{at, ref.position, ref.cell})
 	}
 	db.fields.drop(ref.position, ref.cell)
-	private := db.mem.Private(ref.born())
 	if ref.has(flagObject) {
 		n := ref.object()
-		if l, ok := db.objects.items[n].value.(value.Large); ok {
+		if l, ok := db.objects.items[n].value.(value.Large); ok && ref.Type() != TypeString {
 			db.FreeLater(l)
 		}
-		db.objects.drop(n, private)
+		db.objects.drop(&db.mem, n, ref.born())
 	}
 	db.mem.Free(ref.cell, ref.born())
 }
@@ -143,6 +143,9 @@ func (db *Database) takeObject(ref Ref) any {
 	}
 	switch v := v.(type) {
 	case []byte:
+		if len(v) >= value.LongString && ref.Type() == TypeString {
+			return db.forkString(ref)
+		}
 		return bigcopy.Append(v[:0:0], v)
 	case value.Large:
 		return v.Fork(&db.mem)

@@ -12,23 +12,32 @@ import (
 // embstrMax is the length of the longest string whose encoding Redis calls embstr.
 const embstrMax = 44
 
-// StringAt returns the string at ref. If it is stored as an integer, its digits are appended to buf; otherwise the result is
+// TextAt returns the string at ref. If it is stored as an integer, its digits are appended to buf; otherwise the result is
 // memory of the database.
-func (db *Database) StringAt(ref Ref, buf []byte) []byte {
+func (db *Database) TextAt(ref Ref, buf []byte) value.String {
 	v := db.objects.load(ref.record)
 	if v.encoding == encodingInt {
-		return strconv.AppendInt(buf, decodeInt(v.bytes), 10)
+		return value.String{Flat: strconv.AppendInt(buf, decodeInt(v.bytes), 10)}
 	}
-	return v.bytes
+	return v.text()
 }
 
-// ValueAt returns the string at ref as a value.Value, which needs no room for the digits of an integer.
+// text returns a string that is not stored as an integer.
+func (v content) text() value.String {
+	paged, _ := v.large.(*value.PagedString)
+	return value.String{Flat: v.bytes, Paged: paged}
+}
+
+// StringAt is TextAt with the result in one slice. It may copy a long string (value.LongString).
+func (db *Database) StringAt(ref Ref, buf []byte) []byte { return db.TextAt(ref, buf).Bytes() }
+
+// ValueAt returns the string at ref as a value.Value, which needs no room for the digits of an integer. It may copy a long string.
 func (db *Database) ValueAt(ref Ref) value.Value {
 	v := db.objects.load(ref.record)
 	if v.encoding == encodingInt {
 		return value.Number(decodeInt(v.bytes))
 	}
-	return value.Text(v.bytes)
+	return value.Text(v.text().Bytes())
 }
 
 // IntAt returns the integer that the string at ref stands for, if it does.
@@ -91,22 +100,26 @@ func (db *Database) PutRawOwned(key, v []byte, deadline int64) {
 }
 
 // MutableBytes returns the bytes of the string at ref for a change in place. ok is false if a view sees them, or if the
-// string is stored as an integer.
+// string is stored as an integer or in pages.
 func (db *Database) MutableBytes(ref Ref) (b []byte, ok bool) {
 	switch {
 	case !db.mem.Private(ref.born()) || ref.IsInt():
 		return nil, false
 	case ref.has(flagObject):
-		return db.objects.items[ref.object()].value.([]byte), true
+		b, ok = db.objects.items[ref.object()].value.([]byte)
+		return b, ok
 	}
 	return ref.inline(), true
 }
 
 // Splice writes v into the string at ref, beginning at offset, if that can be done in place, and reports whether it has. A
-// string in a record does not grow in place.
+// string in a record does not grow in place, and a long one only if it is in pages.
 func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	b, ok := db.MutableBytes(ref)
-	if !ok || !ref.has(flagObject) && offset+len(v) > len(b) {
+	if !ok {
+		return db.splicePages(ref, offset, v)
+	}
+	if end := offset + len(v); end > len(b) && (!ref.has(flagObject) || end >= value.LongString) || len(v) >= value.LongString {
 		return false
 	}
 	if b = value.Splice(b, offset, v); ref.has(flagObject) {
@@ -116,11 +129,25 @@ func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	return true
 }
 
+// splicePages is Splice for a string that may be in pages.
+func (db *Database) splicePages(ref Ref, offset int, v []byte) bool {
+	p := db.objects.load(ref.record).text().Paged
+	if p == nil || !db.mem.Private(ref.born()) {
+		return false
+	}
+	p.Splice(&db.mem, offset, v)
+	db.Resized(ref)
+	return true
+}
+
 func writeString(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 	out.Key(snapshot.TypeString, key)
 	switch {
 	case v.encoding == encodingInt:
 		out.Int(decodeInt(v.bytes))
+	case v.large != nil:
+		s := v.text()
+		out.StringPieces(s.Len(), s.Pieces(0, s.Len()))
 	case v.encoding == encodingRaw && len(v.bytes) <= embstrMax:
 		out.WideString(v.bytes)
 	default:
@@ -149,6 +176,6 @@ func digestString(_ *Database, v content, into *Digest) {
 	if v.encoding == encodingInt {
 		into.Mix(strconv.AppendInt(nil, decodeInt(v.bytes), 10))
 	} else {
-		into.Mix(v.bytes)
+		into.Mix(v.text().Bytes())
 	}
 }

@@ -14,6 +14,7 @@ import (
 // it sees is neither written nor freed until it is released. It belongs to one goroutine.
 type View struct {
 	db            *Database
+	pin           *value.Pin
 	cells         arena.Reader
 	slots         []table.Table
 	objects       objects
@@ -24,12 +25,13 @@ type View struct {
 	Progress func(keys int)
 }
 
-// Freeze returns a view of the database. It copies the roots of the tables and nothing else. A database has one view at
-// a time: the last one must have been released completely.
+// Freeze returns a view of the database. It copies the roots of the tables and nothing else. A database may have any number of
+// views, which may be released in any order. Others may read the database during the call, but not freeze it.
 func (db *Database) Freeze() *View {
 	return &View{
 		db:      db,
-		cells:   db.mem.Freeze(),
+		pin:     db.mem.Pin(),
+		cells:   db.mem.Arena.Frozen(),
 		slots:   slices.Clone(db.slots),
 		objects: objects{items: db.objects.items},
 		keys:    db.keys,
@@ -46,11 +48,23 @@ func (db *Database) FreezeVisible() *View {
 	return v
 }
 
+// FreezeReadable is Freeze, and also returns the view as a Database for commands that only read. That is valid until the view is released.
+// It has keys, values and their counts. It cannot be changed, measure its memory, or search for deadlines.
+func (db *Database) FreezeReadable() (*View, *Database) {
+	v := db.Freeze()
+	frozen := &Database{mem: value.NewMemory(v.cells.Arena(), db.mem.Seed), slots: v.slots, blocks: db.blocks, keys: db.keys,
+		objects: v.objects, deadlines: db.deadlines.Copy()}
+	if db.part != nil {
+		frozen.part = new(*db.part)
+		frozen.part.parked = db.part.parked.Copy()
+	}
+	return v, frozen
+}
+
 // Release ends the view and frees up to limit of the cells that were kept for it. The caller repeats it until it reports that
 // there are no more. It changes the database, so nobody may read that at the same time.
 func (v *View) Release(limit int) (more bool) {
-	v.db.objects.release()
-	return v.db.mem.Release(limit)
+	return v.db.mem.Unpin(v.pin, limit, v.db.objects.release) || v.db.compactStrings()
 }
 
 // Write writes the keys in canonical order, in the version of out.

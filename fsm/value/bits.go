@@ -95,25 +95,43 @@ const (
 // Combine applies the operation to one or more strings. The result is as long as the longest of them; shorter ones
 // are extended with zeros.
 func (op BitOp) Combine(sources [][]byte) []byte {
-	longest := 0
+	all := make([]String, len(sources))
+	for i, s := range sources {
+		all[i].Flat = s
+	}
+	return op.CombineStrings(all)
+}
+
+// CombineStrings is Combine for strings in either form.
+func (op BitOp) CombineStrings(sources []String) []byte {
+	longest, shortest := 0, sources[0].Len()
 	for _, s := range sources {
-		longest = max(longest, len(s))
+		longest, shortest = max(longest, s.Len()), min(shortest, s.Len())
 	}
 	out := make([]byte, longest)
-	copy(out, sources[0])
+	for i, s := range sources {
+		rest, end := out, s.Len()
+		if op == BitAnd {
+			end = shortest
+		}
+		for piece := range s.Pieces(0, end) {
+			if i == 0 {
+				copy(rest, piece)
+			} else {
+				op.combineInto(rest[:len(piece)], piece)
+			}
+			rest = rest[len(piece):]
+		}
+	}
 	if op == BitNot {
 		for i := range out {
 			out[i] = ^out[i]
 		}
-		return out
-	}
-	for _, s := range sources[1:] {
-		op.combineInto(out, s)
 	}
 	return out
 }
 
-// combineInto combines out with s, which must not be longer, and stores the result in out.
+// combineInto combines out with s, which has the same length, and stores the result in out.
 func (op BitOp) combineInto(out, s []byte) {
 	word := binary.LittleEndian
 	i := 0
@@ -122,9 +140,6 @@ func (op BitOp) combineInto(out, s []byte) {
 	}
 	for ; i < len(s); i++ {
 		out[i] = byte(op.combineWord(uint64(out[i]), uint64(s[i])))
-	}
-	if op == BitAnd {
-		clear(out[i:])
 	}
 }
 

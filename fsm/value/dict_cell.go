@@ -150,7 +150,7 @@ func (l *longStrings) makeWritable(m *Memory) {
 func (l *longStrings) add(m *Memory, b []byte) uint32 {
 	l.makeWritable(m)
 	l.bytes += int64(len(b))
-	b = slices.Clone(b)
+	b = cloneLong(b)
 	if n := len(l.free); n > 0 {
 		i := l.free[n-1]
 		l.free = l.free[:n-1]

@@ -9,26 +9,27 @@ import (
 // Memory is where the values of one database are stored: an arena of cells, the epochs that protect a view, and
 // scratch buffers for building small values.
 //
-// A view is the database as it was when Freeze was called. Another goroutine reads it without a lock, so nothing
-// that it can see may be modified or reused until Release. Epochs decide what that is:
+// A view is the database as it was when Pin was called. Another goroutine reads it without a lock, so nothing
+// that it can see may be modified or reused until Unpin. Epochs decide what that is:
 //
 //  1. Everything that is created records the current epoch.
-//  2. Freeze begins a new epoch.
-//  3. Until Release, the view sees exactly what was created in an earlier epoch. Private reports whether something
-//     is not seen.
+//  2. Pin begins a new epoch.
+//  3. Until Unpin, the view sees what was created in an earlier epoch. Private reports whether no view sees something.
 //
 // Memory is not synchronized. It has one writer; readers may share it while nobody writes. The goroutine of a view
-// does not use the Memory but the arena.Reader that Freeze returned.
+// does not use the Memory but an arena.Reader.
 type Memory struct {
 	Arena  *arena.Arena
 	Seed   uint64 // of the hash that orders keys and fields; the same on every node of a cluster
 	Epoch  uint32 // the current one
 	Frozen bool   // whether there is a view
 
-	// Retired are cells that are no longer part of a value but may still be read through a view. Release frees
-	// them.
-	Retired      []arena.Ref
-	RetiredBytes int64
+	RetiredBytes int64       // size of the cells that are no longer part of a value, and are kept for views
+	Retired      []arena.Ref // those cells, but only for a view that Freeze has begun
+
+	pins        []*Pin // of all views, the oldest first
+	privateFrom uint32 // the epoch of the newest view; 0 if there is none
+	only        *Pin   // see Freeze
 
 	scratch [2][]byte // buffers in which small values are built, alternately
 	last    int       // index of the buffer that was written last
@@ -50,44 +51,20 @@ func (m *Memory) Fragment(b []byte) uint32 { return uint32(xxh3.HashSeed(b, m.Se
 
 // Private reports whether something that was created in an epoch may be modified in place, because no view sees
 // it.
-func (m *Memory) Private(born uint32) bool { return !m.Frozen || born == m.Epoch }
+func (m *Memory) Private(born uint32) bool { return born >= m.privateFrom }
 
-// Free frees a cell that was created in an epoch. If a view can see the cell, it stays until Release.
+// Free frees a cell that was created in an epoch. If a view can see the cell, it stays until Unpin.
 func (m *Memory) Free(r arena.Ref, born uint32) {
 	if m.Private(born) {
 		m.Arena.Free(r)
 		return
 	}
-	m.Retired = append(m.Retired, r)
+	newest := m.pins[len(m.pins)-1]
+	newest.push(retired{id: uint32(r), born: born})
+	if newest == m.only {
+		m.Retired = append(m.Retired, r)
+	}
 	m.RetiredBytes += int64(len(m.Arena.Bytes(r)))
-}
-
-// Freeze begins a view and returns the reader of its cells. It takes constant time. There can be one view at a
-// time, and the next one may begin only after Release has returned false.
-func (m *Memory) Freeze() arena.Reader {
-	if m.Frozen || len(m.Retired) > 0 {
-		panic("value: a view begins before the last one is released")
-	}
-	m.Frozen = true
-	m.Epoch++
-	return m.Arena.Frozen()
-}
-
-// Release ends the view and frees up to limit cells that were kept for it. The caller repeats it until it returns
-// false.
-func (m *Memory) Release(limit int) (more bool) {
-	m.Frozen = false
-	for ; limit > 0 && len(m.Retired) > 0; limit-- {
-		last := len(m.Retired) - 1
-		m.RetiredBytes -= int64(len(m.Arena.Bytes(m.Retired[last])))
-		m.Arena.Free(m.Retired[last])
-		m.Retired = m.Retired[:last]
-	}
-	if len(m.Retired) > 0 {
-		return true
-	}
-	m.Retired = nil
-	return false
 }
 
 // nextScratch returns the scratch buffer that was not written last, for building a value of about n bytes from one

@@ -103,7 +103,7 @@ func (q *Quicklist) CopyTo(to *Memory, _ Cells) Large {
 	c := NewQuicklist(to)
 	for k := range q.Nodes() {
 		p := *q.root.at(k)
-		p.bytes = slices.Clone(p.bytes)
+		p.bytes = cloneLong(p.bytes)
 		c.addNode(to, k, p)
 	}
 	return c
@@ -142,7 +142,7 @@ func (q *Quicklist) addNode(m *Memory, k int, p listChild) {
 func (q *Quicklist) addElement(m *Memory, k int, v []byte, limits ListLimits) {
 	p := listChild{elements: 1, plain: limits.isPlain(len(v))}
 	if p.plain {
-		p.bytes = append([]byte{}, v...)
+		p.bytes = cloneLong(v)
 	} else {
 		p.bytes = listpack.New(nil).SpliceInPlace(listpack.HeaderSize, listpack.HeaderSize, 1, v)
 	}

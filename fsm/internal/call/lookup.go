@@ -3,6 +3,7 @@ package call
 import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/random"
+	"github.com/redraftdb/redraft/fsm/value"
 )
 
 // Access says how lookups update the access words of keys, by which eviction chooses its victims.
@@ -131,4 +132,4 @@ func (ctx *Context) touch(ref keyspace.Ref) {
 }
 
 // Text returns the string at ref. It is valid until the next call of Text or change of the database.
-func (ctx *Context) Text(ref keyspace.Ref) []byte { return ctx.DB.StringAt(ref, ctx.Digits[:0]) }
+func (ctx *Context) Text(ref keyspace.Ref) value.String { return ctx.DB.TextAt(ref, ctx.Digits[:0]) }

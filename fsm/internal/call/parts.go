@@ -1,10 +1,16 @@
 package call
 
-import "github.com/redraftdb/redraft/fsm/value"
+import (
+	"iter"
+
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/value"
+)
 
 // Part is one element of an answer, or null.
 type Part struct {
 	value.Value
+	Paged *value.PagedString // if not nil, it is the element
 	There bool
 }
 
@@ -13,15 +19,34 @@ type Part struct {
 func (ctx *Context) AnswerParts() {
 	size := 0
 	for i := range ctx.Parts {
-		size += ctx.Parts[i].Len()
+		size += ctx.Parts[i].Len() + value.String{Paged: ctx.Parts[i].Paged}.Len()
 	}
 	ctx.SpendBytes(size)
 	ctx.Out.Array(len(ctx.Parts))
 	for i := range ctx.Parts {
-		if p := &ctx.Parts[i]; p.There {
+		if p := &ctx.Parts[i]; p.Paged != nil {
+			s := value.String{Paged: p.Paged}
+			ctx.AnswerRange(s, 0, s.Len())
+		} else if p.There {
 			ctx.Out.Bulk(p.Bytes(ctx.Digits[:]))
 		} else {
 			ctx.Out.Null()
 		}
+	}
+}
+
+// A pieceSink is a reply.Sink that can write a bulk string of size bytes from its pieces.
+type pieceSink interface {
+	BulkPieces(size int, pieces iter.Seq[[]byte])
+}
+
+// AnswerRange answers with the bytes of s from an offset up to, but not including, another. The caller counts the work.
+func (ctx *Context) AnswerRange(s value.String, from, to int) {
+	if s.Paged == nil {
+		ctx.Out.Bulk(s.Flat[from:to])
+	} else if out, ok := ctx.Out.(pieceSink); ok {
+		out.BulkPieces(to-from, s.Pieces(from, to))
+	} else if ctx.Out != reply.Discard {
+		ctx.Out.Bulk(s.Range(from, to))
 	}
 }

@@ -93,6 +93,9 @@ func (m *Meter) stop(why Stop) {
 // CountsAll reports whether the command counts all of its work: also that which counts only from LevelAllWork on.
 func (ctx *Context) CountsAll() bool { return !ctx.Writing || ctx.State.Level >= LevelAllWork }
 
+// TakesAllSizes reports whether the command has the rules of LevelSizes. A read always has them, because no other node runs it.
+func (ctx *Context) TakesAllSizes() bool { return !ctx.Writing || ctx.State.Level >= LevelSizes }
+
 // WorkFinding returns the work of finding an element of size bytes in a value. The bytes are hashed, and compared with those of
 // the element that is found.
 func (ctx *Context) WorkFinding(size int) int64 {
@@ -130,7 +133,7 @@ func (ctx *Context) SpendElements(ref keyspace.Ref, n, size int, each int64) {
 }
 
 // SpendGrowth counts the work of making a string longer. New memory costs several times as much as a copy.
-func (ctx *Context) SpendGrowth(from, to int) { ctx.SpendBytes(8 * max(0, to-from)) }
+func (ctx *Context) SpendGrowth(from, to int) { ctx.Spend(int64(max(0, to-from) / (BytesPerUnit / 8))) }
 
 // SpendMatching calls match and counts its work. match gives up after limit tries, and returns how many it has made.
 func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bool {

@@ -43,6 +43,8 @@ type sortOptions struct {
 	constant      bool // the pattern of BY has no star, so nothing is sorted
 	get           []sortPattern
 	store         []byte // nil for none
+
+	joined map[uint32][]byte // long strings, by the address of their record; see textAt
 }
 
 // parseSort parses the options, or answers with an error.
@@ -166,7 +168,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 		it := &items[i]
 		text, found := it.element, true
 		if o.by != nil {
-			text, found = resolvePattern(ctx, o.by, it.element)
+			text, found = o.resolvePattern(ctx, o.by, it.element)
 		}
 		it.by, it.found = text, found
 		size += len(it.by) + len(it.element)
@@ -210,7 +212,7 @@ func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
 			ctx.Parts = append(ctx.Parts, call.Part{Value: value.Text(items[i].element), There: true})
 		}
 		for g := range o.get {
-			text, found := resolvePattern(ctx, &o.get[g], items[i].element)
+			text, found := o.resolvePattern(ctx, &o.get[g], items[i].element)
 			ctx.Parts = append(ctx.Parts, call.Part{Value: value.Text(text), There: found})
 		}
 	}
@@ -306,7 +308,7 @@ func parseSortPattern(b []byte) (p sortPattern) {
 }
 
 // resolvePattern returns the string that a pattern leads to from an element. It is valid until a key changes.
-func resolvePattern(ctx *call.Context, p *sortPattern, element []byte) (text []byte, found bool) {
+func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element []byte) (text []byte, found bool) {
 	switch {
 	case p.self:
 		return element, true
@@ -324,10 +326,7 @@ func resolvePattern(ctx *call.Context, p *sortPattern, element []byte) (text []b
 	case !found:
 		return nil, false
 	case p.field == nil && ref.Type() == keyspace.TypeString:
-		if text = ctx.Text(ref); ref.IsInt() {
-			text = bytes.Clone(text) // the context has a buffer for one integer only
-		}
-		return text, true
+		return o.textAt(ctx, ref), true
 	case p.field != nil && ref.Type() == keyspace.TypeHash:
 		h := ctx.DB.HashAt(ref)
 		if ctx.CountsAll() {
@@ -341,6 +340,24 @@ func resolvePattern(ctx *call.Context, p *sortPattern, element []byte) (text []b
 		return v.Bytes(nil), true
 	}
 	return nil, false
+}
+
+// textAt returns the string at ref. Many elements may lead to the same long string, so it is joined only once.
+func (o *sortOptions) textAt(ctx *call.Context, ref keyspace.Ref) []byte {
+	s := ctx.DB.TextAt(ref, nil)
+	if s.Len() < value.LongString {
+		return s.Flat
+	}
+	if o.joined == nil {
+		o.joined = map[uint32][]byte{}
+	}
+	if o.joined[ref.Address()] == nil {
+		if ctx.TakesAllSizes() {
+			ctx.SpendGrowth(0, s.Len())
+		}
+		o.joined[ref.Address()] = s.Bytes()
+	}
+	return o.joined[ref.Address()]
 }
 
 // sortItem is an element with the value by which it is sorted.

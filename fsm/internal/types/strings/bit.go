@@ -67,45 +67,34 @@ func setbitCommand(ctx *call.Context) {
 		return
 	}
 	old := textIf(ctx, ref, found)
-	ctx.SpendGrowth(len(old), int(offset>>3))
-	was := value.Bit(old, offset)
-	grows := offset>>3 >= uint64(len(old))
+	ctx.SpendGrowth(old.Len(), int(offset>>3))
+	was := old.Field(value.BitField{Bits: 1}, offset)
+	grows := offset>>3 >= uint64(old.Len())
 	putField(ctx, ref, key, old, value.BitField{Bits: 1}, offset, bit)
-	if grows || was != uint64(bit) {
+	if grows || was != bit {
 		ctx.Touched(key)
 		ctx.Event(call.EventString, "setbit", key)
 	}
-	ctx.Out.Int(int64(was))
+	ctx.Out.Int(was)
 }
 
-// textIf returns the string at ref if found is set, and nil otherwise.
-func textIf(ctx *call.Context, ref keyspace.Ref, found bool) []byte {
+// textIf returns the string at ref if found is set, and an empty one otherwise.
+func textIf(ctx *call.Context, ref keyspace.Ref, found bool) value.String {
 	if !found {
-		return nil
+		return value.String{}
 	}
 	return ctx.Text(ref)
 }
 
 // putField writes n into a field of the string at key, whose present value is old. If possible, it changes only the bytes of
 // the field, in place.
-func putField(ctx *call.Context, ref keyspace.Ref, key, old []byte, f value.BitField, offset uint64, n int64) {
+func putField(ctx *call.Context, ref keyspace.Ref, key []byte, old value.String, f value.BitField, offset uint64, n int64) {
 	var room [9]byte // a field is part of at most 9 bytes
 	first, end := f.Span(offset)
 	part := room[:end-first]
-	if first < uint64(len(old)) {
-		copy(part, old[first:])
-	}
+	copy(part, old.Range(int(first), int(end)))
 	f.Put(part, offset&7, n)
-	spliceOrMake(ctx, ref, key, old, int(first), part)
-}
-
-// spliceOrMake is splice for a key that may not exist.
-func spliceOrMake(ctx *call.Context, ref keyspace.Ref, key, old []byte, offset int, v []byte) {
-	if ref.Found() {
-		splice(ctx, ref, key, old, offset, v)
-		return
-	}
-	ctx.DB.PutRawOwned(key, value.Splice(nil, offset, v), 0)
+	ctx.DB.WriteAt(key, ref, int(first), part)
 }
 
 func getbitCommand(ctx *call.Context) {
@@ -114,7 +103,7 @@ func getbitCommand(ctx *call.Context) {
 		return
 	}
 	if ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString); ok {
-		ctx.Out.Int(int64(value.Bit(textIf(ctx, ref, found), offset)))
+		ctx.Out.Int(textIf(ctx, ref, found).Field(value.BitField{Bits: 1}, offset))
 	}
 }
 
@@ -179,9 +168,9 @@ func bitcountCommand(ctx *call.Context) {
 		return
 	}
 	s := ctx.Text(ref)
-	from, to := bitRange(len(s), start, end, unit)
+	from, to := bitRange(s.Len(), start, end, unit)
 	ctx.SpendBytes(int((to - from) / 8))
-	ctx.Out.Int(int64(value.CountBits(s, from, to)))
+	ctx.Out.Int(int64(s.CountBits(from, to)))
 }
 
 func bitposCommand(ctx *call.Context) {
@@ -202,12 +191,12 @@ func bitposCommand(ctx *call.Context) {
 		return
 	}
 	s := ctx.Text(ref)
-	from, to, ok := bitposRange(ctx, len(s))
+	from, to, ok := bitposRange(ctx, s.Len())
 	if !ok {
 		return
 	}
 	ctx.SpendBytes(int((to - from) / 8))
-	at, ok := value.FindBit(s, byte(bit), from, to)
+	at, ok := s.FindBit(byte(bit), from, to)
 	switch {
 	case ok:
 		ctx.Out.Int(int64(at))
@@ -262,18 +251,16 @@ func bitopCommand(ctx *call.Context) {
 		}
 	}
 	size, longest := 0, 0
-	sources := make([][]byte, len(names))
+	sources := make([]value.String, len(names))
 	for i, key := range names {
 		if ref, found := ctx.DB.Find(key); found {
-			if sources[i] = ctx.Text(ref); ref.IsInt() {
-				sources[i] = append([]byte(nil), sources[i]...) // ctx.Text has a buffer for one integer only
-			}
+			sources[i] = ctx.DB.TextAt(ref, nil)
 		}
-		size, longest = size+len(sources[i]), max(longest, len(sources[i]))
+		size, longest = size+sources[i].Len(), max(longest, sources[i].Len())
 	}
 	ctx.SpendBytes(size)
 	ctx.SpendGrowth(0, longest)
-	result, to := op.Combine(sources), ctx.Args[2]
+	result, to := op.CombineStrings(sources), ctx.Args[2]
 	ref, found := ctx.LookupWrite(to)
 	switch {
 	case len(result) > 0:

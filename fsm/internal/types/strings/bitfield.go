@@ -116,7 +116,7 @@ func getFields(ctx *call.Context, ops []fieldOp) {
 	s := textIf(ctx, ref, found)
 	ctx.Out.Array(len(ops))
 	for _, op := range ops {
-		ctx.Out.Int(op.field.Get(s, op.offset))
+		ctx.Out.Int(s.Field(op.field, op.offset))
 	}
 }
 
@@ -134,17 +134,17 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 		return
 	}
 	old := textIf(ctx, ref, found)
-	ctx.SpendGrowth(len(old), int(size))
+	ctx.SpendGrowth(old.Len(), int(size))
 	if ctx.CountsAll() {
 		ctx.SpendBytes(2 * len(ops) * len(key)) // each operation looks up the key again
 	}
-	grows := uint64(len(old)) < size
-	spliceOrMake(ctx, ref, key, old, int(max(size, uint64(len(old)))), nil)
+	grows := uint64(old.Len()) < size
+	ctx.DB.WriteAt(key, ref, int(max(size, uint64(old.Len()))), nil)
 	changes := 0
 	ctx.Out.Array(len(ops))
 	for _, op := range ops {
 		if !op.set && !op.add {
-			ctx.Out.Int(op.field.Get(textNow(ctx, key), op.offset))
+			ctx.Out.Int(textNow(ctx, key).Field(op.field, op.offset))
 			continue
 		}
 		if wrote, changed := changeField(ctx, key, op); changed || wrote && grows {
@@ -161,7 +161,7 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 }
 
 // textNow returns the string at key, which exists.
-func textNow(ctx *call.Context, key []byte) []byte {
+func textNow(ctx *call.Context, key []byte) value.String {
 	ref, _ := ctx.DB.Find(key)
 	return ctx.Text(ref)
 }
@@ -170,7 +170,7 @@ func textNow(ctx *call.Context, key []byte) []byte {
 func changeField(ctx *call.Context, key []byte, op fieldOp) (wrote, changed bool) {
 	ref, _ := ctx.DB.Find(key)
 	s := ctx.Text(ref)
-	old := op.field.Get(s, op.offset)
+	old := s.Field(op.field, op.offset)
 	base, by := old, op.n
 	if op.set {
 		base, by = op.n, 0

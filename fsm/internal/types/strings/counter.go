@@ -87,7 +87,7 @@ func incrbyfloatCommand(ctx *call.Context) {
 	old := number.NewLongDouble(0)
 	if found {
 		at = ref.Deadline()
-		if old, ok = number.ParseLongDouble(ctx.Text(ref)); !ok {
+		if old, ok = number.ParseLongDouble(ctx.Text(ref).Flat); !ok { // a paged string is too long for a number
 			ctx.Out.Error(call.ErrNotFloat)
 			return
 		}

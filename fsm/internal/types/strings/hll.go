@@ -53,11 +53,15 @@ func sourceSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok
 	return sketchAt(ctx, ref, found, ok)
 }
 
+// sketchPrefix is a number of bytes that are enough to tell that a string is no valid sketch.
+const sketchPrefix = 2*hll.Registers + 64
+
 func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ keyspace.Ref, _ bool) {
 	if !ok || !found {
 		return nil, ref, ok
 	}
-	switch b = ctx.Text(ref); {
+	s := ctx.Text(ref)
+	switch b = s.Range(0, sketchPrefix); {
 	case !hll.IsSketch(b):
 		ctx.Out.Error(errNoSketch)
 		return nil, ref, false
@@ -65,7 +69,7 @@ func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ 
 		ctx.Out.Error(errSketch)
 		return nil, ref, false
 	}
-	return b, ref, true
+	return s.Bytes(), ref, true
 }
 
 // ownSketch returns the sketch b, which lookupSketch returned with ref, as bytes that the command may change and append to before it
@@ -97,7 +101,11 @@ func sameBytes(a, b []byte) bool { return len(a) == len(b) && len(a) > 0 && &a[0
 
 func pfaddCommand(ctx *call.Context) {
 	key := ctx.Args[1]
-	b, ref, ok := lookupSketch(ctx, key)
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
+	if found && ok && !ctx.CountsAll() && hll.IsSketch(ctx.Text(ref).Range(0, sketchPrefix)) {
+		ctx.Afford(int64(ctx.Text(ref).Len() / call.BytesPerUnit)) // before sketchAt joins the pages of a sketch that is too long
+	}
+	b, ref, ok := sketchAt(ctx, ref, found, ok)
 	if !ok {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
 )
 
 func lcsCommands() []*command.Spec {
@@ -63,17 +64,17 @@ func lcsCommand(ctx *call.Context) {
 	if !o.parse(ctx, ctx.Args[3:]) {
 		return
 	}
-	if len(a) >= math.MaxUint32-1 || len(b) >= math.MaxUint32-1 {
+	if a.Len() >= math.MaxUint32-1 || b.Len() >= math.MaxUint32-1 {
 		ctx.Out.Error("ERR String too long for LCS")
 		return
 	}
-	if int64(len(a)+1)*int64(len(b)+1) > ctx.Parameters.ProtoMaxBulk/4 {
+	if int64(a.Len()+1)*int64(b.Len()+1) > ctx.Parameters.ProtoMaxBulk/4 {
 		ctx.Out.Error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 		return
 	}
 	const cellsPerUnit = 5
-	ctx.Spend(int64(len(a)+1) * int64(len(b)+1) / cellsPerUnit)
-	common, matches := lcs(a, b)
+	ctx.Spend(int64(a.Len()+1) * int64(b.Len()+1) / cellsPerUnit)
+	common, matches := lcs(a.Bytes(), b.Bytes())
 	switch {
 	case o.length:
 		ctx.Out.Int(int64(len(common)))
@@ -84,19 +85,19 @@ func lcsCommand(ctx *call.Context) {
 	}
 }
 
-// lcsText returns a copy of the string at a key, which is empty if the key does not exist. If the key has another type, it
+// lcsText returns the string at a key, which is empty if the key does not exist. If the key has another type, it
 // answers with an error and ok is false.
-func lcsText(ctx *call.Context, key []byte) (text []byte, ok bool) {
+func lcsText(ctx *call.Context, key []byte) (text value.String, ok bool) {
 	ref, found := ctx.Lookup(key)
 	if !found {
-		return nil, true
+		return text, true
 	}
 	if ref.Type() != keyspace.TypeString {
-		return nil, false
+		return text, false
 	}
-	text = ctx.Text(ref)
-	ctx.SpendBytes(len(text))
-	return slices.Clone(text), true
+	text = ctx.DB.TextAt(ref, nil)
+	ctx.SpendBytes(text.Len())
+	return text, true
 }
 
 // lcsMatch is a sequence of length equal bytes, which begins at a in one string and at b in the other.

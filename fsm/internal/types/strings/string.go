@@ -193,8 +193,8 @@ func wasSet(ctx *call.Context, key []byte, deadline bool) {
 func bulkOrNull(ctx *call.Context, ref keyspace.Ref, found bool) {
 	if found {
 		text := ctx.Text(ref)
-		ctx.SpendBytes(len(text))
-		ctx.Out.Bulk(text)
+		ctx.SpendBytes(text.Len())
+		ctx.AnswerRange(text, 0, text.Len())
 	} else {
 		ctx.Out.Null()
 	}
@@ -290,12 +290,21 @@ func setFor(ctx *call.Context, unit string) {
 	ctx.Out.Status("OK")
 }
 
+// partAt returns the string at ref as a part of an answer. It copies nothing.
+func partAt(ctx *call.Context, ref keyspace.Ref) call.Part {
+	if !ref.IsRaw() {
+		return call.Part{Value: ctx.DB.ValueAt(ref), There: true}
+	}
+	s := ctx.Text(ref)
+	return call.Part{Value: value.Text(s.Flat), Paged: s.Paged, There: true}
+}
+
 func mgetCommand(ctx *call.Context) {
 	ctx.Parts = ctx.Parts[:0]
 	for _, key := range ctx.Args[1:] {
 		var p call.Part
 		if ref, found := ctx.Lookup(key); found && ref.Type() == keyspace.TypeString {
-			p = call.Part{Value: ctx.DB.ValueAt(ref), There: true}
+			p = partAt(ctx, ref)
 		}
 		ctx.Parts = append(ctx.Parts, p)
 	}
@@ -341,7 +350,7 @@ func strlenCommand(ctx *call.Context) {
 	case !found:
 		ctx.Out.Int(0)
 	default:
-		ctx.Out.Int(int64(len(ctx.Text(ref))))
+		ctx.Out.Int(int64(ctx.Text(ref).Len()))
 	}
 }
 
@@ -359,11 +368,11 @@ func appendCommand(ctx *call.Context) {
 		return
 	}
 	old := ctx.Text(ref)
-	if !lengthAllowed(ctx, int64(len(old)), int64(len(tail))) {
+	if !lengthAllowed(ctx, int64(old.Len()), int64(len(tail))) {
 		return
 	}
-	ctx.Out.Int(int64(len(old) + len(tail)))
-	splice(ctx, ref, key, old, len(old), tail)
+	ctx.Out.Int(int64(old.Len() + len(tail)))
+	ctx.DB.WriteAt(key, ref, old.Len(), tail)
 	ctx.Touched(key)
 	ctx.Event(call.EventString, "append", key)
 }
@@ -375,15 +384,6 @@ func lengthAllowed(ctx *call.Context, a, b int64) bool {
 		return false
 	}
 	return true
-}
-
-// splice writes v into the string at key, beginning at offset. old is the present value. A gap is filled with zero bytes.
-func splice(ctx *call.Context, ref keyspace.Ref, key, old []byte, offset int, v []byte) {
-	if ctx.DB.Splice(ref, offset, v) {
-		return
-	}
-	ctx.Scratch = value.Splice(append(ctx.Scratch[:0], old...), offset, v)
-	ctx.DB.PutRaw(key, ctx.Scratch, ref.Deadline())
 }
 
 func setrangeCommand(ctx *call.Context) {
@@ -400,24 +400,17 @@ func setrangeCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	var old []byte
-	if found {
-		old = ctx.Text(ref)
-	}
+	old := textIf(ctx, ref, found)
 	if len(v) == 0 {
-		ctx.Out.Int(int64(len(old)))
+		ctx.Out.Int(int64(old.Len()))
 		return
 	}
 	if !lengthAllowed(ctx, offset, int64(len(v))) {
 		return
 	}
-	ctx.SpendGrowth(len(old), int(offset)+len(v))
-	ctx.Out.Int(max(int64(len(old)), offset+int64(len(v))))
-	if found {
-		splice(ctx, ref, key, old, int(offset), v)
-	} else {
-		ctx.DB.PutRaw(key, value.Splice(nil, int(offset), v), 0)
-	}
+	ctx.SpendGrowth(old.Len(), int(offset)+len(v))
+	ctx.Out.Int(max(int64(old.Len()), offset+int64(len(v))))
+	ctx.DB.WriteAt(key, ref, int(offset), v)
 	ctx.Touched(key)
 	ctx.Event(call.EventString, "setrange", key)
 }
@@ -439,16 +432,16 @@ func getrangeCommand(ctx *call.Context) {
 		ctx.Out.Text("")
 		return
 	}
-	s := substring(ctx.Text(ref), start, end)
-	ctx.SpendBytes(len(s))
-	ctx.Out.Bulk(s)
+	s := ctx.Text(ref)
+	from, to := substring(int64(s.Len()), start, end)
+	ctx.SpendBytes(to - from)
+	ctx.AnswerRange(s, from, to)
 }
 
-// substring returns the part of s between two indexes, both included. Negative ones count from the end.
-func substring(s []byte, start, end int64) []byte {
-	n := int64(len(s))
+// substring returns the range of a string of n bytes between two indexes, both included. Negative ones count from the end.
+func substring(n, start, end int64) (from, to int) {
 	if start < 0 && end < 0 && start > end {
-		return nil
+		return 0, 0
 	}
 	if start < 0 {
 		start = max(0, n+start)
@@ -458,9 +451,9 @@ func substring(s []byte, start, end int64) []byte {
 	}
 	end = min(end, n-1)
 	if start > end || n == 0 {
-		return nil
+		return 0, 0
 	}
-	return s[start : end+1]
+	return int(start), int(end + 1)
 }
 
 // touchReplaced counts an access to a key that the command sets without having looked it up. Only LFU needs this. Otherwise the
@@ -478,8 +471,8 @@ func asSet(ctx *call.Context) {
 	case !found:
 		ctx.Send("DEL", key)
 	case ref.Deadline() == 0:
-		ctx.Send("SET", key, ctx.Text(ref))
+		ctx.Send("SET", key, ctx.Text(ref).Bytes())
 	default:
-		ctx.Send("SET", key, ctx.Text(ref), []byte("PXAT"), call.Decimal(ref.Deadline()))
+		ctx.Send("SET", key, ctx.Text(ref).Bytes(), []byte("PXAT"), call.Decimal(ref.Deadline()))
 	}
 }

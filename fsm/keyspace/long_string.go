@@ -1,0 +1,69 @@
+package keyspace
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// WriteAt writes v into the string at key, beginning at offset, as SETRANGE does. ref is the result of Find; a key that does not exist is
+// added. The encoding becomes raw. A long string is not copied, even if it grows or a view sees it.
+func (db *Database) WriteAt(key []byte, ref Ref, offset int, v []byte) {
+	var old value.String
+	var digits [20]byte
+	if ref.Found() {
+		if db.Splice(ref, offset, v) {
+			return
+		}
+		old = db.TextAt(ref, digits[:0])
+	}
+	size := max(old.Len(), offset+len(v))
+	var p *value.PagedString
+	switch {
+	case fits(key, size):
+		db.spliced = value.Splice(append(db.spliced[:0], old.Flat...), offset, v)
+		db.PutRaw(key, db.spliced, ref.Deadline())
+		return
+	case size < value.LongString:
+		db.PutRawOwned(key, value.Splice(append(make([]byte, 0, size), old.Flat...), offset, v), ref.Deadline())
+		return
+	case old.Len() < value.LongString:
+		p = value.NewPagedString(slices.Clone(old.Flat), db.mem.Epoch)
+	default:
+		p = db.forkString(ref)
+	}
+	p.Splice(&db.mem, offset, v)
+	db.putObject(key, encodingRaw, p, ref.Deadline())
+}
+
+// forkString returns a string that shares its bytes with the long string at ref. ref is deleted or replaced next.
+func (db *Database) forkString(ref Ref) *value.PagedString {
+	s := db.objects.load(ref.record).text()
+	if s.Paged != nil {
+		return s.Paged.Fork(&db.mem).(*value.PagedString)
+	}
+	return value.NewPagedString(s.Flat, ref.born())
+}
+
+// compactStrings does a step of value.PagedString.Compact for the strings that were stored while there were views, once there are none.
+func (db *Database) compactStrings() (more bool) {
+	const pagesAtOnce = 64
+	last := len(db.forked) - 1
+	if db.mem.Frozen || db.objects.retired > 0 || last < 0 { // a retired string must not write to what it shares with its fork
+		return false
+	}
+	if p, ok := db.objects.items[db.forked[last]].value.(*value.PagedString); !ok || !p.Compact(pagesAtOnce) {
+		db.forked = db.forked[:last]
+	}
+	return len(db.forked) > 0
+}
+
+// compactLater remembers object n for compactStrings if it may get, or have, copied pages.
+func (db *Database) compactLater(n uint32) {
+	if _, paged := db.objects.items[n].value.(*value.PagedString); !paged || !db.mem.Frozen && len(db.forked) == 0 {
+		return
+	}
+	if i, found := slices.BinarySearch(db.forked, n); !found {
+		db.forked = slices.Insert(db.forked, i, n)
+	}
+}

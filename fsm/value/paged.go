@@ -1,0 +1,115 @@
+package value
+
+import "slices"
+
+const (
+	// LongString is the length in bytes from which on a change of a string must not copy all of it.
+	LongString = 4 << 20
+
+	pageSize = 32 << 10
+)
+
+// PagedString is a long string that has grown, or was changed while a view saw it. A change copies only the pages that it writes.
+//
+// The bytes of a page are in pages if it has a copy there, and otherwise in base. Those beyond both are zero, and take no memory.
+//
+// Views differ between nodes, and so does the form of a string. Replies and counts of work must not depend on it.
+type PagedString struct {
+	base     []byte // the string from which this one was made
+	pages    []page
+	size     int
+	baseBorn uint32
+}
+
+type page struct {
+	bytes *[pageSize]byte
+	born  uint32
+}
+
+var _ Large = (*PagedString)(nil)
+
+// NewPagedString returns a string that takes over base, which was created in the epoch born. Views may go on reading base.
+func NewPagedString(base []byte, born uint32) *PagedString {
+	p := &PagedString{base: base, baseBorn: born}
+	p.grow(len(base))
+	return p
+}
+
+func (p *PagedString) grow(size int) {
+	p.size = max(p.size, size)
+	p.pages = append(p.pages, make([]page, (p.size+pageSize-1)/pageSize-len(p.pages))...)
+}
+
+// basePage returns the part of page i that base has.
+func (p *PagedString) basePage(i int) []byte {
+	return p.base[min(i*pageSize, len(p.base)):min((i+1)*pageSize, len(p.base))]
+}
+
+// stored returns the bytes of page i. If they are fewer than a page, zeros follow.
+func (p *PagedString) stored(i int) []byte {
+	if own := p.pages[i].bytes; own != nil {
+		return own[:]
+	}
+	return p.basePage(i)
+}
+
+// Splice does what the function Splice does. No view may see p itself; see Fork.
+func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
+	p.grow(offset + len(v))
+	for len(v) > 0 {
+		i, at := offset/pageSize, offset%pageSize
+		n, born := min(len(v), pageSize-at), p.baseBorn
+		if p.pages[i].bytes != nil {
+			born = p.pages[i].born
+		}
+		if old := p.stored(i); at+n > len(old) || !m.Private(born) {
+			p.pages[i] = page{new([pageSize]byte), m.Epoch}
+			copy(p.stored(i), old)
+		}
+		copy(p.stored(i)[at:], v[:n])
+		offset, v = offset+n, v[n:]
+	}
+}
+
+// Compact writes up to limit copied pages back into the original string, so that they no longer take memory twice. It returns false if
+// there are no more. The Memory must have no view.
+func (p *PagedString) Compact(limit int) (more bool) {
+	for i := 0; i < len(p.pages) && min((i+1)*pageSize, p.size) <= len(p.base); i++ {
+		if p.pages[i].bytes == nil {
+			continue
+		}
+		if limit--; limit < 0 {
+			return true
+		}
+		copy(p.basePage(i), p.stored(i))
+		p.pages[i] = page{}
+	}
+	return false
+}
+
+// Len returns 0: a string has no elements.
+func (p *PagedString) Len() int { return 0 }
+
+// Bytes returns the length of the string.
+func (p *PagedString) Bytes() int64 { return int64(p.size) }
+
+// CellBytes returns 0: the string uses no cells.
+func (p *PagedString) CellBytes() int64 { return 0 }
+
+// Fork implements Large.
+func (p *PagedString) Fork(*Memory) Large {
+	c := *p
+	c.pages = slices.Clone(p.pages)
+	return &c
+}
+
+// CopyTo implements Large.
+func (p *PagedString) CopyTo(to *Memory, _ Cells) Large {
+	return NewPagedString(String{Paged: p}.join(0, p.size), to.Epoch)
+}
+
+// FreeSome does nothing.
+func (p *PagedString) FreeSome(*Memory, int) (freed int, done bool) { return 0, true }
+
+// Defragment does nothing.
+func (p *PagedString) Defragment(*Memory, uint32, int) (next uint32, more bool) { return 0, false }

@@ -1,0 +1,97 @@
+package value
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/arena"
+)
+
+// A Pin protects what one view sees: everything that existed when Memory.Pin was called. Pins may end in any order.
+//
+// What is freed while a view sees it goes to the newest Pin. When that ends, it goes to the next older one if that sees it too, and is
+// freed otherwise. So nothing waits for a view that does not see it, and views may overlap for ever.
+type Pin struct {
+	epoch uint32      // the view sees what was created in an earlier epoch
+	kept  [][]retired // in blocks, so that adding never copies much; no block is empty
+}
+
+// retired is a cell, or an object of the caller, that only views see.
+type retired struct {
+	id, born uint32
+	isObject bool
+}
+
+func (p *Pin) push(r retired) {
+	const blockLen = 4096
+	if n := len(p.kept); n == 0 || len(p.kept[n-1]) == blockLen {
+		p.kept = append(p.kept, nil)
+	}
+	last := &p.kept[len(p.kept)-1]
+	*last = append(*last, r)
+}
+
+func (p *Pin) pop() retired {
+	last := &p.kept[len(p.kept)-1]
+	r := (*last)[len(*last)-1]
+	if *last = (*last)[:len(*last)-1]; len(*last) == 0 {
+		*last, p.kept = nil, p.kept[:len(p.kept)-1]
+	}
+	return r
+}
+
+// Pin begins a view. It takes constant time. Others may read values meanwhile, but not call Pin or Private.
+func (m *Memory) Pin() *Pin {
+	m.Epoch++
+	p := &Pin{epoch: m.Epoch}
+	m.pins, m.privateFrom, m.Frozen = append(m.pins, p), p.epoch, true
+	return p
+}
+
+// RetireObject records that the caller keeps an object only for the views that see it. Unpin reports when there is none left. born must
+// not be Private.
+func (m *Memory) RetireObject(id, born uint32) { m.pins[len(m.pins)-1].push(retired{id, born, true}) }
+
+// Unpin ends a view, and goes through up to limit of the cells and objects that were kept for it. It frees those that no other view sees;
+// for an object it calls free. The caller repeats Unpin until it returns false.
+func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) {
+	older, found := slices.BinarySearchFunc(m.pins, p, func(a, b *Pin) int { return cmp.Compare(a.epoch, b.epoch) })
+	if found {
+		m.pins, m.privateFrom = slices.Delete(m.pins, older, older+1), 0
+		if m.Frozen = len(m.pins) > 0; m.Frozen {
+			m.privateFrom = m.pins[len(m.pins)-1].epoch
+		}
+	}
+	for ; limit > 0 && len(p.kept) > 0; limit-- {
+		switch r := p.pop(); {
+		case older > 0 && r.born < m.pins[older-1].epoch:
+			m.pins[older-1].push(r)
+		case r.isObject:
+			free(r.id)
+		default:
+			m.RetiredBytes -= int64(len(m.Arena.Bytes(arena.Ref(r.id))))
+			m.Arena.Free(arena.Ref(r.id))
+		}
+	}
+	return len(p.kept) > 0
+}
+
+// Freeze is Pin for a caller that has one view at a time, and no objects. It returns the reader of the view's cells. The next view may begin
+// only after Release has returned false.
+func (m *Memory) Freeze() arena.Reader {
+	if m.only != nil {
+		panic("value: a view begins before the last one is released")
+	}
+	m.only = m.Pin()
+	return m.Arena.Frozen()
+}
+
+// Release is Unpin for the view that Freeze has begun.
+func (m *Memory) Release(limit int) (more bool) {
+	if m.only != nil && m.Unpin(m.only, limit, nil) {
+		m.Retired = m.Retired[:max(0, len(m.Retired)-max(0, limit))]
+		return true
+	}
+	m.only, m.Retired = nil, nil
+	return false
+}
