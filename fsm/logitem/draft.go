@@ -11,9 +11,9 @@ import (
 // A Draft is an item that is not encoded yet. It refers to its arguments, so a large item can be encoded part by part, without a copy
 // of the whole.
 type Draft struct {
-	Header
-	Args  [][]byte // the command's name first
-	Inner []Draft  // items that are further arguments, behind Args
+	Header Header
+	Args   [][]byte // the command's name first
+	Inner  []Draft  // items that are further arguments, behind Args
 }
 
 // headerRoom is enough for most headers.
@@ -36,7 +36,7 @@ func (d *Draft) Len() int {
 func withLength(n int) int { return (bits.Len(uint(n)|1)+6)/7 + n }
 
 func (d *Draft) appendHead(dst []byte) []byte {
-	return d.appendHeader(dst, uint64(len(d.Args)+len(d.Inner)))
+	return d.Header.appendHeader(dst, uint64(len(d.Args)+len(d.Inner)))
 }
 
 // Encode returns the item.

@@ -29,7 +29,7 @@ type Copy struct {
 	Use           copyUse              // leaving.go
 	leader        leaderCache
 	Reads         Confirmer
-	uploads       chan struct{} // has an element for each client that sends parts
+	Uploads       Uploads
 	KeptIn        atomic.Uint64 // the last term whose leader has said that it keeps the group
 
 	waiters  waiterState // waiters.go

@@ -53,7 +53,8 @@ func NewSet(node *core.Node) *Set {
 // NewGroup connects a machine to the server. It must be called before the machine applies anything. Sessions use the group only after
 // AddGroup.
 func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
-	g := &Copy{node: s.node, set: s, Number: number, Machine: m, uploads: make(chan struct{}, uploadsAtOnce)}
+	g := &Copy{node: s.node, set: s, Number: number, Machine: m}
+	g.Uploads = Uploads{g, make(chan struct{}, uploadsAtOnce)}
 	g.Reads.copy = g
 	g.Ctx, g.cancel = context.WithCancel(s.node.Ctx)
 	g.Eviction = g.newEvictor()

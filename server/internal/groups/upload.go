@@ -14,14 +14,21 @@ import (
 // uploadsAtOnce is how many clients of a node send parts to a group at a time. A short write waits behind one part of each.
 const uploadsAtOnce = 8
 
-// BeginUpload waits until a client may send parts. If it returns true, the caller calls EndUpload afterwards. It gives up when the group
+// Uploads lets the clients of a node take turns at sending parts to a group.
+type Uploads struct {
+	copy  *Copy
+	turns chan struct{} // has an element for each client that sends parts
+}
+
+// Begin waits until a client may send parts. If it returns true, the caller calls End afterwards. It gives up when the group
 // has no leader, or this node no copy.
-func (g *Copy) BeginUpload() bool {
+func (u Uploads) Begin() bool {
+	g := u.copy
 	check := time.NewTicker(g.node.Settings.RequestTimeout())
 	defer check.Stop()
 	for {
 		select {
-		case g.uploads <- struct{}{}:
+		case u.turns <- struct{}{}:
 			return true
 		case <-check.C:
 			if g.Ctx.Err() != nil || !g.KnowsLeader() {
@@ -31,11 +38,12 @@ func (g *Copy) BeginUpload() bool {
 	}
 }
 
-// EndUpload lets the next client send parts.
-func (g *Copy) EndUpload() { <-g.uploads }
+// End lets the next client send parts.
+func (u Uploads) End() { <-u.turns }
 
-// DropUpload frees the parts of an upload that has failed. If that fails too, the machine drops them a minute later.
-func (g *Copy) DropUpload(id string) {
+// Drop frees the parts of an upload that has failed. If that fails too, the machine drops them a minute later.
+func (u Uploads) Drop(id string) {
+	g := u.copy
 	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout())
 	defer cancel()
 	_, _, _ = g.set.ProposeTo(ctx, g.Number, fsm.DropParts(id))

@@ -3,6 +3,7 @@ package router
 import (
 	"bytes"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
@@ -17,7 +18,7 @@ import (
 func (t *copyTarget) shareChange(call *Call) {
 	c := t.client
 	set, isShared := c.router.groups, call.is(command.AllGroups)
-	if call.state != answered || !c.changesShared(call) {
+	if call.state != answered || !call.changesShared(c.node.Machine) {
 		return
 	}
 	if c.AwaitOwnWrites(set.Root) == "" {
@@ -32,9 +33,9 @@ func (t *copyTarget) shareChange(call *Call) {
 }
 
 // changesShared reports whether a call may change the shared state.
-func (c *Client) changesShared(call *Call) bool {
-	if call.Info == nil {
-		return c.node.Machine.ConcernsAllGroups(call.item)
+func (c *Call) changesShared(m *fsm.Machine) bool {
+	if c.Info == nil {
+		return m.ConcernsAllGroups(c.item)
 	}
-	return call.anyCommand(func(c *Call) bool { return c.is(command.AllGroups) })
+	return c.anyCommand(func(c *Call) bool { return c.is(command.AllGroups) })
 }

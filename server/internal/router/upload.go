@@ -38,7 +38,7 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	// The machine remembers changes only for a short time, which the parts may outlast. So the last item names the watched keys.
 	watchesLast := call.kind == transactionKind && len(whole.Args[1]) <= proposalBytes
 	if watchesLast {
-		whole = fsm.DraftTransaction(whole.Author, nil, whole.Inner)
+		whole = fsm.DraftTransaction(whole.Header.Author, nil, whole.Inner)
 	}
 	items := c.node.Machine.NewUpload(u.id, whole)
 	if !u.sendParts(items, rules{in: t.copy, idempotent: true, once: t.batch.request.rules.once}) {
@@ -54,12 +54,12 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 // sendParts reports whether all parts were applied.
 func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
 	c, began := u.client, time.Now()
-	if !u.copy.BeginUpload() {
+	if !u.copy.Uploads.Begin() {
 		c.Delays.Add(began)
 		u.call.refuse(errs.NoLeader)
 		return false
 	}
-	defer u.copy.EndUpload()
+	defer u.copy.Uploads.End()
 	for part := range items.Parts {
 		result := c.do(how, itemCall(nil, nil, part))
 		text := cmp.Or(result.Failure, output.ErrorText(result.Reply))
@@ -87,9 +87,9 @@ func (u *upload) end() {
 	switch failure := u.call.Failure; {
 	case u.last != nil && u.call.state == answered && (failure == "" || failure == errs.Uncertain):
 	case failure == errs.NoLeader || failure == errs.MovingOn: // the client should not wait for that
-		u.client.node.Go(func() { u.copy.DropUpload(u.id) })
+		u.client.node.Go(func() { u.copy.Uploads.Drop(u.id) })
 	default:
 		u.client.conn.HandOff()
-		u.copy.DropUpload(u.id)
+		u.copy.Uploads.Drop(u.id)
 	}
 }
