@@ -65,7 +65,7 @@ func (c *Client) AwaitLevel(g *groups.Copy, l consistency.Level, timeout time.Du
 // awaitLevel is AwaitLevel for the reads of the present request.
 func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Duration) string {
 	if c.hasLevel(g, l) {
-		return c.awaitData(g, timeout)
+		return awaitKeys(c, g, timeout)
 	}
 	changed := g.NextLeaderChange()
 	err := c.waitFor(c.Deadline.Begin(timeout), g, l)
@@ -74,12 +74,12 @@ func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Du
 	if err != nil {
 		return errs.ReadError(err)
 	}
-	return c.awaitData(g, timeout)
+	return awaitKeys(c, g, timeout)
 }
 
-// awaitData returns LOADING if a copy has dropped its keys for the leader's snapshot. It waits a moment first, so that clients do not
+// awaitKeys returns LOADING if a copy has dropped its keys for the leader's snapshot. It waits a moment first, so that clients do not
 // notice a short load.
-func (c *Client) awaitData(g *groups.Copy, timeout time.Duration) string {
+func awaitKeys(c *Client, g *groups.Copy, timeout time.Duration) string {
 	if !g.Machine.Unloaded() {
 		return ""
 	}
