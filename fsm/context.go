@@ -24,6 +24,7 @@ type commandContext struct {
 	abandoned   bool        // see Call.Abandoned
 	script      *scripting  // kept for the next script; nil before the first
 
+	reader     reader // for Read
 	prefetcher keyspace.Prefetcher
 }
 

@@ -33,7 +33,8 @@ const (
 	errOOM            = "OOM command not allowed when used memory > 'maxmemory'."
 	errReadOnlyScript = "ERR Write commands are not allowed from read-only scripts."
 	errTooMuchWork    = "ERR the command needs more work than max-command-work allows, and has changed nothing"
-	errScriptLate     = "Script stopped: writes have waited for it"
+	errScriptLate     = "Script stopped: it has read an old state for longer than lua-max-steps allows"
+	errReadStopped    = "ERR the read was stopped, because it was killed or its client has left"
 	errScriptsFull    = "ERR the script cache is full: SCRIPT FLUSH empties it"
 	errNodes          = "ERR this is for a node to answer"
 )

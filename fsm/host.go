@@ -16,6 +16,13 @@ func (h host) RepeatChange(n int) { h.ctx.state.recent.Repeat(n) }
 
 // Event implements call.Host.
 func (h host) Event(class EventClass, event string, db int, key []byte) {
+	if v := h.ctx.state.view; v != nil {
+		if !v.observed {
+			return
+		}
+		h.ctx.machine.mu.RLock()
+		defer h.ctx.machine.mu.RUnlock()
+	}
 	h.ctx.machine.event(class, event, db, key)
 }
 

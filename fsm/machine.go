@@ -33,9 +33,10 @@ type Machine struct {
 	callable *command.Table // the commands that scripts may call; see SetCommandTable
 
 	mu         sync.RWMutex
-	large      sync.Mutex  // serializes reads that take long; locked before mu
-	follows    sync.Mutex  // serializes Follow; locked before mu
-	entryWaits atomic.Bool // an entry waits until mu is free
+	large      sync.Mutex   // serializes reads that take long; locked before mu
+	follows    sync.Mutex   // serializes Follow; locked before mu
+	freezing   sync.Mutex   // serializes the readers that take a view; locked after mu
+	entryWaits atomic.Int32 // callers of lock that wait until mu is free
 
 	state   *state
 	frozen  *view     // the view that a snapshot is written from, nil for none
@@ -139,7 +140,8 @@ func NewDataMachine(group int) *Machine {
 // that they call in it. It must be the same on all nodes, and be set before anything is applied.
 func (m *Machine) SetCommandTable(table *command.Table) { m.callable = table }
 
-// ScriptHooks are functions that the machine calls for scripts, under its lock.
+// ScriptHooks are functions that the machine calls for scripts, under its lock. A script that reads a view calls Log, Denied and
+// Repeated without it.
 //
 // Called, Denied and Repeated are called on only one node: the one that answers the client or, for a write that a follower has
 // forwarded, the leader.
@@ -393,11 +395,11 @@ func (m *Machine) publish() {
 	m.publishShared()
 }
 
-// lock locks mu for an entry. While it waits, it tells scripts that read, which may then have to stop; see overdue.
+// lock locks mu for an entry. While it waits, it tells scripts that read, which then take a view; see overdue.
 func (m *Machine) lock() {
-	m.entryWaits.Store(true)
+	m.entryWaits.Add(1)
 	m.mu.Lock()
-	m.entryWaits.Store(false)
+	m.entryWaits.Add(-1)
 }
 
 // Applied returns the index of the last entry, and its term.
@@ -413,7 +415,7 @@ func (m *Machine) Applying() (index uint64) {
 	switch {
 	case m.applying:
 		return m.state.index
-	case m.entryWaits.Load():
+	case m.entryWaits.Load() > 0:
 		return m.state.index + 1
 	}
 	return 0

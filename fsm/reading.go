@@ -2,22 +2,21 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// Reads hold the machine's lock, and entries wait for it. Meanwhile the writes of all clients wait on the leader, and a follower
-// falls behind. These rules limit how long an entry waits:
+// Short reads hold the machine's lock, and entries wait for it. These rules keep that wait short:
 //
 //  1. A call of Read releases the lock when its commands have done the work readAtOnce. A waiting entry is next, because new readers
 //     queue behind it.
-//  2. A command that needs more than readAtOnce by itself is stopped before it answers, and run again as a large command. Large
-//     commands run one at a time. So an entry waits for at most one of them, however many clients there are.
-//  3. A large command may do as much work as an item of an entry (readWork).
-//  4. A script that reads is stopped when an entry has waited for it for the time scriptPatience.
+//  2. A command that needs more than readAtOnce by itself is stopped before it answers, and run again as a large command: on a view
+//     (readView), without the lock. Large commands run one at a time, which bounds the processors and the memory that they take.
+//  3. A transaction takes its view when it reaches readAtOnce, and a script when an entry has waited for it for the time scriptPatience.
+//     They still hold the lock then, so the view has the state that they have seen so far.
 const (
-	readAtOnce     = 1_000_000     // units, about 20 ms
-	scriptPatience = 1_000_000_000 // ns
+	readAtOnce     = 1_000_000 // units, about 20 ms
+	scriptPatience = 2_000_000 // ns
 )
 
 // A Call is a command for Read, with its results.
@@ -33,11 +32,15 @@ type Call struct {
 	Interrupted func() bool // reports whether to stop a script; nil for never
 
 	// Then, if not nil, is called after the command has been answered and before the lock is released. So no entry is applied
-	// between the command and Then. It must not call the machine.
+	// between the command and Then. It must not call the machine. For a command that runs on a view, Then is called when the view is taken,
+	// which is before the answer. It is called again if the command starts again.
 	Then func(c *Call)
 	// Enough, if not nil, is called after the command has been answered. If it returns true, Read returns without running the
 	// remaining commands.
 	Enough func() bool
+	// Gone, if not nil, is called from time to time while the command runs on a view. If it returns true, the command ends with an error.
+	// overdue is set once the command has done more work than max-command-work.
+	Gone func(overdue bool) bool
 
 	// Read sets the fields below.
 
@@ -52,7 +55,7 @@ type Call struct {
 	Refused bool
 	// Took is how long the command ran, in ns. It is 0 for commands with the flag Fast, and if Machine.Time was not called.
 	Took int64
-	// Reads is set if the command, or one that it has run, has read data.
+	// Reads is set if the command, or one that it has run, has read data. On a view it is set for every script.
 	Reads bool
 }
 
@@ -62,8 +65,8 @@ func (c *Call) enough() bool { return c.Enough != nil && c.Enough() }
 // Read runs commands that only read, in order. elapsed is the time in ms that has passed on this node since the machine's clock
 // was set. It is used only for times to live and idle times. seed is the source of random numbers.
 //
-// Entries cannot be applied while a command reads. So Read does not hold the lock for long, and large reads run one at a time:
-// see reading.go. Entries may be applied between two of the commands.
+// Each command sees one state. Read does not hold the lock for long, because large commands run on a view: see reading.go.
+// Entries may be applied between two of the commands.
 //
 // Read returns the number of commands that were answered: all of them, unless Call.Enough has returned true, or the next one is
 // refused (Call.Refused).
@@ -93,97 +96,38 @@ type readBatch struct {
 }
 
 // readSome runs commands of a batch until their work reaches readAtOnce, or one needs more than is left. If large is set, it runs
-// one large command. A panic leaves nothing locked, so that the node can still be closed.
+// one large command.
 func (m *Machine) readSome(b *readBatch, large bool) {
+	r := m.newReader(large)
+	defer r.close()
+	calls := b.calls[b.done:]
 	if large {
-		m.large.Lock()
-		defer m.large.Unlock()
-	}
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if b.done == 0 && !large {
+		calls = calls[:1]
+	} else if b.done == 0 {
 		b.now = m.state.Clock + b.elapsed
 	}
-	budget, calls := int64(readAtOnce), b.calls[b.done:]
-	if large {
-		budget, calls = m.state.readWork(), calls[:1]
-	}
-	ctx := m.readers.Get().(*commandContext)
-	defer m.readers.Put(ctx)
-	ctx.Budget, ctx.retries = budget, !large
-	elapsed := max(0, b.now-m.state.Clock)
-	n, refused := m.read(ctx, elapsed, b.seed+uint64(b.done), calls)
+	n, refused := r.read(max(0, b.now-m.state.Clock), b.seed+uint64(b.done), calls)
 	b.done += n
 	b.tooLarge, b.refused = n == 0 && !refused, refused
 }
 
-// read runs commands, which share the budget of ctx, and returns how many were answered. If ctx.retries is set, it stops at the
-// first command that needs more than is left, and does not answer it. It also stops at a command that is refused.
-func (m *Machine) read(ctx *commandContext, elapsed int64, seed uint64, calls []Call) (answered int, refused bool) {
-	stamp := m.state.parameters.data.AccessedAt(m.state.Clock + elapsed)
-	answered = len(calls)
-	for i := range calls {
-		if ctx.retries && ctx.Budget <= 0 {
-			answered = i
-			break
-		}
-		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= prefetchLeast {
-			prefetchCalls(&ctx.prefetcher, m.state.Databases[calls[i].DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
-		}
-		c := &calls[i]
-		if c.Refused = m.state.Guarded && m.state.refusesCall(c, false); c.Refused {
-			answered, refused = i, true
-			break
-		}
-		ctx.begin(m.state, c, itemSeed(seed, i))
-		ctx.Writing, ctx.Elapsed = false, elapsed
-		ctx.Access.Time, ctx.Access.NoTouch = stamp, c.NoTouch
-		if !m.readCall(ctx, c) {
-			answered = i
-			break
-		}
-		if c.enough() {
-			answered = i + 1
-			break
-		}
-	}
-	m.hits.Add(ctx.Result.Hits)
-	m.misses.Add(ctx.Result.Misses)
-	ctx.end()
-	return answered, refused
-}
-
-// readCall runs one command. It returns false if the command must start again as a large one.
-func (m *Machine) readCall(ctx *commandContext, c *Call) bool {
-	hits, misses := ctx.Result.Hits, ctx.Result.Misses
-	if !m.timing.measures(c.Spec) {
-		ctx.handle(m.state.handlerOf(c.Spec), 0)
-	} else {
-		from := m.timing.now()
-		ctx.handle(m.state.handlerOf(c.Spec), 0)
-		c.Took = m.timing.now() - from
-	}
-	if ctx.again {
-		ctx.again, ctx.Result.Hits, ctx.Result.Misses = false, hits, misses
-		return false
-	}
-	c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.abandoned
-	ctx.then(c)
-	return true
-}
-
-// overdue reports whether an entry has waited for a script for too long. It may use the node's clock, because it is false for
-// scripts that are part of an entry.
+// overdue lets entries pass a script that reads, and reports whether it has gone on for too long since the first of them: for the time
+// that lua-max-steps stands for, and at least a second. Otherwise an endless script would keep old data in memory, and the node busy.
+// overdue may use the node's clock, because it is false for scripts that are part of an entry.
 func (h *scripting) overdue() bool {
-	m := h.ctx.machine
-	if h.ctx.Writing || m.timing.now == nil || !m.entryWaits.Load() {
+	m, r := h.ctx.machine, &h.ctx.reader
+	if h.ctx.Writing || m.timing.now == nil || h.waited == 0 && m.entryWaits.Load() == 0 && m.Clock() == h.ctx.Now {
 		return false
 	}
 	now := m.timing.now()
 	if h.waited == 0 {
 		h.waited = now
 	}
-	h.late = now-h.waited > scriptPatience
+	if now-h.waited > scriptPatience {
+		r.unlock()
+	}
+	const second = 1_000_000_000 // ns
+	h.late = (now-h.waited)/second >= max(1, h.ctx.state.parameters.luaSteps/lua.StepsPerSecond)
 	return h.late
 }
 

@@ -48,12 +48,12 @@ func TestLargeReadsAmongOthers(t *testing.T) {
 }
 
 // TestEntriesPassReaders applies an entry while clients run the largest possible reads, and scripts that never
-// end. The scripts must be stopped so that the entry can be applied.
+// end. The entry must be applied, and the scripts must be stopped some time after it.
 func TestEntriesPassReaders(t *testing.T) {
 	t.Parallel()
 	w := newWorkload(t, 10_000)
 	start := time.Now()
-	w.m.Time(func() int64 { return int64(time.Since(start)) }, func(string, int64) {})
+	w.m.Time(func() int64 { return 50 * int64(time.Since(start)) }, func(string, int64) {})
 	large := append([]string{"SUNION"}, slices.Repeat([]string{"set"}, 100)...)
 	var readers sync.WaitGroup
 	var running sync.WaitGroup
@@ -69,11 +69,12 @@ func TestEntriesPassReaders(t *testing.T) {
 		readers.Go(func() { w.m.Read(0, 1, []Call{w.callOf(reply.Discard, large...)}) })
 	}
 	running.Wait()
-	w.do(reply.Discard, "SET", "a", "1") // returns only after the scripts have been stopped
+	w.stamp++
+	w.do(reply.Discard, "SET", "a", "1")
 	readers.Wait()
 	for i := range scripts {
-		if got := scripts[i].String(); !strings.Contains(got, "waited") {
-			t.Errorf("script: got %s, want an error because an entry has waited", got)
+		if got := scripts[i].String(); !strings.Contains(got, errScriptLate) {
+			t.Errorf("script: got %s, want an error because an entry has passed it", got)
 		}
 	}
 }

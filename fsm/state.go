@@ -36,6 +36,8 @@ type state struct {
 	functions   *scripts.Libraries
 	uploads     upload.Set // items that come in parts; see parts.go
 
+	view *readView // not nil in the copy that a view has
+
 	// These are used only while a snapshot is read.
 	unloaded     *unloadedData    // not nil if the keys were dropped; see Machine.Unload
 	librarySteps map[string]int64 // lua.Library.Steps by the name of the library

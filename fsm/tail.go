@@ -72,13 +72,24 @@ func (l *tails) remove(t *Tail) bool {
 func (m *Machine) Follow(t *Tail, elapsed int64, seed uint64) (timeout int64, waits bool) {
 	var again bool
 	locked(&m.follows, func() { again = m.follow(t, elapsed, seed, false) })
-	if again {
+	if again && !m.answerOnView(t, elapsed, seed) {
 		locked(&m.large, func() { m.follow(t, elapsed, seed, true) })
 	}
 	if t.reader == nil {
 		return 0, false
 	}
 	return t.reader.Timeout(), true
+}
+
+// answerOnView runs the command of a Tail as a large read. It returns false if the command has to wait, which it can only begin under the lock.
+func (m *Machine) answerOnView(t *Tail, elapsed int64, seed uint64) (answered bool) {
+	r := m.newReader(true)
+	defer r.close()
+	calls := []Call{t.Call}
+	r.ctx.tail, t.reader = t, nil
+	r.read(elapsed, seed, calls)
+	t.Call = calls[0]
+	return t.reader == nil
 }
 
 // follow is Follow for a caller that has locked Machine.follows, or Machine.large if large is set. It returns true if the command

@@ -103,11 +103,11 @@ func (m *Machine) checkTransaction(args [][]byte) error {
 	return nil
 }
 
-// Consistent runs commands like Read, but no entry is applied between them. If a key that w watches has changed, it returns false
+// Consistent runs commands like Read, but all see the same state. If a key that w watches has changed, it returns false
 // without running any. If one of the commands is refused, it runs none either, sets Refused in calls[0], and returns true.
 func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls []Call) bool {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
+	r := m.newReader(false)
+	defer r.close()
 	if !w.Unchanged(m.state.lookup) {
 		return false
 	}
@@ -116,9 +116,7 @@ func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls
 			return true
 		}
 	}
-	ctx := m.readers.Get().(*commandContext)
-	defer m.readers.Put(ctx)
-	ctx.Budget, ctx.retries = m.state.readWork(), false // for all of them together
-	m.read(ctx, elapsed, seed, calls)
+	r.together = true
+	r.read(elapsed, seed, calls)
 	return true
 }

@@ -171,12 +171,10 @@ func (m *Machine) saved(of *state, changes uint64) {
 	}
 }
 
-// release frees the memory that was kept for a view. It does so in small steps, between which it unlocks the machine.
+// release frees the memory that was kept for a view.
 func (m *Machine) release(v *view) {
 	for _, db := range v.databases {
-		for more := true; more; {
-			locked(&m.mu, func() { more = db.Release(releaseAtOnce) })
-		}
+		m.releaseDatabase(db.View)
 	}
 	m.mu.Lock()
 	m.frozen = nil

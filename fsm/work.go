@@ -20,6 +20,9 @@ func (ctx *commandContext) spendAwaited() {
 // Then the command was answered with an error, or again is set and it must be run again.
 func (ctx *commandContext) handle(do call.Handler, size int) (ended bool) {
 	defer ctx.recoverStopped()
+	if v := ctx.state.view; v != nil {
+		ctx.Supervise(v)
+	}
 	ctx.Spend(call.WorkCommand + call.WorkWord*int64(len(ctx.Args)) + int64(size/call.BytesPerUnit))
 	do(&ctx.Context)
 	return true
@@ -53,6 +56,8 @@ func (ctx *commandContext) recoverStopped() {
 		_ = recover()
 		if why == call.NonLocal {
 			ctx.Out.Error(errNonLocal)
+		} else if why == call.Unwanted {
+			ctx.Out.Error(errReadStopped)
 		} else if ctx.again = ctx.retries; !ctx.again {
 			ctx.Out.Error(ctx.overBudget())
 		}
@@ -61,6 +66,9 @@ func (ctx *commandContext) recoverStopped() {
 
 // overBudget returns the error for a handler that Spend has stopped.
 func (ctx *commandContext) overBudget() string {
+	if v := ctx.state.view; v != nil {
+		return ctx.state.tooMuchWork(v.work, ctx.Lacking)
+	}
 	if ctx.Scripted && ctx.Writing {
 		return ctx.state.tooMuchWork(ctx.state.parameters.luaSteps, ctx.Lacking)
 	}
@@ -102,7 +110,7 @@ func (ctx *commandContext) bounded() bool {
 	return !ctx.Writing || ctx.state.Level >= call.LevelBoundedWork
 }
 
-// readWork returns the limit for a command that Read runs. No other node runs it, so the feature level does not matter. Scripts
+// readWork returns the limit for a read that has no view. No other node runs it, so the feature level does not matter. Scripts
 // and other commands have different parameters. The limit is the larger one.
 func (st *state) readWork() int64 { return max(st.parameters.commandWork, st.parameters.luaSteps) }
 

@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// A Host is the machine as a command sees it. Its methods run under the machine's lock, and keep no key that they are given.
+// A Host is the machine as a command sees it. Its methods run under the machine's lock or on a view, and keep no key that they are given.
 type Host interface {
 	// KeyChanged informs everything that depends on a key. Handlers usually call it through Context.Touched.
 	KeyChanged(db int, key []byte, how Change)

@@ -38,6 +38,24 @@ type Meter struct {
 	Budget  int64 // units left
 	Stopped Stop  // why the stack is unwinding; the machine resets it
 	Lacking int64 // units that were missing when the handler was stopped with OverBudget
+
+	supervisor Supervisor
+	began      int64 // Budget when Supervise was called
+	askBelow   int64 // the supervisor is asked before Budget falls below this; 0 without one
+}
+
+// A Supervisor can stop a long read.
+type Supervisor interface {
+	// Unwanted reports whether to stop a command that has counted so many units.
+	Unwanted(spent int64) bool
+}
+
+// askEvery is the work between two calls of Supervisor.Unwanted, in units.
+const askEvery = 1 << 20
+
+// Supervise lets s stop the command that is about to run. It must be called before each later command of the Meter, too.
+func (m *Meter) Supervise(s Supervisor) {
+	m.supervisor, m.began, m.askBelow = s, m.Budget, max(0, m.Budget-askEvery)
 }
 
 // A Stop is the reason for which a handler was stopped.
@@ -48,20 +66,33 @@ const (
 	NotStopped Stop = iota
 	OverBudget      // it needs more work than is left
 	NonLocal        // it has looked up a key of a slot that the machine does not serve
+	Unwanted        // its Supervisor has said so
 )
 
 // Spend counts n units of work that the command is about to do. If that is more than is left, Spend does not return, and the
 // command answers with an error.
 func (m *Meter) Spend(n int64) {
-	m.Afford(n)
+	if n > m.Budget-m.askBelow { // not Afford, so that Spend is inlined
+		m.check(n)
+	}
 	m.Budget -= n
 }
 
 // Afford checks whether n units are left, like Spend, but does not count them. The caller counts them as it does the work.
 func (m *Meter) Afford(n int64) {
+	if n > m.Budget-m.askBelow {
+		m.check(n)
+	}
+}
+
+// check is the rare part of Afford.
+func (m *Meter) check(n int64) {
 	if n > m.Budget {
 		m.Lacking = n - m.Budget
 		m.stop(OverBudget)
+	}
+	if m.askBelow = max(0, m.Budget-n-askEvery); m.supervisor.Unwanted(m.began - m.Budget) {
+		m.stop(Unwanted)
 	}
 }
 
@@ -139,6 +170,16 @@ func (ctx *Context) SpendGrowth(from, to int) { ctx.Spend(int64(max(0, to-from) 
 func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bool {
 	const triesPerUnit = 4
 	affordable := min(max(ctx.Budget, 0), math.MaxInt/triesPerUnit-1)
+	if ctx.supervisor != nil {
+		// A match cannot be stopped. So it starts again with twice the limit, and the supervisor is asked in between.
+		for part := int64(askEvery); part < affordable/4; part *= 2 {
+			ok, tries := match(triesPerUnit * int(part))
+			if ctx.Spend(int64(tries / triesPerUnit)); tries <= triesPerUnit*int(part) {
+				return ok
+			}
+		}
+		affordable = min(affordable, max(ctx.Budget, 0))
+	}
 	ok, tries := match(triesPerUnit*int(affordable) + triesPerUnit - 1)
 	if !ctx.CountsAll() {
 		ctx.Spend(int64(tries / triesPerUnit)) // which does not change the budget if that was more than is left

@@ -72,10 +72,11 @@ type Client struct {
 	router  *Router
 	node    *core.Node
 	conn    Conn
-	serial  uint64        // number of the last proposal, blocking command or upload
-	written []ownWrite    // one for each group to which the client has written
-	since   groups.Moment // the present reads must see all that was acknowledged before it
-	refusal string        // the error that later writes share; see repeats.go
+	serial  uint64                  // number of the last proposal, blocking command or upload
+	written []ownWrite              // one for each group to which the client has written
+	since   groups.Moment           // the present reads must see all that was acknowledged before it
+	refusal string                  // the error that later writes share; see repeats.go
+	gone    func(overdue bool) bool // isGone, allocated once
 	pushes  pushState
 	watch   watchState
 	relays  relayState
@@ -86,7 +87,7 @@ type Client struct {
 // NewClient returns the Client of a new connection. Its owner calls Close at the end.
 func (r *Router) NewClient(id uint64, addr string, conn Conn, out *output.Buffer, outbox *push.Outbox) *Client {
 	c := &Client{ID: id, Addr: addr, Out: out, Outbox: outbox, Deadline: deadline.New(conn.HandOff), router: r, node: r.node, conn: conn}
-	c.Delays.client = c
+	c.Delays.client, c.gone = c, c.isGone
 	c.Deadline.OnExpiry(c.Wake)
 	return c
 }

@@ -122,7 +122,13 @@ func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
 func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 	read.Spec, read.DB, read.Args, read.Out, read.User = call.Spec, call.DB, call.Args, out, c.Rights.User
 	read.Then, read.Partial = c.afterRead(call.Remember), c.scriptSeesShard(call)
-	read.NoTouch = c.Options.NoTouch && !call.is(command.AlwaysTouch)
+	read.NoTouch, read.Gone = c.Options.NoTouch && !call.is(command.AlwaysTouch), c.gone
+}
+
+// isGone is fsm.Call.Gone. A client that has closed only its own side of the connection still wants the reply, and looks like one that
+// has left. So that ends only a read that is overdue.
+func (c *Client) isGone(overdue bool) bool {
+	return c.node.Ctx.Err() != nil || c.conn.Closed() || overdue && c.conn.HasLeft()
 }
 
 // proposeUnfinished proposes a change that a read has left undone (fsm.Call.Unfinished). The reply is correct without it, so errors are

@@ -132,14 +132,11 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 			return
 		}
 	}
-	running := c.node.Scripts.Begin(false, false, nil)
-	for i := range reads {
-		reads[i].Interrupted = c.node.Interrupted(running)
-	}
+	end := c.beginScripts(reads)
 	out.Array(len(reads))
 	started := time.Now()
 	same := g.Machine.Consistent(&c.watch.keys, g.ClockLag(), rand.Uint64(), reads)
-	c.node.Scripts.End(running)
+	end()
 	switch {
 	case !same:
 		out.Reset()
@@ -152,6 +149,19 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 			scriptCache{c, g}.replicate(&reads[i])
 		}
 	}
+}
+
+// beginScripts lets SCRIPT KILL stop the reads of a transaction until end is called, if there is a script among them. Other reads do not
+// make the node busy, however long they take.
+func (c *Client) beginScripts(reads []fsm.Call) (end func()) {
+	if !slices.ContainsFunc(reads, func(read fsm.Call) bool { return read.Spec.Script != 0 }) {
+		return func() {}
+	}
+	running := c.node.Scripts.Begin(false, false, nil)
+	for i := range reads {
+		reads[i].Interrupted = c.node.Interrupted(running)
+	}
+	return func() { c.node.Scripts.End(running) }
 }
 
 // RefusesWrite returns the error with which this node refuses a write because of replica-writes, or "". If the error would name the leader

@@ -1,0 +1,139 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// A reader runs commands that only read on one state: first under the read lock, and on a view of that state if they take long.
+// reading.go has the rules.
+type reader struct {
+	ctx      *commandContext // its state is that of the machine, or that of the view
+	view     *readView       // nil while the read lock is held
+	pending  []Call          // the running command, and those that must see the same state
+	together bool            // all commands must see the same state
+	hasTurn  bool            // Machine.large is locked
+}
+
+// newReader takes the read lock, for a large command after waiting for its turn. The caller defers close, so that a panic leaves nothing
+// locked and the node can still be closed.
+func (m *Machine) newReader(large bool) *reader {
+	if large {
+		m.large.Lock()
+	}
+	m.mu.RLock()
+	ctx := m.readers.Get().(*commandContext)
+	ctx.setState(m.state)
+	ctx.Budget, ctx.retries, ctx.reader = readAtOnce, true, reader{ctx: ctx, hasTurn: large}
+	return &ctx.reader
+}
+
+// close releases the locks and the view.
+func (r *reader) close() {
+	m := r.ctx.machine
+	if r.hasTurn {
+		defer m.large.Unlock()
+	}
+	if r.view == nil {
+		m.mu.RUnlock()
+		r.pending = nil
+		m.readers.Put(r.ctx) // a context that refers to a view is not used again
+		return
+	}
+	for _, db := range r.view.databases {
+		m.releaseDatabase(db)
+	}
+}
+
+// read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless they
+// must see the same state, it also stops at one that needs more than is left, and after one that has run on a view.
+func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, refused bool) {
+	ctx, m := r.ctx, r.ctx.machine
+	stamp := ctx.Parameters.AccessedAt(ctx.State.Clock + elapsed)
+	for i := 0; i < len(calls) && (r.together || ctx.Budget > 0 && r.view == nil); i++ {
+		c := &calls[i]
+		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= prefetchLeast {
+			prefetchCalls(&ctx.prefetcher, ctx.State.Databases[c.DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
+		}
+		if c.Refused = ctx.State.Guarded && ctx.state.refusesCall(c, false); c.Refused {
+			refused = true
+			break
+		}
+		if r.pending = calls[i : i+1]; r.together {
+			r.pending = calls[i:]
+		} else if r.hasTurn {
+			r.becomeLarge()
+		}
+		if !r.run(c, elapsed, stamp, itemSeed(seed, i)) {
+			if !r.together {
+				break
+			}
+			r.becomeLarge()
+			r.run(c, elapsed, stamp, itemSeed(seed, i))
+		}
+		if answered++; c.enough() {
+			break
+		}
+	}
+	m.hits.Add(ctx.Result.Hits)
+	m.misses.Add(ctx.Result.Misses)
+	ctx.end()
+	return answered, refused
+}
+
+// run runs one command. It returns false if the command must start again as a large one.
+func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {
+	ctx, timing := r.ctx, &r.ctx.machine.timing
+	ctx.begin(ctx.state, c, seed)
+	ctx.Writing, ctx.Elapsed = false, elapsed
+	ctx.Access.Time, ctx.Access.NoTouch = stamp, c.NoTouch
+	hits, misses := ctx.Result.Hits, ctx.Result.Misses
+	if !timing.measures(c.Spec) {
+		ctx.handle(ctx.state.handlerOf(c.Spec), 0)
+	} else {
+		from := timing.now()
+		ctx.handle(ctx.state.handlerOf(c.Spec), 0)
+		c.Took = timing.now() - from
+	}
+	if ctx.again {
+		ctx.again, ctx.Result.Hits, ctx.Result.Misses = false, hits, misses
+		return false
+	}
+	if c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.abandoned; r.view == nil {
+		ctx.then(c)
+	}
+	return true
+}
+
+// becomeLarge gives the pending commands a view, their turn, and the limit of large commands.
+func (r *reader) becomeLarge() {
+	ctx := r.ctx
+	ctx.Budget, ctx.retries = ctx.state.readWork(), false
+	if r.unlock(); r.view == nil {
+		return
+	}
+	if !r.hasTurn {
+		ctx.machine.large.Lock()
+		r.hasTurn = true
+	}
+	ctx.Budget = r.view.work
+}
+
+// unlock replaces the read lock by a view, unless that has happened or is not possible. No handler of a command on data may be running.
+func (r *reader) unlock() {
+	if r.view != nil {
+		return
+	}
+	ctx := r.ctx
+	if r.view = ctx.machine.newReadView(r.pending); r.view == nil {
+		return
+	}
+	defer ctx.machine.mu.RUnlock()
+	ctx.setState(r.view.state)
+	ctx.DB = ctx.State.Databases[r.pending[0].DB]
+	for i := range r.pending {
+		c := &r.pending[i]
+		if c.Reads = c.Spec.IsRead() || c.Spec.Script != 0; c.Then != nil {
+			c.Then(c)
+		}
+	}
+}
