@@ -22,6 +22,11 @@ func SpendSample(ctx *Context, n, count int) {
 	}
 }
 
+// DrawsFromList reports whether count draws with repetition from the n elements of a table cost less if all are listed first.
+func DrawsFromList(ctx *Context, n, count int) bool {
+	return ctx.TakesAllSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
+}
+
 // ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). with is set
 // if the word was given. If the arguments are invalid, ParseDraw answers with an error.
 func ParseDraw(ctx *Context, word string) (count int64, with, ok bool) {

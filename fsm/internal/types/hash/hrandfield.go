@@ -31,12 +31,16 @@ func hrandfieldCommand(ctx *call.Context) {
 type liveFields [][2]value.Value
 
 func listLive(ctx *call.Context, h *value.Hash) liveFields {
-	n := h.LiveLen()
-	if n == h.Len() {
+	if h.LiveLen() == h.Len() {
 		return nil
 	}
+	return listFields(ctx, h)
+}
+
+// listFields is listLive that lists the fields even if none has expired.
+func listFields(ctx *call.Context, h *value.Hash) liveFields {
 	ctx.Spend(int64(h.Len()) * call.WorkVisit)
-	live := make(liveFields, 0, n)
+	live := make(liveFields, 0, h.LiveLen())
 	h.Each(func(field, v value.Value) bool {
 		live = append(live, [2]value.Value{field, v})
 		return true
@@ -68,7 +72,11 @@ func randomFields(ctx *call.Context) {
 	}
 	n, live := h.LiveLen(), listLive(ctx, &h)
 	if count < 0 {
-		ctx.SpendElements(ref, int(-count), h.Len(), call.WorkNth(n))
+		each := call.WorkNth(n)
+		if call.DrawsFromList(ctx, n, int(-count)) {
+			live, each = listFields(ctx, &h), call.WorkFind
+		}
+		ctx.SpendElements(ref, int(-count), h.Len(), each)
 		show := beginFields(ctx, int(-count), with)
 		for range -count {
 			show(live.nth(&h, ctx.Random.IntN(n)))

@@ -1,5 +1,7 @@
 package keys
 
+import "fmt"
+
 // errSameObject is the error of COPY and MOVE to the same key.
 const errSameObject = "ERR source and destination objects are the same"
 
@@ -22,3 +24,8 @@ const (
 	errPayload  = "ERR DUMP payload version or checksum are wrong"
 	errBadData  = "ERR Bad data format"
 )
+
+// errSortParts is the error for a result of n elements. Redis does not have it.
+func errSortParts(n int) string {
+	return fmt.Sprintf("ERR the result of SORT with several GET patterns would have %d elements, and the limit is %d", n, mostSortParts)
+}

@@ -65,7 +65,7 @@ func scanCommand(ctx *call.Context) {
 		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) || o.Type != nil && !strings.EqualFold(typ, ref.Type().String()) {
 			return
 		}
-		keys = append(keys, key)
+		keys = call.Append(keys, key)
 	})
 	spendKeys(ctx, keys...)
 	ctx.Out.Array(2)
@@ -108,7 +108,7 @@ func keysCommand(ctx *call.Context) {
 	ctx.DB.Each(func(ref keyspace.Ref) {
 		key := ctx.DB.Key(ref)
 		if (all || call.Matches(ctx, pattern, key)) && !ctx.HasExpired(ref) {
-			keys = append(keys, key)
+			keys = call.Append(keys, key)
 		}
 	})
 	spendKeys(ctx, keys...)

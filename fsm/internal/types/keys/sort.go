@@ -106,6 +106,10 @@ func runSort(ctx *call.Context, stores bool) {
 		o.constant, o.alpha, o.by = false, true, nil // so that the order depends on nothing but the members
 	}
 	from, to := o.window(elements.n)
+	if n := (to - from) * len(o.get); len(o.get) > 1 && n > mostSortParts && ctx.TakesAllSizes() {
+		ctx.Out.Error(errSortParts(n))
+		return
+	}
 	var items []sortItem
 	if o.constant && elements.ordered {
 		items = collect(ctx, elements, from, to-from, o.desc)
@@ -170,7 +174,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 		if o.by != nil {
 			text, found = o.resolvePattern(ctx, o.by, it.element)
 		}
-		it.by, it.found = text, found
+		it.by, it.found, it.index = text, found, uint32(i)
 		size += len(it.by) + len(it.element)
 		if o.alpha || !found {
 			continue
@@ -193,14 +197,17 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 	case o.alpha:
 		compare = compareElements
 	}
-	slices.SortStableFunc(items, func(a, b sortItem) int {
+	slices.SortFunc(items, func(a, b sortItem) int {
 		if o.desc {
-			return compare(b, a)
+			return cmp.Or(compare(b, a), cmp.Compare(a.index, b.index))
 		}
-		return compare(a, b)
+		return cmp.Or(compare(a, b), cmp.Compare(a.index, b.index))
 	})
 	return true
 }
+
+// mostSortParts limits the result of a SORT with several GET patterns. Its memory would otherwise be any multiple of that of the data.
+const mostSortParts = 1 << 25
 
 // sorted collects the parts of the answer: the elements, or what the GET patterns lead to from each.
 func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
@@ -366,6 +373,7 @@ type sortItem struct {
 	score   float64 // for a numeric sort; 0 if BY leads to no key
 	by      []byte  // for an alphabetic sort with BY
 	found   bool    // whether BY leads to a key
+	index   uint32  // before the sort, which keeps the order of equal items
 }
 
 // sortScore parses a number like C's strtod. Nothing may follow the number. An empty string is 0.
@@ -378,7 +386,10 @@ func sortScore(text []byte) (score float64, ok bool) {
 
 // compareNumbers is the order of a numeric sort: by score, then by the elements' bytes.
 func compareNumbers(a, b sortItem) int {
-	return cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.element, b.element))
+	if c := cmp.Compare(a.score, b.score); c != 0 {
+		return c
+	}
+	return bytes.Compare(a.element, b.element)
 }
 
 // compareBy is the order of an alphabetic sort with BY. Elements for which BY leads to no key come first.

@@ -167,7 +167,7 @@ func showResult(ctx *call.Context, do operation, repeats bool) {
 			}
 			seen[string(b)] = true
 		}
-		members = append(members, v)
+		members = call.Append(members, v)
 		return true
 	})
 	sortIntegers(ctx, members)

@@ -140,11 +140,7 @@ func randomMembers(ctx *call.Context) {
 	case !ref.Found() || count == 0:
 		ctx.Out.Array(0)
 	case count < 0:
-		ctx.SpendElements(ref, int(-count), s.Len(), call.WorkNth(s.Len()))
-		ctx.Out.Array(int(-count))
-		for range -count {
-			ctx.Out.Bulk(ctx.Long(s.Nth(ctx.Random.IntN(s.Len())).Bytes(ctx.Digits[:])))
-		}
+		drawMembers(ctx, &s, ref, int(-count))
 	default:
 		n := int(min(count, int64(s.Len())))
 		call.SpendSample(ctx, s.Len(), n)
@@ -154,6 +150,25 @@ func randomMembers(ctx *call.Context) {
 		for _, v := range picked {
 			ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
 		}
+	}
+}
+
+// drawMembers answers with count random members, which may repeat.
+func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
+	nth, each := s.Nth, call.WorkNth(s.Len())
+	if call.DrawsFromList(ctx, s.Len(), count) {
+		ctx.Spend(int64(s.Len()) * call.WorkVisit)
+		all := make([]value.Value, 0, s.Len())
+		s.Each(func(v value.Value) bool {
+			all = append(all, v)
+			return true
+		})
+		nth, each = func(i int) value.Value { return all[i] }, call.WorkFind
+	}
+	ctx.SpendElements(ref, count, s.Len(), each)
+	ctx.Out.Array(count)
+	for range count {
+		ctx.Out.Bulk(ctx.Long(nth(ctx.Random.IntN(s.Len())).Bytes(ctx.Digits[:])))
 	}
 }
 

@@ -289,7 +289,7 @@ func (c *zcombination) run() []combined {
 		all = c.union()
 	default:
 		c.inter(func(member []byte, score float64) bool {
-			all = append(all, combined{member, score})
+			all = call.Append(all, combined{member, score})
 			return true
 		})
 	}
@@ -348,7 +348,7 @@ func (c *zcombination) union() (all []combined) {
 				return true
 			}
 			place[string(text)] = len(all)
-			all = append(all, combined{text, score})
+			all = call.Append(all, combined{text, score})
 			return true
 		})
 	}
@@ -366,7 +366,7 @@ func (c *zcombination) diff() (all []combined) {
 				return true
 			}
 		}
-		all = append(all, combined{text, score})
+		all = call.Append(all, combined{text, score})
 		return true
 	})
 	return all

@@ -50,7 +50,11 @@ func randomScored(ctx *call.Context) {
 	}
 	n := z.Len()
 	if count < 0 {
-		ctx.SpendElements(ref, int(-count), n, call.WorkNth(n))
+		each := call.WorkNth(n)
+		if ctx.TakesAllSizes() {
+			each = call.WorkNth(0) // in a tree the work hardly grows with n
+		}
+		ctx.SpendElements(ref, int(-count), n, each)
 		show := beginMembers(ctx, int(-count), with)
 		for range -count {
 			show(z.Nth(ctx.Random.IntN(n)))

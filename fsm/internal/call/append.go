@@ -1,0 +1,28 @@
+package call
+
+import "slices"
+
+// Append is append for a slice that may get millions of elements. It copies a large slice in pieces, for the reason that package bigcopy
+// gives, and less often than append does.
+func Append[T any](s []T, v T) []T {
+	if len(s) == cap(s) && len(s) >= appendPiece {
+		s = doubled(s)
+	}
+	return append(s, v)
+}
+
+// appendPiece is the number of elements that Append copies at a time.
+const appendPiece = 1 << 14
+
+func doubled[T any](s []T) []T {
+	larger := make([]T, 0, 2*len(s))
+	for piece := range slices.Chunk(s, appendPiece) {
+		larger = appendAll(larger, piece)
+	}
+	return larger
+}
+
+// appendAll is not inlined, because the goroutine can be preempted at the beginning of a call.
+//
+//go:noinline
+func appendAll[T any](s, piece []T) []T { return append(s, piece...) }
