@@ -44,7 +44,7 @@ type Machine struct {
 	engines sync.Pool // of *lua.Engine
 
 	// The entry that is applied.
-	applying bool            // there is one
+	applying atomic.Bool     // there is one
 	worked   int64           // its work so far, in units
 	writer   *commandContext // for its items; reused because of its buffers
 	inner    *commandContext // for items that are arguments of other items, and for blocking commands that are served
@@ -77,6 +77,7 @@ type Machine struct {
 	onLeftOut      atomic.Pointer[func(version int, what LeftOut)]
 
 	// Copies of the state, which are read without the lock. See publish.
+	index      atomic.Uint64
 	clock      atomic.Int64
 	due        atomic.Int64
 	level      atomic.Uint64
@@ -140,8 +141,7 @@ func NewDataMachine(group int) *Machine {
 // that they call in it. It must be the same on all nodes, and be set before anything is applied.
 func (m *Machine) SetCommandTable(table *command.Table) { m.callable = table }
 
-// ScriptHooks are functions that the machine calls for scripts, under its lock. A script that reads a view calls Log, Denied and
-// Repeated without it.
+// ScriptHooks are functions that the machine calls for scripts, under its lock. A script that reads a view calls them without it.
 //
 // Called, Denied and Repeated are called on only one node: the one that answers the client or, for a write that a follower has
 // forwarded, the leader.
@@ -183,7 +183,8 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		panic(fmt.Sprintf("fsm: entry %d applied after entry %d", index, m.state.index))
 	}
 	m.setTerm(term)
-	m.applying = true
+	m.index.Store(index)
+	m.applying.Store(true)
 	m.state.begin(index, stamp, seed)
 	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
 		m.drop(c)
@@ -240,7 +241,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.tracker != nil {
 		m.tracker.Applied()
 	}
-	m.applying = false
+	m.applying.Store(false)
 	for _, db := range m.state.Databases {
 		m.lazyFreed += uint64(db.FreeSome(freePerEntry))
 		db.Defragment(defragPerEntry)
@@ -377,6 +378,7 @@ func (m *Machine) Advance(index, term uint64) {
 // publish updates the atomic copies of the state, which are read without the lock, and passes on the replication stream.
 func (m *Machine) publish() {
 	m.sendReplication()
+	m.index.Store(m.state.index)
 	m.clock.Store(m.state.Clock)
 	m.due.Store(m.state.nextDue())
 	m.level.Store(m.state.Level)
@@ -410,13 +412,13 @@ func (m *Machine) Applied() (index, term uint64) {
 }
 
 // Applying returns the index of the entry that is being applied, or that waits for reads to end. It returns 0 if there is none.
-// It may be called only by functions that the machine calls under its lock, such as those passed to Deliver and Observe.
+// It is exact only in functions that the machine calls under its lock, such as those passed to Deliver and Observe.
 func (m *Machine) Applying() (index uint64) {
 	switch {
-	case m.applying:
-		return m.state.index
+	case m.applying.Load():
+		return m.index.Load()
 	case m.entryWaits.Load() > 0:
-		return m.state.index + 1
+		return m.index.Load() + 1
 	}
 	return 0
 }

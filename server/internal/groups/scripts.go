@@ -25,7 +25,7 @@ func (s *Set) serveScripts(g *Copy) {
 const monitorCallCost = 100 // units of push.Budget to format a command that a script calls
 
 // calledByScript sends a command that a script has called to the monitors, or disconnects them if that takes too long. It is
-// called with the machine's lock held.
+// called with the machine's lock held, or by a script that reads a view.
 func (g *Copy) calledByScript(spec *command.Spec, db int, args [][]byte) {
 	m := &g.node.Monitors
 	count := int(m.Count.Load())
