@@ -23,7 +23,7 @@ func functionCommands() []*command.Spec {
 		{Name: "fcall", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: most, Summary: "Call a function of a library",
 			Flags: calls | command.MayReplicate, Keys: command.KeyNum(2, command.RW|command.Access|command.Update),
 			Handler: handler(fcallCommand), Script: command.ByFunction,
-			Differs: "The library is loaded again before each call, so its variables do not keep what earlier calls have set."},
+			Differs: "The variables of the library do not keep what earlier calls have set."},
 		{Name: "fcall_ro", Usage: usage, Group: "scripting", Since: "7.0.0", Complexity: most, Summary: "Call a function that does not write",
 			Flags: calls | command.ReadOnly, Keys: command.KeyNum(2, command.RO|command.Access), Handler: handler(fcallCommand),
 			Script: command.ByFunction},
@@ -84,7 +84,13 @@ func fcallCommand(ctx *commandContext) {
 	}
 	flags.Declared = true // a library's first line does
 	ctx.runLua(true, readOnly, flags, numkeys, func(e *lua.Engine, c lua.Call) lua.Outcome {
-		return e.CallFunction(f.Library, f.Name, c, ctx.Out)
+		outcome := e.CallFunction(f.Library, f.Name, c, ctx.Out)
+		if ctx.Writing && c.Limits.Large {
+			// The library's steps count for the entry, because a node may have to run it. But they add nothing to the replies or
+			// to the data, so they do not end a pipeline.
+			ctx.machine.pipeline.work -= e.LibrarySteps()
+		}
+		return outcome
 	})
 }
 
@@ -132,20 +138,36 @@ func functionLoadCommand(ctx *commandContext) {
 }
 
 // loadLibrary returns the libraries to with the one that a source defines, and counts the work: compiling the source, running it,
-// and copying the set.
+// and changing the set.
 func (ctx *commandContext) loadLibrary(e *lua.Engine, to *scripts.Libraries, source []byte, replace bool, log func(level int, text string)) (*scripts.Libraries, *lua.Library, error) {
 	limitSteps := ctx.state.Level >= call.LevelAllWork
-	ctx.Spend(workCompile(len(source)) + 2*copyWork(to))
+	h, _ := lua.ParseHeader(source) // Load reports the error
+	ctx.Spend(workCompile(len(source)) + 2*ctx.changeWork(to, to.Named(h.Name)))
 	e.ResetSteps() // of earlier scripts: a source that is refused does not run
 	with, loaded, err := to.Load(e, source, replace, limitSteps, log)
 	if limitSteps {
 		ctx.Spend(e.CompileSteps())
 	}
 	ctx.Spend(e.StepsUsed())
+	if ctx.state.Level >= call.LevelSizes {
+		ctx.Spend(ctx.changeWork(to, loaded))
+	}
 	return with, loaded, err
 }
 
-// copyWork returns the work of making a changed copy of a set of libraries.
+// changeWork returns the work of adding a library to a set, or of removing it. l may be nil.
+func (ctx *commandContext) changeWork(ls *scripts.Libraries, l *lua.Library) int64 {
+	const path = 100 // copying a path of a tree
+	switch {
+	case ctx.state.Level < call.LevelSizes:
+		return copyWork(ls)
+	case l == nil:
+		return 0
+	}
+	return path * int64(1+len(l.Functions))
+}
+
+// copyWork returns the work of copying a set of libraries.
 func copyWork(ls *scripts.Libraries) int64 {
 	libraries, functions := ls.Counts()
 	return int64(libraries+functions) * call.WorkFind
@@ -183,7 +205,7 @@ func functionDeleteCommand(ctx *commandContext) {
 		ctx.Out.Error(errNoLibrary)
 		return
 	}
-	ctx.Spend(copyWork(ctx.state.functions))
+	ctx.Spend(ctx.changeWork(ctx.state.functions, ctx.state.functions.Named(name)))
 	ctx.setFunctions(ctx.state.functions.Without(name))
 	ctx.machine.deletedLibraries.add(name)
 	ctx.Out.Status("OK")
@@ -285,11 +307,11 @@ func (ctx *commandContext) addLibraries(others *scripts.Libraries, replace bool)
 		if !replace {
 			return nil, fmt.Errorf("Library %s already exists", l.Name) //nolint:staticcheck // Redis' words
 		}
-		ctx.Spend(copyWork(all))
+		ctx.Spend(ctx.changeWork(all, all.Named(l.Name)))
 		all = all.Without(l.Name)
 	}
 	for _, l := range others.All() {
-		ctx.Spend(copyWork(all))
+		ctx.Spend(ctx.changeWork(all, l))
 		var err error
 		if all, err = all.With(l); err != nil {
 			return nil, err

@@ -73,7 +73,8 @@ func nodeOnlyCommand(ctx *commandContext) { ctx.Out.Error(errNodes) }
 
 // ForScript returns an item that executes item, a command that runs a script, with the rights of a user.
 func ForScript(user string, item []byte) []byte {
-	return logitem.Append(nil, 0, [][]byte{[]byte(nameScript), []byte(user), item})
+	args := [][]byte{[]byte(nameScript), []byte(user), item}
+	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args)
 }
 
 // KeepScript returns an item that adds a script to the cache. It is for a script that Read has evaluated (Call.Unfinished).
@@ -200,7 +201,7 @@ func evalshaCommand(ctx *commandContext) {
 // compile compiles a script and counts the work.
 func (ctx *commandContext) compile(source []byte) (*lua.Script, error) {
 	ctx.Spend(workCompile(len(source)))
-	return lua.CompileCounted(source, ctx.bounded(), func(steps int64) {
+	return lua.CompileFor(source, ctx.scriptRules(), func(steps int64) {
 		if ctx.CountsAll() {
 			ctx.Spend(steps)
 		}

@@ -265,7 +265,9 @@ func TestFunctionsSlow(t *testing.T) {
 			t.Errorf("%s took %d steps to load", library.Name, library.Steps)
 		}
 		if library.Steps > 0 {
+			others := l.m.state.functions.Without(library.Name)
 			library.Steps = 100_000_000 / 4 // as if it had taken a thousand times as long
+			l.m.state.functions, _ = others.With(library)
 		}
 	}
 	image := l.image()

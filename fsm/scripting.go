@@ -94,7 +94,7 @@ func (ctx *commandContext) scriptLimits() lua.Limits {
 // scriptRules returns limits whose fields are set according to the feature level, except for Steps and Memory.
 func (ctx *commandContext) scriptRules() lua.Limits {
 	return lua.Limits{CountAll: ctx.bounded(), CountRest: ctx.CountsAll(), Portable: ctx.state.Level >= call.LevelAllWork,
-		Lenient: ctx.state.Level >= call.LevelMigration}
+		Lenient: ctx.state.Level >= call.LevelMigration, Large: ctx.state.Level >= call.LevelSizes}
 }
 
 // Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must

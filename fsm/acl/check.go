@@ -196,21 +196,24 @@ func (u *User) KeepsChannels(earlier *User) bool {
 // or "" if the command may run. A user that no longer exists may run nothing. CheckScript subtracts the cost from
 // left; if that is negative afterwards, there is no decision.
 func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
-	return l.checkScript(user, &invocation{spec: spec, args: args}, left)
+	return l.checkScript(user, spec, args, false, left)
 }
 
 // CheckScriptInexact is CheckScript with the keys of command.Spec.AppendInexactKeyRefs, for entries below feature level 6.
 func (l *Users) CheckScriptInexact(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
-	return l.checkScript(user, &invocation{spec: spec, args: args, inexact: true}, left)
+	return l.checkScript(user, spec, args, true, left)
 }
 
-func (l *Users) checkScript(user string, a *invocation, left *Budget) (v Decision, problem string) {
+func (l *Users) checkScript(user string, spec *command.Spec, args [][]byte, inexact bool, left *Budget) (v Decision, problem string) {
 	const prefix = "ERR The user executing the script "
 	u := l.Named(user)
 	if u == nil {
 		u = NewUser(user, 0, false)
 	}
-	a.budget = *left
+	if u.unrestricted && spec.DynamicKeysOption(args) == "" { // saves the allocation below
+		return v, ""
+	}
+	a := &invocation{spec: spec, args: args, inexact: inexact, budget: *left}
 	defer func() { *left = a.budget }()
 	switch v = u.check(a); v.Reason {
 	case DeniedCommand:

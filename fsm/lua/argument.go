@@ -6,6 +6,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // Functions of libraries check their arguments with the functions in this file. The errors have the texts of Lua
@@ -35,19 +36,19 @@ func badArgument(L *lua.LState, n int, why string) {
 // countCallInfo counts the steps of finding out how the running function was called. The interpreter searches all
 // calls in the calling function.
 func countCallInfo(L *lua.LState) {
-	if f := insideState(L).currentFrame.parent; f != nil && !f.function.IsG {
-		threadOf(L).engine.countStepsLevel2(L, len(f.function.Proto.DbgCalls)/visitedValuesPerStep)
+	if f := vm.StateOf(L).CurrentFrame.Parent; f != nil && !f.Function.IsG {
+		threadOf(L).engine.countStepsLevel2(L, len(f.Function.Proto.DbgCalls)/visitedValuesPerStep)
 	}
 }
 
 // isMethodCall reports whether the running function was called as a method.
 func isMethodCall(L *lua.LState) bool {
-	f := insideState(L).currentFrame.parent
-	if f == nil || f.function.IsG || f.pc == 0 {
+	f := vm.StateOf(L).CurrentFrame.Parent
+	if f == nil || f.Function.IsG || f.PC == 0 {
 		return false
 	}
-	register, ok := calledOf(f.function.Proto.Code[f.pc-1])
-	return ok && strings.HasPrefix(threadOf(L).engine.variableOf(L, f.function, f.pc-1, int(register)), "method ")
+	register, ok := calledOf(f.Function.Proto.Code[f.PC-1])
+	return ok && strings.HasPrefix(threadOf(L).engine.variableOf(L, f.Function, f.PC-1, int(register)), "method ")
 }
 
 // isName reports whether the interpreter's name for a function is the one by which the script called it. For other

@@ -2,8 +2,11 @@ package lua
 
 import (
 	"fmt"
+	"math"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // maxResults is the maximum number of values that a function returns from a table, limited by Lua's stack.
@@ -18,10 +21,10 @@ func (e *Engine) openBase() {
 		"rawset": baseRawSet, "select": baseSelect, "setmetatable": baseSetMetatable, "tonumber": baseToNumber,
 		"tostring": baseToString, "type": baseType, "unpack": baseUnpack, "xpcall": baseXPCall,
 	})
-	for k, v := functions.Next(lua.LNil); k != lua.LNil; k, v = functions.Next(k) {
+	for k, v := range vm.All(functions) {
 		e.globals.RawSet(k, v)
 	}
-	next := functions.RawGetString("next")
+	next := vm.Field(functions, "next")
 	e.globals.RawSetString("pairs", e.function(func(_ *Engine, L *lua.LState) int {
 		t := checkTable(L, 1)
 		L.Push(next)
@@ -73,14 +76,14 @@ func baseError(e *Engine, L *lua.LState) int {
 // placePrefix returns the position of a call in the script, as it stands before errors. Level 1 is the function
 // that called the running one, level 2 its caller. The result is empty if that is not a Lua function.
 func placePrefix(L *lua.LState, level int) string {
-	f := insideState(L).currentFrame
+	f := vm.StateOf(L).CurrentFrame
 	for ; level > 0 && f != nil; level-- {
-		f = f.parent
+		f = f.Parent
 	}
-	if level < 0 || f == nil || f.function.IsG || f.pc == 0 {
+	if level < 0 || f == nil || f.Function.IsG || f.PC == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s:%d: ", f.function.Proto.SourceName, f.function.Proto.DbgSourcePositions[f.pc-1])
+	return fmt.Sprintf("%s:%d: ", f.Function.Proto.SourceName, f.Function.Proto.DbgSourcePositions[f.PC-1])
 }
 
 func baseGetMetatable(e *Engine, L *lua.LState) int {
@@ -95,7 +98,7 @@ func baseGetMetatable(e *Engine, L *lua.LState) int {
 		mt = lua.LNil
 	}
 	if t, ok := mt.(*lua.LTable); ok {
-		if shown := t.RawGetString("__metatable"); shown != lua.LNil {
+		if shown := vm.Field(t, "__metatable"); shown != lua.LNil {
 			mt = shown
 		}
 	}
@@ -110,14 +113,19 @@ func baseSetMetatable(e *Engine, L *lua.LState) int {
 			badArgument(L, 2, "nil or table expected")
 		}
 	}
-	if mt, ok := t.Metatable.(*lua.LTable); ok && mt.RawGetString("__metatable") != lua.LNil {
+	if mt, ok := t.Metatable.(*lua.LTable); ok && vm.Field(mt, "__metatable") != lua.LNil {
 		e.fail(L, "cannot change a protected metatable")
 	}
 	if e.isReadOnly(t) {
 		e.failReadOnly(L)
 	}
+	e.journal.BeforeChange(t)
 	t.Metatable = L.Get(2)
 	if mt, ok := t.Metatable.(*lua.LTable); ok {
+		if !vm.TableOf(mt).Indexed() {
+			e.journal.BeforeChange(mt)
+			vm.Index(mt)
+		}
 		e.countMetatable(mt)
 	}
 	L.SetTop(1)
@@ -136,7 +144,7 @@ func baseIpairs(e *Engine, L *lua.LState) int {
 func nextIndex(e *Engine, L *lua.LState) int {
 	e.countStepsLevel1(L, stepsOfCall)
 	t, i := checkTable(L, 1), checkInt(L, 2)+1
-	v := t.RawGet(lua.LNumber(i))
+	v := vm.Get(t, lua.LNumber(i))
 	if v == lua.LNil {
 		return 0
 	}
@@ -159,7 +167,7 @@ func baseNext(e *Engine, L *lua.LState) int {
 // next returns the key after a key, and its value: first those of the array, then the others in the order in which
 // they were added. It counts the steps of skipping removed keys.
 func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LValue) {
-	in := insideTable(t)
+	in := vm.TableOf(t)
 	i, j := 0, 0 // where to continue in the array and in the list of other keys
 	switch n, isNumber := key.(lua.LNumber); {
 	case key == lua.LNil:
@@ -167,28 +175,30 @@ func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LV
 		i = int(n)
 	default:
 		e.countHashing(L, key)
-		at, ok := in.k2i[key]
-		if !ok {
+		if at, ok := in.Position(key); ok {
+			i, j = len(in.Array), at+1
+		} else if e.limits.Large && n >= maxArrayIndex && n <= math.MaxInt32 && n == lua.LNumber(int(n)) {
+			i = int(n) // of a long array
+		} else {
 			throw(L, "invalid key to 'next'")
 		}
-		i, j = len(in.array), at+1
 	}
 	j0 := j
-	for from := i; i < len(in.array); i++ {
-		if v := in.array[i]; v != lua.LNil && v != nil {
+	for from := i; i < len(in.Array); i++ {
+		if v := in.Array[i]; v != lua.LNil && v != nil {
 			e.countSteps(L, (i-from)/valuesPerStep)
 			return lua.LNumber(i + 1), v
 		}
 	}
-	for from := j; j < len(in.keys); j++ {
-		e.countHashing(L, in.keys[j])
-		if v := t.RawGetH(in.keys[j]); v != lua.LNil {
+	for from := j; j < in.Keys(); j++ {
+		k, v := vm.At(t, j)
+		if e.countHashing(L, k); v != lua.LNil {
 			e.countSteps(L, j-from)
-			return in.keys[j], v
+			return k, v
 		}
 	}
-	e.countSteps(L, len(in.array)/valuesPerStep)
-	e.countStepsLevel1(L, len(in.keys)-j0)
+	e.countSteps(L, len(in.Array)/valuesPerStep)
+	e.countStepsLevel1(L, in.Keys()-j0)
 	return lua.LNil, lua.LNil
 }
 
@@ -226,7 +236,7 @@ func (e *Engine) load(L *lua.LState, source, name string) int {
 	} else {
 		name = chunkNameLevel0(name)
 	}
-	code, err := compile(source, name, func(steps int) error {
+	code, err := compile(source, name, e.limits.Large, func(steps int) error {
 		e.countStepsLevel1(L, steps)
 		return nil
 	})
@@ -253,7 +263,7 @@ func basePCall(e *Engine, L *lua.LState) int {
 	}
 	object := failed.Object
 	if t, ok := object.(*lua.LTable); ok { // as in Redis, pcall returns the text of an error reply
-		if text, ok := t.RawGetString("err").(lua.LString); ok {
+		if text, ok := vm.Field(t, "err").(lua.LString); ok {
 			object = text
 		}
 	}
@@ -294,7 +304,7 @@ func baseRawEqual(e *Engine, L *lua.LState) int {
 func baseRawGet(e *Engine, L *lua.LState) int {
 	t, key := checkTable(L, 1), checkAny(L, 2)
 	e.countHashing(L, key)
-	L.Push(t.RawGet(key))
+	L.Push(vm.Get(t, key))
 	return 1
 }
 
@@ -356,7 +366,7 @@ func baseToString(e *Engine, L *lua.LState) int {
 func (e *Engine) toString(L *lua.LState, v lua.LValue) lua.LValue {
 	if t, ok := v.(*lua.LTable); ok {
 		if mt, ok := t.Metatable.(*lua.LTable); ok {
-			if f := mt.RawGetString("__tostring"); f != lua.LNil {
+			if f := vm.Field(mt, "__tostring"); f != lua.LNil {
 				e.call(L, f, 1, v)
 				text := L.Get(-1)
 				L.Pop(1)
@@ -415,7 +425,7 @@ func baseUnpack(e *Engine, L *lua.LState) int {
 	e.countSteps(L, n/valuesPerStep)
 	e.countStepsLevel1(L, n/valuesPerStep)
 	for i := from; i <= to; i++ {
-		L.Push(t.RawGet(lua.LNumber(i)))
+		L.Push(vm.Get(t, lua.LNumber(i)))
 	}
 	return n
 }

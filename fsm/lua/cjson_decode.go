@@ -9,6 +9,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // jsonDecode is cjson.decode.
@@ -23,6 +25,8 @@ func jsonDecode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) 
 	e.countStepsLevel2(L, len(text)/scannedBytesPerStep) // even if it is invalid
 	d := jsonDecoder{temporaryMemory: temporaryMemory{engine: e, L: L}, settings: s, null: null, text: clib.UntilNUL(text), slots: 1}
 	defer d.release()
+	d.values = e.jsonValues[:0]
+	defer clear(e.jsonValues[:])
 	d.next()
 	v := d.value()
 	d.next()
@@ -122,7 +126,7 @@ func (d *jsonDecoder) object() lua.LValue {
 	d.engine.countStepsLevel1(d.L, stepsOfKey*len(pairs)/2)
 	for i := 0; i < len(pairs); i += 2 {
 		d.engine.countHashing(d.L, pairs[i])
-		t.RawSet(pairs[i], pairs[i+1])
+		vm.Set(t, pairs[i], pairs[i+1])
 	}
 	d.leave(first, 2)
 	return t
@@ -144,7 +148,7 @@ func (d *jsonDecoder) array() lua.LValue {
 	elements := d.values[first:]
 	t := d.newTable(len(elements), 0)
 	for i, v := range elements {
-		t.RawSetInt(i+1, v)
+		addElement(t, i+1, v, d.engine.limits.Large)
 	}
 	d.leave(first, 1)
 	return t
@@ -163,7 +167,7 @@ func (d *jsonDecoder) next() {
 	d.engine.countSteps(d.L, stepsPerValue)
 	d.count(valueSize)
 	from := d.at
-	for d.at < len(d.text) && strings.IndexByte(" \t\n\r", d.text[d.at]) >= 0 {
+	for d.at < len(d.text) && d.text[d.at] <= ' ' && strings.IndexByte(" \t\n\r", d.text[d.at]) >= 0 {
 		d.at++
 	}
 	d.engine.countStepsLevel1(d.L, (d.at-from)/valuesPerStep)
@@ -248,18 +252,16 @@ func (d *jsonDecoder) string() {
 	var unescaped []byte // the text before done, if there was an escape
 	done := d.at
 	for {
-		n := strings.IndexAny(d.text[d.at:], `"\`)
-		if n < 0 {
-			d.at = len(d.text)
+		d.at += plainLength(d.text[d.at:])
+		if d.at == len(d.text) {
 			d.invalid("unexpected end of string")
 			return
 		}
-		d.at += n
 		if d.text[d.at] == '"' {
 			break
 		}
 		d.engine.countStepsLevel1(d.L, 1)
-		unescaped = append(unescaped, d.text[done:d.at]...)
+		unescaped = bigcopy.Append(unescaped, d.text[done:d.at])
 		c, length, complaint := jsonUnescape(d.text[d.at:])
 		if complaint != "" {
 			d.invalid(complaint)
@@ -271,16 +273,22 @@ func (d *jsonDecoder) string() {
 	}
 	s := d.text[done:d.at]
 	if unescaped != nil {
-		s = string(unescaped) + s
+		s = vm.StringOf(bigcopy.Append(unescaped, s))
 	}
 	d.engine.countSteps(d.L, len(s)/bytesPerStep)
 	d.count(stringSize + len(s))
-	value := lua.LString(s)
-	if unescaped == nil {
-		value = d.engine.copyPart(s)
-	}
+	value := d.engine.copyPart(s)
 	d.at++
 	d.token = jsonToken{kind: jsonValue, name: "T_STRING", at: begin, value: value}
+}
+
+// plainLength returns the number of bytes before the first quote or backslash.
+func plainLength(s string) int {
+	n := 0
+	for n < len(s) && s[n] != '"' && s[n] != '\\' {
+		n++
+	}
+	return n
 }
 
 // jsonUnescape reads the escape at the beginning of s. It returns the character and the length of the escape, or

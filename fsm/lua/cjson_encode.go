@@ -6,6 +6,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // jsonEncode is cjson.encode.
@@ -15,8 +16,9 @@ func jsonEncode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) 
 	}
 	j := jsonEncoder{output: output{temporaryMemory: temporaryMemory{engine: e, L: L}}, settings: s, null: null, slots: 1}
 	defer j.release()
+	j.text = make([]byte, 0, 128)
 	j.value(L.Get(1), 0)
-	return e.push(L, string(j.text))
+	return e.push(L, vm.Copy(j.text))
 }
 
 // jsonEncoder encodes values as JSON.
@@ -75,7 +77,7 @@ func (e *jsonEncoder) arrayLength(t *lua.LTable) int32 {
 	e.engine.countTraversal(e.L, t)
 	s := e.settings
 	length, items := int32(0), int32(0)
-	for k, _ := t.Next(lua.LNil); k != lua.LNil; k, _ = t.Next(k) {
+	for k := range vm.All(t) {
 		n, isNumber := k.(lua.LNumber)
 		if !isNumber || float64(n) < 1 || math.Floor(float64(n)) != float64(n) {
 			return -1
@@ -98,7 +100,7 @@ func (e *jsonEncoder) array(t *lua.LTable, length int32, depth int) {
 	e.addBytes('[')
 	e.slots++ // the element
 	for i := int32(1); ; i++ {
-		e.value(t.RawGet(lua.LNumber(i)), depth)
+		e.value(vm.Get(t, lua.LNumber(i)), depth)
 		if i == length {
 			break
 		}
@@ -113,7 +115,7 @@ func (e *jsonEncoder) object(t *lua.LTable, depth int) {
 	e.addBytes('{')
 	e.slots += 2 // the key and the value
 	first := true
-	for k, v := t.Next(lua.LNil); k != lua.LNil; k, v = t.Next(k) {
+	for k, v := range vm.All(t) {
 		if !first {
 			e.addBytes(',')
 		}

@@ -7,6 +7,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // openMsgpack returns the library cmsgpack, which encodes values as MessagePack: https://msgpack.org.
@@ -64,7 +65,7 @@ func msgpackPack(e *Engine, L *lua.LState) int {
 	for i := 1; i <= arguments; i++ {
 		p.value(L.Get(i), 0)
 	}
-	return e.push(L, string(p.text))
+	return e.push(L, vm.Copy(p.text))
 }
 
 // packer encodes values as MessagePack.
@@ -102,8 +103,7 @@ func (p *packer) table(t *lua.LTable, depth int) {
 	p.engine.countTraversal(p.L, t)
 	count, array := 0, true
 	last := int32(0)
-	for k, v := t.Next(lua.LNil); k != lua.LNil; k, v = t.Next(k) {
-		_ = v
+	for k := range vm.All(t) {
 		count++
 		n, isNumber := k.(lua.LNumber)
 		if index := clib.ToInt32(float64(n)); !isNumber || index <= 0 || lua.LNumber(index) != n {
@@ -121,7 +121,7 @@ func (p *packer) table(t *lua.LTable, depth int) {
 	}
 	p.engine.countTraversal(p.L, t)
 	p.head(count, msgpackFixMap, 16, 0, msgpackMap16, msgpackMap32)
-	for k, v := t.Next(lua.LNil); k != lua.LNil; k, v = t.Next(k) {
+	for k, v := range vm.All(t) {
 		p.value(k, depth)
 		p.value(v, depth)
 	}

@@ -5,6 +5,8 @@ import (
 	"math"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // msgpackUnpack returns all values in a string.
@@ -177,7 +179,7 @@ func (u *msgpackReader) arrayOf(length int) lua.LValue {
 	u.slots -= 2
 	t := u.newTable(len(values), 0)
 	for i, v := range values {
-		t.RawSetInt(i+1, v)
+		addElement(t, i+1, v, u.engine.limits.Large)
 	}
 	return t
 }
@@ -206,12 +208,12 @@ func (u *msgpackReader) set(t *lua.LTable, k, v lua.LValue) {
 	if n, ok := k.(lua.LNumber); ok && n != n {
 		throw(u.L, "table index is NaN")
 	} else if ok && n >= 1 && n < maxArrayIndex { // the table stores it in an array with room for all smaller keys
-		gap := max(0, int(n)-len(insideTable(t).array))
+		gap := max(0, int(n)-len(vm.TableOf(t).Array))
 		u.engine.countSteps(u.L, gap/valuesPerStep)
 		u.count(2 * valueSize * gap)
 	}
 	u.count(entrySize)
 	u.engine.countStepsLevel1(u.L, stepsOfKey)
 	u.engine.countHashing(u.L, k)
-	t.RawSet(k, v)
+	vm.Set(t, k, v)
 }

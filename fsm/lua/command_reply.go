@@ -8,21 +8,23 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // commandReply converts the reply to a command to a Lua value, as Redis does. It raises no errors: its costs are
 // counted after the command has ended, and when the memory exceeds maxCost it ignores further elements.
 type commandReply struct {
-	L         *lua.LState
 	protocol  int
 	result    lua.LValue
 	failed    string // the error, if the reply is one
-	open      []*aggregate
+	open      []aggregate
 	cost      int64
 	maxCost   int64
 	steps     int64 // see CommandReply.Work
 	countAll  bool  // see Limits.CountAll
 	countRest bool  // see Limits.CountRest
+	large     bool  // see Limits.Large
 	stepsLeft int64 // steps that the script had left when it called the command
 }
 
@@ -45,9 +47,9 @@ func (s *commandReply) addValue(v lua.LValue, size int) {
 		s.result = v
 		return
 	}
-	a := s.open[len(s.open)-1]
+	a := &s.open[len(s.open)-1]
 	if s.cost <= s.maxCost {
-		a.put(v)
+		a.put(v, s.large)
 	}
 	a.missing--
 	s.closeComplete()
@@ -61,20 +63,20 @@ func (s *commandReply) countPart(size int) {
 }
 
 // put stores an element.
-func (a *aggregate) put(v lua.LValue) {
+func (a *aggregate) put(v lua.LValue, large bool) {
 	switch {
 	case a.kind == '*':
 		a.index++
-		a.table.RawSetInt(a.index, v)
+		addElement(a.table, a.index, v, large)
 	case a.kind == '~':
 		if v != lua.LNil {
-			a.table.RawSet(v, lua.LTrue)
+			vm.Set(a.table, v, lua.LTrue)
 		}
 	case a.key == nil:
 		a.key = v
 	default:
 		if a.key != lua.LNil {
-			a.table.RawSet(a.key, v)
+			vm.Set(a.table, a.key, v)
 		}
 		a.key = nil
 	}
@@ -83,6 +85,7 @@ func (a *aggregate) put(v lua.LValue) {
 // closeComplete closes the aggregates that are complete.
 func (s *commandReply) closeComplete() {
 	for n := len(s.open); n > 0 && s.open[n-1].missing == 0; n-- {
+		s.open[n-1] = aggregate{}
 		s.open = s.open[:n-1]
 		if n > 1 {
 			s.open[n-2].missing--
@@ -93,42 +96,54 @@ func (s *commandReply) closeComplete() {
 // beginAggregate opens an aggregate. It is stored as an element of the outer one immediately, and counted there
 // when it is complete.
 func (s *commandReply) beginAggregate(kind byte, parts int, field string) {
-	inner := s.L.CreateTable(0, 0)
+	room := 0
+	if kind == '*' && s.countAll { // without it, the capacity counts as memory
+		room = min(parts, int((s.maxCost-s.cost)/valueSize))
+	}
+	inner := vm.NewTable(room, 0)
 	outer := inner
 	s.cost += tableSize
 	s.countPart(tableSize)
 	if field != "" {
-		outer = s.L.CreateTable(0, 1)
-		outer.RawSetString(field, inner)
+		outer = vm.NewTable(0, 1)
+		vm.Set(outer, lua.LString(field), inner)
 		s.cost += tableSize + entrySize
 	}
 	if len(s.open) == 0 {
 		s.result = outer
 	} else if s.cost <= s.maxCost {
-		s.open[len(s.open)-1].put(outer)
+		s.open[len(s.open)-1].put(outer, s.large)
 	}
-	s.open = append(s.open, &aggregate{table: inner, kind: kind, missing: parts})
+	s.open = append(s.open, aggregate{table: inner, kind: kind, missing: parts})
 	s.closeComplete()
 }
 
 // addField adds a table with one field.
-func (s *commandReply) addField(name string, v lua.LValue, size int) {
-	t := s.L.CreateTable(0, 1)
-	t.RawSetString(name, v)
+func (s *commandReply) addField(name, v lua.LValue, size int) {
+	t := vm.NewTable(0, 1)
+	vm.Set(t, name, v)
 	s.addValue(t, tableSize+entrySize+size)
 }
 
-func (s *commandReply) Status(text string) { s.addField("ok", lua.LString(text), len(text)) }
-func (s *commandReply) Int(n int64)        { s.addValue(lua.LNumber(n), valueSize) }
-func (s *commandReply) Bulk(b []byte)      { s.addValue(lua.LString(b), stringSize+len(b)) }
-func (s *commandReply) Text(text string)   { s.addValue(s.text(text), stringSize+len(text)) }
+// Status adds a table with the text in the field ok.
+func (s *commandReply) Status(text string) {
+	var v lua.LValue = lua.LString("OK") // a constant needs no allocation
+	if text != "OK" {
+		v = lua.LString(text)
+	}
+	s.addField(lua.LString("ok"), v, len(text))
+}
+
+func (s *commandReply) Int(n int64)      { s.addValue(lua.LNumber(n), valueSize) }
+func (s *commandReply) Bulk(b []byte)    { s.addValue(vm.NewString(b), stringSize+len(b)) }
+func (s *commandReply) Text(text string) { s.addValue(s.text(text), stringSize+len(text)) }
 
 // text returns a string of the reply. Long ones are copied. Memory is counted by the address of a string, and the
 // same name may have one address on a node that copied a stream and several on a node that read it from a
 // snapshot.
 func (s *commandReply) text(text string) lua.LString {
 	if s.countRest && len(text) >= largeString {
-		text = strings.Clone(text)
+		text = vm.Copy(text)
 	}
 	return lua.LString(text)
 }
@@ -139,9 +154,9 @@ func (s *commandReply) Error(text string) {
 	if len(s.open) == 0 {
 		s.failed = text
 	}
-	t := s.L.CreateTable(0, 2)
-	t.RawSetString("err", lua.LString(text))
-	t.RawSetString(errorCountedField, lua.LTrue)
+	t := vm.NewTable(0, 2)
+	vm.Set(t, lua.LString("err"), lua.LString(text))
+	vm.Set(t, lua.LString(errorCountedField), lua.LTrue)
 	s.addValue(t, tableSize+2*entrySize+len(text))
 }
 
@@ -170,7 +185,7 @@ func normalizeError(text string) string {
 // Double adds a table with the number in the field double, or for RESP2 its text.
 func (s *commandReply) Double(f float64) {
 	if s.protocol == 3 {
-		s.addField("double", lua.LNumber(f), valueSize)
+		s.addField(lua.LString("double"), lua.LNumber(f), valueSize)
 		return
 	}
 	s.Text(clib.FormatG(f, 17))
@@ -183,13 +198,13 @@ func (s *commandReply) Decimal(digits []byte) {
 		return
 	}
 	f, _ := parseNumber(string(digits))
-	s.addField("double", lua.LNumber(f), valueSize)
+	s.addField(lua.LString("double"), lua.LNumber(f), valueSize)
 }
 
 // BigNumber adds a table with the digits in the field big_number, or for RESP2 the digits.
 func (s *commandReply) BigNumber(digits string) {
 	if s.protocol == 3 {
-		s.addField("big_number", lua.LString(digits), stringSize+len(digits))
+		s.addField(lua.LString("big_number"), lua.LString(digits), stringSize+len(digits))
 		return
 	}
 	s.Text(digits)
@@ -213,10 +228,10 @@ func (s *commandReply) Verbatim(format, text string) {
 		s.Text(text)
 		return
 	}
-	t := s.L.CreateTable(0, 2)
-	t.RawSetString("string", s.text(text))
-	t.RawSetString("format", lua.LString(format))
-	s.addField("verbatim_string", t, tableSize+2*entrySize+len(text))
+	t := vm.NewTable(0, 2)
+	vm.Set(t, lua.LString("string"), s.text(text))
+	vm.Set(t, lua.LString("format"), lua.LString(format))
+	s.addField(lua.LString("verbatim_string"), t, tableSize+2*entrySize+len(text))
 }
 
 // Null adds nil, or for RESP2 false.
@@ -256,19 +271,23 @@ func (s *commandReply) RESP3() bool { return s.protocol == 3 }
 // commandArguments returns the arguments of redis.call as those of a command. Numbers are converted with all
 // digits.
 func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
-	size := 0
-	for i := range L.GetTop() {
-		s, _ := L.Get(i + 1).(lua.LString)
-		size += stringSize + len(s)
+	values, size, numbers := vm.StateOf(L).Arguments(), 0, 0
+	for _, v := range values {
+		if s, ok := v.(lua.LString); ok {
+			size += len(s)
+		} else {
+			numbers++
+		}
 	}
-	e.countTemporary(L, size)
-	e.countStepsLevel1(L, size/bytesPerStep)
-	words, room := make([][]byte, L.GetTop()), make([]byte, 0, size)
-	for i := range words {
+	counted := size + stringSize*len(values)
+	e.countTemporary(L, counted)
+	e.countStepsLevel1(L, counted/bytesPerStep)
+	words, room := e.arguments.allocate(len(values), size+numbers*argumentSize)
+	for i, v := range values {
 		start := len(room)
-		switch v := L.Get(i + 1).(type) {
+		switch v := v.(type) {
 		case lua.LString:
-			room = append(room, v...)
+			room = bigcopy.Append(room, string(v))
 		case lua.LNumber:
 			e.countStepsLevel1(L, stepsOfNumber)
 			room = appendArgument(room, float64(v))
@@ -278,6 +297,32 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 		words[i] = slices.Clip(room[start:])
 	}
 	return words, true
+}
+
+// argumentSize is the longest text of a number as an argument.
+const argumentSize = 24
+
+// argumentBlocks allocates the arguments of many small commands at once. It reuses nothing, because a Host may keep them.
+type argumentBlocks struct {
+	words [][]byte
+	bytes []byte
+}
+
+// allocate returns n words, and an empty buffer with room for size bytes.
+func (b *argumentBlocks) allocate(n, size int) (words [][]byte, room []byte) {
+	const blockWords, blockBytes = 84, 2048
+	if n > blockWords/4 || size > blockBytes/4 {
+		return make([][]byte, n), make([]byte, 0, size)
+	}
+	if n > len(b.words) {
+		b.words = make([][]byte, blockWords)
+	}
+	if size >= len(b.bytes) {
+		b.bytes = make([]byte, blockBytes)
+	}
+	words, room = b.words[:n:n], b.bytes[:0:size]
+	b.words, b.bytes = b.words[n:], b.bytes[size:]
+	return words, room
 }
 
 // appendArgument formats a number as "%.17g" does, and faster if it is a small integer.

@@ -3,56 +3,108 @@ package lua
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/chunk"
 )
 
-// compile compiles source code. name is the chunk's name in errors. Before the compiler runs, pay is called with
+// Limits of a source. Without Limits.Large only maxSource applies.
+const (
+	maxSource      = 1 << 20  // bytes
+	maxLargeSource = 16 << 20 // bytes
+	maxTokens      = 1 << 22
+	maxFunctions   = 25_000
+)
+
+// compile compiles source code. name is the chunk's name in errors, and large is Limits.Large. Before the compiler runs, pay is called with
 // the steps that looking up names and constants will take, and may return an error. pay may be nil.
-func compile(source, name string, pay func(steps int) error) (c compiledCode, err error) {
-	if len(source) > maxSource {
-		return c, fmt.Errorf("%s: chunk is longer than %d bytes", name, maxSource)
+func compile(source, name string, large bool, pay func(steps int) error) (c compiledCode, err error) {
+	if err := checkSource(source, large); err != nil {
+		return c, fmt.Errorf("%s: %w", name, err)
 	}
-	w := syntaxWalk{foldPowers: true}
+	w := syntaxWalk{foldPowers: true, large: large}
 	if c.portable, err = w.compile(source, name, pay); err != nil {
 		return c, err
 	}
-	if c.plain = c.portable; w.powersDiffer {
+	if c.plain = c.portable; w.powersDiffer && !large {
 		c.plain, err = new(syntaxWalk).compile(source, name, nil)
 	}
 	return c, err
+}
+
+// checkSource returns an error if parsing a source would take too much memory.
+func checkSource(source string, large bool) error {
+	switch {
+	case !large && len(source) > maxSource:
+		return fmt.Errorf("chunk is longer than %d bytes", maxSource)
+	case len(source) > maxLargeSource:
+		return fmt.Errorf("chunk is longer than %d bytes: it has %d", maxLargeSource, len(source))
+	case large && len(source) > maxSyntaxDepth:
+		return chunk.Check(source, chunk.Limits{Depth: maxSyntaxDepth, Tokens: maxTokens, Functions: maxFunctions})
+	}
+	return nil
 }
 
 // compile compiles source code after walking its syntax tree.
 func (w *syntaxWalk) compile(source, name string, pay func(steps int) error) (*lua.FunctionProto, error) {
 	statements, err := parse.Parse(strings.NewReader(source), name)
 	if err != nil {
-		return nil, syntaxError(err, name)
+		return nil, syntaxError(err, name, nil)
 	}
-	w.constants = map[string]struct{}{}
-	w.block(statements)
-	if w.tooDeep {
-		return nil, fmt.Errorf("%s: chunk has too many syntax levels", name)
-	}
-	if pay != nil {
-		if err := pay(w.lookups / lookupsPerStep); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+	w.body(&statements)
+	var hidden chunk.Literals
+	if w.lookups > maxLookups && len(w.costlyLiterals) > 0 {
+		for _, e := range w.costlyLiterals {
+			hidden.Hide(e)
 		}
+		w.lookups, w.costlyLiterals = 0, nil
+		w.body(&statements)
 	}
-	chunk, err := lua.Compile(statements, name)
+	if w.err == nil && pay != nil {
+		w.err = pay(w.lookups / lookupsPerStep)
+	}
+	if w.err != nil {
+		return nil, fmt.Errorf("%s: %w", name, w.err)
+	}
+	code, err := w.generate(statements, name, hidden)
 	if err != nil {
-		return nil, syntaxError(err, name)
+		return nil, syntaxError(err, name, hidden)
 	}
-	chunk.IsVarArg &^= lua.VarArgNeedsArg // a chunk has no local arg, but the interpreter would build that table for each run
-	return chunk, nil
+	code.IsVarArg &^= lua.VarArgNeedsArg // a chunk has no local arg, but the interpreter would build that table for each run
+	return code, nil
+}
+
+// generate runs the compiler and completes its code.
+func (w *syntaxWalk) generate(statements []ast.Stmt, name string, hidden chunk.Literals) (code *lua.FunctionProto, err error) {
+	defer func() {
+		if recover() != nil { // it would stop all nodes
+			code, err = nil, errors.New("chunk is too complex")
+		}
+	}()
+	if code, err = lua.Compile(statements, name); err != nil {
+		return nil, err
+	}
+	for _, p := range chunk.Functions(code) {
+		if w.large {
+			if w.longLoop && len(p.Code) > chunk.MaxJump {
+				return nil, fmt.Errorf("control structure too long: its function has %d instructions, more than %d", len(p.Code), chunk.MaxJump)
+			}
+			if err := hidden.Restore(p); err != nil {
+				return nil, err
+			}
+			chunk.NumberBlocks(p)
+		}
+		chunk.Compact(p)
+	}
+	return code, nil
 }
 
 // syntaxError returns a compiler error in Lua's format.
-func syntaxError(err error, name string) error {
+func syntaxError(err error, name string, hidden chunk.Literals) error {
 	var syntax *parse.Error
 	var code *lua.CompileError
 	switch {
@@ -61,7 +113,7 @@ func syntaxError(err error, name string) error {
 	case errors.As(err, &syntax):
 		return fmt.Errorf("%s:%d: %s near '%s'", name, syntax.Pos.Line, syntax.Message, syntax.Token)
 	case errors.As(err, &code):
-		return fmt.Errorf("%s:%d: %s", name, code.Line, code.Message)
+		return fmt.Errorf("%s:%d: %s", name, hidden.Line(code.Line), code.Message)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }
@@ -105,171 +157,4 @@ func chunkNameLevel0(name string) string {
 		line += "..."
 	}
 	return `[string "` + line + `"]`
-}
-
-// maxSyntaxDepth is the maximum depth of the syntax tree, since the compiler is recursive.
-const maxSyntaxDepth = 1000
-
-// syntaxWalk walks the syntax tree before it is compiled, for three purposes:
-//
-//   - It determines the depth of the tree.
-//   - It rewrites numbers that the compiler would read differently from Lua: 010 is ten.
-//   - It estimates how long the compiler will take to look up names and constants. For each use of one, the compiler searches the visible variables, including those of the enclosing
-//     functions, and the constants of the function. Without a limit, a source of one MiB can take a minute.
-type syntaxWalk struct {
-	depth   int
-	tooDeep bool
-
-	constants map[string]struct{} // of the current function, including variable names
-	locals    int                 // upper limit of the number of visible variables
-	lookups   int
-
-	foldPowers   bool // whether to call foldPower
-	powersDiffer bool // package math has a different result for a folded power
-}
-
-const (
-	lookupsPerStep = 4
-	maxLookups     = 100_000_000 // half of it allows 10,000 different constants in one function
-)
-
-var errLookups = errors.New("chunk has too many names and constants in one function")
-
-// checkLookups returns an error if names and constants would take the compiler too long.
-func checkLookups(steps int) error {
-	if steps > maxLookups/lookupsPerStep {
-		return errLookups
-	}
-	return nil
-}
-
-// countLookup counts a use of a name or a constant.
-func (w *syntaxWalk) countLookup(text string) {
-	w.constants[text] = struct{}{}
-	w.lookups += len(w.constants) + w.locals
-}
-
-// function walks the body of a function, which has constants of its own.
-func (w *syntaxWalk) function(f *ast.FunctionExpr) {
-	constants, locals := w.constants, w.locals
-	w.constants = map[string]struct{}{}
-	w.locals += len(f.ParList.Names) + 1
-	w.block(f.Stmts)
-	w.constants, w.locals = constants, locals
-}
-
-// enter goes one level deeper and reports whether the tree is not too deep yet.
-func (w *syntaxWalk) enter() bool {
-	w.depth++
-	w.tooDeep = w.tooDeep || w.depth > maxSyntaxDepth
-	return !w.tooDeep
-}
-
-func (w *syntaxWalk) block(list []ast.Stmt) {
-	locals := w.locals
-	if w.enter() {
-		for _, s := range list {
-			w.statement(s)
-		}
-	}
-	w.locals = locals
-	w.depth--
-}
-
-func (w *syntaxWalk) statement(s ast.Stmt) {
-	switch s := s.(type) {
-	case *ast.AssignStmt:
-		w.expressions(s.Lhs)
-		w.expressions(s.Rhs)
-	case *ast.LocalAssignStmt:
-		w.expressions(s.Exprs)
-		w.locals += len(s.Names)
-	case *ast.GotoStmt:
-		w.countLookup(s.Label)
-	case *ast.LabelStmt:
-		w.countLookup(s.Name)
-		w.locals++ // each goto searches the labels
-	case *ast.FuncCallStmt:
-		w.expression(s.Expr)
-	case *ast.DoBlockStmt:
-		w.block(s.Stmts)
-	case *ast.WhileStmt:
-		w.expression(s.Condition)
-		w.block(s.Stmts)
-	case *ast.RepeatStmt:
-		w.expression(s.Condition)
-		w.block(s.Stmts)
-	case *ast.IfStmt:
-		w.expression(s.Condition)
-		w.block(s.Then)
-		w.block(s.Else)
-	case *ast.NumberForStmt:
-		w.expressions([]ast.Expr{s.Init, s.Limit, s.Step})
-		w.locals += 4
-		w.block(s.Stmts)
-	case *ast.GenericForStmt:
-		w.expressions(s.Exprs)
-		w.locals += 3 + len(s.Names)
-		w.block(s.Stmts)
-	case *ast.FuncDefStmt:
-		w.expressions([]ast.Expr{s.Name.Func, s.Name.Receiver})
-		w.function(s.Func)
-	case *ast.ReturnStmt:
-		w.expressions(s.Exprs)
-	}
-}
-
-func (w *syntaxWalk) expressions(list []ast.Expr) {
-	for _, e := range list {
-		w.expression(e)
-	}
-}
-
-func (w *syntaxWalk) expression(e ast.Expr) {
-	if w.enter() {
-		w.children(e)
-	}
-	w.depth--
-}
-
-func (w *syntaxWalk) children(e ast.Expr) {
-	switch e := e.(type) {
-	case *ast.NumberExpr:
-		if f, ok := parseNumber(e.Value); ok {
-			e.Value = strconv.FormatFloat(f, 'g', -1, 64)
-		}
-		w.countLookup(e.Value)
-	case *ast.StringExpr:
-		w.countLookup(e.Value)
-	case *ast.IdentExpr:
-		w.countLookup(e.Value)
-	case *ast.AttrGetExpr:
-		w.expressions([]ast.Expr{e.Object, e.Key})
-	case *ast.TableExpr:
-		for _, f := range e.Fields {
-			w.expressions([]ast.Expr{f.Key, f.Value})
-		}
-	case *ast.FuncCallExpr:
-		w.expressions([]ast.Expr{e.Func, e.Receiver})
-		w.expressions(e.Args)
-	case *ast.LogicalOpExpr:
-		w.expressions([]ast.Expr{e.Lhs, e.Rhs})
-	case *ast.RelationalOpExpr:
-		w.expressions([]ast.Expr{e.Lhs, e.Rhs})
-	case *ast.StringConcatOpExpr:
-		w.expressions([]ast.Expr{e.Lhs, e.Rhs})
-	case *ast.ArithmeticOpExpr:
-		w.expressions([]ast.Expr{e.Lhs, e.Rhs})
-		if w.foldPowers && e.Operator == "^" {
-			w.foldPower(e)
-		}
-	case *ast.UnaryMinusOpExpr:
-		w.expression(e.Expr)
-	case *ast.UnaryNotOpExpr:
-		w.expression(e.Expr)
-	case *ast.UnaryLenOpExpr:
-		w.expression(e.Expr)
-	case *ast.FunctionExpr:
-		w.function(e)
-	}
 }

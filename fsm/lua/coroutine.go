@@ -2,6 +2,8 @@ package lua
 
 import (
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // openCoroutine returns the library coroutine.
@@ -12,8 +14,8 @@ func openCoroutine(e *Engine) *lua.LTable {
 	theirs := e.main.Get(-1).(*lua.LTable)
 	e.main.Pop(1)
 	e.globals.RawSetString("coroutine", lua.LNil)
-	make := theirs.RawGetString("create").(*lua.LFunction).GFunction
-	resume := theirs.RawGetString("resume").(*lua.LFunction).GFunction
+	make := vm.Field(theirs, "create").(*lua.LFunction).GFunction
+	resume := vm.Field(theirs, "resume").(*lua.LFunction).GFunction
 	for _, f := range []struct {
 		name string
 		do   function
@@ -43,9 +45,10 @@ func (e *Engine) createThread(L *lua.LState, make lua.LGFunction) int {
 	}
 	e.countMemory(L, threadSize)
 	e.countStepsLevel1(L, stepsOfThread)
-	counting := L.RemoveContext() // otherwise the interpreter derives one from it
+	t := threadOf(L)
+	L.RemoveContext() // otherwise the interpreter derives one from it
 	n := make(L)
-	L.SetContext(counting)
+	t.attach()
 	e.newThread(L.Get(-1).(*lua.LState))
 	return n
 }
@@ -137,9 +140,9 @@ func coroutineYield(e *Engine, L *lua.LState) int {
 		e.fail(L, "attempt to yield from outside a coroutine")
 	}
 	passed := 0
-	for f := insideState(L).currentFrame.parent; f != nil; f = f.parent {
+	for f := vm.StateOf(L).CurrentFrame.Parent; f != nil; f = f.Parent {
 		passed++
-		if !f.isCallInstruction() {
+		if !isCallInstruction(f) {
 			e.fail(L, "attempt to yield across metamethod/C-call boundary")
 		}
 	}
@@ -148,10 +151,10 @@ func coroutineYield(e *Engine, L *lua.LState) int {
 }
 
 // isCallInstruction reports whether a call has made the next one by an ordinary call instruction.
-func (f *frameLayout) isCallInstruction() bool {
-	if f.function.IsG {
+func isCallInstruction(f *vm.Frame) bool {
+	if f.Function.IsG {
 		return false
 	}
-	op := int(f.function.Proto.Code[f.pc-1] >> 26)
+	op := int(f.Function.Proto.Code[f.PC-1] >> 26)
 	return op == lua.OP_CALL || op == lua.OP_TAILCALL
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // This file has the costs of operations, in addition to the step of the instruction that begins them. A step stands for
@@ -42,7 +44,7 @@ const (
 )
 
 // longText is the length in bytes from which on an operand counts by its length.
-const longText = 64
+const longText = vm.LongString
 
 // countStepsLevel1 counts n steps with Limits.CountAll. It returns only if the run may continue.
 func (e *Engine) countStepsLevel1(L *lua.LState, n int) {
@@ -149,7 +151,7 @@ func (e *Engine) countInheritance(L *lua.LState, t *lua.LTable, key lua.LValue, 
 		if !ok || mt == e.readOnlyMark || mt == e.globalsMark {
 			break
 		}
-		if t, ok = insideTable(mt).strdict[event].(*lua.LTable); !ok {
+		if t, ok = vm.Field(mt, event).(*lua.LTable); !ok {
 			break
 		}
 	}
@@ -174,11 +176,11 @@ func (e *Engine) countMetatable(mt *lua.LTable) {
 
 // countUpvalues counts the steps of searching the open upvalues, which the interpreter keeps in a list.
 func (e *Engine) countUpvalues(t *thread) {
-	if t.inside.upvalues == nil || !e.limits.CountAll {
+	if t.inside.Upvalues == nil || !e.limits.CountAll {
 		return
 	}
 	n := 0
-	for u := t.inside.upvalues; u != nil; u = u.next {
+	for u := t.inside.Upvalues; u != nil; u = u.Next {
 		n++
 	}
 	e.countSteps(t.L, n/2)
@@ -190,25 +192,26 @@ func (e *Engine) length(L *lua.LState, t *lua.LTable) int {
 	if !e.limits.CountAll {
 		return t.Len()
 	}
-	in := insideTable(t)
-	n := len(in.array)
-	if n == 0 || in.array[n-1] != lua.LNil {
+	in := vm.TableOf(t)
+	n := len(in.Array)
+	if n == 0 || !vm.IsNil(in.Array[n-1]) {
 		return n
 	}
 	length := t.Len()
 	e.countSteps(L, (n-length)/visitedValuesPerStep)
-	clear(in.array[length:])
-	in.array = in.array[:length]
-	if length < cap(in.array)/4 { // release the memory, which is no longer counted
-		in.array = append(make([]lua.LValue, 0, length), in.array...)
+	e.journal.BeforeChange(t)
+	clear(in.Array[length:])
+	in.Array = in.Array[:length]
+	if length < cap(in.Array)/4 { // release the memory, which is no longer counted
+		in.Array = append(make([]lua.LValue, 0, length), in.Array...)
 	}
 	return length
 }
 
 // countTraversal counts the steps of iterating a table once.
 func (e *Engine) countTraversal(L *lua.LState, t *lua.LTable) {
-	in := insideTable(t)
-	e.countStepsLevel1(L, len(in.array)/visitedValuesPerStep+len(in.keys))
+	in := vm.TableOf(t)
+	e.countStepsLevel1(L, len(in.Array)/visitedValuesPerStep+in.Keys())
 }
 
 // numberOf does what the function numberOf does, and counts the steps of reading a long string.

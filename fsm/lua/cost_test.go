@@ -73,8 +73,10 @@ func TestEverythingCounts(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	e := NewEngine()
-	limits := Limits{Steps: 1 << 40, Memory: 1 << 30, CountAll: true, CountRest: true, Portable: true}
+	limits := Limits{Steps: 1 << 40, Memory: 1 << 30, CountAll: true, CountRest: true, Portable: true, Large: true}
 	unit := func() float64 {
+		e := NewEngine()
+		threadOf(e.main).singleStep = true // simple instructions take much less than the time of a step
 		p := measurePrice(t, e, limits, "local n = 0", "n = n + 1")
 		return float64(p.cpu) / float64(p.steps)
 	}()

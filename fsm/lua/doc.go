@@ -4,8 +4,8 @@
 //	engine := lua.NewEngine()
 //	engine.Run(script, lua.Call{Keys: keys, Host: host, Limits: limits}, out)
 //
-// A Script is compiled source code. An Engine runs one script at a time and keeps nothing of it. A Host connects scripts
-// to the server: it runs their commands.
+// A Script is compiled source code. An Engine runs one script at a time and no run depends on an earlier one. A Host
+// connects scripts to the server: it runs their commands.
 //
 // # Determinism
 //
@@ -16,9 +16,9 @@
 //
 // # How limits work
 //
-// gopher-lua asks a context before each instruction whether it may continue. thread (thread.go) implements that context.
-// It counts the instruction, looks at what it is going to do, and raises an error if that exceeds a limit or changes a
-// read-only table. For this it reads unexported fields of the interpreter (layout.go).
+// The main loop (execute.go) replaces that of gopher-lua. Before an instruction, thread (thread.go) counts it, looks at what it is going
+// to do, and raises an error if that exceeds a limit or changes a read-only table. Simple instructions, which count one step and cannot
+// fail, run in package vm. That package also gives access to unexported fields of the interpreter.
 //
 // Functions in Go that loop or allocate count that themselves, in steps (Engine.countSteps) and bytes (Engine.countMemory).
 // A step is the time of an average instruction. cost.go has the costs, and TestEverythingCounts measures them. When the
@@ -46,7 +46,8 @@
 //     if a limit is exceeded. Add cases to priceCases (prices_test.go).
 //   - Create tables with e.newTable. Change a script's tables with e.set only, since they may be read-only. Call functions of
 //     the script with e.call.
-//   - Iterate tables with L.Next, never with ForEach, which uses the order of a Go map.
+//   - Read tables with vm.Get, vm.Field and vm.All. The methods of lua.LTable do not know the hash part of small tables.
+//     Call e.journal.BeforeChange before changing a table without e.set: it may belong to a function library.
 //   - Convert between numbers and text with formatNumber and parseNumber. Those of gopher-lua differ from Lua's.
 //   - A value that is not one of Lua's, such as cjson.null, is an *lua.LUserData made by e.opaque.
 //

@@ -3,6 +3,7 @@ package lua
 import (
 	lua "github.com/yuin/gopher-lua"
 
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -36,7 +37,7 @@ type CommandReply interface {
 	Left() int64
 }
 
-// Engine runs scripts and functions, one at a time. It keeps nothing of a run. Creating an Engine is expensive
+// Engine runs scripts and functions, one at a time. No run depends on an earlier one. Creating an Engine is expensive
 // compared to a short script, so callers reuse them.
 type Engine struct {
 	main    *lua.LState
@@ -63,6 +64,9 @@ type functionLoader struct {
 	libraryGlobals *lua.LTable // an empty table; its metatable refers to loadingGlobals or Engine.globals
 	loadLimits     Limits      // see SetLoadLimits
 
+	loadingConstants map[lua.LValue]bool // the tables and functions that a library can reach while it registers its functions
+	instances        instanceCache
+
 	registering     bool // whether a library is registering its functions
 	registered      []registration
 	registeredNames map[string]struct{} // in lower case
@@ -85,13 +89,15 @@ type run struct {
 	temporaryBytes int64         // allocated since the last instruction; see countTemporary
 	newTables      []*lua.LTable // created since the last instruction
 
-	reply     commandReply // of the command that the Host is running
-	power     pendingPower
-	protocol  int // version of RESP in which commands reply: 2 or 3
-	random    rand48
-	addresses map[lua.LValue]int // what tostring shows as the addresses of tables and others
-	addressed []lua.LValue       // the keys of addresses, in the order in which they were added
-	json      jsonSettings
+	reply      commandReply // of the command that the Host is running
+	arguments  argumentBlocks
+	journal    vm.Journal // of changes to what outlives the run
+	protocol   int        // version of RESP in which commands reply: 2 or 3
+	random     rand48
+	addresses  map[lua.LValue]int // what tostring shows as the addresses of tables and others
+	addressed  []lua.LValue       // the keys of addresses, in the order in which they were added
+	json       jsonSettings
+	jsonValues [32]lua.LValue // the first room of jsonDecoder.values
 
 	ownError   lua.LValue // the last error that the script raised itself
 	errorPlace codePlace  // where the last error was raised
@@ -131,14 +137,14 @@ func NewEngine() *Engine {
 	return e
 }
 
-// reset restores the registry's initial size. Enlarging it counts as memory, so the size at the beginning of a run
+// reset sets the size of the registry. Enlarging it counts as memory, so the size at the beginning of a run
 // must not depend on the scripts that ran on this node before.
-func (e *Engine) reset() {
+func (e *Engine) reset(registers int) {
 	e.main.SetTop(0)
-	if r := insideState(e.main).registry; cap(r.array) > initialRegistry {
-		r.array = make([]lua.LValue, initialRegistry)
+	if r := vm.StateOf(e.main).Registry; cap(r.Array) != registers {
+		r.Array = make([]lua.LValue, registers)
 	}
-	threadOf(e.main).countedRegisters = initialRegistry
+	threadOf(e.main).countedRegisters = registers
 	e.metatables, e.lastMetatables = 0, [uncountedMetatables]*lua.LTable{}
 }
 
@@ -153,7 +159,7 @@ func (e *Engine) begin(host Host, limits Limits) {
 	e.steps, e.memory, e.libraryStepsUsed = limits.Steps, limits.Memory, 0
 	e.checkpoint = max(0, e.steps-checkInterval)
 	e.halted, e.panicked, e.protocol = running, nil, 2
-	e.heldBytes, e.temporaryBytes, e.newTables, e.power = 0, 0, nil, pendingPower{}
+	e.heldBytes, e.temporaryBytes, e.newTables = 0, 0, nil
 	e.addresses, e.addressed, e.ownError = nil, nil, nil
 	e.errorPlace = codePlace{}
 	e.json.defaults()
@@ -178,17 +184,18 @@ type Call struct {
 
 // Run runs a script and writes its reply, or its error, to out. A panic of the Host passes through.
 func (e *Engine) Run(s *Script, c Call, out reply.Sink) Outcome {
-	e.reset()
+	e.reset(initialRegistry)
 	e.begin(c.Host, c.Limits)
 	e.random.begin(c.Seed)
-	e.globals.RawSetString("KEYS", e.arrayOf(c.Keys))
-	e.globals.RawSetString("ARGV", e.arrayOf(c.Args))
+	vm.Replace(e.globals, "KEYS", e.arrayOf(c.Keys))
+	vm.Replace(e.globals, "ARGV", e.arrayOf(c.Args))
 	e.runningCode = s.code.forLimits(c.Limits)
-	outcome := e.execute(e.main.NewFunctionFromProto(e.runningCode), s.SHA, out)
-	e.globals.RawSetString("KEYS", lua.LNil)
-	e.globals.RawSetString("ARGV", lua.LNil)
-	e.end()
-	return outcome
+	defer func() {
+		e.end()
+		vm.Replace(e.globals, "KEYS", lua.LNil)
+		vm.Replace(e.globals, "ARGV", lua.LNil)
+	}()
+	return e.execute(e.main.NewFunctionFromProto(e.runningCode), s.SHA, out)
 }
 
 // execute calls a function and writes the reply.
@@ -220,15 +227,16 @@ func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ..
 
 // end releases what belongs to the run.
 func (e *Engine) end() {
+	e.journal.Undo()
 	e.main.SetTop(0)
 	e.host, e.addresses, e.addressed, e.panicked = noHost{}, nil, nil, nil
 }
 
 // arrayOf returns a table with strings.
 func (e *Engine) arrayOf(words [][]byte) *lua.LTable {
-	t := e.main.CreateTable(len(words), 0)
+	t := vm.NewTable(len(words), 0)
 	for i, w := range words {
-		t.RawSetInt(i+1, lua.LString(w))
+		addElement(t, i+1, vm.NewString(w), e.limits.Large)
 	}
 	return t
 }
@@ -247,6 +255,9 @@ func (noHost) Interrupted() bool    { return false }
 // StepsUsed returns the number of steps that the last run took. For a function it includes the steps in which its
 // library registered the functions.
 func (e *Engine) StepsUsed() int64 { return e.libraryStepsUsed + e.limits.Steps - e.steps }
+
+// LibrarySteps returns the part of StepsUsed in which the library registered its functions.
+func (e *Engine) LibrarySteps() int64 { return e.libraryStepsUsed }
 
 // CompileSteps returns the number of steps that compiling the last library took, for looking up names and
 // constants.

@@ -134,7 +134,7 @@ func (m *matcher) substitute(out *builder, s, end int, with lua.LValue) {
 	case *lua.LTable:
 		key := m.capture(0, s, end)
 		m.e.countLookup(m.L, with, key, "__index")
-		v = m.L.GetTable(with, key)
+		v = index(m.L, with, key)
 	case *lua.LFunction:
 		m.e.countStepsLevel1(m.L, stepsOfCall)
 		m.L.Push(with)

@@ -7,22 +7,24 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 func stringFormat(e *Engine, L *lua.LState) int {
 	format := checkString(L, 1)
-	var out strings.Builder
+	var out []byte
 	arg := 1
 	for {
 		plain, rest, more := strings.Cut(format, "%")
 		e.countTemporary(L, 2*len(plain))
-		out.WriteString(plain)
+		out = bigcopy.Append(out, plain)
 		if !more {
 			break
 		}
 		if strings.HasPrefix(rest, "%") {
 			e.countStepsLevel1(L, stepsOfDirective/4)
-			out.WriteByte('%')
+			out = append(out, '%')
 			format = rest[1:]
 			continue
 		}
@@ -35,9 +37,9 @@ func stringFormat(e *Engine, L *lua.LState) int {
 		e.countStepsLevel1(L, stepsOfDirective)
 		s := e.formatValue(L, d, arg)
 		e.countTemporary(L, 2*len(s))
-		out.WriteString(s)
+		out = bigcopy.Append(out, s)
 	}
-	return e.push(L, out.String())
+	return e.push(L, vm.StringOf(out))
 }
 
 // parseDirective reads what follows a %, and returns it with its length.

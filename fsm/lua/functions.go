@@ -8,14 +8,15 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // A function library is source code that registers functions with redis.register_function when it runs. It runs
 // with globals of its own, which contain little else.
 //
-// Redis runs a library once and keeps the functions that it created. Here it runs again before each call of one of
-// its functions. Otherwise what a call leaves in the library's variables would differ between nodes: a node that
+// Redis runs a library once and keeps the functions that it created. Here each Engine does so too (instance.go), but undoes the changes
+// of each call. Otherwise what a call leaves in the library's variables would differ between nodes: a node that
 // starts from a snapshot has not seen earlier calls, and calls that only read run on a single node.
 
 // loading returns the limits for a library that registers its functions: the steps of half a second, which is the
@@ -23,6 +24,9 @@ import (
 // again. The other fields do not change.
 func (l Limits) loading() Limits {
 	l.Steps, l.Memory = StepsPerSecond/2, 64<<20
+	if l.Large {
+		l.Memory = 256 << 20
+	}
 	return l
 }
 
@@ -38,7 +42,8 @@ type Library struct {
 	Header
 	Functions []Function // in the order in which they were registered
 	SHA       string     // SHA-1 of the source, in hexadecimal
-	Steps     int64      // steps that registering them took, if the caller of Load has set it
+	Steps     int64      // what the caller of Load has recorded about the steps of loading; see package scripts
+	Large     bool       // whether it was loaded with Limits.Large
 	code      compiledCode
 }
 
@@ -53,7 +58,7 @@ type Function struct {
 // ParseHeader parses the first line of a library's source. The error has the text for the client, without the
 // leading code.
 func ParseHeader(source []byte) (h Header, err error) {
-	text := string(source)
+	text := vm.Copy(source)
 	if !strings.HasPrefix(text, "#!") {
 		return h, errors.New(errNoMetadata)
 	}
@@ -105,11 +110,12 @@ func (e *Engine) SetLoadLimits(l Limits) { e.loadLimits = l }
 // Load compiles a library and runs it to register its functions. log receives what the library logs; it may be
 // nil. The error has the text for the client, without the leading code.
 func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, error) {
-	code, err := compile(h.body, "user_function", compileCounter(e.loadLimits.CountAll, func(steps int64) { e.compileSteps = steps }))
+	pay := compileCounter(e.loadLimits.CountAll, func(steps int64) { e.compileSteps = steps })
+	code, err := compile(h.body, "user_function", e.loadLimits.Large, pay)
 	if err != nil {
 		return nil, fmt.Errorf("Error compiling function: %w", err) //nolint:staticcheck // Redis' words
 	}
-	l := &Library{Header: h, SHA: Digest([]byte(h.Source)), code: code}
+	l := &Library{Header: h, SHA: Digest([]byte(h.Source)), Large: e.loadLimits.Large, code: code}
 	registered, problem := e.register(l, e.loadLimits.loading(), log)
 	if problem != "" {
 		return nil, errors.New("Error registering functions: " + problem) //nolint:staticcheck // Redis' words
@@ -125,23 +131,22 @@ func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, err
 
 // CallFunction calls a function of a library, which must exist, and writes its reply, or its error, to out.
 func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) Outcome {
-	registered, problem := e.register(l, c.Limits.loading(), nil)
+	in, problem := e.instantiate(l, c.Limits.loading())
 	if problem != "" {
 		out.Error(problem)
 		return Replied
 	}
 	defer e.end()
-	loading := e.StepsUsed()
-	for _, r := range registered {
-		if r.Name == name {
-			e.begin(c.Host, c.Limits)
-			e.libraryStepsUsed = loading
-			e.random.begin(c.Seed)
-			return e.execute(r.callback, r.Name, out, e.arrayOf(c.Keys), e.arrayOf(c.Args))
-		}
+	e.begin(c.Host, c.Limits)
+	e.libraryStepsUsed, e.journal.Shared = in.steps, in.shared
+	clear(vm.StateOf(e.main).Registry.Array) // values above the top depend on whether the library has just run
+	callback := in.callbacks[name]
+	if callback == nil {
+		out.Error("ERR " + errNoFunctions)
+		return Replied
 	}
-	out.Error("ERR " + errNoFunctions)
-	return Replied
+	e.random.begin(c.Seed)
+	return e.execute(callback, name, out, e.arrayOf(c.Keys), e.arrayOf(c.Args))
 }
 
 // registration is a function that a library has registered.
@@ -152,7 +157,7 @@ type registration struct {
 
 // register runs a library and returns the functions that it has registered, or the error that it has raised.
 func (e *Engine) register(l *Library, limits Limits, log func(level int, text string)) (registered []registration, problem string) {
-	e.reset()
+	e.reset(initialRegistry)
 	e.begin(loadingHost{log: log}, limits)
 	defer e.main.SetTop(0)
 	e.registering, e.registered, e.registeredNames = true, nil, map[string]struct{}{}
@@ -196,17 +201,18 @@ func (l loadingHost) Log(level int, text string) {
 // register_function and what belongs to redis.log.
 func (e *Engine) openFunctions() {
 	api := e.table(map[string]function{"register_function": registerFunction})
-	all := e.globals.RawGetString("redis").(*lua.LTable)
+	all := vm.Field(e.globals, "redis").(*lua.LTable)
 	for _, name := range []string{
 		"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING", "REDIS_VERSION", "REDIS_VERSION_NUM",
 	} {
-		api.RawSetString(name, all.RawGetString(name))
+		api.RawSetString(name, vm.Field(all, name))
 	}
 	e.loadingGlobals = e.main.NewTable()
 	e.loadingGlobals.RawSetString("redis", api)
 	api.Metatable, e.loadingGlobals.Metatable = e.globalsMark, e.globalsMark
 	e.libraryGlobals, e.libraryMark = e.main.NewTable(), e.main.NewTable()
 	e.libraryGlobals.Metatable = e.libraryMark
+	e.loadingConstants = constantsOf(api, vm.Field(e.globals, "string").(*lua.LTable))
 	e.libraryMark.Metatable = e.readOnlyMark
 	e.setLibraryGlobals(e.globals)
 }
@@ -268,7 +274,7 @@ func (r *registration) parseNamed(e *Engine, L *lua.LState) (problem string) {
 		return errRegisterSingle
 	}
 	hasName := false
-	for k, v := t.Next(lua.LNil); k != lua.LNil; k, v = t.Next(k) {
+	for k, v := range vm.All(t) {
 		e.countSteps(L, 1)
 		key, ok := textOf(k)
 		if !ok {

@@ -113,8 +113,8 @@ func BenchmarkFunction(b *testing.B) {
 	}
 }
 
-// TestManyFunctions loads a library with 60,000 functions. That must be fast, because a library may be loaded
-// before each call of its functions. Comparing all pairs of names would take half a minute.
+// TestManyFunctions loads a library with 60,000 functions. That must be fast, because each Engine runs a library
+// before it calls one of its functions. Comparing all pairs of names would take half a minute.
 func TestManyFunctions(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // scriptLibrary is a library that scripts find under a name.
@@ -50,7 +52,7 @@ func (e *Engine) openLibraries() {
 func missingGlobal(e *Engine, L *lua.LState) int {
 	name, _ := textOf(L.Get(2))
 	if globals, ok := L.Get(1).(*lua.LTable); ok && name == "server" && e.limits.Lenient {
-		if api := globals.RawGetString("redis"); api != lua.LNil {
+		if api := vm.Field(globals, "redis"); api != lua.LNil {
 			L.Push(api)
 			return 1
 		}
@@ -66,7 +68,7 @@ func (e *Engine) protectTable(t *lua.LTable) {
 		return
 	}
 	t.Metatable = e.readOnlyMark
-	for k, v := t.Next(lua.LNil); k != lua.LNil; k, v = t.Next(k) {
+	for _, v := range vm.All(t) {
 		if inner, ok := v.(*lua.LTable); ok {
 			e.protectTable(inner)
 		}
@@ -75,11 +77,8 @@ func (e *Engine) protectTable(t *lua.LTable) {
 
 // isReadOnly reports whether scripts must not change a table.
 func (e *Engine) isReadOnly(t *lua.LTable) bool {
-	switch t.Metatable {
-	case e.readOnlyMark, e.globalsMark, e.libraryMark:
-		return true
-	}
-	return false
+	mt, ok := t.Metatable.(*lua.LTable)
+	return ok && (mt == e.readOnlyMark || mt == e.globalsMark || mt == e.libraryMark)
 }
 
 // function is a function of a library.

@@ -39,14 +39,14 @@ const show = `local show; do ` +
 	`for i = 1, select('#', ...) do parts[#parts + 1] = one((select(i, ...)), 0) end ` +
 	`return table.concat(parts, ' ') end end`
 
-// chunk returns a script that runs body and returns its results, formatted by show.
-func chunk(body string) string {
+// sourceOfCase returns a script that runs body and returns its results, formatted by show.
+func sourceOfCase(body string) string {
 	return show + "\nreturn show(pcall(function() " + body + " end))"
 }
 
 // evaluate runs a case on our engine and returns its result.
 func evaluate(t testing.TB, e *Engine, limits Limits, body string) string {
-	s, err := Compile([]byte(chunk(body)), true)
+	s, err := Compile([]byte(sourceOfCase(body)), true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestTranscriptsOfRedis(t *testing.T) {
 			if err := client.ScriptFlush(t.Context()).Err(); err != nil { // resets the interpreter, and so what the previous case has changed
 				t.Fatal(err)
 			}
-			answer, err := client.Eval(t.Context(), chunk(body), nil).Text()
+			answer, err := client.Eval(t.Context(), sourceOfCase(body), nil).Text()
 			if err != nil {
 				return err.Error()
 			}

@@ -2,6 +2,8 @@ package lua
 
 import (
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // Limits are the limits of a run, and the rules by which it is counted. They are replicated, since all nodes must
@@ -25,6 +27,14 @@ type Limits struct {
 	// Lenient accepts two things that are errors without it, from feature level 4 on: strings that contain numbers in a numeric for
 	// loop, as Lua does, and the name server for the table redis, as Valkey does.
 	Lenient bool
+
+	// Large has the rules for large values and sources, from feature level 8 on. It requires all fields above.
+	//   - Sources may be longer, and are checked before they are parsed (compile.go).
+	//   - Only Memory limits the length of a sequence.
+	//   - Small tables, and the search for garbage, count by their actual cost.
+	//   - Garbage does not shorten the results of string.rep and redis.call.
+	//   - Assigning nil does not enlarge a table, and __newindex cannot change a read-only one.
+	Large bool
 }
 
 // Sizes in bytes, about what the interpreter allocates.
@@ -37,6 +47,8 @@ const (
 	closureSize = 128 // a function with a few upvalues
 	numberSize  = 20  // the longest text of a number
 	threadSize  = 24 << 10
+
+	smallEntrySize = 64 // a key in a hash part that is not indexed; see package vm
 
 	codeSize        = 256 // the code of an empty function
 	instructionSize = 12  // an instruction with its line number
@@ -59,17 +71,11 @@ const (
 	maxCalls        = 16000   // maximum number of open calls
 	maxRegistry     = 1 << 18 // maximum number of values in the registry of a thread
 	initialRegistry = 512     // size of the registry when a run begins
-	maxArrayIndex   = 1 << 22 // integer keys from here on are in the hash part of a table; a sequence cannot be longer
-	maxSource       = 1 << 20 // maximum size of source code in bytes
 	checkInterval   = 1 << 12 // steps between two calls of checkpointReached
 )
 
-// gopher-lua has this limit in a package variable. It is set during initialization and never changed, since
-// Engines are created while others run.
-var _ = func() int {
-	lua.MaxArrayIndex = maxArrayIndex
-	return maxArrayIndex
-}()
+// maxArrayIndex is the first integer key in the hash part of a table. Only with Limits.Large can a sequence grow beyond it.
+const maxArrayIndex = vm.MaxArrayIndex
 
 // haltReason says why a run was stopped. A script cannot catch the error.
 type haltReason int
@@ -83,14 +89,8 @@ const (
 	broken // the Host has panicked; see run.panicked
 )
 
-// checkpointReached is called when a checkInterval is over, at each instruction of a run that was stopped, and
-// after each operator ^.
+// checkpointReached is called when a checkInterval is over, and at each instruction of a run that was stopped.
 func (e *Engine) checkpointReached(L *lua.LState) {
-	if e.power.pending {
-		if e.storePower(L); e.steps >= e.checkpoint {
-			return
-		}
-	}
 	switch {
 	case e.halted != running:
 	case e.steps < 0:

@@ -1,10 +1,12 @@
 package lua
 
 import (
-	"strings"
 	"unsafe"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // All memory that a run allocates counts until it is known to be garbage. When the count reaches the limit,
@@ -25,9 +27,9 @@ const largeString = 64
 
 // copyPart returns a copy of a part of a string. Without Limits.CountRest a large part is not copied: below
 // feature level 2 it counts once, however often it is taken.
-func (e *Engine) copyPart(s string) lua.LString {
+func (e *Engine) copyPart(s string) lua.LValue {
 	if len(s) < largeString || e.limits.CountRest {
-		s = strings.Clone(s)
+		return vm.NewString(s)
 	}
 	return lua.LString(s)
 }
@@ -40,7 +42,7 @@ func (e *Engine) reachableMemory(L *lua.LState) (bytes, steps int64) {
 		s.addEngineState(e)
 	}
 	for _, name := range []string{"KEYS", "ARGV"} {
-		s.add(e.globals.RawGetString(name))
+		s.add(vm.Field(e.globals, name))
 	}
 	for _, r := range e.registered {
 		s.add(r.callback)
@@ -57,7 +59,10 @@ func (e *Engine) reachableMemory(L *lua.LState) (bytes, steps int64) {
 		s.queue = s.queue[:len(s.queue)-1]
 		s.visit(e, last)
 	}
-	return s.bytes + e.heldBytes + e.temporaryBytes, s.steps
+	if steps = s.steps / valuesPerStep; e.limits.Large {
+		steps = s.steps/2 + stepsOfKey*int64(len(s.seen))
+	}
+	return s.bytes + e.heldBytes + e.temporaryBytes, steps
 }
 
 // addEngineState adds what the Engine stores for the script, and marks the script's own code as visited, which
@@ -129,23 +134,16 @@ func (s *memoryWalk) visit(e *Engine, thing any) {
 		if e.isReadOnly(v) {
 			return // a library, which does not belong to the script
 		}
-		in := insideTable(v)
-		s.bytes += int64(tableSize + entrySize*len(in.keys))
-		if e.limits.CountAll {
-			s.bytes += int64(2 * valueSize * len(in.array)) // not its capacity, which depends on the version of Go
-			if len(in.keys) > 0 {
-				s.bytes += hashSize
-			}
-		} else {
-			s.bytes += int64(valueSize * cap(in.array))
-		}
+		in := vm.TableOf(v)
+		s.bytes += int64(tableBytes(in, e.limits))
 		s.add(v.Metatable)
-		for _, x := range in.array {
+		for _, x := range in.Array {
 			s.add(x)
 		}
-		for _, k := range in.keys {
-			s.add(k)
-			s.add(v.RawGetH(k))
+		for i := range in.Keys() {
+			key, value := vm.At(v, i)
+			s.add(key)
+			s.add(value)
 		}
 	case *lua.LFunction:
 		s.bytes += closureSize
@@ -158,15 +156,30 @@ func (s *memoryWalk) visit(e *Engine, thing any) {
 			}
 		}
 	case *lua.LState:
-		in := insideState(v)
-		s.bytes += int64(threadSize + valueSize*cap(in.registry.array))
-		for _, x := range in.registry.array[:in.registry.top] {
+		in := vm.StateOf(v)
+		s.bytes += int64(threadSize + valueSize*cap(in.Registry.Array))
+		for _, x := range in.Registry.Array[:in.Registry.Top] {
 			s.add(x)
 		}
-		for f := in.currentFrame; f != nil; f = f.parent {
-			s.add(f.function)
+		for f := in.CurrentFrame; f != nil; f = f.Parent {
+			s.add(f.Function)
 		}
 	}
+}
+
+// tableBytes returns the size of a table without the objects that it refers to.
+func tableBytes(t *vm.Table, limits Limits) int {
+	if !limits.CountAll {
+		return tableSize + entrySize*t.Keys() + valueSize*cap(t.Array)
+	}
+	size := tableSize + 2*valueSize*len(t.Array) // not its capacity, which depends on the version of Go
+	switch {
+	case t.Keys() == 0:
+		return size
+	case limits.Large && !t.Indexed():
+		return size + smallEntrySize*t.Keys()
+	}
+	return size + hashSize + entrySize*t.Keys()
 }
 
 // recountMemory is called when n bytes exceed the limit. It determines how much is still reachable and continues
@@ -179,13 +192,13 @@ func (e *Engine) recountMemory(L *lua.LState, n int64) {
 		e.halted = tooLarge
 		e.unwind(L)
 	}
-	e.countSteps(L, int(steps/valuesPerStep))
+	e.countSteps(L, int(steps))
 }
 
 // builder builds a string while functions of the script may be called. Its buffer counts as memory of the run
 // until release.
 type builder struct {
-	strings.Builder
+	text    []byte
 	e       *Engine
 	counted int64
 }
@@ -198,8 +211,11 @@ func (b *builder) write(L *lua.LState, text string) {
 	b.e.countSteps(L, 1+len(text)/bytesPerStep)
 	b.counted += int64(2 * len(text))
 	b.e.heldBytes += int64(2 * len(text))
-	b.WriteString(text)
+	b.text = bigcopy.Append(b.text, text)
 }
+
+// String returns what was written.
+func (b *builder) String() string { return vm.StringOf(b.text) }
 
 // release ends the counting of the buffer.
 func (b *builder) release() { b.e.heldBytes -= b.counted }

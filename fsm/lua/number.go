@@ -9,13 +9,7 @@ import (
 )
 
 // formatNumber formats a number as Lua does, like "%.14g" in C.
-func formatNumber(f float64) string {
-	const whole = 1e14
-	if f == math.Trunc(f) && -whole < f && f < whole && (f != 0 || !math.Signbit(f)) {
-		return strconv.FormatInt(int64(f), 10)
-	}
-	return clib.FormatG(f, 14)
-}
+func formatNumber(f float64) string { return clib.FormatG(f, 14) }
 
 // parseDigits reads an integer in a base, with white space around it, like strtoul in C.
 func parseDigits(s string, base int) (float64, bool) {

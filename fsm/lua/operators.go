@@ -6,6 +6,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/elementary"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // This file defines what operators do to operands of the wrong type: raise Lua's errors, and convert strings to
@@ -15,7 +16,7 @@ import (
 // openOperators sets the metatables of all types but tables.
 func (e *Engine) openOperators() {
 	e.stringMetatable = e.main.NewTable()
-	text := e.globals.RawGetString("string")
+	text := vm.Field(e.globals, "string")
 	e.stringMetatable.RawSetString("__index", text)
 	for _, v := range []lua.LValue{lua.LNil, lua.LFalse, lua.LNumber(0), lua.LString(""), e.protectedCall, e.main} {
 		mt := e.errorMetatable()
@@ -48,7 +49,7 @@ func (e *Engine) errorMetatable() *lua.LTable {
 func metamethodOfSecond(L *lua.LState, event string) (lua.LValue, bool) {
 	if t, ok := L.Get(2).(*lua.LTable); ok {
 		if mt, ok := t.Metatable.(*lua.LTable); ok {
-			f := mt.RawGetString(event)
+			f := vm.Field(mt, event)
 			return f, f != lua.LNil
 		}
 	}
@@ -145,9 +146,9 @@ func calling(e *Engine, L *lua.LState) int {
 
 // concatOperand returns the register of a concatenation that contains a value: the last one that does.
 func concatOperand(L *lua.LState, v lua.LValue, inst uint32) (uint32, bool) {
-	in := insideState(L)
+	in := vm.StateOf(L)
 	for n := operandC(inst); opcode(inst) == lua.OP_CONCAT && n >= operandB(inst) && n < constantBit; n-- {
-		if in.registry.array[in.currentFrame.parent.localBase+int(n)] == v {
+		if in.Registry.Array[in.CurrentFrame.Parent.LocalBase+int(n)] == v {
 			return n, true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 const (
@@ -336,7 +337,7 @@ func (m *matcher) capture(i, s, end int) lua.LValue {
 func (m *matcher) copyPart(from, to int) lua.LString {
 	m.e.countMemory(m.L, stringSize+to-from)
 	m.e.countSteps(m.L, (to-from)/bytesPerStep)
-	return lua.LString(strings.Clone(m.subject[from:to]))
+	return lua.LString(vm.Copy(m.subject[from:to]))
 }
 
 // push pushes the captures. If there are none and whole is true, it pushes the whole match.

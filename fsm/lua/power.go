@@ -8,6 +8,7 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 
 	"github.com/redraftdb/redraft/fsm/elementary"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // The operator ^ needs special treatment for Limits.Portable. gopher-lua computes it with package math, both when
@@ -76,32 +77,17 @@ func constantOf(e ast.Expr) (float64, bool) {
 	return 0, false
 }
 
-// pendingPower is the result of the operator ^ while the interpreter computes its own. The interpreter cannot be
-// prevented from that. So the correct result replaces the interpreter's before the next instruction: the
-// checkpoint is set so that Done calls checkpointReached.
-type pendingPower struct {
-	pending    bool
-	result     float64
-	register   int   // index of the result in the registry
-	checkpoint int64 // the checkpoint to restore
-}
-
 // stepsOfPower is the cost of elementary.Pow.
 const stepsOfPower = 10
 
-// beforePower is called before an instruction ^. Operands that are not numbers are left to metatables.
-func (t *thread) beforePower(f *frameLayout, inst uint32) {
+// power executes an instruction ^ with Limits.Portable, and reports whether it did. Operands that are not numbers are left to metatables.
+func (t *thread) power(f *vm.Frame, inst uint32) bool {
 	a, ok1 := t.operand(f, operandB(inst)).(lua.LNumber)
 	b, ok2 := t.operand(f, operandC(inst)).(lua.LNumber)
-	if e := t.engine; ok1 && ok2 && e.limits.Portable {
-		e.power = pendingPower{true, elementary.Pow(float64(a), float64(b)), f.localBase + int(operandA(inst)), e.checkpoint}
-		e.checkpoint = math.MaxInt64
-		e.steps -= stepsOfPower
+	if !ok1 || !ok2 || !t.engine.limits.Portable {
+		return false
 	}
-}
-
-// storePower is called before the instruction after ^.
-func (e *Engine) storePower(L *lua.LState) {
-	insideState(L).registry.array[e.power.register] = lua.LNumber(e.power.result)
-	e.checkpoint, e.power.pending = e.power.checkpoint, false
+	t.engine.steps -= stepsOfPower // the next instruction checks the limit
+	vm.Store(t.L, f.LocalBase+int(operandA(inst)), t.numbers.Value(lua.LNumber(elementary.Pow(float64(a), float64(b)))))
+	return true
 }

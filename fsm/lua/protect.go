@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // protect calls a function that is on L below its nargs arguments. It replaces them by the results, or returns the
@@ -13,27 +15,27 @@ import (
 // calls that continue, whose closures then no longer share them. callProtected closes only those of the calls that
 // end.
 func (e *Engine) protect(L *lua.LState, nargs int) *lua.ApiError {
-	inside := insideState(L)
-	if cost := 2*stepsOfCall + nargs/movedValuesPerStep; inside.currentFrame != nil {
+	inside := vm.StateOf(L)
+	if cost := 2*stepsOfCall + nargs/movedValuesPerStep; inside.CurrentFrame != nil {
 		e.countStepsLevel1(L, cost)
 	} else if e.limits.CountAll {
 		e.steps -= int64(cost) // no error can be caught yet; the first instruction checks the limit
 	}
-	before := inside.hasErrorFunc
+	before := inside.HasErrorFunc
 	L.Insert(e.protectedCall, L.GetTop()-nargs)
 	err := L.PCall(nargs+1, lua.MultRet, nil)
-	inside.hasErrorFunc = before
+	inside.HasErrorFunc = before
 	if err == nil {
 		return nil
 	}
-	if e.halted != running && inside.currentFrame != nil {
+	if e.halted != running && inside.CurrentFrame != nil {
 		e.unwind(L)
 	}
 	failed, ok := err.(*lua.ApiError)
 	if !ok {
 		failed = &lua.ApiError{Object: lua.LString(err.Error())}
 	}
-	if inside.currentFrame != nil {
+	if inside.CurrentFrame != nil {
 		e.countCaughtError(L, failed.Object)
 	}
 	return failed
@@ -50,11 +52,11 @@ func (e *Engine) countCaughtError(L *lua.LState, object lua.LValue) {
 
 // callProtected is the function that protect calls. It calls its first argument with the others.
 func (e *Engine) callProtected(L *lua.LState) int {
-	inside := insideState(L)
-	from := inside.currentFrame.localBase
-	inside.hasErrorFunc = true
+	inside := vm.StateOf(L)
+	from := inside.CurrentFrame.LocalBase
+	inside.HasErrorFunc = true
 	L.Panic = func(L *lua.LState) {
-		inside.closeUpvalues(from)
+		inside.CloseUpvalues(from)
 		e.errorPlace = currentPlace(L)
 		panic(&lua.ApiError{Type: lua.ApiErrorRun, Object: e.errorObject(L.Get(-1)), StackTrace: "none"})
 	}
@@ -74,9 +76,9 @@ func (e *Engine) errorObject(object lua.LValue) lua.LValue {
 
 // currentPlace returns the line that is being executed: that of the innermost call of a Lua function.
 func currentPlace(L *lua.LState) codePlace {
-	for f := insideState(L).currentFrame; f != nil; f = f.parent {
-		if !f.function.IsG && f.pc > 0 {
-			return codePlace{f.function.Proto.SourceName, f.function.Proto.DbgSourcePositions[f.pc-1]}
+	for f := vm.StateOf(L).CurrentFrame; f != nil; f = f.Parent {
+		if !f.Function.IsG && f.PC > 0 {
+			return codePlace{f.Function.Proto.SourceName, f.Function.Proto.DbgSourcePositions[f.PC-1]}
 		}
 	}
 	return codePlace{}
@@ -85,6 +87,11 @@ func currentPlace(L *lua.LState) codePlace {
 // call calls a function of the script for a library and leaves the results on L.
 func (e *Engine) call(L *lua.LState, fn lua.LValue, results int, args ...lua.LValue) {
 	e.countStepsLevel1(L, stepsOfCall)
+	callValue(L, fn, results, args...)
+}
+
+// callValue does what Engine.call does, without counting.
+func callValue(L *lua.LState, fn lua.LValue, results int, args ...lua.LValue) {
 	L.Push(fn)
 	for _, a := range args {
 		L.Push(a)
@@ -99,7 +106,7 @@ func (e *Engine) fail(L *lua.LState, format string, args ...any) { fail(L, forma
 // fail does what Engine.fail does.
 func fail(L *lua.LState, format string, args ...any) {
 	level := 1
-	if f := insideState(L).currentFrame; f != nil && !f.function.IsG {
+	if f := vm.StateOf(L).CurrentFrame; f != nil && !f.Function.IsG {
 		level = 0
 	}
 	throw(L, placePrefix(L, level)+fmt.Sprintf(format, args...))
@@ -116,7 +123,7 @@ func (e *Engine) failReply(L *lua.LState, text string) {
 // errorReply returns the table that represents an error reply.
 func (e *Engine) errorReply(L *lua.LState, text string) *lua.LTable {
 	t := e.newTable(L, 0, 1)
-	t.RawSetString("err", lua.LString(text))
+	vm.Set(t, lua.LString("err"), lua.LString(text))
 	return t
 }
 
@@ -124,7 +131,7 @@ func (e *Engine) errorReply(L *lua.LState, text string) *lua.LTable {
 func (e *Engine) newTable(L *lua.LState, array, hash int) *lua.LTable {
 	e.countMemory(L, tableSize+valueSize*array+entrySize*hash)
 	e.countStepsLevel1(L, stepsOfKey)
-	t := L.CreateTable(array, hash)
+	t := vm.NewTable(array, hash)
 	e.newTables = append(e.newTables, t)
 	return t
 }
@@ -139,5 +146,5 @@ func (e *Engine) set(L *lua.LState, t *lua.LTable, key, value lua.LValue) {
 	}
 	e.countHashing(L, key)
 	e.beforeAssignment(L, t, key, value)
-	L.RawSet(t, key, value)
+	e.store(L, t, key, value)
 }

@@ -9,6 +9,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // The version of Redis that scripts see.
@@ -87,11 +88,14 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 		size += len(w)
 	}
 	e.countSteps(L, stepsOfCommand+size/bytesPerStep)
-	e.reply = commandReply{L: L, protocol: e.protocol, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
-		countAll: e.limits.CountAll, countRest: e.limits.CountRest}
+	e.reply = commandReply{protocol: e.protocol, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
+		countAll: e.limits.CountAll, countRest: e.limits.CountRest, large: e.limits.Large, open: e.reply.open[:0]}
+	if e.limits.Large { // what is counted so far may be garbage
+		e.reply.maxCost = e.limits.Memory
+	}
 	goOn := e.callHost(words, &e.reply)
-	out := e.reply
-	e.reply = commandReply{}
+	out, result := &e.reply, e.reply.result
+	out.result = nil
 	e.countMemory(L, int(out.cost))
 	e.countSteps(L, int(out.steps))
 	if !goOn {
@@ -99,9 +103,9 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 		e.unwind(L)
 	}
 	if out.failed != "" && raise {
-		L.Error(out.result, 0)
+		L.Error(result, 0)
 	}
-	L.Push(out.result)
+	L.Push(result)
 	return 1
 }
 
@@ -127,7 +131,7 @@ func redisErrorReply(e *Engine, L *lua.LState) int {
 	e.countMemoryLevel1(L, len(text))
 	line := normalizeError(strings.TrimPrefix(string(text), "-"))
 	if len(line) < len(text) {
-		line = string(e.copyPart(line))
+		line = e.copyPart(line).String()
 	}
 	L.Push(e.errorReply(L, line))
 	return 1
@@ -140,7 +144,7 @@ func redisStatusReply(e *Engine, L *lua.LState) int {
 		return 1
 	}
 	t := e.newTable(L, 0, 1)
-	t.RawSetString("ok", text)
+	vm.Set(t, lua.LString("ok"), text)
 	L.Push(t)
 	return 1
 }

@@ -6,6 +6,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -51,10 +52,10 @@ func (e *Engine) countReply(v lua.LValue, depth int) bool {
 	if !e.countReplyText(t) {
 		return false
 	}
-	if inner, ok := t.RawGetString("map").(*lua.LTable); ok {
+	if inner, ok := vm.Field(t, "map").(*lua.LTable); ok {
 		return e.countReplyKeys(inner, depth, true)
 	}
-	if inner, ok := t.RawGetString("set").(*lua.LTable); ok {
+	if inner, ok := vm.Field(t, "set").(*lua.LTable); ok {
 		return e.countReplyKeys(inner, depth, false)
 	}
 	for i := 1; ; i++ {
@@ -74,11 +75,11 @@ func (e *Engine) countReplyText(t *lua.LTable) bool {
 		return true
 	}
 	e.steps -= stepsOfPart
-	if inner, ok := t.RawGetString("verbatim_string").(*lua.LTable); ok {
+	if inner, ok := vm.Field(t, "verbatim_string").(*lua.LTable); ok {
 		t = inner
 	}
 	for _, name := range []string{"err", "ok", "big_number", "string"} {
-		if s, ok := t.RawGetString(name).(lua.LString); ok && !e.countReplyString(string(s)) {
+		if s, ok := vm.Field(t, name).(lua.LString); ok && !e.countReplyString(string(s)) {
 			return false
 		}
 	}
@@ -86,10 +87,10 @@ func (e *Engine) countReplyText(t *lua.LTable) bool {
 }
 
 func (e *Engine) countReplyKeys(t *lua.LTable, depth int, values bool) bool {
-	if in := insideTable(t); e.limits.CountAll {
-		e.steps -= 2 * int64(len(in.array)/visitedValuesPerStep+len(in.keys))
+	if in := vm.TableOf(t); e.limits.CountAll {
+		e.steps -= 2 * int64(len(in.Array)/visitedValuesPerStep+in.Keys())
 	}
-	for k, v := t.Next(lua.LNil); k != lua.LNil; k, v = t.Next(k) {
+	for k, v := range vm.All(t) {
 		if !e.countReply(k, depth+1) || values && !e.countReply(v, depth+1) {
 			return false
 		}
@@ -126,44 +127,44 @@ func (e *Engine) writeValue(v lua.LValue, depth int, out reply.Sink) {
 // writeTable writes a table: as the reply that a certain field stands for (err, ok, double, map …), or as an
 // array.
 func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
-	if text, ok := t.RawGetString("err").(lua.LString); ok {
+	if text, ok := vm.Field(t, "err").(lua.LString); ok {
 		if depth == 0 {
 			e.reportRepeated(t, string(text))
 		}
 		out.Error(string(text))
 		return
 	}
-	if text, ok := t.RawGetString("ok").(lua.LString); ok {
+	if text, ok := vm.Field(t, "ok").(lua.LString); ok {
 		out.Status(replaceLineEnds(string(text)))
 		return
 	}
-	if n, ok := t.RawGetString("double").(lua.LNumber); ok {
+	if n, ok := vm.Field(t, "double").(lua.LNumber); ok {
 		out.Double(float64(n))
 		return
 	}
-	if n, ok := t.RawGetString("big_number").(lua.LString); ok {
+	if n, ok := vm.Field(t, "big_number").(lua.LString); ok {
 		out.BigNumber(replaceLineEnds(string(n)))
 		return
 	}
-	if inner, ok := t.RawGetString("verbatim_string").(*lua.LTable); ok {
-		format, ok1 := inner.RawGetString("format").(lua.LString)
-		text, ok2 := inner.RawGetString("string").(lua.LString)
+	if inner, ok := vm.Field(t, "verbatim_string").(*lua.LTable); ok {
+		format, ok1 := vm.Field(inner, "format").(lua.LString)
+		text, ok2 := vm.Field(inner, "string").(lua.LString)
 		if ok1 && ok2 {
 			out.Verbatim(string(format), string(text))
 			return
 		}
 	}
-	if inner, ok := t.RawGetString("map").(*lua.LTable); ok {
+	if inner, ok := vm.Field(t, "map").(*lua.LTable); ok {
 		out.Map(countKeys(inner))
-		for k, v := inner.Next(lua.LNil); k != lua.LNil; k, v = inner.Next(k) {
+		for k, v := range vm.All(inner) {
 			e.writeValue(k, depth+1, out)
 			e.writeValue(v, depth+1, out)
 		}
 		return
 	}
-	if inner, ok := t.RawGetString("set").(*lua.LTable); ok {
+	if inner, ok := vm.Field(t, "set").(*lua.LTable); ok {
 		out.Set(countKeys(inner))
-		for k, _ := inner.Next(lua.LNil); k != lua.LNil; k, _ = inner.Next(k) {
+		for k := range vm.All(inner) {
 			e.writeValue(k, depth+1, out)
 		}
 		return
@@ -180,7 +181,7 @@ func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 
 // countKeys returns the number of keys of a table.
 func countKeys(t *lua.LTable) (n int) {
-	for k, _ := t.Next(lua.LNil); k != lua.LNil; k, _ = t.Next(k) {
+	for range vm.All(t) {
 		n++
 	}
 	return n
@@ -202,7 +203,7 @@ func (e *Engine) errorText(object lua.LValue, name string) string {
 	case lua.LNumber:
 		text = "ERR " + formatNumber(float64(v))
 	case *lua.LTable:
-		if s, ok := v.RawGetString("err").(lua.LString); ok {
+		if s, ok := vm.Field(v, "err").(lua.LString); ok {
 			text = string(s)
 		}
 	case lua.LBool, *lua.LNilType:
@@ -216,7 +217,7 @@ func (e *Engine) errorText(object lua.LValue, name string) string {
 
 // reportRepeated tells the Host if the script's reply is an error that it has already counted.
 func (e *Engine) reportRepeated(object lua.LValue, text string) {
-	if t, ok := object.(*lua.LTable); ok && t.RawGetString(errorCountedField) == lua.LTrue {
+	if t, ok := object.(*lua.LTable); ok && vm.Field(t, errorCountedField) == lua.LTrue {
 		e.host.ErrorRepeated(text)
 	}
 }

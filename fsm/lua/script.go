@@ -6,7 +6,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // Flags are the flags in the first line of a script, "#!lua flags=…".
@@ -24,6 +27,7 @@ type Script struct {
 	SHA    string // SHA-1 of the source, in hexadecimal
 	Source string
 	Flags  Flags
+	Large  bool // whether it was compiled with Limits.Large
 	code   compiledCode
 
 	// CompileSteps is the number of steps that the compiler took to look up names and constants.
@@ -32,8 +36,11 @@ type Script struct {
 
 // Digest returns the SHA-1 of a source in hexadecimal, by which EVALSHA identifies it.
 func Digest(source []byte) string {
-	sum := sha1.Sum(source)
-	return hex.EncodeToString(sum[:])
+	sum := sha1.New()
+	for part := range slices.Chunk(source, 1<<20) { // hashing a part cannot be preempted
+		sum.Write(part)
+	}
+	return hex.EncodeToString(sum.Sum(make([]byte, 0, sha1.Size)))
 }
 
 // Compile compiles a script. The error has the text for the client, without the leading code. If bounded is true,
@@ -45,18 +52,24 @@ func Compile(source []byte, bounded bool) (*Script, error) {
 // CompileCounted does what Compile does. Before the compiler runs, it calls spend with the steps that looking up
 // names and constants will take, which can grow with the square of their number.
 func CompileCounted(source []byte, bounded bool, spend func(steps int64)) (*Script, error) {
+	return CompileFor(source, Limits{CountAll: bounded}, spend)
+}
+
+// CompileFor does what CompileCounted does, by the rules of a feature level. It uses only CountAll, for bounded, and Large.
+func CompileFor(source []byte, rules Limits, spend func(steps int64)) (*Script, error) {
 	flags, body, err := ParseFlags(source)
 	if err != nil {
 		return nil, err
 	}
-	s := &Script{SHA: Digest(source), Source: string(source), Flags: flags}
-	s.code, err = compile(string(body), "user_script", compileCounter(bounded, func(steps int64) {
+	s := &Script{Source: vm.Copy(source), Flags: flags, Large: rules.Large}
+	s.code, err = compile(s.Source[len(source)-len(body):], "user_script", rules.Large, compileCounter(rules.CountAll, func(steps int64) {
 		s.CompileSteps = steps
 		spend(steps)
 	}))
 	if err != nil {
 		return nil, fmt.Errorf("Error compiling script (new function): %w", err)
 	}
+	s.SHA = Digest(source)
 	return s, nil
 }
 

@@ -2,6 +2,8 @@ package lua
 
 import (
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // sorter sorts a table with the algorithm of Lua: quicksort with the median of three, smaller part first. So
@@ -23,16 +25,17 @@ func tableSort(e *Engine, L *lua.LState) int {
 	if e.isReadOnly(t) && n > 1 {
 		e.failReadOnly(L)
 	}
+	e.journal.BeforeChange(t)
 	s.sort(1, n)
 	return 0
 }
 
-func (s *sorter) at(i int) lua.LValue { return s.t.RawGet(lua.LNumber(i)) }
+func (s *sorter) at(i int) lua.LValue { return vm.Get(s.t, lua.LNumber(i)) }
 
 func (s *sorter) swap(i, j int) {
 	a, b := s.at(i), s.at(j)
-	s.t.RawSet(lua.LNumber(i), b)
-	s.t.RawSet(lua.LNumber(j), a)
+	vm.Set(s.t, lua.LNumber(i), b)
+	vm.Set(s.t, lua.LNumber(j), a)
 }
 
 // before reports whether a comes before b.

@@ -6,6 +6,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // openString returns the library string.
@@ -50,7 +52,7 @@ func stringSub(e *Engine, L *lua.LState) int {
 		return e.push(L, "")
 	}
 	e.countString(L, to-from+1)
-	L.Push(lua.LString(strings.Clone(s[from-1 : to]))) // a substring would keep the whole string in memory
+	L.Push(vm.NewString(s[from-1 : to])) // a substring would keep the whole string in memory
 	return 1
 }
 
@@ -84,7 +86,7 @@ func stringChar(e *Engine, L *lua.LState) int {
 		}
 		b[i] = byte(c)
 	}
-	return e.push(L, stringOf(b))
+	return e.push(L, vm.StringOf(b))
 }
 
 // stringDump returns the header that Lua 5.1 would write for a function. The rest is omitted, since compiled code
@@ -104,11 +106,11 @@ func (e *Engine) mapBytes(L *lua.LState, f func(byte) byte) int {
 	s := checkString(L, 1)
 	e.countString(L, len(s))
 	e.countStepsLevel1(L, len(s)/scannedBytesPerStep)
-	b := []byte(s)
+	b := bigcopy.Append(nil, s)
 	for i, c := range b {
 		b[i] = f(c)
 	}
-	L.Push(lua.LString(stringOf(b)))
+	L.Push(lua.LString(vm.StringOf(b)))
 	return 1
 }
 
@@ -117,12 +119,24 @@ func stringRep(e *Engine, L *lua.LState) int {
 	if len(s) == 0 {
 		n = 0
 	}
-	if n > 0 && len(s) > int(e.memory)/n {
-		n = int(e.memory)/len(s) + 1 // also too large, but without overflow
+	room := int(e.memory)
+	if e.limits.Large { // what is counted so far may be garbage
+		room = int(e.limits.Memory)
+	}
+	if n > 0 && len(s) > room/n {
+		n = room/len(s) + 1 // also too large, but without overflow
 	}
 	e.countMemory(L, stringSize+n*len(s))
 	e.countSteps(L, n*len(s)/bytesPerStep)
-	L.Push(lua.LString(strings.Repeat(s, n)))
+	if len(s) < 1<<20 || n == 1 { // Repeat copies each s at once
+		L.Push(lua.LString(strings.Repeat(s, n)))
+		return 1
+	}
+	text := bigcopy.Reserve(n * len(s))
+	for range n {
+		text = bigcopy.Append(text, s)
+	}
+	L.Push(lua.LString(vm.StringOf(text)))
 	return 1
 }
 
@@ -130,10 +144,10 @@ func stringReverse(e *Engine, L *lua.LState) int {
 	s := checkString(L, 1)
 	e.countString(L, len(s))
 	e.countStepsLevel1(L, len(s)/scannedBytesPerStep)
-	b := []byte(s)
+	b := bigcopy.Append(nil, s)
 	for i, j := 0, len(b)-1; i < j; i, j = i+1, j-1 {
 		b[i], b[j] = b[j], b[i]
 	}
-	L.Push(lua.LString(stringOf(b)))
+	L.Push(lua.LString(vm.StringOf(b)))
 	return 1
 }

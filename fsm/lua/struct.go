@@ -9,6 +9,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // The library struct encodes values like a C compiler for x86-64. A format is read from left to right. Each letter
@@ -168,7 +170,7 @@ func structPack(e *Engine, L *lua.LState) int {
 				badArgument(L, argument+1, "string too short")
 			}
 			l.count(2 * len(s))
-			out = append(out, s[:size]...)
+			out = bigcopy.Append(out, s[:size])
 			if letter == 's' {
 				out = append(out, 0)
 			}
@@ -181,7 +183,7 @@ func structPack(e *Engine, L *lua.LState) int {
 		}
 		argument++
 	}
-	return e.push(L, string(out))
+	return e.push(L, vm.Copy(out))
 }
 
 // integerWord converts a number to a word of 64 bits.

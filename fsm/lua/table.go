@@ -1,9 +1,10 @@
 package lua
 
 import (
-	"strings"
-
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // openTable returns the library table.
@@ -22,20 +23,20 @@ func tableConcat(e *Engine, L *lua.LState) int {
 	} else {
 		to = checkInt(L, 4)
 	}
-	var out strings.Builder
+	var out []byte
 	for i := from; i <= to; i++ {
-		text, ok := textOf(t.RawGet(lua.LNumber(i)))
+		text, ok := textOf(vm.Get(t, lua.LNumber(i)))
 		if !ok {
-			e.fail(L, "invalid value (%s) at index %d in table for 'concat'", t.RawGet(lua.LNumber(i)).Type(), i)
+			e.fail(L, "invalid value (%s) at index %d in table for 'concat'", vm.Get(t, lua.LNumber(i)).Type(), i)
 		}
 		e.countTemporary(L, 2*(len(text)+len(separator)))
 		e.countSteps(L, 1+(len(text)+len(separator))/bytesPerStep)
-		out.WriteString(text)
+		out = bigcopy.Append(out, text)
 		if i < to {
-			out.WriteString(separator)
+			out = bigcopy.Append(out, separator)
 		}
 	}
-	L.Push(lua.LString(out.String()))
+	L.Push(lua.LString(vm.StringOf(out)))
 	return 1
 }
 
@@ -54,7 +55,7 @@ func tableForEach(e *Engine, L *lua.LState) int {
 func tableForEachI(e *Engine, L *lua.LState) int {
 	t, fn := checkTable(L, 1), checkFunction(L, 2)
 	for i, n := 1, e.length(L, t); i <= n; i++ {
-		e.call(L, fn, 1, lua.LNumber(i), t.RawGet(lua.LNumber(i)))
+		e.call(L, fn, 1, lua.LNumber(i), vm.Get(t, lua.LNumber(i)))
 		if L.Get(-1) != lua.LNil {
 			return 1
 		}
@@ -100,13 +101,13 @@ func tableInsert(e *Engine, L *lua.LState) int {
 		}
 		e.countSteps(L, (end-at)/valuesPerStep)
 		if end > at && at >= 1 && end < maxArrayIndex {
-			e.set(L, t, lua.LNumber(end), t.RawGet(lua.LNumber(end-1)))
-			array := insideTable(t).array
+			e.set(L, t, lua.LNumber(end), vm.Get(t, lua.LNumber(end-1)))
+			array := vm.TableOf(t).Array
 			copy(array[at:end-1], array[at-1:end-2])
 		} else {
 			for i := end; i > at; i-- {
 				e.countStepsLevel1(L, stepsOfKey)
-				e.set(L, t, lua.LNumber(i), t.RawGet(lua.LNumber(i-1)))
+				e.set(L, t, lua.LNumber(i), vm.Get(t, lua.LNumber(i-1)))
 			}
 		}
 		e.set(L, t, lua.LNumber(at), L.Get(3))
@@ -126,9 +127,10 @@ func tableRemove(e *Engine, L *lua.LState) int {
 	if e.isReadOnly(t) {
 		e.failReadOnly(L)
 	}
-	L.Push(t.RawGet(lua.LNumber(at)))
+	L.Push(vm.Get(t, lua.LNumber(at)))
 	e.countSteps(L, (end-at)/valuesPerStep)
-	array := insideTable(t).array
+	e.journal.BeforeChange(t)
+	array := vm.TableOf(t).Array
 	copy(array[at-1:end-1], array[at:end])
 	array[end-1] = lua.LNil
 	return 1

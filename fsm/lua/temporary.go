@@ -1,6 +1,11 @@
 package lua
 
-import lua "github.com/yuin/gopher-lua"
+import (
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
 
 // temporaryMemory counts the memory that a function in Go uses until it returns, and that the script cannot reach
 // before.
@@ -23,7 +28,7 @@ func (h *temporaryMemory) release() { h.engine.heldBytes -= h.bytes }
 
 // copyPart returns a copy of a part of a string that the function reads. Without the copy the whole string would
 // stay in memory.
-func (h *temporaryMemory) copyPart(s string) lua.LString {
+func (h *temporaryMemory) copyPart(s string) lua.LValue {
 	if h.engine.limits.CountRest {
 		h.count(len(s))
 	}
@@ -33,7 +38,7 @@ func (h *temporaryMemory) copyPart(s string) lua.LString {
 // newTable does what Engine.newTable does, for a table that the script does not have yet.
 func (h *temporaryMemory) newTable(array, hash int) *lua.LTable {
 	h.count(tableSize + valueSize*array + entrySize*hash)
-	return h.L.CreateTable(array, hash)
+	return vm.NewTable(array, hash)
 }
 
 // output is a buffer that a library writes to, and whose memory is counted.
@@ -44,12 +49,12 @@ type output struct {
 
 func (o *output) addBytes(b ...byte) {
 	o.countWrite(len(b))
-	o.text = append(o.text, b...)
+	o.text = bigcopy.Append(o.text, b)
 }
 
 func (o *output) addText(s string) {
 	o.countWrite(len(s))
-	o.text = append(o.text, s...)
+	o.text = bigcopy.Append(o.text, s)
 }
 
 // countWrite counts the memory and the steps of writing n bytes.

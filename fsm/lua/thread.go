@@ -5,24 +5,37 @@ import (
 	"time"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// thread is the context of the main thread or of a coroutine. The interpreter calls its method Done before each
-// instruction. That is where steps are counted and instructions are checked.
+// thread is the main thread or a coroutine. It counts and checks instructions before they are executed. It is also the context of its
+// lua.LState, where functions in Go find it.
 type thread struct {
 	engine           *Engine
 	L                *lua.LState
-	inside           *stateLayout
+	inside           *vm.State
 	callsBelow       int // open calls of the threads that wait for this one
 	countedRegisters int // size of the registry that has been counted
+
+	numbers    vm.Numbers
+	callGo     func(*lua.LState, *vm.Frame) // gopher-lua's main loop, for a current call of a function in Go
+	singleStep bool                         // treat no instruction as simple; tests compare both ways
 }
 
 // newThread makes L a thread of the Engine.
 func (e *Engine) newThread(L *lua.LState) *thread {
-	t := &thread{engine: e, L: L, inside: insideState(L)}
-	t.countedRegisters = cap(t.inside.registry.array)
-	L.SetContext(t)
+	t := &thread{engine: e, L: L, inside: vm.StateOf(L)}
+	t.countedRegisters = cap(t.inside.Registry.Array)
+	t.callGo = t.inside.MainLoop
+	t.attach()
 	return t
+}
+
+// attach sets the context and the main loop of the thread's lua.LState.
+func (t *thread) attach() {
+	t.L.SetContext(t)
+	t.inside.MainLoop = t.mainLoop
 }
 
 // threadOf returns the thread that runs on L.
@@ -31,14 +44,17 @@ func threadOf(L *lua.LState) *thread { return L.Context().(*thread) }
 // Deadline returns that there is no deadline.
 func (t *thread) Deadline() (time.Time, bool) { return time.Time{}, false }
 
-// Err is never called, since Done never returns a closed channel.
+// Done returns nil.
+func (t *thread) Done() <-chan struct{} { return nil }
+
+// Err returns nil.
 func (t *thread) Err() error { return nil }
 
 // Value returns nil.
 func (t *thread) Value(any) any { return nil }
 
 // depth returns the number of open calls, including those of threads that wait for this one.
-func (t *thread) depth() int { return t.callsBelow + t.inside.currentFrame.index }
+func (t *thread) depth() int { return t.callsBelow + t.inside.CurrentFrame.Index }
 
 // The instructions that are checked before they are executed, with the numbers that gopher-lua uses.
 const (
@@ -55,6 +71,7 @@ const (
 	opLessOrEqual = uint32(lua.OP_LE)
 	opClose       = uint32(lua.OP_CLOSE)
 	opSetGlobal   = uint32(lua.OP_SETGLOBAL)
+	opSetUpvalue  = uint32(lua.OP_SETUPVAL)
 	opSetTable    = uint32(lua.OP_SETTABLE)
 	opSetTableKS  = uint32(lua.OP_SETTABLEKS)
 	opNewTable    = uint32(lua.OP_NEWTABLE)
@@ -68,9 +85,8 @@ const (
 	opForPrep     = uint32(lua.OP_FORPREP)
 )
 
-// Done is called before each instruction. It raises an error if the script must not continue. Otherwise it returns
-// nil, a channel that never becomes ready.
-func (t *thread) Done() <-chan struct{} {
+// count is called before each instruction that is not simple. It raises an error if the script must not continue.
+func (t *thread) count(f *vm.Frame, inst uint32) {
 	e := t.engine
 	e.steps--
 	if e.steps < e.checkpoint {
@@ -79,41 +95,37 @@ func (t *thread) Done() <-chan struct{} {
 	if e.temporaryBytes = 0; len(e.newTables) > 0 {
 		e.newTables = e.newTables[:0]
 	}
-	f := t.inside.currentFrame
-	if t.callsBelow+f.index > maxCalls {
+	if t.callsBelow+f.Index > maxCalls {
 		t.L.RaiseError("stack overflow")
 	}
-	if n := cap(t.inside.registry.array); n > t.countedRegisters {
+	if n := cap(t.inside.Registry.Array); n > t.countedRegisters {
 		t.registryGrown(n)
 	}
-	inst := f.function.Proto.Code[f.pc-1]
 	switch inst >> 26 {
 	case opSetTable, opSetTableKS:
 		t.beforeSetTable(f, inst)
 	case opGetTable, opGetTableKS, opSelf:
-		if key := t.operand(f, inst>>9&0x1ff); isLong(key) || e.metatables > uncountedMetatables {
+		if key := t.operand(f, inst>>9&0x1ff); vm.IsLong(key) || e.metatables > uncountedMetatables {
 			if table, ok := t.register(f, inst&0x1ff).(*lua.LTable); ok {
 				e.countLookup(t.L, table, key, "__index")
 			}
 		}
 	case opEqual:
-		if a := t.operand(f, inst&0x1ff); isLong(a) {
+		if a := t.operand(f, inst&0x1ff); vm.IsLong(a) {
 			e.countEquality(t.L, a, t.operand(f, inst>>9&0x1ff))
 		}
 	case opLess, opLessOrEqual:
-		if a := t.operand(f, inst&0x1ff); isLong(a) {
+		if a := t.operand(f, inst&0x1ff); vm.IsLong(a) {
 			e.countOrdering(t.L, a, t.operand(f, inst>>9&0x1ff))
 		}
 	case opModulo:
 		t.beforeModulo(f, inst)
-	case opPower:
-		t.beforePower(f, inst)
 	case opForPrep:
 		t.beforeLoop(f, inst)
 	case opLength:
 		t.beforeLength(f, inst)
 	case opSetGlobal:
-		e.beforeAssignment(t.L, f.function.Env, f.function.Proto.Constants[inst&0x3ffff], t.register(f, inst>>18&0xff))
+		e.beforeAssignment(t.L, f.Function.Env, f.Function.Proto.Constants[inst&0x3ffff], t.register(f, inst>>18&0xff))
 	case opNewTable:
 		e.countMemory(t.L, tableSize+valueSize*int(inst&0x1ff)+entrySize*int(inst>>9&0x1ff))
 	case opConcat:
@@ -131,20 +143,19 @@ func (t *thread) Done() <-chan struct{} {
 		e.countUpvalues(t)
 	case opCall, opTailCall, opReturn:
 		if inst&0x1ff == 0 { // all values up to the top
-			t.countValues(t.inside.registry.top - f.localBase)
+			t.countValues(t.inside.Registry.Top - f.LocalBase)
 		}
 		if inst>>26 != opReturn {
 			if fn, ok := t.register(f, inst>>18&0xff).(*lua.LFunction); ok && !fn.IsG && fn.Proto.NumUsedRegisters >= countedRegisters {
 				e.countStepsLevel1(t.L, int(fn.Proto.NumUsedRegisters)/movedValuesPerStep)
 			}
 		}
-		if inst>>26 != opCall && t.inside.upvalues != nil {
+		if inst>>26 != opCall && t.inside.Upvalues != nil {
 			e.countUpvalues(t)
 		}
 	case opVararg:
-		e.countSteps(t.L, f.nargs/valuesPerStep)
+		e.countSteps(t.L, f.NArgs/valuesPerStep)
 	}
-	return nil
 }
 
 // registryGrown counts the memory of the registry after it was enlarged.
@@ -156,10 +167,10 @@ func (t *thread) registryGrown(size int) {
 }
 
 // beforeSetTable counts the steps and the memory of an assignment to a field.
-func (t *thread) beforeSetTable(f *frameLayout, inst uint32) {
+func (t *thread) beforeSetTable(f *vm.Frame, inst uint32) {
 	if table, ok := t.register(f, inst>>18&0xff).(*lua.LTable); ok {
 		e, key := t.engine, t.operand(f, inst&0x1ff)
-		if isLong(key) || e.metatables > uncountedMetatables {
+		if vm.IsLong(key) || e.metatables > uncountedMetatables {
 			e.countLookup(t.L, table, key, "__newindex")
 		}
 		e.beforeAssignment(t.L, table, key, t.operand(f, inst>>9&0x1ff))
@@ -168,29 +179,29 @@ func (t *thread) beforeSetTable(f *frameLayout, inst uint32) {
 
 // beforeLoop converts the initial value, the limit and the step of a numeric for loop if they are strings that contain numbers.
 // gopher-lua refuses all strings there.
-func (t *thread) beforeLoop(f *frameLayout, inst uint32) {
-	first := f.localBase + int(operandA(inst))
+func (t *thread) beforeLoop(f *vm.Frame, inst uint32) {
+	first := f.LocalBase + int(operandA(inst))
 	for i := first; i < first+3 && t.engine.limits.Lenient; i++ {
-		if s, ok := t.inside.registry.array[i].(lua.LString); ok {
+		if s, ok := t.inside.Registry.Array[i].(lua.LString); ok {
 			if n, ok := t.engine.numberOf(t.L, s); ok {
-				t.inside.registry.array[i] = lua.LNumber(n)
+				t.inside.Registry.Array[i] = lua.LNumber(n)
 			}
 		}
 	}
 }
 
 // beforeLength counts the steps of #t.
-func (t *thread) beforeLength(f *frameLayout, inst uint32) {
+func (t *thread) beforeLength(f *vm.Frame, inst uint32) {
 	if table, ok := t.register(f, operandB(inst)).(*lua.LTable); ok && t.engine.limits.CountAll {
 		t.engine.length(t.L, table)
 	}
 }
 
 // beforeSetList counts the values that a table constructor adds.
-func (t *thread) beforeSetList(f *frameLayout, inst uint32) {
+func (t *thread) beforeSetList(f *vm.Frame, inst uint32) {
 	n := int(inst & 0x1ff)
 	if n == 0 {
-		n = t.inside.registry.top - f.localBase - int(inst>>18&0xff) - 1
+		n = t.inside.Registry.Top - f.LocalBase - int(inst>>18&0xff) - 1
 	}
 	t.engine.countMemory(t.L, 2*valueSize*n)
 	t.engine.countSteps(t.L, n)
@@ -203,7 +214,7 @@ func (t *thread) countValues(n int) {
 }
 
 // beforeModulo counts the steps of the operator %.
-func (t *thread) beforeModulo(f *frameLayout, inst uint32) {
+func (t *thread) beforeModulo(f *vm.Frame, inst uint32) {
 	if a, ok := t.operand(f, operandB(inst)).(lua.LNumber); ok {
 		if b, ok := t.operand(f, operandC(inst)).(lua.LNumber); ok {
 			t.engine.countModulo(t.L, float64(a), float64(b))
@@ -211,31 +222,25 @@ func (t *thread) beforeModulo(f *frameLayout, inst uint32) {
 	}
 }
 
-// isLong reports whether a value is a string so long that its length affects the time of operations.
-func isLong(v lua.LValue) bool {
-	s, ok := v.(lua.LString)
-	return ok && len(s) >= longText
-}
-
 // register returns the value of a register of a call.
-func (t *thread) register(f *frameLayout, n uint32) lua.LValue {
-	return t.inside.registry.array[f.localBase+int(n)]
+func (t *thread) register(f *vm.Frame, n uint32) lua.LValue {
+	return t.inside.Registry.Array[f.LocalBase+int(n)]
 }
 
 // operand returns the value of a register or, if the ninth bit is set, of a constant.
-func (t *thread) operand(f *frameLayout, n uint32) lua.LValue {
+func (t *thread) operand(f *vm.Frame, n uint32) lua.LValue {
 	if n&0x100 != 0 {
-		return f.function.Proto.Constants[n&0xff]
+		return f.Function.Proto.Constants[n&0xff]
 	}
-	return t.inside.registry.array[f.localBase+int(n)]
+	return t.inside.Registry.Array[f.LocalBase+int(n)]
 }
 
 // beforeConcat counts the string that the operator .. creates. It replaces numbers by their text in Lua's format,
 // since gopher-lua's differs.
-func (t *thread) beforeConcat(f *frameLayout, inst uint32) {
-	from, to := f.localBase+int(inst&0x1ff), f.localBase+int(inst>>9&0x1ff)
+func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
+	from, to := f.LocalBase+int(inst&0x1ff), f.LocalBase+int(inst>>9&0x1ff)
 	size, plain := 0, true
-	values := t.inside.registry.array[from : to+1]
+	values := t.inside.Registry.Array[from : to+1]
 	for _, v := range values {
 		switch v := v.(type) {
 		case lua.LString:
@@ -269,10 +274,10 @@ func (t *thread) beforeConcat(f *frameLayout, inst uint32) {
 // register, and a value that does not change it to the others, before the interpreter executes the instruction.
 func (t *thread) concatMixed(from, to int) {
 	e, L := t.engine, t.L
-	result := t.inside.registry.array[to]
+	result := t.inside.Registry.Array[to]
 	for i := to - 1; i >= from; i-- {
 		e.countSteps(L, stepsOfCall)
-		value := t.inside.registry.array[i]
+		value := t.inside.Registry.Array[i]
 		a, isText := textOf(value)
 		if b, ok := textOf(result); ok && isText {
 			e.countString(L, len(a)+len(b))
@@ -291,9 +296,9 @@ func (t *thread) concatMixed(from, to int) {
 		L.Pop(1)
 	}
 	for i := from; i < to; i++ {
-		t.inside.registry.array[i] = e.concatIdentity
+		t.inside.Registry.Array[i] = e.concatIdentity
 	}
-	t.inside.registry.array[to] = result
+	t.inside.Registry.Array[to] = result
 }
 
 // beforeAssignment checks that a table may be changed, and counts the memory of a new key.
@@ -301,28 +306,25 @@ func (e *Engine) beforeAssignment(L *lua.LState, table *lua.LTable, key, value l
 	if e.isReadOnly(table) {
 		e.fail(L, errReadOnly)
 	}
-	if value != lua.LNil {
+	if !vm.IsNil(value) {
 		e.countKey(L, table, key)
 	}
 }
 
 // countKey counts the memory and steps of a key, if the table does not have it yet.
 func (e *Engine) countKey(L *lua.LState, table *lua.LTable, key lua.LValue) {
-	in := insideTable(table)
+	in := vm.TableOf(table)
 	switch k := key.(type) {
 	case lua.LString:
-		if in.strdict == nil {
-			in.strdict = map[string]lua.LValue{} // smaller than the interpreter's, which has room for 32 keys
-		}
-		if _, ok := in.strdict[string(k)]; !ok {
+		if vm.IsNil(vm.Field(table, string(k))) {
 			e.countMemory(L, entrySize+len(k))
 			e.countNewKey(L, in, len(k))
 		}
 	case lua.LNumber:
 		i := int(k)
-		switch n := len(in.array); {
-		case lua.LNumber(i) != k || i < 1 || i >= maxArrayIndex:
-			if _, ok := in.dict[key]; !ok {
+		switch n := len(in.Array); {
+		case lua.LNumber(i) != k || i < 1 || i >= maxArrayIndex && i > n && !(e.limits.Large && extendsLongArray(in, k)):
+			if vm.IsNil(vm.Get(table, key)) {
 				if i == maxArrayIndex && n == maxArrayIndex-1 {
 					e.fail(L, "table overflow")
 				}
@@ -330,20 +332,21 @@ func (e *Engine) countKey(L *lua.LState, table *lua.LTable, key lua.LValue) {
 				e.countNewKey(L, in, 0)
 			}
 		case i > n:
-			if in.array == nil && e.limits.CountAll {
-				in.array = make([]lua.LValue, 0, 4) // smaller than the interpreter's, which has room for 32 values
+			e.journal.BeforeChange(table)
+			if in.Array == nil && e.limits.CountAll {
+				in.Array = make([]lua.LValue, 0, 4) // smaller than the interpreter's, which has room for 32 values
 			}
 			e.countMemory(L, 2*valueSize*(i-n))
 			e.countSteps(L, (i-n)/valuesPerStep)
 			if i > n+1 {
 				e.countStepsLevel2(L, 2*valueSize*(i-n)/bytesPerStep)
 				if e.limits.CountAll && table.Metatable == lua.LNil { // with a metatable, __newindex may store the value elsewhere
-					in.array = slices.Grow(in.array, i-n) // otherwise the interpreter copies the array repeatedly
+					in.Array = slices.Grow(in.Array, i-n) // otherwise the interpreter copies the array repeatedly
 				}
 			}
 		}
 	default:
-		if _, ok := in.dict[key]; !ok {
+		if vm.IsNil(vm.Get(table, key)) {
 			e.countMemory(L, entrySize)
 			e.countNewKey(L, in, 0)
 		}
@@ -352,12 +355,12 @@ func (e *Engine) countKey(L *lua.LState, table *lua.LTable, key lua.LValue) {
 
 // countNewKey counts the steps of adding a key of n bytes to the hash part of a table, and the memory of the hash
 // if it is the first.
-func (e *Engine) countNewKey(L *lua.LState, in *tableLayout, n int) {
+func (e *Engine) countNewKey(L *lua.LState, in *vm.Table, n int) {
 	if !e.limits.CountAll {
 		return
 	}
 	e.countSteps(L, stepsOfKey+n/bytesPerStep)
-	if len(in.keys) == 0 {
+	if in.Keys() == 0 {
 		e.countMemory(L, hashSize)
 	}
 }

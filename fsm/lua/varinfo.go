@@ -2,6 +2,8 @@ package lua
 
 import (
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // The errors of Lua 5.1 name the variable or field that a wrong operand came from, if the preceding instructions
@@ -10,9 +12,9 @@ import (
 // typeError raises the error of an operator that cannot be applied to a value, such as "attempt to index local 'x'
 // (a nil value)". pick returns the operand that contains the value, given the operator's instruction.
 func (e *Engine) typeError(L *lua.LState, doing string, v lua.LValue, pick func(inst uint32) (operand uint32, ok bool)) {
-	if f := insideState(L).currentFrame.parent; f != nil && !f.function.IsG && f.pc > 0 {
-		if operand, ok := pick(f.function.Proto.Code[f.pc-1]); ok && operand&constantBit == 0 {
-			if name := e.variableOf(L, f.function, f.pc-1, int(operand)); name != "" {
+	if f := vm.StateOf(L).CurrentFrame.Parent; f != nil && !f.Function.IsG && f.PC > 0 {
+		if operand, ok := pick(f.Function.Proto.Code[f.PC-1]); ok && operand&constantBit == 0 {
+			if name := e.variableOf(L, f.Function, f.PC-1, int(operand)); name != "" {
 				e.fail(L, "attempt to %s %s (a %s value)", doing, name, v.Type())
 			}
 		}

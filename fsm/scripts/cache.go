@@ -14,6 +14,14 @@ const (
 	maxEvaluated      = 500                    // evaluated scripts
 )
 
+// byteLimits returns the limits for the sources of loaded and of evaluated scripts when a script is added.
+func byteLimits(s *lua.Script) (loaded, evaluated int) {
+	if s.Large { // the longest source fits
+		return 64 << 20, 20 << 20
+	}
+	return maxLoadedBytes, maxEvaluatedBytes
+}
+
 // Cache is the script cache, in which EVALSHA finds scripts by their digest. The zero Cache is empty.
 //
 // A script is either loaded, by SCRIPT LOAD, or evaluated, by EVAL. Loaded scripts stay until the cache is emptied. Evaluated
@@ -72,7 +80,8 @@ func (c *Cache) AddLoaded(s *lua.Script, limitSteps bool) bool {
 	if known.loaded {
 		return true
 	}
-	if c.loaded.bytes+len(s.Source) > maxLoadedBytes || limitSteps && c.loaded.compileSteps+s.CompileSteps > maxCompileSteps {
+	most, _ := byteLimits(s)
+	if c.loaded.bytes+len(s.Source) > most || limitSteps && c.loaded.compileSteps+s.CompileSteps > maxCompileSteps {
 		return false
 	}
 	if known.Script != nil {
@@ -91,7 +100,8 @@ func (c *Cache) AddEvaluated(s *lua.Script, limitSteps bool) {
 	}
 	c.evaluated.add(s)
 	c.index(s, false)
-	for e := &c.evaluated; len(e.all) > maxEvaluated || e.bytes > maxEvaluatedBytes || limitSteps && e.compileSteps > maxCompileSteps; {
+	_, most := byteLimits(s)
+	for e := &c.evaluated; len(e.all) > maxEvaluated || e.bytes > most || limitSteps && e.compileSteps > maxCompileSteps; {
 		delete(c.byDigest, e.remove(0).SHA)
 	}
 }
@@ -113,15 +123,23 @@ func (c *Cache) Bytes() int { return c.loaded.bytes + c.evaluated.bytes }
 const (
 	loadedMark    = 'l'
 	evaluatedMark = 'e'
+	smallLetter   = 'a' - 'A' // the mark is a capital letter for lua.Script.Large
 )
+
+func encode(mark rune, s *lua.Script) string {
+	if s.Large {
+		mark &^= smallLetter
+	}
+	return string(mark) + s.Source
+}
 
 // Encode returns the scripts as a snapshot contains them. Decode reads them one by one, in this order.
 func (c *Cache) Encode() (fields []string) {
 	for _, s := range c.loaded.all {
-		fields = append(fields, string(loadedMark)+s.Source)
+		fields = append(fields, encode(loadedMark, s))
 	}
 	for _, s := range c.evaluated.all {
-		fields = append(fields, string(evaluatedMark)+s.Source)
+		fields = append(fields, encode(evaluatedMark, s))
 	}
 	return fields
 }
@@ -130,17 +148,17 @@ var errField = errors.New("it is not in the form that this version writes")
 
 // Decode adds a script of a snapshot.
 func (c *Cache) Decode(field string) error {
-	if field == "" || field[0] != loadedMark && field[0] != evaluatedMark {
+	if field == "" || field[0]|smallLetter != loadedMark && field[0]|smallLetter != evaluatedMark {
 		return errField
 	}
-	s, err := lua.Compile([]byte(field[1:]), false)
+	s, err := lua.CompileFor([]byte(field[1:]), lua.Limits{Large: field[0]&smallLetter == 0}, func(int64) {})
 	if err != nil {
 		return err
 	}
 	if c.byDigest[s.SHA].Script != nil {
 		return errors.New("it comes twice")
 	}
-	if field[0] == evaluatedMark {
+	if field[0]|smallLetter == evaluatedMark {
 		c.AddEvaluated(s, false)
 	} else if !c.AddLoaded(s, false) {
 		return errField

@@ -12,6 +12,9 @@ import (
 const (
 	maxLibraryBytes = 64 << 20               // of the sources of all libraries
 	maxLibrarySteps = 2 * lua.StepsPerSecond // to compile and run all libraries
+
+	// largeFlag is set in Library.Steps, and so in snapshots and items, if the library was loaded with Limits.Large.
+	largeFlag = 1 << 40
 )
 
 var (
@@ -22,8 +25,9 @@ var (
 // Libraries is a set of function libraries. It is immutable: the methods that change a set return a new one. The zero Libraries
 // is empty. Errors have the texts for clients, without the leading code.
 type Libraries struct {
-	all       []*lua.Library      // sorted by name
-	functions map[string]Function // by name in lower case
+	all       *tree[*lua.Library] // by name
+	functions *tree[Function]     // by name in lower case
+	steps     int64               // to load all; libraries that were loaded without limitSteps count as 0
 	bytes     int                 // of the sources
 }
 
@@ -33,94 +37,85 @@ type Function struct {
 	*lua.Function
 }
 
-func newLibraries(all []*lua.Library) *Libraries {
-	ls := &Libraries{all: all, functions: map[string]Function{}}
-	for _, l := range all {
-		ls.bytes += len(l.Source)
-		for i := range l.Functions {
-			ls.functions[strings.ToLower(l.Functions[i].Name)] = Function{l, &l.Functions[i]}
-		}
-	}
-	return ls
-}
-
 // All returns the libraries, sorted by name.
-func (ls *Libraries) All() []*lua.Library { return ls.all }
+func (ls *Libraries) All() []*lua.Library { return ls.all.appendValues(nil) }
 
 // Sources returns the sources of the libraries, sorted by the name of the library.
 func (ls *Libraries) Sources() []string {
-	sources := make([]string, len(ls.all))
-	for i, l := range ls.all {
+	sources := make([]string, ls.all.len())
+	for i, l := range ls.All() {
 		sources[i] = l.Source
 	}
 	return sources
 }
 
 // Counts returns the numbers of libraries and of functions.
-func (ls *Libraries) Counts() (libraries, functions int) { return len(ls.all), len(ls.functions) }
+func (ls *Libraries) Counts() (libraries, functions int) { return ls.all.len(), ls.functions.len() }
 
 // Bytes returns the size of all sources.
 func (ls *Libraries) Bytes() int { return ls.bytes }
 
-// search returns the index of a library, or the index at which it belongs.
-func (ls *Libraries) search(name string) (i int, found bool) {
-	return slices.BinarySearchFunc(ls.all, name, func(l *lua.Library, name string) int { return strings.Compare(l.Name, name) })
+// Named returns the library with a name, or nil.
+func (ls *Libraries) Named(name string) *lua.Library {
+	l, _ := ls.all.get(name)
+	return l
 }
 
 // Has reports whether there is a library with a name.
-func (ls *Libraries) Has(name string) bool {
-	_, found := ls.search(name)
-	return found
-}
+func (ls *Libraries) Has(name string) bool { return ls.Named(name) != nil }
 
 // Identical returns the library that has a source, or nil.
 func (ls *Libraries) Identical(source []byte) *lua.Library {
 	h, err := lua.ParseHeader(source)
-	if i, found := ls.search(h.Name); err == nil && found && ls.all[i].Source == h.Source {
-		return ls.all[i]
+	if l := ls.Named(h.Name); err == nil && l != nil && l.Source == h.Source {
+		return l
 	}
 	return nil
 }
 
 // Find returns the function with a name, ignoring case.
 func (ls *Libraries) Find(name []byte) (f Function, found bool) {
-	f, found = ls.functions[strings.ToLower(string(name))]
-	return f, found
+	return ls.functions.get(strings.ToLower(string(name)))
 }
 
 // With returns the set with another library, whose name must be new. It fails if the set has a function with the same name as one
 // of the library, or if the set would exceed a limit.
 func (ls *Libraries) With(l *lua.Library) (*Libraries, error) {
 	for i := range l.Functions {
-		if name := l.Functions[i].Name; ls.functions[strings.ToLower(name)].Library != nil {
+		name := l.Functions[i].Name
+		if _, found := ls.functions.get(strings.ToLower(name)); found {
 			return nil, fmt.Errorf("Function %s already exists", name) //nolint:staticcheck // Redis' words
 		}
 	}
 	if ls.bytes+len(l.Source) > maxLibraryBytes {
 		return nil, errLibraryBytes
 	}
-	if l.Steps > 0 && ls.steps()+l.Steps > maxLibrarySteps {
+	if l.Steps > 0 && ls.steps+l.Steps&^largeFlag > maxLibrarySteps {
 		return nil, errLibrarySteps
 	}
-	i, _ := ls.search(l.Name)
-	return newLibraries(slices.Insert(slices.Clone(ls.all), i, l)), nil
+	return ls.add(l), nil
 }
 
-// steps returns how many instructions it takes to load all libraries. Those that were loaded without limitSteps count as 0.
-func (ls *Libraries) steps() (n int64) {
-	for _, l := range ls.all {
-		n += l.Steps
+// add does what With does, without the checks.
+func (ls *Libraries) add(l *lua.Library) *Libraries {
+	next := &Libraries{ls.all.with(l.Name, l), ls.functions, ls.steps + l.Steps&^largeFlag, ls.bytes + len(l.Source)}
+	for i := range l.Functions {
+		next.functions = next.functions.with(strings.ToLower(l.Functions[i].Name), Function{l, &l.Functions[i]})
 	}
-	return n
+	return next
 }
 
 // Without returns the set without a library.
 func (ls *Libraries) Without(name string) *Libraries {
-	i, found := ls.search(name)
-	if !found {
+	l := ls.Named(name)
+	if l == nil {
 		return ls
 	}
-	return newLibraries(slices.Delete(slices.Clone(ls.all), i, i+1))
+	next := &Libraries{ls.all.without(name), ls.functions, ls.steps - l.Steps&^largeFlag, ls.bytes - len(l.Source)}
+	for _, f := range l.Functions {
+		next.functions = next.functions.without(strings.ToLower(f.Name))
+	}
+	return next
 }
 
 // Load runs the source of a library on an engine, and returns the set with this library. If replace is set, a library with the
@@ -139,6 +134,9 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 	}
 	if limitSteps {
 		l.Steps = e.StepsUsed() + e.CompileSteps()
+		if l.Large {
+			l.Steps |= largeFlag
+		}
 	}
 	with, err := ls.Without(h.Name).With(l)
 	return with, l, err
@@ -147,17 +145,19 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 // Reload is Load for a library of a snapshot. steps contains Library.Steps, by the name of the library, for those that have it.
 //
 // The names of functions can be the result of a calculation, and some calculations have other results since feature level 2. So
-// a library is loaded by the rules of the level at which it was first loaded. That is level 2 if it has steps. Otherwise Reload
-// tries the rules of level 0, and then those of level 1.
+// a library is loaded by the rules of the level at which it was first loaded. If it has steps, that is level 2, or level 8 with
+// largeFlag. Otherwise Reload tries the rules of level 0, those of level 1, and for a large library from Redis those of level 8.
 func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64) (*Libraries, error) {
 	h, err := lua.ParseHeader(source)
 	if err != nil {
 		return nil, err
 	}
-	rules := []lua.Limits{{}, {CountAll: true}}
+	newest := lua.Limits{CountAll: true, CountRest: true, Portable: true, Large: true}
+	rules := []lua.Limits{{}, {CountAll: true}, newest}
 	librarySteps, counted := steps[h.Name]
 	if counted {
-		rules = []lua.Limits{{CountAll: true, CountRest: true, Portable: true}}
+		newest.Large = librarySteps&largeFlag != 0
+		rules = []lua.Limits{newest}
 	}
 	defer e.SetLoadLimits(lua.Limits{})
 	for _, limits := range rules {
@@ -167,6 +167,7 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 		var l *lua.Library
 		if with, l, err = ls.Load(e, source, false, false, nil); err == nil {
 			l.Steps = librarySteps
+			with.steps += librarySteps &^ largeFlag
 			return with, nil
 		}
 	}
@@ -196,14 +197,33 @@ func (ls *Libraries) Replace(e *lua.Engine, stored []Stored) (*Libraries, error)
 		}
 		all, functions = append(all, l), functions+len(l.Functions)
 	}
-	if slices.Equal(all, ls.all) {
+	if slices.Equal(all, ls.All()) {
 		return ls, nil
 	}
-	next := newLibraries(all)
-	if len(next.functions) != functions {
+	next := ls.changedTo(all)
+	if next.functions.len() != functions {
 		return nil, errStored
 	}
 	return next, nil
+}
+
+// changedTo returns the set of other libraries. It shares with ls what both have.
+func (ls *Libraries) changedTo(all []*lua.Library) *Libraries {
+	wanted := map[*lua.Library]bool{}
+	for _, l := range all {
+		wanted[l] = true
+	}
+	for _, l := range ls.All() {
+		if !wanted[l] {
+			ls = ls.Without(l.Name)
+		}
+	}
+	for _, l := range all {
+		if !ls.Has(l.Name) {
+			ls = ls.add(l)
+		}
+	}
+	return ls
 }
 
 // findOrReload returns the library of the set that is the same as s, or else loads s.
@@ -223,5 +243,5 @@ func (ls *Libraries) findOrReload(e *lua.Engine, s Stored) (*lua.Library, error)
 	if err != nil {
 		return nil, err
 	}
-	return alone.all[0], nil
+	return alone.Named(h.Name), nil
 }

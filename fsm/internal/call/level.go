@@ -38,6 +38,7 @@ const (
 	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/defaults.go), and the limit of an entry does not.
 	//     The error for too much work names the limit and the size.
 	//   - Any write may come in parts. The parts name its class, and the last item the watched keys (fsm/parts.go).
+	//   - Scripts follow lua.Limits.Large. Changing a library counts only its own functions, and its steps do not end a pipeline.
 	LevelSizes = 8
 )
 

@@ -7,7 +7,7 @@ import (
 
 // ToInt64 converts a double to int64 by truncation. Numbers out of range and NaN give the smallest integer.
 func ToInt64(f float64) int64 {
-	if f >= -math.Exp2(63) && f < math.Exp2(63) {
+	if f >= -1<<63 && f < 1<<63 {
 		return int64(f)
 	}
 	return math.MinInt64
@@ -33,6 +33,8 @@ func ToInt32(f float64) int32 {
 // sign of other NaNs is accidental.
 func FormatG(f float64, digits int) string {
 	switch {
+	case digits >= 14 && (f != 0 || !math.Signbit(f)) && math.Abs(f) < 1e14 && f == float64(int64(f)): // the same, but faster
+		return strconv.FormatInt(int64(f), 10)
 	case math.IsNaN(f):
 		return "-nan"
 	case math.IsInf(f, 1):

@@ -8,6 +8,9 @@ import (
 // Strtod reads the longest number at the beginning of s, after white space, and returns it with the number of
 // bytes used. That is 0 if there is no number.
 func Strtod(s string) (float64, int) {
+	if f, n := scanInteger(s); n > 0 {
+		return f, n
+	}
 	start := SkipSpace(s)
 	p := start
 	negative := p < len(s) && s[p] == '-'
@@ -29,6 +32,18 @@ func Strtod(s string) (float64, int) {
 		f = math.Copysign(f, -1)
 	}
 	return f, p + n
+}
+
+// scanInteger reads the most common numbers quickly: at most 15 digits, before a byte that cannot continue a number.
+func scanInteger(s string) (float64, int) {
+	n, value := 0, int64(0)
+	for ; n < min(len(s), 15) && IsDigit(s[n]); n++ {
+		value = 10*value + int64(s[n]-'0')
+	}
+	if n < len(s) && (s[n] == '.' || IsAlnum(s[n])) {
+		return 0, 0
+	}
+	return float64(value), n
 }
 
 // scanInfNaN reads inf, infinity, nan or nan(…), in any case.

@@ -16,7 +16,7 @@ func TestDeterministic(t *testing.T) {
 	// Reads update access times in the cells. These belong to one node, and no replicated data depend on them.
 	words := filepath.Join("fsm", "arena", "word.go")
 	// The work and memory of scripts must be counted in the same way on all nodes. gopher-lua does not export enough for that.
-	insight := []string{filepath.Join("fsm", "lua", "layout.go"), filepath.Join("fsm", "lua", "memory.go")}
+	insight := []string{filepath.Join("fsm", "lua", "internal", "vm", "layout.go"), filepath.Join("fsm", "lua", "memory.go")}
 	banned := []string{"os", "log", "net", "math/rand", "crypto/rand", "runtime", "syscall", "unsafe"}
 	for _, p := range listPackages(t) {
 		name := p.name()

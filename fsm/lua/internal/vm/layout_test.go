@@ -1,7 +1,8 @@
-package lua
+package vm
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	lua "github.com/yuin/gopher-lua"
@@ -11,7 +12,7 @@ import (
 func TestLayout(t *testing.T) {
 	t.Parallel()
 	state := reflect.TypeFor[lua.LState]()
-	same(t, state, reflect.TypeFor[stateLayout]())
+	same(t, state, reflect.TypeFor[State]())
 	field := func(of reflect.Type, name string) reflect.Type {
 		f, ok := of.FieldByName(name)
 		if !ok {
@@ -19,10 +20,10 @@ func TestLayout(t *testing.T) {
 		}
 		return f.Type
 	}
-	same(t, field(state, "reg").Elem(), reflect.TypeFor[registryLayout]())
-	same(t, field(state, "currentFrame").Elem(), reflect.TypeFor[frameLayout]())
-	same(t, field(state, "uvcache").Elem(), reflect.TypeFor[upvalueLayout]())
-	same(t, reflect.TypeFor[lua.LTable](), reflect.TypeFor[tableLayout]())
+	same(t, field(state, "reg").Elem(), reflect.TypeFor[Registry]())
+	same(t, field(state, "currentFrame").Elem(), reflect.TypeFor[Frame]())
+	same(t, field(state, "uvcache").Elem(), reflect.TypeFor[Upvalue]())
+	same(t, reflect.TypeFor[lua.LTable](), reflect.TypeFor[Table]())
 }
 
 // same fails the test unless the fields of both types have the same offsets, sizes and kinds, and corresponding
@@ -45,15 +46,10 @@ func same(t *testing.T, real, ours reflect.Type) {
 		if n, ok := named[name]; ok {
 			name = n
 		}
-		if o.Name != "_" && !equalFold(name, o.Name) || r.Offset != o.Offset || r.Type.Size() != o.Type.Size() || !alike(r.Type, o.Type) {
+		if o.Name != "_" && !strings.EqualFold(name, o.Name) || r.Offset != o.Offset || r.Type.Size() != o.Type.Size() || !alike(r.Type, o.Type) {
 			t.Errorf("%v.%s %v at %d does not match %v.%s %v at %d", real, r.Name, r.Type, r.Offset, ours, o.Name, o.Type, o.Offset)
 		}
 	}
-}
-
-// equalFold reports whether a and b are equal except for the case of their first letter.
-func equalFold(a, b string) bool {
-	return len(a) == len(b) && (a == b || a[1:] == b[1:] && a[0]|0x20 == b[0])
 }
 
 // alike reports whether layout.go may use the kind of ours for a field of the type real.

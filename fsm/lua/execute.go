@@ -1,0 +1,178 @@
+package lua
+
+import (
+	"math"
+
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+// mainLoop replaces the main loop of gopher-lua. It runs the current call until the call base returns or the thread yields.
+// Simple instructions run in package vm, which needs no checks but that of the steps. Each other one is counted and then executed.
+func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
+	e, in := t.engine, t.inside
+	if in.CurrentFrame.Function.IsG {
+		t.callGo(L, base)
+		return
+	}
+	for {
+		f := in.CurrentFrame
+		if e.steps > e.checkpoint && t.depth() <= maxCalls && cap(in.Registry.Array) <= t.countedRegisters && !t.singleStep {
+			e.steps -= in.RunSimple(e.steps-e.checkpoint, &t.numbers)
+		}
+		inst := f.Function.Proto.Code[f.PC]
+		f.PC++
+		t.count(f, inst)
+		if !t.execute(f, inst) && vm.Execute(L, inst, base) {
+			return
+		}
+	}
+}
+
+// execute executes an instruction if gopher-lua must not, and reports whether it did. gopher-lua knows neither small tables nor the
+// journal, its powers are not portable, and it copies long strings at once.
+func (t *thread) execute(f *vm.Frame, inst uint32) bool {
+	e, L, a := t.engine, t.L, f.LocalBase+int(operandA(inst))
+	switch inst >> 26 {
+	case opGetTable, opGetTableKS, opSelf:
+		object := t.register(f, operandB(inst))
+		vm.Store(L, a, index(L, object, t.operand(f, operandC(inst))))
+		if inst>>26 == opSelf {
+			vm.Store(L, a+1, object)
+		}
+		return true
+	case opSetTable, opSetTableKS:
+		e.assign(L, t.register(f, operandA(inst)), t.operand(f, operandB(inst)), t.operand(f, operandC(inst)))
+		return true
+	case opNewTable:
+		vm.Store(L, a, vm.NewTable(int(operandB(inst)), int(operandC(inst))))
+		return true
+	case opConcat:
+		return t.concat(f, inst)
+	case opPower:
+		return t.power(f, inst)
+	case opSetUpvalue:
+		e.journal.BeforeAssignment(f.Function.Upvalues[operandB(inst)])
+	case opSetList:
+		if table, ok := t.register(f, operandA(inst)).(*lua.LTable); ok {
+			e.journal.BeforeChange(table)
+			if operandC(inst) == 0 { // a very long constructor, whose keys may not be those of the array
+				vm.Index(table)
+			}
+		}
+	}
+	return false
+}
+
+// concat executes the operator .. if all operands are strings, and reports whether it did.
+func (t *thread) concat(f *vm.Frame, inst uint32) bool {
+	values, size := t.inside.Registry.Array[f.LocalBase:][operandB(inst):operandC(inst)+1], 0
+	for _, v := range values {
+		s, ok := v.(lua.LString)
+		if !ok {
+			return false
+		}
+		size += len(s)
+	}
+	text := make([]byte, 0, size)
+	for _, v := range values {
+		text = bigcopy.Append(text, string(v.(lua.LString)))
+	}
+	vm.Store(t.L, f.LocalBase+int(operandA(inst)), lua.LString(vm.StringOf(text)))
+	return true
+}
+
+// index returns object[key]. Values of all types but tables have the metamethods __index and __newindex (operators.go).
+func index(L *lua.LState, object, key lua.LValue) lua.LValue {
+	for range lua.MaxTableGetLoop {
+		if table, ok := object.(*lua.LTable); ok {
+			if v := vm.Get(table, key); !vm.IsNil(v) {
+				return v
+			}
+		}
+		switch handler := L.GetMetaField(object, "__index"); handler.Type() {
+		case lua.LTNil:
+			return lua.LNil
+		case lua.LTFunction:
+			callValue(L, handler, 1, object, key)
+			v := L.Get(-1)
+			L.Pop(1)
+			return v
+		default:
+			object = handler
+		}
+	}
+	L.RaiseError("too many recursions in gettable")
+	return nil
+}
+
+// assign executes object[key] = value, after beforeAssignment has counted it.
+func (e *Engine) assign(L *lua.LState, object, key, value lua.LValue) {
+	for range lua.MaxTableGetLoop {
+		table, ok := object.(*lua.LTable)
+		if ok && vm.IsNil(table.Metatable) {
+			e.store(L, table, key, value)
+			return
+		}
+		handler := L.GetMetaField(object, "__newindex")
+		if ok && (vm.IsNil(handler) || !vm.IsNil(vm.Get(table, key))) {
+			if e.isReadOnly(table) { // it is the __newindex of another table
+				if e.limits.Large {
+					e.fail(L, errReadOnly)
+				}
+				e.journal.Save(table)
+			}
+			e.store(L, table, key, value)
+			return
+		}
+		if handler.Type() == lua.LTFunction {
+			callValue(L, handler, 0, object, key, value)
+			return
+		}
+		object = handler
+	}
+	L.RaiseError("too many recursions in settable")
+}
+
+// store sets the value of a key, without using the metatable and without counting.
+func (e *Engine) store(L *lua.LState, table *lua.LTable, key, value lua.LValue) {
+	n, isNumber := key.(lua.LNumber)
+	if math.IsNaN(float64(n)) {
+		L.RaiseError("table index is NaN")
+	} else if vm.IsNil(key) {
+		L.RaiseError("table index is nil")
+	}
+	e.journal.BeforeChange(table)
+	switch in := vm.TableOf(table); {
+	case !isNumber || !e.limits.Large:
+		vm.Set(table, key, value)
+	case vm.IsNil(value) && vm.IsNil(vm.Get(table, key)): // Set would extend the array up to the key, which nothing counts
+	case extendsLongArray(in, n):
+		in.Append(value)
+	default:
+		vm.Set(table, key, value)
+	}
+}
+
+// extendsLongArray reports whether a key is new, and the next one of an array that only Limits.Large allows to grow.
+func extendsLongArray(in *vm.Table, key lua.LNumber) bool {
+	if key < maxArrayIndex || key != lua.LNumber(len(in.Array)+1) {
+		return false
+	}
+	_, found := in.Position(key)
+	return !found
+}
+
+// addElement stores element i of a new sequence, after all earlier ones. large is Limits.Large.
+func addElement(table *lua.LTable, i int, v lua.LValue, large bool) {
+	switch {
+	case i < maxArrayIndex:
+		table.RawSetInt(i, v)
+	case large:
+		vm.TableOf(table).Append(v)
+	default:
+		vm.Set(table, lua.LNumber(i), v)
+	}
+}

@@ -1,0 +1,82 @@
+package lua
+
+import (
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+)
+
+// instance is the result of running a library on one Engine. A call that uses it must not differ from one that runs the library first,
+// so it also has all that the run leaves in the Engine, and each call counts the steps of the run.
+type instance struct {
+	library   *Library
+	limits    Limits
+	callbacks map[string]*lua.LFunction
+	shared    vm.Shared // what calls can change
+
+	steps, bytes                int64
+	registers, countedRegisters int
+}
+
+// instanceCache contains the instances of an Engine, by the name of the library.
+type instanceCache struct {
+	byName map[string]*instance
+	bytes  int64
+}
+
+const (
+	maxInstanceBytes = 64 << 20 // of all instances of an Engine, unless there is only one
+	codePerByte      = 8        // about the size of a Library for each byte of its source
+)
+
+// add adds an instance. If there is no room, it removes all others, and with them those of deleted libraries.
+func (c *instanceCache) add(in *instance) {
+	if old := c.byName[in.library.Name]; old != nil {
+		c.bytes -= old.bytes
+	}
+	if c.byName == nil || c.bytes+in.bytes > maxInstanceBytes {
+		*c = instanceCache{byName: map[string]*instance{}}
+	}
+	c.byName[in.library.Name] = in
+	c.bytes += in.bytes
+}
+
+// instantiate puts the Engine into the state after a run of a library. It returns the instance, or the error of the library.
+func (e *Engine) instantiate(l *Library, limits Limits) (in *instance, problem string) {
+	t := threadOf(e.main)
+	if in = e.instances.byName[l.Name]; in != nil && in.library == l && in.limits == limits {
+		e.reset(in.registers)
+		t.countedRegisters, e.runningCode = in.countedRegisters, l.code.forLimits(limits)
+		return in, ""
+	}
+	registered, problem := e.register(l, limits, nil)
+	if problem != "" {
+		return nil, problem
+	}
+	in = &instance{
+		library: l, limits: limits, callbacks: make(map[string]*lua.LFunction, len(registered)),
+		steps: e.StepsUsed(), bytes: limits.Memory - e.memory + codePerByte*int64(len(l.Source)),
+		registers: cap(t.inside.Registry.Array), countedRegisters: t.countedRegisters,
+	}
+	roots := make([]lua.LValue, len(registered))
+	for i, r := range registered {
+		in.callbacks[r.Name], roots[i] = r.callback, r.callback
+	}
+	var reusable bool
+	if in.shared, reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] }); reusable {
+		e.instances.add(in)
+	}
+	return in, ""
+}
+
+// constantsOf returns the set of read-only tables and their values.
+func constantsOf(tables ...*lua.LTable) map[lua.LValue]bool {
+	constants := map[lua.LValue]bool{}
+	for _, t := range tables {
+		constants[t] = true
+		for _, v := range vm.All(t) {
+			constants[v] = true
+		}
+	}
+	return constants
+}

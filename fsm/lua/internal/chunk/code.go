@@ -1,0 +1,68 @@
+package chunk
+
+import (
+	"slices"
+
+	lua "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/ast"
+)
+
+const (
+	// MaxJump is the longest distance of a jump, and the largest number of jump targets in a function. The compiler checks only the
+	// distance of some jumps.
+	MaxJump = 1<<17 - 1
+
+	// ShortTable is the number of fields up to which the compiler gets a table constructor right. It stores them in blocks.
+	ShortTable = 511 * blockFields
+
+	blockFields = 50
+)
+
+func opcode(inst uint32) int        { return int(inst >> 26) }
+func registerOf(inst uint32) uint32 { return inst >> 18 & 0xff }
+
+// Functions returns a function and all functions inside of it.
+func Functions(p *lua.FunctionProto) []*lua.FunctionProto {
+	all := []*lua.FunctionProto{p}
+	for i := 0; i < len(all); i++ {
+		all = append(all, all[i].FunctionPrototypes...)
+	}
+	return all
+}
+
+// Compact frees the unused room in a function, which is 16 KB for a small one.
+func Compact(p *lua.FunctionProto) {
+	p.Code, p.Constants, p.FunctionPrototypes = exact(p.Code), exact(p.Constants), exact(p.FunctionPrototypes)
+	p.DbgSourcePositions, p.DbgLocals, p.DbgCalls = exact(p.DbgSourcePositions), exact(p.DbgLocals), exact(p.DbgCalls)
+	p.DbgUpvalues = exact(p.DbgUpvalues)
+}
+
+func exact[T any](s []T) []T { return append([]T(nil), s...) }
+
+// PrepareLongTables returns the body of a function for NumberBlocks. The compiler takes a block number for a move to register 0, and may
+// remove it unless a variable has that register.
+func PrepareLongTables(body []ast.Stmt) []ast.Stmt {
+	return slices.Insert(body, 0, ast.Stmt(&ast.LocalAssignStmt{Names: []string{"(table)"}}))
+}
+
+// NumberBlocks repairs the constructors with more than ShortTable fields in a function. A block number that does not fit into SETLIST
+// belongs into the next word, where the compiler writes 0.
+func NumberBlocks(p *lua.FunctionProto) {
+	var last [256]uint32 // by the register of the table
+	for pc, inst := range p.Code {
+		if opcode(inst) != lua.OP_SETLIST {
+			continue
+		}
+		table, before := registerOf(inst), p.Code[pc-1]
+		afterKey := registerOf(before) == table && (opcode(before) == lua.OP_SETTABLE || opcode(before) == lua.OP_SETTABLEKS)
+		switch block := inst >> 9 & 0x1ff; {
+		case block != 0:
+			last[table] = block
+		case afterKey && inst&0x1ff == blockFields: // the compiler stores the last block again, from registers that may have changed
+			p.Code[pc], p.Code[pc+1] = uint32(lua.OP_NOP)<<26, uint32(lua.OP_NOP)<<26
+		default:
+			last[table]++
+			p.Code[pc+1] = last[table]
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package chunk
+
+import (
+	"fmt"
+	"strconv"
+
+	lua "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/ast"
+)
+
+// Literals are strings and numbers that are hidden from the compiler. It sees the same global variable in place of each, on a line
+// whose number identifies the literal. Restore turns each instruction that reads this variable into one that loads the constant.
+type Literals []literal
+
+type literal struct {
+	value lua.LValue
+	line  int
+}
+
+const (
+	placeholder  = "(literal)" // not a name that a source can have
+	firstLine    = 1 << 30     // of hidden literals
+	maxConstants = 1<<18 - 1   // of a function, as in Lua
+)
+
+// Hide replaces an expression if it is a string, or a number in Go's format.
+func (l *Literals) Hide(e *ast.Expr) {
+	var value lua.LValue
+	switch e := (*e).(type) {
+	case *ast.StringExpr:
+		value = lua.LString(e.Value)
+	case *ast.NumberExpr:
+		if f, err := strconv.ParseFloat(e.Value, 64); err == nil {
+			value = lua.LNumber(f)
+		}
+	}
+	if value == nil {
+		return
+	}
+	variable := &ast.IdentExpr{Value: placeholder}
+	variable.SetLine(firstLine + len(*l))
+	variable.SetLastLine((*e).LastLine())
+	*l, *e = append(*l, literal{value, (*e).Line()}), variable
+}
+
+// Line returns the line of the source for a line that the compiler reports.
+func (l Literals) Line(line int) int {
+	if line >= firstLine {
+		return l[line-firstLine].line
+	}
+	return line
+}
+
+// Restore puts the literals into a compiled function, but not into the functions inside of it.
+func (l Literals) Restore(p *lua.FunctionProto) error {
+	indexes := map[lua.LValue]int{}
+	for pc, inst := range p.Code {
+		line := p.DbgSourcePositions[pc]
+		p.DbgSourcePositions[pc] = l.Line(line)
+		if line < firstLine || opcode(inst) != lua.OP_GETGLOBAL {
+			continue
+		}
+		value := l[line-firstLine].value
+		index, known := indexes[value]
+		if !known {
+			if index = len(p.Constants); index > maxConstants {
+				return fmt.Errorf("function has more than %d constants at line %d", maxConstants, l.Line(line))
+			}
+			indexes[value], p.Constants = index, append(p.Constants, value)
+		}
+		p.Code[pc] = uint32(lua.OP_LOADK)<<26 | registerOf(inst)<<18 | uint32(index)
+	}
+	return nil
+}

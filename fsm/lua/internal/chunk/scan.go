@@ -1,0 +1,95 @@
+// Package chunk lets the compiler of gopher-lua take large sources in bounded time and memory.
+//
+// Check refuses a source before the parser spends memory on it. Literals hides constants from the compiler, whose time grows with the
+// square of their number. NumberBlocks repairs the code of long table constructors, and Compact frees the room that the compiler has
+// reserved.
+package chunk
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/yuin/gopher-lua/parse"
+)
+
+// Limits are the limits of a source.
+type Limits struct {
+	Depth     int // of brackets, blocks and operators; the parser needs 600 bytes for each level
+	Tokens    int // the syntax tree needs up to 150 bytes for each
+	Functions int // the compiler needs 17 KB for each
+}
+
+// Check returns an error if a source exceeds a limit. It leaves syntax errors to the parser.
+func Check(source string, limits Limits) error {
+	scanner, lexer := parse.NewScanner(strings.NewReader(source), ""), new(parse.Lexer)
+	var n nesting
+	for tokens, functions := 1, 0; ; tokens++ {
+		token, err := scanner.Scan(lexer)
+		if err != nil || token.Type == parse.EOF {
+			return nil //nolint:nilerr // the parser stops at the same token, or earlier
+		}
+		if token.Type == parse.TFunction {
+			functions++
+		}
+		switch n.add(token.Type); {
+		case n.depth() > limits.Depth:
+			return fmt.Errorf("chunk has too many syntax levels: more than %d at line %d", limits.Depth, token.Pos.Line)
+		case tokens > limits.Tokens:
+			return fmt.Errorf("chunk has more than %d tokens at line %d", limits.Tokens, token.Pos.Line)
+		case functions > limits.Functions:
+			return fmt.Errorf("chunk has more than %d functions at line %d", limits.Functions, token.Pos.Line)
+		}
+	}
+}
+
+// nesting follows what the parser has to keep on its stack. Operators that associate to the left take no room there.
+type nesting struct {
+	level
+	outer        []level
+	afterOperand bool
+}
+
+// level is the inside of brackets or of a block.
+type level struct {
+	base    int // depth at its beginning
+	concats int // operators .. whose right operand is not complete
+	unary   int // the same for unary operators and ^
+}
+
+func (l level) depth() int { return l.base + l.concats + l.unary }
+
+// add takes the next token.
+func (n *nesting) add(token int) {
+	afterOperand := n.afterOperand
+	n.afterOperand = false
+	if afterOperand && beginsStatement(token) {
+		n.concats, n.unary = 0, 0
+	}
+	switch token {
+	case '(', '[', '{', parse.TFunction, parse.TDo, parse.TIf, parse.TRepeat:
+		n.outer, n.level = append(n.outer, n.level), level{base: n.depth() + 1}
+	case ')', ']', '}', parse.TEnd, parse.TUntil:
+		if last := len(n.outer) - 1; last >= 0 {
+			n.outer, n.level = n.outer[:last], n.outer[last]
+		}
+		n.afterOperand = token != parse.TUntil
+	case parse.TIdent, parse.TNumber, parse.TString, parse.TNil, parse.TTrue, parse.TFalse, parse.T3Comma:
+		n.afterOperand = true
+	case '.', ':':
+	case parse.TNot, '#', '^':
+		n.unary++
+	case '-', '+', '*', '/', '%':
+		if n.unary++; afterOperand {
+			n.unary = 0
+		}
+	case parse.T2Comma:
+		n.concats, n.unary = n.concats+1, 0
+	default:
+		n.concats, n.unary = 0, 0
+	}
+}
+
+// beginsStatement reports whether a name or the beginning of a block ends the expression of the operand before it.
+func beginsStatement(token int) bool {
+	return token == parse.TIdent || token == parse.TFunction || token == parse.TDo || token == parse.TIf || token == parse.TRepeat
+}

@@ -1,0 +1,110 @@
+package vm
+
+import (
+	"maps"
+	"slices"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// Shared is a set of tables and closed upvalues that several runs use, one after the other. The zero Shared is empty.
+type Shared struct {
+	tables   map[*lua.LTable]bool
+	upvalues map[*lua.Upvalue]bool
+}
+
+// Share returns everything that can be reached from the roots, except through values for which constant is true. It reports false if
+// it finds a value whose changes a Journal cannot undo, such as a coroutine or an iterator in Go.
+func Share(roots []lua.LValue, constant func(lua.LValue) bool) (Shared, bool) {
+	s := Shared{tables: map[*lua.LTable]bool{}, upvalues: map[*lua.Upvalue]bool{}}
+	for queue := slices.Clone(roots); len(queue) > 0; {
+		last := queue[len(queue)-1]
+		queue = queue[:len(queue)-1]
+		switch v := last.(type) {
+		case nil, *lua.LNilType, lua.LBool, lua.LNumber, lua.LString:
+		case *lua.LTable:
+			if !s.tables[v] && !constant(v) {
+				s.tables[v] = true
+				queue = append(append(queue, v.Metatable), TableOf(v).Array...)
+				for i := range TableOf(v).Keys() {
+					key, value := At(v, i)
+					queue = append(queue, key, value)
+				}
+			}
+		case *lua.LFunction:
+			if v.IsG && !constant(v) {
+				return Shared{}, false
+			}
+			for _, u := range v.Upvalues {
+				if u == nil || !u.IsClosed() {
+					return Shared{}, false
+				} else if !s.upvalues[u] {
+					s.upvalues[u] = true
+					queue = append(queue, u.Value())
+				}
+			}
+		default:
+			return Shared{}, false
+		}
+	}
+	return s, true
+}
+
+// Journal records the contents of shared tables and upvalues before a run first changes them. So the time to undo a run depends only on
+// what it has changed. The zero Journal is ready for use.
+type Journal struct {
+	Shared Shared
+
+	savedTables   map[*lua.LTable]bool
+	savedUpvalues map[*lua.Upvalue]bool
+	undo          []func()
+}
+
+// BeforeChange must be called before each change of a table.
+func (j *Journal) BeforeChange(table *lua.LTable) {
+	if len(j.Shared.tables) > 0 && j.Shared.tables[table] {
+		j.Save(table)
+	}
+}
+
+// Save records a table, whether it is in Shared or not. The table continues with a copy of its contents.
+func (j *Journal) Save(table *lua.LTable) {
+	if !addNew(&j.savedTables, table) {
+		return
+	}
+	t := TableOf(table)
+	before := *t
+	j.undo = append(j.undo, func() { *t = before })
+	t.keys, t.k2i, t.dict, t.strdict = slices.Clone(t.keys), maps.Clone(t.k2i), maps.Clone(t.dict), maps.Clone(t.strdict)
+	if t.Array != nil { // with the same capacity, which may count as memory
+		t.Array = append(make([]lua.LValue, 0, cap(t.Array)), t.Array...)
+	}
+}
+
+// BeforeAssignment must be called before each change of an upvalue.
+func (j *Journal) BeforeAssignment(u *lua.Upvalue) {
+	if j.Shared.upvalues[u] && addNew(&j.savedUpvalues, u) {
+		before := u.Value()
+		j.undo = append(j.undo, func() { u.SetValue(before) })
+	}
+}
+
+// Undo restores what was recorded, and makes j the zero Journal.
+func (j *Journal) Undo() {
+	for _, undo := range j.undo {
+		undo()
+	}
+	*j = Journal{}
+}
+
+// addNew adds a member to a set, which may be nil, and reports whether it is new.
+func addNew[T comparable](set *map[T]bool, member T) bool {
+	if (*set)[member] {
+		return false
+	}
+	if *set == nil {
+		*set = map[T]bool{}
+	}
+	(*set)[member] = true
+	return true
+}

@@ -1,0 +1,169 @@
+package vm
+
+import (
+	"unsafe"
+
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+// The types below give access to unexported fields of gopher-lua, such as the next instruction and the open
+// upvalues. They have the fields of the types of version 1.1.2, in the same order. TestLayout compares them with
+// the real types, so a new version of gopher-lua requires a look at this file.
+
+// State has the layout of lua.LState.
+type State struct {
+	global       *lua.Global
+	Parent       *lua.LState
+	env          *lua.LTable
+	panicking    func(*lua.LState)
+	dead         bool
+	options      lua.Options
+	stop         int32
+	Registry     *Registry
+	stack        [2]unsafe.Pointer // an interface
+	alloc        unsafe.Pointer
+	CurrentFrame *Frame
+	wrapped      bool
+	Upvalues     *Upvalue
+	HasErrorFunc bool
+	MainLoop     func(*lua.LState, *Frame) // runs the current call until the given one returns
+	context      [2]unsafe.Pointer         // an interface
+	cancel       func()
+}
+
+// Registry is the registry: the stack of values of a thread.
+type Registry struct {
+	Array []lua.LValue
+	Top   int
+	_     int               // growBy
+	_     int               // maxSize
+	_     unsafe.Pointer    // alloc
+	_     [2]unsafe.Pointer // an interface
+}
+
+// Frame is an open call.
+type Frame struct {
+	Index     int // in the thread's stack of calls, from the bottom
+	Function  *lua.LFunction
+	Parent    *Frame
+	PC        int // index of the next instruction
+	_         int // base
+	LocalBase int // index of register 0 in the registry
+	_         int // returnBase
+	NArgs     int
+	_         int // nret
+	_         int // tailCalls
+}
+
+// Upvalue is an upvalue, a variable that closures share. While it is open, its value is in the registry.
+type Upvalue struct {
+	Next     *Upvalue // the open one with the next higher index
+	Registry *Registry
+	Index    int
+	value    lua.LValue
+	closed   bool
+}
+
+// Table has the layout of lua.LTable. table.go explains its fields.
+type Table struct {
+	metatable lua.LValue
+	Array     []lua.LValue
+	dict      map[lua.LValue]lua.LValue
+	strdict   map[string]lua.LValue
+	keys      []lua.LValue
+	k2i       map[lua.LValue]int
+}
+
+// StateOf returns the fields of a thread.
+func StateOf(L *lua.LState) *State { return (*State)(unsafe.Pointer(L)) }
+
+// TableOf returns the fields of a table.
+func TableOf(t *lua.LTable) *Table { return (*Table)(unsafe.Pointer(t)) }
+
+// Arguments returns the arguments of the running function in Go. They are valid until it pushes a value.
+func (s *State) Arguments() []lua.LValue {
+	return s.Registry.Array[s.CurrentFrame.LocalBase:s.Registry.Top]
+}
+
+// CloseUpvalues closes the open upvalues whose values are in the registry at an index or after it.
+func (s *State) CloseUpvalues(from int) {
+	link := &s.Upvalues
+	for *link != nil && (*link).Index < from {
+		link = &(*link).Next
+	}
+	open := *link
+	*link = nil
+	for ; open != nil; open = open.Next {
+		(*lua.Upvalue)(unsafe.Pointer(open)).Close()
+	}
+}
+
+// StringOf returns b as a string without copying. b must not be changed any more.
+func StringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// instructions contains gopher-lua's function for each opcode.
+//
+//go:linkname instructions github.com/yuin/gopher-lua.jumpTable
+var instructions [lua.OP_NOP + 1]func(L *lua.LState, inst uint32, base *Frame) int
+
+// Execute lets gopher-lua execute an instruction of the current call, whose PC is behind it already. It reports whether the main
+// loop must end, because the call base has returned or the thread has yielded.
+func Execute(L *lua.LState, inst uint32, base *Frame) bool {
+	return instructions[inst>>26](L, inst, base) == 1
+}
+
+// Store sets the value at an index of the registry, which it enlarges if necessary.
+func Store(L *lua.LState, index int, v lua.LValue) {
+	r := StateOf(L).Registry
+	if index >= len(r.Array) {
+		f := StateOf(L).CurrentFrame
+		L.Insert(v, index-f.LocalBase+1) // above the top, this moves nothing
+		return
+	}
+	r.Array[index], r.Top = v, max(r.Top, index+1)
+}
+
+// Numbers converts numbers to values with one allocation for many. The zero Numbers is ready for use.
+type Numbers struct {
+	block *[numbersPerBlock]lua.LNumber
+	free  uint
+}
+
+// numbersPerBlock is small, because one reachable number keeps its whole block in memory.
+const numbersPerBlock = 32
+
+// Value returns lua.LValue(f).
+func (n *Numbers) Value(f lua.LNumber) lua.LValue {
+	if n.free == 0 {
+		n.block, n.free = new([numbersPerBlock]lua.LNumber), numbersPerBlock
+	}
+	n.free--
+	p := &n.block[n.free%numbersPerBlock]
+	*p = f
+	return pointTo(lua.LNumber(0), unsafe.Pointer(p))
+}
+
+// pointTo returns the value at p, which has the type of v and never changes. An interface is a type and a pointer to the value.
+func pointTo(v lua.LValue, p unsafe.Pointer) lua.LValue {
+	(*[2]unsafe.Pointer)(unsafe.Pointer(&v))[1] = p
+	return v
+}
+
+// Copy returns a copy of text. A very long one does not hold up other goroutines.
+func Copy[T string | []byte](text T) string { return StringOf(bigcopy.Append(nil, text)) }
+
+// NewString returns a Copy of text as a value. A short one takes one allocation instead of two.
+func NewString[T string | []byte](text T) lua.LValue {
+	type short struct {
+		lua.LString
+		bytes [16]byte
+	}
+	if len(text) > len(short{}.bytes) {
+		return lua.LString(Copy(text))
+	}
+	s := new(short)
+	s.LString = lua.LString(StringOf(s.bytes[:copy(s.bytes[:], text)]))
+	return pointTo(lua.LString(""), unsafe.Pointer(s))
+}
