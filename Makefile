@@ -241,6 +241,7 @@ bench: build ## what docs/reference/performance.md reports, beside redis-server:
 	$(GO) run ./cmd/bench memory redis-none,redraft-one
 	$(GO) run ./cmd/bench -rounds 5 files redis-none,redraft-one
 	$(GO) run ./cmd/bench -rounds 5 latency redis-none,redis-always,redraft-one
+	$(GO) run ./cmd/bench sizes redis-none,redraft-one,redraft
 	$(GO) run ./cmd/bench failover redraft
 	$(GO) run ./cmd/bench restart redraft
 	$(GO) run ./cmd/bench -rounds 1 join redraft

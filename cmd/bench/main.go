@@ -1,7 +1,7 @@
 // Command bench compares redraft with redis-server, or one build of redraft with another, on one machine.
 //
 //	bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
-//	bench [flags] memory|node-memory|files|latency SYSTEM,SYSTEM[,…]
+//	bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
 //	bench [flags] restart|failover|join|idle SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Since load and servers share the processors, only
@@ -41,10 +41,10 @@ func run(args []string) error {
 	flags.StringVar(&o.binary, "redraft", "bin/redraft", "the program to measure")
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
-	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 1000000 otherwise")
+	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 10000000 for sizes, 1000000 otherwise")
 	flags.DurationVar(&o.rtt, "rtt", 0, "time that a proxy adds to each round trip between two nodes; clients are not delayed")
 	flags.Usage = func() {
-		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory|node-memory|files|latency SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
+		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
 		flags.PrintDefaults()
 		fmt.Fprintf(os.Stderr, "\nsystems, of which redraft's can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
 	}
@@ -70,6 +70,8 @@ func run(args []string) error {
 	if o.keys == 0 {
 		if o.keys = 1_000_000; what == "throughput" {
 			o.keys = 100_000
+		} else if what == "sizes" {
+			o.keys = fullKeys
 		}
 	}
 	switch what {
@@ -83,6 +85,8 @@ func run(args []string) error {
 		return files(&o, systems)
 	case "latency":
 		return latency(&o, systems)
+	case "sizes":
+		return sizes(&o, systems)
 	case "restart":
 		return onOneSystem(&o, systems[0], measureRestart)
 	case "failover":
