@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strconv"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/replication"
-	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -28,6 +28,10 @@ func (st *state) snapshotFormat() uint64 {
 	}
 	return 1 + st.Level
 }
+
+// longestString is the limit for the strings of a file: there is none. With a larger proto-max-bulk-len a value can have any length, and a
+// node must be able to read what it has written. A false length costs no memory, because the reader allocates as the bytes arrive.
+const longestString = math.MaxInt
 
 // redisVersion is the version of Redis with whose replies and RDB files the machine is compatible.
 const redisVersion = "7.0.15"
@@ -77,8 +81,7 @@ func (m *Machine) Restore(r io.Reader) error {
 
 // readState reads a snapshot. It keeps keys that have expired, because only entries of the log delete them.
 func readState(in io.Reader) (*state, error) {
-	const longest = 2 * listpack.MaxSize // a listpack of the largest entry of a stream, with room to spare
-	rd := snapshot.NewReader(in, snapshot.Limits{String: longest})
+	rd := snapshot.NewReader(in, snapshot.Limits{String: longestString})
 	st := newState()
 	db := 0
 	var last []byte // the key that was read last

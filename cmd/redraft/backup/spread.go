@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -57,7 +58,7 @@ type part struct {
 func readHead(r io.Reader) (p *part, err error) {
 	p = &part{owned: slots.All()}
 	p.source.Reader = r
-	p.in = snapshot.NewReader(&p.source, snapshot.Limits{String: 1 << 32})
+	p.in = snapshot.NewReader(&p.source, snapshot.Limits{String: math.MaxInt})
 	for {
 		if p.next, err = p.in.Next(); err != nil || p.next.Op != snapshot.OpAux {
 			return p, err
