@@ -32,7 +32,7 @@ func TestReadsDuringInstall(t *testing.T) {
 			c.send("multi", "llen k", "exec")
 			c.expectReplies("+OK", "+QUEUED", loading)
 		}
-		for _, read := range []string{"dbsize"} { // a library may repeat the whole pipeline
+		for _, read := range []string{"dbsize", "eval_ro return(1) 0"} { // a library may repeat the whole pipeline
 			c.send(read, "incr n")
 			c.expectReplies(loading, loading)
 		}

@@ -144,7 +144,8 @@ func (c *Call) answer(reply []byte) {
 	if len(reply) == 0 || reply[0] != '-' {
 		return
 	}
-	if text := output.ErrorText(reply); errs.IsOutcome(text) || errs.IsShortage(text) && c.kind != scriptKind {
+	text := output.ErrorText(reply)
+	if errs.IsOutcome(text) || errs.IsShortage(text) && c.kind != scriptKind || text == errs.Loading && !c.has(logged) {
 		c.fail(text)
 	}
 }
