@@ -28,6 +28,7 @@ type nodeStatus struct {
 	sentinelPort   uint64 // Options.SentinelPort
 	agreedTime     int64  // in ms since the epoch; 0 if it does not know it. See memberClocks.agreedTime
 	logTime        int64  // the same for memberClocks.latestLogTime. Only group 0 reports it
+	dataLimit      int64  // Options.DataLimit
 }
 
 const (
@@ -70,11 +71,15 @@ func (s *nodeStatus) encode() []byte {
 	b = binary.AppendUvarint(b, s.featureLevel)
 	skipped := strings.Join(s.skipped, " ")
 	b = append(binary.AppendUvarint(b, uint64(len(skipped))), skipped...)
-	if s.sentinelPort == 0 && s.agreedTime == 0 && s.logTime == 0 {
+	if s.sentinelPort == 0 && s.agreedTime == 0 && s.logTime == 0 && s.dataLimit == 0 {
 		return s.space.Append(b)
 	}
 	b = binary.AppendUvarint(s.space.OrUnlimited().Append(b), s.sentinelPort)
-	return binary.AppendVarint(binary.AppendVarint(b, s.agreedTime), s.logTime)
+	b = binary.AppendVarint(binary.AppendVarint(b, s.agreedTime), s.logTime)
+	if s.dataLimit == 0 {
+		return b
+	}
+	return binary.AppendVarint(b, s.dataLimit)
 }
 
 // errNoStatus stands for the empty answer of a node that is about to begin a cluster; see package recall. It counts as a refusal.
@@ -122,9 +127,11 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	if port <= math.MaxUint16 {
 		s.sentinelPort = port
 	}
-	rest = rest[n:]
-	if s.agreedTime, n = binary.Varint(rest); n > 0 {
-		s.logTime, _ = binary.Varint(rest[n:])
+	for _, field := range []*int64{&s.agreedTime, &s.logTime, &s.dataLimit} {
+		rest = rest[n:]
+		if *field, n = binary.Varint(rest); n <= 0 {
+			break
+		}
 	}
 	return s, nil
 }
@@ -166,5 +173,6 @@ func (g *group) ownStatus(caller string) *nodeStatus {
 		sentinelPort:   uint64(g.options.SentinelPort),
 		agreedTime:     g.node.clocks.agreedTime(),
 		logTime:        logTime,
+		dataLimit:      g.options.DataLimit(g.number),
 	}
 }

@@ -57,6 +57,9 @@ type Options struct {
 	// DataBytes returns about how large the Machine's next snapshot would be at most, in bytes. nil: it is taken to be as large
 	// as the last one and the log since then.
 	DataBytes func() int64
+	// DataLimit returns up to which result of DataBytes this node has memory for a group; 0 for no limit. The leader learns that once a
+	// second; see Node.DataLimit. It must not wait. nil: there is no limit.
+	DataLimit func(group int) int64
 	// VerifySnapshot reads a snapshot that another node has sent to its end, and returns an error if it is damaged. It does not
 	// change the Machine. nil: such snapshots are not verified.
 	VerifySnapshot func(io.Reader) error
@@ -287,6 +290,9 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.OnLogWrite == nil {
 		o.OnLogWrite = func(time.Duration) {}
+	}
+	if o.DataLimit == nil {
+		o.DataLimit = func(int) int64 { return 0 }
 	}
 	if o.IsSpread == nil {
 		o.IsSpread = func() bool { return false }

@@ -57,8 +57,7 @@ func (m *Machine) Tidy(cells int) (more bool) {
 	defer m.mu.Unlock()
 	for _, db := range m.state.Databases {
 		m.lazyFreed += uint64(db.FreeSome(cells))
-		db.Defragment(min(cells, defragPerEntry*8))
-		more = more || db.Unfreed() > 0
+		more = db.Compact(min(cells, defragPerEntry*8)) || more || db.Unfreed() > 0
 	}
 	m.measure()
 	return more

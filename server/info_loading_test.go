@@ -8,7 +8,7 @@ import (
 )
 
 // wantInfo checks fields of INFO. An empty value means that the field must be missing.
-func wantInfo(t *testing.T, got, want map[string]string) {
+func wantInfo(t testing.TB, got, want map[string]string) {
 	t.Helper()
 	for name, value := range want {
 		if got[name] != value {

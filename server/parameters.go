@@ -33,6 +33,7 @@ func (s *Server) registerParameters(c *config.Config) {
 	c.OnChange("latency-tracking", s.node.Stats.ApplyLatencyTracking)
 	c.OnChange("latency-tracking-info-percentiles", s.node.Stats.ApplyPercentiles)
 
+	c.OnChange("cgroup-memory-percent", s.node.Memory.ApplyPercent)
 	c.OnChange("max-log-bytes", s.node.ApplyMaxLog)
 	c.OnChange("repl-backlog-size", s.node.ApplyBacklog)
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"runtime"
 	"runtime/metrics"
@@ -70,7 +71,10 @@ type Options struct {
 	Fatal func(error)
 	// SharedProcess says that the process also runs other things, such as a host program or other nodes. The heap that is in use at New
 	// then does not count as used memory, so maxmemory limits only this node's data and the buffers of its clients.
+	// The server also leaves the garbage collector and the limit of the cgroup to the program.
 	SharedProcess bool
+
+	systemRoot fs.FS // has /proc and the cgroups; nil except in tests
 }
 
 // Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
@@ -151,6 +155,7 @@ func (s *Server) prepareNode() {
 	findSession := func(id uint64) tracking.Session { return s.sessions.Receiver(id) } // s.sessions is set later
 	node.Tracking = tracking.New(tracking.Config{Log: node.Log, Session: findSession, Local: node.LocalAuthor})
 	s.groups = groups.NewSet(node)
+	node.Memory = newMemoryMonitor(s.options, s.groups.UsedMemory)
 	s.leaders = leaders.NewView(node, s.groups)
 	s.health = &health.Checker{Node: node, Groups: s.groups, Leaders: s.leaders}
 	s.limits = clientLimits{node: node, peerFiles: s.options.PeerFiles}

@@ -29,6 +29,9 @@ func (s *Server) newMigrator() *migrator.Migrator {
 			return s.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false)
 		},
 		Propose: func(ctx context.Context, item []byte, out reply.Sink) error {
+			if err := s.groups.Root.Capacity.Err(); err != nil && s.node.Machine.NeedsSpace(item) {
+				return err
+			}
 			_, err := s.node.Cluster().Propose(ctx, core.RootGroup, [][]byte{item}, []any{out})
 			return err
 		},

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -17,15 +18,17 @@ const (
 
 // tickState is what one run of the periodic work keeps for the next one.
 type tickState struct {
-	lastSecond        int64 // the Unix time of the last run of the work that is done once a second
-	ticksSinceRemoval int   // see noteRemoval
-	checkedRDBVersion bool  // see checkRDBVersion
+	lastSecond        int64       // the Unix time of the last run of the work that is done once a second
+	ticksSinceRemoval int         // see noteRemoval
+	checkedRDBVersion bool        // see checkRDBVersion
+	releasing         atomic.Bool // memory is being returned to the system
 }
 
 // tick updates the coarse clock and does the periodic work, until the server closes.
 func (s *Server) tick() {
 	timer := time.NewTimer(tickEvery)
 	defer timer.Stop()
+	defer s.node.Memory.SetPercent(0) // the process may go on without this server
 	var state tickState
 	for {
 		select {
@@ -60,8 +63,12 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.families.info.MeasureMigration()
 	for _, g := range s.groups.HostedGroups() {
 		g.Eviction.Check(now)
+		g.Capacity.Check(now)
 		moreToFree, hasRemoteWaiters := g.Tidy(now.Add(tickEvery/4)), g.LookAfterWaiters()
 		busy = busy || moreToFree || hasRemoteWaiters
+	}
+	if s.node.Memory.Check() {
+		s.node.StartTask(&state.releasing, s.node.Memory.Release)
 	}
 	s.noteRemoval(&state.ticksSinceRemoval)
 	s.families.cluster.ProposeClaim()

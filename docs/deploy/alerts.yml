@@ -91,8 +91,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its machine's memory."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its machine's or container's memory."
           description: Set or lower maxmemory, delete keys, or give the machines more memory.
+
+      - alert: RedraftMemoryFull
+        expr: max_over_time(redraft_memory_writes_refused[5m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.job }} refuses writes, because a container or a database is nearly full."
+          description: Delete keys, or give the nodes more memory. The leader's log names the limit.
 
       - alert: RedraftSnapshotFailing
         expr: redraft_snapshot_failing == 1

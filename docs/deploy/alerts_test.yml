@@ -151,6 +151,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="RedraftMachineMemoryShort", job="redraft", instance="a"}', value: 1}
 
+  - name: Near the limit of a container, writes are refused on and off.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_memory_writes_refused{job="redraft", instance="a"}', values: 0x17 1 0 0}
+      - {series: 'redraft_memory_writes_refused{job="redraft", instance="b"}', values: 1x5 0x20}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftMemoryFull", job="redraft", instance="a"}', value: 1}
+
   - name: Failures that last raise alerts. Those that have just begun do not.
     interval: 1m
     input_series:

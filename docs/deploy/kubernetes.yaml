@@ -111,6 +111,8 @@ spec:
             - --announce-host=$(POD_NAME).redraft-nodes.$(POD_NAMESPACE).svc
             - --bind=0.0.0.0
             - --http-port=9121
+            # About 70 % of the memory limit below. Once the cluster exists, change it with CONFIG SET.
+            - --maxmemory=700mb
           env:
             - name: POD_NAME
               valueFrom:
@@ -150,6 +152,8 @@ spec:
           resources:
             requests:
               cpu: 500m
+              memory: 1Gi
+            limits:
               memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false

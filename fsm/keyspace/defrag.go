@@ -15,6 +15,10 @@ const defragBatch = 64
 type defragCursor struct {
 	position        // of the key
 	inside   uint32 // the fragment in the large value of that key, 0 to begin with the value
+
+	// For Compact.
+	slotsLeft int   // of the pass that is due
+	unused    int64 // the least unused memory since that pass became due, in bytes
 }
 
 // Fragmented reports whether so much memory is unused that records are worth moving.
@@ -27,6 +31,8 @@ func (db *Database) Fragmented() bool {
 // about limit cells, beginning where the last call ended. It does nothing unless much memory is unused. Nobody can tell where a
 // record is. While there is a view, nothing moves.
 func (db *Database) Defragment(limit int) {
+	st := db.mem.Arena.Stats()
+	db.defrag.unused = min(db.defrag.unused, st.Mapped-st.Live)
 	if !db.Fragmented() {
 		return
 	}
@@ -39,9 +45,23 @@ func (db *Database) Defragment(limit int) {
 	}
 }
 
+// Compact is Defragment for a caller that has time. It reports whether it should be called again soon: after many deletions, one pass over
+// all keys is due. More would not help, although the database may still be Fragmented.
+func (db *Database) Compact(limit int) (more bool) {
+	if !db.Fragmented() || len(db.slots) == 0 {
+		return false
+	}
+	if st, c := db.mem.Arena.Stats(), &db.defrag; st.Mapped-st.Live >= c.unused+st.Live/8+defragSlack {
+		c.unused, c.slotsLeft = st.Mapped-st.Live, slotCount+1
+	}
+	db.Defragment(limit)
+	return db.defrag.slotsLeft > 0
+}
+
 // nextSlot moves the cursor to the next hash slot.
 func (db *Database) nextSlot() {
-	db.defrag = defragCursor{position: position{slot: (db.defrag.slot + 1) % slotCount}}
+	c := &db.defrag
+	c.position, c.inside, c.slotsLeft = position{slot: (c.slot + 1) % slotCount}, 0, max(0, c.slotsLeft-1)
 }
 
 // defragSlot continues in the cursor's slot and returns how many cells it has looked at.

@@ -75,6 +75,8 @@ func clientParameters() []*parameter.Spec {
 		{Name: "client-output-buffer-limit", Default: defaultOutputLimits, Flags: parameter.Partial, Check: checkOutputLimits,
 			Usage: "class hard soft seconds",
 			Help:  "output in bytes above which a client of a class (normal, replica, pubsub) is disconnected: at once above the hard limit, after some seconds above the soft limit; 0 for no limit"},
+		{Name: "cgroup-memory-percent", Kind: parameter.Int, Default: "90", Max: 100, Usage: "percent",
+			Help: "share of the memory limit of this node's cgroup or container above which writes get OOM; 0 ignores that limit"},
 		{Name: "maxmemory-clients", Default: "0", Check: checkClientMemory, Usage: "bytes or percent",
 			Help: "memory of all clients of this node, in bytes or percent of maxmemory, above which the largest are disconnected; 0 for no limit"},
 		{Name: "client-query-buffer-limit", Kind: parameter.Memory, Default: "1073741824", Min: 1 << 20, Max: max64, Usage: "bytes",

@@ -26,8 +26,9 @@ type member struct {
 }
 
 var (
-	_ server.Cluster = (*member)(nil)
-	_ server.Poller  = (*member)(nil)
+	_ server.Cluster   = (*member)(nil)
+	_ server.Poller    = (*member)(nil)
+	_ core.DataLimiter = (*member)(nil)
 )
 
 func newMember(n *cluster.Node) *member {

@@ -51,6 +51,7 @@ type Network interface {
 // Process is for a program that is nothing but one node, such as the command redraft. Every field may be empty.
 type Process struct {
 	// Exclusive says that the node has the process to itself. Then the heap that is in use at its start counts towards maxmemory.
+	// The node also returns unused memory to the system, and keeps the process within the limit of its cgroup.
 	Exclusive bool
 
 	Version    string // for INFO and the log

@@ -157,8 +157,14 @@ func dataMetrics() []metric {
 			func(s *sample) int64 { return s.DataMemory }),
 		number(gauge, "memory_max_bytes", "The parameter maxmemory; 0 for no limit.",
 			func(s *sample) int64 { return s.MaxMemory }),
-		number(gauge, "memory_system_bytes", "The memory of the machine. A container may have less.",
+		number(gauge, "memory_system_bytes", "The memory of the machine, or the limit of the cgroup if that is less.",
 			func(s *sample) int64 { return s.SystemMemory }),
+		number(gauge, "memory_cgroup_limit_bytes", "The memory limit of the node's cgroup or container; 0 for none.",
+			func(s *sample) int64 { return s.Capacity.CgroupLimit }),
+		number(gauge, "memory_cgroup_used_bytes", "What counts towards that limit, without the page cache and garbage.",
+			func(s *sample) int64 { return s.Capacity.CgroupUsed }),
+		boolean("memory_writes_refused", "1 while this node leads, and refuses writes because a voter's cgroup or a database is nearly full.",
+			func(s *sample) bool { return s.Capacity.WritesRefused }),
 	}
 }
 

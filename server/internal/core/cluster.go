@@ -186,3 +186,9 @@ type Poller interface {
 	// an id. Otherwise it says why not when ctx ends. If the error has a method Summary() string, that names no node.
 	CheckWithout(ctx context.Context, group int, ids []string, id string) error
 }
+
+// A DataLimiter is a Cluster whose members tell the leader how much memory they have for the data.
+type DataLimiter interface {
+	// DataLimit returns the smallest limit of the other voters of a group that this node leads, and who has it; 0 if there is none.
+	DataLimit(group int) (bytes int64, voter string)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/procmem"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/pubsub/peers"
 	"github.com/redraftdb/redraft/server/running"
@@ -30,6 +31,7 @@ type Node struct {
 	Settings    Settings
 	ClusterMode *ClusterMode // nil without cluster-enabled
 	Stats       Stats
+	Memory      *procmem.Monitor
 
 	ID          string      // set before Attach
 	Incarnation uint64      // set before Attach; new at each start of the node

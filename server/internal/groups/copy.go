@@ -20,6 +20,7 @@ type Copy struct {
 	Ctx     context.Context // ends when the node gives up its copy, or the server closes
 	cancel  context.CancelFunc
 
+	Capacity      Capacity
 	Eviction      *maxmemory.Evictor
 	Acknowledged  Acknowledged
 	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to Acknowledged

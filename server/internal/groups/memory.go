@@ -46,8 +46,12 @@ func (g *Copy) memoryLeft(limit int64) (growth, free int64) {
 	return free, free
 }
 
-// OverMemory reports whether a member of the group exceeds maxmemory. Unless the cluster is spread, this node stands for all.
+// OverMemory reports whether a member of the group exceeds maxmemory, or the group is at capacity. For maxmemory this node stands for all,
+// unless the cluster is spread.
 func (g *Copy) OverMemory() bool {
+	if g.Capacity.Reached() {
+		return true
+	}
 	limit := g.Machine.MaxMemory()
 	if limit == 0 {
 		return false
@@ -58,7 +62,7 @@ func (g *Copy) OverMemory() bool {
 
 // MakeRoom evicts keys while the group exceeds its share. It reports whether the group may take writes that need memory.
 func (g *Copy) MakeRoom(ctx context.Context) bool {
-	if !g.Eviction.MakeRoom(ctx) {
+	if !g.Eviction.MakeRoom(ctx) || g.Capacity.Reached() {
 		return false
 	}
 	limit := g.Machine.MaxMemory()

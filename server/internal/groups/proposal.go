@@ -159,5 +159,6 @@ func (p *Proposal) answer(ctx context.Context) forward.Answer {
 
 // IsShort reports whether this node leads the group, and is likely to refuse writes for lack of replicas, memory or disk space.
 func (g *Copy) IsShort() bool {
-	return g.Leads() && (g.DisksFull() || g.TooFewReplicas() || g.OverMemory() && g.Machine.EvictionPolicy() == eviction.NoEviction)
+	return g.Leads() && (g.DisksFull() || g.TooFewReplicas() || g.Capacity.Reached() ||
+		g.OverMemory() && g.Machine.EvictionPolicy() == eviction.NoEviction)
 }

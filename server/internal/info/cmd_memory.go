@@ -127,8 +127,8 @@ type finding struct {
 func findings() []finding {
 	return []finding{
 		{func(m *memory, _, _ int64) bool { return core.Fraction(m.peak, m.used) > 1.5 },
-			"Peak: at its peak this node used more than one and a half times what it uses now. The runtime gives such memory back " +
-				"to the system after some minutes; MEMORY PURGE has it do that at once."},
+			"Peak: at its peak this node used more than one and a half times what it uses now. The node gives most such memory back " +
+				"to the system within seconds; MEMORY PURGE gives back the rest."},
 		{func(m *memory, _, _ int64) bool { return core.Fraction(m.resident, m.used) > 1.4 },
 			"Resident: the system counts over 1.4 times what is in use. Garbage that is not collected yet counts there, and gaps " +
 				"between live cells: there are many after deletions, and while a snapshot is written."},
@@ -139,7 +139,7 @@ func findings() []finding {
 			"Clients: connections take over 200 KB each on the average. CLIENT LIST shows those that do not read their replies " +
 				"or send very long commands."},
 		{func(m *memory, _, limit int64) bool { return limit > m.total },
-			"Limit: maxmemory is more than this machine has, so the system ends the process before anything is evicted."},
+			"Limit: maxmemory is more than this machine or container has, so memory runs out before anything is evicted."},
 		{func(m *memory, _, limit int64) bool { return limit > 0 && m.used-m.use.Pending > limit },
 			"Full: more is in use than maxmemory allows. Keys are being evicted, or, where the policy finds none that may go, " +
 				"writes refused."},

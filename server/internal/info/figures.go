@@ -29,6 +29,7 @@ type Figures struct {
 	Hits, Misses, Expired, Evicted uint64 // keys; 0 until Ready, so that entries replayed at the start do not count
 	UsedMemory, DataMemory         int64  // bytes: used_memory and used_memory_dataset
 	MaxMemory, SystemMemory        int64  // bytes: maxmemory and total_system_memory
+	Capacity                       CapacityFigures
 	FeatureLevel                   uint64
 
 	Clients, BlockedClients, MaxClients int64  // Clients includes Redis servers that are replicas
@@ -45,6 +46,12 @@ type Figures struct {
 	Spread  *SpreadFigures // nil unless the cluster is spread
 }
 
+// CapacityFigures describe the limits of memory other than maxmemory.
+type CapacityFigures struct {
+	CgroupLimit, CgroupUsed int64 // bytes: cgroup_memory_limit and cgroup_memory_used
+	WritesRefused           bool  // memory_writes_refused
+}
+
 // CommandFigures are the counters of one command or subcommand.
 type CommandFigures struct {
 	Name                    string // as in INFO commandstats
@@ -59,7 +66,8 @@ func (rep *Reporter) Figures(machine MachineFigures) Figures {
 	memory := rep.readMemory(machine.Stats)
 	f := Figures{
 		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: rep.Node.Machine.MaxMemory(), SystemMemory: memory.total,
-		Clients: int64(rep.Sessions.Len()), BlockedClients: rep.Sessions.Blocked(), MaxClients: rep.Node.Config.Int("maxclients"),
+		Capacity: CapacityFigures{memory.cgroupLimit, memory.cgroupUsed, rep.Groups.RefusesAtCapacity()},
+		Clients:  int64(rep.Sessions.Len()), BlockedClients: rep.Sessions.Blocked(), MaxClients: rep.Node.Config.Int("maxclients"),
 		Accepted: rep.Node.Stats.Connections.Load(), Rejected: rep.Node.Stats.Rejected.Load(),
 		Received: rep.Node.Stats.NetIn.Load(), Sent: rep.Node.Stats.NetOut.Load(),
 		Commands: rep.commandFigures(), Errors: maps.Collect(rep.Node.Stats.Errors.ByKind()),

@@ -31,7 +31,7 @@ func memoryFields() []field {
 	less := func(a, b func(m *memory) int64) func(m *memory) int64 {
 		return func(m *memory) int64 { return a(m) - b(m) }
 	}
-	return []field{
+	return append([]field{
 		number("used_memory", used),
 		legible("used_memory_human", used),
 		number("used_memory_rss", resident),
@@ -83,5 +83,14 @@ func memoryFields() []field {
 		none("active_defrag_running"),
 		{"lazyfree_pending_objects", func(v *view) string { return decimalOf(v.machine.LazyPending) }},
 		{"lazyfreed_objects", func(v *view) string { return decimalOf(v.since.LazyFreed) }},
+	}, capacityFields()...)
+}
+
+// capacityFields returns the fields about limits other than maxmemory, which Redis does not have.
+func capacityFields() []field {
+	return []field{
+		{"cgroup_memory_limit", func(v *view) string { return decimalOf(v.memory.cgroupLimit) }},
+		{"cgroup_memory_used", func(v *view) string { return decimalOf(v.memory.cgroupUsed) }},
+		{"memory_writes_refused", func(v *view) string { return yesNo(v.reporter.Groups.RefusesAtCapacity()) }},
 	}
 }

@@ -20,7 +20,9 @@ type memory struct {
 	active    int64 // spans of the Go heap that contain objects
 	mapped    int64 // held by the Go runtime, without what it has returned to the system
 	resident  int64 // the resident set size of the process
-	total     int64 // the memory of the computer
+	total     int64 // the memory of the computer, or cgroupLimit if that is less
+
+	cgroupLimit, cgroupUsed int64 // see procmem.Monitor.Usage
 }
 
 // readMemory returns the current figures.
@@ -40,6 +42,9 @@ func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	m.allocated, m.active, m.mapped = at(0), at(0)+at(1), at(2)-at(3)
 	resident, total := systemMemory()
 	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // without a figure from the system, an estimate
+	if m.cgroupLimit, m.cgroupUsed = rep.Node.Memory.Usage(); m.cgroupLimit > 0 {
+		m.total = min(m.cgroupLimit, cmp.Or(total, m.cgroupLimit))
+	}
 	return m
 }
 

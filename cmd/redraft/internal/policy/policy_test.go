@@ -145,6 +145,8 @@ func serverImports() map[string][]string {
 	return map[string][]string{
 		"server/identity/authority": nil,
 		"server/identity":           nil,
+		"server/internal/cgroup":    nil,
+		"server/internal/procmem":   {"server/internal/cgroup"},
 		"server/internal/dial":      nil,
 		"server/internal/pump":      nil,
 		"server/socket":             nil,
@@ -184,7 +186,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/bigbuf":   {"snapshot/bigcopy"},
 		"server/internal/output":   {"fsm", "server/resp", "server/internal/bigbuf", "snapshot/bigcopy"},
 		"server/internal/commands": {"fsm", "fsm/command", "server/stats"},
-		"server/internal/core": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
+		"server/internal/core": {"server/internal/procmem", "cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
 			"fsm/logitem", "server/config", "server/consistency", "server/controller", "server/internal/commands", "server/internal/errs",
 			"server/pubsub", "server/pubsub/peers", "server/resp", "server/running", "server/stats", "server/topology",
 			"server/tracking"},

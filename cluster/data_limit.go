@@ -1,0 +1,21 @@
+package cluster
+
+import "time"
+
+// DataLimit returns the smallest result of Options.DataLimit that the other voters of a group have reported in the last seconds, and the
+// name of that voter for the log. It returns 0 if none has reported a limit, or if this node does not lead.
+//
+// Members without a vote do not count, because the group does not depend on them.
+func (n *Node) DataLimit(number int) (bytes int64, voter string) {
+	g, err := n.group(number)
+	if err != nil || g.leadership.Load() == nil {
+		return 0, ""
+	}
+	for _, v := range g.members.voters() {
+		s, ok := g.peers.last(string(v.ID))
+		if ok && v.ID != n.raftID() && time.Since(s.requestedAt) <= maxReportAge && s.dataLimit > 0 && (bytes == 0 || s.dataLimit < bytes) {
+			bytes, voter = s.dataLimit, g.names.ofID(string(v.ID))
+		}
+	}
+	return bytes, voter
+}

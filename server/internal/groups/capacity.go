@@ -1,0 +1,94 @@
+package groups
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// Besides maxmemory there are limits at which a node would end: that of its cgroup, and the size of a database. All members have the same
+// data, so they would end at the same entry, and again after each restart. A group is at capacity when its leader or any other voter is
+// near such a limit. The leader then refuses writes as it does under noeviction. It evicts nothing for this reason.
+
+// calmAfter is for how long a group must not be at capacity before the log says so. Near a limit, that changes with each delete.
+const calmAfter = 30 * time.Second
+
+// Capacity says whether a group is at capacity. Any goroutine may call Reached and Err.
+type Capacity struct {
+	copy    *Copy
+	voters  atomic.Pointer[voterLimit] // nil if there is none
+	reached time.Time                  // when the group was last at capacity; zero if the log has reported the end
+}
+
+// voterLimit is the result of core.DataLimiter.DataLimit.
+type voterLimit struct {
+	bytes int64
+	name  string
+}
+
+func (l *voterLimit) exceededBy(used int64) bool { return l != nil && used > l.bytes }
+
+// Reached reports whether this node is near a limit other than maxmemory or, if it leads, another voter is.
+func (c *Capacity) Reached() bool {
+	g := c.copy
+	return c.voters.Load().exceededBy(g.Machine.Used()) || g.node.Memory.Short()
+}
+
+// Err returns an error that names the limit and the size if the group is at capacity, and otherwise nil.
+func (c *Capacity) Err() error {
+	g := c.copy
+	switch voter, used := c.voters.Load(), g.Machine.Used(); {
+	case g.node.Memory.Short():
+		limit, needed := g.node.Memory.Usage()
+		return fmt.Errorf("this node needs %d bytes of memory, and the limit of its cgroup is %d", needed, limit)
+	case voter.exceededBy(used):
+		return fmt.Errorf("the data take %d bytes of memory, and %s has room for %d", used, voter.name, voter.bytes)
+	}
+	return nil
+}
+
+// DataLimit returns how large this node's copy of a group may get, in bytes as Machine.Used counts them; 0 if that is unknown.
+// Unlike the room that is left, that does not depend on how far the copy lags.
+func (s *Set) DataLimit(number int) (bytes int64) {
+	g := s.CopyOf(number)
+	if g == nil || !g.Machine.WithData(func() { bytes = max(1, g.Machine.Used()+s.node.Memory.Room()) }) {
+		return 0
+	}
+	return bytes
+}
+
+// RefusesAtCapacity reports whether this node leads a group that is at capacity.
+func (s *Set) RefusesAtCapacity() bool {
+	for _, g := range s.HostedGroups() {
+		if g.Leads() && g.Capacity.Reached() {
+			return true
+		}
+	}
+	return false
+}
+
+// Check takes over the limits that the voters have reported, and logs when the refusal of writes begins and ends. Only the server's
+// tick calls it.
+func (c *Capacity) Check(now time.Time) {
+	g := c.copy
+	var voters *voterLimit
+	if cluster, ok := g.node.Cluster().(core.DataLimiter); ok {
+		if bytes, name := cluster.DataLimit(g.Number); bytes > 0 {
+			voters = &voterLimit{bytes, name}
+		}
+	}
+	c.voters.Store(voters)
+	switch err, reached := c.Err(), &c.reached; {
+	case err != nil && g.Leads():
+		if reached.IsZero() {
+			g.node.Log.Warn("memory is nearly full: writes that need more get OOM. Delete data, or give the nodes more memory",
+				"group", g.Number, "reason", err)
+		}
+		*reached = now
+	case !reached.IsZero() && now.Sub(*reached) >= calmAfter:
+		g.node.Log.Info("this node no longer refuses writes for lack of memory", "group", g.Number)
+		*reached = time.Time{}
+	}
+}

@@ -1,0 +1,204 @@
+// Package procmem watches the memory of the process. It returns unused memory to the system, and finds out how much room is left below
+// the limit of the cgroup, at which the kernel would kill the process.
+//
+// Unlike maxmemory, that limit concerns all memory, so it is measured. The needed memory is what the cgroup uses, without the page cache
+// and without what a garbage collection would free:
+//
+//  1. What is used outside Go's runtime, as by other processes, comes from the cgroup, once a second.
+//  2. The live objects are those that the last collection has found, plus the change of the counted memory (Config.Counted) since then.
+//     So a write or a delete counts at once.
+//  3. The room is what the needed memory may grow by until it reaches a percentage of the limit. While there is none, the garbage is
+//     collected about once a second, so that the estimate of step 2 is right.
+//  4. Go's soft memory limit is halfway between that percentage and the limit, so that garbage does not fill the rest.
+package procmem
+
+import (
+	"math"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/server/internal/cgroup"
+)
+
+// Unlimited is the room if there is no limit. A size can be added to it without overflow.
+const Unlimited = math.MaxInt64 / 2
+
+const (
+	readEvery      = time.Second           // how often the cgroup is read if it has a limit
+	lookEvery      = 10 * time.Second      // and if it has none
+	recheckAfter   = 10 * time.Millisecond // for how long Short relies on a measurement that has found no room
+	softLimitSteps = 128                   // the soft limit changes in such parts of the limit, because each change stops the world
+)
+
+// Config connects a Monitor to its server. Any goroutine may call the functions.
+type Config struct {
+	Cgroup func() cgroup.Memory
+	// Counted returns the memory that maxmemory limits, in bytes. It must be cheap.
+	Counted func() int64
+	// Shared says that the process belongs to another program. The Monitor then only reads the cgroup: it leaves the garbage collector
+	// alone, and the room is Unlimited.
+	Shared bool
+}
+
+// A Monitor watches the memory of the process. Its methods may be called from any goroutine.
+type Monitor struct {
+	c       Config
+	gc      collector
+	ceiling atomic.Int64 // the counted memory at which there is no room, by the last measurement
+
+	mu       sync.Mutex
+	percent  int64 // see SetPercent
+	limit    int64 // of the cgroup; 0 for none
+	outside  int64 // what the cgroup uses outside Go's runtime
+	nextRead time.Time
+	last     measurement
+	schedule schedule
+
+	softLimit, givenSoftLimit int64 // the present one, and that of GOMEMLIMIT
+}
+
+// A measurement is the state of the process at one time. Sizes are in bytes.
+type measurement struct {
+	heap
+	at          time.Time
+	counted     int64
+	countedThen int64 // at the last collection
+	needed      int64 // of Go's memory
+}
+
+// New returns a Monitor. The room is Unlimited until SetPercent is called.
+func New(c Config) *Monitor { return newMonitor(c, goCollector{}) }
+
+func newMonitor(c Config, gc collector) *Monitor {
+	given := gc.setSoftLimit(-1)
+	m := &Monitor{c: c, gc: gc, softLimit: given, givenSoftLimit: given}
+	m.ceiling.Store(Unlimited)
+	m.readCgroup()
+	return m
+}
+
+// SetPercent sets the percentage of the cgroup's limit at which there is no room. 0 means that the limit is ignored.
+func (m *Monitor) SetPercent(percent int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.c.Shared {
+		m.percent = percent
+		m.measure()
+		m.setSoftLimit()
+	}
+}
+
+// ApplyPercent is SetPercent for the value of a parameter.
+func (m *Monitor) ApplyPercent(value string) error {
+	percent, err := strconv.ParseInt(value, 10, 64)
+	m.SetPercent(percent)
+	return err
+}
+
+// Check updates the figures and Go's soft limit. It reports whether Release should be called. It is to be called several times a second.
+func (m *Monitor) Check() (release bool) {
+	m.readCgroup()
+	if m.c.Shared {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	room := m.measure()
+	m.setSoftLimit()
+	return m.schedule.due(m.last.at, m.last.held, m.last.counted, room < 0)
+}
+
+// Release collects the garbage, and returns all free memory to the system. That may take seconds, but other goroutines go on.
+func (m *Monitor) Release() {
+	began := time.Now()
+	m.gc.release()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.measure()
+	m.schedule.released(began, m.last.at, m.last.held-m.last.counted)
+}
+
+// Room returns by how many bytes the needed memory may grow. It may be negative.
+func (m *Monitor) Room() int64 {
+	if m.ceiling.Load() == Unlimited {
+		return Unlimited
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.measure()
+}
+
+// Short reports whether there is no room. While there is some, it takes no lock.
+func (m *Monitor) Short() bool {
+	if ceiling := m.ceiling.Load(); ceiling == Unlimited || m.c.Counted() <= ceiling {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last.counted > m.ceiling.Load() && time.Since(m.last.at) < recheckAfter || m.measure() < 0
+}
+
+// Usage returns the limit of the cgroup and the needed memory, in bytes. Both are 0 if there is no limit.
+func (m *Monitor) Usage() (limit, needed int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.limit == 0 {
+		return 0, 0
+	}
+	m.measure()
+	return m.limit, m.outside + m.last.needed
+}
+
+// readCgroup reads the cgroup if that is due. The kernel may take long, so m.mu is not locked meanwhile.
+func (m *Monitor) readCgroup() {
+	m.mu.Lock()
+	due := !time.Now().Before(m.nextRead)
+	m.mu.Unlock()
+	if !due {
+		return
+	}
+	before := m.gc.read().held
+	now := m.c.Cgroup()
+	held := max(before, m.gc.read().held)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.limit, m.outside, m.nextRead = now.Limit, max(0, now.Used-held), time.Now().Add(readEvery)
+	if m.limit == 0 {
+		m.nextRead = time.Now().Add(lookEvery)
+	}
+}
+
+// measure updates last and ceiling, and returns the room. m.mu is locked.
+func (m *Monitor) measure() (room int64) {
+	now := measurement{heap: m.gc.read(), at: time.Now(), counted: m.c.Counted(), countedThen: m.last.countedThen}
+	if now.cycles != m.last.cycles {
+		// The collection was between the two measurements. The smaller figure gives the larger estimate.
+		now.countedThen, m.schedule.collected = min(m.last.counted, now.counted), now.at
+	}
+	live := max(0, min(now.objects, now.live+now.counted-now.countedThen))
+	now.needed = now.held - now.free - now.objects + live
+	m.last = now
+	if m.limit == 0 || m.percent == 0 {
+		m.ceiling.Store(Unlimited)
+		return Unlimited
+	}
+	room = m.limit/100*m.percent - m.outside - now.needed
+	m.ceiling.Store(now.counted + room)
+	return room
+}
+
+// setSoftLimit sets Go's soft memory limit by the last measurement. It stays above the needed memory, or Go would collect without pause.
+// m.mu is locked.
+func (m *Monitor) setSoftLimit() {
+	soft, step := m.givenSoftLimit, int64(0)
+	if m.limit != 0 && m.percent != 0 {
+		step = m.limit / softLimitSteps
+		soft = min(soft, max(m.limit/200*(100+m.percent)-m.outside, m.last.needed+5*step))
+	}
+	if max(soft-m.softLimit, m.softLimit-soft) > step {
+		m.softLimit = soft
+		m.gc.setSoftLimit(soft)
+	}
+}

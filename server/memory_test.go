@@ -1,0 +1,90 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// expectAtCapacity checks a node that has the keys a and b. It deletes b.
+func expectAtCapacity(t testing.TB, c *client) {
+	t.Helper()
+	c.expect("config set maxmemory-policy allkeys-lru maxmemory 100gb", "+OK")
+	c.expect("set c 1", "-"+errs.OOM)
+	if got := c.do("eval redis.call(ARGV[1],KEYS[1],1) 1 c set"); !strings.Contains(got, errs.OOM) {
+		t.Errorf("a script that writes got %s", got)
+	}
+	wantInfo(t, c.info("memory stats"), map[string]string{"memory_writes_refused": "1", "evicted_keys": "0"})
+	c.expect("del b", ":1")
+	c.expect("dbsize", ":1")
+}
+
+// TestCgroupLimit: near the limit of its cgroup the leader refuses writes, and evicts nothing. The page cache does not count.
+// It is not parallel, because the server sets the soft memory limit of the process.
+func TestCgroupLimit(t *testing.T) {
+	root := t.TempDir()
+	const limit int64 = 1000 << 30
+	if err := os.CopyFS(root, fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "cg/memory.max": {Data: fmt.Append(nil, limit)},
+		"proc/self/mountinfo": {Data: []byte("30 22 0:26 / /cg rw - cgroup2 cgroup2 rw\n")}}); err != nil {
+		t.Fatal(err)
+	}
+	simulate(t, func(t testing.TB) {
+		n := startWith(t, Options{Config: config.New(), systemRoot: os.DirFS(root)}, fsm.NewestLevel)
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+		write := func(name, text string) {
+			if err := os.WriteFile(filepath.Join(root, "cg", name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(1500 * time.Millisecond)
+		}
+		c := n.dial()
+		write("memory.stat", fmt.Sprintf("anon %d\nfile %d\n", limit/100*89, limit/100*11))
+		c.expect("mset a 1 b 1", "+OK")
+		write("memory.stat", fmt.Sprintln("anon", limit/100*91))
+		expectAtCapacity(t, c)
+		if got := n.srv.DataLimit(0); got != 1 {
+			t.Errorf("the node reports room for %d bytes", got)
+		}
+		c.expect("config set cgroup-memory-percent 0", "+OK")
+		write("memory.max", "1000000")
+		c.expect("set c 1", "+OK")
+		wantInfo(t, c.info("memory"), map[string]string{"memory_writes_refused": "0", "cgroup_memory_limit": "1000000",
+			"total_system_memory": "1000000"})
+	})
+}
+
+// limitedCluster has a voter with little memory.
+type limitedCluster struct {
+	*fakeCluster
+	limit atomic.Int64
+}
+
+func (c *limitedCluster) DataLimit(int) (int64, string) { return c.limit.Load(), "n2" }
+
+// TestLimitOfVoter: the leader keeps the data within what another voter has room for.
+func TestLimitOfVoter(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := startLoading(t)
+		cluster := &limitedCluster{fakeCluster: n.cluster}
+		n.srv.Attach(cluster)
+		n.srv.Ready()
+		c := n.dial()
+		c.expect("set a 1", "+OK")
+		cluster.limit.Store(n.cluster.m.Used())
+		time.Sleep(time.Second)
+		c.expect("set b 1", "+OK")
+		expectAtCapacity(t, c)
+		c.expect("set c 1", "+OK")
+	})
+}
