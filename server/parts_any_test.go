@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
@@ -35,6 +36,12 @@ func TestEveryWriteInParts(t *testing.T) {
 			t.Errorf("EXEC: %.100s", got)
 		}
 	}
+	expectSmallEntries(t, leader)
+}
+
+// expectSmallEntries checks that no entry has had more than 1 MiB, and that no parts are left.
+func expectSmallEntries(t *testing.T, leader *node) {
+	t.Helper()
 	leader.cluster.set(func(f *fakeCluster) {
 		for _, items := range f.entries {
 			if size := len(slices.Concat(items...)); size > 1<<20 {
@@ -127,4 +134,14 @@ func TestLongWritesNeedLevel(t *testing.T) {
 	c, restore := n.dial(), largeRestore(t)
 	c.write(request("set", "k", largeValue), request("multi"), restore, request("exec"), restore, request("set", "k", largeValue[:2e6]))
 	c.expectReplies("-"+errs.ItemLength, "+OK", "-"+errs.ItemLength, "-"+errs.ExecAbort, "+OK", "+OK")
+}
+
+func TestEvictLongName(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	c := n.dial()
+	c.write(request("set", largeValue, "v"), request("config", "set", "maxmemory-policy", "allkeys-random", "maxmemory", "1"))
+	c.expectReplies("+OK", "+OK")
+	redistest.Eventually(t, "the eviction", func() bool { return c.do("dbsize") == ":0" })
+	expectSmallEntries(t, n)
 }

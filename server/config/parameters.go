@@ -86,7 +86,7 @@ func clientParameters() []*parameter.Spec {
 		{Name: "busy-reply-threshold", Aliases: []string{"lua-time-limit"}, Kind: parameter.Int, Default: "5000", Max: max64, Usage: "ms",
 			Help: "how long a script runs before other clients are answered -BUSY; 0 for no limit"},
 		{Name: "max-item-bytes", Kind: parameter.Memory, Default: "16777216", Min: 1 << 20, Max: 48 << 20, Flags: parameter.Immutable,
-			Usage: "bytes", Help: "longest write command, with all its arguments; the same on all nodes. A longer RESTORE goes through the log in parts"},
+			Usage: "bytes", Help: "longest write other than RESTORE below feature level 8; the same on all nodes. From that level on, long writes go in parts"},
 	}
 }
 

@@ -84,12 +84,7 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 		},
 		Leads:    g.Leads,
 		ClockLag: g.ClockLag,
-		Propose: func(ctx context.Context, items [][]byte) error {
-			ctx, cancel := context.WithTimeout(ctx, g.node.Settings.RequestTimeout())
-			defer cancel()
-			_, err := g.node.Cluster().Propose(ctx, g.Number, items, nil)
-			return err
-		},
+		Propose:  g.Uploads.proposeEvictions,
 	})
 }
 
