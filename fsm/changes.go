@@ -17,7 +17,7 @@ import (
 //	slotsGained      slots have arrived; their keys were hidden until then
 //	replaceState     a snapshot or a file was loaded
 //
-// They run under the machine's write lock. A value that gets another encoding and stays the same is not announced.
+// They run under the machine's write lock. A value that gets another encoding and stays the same is announced as InPlace.
 
 // keyChanged informs everything that depends on a key. It is called after the change, but before an expired key is deleted.
 //

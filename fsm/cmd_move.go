@@ -8,8 +8,10 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/move"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -26,6 +28,7 @@ const (
 	nameTake          = "redraft-move-take"
 	nameCancelArrival = "redraft-move-cancel"
 	nameMoveKeys      = "redraft-move-keys"
+	nameMoveRecords   = "redraft-move-records"
 	nameSeal          = "redraft-move-seal"
 )
 
@@ -50,6 +53,9 @@ func moveCommands() []*command.Spec {
 			Flags:   flags, Handler: handler(fenceCommand), Hooks: internalHooks{unlimited: true}},
 		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: call.LevelGroups,
 			Summary: "Store keys of slots that arrive",
+			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+		{Name: nameMoveRecords, Usage: "head file access records", Group: "server", Level: call.LevelSizes,
+			Summary: "Store keys, pieces of keys and effects of slots that arrive",
 			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
 		{Name: nameSeal, Group: "server", Level: call.LevelGroups, Summary: "Refuse all slots for ever", Flags: flags,
 			Handler: handler(sealCommand), Hooks: internalHooks{unlimited: true}},
@@ -166,38 +172,57 @@ func takeStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
 	return answer
 }
 
-// keysItem returns the item that carries a batch of keys, and the receipt that includes it. sent is the receipt of the items before.
-func keysItem(a *Attempt, sent Receipt, file, access []byte) ([]byte, Receipt) {
-	next := Receipt{Items: sent.Items + 1, Digest: digestKeys(sent.Digest, file, access)}
-	var head []byte
-	for _, n := range []uint64{uint64(a.From), a.Number, next.Items, sent.Digest, next.Digest} {
-		head = binary.AppendUvarint(head, n)
+// keysItem returns the item that carries a page, and the receipt that includes it. sent is the receipt of the items before.
+func keysItem(a *Attempt, sent Receipt, file, access, records []byte) ([]byte, Receipt) {
+	args := [][]byte{[]byte(nameMoveKeys), nil, file, access}
+	if len(records) > 0 {
+		args = [][]byte{[]byte(nameMoveRecords), nil, file, access, records}
 	}
-	args := [][]byte{[]byte(nameMoveKeys), head, file, access}
+	next := Receipt{Items: sent.Items + 1, Digest: digestPage(sent.Digest, args[2:])}
+	for _, n := range []uint64{uint64(a.From), a.Number, next.Items, sent.Digest, next.Digest} {
+		args[1] = binary.AppendUvarint(args[1], n)
+	}
 	return logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args), next
 }
 
-func digestKeys(before uint64, file, access []byte) uint64 {
-	return xxh3.HashSeed(access, xxh3.HashSeed(file, before))
+// digestPage adds the arguments of an item after its head to a digest.
+func digestPage(digest uint64, page [][]byte) uint64 {
+	for _, b := range page {
+		digest = xxh3.HashSeed(b, digest)
+	}
+	return digest
 }
 
 func moveKeysCommand(ctx *commandContext) {
-	head, file, access := wire.NewReader(ctx.Args[1]), ctx.Args[2], ctx.Args[3]
+	head, page := wire.NewReader(ctx.Args[1]), ctx.Args[2:]
 	source, number, sequence, before, after := head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint()
 	answer := ownership.Invalid
-	if head.Done() && source <= math.MaxInt32 && digestKeys(before, file, access) == after {
+	switch {
+	case len(page) > 2 && ctx.state.Level < call.LevelSizes: // the level has reached the source first
+		answer = ownership.Busy
+	case head.Done() && source <= math.MaxInt32 && digestPage(before, page) == after:
 		ctx.machine.changeOwnership(func(o *Ownership) {
 			var fresh bool
-			if answer, fresh = o.Receive(int(source), number, sequence, before, after); !fresh {
-				return
-			}
-			a := o.ArrivalFrom(int(source))
-			keys, err := ctx.state.Databases[0].ReadBatch(file, access, &a.Slots, ctx.state.parameters.data.Limits)
-			ctx.Overspend(int64(keys) * call.WorkStore)
-			if err != nil {
+			answer, fresh = o.Receive(int(source), number, sequence, before, after)
+			if a := o.ArrivalFrom(int(source)); fresh && !ctx.loadPage(page, &a.Slots) {
 				answer = o.CancelArrival(a.Attempt)
 			}
 		})
 	}
 	ctx.Out.Status(answer.Status(0))
+}
+
+// loadPage stores the whole keys of a page, and then applies its records if it has any. It returns false if something is damaged.
+func (ctx *commandContext) loadPage(page [][]byte, arriving *slots.Set) bool {
+	st, file, access, hasRecords := ctx.state, page[0], page[1], len(page) > 2
+	if len(file) > 0 || !hasRecords {
+		keys, err := st.Databases[0].ReadBatch(file, access, arriving, st.parameters.data.Limits)
+		if ctx.Overspend(int64(keys) * call.WorkStore); err != nil || !hasRecords {
+			return err == nil
+		}
+	}
+	target := move.Target{DB: st.Databases[0], Slots: arriving, Commands: ctx.machine.table, Level: st.Level}
+	work, ok := target.Load(page[2])
+	ctx.Overspend(work)
+	return ok
 }

@@ -36,8 +36,7 @@ func (m *Machine) expire() {
 func (m *Machine) expireFields(limit int) {
 	for i, db := range m.state.Databases {
 		limit -= db.ExpireFields(m.state.Clock, limit, func(key []byte, fields [][]byte, deleted bool) {
-			m.keyChanged(i, key, call.Written)
-			m.sendExpiredFields(i, key, fields)
+			m.fieldsExpired(i, key, fields)
 			m.event(EventHash, "hexpired", i, key)
 			if deleted {
 				m.event(EventGeneric, "del", i, key)

@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/move"
 	"github.com/redraftdb/redraft/fsm/replication"
 )
 
-// This file sends what commands have changed to replicas. fsm/internal/call/replicate.go says how a command declares that.
+// This file sends what commands have changed to replicas, and to the targets of moves. call.Replicator and call.Effects say
+// how a command declares that.
 
 // parseRedisVersion returns the number for a value of repl-redis-version.
 func parseRedisVersion(text string) int {
@@ -54,12 +56,12 @@ func (u *unsent) clear() {
 // handleAndReplicate is handle for a command that may write. Afterwards it sends the command to the replicas. If the command was aborted,
 // or has changed a key without raising ctx.Result.Changes, the new values of the changed keys are sent instead.
 func (ctx *commandContext) handleAndReplicate(do call.Handler, size int) (ended bool) {
-	if !ctx.Writing || !ctx.state.Replicating() {
+	m := ctx.machine
+	if !ctx.Writing || !ctx.state.Replicating() && len(m.senders) == 0 {
 		return ctx.handle(do, size)
 	}
-	m := ctx.machine
 	m.sendChanges() // of the command that runs this one
-	ended = ctx.handle(do, size)
+	ended = ctx.handleAndRecord(do, size)
 	if send, ok := ctx.Spec.Replicate.(call.Replicator); ok && ended && ctx.Result.Changes > 0 && ctx.state.Replicating() {
 		send(&ctx.Context)
 		m.unsent.clear()
@@ -113,11 +115,54 @@ func (st *state) sendFunctions() {
 	}
 }
 
-// sendExpiredFields sends HDEL for fields that have expired, in place of the whole hash.
-func (m *Machine) sendExpiredFields(db int, key []byte, fields [][]byte) {
+// fieldsExpired announces that fields have expired. Replicas and moves get HDEL, in place of the whole hash.
+func (m *Machine) fieldsExpired(db int, key []byte, fields [][]byte) {
+	m.beginEffects()
+	if m.keyChanged(db, key, call.Written); !m.state.Replicating() && len(m.senders) == 0 {
+		return
+	}
+	hdel := append([][]byte{[]byte("HDEL"), key}, fields...)
+	m.endEffects(move.Cause{Command: hdel, Work: call.WorkStore * int64(len(fields))}) // at the time 0, when HDEL still finds the fields
 	if m.state.Replicating() {
-		m.state.Replication.Command(db, "HDEL", append([][]byte{key}, fields...)...)
+		m.state.Replication.Command(db, string(hdel[0]), hdel[1:]...)
 		m.state.Replication.EndItem()
 		m.unsent.clear()
+	}
+}
+
+// handleAndRecord is handle, and gives the effects of the command to the senders of slots.
+func (ctx *commandContext) handleAndRecord(do call.Handler, size int) (ended bool) {
+	m := ctx.machine
+	if len(m.senders) == 0 || ctx.DBNumber != 0 || ctx.state.Foreign || !move.HasEffects(ctx.Spec) {
+		return ctx.handle(do, size)
+	}
+	budget, random := ctx.Budget, ctx.Random
+	ctx.Result.Effects = call.Effects{Wanted: true}
+	m.beginEffects()
+	ended = ctx.handle(do, size)
+	ctx.UpdateSizes() // announces the changes in place
+	c := move.Cause{Clock: ctx.Now, Work: budget - ctx.Budget}
+	if ended && !ctx.Result.Effects.Incomplete {
+		if c.Stated = ctx.Result.Effects.Items; ctx.Random == random {
+			c.Command = ctx.Args
+		}
+	}
+	m.endEffects(c)
+	ctx.Result.Effects = call.Effects{}
+	return ended
+}
+
+// beginEffects lets the senders collect the keys that change, until endEffects.
+func (m *Machine) beginEffects() {
+	for _, s := range m.senders {
+		s.recorder.Begin()
+	}
+}
+
+// endEffects tells the senders what has changed the keys. It adds the state and the parameters to c.
+func (m *Machine) endEffects(c move.Cause) {
+	c.State, c.Parameters = &m.state.State, &m.state.parameters.data
+	for _, s := range m.senders {
+		s.recorder.End(&c)
 	}
 }

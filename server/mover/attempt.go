@@ -14,13 +14,14 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// The sizes are bytes of memory in the source.
+// The sizes are bytes of memory in the source. For effects, a unit of work counts as a byte too.
 const (
 	// pageBytes limits the keys of one item. Entries of the source wait while they are read.
 	pageBytes = 256 << 10
 	// fewBytes is how much may be pending for the slots to be frozen at once.
 	fewBytes = 64 << 10
-	// maxRounds is how often changed keys are sent before the slots are frozen with more than fewBytes pending.
+	// maxRounds is how often changed keys are sent before the slots are frozen with more than fewBytes pending. With effects, a round
+	// does not count if it leaves a tenth less than those before.
 	maxRounds = 6
 	// mostFrozenBytes is how much may be pending then. With more, the attempt is too heavy.
 	mostFrozenBytes = 4 << 20
@@ -162,14 +163,23 @@ func (a *attempt) check() error {
 // copyKeys sends all keys, and then rounds of changed keys until few are left. Only the first round waits for the rate, because the
 // others must be faster than the clients. Their bytes delay the next attempt.
 func (a *attempt) copyKeys(ctx context.Context) error {
-	for round := 0; ; round++ {
-		if err := a.copyRound(ctx, round == 0); err != nil {
+	least := int64(0) // that was pending after a round
+	for first, round := true, 0; ; first = false {
+		if err := a.copyRound(ctx, first); err != nil {
 			return err
 		}
 		keys, bytes, largest := a.sender.Pending()
-		if bytes <= fewBytes {
+		gains := a.sender.SendsEffects() && bytes < least-least/10
+		if first || gains {
+			least = bytes
+		}
+		switch {
+		case bytes <= fewBytes:
 			return nil
-		} else if round < maxRounds {
+		case gains:
+			continue
+		case round < maxRounds:
+			round++
 			continue
 		}
 		a.heavyKeys = &heavyError{key: largest, hasKey: true, reason: fmt.Sprintf(

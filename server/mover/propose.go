@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,7 +33,7 @@ type replyError string
 func (e replyError) Error() string { return string(e) }
 
 // propose does a step: it has items applied by a group, and returns their replies without RESP's type byte. All items of a move may be
-// applied twice, so it repeats them while the outcome is unknown, or the first one answers Busy.
+// applied twice, so it repeats them while the outcome is unknown, or one answers Busy.
 func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]byte) (replies []string, err error) {
 	m.progress.update(func(p *Progress) { p.Step = step })
 	if m.c.BeforeStep != nil {
@@ -56,7 +57,7 @@ func (m *Mover) repeat(ctx context.Context, group int, items [][]byte) ([]string
 			return nil, err
 		}
 		replies, err := m.proposeFitting(ctx, group, items)
-		if err == nil && answerOf(replies[0]) == ownership.Busy {
+		if err == nil && slices.ContainsFunc(replies, isBusy) {
 			err = errBusy
 		}
 		if err == nil || !repeatable(err) || sleep(ctx, waitAfter(failures, urgentWait)) != nil {
@@ -64,6 +65,8 @@ func (m *Mover) repeat(ctx context.Context, group int, items [][]byte) ([]string
 		}
 	}
 }
+
+func isBusy(reply string) bool { return answerOf(reply) == ownership.Busy }
 
 func repeatable(err error) bool {
 	if text := replyError(""); errors.As(err, &text) {

@@ -29,7 +29,6 @@ type Context struct {
 	Access  Access
 	Waiting Waiting
 	Result  Result
-	Effects Effects
 
 	// Memory that one command leaves to the next, so that handlers need not allocate.
 	Digits    [24]byte // room for the digits of an integer
@@ -45,6 +44,7 @@ type Result struct {
 	Hits, Misses uint64 // keys that were looked up for reading
 	Changes      uint64 // what INFO calls changes since the last save
 	Unfinished   bool   // a read has left a change to an entry; see fsm.Call.Unfinished
+	Effects      Effects
 }
 
 // A Handler runs a command. It writes exactly one reply to ctx.Out. The handler of a command that only reads changes nothing.

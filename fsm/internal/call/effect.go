@@ -13,7 +13,7 @@ type Effects struct {
 	Items      [][]byte // the effects, in the encoding of package logitem
 }
 
-// Effect states an effect of the command. Call it only if ctx.Effects.Wanted is set. It copies the arguments.
+// Effect states an effect of the command. Call it only if ctx.Result.Effects.Wanted is set. It copies the arguments.
 func (ctx *Context) Effect(name string, args ...[]byte) {
-	ctx.Effects.Items = append(ctx.Effects.Items, logitem.Append(nil, 0, append([][]byte{[]byte(name)}, args...)))
+	ctx.Result.Effects.Items = append(ctx.Result.Effects.Items, logitem.Append(nil, 0, append([][]byte{[]byte(name)}, args...)))
 }

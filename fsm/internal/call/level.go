@@ -39,6 +39,8 @@ const (
 	//     The error for too much work names the limit and the size.
 	//   - Any write may come in parts. The parts name its class, and the last item the watched keys (fsm/parts.go).
 	//   - Scripts follow lua.Limits.Large. Changing a library counts only its own functions, and its steps do not end a pipeline.
+	//   - Large keys move in pieces, and their changes as effects (fsm/internal/move).
+	//   - A range by name in a sorted set with unequal scores does not depend on the shape of its tree.
 	LevelSizes = 8
 )
 

@@ -68,6 +68,7 @@ func allowedImports() map[string][]string {
 	all := map[string][]string{
 		"fsm/internal/call": {"fsm/blocked", "fsm/command", "fsm/eviction", "fsm/glob", "fsm/keyspace", "fsm/logitem", "fsm/random", "fsm/replication",
 			"fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
+		"fsm/internal/move":          family("fsm/blocked", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot", "snapshot/bigcopy"),
 		"fsm/internal/testsize":      nil,
 		"fsm/internal/types/hash":    family("snapshot"),
 		"fsm/internal/types/keys":    family("snapshot"),

@@ -290,7 +290,7 @@ func dropEnd(ctx *call.Context, key []byte, l value.List, ref keyspace.Ref, fron
 		l.Delete(l.Len()-n, n)
 	}
 	ctx.DB.PutList(key, l, ref.Deadline())
-	if ctx.Effects.Wanted {
+	if ctx.Result.Effects.Wanted {
 		ctx.Effect(popEvent(front), key, call.Decimal(n))
 	}
 	ctx.TouchedN(key, n)
@@ -329,7 +329,7 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 		l.Delete(at, 1)
 		ctx.DB.PutList(from, l, ref.Deadline())
 	}
-	if ctx.Effects.Wanted {
+	if ctx.Result.Effects.Wanted {
 		moveEffects(ctx, from, to, fromFront, toFront)
 	}
 	ctx.Touched(to)
@@ -345,6 +345,6 @@ func moveEffects(ctx *call.Context, from, to []byte, fromFront, toFront bool) {
 	ctx.Effect(popEvent(fromFront), from)
 	ctx.Effect(pushEvent(toFront), to, ctx.Scratch)
 	if ref, _ := ctx.DB.Find(to); string(from) == string(to) && ctx.DB.LargeLen(ref) <= 1 {
-		ctx.Effects.Incomplete = true // the pop may delete the key, with its deadline
+		ctx.Result.Effects.Incomplete = true // the pop may delete the key, with its deadline
 	}
 }

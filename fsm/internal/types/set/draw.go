@@ -85,7 +85,7 @@ func popMembers(ctx *call.Context) {
 	popped(ctx, key, s, ref, n)
 	if s.Large() != nil && s.Len() > 0 && s.Len()*spopRebuildRatio <= n {
 		renewSet(ctx, key, at)
-		ctx.Effects.Incomplete = true
+		ctx.Result.Effects.Incomplete = true
 	}
 }
 
@@ -174,14 +174,14 @@ func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 
 // sendRemoved sends SREM for members of the set at key, to replicas and as an effect.
 func sendRemoved(ctx *call.Context, key []byte, members ...value.Value) {
-	if !ctx.State.Replicating() && !ctx.Effects.Wanted {
+	if !ctx.State.Replicating() && !ctx.Result.Effects.Wanted {
 		return
 	}
 	args := append(make([][]byte, 0, 1+len(members)), key)
 	for _, v := range members {
 		args = append(args, v.Bytes(nil))
 	}
-	if ctx.Send("SREM", args...); ctx.Effects.Wanted {
+	if ctx.Send("SREM", args...); ctx.Result.Effects.Wanted {
 		ctx.Effect("SREM", args...)
 	}
 }

@@ -126,7 +126,7 @@ func smoveCommand(ctx *call.Context) {
 		ctx.Touched(to)
 		ctx.Event(call.EventSet, "sadd", to)
 	}
-	if ctx.Effects.Wanted {
+	if ctx.Result.Effects.Wanted {
 		ctx.Effect("SREM", from, ctx.Args[3])
 		ctx.Effect("SADD", to, ctx.Args[3])
 	}

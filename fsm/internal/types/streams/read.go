@@ -159,13 +159,13 @@ func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) 
 	}
 	a.key = key
 	countChange(ctx)
-	if ctx.Effects.Wanted {
+	if ctx.Result.Effects.Wanted {
 		q.stateEffect(ctx, i)
 	}
 	return a, true
 }
 
-// stateEffect states XREADGROUP for the i-th stream alone.
+// stateEffect states XREADGROUP for the i-th stream alone. The ID newEntries has the same meaning as ">".
 func (q *streamReader) stateEffect(ctx *call.Context, i int) {
 	args := [][]byte{[]byte("GROUP"), q.group, q.consumer, []byte("COUNT"), call.Decimal(q.count)}
 	if q.noack {

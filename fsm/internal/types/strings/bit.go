@@ -70,12 +70,20 @@ func setbitCommand(ctx *call.Context) {
 	ctx.SpendGrowth(old.Len(), int(offset>>3))
 	was := old.Field(value.BitField{Bits: 1}, offset)
 	grows := offset>>3 >= uint64(old.Len())
+	becomesRaw(ctx, key, ref)
 	putField(ctx, ref, key, old, value.BitField{Bits: 1}, offset, bit)
 	if grows || was != bit {
 		ctx.Touched(key)
 		ctx.Event(call.EventString, "setbit", key)
 	}
 	ctx.Out.Int(was)
+}
+
+// becomesRaw is called before a write that gives a string the encoding raw, even if its bytes stay the same.
+func becomesRaw(ctx *call.Context, key []byte, ref keyspace.Ref) {
+	if ref.Found() && !ref.IsRaw() {
+		ctx.ChangesInPlace(key)
+	}
 }
 
 // textIf returns the string at ref if found is set, and an empty one otherwise.

@@ -139,6 +139,7 @@ func changeFields(ctx *call.Context, ops []fieldOp) {
 		ctx.SpendBytes(2 * len(ops) * len(key)) // each operation looks up the key again
 	}
 	grows := uint64(old.Len()) < size
+	becomesRaw(ctx, key, ref)
 	ctx.DB.WriteAt(key, ref, int(max(size, uint64(old.Len()))), nil)
 	changes := 0
 	ctx.Out.Array(len(ops))

@@ -88,7 +88,7 @@ func ownSketch(ctx *call.Context, b []byte, ref keyspace.Ref) []byte {
 
 // putSketch makes b the value of key, after a change of the bytes that ownSketch returned.
 func putSketch(ctx *call.Context, key []byte, ref keyspace.Ref, b []byte) {
-	if ref.Found() {
+	if becomesRaw(ctx, key, ref); ref.Found() {
 		if own, private := ctx.DB.MutableBytes(ref); private && sameBytes(own, b) {
 			ref.SetRaw()
 			return

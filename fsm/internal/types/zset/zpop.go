@@ -82,7 +82,7 @@ func zpopFrom(ctx *call.Context, key []byte, z value.ZSet, ref keyspace.Ref, p z
 	})
 	z.DeleteRange(from, from+n)
 	ctx.DB.PutZSet(key, z, ref.Deadline())
-	if ctx.Effects.Wanted {
+	if ctx.Result.Effects.Wanted {
 		ctx.Effect(event, key, call.Decimal(n)) // the event has the name of the command
 	}
 	ctx.TouchedNCompat(key, n)

@@ -1,0 +1,135 @@
+package spread
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// A largeKind says how a key of one type is filled and kept busy. In the commands, $K is the key, $N a new number, and $V 100 bytes.
+type largeKind struct {
+	name   string
+	create []string
+	add    string   // Lua that adds the element e to the key k
+	busy   []string // one round of a client
+	length string   // the command that returns the length
+	growth int64    // of the length in a round
+}
+
+func largeKinds() []largeKind {
+	return []largeKind{
+		{name: "string", add: `c('APPEND',k,e)`, length: "STRLEN", growth: 100,
+			busy: []string{"APPEND $K $V", "SETRANGE $K $N x", "SETBIT $K $N 1"}},
+		{name: "list", add: `c('RPUSH',k,e)`, length: "LLEN", growth: 1,
+			busy: []string{"RPUSH $K $V $V $V", "BLPOP {$K}none $K 1", "LMOVE $K {$K}taken LEFT RIGHT", "LPOP {$K}taken"}},
+		{name: "set", add: `c('SADD',k,e)`, length: "SCARD", growth: 1, busy: []string{"SADD $K a$N b$N", "SPOP $K"}},
+		{name: "zset", add: `c('ZADD',k,math.random(1e9),e)`, length: "ZCARD", growth: 1,
+			busy: []string{"ZADD $K $N a$N $N b$N", "BZPOPMIN $K 1"}},
+		{name: "hash", add: `c('HSET',k,i,e)`, length: "HLEN", growth: 1, busy: []string{"HSET $K a$N $V b$N $V", "HDEL $K a$N"}},
+		{name: "deadlines", add: `c('HSETEX',k,'EX',9000+i,'FIELDS',1,i,e)`, length: "HLEN", growth: 1,
+			busy: []string{"HSET $K a$N $V", "HEXPIRE $K 9000 FIELDS 1 a$N"}},
+		{name: "stream", create: []string{"XGROUP CREATE $K slow 0 MKSTREAM", "XGROUP CREATE $K jobs 0"}, length: "XLEN", growth: 1,
+			add: `c('XADD',k,'1-*','f',e) c('XREADGROUP','GROUP','slow','c'..i%10,'STREAMS',k,'>')`,
+			busy: []string{"XADD $K * f $V", "XADD $K * f $V", "XREADGROUP GROUP jobs w COUNT 2 STREAMS $K >", "XACK $K jobs 1-$N",
+				"XTRIM $K MINID 1-$N"}},
+	}
+}
+
+// TestLargeKeysMove moves a key of each type between three processes with the default timeouts: one of 200 MB, and one of 50 MB that is
+// busy. It logs the time, the longest wait of a client at the source, at the target and at the moving slot, and the terms.
+func TestLargeKeysMove(t *testing.T) {
+	redistest.SkipUnlessTimed(t)
+	for _, kind := range largeKinds() {
+		t.Run("idle-"+kind.name, func(t *testing.T) { harness.Alone(t, func(t *harness.T) { moveLargeKey(t, kind, 200<<20, false) }) })
+		t.Run("busy-"+kind.name, func(t *testing.T) { harness.Alone(t, func(t *harness.T) { moveLargeKey(t, kind, 50<<20, true) }) })
+	}
+}
+
+func moveLargeKey(t *harness.T, kind largeKind, size int64, busy bool) {
+	c := &harness.SpreadCluster{T: t, Nodes: t.StartCluster(3), Added: 3}
+	c.Spread()
+	from, to := c.Nodes[1], c.Nodes[2]
+	key := c.KeyAt(from, "large")
+	kind.fill(from, key, size)
+	c.Settle()
+	length, before := from.Must(kind.length, key).(int64), termsOf(c)
+
+	w, lines := &workload{t: t}, []string{"INCR {$K}counter"}
+	defer w.stop()
+	if busy {
+		lines = kind.busy
+	}
+	slot := w.timed(from, key, lines...)
+	source, target := w.timed(from, c.KeyAt(from, "other"), "INCR $K"), w.timed(to, c.KeyAt(to, "other"), "INCR $K")
+	began := time.Now()
+	c.Move(strconv.Itoa(harness.KeySlot(key)), to)
+	took := time.Since(began)
+	time.Sleep(time.Second) // the source frees the key
+	w.stop()
+
+	after, rounds := termsOf(c), w.rounds[0].Load()
+	t.Logf("%d MB in %.1f s, beside %d commands; longest pause: source %d ms, target %d ms, slot %d ms; terms %v, then %v", size>>20,
+		took.Seconds(), rounds*int64(len(lines)), source.Milliseconds(), target.Milliseconds(), slot.Milliseconds(), before, after)
+	if busy {
+		length += rounds * kind.growth
+	}
+	if got := to.Must(kind.length, key); got != length {
+		t.Errorf("%s is %v, want %d", kind.length, got, length)
+	}
+	if redistest.TooSlow(max(*source, *target, *slot), 200*time.Millisecond) || redistest.TimeIsLimited() && !slices.Equal(before, after) {
+		t.Error("want no pause of 200 ms, and no election")
+	}
+}
+
+// fill adds elements until the key takes size bytes.
+func (k largeKind) fill(p *harness.Node, key string, size int64) {
+	for _, line := range k.create {
+		p.Must(strings.Fields(strings.ReplaceAll(line, "$K", key))...)
+	}
+	const batch = 2000
+	script := fmt.Sprintf(`local c, k, v = redis.call, KEYS[1], string.rep('v', 93)
+		for i = ARGV[1] + 0, ARGV[1] + %d do local e = i .. v %s end return c('MEMORY', 'USAGE', k)`, batch-1, k.add)
+	for i := 0; p.Must("EVAL", script, "1", key, strconv.Itoa(i)).(int64) < size; i += batch {
+	}
+}
+
+func termsOf(c *harness.SpreadCluster) (terms []int64) {
+	for _, g := range c.Groups() {
+		terms = append(terms, g.Term)
+	}
+	return terms
+}
+
+// timed adds a client that repeats a pipeline. The result is its longest round, and is valid after stop.
+func (w *workload) timed(p *harness.Node, key string, lines ...string) (longest *time.Duration) {
+	conn, err := p.Connect()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.t.Cleanup(func() { _ = conn.Close() })
+	longest = new(time.Duration)
+	w.repeat(lines[0], func(n int) error {
+		time.Sleep(time.Millisecond)
+		began := time.Now()
+		err := runLines(conn, strings.NewReplacer("$K", key, "$N", strconv.Itoa(n+1), "$V", strings.Repeat("v", 100)), lines)
+		*longest = max(*longest, time.Since(began))
+		return err
+	})
+	return longest
+}
+
+func runLines(conn *client.Conn, names *strings.Replacer, lines []string) error {
+	_ = conn.SetDeadline(time.Now().Add(redistest.Timeout))
+	_, err := conn.Write(harness.Encode(strings.Split(names.Replace(strings.Join(lines, "\n")), "\n")...))
+	for i := 0; i < len(lines) && err == nil; i++ {
+		_, err = conn.Receive()
+	}
+	return err
+}

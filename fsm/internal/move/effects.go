@@ -1,0 +1,165 @@
+package move
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+// minEffectKey is the size in bytes from which on a key gets effects. A smaller key is as cheap to send anew.
+const minEffectKey = 1 << 10
+
+// An effect is what one command has done to one key, with all that the result depends on.
+type effect struct {
+	items    []byte // the clock and the item of each command, as a record has them
+	settings *settings
+	work     int64   // that it took at the source
+	after    summary // of the key
+}
+
+func (e *effect) cost() int64 { return int64(len(e.items)) + e.work }
+
+// memoryOf returns the memory of an effect whose items have size bytes.
+func memoryOf(size int) int64 {
+	const itself = 96
+	return itself + int64(size)
+}
+
+// addEffects adds the first of the effects, as many as fit into one record, and returns their number.
+func (p *Page) addEffects(db *keyspace.Database, key string, all []effect) (n int) {
+	if !p.fits(all[0].cost()) {
+		return 0
+	}
+	room := p.room()
+	p.record(kindEffects, key, func() {
+		all[0].settings.addTo(p)
+		for ; n == 0 || n < len(all) && all[n].settings == all[0].settings && all[n].cost() <= room; n++ {
+			e := &all[n]
+			p.records = bigcopy.Append(p.records, e.items)
+			p.used, room = p.used+e.work, room-e.cost()
+		}
+	})
+	p.end(db, key, all[n-1].after)
+	return n
+}
+
+// HasEffects reports whether a command works on keys itself. Others, such as scripts and transactions, only run commands that do.
+func HasEffects(spec *command.Spec) bool {
+	return spec.HasKeys() && spec.Script == 0 && !spec.Is(command.Internal) && call.MayChange(spec)
+}
+
+// keyOfEffect returns the key of an effect, and its command. ok is false unless the command names one key and can reach no other.
+func keyOfEffect(table *command.Table, args [][]byte) (key []byte, spec *command.Spec, ok bool) {
+	if len(args) == 0 {
+		return nil, nil, false
+	}
+	spec, found := table.Lookup(args)
+	if found != command.Found || !spec.Accepts(len(args)) || len(spec.Keys) != 1 || !HasEffects(spec) {
+		return nil, nil, false
+	}
+	names := 0
+	spec.EachKey(args, func(name []byte, channel bool) { key, names, ok = name, names+1, !channel })
+	return key, spec, ok && names == 1
+}
+
+// A Recorder turns the changes of keys into tasks of a Queue. It is not synchronized.
+type Recorder struct {
+	queue    *Queue
+	table    *command.Table
+	settings *settings // of the last effect
+	open     bool      // between Begin and End
+	keys     [][]byte  // that have changed since Begin
+}
+
+// NewRecorder returns a Recorder for a queue. table has the commands of the machine.
+func NewRecorder(q *Queue, table *command.Table) *Recorder { return &Recorder{queue: q, table: table} }
+
+// Begin is called before a change whose effects may be known.
+func (r *Recorder) Begin() { r.open = !r.queue.wholeOnly }
+
+// Changed notes that a key which the scan has passed has changed, or is about to be deleted.
+func (r *Recorder) Changed(key []byte) {
+	if !r.open {
+		r.queue.Resend(key)
+	} else if t := r.queue.byKey[string(key)]; t == nil || t.effects != nil {
+		r.keys = append(r.keys, bytes.Clone(key))
+	}
+}
+
+// A Cause is what has changed keys between Begin and End.
+type Cause struct {
+	State      *call.State
+	Parameters *call.Parameters
+	Clock      int64    // at which the effects run
+	Work       int64    // in units
+	Command    [][]byte // the command, if it may be its own effect
+	Stated     [][]byte // call.Effects.Items, which take precedence
+}
+
+// End adds an effect for each key that has changed since Begin, or lets the key be sent anew.
+func (r *Recorder) End(c *Cause) {
+	if r.open = false; len(r.keys) == 0 {
+		return
+	}
+	slices.SortFunc(r.keys, bytes.Compare)
+	keys, effects := slices.CompactFunc(r.keys, bytes.Equal), r.effectsOf(c)
+	for _, key := range keys {
+		if commands := effects[string(key)]; commands == nil || !r.add(c, key, commands, c.Work/int64(len(keys))) {
+			r.queue.Resend(key)
+		}
+	}
+	r.keys = nil
+}
+
+// effectsOf returns the effects of a cause by their keys.
+func (r *Recorder) effectsOf(c *Cause) map[string][]arguments {
+	found := map[string][]arguments{}
+	add := func(args arguments) {
+		if key, _, ok := keyOfEffect(r.table, args); ok {
+			found[string(key)] = append(found[string(key)], args)
+		}
+	}
+	for _, item := range c.Stated {
+		_, args, _ := logitem.Read(item, nil)
+		add(args)
+	}
+	if len(c.Stated) == 0 {
+		add(c.Command)
+	}
+	return found
+}
+
+// arguments are a command's name and its arguments.
+type arguments = [][]byte
+
+// add adds an effect to the queue. It returns false if the key has to be sent anew instead.
+func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) bool {
+	q, db := r.queue, c.State.Databases[0]
+	ref, found := db.Find(key)
+	if t := q.byKey[string(key)]; !found || t != nil && t.effects == nil {
+		return false
+	}
+	t, after, size := q.taskOf(key), summaryOf(db, ref), 0
+	for _, args := range commands {
+		size += logitem.Size(args)
+	}
+	if after.size < max(minEffectKey, 2*int64(size), t.cost+int64(size)+work) || q.backlog+memoryOf(size) > q.maxBacklog {
+		return false
+	}
+	if now := settingsOf(c.State.Level, c.Parameters); r.settings == nil || *r.settings != now {
+		r.settings = new(now)
+	}
+	e := effect{settings: r.settings, work: work, after: after}
+	for _, args := range commands {
+		e.items = wire.AppendBytes(binary.AppendUvarint(e.items, uint64(c.Clock)), logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args))
+	}
+	t.effects, t.cost, q.backlog = append(t.effects, e), t.cost+e.cost(), q.backlog+memoryOf(len(e.items))
+	return true
+}

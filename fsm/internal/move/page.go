@@ -1,0 +1,118 @@
+package move
+
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A kind says what a record of a page does to its key. The numbers are in the log.
+type kind byte
+
+const (
+	kindBegin        kind = iota + 1 // deletes the key, before its first piece
+	kindEnd                          // checks the key, after its last piece or after effects
+	kindEffects                      // runs commands
+	kindString                       // appends bytes
+	kindList                         // appends nodes
+	kindSet                          // adds members
+	kindZSet                         // adds members with scores
+	kindHash                         // adds fields with values
+	kindExpiringHash                 // adds fields with values and deadlines
+	kindStream                       // appends nodes
+	kindGroup                        // adds a group to a stream, or consumers to a group
+	kindPending                      // adds pending entries to a group
+)
+
+// A Page is the content of one item while it is filled: whole keys, and records with pieces and effects.
+//
+// Its room is measured as a cost: bytes, plus the units of work at the target. So a page limits both the size of an entry and its time.
+type Page struct {
+	batch   *keyspace.Batch // nil while there are no whole keys
+	records []byte
+	size    int64 // the room of the empty page
+	used    int64 // without the bytes of the records
+}
+
+// NewPage returns an empty page with room for a cost of size.
+func NewPage(size int) *Page { return &Page{size: int64(size)} }
+
+// Empty reports whether nothing was added.
+func (p *Page) Empty() bool { return p.batch == nil && len(p.records) == 0 }
+
+// Close returns the results of keyspace.Batch.Close, which are empty without whole keys, and the records.
+func (p *Page) Close() (file, access, records []byte, err error) {
+	if p.batch != nil {
+		file, access, err = p.batch.Close()
+	}
+	return file, access, p.records, err
+}
+
+func (p *Page) room() int64 { return p.size - p.used - int64(len(p.records)) }
+
+// fits reports whether there is room for a cost. An empty page has room for any.
+func (p *Page) fits(cost int64) bool { return p.Empty() || cost <= p.room() }
+
+// addWhole adds a key, or that it does not exist.
+func (p *Page) addWhole(db *keyspace.Database, ref keyspace.Ref, key []byte) {
+	if p.batch == nil {
+		p.batch = keyspace.NewBatch()
+	}
+	if p.used += wholeCost(db, ref, key); ref.Found() {
+		p.batch.Add(db, ref)
+	} else {
+		p.batch.AddDeleted(key)
+	}
+}
+
+// wholeCost returns the cost of sending a key anew. The key may have been deleted.
+func wholeCost(db *keyspace.Database, ref keyspace.Ref, key []byte) int64 {
+	const deletion = 32
+	if !ref.Found() {
+		return deletion + int64(len(key))
+	}
+	return db.Size(ref)
+}
+
+// record adds a record. body adds its content with the methods below.
+func (p *Page) record(k kind, key string, body func()) {
+	p.records = binary.LittleEndian.AppendUint64(wire.AppendBytes(append(p.records, byte(k)), key), 0)
+	start := len(p.records)
+	body()
+	binary.LittleEndian.PutUint64(p.records[start-8:], uint64(len(p.records)-start))
+}
+
+func (p *Page) bytes(b []byte) { p.records = wire.AppendBytes(p.records, b) }
+
+func (p *Page) text(s string) { p.records = wire.AppendBytes(p.records, s) }
+
+func (p *Page) numbers(all ...uint64) {
+	for _, n := range all {
+		p.records = binary.AppendUvarint(p.records, n)
+	}
+}
+
+// stored counts the work of storing the element that was added last, and reports whether there is room for another.
+func (p *Page) stored() (more bool) {
+	p.used += call.WorkStore
+	return p.room() > 0
+}
+
+// A summary is what the target compares after pieces and effects. It finds most cases in which a handler is not as deterministic as an
+// effect has to be. The attempt then fails, and the source keeps the key.
+type summary struct{ size, elements, deadline int64 }
+
+func summaryOf(db *keyspace.Database, ref keyspace.Ref) summary {
+	return summary{db.Size(ref), int64(db.LargeLen(ref)), ref.Deadline()}
+}
+
+// end adds the record that checks a key, and gives it the access word that it has in db now.
+func (p *Page) end(db *keyspace.Database, key string, want summary) {
+	var access keyspace.Access
+	if ref, found := db.Find([]byte(key)); found {
+		access = ref.Access()
+	}
+	p.record(kindEnd, key, func() { p.numbers(uint64(want.size), uint64(want.elements), uint64(want.deadline), uint64(access)) })
+}

@@ -1,0 +1,224 @@
+package move
+
+import "github.com/redraftdb/redraft/fsm/keyspace"
+
+// MaxBacklog is the most memory, in bytes, that the effects in a Queue take.
+const MaxBacklog = 256 << 20
+
+// A Queue has the keys of which the target lacks something, the oldest change first. It is sent in rounds: the first one is the scan of
+// the slots, and each later one has the keys that waited at its start. It is not synchronized.
+type Queue struct {
+	wholeOnly  bool
+	maxBacklog int64
+
+	order   []*task
+	byKey   map[string]*task // the tasks in order
+	current *task            // has left order, and is partly sent; nil for none
+	backlog int64            // bytes of all effects
+	spent   []*keyspace.View // that wait to be released
+
+	rounds  int  // that are complete
+	inRound bool // Fill has begun a round that is not counted yet
+	left    int  // tasks of order that the present round has still to begin
+}
+
+// A task is what has to be sent for a key: effects or, if there are none, the key itself.
+type task struct {
+	key     string
+	effects []effect
+	cost    int64    // of the effects, or of the pieces that are left
+	pieces  *reading // not nil once the key is sent in pieces
+}
+
+// NewQueue returns an empty queue. With wholeOnly it sends neither pieces nor effects.
+func NewQueue(wholeOnly bool) *Queue {
+	return &Queue{wholeOnly: wholeOnly, maxBacklog: MaxBacklog, byKey: map[string]*task{}}
+}
+
+// Resend notes that a key must be sent anew, or that it is about to be deleted. Its effects and remaining pieces are dropped.
+func (q *Queue) Resend(key []byte) {
+	if q.current != nil && q.current.key == string(key) {
+		q.endCurrent()
+	}
+	t := q.taskOf(key)
+	q.dropEffects(t, len(t.effects))
+}
+
+// taskOf returns the task that waits for a key, which may be a new one.
+func (q *Queue) taskOf(key []byte) *task {
+	t := q.byKey[string(key)]
+	if t == nil {
+		t = &task{key: string(key)}
+		q.byKey[t.key], q.order = t, append(q.order, t)
+	}
+	return t
+}
+
+// pop removes the first task that waits.
+func (q *Queue) pop() *task {
+	t := q.order[0]
+	delete(q.byKey, t.key)
+	q.order[0] = nil
+	q.order, q.left = q.order[1:], max(0, q.left-1)
+	return t
+}
+
+// dropEffects removes the first n effects of a task.
+func (q *Queue) dropEffects(t *task, n int) {
+	for _, e := range t.effects[:n] {
+		t.cost, q.backlog = t.cost-e.cost(), q.backlog-memoryOf(len(e.items))
+	}
+	clear(t.effects[:n])
+	if t.effects = t.effects[n:]; len(t.effects) == 0 {
+		t.effects = nil
+	}
+}
+
+func (q *Queue) endCurrent() {
+	t := q.current
+	if q.dropEffects(t, len(t.effects)); t.pieces != nil {
+		q.spent = append(q.spent, t.pieces.view)
+	}
+	q.current = nil
+}
+
+// needsPieces reports whether a key is sent in pieces.
+func (q *Queue) needsPieces(db *keyspace.Database, ref keyspace.Ref, p *Page) bool {
+	return !q.wholeOnly && ref.Found() && db.Size(ref) > p.size && int64(len(db.Key(ref))) < p.size/2 && cutterOf(db, ref) != nil
+}
+
+// AddScanned adds keys that the scan has found to a page: all of them or, if it returns false, none. A large key waits in the queue
+// instead, as a part of the first round.
+func (q *Queue) AddScanned(db *keyspace.Database, refs []keyspace.Ref, p *Page) bool {
+	cost := int64(0)
+	for _, ref := range refs {
+		if !q.needsPieces(db, ref, p) {
+			cost += db.Size(ref)
+		}
+	}
+	if cost > 0 && !p.fits(cost) {
+		return false
+	}
+	for _, ref := range refs {
+		if q.needsPieces(db, ref, p) {
+			q.Resend(db.Key(ref))
+			q.left = len(q.order)
+		} else {
+			p.addWhole(db, ref, nil)
+		}
+	}
+	return true
+}
+
+// Fill adds what waits to a page, after the scan has ended. It may take a view of db, but only if exclusive is set: then nobody else may
+// use db during the call. It returns false if the page stays empty for lack of a view.
+func (q *Queue) Fill(db *keyspace.Database, p *Page, exclusive bool) (ok bool) {
+	if q.endRound(); !q.inRound && q.rounds > 0 { // Resend may have ended the last task of a round
+		q.left = len(q.order)
+	}
+	q.inRound = true
+	for q.step(db, p, exclusive) {
+	}
+	if p.Empty() && len(q.order) > 0 {
+		q.left = max(q.left, 1)
+		return false
+	}
+	q.endRound()
+	return true
+}
+
+// endRound counts the present round if it is complete.
+func (q *Queue) endRound() {
+	if q.inRound && q.left == 0 && q.current == nil {
+		q.inRound, q.rounds = false, q.rounds+1
+	}
+}
+
+// step adds something to a page, or begins a task. It returns false if the page is complete.
+func (q *Queue) step(db *keyspace.Database, p *Page, exclusive bool) (more bool) {
+	if q.current != nil {
+		return q.continueCurrent(db, p)
+	} else if len(q.order) == 0 {
+		return false
+	}
+	t := q.order[0]
+	key := []byte(t.key)
+	ref, _ := db.Find(key)
+	// A task of the next round is begun only if it ends in this page. Otherwise a busy key would keep the present round from ending.
+	due := q.left > 0 || p.Empty()
+	switch {
+	case t.effects != nil:
+		if more = due || p.fits(t.cost); more {
+			q.current = q.pop()
+		}
+	case q.needsPieces(db, ref, p):
+		if more = due && exclusive; more {
+			t.pieces, t.cost, q.current = beginReading(db, ref), db.Size(ref), q.pop()
+			p.record(kindBegin, t.key, func() {})
+		}
+	default:
+		if more = p.fits(wholeCost(db, ref, key)); more {
+			p.addWhole(db, ref, key)
+			q.pop()
+		}
+	}
+	return more
+}
+
+// continueCurrent adds a piece or some effects of the current task. It returns false if the page has no room for them.
+func (q *Queue) continueCurrent(db *keyspace.Database, p *Page) (more bool) {
+	t := q.current
+	if t.pieces == nil {
+		n := p.addEffects(db, t.key, t.effects)
+		if q.dropEffects(t, n); t.effects == nil {
+			q.endCurrent()
+		}
+		return n > 0
+	}
+	if !p.fits(1) {
+		return false
+	}
+	before := p.room()
+	if t.pieces.addPiece(db, p, t.key) {
+		q.endCurrent()
+	}
+	t.cost = max(1, t.cost-(before-p.room()))
+	return true
+}
+
+// Rounds returns how many rounds Fill has completed.
+func (q *Queue) Rounds() int { return q.rounds }
+
+// Pending returns how many tasks wait, their cost, and the key of the most expensive one.
+func (q *Queue) Pending(db *keyspace.Database) (tasks int, cost int64, largestKey string) {
+	if t := q.current; t != nil {
+		tasks, cost, largestKey = 1, t.cost, t.key
+	}
+	largest := cost
+	for _, t := range q.order {
+		n := t.cost
+		if t.effects == nil {
+			key := []byte(t.key)
+			ref, _ := db.Find(key)
+			n = wholeCost(db, ref, key)
+		}
+		if tasks, cost = tasks+1, cost+n; n > largest {
+			largest, largestKey = n, t.key
+		}
+	}
+	return tasks, cost, largestKey
+}
+
+// Clear drops all tasks. SpentViews must follow.
+func (q *Queue) Clear() {
+	if q.current != nil {
+		q.endCurrent()
+	}
+	q.order, q.byKey, q.backlog, q.left = nil, map[string]*task{}, 0, 0
+}
+
+// SpentViews returns the views that the queue has stopped using since the last call. The caller must release them.
+func (q *Queue) SpentViews() (views []*keyspace.View) {
+	views, q.spent = q.spent, nil
+	return views
+}

@@ -1,0 +1,100 @@
+package move
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/strings"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// busyString returns a database with the string k, and a function that records a change of it.
+func busyString(t *testing.T, q *Queue, size int) (db *keyspace.Database, change func()) {
+	table, err := command.NewTable(strings.Commands()...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	db, r, key := keyspace.New(1), NewRecorder(q, table), []byte("k")
+	db.PutRaw(key, make([]byte, size), 0)
+	return db, func() {
+		r.Begin()
+		r.Changed(key)
+		r.End(&Cause{State: &call.State{Databases: []*keyspace.Database{db}, Level: 8}, Parameters: &call.Parameters{HLLSparse: 3}, Clock: 5,
+			Command: arguments{[]byte("append"), key, nil}})
+	}
+}
+
+func TestBacklogIsBounded(t *testing.T) {
+	for _, limit := range []struct{ backlog, key int64 }{{5000, 1 << 20}, {MaxBacklog, 2000}} {
+		q, most := NewQueue(false), int64(0)
+		q.maxBacklog = limit.backlog
+		db, change := busyString(t, q, int(limit.key))
+		for range 500 {
+			change()
+			most = max(most, q.backlog)
+		}
+		if tasks, cost, _ := q.Pending(db); most < 4000 || most > limit.backlog || q.backlog != 0 || tasks != 1 || cost < limit.key {
+			t.Errorf("%v: the backlog has reached %d and is %d; %d tasks cost %d", limit, most, q.backlog, tasks, cost)
+		}
+	}
+}
+
+func TestRoundsEndAlthoughAKeyIsAlwaysBusy(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		q := NewQueue(false)
+		db, change := busyString(t, q, 10_000)
+		q.Resend([]byte("k"))
+		for range 100 {
+			q.Fill(db, NewPage(1000), true)
+			if change(); replaced {
+				q.Resend([]byte("k"))
+			}
+		}
+		if q.Rounds() < 10 {
+			t.Errorf("replaced %v: %d rounds", replaced, q.Rounds())
+		}
+	}
+}
+
+func TestFormatOfEffects(t *testing.T) {
+	q, p := NewQueue(false), NewPage(1000)
+	db, change := busyString(t, q, 2000)
+	change()
+	q.Fill(db, p, false)
+	const want = "\x03\x01k\x1a\x00\x00\x00\x00\x00\x00\x00" + // effects
+		"\x08\x00\x00\x00\x00\x00\x00\x00\x00\x00\x03\x00" + // settings
+		"\x05\x0c\x00\x03\x06append\x01k\x00" + // clock and item
+		"\x02\x01k\x05\x00\x00\x00\x00\x00\x00\x00\x8b\x10\x00\x00\x00" // check
+	if string(p.records) != want {
+		t.Errorf("got %q", p.records)
+	}
+}
+
+// A parameter that changes what a command stores must travel with the effects.
+func TestSettingsHaveAllParameters(t *testing.T) {
+	var all call.Parameters
+	n := int64(0)
+	var fill func(v reflect.Value)
+	fill = func(v reflect.Value) {
+		for field, f := range v.Fields() {
+			switch field.Name {
+			case "ActiveExpire", "Eviction", "RDBVersion", "RDBVersionSet", "ReplicaVersion":
+			default:
+				if n--; f.Kind() == reflect.Struct {
+					fill(f)
+				} else {
+					f.SetInt(n)
+				}
+			}
+		}
+	}
+	fill(reflect.ValueOf(&all).Elem())
+	s, p := settingsOf(8, &all), NewPage(0)
+	s.addTo(p)
+	if got := readSettings(new(wire.NewReader(p.records))); got != (settings{8, all}) {
+		t.Errorf("got %+v, want %+v", got.parameters, all)
+	}
+}

@@ -1,0 +1,73 @@
+package move
+
+import (
+	"bytes"
+
+	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// replay runs the effects of a record. They get a state of their own, which has only the database. So they see the hidden key, have the
+// source's clock, and reach neither clients nor replicas.
+func (t *Target) replay(r *record) bool {
+	s := readSettings(&r.Reader)
+	st := &call.State{Databases: []*keyspace.Database{t.DB}, Level: s.level, Seed: t.DB.Memory().Seed, Blocked: blocked.New()}
+	ctx := &call.Context{Host: silentHost{}, State: st, Parameters: &s.parameters, Out: reply.Discard, DB: t.DB, Writing: true}
+	ctx.Budget = call.UnboundedWork
+	for r.Len() > 0 {
+		st.Clock = int64(r.Uvarint())
+		_, args, err := logitem.Read(r.Bytes(), ctx.Args[:0])
+		key, spec, ok := keyOfEffect(t.Commands, args)
+		if err != nil || !ok || !bytes.Equal(key, r.key) || max(s.level, spec.Level) > t.Level {
+			return false
+		}
+		ctx.Spec, ctx.Args, ctx.Now = spec, args, st.Clock
+		ctx.Overspend(call.WorkCommand + call.WorkWord*int64(len(args)))
+		spec.Handler.(call.Handler)(ctx)
+		ctx.UpdateSizes()
+	}
+	r.work += call.UnboundedWork - ctx.Budget
+	return true
+}
+
+// silentHost is the call.Host of effects. Nothing depends on a hidden key, so it tells nobody.
+type silentHost struct{}
+
+// KeyChanged implements call.Host.
+func (silentHost) KeyChanged(int, []byte, call.Change) {}
+
+// RepeatChange implements call.Host.
+func (silentHost) RepeatChange(int) {}
+
+// Event implements call.Host.
+func (silentHost) Event(call.EventClass, string, int, []byte) {}
+
+// HasDatabase implements call.Host.
+func (silentHost) HasDatabase(db int) bool { return db == 0 }
+
+// OnlySourceMayWrite implements call.Host.
+func (silentHost) OnlySourceMayWrite() bool { return false }
+
+// Follow implements call.Host.
+func (silentHost) Follow(call.Reader) bool { return false }
+
+// FirstChanged implements call.Host.
+func (silentHost) FirstChanged() []byte { return nil }
+
+// SendKey implements call.Host.
+func (silentHost) SendKey(int, []byte) {}
+
+// AppendPayload implements call.Host.
+func (silentHost) AppendPayload(dst []byte, _ *keyspace.Database, _ keyspace.Ref, _ int) []byte {
+	return dst
+}
+
+// ReportLeftOut implements call.Host.
+func (silentHost) ReportLeftOut(int, snapshot.LeftOut) {}
+
+// CountPayloadCheck implements call.Host.
+func (silentHost) CountPayloadCheck() {}

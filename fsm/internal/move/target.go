@@ -1,0 +1,104 @@
+package move
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A Target loads the records of pages. All that it keeps between two pages is in the keys.
+type Target struct {
+	DB       *keyspace.Database
+	Slots    *slots.Set     // that arrive; no other key is changed
+	Commands *command.Table // of the machine
+	Level    uint64         // the machine's feature level
+}
+
+// A record is a record of a page while it is loaded. Its Reader has the content.
+type record struct {
+	wire.Reader
+	kind     kind
+	db       *keyspace.Database
+	key      []byte
+	ref      keyspace.Ref // of the key before the record
+	deadline int64        // of the key, in a piece
+	work     int64
+}
+
+// Load applies the records of a page, and returns their work. ok is false if they are damaged, or do not give the keys that the source has.
+// Some may have been applied then, and the arrival must be cancelled.
+func (t *Target) Load(records []byte) (work int64, ok bool) {
+	for len(records) > 0 {
+		head := wire.NewReader(records)
+		r := record{db: t.DB, kind: kind(head.Byte()), key: head.Bytes()}
+		size, rest := head.Uint64(), head.Rest()
+		if head.Failed() || size > uint64(len(rest)) || !t.Slots.Has(int(command.Slot(r.key))) {
+			return work, false
+		}
+		r.Reader, records = wire.NewReader(rest[:size]), rest[size:]
+		r.ref, _ = t.DB.Find(r.key)
+		ok := t.load(&r) && r.Done()
+		if work += call.WorkFind + r.work; !ok {
+			return work, false
+		}
+	}
+	return work, true
+}
+
+func (t *Target) load(r *record) bool {
+	switch r.kind {
+	case kindBegin:
+		if r.ref.Found() {
+			t.DB.Delete(r.ref)
+		}
+		return true
+	case kindEnd:
+		want := summary{int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
+		if !r.ref.Found() {
+			return false
+		}
+		r.ref.SetAccess(keyspace.Access(r.Uvarint()))
+		return summaryOf(t.DB, r.ref) == want
+	case kindEffects:
+		return t.replay(r)
+	}
+	typ, load := loaderOf(r.kind)
+	r.deadline = int64(r.Uvarint())
+	return load != nil && r.deadline >= 0 && (!r.ref.Found() || r.ref.Type() == typ) && load(r)
+}
+
+// loaderOf returns the function that loads a kind of piece, and the type of its key. The function is nil for an unknown kind. It leaves
+// a valid key or none, even if it returns false because the piece is damaged.
+func loaderOf(k kind) (keyspace.Type, func(*record) bool) {
+	switch k {
+	case kindString:
+		return keyspace.TypeString, loadString
+	case kindList:
+		return keyspace.TypeList, loadList
+	case kindSet:
+		return keyspace.TypeSet, loadSet
+	case kindZSet:
+		return keyspace.TypeZSet, loadZSet
+	case kindHash, kindExpiringHash:
+		return keyspace.TypeHash, loadHash
+	case kindStream:
+		return keyspace.TypeStream, loadStream
+	case kindGroup:
+		return keyspace.TypeStream, loadGroup
+	case kindPending:
+		return keyspace.TypeStream, loadPending
+	}
+	return 0, nil
+}
+
+// each calls load for each element that is left, until it returns false.
+func (r *record) each(load func() bool) bool {
+	for r.Len() > 0 {
+		if r.work += call.WorkStore; !load() {
+			return false
+		}
+	}
+	return true
+}
