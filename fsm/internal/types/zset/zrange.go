@@ -1,6 +1,8 @@
 package zset
 
 import (
+	"sort"
+
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/value"
@@ -86,7 +88,7 @@ func runZrange(ctx *call.Context, q zrange) {
 	}
 	from, to := 0, 0
 	if ref.Found() {
-		from, to = q.ranks(&z)
+		from, to = q.ranks(ctx, &z)
 		ctx.SpendElements(ref, to-from, z.Len(), call.WorkVisit)
 	}
 	show := beginMembers(ctx, to-from, q.withScores)
@@ -107,7 +109,7 @@ func zrangestoreCommand(ctx *call.Context) {
 	}
 	first, last, known := 0, 0, 0
 	if ref.Found() {
-		first, last = q.ranks(&from)
+		first, last = q.ranks(ctx, &from)
 		ctx.SpendElements(ref, last-first, from.Len(), call.WorkStore)
 	}
 	if q.by == byRank {
@@ -215,7 +217,7 @@ func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Inte
 }
 
 // ranks returns the range of ranks that the command selects. to is excluded.
-func (q *zrange) ranks(z *value.ZSet) (from, to int) {
+func (q *zrange) ranks(ctx *call.Context, z *value.ZSet) (from, to int) {
 	if q.by == byRank {
 		from, to = clampRanks(q.start, q.stop, z.Len())
 		if q.reverse {
@@ -223,7 +225,7 @@ func (q *zrange) ranks(z *value.ZSet) (from, to int) {
 		}
 		return from, to
 	}
-	from, to = z.Find(q.in)
+	from, to = findRanks(ctx, z, q.in)
 	n := int64(to - from)
 	if !q.limited {
 		return from, to
@@ -241,6 +243,25 @@ func (q *zrange) ranks(z *value.ZSet) (from, to int) {
 	}
 	from += int(q.offset)
 	return from, from + int(n)
+}
+
+// findRanks is z.Find with a result that depends only on the members and their scores. Where scores are not equal, names are out of order.
+// A search for one then follows the shape of the tree, which a snapshot does not keep. So findRanks bisects the ranks instead.
+func findRanks(ctx *call.Context, z *value.ZSet, in value.Interval) (from, to int) {
+	if in.ByScore() || z.Large() == nil || ctx.State.Level < call.LevelSizes {
+		return z.Find(in)
+	}
+	_, lowest := z.Nth(0)
+	if _, highest := z.Nth(z.Len() - 1); lowest == highest {
+		return z.Find(in)
+	}
+	name := func(rank int) []byte {
+		member, _ := z.Nth(rank)
+		return member.Bytes(nil)
+	}
+	from = sort.Search(z.Len(), func(rank int) bool { return !in.StartsAfter(name(rank), 0) })
+	to = sort.Search(z.Len(), func(rank int) bool { return in.EndsBefore(name(rank), 0) })
+	return from, max(from, to)
 }
 
 // clampRanks converts a start and a stop, both included and counted from the end if they are negative, to a range of ranks.

@@ -45,7 +45,7 @@ func zcount(ctx *call.Context, by order) {
 	}
 	from, to := 0, 0
 	if ref.Found() {
-		from, to = z.Find(in)
+		from, to = findRanks(ctx, &z, in)
 	}
 	ctx.Out.Int(int64(to - from))
 }
@@ -69,7 +69,7 @@ func zremrange(ctx *call.Context, q zrange, event string) {
 	}
 	from, to := 0, 0
 	if ref.Found() {
-		from, to = q.ranks(&z)
+		from, to = q.ranks(ctx, &z)
 	}
 	ctx.SpendElements(ref, to-from, z.Len(), call.WorkFind)
 	z.DeleteRange(from, to)
