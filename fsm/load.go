@@ -17,7 +17,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/value"
-	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -92,7 +91,7 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 // If the file is a snapshot of redraft, ReadRDB also keeps the users, the parameters and the scripts. It drops what belongs to the old
 // cluster, such as its position in the log, its nodes, and the commands that were waiting.
 func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
-	rd := snapshot.NewReader(r, snapshot.Limits{String: 2 * listpack.MaxSize})
+	rd := snapshot.NewReader(r, snapshot.Limits{String: longestString})
 	var refused error
 	rd.SkipUnsupported(func(reason *snapshot.UnsupportedError) {
 		if refused == nil {
@@ -155,6 +154,9 @@ func (l *Loader) database() (*keyspace.Database, error) {
 // readKey reads a key, whether it has expired or not: a command may still change its deadline.
 func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 	db, err := l.database()
+	if err == nil {
+		err = checkRoom(db, l.target.capacity)
+	}
 	if err != nil {
 		return fmt.Errorf("key %.64q at byte %d: %w", e.Key, rd.Offset(), err)
 	}
@@ -241,6 +243,7 @@ func (l *Loader) Run(f *ForeignStream, args [][]byte) error {
 	switch {
 	case err == nil:
 		l.summary.Commands++
+		return checkRoom(l.scratch.state.Databases[f.DB], l.target.capacity)
 	case !selectsDatabase(args): // otherwise the commands after it would change another database
 		return l.skip(err)
 	}

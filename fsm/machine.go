@@ -31,6 +31,7 @@ type Machine struct {
 	group    int            // the number of the machine's group
 	table    *command.Table // the commands of this package
 	callable *command.Table // the commands that scripts may call; see SetCommandTable
+	capacity int64          // of each database's arena, in bytes; tests lower it
 
 	mu         sync.RWMutex
 	large      sync.Mutex   // serializes reads that take long; locked before mu
@@ -91,6 +92,7 @@ type Machine struct {
 	ownership  atomic.Pointer[Ownership]
 	used       atomic.Int64 // bytes; see Used
 	uploaded   atomic.Int64 // see UploadedBytes
+	room       atomic.Int64 // bytes; see Room
 	untidy     atomic.Bool  // there is work for Tidy
 	unloads    atomic.Int64 // counts when the keys are dropped, and when they are back; see Unload
 
@@ -117,7 +119,7 @@ func New() *Machine {
 	if err != nil {
 		panic(err) // a command is declared wrongly; every test finds it
 	}
-	m := &Machine{table: table, state: newState()}
+	m := &Machine{table: table, capacity: databaseCapacity, state: newState()}
 	m.writer, m.inner, m.foreign = newContext(m), newContext(m), newContext(m)
 	m.readers.New = func() any { return newContext(m) }
 	m.engines.New = func() any { return lua.NewEngine() }

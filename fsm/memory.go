@@ -20,12 +20,14 @@ func (st *state) memory() MemoryUse {
 	return u
 }
 
-// measure updates the values that Used and Tidy read without the lock.
+// measure updates the values that Used, Room and Tidy read without the lock.
 func (m *Machine) measure() {
-	untidy := false
+	untidy, room := false, m.capacity
 	for _, db := range m.state.Databases {
 		untidy = untidy || db.Unfreed() > 0 || db.Fragmented()
+		room = min(room, roomIn(db, m.capacity))
 	}
+	m.room.Store(room)
 	m.used.Store(m.state.memory().Used())
 	m.uploaded.Store(m.state.uploads.Bytes())
 	m.untidy.Store(untidy)

@@ -33,13 +33,15 @@ func (l *voterLimit) exceededBy(used int64) bool { return l != nil && used > l.b
 // Reached reports whether this node is near a limit other than maxmemory or, if it leads, another voter is.
 func (c *Capacity) Reached() bool {
 	g := c.copy
-	return c.voters.Load().exceededBy(g.Machine.Used()) || g.node.Memory.Short()
+	return g.Machine.Room() < 0 || c.voters.Load().exceededBy(g.Machine.Used()) || g.node.Memory.Short()
 }
 
 // Err returns an error that names the limit and the size if the group is at capacity, and otherwise nil.
 func (c *Capacity) Err() error {
 	g := c.copy
 	switch voter, used := c.voters.Load(), g.Machine.Used(); {
+	case g.Machine.Room() < 0:
+		return fmt.Errorf("the data take %d bytes of memory, and a database is near its limit of 64 GiB; more needs sharding", used)
 	case g.node.Memory.Short():
 		limit, needed := g.node.Memory.Usage()
 		return fmt.Errorf("this node needs %d bytes of memory, and the limit of its cgroup is %d", needed, limit)
@@ -53,7 +55,7 @@ func (c *Capacity) Err() error {
 // Unlike the room that is left, that does not depend on how far the copy lags.
 func (s *Set) DataLimit(number int) (bytes int64) {
 	g := s.CopyOf(number)
-	if g == nil || !g.Machine.WithData(func() { bytes = max(1, g.Machine.Used()+s.node.Memory.Room()) }) {
+	if g == nil || !g.Machine.WithData(func() { bytes = max(1, g.Machine.Used()+min(g.Machine.Room(), s.node.Memory.Room())) }) {
 		return 0
 	}
 	return bytes

@@ -1,0 +1,94 @@
+package fsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// fillDatabase writes keys of about 1 KB until there is no room, and returns their number.
+func (l *testLog) fillDatabase(capacity int64) (keys int) {
+	l.m.capacity = capacity
+	for value := strings.Repeat("v", 990); l.m.Room() >= 0; keys++ {
+		l.apply(nil, item("SET", fmt.Sprint("k", keys), value))
+	}
+	return keys
+}
+
+// TestRoom: the room ends before the arena does, also if only a snapshot keeps the cells. Deletes make room.
+func TestRoom(t *testing.T) {
+	t.Parallel()
+	const capacity = 2 << 20
+	l := newLog(t)
+	l.fillDatabase(capacity)
+	if s := l.m.Stats(); s.Live < capacity/8*7 || s.Mapped > capacity/16*15 {
+		t.Errorf("the room has ended at %d bytes in slabs of %d", s.Live, s.Mapped)
+	}
+	_, release, _ := l.m.Snapshot()
+	if l.ask("DEL", "k0", "k1"); l.m.Room() >= 0 {
+		t.Error("cells that a snapshot keeps count as room")
+	}
+	if release(); l.m.Room() < 0 { // the leader proposes no write that would update it
+		t.Error("there is no room after the snapshot")
+	}
+}
+
+// TestLoadIntoFullDatabase: a file that is too large for a database is an error. The snapshot of a full database is not too large.
+func TestLoadIntoFullDatabase(t *testing.T) {
+	t.Parallel()
+	l := newLog(t)
+	l.fillDatabase(2 << 20)
+	for capacity, fits := range map[int64]bool{2 << 20: true, 1 << 20: false} {
+		m := New()
+		m.capacity = capacity
+		loader, _ := m.NewLoader(LoadOptions{Now: 1, Seed: 1, Unsupported: func(error) error { return nil }})
+		_, err := loader.ReadRDB(bytes.NewReader(l.image()))
+		if (err == nil) != fits {
+			t.Fatalf("with a capacity of %d: %v", capacity, err)
+		}
+		for i := 0; err == nil && i < 250; i++ {
+			err = loader.Run(new(ForeignStream), bytesOf([]string{"SET", fmt.Sprint(i), strings.Repeat("v", 990)}))
+		}
+		if err == nil || !strings.Contains(err.Error(), fmt.Sprint("the limit is ", capacity/32*31)) {
+			t.Errorf("with a capacity of %d: %v", capacity, err)
+		}
+	}
+}
+
+// TestLongStringInSnapshot: no length of a string keeps a node from reading its snapshot. This file only fails because it ends.
+func TestLongStringInSnapshot(t *testing.T) {
+	t.Parallel()
+	file := binary.BigEndian.AppendUint64([]byte("REDIS0010\x00\x01k\x81"), 5<<30)
+	if err := New().Restore(bytes.NewReader(file)); err == nil || errors.Is(err, snapshot.ErrLimit) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// TestTidyCompacts: after most keys were deleted, Tidy goes on until their memory is free. It also ends if it can free nothing.
+func TestTidyCompacts(t *testing.T) {
+	t.Parallel()
+	l := newLog(t)
+	keys := l.fillDatabase(32 << 20)
+	for _, tenths := range []int{4, 9} {
+		deleted := []string{"DEL"}
+		for i := range keys {
+			if i%10 < tenths {
+				deleted = append(deleted, fmt.Sprint("k", i))
+			}
+		}
+		l.apply(nil, item(deleted...))
+		for calls := 0; l.m.Tidy(2048); calls++ {
+			if calls > 1000 {
+				t.Fatal("Tidy does not end")
+			}
+		}
+	}
+	if s := l.m.Stats(); s.Mapped > 9<<20 {
+		t.Errorf("%d bytes are in slabs of %d", s.Live, s.Mapped)
+	}
+}
