@@ -118,7 +118,8 @@ func WithSource(spec *command.Spec, args [][]byte, source string) [][]byte {
 
 // scriptCommand executes the item in its arguments; see ForScript.
 func scriptCommand(ctx *commandContext) {
-	spec, args, h, err := ctx.machine.readItem(ctx.Args[2], nil)
+	user := string(ctx.Args[1])
+	spec, args, h, err := ctx.machine.readItem(ctx.Args[2], ctx.Args[:0])
 	if err != nil {
 		panic("fsm: " + err.Error())
 	}
@@ -126,7 +127,7 @@ func scriptCommand(ctx *commandContext) {
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.user, ctx.partial = string(ctx.Args[1]), h.Partial
+	ctx.user, ctx.partial = user, h.Partial
 	ctx.Spec, ctx.Args, ctx.DBNumber, ctx.DB = spec, args, h.DB, ctx.state.Databases[h.DB]
 	spec.Handler.(call.Handler)(&ctx.Context)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {

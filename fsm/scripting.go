@@ -68,7 +68,7 @@ func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numk
 	engine := ctx.machine.engines.Get().(*lua.Engine)
 	defer ctx.machine.engines.Put(engine)
 	keys, args := ctx.Args[3:3+numkeys], ctx.Args[3+numkeys:]
-	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: ctx.scriptLimits(), Seed: ctx.Random.Uint64()})
+	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: ctx.scriptLimits(), Seed: ctx.Random.Uint64(), ReuseArgs: true})
 	h.inner.end()
 	if ctx.bounded() {
 		ctx.Budget -= engine.StepsUsed() // may be a little more than was left

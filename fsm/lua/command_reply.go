@@ -302,27 +302,24 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 // argumentSize is the longest text of a number as an argument.
 const argumentSize = 24
 
-// argumentBlocks allocates the arguments of many small commands at once. It reuses nothing, because a Host may keep them.
-type argumentBlocks struct {
-	words [][]byte
-	bytes []byte
+// argumentRoom saves allocations for the arguments of small commands. It never reuses bytes, because a Host may keep them.
+type argumentRoom struct {
+	reuse bool // see Call.ReuseArgs
+	words [16][]byte
+	bytes []byte // the rest of a block
 }
 
 // allocate returns n words, and an empty buffer with room for size bytes.
-func (b *argumentBlocks) allocate(n, size int) (words [][]byte, room []byte) {
-	const blockWords, blockBytes = 84, 2048
-	if n > blockWords/4 || size > blockBytes/4 {
+func (r *argumentRoom) allocate(n, size int) (words [][]byte, room []byte) {
+	const block = 2048
+	if !r.reuse || n > len(r.words) || size > block/4 {
 		return make([][]byte, n), make([]byte, 0, size)
 	}
-	if n > len(b.words) {
-		b.words = make([][]byte, blockWords)
+	if size >= len(r.bytes) {
+		r.bytes = make([]byte, block)
 	}
-	if size >= len(b.bytes) {
-		b.bytes = make([]byte, blockBytes)
-	}
-	words, room = b.words[:n:n], b.bytes[:0:size]
-	b.words, b.bytes = b.words[n:], b.bytes[size:]
-	return words, room
+	room, r.bytes = r.bytes[:0:size], r.bytes[size:]
+	return r.words[:n:n], room
 }
 
 // appendArgument formats a number as "%.17g" does, and faster if it is a small integer.

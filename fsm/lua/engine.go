@@ -90,7 +90,8 @@ type run struct {
 	newTables      []*lua.LTable // created since the last instruction
 
 	reply      commandReply // of the command that the Host is running
-	arguments  argumentBlocks
+	arguments  argumentRoom
+	keys, args vm.Reusable
 	journal    vm.Journal // of changes to what outlives the run
 	protocol   int        // version of RESP in which commands reply: 2 or 3
 	random     rand48
@@ -180,15 +181,17 @@ type Call struct {
 	Host       Host
 	Limits     Limits
 	Seed       uint64 // of math.random
+
+	// ReuseArgs promises that Host does not keep the slice args after its methods return. It may keep the elements.
+	ReuseArgs bool
 }
 
 // Run runs a script and writes its reply, or its error, to out. A panic of the Host passes through.
 func (e *Engine) Run(s *Script, c Call, out reply.Sink) Outcome {
 	e.reset(initialRegistry)
-	e.begin(c.Host, c.Limits)
-	e.random.begin(c.Seed)
-	vm.Replace(e.globals, "KEYS", e.arrayOf(c.Keys))
-	vm.Replace(e.globals, "ARGV", e.arrayOf(c.Args))
+	keys, args := e.beginCall(&c)
+	vm.Replace(e.globals, "KEYS", keys)
+	vm.Replace(e.globals, "ARGV", args)
 	e.runningCode = s.code.forLimits(c.Limits)
 	defer func() {
 		e.end()
@@ -196,6 +199,14 @@ func (e *Engine) Run(s *Script, c Call, out reply.Sink) Outcome {
 		vm.Replace(e.globals, "ARGV", lua.LNil)
 	}()
 	return e.execute(e.main.NewFunctionFromProto(e.runningCode), s.SHA, out)
+}
+
+// beginCall prepares the Engine for a script or function, and returns the tables of its keys and arguments.
+func (e *Engine) beginCall(c *Call) (keys, args *lua.LTable) {
+	e.begin(c.Host, c.Limits)
+	e.random.begin(c.Seed)
+	e.arguments.reuse = c.ReuseArgs
+	return e.arrayOf(&e.keys, c.Keys), e.arrayOf(&e.args, c.Args)
 }
 
 // execute calls a function and writes the reply.
@@ -228,13 +239,14 @@ func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ..
 // end releases what belongs to the run.
 func (e *Engine) end() {
 	e.journal.Undo()
+	e.keys, e.args = vm.Reusable{}, vm.Reusable{}
 	e.main.SetTop(0)
 	e.host, e.addresses, e.addressed, e.panicked = noHost{}, nil, nil, nil
 }
 
 // arrayOf returns a table with strings.
-func (e *Engine) arrayOf(words [][]byte) *lua.LTable {
-	t := vm.NewTable(len(words), 0)
+func (e *Engine) arrayOf(room *vm.Reusable, words [][]byte) *lua.LTable {
+	t := room.NewTable(len(words))
 	for i, w := range words {
 		addElement(t, i+1, vm.NewString(w), e.limits.Large)
 	}

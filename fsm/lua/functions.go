@@ -137,7 +137,7 @@ func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) O
 		return Replied
 	}
 	defer e.end()
-	e.begin(c.Host, c.Limits)
+	keys, args := e.beginCall(&c)
 	e.libraryStepsUsed, e.journal.Shared = in.steps, in.shared
 	clear(vm.StateOf(e.main).Registry.Array) // values above the top depend on whether the library has just run
 	callback := in.callbacks[name]
@@ -145,8 +145,7 @@ func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) O
 		out.Error("ERR " + errNoFunctions)
 		return Replied
 	}
-	e.random.begin(c.Seed)
-	return e.execute(callback, name, out, e.arrayOf(c.Keys), e.arrayOf(c.Args))
+	return e.execute(callback, name, out, keys, args)
 }
 
 // registration is a function that a library has registered.

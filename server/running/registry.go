@@ -3,6 +3,7 @@
 package running
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,7 +12,7 @@ import (
 // Registry holds the scripts that are running. Any goroutine may use it. The zero value is ready to use.
 type Registry struct {
 	mu     sync.Mutex
-	all    map[*Script]struct{}
+	all    []*Script
 	oldest atomic.Pointer[Script] // the one that started first; nil if none is running
 }
 
@@ -33,10 +34,7 @@ func (r *Registry) Begin(function, logged bool, args [][]byte) *Script {
 	s := &Script{Function: function, Logged: logged, began: time.Now(), args: args}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.all == nil {
-		r.all = map[*Script]struct{}{}
-	}
-	r.all[s] = struct{}{}
+	r.all = append(r.all, s)
 	r.oldest.CompareAndSwap(nil, s)
 	return s
 }
@@ -45,7 +43,9 @@ func (r *Registry) Begin(function, logged bool, args [][]byte) *Script {
 func (r *Registry) End(s *Script) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.all, s)
+	if i := slices.Index(r.all, s); i >= 0 {
+		r.all = slices.Delete(r.all, i, i+1)
+	}
 	if r.oldest.Load() == s {
 		r.oldest.Store(r.first(func(*Script) bool { return true }))
 	}
@@ -54,7 +54,7 @@ func (r *Registry) End(s *Script) {
 // first returns the script that started first among those that match, or nil. r.mu is locked.
 func (r *Registry) first(match func(*Script) bool) *Script {
 	var first *Script
-	for s := range r.all {
+	for _, s := range r.all {
 		if match(s) && (first == nil || s.began.Before(first.began)) {
 			first = s
 		}
@@ -117,7 +117,7 @@ func (r *Registry) TryKill(functions bool, limit time.Duration) (killed bool, ob
 
 // kill is Kill. r.mu is locked.
 func (r *Registry) kill(functions bool, limit time.Duration) {
-	for s := range r.all {
+	for _, s := range r.all {
 		if s.Function == functions && !s.Logged && time.Since(s.began) >= limit {
 			s.killed.Store(true)
 		}

@@ -48,6 +48,23 @@ func NewTable(values, keys int) *lua.LTable {
 	return table
 }
 
+// Reusable is room for one table that each run needs, and that does not outlive it.
+type Reusable struct {
+	table  lua.LTable
+	values [8]lua.LValue
+}
+
+// NewTable returns an empty table with room for values in its array. The table that it returned before must not be in use.
+func (r *Reusable) NewTable(values int) *lua.LTable {
+	if values > len(r.values) {
+		return NewTable(values, 0)
+	}
+	if r.table = (lua.LTable{Metatable: lua.LNil}); values > 0 {
+		TableOf(&r.table).Array = r.values[:0:values]
+	}
+	return &r.table
+}
+
 // IsNil reports whether v == lua.LNil, without the call that comparing interfaces takes.
 func IsNil(v lua.LValue) bool {
 	_, ok := v.(*lua.LNilType)
