@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -70,6 +71,28 @@ func TestWorkOfLibraries(t *testing.T) {
 		l.apply([]reply.Sink{&first, &second}, logitem.AppendFollowed(nil, fcall, 1), fcall)
 		if (work[0] == work[2]) != sizes || (second.String() == ":1\n") != sizes {
 			t.Errorf("level %d: loading counts %d, and the second call gets %q", l.m.state.Level, work, second.String())
+		}
+	}
+}
+
+// TestLargeScripts runs scripts that take Redis a second or two, within the default limits. Only the nightly run has the full sizes.
+func TestLargeScripts(t *testing.T) {
+	n := testsize.Of(1000, 1_000_000)
+	l := newLog(t)
+	l.apply(nil, SetLevel(call.LevelSizes))
+	for _, source := range []string{
+		`local s = '[' .. ('{"a":123},'):rep(n) .. '1]' return cjson.encode(cjson.decode(s)) == s`,
+		`local s = '[' .. ('1,'):rep(5 * n) .. '1]' return cjson.encode(cmsgpack.unpack(cmsgpack.pack(cjson.decode(s)))) == s`,
+		`local t = {} for i = 1, 2 * n do t[i] = {id = i, v = 1} end return #t == 2 * n`,
+		`redis.call('SET', 'k', ('x'):rep(100 * n)) return #(redis.call('GETDEL', 'k') .. 'x') == 100 * n + 1`,
+		`local t = {} for i = 1, n / 4 do t[i] = i end return loadstring('return {' .. table.concat(t, ',') .. '}')()[n / 4] == n / 4`,
+		`local t = {} for i = 1, 0.27 * n do t[i] = i end local f, err = loadstring('return {' .. table.concat(t, ',') .. '}')
+			return #t < 262143 or err:find('more than 262143 constants') ~= nil`,
+	} {
+		var out reply.Recorder
+		l.apply([]reply.Sink{&out}, ForScript("default", item("EVAL", fmt.Sprintf("local n = %d %s", n, source), "0")))
+		if out.String() != ":1\n" {
+			t.Errorf("%s: got %.200s", source, out.String())
 		}
 	}
 }

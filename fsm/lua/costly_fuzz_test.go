@@ -140,7 +140,7 @@ func howCostly(t *testing.T, e *Engine, source string) time.Duration {
 	}
 	from := cpuTime(t)
 	host := &killer{t: t, after: from + costlyMost}
-	limits := Limits{Steps: costlySteps, Memory: 32 << 20, CountAll: true, CountRest: true, Portable: true}
+	limits := Limits{Steps: costlySteps, Memory: 32 << 20, CountAll: true, CountRest: true, Portable: true, Large: true}
 	e.Run(s, Call{Host: host, Limits: limits}, reply.Discard)
 	return cpuTime(t) - from
 }
