@@ -55,6 +55,15 @@ func Free(b []byte) {
 	}
 }
 
+// FreeBefore frees the part of b before its suffix rest, if that part is Large. It returns what it has not freed.
+func FreeBefore(b, rest []byte) []byte {
+	if len(b)-len(rest) < Large {
+		return b
+	}
+	freePages(b[:len(b)-len(rest)])
+	return rest
+}
+
 // freePages frees the pages that lie within b. It takes steps, because the process cannot map memory during one.
 func freePages(b []byte) {
 	b = b[min(len(b), toPage(b)):]

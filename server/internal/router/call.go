@@ -163,13 +163,13 @@ func (c *Call) fail(text string) {
 // the next round needs no pause.
 func (c *Call) refuse(failure string) { c.Failure, c.state = failure, retrying }
 
-// writeTo passes the result of the call on to the buffer of a Task.
+// writeTo passes the result of the call on to the buffer of a Task. Reply must not be used afterwards.
 func (c *Call) writeTo(out *output.Buffer) {
 	if c.Refused {
 		out.RefuseSlot()
 		return
 	}
-	out.WriteRaw(c.Reply)
+	out.MoveRaw(c.Reply)
 }
 
 // failWrites answers the writes among calls with an error, because they were not applied. The reads run by themselves.

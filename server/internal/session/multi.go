@@ -3,6 +3,7 @@ package session
 import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -142,10 +143,11 @@ func (s *session) executeMulti(t *transaction, args [][]byte) {
 }
 
 // answerMulti writes the reply to EXEC. calls are the commands on data, and replies their concatenated replies. The commands that run on
-// the session are executed now.
+// the session are executed now. It frees replies.
 func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byte) {
 	s.out.Array(len(t.queue))
 	s.batch.inExec = true
+	unfreed := replies
 	for i := range t.queue {
 		q, mark := &t.queue[i], len(s.out.Buf)
 		if q.Route == commands.OnSession {
@@ -158,10 +160,11 @@ func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byt
 			s.runTimed(q.Info, q.args)
 		default:
 			n := resp.ReplyLen(replies)
-			s.out.WriteRaw(replies[:n])
+			s.out.MoveRaw(replies[:n]) // it copies, because the header of the array is there
 			s.recorder.monitored(q.Info, q.db, q.args)
 			s.recorder.countCall(q.Info, q.args, calls[0].Took)
 			calls, replies = calls[1:], replies[n:]
+			unfreed = bigbuf.FreeBefore(unfreed, replies)
 		}
 		if s.out.Overflowed {
 			s.out.Buf = s.out.Buf[:mark] // it will not be sent

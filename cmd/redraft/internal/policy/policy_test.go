@@ -212,7 +212,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/clientconn": {"server/internal/pump", "server/resp"},
 		"server/internal/session": {"snapshot/bigcopy", "cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
 			"fsm/logitem", "fsm/reply", "server/commandinfo", "server/config", "server/consistency", "server/eventloop",
-			"server/internal/clientconn", "server/internal/commands", "server/internal/core", "server/internal/errs",
+			"server/internal/bigbuf", "server/internal/clientconn", "server/internal/commands", "server/internal/core", "server/internal/errs",
 			"server/internal/groups", "server/internal/leaders", "server/internal/output", "server/internal/router", "server/pubsub",
 			"server/push", "server/rediscluster", "server/replicas", "server/resp", "server/stats", "server/topology", "server/tracking"},
 		"server/internal/info": {"cluster/panics", "fsm", "fsm/clustermap", "fsm/command", "fsm/reply", "server/commandinfo",
