@@ -111,7 +111,7 @@ func allowedImports() map[string][]string {
 		"fsm/eviction":         {"fsm/keyspace", "fsm/random"},
 		"fsm/replication":      {"snapshot/bigcopy"},
 		"fsm/random":           nil,
-		"fsm/lua":              {"fsm/lua/clib", "fsm/reply", "fsm/elementary"},
+		"fsm/lua":              {"fsm/lua/*", "fsm/reply", "fsm/elementary", "snapshot/bigcopy"},
 		"fsm/lua/clib":         nil,
 		"fsm/scripts":          {"fsm/lua"},
 		"fsm":                  {"fsm/*", "snapshot"},
@@ -132,6 +132,9 @@ func allowedImports() map[string][]string {
 		"cmd/internal/linux":   nil,
 		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
+
+		"fsm/lua/internal/chunk": nil,
+		"fsm/lua/internal/vm":    {"snapshot/bigcopy"},
 	}
 	maps.Copy(all, testImports())
 	maps.Copy(all, serverImports())
@@ -314,7 +317,7 @@ func libraryUsers() map[string][]string {
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"k8s.io/api":                          nil, // only for tests
 		"sigs.k8s.io/yaml":                    nil,
-		"github.com/yuin/gopher-lua":          {"fsm/lua"},
+		"github.com/yuin/gopher-lua":          {"fsm/lua", "fsm/lua/internal/*"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
 	}
 }
