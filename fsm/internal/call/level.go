@@ -36,7 +36,8 @@ const (
 
 	// LevelSizes lets commands, scripts and keys be as large as in Redis.
 	//   - The defaults of max-command-work, lua-max-steps and lua-max-memory rise (fsm/defaults.go), and the limit of an entry does not.
-	//     The error for too much work names the limit and the size.
+	//     The error for too much work names the limit and the size. Many draws with repetition cost less. SORT counts the long
+	//     strings that its patterns lead to, and limits the result of several GET patterns.
 	//   - Any write may come in parts. The parts name its class, and the last item the watched keys (fsm/parts.go).
 	//   - Scripts follow lua.Limits.Large. Changing a library counts only its own functions, and its steps do not end a pipeline.
 	//   - Large keys move in pieces, and their changes as effects (fsm/internal/move).
