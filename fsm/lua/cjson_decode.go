@@ -25,8 +25,8 @@ func jsonDecode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) 
 	e.countStepsLevel2(L, len(text)/scannedBytesPerStep) // even if it is invalid
 	d := jsonDecoder{temporaryMemory: temporaryMemory{engine: e, L: L}, settings: s, null: null, text: clib.UntilNUL(text), slots: 1}
 	defer d.release()
-	d.values = e.jsonValues[:0]
-	defer clear(e.jsonValues[:])
+	d.values = e.room.jsonValues[:0]
+	defer clear(e.room.jsonValues[:])
 	d.next()
 	v := d.value()
 	d.next()

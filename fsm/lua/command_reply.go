@@ -282,7 +282,7 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 	counted := size + stringSize*len(values)
 	e.countTemporary(L, counted)
 	e.countStepsLevel1(L, counted/bytesPerStep)
-	words, room := e.arguments.allocate(len(values), size+numbers*argumentSize)
+	words, room := e.room.arguments.allocate(len(values), size+numbers*argumentSize)
 	for i, v := range values {
 		start := len(room)
 		switch v := v.(type) {

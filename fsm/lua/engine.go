@@ -56,6 +56,14 @@ type Engine struct {
 
 	functionLoader
 	run
+	room reusedRoom
+}
+
+// reusedRoom is memory that an Engine reuses, to save allocations.
+type reusedRoom struct {
+	keys, args vm.Reusable
+	arguments  argumentRoom   // of commands
+	jsonValues [32]lua.LValue // the first room of jsonDecoder.values
 }
 
 // functionLoader is the part of an Engine that loads function libraries (see functions.go).
@@ -89,16 +97,13 @@ type run struct {
 	temporaryBytes int64         // allocated since the last instruction; see countTemporary
 	newTables      []*lua.LTable // created since the last instruction
 
-	reply      commandReply // of the command that the Host is running
-	arguments  argumentRoom
-	keys, args vm.Reusable
-	journal    vm.Journal // of changes to what outlives the run
-	protocol   int        // version of RESP in which commands reply: 2 or 3
-	random     rand48
-	addresses  map[lua.LValue]int // what tostring shows as the addresses of tables and others
-	addressed  []lua.LValue       // the keys of addresses, in the order in which they were added
-	json       jsonSettings
-	jsonValues [32]lua.LValue // the first room of jsonDecoder.values
+	reply     commandReply // of the command that the Host is running
+	journal   vm.Journal   // of changes to what outlives the run
+	protocol  int          // version of RESP in which commands reply: 2 or 3
+	random    rand48
+	addresses map[lua.LValue]int // what tostring shows as the addresses of tables and others
+	addressed []lua.LValue       // the keys of addresses, in the order in which they were added
+	json      jsonSettings
 
 	ownError   lua.LValue // the last error that the script raised itself
 	errorPlace codePlace  // where the last error was raised
@@ -205,8 +210,8 @@ func (e *Engine) Run(s *Script, c Call, out reply.Sink) Outcome {
 func (e *Engine) beginCall(c *Call) (keys, args *lua.LTable) {
 	e.begin(c.Host, c.Limits)
 	e.random.begin(c.Seed)
-	e.arguments.reuse = c.ReuseArgs
-	return e.arrayOf(&e.keys, c.Keys), e.arrayOf(&e.args, c.Args)
+	e.room.arguments.reuse = c.ReuseArgs
+	return e.arrayOf(&e.room.keys, c.Keys), e.arrayOf(&e.room.args, c.Args)
 }
 
 // execute calls a function and writes the reply.
@@ -239,7 +244,7 @@ func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ..
 // end releases what belongs to the run.
 func (e *Engine) end() {
 	e.journal.Undo()
-	e.keys, e.args = vm.Reusable{}, vm.Reusable{}
+	e.room.keys, e.room.args = vm.Reusable{}, vm.Reusable{}
 	e.main.SetTop(0)
 	e.host, e.addresses, e.addressed, e.panicked = noHost{}, nil, nil, nil
 }

@@ -90,7 +90,8 @@ func TestHiddenLiterals(t *testing.T) {
 	for seed := range 40 {
 		body, _ := randomProgram(seed)
 		if strings.HasPrefix(runFor(e, Limits{Steps: 20_000, Memory: 1 << 24}, programVariables+body), "*") {
-			body = strings.NewReplacer("gcinfo()", "1", "pcall(function() ", "try(function() local _ = {"+numbered("@,", fewConstants)+"} ").Replace(body)
+			try := "try(function() local _ = {" + numbered("@,", fewConstants) + "} "
+			body = strings.NewReplacer("gcinfo()", "1", "pcall(function() ", try).Replace(body)
 			source += "all[#all + 1] = (function() " + programVariables + "local function try(f) return (pcall(f)) end " + body + " end)() "
 		}
 	}
