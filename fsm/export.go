@@ -36,7 +36,7 @@ type ExportOptions struct {
 	NoKeys, NoFunctions bool
 }
 
-// Export freezes a view of the data as they are now. The machine has one view at a time: until Release is called, Snapshot and Export
+// Export freezes a view of the data as they are now. One file is written at a time: until Release is called, Snapshot and Export
 // return ErrSnapshotRunning. It also returns the error of Source.CheckNotLoading.
 func (m *Machine) Export() (*Export, error) {
 	m.lock()

@@ -74,7 +74,9 @@ func TestLongReadLetsAllPass(t *testing.T) {
 	t.Parallel()
 	const script = "return redis.call('get', 'k') .. redis.call(unpack(ARGV)) .. redis.call('get', 'k')"
 	for name, change := range map[string]func(l *testLog){
-		"writes":   func(l *testLog) { l.apply(nil, item("SPOP", "s", "700"), item("SET", "k", "new"), item("SCRIPT", "FLUSH")) },
+		"writes": func(l *testLog) {
+			l.apply(nil, item("SPOP", "s", "700"), item("SET", "k", "new"), item("SCRIPT", "FLUSH"))
+		},
 		"expiry":   func(l *testLog) { l.stamp += 100; l.ask("PEXPIRE", "s", "0") },
 		"FLUSHALL": func(l *testLog) { l.ask("FLUSHALL") },
 		"SWAPDB":   func(l *testLog) { l.ask("SWAPDB", "0", "1") },

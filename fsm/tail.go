@@ -81,7 +81,7 @@ func (m *Machine) Follow(t *Tail, elapsed int64, seed uint64) (timeout int64, wa
 	return t.reader.Timeout(), true
 }
 
-// answerOnView runs the command of a Tail as a large read. It returns false if the command has to wait, which it can only begin under the lock.
+// answerOnView runs the command of a Tail as a large read. It returns false if the command has to wait, which needs the lock.
 func (m *Machine) answerOnView(t *Tail, elapsed int64, seed uint64) (answered bool) {
 	r := m.newReader(true)
 	defer r.close()

@@ -132,6 +132,17 @@ func (s *segment) copy(epoch uint32) segment {
 	return segment{p[:len(s.places)], s.count, epoch}
 }
 
+// mapped is copy with other refs.
+func (s *segment) mapped(replace func(ref uint32) uint32, epoch uint32) segment {
+	c := s.copy(epoch)
+	for i, v := range c.all() {
+		if v != 0 {
+			c.all()[i] = place(uint32(v>>32), replace(uint32(v)))
+		}
+	}
+	return c
+}
+
 func (s *segment) bytes() int { return cap(s.places) * 8 }
 
 // placesFor returns the size of a new segment for n entries: 10/7 of n, which is a quarter more than at the limit

@@ -126,6 +126,23 @@ func (t *Table) Clone() *Table {
 	return &c
 }
 
+// Map returns an independent Table with the same fragments, and with the results of replace as refs. It calls replace in order.
+func (t *Table) Map(replace func(ref uint32) uint32, epoch uint32) Table {
+	if t.dir == nil {
+		return Table{root: t.root.mapped(replace, epoch)}
+	}
+	d := *t.dir
+	d.slots, d.epoch = make([]*branch, len(d.slots)), epoch
+	for i, b := range t.dir.slots {
+		if i > 0 && b == t.dir.slots[i-1] {
+			d.slots[i] = d.slots[i-1]
+		} else {
+			d.slots[i] = &branch{b.mapped(replace, epoch), b.depth}
+		}
+	}
+	return Table{segment{count: t.root.count, epoch: epoch}, &d}
+}
+
 // Bytes returns the size of the memory that the Table refers to, without the 40 bytes of the Table itself.
 // Segments that are shared with a clone count in both.
 func (t *Table) Bytes() int {

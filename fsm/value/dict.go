@@ -22,6 +22,7 @@ type Dict struct {
 	table     table.Table
 	long      longStrings
 	cellBytes int64  // total size of the cells
+	seed      uint64 // of the hash by which the table is ordered
 	born      uint32 // epoch in which the Dict was created; segments and cells have their own
 
 	// These may be written although a view reads the Dict:
@@ -31,7 +32,7 @@ type Dict struct {
 }
 
 // NewDict returns an empty Dict.
-func NewDict(m *Memory) *Dict { return &Dict{born: m.Epoch} }
+func NewDict(m *Memory) *Dict { return &Dict{seed: m.Seed, born: m.Epoch} }
 
 // Len returns the number of fields.
 func (d *Dict) Len() int { return d.table.Len() }
@@ -77,6 +78,13 @@ func (d *Dict) Clone(m *Memory) *Dict {
 // Copy returns an independent copy of d in another Memory, or the same one. cells gives access to the cells of d.
 func (d *Dict) Copy(cells Cells, to *Memory) *Dict {
 	c := NewDict(to)
+	if c.seed == d.seed { // the order stays, so no field has to be hashed or searched for
+		c.table = d.table.Map(func(ref uint32) uint32 {
+			field, v := d.pair(cells.Bytes(arena.Ref(ref)))
+			return uint32(c.newCell(to, field, v))
+		}, to.Epoch)
+		return c
+	}
 	d.Each(cells, func(field, v []byte) bool {
 		c.Set(to, field, v)
 		return true

@@ -293,6 +293,8 @@ func TestDictOrder(t *testing.T) {
 	checkDict(t, &b, e, model, false)
 	checkDict(t, &b, f, model, false)
 	f.Free(&b)
+	reseeded := NewMemory(arena.New(), testSeed+1)
+	checkDict(t, &reseeded, d.Copy(a.Arena, &reseeded), model, true)
 	e.Free(&b)
 	if b.Arena.Stats().Cells != 0 {
 		t.Error("there are still cells after the Dicts were freed")

@@ -76,7 +76,7 @@ func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) 
 	return len(p.kept) > 0
 }
 
-// Freeze is Pin for a caller that has one view at a time, and no objects. It returns the reader of the view's cells. The next view may begin
+// Freeze is Pin for a caller that has one view at a time, and no objects. It returns the reader of the view's cells. The next may begin
 // only after Release has returned false.
 func (m *Memory) Freeze() arena.Reader {
 	if m.only != nil {

@@ -127,7 +127,7 @@ func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 
 // isGone is fsm.Call.Gone. A client that has closed only its own side of the connection still wants the reply, and looks like one that
 // has left. So that ends only a read that is overdue.
-func (c *Client) isGone(overdue bool) bool {
+func isGone(c *Client, overdue bool) bool {
 	return c.node.Ctx.Err() != nil || c.conn.Closed() || overdue && c.conn.HasLeft()
 }
 

@@ -132,7 +132,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 			return
 		}
 	}
-	end := c.beginScripts(reads)
+	end := beginScripts(c, reads)
 	out.Array(len(reads))
 	started := time.Now()
 	same := g.Machine.Consistent(&c.watch.keys, g.ClockLag(), rand.Uint64(), reads)
@@ -153,7 +153,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 
 // beginScripts lets SCRIPT KILL stop the reads of a transaction until end is called, if there is a script among them. Other reads do not
 // make the node busy, however long they take.
-func (c *Client) beginScripts(reads []fsm.Call) (end func()) {
+func beginScripts(c *Client, reads []fsm.Call) (end func()) {
 	if !slices.ContainsFunc(reads, func(read fsm.Call) bool { return read.Spec.Script != 0 }) {
 		return func() {}
 	}

@@ -103,7 +103,7 @@ func allowedImports() map[string][]string {
 		"snapshot/bigcopy":     nil,
 		"snapshot/aof":         nil,
 		"snapshot/meter":       nil,
-		"fsm/value":            {"fsm/table", "fsm/arena", "fsm/value/listpack", "fsm/value/number", "snapshot"},
+		"fsm/value":            {"fsm/table", "fsm/arena", "fsm/value/listpack", "fsm/value/number", "snapshot", "snapshot/bigcopy"},
 		"fsm/value/number":     nil,
 		"fsm/value/listpack":   {"fsm/value/number"},
 		"fsm/value/stream":     {"fsm/value", "fsm/value/listpack", "fsm/value/number", "snapshot"},
