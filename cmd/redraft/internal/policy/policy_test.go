@@ -111,9 +111,6 @@ func allowedImports() map[string][]string {
 		"fsm/eviction":         {"fsm/keyspace", "fsm/random"},
 		"fsm/replication":      {"snapshot/bigcopy"},
 		"fsm/random":           nil,
-		"fsm/lua":              {"fsm/lua/*", "fsm/reply", "fsm/elementary", "snapshot/bigcopy"},
-		"fsm/lua/clib":         nil,
-		"fsm/scripts":          {"fsm/lua"},
 		"fsm":                  {"fsm/*", "snapshot"},
 		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
 		"cmd/redraft/datafile": {"fsm", "snapshot", "snapshot/aof", "snapshot/meter"},
@@ -132,16 +129,25 @@ func allowedImports() map[string][]string {
 		"cmd/internal/linux":   nil,
 		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
-
-		"fsm/lua/internal/chunk": nil,
-		"fsm/lua/internal/vm":    {"snapshot/bigcopy"},
 	}
 	maps.Copy(all, testImports())
+	maps.Copy(all, scriptImports())
 	maps.Copy(all, serverImports())
 	maps.Copy(all, serverLayerImports())
 	maps.Copy(all, clusterImports())
 	maps.Copy(all, nodeImports())
 	return all
+}
+
+// scriptImports is allowedImports for the packages of scripts.
+func scriptImports() map[string][]string {
+	return map[string][]string{
+		"fsm/lua":                {"fsm/lua/*", "fsm/reply", "fsm/elementary", "snapshot/bigcopy"},
+		"fsm/lua/clib":           nil,
+		"fsm/scripts":            {"fsm/lua"},
+		"fsm/lua/internal/chunk": nil,
+		"fsm/lua/internal/vm":    {"snapshot/bigcopy"},
+	}
 }
 
 // serverImports is allowedImports for server and the packages below it.
