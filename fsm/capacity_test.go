@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -90,5 +91,21 @@ func TestTidyCompacts(t *testing.T) {
 	}
 	if s := l.m.Stats(); s.Mapped > 9<<20 {
 		t.Errorf("%d bytes are in slabs of %d", s.Live, s.Mapped)
+	}
+}
+
+// TestMemoryToLoadLongString: a node that had the memory to store a string also has the memory to load it. It is not parallel, because it
+// counts allocations.
+func TestMemoryToLoadLongString(t *testing.T) {
+	const size = 17 << 20
+	l := newLog(t)
+	l.apply(nil, item("MSET", "a", strings.Repeat("a", size), "b", strings.Repeat("b", 2<<20)))
+	image := l.image()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	err := l.m.Restore(bytes.NewReader(image))
+	runtime.ReadMemStats(&after)
+	if got := int(after.TotalAlloc - before.TotalAlloc); err != nil || got > len(image)*3/2 || !bytes.Equal(l.image(), image) {
+		t.Errorf("%d bytes were allocated to load %d, or the data differ: %v", got, len(image), err)
 	}
 }

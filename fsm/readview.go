@@ -80,6 +80,7 @@ func (m *Machine) releaseDatabase(v *keyspace.View) {
 	step := func() (more bool) {
 		m.lock()
 		defer m.mu.Unlock()
+		defer m.measure() // there may be room again, or memory to compact
 		return v.Release(releaseAtOnce)
 	}
 	for step() {

@@ -139,11 +139,15 @@ func (in *input) direct(p []byte) error {
 }
 
 // append consumes n bytes and appends them to dst. It allocates memory in steps: a chunk first, and then as much as has arrived.
+// When a sixteenth has arrived, it allocates all the rest. So a false length costs little memory, and a long string leaves little garbage.
 func (in *input) append(dst []byte, n uint64) ([]byte, error) {
 	begin := len(dst)
 	for n > 0 {
 		have := len(dst)
 		step := int(min(n, uint64(max(chunk, have-begin))))
+		if n/16 < uint64(have-begin) {
+			dst = bigcopy.Grow(dst, int(n))
+		}
 		dst = bigcopy.Grow(dst, step)[:have+step]
 		if err := in.full(dst[have:]); err != nil {
 			return dst[:begin], err

@@ -63,7 +63,7 @@ func (r *Reader) length() (n uint64, kind int, err error) {
 }
 
 // String reads a string. The bytes are valid until the next call of any method of the Reader. String does not overwrite
-// Entry.Key. Use AppendString to get a copy.
+// Entry.Key. Use AppendString to get a copy. A string of more than 1 MiB has memory of its own, which the caller may keep.
 func (r *Reader) String() ([]byte, Form, error) {
 	return r.scratch(&r.value)
 }

@@ -159,6 +159,10 @@ func writeString(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 // is the one that SET chooses.
 func readString(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
 	v, form, err := rd.String()
+	if len(v) > 1<<20 { // a copy could take more memory than the node has needed to store the value
+		db.Offer(v)
+		defer db.Offer(nil)
+	}
 	switch {
 	case err != nil:
 		return err
