@@ -178,7 +178,6 @@ func (m *Machine) release(v *view) {
 	}
 	m.mu.Lock()
 	m.frozen = nil
-	m.measure() // there may be room again, or memory to compact
 	v.uploads.Release()
 	m.mu.Unlock()
 }
