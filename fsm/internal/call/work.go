@@ -39,6 +39,11 @@ type Meter struct {
 	Stopped Stop  // why the stack is unwinding; the machine resets it
 	Lacking int64 // units that were missing when the handler was stopped with OverBudget
 
+	watch supervision
+}
+
+// supervision says when a Meter asks its Supervisor.
+type supervision struct {
 	supervisor Supervisor
 	began      int64 // Budget when Supervise was called
 	askBelow   int64 // the supervisor is asked before Budget falls below this; 0 without one
@@ -55,7 +60,7 @@ const askEvery = 1 << 20
 
 // Supervise lets s stop the command that is about to run. It must be called before each later command of the Meter, too.
 func (m *Meter) Supervise(s Supervisor) {
-	m.supervisor, m.began, m.askBelow = s, m.Budget, max(0, m.Budget-askEvery)
+	m.watch = supervision{s, m.Budget, max(0, m.Budget-askEvery)}
 }
 
 // A Stop is the reason for which a handler was stopped.
@@ -72,7 +77,7 @@ const (
 // Spend counts n units of work that the command is about to do. If that is more than is left, Spend does not return, and the
 // command answers with an error.
 func (m *Meter) Spend(n int64) {
-	if n > m.Budget-m.askBelow { // not Afford, so that Spend is inlined
+	if n > m.Budget-m.watch.askBelow { // not Afford, so that Spend is inlined
 		m.check(n)
 	}
 	m.Budget -= n
@@ -80,7 +85,7 @@ func (m *Meter) Spend(n int64) {
 
 // Afford checks whether n units are left, like Spend, but does not count them. The caller counts them as it does the work.
 func (m *Meter) Afford(n int64) {
-	if n > m.Budget-m.askBelow {
+	if n > m.Budget-m.watch.askBelow {
 		m.check(n)
 	}
 }
@@ -91,7 +96,7 @@ func (m *Meter) check(n int64) {
 		m.Lacking = n - m.Budget
 		m.stop(OverBudget)
 	}
-	if m.askBelow = max(0, m.Budget-n-askEvery); m.supervisor.Unwanted(m.began - m.Budget) {
+	if m.watch.askBelow = max(0, m.Budget-n-askEvery); m.watch.supervisor.Unwanted(m.watch.began - m.Budget) {
 		m.stop(Unwanted)
 	}
 }
@@ -170,7 +175,7 @@ func (ctx *Context) SpendGrowth(from, to int) { ctx.Spend(int64(max(0, to-from) 
 func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bool {
 	const triesPerUnit = 4
 	affordable := min(max(ctx.Budget, 0), math.MaxInt/triesPerUnit-1)
-	if ctx.supervisor != nil {
+	if ctx.watch.supervisor != nil {
 		// A match cannot be stopped. So it starts again with twice the limit, and the supervisor is asked in between.
 		for part := int64(askEvery); part < affordable/4; part *= 2 {
 			ok, tries := match(triesPerUnit * int(part))
