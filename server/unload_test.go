@@ -22,7 +22,7 @@ func TestReadsDuringInstall(t *testing.T) {
 		}
 		release()
 		m.Unload()
-		const loading = "-" + errs.Loading
+		const loading = "-" + errs.Installing
 		for _, level := range []string{"linearizable-strict", "linearizable", "session", "bounded:1000", "stale"} {
 			c.expect("raft consistency "+level, "+OK")
 			for _, read := range []string{"llen k", "dbsize", "scan 0", "eval_ro return(1) 0", "watch k", "xread block 1 streams s 0",

@@ -50,7 +50,7 @@ func (dbg *Debug) debugDigest(caller session.Caller, args [][]byte, out reply.Si
 	case text != "":
 		out.Error(text)
 	case !dbg.Node.Machine.WithData(sum):
-		out.Error(errs.Loading)
+		out.Error(errs.Installing)
 	default:
 		out.Status(digest)
 	}

@@ -277,3 +277,7 @@ const (
 
 // ScriptKilled is the reply to a script that was killed, but has ended for another reason before it noticed that.
 const ScriptKilled = "ERR Script killed by user with SCRIPT KILL..."
+
+// Installing is Loading for a read that was not run, because the node loads the leader's snapshot. The texts differ because Loading may also
+// be the reply of a command that has run; see IsOutcome.
+const Installing = Loading + " from the leader's snapshot"

@@ -90,7 +90,7 @@ func IsShortage(text string) bool { return text == OOM || text == DisksFull || t
 // InvitesRetry reports whether an error comes from the cluster, and makes client libraries send commands again by themselves.
 func InvitesRetry(text string) bool {
 	switch text {
-	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights, Loading, NotJoined, CatchingUp, fsm.UploadsFull, fsm.UploadIncomplete:
+	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights, Loading, Installing, NotJoined, CatchingUp, fsm.UploadsFull, fsm.UploadIncomplete:
 		return true
 	}
 	return false

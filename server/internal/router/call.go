@@ -145,7 +145,7 @@ func (c *Call) answer(reply []byte) {
 		return
 	}
 	text := output.ErrorText(reply)
-	if errs.IsOutcome(text) || errs.IsShortage(text) && c.kind != scriptKind || text == errs.Loading && !c.has(logged) {
+	if errs.IsOutcome(text) || errs.IsShortage(text) && c.kind != scriptKind {
 		c.fail(text)
 	}
 }

@@ -89,7 +89,7 @@ func awaitKeys(c *Client, g *groups.Copy, timeout time.Duration) string {
 		c.Deadline.End()
 	}
 	if g.Machine.Unloaded() {
-		return errs.Loading
+		return errs.Installing
 	}
 	return ""
 }
