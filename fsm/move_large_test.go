@@ -271,7 +271,7 @@ func TestTargetIsRestoredAfterEachPiece(t *testing.T) {
 	v.catchUp("the pieces", largeKeys()...)
 }
 
-func TestServedCommandsAndExpiredFieldsAreEffects(t *testing.T) {
+func TestIndirectChangesAreEffects(t *testing.T) {
 	t.Parallel()
 	v := beginLargeMove(t)
 	l := v.from
@@ -285,6 +285,8 @@ func TestServedCommandsAndExpiredFieldsAreEffects(t *testing.T) {
 	l.says("-", "XADD {x}stream:0 MAXLEN ~ 100 * f v")
 	l.says(":1", "RPUSH {x}empty job")
 	l.says("job", "LMOVE {x}list:0 {x}list:0 LEFT RIGHT")
+	l.says(":1", "EVAL return(redis.call('SADD',KEYS[1],'new')) 1 {x}set:0")
+	l.expect(":1", Transaction(nil, nil, [][]byte{item("SADD", "{x}set:1", "new")}))
 	l.says("new", "XPENDING {x}stream:0 g0")
 	l.says(":195", "HLEN {x}hash:1")
 	if sent := v.catchUp("served commands", largeKeys()...); sent > smallPage {

@@ -18,7 +18,7 @@ func (w *world) raiseLevel(others ...int) {
 	}
 }
 
-// The client writes two thirds of a page for each page that is sent, so the driver needs more than maxRounds.
+// The client writes more than half of a page for each page that is sent, so the driver needs more than maxRounds.
 func TestLargeBusyKeyMovesInOneAttempt(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

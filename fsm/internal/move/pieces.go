@@ -33,6 +33,9 @@ func beginReading(db *keyspace.Database, ref keyspace.Ref) *reading {
 // addPiece adds the next piece to a page, and reports whether it was the last.
 func (r *reading) addPiece(db *keyspace.Database, p *Page, key string) (done bool) {
 	c, more := r.next, false
+	if p.records == nil {
+		p.records = make([]byte, 0, p.size+p.size/8) // the last element exceeds the room
+	}
 	p.record(c.kind, key, func() {
 		p.numbers(uint64(r.summary.deadline))
 		more = c.add(p)

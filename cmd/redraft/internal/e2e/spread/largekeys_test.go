@@ -36,7 +36,7 @@ func largeKinds() []largeKind {
 		{name: "deadlines", add: `c('HSETEX',k,'EX',9000+i,'FIELDS',1,i,e)`, length: "HLEN", growth: 1,
 			busy: []string{"HSET $K a$N $V", "HEXPIRE $K 9000 FIELDS 1 a$N"}},
 		{name: "stream", create: []string{"XGROUP CREATE $K slow 0 MKSTREAM", "XGROUP CREATE $K jobs 0"}, length: "XLEN", growth: 1,
-			add: `c('XADD',k,'1-*','f',e) c('XREADGROUP','GROUP','slow','c'..i%10,'STREAMS',k,'>')`,
+			add: `c('XADD',k,'1-*','f',e) if i%200==0 then c('XREADGROUP','GROUP','slow','c'..i%7,'STREAMS',k,'>') end`,
 			busy: []string{"XADD $K * f $V", "XADD $K * f $V", "XREADGROUP GROUP jobs w COUNT 2 STREAMS $K >", "XACK $K jobs 1-$N",
 				"XTRIM $K MINID 1-$N"}},
 	}
