@@ -90,9 +90,22 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
 		s.request.AddReply(resp.AppendError(nil, text))
 	case t.open:
 		t.queue = append(t.queue, call)
-		s.request.AddReply(output.Queued())
+		s.addQueued(h)
 	default:
 		s.request.Add(call)
+	}
+}
+
+// addQueued adds the reply to a command of a transaction. If nothing precedes it, it needs no call, of which a long transaction would have
+// millions. For a client that tracks, the request decides where invalidations go among the replies.
+func (s *stream) addQueued(h *relay.Header) {
+	if s.request.Last() != nil || h.Tracks {
+		s.request.AddReply(output.Queued())
+		return
+	}
+	s.result.Times = append(s.result.Times, 0)
+	if s.client.Out.WriteRaw(output.Queued()); s.client.Out.IsLarge() {
+		s.Flush()
 	}
 }
 
