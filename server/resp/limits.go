@@ -10,9 +10,9 @@ import (
 
 // This file serves clients that send very much before they read: up to the limits, and beyond them until they can read the error.
 
-// ReadPipeline is ReadAhead while a write waits for a client that reads nothing, probably because it sends its whole pipeline first. It reads
-// up to Limits.MaxQuery, and reports whether it has got there. The write does not time out while the client sends. It does nothing
-// for a client that has not authenticated.
+// ReadPipeline is ReadAhead while a write waits for a client that reads nothing, probably because it sends its whole pipeline first.
+// It reads up to Limits.MaxQuery, and reports whether it has got there. The write does not time out while the client sends.
+// It does nothing for a client that has not authenticated.
 func (c *Conn) ReadPipeline() (full bool) {
 	if !c.authenticated.Load() {
 		return false
@@ -24,8 +24,8 @@ func (c *Conn) ReadPipeline() (full bool) {
 	return int64(c.unread()) >= limit
 }
 
-// DropPipeline gives up on a client that waits for room in a full query buffer. The commands that Commands has not returned are dropped, and
-// so is all further input. The client gets the replies to the earlier commands, and then an error. It may be called like ReadAhead.
+// DropPipeline gives up on a client that waits for room in a full query buffer. The commands that Commands has not returned are dropped,
+// as is all further input. The client gets the replies to the earlier commands, and then an error. It may be called like ReadAhead.
 func (c *Conn) DropPipeline() {
 	c.overflow("commands that were sent without reading replies")
 	c.Discard()

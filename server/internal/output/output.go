@@ -90,8 +90,8 @@ func (o *Buffer) Truncate(n int) {
 	o.Overflowed = false
 }
 
-// fits reports whether n more bytes are within the limit, and makes room for them in a large buffer. It is called before a string is copied,
-// since a few short commands can ask for a large value many times.
+// fits reports whether n more bytes are within the limit, and makes room for them in a large buffer. It is called before a string is
+// copied, since a few short commands can ask for a large value many times.
 func (o *Buffer) fits(n int) bool { return len(o.Buf)+n <= AlwaysAllowed || o.reserve(n) }
 
 // maxFraming is more than the bytes of a number, or of the header and the end of a string.

@@ -75,8 +75,8 @@ const (
 	fullWait   = 5 * time.Second        // for such a client to read after all, when its query buffer is full
 )
 
-// readAheadUntil reads what the client sends until stop gets a value. A client that reads slowly soon has to wait with further commands. One
-// that does not read may fill its query buffer. One that has only closed its side of the connection still gets its replies.
+// readAheadUntil reads what the client sends until stop gets a value. A client that reads slowly soon has to wait with further commands.
+// One that does not read may fill its query buffer. One that has only closed its side of the connection still gets its replies.
 func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
 	waiting, stalled, hadRoom := w.conn.Waiting.Load(), false, time.Now()
 	read := panics.Guard(w.node.Fatal, func() { // even after a panic, the session waits to send to stop
@@ -113,7 +113,7 @@ func (s *session) repliesOverLimit(n int64) bool {
 	return over
 }
 
-// reportedFrom is the default hard limit of normal clients, which Redis does not have. At a lower limit a client gets no error, as in Redis.
+// reportedFrom is the default hard limit of normal clients, which Redis does not have. At a lower limit there is no error, as in Redis.
 const reportedFrom = 1 << 30
 
 // reportOverflow sends an error in place of replies that exceed the output limit. The caller ends the session.
