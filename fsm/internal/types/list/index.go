@@ -185,9 +185,9 @@ func lremCommand(ctx *call.Context) {
 	if count <= 0 { // 0 is all; so is the least integer, whose negation overflows
 		count = math.MaxInt
 	}
-	spendRemoval(ctx, &l, ctx.Args[3], int(count), backwards)
-	removed := l.Remove(ctx.Args[3], int(count), backwards)
+	removed := spendRemoval(ctx, &l, ctx.Args[3], int(count), backwards)
 	if removed > 0 {
+		l.Remove(ctx.Args[3], removed, backwards)
 		ctx.DB.PutList(key, l, ref.Deadline())
 		ctx.TouchedN(key, removed)
 		ctx.Event(call.EventList, "lrem", key)
@@ -197,7 +197,8 @@ func lremCommand(ctx *call.Context) {
 }
 
 // spendRemoval counts the work of removing up to count elements that equal v from a list.
-func spendRemoval(ctx *call.Context, l *value.List, v []byte, count int, backwards bool) {
+// It returns how many elements are to be removed.
+func spendRemoval(ctx *call.Context, l *value.List, v []byte, count int, backwards bool) (found int) {
 	same := value.Matcher(v)
 	at := 0
 	if backwards {
@@ -207,10 +208,11 @@ func spendRemoval(ctx *call.Context, l *value.List, v []byte, count int, backwar
 		ctx.Visit(e)
 		if same(e) {
 			ctx.Spend(call.WorkFind)
-			count--
+			found++
 		}
-		return count > 0
+		return found < count
 	})
+	return found
 }
 
 func ltrimCommand(ctx *call.Context) {
