@@ -75,7 +75,7 @@ func (v *readView) Unwanted(spent int64) bool {
 	return c.Interrupted != nil && c.Interrupted() || c.Gone != nil && c.Gone(spent > v.state.readWork())
 }
 
-// releaseDatabase frees the memory that was kept for the view of a database. It does so in small steps, between which it unlocks the machine.
+// releaseDatabase frees the memory that was kept for the view of a database. It unlocks the machine between small steps.
 func (m *Machine) releaseDatabase(v *keyspace.View) {
 	step := func() (more bool) {
 		m.lock()

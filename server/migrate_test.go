@@ -206,7 +206,7 @@ func TestMigrateInterrupted(t *testing.T) {
 	})
 }
 
-// TestMigrateLargeValue: MIGRATE must refuse a value for which DUMP exceeds the limit of work, and must not delete it.
+// TestMigrateLargeValue: MIGRATE reads a value of any size. If that exceeds the target's limit of work, it must not delete the value.
 func TestMigrateLargeValue(t *testing.T) {
 	t.Parallel()
 	n := start(t)
@@ -223,12 +223,17 @@ func TestMigrateLargeValue(t *testing.T) {
 		c.read()
 	}
 	c.expect("config set max-command-work 1000000 lua-max-steps 1000000", "+OK")
-	want := c.do("dump s")
-	if !strings.HasPrefix(want, "-") {
-		t.Fatalf("DUMP returned %.100s, want an error", want)
+	target := start(t)
+	target.raiseLevel()
+	there, migrate := target.dial(), "migrate "+strings.Replace(target.addr, ":", " ", 1)+" s 0 60000"
+	there.expect("config set max-command-work 1000000 lua-max-steps 1000000", "+OK")
+	if got := c.do(migrate); !strings.Contains(got, "max-command-work") {
+		t.Fatalf("got %.200s, want the target's error", got)
 	}
-	c.expect("migrate 127.0.0.1 1 s 0 1000", want)
 	c.expect("scard s", ":200000")
+	there.expect("config set max-command-work 100000000", "+OK")
+	c.expect(migrate, "+OK")
+	there.expect("scard s", ":200000")
 }
 
 const errMigrateChanges = "ERR a key changes faster than it can be moved; the other server has an older state of it, and it stays here"

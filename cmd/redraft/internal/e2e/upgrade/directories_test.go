@@ -108,6 +108,10 @@ func compareAnswers(t *harness.T, p *harness.Node, questions []question) {
 		return err
 	})
 	for _, q := range questions {
+		if slices.Contains(q.Command, "lua-max-steps") { // its earlier default rises with the feature level
+			q.Answer = strings.Replace(q.Answer, "100000000", "500000000", 1)
+			redistest.Eventually(t, "lua-max-steps to rise", func() bool { return harness.AsText(p.Must(q.Command...)) == q.Answer })
+		}
 		got, err := p.Ask(q.Command...)
 		if err != nil {
 			t.Errorf("%q: %v", q.Command, err)
