@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/move"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -345,26 +346,41 @@ func TestClosedSenderKeepsNoView(t *testing.T) {
 	}
 }
 
-// FuzzMoveRecords damages the records of one page, and gives it a right digest. The target must stay valid.
-func FuzzMoveRecords(f *testing.F) {
-	for i := range 8 {
-		f.Add(uint8(23*i), uint16(5*i), byte(1<<i))
-	}
-	f.Fuzz(func(t *testing.T, skip uint8, at uint16, flip byte) {
-		v := beginLargeMove(t)
-		for i := 0; ; i++ {
-			v.from.ask("LPUSH", "{x}list:0", "v")
-			before, it := v.sender.Receipt(), v.next(smallPage)
-			if _, args, _ := logitem.Read(it, nil); i >= int(skip) {
-				args[4][int(at)%len(args[4])] ^= flip
-				it, _ = keysItem(&v.Attempt, before, args[2], args[3], args[4])
-				v.to.answer(it)
-				break
-			}
-			v.to.step(ownership.OK, it)
+// recordsOfKey returns the records that move one of largeKeys, and an effect on it.
+func recordsOfKey(t *testing.T, i int) (records []byte) {
+	v, key := beginLargeMove(t), largeKeys()[i]
+	v.from.ask(append([]string{"DEL"}, slices.Delete(largeKeys(), i, i+1)...)...)
+	for range 2 {
+		for it := v.next(smallPage); it != nil; it = v.next(smallPage) {
+			_, args, _ := logitem.Read(it, nil)
+			records = append(records, args[4]...)
 		}
-		v.to.check()
-		v.to.reload()
-		v.to.says(":0", "DBSIZE")
+		v.from.ask("EXPIRE", key, "100")
+	}
+	return records
+}
+
+// FuzzMoveRecords damages the records of a key. The target's database must stay valid, and fit for a snapshot.
+func FuzzMoveRecords(f *testing.F) {
+	all, set, table := make([][]byte, len(largeKeys())), slotsOf("x"), New().table
+	for i := range all {
+		f.Add(uint8(i), uint16(7*i), byte(1<<(i%8)))
+	}
+	f.Fuzz(func(t *testing.T, key uint8, fromEnd uint16, flip byte) {
+		i := int(key) % len(all)
+		if all[i] == nil {
+			all[i] = recordsOfKey(t, i)
+		}
+		records, db, b := bytes.Clone(all[i]), keyspace.New(1), keyspace.NewBatch()
+		records[len(records)-1-int(fromEnd)%len(records)] ^= flip
+		target := move.Target{DB: db, Slots: &set, Commands: table, Level: NewestLevel}
+		if _, ok := target.Load(records); !ok && flip == 0 {
+			t.Error("intact records are refused")
+		}
+		db.Each(func(ref keyspace.Ref) { b.Add(db, ref) })
+		file, access, _ := b.Close()
+		if _, err := keyspace.New(1).ReadBatch(file, access, &set, keyspace.Limits{}); err != nil || db.Check() != nil {
+			t.Error(err, db.Check())
+		}
 	})
 }
