@@ -102,17 +102,29 @@ func bulks(ctx *call.Context, all [][]byte) {
 func keysCommand(ctx *call.Context) {
 	pattern := ctx.Args[1]
 	all := string(pattern) == "*"
-	var keys [][]byte
 	const tables = 1000 // work of looking at every slot
 	ctx.Spend(tables + int64(ctx.DB.Len())*call.WorkKey)
+	const blockLen = 4096 // one growing slice would take several times the memory
+	var full [][][]byte
+	var last [][]byte
+	size := 0
 	ctx.DB.Each(func(ref keyspace.Ref) {
 		key := ctx.DB.Key(ref)
 		if (all || call.Matches(ctx, pattern, key)) && !ctx.HasExpired(ref) {
-			keys = call.Append(keys, key)
+			if last, size = append(last, key), size+len(key); len(last) == blockLen {
+				full, last = append(full, last), make([][]byte, 0, blockLen)
+			}
 		}
 	})
-	spendKeys(ctx, keys...)
-	bulks(ctx, keys)
+	if ctx.CountsAll() {
+		ctx.SpendBytes(size)
+	}
+	ctx.Out.Array(len(full)*blockLen + len(last))
+	for _, block := range append(full, last) {
+		for _, key := range block {
+			ctx.Out.Bulk(key)
+		}
+	}
 }
 
 func randomkeyCommand(ctx *call.Context) {
