@@ -26,7 +26,7 @@ func testInteropBackup(t *harness.T) {
 	follower := nodes[(lead+1)%3]
 	stop := mixedLoad(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr)
 	redistest.Eventually(t, "some data", func() error {
-		if n, _ := nodes[lead].Must("DBSIZE").(int64); n < 100 {
+		if n, _ := nodes[lead].Must("DBSIZE").(int64); n < 80 { // the load keeps about 97 of 110 keys
 			return fmt.Errorf("there are %d keys", n)
 		}
 		return nil
