@@ -54,6 +54,7 @@ func startClientCluster(t *harness.T) *clientCluster {
 	for i, port := range t.FreePorts(3) {
 		name := fmt.Sprintf("node%d", i+1)
 		args := append(harness.SecureFlags(ca, ca, name), "--tls-replication", "no", "--tls-port", strconv.Itoa(port))
+		args = append(args, harness.PatientFlags...)
 		if i > 0 {
 			args = append(args, "--join", c.nodes[0].Addr)
 		}
