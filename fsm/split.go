@@ -103,27 +103,42 @@ func formatChecksum(sum uint32) string { return strconv.FormatUint(uint64(sum), 
 // Split returns the items of an Upload for an encoded item that may be longer than limit bytes, which is at least 1024. If the item fits,
 // there are no parts, and last is the item itself. The items count as writes that need memory.
 func Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
-	return split(id, whole, limit, "")
-}
-
-// Split is the function Split, but from LevelSizes on the items need memory only if the whole does.
-func (m *Machine) Split(id string, whole []byte, limit int) (parts iter.Seq[[]byte], last []byte) {
-	class := ""
-	if _, args, _, err := m.readItem(whole, nil); err == nil && len(whole) > limit {
-		class = m.uploadClass(&logitem.Draft{Args: args}, len(whole))
-	}
-	return split(id, whole, limit, class)
-}
-
-func split(id string, whole []byte, limit int, class string) (parts iter.Seq[[]byte], last []byte) {
 	if len(whole) <= limit {
 		return func(func([]byte) bool) {}, whole
 	}
-	u := &Upload{id: id, size: len(whole), data: slices.Chunk(whole, min(limit, partBytes)-partOverhead), class: class}
+	u := split(id, whole, limit, "")
 	for data := range u.data {
 		u.checksum = crc32.Update(u.checksum, crc32.IEEETable, data)
 	}
 	return u.Parts, u.Last(nil)
+}
+
+// ProposeInParts calls propose for each item of Split, in order. From LevelSizes on the items need memory only if the whole does.
+// After an error it proposes DropParts if there are parts, and returns that first error.
+func (m *Machine) ProposeInParts(id string, whole []byte, limit int, propose func(item []byte) error) (err error) {
+	if len(whole) <= limit {
+		return propose(whole)
+	}
+	class := ""
+	if _, args, _, err := m.readItem(whole, nil); err == nil {
+		class = m.uploadClass(&logitem.Draft{Args: args}, len(whole))
+	}
+	defer func() {
+		if err != nil {
+			_ = propose(DropParts(id)) // if this fails too, the machine drops the parts a minute later
+		}
+	}()
+	u := split(id, whole, limit, class)
+	for part := range u.Parts {
+		if err := propose(part); err != nil {
+			return err
+		}
+	}
+	return propose(u.Last(nil))
+}
+
+func split(id string, whole []byte, limit int, class string) *Upload {
+	return &Upload{id: id, size: len(whole), data: slices.Chunk(whole, min(limit, partBytes)-partOverhead), class: class}
 }
 
 // DropParts returns the item that drops the parts of an upload that will not be completed. It answers OK.

@@ -132,9 +132,8 @@ type Controller struct {
 	wake      signal
 	copies    copySet
 	rootMover *mover.Mover
-	uploads   atomic.Uint64 // how many items were sent in parts
-	caughtUp  atomic.Bool   // CaughtUp has returned true
-	planning  planning      // only plan uses it
+	caughtUp  atomic.Bool // CaughtUp has returned true
+	planning  planning    // only plan uses it
 
 	homeClaimed atomic.Pointer[time.Time] // when ClaimHome was last called
 	promotion   atomic.Pointer[promotion] // nil if there was none, or this node is to stay a master

@@ -2,8 +2,8 @@ package controller
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -27,13 +27,7 @@ func (hc *hostedCopy) copyShared(ctx context.Context) error {
 		return nil
 	}
 	item, _ := hc.Root.SharedItem()
-	parts, last := hc.Root.Split(fmt.Sprintf("%s-%x-shared-%d", hc.NodeID, hc.Incarnation, hc.uploads.Add(1)), item, hc.MaxItem)
-	for part := range parts {
-		if err := hc.apply(ctx, hc.number, part); err != nil {
-			return err
-		}
-	}
-	return hc.apply(ctx, hc.number, last)
+	return hc.Root.ProposeInParts("shared-"+rand.Text(), item, hc.MaxItem, func(part []byte) error { return hc.apply(ctx, hc.number, part) })
 }
 
 // A change of a group's size alone is reported if it is at least an eighth and at least leastBytes, and the last report is

@@ -159,13 +159,9 @@ func (a *attempt) step(ctx context.Context, item []byte, to fsm.SourcePosition) 
 	a.mu.Lock()
 	a.next = to.Generation
 	a.mu.Unlock()
-	parts, last := fsm.Split(fmt.Sprintf("migration-%x", rand.Uint64()), item, a.c.MaxItem)
-	for part := range parts {
-		if err := a.propose(ctx, part); err != nil {
-			return err
-		}
-	}
-	err := a.propose(ctx, last) // a retry fails if the first try has consumed the parts; so check the position, not err
+	id := fmt.Sprintf("migration-%x", rand.Uint64())
+	err := a.c.Machine.ProposeInParts(id, item, a.c.MaxItem, func(part []byte) error { return a.propose(ctx, part) })
+	// A retry of the last item fails if the first try has consumed the parts. So check the position, not err.
 	if s := a.c.Machine.Source(); s.SourcePosition != to || !s.Following() || s.Stopped != "" {
 		if err == nil {
 			err = errSuperseded

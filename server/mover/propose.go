@@ -75,37 +75,24 @@ func repeatable(err error) bool {
 	return !errors.Is(err, errOutOfSpace) && !errors.Is(err, clustermap.ErrNoGroup)
 }
 
-// proposeFitting proposes the items together if they fit into an entry, and otherwise one after the other.
+// proposeFitting proposes the items together if they fit into an entry, and otherwise one after the other. Each call has uploads of its
+// own, whose last items are proposed only once.
 func (m *Mover) proposeFitting(ctx context.Context, group int, items [][]byte) (replies []string, err error) {
 	if size(items) <= m.c.MaxItem() {
 		return m.proposeOnce(ctx, group, items...)
 	}
 	for _, item := range items {
-		reply, err := m.proposeInParts(ctx, group, item)
+		var reply []string
+		err := m.c.Machine.ProposeInParts("move-"+rand.Text(), item, m.c.MaxItem(), func(part []byte) (err error) {
+			reply, err = m.proposeOnce(ctx, group, part)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}
 		replies = append(replies, reply...)
 	}
 	return replies, nil
-}
-
-// proposeInParts proposes an item of any size. Each call has an upload of its own, whose last item is proposed only once.
-func (m *Mover) proposeInParts(ctx context.Context, group int, item []byte) (replies []string, err error) {
-	id := "move-" + rand.Text()
-	parts, last := fsm.Split(id, item, m.c.MaxItem())
-	for part := range parts {
-		if _, err = m.proposeOnce(ctx, group, part); err != nil {
-			break
-		}
-	}
-	if err == nil {
-		replies, err = m.proposeOnce(ctx, group, last)
-	}
-	if err != nil && len(item) > m.c.MaxItem() && ctx.Err() == nil {
-		_, _ = m.proposeOnce(ctx, group, fsm.DropParts(id)) // if this fails, the group drops the parts a minute later
-	}
-	return replies, err
 }
 
 // proposeOnce calls Config.Propose. Each item of a move answers with one line. An error reply becomes a replyError.

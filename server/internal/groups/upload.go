@@ -51,22 +51,13 @@ func (u Uploads) Drop(id string) {
 
 // proposeInParts is ProposeTo for one item of any size. An error reply becomes an error.
 func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (index uint64, err error) {
-	propose := func(item []byte) (err error) {
+	err = s.node.Machine.ProposeInParts("node-"+rand.Text(), item, s.node.ItemLimit(), func(item []byte) (err error) {
 		var answer []byte
 		if answer, index, err = s.ProposeTo(ctx, number, item); err == nil && bytes.HasPrefix(answer, []byte("-")) {
 			err = errors.New(output.FirstLine(answer))
 		}
 		return err
-	}
-	id := "node-" + rand.Text()
-	parts, last := s.node.Machine.Split(id, item, s.node.ItemLimit())
-	for part := range parts {
-		if err := propose(part); err != nil {
-			_ = propose(fsm.DropParts(id)) // if this fails too, the group drops the parts a minute later
-			return 0, err
-		}
-	}
-	err = propose(last)
+	})
 	return index, err
 }
 
@@ -86,13 +77,8 @@ func (u Uploads) proposeEvictions(ctx context.Context, items [][]byte) error {
 		return propose(items...)
 	}
 	for _, item := range items {
-		parts, last := node.Machine.Split("evict-"+rand.Text(), item, node.ItemLimit())
-		for part := range parts {
-			if err := propose(part); err != nil {
-				return err
-			}
-		}
-		if err := propose(last); err != nil {
+		err := node.Machine.ProposeInParts("evict-"+rand.Text(), item, node.ItemLimit(), func(part []byte) error { return propose(part) })
+		if err != nil {
 			return err
 		}
 	}
