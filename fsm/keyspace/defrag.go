@@ -24,12 +24,12 @@ type defragCursor struct {
 // Fragmented reports whether so much memory is unused that records are worth moving.
 func (db *Database) Fragmented() bool {
 	st := db.mem.Arena.Stats()
-	return !db.mem.Frozen && st.Mapped >= st.Live+st.Live/4+defragSlack
+	return st.Mapped >= st.Live+st.Live/4+defragSlack
 }
 
 // Defragment moves records out of slabs that deletions have left nearly empty, so that the arena can give these back. It looks at
 // about limit cells, beginning where the last call ended. It does nothing unless much memory is unused. Nobody can tell where a
-// record is. While there is a view, nothing moves.
+// record is. A view keeps the old cells until it is released. That costs no slabs, because the new cells fill gaps.
 func (db *Database) Defragment(limit int) {
 	st := db.mem.Arena.Stats()
 	db.defrag.unused = min(db.defrag.unused, st.Mapped-st.Live)
@@ -75,10 +75,13 @@ func (db *Database) defragSlot(limit int) int {
 		return looked < limit
 	})
 	for _, ref := range found {
+		if l := db.objects.load(ref.record).large; l != nil && l.CellBytes() > 0 && !db.mem.Private(ref.born()) {
+			ref = db.fork(ref, l)
+		}
 		if looked += db.defragInside(ref, limit); db.defrag.inside != 0 {
 			return looked // there is more of the value: the cursor stays at its key
 		}
-		if db.mem.Private(ref.born()) && db.mem.Arena.Sparse(ref.cell) {
+		if db.mem.Arena.Sparse(ref.cell) {
 			db.move(ref)
 		}
 	}
@@ -106,15 +109,29 @@ func (db *Database) defragInside(ref Ref, limit int) int {
 	return limit
 }
 
-// move copies the record at ref to another cell and frees the first.
-func (db *Database) move(ref Ref) {
+// fork leaves the record at ref and its large value to the views that see them, and returns a copy that may be changed.
+func (db *Database) fork(ref Ref, l value.Large) Ref {
+	n, moved := ref.object(), db.move(ref)
+	fork := db.objects.add(object{key: db.objects.items[n].key, value: l.Fork(&db.mem)})
+	db.objects.drop(&db.mem, n, moved.born())
+	putUint32(moved.record, db.mem.Epoch)
+	putUint32(moved.inline(), fork)
+	return moved
+}
+
+// move copies the record at ref to another cell and frees the first. The copy keeps its epoch, because views may see its object.
+func (db *Database) move(ref Ref) Ref {
 	cell := db.mem.Arena.Alloc(len(ref.record))
-	copy(db.recordAt(cell), ref.record)
+	moved := Ref{ref.position, cell, db.recordAt(cell)}
+	copy(moved.record, ref.record[:accessAt])
+	moved.SetAccess(ref.Access()) // a view may be changing it
+	copy(moved.record[recordHeader:], ref.record[recordHeader:])
 	db.tableFor(ref.slot).Replace(ref.frag, uint32(ref.cell), uint32(cell), db.mem.Epoch)
 	if at := ref.Deadline(); at != 0 {
 		db.removeDeadline(deadline{at, ref.position, ref.cell})
 		db.addDeadline(deadline{at, ref.position, cell})
 	}
 	db.fields.move(ref.position, ref.cell, cell)
-	db.mem.Arena.Free(ref.cell)
+	db.mem.Free(ref.cell, ref.born())
+	return moved
 }

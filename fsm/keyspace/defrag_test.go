@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -9,9 +10,27 @@ import (
 )
 
 // TestDefragment deletes three of four random keys, and the same fields of a large hash. Calls of Defragment must
-// then release the unused memory without changing the data.
+// then release the unused memory without changing the data, also if there is always a view.
 func TestDefragment(t *testing.T) {
 	t.Parallel()
+	testDefragment(t, func(*Database) {})
+	var last *View
+	var frozen *Database
+	testDefragment(t, func(db *Database) {
+		next, nextFrozen := db.FreezeReadable()
+		if last != nil {
+			var got, want Digest
+			frozen.AddTo(&got)
+			if db.AddTo(&want); got != want {
+				t.Error("a view has changed")
+			}
+			last.Release(1 << 30)
+		}
+		last, frozen = next, nextFrozen
+	})
+}
+
+func testDefragment(t *testing.T, sometimes func(*Database)) {
 	const keys = 100_000
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -47,7 +66,10 @@ func TestDefragment(t *testing.T) {
 	}
 	var before, after Digest
 	db.AddTo(&before)
-	for range 20_000 {
+	for i := range 20_000 {
+		if i%5000 == 0 {
+			sometimes(db)
+		}
 		db.Defragment(64)
 	}
 	if db.AddTo(&after); after != before {
@@ -89,9 +111,13 @@ func TestMove(t *testing.T) {
 	check(t, db)
 	var before, after Digest
 	db.AddTo(&before)
+	view := db.Freeze()
+	seen := image(t, view)
 	for _, key := range all {
 		ref, _ := db.Find(key)
-		db.move(ref)
+		if ref = db.move(ref); db.LargeLen(ref) > 0 {
+			db.fork(ref, db.objects.load(ref.record).large)
+		}
 		ref, _ = db.Find(key)
 		db.defragInside(ref, 100)
 		db.defrag = defragCursor{}
@@ -105,5 +131,8 @@ func TestMove(t *testing.T) {
 			t.Fatalf("no field expires, but there are still %d keys", db.Len())
 		}
 		check(t, db)
+	}
+	if db.FreeAll(); !bytes.Equal(image(t, view), seen) {
+		t.Error("the view has changed")
 	}
 }

@@ -200,8 +200,8 @@ func (d *Dict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	return freed, !more
 }
 
-// Defragment moves cells out of sparsely used slabs: see Large. Positions are fragments of hashes. Cells that a view
-// can see stay where they are.
+// Defragment moves cells out of sparsely used slabs: see Large. Positions are fragments of hashes. A Dict that a view
+// sees stays as it is, but its Clone does not.
 func (d *Dict) Defragment(m *Memory, from uint32, limit int) (next uint32, more bool) {
 	return d.defragment(m, from, limit, func(_, _ arena.Ref) {})
 }
@@ -211,8 +211,7 @@ func (d *Dict) defragment(m *Memory, from uint32, limit int, moving func(old, to
 	type entry struct{ frag, ref uint32 }
 	var sparse []entry
 	next, more = d.table.Scan(from, func(frag, ref uint32) bool {
-		r := arena.Ref(ref)
-		if m.Arena.Sparse(r) && m.Private(bornIn(m.Arena.Bytes(r))) {
+		if d.Private(m) && m.Arena.Sparse(arena.Ref(ref)) {
 			sparse = append(sparse, entry{frag, ref})
 		}
 		limit--
@@ -229,7 +228,7 @@ func (d *Dict) defragment(m *Memory, from uint32, limit int, moving func(old, to
 		setBorn(moved, m.Epoch)
 		d.table.Replace(e.frag, e.ref, uint32(ref), m.Epoch)
 		moving(arena.Ref(e.ref), ref)
-		m.Arena.Free(arena.Ref(e.ref))
+		m.Free(arena.Ref(e.ref), bornIn(old))
 	}
 	return next, more
 }

@@ -2,6 +2,7 @@ package value
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/arena"
@@ -41,7 +42,12 @@ func (p *Pin) pop() retired {
 }
 
 // Pin begins a view. It takes constant time. Others may read values meanwhile, but not call Pin or Private.
+//
+// Pin panics after four billion views. If the epoch wrapped around, everything would count as Private, and views would see changes.
 func (m *Memory) Pin() *Pin {
+	if m.Epoch == math.MaxUint32 {
+		panic("value: a database has used up its epochs; restart the node")
+	}
 	m.Epoch++
 	p := &Pin{epoch: m.Epoch}
 	m.pins, m.privateFrom, m.Frozen = append(m.pins, p), p.epoch, true
