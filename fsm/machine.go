@@ -34,7 +34,9 @@ type Machine struct {
 	capacity int64          // of each database's arena, in bytes; tests lower it
 
 	mu         sync.RWMutex
-	large      sync.Mutex   // serializes reads that take long; locked before mu
+	large      sync.Mutex   // the turn of large reads (reading.go); locked before mu
+	slowReads  atomic.Int32 // large reads that have passed on their turn
+	viewing    sync.RWMutex // each readView holds a read lock, so that Unload can wait for them
 	follows    sync.Mutex   // serializes Follow; locked before mu
 	freezing   sync.Mutex   // serializes the readers that take a view; locked after mu
 	entryWaits atomic.Int32 // callers of lock that wait until mu is free

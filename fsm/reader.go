@@ -1,8 +1,6 @@
 package fsm
 
-import (
-	"github.com/redraftdb/redraft/fsm/keyspace"
-)
+import "github.com/redraftdb/redraft/fsm/keyspace"
 
 // A reader runs commands that only read on one state: first under the read lock, and on a view of that state if they take long.
 // reading.go has the rules.
@@ -12,6 +10,8 @@ type reader struct {
 	pending  []Call          // the running command, and those that must see the same state
 	together bool            // all commands must see the same state
 	hasTurn  bool            // Machine.large is locked
+	slow     bool            // the reader counts in Machine.slowReads instead
+	unloaded bool            // Unload has stopped the running command
 }
 
 // newReader takes the read lock, for a large command after waiting for its turn. The caller defers close, so that a panic leaves nothing
@@ -32,6 +32,8 @@ func (r *reader) close() {
 	m := r.ctx.machine
 	if r.hasTurn {
 		defer m.large.Unlock()
+	} else if r.slow {
+		defer m.slowReads.Add(-1)
 	}
 	if r.view == nil {
 		m.mu.RUnlock()
@@ -39,9 +41,11 @@ func (r *reader) close() {
 		m.readers.Put(r.ctx) // a context that refers to a view is not used again
 		return
 	}
+	defer m.viewing.RUnlock()
 	for _, db := range r.view.databases {
 		m.releaseDatabase(db)
 	}
+	r.view.databases, r.view.state.Databases = nil, nil // the garbage collection after Unload may come before this goroutine returns
 }
 
 // read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless they
@@ -63,12 +67,14 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 		} else if r.hasTurn {
 			r.becomeLarge()
 		}
-		if !r.run(c, elapsed, stamp, itemSeed(seed, i)) {
-			if !r.together {
-				break
-			}
+		ended := r.run(c, elapsed, stamp, itemSeed(seed, i))
+		if !ended && r.together && !r.unloaded {
 			r.becomeLarge()
-			r.run(c, elapsed, stamp, itemSeed(seed, i))
+			ended = r.run(c, elapsed, stamp, itemSeed(seed, i))
+		}
+		if !ended {
+			c.Refused, refused = r.unloaded, r.unloaded
+			break
 		}
 		if answered++; c.enough() {
 			break
@@ -80,7 +86,7 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 	return answered, refused
 }
 
-// run runs one command. It returns false if the command must start again as a large one.
+// run runs one command. It returns false if the command must start again as a large one, or after Unload.
 func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {
 	ctx, timing := r.ctx, &r.ctx.machine.timing
 	ctx.begin(ctx.state, c, seed)
@@ -94,7 +100,7 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 		ctx.handle(ctx.state.handlerOf(c.Spec), 0)
 		c.Took = timing.now() - from
 	}
-	if ctx.again {
+	if ctx.again || r.unloaded {
 		ctx.again, ctx.Result.Hits, ctx.Result.Misses = false, hits, misses
 		return false
 	}
@@ -111,11 +117,40 @@ func (r *reader) becomeLarge() {
 	if r.unlock(); r.view == nil {
 		return
 	}
-	if !r.hasTurn {
+	if !r.hasTurn && !r.slow {
 		ctx.machine.large.Lock()
 		r.hasTurn = true
 	}
 	ctx.Budget = r.view.work
+	ctx.Supervise(r)
+}
+
+// passTurn lets the next large read begin beside this one, unless too many have done that.
+func (r *reader) passTurn() {
+	m := r.ctx.machine
+	if r.hasTurn && m.slowReads.Load() < mostSlowReads { // only the reader with the turn raises the count
+		m.slowReads.Add(1)
+		r.hasTurn, r.slow = false, true
+		m.large.Unlock()
+	}
+}
+
+// Unwanted implements call.Supervisor.
+func (r *reader) Unwanted(spent, next int64) bool {
+	if spent+next > turnWork {
+		r.passTurn()
+	}
+	c := &r.pending[0]
+	return c.Interrupted != nil && c.Interrupted() || c.Gone != nil && c.Gone(spent > r.view.state.readWork()) || r.endsForUnload()
+}
+
+// Renews implements call.Supervisor. A read that nobody can stop keeps its limit.
+func (r *reader) Renews() bool { return r.pending[0].Gone != nil }
+
+// endsForUnload reports whether Unload waits for the view. If so, the running command is refused, and the caller must stop it.
+func (r *reader) endsForUnload() bool {
+	r.unloaded = r.view != nil && r.ctx.machine.Unloaded()
+	return r.unloaded
 }
 
 // unlock replaces the read lock by a view, unless that has happened or is not possible. No handler of a command on data may be running.
@@ -124,7 +159,7 @@ func (r *reader) unlock() {
 		return
 	}
 	ctx := r.ctx
-	if r.view = ctx.machine.newReadView(r.pending); r.view == nil {
+	if r.view = newReadView(r); r.view == nil {
 		return
 	}
 	defer ctx.machine.mu.RUnlock()

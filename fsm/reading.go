@@ -11,10 +11,13 @@ import (
 //  1. A call of Read releases the lock when its commands have done the work readAtOnce. A waiting entry is next, because new readers
 //     queue behind it.
 //  2. A command that needs more than readAtOnce by itself is stopped before it answers, and run again as a large command: on a view
-//     (readView), without the lock. Large commands run one at a time, which bounds the processors and the memory that they take.
+//     (readView), without the lock. Large commands take turns, which bounds the processors and the memory that they take.
 //  3. A transaction takes its view when it reaches readAtOnce, and a script when an entry has waited for it for the time scriptPatience.
 //     They still hold the lock then, so the view has the state that they have seen so far.
+//  4. A slow read passes on its turn and runs beside the next: a command after the work turnWork, and a script at once.
 const (
+	turnWork       = 5_000_000 // units, about 100 ms
+	mostSlowReads  = 4         // a further one keeps its turn
 	readAtOnce     = 1_000_000 // units, about 20 ms
 	scriptPatience = 2_000_000 // ns
 )
@@ -39,7 +42,7 @@ type Call struct {
 	// remaining commands.
 	Enough func() bool
 	// Gone, if not nil, is called from time to time while the command runs on a view. If it returns true, the command ends with an error.
-	// overdue is set once the command has done more work than max-command-work.
+	// overdue is set once the command has done more work than max-command-work. Without Gone, the command's work is limited.
 	Gone func(overdue bool) bool
 
 	// Read sets the fields below.
@@ -51,7 +54,8 @@ type Call struct {
 	// answered. The command must be proposed (ForScript).
 	Abandoned bool
 	// Refused is set if the machine does not own the slot of one of the keys. The command was not answered, and Read has returned
-	// without running the remaining ones.
+	// without running the remaining ones. It is also set after Unload. If that stops a script or a transaction, the caller must
+	// discard what they have written to Out.
 	Refused bool
 	// Took is how long the command ran, in ns. It is 0 for commands with the flag Fast, and if Machine.Time was not called.
 	Took int64
@@ -113,10 +117,16 @@ func (m *Machine) readSome(b *readBatch, large bool) {
 
 // overdue lets entries pass a script that reads, and reports whether it has gone on for too long since the first of them: for the time
 // that lua-max-steps stands for, and at least a second. Otherwise an endless script would keep old data in memory, and the node busy.
-// overdue may use the node's clock, because it is false for scripts that are part of an entry.
+// It is also true after Unload. overdue may use the node's clock, because it is false for scripts that are part of an entry.
 func (h *scripting) overdue() bool {
 	m, r := h.ctx.machine, &h.ctx.reader
-	if h.ctx.Writing || m.timing.now == nil || h.waited == 0 && m.entryWaits.Load() == 0 && m.Clock() == h.ctx.Now {
+	if h.ctx.Writing {
+		return false
+	}
+	if r.passTurn(); r.endsForUnload() {
+		return true
+	}
+	if m.timing.now == nil || h.waited == 0 && m.entryWaits.Load() == 0 && m.Clock() == h.ctx.Now {
 		return false
 	}
 	now := m.timing.now()

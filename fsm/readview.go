@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/scripts"
 )
 
-// viewWorkPerByte is the work, in units, that a read on a view may do for each byte of the data, beyond max-command-work. It is enough
-// to sort all of them. So a read is never refused because the data are large, but only if it goes through them over and over.
+// viewWorkPerByte is the budget of a read on a view, in units for each byte of the data, beyond max-command-work. It is enough to sort all
+// of them in one step.
 const viewWorkPerByte = 32
 
 // A readView is a copy-on-write copy of the state, on which the handlers of reads run without the machine's lock. It belongs to one
@@ -19,21 +19,23 @@ const viewWorkPerByte = 32
 type readView struct {
 	state     *state
 	databases []*keyspace.View
-	work      int64 // the limit of its reads, in units
+	work      int64 // the budget of its reads, in units
 	observed  bool  // the machine had an Observer
-	call      *Call // its functions say when to stop
+	reader    *reader
 }
 
-// newReadView returns a view with all that the calls may read. The caller holds the read lock. It returns nil if a database has used up
-// the epochs for reads, after two billion views; the others are left to snapshots.
-func (m *Machine) newReadView(calls []Call) *readView {
+// newReadView returns a view with all that the pending commands of r may read. r holds the read lock. It returns nil if a database has used
+// up the epochs for reads, after two billion views; the others are left to snapshots.
+func newReadView(r *reader) *readView {
+	m, calls := r.ctx.machine, r.pending
 	m.freezing.Lock()
 	defer m.freezing.Unlock()
 	st := m.state
 	if slices.ContainsFunc(st.Databases, func(db *keyspace.Database) bool { return db.Memory().Epoch > math.MaxInt32 }) {
 		return nil
 	}
-	v := &readView{work: st.readWork() + viewWorkPerByte*m.Used(), observed: m.observer != nil, call: &calls[0]}
+	m.viewing.RLock()
+	v := &readView{work: st.readWork() + viewWorkPerByte*m.Used(), observed: m.observer != nil, reader: r}
 	v.state = &state{
 		State:      call.State{Clock: st.Clock, Level: st.Level, Seed: st.Seed, Guarded: st.Guarded},
 		parameters: st.parameters, users: st.users, functions: st.functions, clusterMap: st.clusterMap, ownership: st.ownership,
@@ -67,12 +69,6 @@ func (st *state) scriptsOf(calls []Call) scripts.Cache {
 		}
 	}
 	return st.scripts.Subset(digests)
-}
-
-// Unwanted implements call.Supervisor.
-func (v *readView) Unwanted(spent int64) bool {
-	c := v.call
-	return c.Interrupted != nil && c.Interrupted() || c.Gone != nil && c.Gone(spent > v.state.readWork())
 }
 
 // releaseDatabase frees the memory that was kept for the view of a database. It unlocks the machine between small steps.

@@ -2,11 +2,14 @@ package fsm
 
 import (
 	"bytes"
+	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"weak"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
@@ -102,20 +105,15 @@ func TestLongReadLetsAllPass(t *testing.T) {
 						tracked++
 					}
 				}
-				calls[i].Gone = func(bool) bool {
-					if !changed {
-						l.limitWork(1e6)
-						change(l)
-					}
-					changed = true
-					return false
+			}
+			l.readWith(calls, func(bool) bool {
+				if !changed {
+					l.limitWork(1e6)
+					change(l)
 				}
-			}
-			if len(calls) == 1 {
-				l.m.Read(0, 1, calls)
-			} else {
-				l.m.Consistent(new(watch.Watcher), 0, 1, calls)
-			}
+				changed = true
+				return false
+			})
 			if out.String() != want || !changed || tracked != len(calls) {
 				t.Errorf("%s: got %q, want %q; %d of %d reads were tracked before the change (%t)", name, &out, want, tracked, len(calls), changed)
 			}
@@ -171,5 +169,102 @@ func TestLongReadWithoutEpochs(t *testing.T) {
 	m.Epoch = 1 << 31
 	if got := l.ask(words...); got != ":1000\n" || m.Epoch != 1<<31 {
 		t.Errorf("got %q, and the epoch %d", got, m.Epoch)
+	}
+	m.Epoch = math.MaxUint32 - 1
+	write, release, _ := l.m.Snapshot()
+	var before, after bytes.Buffer
+	_ = write(&before)
+	l.apply(nil, item("SPOP", "s", "10"), item("SET", "k", "new", "KEEPTTL"))
+	if _ = write(&after); !bytes.Equal(before.Bytes(), after.Bytes()) {
+		t.Error("the view of the last epoch has changed")
+	}
+	release()
+	defer func() {
+		if recover() == nil {
+			t.Error("the epoch has wrapped around")
+		}
+	}()
+	l.image()
+}
+
+// slowReads returns reads of about six million units, in each form: a command, a script, and a transaction of short commands.
+func slowReads(l *testLog, out reply.Sink) [][]Call {
+	l.apply(nil, SetLevel(NewestLevel), item("SETRANGE", "k", "64000", "x"))
+	l.ask("EVAL", "for i = 1, 100 do redis.call('sadd', 's', i) end", "0")
+	long := append([]string{"SINTERCARD", "6000"}, slices.Repeat([]string{"s"}, 6000)...)
+	return [][]Call{{l.callOf(out, long...)},
+		{l.callOf(out, append([]string{"EVAL_RO", "return redis.call(unpack(ARGV))", "0"}, long...)...)},
+		slices.Repeat([]Call{l.callOf(out, "BITCOUNT", "k")}, 7000)}
+}
+
+// readWith runs a command or a transaction, with gone as Call.Gone.
+func (l *testLog) readWith(calls []Call, gone func(overdue bool) bool) {
+	for i := range calls {
+		calls[i].Gone = gone
+	}
+	if len(calls) == 1 {
+		l.m.Read(0, 1, calls)
+	} else {
+		l.m.Consistent(new(watch.Watcher), 0, 1, calls)
+	}
+}
+
+// TestSlowReadsRunSideBySide begins the next read as soon as one has passed on its turn. All need more than their budget.
+func TestSlowReadsRunSideBySide(t *testing.T) {
+	t.Parallel()
+	l, begun := newLog(t), 0
+	var read func()
+	read = func() {
+		var out reply.Recorder
+		calls, passed := slowReads(l, &out)[begun%3], false
+		l.limitWork(3_000_000)
+		l.m.used.Store(0) // the size of the data adds nothing to the budget
+		begun++
+		l.readWith(calls, func(bool) bool {
+			if !passed && l.m.large.TryLock() {
+				l.m.large.Unlock()
+				passed = true
+				read()
+			}
+			return false
+		})
+		if _, text, failed := strings.Cut(out.String(), "-"); failed {
+			t.Errorf("%s: %.200s", calls[0].Args[0], text)
+		}
+	}
+	if read(); begun != mostSlowReads+1 || l.m.slowReads.Load() != 0 {
+		t.Errorf("%d reads ran at once, and %d still count", begun, l.m.slowReads.Load())
+	}
+}
+
+// TestUnloadEndsLongReads: when Unload returns, no read keeps the old data in memory.
+func TestUnloadEndsLongReads(t *testing.T) {
+	for form := range 4 {
+		l := newLog(t)
+		var out reply.Recorder
+		calls := append(slowReads(l, &out), []Call{l.callOf(&out, "EVAL_RO", "while true do end", "0")})[form]
+		memory := weak.Make(l.m.state.Databases[0].Memory().Arena)
+		var unloader sync.WaitGroup
+		unload := sync.OnceFunc(func() {
+			unloader.Go(func() {
+				l.m.Unload()
+				if runtime.GC(); memory.Value() != nil {
+					t.Errorf("form %d: the database is still in memory", form)
+				}
+			})
+		})
+		if now := int64(0); form == 3 {
+			l.m.Time(func() int64 { now = min(now+scriptPatience, 9*scriptPatience); return now }, func(string, int64) {})
+			calls[0].Interrupted = func() bool { unload(); return false }
+		}
+		l.readWith(calls, func(bool) bool {
+			for unload(); !l.m.Unloaded(); {
+				runtime.Gosched()
+			}
+			return false
+		})
+		if unloader.Wait(); !calls[0].Refused || form == 0 && out.String() != "" {
+			t.Errorf("form %d was not refused: %.100q", form, &out)
+		}
 	}
 }

@@ -117,6 +117,8 @@ func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls
 		}
 	}
 	r.together = true
-	r.read(elapsed, seed, calls)
+	if _, refused := r.read(elapsed, seed, calls); refused {
+		calls[0].Refused = true
+	}
 	return true
 }

@@ -24,8 +24,10 @@ type unloadedData struct {
 //   - The rest of the state stays, such as users, parameters, scripts and the cluster map.
 //   - Methods that look at keys and cannot fail, such as KeysInSlot, find none. Call them in WithData.
 //
-// A view that is being read stays valid, and keeps its memory until it is released.
+// Unload stops the reads that run on views, and waits for them. They are refused too. A snapshot or an export that is being written stays
+// valid, and keeps its memory until it is released.
 func (m *Machine) Unload() {
+	defer locked(&m.viewing, func() {}) // after mu is unlocked, which the reads need in order to end
 	m.lock()
 	defer m.mu.Unlock()
 	st := m.state

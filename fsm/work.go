@@ -20,8 +20,8 @@ func (ctx *commandContext) spendAwaited() {
 // Then the command was answered with an error, or again is set and it must be run again.
 func (ctx *commandContext) handle(do call.Handler, size int) (ended bool) {
 	defer ctx.recoverStopped()
-	if v := ctx.state.view; v != nil {
-		ctx.Supervise(v)
+	if v := ctx.state.view; v != nil && ctx != v.reader.ctx { // each command of a script has its own budget
+		ctx.Supervise(v.reader)
 	}
 	ctx.Spend(call.WorkCommand + call.WorkWord*int64(len(ctx.Args)) + int64(size/call.BytesPerUnit))
 	do(&ctx.Context)
@@ -51,16 +51,21 @@ func (ctx *commandContext) runCheck(check call.Checker) (problem string) {
 
 // recoverStopped recovers from the panic that stops a handler (call.Meter), but from no other. It must be deferred.
 func (ctx *commandContext) recoverStopped() {
-	if why := ctx.Stopped; why != call.NotStopped {
-		ctx.Stopped = call.NotStopped
-		_ = recover()
-		if why == call.NonLocal {
-			ctx.Out.Error(errNonLocal)
-		} else if why == call.Unwanted {
-			ctx.Out.Error(errReadStopped)
-		} else if ctx.again = ctx.retries; !ctx.again {
-			ctx.Out.Error(ctx.overBudget())
-		}
+	why := ctx.Stopped
+	if why == call.NotStopped {
+		return
+	}
+	ctx.Stopped = call.NotStopped
+	_ = recover()
+	switch {
+	case why == call.NonLocal:
+		ctx.Out.Error(errNonLocal)
+	case why == call.OverBudget && !ctx.retries:
+		ctx.Out.Error(ctx.overBudget())
+	case why == call.Unwanted && !ctx.state.view.reader.unloaded:
+		ctx.Out.Error(errReadStopped)
+	default:
+		ctx.again = true
 	}
 }
 

@@ -46,21 +46,25 @@ type Meter struct {
 type supervision struct {
 	supervisor Supervisor
 	began      int64 // Budget when Supervise was called
+	renewed    int64 // units that were added to Budget since
 	askBelow   int64 // the supervisor is asked before Budget falls below this; 0 without one
 }
 
-// A Supervisor can stop a long read.
+// A Supervisor decides for how long a read may go on.
 type Supervisor interface {
-	// Unwanted reports whether to stop a command that has counted so many units.
-	Unwanted(spent int64) bool
+	// Unwanted reports whether to stop a read that has counted spent units, and is about to count next more.
+	Unwanted(spent, next int64) bool
+	// Renews reports whether the read gets its full budget back after each call of Unwanted. Then the budget limits only the steps
+	// during which the read cannot be stopped.
+	Renews() bool
 }
 
 // askEvery is the work between two calls of Supervisor.Unwanted, in units.
 const askEvery = 1 << 20
 
-// Supervise lets s stop the command that is about to run. It must be called before each later command of the Meter, too.
+// Supervise puts the commands that use the present Budget under s.
 func (m *Meter) Supervise(s Supervisor) {
-	m.watch = supervision{s, m.Budget, max(0, m.Budget-askEvery)}
+	m.watch = supervision{supervisor: s, began: m.Budget, askBelow: max(0, m.Budget-askEvery)}
 }
 
 // A Stop is the reason for which a handler was stopped.
@@ -96,9 +100,15 @@ func (m *Meter) check(n int64) {
 		m.Lacking = n - m.Budget
 		m.stop(OverBudget)
 	}
-	if m.watch.askBelow = max(0, m.Budget-n-askEvery); m.watch.supervisor.Unwanted(m.watch.began - m.Budget) {
+	w := &m.watch
+	spent := w.began + w.renewed - m.Budget
+	if w.supervisor.Unwanted(spent, n) {
 		m.stop(Unwanted)
 	}
+	if w.supervisor.Renews() {
+		m.Budget, w.renewed = w.began, spent
+	}
+	w.askBelow = max(0, m.Budget-n-askEvery)
 }
 
 // Overspend counts n units of work without stopping the command. It is for work that is already done, and for a command that has
