@@ -466,7 +466,7 @@ func TestManyAwaitedKeys(t *testing.T) {
 	a.ask(blpop...)
 	b.ask(blpop...)
 	c.ask("BLPOP", "k", "0")
-	c.want("-" + call.ErrManyWait + "\n")
+	c.want("-" + call.ErrManyWait + ". This command would add 1 keys and 12 bytes\n")
 	l.ask("SET", "k", "1")
 	parameters := l.m.state.parameters
 	l.m.state.parameters.commandWork, l.m.state.parameters.luaSteps = blocked.KeysMost, 0

@@ -337,6 +337,6 @@ func TestListingWithExpensivePattern(t *testing.T) {
 	long := strings.Repeat("a", 1<<20)
 	n.dial().do("subscribe " + long)
 	c := n.dial()
-	c.expect("pubsub channels *"+long[:1<<19]+"b", "-"+errs.PatternLong)
+	c.expect("pubsub channels *"+long[:1<<19]+"b", "-"+errs.PatternTooSlow(1<<19+2, 1))
 	c.expect("pubsub channels a*", "["+long+"]")
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -57,7 +56,7 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 	commands := fsm.ForeignStream{DB: db}
 	for {
 		if !commands.InMulti() {
-			r.limit = r.offset + min(a.c.Machine.MaxUpload(), offsetLimit/2)
+			r.start, r.limit = r.offset, r.offset+min(a.c.Machine.MaxUpload(), offsetLimit/2)
 		}
 		args, err := r.next()
 		if err != nil {
@@ -80,12 +79,17 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 type commandReader struct {
 	in     *bufio.Reader
 	offset int64 // of the next byte
-	limit  int64 // the offset at which the present command or transaction must end, at the latest
+	start  int64 // the offset of the present command or transaction
+	limit  int64 // the offset at which it must end, at the latest
 	args   [][]byte
 	buf    []byte // has the arguments
 }
 
-var errTooLong = permanentError{errors.New("a command or a transaction of the source is longer than max-upload-bytes; raise that")}
+// tooLong returns the error for a command or a transaction of which further bytes are announced.
+func (r *commandReader) tooLong(further int64) error {
+	return permanentError{fmt.Errorf("a command or a transaction of the source is longer than max-upload-bytes; raise that. "+
+		"It has at least %d bytes, and the limit is %d", uint64(r.offset-r.start+further), r.limit-r.start)}
+}
 
 // next returns the arguments of the next command, which are valid until the next call. There are none for an empty line.
 func (r *commandReader) next() ([][]byte, error) {
@@ -108,7 +112,7 @@ func (r *commandReader) next() ([][]byte, error) {
 func (r *commandReader) line() ([]byte, error) {
 	line, err := r.in.ReadSlice('\n')
 	if r.offset += int64(len(line)); r.offset > r.limit {
-		return nil, errTooLong
+		return nil, r.tooLong(0)
 	}
 	return bytes.TrimRight(line, "\r\n"), err
 }
@@ -134,7 +138,7 @@ func (r *commandReader) argument() error {
 		return err
 	}
 	if n > r.limit-r.offset {
-		return errTooLong
+		return r.tooLong(n)
 	}
 	begin := len(r.buf)
 	for left := int(n) + 2; left > 0; {

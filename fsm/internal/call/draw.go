@@ -39,8 +39,10 @@ func ParseDraw(ctx *Context, word string) (count int64, with, ok bool) {
 		ctx.Out.Error(ErrBetween(-math.MaxInt64, math.MaxInt64))
 	case len(ctx.Args) > 4 || len(ctx.Args) == 4 && !with:
 		ctx.Out.Error(ErrSyntax)
-	case count < -MostDrawn || with && count > math.MaxInt64/2:
+	case with && max(count, -count) > math.MaxInt64/2:
 		ctx.Out.Error(ErrOutOfRange)
+	case count < -MostDrawn:
+		ctx.Out.Error(ErrManyDrawn(ctx, -count))
 	default:
 		return count, with, true
 	}

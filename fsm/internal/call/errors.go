@@ -33,6 +33,22 @@ const (
 	ErrTimeoutNegative = "ERR timeout is negative"
 )
 
+// errManyWait returns ErrManyWait, from LevelSizes on with the size of the command.
+func errManyWait(ctx *Context, keys int) string {
+	if !ctx.TakesAllSizes() {
+		return ErrManyWait
+	}
+	return fmt.Sprintf("%s. This command would add %d keys and %d bytes", ErrManyWait, keys, len(ctx.Waiting.Item))
+}
+
+// ErrManyDrawn is the error for a draw of more than MostDrawn elements. Redis does not have it.
+func ErrManyDrawn(ctx *Context, n int64) string {
+	if !ctx.TakesAllSizes() {
+		return ErrOutOfRange
+	}
+	return fmt.Sprintf("%s: %d elements, and the limit is %d", ErrOutOfRange, n, MostDrawn)
+}
+
 // ErrScriptForbidden is the error for a command that scripts must not call.
 const ErrScriptForbidden = "ERR This Redis command is not allowed from script"
 

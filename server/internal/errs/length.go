@@ -7,3 +7,8 @@ func TooLong(parameter string, size, limit int64) string {
 	return fmt.Sprintf("TOOLARGE the command is longer than %s; it was not applied. It has %d bytes, and the limit is %d",
 		parameter, size, limit)
 }
+
+// PatternTooSlow returns PatternLong with the sizes that have caused it.
+func PatternTooSlow(bytes, channels int) string {
+	return fmt.Sprintf("%s: it has %d bytes, there are %d channels, and the limit is about two seconds", PatternLong, bytes, channels)
+}

@@ -150,7 +150,11 @@ func (g *Copy) passOn(p fsm.Publication) {
 	if p.From, p.Index = g.Number, g.Machine.Applying(); p.Index == 0 {
 		return // the event of a read, which belongs to this node
 	}
-	item, q := fsm.PassOn(p), &g.passing
+	g.passing.add(fsm.PassOn(p))
+}
+
+// add appends an item, or drops it if the queue is full.
+func (q *passQueue) add(item []byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.bytes >= passBytes {

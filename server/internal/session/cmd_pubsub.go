@@ -151,9 +151,10 @@ func listChannels(kind pubsub.Kind) handler {
 			out.Error(errs.SubcommandArgs("PUBSUB", args[1]))
 			return
 		}
-		names, ok := pubsub.Matching(s.host.subscribedNames(kind), pattern)
+		all := s.host.subscribedNames(kind)
+		names, ok := pubsub.Matching(all, pattern)
 		if !ok {
-			out.Error(errs.PatternLong)
+			out.Error(errs.PatternTooSlow(len(pattern), len(all)))
 			return
 		}
 		out.Array(len(names))

@@ -33,6 +33,7 @@ func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
 		largest = largest.Max(stats.BufferSizes{Query: f.queued + f.spare, Reply: f.room + f.waiting})
 		switch {
 		case ss.limit.overdue(now):
+			ss.writer.refused.Store(f.waiting)
 			ss.cutOff()
 		case idle > 0 && !ss.turnLock.busy() && !ss.quiet() && now.UnixMilli()-ss.status.active.Load() > idle+maxClockAge:
 			ss.killSoon()
@@ -80,7 +81,9 @@ func (h *Host) evictClients(sizes []clientSize, excess int64) (freed int64) {
 
 // cutOff ends a session that exceeds its output limit. It may be called under the machine's lock.
 func (s *session) cutOff() {
-	s.node.Log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.id, "addr", s.conn.Remote)
+	limit := s.limit.current()
+	s.node.Log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.id, "addr", s.conn.Remote,
+		"bytes", s.writer.refused.Load(), "hard", limit.Hard, "soft", limit.Soft)
 	s.killSoon()
 }
 
@@ -97,7 +100,7 @@ type outputLimit struct {
 
 // overdue reports whether the waiting output exceeds the hard limit, or the soft limit for too long. Only Host.EnforceLimits calls it.
 func (l *outputLimit) overdue(now time.Time) bool {
-	waiting, limit := l.waiting(), l.node.Settings.OutputLimits.Load()[l.class()]
+	waiting, limit := l.waiting(), l.current()
 	return l.exceedsSoft(limit, waiting, now) || l.overLimit(waiting)
 }
 
@@ -117,8 +120,13 @@ func (l *outputLimit) waiting() int64 { return l.conn.Waiting.Load() + l.outbox.
 
 // overLimit reports whether n bytes of waiting output reach the hard limit of the client.
 func (l *outputLimit) overLimit(n int64) bool {
-	hard := l.node.Settings.OutputLimits.Load()[l.class()].Hard
+	hard := l.current().Hard
 	return hard > 0 && n >= hard
+}
+
+// current returns the limit of the client's class.
+func (l *outputLimit) current() config.OutputLimit {
+	return l.node.Settings.OutputLimits.Load()[l.class()]
 }
 
 // class returns the class of the client, for its output limit. Any goroutine may call it.

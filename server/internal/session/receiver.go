@@ -18,7 +18,7 @@ func (r receiver) Write(b []byte) (int, error) {
 func (r receiver) Closed() bool { return r.s.life.killed.Load() }
 
 // Overflows implements push.Client.
-func (r receiver) Overflows(n int) bool { return r.s.limit.overLimit(r.s.limit.waiting() + int64(n)) }
+func (r receiver) Overflows(n int) bool { return r.s.repliesOverLimit(r.s.limit.waiting() + int64(n)) }
 
 // CutOff implements push.Client.
 func (r receiver) CutOff() { r.s.node.Go(r.s.cutOff) }

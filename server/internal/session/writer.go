@@ -25,7 +25,7 @@ type replyWriter struct {
 	outbox   *push.Outbox
 	events   *eventloop.Conn
 	turnLock *turnLock
-	refused  atomic.Int64 // the size of the last replies that have reached the hard output limit
+	refused  atomic.Int64 // the size of the last output that has reached the output limit
 
 	mu      sync.Mutex
 	writing bool          // the session is in writeReplies, and does not use the query buffer
@@ -118,7 +118,7 @@ const reportedFrom = 1 << 30
 
 // reportOverflow sends an error in place of replies that exceed the output limit. The caller ends the session.
 func (s *session) reportOverflow() {
-	hard := s.node.Settings.OutputLimits.Load()[s.limit.class()].Hard
+	hard := s.limit.current().Hard
 	if hard < reportedFrom {
 		return
 	}

@@ -131,7 +131,7 @@ func randomMembers(ctx *call.Context) {
 		return
 	}
 	if count < -call.MostDrawn {
-		ctx.Out.Error(call.ErrOutOfRange)
+		ctx.Out.Error(call.ErrManyDrawn(ctx, -count))
 		return
 	}
 	s, ref, ok := lookupSet(ctx, ctx.Args[1])
