@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -144,4 +145,39 @@ func TestEvictLongName(t *testing.T) {
 	c.expectReplies("+OK", "+OK")
 	redistest.Eventually(t, "the eviction", func() bool { return c.do("dbsize") == ":0" })
 	expectSmallEntries(t, n)
+}
+
+// TestClientEndsDuringParts: the write of a client that is killed leaves no parts. That of a client that has left is applied, as in Redis.
+func TestClientEndsDuringParts(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		part   int
+		killed bool
+		want   string
+	}{{1, true, ":0"}, {2, true, ":0"}, {4, true, ":0"}, {1, false, ":3500000"}} {
+		simulate(t, func(t testing.TB) {
+			reached, ended := make(chan struct{}), make(chan struct{})
+			n := startIntercepted(t, func(_ *node, proposal int, apply func()) error {
+				if proposal != c.part {
+					return nil
+				}
+				apply()
+				close(reached)
+				<-ended
+				return &fakeError{unknown: true}
+			})
+			client, admin := n.dial(), n.dial()
+			client.write(request("set", "k", largeValue))
+			if <-reached; c.killed {
+				admin.expect("client kill type normal", ":1")
+			}
+			_ = client.conn.Close()
+			close(ended)
+			time.Sleep(time.Second)
+			admin.expect("strlen k", c.want)
+			if left := n.cluster.m.UploadedBytes(); left != 0 {
+				t.Errorf("%+v: %d bytes of parts are left", c, left)
+			}
+		})
+	}
 }

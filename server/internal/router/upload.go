@@ -21,7 +21,7 @@ type upload struct {
 	copy   *groups.Copy
 	call   *Call
 	id     string
-	sent   int    // bytes of the parts that may be in the log
+	sent   int    // bytes of the parts that are known to be applied
 	last   []byte // nil until all parts are applied
 }
 
@@ -80,7 +80,7 @@ func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
 
 // end drops the parts, unless the last item has used them or may still do so. u may be nil.
 func (u *upload) end() {
-	if u == nil || u.sent == 0 {
+	if u == nil || u.sent == 0 && u.call.Failure != errs.NoLeader { // after NoLeader, the first part may be in the log
 		return
 	}
 	defer u.client.node.Stats.Uploaded.Add(-int64(u.sent))
