@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
 )
@@ -21,6 +22,7 @@ func compareBeforeNextCommand(s *command.Spec) bool {
 
 // compareStep fails the test unless the replies to a command are equivalent.
 func (d *differential) compareStep(c *redisClient, s *step) {
+	d.lag = max(d.lag, time.Now().UnixMilli()-d.log.stamp)
 	d.Helper()
 	if errorLine(s.ours, s.words) == errorLine(s.theirs, s.words) {
 		return
@@ -56,14 +58,15 @@ const sharedObject = ":2147483647\n"
 
 // equivalentReplies compares replies that may differ between two servers with the same data, such as times and random members.
 func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
+	tolerance := 10_000 + d.lag // ms
 	switch s.spec.FullName() {
 	case "ttl", "expiretime":
-		return near(s.ours, s.theirs, 10)
+		return near(s.ours, s.theirs, tolerance/1000)
 	case "pttl", "pexpiretime":
-		return near(s.ours, s.theirs, 10_000)
+		return near(s.ours, s.theirs, tolerance)
 	case "object|idletime":
 		// In seconds, by two different clocks. The idle time of a shared object says nothing about the key.
-		return near(s.ours, s.theirs, 10) || s.ours[0] == ':' && c.ask("OBJECT", "REFCOUNT", s.words[2]) == sharedObject
+		return near(s.ours, s.theirs, tolerance/1000) || s.ours[0] == ':' && c.ask("OBJECT", "REFCOUNT", s.words[2]) == sharedObject
 	case "object|refcount":
 		return s.theirs == sharedObject && s.ours == ":1\n"
 	case "dump":
@@ -71,11 +74,11 @@ func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
 	case "memory|usage":
 		return s.ours[:2] >= ":1" && s.theirs[:2] >= ":1" // both are numbers above 0
 	case "xpending":
-		return sameTimes(s.ours, s.theirs, beforePendingTime)
+		return sameTimes(s.ours, s.theirs, tolerance, beforePendingTime)
 	case "xinfo|consumers":
-		return sameTimes(s.ours, s.theirs, beforeConsumerTime)
+		return sameTimes(s.ours, s.theirs, tolerance, beforeConsumerTime)
 	case "xinfo|stream":
-		return sameTimes(s.ours, s.theirs, nil)
+		return sameTimes(s.ours, s.theirs, tolerance, nil)
 	case "keys", "smembers", "sunion", "sinter", "sdiff":
 		return sameSet(s.ours, s.theirs, 1)
 	case "hkeys", "hvals":

@@ -97,6 +97,7 @@ type differential struct {
 	redis    [2]*redisClient // connections with RESP2 and with RESP3
 	commands *rand.Rand
 	history  []step
+	lag      int64 // the most that the machine's clock has been behind that of redis-server, in ms
 }
 
 // step is a command with the replies of the machine (ours) and of redis-server (theirs).
@@ -131,8 +132,8 @@ func (d *differential) batch(specs []*command.Spec, n int) int {
 	for i := range steps {
 		c.queue(steps[i].words...)
 	}
-	c.send()
 	d.log.stamp = max(d.log.stamp, time.Now().UnixMilli())
+	c.send()
 	d.log.db = db
 	for i := range steps {
 		s := &steps[i]

@@ -123,9 +123,9 @@ func (d *differential) deleteIfDifferent(c *redisClient, key string) {
 	}
 }
 
-// sameTimes compares replies that contain times or durations, which may differ by ten seconds. before matches the
+// sameTimes compares replies that contain times or durations, which may differ by tolerance ms. before matches the
 // line in front of such a number. If it is nil, each number from 1e12 on is a time.
-func sameTimes(a, b string, before *regexp.Regexp) bool {
+func sameTimes(a, b string, tolerance int64, before *regexp.Regexp) bool {
 	x, y := strings.Split(a, "\n"), strings.Split(b, "\n")
 	if len(x) != len(y) {
 		return false
@@ -136,7 +136,7 @@ func sameTimes(a, b string, before *regexp.Regexp) bool {
 		}
 		m, errM := strconv.ParseInt(strings.TrimLeft(x[i], " :"), 10, 64)
 		n, errN := strconv.ParseInt(strings.TrimLeft(y[i], " :"), 10, 64)
-		if errM != nil || errN != nil || m-n > 10_000 || n-m > 10_000 {
+		if errM != nil || errN != nil || m-n > tolerance || n-m > tolerance {
 			return false
 		}
 		if before == nil && min(m, n) < 1e12 || before != nil && !before.MatchString(x[i-1]) {
