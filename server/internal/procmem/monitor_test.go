@@ -115,6 +115,17 @@ func TestReleases(t *testing.T) {
 			{"deletes during a long snapshot", func() { p.data, p.uncounted = 500, 500; p.run(150) }, 6, 0},
 			{"FLUSHALL", func() { p.data, p.garbage = 0, 500; p.run(1) }, 1, 0},
 			{"the end of the snapshot", func() { p.uncounted, p.garbage = 0, 500; p.run(600) }, 1, 0},
+			{"a light load, for which a release would mean page faults", func() {
+				for range 10 {
+					p.collect()
+					p.uncounted, p.garbage = 30, 0
+					p.run(1)
+					p.garbage = 30
+					p.run(2)
+					p.garbage = 40
+					p.run(2)
+				}
+			}, 2, 40},
 		} {
 			p.releases = 0
 			if step.do(); p.releases != step.releases || p.garbage != step.garbage {

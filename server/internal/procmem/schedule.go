@@ -4,7 +4,7 @@ import "time"
 
 const (
 	// leastSurplus is the surplus, in bytes, that is not worth a release. Neither is a quarter of the counted memory.
-	leastSurplus = 48 << 20
+	leastSurplus = 64 << 20
 	// firstPause and longestPause limit the time since the last collection after which a release is due. Go itself collects every 2 minutes.
 	firstPause   = 2 * time.Second
 	longestPause = 64 * time.Second
@@ -16,7 +16,8 @@ const (
 //
 // Go collects when the program has allocated enough. So an idle node would keep deleted data, or the buffers of a large command, for
 // minutes. A release is due when the process has a large surplus, which is memory beyond the counted one, and Go has not collected for a
-// while. The surplus may still be in use, for example by a snapshot. Then the release is repeated at growing intervals.
+// while. The surplus may still be in use, for example by a snapshot, or come back as the garbage of a light load. So the interval
+// grows with each release, until a new large surplus comes on top of what the last one has left.
 type schedule struct {
 	collected time.Time     // when the last collection was noticed
 	notBefore time.Time     // the earliest time of the next release
@@ -28,7 +29,7 @@ type schedule struct {
 func (s *schedule) due(now time.Time, held, counted int64, short bool) bool {
 	surplus, slack := held-counted, max(leastSurplus, counted/4)
 	s.left = min(s.left, surplus)
-	if surplus <= slack || surplus > s.left+slack {
+	if surplus > s.left+slack {
 		s.pause = firstPause
 	}
 	return !now.Before(s.notBefore) && (short || surplus > slack && now.Sub(s.collected) >= s.pause)
