@@ -1,15 +1,21 @@
 package fsm
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/wire"
 )
 
 // The arena of a database has a fixed capacity, and a node stops if an entry needs more. How full an arena is differs between nodes,
 // because of snapshots and fragmentation. So Apply cannot refuse a command for this reason. The leader does that well before, as it does
-// when memory is short. The rest of the capacity is for the writes that it has admitted already.
+// when memory is short. The rest of the capacity is for the writes that it has admitted already; see growth.
 const databaseCapacity = arena.Capacity
 
 // roomIn returns how many more bytes of cells an arena with a capacity should take. The cells may fill 7/8 of it, and their slabs 15/16.
@@ -29,3 +35,87 @@ func checkRoom(db *keyspace.Database, capacity int64) error {
 // Room returns by how many bytes the fullest database may grow. If that is negative, the leader must refuse commands that need memory; see
 // AdmitShort. It does not lock the machine.
 func (m *Machine) Room() int64 { return m.room.Load() }
+
+// limitedHead begins an item that has a limit, an error text and another item as its arguments. Only the leader makes it.
+const limitedHead = "\x00\x04\x0fredraft-limited"
+
+// growth limits how large an item makes the data.
+//
+// The leader cannot know what a script or a command such as COPY will store, and admits many before the first is applied. So it wraps them
+// in an item that says how large the data may get. Apply compares that with a size that all nodes count alike:
+//
+//  1. A command with the flag Amplifies asks before it stores anything (call.Context.NeedMemory).
+//  2. The other writes of a script are checked from time to time (allowsCall).
+//  3. An upload needs room for its copy (runUpload).
+type growth struct {
+	limit     int64  // bytes; 0 for none
+	refusal   string // the error of the leader's shortage of memory; empty for Redis' text
+	size      int64  // of the data when the command began, and of what it has added
+	unchecked int64  // about how many bytes scripts may write before the next check
+}
+
+// NeedsLimit reports whether the leader should propose an item, or what AdmitShort makes of it, in the form that Limited returns.
+func (m *Machine) NeedsLimit(item []byte) bool {
+	spec, found := m.table.Lookup([][]byte{logitem.Name(item)})
+	return found == command.Found && (spec.Is(command.Amplifies) || hooksOf(spec).carriesShortage) && m.HasLevel(call.LevelSizes)
+}
+
+// Limited wraps an item, so that its commands get OOM if they would make the data larger than limit bytes, as Used counts them. refusal,
+// unless it is empty, replaces the error of scripts that AdmitShort has wrapped.
+func Limited(item []byte, limit int64, refusal string) []byte {
+	b := append(make([]byte, 0, len(limitedHead)+len(refusal)+len(item)+3*binary.MaxVarintLen64), limitedHead...)
+	b = binary.BigEndian.AppendUint64(append(b, 8), uint64(limit))
+	return wire.AppendBytes(wire.AppendBytes(b, refusal), item)
+}
+
+// unwrapGrowth reverses Limited. Any other item is returned as it is.
+func unwrapGrowth(item []byte) ([]byte, growth) {
+	rest, wrapped := bytes.CutPrefix(item, []byte(limitedHead))
+	if !wrapped {
+		return item, growth{}
+	}
+	r := wire.NewReader(rest)
+	limit, refusal, inner := r.Bytes(), r.Bytes(), r.Bytes()
+	if !r.Done() || len(limit) != 8 {
+		return item, growth{} // Apply reports that it cannot run it
+	}
+	return inner, growth{limit: int64(binary.BigEndian.Uint64(limit)), refusal: string(refusal)}
+}
+
+// measure sets size. No handler may be in the middle of a change.
+func (g *growth) measure(st *state) {
+	if g.limit == 0 {
+		return
+	}
+	g.size = st.uploads.Bytes()
+	for _, db := range st.Databases {
+		if db.Stored() > 0 {
+			g.size += db.DataBytes()
+		}
+	}
+}
+
+// add counts bytes, and reports whether the size is within the limit.
+func (g *growth) add(bytes int64) bool {
+	g.size += bytes
+	return g.limit == 0 || g.size <= g.limit
+}
+
+// allowsCall reports whether a script may call a command that needs memory. It checks the first call, and then one in 64 KiB.
+func (g *growth) allowsCall(st *state, args [][]byte) bool {
+	const overhead, checkEvery = 32, 64 << 10 // bytes
+	n := int64(logitem.Size(args) + overhead*len(args))
+	if g.unchecked -= n; g.unchecked >= 0 {
+		return true
+	}
+	if g.measure(st); !g.add(n) {
+		return false
+	}
+	g.unchecked = checkEvery
+	return true
+}
+
+// text returns the error after add or allowsCall has returned false.
+func (g *growth) text() string {
+	return fmt.Sprintf("%s Reason: the data would take at least %d bytes of memory, and the nodes have room for %d", errOOM, g.size, g.limit)
+}

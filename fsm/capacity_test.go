@@ -109,3 +109,53 @@ func TestMemoryToLoadLongString(t *testing.T) {
 		t.Errorf("%d bytes were allocated to load %d, or the data differ: %v", got, len(image), err)
 	}
 }
+
+// TestLimitedGrowth: no way to store much passes the leader's limit. A node with a view and a restored one give the same error.
+func TestLimitedGrowth(t *testing.T) {
+	t.Parallel()
+	l, restored := newLog(t), newLog(t)
+	for _, one := range []*testLog{l, restored} {
+		one.apply(nil, SetLevel(NewestLevel), item("SETRANGE", "k", "200000", "x"))
+		one.ask("EVAL", `for i = 1, 2000 do local e = string.rep('e', 100) .. i
+			redis.call('sadd', 's', e) redis.call('geoadd', 'z', 1, 1, e) end`, "0")
+	}
+	if err := restored.m.Restore(bytes.NewReader(l.image())); err != nil {
+		t.Fatal(err)
+	}
+	db := l.m.state.Databases[0]
+	limit := db.DataBytes() + 100_000
+	both := func(it []byte) string {
+		if db.Freeze(); l.m.NeedsLimit(it) {
+			it = Limited(it, limit, "")
+		}
+		got := replies(l, [][]byte{it})
+		if other := replies(restored, [][]byte{it}); other != got {
+			t.Errorf("one node answers %q, and another %q", got, other)
+		}
+		return got
+	}
+	script := func(source string) []byte { return ForScript("default", item("EVAL", source, "0")) }
+	parts, last := Split("id", item("RPUSH", "d", strings.Repeat("v", 60_000)), 10_000)
+	for part := range parts {
+		both(part)
+	}
+	items := [][]byte{last, Transaction(nil, nil, [][]byte{item("COPY", "s", "d")}), script("redis.call('copy', 'k', 'd')"),
+		script("for i = 1, 1e5 do redis.call('rpush', 'd', string.rep('v', 100)) end")}
+	for _, line := range []string{"SETRANGE d 200000 x", "SETBIT d 2000000 1", "BITFIELD d SET u8 2000000 1", "BITOP NOT d k", "COPY z d",
+		"MOVE k 1", "SORT s ALPHA STORE d", "SUNIONSTORE d s", "SINTERSTORE d s", "SDIFFSTORE d s", "ZUNIONSTORE d 1 z", "ZINTERSTORE d 1 z",
+		"ZDIFFSTORE d 1 z", "ZRANGESTORE d z 0 -1", "GEOSEARCHSTORE d z FROMLONLAT 1 1 BYRADIUS 1 km", "GEORADIUS z 1 1 1 km STORE d"} {
+		items = append(items, item(strings.Fields(line)...))
+	}
+	for _, it := range items {
+		if got := both(it); !strings.Contains(got, fmt.Sprint("have room for ", limit)) || db.DataBytes() > limit+64<<10 {
+			t.Errorf("%.60q: got %q, and %d bytes", it, got, db.DataBytes())
+		}
+		both(item("DEL", "d"))
+		both(item("SPOP", "s"))
+	}
+	const reuses = "for i = 1, 99 do redis.call('setrange', 'd', 5e4, 'x') redis.call('del', 'd') end return #redis.call('dump', 'k') > 0"
+	if got := both(script(reuses)); got != ":1\n" {
+		t.Errorf("a script that frees what it stores got %q", got)
+	}
+	l.check()
+}

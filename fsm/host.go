@@ -32,6 +32,9 @@ func (h host) HasDatabase(db int) bool { return h.ctx.state.hasDatabase(db) }
 // OnlySourceMayWrite implements call.Host.
 func (h host) OnlySourceMayWrite() bool { return h.ctx.state.onlySourceMayWrite() }
 
+// Grow implements call.Limiter.
+func (h host) Grow(bytes int64) bool { return h.ctx.machine.growth.add(bytes) }
+
 // Follow implements call.Host.
 func (h host) Follow(r call.Reader) bool {
 	if h.ctx.tail == nil {

@@ -53,6 +53,7 @@ type Machine struct {
 	inner    *commandContext // for items that are arguments of other items, and for blocking commands that are served
 	foreign  *commandContext // for commands of another server
 	shortage shortage        // what the leader was short of when it proposed the present item
+	growth   growth          // how large the present item may make the data
 	unsent   unsent          // what the present command has changed, for replicas
 	refusals refusals        // see guard.go
 	pipeline pipeline        // see pipeline.go
@@ -220,6 +221,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		if i < len(local) && local[i] != nil {
 			out = local[i].(reply.Sink)
 		}
+		item, m.growth = unwrapGrowth(item)
 		item, m.shortage = unwrapShortage(item)
 		m.timing.start(out)
 		budget := m.state.itemWork()

@@ -117,7 +117,16 @@ func (ctx *commandContext) runUpload(whole upload.Whole) {
 		return
 	}
 	// A value keeps the whole upload in memory, so it must be nearly all of it.
-	if db, v := m.longArgument(spec, h.DB, args, len(whole.Data)/16*15); v != nil && !whole.Shared {
+	db, v := m.longArgument(spec, h.DB, args, len(whole.Data)/16*15)
+	if spec.Is(command.Internal) && !hooksOf(spec).carriesShortage {
+		m.growth = growth{} // a move or a migration must not leave out a command
+	}
+	isCopied := (v == nil || spec.Group != "string") && m.commandHasFlag(spec, args, command.DenyOOM)
+	if m.growth.measure(ctx.state); isCopied && !m.growth.add(2*int64(len(whole.Data))) { // the upload and its copy
+		ctx.Out.Error(m.growth.text())
+		return
+	}
+	if v != nil && !whole.Shared {
 		db.Offer(v)
 		defer db.Offer(nil)
 	}

@@ -51,7 +51,7 @@ func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numk
 		short = ctx.machine.shortage
 	}
 	if short != noShortage && flags.Declared && !flags.NoWrites {
-		ctx.Out.Error(short.text())
+		ctx.Out.Error(short.text(&ctx.machine.growth))
 		return
 	}
 	ctx.reads = false // until the script calls a command that reads
@@ -117,7 +117,10 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 		text = h.nonLocal(spec, args)
 	}
 	if text == "" && h.shortage != noShortage && !h.wrote && spec.Is(command.DenyOOM) {
-		text = h.shortage.text()
+		text = h.shortage.text(&h.ctx.machine.growth)
+	}
+	if g := &h.ctx.machine.growth; text == "" && h.ctx.Writing && spec.Is(command.DenyOOM) && !g.allowsCall(h.ctx.state, args) {
+		text = g.text()
 	}
 	switch {
 	case text != "":

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -38,12 +39,24 @@ func Refusal(disks bool) []byte {
 	return item(nameRefused, "memory")
 }
 
-func refusedCommand(ctx *commandContext) {
-	if string(ctx.Args[1]) == "disks" {
-		ctx.Out.Error(errDisksFull)
-		return
+// RefusalWith returns the item that answers with the error for full disks, or with an OOM error. One that says more than Redis' text
+// needs LevelSizes.
+func RefusalWith(text string) []byte {
+	if text == errDisksFull || text == errOOM {
+		return Refusal(text == errDisksFull)
 	}
-	ctx.Out.Error(errOOM)
+	return item(nameRefused, text)
+}
+
+func refusedCommand(ctx *commandContext) {
+	switch reason := string(ctx.Args[1]); {
+	case reason == "disks":
+		ctx.Out.Error(errDisksFull)
+	case reason == "memory" || ctx.state.Level < call.LevelSizes:
+		ctx.Out.Error(errOOM)
+	default:
+		ctx.Out.Error(reason)
+	}
 }
 
 // A shortage says what the leader was short of when it proposed an item.
@@ -56,11 +69,11 @@ const (
 )
 
 // text returns the error for a command that is refused because of the shortage.
-func (s shortage) text() string {
+func (s shortage) text(g *growth) string {
 	if s == outOfSpace {
 		return errDisksFull
 	}
-	return errOOM
+	return cmp.Or(g.refusal, errOOM)
 }
 
 // wrapperHead returns the first bytes of an item that has a command's name and one argument.
@@ -104,6 +117,7 @@ func (m *Machine) AdmitShort(item []byte, disks bool) []byte {
 // NeedsSpace reports whether an item may make the data larger. This is assumed of scripts, unless the item is wrapped by
 // AdmitShort.
 func (m *Machine) NeedsSpace(item []byte) bool {
+	item, _ = unwrapGrowth(item)
 	if _, s := unwrapShortage(item); s != noShortage {
 		return false
 	}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/lua"
 )
@@ -22,6 +23,9 @@ func (ctx *commandContext) handle(do call.Handler, size int) (ended bool) {
 	defer ctx.recoverStopped()
 	if v := ctx.state.view; v != nil && ctx != v.reader.ctx { // each command of a script has its own budget
 		ctx.Supervise(v.reader)
+	}
+	if ctx.Writing && ctx.Spec.Is(command.Amplifies) {
+		ctx.machine.growth.measure(ctx.state)
 	}
 	ctx.Spend(call.WorkCommand + call.WorkWord*int64(len(ctx.Args)) + int64(size/call.BytesPerUnit))
 	do(&ctx.Context)
@@ -60,6 +64,8 @@ func (ctx *commandContext) recoverStopped() {
 	switch {
 	case why == call.NonLocal:
 		ctx.Out.Error(errNonLocal)
+	case why == call.NoRoom:
+		ctx.Out.Error(ctx.machine.growth.text())
 	case why == call.OverBudget && !ctx.retries:
 		ctx.Out.Error(ctx.overBudget())
 	case why == call.Unwanted && !ctx.state.view.reader.unloaded:

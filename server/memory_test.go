@@ -15,22 +15,38 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// expectAtCapacity checks a node that has the keys a and b. It deletes b.
-func expectAtCapacity(t testing.TB, c *client) {
+// expectAtCapacity checks a node that has the keys a and b. It deletes b. The errors must name the limit.
+func expectAtCapacity(t testing.TB, c *client, limit int64) {
 	t.Helper()
 	c.expect("config set maxmemory-policy allkeys-lru maxmemory 100gb", "+OK")
-	c.expect("set c 1", "-"+errs.OOM)
-	if got := c.do("eval redis.call(ARGV[1],KEYS[1],1) 1 c set"); !strings.Contains(got, errs.OOM) {
-		t.Errorf("a script that writes got %s", got)
-	}
+	expectOOM(t, c.do("set c 1"), limit)
+	expectOOM(t, c.do("eval redis.call(ARGV[1],KEYS[1],1) 1 c set"), limit)
 	wantInfo(t, c.info("memory stats"), map[string]string{"memory_writes_refused": "1", "evicted_keys": "0"})
 	c.expect("del b", ":1")
 	c.expect("dbsize", ":1")
 }
 
+func expectOOM(t testing.TB, got string, limit int64) {
+	t.Helper()
+	if !strings.Contains(got, errs.OOM+" Reason: ") || !strings.Contains(got, fmt.Sprint(" ", limit)) {
+		t.Errorf("got %s, want OOM with the limit %d", got, limit)
+	}
+}
+
 // TestCgroupLimit: near the limit of its cgroup the leader refuses writes, and evicts nothing. The page cache does not count.
 // It is not parallel, because the server sets the soft memory limit of the process.
 func TestCgroupLimit(t *testing.T) {
+	testCgroupLimit(t, func(_ testing.TB, n *node) {
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+	})
+	testCgroupLimit(t, func(t testing.TB, n *node) {
+		_, spread := attachThreeGroups(t, n)
+		spread()
+	})
+}
+
+func testCgroupLimit(t *testing.T, attach func(testing.TB, *node)) {
 	root := t.TempDir()
 	const limit int64 = 1000 << 30
 	if err := os.CopyFS(root, fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "cg/memory.max": {Data: fmt.Append(nil, limit)},
@@ -39,8 +55,7 @@ func TestCgroupLimit(t *testing.T) {
 	}
 	simulate(t, func(t testing.TB) {
 		n := startWith(t, Options{Config: config.New(), systemRoot: os.DirFS(root)}, fsm.NewestLevel)
-		n.srv.Attach(n.cluster)
-		n.srv.Ready()
+		attach(t, n)
 		write := func(name, text string) {
 			if err := os.WriteFile(filepath.Join(root, "cg", name), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
@@ -49,9 +64,10 @@ func TestCgroupLimit(t *testing.T) {
 		}
 		c := n.dial()
 		write("memory.stat", fmt.Sprintf("anon %d\nfile %d\n", limit/100*89, limit/100*11))
-		c.expect("mset a 1 b 1", "+OK")
+		c.expect("set a 1", "+OK")
+		c.expect("set b 1", "+OK")
 		write("memory.stat", fmt.Sprintln("anon", limit/100*91))
-		expectAtCapacity(t, c)
+		expectAtCapacity(t, c, limit)
 		if got := n.srv.DataLimit(0); got != 1 {
 			t.Errorf("the node reports room for %d bytes", got)
 		}
@@ -83,8 +99,9 @@ func TestLimitOfVoter(t *testing.T) {
 		c.expect("set a 1", "+OK")
 		cluster.limit.Store(n.cluster.m.Used())
 		time.Sleep(time.Second)
+		expectOOM(t, c.do("setrange b 9000000 x"), cluster.limit.Load()/32*33+1<<20)
 		c.expect("set b 1", "+OK")
-		expectAtCapacity(t, c)
+		expectAtCapacity(t, c, cluster.limit.Load())
 		c.expect("set c 1", "+OK")
 	})
 }

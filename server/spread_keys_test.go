@@ -66,7 +66,11 @@ func startThreeGroups(t testing.TB, settings ...string) *threeGroups {
 
 // startBeforeSpread returns an empty cluster that is not spread, and the function that spreads it.
 func startBeforeSpread(t testing.TB, settings ...string) (c *threeGroups, spread func()) {
-	n := startLoading(t, append(settings, "enable-debug-command", "yes")...)
+	return attachThreeGroups(t, startLoading(t, append(settings, "enable-debug-command", "yes")...))
+}
+
+// attachThreeGroups is startBeforeSpread for a node that has no cluster yet.
+func attachThreeGroups(t testing.TB, n *node) (c *threeGroups, spread func()) {
 	c = &threeGroups{fakeCluster: n.cluster, t: t, groups: []*fakeCluster{n.cluster, {m: fsm.NewDataMachine(1)}, {m: fsm.NewDataMachine(2)}}}
 	setCluster(n.srv, c) // not Attach, which starts the controller
 	n.srv.Ready()

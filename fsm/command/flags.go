@@ -70,6 +70,8 @@ const (
 	WholeDatabase
 	// AllGroups: changes something that all groups of a spread cluster share. Only group 0 runs it (FUNCTION LOAD).
 	AllGroups
+	// Amplifies: may store far more bytes than its arguments have, so it checks first that there is room for them (COPY, SETRANGE).
+	Amplifies
 )
 
 // flagWords are the words of COMMAND INFO in its order. Flags without a word are not shown. movablekeys is derived

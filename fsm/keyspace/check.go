@@ -44,8 +44,8 @@ func (db *Database) Check() error {
 			}
 		}
 	})
-	if u := db.MemoryUse(); bytes != u.Data+u.Expires+tableEntrySize*int64(keys) {
-		report("the keys take %d bytes, counted as %+v", bytes, u)
+	if bytes != db.DataBytes() {
+		report("the keys take %d bytes, counted as %+v", bytes, db.MemoryUse())
 	}
 	inBlocks := 0
 	for _, n := range db.blocks {

@@ -49,6 +49,12 @@ func (db *Database) MemoryUse() MemoryUse {
 	return u
 }
 
+// DataBytes returns the memory of the keys, their values and their indexes. Between two commands it is the same on all nodes.
+func (db *Database) DataBytes() int64 {
+	u := db.MemoryUse()
+	return u.Data + u.Expires + tableEntrySize*int64(db.keys)
+}
+
 // cellBytes returns the size of the cells in use, without those that only a view sees.
 func (db *Database) cellBytes() int64 { return db.mem.Arena.Stats().Live - db.mem.RetiredBytes }
 

@@ -151,6 +151,13 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 	return h, r.Uvarint()
 }
 
+// Name returns the name of an item's command.
+func Name(item []byte) []byte {
+	r := wire.NewReader(item)
+	readHeader(&r)
+	return r.Bytes()
+}
+
 // FirstKey returns the argument behind the command's name, which is a key as a rule, or nil if there is none.
 func FirstKey(item []byte) []byte {
 	r := wire.NewReader(item)

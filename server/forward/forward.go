@@ -102,7 +102,7 @@ type Answer struct {
 	Request uint64  // that of the frame
 	Index   uint64  // of the entry, if Applied; of the change of ACL users that the sender did not know, if StaleACL
 	Times   []int64 // execution times of the items in ns; empty if they were not measured
-	Replies []byte  // in the frame's protocol, one for each item; only if Applied
+	Replies []byte  // in the frame's protocol, one for each item, if Applied; an error or nothing, if RefusedMemory
 }
 
 // Append appends the bytes of the answer to dst.

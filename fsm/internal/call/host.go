@@ -33,3 +33,9 @@ type Host interface {
 	// CountPayloadCheck counts a payload that is validated, for INFO.
 	CountPayloadCheck()
 }
+
+// A Limiter is a Host that limits the size of the data.
+type Limiter interface {
+	// Grow counts bytes that the command is about to store, and reports whether there is room for all that it has counted.
+	Grow(bytes int64) bool
+}

@@ -42,6 +42,7 @@ const (
 	//   - Scripts follow lua.Limits.Large. Changing a library counts only its own functions, and its steps do not end a pipeline.
 	//   - Large keys move in pieces, and their changes as effects (fsm/internal/move).
 	//   - A range by name in a sorted set with unequal scores does not depend on the shape of its tree.
+	//   - The leader may limit how large an item makes the data (fsm/capacity.go), and say why it is out of memory.
 	LevelSizes = 8
 )
 

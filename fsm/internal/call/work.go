@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 )
@@ -76,6 +77,7 @@ const (
 	OverBudget      // it needs more work than is left
 	NonLocal        // it has looked up a key of a slot that the machine does not serve
 	Unwanted        // its Supervisor has said so
+	NoRoom          // it needs more memory than the leader has allowed
 )
 
 // Spend counts n units of work that the command is about to do. If that is more than is left, Spend does not return, and the
@@ -178,8 +180,19 @@ func (ctx *Context) SpendElements(ref keyspace.Ref, n, size int, each int64) {
 	}
 }
 
-// SpendGrowth counts the work of making a string longer. New memory costs several times as much as a copy.
-func (ctx *Context) SpendGrowth(from, to int) { ctx.Spend(int64(max(0, to-from) / (BytesPerUnit / 8))) }
+// SpendGrowth counts the work of making a string longer. New memory costs several times as much as a copy. It calls NeedMemory.
+func (ctx *Context) SpendGrowth(from, to int) {
+	ctx.Spend(int64(max(0, to-from) / (BytesPerUnit / 8)))
+	ctx.NeedMemory(int64(to - from))
+}
+
+// NeedMemory counts bytes that a command with the flag Amplifies is about to store. If there is no room for them, it stops the command as
+// Spend does. The number must be the same on all nodes.
+func (ctx *Context) NeedMemory(bytes int64) {
+	if l, ok := ctx.Host.(Limiter); ok && bytes > 0 && ctx.Writing && ctx.Spec.Is(command.Amplifies) && !l.Grow(bytes) {
+		ctx.stop(NoRoom)
+	}
+}
 
 // SpendMatching calls match and counts its work. match gives up after limit tries, and returns how many it has made.
 func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bool {

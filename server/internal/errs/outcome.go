@@ -85,7 +85,9 @@ func ReadError(err error) string {
 }
 
 // IsShortage reports whether an error says that the cluster is short of memory, disk space or replicas.
-func IsShortage(text string) bool { return text == OOM || text == DisksFull || text == NoReplicas }
+func IsShortage(text string) bool {
+	return strings.HasPrefix(text, OOM) || text == DisksFull || text == NoReplicas
+}
 
 // InvitesRetry reports whether an error comes from the cluster, and makes client libraries send commands again by themselves.
 func InvitesRetry(text string) bool {

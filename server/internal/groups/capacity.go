@@ -5,7 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // Besides maxmemory there are limits at which a node would end: that of its cgroup, and the size of a database. All members have the same
@@ -15,7 +17,7 @@ import (
 // calmAfter is for how long a group must not be at capacity before the log says so. Near a limit, that changes with each delete.
 const calmAfter = 30 * time.Second
 
-// Capacity says whether a group is at capacity. Any goroutine may call Reached and Err.
+// Capacity says whether a group is at capacity. Any goroutine may call its methods, except Check.
 type Capacity struct {
 	copy    *Copy
 	voters  atomic.Pointer[voterLimit] // nil if there is none
@@ -49,6 +51,30 @@ func (c *Capacity) Err() error {
 		return fmt.Errorf("the data take %d bytes of memory, and %s has room for %d", used, voter.name, voter.bytes)
 	}
 	return nil
+}
+
+// OOM returns the error for a write that is refused for lack of memory. It begins with Redis' text, which clients know. Nodes of earlier
+// versions recognize only that text.
+func (c *Capacity) OOM() string {
+	if err := c.Err(); err != nil && c.copy.Machine.HasLevel(fsm.LevelSizes) {
+		return errs.OOM + " Reason: " + err.Error()
+	}
+	return errs.OOM
+}
+
+// growthLimit returns how large a write that is admitted now may make the data, for fsm.Limited. That is a little beyond capacity, so that
+// ordinary scripts and transactions are refused as a whole or not at all.
+func (c *Capacity) growthLimit() int64 {
+	for g := c.copy; ; {
+		used := g.Machine.Used()
+		limit := used + min(g.Machine.Room(), g.node.Memory.LastRoom())
+		if voter := c.voters.Load(); voter != nil {
+			limit = min(limit, voter.bytes)
+		}
+		if used == g.Machine.Used() { // otherwise the room is that of another state
+			return max(limit, used)/32*33 + 1<<20
+		}
+	}
 }
 
 // DataLimit returns how large this node's copy of a group may get, in bytes as Machine.Used counts them; 0 if that is unknown.

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // A Proposal brings the items of a frame into the log of a group, once: on this node if it leads, and otherwise through the leader. It has
@@ -81,7 +82,7 @@ func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	case noWriteLeft && p.leftOut.First() == errs.DisksFull:
 		p.rejection = &forward.Answer{Outcome: forward.RefusedDisks}
 	case noWriteLeft:
-		p.rejection = &forward.Answer{Outcome: forward.RefusedMemory}
+		p.rejection = &forward.Answer{Outcome: forward.RefusedMemory, Replies: resp.AppendError(nil, p.leftOut.First())}
 	case g.TooFewReplicas() && g.node.AsksReplicas(p.Frame.Items):
 		p.rejection = &forward.Answer{Outcome: forward.RefusedReplicas}
 	case p.leftOut != nil && g.Machine.HasLevel(fsm.LevelFailover):
@@ -116,6 +117,7 @@ func (p *Proposal) WasForwarded() bool { return p.forwarded }
 // Wait returns the outcome, with the index that a forward.Answer has for it. After Applied, Out may have overflowed.
 func (p *Proposal) Wait(ctx context.Context) (_ forward.Outcome, index uint64) {
 	if p.rejection != nil {
+		p.Out.Decode(p.rejection.Replies)
 		return p.rejection.Outcome, p.rejection.Index
 	}
 	answer, index, err := p.submission.Wait(ctx)
@@ -128,6 +130,14 @@ func (p *Proposal) Wait(ctx context.Context) (_ forward.Outcome, index uint64) {
 		p.Out.Buf = withRefusals(p.Out.Buf, p.leftOut)
 	}
 	return forward.Applied, index
+}
+
+// ErrorText returns the client's error for the outcome of Wait.
+func (p *Proposal) ErrorText(o forward.Outcome) string {
+	if o == forward.RefusedMemory && len(p.Out.Buf) > 0 {
+		return output.ErrorText(p.Out.Buf)
+	}
+	return errs.OutcomeText(o)
 }
 
 // decode takes the leader's answer. It replaces what this node has written to Out while it applied a part of the items.
@@ -147,6 +157,8 @@ func (p *Proposal) answer(ctx context.Context) forward.Answer {
 	p.Start()
 	a := forward.Answer{Request: p.Frame.Request}
 	switch a.Outcome, a.Index = p.Wait(ctx); {
+	case p.rejection != nil:
+		a.Replies = p.rejection.Replies
 	case a.Outcome != forward.Applied:
 	case p.Out.Overflowed:
 		a.Outcome = forward.Uncertain

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -40,20 +41,38 @@ func (r Refusals) First() string {
 // this node, which leads, is out of memory, or the disks are out of space.
 func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
 	full, poor := g.DisksFull(), g.OverMemory() && !g.MakeRoom(ctx)
-	if !full && !poor {
+	text := ""
+	switch {
+	case full:
+		text = errs.DisksFull
+	case poor:
+		text = g.Capacity.OOM()
+	case !slices.ContainsFunc(items, g.Machine.NeedsLimit):
 		return items, nil
 	}
+	taken, limit := make([][]byte, 0, len(items)), g.Capacity.growthLimit()
+	spare := g.node.Settings.MaxItem // the wrappers must not make the proposal too large
+	for _, item := range items {
+		spare -= len(item)
+	}
 	for i, item := range items {
-		if item = g.Machine.AdmitShort(item, full); item != nil {
-			taken = append(taken, item)
+		if text != "" {
+			item = g.Machine.AdmitShort(item, full)
+		}
+		if item == nil {
+			if refused == nil {
+				refused = make(Refusals, len(items))
+			}
+			refused[i] = text
 			continue
 		}
-		if refused == nil {
-			refused = make(Refusals, len(items))
+		if g.Machine.NeedsLimit(items[i]) {
+			limited := fsm.Limited(item, limit, text)
+			if spare -= len(limited) - len(items[i]); spare >= 0 {
+				item = limited
+			}
 		}
-		if refused[i] = errs.OOM; full {
-			refused[i] = errs.DisksFull
-		}
+		taken = append(taken, item)
 	}
 	return taken, refused
 }
@@ -81,7 +100,7 @@ func withRefusalItems(items [][]byte, refused Refusals) [][]byte {
 	all := make([][]byte, len(refused))
 	for i, text := range refused {
 		if text != "" {
-			all[i] = fsm.Refusal(text == errs.DisksFull)
+			all[i] = fsm.RefusalWith(text)
 			continue
 		}
 		all[i], items = items[0], items[1:]

@@ -130,6 +130,9 @@ func (m *Monitor) Room() int64 {
 	return m.measure()
 }
 
+// LastRoom is Room by the last measurement, and the change of the counted memory since then. It takes no lock.
+func (m *Monitor) LastRoom() int64 { return m.ceiling.Load() - m.c.Counted() }
+
 // Short reports whether there is no room. While there is some, it takes no lock.
 func (m *Monitor) Short() bool {
 	if ceiling := m.ceiling.Load(); ceiling == Unlimited || m.c.Counted() <= ceiling {

@@ -22,7 +22,7 @@ func (t *copyTarget) receive() {
 	if t.sent == nil {
 		return
 	}
-	switch text := errs.OutcomeText(t.outcome); {
+	switch text := t.proposal.ErrorText(t.outcome); {
 	case t.outcome == forward.Applied:
 		t.takeReplies()
 		t.afterEntry()

@@ -147,7 +147,7 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 		s.flushPending() // it may free some
 		defer s.client.Deadline.End()
 		if !root.MakeRoom(s.client.Begin()) {
-			return errs.OOM
+			return root.Capacity.OOM()
 		}
 	}
 	switch {

@@ -22,7 +22,7 @@ func sortCommands() []*command.Spec {
 		{Name: "sort", Usage: usage + " [STORE destination]", Group: "generic", Since: "1.0.0", Complexity: cost,
 			Summary:    "Sort the elements of a list, set or sorted set, and return or store them or the values of keys that belong to them",
 			Categories: categories,
-			Flags:      command.Write | command.DenyOOM, Keys: command.SortKeys(), Handler: call.Handler(sortCommand),
+			Flags:      command.Write | command.DenyOOM | command.Amplifies, Keys: command.SortKeys(), Handler: call.Handler(sortCommand),
 			Differs: "A sorted set keeps its encoding. Sorting is stable. ALPHA compares bytes, independent of the locale."},
 		{Name: "sort_ro", Usage: usage, Group: "generic", Since: "7.0.0", Complexity: cost,
 			Summary:    "Sort the elements of a list, set or sorted set, and return them or the values of keys that belong to them",

@@ -12,7 +12,7 @@ import (
 
 func setAlgebraCommands() []*command.Spec {
 	const (
-		w = command.Write | command.DenyOOM
+		w = command.Write | command.DenyOOM | command.Amplifies
 		r = command.ReadOnly
 	)
 	all := command.AllKeys(command.RO | command.Access)
@@ -206,11 +206,13 @@ func storeResult(ctx *call.Context, do operation, event string) {
 	if !ok {
 		return
 	}
+	const memberOverhead = 24 // bytes, about
 	result := value.NewSet(ctx.DB.Memory(), ctx.Parameters.Limits.Intset)
 	defer func() { dropUnfinished(ctx, result.Large()) }()
 	do(ctx, sets, func(v value.Value) bool {
 		if result.Add(v) {
 			ctx.Spend(call.WorkStore)
+			ctx.NeedMemory(int64(memberOverhead + v.Len()))
 		} else {
 			ctx.Spend(call.WorkFind)
 		}

@@ -18,7 +18,7 @@ func bitCommands() []*command.Spec {
 	read := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
 		{Name: "setbit", Usage: "key offset value:integer", Group: "bitmap", Since: "2.2.0", Complexity: "O(1)",
-			Summary: "Set a bit of a string, and return its old value", Flags: w,
+			Summary: "Set a bit of a string, and return its old value", Flags: w | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Access | command.Update), Handler: call.Handler(setbitCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "getbit", Usage: "key offset", Group: "bitmap", Since: "2.2.0", Complexity: "O(1)",
@@ -31,7 +31,7 @@ func bitCommands() []*command.Spec {
 			Flags: r, Keys: read,
 			Handler: call.Handler(bitposCommand)},
 		{Name: "bitop", Usage: "operation destkey key [key ...]", Group: "bitmap", Since: "2.6.0", Complexity: "O(N) for N bytes",
-			Summary: "Combine strings bit by bit with AND, OR, XOR or NOT, and store the result", Flags: w,
+			Summary: "Combine strings bit by bit with AND, OR, XOR or NOT, and store the result", Flags: w | command.Amplifies,
 			Keys:    command.Keys(command.KeyAt(2, command.OW|command.Update), command.KeyRange(3, -1, 1, command.RO|command.Access)),
 			Handler: call.Handler(bitopCommand), Replicate: call.Replicator(call.AsIs)},
 	}

@@ -10,7 +10,8 @@ import (
 func bitfieldCommands() []*command.Spec {
 	const complexity = "O(1) for each operation"
 	return []*command.Spec{
-		{Name: "bitfield", Group: "bitmap", Since: "3.2.0", Complexity: complexity, Flags: command.Write | command.DenyOOM,
+		{Name: "bitfield", Group: "bitmap", Since: "3.2.0", Complexity: complexity,
+			Flags: command.Write | command.DenyOOM | command.Amplifies,
 			Usage: "key operation=[GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] write_operation=<SET encoding offset value:integer" +
 				" | INCRBY encoding offset increment> [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>]" +
 				" <SET encoding offset value | INCRBY encoding offset increment> ...]]",

@@ -76,7 +76,7 @@ func stringCommands() []*command.Spec {
 			Summary: "Return a part of a string", Flags: r, Keys: read,
 			Deprecated: "2.0.0", ReplacedBy: "`GETRANGE`", Handler: call.Handler(getrangeCommand)},
 		{Name: "setrange", Usage: "key offset value", Group: "string", Since: "2.2.0", Complexity: "O(N) for a string of N bytes",
-			Summary: "Overwrite a part of a string", Flags: w,
+			Summary: "Overwrite a part of a string", Flags: w | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(setrangeCommand),
 			Replicate: call.Replicator(call.AsIs)},
 	}

@@ -17,7 +17,7 @@ func zcombineCommands() []*command.Spec {
 	const (
 		g     = "sorted-set"
 		r     = command.ReadOnly
-		w     = command.Write | command.DenyOOM
+		w     = command.Write | command.DenyOOM | command.Amplifies
 		how   = " [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]"
 		keys  = "numkeys key [key ...]"
 		union = "O(N + M log M) for N members altogether and M in the result"
@@ -132,6 +132,8 @@ func storeMembers(ctx *call.Context, key []byte, all []combined, event string) {
 		size += len(all[i].member)
 	}
 	ctx.Spend(int64(len(all)*call.WorkStore + size/call.BytesPerUnit))
+	const memberOverhead = 56 // bytes, about
+	ctx.NeedMemory(int64(len(all)*memberOverhead + size))
 	z := newZSet(ctx, len(all), longest)
 	for _, s := range all {
 		z.Set(s.member, s.score, ctx.Parameters.Limits.ZSet)

@@ -41,7 +41,8 @@ func zrangeCommands() []*command.Spec {
 			Summary: "Return the members in a lexicographic range in reverse order, if all scores are equal",
 			Differs: unequalScores, Handler: call.Handler(zrevrangebylexCommand)},
 		{Name: "zrangestore", Usage: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]", Group: g, Since: "6.2.0",
-			Complexity: some, Summary: "Store a range of members as another sorted set", Flags: command.Write | command.DenyOOM,
+			Complexity: some, Summary: "Store a range of members as another sorted set",
+			Flags:   command.Write | command.DenyOOM | command.Amplifies,
 			Keys:    command.Keys(command.OneKey(command.OW|command.Update), command.KeyAt(2, command.RO|command.Access)),
 			Handler: call.Handler(zrangestoreCommand)},
 	}
@@ -111,6 +112,7 @@ func zrangestoreCommand(ctx *call.Context) {
 	if ref.Found() {
 		first, last = q.ranks(ctx, &from)
 		ctx.SpendElements(ref, last-first, from.Len(), call.WorkStore)
+		ctx.NeedMemory(ctx.DB.Size(ref) / int64(from.Len()) * int64(last-first))
 	}
 	if q.by == byRank {
 		known = last - first
