@@ -115,7 +115,7 @@ func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 func askGroups(c *Client, call *Call, wanted slots.Set) []Call {
 	r, m, task := Request{client: c, rules: rules{whole: true, once: true}}, c.node.ClusterMap(), call.task
 	if task == nil {
-		task = WithOwnership(plainRead)
+		task = readWithOwnership
 	}
 	for i := range m.Groups {
 		if slot, found := new(m.Groups[i].Slots.Intersect(wanted)).Next(0); found {
@@ -125,24 +125,36 @@ func askGroups(c *Client, call *Call, wanted slots.Set) []Call {
 	return r.do()
 }
 
-// plainRead is the Task that runs a read of the machine.
-func plainRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-	c.do(rules{in: g}, c.NewCall(call.Info, call.DB, call.Args, false)).writeTo(out)
-}
-
 // WithOwnership returns a Task that answers with an array of the slots that the group owns, as text, and the reply of read. It refuses the
 // call if the slots have changed meanwhile, or may have.
 func WithOwnership(read Task) Task {
 	return func(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-		before := g.Machine.Ownership()
-		out.Array(2)
-		out.Text(before.Owned.String())
-		read(c, g, call, out)
-		after := g.Machine.Ownership()
-		if before.Owned != after.Owned || before.LastAttempt != after.LastAttempt || out.Errors > 0 && g.IsGone() ||
-			(before.Stage == ownership.None) != (after.Stage == ownership.None) { // the slots may have been given, and taken back
-			out.RefuseSlot()
-		}
+		answerWithOwnership(g, out, func() *ownership.State {
+			read(c, g, call, out)
+			return g.Machine.Ownership()
+		})
+	}
+}
+
+// readWithOwnership is WithOwnership for a read of the machine. Slots may move once that has its view. Otherwise a long read would never
+// succeed while the cluster is being balanced.
+func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	answerWithOwnership(g, out, func() (seen *ownership.State) {
+		in := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}
+		c.do(in, c.NewCall(call.Info, call.DB, call.Args, false)).writeTo(out)
+		return cmp.Or(seen, g.Machine.Ownership())
+	})
+}
+
+// answerWithOwnership does the work of WithOwnership. read returns the ownership of the state that it has seen, or of a later one.
+func answerWithOwnership(g *groups.Copy, out *output.Buffer, read func() *ownership.State) {
+	before := g.Machine.Ownership()
+	out.Array(2)
+	out.Text(before.Owned.String())
+	after := read()
+	if before.Owned != after.Owned || before.LastAttempt != after.LastAttempt || out.Errors > 0 && g.IsGone() ||
+		(before.Stage == ownership.None) != (after.Stage == ownership.None) { // the slots may have been given, and taken back
+		out.RefuseSlot()
 	}
 }
 

@@ -116,7 +116,7 @@ func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remembe
 	case e.Route == commands.OnSession:
 		return taskCall(e, db, command.NoSlot, args, task), task != nil
 	case readsAllKeys(e.Spec):
-		return taskCall(e, db, command.NoSlot, args, WithOwnership(plainRead)), true
+		return taskCall(e, db, command.NoSlot, args, readWithOwnership), true
 	}
 	call = c.NewCall(e, db, args, remember)
 	if e.Spec.Is(command.WholeDatabase) {

@@ -18,6 +18,9 @@ import (
 // relayCheck is the interval at which a client that waits for a member checks whether that still makes sense.
 const relayCheck = 100 * time.Millisecond
 
+// readPatience is for how long a member may work on a read whose client has closed its side of the connection.
+const readPatience = 10 * time.Second
+
 // errWriteDropped is the failure of a request that was not sent because of Delays.DropsWrite.
 var errWriteDropped = errors.New("the client has given up the write")
 
@@ -195,9 +198,11 @@ func (x *exchange) awaitPart() relay.Part {
 }
 
 // shouldGiveUp reports whether to give up a request that takes long. A blocking command must not take an element for a client that has
-// left. Reads are better repeated if the group has another leader, because the member may be cut off from it.
+// left, and a read must not go on for ever (see isGone). Reads are better repeated if the group has another leader, because the member may
+// be cut off from it.
 func (x *exchange) shouldGiveUp() bool {
-	if x.blocking && x.client.conn.HasLeft() {
+	overdue := x.readsOnly && time.Since(x.began) > x.client.node.Settings.RequestTimeout()+readPatience
+	if (x.blocking || overdue) && x.client.conn.HasLeft() {
 		x.client.conn.HangUp()
 		return true
 	}

@@ -88,6 +88,13 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 	for i := range calls {
 		c.setRead(&reads[i], &calls[i], out)
 		reads[i].Enough = enough
+		if at, then := t.batch.request.rules.atRead, reads[i].Then; at != nil {
+			reads[i].Then = func(read *fsm.Call) {
+				if at(); then != nil {
+					then(read)
+				}
+			}
+		}
 	}
 	started := time.Now()
 	n := g.Machine.Read(g.ClockLag(), rand.Uint64(), reads)

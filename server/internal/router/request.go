@@ -46,6 +46,7 @@ type rules struct {
 	once       bool         // a call that would have to wait for a slot or a leader ends as Refused
 	whole      bool         // no call is split or runs alone, for example because all are parts of one command
 	idempotent bool         // a call is also repeated if its outcome is unknown
+	atRead     func()       // if not nil, it is called while the machine has the state that a read sees; see fsm.Call.Then
 }
 
 // NewRequest returns an empty request, whose replies go to the client's output.
