@@ -11,14 +11,15 @@ import (
 // This file serves clients that send very much before they read: up to the limits, and beyond them until they can read the error.
 
 // ReadPipeline is ReadAhead while a write waits for a client that reads nothing, probably because it sends its whole pipeline first.
-// It reads up to Limits.MaxQuery, and reports whether it has got there. The write does not time out while the client sends.
+// Each call reads up to 64 MiB more, and reports whether Limits.MaxQuery is reached. The write does not time out while the client sends.
 // It does nothing for a client that has not authenticated.
 func (c *Conn) ReadPipeline() (full bool) {
 	if !c.authenticated.Load() {
 		return false
 	}
 	before, limit := c.received, c.options.Limits.Load().MaxQuery
-	if c.readUpTo(limit); c.received/writeChunk > before/writeChunk && !c.overflowed {
+	c.readUpTo(min(limit, int64(c.unread())+maxReadAhead))
+	if c.received/writeChunk > before/writeChunk && !c.overflowed {
 		c.restartTimeout()
 	}
 	return int64(c.unread()) >= limit

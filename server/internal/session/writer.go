@@ -78,15 +78,18 @@ const (
 // readAheadUntil reads what the client sends until stop gets a value. A client that reads slowly soon has to wait with further commands.
 // One that does not read may fill its query buffer. One that has only closed its side of the connection still gets its replies.
 func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
-	waiting, stalled, hadRoom := w.conn.Waiting.Load(), false, time.Now()
+	waiting, stalled := w.conn.Waiting.Load(), false
+	var fullSince time.Time
 	read := panics.Guard(w.node.Fatal, func() { // even after a panic, the session waits to send to stop
 		switch {
 		case !stalled:
 			w.conn.RESP.ReadAhead()
-			hadRoom = time.Now()
+			fullSince = time.Time{}
 		case !w.conn.RESP.ReadPipeline():
-			hadRoom = time.Now()
-		case time.Since(hadRoom) >= fullWait:
+			fullSince = time.Time{}
+		case fullSince.IsZero():
+			fullSince = time.Now()
+		case time.Since(fullSince) >= fullWait:
 			w.conn.RESP.DropPipeline()
 		}
 	})
