@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -203,6 +204,9 @@ func (v *testMove) disturb(rnd *rand.Rand, specs []*command.Spec) {
 		l.fillLarge()
 	case n == 3:
 		l.apply(nil, logitem.Append(nil, 1, args))
+	case n == 4:
+		evict := Evict(0, bytesOf(largeKeys()[rnd.IntN(len(largeKeys())):][:1]))
+		[]partsLog{v.from, v.to}[rnd.IntN(2)].apply(nil, evict)
 	case n < 9:
 		l.apply(nil, Transaction(nil, nil, [][]byte{it, it}))
 	case n < 14:
@@ -215,8 +219,8 @@ func (v *testMove) disturb(rnd *rand.Rand, specs []*command.Spec) {
 	}
 }
 
-// TestLargeKeysMoveUnderRandomCommands runs all commands between the pieces. Items come twice, both sides write snapshots, and the target
-// is restored from them.
+// TestLargeKeysMoveUnderRandomCommands runs all commands between the pieces. Items come twice and late, both sides write snapshots,
+// and the target is restored from them.
 func TestLargeKeysMoveUnderRandomCommands(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(testsize.Of(4, 300)) {
@@ -226,6 +230,9 @@ func TestLargeKeysMoveUnderRandomCommands(t *testing.T) {
 			if seed%2 == 1 {
 				v.from.apply(nil, StartReplication())
 			}
+			v.from.config(ParamPolicy, "allkeys-lfu")
+			v.to.copyFrom(v.from)
+			var sent [][]byte
 			for round := range 24 {
 				l := []partsLog{v.from, v.to}[rnd.IntN(2)]
 				before, written := l.image(), l.view()
@@ -236,6 +243,8 @@ func TestLargeKeysMoveUnderRandomCommands(t *testing.T) {
 					if it := v.next(smallPage); it != nil {
 						v.to.step(ownership.OK, it)
 						v.to.step(ownership.OK, it)
+						sent = append(sent, it)
+						v.to.step(ownership.OK, sent[rnd.IntN(len(sent))])
 					}
 				}
 				if !bytes.Equal(written(), before) {
@@ -252,6 +261,62 @@ func TestLargeKeysMoveUnderRandomCommands(t *testing.T) {
 			}
 			v.from.check()
 		})
+	}
+}
+
+// Pieces are read without the lock. This test is for the race detector.
+func TestPiecesAreReadBesideCommands(t *testing.T) {
+	t.Parallel()
+	rnd, v := rand.New(rand.NewPCG(6, 7)), beginLargeMove(t)
+	specs := commandsWithKeys(v.from.m)
+	for range testsize.Of(300, 20_000) {
+		var it []byte
+		var reader sync.WaitGroup
+		reader.Go(func() { it, _ = v.sender.Next(smallPage) })
+		v.disturb(rnd, specs)
+		if reader.Wait(); it != nil {
+			v.to.step(ownership.OK, it)
+		}
+	}
+	v.catchUp("random commands", largeKeys()...)
+}
+
+// After each of these events between two pieces, the attempt must fail, and the next one must bring exactly the keys of the source.
+func TestInterruptedPieces(t *testing.T) {
+	t.Parallel()
+	for name, event := range map[string]func(*testMove){
+		"source is flushed":  func(v *testMove) { v.from.says("OK", "FLUSHALL"); v.from.fillLarge() },
+		"target is flushed":  func(v *testMove) { v.to.says("OK", "FLUSHALL") },
+		"source is restored": func(v *testMove) { v.from.reload() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := beginLargeMove(t)
+			v.to.step(ownership.OK, v.next(smallPage))
+			late := v.next(smallPage)
+			event(v)
+			if _, err := v.sender.Next(smallPage); err == nil && v.to.answer(late) == ownership.OK {
+				t.Fatal("the attempt goes on")
+			}
+			v.sender.Close()
+			v.from.apply(nil, Abort(v.Attempt))
+			v.to.apply(nil, CancelArrival(v.Attempt))
+			v = beginMove(v.from, v.to, v.Slots)
+			v.to.step(ownership.OK, v.next(smallPage))
+			v.to.step(ownership.Outdated, late)
+			v.catchUp(name, largeKeys()...)
+			v.from.check()
+		})
+	}
+}
+
+func TestWaitingEffectsAreShownAsMemory(t *testing.T) {
+	t.Parallel()
+	v := beginLargeMove(t).send()
+	v.from.says(":", "SETRANGE {x}string:1 0 "+strings.Repeat("x", 3*smallPage))
+	waiting := v.from.m.Stats().Memory.Pending
+	v.catchUp("SETRANGE", largeKeys()...)
+	if after := v.from.m.Stats().Memory.Pending; waiting < 3*smallPage || after != 0 {
+		t.Errorf("%d bytes are pending, and then %d", waiting, after)
 	}
 }
 
@@ -324,8 +389,10 @@ func TestPiecesNeedTheLevelOnBothSides(t *testing.T) {
 	if sent := v.catchUp("APPEND", largeKeys()...); sent < 3*smallPage {
 		t.Errorf("only %d bytes were sent", sent)
 	}
-	to.step(ownership.Refused, CancelArrival(v.Attempt))
 	from.apply(nil, SetLevel(call.LevelSizes))
+	from.says(":", "APPEND {x}string:0 more")
+	v.catchUp("a new level within the attempt", largeKeys()...)
+	to.step(ownership.Refused, CancelArrival(v.Attempt))
 	v = beginMove(from, to, slotsOf("x"))
 	first := v.next(smallPage)
 	to.step(ownership.Busy, first)

@@ -73,23 +73,11 @@ func (s *Sender) keyChanged(key []byte) {
 // there are none now. If this machine had applied Freeze before the call, nil is final.
 //
 // An item has about maxBytes, and may exceed that by one element of a key or one command; without SendsEffects, by one key. So it may still
-// need Split. Entries wait while it is made. The target must apply all items in their order. An item answers OK, also when it is
-// repeated, or Busy until the target has the source's feature level. After any other status the attempt cannot succeed.
+// need Split. Entries wait while whole keys are read. The target must apply all items in their order. An item answers OK, also when
+// it is repeated, or Busy until the target has the source's feature level. After any other status the attempt cannot succeed.
 func (s *Sender) Next(maxBytes int) (item []byte, err error) {
-	p, filled := move.NewPage(maxBytes), false
-	var spent []*keyspace.View
-	fill := func(exclusive bool) {
-		if s.ended() {
-			err = ErrAttemptEnded
-			return
-		}
-		db := s.state.Databases[0]
-		filled = !s.addUnsent(db, p) || s.queue.Fill(db, p, exclusive)
-		spent = append(spent, s.queue.SpentViews()...)
-	}
-	if locked(s.machine.mu.RLocker(), func() { fill(false) }); err == nil && !filled {
-		locked(&s.machine.mu, func() { fill(true) })
-	}
+	p := move.NewPage(maxBytes)
+	spent, err := s.fill(p)
 	if s.release(spent); err != nil || p.Empty() {
 		return nil, err
 	}
@@ -102,12 +90,23 @@ func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	return item, nil
 }
 
-// release releases views in small steps. The caller does not hold the lock.
+// fill fills a page under the read lock. It returns the views that are no longer needed.
+func (s *Sender) fill(p *move.Page) (spent []*keyspace.View, err error) {
+	s.machine.mu.RLock()
+	defer s.machine.mu.RUnlock()
+	if s.ended() {
+		return nil, ErrAttemptEnded
+	}
+	if db := s.state.Databases[0]; s.addUnsent(db, p) {
+		locked(&s.machine.freezing, func() { s.queue.Fill(db, p) })
+	}
+	return s.queue.SpentViews(), nil
+}
+
+// release releases views. The caller does not hold the lock.
 func (s *Sender) release(views []*keyspace.View) {
 	for _, v := range views {
-		for more := true; more; {
-			locked(&s.machine.mu, func() { more = v.Release(releaseAtOnce) })
-		}
+		s.machine.releaseDatabase(v)
 	}
 }
 

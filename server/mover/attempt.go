@@ -23,7 +23,7 @@ const (
 	// maxRounds is how often changed keys are sent before the slots are frozen with more than fewBytes pending. With effects, a round
 	// does not count if it leaves a tenth less than those before.
 	maxRounds = 6
-	// mostFrozenBytes is how much may be pending then. With more, the attempt is too heavy.
+	// mostFrozenBytes is how much may be pending then. With more, the attempt is too heavy, unless fitsIntoFreeze.
 	mostFrozenBytes = 4 << 20
 	// maxAnswerAge is how old the last answers of the target and of group 0 may be when the slots are frozen.
 	maxAnswerAge = 100 * time.Millisecond
@@ -48,6 +48,9 @@ type attempt struct {
 	mapRead   time.Time   // when the map was last known to be current
 	answered  time.Time   // when the target has last answered
 	heavyKeys *heavyError // not nil if many keys are pending after the last round
+
+	sentBytes int64         // of all steps in the target
+	sendTime  time.Duration // that they have taken
 }
 
 // begin carries out the next attempt, and reports whether there was one.
@@ -184,11 +187,18 @@ func (a *attempt) copyKeys(ctx context.Context) error {
 		}
 		a.heavyKeys = &heavyError{key: largest, hasKey: true, reason: fmt.Sprintf(
 			"keys change faster than they can be sent: %s were left; the largest of %d keys is %.100q", meter.Size(bytes), keys, largest)}
-		if bytes > mostFrozenBytes {
+		if bytes > mostFrozenBytes && !a.fitsIntoFreeze(bytes) {
 			return a.heavyKeys
 		}
 		return nil
 	}
+}
+
+// fitsIntoFreeze reports whether the attempt has only one slot, and can send so many bytes in half of MaxFreeze at its speed so far.
+// That is the only way to move a large key that is replaced all the time. It needs pieces, or the rest of the group would wait too.
+func (a *attempt) fitsIntoFreeze(bytes int64) bool {
+	seconds := a.sendTime.Seconds() * float64(bytes) / float64(a.sentBytes)
+	return a.Slots.Len() == 1 && a.sender.SendsEffects() && seconds < a.c.MaxFreeze.Seconds()/2
 }
 
 // copyRound sends the keys that are pending when it begins. The first round begins with Arrive.
@@ -231,8 +241,9 @@ func (a *attempt) next() ([]byte, error) {
 
 // send does a step in the target.
 func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
+	began := time.Now()
 	err := a.expectOK(ctx, step, a.To, items...)
-	a.answered = time.Now()
+	a.answered, a.sentBytes, a.sendTime = time.Now(), a.sentBytes+int64(size(items)), a.sendTime+time.Since(began)
 	if text := replyError(""); errors.As(err, &text) && !repeatable(text) && size(items) > a.c.MaxItem() {
 		return &heavyError{reason: fmt.Sprintf("group %d refuses a key of %s: %s", a.To, meter.Size(int64(size(items))), text)}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 )
@@ -49,12 +50,33 @@ func TestLargeBusyKeyMovesInOneAttempt(t *testing.T) {
 	}
 }
 
-func TestKeyThatIsAlwaysReplacedCancelsTheMoveOfItsSlot(t *testing.T) {
+func TestKeyThatIsAlwaysReplacedMovesWhileFrozen(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.raiseLevel(1)
 	w.plan(slotsOf("busy0"), 1)
-	w.start(0, func(c *Config) { c.BeforeStep = func(Step) { w.fill("busy", 1, mostFrozenBytes+1000) } })
+	w.start(0, func(c *Config) {
+		c.MaxFreeze = time.Hour
+		c.BeforeStep = func(step Step) {
+			if step == Leave || step == Arrive || step == Copy {
+				w.fill("busy", 1, mostFrozenBytes+1000)
+			}
+		}
+	})
+	w.start(1, nil)
+	w.awaitRest()
+	w.wantOwner("busy0", 1)
+	w.want(fmt.Sprint(":", mostFrozenBytes+1000), "STRLEN", "busy0")
+}
+
+func TestKeyThatIsAlwaysReplacedAndTooSlowCancelsTheMoveOfItsSlot(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.raiseLevel(1)
+	w.plan(slotsOf("busy0"), 1)
+	w.start(0, func(c *Config) {
+		c.MaxFreeze, c.BeforeStep = time.Microsecond, func(Step) { w.fill("busy", 1, mostFrozenBytes+1000) }
+	})
 	w.start(1, nil)
 	w.awaitRest()
 	if cm := w.clusterMap(); cm.Failure.Slots != slotsOf("busy0") || !strings.Contains(cm.Failure.Reason, `"busy0"`) {

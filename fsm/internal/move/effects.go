@@ -2,15 +2,11 @@ package move
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/fsm/wire"
-	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // minEffectKey is the size in bytes from which on a key gets effects. A smaller key is as cheap to send anew.
@@ -18,36 +14,46 @@ const minEffectKey = 1 << 10
 
 // An effect is what one command has done to one key, with all that the result depends on.
 type effect struct {
-	items    []byte // the clock and the item of each command, as a record has them
+	items    [][]byte // the commands
+	size     int64    // of the items, in bytes
+	clock    int64
 	settings *settings
 	work     int64   // that it took at the source
 	after    summary // of the key
 }
 
-func (e *effect) cost() int64 { return int64(len(e.items)) + e.work }
+func (e *effect) cost() int64 { return e.size + e.work }
 
-// memoryOf returns the memory of an effect whose items have size bytes.
-func memoryOf(size int) int64 {
-	const itself = 96
-	return itself + int64(size)
+func (e *effect) memory() int64 {
+	const itself = 128
+	return itself + e.size
 }
 
 // addEffects adds the first of the effects, as many as fit into one record, and returns their number.
-func (p *Page) addEffects(db *keyspace.Database, key string, all []effect) (n int) {
-	if !p.fits(all[0].cost()) {
-		return 0
+func (p *Page) addEffects(key string, all []effect) (n int) {
+	for room := p.room(); n < len(all) && all[n].settings == all[0].settings && all[n].cost() <= room; n++ {
+		room -= all[n].cost()
 	}
-	room := p.room()
+	if n > 0 {
+		p.writeEffects(key, all[:n]...)
+	} else if large := all[0]; p.Empty() {
+		n, p.rest = 1, func() { p.writeEffects(key, large) }
+	}
+	return n
+}
+
+func (p *Page) writeEffects(key string, all ...effect) {
 	p.record(kindEffects, key, func() {
 		all[0].settings.addTo(p)
-		for ; n == 0 || n < len(all) && all[n].settings == all[0].settings && all[n].cost() <= room; n++ {
-			e := &all[n]
-			p.records = bigcopy.Append(p.records, e.items)
-			p.used, room = p.used+e.work, room-e.cost()
+		for _, e := range all {
+			for _, item := range e.items {
+				p.numbers(uint64(e.clock))
+				p.bytes(item)
+			}
+			p.used += e.work
 		}
 	})
-	p.end(db, key, all[n-1].after)
-	return n
+	p.end(key, all[len(all)-1].after)
 }
 
 // HasEffects reports whether a command works on keys itself. Others, such as scripts and transactions, only run commands that do.
@@ -146,20 +152,22 @@ func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) b
 	if t := q.byKey[string(key)]; !found || t != nil && t.effects == nil {
 		return false
 	}
-	t, after, size := q.taskOf(key), summaryOf(db, ref), 0
+	t, e := q.taskOf(key), effect{clock: c.Clock, work: work, after: summaryOf(db, ref)}
 	for _, args := range commands {
-		size += logitem.Size(args)
+		e.size += int64(logitem.Size(args))
 	}
-	if after.size < max(minEffectKey, 2*int64(size), t.cost+int64(size)+work) || q.backlog+memoryOf(size) > q.maxBacklog {
+	cheaperAnew := e.after.size < max(minEffectKey, 2*e.size, t.cost+e.cost())
+	if cheaperAnew || q.Backlog()+e.memory() > q.maxBacklog {
 		return false
 	}
 	if now := settingsOf(c.State.Level, c.Parameters); r.settings == nil || *r.settings != now {
 		r.settings = new(now)
 	}
-	e := effect{settings: r.settings, work: work, after: after}
+	e.settings = r.settings
 	for _, args := range commands {
-		e.items = wire.AppendBytes(binary.AppendUvarint(e.items, uint64(c.Clock)), logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args))
+		e.items = append(e.items, logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args))
 	}
-	t.effects, t.cost, q.backlog = append(t.effects, e), t.cost+e.cost(), q.backlog+memoryOf(len(e.items))
+	t.effects, t.cost = append(t.effects, e), t.cost+e.cost()
+	q.backlog.Add(e.memory())
 	return true
 }

@@ -34,16 +34,22 @@ type Page struct {
 	records []byte
 	size    int64 // the room of the empty page
 	used    int64 // without the bytes of the records
+	// rest, if not nil, adds the last records. They may be of any size, so Close calls it, when the machine is no longer locked.
+	rest func()
 }
 
 // NewPage returns an empty page with room for a cost of size.
 func NewPage(size int) *Page { return &Page{size: int64(size)} }
 
 // Empty reports whether nothing was added.
-func (p *Page) Empty() bool { return p.batch == nil && len(p.records) == 0 }
+func (p *Page) Empty() bool { return p.batch == nil && len(p.records) == 0 && p.rest == nil }
 
-// Close returns the results of keyspace.Batch.Close, which are empty without whole keys, and the records.
+// Close returns the results of keyspace.Batch.Close, which are empty without whole keys, and the records. The database and the Queue may
+// change meanwhile, but the next Fill must wait for it.
 func (p *Page) Close() (file, access, records []byte, err error) {
+	if p.rest != nil {
+		p.rest()
+	}
 	if p.batch != nil {
 		file, access, err = p.batch.Close()
 	}
@@ -102,17 +108,16 @@ func (p *Page) stored() (more bool) {
 
 // A summary is what the target compares after pieces and effects. It finds most cases in which a handler is not as deterministic as an
 // effect has to be. The attempt then fails, and the source keeps the key.
-type summary struct{ size, elements, deadline int64 }
-
-func summaryOf(db *keyspace.Database, ref keyspace.Ref) summary {
-	return summary{db.Size(ref), int64(db.LargeLen(ref)), ref.Deadline()}
+type summary struct {
+	size, elements, deadline int64
+	access                   keyspace.Access // is copied, not compared
 }
 
-// end adds the record that checks a key, and gives it the access word that it has in db now.
-func (p *Page) end(db *keyspace.Database, key string, want summary) {
-	var access keyspace.Access
-	if ref, found := db.Find([]byte(key)); found {
-		access = ref.Access()
-	}
-	p.record(kindEnd, key, func() { p.numbers(uint64(want.size), uint64(want.elements), uint64(want.deadline), uint64(access)) })
+func summaryOf(db *keyspace.Database, ref keyspace.Ref) summary {
+	return summary{db.Size(ref), int64(db.LargeLen(ref)), ref.Deadline(), ref.Access()}
+}
+
+// end adds the record that checks a key.
+func (p *Page) end(key string, s summary) {
+	p.record(kindEnd, key, func() { p.numbers(uint64(s.size), uint64(s.elements), uint64(s.deadline), uint64(s.access)) })
 }

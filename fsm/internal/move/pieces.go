@@ -3,6 +3,7 @@ package move
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
@@ -10,11 +11,12 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A reading is a key that is being sent in pieces.
+// A reading is a key that is being sent in pieces. It reads from a view, so it needs no lock.
 type reading struct {
-	view    *keyspace.View // keeps the value as it was
+	view    *keyspace.View
 	summary summary
-	next    *cutter
+	next    *cutter // nil after the last piece
+	left    int64   // estimates the cost of the remaining pieces
 }
 
 // A cutter makes the pieces of one kind.
@@ -27,29 +29,33 @@ type cutter struct {
 }
 
 func beginReading(db *keyspace.Database, ref keyspace.Ref) *reading {
-	return &reading{view: db.Freeze(), summary: summaryOf(db, ref), next: cutterOf(db, ref)}
+	view, frozen := db.FreezeReadable()
+	return &reading{view: view, summary: summaryOf(db, ref), next: cutterOf(frozen, ref), left: db.Size(ref)}
 }
 
-// addPiece adds the next piece to a page, and reports whether it was the last.
-func (r *reading) addPiece(db *keyspace.Database, p *Page, key string) (done bool) {
-	c, more := r.next, false
-	if p.records == nil {
-		p.records = make([]byte, 0, p.size+p.size/8) // the last element exceeds the room
+// addPieces adds pieces until the page is full or the key is complete.
+func (r *reading) addPieces(p *Page, key string) {
+	before := p.room()
+	p.records = slices.Grow(p.records, int(max(0, before)+p.size/8)) // the last element exceeds the room
+	for room := true; room && r.next != nil; room = p.room() > 0 {
+		c := r.next
+		p.record(c.kind, key, func() {
+			if p.numbers(uint64(r.summary.deadline)); !c.add(p) {
+				r.next = c.following()
+			}
+		})
 	}
-	p.record(c.kind, key, func() {
-		p.numbers(uint64(r.summary.deadline))
-		more = c.add(p)
-	})
-	if more {
-		return false
+	if r.left = max(1, r.left-(before-p.room())); r.next == nil {
+		r.left = 0
+		p.end(key, r.summary)
 	}
-	if r.next = nil; c.then != nil {
-		r.next = c.then()
+}
+
+func (c *cutter) following() *cutter {
+	if c.then == nil {
+		return nil
 	}
-	if r.next == nil {
-		p.end(db, key, r.summary)
-	}
-	return r.next == nil
+	return c.then()
 }
 
 // cutterOf returns the first cutter for a key. It returns nil for a value in a compact encoding, which cannot be cut.

@@ -1,6 +1,10 @@
 package move
 
-import "github.com/redraftdb/redraft/fsm/keyspace"
+import (
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
 
 // MaxBacklog is the most memory, in bytes, that the effects in a Queue take.
 const MaxBacklog = 256 << 20
@@ -14,7 +18,7 @@ type Queue struct {
 	order   []*task
 	byKey   map[string]*task // the tasks in order
 	current *task            // has left order, and is partly sent; nil for none
-	backlog int64            // bytes of all effects
+	backlog atomic.Int64     // bytes of all effects
 	spent   []*keyspace.View // that wait to be released
 
 	rounds  int  // that are complete
@@ -26,7 +30,7 @@ type Queue struct {
 type task struct {
 	key     string
 	effects []effect
-	cost    int64    // of the effects, or of the pieces that are left
+	cost    int64    // of the effects
 	pieces  *reading // not nil once the key is sent in pieces
 }
 
@@ -66,7 +70,8 @@ func (q *Queue) pop() *task {
 // dropEffects removes the first n effects of a task.
 func (q *Queue) dropEffects(t *task, n int) {
 	for _, e := range t.effects[:n] {
-		t.cost, q.backlog = t.cost-e.cost(), q.backlog-memoryOf(len(e.items))
+		t.cost -= e.cost()
+		q.backlog.Add(-e.memory())
 	}
 	clear(t.effects[:n])
 	if t.effects = t.effects[n:]; len(t.effects) == 0 {
@@ -110,21 +115,18 @@ func (q *Queue) AddScanned(db *keyspace.Database, refs []keyspace.Ref, p *Page) 
 	return true
 }
 
-// Fill adds what waits to a page, after the scan has ended. It may take a view of db, but only if exclusive is set: then nobody else may
-// use db during the call. It returns false if the page stays empty for lack of a view.
-func (q *Queue) Fill(db *keyspace.Database, p *Page, exclusive bool) (ok bool) {
-	if q.endRound(); !q.inRound && q.rounds > 0 { // Resend may have ended the last task of a round
+// Fill adds what waits to a page, after the scan has ended. It may freeze db, so nobody else may do that during the call.
+func (q *Queue) Fill(db *keyspace.Database, p *Page) {
+	if t := q.current; t != nil && t.pieces != nil && t.pieces.next == nil {
+		q.endCurrent()
+	}
+	if q.endRound(); !q.inRound && q.rounds > 0 { // the last task of a round may have ended since the last call
 		q.left = len(q.order)
 	}
 	q.inRound = true
-	for q.step(db, p, exclusive) {
-	}
-	if p.Empty() && len(q.order) > 0 {
-		q.left = max(q.left, 1)
-		return false
+	for p.rest == nil && q.step(db, p) {
 	}
 	q.endRound()
-	return true
 }
 
 // endRound counts the present round if it is complete.
@@ -135,9 +137,9 @@ func (q *Queue) endRound() {
 }
 
 // step adds something to a page, or begins a task. It returns false if the page is complete.
-func (q *Queue) step(db *keyspace.Database, p *Page, exclusive bool) (more bool) {
+func (q *Queue) step(db *keyspace.Database, p *Page) (more bool) {
 	if q.current != nil {
-		return q.continueCurrent(db, p)
+		return q.continueCurrent(p)
 	} else if len(q.order) == 0 {
 		return false
 	}
@@ -152,8 +154,8 @@ func (q *Queue) step(db *keyspace.Database, p *Page, exclusive bool) (more bool)
 			q.current = q.pop()
 		}
 	case q.needsPieces(db, ref, p):
-		if more = due && exclusive; more {
-			t.pieces, t.cost, q.current = beginReading(db, ref), db.Size(ref), q.pop()
+		if more = due && p.fits(1); more {
+			t.pieces, q.current = beginReading(db, ref), q.pop()
 			p.record(kindBegin, t.key, func() {})
 		}
 	default:
@@ -165,26 +167,22 @@ func (q *Queue) step(db *keyspace.Database, p *Page, exclusive bool) (more bool)
 	return more
 }
 
-// continueCurrent adds a piece or some effects of the current task. It returns false if the page has no room for them.
-func (q *Queue) continueCurrent(db *keyspace.Database, p *Page) (more bool) {
+// continueCurrent adds pieces or effects of the current task. It returns false if the page is complete.
+func (q *Queue) continueCurrent(p *Page) (more bool) {
 	t := q.current
-	if t.pieces == nil {
-		n := p.addEffects(db, t.key, t.effects)
-		if q.dropEffects(t, n); t.effects == nil {
-			q.endCurrent()
-		}
-		return n > 0
-	}
-	if !p.fits(1) {
+	if t.pieces != nil {
+		p.rest = func() { t.pieces.addPieces(p, t.key) }
 		return false
 	}
-	before := p.room()
-	if t.pieces.addPiece(db, p, t.key) {
+	n := p.addEffects(t.key, t.effects)
+	if q.dropEffects(t, n); t.effects == nil {
 		q.endCurrent()
 	}
-	t.cost = max(1, t.cost-(before-p.room()))
-	return true
+	return n > 0
 }
+
+// Backlog returns the memory of the effects that wait, in bytes. Any goroutine may call it.
+func (q *Queue) Backlog() int64 { return q.backlog.Load() }
 
 // Rounds returns how many rounds Fill has completed.
 func (q *Queue) Rounds() int { return q.rounds }
@@ -192,7 +190,9 @@ func (q *Queue) Rounds() int { return q.rounds }
 // Pending returns how many tasks wait, their cost, and the key of the most expensive one.
 func (q *Queue) Pending(db *keyspace.Database) (tasks int, cost int64, largestKey string) {
 	if t := q.current; t != nil {
-		tasks, cost, largestKey = 1, t.cost, t.key
+		if tasks, cost, largestKey = 1, t.cost, t.key; t.pieces != nil {
+			cost = t.pieces.left
+		}
 	}
 	largest := cost
 	for _, t := range q.order {
@@ -214,7 +214,8 @@ func (q *Queue) Clear() {
 	if q.current != nil {
 		q.endCurrent()
 	}
-	q.order, q.byKey, q.backlog, q.left = nil, map[string]*task{}, 0, 0
+	q.order, q.byKey, q.left = nil, map[string]*task{}, 0
+	q.backlog.Store(0)
 }
 
 // SpentViews returns the views that the queue has stopped using since the last call. The caller must release them.

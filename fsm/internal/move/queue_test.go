@@ -8,6 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/strings"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -34,10 +36,10 @@ func TestBacklogIsBounded(t *testing.T) {
 		db, change := busyString(t, q, int(limit.key))
 		for range 500 {
 			change()
-			most = max(most, q.backlog)
+			most = max(most, q.Backlog())
 		}
-		if tasks, cost, _ := q.Pending(db); most < 4000 || most > limit.backlog || q.backlog != 0 || tasks != 1 || cost < limit.key {
-			t.Errorf("%v: the backlog has reached %d and is %d; %d tasks cost %d", limit, most, q.backlog, tasks, cost)
+		if tasks, cost, _ := q.Pending(db); most < 4000 || most > limit.backlog || q.Backlog() != 0 || tasks != 1 || cost < limit.key {
+			t.Errorf("%v: the backlog has reached %d and is %d; %d tasks cost %d", limit, most, q.Backlog(), tasks, cost)
 		}
 	}
 }
@@ -48,7 +50,9 @@ func TestRoundsEndAlthoughAKeyIsAlwaysBusy(t *testing.T) {
 		db, change := busyString(t, q, 10_000)
 		q.Resend([]byte("k"))
 		for range 100 {
-			q.Fill(db, NewPage(1000), true)
+			p := NewPage(1000)
+			q.Fill(db, p)
+			_, _, _, _ = p.Close()
 			if change(); replaced {
 				q.Resend([]byte("k"))
 			}
@@ -59,11 +63,31 @@ func TestRoundsEndAlthoughAKeyIsAlwaysBusy(t *testing.T) {
 	}
 }
 
+// Fill runs under the machine's lock, so it must leave a large element to Close. The key may be gone by then.
+func TestLargeElementIsReadWithoutTheLock(t *testing.T) {
+	q, p, db, key := NewQueue(false), NewPage(1000), keyspace.New(1), []byte("k")
+	h := value.NewHash(db.Memory())
+	h.Set(key, make([]byte, 50_000), value.HashLimits{})
+	db.PutHash(key, h, 0)
+	q.Resend(key)
+	if q.Fill(db, p); len(p.records) > 1000 {
+		t.Errorf("Fill has copied %d bytes", len(p.records))
+	}
+	db.PutRaw(key, nil, 0)
+	db.FreeAll()
+	q.Resend(key)
+	_, _, records, _ := p.Close()
+	target := Target{DB: keyspace.New(1), Slots: new(slots.All())}
+	if _, ok := target.Load(records); !ok || target.DB.Len() != 1 {
+		t.Error("the key has not arrived")
+	}
+}
+
 func TestFormatOfEffects(t *testing.T) {
 	q, p := NewQueue(false), NewPage(1000)
 	db, change := busyString(t, q, 2000)
 	change()
-	q.Fill(db, p, false)
+	q.Fill(db, p)
 	const want = "\x03\x01k\x1a\x00\x00\x00\x00\x00\x00\x00" + // effects
 		"\x08\x00\x00\x00\x00\x00\x00\x00\x00\x00\x03\x00" + // settings
 		"\x05\x0c\x00\x03\x06append\x01k\x00" + // clock and item

@@ -55,11 +55,11 @@ func (t *Target) load(r *record) bool {
 		}
 		return true
 	case kindEnd:
-		want := summary{int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
+		want := summary{int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint()), keyspace.Access(r.Uvarint())}
 		if !r.ref.Found() {
 			return false
 		}
-		r.ref.SetAccess(keyspace.Access(r.Uvarint()))
+		r.ref.SetAccess(want.access)
 		return summaryOf(t.DB, r.ref) == want
 	case kindEffects:
 		return t.replay(r)
