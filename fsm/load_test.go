@@ -83,6 +83,17 @@ func TestLoadExpired(t *testing.T) {
 	wantReplies(l, "EXISTS past epoch n", ":0", "PTTL saved", ":-1", "PTTL future", ":5", "HLEN h", ":1")
 }
 
+func TestLoadLargeLibrary(t *testing.T) {
+	t.Parallel()
+	source := "#!lua name=large\nredis.register_function('f', function() return 1 end)" + strings.Repeat(" ", 2<<20)
+	l, _, err := loadFile(t, LoadOptions{}, fileOfRedis(t, func(out *snapshot.Writer) { out.Function([]byte(source)) }))
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.restart()
+	wantReplies(l, "FCALL f 0", ":1")
+}
+
 func TestLoadDatabases(t *testing.T) {
 	t.Parallel()
 	file := fileOfRedis(t, func(out *snapshot.Writer) {

@@ -18,6 +18,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/snapshot"
 )
 
 // smallPage is the size of pages in these tests. The keys of fillLarge need several.
@@ -307,6 +308,19 @@ func TestInterruptedPieces(t *testing.T) {
 			v.from.check()
 		})
 	}
+}
+
+// In the long form the value has the default of proto-max-bulk-len, so the listpack around it has more.
+func TestLongestValueMovesAndIsRestored(t *testing.T) {
+	from := newPartsLog(t)
+	to := newDataLog(from, 1)
+	from.apply(nil, logitem.Append(nil, 0, append(bytesOf([]string{"XADD", "x", "1-1", "f"}), make([]byte, testsize.Of(1<<20, 512<<20)))))
+	moveSlots(from, to, slotsOf("x"))
+	db := to.m.state.Databases[0]
+	ref, _ := db.Find([]byte("x"))
+	restore := append(bytesOf([]string{"RESTORE", "{x}copy", "0"}), to.m.appendPayload(nil, db, ref, snapshot.Version))
+	to.says(":1", "DEL x")
+	to.expect("OK", logitem.Append(nil, 0, restore))
 }
 
 func TestWaitingEffectsAreShownAsMemory(t *testing.T) {

@@ -78,6 +78,9 @@ type Reader struct {
 // function may panic to stop reading. The Reader must not be used after that.
 func (r *Reader) Progress(read func(bytes int)) { r.progress = read }
 
+// AllowStrings raises Limits.String to at least a number of bytes. It is for the Reader of a payload, which has the default.
+func (r *Reader) AllowStrings(bytes uint64) { r.limits.String = max(r.limits.String, bytes) }
+
 // countElement reports an element with a length of 0: its bytes have been reported already, or are skipped.
 func (r *Reader) countElement() {
 	if r.progress != nil {

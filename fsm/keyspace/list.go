@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"math"
+
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
@@ -31,13 +33,36 @@ func readList(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions
 	return err
 }
 
+// maxZiplistElement is the size of the longest element that fits into a ziplist, whose length has 32 bits.
+const maxZiplistElement = math.MaxUint32 - 17
+
 func writeList(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
-	out.Key(snapshot.TypeListQuicklist2, key)
-	if v.large == nil {
-		value.EncodeSmallList(out, v.bytes)
+	if v.large != nil {
+		writeQuicklist(out, key, v.large.(*value.Quicklist), maxZiplistElement)
 		return
 	}
-	v.large.(*value.Quicklist).Encode(out)
+	out.Key(snapshot.TypeListQuicklist2, key)
+	value.EncodeSmallList(out, v.bytes)
+}
+
+// writeQuicklist writes a large list. In version 9 each node is a ziplist. If one has more than maxNode bytes, the list gets the oldest
+// type instead, which is a sequence of strings.
+func writeQuicklist(out *snapshot.Writer, key []byte, q *value.Quicklist, maxNode int64) {
+	fits := true
+	for k := 0; out.Version() < snapshot.Version && fits && k < q.Nodes(); k++ {
+		fits = int64(len(q.Node(k).Bytes)) <= maxNode
+	}
+	if fits {
+		out.Key(snapshot.TypeListQuicklist2, key)
+		q.Encode(out)
+		return
+	}
+	out.Key(snapshot.TypeList, key)
+	out.Length(uint64(q.Len()))
+	q.Each(0, false, func(v value.Value) bool {
+		out.String(v.Bytes(nil))
+		return true
+	})
 }
 
 func digestList(db *Database, v content, into *Digest) {

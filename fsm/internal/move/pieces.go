@@ -125,7 +125,7 @@ func loadList(r *record) bool {
 				return false
 			}
 		}
-		l.AppendNode(snapshot.ListNode{Plain: elements == 0, Elements: max(1, elements), Bytes: bigcopy.Append([]byte{}, b)})
+		l.AppendNode(snapshot.ListNode{Plain: elements == 0, Elements: max(1, elements), Bytes: bigcopy.Append(bigcopy.Reserve(len(b)), b)})
 		return true
 	})
 	r.db.PutList(r.key, l, r.deadline)

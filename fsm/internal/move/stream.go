@@ -24,10 +24,12 @@ func cutStream(s *stream.Stream) *cutter {
 }
 
 func loadStream(r *record) bool {
+	size := uint64(r.Len())
 	payload, typ, ok := snapshot.OpenPayload(r.Rest())
 	if !ok || typ != snapshot.TypeStreamListpacks2 {
 		return false
 	}
+	payload.AllowStrings(size)
 	slice, err := stream.Decode(payload, typ, r.db.Memory())
 	if err != nil {
 		return false

@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/value/number"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -199,6 +200,9 @@ func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.D
 	in, t, ok := snapshot.OpenPayload(payload)
 	if !ok || !ctx.AcceptsVersion(payload) {
 		return errPayload
+	}
+	if ctx.State.Level >= call.LevelSizes { // only a compressed string can exceed this
+		in.AllowStrings(uint64(max(int64(len(payload)), ctx.Parameters.ProtoMaxBulk, listpack.MaxSize)))
 	}
 	const bytesParsed = 8 // bytes in a unit of work
 	in.Progress(func(bytes int) { ctx.Spend(call.WorkStore + int64(bytes/bytesParsed)) })
