@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/watch"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Every change of the keys that clients can see is announced in this file, and only here. Something new that depends on keys, such as an
@@ -41,13 +42,13 @@ func (m *Machine) keyChanged(db int, key []byte, how call.Change) {
 			m.tracker.Changed(m.author, key)
 		}
 		if m.watchers.Any() {
-			m.watchers.KeyChanged(watch.Key{DB: db, Name: string(key)})
+			m.watchers.KeyChanged(watch.Key{DB: db, Name: bigcopy.String(key)})
 		}
 		if st.Blocked.Len() > 0 {
-			st.signal(blocked.Key{DB: db, Name: string(key)})
+			st.signal(blocked.Key{DB: db, Name: bigcopy.String(key)})
 		}
 		if len(m.tails.all) > 0 {
-			m.tails.touched(blocked.Key{DB: db, Name: string(key)})
+			m.tails.touched(blocked.Key{DB: db, Name: bigcopy.String(key)})
 		}
 	case call.Expired:
 		m.keyExpired(db, key)
@@ -64,10 +65,10 @@ func (m *Machine) keyExpired(db int, key []byte) {
 		m.tracker.Changed(nil, key)
 	}
 	if m.watchers.Any() {
-		m.watchers.KeyExpired(watch.Key{DB: db, Name: string(key)})
+		m.watchers.KeyExpired(watch.Key{DB: db, Name: bigcopy.String(key)})
 	}
 	if st.Blocked.Len() > 0 {
-		st.signal(blocked.Key{DB: db, Name: string(key)})
+		st.signal(blocked.Key{DB: db, Name: bigcopy.String(key)})
 	}
 	m.event(EventExpired, "expired", db, key)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/replication"
 	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // newestSnapshotFormat is the newest version of the redraft-* fields that this program reads. Each feature level has a version of its
@@ -116,7 +117,7 @@ func readState(in io.Reader) (*state, error) {
 		case snapshot.OpSelectDB:
 			db = e.DB
 		case snapshot.OpKey:
-			last = append(last[:0], e.Key...)
+			last = bigcopy.Append(last[:0], e.Key)
 			if err := st.Databases[db].ReadKey(rd, e, st.readOptions()); err != nil {
 				return nil, fmt.Errorf("reading a snapshot: %w", err)
 			}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // A Tail is a client of this node that waits for new entries of streams with XREAD BLOCK. XREAD changes no data, so it needs no
@@ -166,7 +167,7 @@ func (l *tails) touchedAll() {
 	l.every = true
 	for _, t := range l.all {
 		for _, key := range t.reader.Keys() {
-			l.ready.Add(blocked.Key{DB: t.Call.DB, Name: string(key)})
+			l.ready.Add(blocked.Key{DB: t.Call.DB, Name: bigcopy.String(key)})
 		}
 	}
 }

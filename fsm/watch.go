@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/watch"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // watchesPerEntry is the maximum number of watched keys that an entry compares when databases are emptied or swapped.
@@ -13,9 +14,9 @@ func (m *Machine) Watch(w *watch.Watcher, db int, keys [][]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, key := range keys {
-		m.watchers.Add(w, watch.Key{DB: db, Name: string(key)}, m.state.lookup)
+		m.watchers.Add(w, watch.Key{DB: db, Name: bigcopy.String(key)}, m.state.lookup)
 		if !m.state.serves(db, key, false) {
-			m.watchers.KeyChanged(watch.Key{DB: db, Name: string(key)})
+			m.watchers.KeyChanged(watch.Key{DB: db, Name: bigcopy.String(key)})
 		}
 	}
 }

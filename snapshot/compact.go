@@ -3,6 +3,8 @@ package snapshot
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Element is an element of a listpack or ziplist. It represents a string. If that is the decimal form of an integer, the element
@@ -18,7 +20,7 @@ func (e Element) AppendTo(dst []byte) []byte {
 	if e.IsInt {
 		return strconv.AppendInt(dst, e.Int, 10)
 	}
-	return append(dst, e.Text...)
+	return bigcopy.Append(dst, e.Text)
 }
 
 // compactError returns the error for an invalid compact form, such as a listpack. at is the offset in it.

@@ -184,7 +184,7 @@ func (w *Writer) StringPieces(size int, pieces iter.Seq[[]byte]) {
 func (w *Writer) Text(s string) {
 	w.Length(uint64(len(s)))
 	if len(s) > chunk {
-		w.bytes([]byte(s))
+		w.bytes(bigcopy.Append(nil, s))
 		return
 	}
 	w.room(len(s))

@@ -3,6 +3,8 @@ package snapshot
 import (
 	"encoding/binary"
 	"math"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // A ziplist is the predecessor of the listpack, in which Redis stored small values before version 7.0. It consists of
@@ -135,7 +137,7 @@ func (z *ziplistBuilder) add(e Element) error {
 	default:
 		z.b = binary.BigEndian.AppendUint32(append(z.b, 0x80), uint32(n))
 	}
-	z.b = append(z.b, e.Text...)
+	z.b = bigcopy.Append(z.b, e.Text)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/random"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Config has the parameters of eviction.
@@ -81,13 +82,13 @@ func (c *Chooser) add(v Victim) {
 	if c.chosen == nil {
 		c.chosen = map[databaseKey]bool{}
 	}
-	c.chosen[databaseKey{v.DB, string(v.Key)}] = true
+	c.chosen[databaseKey{v.DB, bigcopy.String(v.Key)}] = true
 }
 
 // Done forgets victims that have been evicted, or that will not be.
 func (c *Chooser) Done(victims []Victim) {
 	for _, v := range victims {
-		delete(c.chosen, databaseKey{v.DB, string(v.Key)})
+		delete(c.chosen, databaseKey{v.DB, bigcopy.String(v.Key)})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // auxDeleted is the auxiliary field of a Batch that names a key which does not exist.
@@ -61,7 +62,7 @@ func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Li
 		case e.Op == snapshot.OpAux && string(e.Key) == auxDeleted:
 			err = db.deleteIn(allowed, e.Value)
 		case e.Op == snapshot.OpKey && len(access) >= 4:
-			last, stored = append(last[:0], e.Key...), true
+			last, stored = bigcopy.Append(last[:0], e.Key), true
 			if err = db.deleteIn(allowed, last); err == nil {
 				err = db.ReadKey(rd, e, ReadOptions{Limits: limits})
 			}

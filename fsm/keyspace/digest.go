@@ -3,6 +3,7 @@ package keyspace
 import (
 	"crypto/sha1"
 	"encoding/binary"
+	"slices"
 )
 
 // Digest is a digest by the algorithm of Redis' DEBUG DIGEST: SHA-1 hashes of parts, combined by exclusive or where their order
@@ -11,8 +12,12 @@ type Digest [sha1.Size]byte
 
 // join adds data for which the order does not matter.
 func (s *Digest) join(data []byte) {
-	h := sha1.Sum(data)
-	s.Xor(h[:])
+	h := sha1.New()
+	for piece := range slices.Chunk(data, 1<<20) { // the assembly code cannot be preempted; see package bigcopy
+		h.Write(piece)
+	}
+	var sum Digest
+	s.Xor(h.Sum(sum[:0]))
 }
 
 // Xor adds the bytes of another digest, to which only data in no order were added.

@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/arena"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // fieldIndex is the index of hashes that have fields with deadlines: it has the earliest deadline of each. Its order is that
@@ -105,7 +106,7 @@ func (db *Database) ExpireFields(now int64, limit int, changed func(key []byte, 
 			continue
 		}
 		r := db.recordAt(d.cell)
-		key := append([]byte(nil), db.objects.keyOf(r)...)
+		key := bigcopy.Clone(db.objects.keyOf(r))
 		h := db.hashOf(db.objects.load(r))
 		fields := h.RemoveExpired(now, limit-n)
 		n += len(fields)
@@ -133,7 +134,7 @@ func writeFieldDeadlines(out *snapshot.Writer, v content, cells value.Cells) {
 		}
 		b = binary.AppendUvarint(b, uint64(at))
 		b = binary.AppendUvarint(b, uint64(len(field)))
-		b = append(b, field...)
+		b = bigcopy.Append(b, field)
 		return true
 	}
 	if v.large != nil {

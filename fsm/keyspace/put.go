@@ -32,7 +32,7 @@ func (db *Database) putObject(key []byte, k Encoding, v any, deadline int64) {
 // putAt makes an object the value of key, for which Find returned ref and found.
 func (db *Database) putAt(ref Ref, found bool, key []byte, k Encoding, o object, deadline int64) {
 	if len(key) > maxInlineKey {
-		o.key = bytes.Clone(key)
+		o.key = bigcopy.Clone(key)
 	}
 	n := db.objects.add(o)
 	db.compactLater(n)

@@ -18,7 +18,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
@@ -136,7 +135,7 @@ func (s *Stream) Fits(n int64) bool {
 // EndItem ends a group of commands that a replica must execute together.
 func (s *Stream) EndItem() {
 	if s.effects > 1 {
-		s.pending = slices.Insert(s.pending, s.itemStart, []byte("*1\r\n$5\r\nMULTI\r\n")...)
+		s.pending = bigcopy.Replace(s.pending, s.itemStart, s.itemStart, []byte("*1\r\n$5\r\nMULTI\r\n"))
 		s.pending = append(s.pending, "*1\r\n$4\r\nEXEC\r\n"...)
 	}
 	s.effects = 0

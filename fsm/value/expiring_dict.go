@@ -1,5 +1,7 @@
 package value
 
+import "github.com/redraftdb/redraft/snapshot/bigcopy"
+
 // ExpiringDict is the large form of a hash with deadlines of fields: a Dict with all fields, and a SortedDict with
 // those that have a deadline, sorted by it. A hash that never had deadlines is only a Dict.
 //
@@ -109,7 +111,7 @@ func (t *ExpiringDict) countExpired(now int64) int {
 func (t *ExpiringDict) removeExpired(m *Memory, now int64, limit int) (removed [][]byte) {
 	for range min(limit, t.countExpired(now)) {
 		field, _ := t.deadlines.Nth(m, 0)
-		removed = append(removed, append([]byte(nil), field...))
+		removed = append(removed, bigcopy.Append(nil, field))
 		t.dict.Delete(m, field)
 		t.deadlines.DeleteRange(m, 0, 1)
 	}

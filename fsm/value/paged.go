@@ -1,6 +1,10 @@
 package value
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
 
 const (
 	// LongString is the length in bytes from which on a change of a string must not copy all of it.
@@ -57,6 +61,7 @@ func (p *PagedString) stored(i int) []byte {
 func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
 	p.grow(offset + len(v))
 	for len(v) > 0 {
+		bigcopy.Yield()
 		i, at := offset/pageSize, offset%pageSize
 		n, born := min(len(v), pageSize-at), p.baseBorn
 		if p.pages[i].bytes != nil {

@@ -1,9 +1,8 @@
 package value
 
 import (
-	"slices"
-
 	"github.com/redraftdb/redraft/fsm/value/listpack"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Quicklist is the large form of a list: a sequence of nodes. A node is a listpack of elements or, if it is
@@ -165,11 +164,11 @@ func (q *Quicklist) editNode(m *Memory, k, elements int, change func(lp listpack
 	p := q.writableRoot(m).writableNode(m, k, elements)
 	q.bytes -= int64(len(p.bytes))
 	if !m.Private(p.born) {
-		p.bytes = slices.Clone(p.bytes)
+		p.bytes = bigcopy.Clone(p.bytes)
 	}
 	p.bytes, p.born = change(p.pack()), m.Epoch
 	if len(p.bytes) < cap(p.bytes)/2 {
-		p.bytes = slices.Clone(p.bytes) // release unused capacity
+		p.bytes = bigcopy.Clone(p.bytes) // release unused capacity
 	}
 	q.bytes += int64(len(p.bytes))
 }

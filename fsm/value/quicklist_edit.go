@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/value/listpack"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Push adds an element at the front or at the back.
@@ -30,7 +31,7 @@ func (q *Quicklist) releaseCapacity(m *Memory, k int) {
 		return
 	}
 	if p := q.root.at(k); cap(p.bytes)-len(p.bytes) > len(p.bytes)/16 && m.Private(p.born) {
-		q.writableRoot(m).writableNode(m, k, 0).bytes = slices.Clone(p.bytes)
+		q.writableRoot(m).writableNode(m, k, 0).bytes = bigcopy.Clone(p.bytes)
 	}
 }
 

@@ -53,6 +53,7 @@ func (s String) Pieces(from, to int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var zeros []byte
 		for at := from; at < to; {
+			bigcopy.Yield()
 			piece := s.storedAt(at)
 			if len(piece) == 0 {
 				if zeros == nil {
@@ -68,10 +69,7 @@ func (s String) Pieces(from, to int) iter.Seq[[]byte] {
 	}
 }
 
-// storedAt returns bytes from an offset on. If there are none, the rest of the page is zero. It is not inlined, so that a loop which only
-// copies pieces can be preempted (package bigcopy).
-//
-//go:noinline
+// storedAt returns bytes from an offset on. If there are none, the rest of the page is zero.
 func (s String) storedAt(offset int) []byte {
 	if s.Paged == nil {
 		return s.Flat[offset:]

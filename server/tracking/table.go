@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/push"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 const trimAtOnce = 100 // keys that trim forgets; more if the table is over its limit again and again
@@ -215,7 +216,7 @@ func (t *Table) add(key []byte, id uint64) {
 		t.items -= before - len(ids)
 		at, _ = slices.BinarySearch(ids, id)
 	}
-	t.keys[string(key)] = slices.Insert(ids, at, id)
+	t.keys[bigcopy.String(key)] = slices.Insert(ids, at, id)
 	t.items++
 }
 

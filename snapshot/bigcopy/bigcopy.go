@@ -5,7 +5,9 @@
 // of this package copy in pieces instead. For small slices they are the built-in ones.
 package bigcopy
 
-import "slices"
+import (
+	"slices"
+)
 
 const (
 	piece = 1 << 20 // bytes that are copied at a time
@@ -20,12 +22,12 @@ func Append[T string | []byte](dst []byte, src T) []byte {
 	return appendPieces(Grow(dst, len(src)), src)
 }
 
-// Grow is slices.Grow: it returns b with room for n more bytes.
+// Grow is slices.Grow: it returns b with room for n more bytes. The room has arbitrary bytes.
 func Grow(b []byte, n int) []byte {
 	if n <= cap(b)-len(b) || len(b)+n <= piece {
 		return slices.Grow(b, n)
 	}
-	return appendPieces(make([]byte, 0, len(b)+max(n, len(b)/2)+spare), b)
+	return appendPieces(Reserve(len(b)+max(n, len(b)/2)+spare), b)
 }
 
 // appendPieces appends to a slice that has enough room.
@@ -41,3 +43,24 @@ func appendPieces[T string | []byte](dst []byte, src T) []byte {
 //
 //go:noinline
 func appendPiece[T string | []byte](dst []byte, src T) []byte { return append(dst, src...) }
+
+// Clone is slices.Clone.
+func Clone[B ~[]byte](b B) B {
+	if len(b) <= piece {
+		return slices.Clone(b)
+	}
+	return appendPieces(Reserve(len(b)), []byte(b))
+}
+
+// Replace is slices.Replace(b, from, to, v...). A large result is a new slice, unless few bytes follow to. v must not overlap b.
+func Replace(b []byte, from, to int, v []byte) []byte {
+	size := len(b) - (to - from) + len(v)
+	if size <= piece || size <= cap(b) && len(b)-from+len(v) <= piece {
+		return slices.Replace(b, from, to, v...)
+	}
+	return Append(Append(Append(Grow(nil, size), b[:from]), v), b[to:])
+}
+
+// Yield is a point at which the goroutine can be preempted, for a loop that does nothing but copy. An empty function would not do: only one
+// that calls others checks for preemption.
+func Yield() { appendPiece(nil, "") }

@@ -16,3 +16,18 @@ func Reserve(n int) []byte {
 	b.WriteByte(0)
 	return unsafe.Slice(unsafe.StringData(b.String()), n)[:0]
 }
+
+// String is string(b).
+func String(b []byte) string {
+	if len(b) <= piece {
+		return string(b)
+	}
+	return longString(b)
+}
+
+// longString is apart so that String is inlined, and a short result can stay on the stack.
+//
+//go:noinline
+func longString(b []byte) string {
+	return unsafe.String(unsafe.SliceData(appendPieces(Reserve(len(b)), b)), len(b))
+}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Errors of several kinds of commands. The errors in this file, and in the errors.go of each family, have Redis' texts, because clients
@@ -81,5 +83,5 @@ func ErrSubcommand(ctx *Context) string {
 // Quoted returns an argument as errors quote it: up to a zero byte.
 func Quoted(arg []byte) string {
 	text, _, _ := bytes.Cut(arg, []byte{0})
-	return string(text)
+	return bigcopy.String(text)
 }

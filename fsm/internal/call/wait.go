@@ -2,13 +2,13 @@ package call
 
 import (
 	"math"
-	"slices"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Waiting is what the machine and a blocking command tell each other; see Context.Await.
@@ -74,9 +74,9 @@ func (ctx *Context) Block(w Wait) {
 		}
 		ctx.Spend(WorkStore * int64(len(w.Keys)))
 	}
-	c := &blocked.Command{Origin: *ctx.Waiting.Origin, Item: slices.Clone(ctx.Waiting.Item), NeedsKey: w.NeedsKey}
+	c := &blocked.Command{Origin: *ctx.Waiting.Origin, Item: bigcopy.Clone(ctx.Waiting.Item), NeedsKey: w.NeedsKey}
 	for _, key := range w.Keys {
-		c.Keys = append(c.Keys, blocked.Key{DB: ctx.DBNumber, Name: string(key)})
+		c.Keys = append(c.Keys, blocked.Key{DB: ctx.DBNumber, Name: bigcopy.String(key)})
 	}
 	if w.Timeout > 0 {
 		c.Deadline = ctx.Now + min(w.Timeout, math.MaxInt64-ctx.Now)

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Open returns the listpack without its end mark, so that elements can be appended with AppendText and AppendInt.
@@ -52,7 +53,7 @@ func AppendText(dst, v []byte) []byte {
 		return appendBackLength(append(dst, v...), n+2)
 	}
 	dst = binary.LittleEndian.AppendUint32(append(dst, encText32), uint32(n))
-	return appendBackLength(append(dst, v...), n+5)
+	return appendBackLength(bigcopy.Append(dst, v), n+5)
 }
 
 // AppendInt appends an element that is the integer n to dst.

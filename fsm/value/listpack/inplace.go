@@ -2,7 +2,8 @@ package listpack
 
 import (
 	"encoding/binary"
-	"slices"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // The methods in this file overwrite the listpack and return the result, which may have moved to other memory. The
@@ -16,7 +17,7 @@ func (lp Listpack) SpliceInPlace(from, to, added int, vs ...[]byte) Listpack {
 	for _, v := range vs {
 		elements = AppendText(elements, v)
 	}
-	return seal(slices.Replace([]byte(lp), from, to, elements...), added)
+	return seal(bigcopy.Replace(lp, from, to, elements), added)
 }
 
 // RemoveInPlace removes elements, at least one, given in their order.
@@ -52,5 +53,5 @@ func (lp Listpack) SetIntsInPlace(offset int, numbers ...int64) Listpack {
 		copy(lp[offset:], elements)
 		return lp
 	}
-	return seal(slices.Replace([]byte(lp), offset, end, elements...), 0)
+	return seal(bigcopy.Replace(lp, offset, end, elements), 0)
 }

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Value is the text of an element, held as bytes or as an integer. A listpack stores every string that is
@@ -52,7 +53,7 @@ func (v Value) Bytes(scratch []byte) []byte {
 // AppendValue appends the value's text to dst.
 func (v Value) AppendValue(dst []byte) []byte {
 	if v.text != nil {
-		return append(dst, v.text...)
+		return bigcopy.Append(dst, v.text)
 	}
 	return strconv.AppendInt(dst, v.number, 10)
 }
@@ -60,7 +61,7 @@ func (v Value) AppendValue(dst []byte) []byte {
 // String returns a copy of the value's text.
 func (v Value) String() string {
 	if v.text != nil {
-		return string(v.text)
+		return bigcopy.String(v.text)
 	}
 	return strconv.FormatInt(v.number, 10)
 }
@@ -83,7 +84,7 @@ func (v Value) Len() int {
 // Equal reports whether the value's text is b.
 func (v Value) Equal(b []byte) bool {
 	if v.text != nil {
-		return string(v.text) == string(b)
+		return bigcopy.String(v.text) == string(b)
 	}
 	n, ok := number.ParseInt(b)
 	return ok && n == v.number
@@ -98,7 +99,7 @@ func Matcher(b []byte) func(v Value) bool {
 // equalParsed reports whether the value's text is text, which number.ParseInt has read as n and isInt.
 func (v Value) equalParsed(text []byte, n int64, isInt bool) bool {
 	if v.text != nil {
-		return string(v.text) == string(text)
+		return bigcopy.String(v.text) == string(text)
 	}
 	return isInt && v.number == n
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math"
 	"strconv"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // numeral is a number in C's syntax, split into its parts but not yet converted.
@@ -25,7 +27,7 @@ func (n *numeral) double(b []byte) (float64, error) {
 	if n.infinite {
 		return n.signed(math.Inf(1)), nil
 	}
-	text := string(b)
+	text := bigcopy.String(b)
 	if n.hex && !n.hasExponent {
 		text += "p0" // optional in C, required by strconv
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Group is a consumer group of a stream. It records what was read, the consumers, and the entries that were
@@ -50,7 +51,7 @@ func (p *Pending) Consumer() string { return *p.owner }
 func newGroup(m *value.Memory, name []byte, last ID, read int64) *Group {
 	unlocked := btree.Options{NoLocks: true}
 	return &Group{
-		name:        string(name),
+		name:        bigcopy.String(name),
 		pending:     newIndex(func(p *Pending) ID { return p.ID }),
 		consumers:   btree.NewBTreeGOptions(func(a, b *Consumer) bool { return *a.name < *b.name }, unlocked),
 		born:        m.Epoch,
@@ -72,7 +73,7 @@ func (s *Stream) EachGroup(visit func(g *Group)) {
 
 // Group returns a group for reading, or nil if there is none with that name.
 func (s *Stream) Group(name []byte) *Group {
-	g, _ := s.groups.Get(&Group{name: string(name)})
+	g, _ := s.groups.Get(&Group{name: bigcopy.String(name)})
 	return g
 }
 
@@ -99,7 +100,7 @@ func (s *Stream) CreateGroup(m *value.Memory, name []byte, last ID, read int64) 
 
 // DestroyGroup removes a group and reports whether it existed.
 func (s *Stream) DestroyGroup(name []byte) bool {
-	_, ok := s.groups.Delete(&Group{name: string(name)})
+	_, ok := s.groups.Delete(&Group{name: bigcopy.String(name)})
 	return ok
 }
 
@@ -176,7 +177,7 @@ func (c *Consumer) PendingCount() int { return c.pending.len }
 
 // Consumer returns a consumer for reading, or nil if there is none with that name.
 func (g *Group) Consumer(name []byte) *Consumer {
-	text := string(name)
+	text := bigcopy.String(name)
 	c, _ := g.consumers.Get(&Consumer{name: &text})
 	return c
 }
@@ -188,7 +189,7 @@ func (g *Group) EnsureConsumer(m *value.Memory, name []byte, now int64) (c *Cons
 		c = g.writableConsumer(m, c)
 	} else {
 		created = true
-		text := string(name)
+		text := bigcopy.String(name)
 		c = &Consumer{
 			name:    &text,
 			pending: newIndex(func(id *ID) ID { return *id }),

@@ -1,10 +1,9 @@
 package stream
 
 import (
-	"slices"
-
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // node is a listpack with up to some hundred entries of a stream, in the format of Redis' stream.h. It begins
@@ -55,7 +54,7 @@ func (n *node) writable(m *value.Memory) *node {
 }
 
 func (n *node) clone(born uint32) *node {
-	return &node{id: n.id, pack: slices.Clone(n.pack), elements: n.elements, born: born}
+	return &node{id: n.id, pack: bigcopy.Clone(n.pack), elements: n.elements, born: born}
 }
 
 // nodeHead is a node with its head decoded.

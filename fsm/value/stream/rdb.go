@@ -2,11 +2,11 @@ package stream
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Encode writes the stream as the value of a key of type snapshot.TypeStreamListpacks2. It may be called on a
@@ -74,7 +74,7 @@ type builder struct {
 }
 
 func (b *builder) Node(id ID, pack []byte) error {
-	n := &node{id: id, pack: slices.Clone(pack), elements: uint32(listpack.Listpack(pack).Count()), born: b.m.Epoch}
+	n := &node{id: id, pack: bigcopy.Clone(pack), elements: uint32(listpack.Listpack(pack).Count()), born: b.m.Epoch}
 	b.s.nodes.Load(n)
 	b.s.packedBytes += int64(len(pack))
 	return nil

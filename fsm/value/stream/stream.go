@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Errors of Stream.Add.
@@ -170,8 +171,8 @@ func (s *Stream) nodeForAppend(m *value.Memory, id ID, bytes int, pairs [][]byte
 		if h.fits(bytes, limits) {
 			return s.writableNode(m, last)
 		}
-		if m.Private(last.born) && cap(last.pack) > len(last.pack) {
-			last.pack = append(make(listpack.Listpack, 0, len(last.pack)), last.pack...) // full: release unused capacity
+		if m.Private(last.born) && cap(last.pack)-len(last.pack) > len(last.pack)/64 {
+			last.pack = bigcopy.Append(make([]byte, 0, len(last.pack)), []byte(last.pack)) // full: release unused capacity
 		}
 	}
 	n := newNode(id, pairs, m.Epoch)

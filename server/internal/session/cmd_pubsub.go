@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // PubSubCommands declares the commands about subscriptions. PUBLISH goes through the log, so package fsm declares it.
@@ -86,7 +87,7 @@ func subscribeTo(kind pubsub.Kind) handler {
 		s.subs.awaitPublished()
 		s.outbox.Enable()
 		for _, name := range args[1:] {
-			s.node.Hub.Subscribe(s.subs.subscriber, kind, string(name), func() { confirm(s, subscribed[kind], name, kind) })
+			s.node.Hub.Subscribe(s.subs.subscriber, kind, bigcopy.String(name), func() { confirm(s, subscribed[kind], name, kind) })
 		}
 		s.subs.changed = true
 		s.subs.subscriber.UpdateMode()
@@ -105,7 +106,7 @@ func unsubscribeFrom(kind pubsub.Kind) handler {
 			}
 		}
 		for _, name := range names {
-			s.node.Hub.Unsubscribe(s.subs.subscriber, kind, string(name), func() { confirm(s, unsubscribed[kind], name, kind) })
+			s.node.Hub.Unsubscribe(s.subs.subscriber, kind, bigcopy.String(name), func() { confirm(s, unsubscribed[kind], name, kind) })
 		}
 		if len(names) == 0 {
 			confirm(s, unsubscribed[kind], nil, kind)

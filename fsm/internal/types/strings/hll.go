@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/hll"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 func hllCommands() []*command.Spec {
@@ -82,7 +83,7 @@ func ownSketch(ctx *call.Context, b []byte, ref keyspace.Ref) []byte {
 	if own, private := ctx.DB.MutableBytes(ref); private && hll.IsDense(b) {
 		return own
 	}
-	ctx.Scratch = append(ctx.Scratch[:0], b...)
+	ctx.Scratch = bigcopy.Append(ctx.Scratch[:0], b)
 	return ctx.Scratch
 }
 
