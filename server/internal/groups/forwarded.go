@@ -5,22 +5,15 @@ import (
 	"errors"
 
 	"github.com/redraftdb/redraft/cluster/panics"
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// The largest sizes of the replies to a frame, in bytes.
-const (
-	forwardedMost = 64 << 20 // the connection between nodes takes no more
-	// clientMost is for a sender that finds the replies in its own log. Longer ones would hold up its other clients, who share the connection.
-	clientMost = 8 << 20
-)
+// forwardedMost is the largest size of the replies to a frame, in bytes. The connection between nodes takes no more.
+const forwardedMost = 64 << 20
 
 func overForwardedMost(bytes int64) bool { return bytes > forwardedMost }
-
-func overClientMost(bytes int64) bool { return bytes > clientMost }
 
 // proposalForFrame returns an empty Proposal for a frame of another node.
 func (s *Set) proposalForFrame() *Proposal {
@@ -48,9 +41,6 @@ func (s *Set) HandleForward(ctx context.Context, number int, from string, b []by
 		return (&forward.Answer{Outcome: forward.NotApplied, Request: p.Frame.Request}).Append(nil)
 	}
 	p.Out.SetProtocol(int(p.Frame.Protocol))
-	if p.Frame.Client != 0 && g.Machine.HasLevel(fsm.LevelSizes) {
-		p.Out.OverLimit = overClientMost
-	}
 	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
 	p.admitHere(ctx, g)
