@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 func sortCommands() []*command.Spec {
@@ -326,7 +327,7 @@ func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element 
 	if ctx.CountsAll() {
 		ctx.SpendBytes(len(p.before) + len(element) + len(p.behind) + len(p.field))
 	}
-	ctx.Scratch = append(append(append(ctx.Scratch[:0], p.before...), element...), p.behind...)
+	ctx.Scratch = bigcopy.Append(bigcopy.Append(bigcopy.Append(ctx.Scratch[:0], p.before), element), p.behind)
 	ref, found := ctx.Peek(ctx.DB, ctx.Scratch) // peek does not delete expired keys, so the result stays valid
 	ctx.CountLookup(ctx.Scratch, found)
 	switch {

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 func setAlgebraCommands() []*command.Spec {
@@ -165,7 +166,7 @@ func showResult(ctx *call.Context, do operation, repeats bool) {
 			if seen[string(b)] {
 				return true
 			}
-			seen[string(b)] = true
+			seen[bigcopy.String(b)] = true
 		}
 		members = call.Append(members, v)
 		return true

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 func zcombineCommands() []*command.Spec {
@@ -349,7 +350,7 @@ func (c *zcombination) union() (all []combined) {
 				all[at].score = c.aggregate(all[at].score, score)
 				return true
 			}
-			place[string(text)] = len(all)
+			place[bigcopy.String(text)] = len(all)
 			all = call.Append(all, combined{text, score})
 			return true
 		})
