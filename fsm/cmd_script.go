@@ -278,9 +278,11 @@ func scriptLoadCommand(ctx *commandContext) {
 	switch {
 	case err != nil:
 		ctx.Out.Error("ERR " + err.Error())
-	case !ctx.state.scripts.AddLoaded(s, ctx.CountsAll()):
-		ctx.Out.Error(errScriptsFull)
-	default:
+	case ctx.state.scripts.AddLoaded(s, ctx.CountsAll()):
 		ctx.Out.Text(s.SHA)
+	case ctx.state.Level >= call.LevelSizes:
+		ctx.Out.Error(errScriptsFull + ". The scripts would take " + ctx.state.scripts.Excess(s))
+	default:
+		ctx.Out.Error(errScriptsFull)
 	}
 }

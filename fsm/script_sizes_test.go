@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -75,13 +76,26 @@ func TestWorkOfLibraries(t *testing.T) {
 	}
 }
 
+// TestScriptCacheNamesItsLimit fills the cache with a script that only has a size.
+func TestScriptCacheNamesItsLimit(t *testing.T) {
+	t.Parallel()
+	l := newLog(t)
+	l.apply(nil, SetLevel(call.LevelSizes))
+	l.m.state.scripts.AddLoaded(&lua.Script{Source: string(make([]byte, 64<<20)), Large: true}, true)
+	got := l.ask("SCRIPT", "LOAD", "return 1")
+	l.ask("SCRIPT", "FLUSH")
+	if want := "-" + errScriptsFull + ". The scripts would take 67108872 bytes, and the limit is 67108864\n"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // TestLargeScripts runs scripts that take Redis a second or two, within the default limits. Only the nightly run has the full sizes.
 func TestLargeScripts(t *testing.T) {
 	n := testsize.Of(1000, 1_000_000)
 	l := newLog(t)
 	l.apply(nil, SetLevel(call.LevelSizes))
 	for _, source := range []string{
-		`local s = '[' .. ('{"a":123},'):rep(n) .. '1]' return cjson.encode(cjson.decode(s)) == s`,
+		`local s = '[' .. ('{"a":123},'):rep(3 * n) .. '1]' return cjson.encode(cjson.decode(s)) == s`,
 		`local s = '[' .. ('1,'):rep(5 * n) .. '1]' return cjson.encode(cmsgpack.unpack(cmsgpack.pack(cjson.decode(s)))) == s`,
 		`local t = {} for i = 1, 2 * n do t[i] = {id = i, v = 1} end return #t == 2 * n`,
 		`redis.call('SET', 'k', ('x'):rep(100 * n)) return #(redis.call('GETDEL', 'k') .. 'x') == 100 * n + 1`,

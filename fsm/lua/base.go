@@ -38,7 +38,7 @@ func (e *Engine) openBase() {
 
 func baseAssert(e *Engine, L *lua.LState) int {
 	if lua.LVIsFalse(checkAny(L, 1)) {
-		e.fail(L, "%s", optString(L, 2, "assertion failed!"))
+		throw(L, vm.Join(placePrefix(L, 1), vm.Copy(optString(L, 2, "assertion failed!"))))
 	}
 	return L.GetTop()
 }
@@ -66,7 +66,7 @@ func baseGCInfo(e *Engine, L *lua.LState) int {
 func baseError(e *Engine, L *lua.LState) int {
 	object := L.Get(1)
 	if text, ok := object.(lua.LString); ok {
-		object = lua.LString(placePrefix(L, optInt(L, 2, 1))) + text
+		object = lua.LString(vm.Join(placePrefix(L, optInt(L, 2, 1)), string(text)))
 	}
 	e.ownError = object
 	L.Error(object, 0)
@@ -123,6 +123,9 @@ func baseSetMetatable(e *Engine, L *lua.LState) int {
 	t.Metatable = L.Get(2)
 	if mt, ok := t.Metatable.(*lua.LTable); ok {
 		if !vm.TableOf(mt).Indexed() {
+			if e.limits.Large {
+				e.countMemory(L, hashSize+entrySize*vm.TableOf(mt).Keys())
+			}
 			e.journal.BeforeChange(mt)
 			vm.Index(mt)
 		}
@@ -169,16 +172,17 @@ func baseNext(e *Engine, L *lua.LState) int {
 func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LValue) {
 	in := vm.TableOf(t)
 	i, j := 0, 0 // where to continue in the array and in the list of other keys
-	switch n, isNumber := key.(lua.LNumber); {
+	n, _ := key.(lua.LNumber)
+	switch isIndex := n >= 1 && n <= math.MaxInt32 && n == lua.LNumber(int(n)); {
 	case key == lua.LNil:
-	case isNumber && n == lua.LNumber(int(n)) && n >= 1 && n < maxArrayIndex:
+	case in.InArray(n):
 		i = int(n)
 	default:
 		e.countHashing(L, key)
 		if at, ok := in.Position(key); ok {
 			i, j = len(in.Array), at+1
-		} else if e.limits.Large && n >= maxArrayIndex && n <= math.MaxInt32 && n == lua.LNumber(int(n)) {
-			i = int(n) // of a long array
+		} else if isIndex && (n < maxArrayIndex || e.limits.Large) {
+			i = int(n) // the array has become shorter
 		} else {
 			throw(L, "invalid key to 'next'")
 		}

@@ -68,9 +68,19 @@ type jsonDecoder struct {
 	text     string
 	at       int // index of the next byte
 	token    jsonToken
-	depth    int // number of open arrays and objects
-	slots    int // number of values that Lua 5.1 would have on its stack, which limits nesting
-	values   []lua.LValue
+	depth    int          // number of open arrays and objects
+	slots    int          // number of values that Lua 5.1 would have on its stack, which limits nesting
+	values   []lua.LValue // the keys and elements of the open arrays and objects
+	counted  int          // the greatest length of values so far, with Limits.Large
+}
+
+// add adds a key or an element to the innermost array or object.
+func (d *jsonDecoder) add(v lua.LValue) {
+	if d.engine.limits.Large && len(d.values) == d.counted {
+		d.count(valueSize)
+		d.counted++
+	}
+	d.values = vm.Append(d.values, v)
 }
 
 // expected raises the error of an unexpected token.
@@ -106,15 +116,15 @@ func (d *jsonDecoder) object() lua.LValue {
 	d.slots += 2 // the table and a key
 	first := len(d.values)
 	for d.next(); d.token.kind != jsonObjectEnd || len(d.values) > first; d.next() {
-		key, isString := d.token.value.(lua.LString)
-		if d.token.kind != jsonValue || !isString {
+		if _, isString := d.token.value.(lua.LString); d.token.kind != jsonValue || !isString {
 			d.expected("object key string")
 		}
+		d.add(d.token.value)
 		if d.next(); d.token.kind != jsonColon {
 			d.expected("colon")
 		}
 		d.next()
-		d.values = append(d.values, key, d.value())
+		d.add(d.value())
 		if d.next(); d.token.kind == jsonObjectEnd {
 			break
 		} else if d.token.kind != jsonComma {
@@ -138,7 +148,7 @@ func (d *jsonDecoder) array() lua.LValue {
 	d.slots++ // the table
 	first := len(d.values)
 	for d.next(); d.token.kind != jsonArrayEnd || len(d.values) > first; d.next() {
-		d.values = append(d.values, d.value())
+		d.add(d.value())
 		if d.next(); d.token.kind == jsonArrayEnd {
 			break
 		} else if d.token.kind != jsonComma {
@@ -156,7 +166,6 @@ func (d *jsonDecoder) array() lua.LValue {
 
 // leave leaves an array or object.
 func (d *jsonDecoder) leave(first, slots int) {
-	clear(d.values[first:])
 	d.values = d.values[:first]
 	d.slots -= slots
 	d.depth--
@@ -165,7 +174,9 @@ func (d *jsonDecoder) leave(first, slots int) {
 // next reads the next token.
 func (d *jsonDecoder) next() {
 	d.engine.countSteps(d.L, stepsPerValue)
-	d.count(valueSize)
+	if !d.engine.limits.Large {
+		d.count(valueSize)
+	}
 	from := d.at
 	for d.at < len(d.text) && d.text[d.at] <= ' ' && strings.IndexByte(" \t\n\r", d.text[d.at]) >= 0 {
 		d.at++
@@ -267,7 +278,7 @@ func (d *jsonDecoder) string() {
 			d.invalid(complaint)
 			return
 		}
-		unescaped = utf8.AppendRune(unescaped, c)
+		unescaped = utf8.AppendRune(bigcopy.Grow(unescaped, utf8.UTFMax), c)
 		d.at += length
 		done = d.at
 	}
@@ -276,10 +287,18 @@ func (d *jsonDecoder) string() {
 		s = vm.StringOf(bigcopy.Append(unescaped, s))
 	}
 	d.engine.countSteps(d.L, len(s)/bytesPerStep)
-	d.count(stringSize + len(s))
-	value := d.engine.copyPart(s)
 	d.at++
-	d.token = jsonToken{kind: jsonValue, name: "T_STRING", at: begin, value: value}
+	d.token = jsonToken{kind: jsonValue, name: "T_STRING", at: begin, value: d.stringValue(s)}
+}
+
+// stringValue counts and returns the string that has just been read. Objects share their short keys.
+func (d *jsonDecoder) stringValue(s string) lua.LValue {
+	if d.engine.limits.Large && len(s) < largeString && strings.HasPrefix(d.text[d.at:], ":") {
+		d.count(len(s))
+		return d.engine.room.jsonKeys.Value(s)
+	}
+	d.count(stringSize + len(s))
+	return d.engine.copyPart(s)
 }
 
 // plainLength returns the number of bytes before the first quote or backslash.

@@ -18,7 +18,7 @@ func jsonEncode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) 
 	defer j.release()
 	j.text = make([]byte, 0, 128)
 	j.value(L.Get(1), 0)
-	return e.push(L, vm.Copy(j.text))
+	return j.push()
 }
 
 // jsonEncoder encodes values as JSON.

@@ -65,7 +65,7 @@ func msgpackPack(e *Engine, L *lua.LState) int {
 	for i := 1; i <= arguments; i++ {
 		p.value(L.Get(i), 0)
 	}
-	return e.push(L, vm.Copy(p.text))
+	return p.push()
 }
 
 // packer encodes values as MessagePack.

@@ -174,7 +174,7 @@ func (u *msgpackReader) arrayOf(length int) lua.LValue {
 	u.slots++               // an index
 	var values []lua.LValue // not allocated for length, which the input may exaggerate
 	for range length {
-		values = append(values, u.value())
+		values = vm.Append(values, u.value())
 	}
 	u.slots -= 2
 	t := u.newTable(len(values), 0)
@@ -205,15 +205,20 @@ func (u *msgpackReader) set(t *lua.LTable, k, v lua.LValue) {
 	if k == lua.LNil {
 		throw(u.L, "table index is nil")
 	}
-	if n, ok := k.(lua.LNumber); ok && n != n {
+	n, _ := k.(lua.LNumber)
+	if math.IsNaN(float64(n)) {
 		throw(u.L, "table index is NaN")
-	} else if ok && n >= 1 && n < maxArrayIndex { // the table stores it in an array with room for all smaller keys
+	}
+	bytes, steps := entrySize, stepsOfKey
+	if u.engine.limits.Large {
+		bytes, steps = keyCost(t, k)
+	} else if n >= 1 && n < maxArrayIndex { // the table stores it in an array with room for all smaller keys
 		gap := max(0, int(n)-len(vm.TableOf(t).Array))
 		u.engine.countSteps(u.L, gap/valuesPerStep)
 		u.count(2 * valueSize * gap)
 	}
-	u.count(entrySize)
-	u.engine.countStepsLevel1(u.L, stepsOfKey)
+	u.count(bytes)
+	u.engine.countStepsLevel1(u.L, steps)
 	u.engine.countHashing(u.L, k)
-	vm.Set(t, k, v)
+	rawSet(t, k, v, u.engine.limits.Large)
 }

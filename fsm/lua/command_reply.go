@@ -70,13 +70,13 @@ func (a *aggregate) put(v lua.LValue, large bool) {
 		addElement(a.table, a.index, v, large)
 	case a.kind == '~':
 		if v != lua.LNil {
-			vm.Set(a.table, v, lua.LTrue)
+			rawSet(a.table, v, lua.LTrue, large)
 		}
 	case a.key == nil:
 		a.key = v
 	default:
 		if a.key != lua.LNil {
-			vm.Set(a.table, a.key, v)
+			rawSet(a.table, a.key, v, large)
 		}
 		a.key = nil
 	}
@@ -177,7 +177,7 @@ const errorCountedField = "ignore_error_stats_update"
 func normalizeError(text string) string {
 	text = strings.Trim(text, "\r\n")
 	if !strings.Contains(text, " ") {
-		return "ERR " + text
+		return vm.Join("ERR ", text)
 	}
 	return text
 }

@@ -77,6 +77,10 @@ func (e *Engine) resume(L *lua.LState, resume lua.LGFunction) int {
 		e.fail(L, "C stack overflow")
 	}
 	e.countStepsLevel1(L, L.GetTop()/movedValuesPerStep)
+	if f := t.inside.CurrentFrame; e.limits.Large && f != nil && !f.Function.IsG && f.PC > 0 {
+		// gopher-lua does not set missing results of yield to nil. Operand C of a call is the number of results plus 1.
+		L.SetTop(max(L.GetTop(), int(operandC(f.Function.Proto.Code[f.PC-1]))))
+	}
 	n := resume(L)
 	if e.halted != running {
 		e.unwind(L)
@@ -102,7 +106,7 @@ func (e *Engine) resumeWrapped(L *lua.LState, co lua.LValue, resume lua.LGFuncti
 	}
 	object := L.Get(first + 1)
 	if text, ok := object.(lua.LString); ok {
-		object = lua.LString(placePrefix(L, 1)) + text
+		object = lua.LString(vm.Join(placePrefix(L, 1), string(text)))
 	}
 	L.Error(object, 0)
 	return 0

@@ -64,6 +64,7 @@ type reusedRoom struct {
 	keys, args vm.Reusable
 	arguments  argumentRoom   // of commands
 	jsonValues [32]lua.LValue // the first room of jsonDecoder.values
+	jsonKeys   vm.Names
 }
 
 // functionLoader is the part of an Engine that loads function libraries (see functions.go).
@@ -90,7 +91,8 @@ type run struct {
 	libraryStepsUsed int64 // steps that the function's library took to register its functions
 	checkpoint       int64 // value of steps below which checkpointReached is called
 	halted           haltReason
-	panicked         any // the Host's panic, if halted is broken
+	neededBytes      int64 // if halted is tooLarge
+	panicked         any   // the Host's panic, if halted is broken
 
 	memory         int64         // bytes left
 	heldBytes      int64         // allocated by functions that are still running; see temporaryMemory and builder
@@ -143,14 +145,12 @@ func NewEngine() *Engine {
 	return e
 }
 
-// reset sets the size of the registry. Enlarging it counts as memory, so the size at the beginning of a run
-// must not depend on the scripts that ran on this node before.
+// reset empties the main thread and sets the size of its registry. Its size and its open upvalues count, so they must not depend on
+// the scripts that ran on this node before.
 func (e *Engine) reset(registers int) {
-	e.main.SetTop(0)
-	if r := vm.StateOf(e.main).Registry; cap(r.Array) != registers {
-		r.Array = make([]lua.LValue, registers)
-	}
-	threadOf(e.main).countedRegisters = registers
+	t := threadOf(e.main)
+	t.inside.Reset(registers)
+	t.countedRegisters = registers
 	e.metatables, e.lastMetatables = 0, [uncountedMetatables]*lua.LTable{}
 }
 
@@ -246,7 +246,7 @@ func (e *Engine) end() {
 	e.journal.Undo()
 	e.room.keys, e.room.args = vm.Reusable{}, vm.Reusable{}
 	e.main.SetTop(0)
-	e.host, e.addresses, e.addressed, e.panicked = noHost{}, nil, nil, nil
+	e.host, e.addresses, e.addressed, e.panicked, e.ownError = noHost{}, nil, nil, nil, nil
 }
 
 // arrayOf returns a table with strings.

@@ -56,14 +56,26 @@ func (t *thread) execute(f *vm.Frame, inst uint32) bool {
 	case opSetUpvalue:
 		e.journal.BeforeAssignment(f.Function.Upvalues[operandB(inst)])
 	case opSetList:
-		if table, ok := t.register(f, operandA(inst)).(*lua.LTable); ok {
-			e.journal.BeforeChange(table)
-			if operandC(inst) == 0 { // a very long constructor, whose keys may not be those of the array
-				vm.Index(table)
-			}
-		}
+		t.prepareList(f, inst)
 	}
 	return false
+}
+
+// prepareList prepares a table for gopher-lua, which is about to store a block of the values of a constructor.
+func (t *thread) prepareList(f *vm.Frame, inst uint32) {
+	table, ok := t.register(f, operandA(inst)).(*lua.LTable)
+	if !ok {
+		return
+	}
+	t.engine.journal.BeforeChange(table)
+	block := int(operandC(inst))
+	if block == 0 { // a very long constructor, whose keys are wrong if it was compiled without Limits.Large
+		vm.Index(table)
+		block = int(f.Function.Proto.Code[f.PC])
+	}
+	if end := (block-1)*lua.FieldsPerFlush + t.listLength(f, inst); t.engine.limits.Large && end < maxArrayIndex {
+		vm.Extend(table, end)
+	}
 }
 
 // concat executes the operator .. if all operands are strings, and reports whether it did.
@@ -76,7 +88,7 @@ func (t *thread) concat(f *vm.Frame, inst uint32) bool {
 		}
 		size += len(s)
 	}
-	text := make([]byte, 0, size)
+	text := bigcopy.Reserve(size)
 	for _, v := range values {
 		text = bigcopy.Append(text, string(v.(lua.LString)))
 	}
@@ -110,18 +122,18 @@ func index(L *lua.LState, object, key lua.LValue) lua.LValue {
 
 // assign executes object[key] = value, after beforeAssignment has counted it.
 func (e *Engine) assign(L *lua.LState, object, key, value lua.LValue) {
-	for range lua.MaxTableGetLoop {
+	for i := range lua.MaxTableGetLoop {
 		table, ok := object.(*lua.LTable)
+		if ok && i > 0 && e.limits.Large {
+			e.beforeAssignment(L, table, key, value)
+		}
 		if ok && vm.IsNil(table.Metatable) {
 			e.store(L, table, key, value)
 			return
 		}
 		handler := L.GetMetaField(object, "__newindex")
 		if ok && (vm.IsNil(handler) || !vm.IsNil(vm.Get(table, key))) {
-			if e.isReadOnly(table) { // it is the __newindex of another table
-				if e.limits.Large {
-					e.fail(L, errReadOnly)
-				}
+			if e.isReadOnly(table) { // it is the __newindex of another table, without Limits.Large
 				e.journal.Save(table)
 			}
 			e.store(L, table, key, value)
@@ -138,40 +150,31 @@ func (e *Engine) assign(L *lua.LState, object, key, value lua.LValue) {
 
 // store sets the value of a key, without using the metatable and without counting.
 func (e *Engine) store(L *lua.LState, table *lua.LTable, key, value lua.LValue) {
-	n, isNumber := key.(lua.LNumber)
-	if math.IsNaN(float64(n)) {
+	if n, _ := key.(lua.LNumber); math.IsNaN(float64(n)) {
 		L.RaiseError("table index is NaN")
 	} else if vm.IsNil(key) {
 		L.RaiseError("table index is nil")
 	}
 	e.journal.BeforeChange(table)
-	switch in := vm.TableOf(table); {
-	case !isNumber || !e.limits.Large:
-		vm.Set(table, key, value)
-	case vm.IsNil(value) && vm.IsNil(vm.Get(table, key)): // Set would extend the array up to the key, which nothing counts
-	case extendsLongArray(in, n):
-		in.Append(value)
-	default:
-		vm.Set(table, key, value)
-	}
+	rawSet(table, key, value, e.limits.Large)
 }
 
-// extendsLongArray reports whether a key is new, and the next one of an array that only Limits.Large allows to grow.
-func extendsLongArray(in *vm.Table, key lua.LNumber) bool {
-	if key < maxArrayIndex || key != lua.LNumber(len(in.Array)+1) {
-		return false
+// rawSet sets the value of a key that may be a number. large is Limits.Large.
+func rawSet(table *lua.LTable, key, value lua.LValue, large bool) {
+	if large {
+		vm.Put(table, key, value)
+	} else {
+		vm.Set(table, key, value)
 	}
-	_, found := in.Position(key)
-	return !found
 }
 
 // addElement stores element i of a new sequence, after all earlier ones. large is Limits.Large.
 func addElement(table *lua.LTable, i int, v lua.LValue, large bool) {
-	switch {
+	switch in := vm.TableOf(table); {
+	case large:
+		in.Array = vm.Append(in.Array, v)
 	case i < maxArrayIndex:
 		table.RawSetInt(i, v)
-	case large:
-		vm.TableOf(table).Append(v)
 	default:
 		vm.Set(table, lua.LNumber(i), v)
 	}

@@ -18,7 +18,7 @@ func (e *Engine) find(L *lua.LState, places bool) int {
 	from := min(max(position(optInt(L, 3, 1), len(s))-1, 0), len(s))
 	if places && (lua.LVAsBool(L.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
 		e.countSteps(L, (len(s)-from+len(pattern))/bytesPerStep)
-		at := strings.Index(s[from:], pattern)
+		at := findPlain(s[from:], pattern)
 		looked := at
 		if at < 0 {
 			looked = len(s) - from
@@ -54,6 +54,17 @@ func (e *Engine) find(L *lua.LState, places bool) int {
 	}
 	L.Push(lua.LNil)
 	return 1
+}
+
+// findPlain is strings.Index in pieces.
+func findPlain(s, part string) int {
+	step := max(pieceSize, len(part))
+	for from := 0; from <= len(s); from += step {
+		if at := strings.Index(s[from:min(len(s), from+step+len(part))], part); at >= 0 {
+			return from + at
+		}
+	}
+	return -1
 }
 
 func stringGFind(e *Engine, L *lua.LState) int {

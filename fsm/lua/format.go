@@ -24,7 +24,7 @@ func stringFormat(e *Engine, L *lua.LState) int {
 		}
 		if strings.HasPrefix(rest, "%") {
 			e.countStepsLevel1(L, stepsOfDirective/4)
-			out = append(out, '%')
+			out = bigcopy.Append(out, "%")
 			format = rest[1:]
 			continue
 		}
@@ -100,7 +100,7 @@ func (e *Engine) formatValue(L *lua.LState, d clib.Conversion, arg int) string {
 	case 'q':
 		s := checkString(L, arg)
 		e.countScanning(L, s)
-		return quote(s)
+		return quote(s, e.limits)
 	case 's':
 		s := checkString(L, arg)
 		if d.Precision >= 0 && len(s) > d.Precision {
@@ -120,9 +120,14 @@ func unsigned(f float64) uint64 {
 	return uint64(clib.ToInt64(f))
 }
 
-// quote writes a string so that Lua reads it back.
-func quote(s string) string {
-	return `"` + quoter.Replace(s) + `"`
+// quote writes a string so that Lua reads it back. With Limits.Large it gives up when stringFormat will refuse the result anyway.
+func quote(s string, limits Limits) string {
+	out := []byte{'"'}
+	for s != "" && (!limits.Large || 2*int64(len(out)) <= limits.Memory) {
+		n := min(len(s), pieceSize)
+		out, s = bigcopy.Append(out, quoter.Replace(s[:n])), s[n:]
+	}
+	return vm.StringOf(bigcopy.Append(out, `"`))
 }
 
 var quoter = strings.NewReplacer(`"`, `\"`, `\`, `\\`, "\n", "\\\n", "\r", `\r`, "\x00", `\000`)

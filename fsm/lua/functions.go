@@ -63,7 +63,7 @@ func ParseHeader(source []byte) (h Header, err error) {
 		return h, errors.New(errNoMetadata)
 	}
 	end := strings.IndexByte(clib.UntilNUL(text), '\n')
-	if end < 0 {
+	if end < 0 || end > maxLargeSource {
 		return h, errors.New(errMetadata)
 	}
 	words, ok := splitWords(text[:end])
@@ -110,7 +110,7 @@ func (e *Engine) SetLoadLimits(l Limits) { e.loadLimits = l }
 // Load compiles a library and runs it to register its functions. log receives what the library logs; it may be
 // nil. The error has the text for the client, without the leading code.
 func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, error) {
-	pay := compileCounter(e.loadLimits.CountAll, func(steps int64) { e.compileSteps = steps })
+	pay := compileCounter(e.loadLimits, func(steps int64) { e.compileSteps = steps })
 	code, err := compile(h.body, "user_function", e.loadLimits.Large, pay)
 	if err != nil {
 		return nil, fmt.Errorf("Error compiling function: %w", err) //nolint:staticcheck // Redis' words
@@ -139,7 +139,8 @@ func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) O
 	defer e.end()
 	keys, args := e.beginCall(&c)
 	e.libraryStepsUsed, e.journal.Shared = in.steps, in.shared
-	clear(vm.StateOf(e.main).Registry.Array) // values above the top depend on whether the library has just run
+	e.reset(in.registers)
+	threadOf(e.main).countedRegisters, e.runningCode = in.countedRegisters, l.code.forLimits(c.Limits)
 	callback := in.callbacks[name]
 	if callback == nil {
 		out.Error("ERR " + errNoFunctions)
@@ -172,7 +173,7 @@ func (e *Engine) register(l *Library, limits Limits, log func(level int, text st
 	failed := e.protect(e.main, 0)
 	switch {
 	case e.halted == tooLong:
-		return nil, "ERR " + errLoadTimeout
+		return nil, "ERR " + errLoadTimeout + e.stepsExceeded()
 	case failed != nil:
 		e.errorPlace = codePlace{}
 		return nil, e.errorText(failed.Object, "")

@@ -41,12 +41,10 @@ func (c *instanceCache) add(in *instance) {
 	c.bytes += in.bytes
 }
 
-// instantiate puts the Engine into the state after a run of a library. It returns the instance, or the error of the library.
+// instantiate returns the instance of a library, or the error of the library. It runs the library unless the instance is in the cache.
 func (e *Engine) instantiate(l *Library, limits Limits) (in *instance, problem string) {
 	t := threadOf(e.main)
 	if in = e.instances.byName[l.Name]; in != nil && in.library == l && in.limits == limits {
-		e.reset(in.registers)
-		t.countedRegisters, e.runningCode = in.countedRegisters, l.code.forLimits(limits)
 		return in, ""
 	}
 	registered, problem := e.register(l, limits, nil)

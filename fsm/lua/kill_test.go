@@ -28,6 +28,7 @@ func TestKillIsQuick(t *testing.T) {
 	e := NewEngine()
 	for _, source := range []string{
 		`while true do end`,
+		`local t = {} t[1] = t t[2] = t return t`,
 		long + `while true do local x = s < u end`,
 		long + `while true do local x = s == u end`,
 		long + `local t = {} while true do t[s] = 1 t[u] = nil end`,
@@ -51,5 +52,14 @@ func TestKillIsQuick(t *testing.T) {
 		if took := cpuTime(t) - from; took > late || !strings.Contains(out.String(), errKilled) {
 			t.Errorf("%s\ngot %.100s after %v, want %s within %v", source, out.String(), took, errKilled, late)
 		}
+	}
+}
+
+// TestKillDuringRecount interrupts the search for garbage, which would otherwise end with another error.
+func TestKillDuringRecount(t *testing.T) {
+	t.Parallel()
+	got := eval(t, NewEngine(), &killer{t: t, after: -1}, newest(), `return ('x'):rep(1e10)`, make([]string, checkInterval)...)
+	if !strings.Contains(got, errKilled) {
+		t.Errorf("got %s, want %s", got, errKilled)
 	}
 }

@@ -1,6 +1,8 @@
 package lua
 
 import (
+	"fmt"
+
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
@@ -30,10 +32,12 @@ type Limits struct {
 
 	// Large has the rules for large values and sources, from feature level 8 on. It requires all fields above.
 	//   - Sources may be longer, and are checked before they are parsed (compile.go).
-	//   - Only Memory limits the length of a sequence.
-	//   - Small tables, and the search for garbage, count by their actual cost.
+	//   - Only Memory limits the length of a sequence. Sparse integer keys are in the hash part (vm.Put).
+	//   - Errors for limits name the limit and the size.
+	//   - Small tables, cjson and the search for garbage count by their actual cost.
 	//   - Garbage does not shorten the results of string.rep and redis.call.
 	//   - Assigning nil does not enlarge a table, and __newindex cannot change a read-only one.
+	//   - Missing results of coroutine.yield are nil.
 	Large bool
 }
 
@@ -48,7 +52,9 @@ const (
 	numberSize  = 20  // the longest text of a number
 	threadSize  = 24 << 10
 
-	smallEntrySize = 64 // a key in a hash part that is not indexed; see package vm
+	// With Limits.Large, for tables that are not indexed; see package vm.
+	smallTableSize = 96
+	smallEntrySize = 48 // without the bytes of the key
 
 	codeSize        = 256 // the code of an empty function
 	instructionSize = 12  // an instruction with its line number
@@ -74,7 +80,7 @@ const (
 	checkInterval   = 1 << 12 // steps between two calls of checkpointReached
 )
 
-// maxArrayIndex is the first integer key in the hash part of a table. Only with Limits.Large can a sequence grow beyond it.
+// maxArrayIndex is the first integer key in the hash part of a table, without Limits.Large.
 const maxArrayIndex = vm.MaxArrayIndex
 
 // haltReason says why a run was stopped. A script cannot catch the error.
@@ -91,6 +97,13 @@ const (
 
 // checkpointReached is called when a checkInterval is over, and at each instruction of a run that was stopped.
 func (e *Engine) checkpointReached(L *lua.LState) {
+	if !e.mayContinue() {
+		e.unwind(L)
+	}
+}
+
+// mayContinue reports whether the run may continue. If so it sets the next checkpoint, and otherwise halted.
+func (e *Engine) mayContinue() bool {
 	switch {
 	case e.halted != running:
 	case e.steps < 0:
@@ -99,9 +112,8 @@ func (e *Engine) checkpointReached(L *lua.LState) {
 		e.halted = killed
 	default:
 		e.checkpoint = max(0, e.steps-checkInterval)
-		return
 	}
-	e.unwind(L)
+	return e.halted == running
 }
 
 // unwind ends a run that was stopped, by an error that passes through all calls.
@@ -113,9 +125,13 @@ func (e *Engine) unwind(L *lua.LState) {
 func (e *Engine) haltText() string {
 	switch e.halted {
 	case tooLong:
-		return errTooLong
+		return errTooLong + e.stepsExceeded()
 	case tooLarge:
-		return errTooLarge
+		if !e.limits.Large {
+			return errTooLarge
+		}
+		return fmt.Sprintf("%s: it needs at least %d, and the limit is %d, of which a quarter is room for garbage",
+			errTooLarge, e.neededBytes, e.limits.Memory)
 	case killed:
 		if h, ok := e.host.(interface{ Reason() string }); ok && h.Reason() != "" {
 			return h.Reason()
@@ -123,6 +139,14 @@ func (e *Engine) haltText() string {
 		return errKilled
 	}
 	return ""
+}
+
+// stepsExceeded returns the end of the error for too many steps.
+func (e *Engine) stepsExceeded() string {
+	if !e.limits.Large {
+		return ""
+	}
+	return fmt.Sprintf(": it needs at least %d steps, and the limit is %d", uint64(e.limits.Steps-e.steps), e.limits.Steps)
 }
 
 // countSteps counts n steps for work in Go. It returns only if the run may continue. n is negative if a script has

@@ -15,15 +15,17 @@ import (
 
 // memoryWalk visits everything that a run can reach, each object once, and adds up its size.
 type memoryWalk struct {
-	seen  map[unsafe.Pointer]struct{}
-	queue []any // tables, functions and threads that are still to be visited
-	bytes int64
-	steps int64
+	engine *Engine
+	L      *lua.LState
+	seen   addressSet
+	queue  []lua.LValue // tables, functions and threads that are still to be visited
+	bytes  int64
+	steps  int64
 }
 
 // largeString is the length in bytes from which on a string counts only once if it is referenced several times.
 // Shorter ones count for each reference, since remembering them would cost more.
-const largeString = 64
+const largeString = vm.LongString
 
 // copyPart returns a copy of a part of a string. Without Limits.CountRest a large part is not copied: below
 // feature level 2 it counts once, however often it is taken.
@@ -37,7 +39,8 @@ func (e *Engine) copyPart(s string) lua.LValue {
 // reachableMemory returns the size of everything that can be reached from the globals and the open calls, and the
 // steps that it took to find out.
 func (e *Engine) reachableMemory(L *lua.LState) (bytes, steps int64) {
-	s := memoryWalk{seen: map[unsafe.Pointer]struct{}{unsafe.Pointer(e.readOnlyMark): {}}}
+	s := memoryWalk{engine: e, L: L, seen: addressSet{pages: map[uintptr]*pageBits{}}}
+	s.seen.add(unsafe.Pointer(e.readOnlyMark))
 	if e.limits.CountRest {
 		s.addEngineState(e)
 	}
@@ -57,10 +60,10 @@ func (e *Engine) reachableMemory(L *lua.LState) (bytes, steps int64) {
 	for len(s.queue) > 0 {
 		last := s.queue[len(s.queue)-1]
 		s.queue = s.queue[:len(s.queue)-1]
-		s.visit(e, last)
+		s.visit(last)
 	}
 	if steps = s.steps / valuesPerStep; e.limits.Large {
-		steps = s.steps/2 + stepsOfKey*int64(len(s.seen))
+		steps = s.steps/2 + stepsOfKey*s.seen.size
 	}
 	return s.bytes + e.heldBytes + e.temporaryBytes, steps
 }
@@ -84,7 +87,7 @@ func (s *memoryWalk) addEngineState(e *Engine) {
 
 // addCode adds the compiled code of a function and of the functions inside of it.
 func (s *memoryWalk) addCode(p *lua.FunctionProto) {
-	if !s.firstVisit(unsafe.Pointer(p)) {
+	if !s.seen.add(unsafe.Pointer(p)) {
 		return
 	}
 	s.steps += int64(1 + len(p.Constants)/visitedValuesPerStep)
@@ -100,54 +103,66 @@ func (s *memoryWalk) addCode(p *lua.FunctionProto) {
 
 // add adds a value. Tables, functions and threads are queued for visit.
 func (s *memoryWalk) add(v lua.LValue) {
-	s.steps++
+	if s.steps++; s.steps%checkInterval == 0 && s.engine.host.Interrupted() {
+		s.engine.halted = killed
+		s.engine.unwind(s.L)
+	}
 	switch v := v.(type) {
 	case lua.LString:
-		if len(v) < largeString || s.firstVisit(unsafe.Pointer(unsafe.StringData(string(v)))) {
+		if len(v) < largeString || s.seen.add(unsafe.Pointer(unsafe.StringData(string(v)))) {
 			s.bytes += int64(stringSize + len(v))
 		}
 	case *lua.LTable:
-		if s.firstVisit(unsafe.Pointer(v)) {
-			s.queue = append(s.queue, v)
+		if s.seen.add(unsafe.Pointer(v)) {
+			s.queue = vm.Append(s.queue, v)
 		}
 	case *lua.LFunction:
-		if s.firstVisit(unsafe.Pointer(v)) {
-			s.queue = append(s.queue, v)
+		if s.seen.add(unsafe.Pointer(v)) {
+			s.queue = vm.Append(s.queue, v)
 		}
 	case *lua.LState:
-		if s.firstVisit(unsafe.Pointer(v)) {
-			s.queue = append(s.queue, v)
+		if s.seen.add(unsafe.Pointer(v)) {
+			s.queue = vm.Append(s.queue, v)
 		}
 	}
 }
 
-func (s *memoryWalk) firstVisit(p unsafe.Pointer) bool {
-	_, known := s.seen[p]
-	s.seen[p] = struct{}{}
-	return !known
+// addressSet is a set of addresses of objects on the heap, which Go does not move. It has a bit for each address of a page, because
+// objects that are visited together are mostly neighbors.
+type addressSet struct {
+	pages map[uintptr]*pageBits
+	size  int64
+}
+
+const pageSize = 4096
+
+type pageBits [pageSize / 8]byte
+
+// add adds an address and reports whether it is new.
+func (a *addressSet) add(p unsafe.Pointer) bool {
+	number, offset := uintptr(p)/pageSize, uintptr(p)%pageSize
+	page := a.pages[number]
+	if page == nil {
+		page = new(pageBits)
+		a.pages[number] = page
+	}
+	bit := byte(1) << (offset % 8)
+	if page[offset/8]&bit != 0 {
+		return false
+	}
+	page[offset/8] |= bit
+	a.size++
+	return true
 }
 
 // visit adds the size of an object and the values that it refers to.
-func (s *memoryWalk) visit(e *Engine, thing any) {
-	switch v := thing.(type) {
+func (s *memoryWalk) visit(object lua.LValue) {
+	switch v := object.(type) {
 	case *lua.LTable:
-		if e.isReadOnly(v) {
-			return // a library, which does not belong to the script
-		}
-		in := vm.TableOf(v)
-		s.bytes += int64(tableBytes(in, e.limits))
-		s.add(v.Metatable)
-		for _, x := range in.Array {
-			s.add(x)
-		}
-		for i := range in.Keys() {
-			key, value := vm.At(v, i)
-			s.add(key)
-			s.add(value)
-		}
+		s.visitTable(v)
 	case *lua.LFunction:
 		s.bytes += closureSize
-		if e.limits.CountRest && !v.IsG {
+		if s.engine.limits.CountRest && !v.IsG {
 			s.addCode(v.Proto)
 		}
 		for _, u := range v.Upvalues {
@@ -167,19 +182,49 @@ func (s *memoryWalk) visit(e *Engine, thing any) {
 	}
 }
 
+func (s *memoryWalk) visitTable(t *lua.LTable) {
+	e, in := s.engine, vm.TableOf(t)
+	// Libraries do not belong to the script. But it can give the metatable of the globals to a table of its own.
+	if e.isReadOnly(t) && (!e.limits.Large || t == e.globals || t.Metatable != e.globalsMark) {
+		return
+	}
+	s.bytes += int64(tableBytes(in, e.limits))
+	s.add(t.Metatable)
+	for _, x := range in.Array {
+		s.add(x)
+	}
+	for i := range in.Keys() {
+		key, value := vm.At(t, i)
+		if name, ok := key.(lua.LString); ok && e.limits.Large && !in.Indexed() {
+			s.bytes += int64(len(name))
+		} else {
+			s.add(key)
+		}
+		s.add(value)
+	}
+}
+
+// newTableBytes returns the size of an empty table with room for values in its array and for keys in its hash part.
+func (e *Engine) newTableBytes(values, keys int) int {
+	if e.limits.Large && keys <= vm.SmallKeys {
+		return smallTableSize + valueSize*values + smallEntrySize*keys
+	}
+	return tableSize + valueSize*values + entrySize*keys
+}
+
 // tableBytes returns the size of a table without the objects that it refers to.
 func tableBytes(t *vm.Table, limits Limits) int {
 	if !limits.CountAll {
 		return tableSize + entrySize*t.Keys() + valueSize*cap(t.Array)
 	}
-	size := tableSize + 2*valueSize*len(t.Array) // not its capacity, which depends on the version of Go
+	array := 2 * valueSize * len(t.Array) // not its capacity, which depends on the version of Go
 	switch {
-	case t.Keys() == 0:
-		return size
 	case limits.Large && !t.Indexed():
-		return size + smallEntrySize*t.Keys()
+		return smallTableSize + array + smallEntrySize*t.Keys()
+	case t.Keys() == 0:
+		return tableSize + array
 	}
-	return size + hashSize + entrySize*t.Keys()
+	return tableSize + array + hashSize + entrySize*t.Keys()
 }
 
 // recountMemory is called when n bytes exceed the limit. It determines how much is still reachable and continues
@@ -189,7 +234,7 @@ func (e *Engine) recountMemory(L *lua.LState, n int64) {
 	bytes, steps := e.reachableMemory(L)
 	e.memory = e.limits.Memory - bytes - n
 	if e.memory < e.limits.Memory/4 {
-		e.halted = tooLarge
+		e.halted, e.neededBytes = tooLarge, bytes+n
 		e.unwind(L)
 	}
 	e.countSteps(L, int(steps))

@@ -60,8 +60,21 @@ func (e *Engine) callProtected(L *lua.LState) int {
 		e.errorPlace = currentPlace(L)
 		panic(&lua.ApiError{Type: lua.ApiErrorRun, Object: e.errorObject(L.Get(-1)), StackTrace: "none"})
 	}
+	defer omitStackTrace()
 	L.Call(L.GetTop()-1, lua.MultRet)
 	return L.GetTop()
+}
+
+// omitStackTrace converts a panic of gopher-lua to an error. PCall would do the same, but add a stack trace. The time for that grows with
+// the square of the depth, and nothing counts it.
+func omitStackTrace() {
+	switch p := recover().(type) {
+	case nil:
+	case *lua.ApiError:
+		panic(p)
+	default:
+		panic(&lua.ApiError{Type: lua.ApiErrorPanic, Object: lua.LString(fmt.Sprint(p)), StackTrace: "none"})
+	}
 }
 
 // errorObject returns the value of an error: the one that the script raised, or the text of the interpreter's
@@ -129,7 +142,7 @@ func (e *Engine) errorReply(L *lua.LState, text string) *lua.LTable {
 
 // newTable returns an empty table with room for a number of values, and counts its memory.
 func (e *Engine) newTable(L *lua.LState, array, hash int) *lua.LTable {
-	e.countMemory(L, tableSize+valueSize*array+entrySize*hash)
+	e.countMemory(L, e.newTableBytes(array, hash))
 	e.countStepsLevel1(L, stepsOfKey)
 	t := vm.NewTable(array, hash)
 	e.newTables = append(e.newTables, t)

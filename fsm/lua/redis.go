@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/lua/clib"
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // The version of Redis that scripts see.
@@ -179,7 +180,7 @@ func redisLog(e *Engine, L *lua.LState) int {
 	if level < logDebug || level > logWarning {
 		e.failReply(L, "ERR Invalid debug level.")
 	}
-	var line strings.Builder
+	var line []byte
 	for i := 2; i <= L.GetTop(); i++ {
 		text, ok := textOf(L.Get(i))
 		if !ok {
@@ -188,11 +189,11 @@ func redisLog(e *Engine, L *lua.LState) int {
 		e.countTemporary(L, 2*len(text)+1)
 		e.countStepsLevel1(L, 1+len(text)/scannedBytesPerStep)
 		if i > 2 {
-			line.WriteByte(' ')
+			line = bigcopy.Append(line, " ")
 		}
-		line.WriteString(text)
+		line = bigcopy.Append(line, text)
 	}
-	e.host.Log(level, line.String())
+	e.host.Log(level, vm.StringOf(line))
 	return 0
 }
 

@@ -19,35 +19,44 @@ const errDepth = "ERR reached lua stack limit"
 // contains itself is not written in part.
 func (e *Engine) writeReply(v lua.LValue, out reply.Sink) {
 	e.temporaryBytes = 0
-	switch {
-	case e.countReply(v, 0):
+	if e.countReply(v, 0) {
 		e.writeValue(v, 0, out)
-	case e.temporaryBytes > e.limits.Memory:
-		out.Error("ERR " + errTooLarge)
-	default:
-		out.Error("ERR " + errTooLong)
+	} else {
+		out.Error("ERR " + e.haltText())
 	}
 }
 
-// countReplyString counts a string in a reply, which may contain the same one many times. It reports whether the
-// limits allow it.
+// countReplyPart counts a part of a reply, and reports whether the run may continue.
+func (e *Engine) countReplyPart(steps, bytes int) bool {
+	e.steps -= int64(steps)
+	if e.temporaryBytes += int64(bytes); e.temporaryBytes > e.limits.Memory {
+		e.halted, e.neededBytes = tooLarge, e.temporaryBytes
+		return false
+	}
+	return e.steps >= e.checkpoint || e.mayContinue()
+}
+
+// countReplyString is countReplyPart for a string. A reply may contain the same one many times.
 func (e *Engine) countReplyString(s string) bool {
-	if e.limits.CountAll {
-		e.steps -= int64(stepsOfPart + len(s)/bytesPerStep)
-		e.temporaryBytes += int64(stringSize + len(s))
+	if !e.limits.CountAll {
+		return e.countReplyPart(0, 0)
 	}
-	return e.steps >= 0 && e.temporaryBytes <= e.limits.Memory
+	return e.countReplyPart(stepsOfPart+len(s)/bytesPerStep, stringSize+len(s))
 }
 
-// countReply counts a step for each element of a reply, and reports whether enough steps were left.
+// countReply counts each element of a reply, and reports whether the run may continue.
 func (e *Engine) countReply(v lua.LValue, depth int) bool {
 	e.steps--
 	if s, ok := v.(lua.LString); ok {
 		return e.countReplyString(string(s))
 	}
-	t, ok := v.(*lua.LTable)
-	if e.steps < 0 || !ok || depth >= maxReplyDepth {
-		return e.steps >= 0
+	bytes := 0
+	if e.limits.Large { // a script that only reads has no limit on steps
+		bytes = 2 * valueSize
+	}
+	t, isTable := v.(*lua.LTable)
+	if fits := e.countReplyPart(0, bytes); !fits || !isTable || depth >= maxReplyDepth {
+		return fits
 	}
 	if !e.countReplyText(t) {
 		return false
@@ -83,7 +92,7 @@ func (e *Engine) countReplyText(t *lua.LTable) bool {
 			return false
 		}
 	}
-	return e.steps >= 0
+	return e.countReplyPart(0, 0)
 }
 
 func (e *Engine) countReplyKeys(t *lua.LTable, depth int, values bool) bool {
@@ -199,7 +208,7 @@ func (e *Engine) errorText(object lua.LValue, name string) string {
 	text := "ERR unknown error"
 	switch v := object.(type) {
 	case lua.LString:
-		text = "ERR " + string(v)
+		text = vm.Join("ERR ", string(v))
 	case lua.LNumber:
 		text = "ERR " + formatNumber(float64(v))
 	case *lua.LTable:
@@ -210,7 +219,7 @@ func (e *Engine) errorText(object lua.LValue, name string) string {
 		text = "ERR " + v.String()
 	}
 	if e.errorPlace.source != "" {
-		text += " script: " + name + ", on @" + e.errorPlace.source + ":" + formatNumber(float64(e.errorPlace.line)) + "."
+		text = vm.Join(text, " script: "+name+", on @"+e.errorPlace.source+":"+formatNumber(float64(e.errorPlace.line))+".")
 	}
 	return text
 }

@@ -37,7 +37,7 @@ type Script struct {
 // Digest returns the SHA-1 of a source in hexadecimal, by which EVALSHA identifies it.
 func Digest(source []byte) string {
 	sum := sha1.New()
-	for part := range slices.Chunk(source, 1<<20) { // hashing a part cannot be preempted
+	for part := range slices.Chunk(source, pieceSize) {
 		sum.Write(part)
 	}
 	return hex.EncodeToString(sum.Sum(make([]byte, 0, sha1.Size)))
@@ -62,7 +62,7 @@ func CompileFor(source []byte, rules Limits, spend func(steps int64)) (*Script, 
 		return nil, err
 	}
 	s := &Script{Source: vm.Copy(source), Flags: flags, Large: rules.Large}
-	s.code, err = compile(s.Source[len(source)-len(body):], "user_script", rules.Large, compileCounter(rules.CountAll, func(steps int64) {
+	s.code, err = compile(s.Source[len(source)-len(body):], "user_script", rules.Large, compileCounter(rules, func(steps int64) {
 		s.CompileSteps = steps
 		spend(steps)
 	}))
@@ -73,14 +73,12 @@ func CompileFor(source []byte, rules Limits, spend func(steps int64)) (*Script, 
 	return s, nil
 }
 
-// compileCounter returns a function for compile that passes the compiler's steps to spend, and refuses too many if
-// bounded is true.
-func compileCounter(bounded bool, spend func(steps int64)) func(steps int) error {
+// compileCounter returns a function for compile that passes the compiler's steps to spend, and refuses too many with
+// Limits.CountAll.
+func compileCounter(rules Limits, spend func(steps int64)) func(steps int) error {
 	return func(steps int) error {
-		if bounded {
-			if err := checkLookups(steps); err != nil {
-				return err
-			}
+		if err := checkLookups(steps, rules); err != nil {
+			return err
 		}
 		spend(int64(steps))
 		return nil
@@ -94,7 +92,7 @@ func ParseFlags(source []byte) (f Flags, body []byte, err error) {
 		return f, source, nil
 	}
 	end := bytes.IndexByte(source, '\n')
-	if end < 0 {
+	if end < 0 || end > maxLargeSource {
 		return f, nil, errors.New("Invalid script shebang")
 	}
 	words := strings.Fields(string(source[:end]))

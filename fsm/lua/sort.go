@@ -34,8 +34,8 @@ func (s *sorter) at(i int) lua.LValue { return vm.Get(s.t, lua.LNumber(i)) }
 
 func (s *sorter) swap(i, j int) {
 	a, b := s.at(i), s.at(j)
-	vm.Set(s.t, lua.LNumber(i), b)
-	vm.Set(s.t, lua.LNumber(j), a)
+	rawSet(s.t, lua.LNumber(i), b, s.e.limits.Large)
+	rawSet(s.t, lua.LNumber(j), a, s.e.limits.Large)
 }
 
 // before reports whether a comes before b.

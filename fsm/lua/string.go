@@ -121,23 +121,31 @@ func stringRep(e *Engine, L *lua.LState) int {
 	}
 	room := int(e.memory)
 	if e.limits.Large { // what is counted so far may be garbage
-		room = int(e.limits.Memory)
+		room = 1 << 60
 	}
 	if n > 0 && len(s) > room/n {
 		n = room/len(s) + 1 // also too large, but without overflow
 	}
 	e.countMemory(L, stringSize+n*len(s))
 	e.countSteps(L, n*len(s)/bytesPerStep)
-	if len(s) < 1<<20 || n == 1 { // Repeat copies each s at once
-		L.Push(lua.LString(strings.Repeat(s, n)))
-		return 1
-	}
-	text := bigcopy.Reserve(n * len(s))
-	for range n {
-		text = bigcopy.Append(text, s)
-	}
-	L.Push(lua.LString(vm.StringOf(text)))
+	L.Push(lua.LString(repeatString(s, n)))
 	return 1
+}
+
+// pieceSize is the number of bytes that a function of Go's library gets at a time, if it cannot be preempted. See package bigcopy.
+const pieceSize = 1 << 20
+
+// repeatString is strings.Repeat in pieces.
+func repeatString(s string, n int) string {
+	size := n * len(s)
+	if size <= pieceSize || n == 1 {
+		return strings.Repeat(s, n)
+	}
+	text, piece := bigcopy.Reserve(size), strings.Repeat(s, max(1, 8<<10/len(s)))
+	for len(text) < size {
+		text = bigcopy.Append(text, piece[:min(len(piece), size-len(text))])
+	}
+	return vm.StringOf(text)
 }
 
 func stringReverse(e *Engine, L *lua.LState) int {

@@ -153,7 +153,7 @@ func structPack(e *Engine, L *lua.LState) int {
 	for l.format != "" {
 		letter, size := l.next()
 		padding := l.padding(uint64(len(out)), letter, size)
-		out = append(out, make([]byte, padding)...)
+		out = append(bigcopy.Grow(out, 2*maxIntegerSize), make([]byte, padding)...)
 		switch {
 		case strings.IndexByte(integerLetters, letter) >= 0:
 			out = l.put(out, integerWord(checkNumber(L, argument)), size)

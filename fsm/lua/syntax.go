@@ -62,11 +62,15 @@ var (
 )
 
 // checkLookups returns an error if names and constants would take the compiler too long.
-func checkLookups(steps int) error {
-	if steps > maxLookups/lookupsPerStep {
-		return errLookups
+func checkLookups(steps int, rules Limits) error {
+	const limit = maxLookups / lookupsPerStep
+	switch {
+	case steps <= limit || !rules.CountAll:
+		return nil
+	case rules.Large:
+		return fmt.Errorf("%w: looking them up takes %d steps, and the limit is %d", errLookups, steps, limit)
 	}
-	return nil
+	return errLookups
 }
 
 // countLookup counts a use of a name or a constant.
@@ -119,7 +123,9 @@ func (w *syntaxWalk) method(name string) {
 // enter goes one level deeper and reports whether the walk continues.
 func (w *syntaxWalk) enter() bool {
 	if w.depth++; w.depth > maxSyntaxDepth {
-		w.err = errSyntaxDepth
+		if w.err = errSyntaxDepth; w.large {
+			w.err = fmt.Errorf("%w: more than %d", errSyntaxDepth, maxSyntaxDepth)
+		}
 	}
 	return w.err == nil
 }
@@ -248,7 +254,7 @@ func (w *syntaxWalk) children(e ast.Expr) {
 		w.expression(&e.Lhs, &e.Rhs)
 	case *ast.ArithmeticOpExpr:
 		w.expression(&e.Lhs, &e.Rhs)
-		if w.foldPowers && e.Operator == "^" {
+		if w.foldPowers && e.Operator == "^" && w.err == nil { // otherwise the operands may have any depth
 			w.foldPower(e)
 		}
 	case *ast.UnaryMinusOpExpr:

@@ -37,7 +37,7 @@ func (h *temporaryMemory) copyPart(s string) lua.LValue {
 
 // newTable does what Engine.newTable does, for a table that the script does not have yet.
 func (h *temporaryMemory) newTable(array, hash int) *lua.LTable {
-	h.count(tableSize + valueSize*array + entrySize*hash)
+	h.count(h.engine.newTableBytes(array, hash))
 	return vm.NewTable(array, hash)
 }
 
@@ -55,6 +55,15 @@ func (o *output) addBytes(b ...byte) {
 func (o *output) addText(s string) {
 	o.countWrite(len(s))
 	o.text = bigcopy.Append(o.text, s)
+}
+
+// push pushes the text as the only result of the function.
+func (o *output) push() int {
+	if !o.engine.limits.Large || len(o.text) < 1<<10 {
+		return o.engine.push(o.L, vm.Copy(o.text))
+	}
+	o.L.Push(lua.LString(vm.StringOf(o.text))) // the buffer is counted already
+	return 1
 }
 
 // countWrite counts the memory and the steps of writing n bytes.

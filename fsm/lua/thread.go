@@ -127,7 +127,7 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	case opSetGlobal:
 		e.beforeAssignment(t.L, f.Function.Env, f.Function.Proto.Constants[inst&0x3ffff], t.register(f, inst>>18&0xff))
 	case opNewTable:
-		e.countMemory(t.L, tableSize+valueSize*int(inst&0x1ff)+entrySize*int(inst>>9&0x1ff))
+		e.countMemory(t.L, e.newTableBytes(int(operandB(inst)), int(operandC(inst))))
 	case opConcat:
 		t.beforeConcat(f, inst)
 	case opSetList:
@@ -199,12 +199,17 @@ func (t *thread) beforeLength(f *vm.Frame, inst uint32) {
 
 // beforeSetList counts the values that a table constructor adds.
 func (t *thread) beforeSetList(f *vm.Frame, inst uint32) {
-	n := int(inst & 0x1ff)
-	if n == 0 {
-		n = t.inside.Registry.Top - f.LocalBase - int(inst>>18&0xff) - 1
-	}
+	n := t.listLength(f, inst)
 	t.engine.countMemory(t.L, 2*valueSize*n)
 	t.engine.countSteps(t.L, n)
+}
+
+// listLength returns the number of values that an instruction SETLIST stores.
+func (t *thread) listLength(f *vm.Frame, inst uint32) int {
+	if n := operandB(inst); n > 0 {
+		return int(n)
+	}
+	return t.inside.Registry.Top - f.LocalBase - int(operandA(inst)) - 1
 }
 
 // countValues counts the steps of a call or return that passes n values.
@@ -281,7 +286,7 @@ func (t *thread) concatMixed(from, to int) {
 		a, isText := textOf(value)
 		if b, ok := textOf(result); ok && isText {
 			e.countString(L, len(a)+len(b))
-			result = lua.LString(a + b)
+			result = lua.LString(vm.Join(a, b))
 			continue
 		}
 		join := L.GetMetaField(value, "__concat")
@@ -306,12 +311,40 @@ func (e *Engine) beforeAssignment(L *lua.LState, table *lua.LTable, key, value l
 	if e.isReadOnly(table) {
 		e.fail(L, errReadOnly)
 	}
-	if !vm.IsNil(value) {
+	switch {
+	case vm.IsNil(value):
+	case e.limits.Large:
+		bytes, steps := keyCost(table, key)
+		e.countMemory(L, bytes)
+		e.countSteps(L, steps)
+	default:
 		e.countKey(L, table, key)
 	}
 }
 
-// countKey counts the memory and steps of a key, if the table does not have it yet.
+// keyCost returns the cost of a key with Limits.Large. It is 0 if the table has the key.
+func keyCost(table *lua.LTable, key lua.LValue) (bytes, steps int) {
+	in := vm.TableOf(table)
+	if k, ok := key.(lua.LNumber); ok {
+		if n := vm.Growth(table, k); n > 0 || in.InArray(k) {
+			return 2 * valueSize * n, n
+		}
+	}
+	switch {
+	case !vm.IsNil(vm.Get(table, key)):
+		return 0, 0
+	case in.Indexed():
+		bytes = entrySize
+	case in.Keys() < vm.SmallKeys && !vm.IsLong(key):
+		bytes = smallEntrySize
+	default:
+		bytes = hashSize + entrySize*(in.Keys()+1)
+	}
+	name, _ := key.(lua.LString)
+	return bytes + len(name), stepsOfKey + len(name)/bytesPerStep
+}
+
+// countKey counts the memory and steps of a key without Limits.Large, if the table does not have it yet.
 func (e *Engine) countKey(L *lua.LState, table *lua.LTable, key lua.LValue) {
 	in := vm.TableOf(table)
 	switch k := key.(type) {
@@ -323,7 +356,7 @@ func (e *Engine) countKey(L *lua.LState, table *lua.LTable, key lua.LValue) {
 	case lua.LNumber:
 		i := int(k)
 		switch n := len(in.Array); {
-		case lua.LNumber(i) != k || i < 1 || i >= maxArrayIndex && i > n && !(e.limits.Large && extendsLongArray(in, k)):
+		case lua.LNumber(i) != k || i < 1 || i >= maxArrayIndex:
 			if vm.IsNil(vm.Get(table, key)) {
 				if i == maxArrayIndex && n == maxArrayIndex-1 {
 					e.fail(L, "table overflow")

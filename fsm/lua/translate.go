@@ -1,6 +1,10 @@
 package lua
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+)
 
 // translateError converts the text of an error of gopher-lua to that of Lua.
 func translateError(text string) string {
@@ -42,5 +46,5 @@ func translateError(text string) string {
 			}
 		}
 	}
-	return place + message
+	return vm.Join(place, message)
 }

@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/lua"
@@ -90,6 +91,14 @@ func (c *Cache) AddLoaded(s *lua.Script, limitSteps bool) bool {
 	c.loaded.add(s)
 	c.index(s, true)
 	return true
+}
+
+// Excess names the limit for which AddLoaded has refused a script, and the size that the loaded scripts would have with it.
+func (c *Cache) Excess(s *lua.Script) string {
+	if most, _ := byteLimits(s); c.loaded.bytes+len(s.Source) > most {
+		return fmt.Sprintf("%d bytes, and the limit is %d", c.loaded.bytes+len(s.Source), most)
+	}
+	return fmt.Sprintf("%d steps to compile, and the limit is %d", c.loaded.compileSteps+s.CompileSteps, maxCompileSteps)
 }
 
 // AddEvaluated adds an evaluated script, unless the cache contains it already. It removes the oldest evaluated scripts if there

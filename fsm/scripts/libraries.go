@@ -87,13 +87,22 @@ func (ls *Libraries) With(l *lua.Library) (*Libraries, error) {
 			return nil, fmt.Errorf("Function %s already exists", name) //nolint:staticcheck // Redis' words
 		}
 	}
-	if ls.bytes+len(l.Source) > maxLibraryBytes {
-		return nil, errLibraryBytes
+	next := ls.add(l)
+	if next.bytes > maxLibraryBytes {
+		return nil, withTotal(errLibraryBytes, l, int64(next.bytes))
 	}
-	if l.Steps > 0 && ls.steps+l.Steps&^largeFlag > maxLibrarySteps {
-		return nil, errLibrarySteps
+	if l.Steps > 0 && next.steps > maxLibrarySteps {
+		return nil, withTotal(errLibrarySteps, l, next.steps)
 	}
-	return ls.add(l), nil
+	return next, nil
+}
+
+// withTotal adds the size to the error for a limit, from feature level 8 on.
+func withTotal(err error, l *lua.Library, total int64) error {
+	if !l.Large {
+		return err
+	}
+	return fmt.Errorf("%w: %d with this one", err, total)
 }
 
 // add does what With does, without the checks.

@@ -100,6 +100,17 @@ func (s *State) CloseUpvalues(from int) {
 	}
 }
 
+// Reset empties the registry of a thread that has no open calls, and sets its size. A run can leave values above the top. If it ends
+// with a panic of gopher-lua, it also leaves open upvalues.
+func (s *State) Reset(registers int) {
+	s.Upvalues, s.Registry.Top = nil, 0
+	if cap(s.Registry.Array) == registers {
+		clear(s.Registry.Array)
+	} else {
+		s.Registry.Array = make([]lua.LValue, registers)
+	}
+}
+
 // StringOf returns b as a string without copying. b must not be changed any more.
 func StringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
@@ -153,6 +164,30 @@ func pointTo(v lua.LValue, p unsafe.Pointer) lua.LValue {
 
 // Copy returns a copy of text. A very long one does not hold up other goroutines.
 func Copy[T string | []byte](text T) string { return StringOf(bigcopy.Append(nil, text)) }
+
+// Join returns a + b. A very long result does not hold up other goroutines.
+func Join(a, b string) string {
+	if a == "" || b == "" { // no copy, which would count as memory
+		return a + b
+	}
+	return StringOf(bigcopy.Append(bigcopy.Append(bigcopy.Reserve(len(a)+len(b)), a), b))
+}
+
+// Names converts strings that often repeat, such as the keys of objects, to values. The zero Names is ready for use.
+type Names [256]lua.LValue
+
+// Value returns NewString(name), or an equal value that it has returned before. name must be shorter than LongString: the counted
+// memory depends on the addresses of longer strings.
+func (n *Names) Value(name string) lua.LValue {
+	var hash byte
+	for i := range len(name) {
+		hash = 31*hash + name[i]
+	}
+	if known, ok := n[hash].(lua.LString); !ok || string(known) != name {
+		n[hash] = NewString(name)
+	}
+	return n[hash]
+}
 
 // NewString returns a Copy of text as a value. A short one takes one allocation instead of two.
 func NewString[T string | []byte](text T) lua.LValue {

@@ -137,7 +137,7 @@ func calculate(op int, x, y lua.LNumber) lua.LNumber {
 	case lua.OP_SUB:
 		return x - y
 	case lua.OP_MUL:
-		return x * y
+		return lua.LNumber(float64(x * y)) // the conversion forbids fusing this with a later addition
 	case lua.OP_DIV:
 		return x / y
 	}

@@ -17,13 +17,14 @@ import (
 // The counted memory depends on the form, so the rules for changing it belong to a feature level.
 
 const (
-	// MaxArrayIndex is the first integer key that Set does not add to the array. Only Append goes beyond it.
+	// MaxArrayIndex is the first integer key that Set does not add to the array.
 	MaxArrayIndex = 1 << 22
 
 	// LongString is the length in bytes from which on the time of an operation depends on the length of a string.
 	LongString = 64
 
-	smallKeys = 16 // maximum number of keys in the small form
+	// SmallKeys is the maximum number of keys in the small form.
+	SmallKeys = 16
 )
 
 // gopher-lua has this limit in a package variable. It is set during initialization and never changed, since
@@ -40,7 +41,7 @@ func NewTable(values, keys int) *lua.LTable {
 	if values > 0 {
 		t.Array = make([]lua.LValue, 0, values)
 	}
-	if keys > smallKeys {
+	if keys > SmallKeys {
 		t.keys, t.k2i, t.strdict = make([]lua.LValue, 0, keys), make(map[lua.LValue]int, keys), make(map[string]lua.LValue, keys)
 	} else if keys > 0 {
 		t.keys = make([]lua.LValue, 0, 2*keys)
@@ -84,7 +85,7 @@ func Get(table *lua.LTable, key lua.LValue) lua.LValue {
 	case lua.LString:
 		return Field(table, string(k))
 	case lua.LNumber:
-		if t.inArray(k) {
+		if t.InArray(k) {
 			return t.Array[int(k)-1]
 		}
 	}
@@ -110,8 +111,8 @@ func Field(table *lua.LTable, name string) lua.LValue {
 	return lua.LNil
 }
 
-// inArray reports whether the array has an element for a key.
-func (t *Table) inArray(k lua.LNumber) bool {
+// InArray reports whether the array has an element for a key.
+func (t *Table) InArray(k lua.LNumber) bool {
 	return k >= 1 && k <= lua.LNumber(len(t.Array)) && k == lua.LNumber(int(k))
 }
 
@@ -163,7 +164,7 @@ func At(table *lua.LTable, at int) (key, value lua.LValue) {
 func Set(table *lua.LTable, key, value lua.LValue) {
 	t := TableOf(table)
 	if k, ok := key.(lua.LNumber); ok {
-		if t.inArray(k) {
+		if t.InArray(k) {
 			t.Array[int(k)-1] = value
 			return
 		}
@@ -172,7 +173,12 @@ func Set(table *lua.LTable, key, value lua.LValue) {
 			return
 		}
 	}
-	if t.k2i != nil || !t.setSmall(key, value) {
+	setHash(table, key, value)
+}
+
+// setHash sets the value of a key in the hash part.
+func setHash(table *lua.LTable, key, value lua.LValue) {
+	if t := TableOf(table); t.k2i != nil || !t.setSmall(key, value) {
 		Index(table)
 		table.RawSetH(key, value)
 	}
@@ -184,7 +190,7 @@ func (t *Table) setSmall(key, value lua.LValue) bool {
 	case found:
 		t.keys[2*at+1] = value
 	case IsNil(value):
-	case t.Keys() == smallKeys || IsLong(key):
+	case t.Keys() == SmallKeys || IsLong(key):
 		return false
 	case t.keys == nil:
 		t.keys = append(make([]lua.LValue, 0, 8), key, value)
@@ -202,9 +208,6 @@ func Replace(table *lua.LTable, name string, value lua.LValue) {
 		t.strdict[name] = value
 	}
 }
-
-// Append adds a value to the array, however long that is. The hash part must not have a position for its key.
-func (t *Table) Append(value lua.LValue) { t.Array = append(t.Array, value) }
 
 // Indexed reports whether the hash part has the form that gopher-lua can use.
 func (t *Table) Indexed() bool { return t.k2i != nil }
