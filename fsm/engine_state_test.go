@@ -139,7 +139,8 @@ func TestCompilingCounts(t *testing.T) {
 	}
 	full := false
 	for _, source := range costly {
-		full = full || l.ask("SCRIPT", "LOAD", source) == "-"+errScriptsFull+"\n"
+		size, refused := strings.CutPrefix(l.ask("SCRIPT", "LOAD", source), "-"+errScriptsFull+". The scripts would take ")
+		full = full || refused && strings.HasSuffix(size, " steps to compile, and the limit is 100000000\n")
 	}
 	if n, _ := l.m.state.scripts.Counts(); n < 5 || !full {
 		t.Errorf("got %d loaded scripts, want at least 5, and then an error: %v", n, full)
