@@ -96,6 +96,7 @@ type Machine struct {
 	used       atomic.Int64 // bytes; see Used
 	uploaded   atomic.Int64 // see UploadedBytes
 	room       atomic.Int64 // bytes; see Room
+	spare      atomic.Int64 // bytes; see SetSpareMemory
 	untidy     atomic.Bool  // there is work for Tidy
 	unloads    atomic.Int64 // counts when the keys are dropped, and when they are back; see Unload
 

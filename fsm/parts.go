@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/upload"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -74,6 +75,7 @@ func partCommand(ctx *commandContext) {
 	err := upload.ErrInvalid
 	if isSize && isOffset && ctx.state.Level >= call.LevelMigration {
 		p := upload.Part{ID: string(ctx.Args[1]), Size: size, Offset: offset, Data: ctx.Args[4]}
+		p.Ballast = offset == 0 && string(optionalArg(ctx.Args, 5)) == classGrows && ctx.machine.wantsBallast(p)
 		limit := ctx.state.parameters.maxUpload
 		if offset == 0 && ctx.machine.group != 0 && beginsSharedItem(p.Data) { // otherwise a data group could not even get a higher limit
 			limit = math.MaxInt64
@@ -92,6 +94,14 @@ func partCommand(ctx *commandContext) {
 	default:
 		ctx.Out.Error(errPartsInvalid)
 	}
+}
+
+// SetSpareMemory tells the machine how many more bytes the process may use. That changes no result.
+func (m *Machine) SetSpareMemory(bytes int64) { m.spare.Store(bytes) }
+
+// wantsBallast reports whether the item that begins with a part will probably be copied, and there is plenty of memory.
+func (m *Machine) wantsBallast(first upload.Part) bool {
+	return first.Size < m.spare.Load()/8 && logitem.CutArgument(first.Data) < uint64(keptFrom(int(first.Size)))
 }
 
 func runPartsCommand(ctx *commandContext) {
@@ -116,8 +126,7 @@ func (ctx *commandContext) runUpload(whole upload.Whole) {
 		ctx.Out.Error(errPartsInvalid)
 		return
 	}
-	// A value keeps the whole upload in memory, so it must be nearly all of it.
-	db, v := m.longArgument(spec, h.DB, args, len(whole.Data)/16*15)
+	db, v := m.longArgument(spec, h.DB, args, keptFrom(len(whole.Data)))
 	if spec.Is(command.Internal) && !hooksOf(spec).carriesShortage {
 		m.growth = growth{} // a move or a migration must not leave out a command
 	}
@@ -137,6 +146,10 @@ func (ctx *commandContext) runUpload(whole upload.Whole) {
 	m.apply(own, whole.Data, uint64(ctx.Random), ctx.Out)
 	ctx.Overspend(limit - own.Budget)
 }
+
+// keptFrom returns the length from which a value stays in an upload of size bytes, instead of being copied. It keeps the whole upload in
+// memory, so it must be nearly all of it.
+func keptFrom(size int) int { return size / 16 * 15 }
 
 // longArgument returns an argument of at least least bytes that a command on data has, and the database of that command. It looks into
 // transactions, but not into scripts, which could use an argument again after they have stored and changed it.

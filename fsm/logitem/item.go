@@ -173,3 +173,16 @@ func Travels(item []byte) bool {
 	first, _ := binary.Uvarint(item)
 	return first&flagTravels != 0
 }
+
+// CutArgument returns the length of the argument in which the first bytes of an item end, or 0 if there is none.
+func CutArgument(beginning []byte) uint64 {
+	r := wire.NewReader(beginning)
+	for _, n := readHeader(&r); n > 0 && r.Len() > 0; n-- {
+		ahead := r
+		if size := ahead.Uvarint(); size > uint64(ahead.Len()) {
+			return size
+		}
+		r.Bytes()
+	}
+	return 0
+}

@@ -40,6 +40,8 @@ type Part struct {
 	Size   int64 // of the whole upload, in bytes
 	Offset int64 // of Data in the upload
 	Data   []byte
+	// Ballast, in the first part, asks to prepare memory for a copy of the upload. It may differ between nodes.
+	Ballast bool
 }
 
 // valid reports whether the part has data, and lies within its upload.
@@ -54,6 +56,7 @@ type upload struct {
 	data     []byte // the parts so far. Only appending changes it, so a View can use it without a copy
 	checksum uint32 // of data
 	views    int    // that use data
+	ballast  *ballast
 }
 
 func (u *upload) received() int64 { return int64(len(u.data)) }
@@ -87,7 +90,7 @@ func (s *Set) Add(p Part, now, limit int64) error {
 		if err := s.admit(p, limit); err != nil {
 			return err
 		}
-		i, s.uploads = len(s.uploads), append(s.uploads, &upload{id: p.ID, size: p.Size})
+		i, s.uploads = len(s.uploads), append(s.uploads, &upload{id: p.ID, size: p.Size, ballast: newBallast(p)})
 	}
 	u := s.uploads[i]
 	switch end := p.Offset + int64(len(p.Data)); {
@@ -97,6 +100,7 @@ func (s *Set) Add(p Part, now, limit int64) error {
 		return ErrMissing
 	case p.Offset == u.received():
 		u.append(p.Data)
+		u.ballast.update(u.received(), u.size)
 	}
 	u.deadline = now + Patience
 	return nil

@@ -17,6 +17,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 const (
@@ -138,7 +140,7 @@ func (r *Reader) argument() ([]byte, error) {
 	for left := size + len("\r\n"); left > 0; {
 		have := len(r.data)
 		step := min(left, max(chunk, have-begin))
-		r.data = slices.Grow(r.data, step)[:have+step]
+		r.data = bigcopy.Grow(r.data, step)[:have+step]
 		n, err := io.ReadFull(r.in, r.data[have:])
 		r.offset += int64(n)
 		if err != nil {

@@ -108,6 +108,7 @@ func (c *Capacity) Check(now time.Time) {
 		}
 	}
 	c.voters.Store(voters)
+	g.Machine.SetSpareMemory(g.node.Memory.LastRoom())
 	switch err, reached := c.Err(), &c.reached; {
 	case err != nil && g.Leads():
 		if reached.IsZero() {

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"slices"
+
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
@@ -20,8 +22,12 @@ type transaction struct {
 	broken bool // a command was refused, so EXEC discards the transaction
 	db     int  // database of the next command, after each SELECT in the queue
 	queue  []queued
-	size   int // approximate size of all arguments, in bytes
+	size   int    // approximate size of all arguments, in bytes
+	room   []byte // empty; its capacity is for the next arguments
 }
+
+// longQueue is the number of commands beyond which other connections do not wait for work on the whole queue.
+const longQueue = 10_000
 
 // queued is a command in a transaction.
 type queued struct {
@@ -66,11 +72,11 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 		return
 	}
 	if !t.broken {
-		if size > core.SmallItem {
+		if size > core.SmallItem || len(t.queue) == cap(t.queue) && len(t.queue) > longQueue {
 			s.turnLock.handOff() // the copy takes long
 		}
 		t.size += size
-		t.queue = append(t.queue, queued{Info: e, db: t.db, args: cloneArgs(args)})
+		t.queue = append(t.queue, queued{Info: e, db: t.db, args: t.cloneArgs(args)})
 		s.status.queued.Store(int32(len(t.queue)))
 		s.status.multiBytes.Add(argBytes(args) + int64(len(args))*8) // and 8 for each argument
 		s.status.command.Store(e)
@@ -98,24 +104,29 @@ func (s *session) queueSizeError(size int) string {
 	return s.node.SizeError(nil, size)
 }
 
-// cloneArgs copies arguments out of the query buffer, which later commands overwrite.
-func cloneArgs(args [][]byte) [][]byte {
+// cloneArgs copies arguments out of the query buffer, which later commands overwrite. The commands of a long transaction share blocks,
+// which saves a tenth of its memory.
+func (t *transaction) cloneArgs(args [][]byte) [][]byte {
 	size := 0
 	for _, a := range args {
 		size += len(a)
 	}
-	room := bigcopy.Reserve(size)
+	if size > cap(t.room) {
+		t.room = bigcopy.Reserve(size * max(1, min(t.size/16, core.SmallItem)/size))
+	}
 	clone := make([][]byte, len(args))
 	for i, a := range args {
-		at := len(room)
-		room = bigcopy.Append(room, a)
-		clone[i] = room[at:len(room):len(room)]
+		b := bigcopy.Append(t.room, a)
+		clone[i], t.room = slices.Clip(b), b[len(b):]
 	}
 	return clone
 }
 
 // dataCall authorizes the commands of a transaction, and returns the call for those on data. args are those of EXEC.
 func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) router.Call {
+	if len(t.queue) > longQueue {
+		s.turnLock.handOff()
+	}
 	for i := range t.queue {
 		s.authorizeQueued(&t.queue[i])
 	}

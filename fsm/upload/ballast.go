@@ -1,0 +1,42 @@
+package upload
+
+const (
+	ballastFrom = 16 << 20 // bytes of the smallest upload with a ballast
+	blockBytes  = 1 << 20
+	pageBytes   = 4 << 10
+)
+
+// A ballast makes the kernel map the memory that an item will need, while its parts arrive.
+//
+// Otherwise page faults take most of the time of a large transaction, and all clients wait meanwhile. The ballast grows to the size of the
+// upload, and is dropped shortly before the last part. The garbage collector frees it, and the item gets its pages. It is not replicated
+// state. For 200 MB of SETs on one node, it shortens the pause from 660 to 250 ms. A nil ballast does nothing.
+type ballast struct {
+	blocks []*[blockBytes]byte
+}
+
+func newBallast(first Part) *ballast {
+	if !first.Ballast || first.Size < ballastFrom {
+		return nil
+	}
+	return new(ballast)
+}
+
+// update is called after each part, with the bytes of the upload so far and in all.
+func (b *ballast) update(received, size int64) {
+	if b == nil {
+		return
+	}
+	wanted := received / 7 * 8
+	if wanted >= size {
+		b.blocks = nil
+		return
+	}
+	for int64(len(b.blocks))*blockBytes < wanted {
+		block := new([blockBytes]byte)
+		for i := 0; i < blockBytes; i += pageBytes {
+			block[i] = 1
+		}
+		b.blocks = append(b.blocks, block)
+	}
+}
