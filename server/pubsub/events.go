@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // Observer returns a function that makes messages of keyspace events, or nil if f selects no events. It passes them to publish while
@@ -31,5 +32,5 @@ func eventChannel(prefix string, db int, name []byte) []byte {
 	channel := append(make([]byte, 0, len(prefix)+len(name)+8), prefix...)
 	channel = strconv.AppendInt(channel, int64(db), 10)
 	channel = append(channel, "__:"...)
-	return append(channel, name...)
+	return bigcopy.Append(channel, name)
 }

@@ -1,5 +1,7 @@
 package replicas
 
+import "github.com/redraftdb/redraft/snapshot/bigcopy"
+
 // blockBytes is the size of a block of the stream. A replica gets at most one block with one write.
 const blockBytes = 32 << 10
 
@@ -81,6 +83,7 @@ func (l *backlog) append(index uint64, data []byte) {
 			l.last = l.last.next
 		}
 		n := min(len(data), blockBytes-len(l.last.data))
+		bigcopy.Yield()
 		l.last.data, data = append(l.last.data, data[:n]...), data[n:]
 	}
 	l.index = index

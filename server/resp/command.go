@@ -5,6 +5,8 @@ import (
 	"strconv"
 
 	"github.com/tidwall/redcon"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // ParseCommand parses the first command of a batch that Conn.Commands returned. It appends the arguments to buf, without copying
@@ -58,7 +60,7 @@ func AppendCommand(dst []byte, args [][]byte) []byte {
 		dst = append(dst, '$')
 		dst = strconv.AppendInt(dst, int64(len(arg)), 10)
 		dst = append(dst, '\r', '\n')
-		dst = append(dst, arg...)
+		dst = bigcopy.Append(dst, arg)
 		dst = append(dst, '\r', '\n')
 	}
 	return dst

@@ -1,7 +1,6 @@
 package tracking
 
 import (
-	"bytes"
 	"log/slog"
 	"maps"
 	"slices"
@@ -255,7 +254,7 @@ func (t *Table) trim() {
 // invalidate tells the clients that have read a key, and forgets it. by is the client that has changed the key, or 0. The mutex
 // is locked.
 func (t *Table) invalidate(key []byte, ids []uint64, by uint64, send func(*Client, *push.Message)) {
-	m := invalidation(bytes.Clone(key))
+	m := invalidation(bigcopy.Clone(key))
 	for _, id := range ids {
 		if c := t.clients[id]; c != nil && !c.Bcast && !(c.NoLoop && id == by) {
 			send(c, m)

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // ReplicasError returns the error with which this node refuses writes if it leads and has too few followers, or an empty string.
@@ -89,7 +90,7 @@ func withRefusals(replies []byte, refused Refusals) []byte {
 			continue
 		}
 		n := resp.ReplyLen(replies)
-		all, replies = append(all, replies[:n]...), replies[n:]
+		all, replies = bigcopy.Append(all, replies[:n]), replies[n:]
 	}
 	return all
 }
