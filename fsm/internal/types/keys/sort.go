@@ -175,7 +175,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 		if o.by != nil {
 			text, found = o.resolvePattern(ctx, o.by, it.element)
 		}
-		it.by, it.found, it.index = text, found, uint32(i)
+		it.by, it.found = text, found
 		size += len(it.by) + len(it.element)
 		if o.alpha || !found {
 			continue
@@ -191,20 +191,42 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 		return false
 	}
 	ctx.SpendSorting(len(items), size)
-	compare := compareNumbers
-	switch {
-	case o.alpha && o.by != nil:
-		compare = compareBy
-	case o.alpha:
-		compare = compareElements
+	if from, to := o.window(len(items)); o.store != nil && ctx.TakesAllSizes() { // refuse before the sort, not after it
+		ctx.Afford(int64(to-from) * (call.WorkVisit + call.WorkFind))
 	}
-	slices.SortFunc(items, func(a, b sortItem) int {
-		if o.desc {
-			return cmp.Or(compare(b, a), cmp.Compare(a.index, b.index))
-		}
-		return cmp.Or(compare(a, b), cmp.Compare(a.index, b.index))
-	})
+	orderElements(items, o)
 	return true
+}
+
+// orderElements puts the elements of items in order. Equal ones keep theirs. It sorts scores with indexes, because the items are large.
+// The other fields of the items are invalid afterwards.
+func orderElements(items []sortItem, o *sortOptions) {
+	type place struct {
+		score float64
+		index int
+	}
+	order, sign, compare := make([]place, len(items)), 1, compareElements
+	if o.desc {
+		sign = -1
+	}
+	if o.alpha && o.by != nil {
+		compare = compareBy
+	}
+	for i := range items {
+		order[i] = place{items[i].score, i}
+	}
+	slices.SortFunc(order, func(a, b place) int {
+		if c := cmp.Compare(a.score, b.score); c != 0 {
+			return sign * c
+		}
+		return cmp.Or(sign*compare(&items[a.index], &items[b.index]), a.index-b.index)
+	})
+	for i, p := range order {
+		items[i].by = items[p.index].element
+	}
+	for i := range items {
+		items[i].element = items[i].by
+	}
 }
 
 // mostSortParts limits the result of a SORT with several GET patterns. Its memory would otherwise be any multiple of that of the data.
@@ -374,7 +396,6 @@ type sortItem struct {
 	score   float64 // for a numeric sort; 0 if BY leads to no key
 	by      []byte  // for an alphabetic sort with BY
 	found   bool    // whether BY leads to a key
-	index   uint32  // before the sort, which keeps the order of equal items
 }
 
 // sortScore parses a number like C's strtod. Nothing may follow the number. An empty string is 0.
@@ -385,24 +406,16 @@ func sortScore(text []byte) (score float64, ok bool) {
 	return number.ParseFloat(bytes.TrimLeft(text, " \t\n\v\f\r"))
 }
 
-// compareNumbers is the order of a numeric sort: by score, then by the elements' bytes.
-func compareNumbers(a, b sortItem) int {
-	if c := cmp.Compare(a.score, b.score); c != 0 {
-		return c
-	}
-	return bytes.Compare(a.element, b.element)
-}
-
 // compareBy is the order of an alphabetic sort with BY. Elements for which BY leads to no key come first.
-func compareBy(a, b sortItem) int {
+func compareBy(a, b *sortItem) int {
 	if a.found && b.found {
 		return bytes.Compare(a.by, b.by)
 	}
 	return cmp.Compare(boolInt(a.found), boolInt(b.found))
 }
 
-// compareElements is the order of an alphabetic sort without BY.
-func compareElements(a, b sortItem) int { return bytes.Compare(a.element, b.element) }
+// compareElements is the order of an alphabetic sort without BY, and of equal scores.
+func compareElements(a, b *sortItem) int { return bytes.Compare(a.element, b.element) }
 
 func boolInt(b bool) int {
 	if b {
