@@ -24,7 +24,8 @@ var (
 )
 
 // TestDeterminism applies the same random entries to two machines. From time to time, one of them is replaced by a
-// machine that is restored from its snapshot. Replies, replication streams, digests and snapshots must be the same.
+// machine that is restored from its snapshot. That one also has views, and frees memory at other times. Replies, replication streams,
+// sizes, digests and snapshots must be the same.
 func TestDeterminism(t *testing.T) {
 	seed := *determinismSeed
 	if seed == 0 {
@@ -34,9 +35,11 @@ func TestDeterminism(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	a, b := newLog(t), newLog(t)
 	work := []string{"20000", "2000"}[rnd.IntN(2)] // small limits, so that many commands are stopped
+	small := []string{"1", "128"}[rnd.IntN(2)]     // elements of a compact encoding
 	for _, l := range []*testLog{a, b} {
 		l.apply(nil, SetLevel(NewestLevel))
-		l.apply(nil, SetParameters(Setting{paramLuaSteps, work}, Setting{paramWork, work}, Setting{paramLuaMemory, "1048576"}))
+		l.apply(nil, SetParameters(Setting{paramLuaSteps, work}, Setting{paramWork, work}, Setting{paramLuaMemory, "1048576"},
+			Setting{paramHashEntries, small}, Setting{paramZSetEntries, small}, Setting{paramIntset, small}, Setting{paramListFill, small}))
 	}
 	streamA, streamB := &streamLog{testLog: a}, &streamLog{testLog: b}
 	streamA.listen()
@@ -48,7 +51,7 @@ func TestDeterminism(t *testing.T) {
 	if testing.Short() {
 		commands /= 5
 	}
-	stopped := 0
+	stopped, release := 0, func() {}
 	for done := 0; done < commands; {
 		runtime.GOMAXPROCS(1 + rnd.IntN(4))
 		var items [][]byte
@@ -57,7 +60,12 @@ func TestDeterminism(t *testing.T) {
 			items = append(items, logitem.Append(nil, rnd.IntN(3), args))
 			done++
 		}
-		items = wrapped.wrap(items)
+		items = wrapped.limit(wrapped.wrap(items))
+		if rnd.IntN(4) == 0 {
+			release()
+			release = b.freeze(rnd.IntN(3))
+			b.m.Tidy(rnd.IntN(10))
+		}
 		a.stamp += int64(rnd.IntN(3000))
 		b.stamp, b.term = a.stamp, a.term
 		gotA, gotB := replies(a, items), replies(b, items)
@@ -69,6 +77,7 @@ func TestDeterminism(t *testing.T) {
 			t.Fatalf("entry %d: one machine sends its replicas\n%s\nthe other\n%s", a.index, streamA.sent(), streamB.sent())
 		}
 		streamA.data, streamB.data = nil, nil
+		compareSizes(t, a, b)
 		if rnd.IntN(100) == 0 {
 			b.restart()
 			streamB.listen()
@@ -142,6 +151,16 @@ func (w *wrapper) wrap(items [][]byte) [][]byte {
 	return out
 }
 
+// limit gives the items limits of growth, some of which are too low. The errors contain the size in the middle of the item.
+func (w *wrapper) limit(items [][]byte) [][]byte {
+	for i, it := range items {
+		if w.l.m.NeedsLimit(it) {
+			items[i] = Limited(it, w.l.dataBytes()+1<<w.rnd.IntN(40), "")
+		}
+	}
+	return items
+}
+
 // script returns an item with a script that runs the command of it. The script is sent with EVAL, or called by its
 // digest.
 func (w *wrapper) script(it []byte) []byte {
@@ -167,9 +186,30 @@ func (w *wrapper) script(it []byte) []byte {
 	return ForScript("default", logitem.Append(nil, h.DB, append(words, args...)))
 }
 
-// compare fails the test unless both machines have the same digest and write the same snapshot.
+// freeze takes a view of a database.
+func (l *testLog) freeze(db int) (release func()) {
+	m, view := l.m, l.m.state.Databases[db].Freeze()
+	return func() { m.releaseDatabase(view) }
+}
+
+// dataBytes returns the size that Apply compares with a limit of growth.
+func (l *testLog) dataBytes() int64 {
+	g := growth{limit: 1}
+	g.measure(l.m.state)
+	return g.size
+}
+
+func compareSizes(t *testing.T, a, b *testLog) {
+	t.Helper()
+	if x, y := a.dataBytes(), b.dataBytes(); x != y {
+		t.Fatalf("entry %d: the data take %d and %d bytes", a.index, x, y)
+	}
+}
+
+// compare fails the test unless both machines have the same size and digest, and write the same snapshot.
 func compare(t *testing.T, a, b *testLog) {
 	t.Helper()
+	compareSizes(t, a, b)
 	if x, y := a.m.DebugDigest(), b.m.DebugDigest(); x != y {
 		t.Fatalf("entry %d: digests differ: %s, %s", a.index, x, y)
 	}

@@ -77,10 +77,20 @@ func levelCommand(ctx *commandContext) {
 		if ctx.state.Level < call.LevelSizes && level >= call.LevelSizes {
 			ctx.setParameters(ctx.state.parameters.withRaisedDefaults())
 		}
-		ctx.state.Level = level
+		ctx.state.raiseLevel(level)
 		ctx.state.sharedChanged()
 	}
 	ctx.Out.Status("OK")
+}
+
+// raiseLevel sets the feature level, unless it is higher already.
+func (st *state) raiseLevel(level uint64) {
+	if st.Level < call.LevelSizes && level >= call.LevelSizes {
+		for _, db := range st.Databases {
+			db.InlineAll()
+		}
+	}
+	st.Level = max(st.Level, level)
 }
 
 // HasLevel reports whether the feature level in force is at least level.

@@ -22,6 +22,7 @@ func prefetchCalls(p *keyspace.Prefetcher, db *keyspace.Database, calls []Call) 
 // prefetchItems is prefetchCalls for items.
 func prefetchItems(p *keyspace.Prefetcher, db *keyspace.Database, items [][]byte) {
 	for _, item := range items {
+		item, _ = unwrapGrowth(item)
 		if key := logitem.FirstKey(item); key != nil {
 			p.Add(db, key)
 		}

@@ -6,6 +6,7 @@ import "math/bits"
 const MaxCell = 16 << 10
 
 // Sizes of cells grow in steps of 16 bytes up to fineCells, and then in eight steps for each doubling.
+// Other sizes need a feature level; see keyspace.Database.DataBytes.
 const (
 	fineCells   = 1 << fineBits
 	fineBits    = 10

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/arena"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/table"
 	"github.com/redraftdb/redraft/fsm/value"
 )
@@ -34,9 +35,10 @@ type Database struct {
 	fields    fieldIndex              // deadlines of fields of hashes
 	lazyFree  lazyFree
 	defrag    defragCursor
-	now       Access   // the access word of keys that are added or replaced
-	forked    []uint32 // numbers of objects, in order; see compactStrings
-	spliced   []byte   // room in which WriteAt builds a short string
+	now       Access    // the access word of keys that are added or replaced
+	forked    []uint32  // numbers of objects, in order; see compactStrings
+	renamed   slots.Set // the slots that InlineAll must visit
+	spliced   []byte    // room in which WriteAt builds a short string
 
 	onAdd func(key []byte) // is called with each key that is added; may be nil
 }
@@ -143,20 +145,6 @@ func (db *Database) SetDeadline(ref Ref, at int64) {
 		return
 	}
 	db.putAt(ref, true, key, ref.Encoding(), object{value: db.takeObject(ref)}, at)
-}
-
-// Rename gives the value at ref another key, which may exist already, and deletes the old one. The deadline and the access
-// word move with the value.
-func (db *Database) Rename(ref Ref, to []byte) {
-	at, used := ref.Deadline(), ref.Access()
-	if ref.has(flagObject) {
-		db.putObject(to, ref.Encoding(), db.takeObject(ref), at)
-	} else {
-		db.put(to, ref.Encoding(), ref.inline(), at)
-	}
-	db.Delete(ref)
-	ref, _ = db.Find(to)
-	ref.SetAccess(used)
 }
 
 // PutCopy makes key's value a copy of the value at ref, which is in the database from: the same or another. It copies the

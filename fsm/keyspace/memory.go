@@ -50,6 +50,9 @@ func (db *Database) MemoryUse() MemoryUse {
 }
 
 // DataBytes returns the memory of the keys, their values and their indexes. Between two commands it is the same on all nodes.
+//
+// Apply refuses writes by this count. So a change of it needs a feature level, even one of the layout of records or the sizes of cells.
+// A leaked cell makes nodes diverge, and so does a form of a value that a snapshot does not keep and that has another size.
 func (db *Database) DataBytes() int64 {
 	u := db.MemoryUse()
 	return u.Data + u.Expires + tableEntrySize*int64(db.keys)

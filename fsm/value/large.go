@@ -6,7 +6,7 @@ type Large interface {
 	// Len returns the number of elements.
 	Len() int
 	// Bytes estimates the memory that the value takes. The result depends on the contents alone, so that all nodes
-	// agree.
+	// agree. Apply depends on it, so another estimate needs a feature level.
 	Bytes() int64
 	// CellBytes returns how many of these bytes lie in cells that the value owns.
 	CellBytes() int64

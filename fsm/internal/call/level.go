@@ -43,6 +43,7 @@ const (
 	//   - Large keys move in pieces, and their changes as effects (fsm/internal/move).
 	//   - A range by name in a sorted set with unequal scores does not depend on the shape of its tree.
 	//   - The leader may limit how large an item makes the data (fsm/capacity.go), and say why it is out of memory.
+	//   - A renamed key has the size that it has after a restart (keyspace.Database.Inline).
 	LevelSizes = 8
 )
 

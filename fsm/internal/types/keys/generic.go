@@ -159,6 +159,9 @@ func rename(ctx *call.Context, replace bool) bool {
 		return true
 	}
 	ctx.DB.Rename(ref, to)
+	if ctx.TakesAllSizes() {
+		ctx.DB.Inline(to)
+	}
 	ctx.Touched(from)
 	ctx.TouchedIn(ctx.DBNumber, to)
 	ctx.Event(call.EventGeneric, "rename_from", from)

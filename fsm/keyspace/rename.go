@@ -1,0 +1,53 @@
+package keyspace
+
+import "github.com/redraftdb/redraft/fsm/slots"
+
+// Rename gives the value at ref another key, which may exist already, and deletes the old one. The deadline and the access
+// word move with the value. An object stays one; see Inline.
+func (db *Database) Rename(ref Ref, to []byte) {
+	at, used := ref.Deadline(), ref.Access()
+	if ref.has(flagObject) {
+		db.putObject(to, ref.Encoding(), db.takeObject(ref), at)
+	} else {
+		db.put(to, ref.Encoding(), ref.inline(), at)
+	}
+	db.Delete(ref)
+	ref, _ = db.Find(to)
+	ref.SetAccess(used)
+	if db.needsNoObject(ref) {
+		db.renamed.Add(int(ref.slot))
+	}
+}
+
+// needsNoObject reports whether a value is an object although it fits into its record. Only Rename to a shorter key causes that.
+func (db *Database) needsNoObject(ref Ref) bool {
+	v := db.objects.load(ref.record)
+	return ref.has(flagObject) && v.large == nil && fits(db.Key(ref), len(v.bytes))
+}
+
+// Inline moves the value of a renamed key into its record, if it fits. Loading a snapshot does the same, so Size may differ between nodes
+// until Inline is called.
+func (db *Database) Inline(key []byte) {
+	if ref, found := db.Find(key); found && db.needsNoObject(ref) {
+		used := ref.Access()
+		db.put(key, ref.Encoding(), db.objects.load(ref.record).bytes, ref.Deadline())
+		ref, _ = db.Find(key)
+		ref.SetAccess(used)
+	}
+}
+
+// InlineAll calls Inline for all keys that need it.
+func (db *Database) InlineAll() {
+	var keys []string
+	for slot := range db.renamed.Slots() {
+		db.scanStored(slot, 0, db.keys, func(ref Ref) {
+			if db.needsNoObject(ref) {
+				keys = append(keys, string(db.Key(ref)))
+			}
+		})
+	}
+	for _, key := range keys {
+		db.Inline([]byte(key))
+	}
+	db.renamed = slots.Set{}
+}
