@@ -17,12 +17,15 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 		t.callGo(L, base)
 		return
 	}
-	for {
+	for inst := uint32(0); ; {
 		f := in.CurrentFrame
+		if f.PC == 0 && inst>>26 != uint32(lua.OP_JMP) {
+			t.countArgTable(f)
+		}
 		if e.steps > e.checkpoint && t.depth() <= maxCalls && cap(in.Registry.Array) <= t.countedRegisters && !t.singleStep {
 			e.steps -= in.RunSimple(e.steps-e.checkpoint, &t.numbers)
 		}
-		inst := f.Function.Proto.Code[f.PC]
+		inst = f.Function.Proto.Code[f.PC]
 		f.PC++
 		t.count(f, inst)
 		if !t.execute(f, inst) && vm.Execute(L, inst, base) {

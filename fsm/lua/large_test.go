@@ -158,3 +158,19 @@ func TestLibraryRunsOnce(t *testing.T) {
 	}
 	allocations("local t = {('123'):gmatch('.')} redis.register_function('f1', function() return tonumber(t[1]()) end)")
 }
+
+// TestArgTableCounts: the table that a function gets for its variable arguments counts as memory.
+func TestArgTableCounts(t *testing.T) {
+	t.Parallel()
+	e, limits := NewEngine(), levelEight()
+	limits.Memory = 4 << 20
+	l, problem := load(e, `#!lua name=l
+		local function pack(...) return arg end
+		redis.register_function('f', function() local t = {} for i = 1, 200 do t[i] = pack(unpack({}, 1, 5000)) end end)`)
+	if problem != "" {
+		t.Fatal(problem)
+	}
+	if got := observe(e, limits, func(c Call, out reply.Sink) { e.CallFunction(l, "f", c, out) }); !strings.Contains(got, "lua-max-memory") {
+		t.Errorf("16 MB of arguments: got %s", got)
+	}
+}

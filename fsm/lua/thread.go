@@ -158,6 +158,13 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	}
 }
 
+// countArgTable is called when a call begins. If the function takes ... and does not use it, gopher-lua has just made its table arg.
+func (t *thread) countArgTable(f *vm.Frame) {
+	if e := t.engine; f.Function.Proto.IsVarArg&lua.VarArgNeedsArg != 0 && e.limits.Large {
+		e.countMemory(t.L, e.newTableBytes(0, 1)+f.NArgs*valueSize)
+	}
+}
+
 // registryGrown counts the memory of the registry after it was enlarged.
 func (t *thread) registryGrown(size int) {
 	more := size - t.countedRegisters
