@@ -26,7 +26,8 @@ type spreadWriter struct {
 }
 
 func (w *directoryWriter) writeSpread(store string) {
-	args := harness.AvoidElections("--log-store", store, "--dbfilename", "", "--enable-debug-command", "yes")
+	args := harness.AvoidElections("--log-store", store, "--dbfilename", "", "--enable-debug-command", "yes",
+		"--max-log-bytes", "64mb") // no snapshot may shorten the logs
 	w.node = w.t.NewNode("node1", args...)
 	w.node.Bin = w.bin
 	w.node.Start().Ready()
@@ -42,6 +43,9 @@ func (w *directoryWriter) writeSpread(store string) {
 	}
 	w.do("ACL", "SETUSER", "bob", "on", "nopass", "%R~b*", "+get")
 	s.moves(other)
+	if w.level >= 8 {
+		s.piecesAndEffects(other)
+	}
 	s.cluster.Drain(other)
 	s.passOn(other)
 	s.cluster.Remove(other)
@@ -60,7 +64,11 @@ func (w *directoryWriter) writeSpread(store string) {
 // finish kills the node, and archives its directory. It leaves out SCAN, whose reply depends on where the slots are.
 func (s spreadWriter) finish(content string) {
 	questions := slices.DeleteFunc(s.questions(), func(q question) bool { return q.Command[0] == "SCAN" })
-	for _, words := range [][]string{{"DBSIZE"}, {"STRLEN", ballastTag + "0"}} {
+	more := [][]string{{"DBSIZE"}, {"STRLEN", ballastTag + "0"}}
+	if s.level >= 8 {
+		more = append(more, questionsOnPieces()...)
+	}
+	for _, words := range more {
 		questions = append(questions, question{words, harness.AsText(s.node.Must(words...))})
 	}
 	s.node.Kill()

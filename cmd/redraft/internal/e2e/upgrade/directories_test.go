@@ -36,9 +36,14 @@ var (
 	loggedSinceLevel3 = []string{"redraft-away", "redraft-return"}
 	loggedSinceLevel4 = []string{"redraft-part", "redraft-run-parts", "redraft-start-replication", "redraft-ping-replicas", "redraft-follow",
 		"redraft-unfollow", "redraft-cut-over", "redraft-source-load", "redraft-source-apply", "redraft-source-stream", "redraft-source-stop"}
-	loggedIfSpread = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
+	loggedSinceLevel8 = []string{"redraft-limited", "\x05grows", "\x06writes", "\x05other"} // and the classes of parts
+	loggedIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-pass-on", "redraft-move-leave", "redraft-move-freeze",
 		"redraft-move-abort", "redraft-move-give", "redraft-move-drop", "redraft-move-arrive", "redraft-move-take",
 		"redraft-move-cancel", "redraft-move-keys", "redraft-move-fence", "redraft-deleted"}
+	// Since level 8. A record begins with its kind, and the length and the name of its key.
+	recordsIfSpread = []string{"redraft-move-records", "\x03\x0f{pieces}effects", "\x04\x0e{pieces}string", "\x05\x0c{pieces}list",
+		"\x06\x0b{pieces}set", "\x07\x12{pieces}sorted set", "\x08\x0c{pieces}hash", "\x09\x11{pieces}deadlines",
+		"\x0a\x0e{pieces}stream", "\x0b\x0e{pieces}stream", "\x0c\x0e{pieces}stream"}
 
 	snapshotNames = []string{"redraft-format", "redraft-index", "redraft-term", "redraft-clock", "redraft-seed", "redraft-expired",
 		"redraft-evicted", "redraft-digest", "redraft-parameter-maxmemory", "redraft-user-default", "redraft-node-",
@@ -47,12 +52,14 @@ var (
 	snapshotSinceLevel4 = []string{"redraft-replication", "redraft-source"}
 	snapshotSinceLevel5 = []string{"redraft-shared"}
 	snapshotSinceLevel6 = []string{"redraft-parameter-migration-one-shard"}
+	snapshotSinceLevel8 = []string{"redraft-upload", "redraft-part", "Lreturn 'loaded'", "Ereturn 'read'"}
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
 // or by its level if the directories were added in the commit that made the level final.
-var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7}
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7,
+	"level8": 8}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -85,6 +92,11 @@ func openOldDirectory(t *harness.T, name, archive string) {
 	p := t.NewNode("node1")
 	questions, files := unpack(t, archive, p.Dir())
 	checkNames(t, files, version, content)
+	for i, q := range questions {
+		if versionLevels[version] < 8 && slices.Contains(q.Command, "lua-max-steps") { // its earlier default rises with the feature level
+			questions[i].Answer = strings.Replace(q.Answer, "100000000", "500000000", 1)
+		}
+	}
 	p.Start().Ready()
 	compareAnswers(t, p, questions)
 	p.Must("SET", "number", "42") // writes the value that the key already has
@@ -108,8 +120,7 @@ func compareAnswers(t *harness.T, p *harness.Node, questions []question) {
 		return err
 	})
 	for _, q := range questions {
-		if slices.Contains(q.Command, "lua-max-steps") { // its earlier default rises with the feature level
-			q.Answer = strings.Replace(q.Answer, "100000000", "500000000", 1)
+		if slices.Contains(q.Command, "lua-max-steps") {
 			redistest.Eventually(t, "lua-max-steps to rise", func() bool { return harness.AsText(p.Must(q.Command...)) == q.Answer })
 		}
 		got, err := p.Ask(q.Command...)
@@ -131,12 +142,13 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 			files = append(files, b...)
 		}
 	}
-	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4}
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8}
 	switch content {
 	case "snapshot":
-		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6}
+		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,
+			8: snapshotSinceLevel8}
 	case "spread-log":
-		byLevel = [][]string{5: loggedIfSpread}
+		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread}
 	case "spread-snapshot":
 		byLevel = [][]string{5: snapshotIfSpread}
 	}

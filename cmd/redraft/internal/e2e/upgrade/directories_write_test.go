@@ -90,12 +90,18 @@ func (w *directoryWriter) write(store string) {
 	if w.level >= 7 {
 		w.pipelines()
 	}
+	if w.level >= 8 {
+		w.classesOfParts()
+	}
 	w.otherNode()
 	w.c.Close()
 	if w.level >= 1 {
 		w.skip()
 	}
 	questions := w.questions()
+	if w.level >= 8 {
+		w.beginUpload()
+	}
 	w.node.Kill()
 	w.archive("log", questions)
 
@@ -375,6 +381,10 @@ func (w *directoryWriter) questions() (list []question) {
 	}
 	if w.level >= 7 {
 		ask("GET", "pipelined")
+	}
+	if w.level >= 8 {
+		ask("STRLEN", "in parts")
+		ask("EXISTS", "unfinished")
 	}
 	ask("PFCOUNT", "hyperloglog")
 	ask("GEOPOS", "places", "Palermo")
