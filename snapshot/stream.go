@@ -50,7 +50,8 @@ type StreamTotals struct {
 //
 // Slices are valid during the call. If a method returns an error, reading stops.
 type StreamParts interface {
-	// Node is called with a node: its id, and a listpack of entries, which Reader.Stream has checked.
+	// Node is called with a node: its id, and a listpack of entries, which Reader.Stream has checked. It may keep a listpack of more
+	// than 1 MiB.
 	Node(id StreamID, pack []byte) error
 	// Totals is called once, after the nodes.
 	Totals(t StreamTotals) error

@@ -74,7 +74,11 @@ type builder struct {
 }
 
 func (b *builder) Node(id ID, pack []byte) error {
-	n := &node{id: id, pack: bigcopy.Clone(pack), elements: uint32(listpack.Listpack(pack).Count()), born: b.m.Epoch}
+	const readerReuses = 1 << 20 // see snapshot.StreamParts
+	if len(pack) <= readerReuses {
+		pack = bigcopy.Clone(pack)
+	}
+	n := &node{id: id, pack: pack, elements: uint32(listpack.Listpack(pack).Count()), born: b.m.Epoch}
 	b.s.nodes.Load(n)
 	b.s.packedBytes += int64(len(pack))
 	return nil
