@@ -194,11 +194,11 @@ func (a *attempt) copyKeys(ctx context.Context) error {
 	}
 }
 
-// fitsIntoFreeze reports whether the attempt has only one slot, and can send so many bytes in half of MaxFreeze at its speed so far.
+// fitsIntoFreeze reports whether the attempt has only one slot, and can send so many bytes within MaxFreeze at its speed so far.
 // That is the only way to move a large key that is replaced all the time. It needs pieces, or the rest of the group would wait too.
 func (a *attempt) fitsIntoFreeze(bytes int64) bool {
 	seconds := a.sendTime.Seconds() * float64(bytes) / float64(a.sentBytes)
-	return a.Slots.Len() == 1 && a.sender.SendsEffects() && seconds < a.c.MaxFreeze.Seconds()/2
+	return a.Slots.Len() == 1 && a.sender.SendsEffects() && seconds < a.c.MaxFreeze.Seconds()
 }
 
 // copyRound sends the keys that are pending when it begins. The first round begins with Arrive.
