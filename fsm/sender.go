@@ -97,10 +97,20 @@ func (s *Sender) fill(p *move.Page) (spent []*keyspace.View, err error) {
 	if s.ended() {
 		return nil, ErrAttemptEnded
 	}
+	s.machine.freezing.Lock()
+	defer s.machine.freezing.Unlock()
 	if db := s.state.Databases[0]; s.addUnsent(db, p) {
-		locked(&s.machine.freezing, func() { s.queue.Fill(db, p) })
+		s.queue.Fill(db, p)
 	}
 	return s.queue.SpentViews(), nil
+}
+
+// backlogOfSenders returns the memory of all effects that wait, in bytes. The caller holds the read lock.
+func (m *Machine) backlogOfSenders() (bytes int64) {
+	for _, s := range m.senders {
+		locked(&m.freezing, func() { bytes += s.queue.Backlog() }) // fill changes it under the read lock
+	}
+	return bytes
 }
 
 // release releases views. The caller does not hold the lock.

@@ -47,9 +47,7 @@ func (m *Machine) Stats() Stats {
 	if v := m.frozen; v != nil {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}
-	for _, sender := range m.senders {
-		s.Memory.Pending += sender.queue.Backlog() // not part of Used: evicting other keys would not free it
-	}
+	s.Memory.Pending += m.backlogOfSenders() // not part of Used: evicting other keys would not free it
 	s.Databases = st.databaseStats()
 	for _, db := range st.Databases {
 		a := db.Memory().Arena.Stats()

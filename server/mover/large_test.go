@@ -69,7 +69,7 @@ func TestKeyThatIsAlwaysReplacedMovesWhileFrozen(t *testing.T) {
 	w.want(fmt.Sprint(":", mostFrozenBytes+1000), "STRLEN", "busy0")
 }
 
-func TestKeyThatIsAlwaysReplacedAndTooSlowCancelsTheMoveOfItsSlot(t *testing.T) {
+func TestKeyThatIsAlwaysReplacedCancelsTheMoveOfItsSlot(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.raiseLevel(1)

@@ -168,6 +168,6 @@ func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) b
 		e.items = append(e.items, logitem.Append(make([]byte, 0, logitem.Size(args)), 0, args))
 	}
 	t.effects, t.cost = append(t.effects, e), t.cost+e.cost()
-	q.backlog.Add(e.memory())
+	q.backlog += e.memory()
 	return true
 }

@@ -1,10 +1,6 @@
 package move
 
-import (
-	"sync/atomic"
-
-	"github.com/redraftdb/redraft/fsm/keyspace"
-)
+import "github.com/redraftdb/redraft/fsm/keyspace"
 
 // MaxBacklog is the most memory, in bytes, that the effects in a Queue take.
 const MaxBacklog = 256 << 20
@@ -18,7 +14,7 @@ type Queue struct {
 	order   []*task
 	byKey   map[string]*task // the tasks in order
 	current *task            // has left order, and is partly sent; nil for none
-	backlog atomic.Int64     // bytes of all effects
+	backlog int64            // bytes of all effects
 	spent   []*keyspace.View // that wait to be released
 
 	rounds  int  // that are complete
@@ -70,8 +66,7 @@ func (q *Queue) pop() *task {
 // dropEffects removes the first n effects of a task.
 func (q *Queue) dropEffects(t *task, n int) {
 	for _, e := range t.effects[:n] {
-		t.cost -= e.cost()
-		q.backlog.Add(-e.memory())
+		t.cost, q.backlog = t.cost-e.cost(), q.backlog-e.memory()
 	}
 	clear(t.effects[:n])
 	if t.effects = t.effects[n:]; len(t.effects) == 0 {
@@ -181,8 +176,8 @@ func (q *Queue) continueCurrent(p *Page) (more bool) {
 	return n > 0
 }
 
-// Backlog returns the memory of the effects that wait, in bytes. Any goroutine may call it.
-func (q *Queue) Backlog() int64 { return q.backlog.Load() }
+// Backlog returns the memory of the effects that wait, in bytes.
+func (q *Queue) Backlog() int64 { return q.backlog }
 
 // Rounds returns how many rounds Fill has completed.
 func (q *Queue) Rounds() int { return q.rounds }
@@ -214,8 +209,7 @@ func (q *Queue) Clear() {
 	if q.current != nil {
 		q.endCurrent()
 	}
-	q.order, q.byKey, q.left = nil, map[string]*task{}, 0
-	q.backlog.Store(0)
+	q.order, q.byKey, q.backlog, q.left = nil, map[string]*task{}, 0, 0
 }
 
 // SpentViews returns the views that the queue has stopped using since the last call. The caller must release them.
