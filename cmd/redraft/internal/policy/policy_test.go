@@ -300,7 +300,7 @@ func testImports() map[string][]string {
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	for topic := range strings.FieldsSeq("clients cluster interop membership monitoring operations program routing spread upgrade") {
+	for topic := range strings.FieldsSeq("clients cluster interop limits membership monitoring operations program routing spread upgrade") {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}
 	return all

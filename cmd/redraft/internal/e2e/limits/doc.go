@@ -1,0 +1,6 @@
+// Package limits tries each row of docs/limits.md just within its limit and just beyond it, with caps on the nodes' memory and time.
+//
+// A limit that has a parameter is lowered, unless the test runs as in `make test-timed`. The real sizes need 15 GB of memory:
+//
+//	REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 go test -v -timeout 30m ./cmd/redraft/internal/e2e/limits
+package limits
