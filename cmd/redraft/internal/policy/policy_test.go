@@ -68,7 +68,7 @@ func allowedImports() map[string][]string {
 	all := map[string][]string{
 		"fsm/internal/call": {"fsm/blocked", "fsm/command", "fsm/eviction", "fsm/glob", "fsm/keyspace", "fsm/logitem", "fsm/random", "fsm/replication",
 			"fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
-		"fsm/internal/move":          family("fsm/blocked", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot", "snapshot/bigcopy"),
+		"fsm/internal/move":          family("fsm/blocked", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot"),
 		"fsm/internal/testsize":      nil,
 		"fsm/internal/types/hash":    family("snapshot"),
 		"fsm/internal/types/keys":    family("snapshot"),
@@ -89,27 +89,27 @@ func allowedImports() map[string][]string {
 		"fsm/geo":              {"fsm/elementary"},
 		"fsm/hll":              nil,
 		"fsm/glob":             nil,
-		"fsm/wire":             {"snapshot/bigcopy"},
-		"fsm/logitem":          {"fsm/wire", "snapshot/bigcopy"},
+		"fsm/wire":             nil,
+		"fsm/logitem":          {"fsm/wire"},
 		"fsm/blocked":          {"fsm/logitem", "fsm/wire"},
-		"fsm/upload":           {"fsm/wire", "snapshot/bigcopy"},
+		"fsm/upload":           {"fsm/wire"},
 		"fsm/watch":            {"fsm/wire"},
 		"fsm/acl":              {"fsm/command", "fsm/glob", "fsm/wire"},
 		"fsm/parameter":        nil,
 		"fsm/transcript":       nil,
 		"fsm/redistest":        nil,
 		"fsm/table":            {"fsm/arena"},
-		"snapshot":             {"snapshot/bigcopy"},
+		"snapshot":             nil,
 		"snapshot/bigcopy":     nil,
 		"snapshot/aof":         nil,
 		"snapshot/meter":       nil,
-		"fsm/value":            {"fsm/table", "fsm/arena", "fsm/value/listpack", "fsm/value/number", "snapshot", "snapshot/bigcopy"},
+		"fsm/value":            {"fsm/table", "fsm/arena", "fsm/value/listpack", "fsm/value/number", "snapshot"},
 		"fsm/value/number":     nil,
 		"fsm/value/listpack":   {"fsm/value/number"},
 		"fsm/value/stream":     {"fsm/value", "fsm/value/listpack", "fsm/value/number", "snapshot"},
-		"fsm/keyspace":         {"fsm/value", "fsm/value/*", "fsm/table", "fsm/arena", "fsm/command", "fsm/slots", "snapshot", "snapshot/bigcopy"},
+		"fsm/keyspace":         {"fsm/value", "fsm/value/*", "fsm/table", "fsm/arena", "fsm/command", "fsm/slots", "snapshot"},
 		"fsm/eviction":         {"fsm/keyspace", "fsm/random"},
-		"fsm/replication":      {"snapshot/bigcopy"},
+		"fsm/replication":      nil,
 		"fsm/random":           nil,
 		"fsm":                  {"fsm/*", "snapshot"},
 		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
@@ -142,11 +142,11 @@ func allowedImports() map[string][]string {
 // scriptImports is allowedImports for the packages of scripts.
 func scriptImports() map[string][]string {
 	return map[string][]string{
-		"fsm/lua":                {"fsm/lua/*", "fsm/reply", "fsm/elementary", "snapshot/bigcopy"},
+		"fsm/lua":                {"fsm/lua/*", "fsm/reply", "fsm/elementary"},
 		"fsm/lua/clib":           nil,
 		"fsm/scripts":            {"fsm/lua"},
 		"fsm/lua/internal/chunk": nil,
-		"fsm/lua/internal/vm":    {"snapshot/bigcopy"},
+		"fsm/lua/internal/vm":    nil,
 	}
 }
 
@@ -169,21 +169,21 @@ func serverImports() map[string][]string {
 		"server/rediscluster":       {"fsm/reply", "server/topology"},
 		"server/commandinfo":        {"fsm/command", "fsm/command/usage", "fsm/reply"},
 		"server/sentinel":           {"fsm/command", "fsm/glob", "fsm/reply", "server/commandinfo", "server/resp", "server/topology"},
-		"server/push":               {"server/resp", "snapshot/bigcopy"},
+		"server/push":               {"server/resp"},
 		"server/pubsub":             {"fsm", "fsm/glob", "server/config", "server/push", "server/resp"},
 		"server/pubsub/peers":       {"fsm", "fsm/glob", "fsm/wire", "server/pubsub", "server/push"},
 		"server/tracking":           {"fsm", "fsm/command", "fsm/logitem", "server/push", "server/resp"},
-		"server/resp":               {"fsm/command", "fsm/reply", "server/socket", "snapshot/bigcopy", "server/internal/pump", "server/internal/bigbuf"},
+		"server/resp":               {"fsm/command", "fsm/reply", "server/socket", "server/internal/pump", "server/internal/bigbuf"},
 		"server/consistency":        nil,
 		"server/config":             {"fsm", "fsm/acl", "fsm/command", "fsm/glob", "fsm/parameter", "server/consistency", "server/identity"},
 		"server/deadline":           nil,
-		"server/relay":              {"fsm/wire", "server/consistency", "server/resp", "snapshot/bigcopy"},
+		"server/relay":              {"fsm/wire", "server/consistency", "server/resp"},
 		"server/forward":            {"fsm/wire"},
 		"server/listen":             {"server/config"},
 		"server/maxmemory":          {"fsm", "fsm/clustermap", "fsm/eviction"},
 		"server/replicas":           {"snapshot/meter"},
 		"server/mover":              {"fsm", "fsm/clustermap", "fsm/command", "fsm/ownership", "fsm/slots", "snapshot/meter"},
-		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot", "snapshot/bigcopy", "snapshot/meter", "server/internal/dial"},
+		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot", "snapshot/meter", "server/internal/dial"},
 		"server/running":            {"server/stats"},
 		"server":                    {"fsm", "fsm/acl", "fsm/command", "fsm/parameter", "fsm/reply", "fsm/slots", "server/*", "snapshot/meter"},
 	}
@@ -193,8 +193,8 @@ func serverImports() map[string][]string {
 func serverLayerImports() map[string][]string {
 	return map[string][]string{
 		"server/internal/errs":     {"fsm", "fsm/acl", "fsm/command", "server/commandinfo", "server/forward", "server/running"},
-		"server/internal/bigbuf":   {"snapshot/bigcopy"},
-		"server/internal/output":   {"fsm", "server/resp", "server/internal/bigbuf", "snapshot/bigcopy"},
+		"server/internal/bigbuf":   nil,
+		"server/internal/output":   {"fsm", "server/resp", "server/internal/bigbuf"},
 		"server/internal/commands": {"fsm", "fsm/command", "server/stats"},
 		"server/internal/core": {"server/internal/procmem", "cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
 			"fsm/logitem", "server/config", "server/consistency", "server/controller", "server/internal/commands", "server/internal/errs",
@@ -219,7 +219,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/health": {"cluster/panics", "cluster/waitlock", "fsm/clustermap", "server/internal/core",
 			"server/internal/groups", "server/internal/leaders"},
 		"server/internal/clientconn": {"server/internal/pump", "server/resp"},
-		"server/internal/session": {"snapshot/bigcopy", "cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
+		"server/internal/session": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
 			"fsm/logitem", "fsm/reply", "server/commandinfo", "server/config", "server/consistency", "server/eventloop",
 			"server/internal/bigbuf", "server/internal/clientconn", "server/internal/commands", "server/internal/core", "server/internal/errs",
 			"server/internal/groups", "server/internal/leaders", "server/internal/output", "server/internal/router", "server/pubsub",
@@ -338,6 +338,7 @@ func TestImports(t *testing.T) {
 		if !known {
 			t.Errorf("package %s is missing in allowedImports; add it there and to docs/internals/architecture.md", p.name())
 		}
+		may = append(may, "snapshot/bigcopy") // it stands for append and copy, and imports nothing
 		if !strings.HasPrefix(p.name(), "fsm") && !strings.HasPrefix(p.name(), "snapshot") {
 			may = append(may, "cluster/panics", "cluster/waitlock") // for all goroutines of a node
 		}
