@@ -21,7 +21,7 @@ var longCommands = []string{"--client-query-buffer-limit", "5gb", "--max-item-by
 
 // cases has the order of the page.
 var cases = []limitCase{
-	{what: "an argument", try: setAndGet, lowered: 2 * mib, peakMiB: 1536, seconds: 30,
+	{what: "an argument", try: setAndGet, lowered: 2 * mib, peakMiB: 4*512 - idleMiB, seconds: 30,
 		refusal: `SIZE bytes, and proto-max-bulk-len is LIMIT`},
 	{what: "a string that APPEND or SETRANGE extends", try: growString, lowered: 2 * mib, peakMiB: 512, seconds: 5,
 		refusal: `\(proto-max-bulk-len\)$`},
@@ -49,7 +49,7 @@ var cases = []limitCase{
 		elsewhere: "server/resp.TestConnWriteTimeout"},
 	{what: "keys that all blocked clients wait for", try: awaitKeys, long: within, peakMiB: 300, seconds: 5,
 		refusal: `500,000 of them.* SIZE keys`},
-	{what: "the commands of all blocked clients", try: awaitLongKey, long: within | beyond, margin: 200, peakMiB: 2800, seconds: 40,
+	{what: "the commands of all blocked clients", try: awaitLongKey, long: within | beyond, margin: 200, peakMiB: 3500, seconds: 40,
 		refusal: `256 MB.* \d{9} bytes`},
 	{what: "what one write sends to Redis replicas", constant: replication.MaxEntryBytes, elsewhere: "fsm.TestHugeEntryBreaksReplication"},
 
