@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 func functionCommands() []*command.Spec {
@@ -100,7 +101,7 @@ func (ctx *commandContext) loadOptions() (replace bool, source []byte, problem s
 	last := len(ctx.Args) - 1
 	for _, word := range ctx.Args[2:last] {
 		if !command.IsWord(word, "REPLACE") {
-			return false, nil, "ERR Unknown option given: " + call.Quoted(word)
+			return false, nil, bigcopy.Concat("ERR Unknown option given: ", call.Quoted(word))
 		}
 		replace = true
 	}
@@ -339,7 +340,7 @@ func (o *listOptions) read(args [][]byte) (problem string) {
 			}
 			o.named, o.pattern = true, args[i]
 		default:
-			return "ERR Unknown argument " + call.Quoted(args[i])
+			return bigcopy.Concat("ERR Unknown argument ", call.Quoted(args[i]))
 		}
 	}
 	return ""

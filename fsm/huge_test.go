@@ -30,6 +30,7 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 		"list":   "RPUSH k a HUGE, LMOVE k k2 RIGHT LEFT, SORT k2 ALPHA GET w* STORE k, LSET k 0 HUGE, RPOP k2",
 		"set":    "SADD k HUGE, SUNIONSTORE k2 k k, SUNION k k2, SPOP k, SMOVE k2 k HUGE",
 		"zset":   "ZADD k 1 HUGE, ZUNIONSTORE k2 1 k, ZRANGESTORE k2 k 0 -1, ZPOPMIN k",
+		"errors": "EXPIRE k 1 HUGE, XPENDING HUGE g, SCAN HUGE, XTRIM k MAXLEN HUGE, ZADD k HUGE m, FUNCTION LIST HUGE",
 		"stream": "XADD k * f HUGE, XADD k * f 1, COPY k k2, DEL k2, XGROUP CREATE k HUGE 0",
 	} {
 		t.Run(name, func(t *testing.T) {

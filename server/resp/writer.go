@@ -61,7 +61,7 @@ func (w *Writer) Error(text string) { w.Buf = AppendError(w.Buf, text) }
 func AppendError(dst []byte, text string) []byte {
 	dst = append(dst, '-')
 	at := len(dst)
-	dst = append(dst, text...)
+	dst = bigcopy.Append(dst, text)
 	for i, c := range dst[at:] {
 		if c == '\r' || c == '\n' {
 			dst[at+i] = ' '

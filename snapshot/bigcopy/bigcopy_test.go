@@ -36,6 +36,9 @@ func TestLikeBuiltins(t *testing.T) {
 		if c := Clone(b); !bytes.Equal(c, b) || &c[0] == &b[0] || String(b) != string(b) {
 			t.Errorf("Clone or String of %d bytes is no copy", size)
 		}
+		if Concat("a", string(b), "z") != "a"+string(b)+"z" {
+			t.Errorf("Concat of %d bytes differs", size)
+		}
 		for _, from := range []int{1, size - 5} {
 			for _, v := range [][]byte{nil, []byte("abcd"), b} {
 				if !bytes.Equal(Replace(Clone(b), from, from+2, v), slices.Concat(b[:from], v, b[from+2:])) {

@@ -31,3 +31,12 @@ func String(b []byte) string {
 func longString(b []byte) string {
 	return unsafe.String(unsafe.SliceData(appendPieces(Reserve(len(b)), b)), len(b))
 }
+
+// Concat joins strings as the operator + does.
+func Concat(parts ...string) string {
+	var b []byte
+	for _, p := range parts {
+		b = Append(b, p)
+	}
+	return unsafe.String(unsafe.SliceData(b), len(b))
+}

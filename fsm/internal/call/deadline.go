@@ -3,6 +3,7 @@ package call
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // HasExpired reports whether a key has expired. Commands treat it as absent.
@@ -52,7 +53,7 @@ func (o *ExpireOptions) Parse(args [][]byte) (problem string) {
 		case command.IsWord(a, "LT"):
 			o.lt = true
 		default:
-			return "ERR Unsupported option " + string(a)
+			return bigcopy.Concat("ERR Unsupported option ", bigcopy.String(a))
 		}
 	}
 	if o.nx && (o.xx || o.gt || o.lt) {

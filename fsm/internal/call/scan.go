@@ -1,6 +1,7 @@
 package call
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 
@@ -53,11 +54,19 @@ func Matches(ctx *Context, pattern, name []byte) bool {
 
 // ParseCursor parses the cursor of a scan, or answers with an error.
 func ParseCursor(ctx *Context, arg []byte) (uint64, bool) {
-	n, err := strconv.ParseUint(string(arg), 10, 64)
-	if err != nil {
+	n, ok := Cursor(arg)
+	if !ok {
 		ctx.Out.Error(errCursor)
 	}
-	return n, err == nil
+	return n, ok
+}
+
+// Cursor parses the cursor of a scan. It does not copy a long argument.
+func Cursor(arg []byte) (uint64, bool) {
+	const digits = 20 // of the largest cursor
+	zeros := max(0, len(arg)-digits)
+	n, err := strconv.ParseUint(string(arg[zeros:]), 10, 64)
+	return n, err == nil && len(bytes.TrimLeft(arg[:zeros], "0")) == 0
 }
 
 // Scanner scans a value from a cursor on, over about count positions. It calls show with the parts of the answer for each

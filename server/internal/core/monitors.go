@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // A Monitor is a client that has sent MONITOR. It must be comparable. Its methods must not wait: a machine's lock may be held.
@@ -70,7 +71,7 @@ func appendMonitorLine(dst []byte, at time.Time, db int, source string, args [][
 	for _, a := range args {
 		size += 1 + command.QuotedLength(a)
 	}
-	dst = slices.Grow(dst, size)
+	dst = bigcopy.Grow(dst, size)
 	for _, a := range args {
 		dst = append(dst, ' ')
 		dst = command.AppendQuoted(dst, a)

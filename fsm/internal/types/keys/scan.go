@@ -33,8 +33,8 @@ func scanCommands() []*command.Spec {
 
 // cursorSlot returns the slot that the cursor of a SCAN points into, or command.NoSlot.
 func cursorSlot(args [][]byte) int {
-	cursor, err := strconv.ParseUint(string(args[1]), 10, 64)
-	if err != nil || cursor>>32 >= command.Slots {
+	cursor, ok := call.Cursor(args[1])
+	if !ok || cursor>>32 >= command.Slots {
 		return command.NoSlot
 	}
 	return int(cursor >> 32)

@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/value/stream"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // addOptions are the options of XADD, which include those of XTRIM.
@@ -164,7 +165,7 @@ func parseThreshold(ctx *call.Context, o *addOptions, at int) (next int, ok bool
 	}
 	o.trims, o.trim.ByID = true, command.IsWord(ctx.Args[at], "MINID")
 	at++
-	if word := string(ctx.Args[at]); at+1 < len(ctx.Args) && (word == "~" || word == "=") {
+	if word := bigcopy.String(ctx.Args[at]); at+1 < len(ctx.Args) && (word == "~" || word == "=") {
 		o.trim.Approx = word == "~"
 		at++
 	}

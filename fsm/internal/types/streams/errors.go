@@ -1,6 +1,9 @@
 package streams
 
-import "github.com/redraftdb/redraft/fsm/internal/call"
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
 
 // Errors of an XREADGROUP that has waited.
 const (
@@ -55,22 +58,22 @@ func errReadOption(option string) string {
 
 // errClaimOption is the error for an option that XCLAIM does not have.
 func errClaimOption(arg []byte) string {
-	return "ERR Unrecognized XCLAIM option '" + call.Quoted(arg) + "'"
+	return bigcopy.Concat("ERR Unrecognized XCLAIM option '", call.Quoted(arg), "'")
 }
 
 // errNoGroup is the error if the key or the group does not exist.
 func errNoGroup(key, group []byte) string {
-	return "NOGROUP No such key '" + call.Quoted(key) + "' or consumer group '" + call.Quoted(group) + "'"
+	return bigcopy.Concat("NOGROUP No such key '", call.Quoted(key), "' or consumer group '", call.Quoted(group), "'")
 }
 
 // errNoGroupToRead is errNoGroup for XREADGROUP.
 func errNoGroupToRead(key, group []byte) string {
-	return errNoGroup(key, group) + " in XREADGROUP with GROUP option"
+	return bigcopy.Concat(errNoGroup(key, group), " in XREADGROUP with GROUP option")
 }
 
 // errNoGroupOfKey is the error if the key exists, but not the group.
 func errNoGroupOfKey(group, key []byte) string {
-	return "NOGROUP No such consumer group '" + call.Quoted(group) + "' for key name '" + call.Quoted(key) + "'"
+	return bigcopy.Concat("NOGROUP No such consumer group '", call.Quoted(group), "' for key name '", call.Quoted(key), "'")
 }
 
 // errScriptBlock is the error for a script that calls a command which would wait.

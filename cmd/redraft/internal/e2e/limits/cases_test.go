@@ -70,7 +70,7 @@ var cases = []limitCase{
 	{what: "nested calls", try: script("local function f(i) if i < n then f(i + 1) end end f(1)"), margin: 5, refusal: `stack overflow`},
 	{what: "the source of a script or library", try: load("SCRIPT LOAD", "return %d", longest), long: within, peakMiB: 100, seconds: 3,
 		refusal: `longer than LIMIT bytes: it has SIZE`},
-	{what: "nesting in a source, and its other parts", elsewhere: "fsm/lua.TestLarge"},
+	{what: "nesting in a source, and its other parts", try: nestedSource, margin: 5, refusal: `LIMIT`},
 	{what: "all scripts of SCRIPT LOAD", try: load("SCRIPT LOAD", "return %d", 15*mib), long: within | beyond, peakMiB: 200, seconds: 10,
 		refusal: `SIZE bytes, and the limit is LIMIT`},
 	{what: "scripts that EVAL leaves in the cache", try: evalMany, refusal: `^-NOSCRIPT`},

@@ -156,3 +156,7 @@ func evalMany(r *run, n int) string {
 func streamEntry(r *run, size int) string {
 	return r.dial().send("XADD s *", pieces("", size, size/4+1)...).firstError()
 }
+
+func nestedSource(r *run, n int) string {
+	return r.dial().send("SCRIPT LOAD", argument{text: "return " + strings.Repeat("(", n) + "1" + strings.Repeat(")", n)}).firstError()
+}
