@@ -10,7 +10,7 @@ const (
 //
 // Otherwise page faults take most of the time of a large transaction, and all clients wait meanwhile. The ballast grows to the size of the
 // upload, and is dropped shortly before the last part. The garbage collector frees it, and the item gets its pages. It is not replicated
-// state. For 200 MB of SETs on one node, it shortens the pause from 660 to 250 ms. A nil ballast does nothing.
+// state. For 200 MB of SETs on one node, it shortens the pause from 660 to 250-300 ms. A nil ballast does nothing.
 type ballast struct {
 	blocks []*[blockBytes]byte
 }

@@ -92,7 +92,7 @@ func grow(values []lua.LValue, n int) []lua.LValue {
 	}
 	grown := make([]lua.LValue, 0, max(4, len(values)+n, 2*len(values)))
 	//lint:ignore S1011 one append of all values could not be preempted
-	for _, v := range values { //nolint:staticcheck // unlike one copy, a loop can be preempted
+	for _, v := range values {
 		grown = append(grown, v)
 	}
 	return grown
