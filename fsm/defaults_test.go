@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -50,6 +51,18 @@ func TestWorkErrorNamesLimitAndSize(t *testing.T) {
 		if got, want := l.ask("SETRANGE", "k", "63999", "x"), "-"+errTooMuchWork+figures+"\n"; got != want {
 			t.Errorf("level %d: got %q, want %q", level, got, want)
 		}
+	}
+}
+
+// Compiling counts too, so a script begins with less than its limit.
+func TestStepsErrorNamesWholeLimit(t *testing.T) {
+	t.Parallel()
+	l := newLog(t)
+	l.apply(nil, SetLevel(call.LevelSizes))
+	l.limitWork(100_000)
+	const want = "at least 100001 steps, and the limit is 100000 "
+	if got := l.ask("EVAL", "redis.call('SET', 'k', 'v') while true do end", "0"); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

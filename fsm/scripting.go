@@ -87,6 +87,7 @@ func (ctx *commandContext) scriptLimits() lua.Limits {
 		l.Steps = 1 << 62
 	case ctx.bounded():
 		l.Steps = max(0, min(l.Steps, ctx.Budget))
+		l.Spent = p.luaSteps - l.Steps
 	}
 	return l
 }

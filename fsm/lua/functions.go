@@ -23,7 +23,7 @@ import (
 // time that Redis allows. They are not configurable, so that a library that was loaded once can always be loaded
 // again. The other fields do not change.
 func (l Limits) loading() Limits {
-	l.Steps, l.Memory = StepsPerSecond/2, 64<<20
+	l.Steps, l.Spent, l.Memory = StepsPerSecond/2, 0, 64<<20
 	if l.Large {
 		l.Memory = 256 << 20
 	}

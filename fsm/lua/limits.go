@@ -39,6 +39,9 @@ type Limits struct {
 	//   - Assigning nil does not enlarge a table, and __newindex cannot change a read-only one.
 	//   - Missing results of coroutine.yield are nil.
 	Large bool
+
+	// Spent is the part of the configured limit that was used before the run, and is not in Steps. It only appears in errors.
+	Spent int64
 }
 
 // Sizes in bytes, about what the interpreter allocates.
@@ -146,7 +149,8 @@ func (e *Engine) stepsExceeded() string {
 	if !e.limits.Large {
 		return ""
 	}
-	return fmt.Sprintf(": it needs at least %d steps, and the limit is %d", uint64(e.limits.Steps-e.steps), e.limits.Steps)
+	limit := e.limits.Spent + e.limits.Steps
+	return fmt.Sprintf(": it needs at least %d steps, and the limit is %d", uint64(limit-e.steps), limit)
 }
 
 // countSteps counts n steps for work in Go. It returns only if the run may continue. n is negative if a script has
