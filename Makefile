@@ -229,7 +229,7 @@ conformance-cluster: build ## Redis' own tests of Redis Cluster; REDIS_SRC is th
 	./cmd/redraft/testdata/conformance-cluster.sh $(BIN)
 
 .PHONY: bench
-bench: build ## what docs/reference/performance.md reports, beside redis-server: about 20 minutes on an idle machine
+bench: build ## what docs/reference/performance.md reports, beside redis-server: about 25 minutes on an idle machine
 	$(GO) run ./cmd/bench throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
 	$(GO) run ./cmd/bench throughput redis-none,redraft R1 R2 M1
 	$(GO) run ./cmd/bench throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
