@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
+	"os"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -24,9 +26,30 @@ func openBoltLog(path string) (*raftboltdb.BoltStore, error) {
 	})
 }
 
+// readOnlyBoltLog is a log of the kind boltdb that is open for reading. It has a shared lock on its file.
+type readOnlyBoltLog struct {
+	*raftboltdb.BoltStore
+	file *os.File // BoltStore closes it
+}
+
 // openBoltLogReadOnly opens a log whose file boltfile.Read has found to be sound.
-func openBoltLogReadOnly(path string) (*raftboltdb.BoltStore, error) {
-	return raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{ReadOnly: true}})
+func openBoltLogReadOnly(path string) (*readOnlyBoltLog, error) {
+	var file *os.File
+	open := func(name string, flag int, mode fs.FileMode) (_ *os.File, err error) {
+		file, err = os.OpenFile(name, flag, mode)
+		return file, err
+	}
+	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{ReadOnly: true, OpenFile: open}})
+	if err != nil {
+		return nil, err
+	}
+	return &readOnlyBoltLog{BoltStore: store, file: file}, nil
+}
+
+// Close unlocks the file and closes it. bbolt only closes a read-only file. That leaves it locked while a child process, between fork
+// and exec, has a copy of the descriptor.
+func (l *readOnlyBoltLog) Close() error {
+	return errors.Join(syscall.Flock(int(l.file.Fd()), syscall.LOCK_UN), l.BoltStore.Close())
 }
 
 // checkBoltLog reads a log of the kind boltdb. The error is a *damage.Error if the log is not whole.
@@ -71,7 +94,7 @@ func checkBoltLog(path string, ignoreDamage bool) (log wal.Extent, err error) {
 // openDamagedBoltLog opens a log of the kind boltdb for reading, and returns its last index. The log is nil if there is no
 // file. It is also nil if the file's structure is damaged, for the library would not survive that; why says what is wrong
 // then.
-func openDamagedBoltLog(path string) (log *raftboltdb.BoltStore, last uint64, why string, err error) {
+func openDamagedBoltLog(path string) (log *readOnlyBoltLog, last uint64, why string, err error) {
 	_, err = boltfile.Read(path, func(bucket string, key, _ []byte) error {
 		if bucket == boltLogBucket && len(key) == 8 {
 			last = binary.BigEndian.Uint64(key)
