@@ -63,8 +63,7 @@ func (e poolEvent) likeRedis() bool {
 }
 
 // TestClientsPools uses pools of go-redis and redis-py at all nodes, while the leadership is handed over, nodes are restarted in turn,
-// and the
-// leader is killed. There must be no errors, except for those of nodes that are down. make test-clients runs it.
+// and the leader is killed. There must be no errors, except for those of nodes that are down. make test-clients runs it.
 func TestClientsPools(t *testing.T) { harness.Processes(t, testClientsPools) }
 
 func testClientsPools(t *harness.T) {
@@ -73,7 +72,8 @@ func testClientsPools(t *harness.T) {
 	}
 	python := harness.PythonWithRedis(t)
 	handovers, restarts := 5, 1
-	if harness.Nightly() {
+	// A node answers LOADING if its start takes more than three seconds. The long form writes a long log, so it needs an idle machine.
+	if redistest.TimeIsLimited() {
 		handovers, restarts = 20, 10
 	}
 	nodes := t.StartCluster(3)
