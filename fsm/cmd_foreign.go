@@ -95,7 +95,7 @@ func (m *Machine) foreignItem(level uint64, db int, args [][]byte) ([]byte, erro
 	}
 	args = withoutNewOptions(spec, args)
 	switch {
-	case !spec.Accepts(len(args)):
+	case !spec.AcceptsAt(level, len(args)):
 		return nil, fmt.Errorf("command %q with %d arguments, which is not a form that is known here", spec.FullName(), len(args)-1)
 	case !call.MayChange(spec):
 		return nil, nil

@@ -10,8 +10,8 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 8 is final: versions with it are in use. A further change needs level 9.
-const NewestLevel = call.LevelSizes
+// Level 9 is not final: no release has it yet.
+const NewestLevel = call.LevelRedis8
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.
 const (
@@ -21,6 +21,7 @@ const (
 	LevelSafeguards = call.LevelSafeguards
 	LevelPipelines  = call.LevelPipelines
 	LevelSizes      = call.LevelSizes
+	LevelRedis8     = call.LevelRedis8
 )
 
 const nameLevel = "redraft-level"
@@ -101,6 +102,9 @@ func (m *Machine) HasLevel(level uint64) bool { return m.level.Load() >= level }
 func (m *Machine) Introduced(spec *command.Spec) bool {
 	return spec.Level == 0 || spec.Level <= m.level.Load()
 }
+
+// Accepts reports whether a command takes n arguments, names included, at the feature level in force.
+func (m *Machine) Accepts(spec *command.Spec, n int) bool { return spec.AcceptsAt(m.level.Load(), n) }
 
 func (st *state) introduced(spec *command.Spec) bool { return spec.Level <= st.Level }
 

@@ -34,7 +34,7 @@ func TestFeatureLevel(t *testing.T) {
 		if a, _ := m.FeatureLevels(); a != n.level.Load() {
 			t.Fatalf("got level %d, but %d after a restore", a, n.level.Load())
 		}
-		return rest[:2]
+		return rest[:1+rest[0]]
 	}
 	m.Apply(1, 1, 1, 1, nil, nil)
 	if got := formatOf(); got != "\x011" { // the string and its length
@@ -46,7 +46,7 @@ func TestFeatureLevel(t *testing.T) {
 			t.Errorf("got level %d of %d", got, newest)
 		}
 	}
-	if got := formatOf(); got != "\x01"+strconv.Itoa(1+NewestLevel) {
+	if got := formatOf(); got != "\x02"+strconv.Itoa(1+NewestLevel) {
 		t.Errorf("got format %x after the level was raised", got)
 	}
 }

@@ -3,10 +3,12 @@ package fsm
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/dialect"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -23,6 +25,7 @@ const (
 	ParamPolicy       = "maxmemory-policy"
 	ParamEvents       = "notify-keyspace-events"
 	ParamRDBVersion   = "rdb-version"
+	ParamRedisVersion = "redis-version"
 
 	// ParamActiveExpire is what DEBUG SET-ACTIVE-EXPIRE sets.
 	ParamActiveExpire = "active-expire"
@@ -33,28 +36,19 @@ const (
 	// ParamListPacked is what DEBUG QUICKLIST-PACKED-THRESHOLD sets.
 	ParamListPacked = "quicklist-packed-threshold"
 
-	paramSamples       = "maxmemory-samples"
-	paramTenacity      = "maxmemory-eviction-tenacity"
-	paramLFUFactor     = "lfu-log-factor"
-	paramLFUDecay      = "lfu-decay-time"
-	paramListFill      = "list-max-listpack-size"
-	paramIntset        = "set-max-intset-entries"
-	paramHashEntries   = "hash-max-listpack-entries"
-	paramHashValue     = "hash-max-listpack-value"
-	paramHLLSparse     = "hll-sparse-max-bytes"
-	paramZSetEntries   = "zset-max-listpack-entries"
-	paramZSetValue     = "zset-max-listpack-value"
-	paramWork          = "max-command-work"
-	paramUpload        = "max-upload-bytes"
-	paramLuaSteps      = "lua-max-steps"
-	paramLuaMemory     = "lua-max-memory"
-	paramStreamBytes   = "stream-node-max-bytes"
-	paramStreamEntries = "stream-node-max-entries"
-	paramPingPeriod    = "repl-ping-replica-period"
-	paramBacklogTTL    = "repl-backlog-ttl"
-	paramReplVersion   = "repl-redis-version"
-	paramAutoBalance   = "cluster-auto-balance"
-	paramMoveRate      = "cluster-move-rate"
+	paramSamples     = "maxmemory-samples"
+	paramTenacity    = "maxmemory-eviction-tenacity"
+	paramLFUFactor   = "lfu-log-factor"
+	paramLFUDecay    = "lfu-decay-time"
+	paramWork        = "max-command-work"
+	paramUpload      = "max-upload-bytes"
+	paramLuaSteps    = "lua-max-steps"
+	paramLuaMemory   = "lua-max-memory"
+	paramPingPeriod  = "repl-ping-replica-period"
+	paramBacklogTTL  = "repl-backlog-ttl"
+	paramReplVersion = "repl-redis-version"
+	paramAutoBalance = "cluster-auto-balance"
+	paramMoveRate    = "cluster-move-rate"
 )
 
 // notSet is in the place of a value that the cluster does not have; see parameter.OwnFirst and parameter.Explicit. No such
@@ -69,9 +63,11 @@ const notSet = "\n"
 // snapshots with a parameter that it does not know, so every new parameter needs a feature level (Spec.Level).
 func Parameters() []*parameter.Spec {
 	const most, most32 = 1<<63 - 1, 1<<31 - 1
-	return append([]*parameter.Spec{
+	return slices.Concat([]*parameter.Spec{
 		{Name: ParamDatabases, Kind: parameter.Int, Default: "16", Min: 1, Max: 1 << 16, Flags: parameter.Immutable,
 			Help: "number of databases, chosen when the cluster is created"},
+		{Name: ParamRedisVersion, Kind: parameter.Enum, Default: "7.0", Values: dialect.Names(), Level: call.LevelRedis8,
+			Help: "version of Redis whose replies, errors and encodings the cluster has; all commands work with either"},
 		{Name: ParamRequirePass, Kind: parameter.String, Flags: parameter.Sensitive,
 			Help: "password of the default user; empty for none"},
 		{Name: ParamChannels, Kind: parameter.Enum, Default: "resetchannels", Values: []string{"allchannels", "resetchannels"},
@@ -98,8 +94,9 @@ func Parameters() []*parameter.Spec {
 			Level: call.LevelMigration, Help: "seconds between two PINGs to replicas that are Redis servers"},
 		{Name: paramBacklogTTL, Kind: parameter.Int, Default: "3600", Max: most32, Level: call.LevelMigration,
 			Help: "seconds for which a replica that is a Redis server can come back without a full sync, if it was the last; 0 for no limit"},
-		{Name: paramReplVersion, Kind: parameter.Enum, Default: "7.0", Values: []string{"6.2", "7.0", "7.4"}, Level: call.LevelMigration,
-			Help: "oldest version of the replicas that are Redis servers; they get only commands that it has"},
+		{Name: paramReplVersion, Kind: parameter.Enum, Default: "7.0", Values: []string{"6.2", "7.0", "7.4", "8.6"}, Level: call.LevelMigration,
+			ValueLevels: map[string]uint64{"8.6": call.LevelRedis8},
+			Help:        "oldest version of the replicas that are Redis servers; they get only commands that it has"},
 		{Name: paramAutoBalance, Kind: parameter.Bool, Default: "no", Level: call.LevelGroups,
 			Help: "spread the slots over several groups, and balance them whenever nodes come or go"},
 		{Name: paramMoveRate, Kind: parameter.Memory, Default: "33554432", Max: most, Level: call.LevelGroups,
@@ -111,28 +108,7 @@ func Parameters() []*parameter.Spec {
 			Help: "version of RDB for DUMP, MIGRATE, exports and replicas: 9 for Redis 5 and 6, 10 for 7.0, 11 for 7.2 and Valkey 8, " +
 				"12 for Redis 7.4, 80 for Valkey 9. Only 12 and 80 keep the deadlines of hash fields. " +
 				"While this was never set, DUMP and MIGRATE use 12 for a hash that has some"},
-		{Name: paramHashEntries, Aliases: []string{"hash-max-ziplist-entries"}, Kind: parameter.Int, Default: "512", Max: most,
-			Help: "fields up to which a hash is a listpack"},
-		{Name: paramHashValue, Aliases: []string{"hash-max-ziplist-value"}, Kind: parameter.Memory, Default: "64", Max: most,
-			Help: "bytes of a field or value up to which a hash is a listpack"},
-		{Name: paramListFill, Aliases: []string{"list-max-ziplist-size"}, Kind: parameter.Int, Default: "-2", Min: -1 << 31, Max: most32,
-			Help: "size of a list's listpacks: entries, or with -1 to -5 a limit of 4, 8, 16, 32 or 64 KB"},
-		{Name: "list-compress-depth", Kind: parameter.Int, Default: "0", Max: most32,
-			Help: "is only stored: lists are never compressed"},
-		{Name: ParamListPacked, Kind: parameter.Memory, Default: "1073741824", Min: 1, Max: 1<<32 - 1<<20, Flags: parameter.Internal,
-			Help: "bytes from which on an element of a list is a node of its own"},
-		{Name: paramIntset, Kind: parameter.Int, Default: "512", Max: most,
-			Help: "members up to which a set of integers is an intset"},
-		{Name: paramZSetEntries, Aliases: []string{"zset-max-ziplist-entries"}, Kind: parameter.Int, Default: "128", Max: most,
-			Help: "members up to which a sorted set is a listpack"},
-		{Name: paramZSetValue, Aliases: []string{"zset-max-ziplist-value"}, Kind: parameter.Memory, Default: "64", Max: most,
-			Help: "bytes of a member up to which a sorted set is a listpack"},
-		{Name: paramHLLSparse, Kind: parameter.Memory, Default: "3000", Max: most,
-			Help: "bytes up to which a HyperLogLog is sparse"},
-		{Name: paramStreamBytes, Kind: parameter.Memory, Default: "4096", Max: most,
-			Help: "bytes of a stream's listpack; 0 for no limit"},
-		{Name: paramStreamEntries, Kind: parameter.Int, Default: "100", Max: most,
-			Help: "entries of a stream's listpack; 0 for no limit"},
+	}, encodingParameters(), []*parameter.Spec{
 		{Name: paramWork, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60, Level: call.LevelBoundedWork,
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},
 		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: call.LevelMigration,
@@ -145,7 +121,7 @@ func Parameters() []*parameter.Spec {
 			Help: "whether scripts may call commands that are denied to them otherwise"},
 		{Name: ParamActiveExpire, Kind: parameter.Int, Default: "1", Max: 1, Flags: parameter.Internal,
 			Help: "whether entries remove expired keys; with 0, only a command that meets one does"},
-	}, sourceParameters()...)
+	}, sourceParameters())
 }
 
 // ParseInt reads a 64-bit integer as commands take it: an optional minus sign and digits without a leading zero.
@@ -202,7 +178,7 @@ func (p *parameters) setAt(level uint64, name, value string) error {
 		if d.Level > level || !d.Named(name) {
 			continue
 		}
-		v, err := d.Normalize(value)
+		v, err := d.At(level).Normalize(value)
 		if err != nil {
 			return err
 		}
@@ -256,28 +232,10 @@ func (p *parameters) derive() {
 			p.autoBalance = p.values[i] == "yes"
 		case paramMoveRate:
 			p.moveRate = n
-		case paramIntset:
-			p.data.Limits.Intset = int(n)
-		case paramListFill:
-			p.data.Limits.List.Fill = int(n)
-		case ParamListPacked:
-			p.data.Limits.List.Packed = int(n)
-		case paramHashEntries:
-			p.data.Limits.Hash.Entries = int(n)
-		case paramHashValue:
-			p.data.Limits.Hash.Value = int(n)
 		case ParamActiveExpire:
 			p.data.ActiveExpire = n == 1
-		case paramHLLSparse:
-			p.data.HLLSparse = int(n)
-		case paramZSetEntries:
-			p.data.Limits.ZSet.Entries = int(n)
-		case paramZSetValue:
-			p.data.Limits.ZSet.Value = int(n)
-		case paramStreamBytes:
-			p.data.StreamNode.Bytes = int(n)
-		case paramStreamEntries:
-			p.data.StreamNode.Entries = n
+		case ParamRedisVersion:
+			p.data.Version = dialect.Version(slices.Index(d.Values, p.values[i]))
 		case ParamAllowScripts:
 			p.allowScripts = n == 1
 		case paramUpload:
@@ -288,6 +246,8 @@ func (p *parameters) derive() {
 			p.luaSteps = n
 		case paramLuaMemory:
 			p.luaMemory = n
+		default:
+			deriveEncoding(&p.data, d.Name, n)
 		}
 	}
 }

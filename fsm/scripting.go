@@ -166,7 +166,7 @@ func (h *scripting) find(args [][]byte) (spec *command.Spec, problem string) {
 		return spec, errScriptArity
 	case found != command.Found || spec.Is(command.Internal) || !h.ctx.state.introduced(spec):
 		return nil, errScriptUnknown
-	case !spec.Accepts(len(args)):
+	case !spec.AcceptsAt(h.ctx.state.Level, len(args)):
 		return spec, errScriptArity
 	case spec.Is(command.NoScript) && (!h.ctx.state.parameters.allowScripts || spec.Group == "scripting"):
 		return spec, call.ErrScriptForbidden

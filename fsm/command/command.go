@@ -67,6 +67,9 @@ type Spec struct {
 	// to its subcommands.
 	Level uint64
 
+	// Earlier is set if a feature level has changed the number of arguments; see AcceptsAt.
+	Earlier EarlierArity
+
 	// Keys say which arguments are keys. They are built with OneKey, KeyRange, KeyNum and the other constructors.
 	Keys []KeySpec
 
@@ -121,6 +124,12 @@ type Spec struct {
 	Spread Spread
 
 	done *derived
+}
+
+// EarlierArity is the arity that a command has below a feature level, in the convention of Spec.Arity.
+type EarlierArity struct {
+	Below uint64
+	Arity int
 }
 
 // ScriptName is a way in which a command names a script.
@@ -196,10 +205,17 @@ func (s *Spec) Parent() *Spec { return s.derive().parent }
 func (s *Spec) Arity() int { return s.derive().arity }
 
 // Accepts reports whether n arguments, names included, match the arity.
-func (s *Spec) Accepts(n int) bool {
-	a := s.Arity()
-	return a == n || a < 0 && n >= -a
+func (s *Spec) Accepts(n int) bool { return matchesArity(s.Arity(), n) }
+
+// AcceptsAt is Accepts at a feature level. A node of an earlier version stops at an entry with a number of arguments that it does not know.
+func (s *Spec) AcceptsAt(level uint64, n int) bool {
+	if level < s.Earlier.Below {
+		return matchesArity(s.Earlier.Arity, n)
+	}
+	return s.Accepts(n)
 }
+
+func matchesArity(arity, n int) bool { return arity == n || arity < 0 && n >= -arity }
 
 // Arguments returns the arguments in the usage line as COMMAND DOCS shows them. The result is shared; callers must
 // not change it.

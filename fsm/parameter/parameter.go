@@ -105,6 +105,9 @@ type Spec struct {
 	// Level is the feature level that introduced a replicated parameter. Versions below it do not know the parameter.
 	Level uint64
 
+	// ValueLevels has the feature levels of those Values that came later than the parameter; see At.
+	ValueLevels map[string]uint64
+
 	// Check, if set, checks a value beyond its Kind and returns its canonical form.
 	Check func(value string) (string, error)
 
@@ -132,6 +135,13 @@ func (s *Spec) Names() []string { return append([]string{s.Name}, s.Aliases...) 
 // Named reports whether name is the name or an alias, in any case.
 func (s *Spec) Named(name string) bool {
 	return slices.ContainsFunc(s.Names(), func(n string) bool { return strings.EqualFold(n, name) })
+}
+
+// At returns the parameter as the versions with a feature level know it: without the Values of higher levels.
+func (s *Spec) At(level uint64) *Spec {
+	earlier := *s
+	earlier.Values = slices.DeleteFunc(slices.Clone(s.Values), func(v string) bool { return s.ValueLevels[v] > level })
+	return &earlier
 }
 
 // Normalize returns the canonical form of a value, or an error in the words of CONFIG SET.

@@ -45,7 +45,13 @@ const (
 	//   - The leader may limit how large an item makes the data (fsm/capacity.go), and say why it is out of memory.
 	//   - A renamed key has the size that it has after a restart (keyspace.Database.Inline).
 	LevelSizes = 8
+
+	// LevelRedis8 adds the commands and options of Redis 8.6 and Valkey 9.1, and the parameter redis-version (package dialect).
+	LevelRedis8 = 9
 )
+
+// HasRedis8 reports whether commands take the options that LevelRedis8 adds. Below that level such an option is an unknown word.
+func (ctx *Context) HasRedis8() bool { return ctx.State.Level >= LevelRedis8 }
 
 // AcceptsVersion reports whether the feature level allows the version of a payload of DUMP or FUNCTION DUMP.
 func (ctx *Context) AcceptsVersion(payload []byte) bool {

@@ -2,6 +2,7 @@ package call
 
 import (
 	"github.com/redraftdb/redraft/fsm/eviction"
+	"github.com/redraftdb/redraft/fsm/internal/dialect"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value/stream"
 	"github.com/redraftdb/redraft/snapshot"
@@ -9,6 +10,7 @@ import (
 
 // Parameters are the values of the replicated parameters that the commands on data use. fsm/parameters.go declares and sets them.
 type Parameters struct {
+	Version        dialect.Version // redis-version; see Context.Dialect
 	Limits         keyspace.Limits // of the compact encodings
 	StreamNode     stream.Limits   // of a node of a stream
 	HLLSparse      int             // bytes up to which a HyperLogLog is sparse
@@ -19,6 +21,9 @@ type Parameters struct {
 	RDBVersionSet  bool // see DumpVersion
 	ReplicaVersion int  // of the replicas that are Redis servers, such as Redis70
 }
+
+// Dialect returns the replies that depend on redis-version.
+func (ctx *Context) Dialect() *dialect.Dialect { return ctx.Parameters.Version.Dialect() }
 
 // AccessedAt returns the access word of a key that is used at a time, in ms since the epoch. An access word contains the access
 // time or, with an LFU policy, the access counter.
@@ -42,6 +47,7 @@ func (p *Parameters) StreamRDBVersion() int {
 const (
 	Redis70 = 700
 	Redis74 = 704
+	Redis86 = 806
 )
 
 // DumpVersion returns the version of the payload of DUMP, at a feature level, for a value with so many deadlines of fields.

@@ -116,9 +116,9 @@ func TestSettingsHaveAllParameters(t *testing.T) {
 		}
 	}
 	fill(reflect.ValueOf(&all).Elem())
-	s, p := settingsOf(8, &all), NewPage(0)
+	s, p := settingsOf(call.LevelRedis8, &all), NewPage(0)
 	s.addTo(p)
-	if got := readSettings(new(wire.NewReader(p.records))); got != (settings{8, all}) {
+	if got := readSettings(new(wire.NewReader(p.records))); got != (settings{call.LevelRedis8, all}) {
 		t.Errorf("got %+v, want %+v", got.parameters, all)
 	}
 }

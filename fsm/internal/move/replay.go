@@ -15,6 +15,9 @@ import (
 // source's clock, and reach neither clients nor replicas.
 func (t *Target) replay(r *record) bool {
 	s := readSettings(&r.Reader)
+	if !s.parameters.Version.Known() {
+		return false
+	}
 	st := &call.State{Databases: []*keyspace.Database{t.DB}, Level: s.level, Seed: t.DB.Memory().Seed, Blocked: blocked.New()}
 	ctx := &call.Context{Host: silentHost{}, State: st, Parameters: &s.parameters, Out: reply.Discard, DB: t.DB, Writing: true}
 	ctx.Budget = call.UnboundedWork

@@ -15,14 +15,20 @@ type settings struct {
 }
 
 func settingsOf(level uint64, p *call.Parameters) settings {
-	return settings{level, call.Parameters{Limits: p.Limits, StreamNode: p.StreamNode, HLLSparse: p.HLLSparse, ProtoMaxBulk: p.ProtoMaxBulk}}
+	return settings{level, call.Parameters{
+		Version: p.Version, Limits: p.Limits, StreamNode: p.StreamNode, HLLSparse: p.HLLSparse, ProtoMaxBulk: p.ProtoMaxBulk,
+	}}
 }
 
 // ints returns the parameters of type int, in the order of the format.
 func (s *settings) ints() []*int {
 	p, l := &s.parameters, &s.parameters.Limits
-	return []*int{&l.Hash.Entries, &l.Hash.Value, &l.List.Fill, &l.List.Packed, &l.Intset, &l.ZSet.Entries, &l.ZSet.Value,
+	all := []*int{&l.Hash.Entries, &l.Hash.Value, &l.List.Fill, &l.List.Packed, &l.Intset, &l.ZSet.Entries, &l.ZSet.Value,
 		&p.HLLSparse, &p.StreamNode.Bytes}
+	if s.level >= call.LevelRedis8 {
+		all = append(all, (*int)(&p.Version))
+	}
+	return all
 }
 
 func (s *settings) addTo(p *Page) {

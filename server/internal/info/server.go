@@ -8,12 +8,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 func serverFields() []field {
 	return []field{
-		{"redis_version", func(*view) string { return core.RedisVersion }},
+		{"redis_version", func(v *view) string { return v.reporter.Node.Machine.Dialect().Release }},
 		{"redraft_version", func(v *view) string { return v.reporter.Version }},
 		{"redis_git_sha1", func(*view) string { return "00000000" }},
 		{"redis_git_dirty", func(*view) string { return "0" }},

@@ -126,7 +126,7 @@ func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte,
 // know whether a script keeps this node busy.
 func (s *stream) check(args [][]byte) (*commands.Info, string) {
 	spec, found := s.node.Commands.Specs.Lookup(args)
-	if found != command.Found || !spec.Accepts(len(args)) {
+	if found != command.Found || !s.node.Machine.Accepts(spec, len(args)) {
 		return nil, commandinfo.UnknownCommand(args)
 	}
 	e := s.node.Commands.Of(spec)

@@ -7,7 +7,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/stats"
 )
@@ -125,7 +124,7 @@ func greet(s *session, out reply.Sink) {
 	out.Text("server")
 	out.Text("redis")
 	out.Text("version")
-	out.Text(core.RedisVersion)
+	out.Text(s.node.Machine.Dialect().Release)
 	out.Text("proto")
 	out.Int(int64(s.out.Protocol()))
 	out.Text("id")

@@ -57,8 +57,8 @@ func (s *session) checkCommand(args [][]byte) (*commands.Info, string) {
 	return e, ""
 }
 
-func arityGate(_ *session, e *commands.Info, args [][]byte) string {
-	if e.Spec.Accepts(len(args)) || e.Spec.Container() {
+func arityGate(s *session, e *commands.Info, args [][]byte) string {
+	if s.node.Machine.Accepts(e.Spec, len(args)) || e.Spec.Container() {
 		return ""
 	}
 	return errs.Arity(e.Name)

@@ -63,11 +63,13 @@ func listPackages(t *testing.T) []*goPackage {
 // allowedImports returns, for each package, the packages of the module that it may import. "fsm/*" means all packages below fsm.
 func allowedImports() map[string][]string {
 	family := func(more ...string) []string { // the commands of a data type know neither the machine nor each other
-		return append(more, "fsm/internal/call", "fsm/command", "fsm/keyspace", "fsm/value", "fsm/value/*", "fsm/random", "fsm/reply")
+		return append(more, "fsm/internal/call", "fsm/internal/dialect",
+			"fsm/command", "fsm/keyspace", "fsm/value", "fsm/value/*", "fsm/random", "fsm/reply")
 	}
 	all := map[string][]string{
 		"fsm/internal/call": {"fsm/blocked", "fsm/command", "fsm/eviction", "fsm/glob", "fsm/keyspace", "fsm/logitem", "fsm/random", "fsm/replication",
-			"fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
+			"fsm/internal/dialect", "fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
+		"fsm/internal/dialect":       {"fsm/value/number"},
 		"fsm/internal/move":          family("fsm/blocked", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot"),
 		"fsm/internal/testsize":      nil,
 		"fsm/internal/types/hash":    family("snapshot"),
@@ -300,7 +302,7 @@ func testImports() map[string][]string {
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	for topic := range strings.FieldsSeq("clients cluster interop limits membership monitoring operations program routing spread upgrade") {
+	for topic := range strings.FieldsSeq("clients cluster interop limits membership monitoring operations program routing spread upgrade versions") {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}
 	return all

@@ -27,6 +27,14 @@ func (t *T) StartRedis(args ...string) *Node {
 	return t.NewRedis(args...).Start().Loaded()
 }
 
+// StartReference is StartRedis for a later Redis or for Valkey. It skips the test where that server is missing.
+func (t *T) StartReference(r redistest.Reference, args ...string) *Node {
+	t.Helper()
+	p := t.NewRedis(args...)
+	p.Name, p.Bin = string(r), r.Program(t, "server")
+	return p.Start().Loaded()
+}
+
 // Loaded waits until a redis-server has loaded its data.
 func (p *Node) Loaded() *Node {
 	p.T.Helper()
