@@ -64,6 +64,10 @@ func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
 		return near(s.ours, s.theirs, tolerance/1000)
 	case "pttl", "pexpiretime":
 		return near(s.ours, s.theirs, tolerance)
+	case "httl", "hexpiretime":
+		return slices.EqualFunc(strings.Fields(s.ours), strings.Fields(s.theirs), equalOrNear(tolerance/1000))
+	case "hpttl", "hpexpiretime":
+		return slices.EqualFunc(strings.Fields(s.ours), strings.Fields(s.theirs), equalOrNear(tolerance))
 	case "object|idletime":
 		// In seconds, by two different clocks. The idle time of a shared object says nothing about the key.
 		return near(s.ours, s.theirs, tolerance/1000) || s.ours[0] == ':' && c.ask("OBJECT", "REFCOUNT", s.words[2]) == sharedObject
@@ -91,6 +95,9 @@ func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
 	case "scan", "sscan":
 		return d.sameScan(c, s, 1)
 	case "hscan", "zscan":
+		if slices.ContainsFunc(s.words, func(w string) bool { return strings.EqualFold(w, "NOVALUES") }) {
+			return d.sameScan(c, s, 1)
+		}
 		return d.sameScan(c, s, 2)
 	case "hrandfield", "zrandmember":
 		return d.sameRandomFields(s)
@@ -108,6 +115,10 @@ func near(a, b string, tolerance int64) bool {
 	x, errX := strconv.ParseInt(strings.Trim(a, ":\n"), 10, 64)
 	y, errY := strconv.ParseInt(strings.Trim(b, ":\n"), 10, 64)
 	return errX == nil && errY == nil && x >= 0 && y >= 0 && x-y <= tolerance && y-x <= tolerance
+}
+
+func equalOrNear(tolerance int64) func(a, b string) bool {
+	return func(a, b string) bool { return a == b || near(a, b, tolerance) }
 }
 
 // packed reports whether a hash is a listpack, which has a defined order.

@@ -19,7 +19,12 @@ func (d *differential) command(specs []*command.Spec) []string {
 	if strings.HasPrefix(spec.Name, "flush") && rnd.IntN(20) != 0 {
 		spec = specs[rnd.IntN(len(specs))]
 	}
-	args := spec.Random(rnd.IntN, func(a *usage.Argument) []byte { return differentialArgument(rnd, spec, a) })
+	args := spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
+		if d.with.is86 && spec.Group == "hash" && (a.Type == usage.UnixTime || strings.HasSuffix(a.Name, "seconds")) {
+			return farFieldTime(rnd, a.Name)
+		}
+		return differentialArgument(rnd, spec, a)
+	})
 	words := make([]string, len(args))
 	for i, a := range args {
 		words[i] = string(a)
@@ -84,7 +89,7 @@ func differentialArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument)
 	switch name := a.Name; {
 	case a.Type == usage.Key:
 		return randomKeyOf(rnd, spec.Group)
-	case unknownToRedis70(spec) && (a.Type == usage.UnixTime || strings.HasSuffix(name, "seconds")):
+	case spec.Group == "hash" && (a.Type == usage.UnixTime || strings.HasSuffix(name, "seconds")):
 		return soonTime(rnd, name)
 	case a.Type == usage.UnixTime && strings.HasSuffix(name, "milliseconds"):
 		return fmt.Appendf(nil, "%d", 4_000_000_000_000+rnd.Int64N(1e15))
@@ -128,6 +133,15 @@ func differentialArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument)
 		return []byte([]string{"string", "hash", "HASH", "list", "set", "none"}[rnd.IntN(6)])
 	}
 	return randomText(rnd)
+}
+
+// farFieldTime returns a random time for a hash field that does not pass during a test. Fields have a lower limit than keys.
+func farFieldTime(rnd *rand.Rand, name string) []byte {
+	ms := 4e12 + rnd.Int64N(6e13)
+	if !strings.HasSuffix(name, "milliseconds") {
+		ms /= 1000
+	}
+	return strconv.AppendInt(nil, ms, 10)
 }
 
 // soonTime returns a random deadline that is in the past, or soon in the future. It is only for tests without a

@@ -43,7 +43,12 @@ func redisTool(t testing.TB, name string) string {
 // startRedis starts a redis-server that uses dir until the test ends. It returns the path of its socket.
 func startRedis(t testing.TB, dir string) string {
 	t.Helper()
-	path := redisTool(t, "redis-server")
+	return startServer(t, redisTool(t, "redis-server"), dir)
+}
+
+// startServer is startRedis for the program at path.
+func startServer(t testing.TB, path, dir string) string {
+	t.Helper()
 	short, err := os.MkdirTemp("", "fsm") // because the path of a socket must be short
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,12 +12,14 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 var (
 	differentialCommands = flag.Int("differential.commands", 5000, "number of random commands in TestDifferential")
 	differentialSeed     = flag.Uint64("differential.seed", 0, "seed of TestDifferential; 0 means a random one")
+	differentialOnly     = flag.String("differential.only", "", "regular expression for the groups of commands in TestDifferential")
 )
 
 const (
@@ -29,30 +32,62 @@ const (
 // digest of all data.
 func TestDifferential(t *testing.T) {
 	t.Parallel()
-	runDifferential(t, func(specs []*command.Spec) []*command.Spec { return specs })
+	compareWith70(t, slices.Clone)
 }
 
-// runDifferential is TestDifferential for the commands that choose returns. A command that is returned several
-// times runs more often.
-func runDifferential(t *testing.T, choose func(specs []*command.Spec) []*command.Spec) {
+// TestDifferential86 is TestDifferential for redis-version 8.6 and that server.
+func TestDifferential86(t *testing.T) {
+	t.Parallel()
+	compareWith86(t, slices.Clone)
+}
+
+// A choice returns the commands to compare. A command that it returns several times runs more often.
+type choice func(specs []*command.Spec) []*command.Spec
+
+// A comparison says with which server a machine is compared, and how the machine is set up.
+type comparison struct {
+	program string
+	level   uint64
+	is86    bool
+	unknown func(words []string) bool // reports options that only the machine has; nil if there are none
+}
+
+func compareWith70(t *testing.T, choose choice) {
+	program := redisTool(t, "redis-server")
+	t.Run("first level", func(t *testing.T) { comparison{program: program}.run(t, choose) })
+	t.Run("newest level", func(t *testing.T) {
+		comparison{program: program, level: NewestLevel, unknown: redistest.UnknownTo70}.run(t, choose)
+	})
+}
+
+func compareWith86(t *testing.T, choose choice) {
+	comparison{program: redistest.Redis86.Program(t, "server"), level: NewestLevel, is86: true, unknown: redistest.UnknownTo86}.run(t, choose)
+}
+
+func (c comparison) run(t *testing.T, choose choice) {
 	seed := *differentialSeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("repeat with -differential.seed %d", seed)
-	socket := startRedis(t, t.TempDir())
+	socket := startServer(t, c.program, t.TempDir())
 	d := &differential{
-		T: t, log: newLog(t), commands: rand.New(rand.NewPCG(seed, 2)),
+		T: t, with: c, log: newLog(t), commands: rand.New(rand.NewPCG(seed, 2)),
 		redis: [2]*redisClient{dialRedis(t, socket), dialRedis(t, socket)},
 	}
 	d.redis[1].ask("HELLO", "3")
 	d.log.stamp = time.Now().UnixMilli()
+	d.log.apply(nil, SetLevel(c.level))
+	if c.is86 {
+		d.log.apply(nil, SetParameters(Setting{ParamRedisVersion, "8.6"}))
+	}
+	only := regexp.MustCompile(*differentialOnly)
 	// This parameter must not become smaller later. redis-server 7.0.15 may then lose a new node, if its listpack
 	// grows into memory that the previous one has just freed, and crash.
 	d.set(Setting{paramStreamBytes, strconv.Itoa(d.commands.IntN(2) * d.commands.IntN(5000))})
 	specs := choose(slices.DeleteFunc(dataCommands(d.log.m.table), func(s *command.Spec) bool {
 		// SPOP removes random members, so the data would differ.
-		return s.Name == "spop" || unknownToRedis70(s)
+		return s.Name == "spop" || !only.MatchString(s.Group) || d.redis[0].ask("COMMAND", "INFO", s.FullName()) == "*1\n  _\n"
 	}))
 	for done := 0; done < *differentialCommands; {
 		until := min(done+500, *differentialCommands)
@@ -93,6 +128,7 @@ func unknownToRedis70(s *command.Spec) bool {
 // differential is a machine and a redis-server that execute the same commands.
 type differential struct {
 	*testing.T
+	with     comparison
 	log      *testLog
 	redis    [2]*redisClient // connections with RESP2 and with RESP3
 	commands *rand.Rand
@@ -154,13 +190,13 @@ func (d *differential) accepted(words []string) *command.Spec {
 		args[i] = []byte(w)
 	}
 	spec, result := d.log.m.table.Lookup(args)
-	if result != command.Found || !spec.Accepts(len(args)) || spec.Name == "help" {
+	if result != command.Found || !d.log.m.Accepts(spec, len(args)) || spec.Name == "help" {
 		return nil
 	}
 	if strings.HasPrefix(spec.Name, "sort") {
 		return nil // SORT changes encodings in Redis, and ignores numbers after one that is out of range; see TestSortAndRedis
 	}
-	if !isComparable(spec, words) {
+	if !isComparable(spec, words) || d.with.unknown != nil && d.with.unknown(words) {
 		return nil
 	}
 	switch at := map[string]int{"scan": 1, "hscan": 2, "sscan": 2, "hrandfield": 2, "srandmember": 2, "zscan": 2, "zrandmember": 2}[spec.Name]; {

@@ -16,11 +16,19 @@ import (
 // TestStreamDifferential is TestDifferential mainly for commands on streams, which grow longer here.
 func TestStreamDifferential(t *testing.T) {
 	t.Parallel()
-	runDifferential(t, func(specs []*command.Spec) []*command.Spec {
-		return growStreams(slices.DeleteFunc(specs, func(s *command.Spec) bool {
-			return s.Group != "stream" && !slices.Contains([]string{"copy", "rename", "move", "del"}, s.Name)
-		}), 4)
-	})
+	compareWith70(t, mainlyStreams)
+}
+
+// TestStreamDifferential86 is TestStreamDifferential for redis-version 8.6 and that server.
+func TestStreamDifferential86(t *testing.T) {
+	t.Parallel()
+	compareWith86(t, mainlyStreams)
+}
+
+func mainlyStreams(specs []*command.Spec) []*command.Spec {
+	return growStreams(slices.DeleteFunc(specs, func(s *command.Spec) bool {
+		return s.Group != "stream" && !slices.Contains([]string{"copy", "rename", "move", "del"}, s.Name)
+	}), 4)
 }
 
 // growStreams adds the commands that make streams and their pending entries longer several times more, so that
@@ -150,5 +158,5 @@ func sameTimes(a, b string, tolerance int64, before *regexp.Regexp) bool {
 // CONSUMERS.
 var (
 	beforePendingTime  = regexp.MustCompile(`^    "`)
-	beforeConsumerTime = regexp.MustCompile(`^    "idle"`)
+	beforeConsumerTime = regexp.MustCompile(`^    "(idle|inactive)"`)
 )

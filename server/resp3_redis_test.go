@@ -93,11 +93,22 @@ func (p *rawPair) ask(line ...string) (ours, theirs rawReply) {
 // the replies. One in four commands has an invalid argument.
 func TestRawReplies(t *testing.T) {
 	t.Parallel()
-	theirs := redistest.StartTCP(t)
+	compareRawReplies(t, redistest.StartTCP(t), "7.0", redistest.UnknownTo70)
+}
+
+// TestRawReplies86 is TestRawReplies for redis-version 8.6 and that server.
+func TestRawReplies86(t *testing.T) {
+	t.Parallel()
+	compareRawReplies(t, redistest.Redis86.StartTCP(t), "8.6", redistest.UnknownTo86)
+}
+
+// compareRawReplies compares a node with the server at the address theirs. unknown reports the options that this server lacks.
+func compareRawReplies(t *testing.T, theirs, version string, unknown func(words []string) bool) {
 	for _, protocol := range []int{2, 3} {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
 			n := start(t)
 			p := dialPair(t, n, theirs, protocol)
+			p.ask("CONFIG", "SET", "redis-version", version)
 			p.ask("FLUSHALL")
 			seed := rand.Uint64()
 			t.Logf("seed %d", seed)
@@ -106,10 +117,17 @@ func TestRawReplies(t *testing.T) {
 			for _, s := range commandTable(n.srv).All() {
 				specs = append(specs, rawSpecs(s)...)
 			}
+			specs = slices.DeleteFunc(specs, func(s *command.Spec) bool {
+				_, info := p.ask("COMMAND", "INFO", s.FullName())
+				return len(info) == 2 // an array with a null
+			})
 			rounds := randomRounds(2000, 8000)
 			var history []string
 			for range rounds {
 				line := rawLine(rnd, specs[rnd.IntN(len(specs))])
+				if unknown(line) {
+					continue
+				}
 				a, b := p.ask(line...)
 				history = append(history, fmt.Sprintf("%.100q", line))
 				if !sameRaw(strings.ToLower(line[0]), a, b) {
@@ -120,7 +138,7 @@ func TestRawReplies(t *testing.T) {
 	}
 }
 
-// rawSpecs returns s, or its subcommands, without those that redis-server 7.0.15 does not have and those that do not work on data.
+// rawSpecs returns s, or its subcommands, without those that do not work on data.
 func rawSpecs(s *command.Spec) (list []*command.Spec) {
 	if s.Container() {
 		for _, sub := range s.Sub {
@@ -128,7 +146,7 @@ func rawSpecs(s *command.Spec) (list []*command.Spec) {
 		}
 		return list
 	}
-	if s.Is(command.Own) || !s.IsRead() && !s.IsWrite() || s.Is(command.Blocking) || s.Name == "help" || s.Name == "spop" || s.Name == "flushall" || strings.HasPrefix(s.Since, "7.4") || s.Since[0] > '7' {
+	if s.Is(command.Own) || !s.IsRead() && !s.IsWrite() || s.Is(command.Blocking) || s.Name == "help" || s.Name == "spop" || s.Name == "flushall" {
 		return nil
 	}
 	if s.Group == "server" || s.Group == "scripting" {

@@ -12,8 +12,19 @@ const attempts = 5 // a program that is no test may take a free port before redi
 // StartTCP starts a redis-server on a TCP port and returns its address. It is otherwise like Start.
 func StartTCP(t testing.TB, args ...string) (addr string) {
 	t.Helper()
+	return startTCP(t, lookPath(t), args)
+}
+
+// StartTCP is the function StartTCP for the reference's server.
+func (r Reference) StartTCP(t testing.TB, args ...string) (addr string) {
+	t.Helper()
+	return startTCP(t, r.Program(t, "server"), args)
+}
+
+func startTCP(t testing.TB, path string, args []string) (addr string) {
+	t.Helper()
 	for range attempts {
-		if addr := tryTCP(t, args); addr != "" {
+		if addr := tryTCP(t, path, args); addr != "" {
 			return addr
 		}
 	}
@@ -27,7 +38,7 @@ func StartTLS(t testing.TB, args ...string) (addr, tlsAddr string) {
 	for range attempts {
 		tlsAddr := FreeAddr(t)
 		_, port, _ := net.SplitHostPort(tlsAddr)
-		if addr := tryTCP(t, append([]string{"--tls-port", port}, args...), tlsAddr); addr != "" {
+		if addr := tryTCP(t, lookPath(t), append([]string{"--tls-port", port}, args...), tlsAddr); addr != "" {
 			return addr, tlsAddr
 		}
 	}
@@ -37,9 +48,8 @@ func StartTLS(t testing.TB, args ...string) (addr, tlsAddr string) {
 
 // tryTCP starts a redis-server on a free port and returns its address once that and others accept connections, or "" if the
 // server exits instead.
-func tryTCP(t testing.TB, args []string, others ...string) string {
+func tryTCP(t testing.TB, path string, args []string, others ...string) string {
 	t.Helper()
-	path := lookPath(t)
 	addr := FreeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)
 	cmd := exec.Command(path, append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir()}, args...)...)
