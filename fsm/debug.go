@@ -27,7 +27,7 @@ func (m *Machine) DebugDigestPart() []byte {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	var part keyspace.Digest
-	m.state.Databases[0].AddTo(&part)
+	m.state.digester().AddAll(&part, m.state.Databases[0])
 	return part[:]
 }
 
@@ -51,7 +51,7 @@ func (m *Machine) DebugDigestWith(parts [][]byte) string {
 // DebugDigestValue returns the digest of the value at a key, as DEBUG DIGEST-VALUE does: zeros if the key does not exist.
 func (m *Machine) DebugDigestValue(db int, key []byte) string {
 	var s keyspace.Digest
-	m.look(db, key, func(in *keyspace.Database, ref keyspace.Ref) { s = in.DigestValue(ref) })
+	m.look(db, key, func(in *keyspace.Database, ref keyspace.Ref) { s = m.state.digester().Value(in, ref) })
 	return hex.EncodeToString(s[:])
 }
 

@@ -39,8 +39,13 @@ func (st *state) sumFrom(first int, all keyspace.Digest) keyspace.Digest {
 	for i, db := range st.Databases {
 		if i >= first && db.Len() > 0 {
 			all.Mix(binary.BigEndian.AppendUint32(nil, uint32(i)))
-			db.AddTo(&all)
+			st.digester().AddAll(&all, db)
 		}
 	}
 	return all
+}
+
+// digester returns what makes the digests of the version of Redis that the cluster answers as.
+func (st *state) digester() keyspace.Digester {
+	return keyspace.Digester{AppendScore: st.parameters.data.Version.Dialect().SortedSets.AppendDigested}
 }

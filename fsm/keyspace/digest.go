@@ -34,32 +34,49 @@ func (s *Digest) Mix(data []byte) {
 }
 
 // AddTo adds all keys of the database, with their values, to a digest.
-func (db *Database) AddTo(all *Digest) {
+func (db *Database) AddTo(all *Digest) { Digester{}.AddAll(all, db) }
+
+// DigestKey returns the digest of a key with its value.
+func (db *Database) DigestKey(ref Ref) Digest { return Digester{}.key(db, ref) }
+
+// DigestValue returns the digest of a value, whatever its key.
+func (db *Database) DigestValue(ref Ref) Digest { return Digester{}.Value(db, ref) }
+
+// A Digester makes the digests of one version of Redis. The zero value is for Redis 7.0.
+type Digester struct {
+	AppendScore func(dst []byte, score float64) []byte // gives the text that is hashed for a score; nil for 17 digits
+}
+
+// AddAll adds all keys of a database, with their values, to a digest.
+func (d Digester) AddAll(all *Digest, db *Database) {
 	db.Each(func(ref Ref) {
-		one := db.DigestKey(ref)
+		one := d.key(db, ref)
 		all.join(one[:])
 	})
 }
 
-// DigestKey returns the digest of a key with its value.
-func (db *Database) DigestKey(ref Ref) Digest {
+func (d Digester) key(db *Database, ref Ref) Digest {
 	var s Digest
 	s.Mix(db.Key(ref))
-	db.mixValue(&s, ref)
+	d.mixValue(&s, db, ref)
 	return s
 }
 
-// DigestValue returns the digest of a value, whatever its key.
-func (db *Database) DigestValue(ref Ref) Digest {
+// Value returns the digest of a value, whatever its key.
+func (d Digester) Value(db *Database, ref Ref) Digest {
 	var s Digest
-	db.mixValue(&s, ref)
+	d.mixValue(&s, db, ref)
 	return s
 }
 
 // mixValue adds a value, and whether it has a deadline.
-func (db *Database) mixValue(s *Digest, ref Ref) {
+func (d Digester) mixValue(s *Digest, db *Database, ref Ref) {
 	s.Mix(binary.BigEndian.AppendUint32(nil, uint32(ref.Type())))
-	codecOf(ref.Type()).digest(db, db.objects.load(ref.record), s)
+	if v := db.objects.load(ref.record); ref.Type() == TypeZSet && d.AppendScore != nil {
+		digestScores(db, v, s, d.AppendScore)
+	} else {
+		codecOf(ref.Type()).digest(db, v, s)
+	}
 	if ref.Deadline() != 0 {
 		s.join([]byte("!!expire!!"))
 	}

@@ -40,12 +40,14 @@ func writeZSet(out *snapshot.Writer, key []byte, v content, cells value.Cells) {
 	v.large.(*value.SortedDict).Encode(out, cells)
 }
 
-func digestZSet(db *Database, v content, into *Digest) {
+func digestZSet(db *Database, v content, into *Digest) { digestScores(db, v, into, number.AppendFloat) }
+
+func digestScores(db *Database, v content, into *Digest, appendScore func([]byte, float64) []byte) {
 	z := db.zsetOf(v)
 	z.Each(func(member value.Value, score float64) bool {
 		var pair Digest
 		pair.Mix(member.Bytes(nil))
-		pair.Mix(number.AppendFloat(nil, score))
+		pair.Mix(appendScore(nil, score))
 		into.join(pair[:])
 		return true
 	})

@@ -28,7 +28,12 @@ type ZSet struct {
 	m      *Memory
 	pack   listpack.Listpack // nil in the large form
 	sorted *SortedDict
+	short  bool // see UseShortScores
 }
+
+// UseShortScores says whether Set writes scores into a listpack with number.AppendShortest, or with 17 digits, which is the default.
+// The choice is not stored with the value. A listpack may have texts of both kinds.
+func (z *ZSet) UseShortScores(short bool) { z.short = short }
 
 // NewZSet returns an empty small sorted set.
 func NewZSet(m *Memory) ZSet {
@@ -94,7 +99,7 @@ func (z *ZSet) Set(member []byte, score float64, limits ZSetLimits) (added bool)
 			z.insert(member, score)
 			return true
 		}
-		z.convertToLarge()
+		z.MakeLarge()
 	}
 	if !z.sorted.Private(z.m) {
 		if old, found := z.sorted.Score(z.m, member); found && old == score {
@@ -253,19 +258,22 @@ func scoreIn(e listpack.Element) float64 {
 
 // appendScore appends the text of a score as a listpack contains it. Integral scores up to a limit, which is
 // Redis', have the text of an integer, so -0 becomes 0.
-func appendScore(dst []byte, score float64) []byte {
+func (z *ZSet) appendScore(dst []byte, score float64) []byte {
 	const whole = 1 << 62
 	if score >= -whole && score <= whole && score == math.Trunc(score) {
 		return strconv.AppendInt(dst, int64(score), 10)
+	}
+	if z.short {
+		return number.AppendShortest(dst, score)
 	}
 	return number.AppendFloat(dst, score)
 }
 
 // insert adds a new member to a small sorted set.
 func (z *ZSet) insert(member []byte, score float64) {
-	var number [24]byte
+	var number [25]byte
 	var digits [20]byte
-	text := appendScore(number[:0], score)
+	text := z.appendScore(number[:0], score)
 	room := z.m.nextScratch(z.pack, len(z.pack)+len(member)+scoreRoom)
 	for e, ok := z.pack.First(); ok; {
 		next, _ := z.pack.Next(e)
@@ -299,8 +307,11 @@ func (z *ZSet) setPack(pack listpack.Listpack) {
 	z.pack = pack
 }
 
-// convertToLarge converts a small sorted set to the large form.
-func (z *ZSet) convertToLarge() {
+// MakeLarge converts a small sorted set to the large form. A large one stays as it is.
+func (z *ZSet) MakeLarge() {
+	if z.sorted != nil {
+		return
+	}
 	r := NewSortedDict(z.m)
 	var digits [20]byte
 	z.Each(func(member Value, score float64) bool {

@@ -5,10 +5,62 @@ import (
 	"strconv"
 )
 
-// AppendShortest appends f with the fewest digits that read back as the same number ("0.1"), as Redis shows a score since 7.2.
+// AppendShortest appends f as Redis shows a score since 7.2. An integer up to ±2^62 has all its digits, and NaN is "nan".
+// Other numbers, and -0, have the text of AppendCompact.
 func AppendShortest(dst []byte, f float64) []byte {
-	if math.IsInf(f, 0) || f == math.Trunc(f) {
-		return AppendFloat(dst, f)
+	switch {
+	case math.IsNaN(f):
+		return append(dst, "nan"...)
+	case f != 0 && math.Abs(f) <= 1<<62 && f == math.Trunc(f):
+		return strconv.AppendInt(dst, int64(f), 10)
 	}
-	return strconv.AppendFloat(dst, f, 'g', -1, 64)
+	return AppendCompact(dst, f)
+}
+
+// AppendCompact appends a short text that reads back as f: "0.1", "-0", "1e+9", "1.5e-7", "inf". It has at most 25 bytes.
+// Redis uses it for all scores in DEBUG DIGEST.
+func AppendCompact(dst []byte, f float64) []byte {
+	if math.Signbit(f) {
+		dst = append(dst, '-')
+	}
+	switch f = math.Abs(f); {
+	case f == 0:
+		return append(dst, '0')
+	case math.IsNaN(f):
+		return append(dst, "nan"...)
+	case math.IsInf(f, 0):
+		return append(dst, "inf"...)
+	}
+	var room [20]byte
+	n, power := grisu(f)
+	return appendScaled(dst, strconv.AppendUint(room[:0], n, 10), power)
+}
+
+// appendScaled appends digits × 10^power. Three kinds of numbers have no exponent: integers that end in at most seven zeros, numbers with at
+// most six decimal places, and those from 0.001 to 10000.
+func appendScaled(dst, digits []byte, power int) []byte {
+	const zeros = "0000000"
+	point := len(digits) + power // how many digits precede the point
+	switch {
+	case power > len(zeros) || power < -6 && (point < -2 || point > 4):
+		return appendScientific(dst, digits, point-1)
+	case power >= 0:
+		return append(append(dst, digits...), zeros[:power]...)
+	case point > 0:
+		dst = append(append(dst, digits[:point]...), '.')
+		return append(dst, digits[point:]...)
+	}
+	dst = append(append(dst, "0."...), zeros[:-point]...)
+	return append(dst, digits...)
+}
+
+// appendScientific appends digits with a point after the first, and an exponent without leading zeros.
+func appendScientific(dst, digits []byte, exponent int) []byte {
+	if dst = append(dst, digits[0]); len(digits) > 1 {
+		dst = append(append(dst, '.'), digits[1:]...)
+	}
+	if dst = append(dst, 'e'); exponent >= 0 {
+		dst = append(dst, '+')
+	}
+	return strconv.AppendInt(dst, int64(exponent), 10)
 }

@@ -2,6 +2,7 @@ package zset
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -155,14 +156,21 @@ func memberPlace(z *value.ZSet, member []byte) (p geo.Point, ok bool) {
 
 // bulkDistance answers with a distance with four decimal places.
 func bulkDistance(ctx *call.Context, d float64) {
+	if ctx.Dialect().SortedSets.ScaledDistances {
+		d = math.RoundToEven(d*1e4) / 1e4
+	}
 	ctx.Out.Bulk(strconv.AppendFloat(ctx.Digits[:0], d, 'f', 4, 64))
 }
 
-// writePoint answers with coordinates, in degrees with at most 17 decimal places.
+// writePoint answers with coordinates, in degrees.
 func writePoint(ctx *call.Context, p geo.Point) {
 	ctx.Out.Array(2)
 	for _, x := range []float64{p.Longitude, p.Latitude} {
-		ctx.Out.Decimal(appendDegrees(ctx.Digits[:0], x))
+		if ctx.Dialect().SortedSets.ShortScores {
+			writeScore(ctx, x)
+		} else {
+			ctx.Out.Decimal(appendDegrees(ctx.Digits[:0], x))
+		}
 	}
 }
 

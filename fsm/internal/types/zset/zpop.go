@@ -77,7 +77,7 @@ func zpopFrom(ctx *call.Context, key []byte, z value.ZSet, ref keyspace.Ref, p z
 			ctx.Out.Array(2)
 		}
 		ctx.Out.Bulk(ctx.Long(member.Bytes(ctx.Digits[:])))
-		ctx.Out.Double(score)
+		writeScore(ctx, score)
 		return true
 	})
 	z.DeleteRange(from, from+n)

@@ -1,6 +1,7 @@
 package zset
 
 import (
+	"bytes"
 	"sort"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -208,6 +209,9 @@ func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Inte
 	text := errScoreRange
 	if by == byScore {
 		in, ok = value.ParseScoreInterval(low, high)
+		if ok && ctx.Dialect().SortedSets.DecimalBounds {
+			ok = isDecimalBound(low) && isDecimalBound(high)
+		}
 	} else {
 		in, ok = value.ParseLexInterval(low, high)
 		text = errLexRange
@@ -216,6 +220,12 @@ func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Inte
 		ctx.Out.Error(text)
 	}
 	return in, ok
+}
+
+// isDecimalBound reports whether a valid bound has neither spaces nor a hexadecimal number. Its text ends at a zero byte.
+func isDecimalBound(bound []byte) bool {
+	bound, _, _ = bytes.Cut(bound, []byte{0})
+	return !bytes.ContainsAny(bound, "xX \t\n\v\f\r")
 }
 
 // ranks returns the range of ranks that the command selects. to is excluded.

@@ -16,6 +16,7 @@ func zsetCommands() []*command.Spec {
 		f = command.ReadOnly | command.Fast
 	)
 	read := command.OneKey(command.RO | command.Access)
+	withoutScore := command.EarlierArity{Below: call.LevelRedis8, Arity: 3}
 	return []*command.Spec{
 		{Name: "zadd", Usage: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]", Group: "sorted-set",
 			Since: "1.2.0", Complexity: "O(log N) for each member, of N", Summary: "Add members to a sorted set, or change their scores",
@@ -35,12 +36,12 @@ func zsetCommands() []*command.Spec {
 			Summary: "Return the score of a member", Flags: f, Keys: read, Handler: call.Handler(zscoreCommand)},
 		{Name: "zmscore", Usage: "key member [member ...]", Group: "sorted-set", Since: "6.2.0", Complexity: "O(N) for N members asked for",
 			Summary: "Return the scores of several members", Flags: f, Keys: read, Handler: call.Handler(zmscoreCommand)},
-		{Name: "zrank", Usage: "key member", Group: "sorted-set", Since: "2.0.0", Complexity: "O(log N) for N members",
+		{Name: "zrank", Usage: "key member [WITHSCORE]", Group: "sorted-set", Since: "2.0.0", Complexity: "O(log N) for N members",
 			Summary: "Return the rank of a member, in order of ascending scores", Flags: f, Keys: read,
-			Handler: call.Handler(zrankCommand)},
-		{Name: "zrevrank", Usage: "key member", Group: "sorted-set", Since: "2.0.0", Complexity: "O(log N) for N members",
+			Handler: call.Handler(zrankCommand), Earlier: withoutScore},
+		{Name: "zrevrank", Usage: "key member [WITHSCORE]", Group: "sorted-set", Since: "2.0.0", Complexity: "O(log N) for N members",
 			Summary: "Return the rank of a member, in order of descending scores", Flags: f, Keys: read,
-			Handler: call.Handler(zrevrankCommand)},
+			Handler: call.Handler(zrevrankCommand), Earlier: withoutScore},
 		{Name: "zscan", Usage: "key cursor [MATCH pattern] [COUNT count]", Group: "sorted-set", Since: "2.8.0",
 			Complexity: "O(1) for a call, O(N) for all N members", Flags: command.ReadOnly, Keys: read,
 			Summary: "Iterate over the members of a sorted set with their scores",
@@ -138,6 +139,9 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 	if !ok {
 		return
 	}
+	if n > ctx.Parameters.Limits.ZSet.Entries && (ref.Found() || !o.xx) {
+		ref = convertAhead(ctx, key, &z, ref)
+	}
 	added, updated := 0, 0
 	var score float64 // of the last member
 	for i := range n {
@@ -159,7 +163,7 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 	zadded(ctx, key, z, ref, added+updated, o.incr)
 	switch {
 	case o.incr && ok:
-		ctx.Out.Double(score)
+		writeScore(ctx, score)
 	case o.incr:
 		ctx.Out.Null()
 	case o.changed:
@@ -167,6 +171,21 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 	default:
 		ctx.Out.Int(int64(added))
 	}
+}
+
+// convertAhead gives a sorted set the large form before members are added, if the dialect does so. It stores a set that exists, because
+// the command may change nothing else, and returns its new reference.
+func convertAhead(ctx *call.Context, key []byte, z *value.ZSet, ref keyspace.Ref) keyspace.Ref {
+	if !ctx.Dialect().SortedSets.ConvertsAhead || z.Large() != nil {
+		return ref
+	}
+	z.MakeLarge()
+	if ref.Found() {
+		ctx.DB.PutZSet(key, *z, ref.Deadline())
+		ctx.ChangesInPlace(key)
+		ref, _ = ctx.DB.Find(key)
+	}
+	return ref
 }
 
 // zadded stores a sorted set after ZADD has changed it, and publishes the events.
@@ -222,11 +241,20 @@ func zcardCommand(ctx *call.Context) {
 	}
 }
 
+// writeScore answers with a score.
+func writeScore(ctx *call.Context, score float64) {
+	if d := ctx.Dialect(); d.SortedSets.ShortScores {
+		ctx.Out.Decimal(d.AppendDouble(ctx.Digits[:0], score))
+	} else {
+		ctx.Out.Double(score)
+	}
+}
+
 // scoreOrNull answers with the score of a member, or null if it does not exist.
 func scoreOrNull(ctx *call.Context, z *value.ZSet, ref keyspace.Ref, member []byte) {
 	if ref.Found() {
 		if score, ok := z.Score(member); ok {
-			ctx.Out.Double(score)
+			writeScore(ctx, score)
 			return
 		}
 	}
@@ -254,6 +282,15 @@ func zrankCommand(ctx *call.Context)    { zrank(ctx, false) }
 func zrevrankCommand(ctx *call.Context) { zrank(ctx, true) }
 
 func zrank(ctx *call.Context, reverse bool) {
+	withScore := len(ctx.Args) > 3
+	switch {
+	case len(ctx.Args) > 4:
+		ctx.Out.Error(call.ErrArity(ctx.Name()))
+		return
+	case withScore && !command.IsWord(ctx.Args[3], "WITHSCORE"):
+		ctx.Out.Error(call.ErrSyntax)
+		return
+	}
 	z, ref, ok := lookupZSet(ctx, ctx.Args[1])
 	if !ok {
 		return
@@ -262,11 +299,18 @@ func zrank(ctx *call.Context, reverse bool) {
 	if ref.Found() {
 		rank, found = z.Rank(ctx.Args[2])
 	}
+	if found && reverse {
+		rank = z.Len() - 1 - rank
+	}
 	switch {
+	case !found && withScore:
+		ctx.Out.NullArray()
 	case !found:
 		ctx.Out.Null()
-	case reverse:
-		ctx.Out.Int(int64(z.Len() - 1 - rank))
+	case withScore:
+		ctx.Out.Array(2)
+		ctx.Out.Int(int64(rank))
+		scoreOrNull(ctx, &z, ref, ctx.Args[2])
 	default:
 		ctx.Out.Int(int64(rank))
 	}
@@ -295,7 +339,7 @@ func beginMembers(ctx *call.Context, n int, with bool) (show func(member value.V
 		}
 		ctx.Out.Bulk(ctx.Long(member.Bytes(ctx.Digits[:])))
 		if with {
-			ctx.Out.Double(score)
+			writeScore(ctx, score)
 		}
 	}
 }
@@ -324,6 +368,7 @@ func zsetAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (value.ZSet, ke
 	case ctx.Writing:
 		z = value.NewZSet(ctx.DB.Memory())
 	}
+	z.UseShortScores(ctx.Dialect().SortedSets.ShortScores)
 	return z, ref, ok
 }
 
@@ -334,7 +379,9 @@ func newZSet(ctx *call.Context, members, longest int) value.ZSet {
 	if members > limits.Entries || longest > limits.Value {
 		return value.LargeZSet(ctx.DB.Memory(), value.NewSortedDict(ctx.DB.Memory()))
 	}
-	return value.NewZSet(ctx.DB.Memory())
+	z := value.NewZSet(ctx.DB.Memory())
+	z.UseShortScores(ctx.Dialect().SortedSets.ShortScores)
+	return z
 }
 
 // zsetGone publishes the event of a deleted key if its sorted set has no members left.
