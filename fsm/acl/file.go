@@ -18,15 +18,15 @@ func (l *Users) Text(table *command.Table) string {
 	return b.String()
 }
 
-// Load parses an ACL file, which consists of lines that begin with "user" and empty lines. A default user that is
+// Load parses an ACL file, which consists of lines that begin with "user", comments and empty lines. A default user that is
 // not in it may do everything. The error lists all mistakes in one line, with the texts of ACL LOAD; path is the
 // name that it uses for the file. channels is the parameter acl-pubsub-default: whether a new user may use all
 // channels.
 func Load(path, text string, table *command.Table, channels bool) (*Users, error) {
 	l := &fileParser{path: path, table: table, channels: channels, users: &Users{}}
-	for i, line := range strings.Split(text, "\n") {
+	for i, line := range strings.Split(command.PlainText(text), "\n") {
 		l.number = i + 1
-		if line = strings.Trim(line, " \t\r\n"); line != "" {
+		if line = strings.Trim(line, " \t\r\n"); line != "" && line[0] != '#' {
 			l.line(strings.Split(line, " "))
 		}
 	}

@@ -7,8 +7,8 @@
 //  2. [Reader.Flags] takes the flags of the command line.
 //  3. Changes and Apply execute CONFIG SET while the server runs.
 //
-// The table has every directive of Redis 5 to 7.2. [Reader.Classify] puts each line and flag into a [Class]: in force, without
-// effect, or refused.
+// The table has every directive of Redis 5 to 8.6, and of Valkey up to 9.1. [Reader.Classify] puts each line and flag into a [Class]:
+// in force, without effect, or refused.
 //
 // Most parameters belong to one node. A replicated parameter belongs to the cluster: its value in a Config only counts for a
 // new cluster (InitialSettings), and Current returns the value in force.
@@ -208,7 +208,8 @@ func (c *Config) Match(patterns [][]byte) []string {
 		}
 		for _, p := range c.table {
 			for _, name := range p.Names() {
-				if !p.Is(parameter.Hidden) && glob.Match([]byte(text), []byte(name)) {
+				hidden := p.Is(parameter.Hidden) || p.Is(parameter.Sensitive) && name != p.Name // exporters hide passwords by name
+				if !hidden && glob.Match([]byte(text), []byte(name)) {
 					add(name, p)
 				}
 			}

@@ -29,7 +29,7 @@ func constants() []*parameter.Spec {
 		constant("crash-memcheck-enabled", parameter.Bool, "no", "a crash does not test the machine's memory"),
 	}
 	return slices.Concat(list, processConstants(), memoryConstants(), persistenceConstants(), replicationConstants(), clusterConstants(),
-		tlsConstants(), hiddenConstants())
+		tlsConstants(), hiddenConstants(), laterConstants())
 }
 
 // Reasons that several constants share.
@@ -43,6 +43,8 @@ const (
 	noDefrag    = "there is no defragmentation"
 	anyCPU      = "the system chooses the CPUs; use taskset, or CPUAffinity of systemd"
 	threeCopies = "the cluster keeps three members in each group by itself"
+
+	announcesHost = "a node announces the host in announce-host"
 )
 
 // constant declares a parameter that has one value.
@@ -102,7 +104,8 @@ func replicationConstants() []*parameter.Spec {
 		constant("replica-ignore-disk-write-errors", parameter.Bool, "no", "a follower acknowledges only what it has on disk"),
 		enumConstant("propagation-error-behavior", "a command that fails on one node fails on all", "ignore", "panic", "panic-on-replicas"),
 		constant("replica-announced", parameter.Bool, "yes", "all members of the cluster are known"),
-		enumConstant("repl-diskless-load", "a follower writes a snapshot to its disk before it loads it", "disabled", "on-empty-db", "swapdb"),
+		enumConstant("repl-diskless-load", "a follower writes a snapshot to its disk before it loads it", "disabled", "on-empty-db", "swapdb",
+			"flushdb", "flush-before-load"),
 		constant("repl-disable-tcp-nodelay", parameter.Bool, "no", logEntries+" at once"),
 	}
 }

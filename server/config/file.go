@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -68,15 +67,16 @@ func (r *Reader) File(path string) error {
 		r.cyclic = true
 		return fmt.Errorf("%s includes itself", path)
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
 	if err != nil {
 		return err
 	}
-	if len(text) > maxFileBytes || bytes.IndexByte(text, 0) >= 0 {
+	text := command.PlainText(string(content))
+	if len(content) > maxFileBytes || strings.IndexByte(text, 0) >= 0 {
 		return fmt.Errorf("%s: %w", path, ErrNotText)
 	}
 	r.open = append(r.open, info)
-	r.readLines(path+":", string(text))
+	r.readLines(path+":", text)
 	r.open = r.open[:len(r.open)-1]
 	return nil
 }

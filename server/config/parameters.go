@@ -217,12 +217,14 @@ func replicaParameters() []*parameter.Spec {
 	}
 }
 
-// replicatedParameters lists the parameters of package fsm.
+// replicatedParameters lists the parameters of package fsm. Valkey's names are added here, because entries never have them.
 func replicatedParameters() []*parameter.Spec {
+	inValkey := map[string][]string{fsm.ParamSourceUser: {"primaryuser"}, fsm.ParamSourcePassword: {"primaryauth"}}
 	var list []*parameter.Spec
 	for _, p := range fsm.Parameters() {
 		if !p.Is(parameter.Internal) {
 			p.Flags |= parameter.Replicated
+			p.Aliases = append(p.Aliases, inValkey[p.Name]...)
 			list = append(list, p)
 		}
 	}

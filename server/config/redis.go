@@ -48,10 +48,10 @@ func processConstants() []*parameter.Spec {
 		withFlags(parameter.MultiArg|parameter.LastWins, constant("shutdown-on-sigint", parameter.String, "default", likeShutdown)),
 		withFlags(parameter.MultiArg|parameter.LastWins, constant("shutdown-on-sigterm", parameter.String, "default", likeShutdown)),
 		withFlags(parameter.MultiArg|parameter.LastWins, constant("oom-score-adj-values", parameter.String, "0 0 0", "the system sets the score")),
-		constant("server_cpulist", parameter.String, "", anyCPU),
-		constant("bio_cpulist", parameter.String, "", anyCPU),
-		constant("aof_rewrite_cpulist", parameter.String, "", anyCPU),
-		constant("bgsave_cpulist", parameter.String, "", anyCPU),
+		constant("server_cpulist", parameter.String, "", anyCPU, "server-cpulist"),
+		constant("bio_cpulist", parameter.String, "", anyCPU, "bio-cpulist"),
+		constant("aof_rewrite_cpulist", parameter.String, "", anyCPU, "aof-rewrite-cpulist"),
+		constant("bgsave_cpulist", parameter.String, "", anyCPU, "bgsave-cpulist"),
 	}
 }
 
@@ -86,7 +86,6 @@ func memoryConstants() []*parameter.Spec {
 
 // clusterConstants lists constants about Redis Cluster.
 func clusterConstants() []*parameter.Spec {
-	const announce = "a node announces the host in announce-host"
 	return []*parameter.Spec{
 		constant("cluster-config-file", parameter.String, "", "the members are recorded in the log, in dir"),
 		derived(constant("cluster-node-timeout", parameter.Int, timeouts()[0].lan, "heartbeat-timeout says when followers give up on a leader"),
@@ -107,8 +106,8 @@ func clusterConstants() []*parameter.Spec {
 			}),
 		constant("cluster-allow-pubsubshard-when-down", parameter.Bool, "yes", "shard channels work like other channels"),
 		constant("cluster-link-sendbuf-limit", parameter.Memory, "0", "a follower that is slow gets its entries later, from the log"),
-		constant("cluster-announce-hostname", parameter.String, "", announce),
-		enumConstant("cluster-preferred-endpoint-type", announce, "ip", "hostname", "unknown-endpoint"),
+		constant("cluster-announce-hostname", parameter.String, "", announcesHost),
+		enumConstant("cluster-preferred-endpoint-type", announcesHost, "ip", "hostname", "unknown-endpoint"),
 		announcedPort("cluster-announce-port"),
 		announcedPort("cluster-announce-tls-port"),
 		announcedPort("cluster-announce-bus-port"),

@@ -106,3 +106,29 @@ func cipherSuites() *parameter.Spec {
 				func(suite string) bool { return !slices.Contains(listed, suite) })
 		})
 }
+
+func socketGroup() *parameter.Spec {
+	const reason = "the Unix socket has the group that the system gives it"
+	return withRefusal(constant("unixsocketgroup", parameter.String, "", reason), "any group, with `unixsocket`",
+		reason+", so unixsocketperm would apply to other users. Remove the line, and put the socket into a setgid directory of that group",
+		func(_ string, s parameter.Settings) bool { return s.Get("unixsocket") != "" })
+}
+
+func certificateUser() *parameter.Spec {
+	const reason = "a certificate does not log a client in"
+	return withRefusal(enumConstant("tls-auth-clients-user", reason, "off", "cn", "uri"), "not `off`",
+		reason+", so clients would have the rights of the default user. Remove the line, and let clients send AUTH", nil)
+}
+
+func importMode() *parameter.Spec {
+	const reason = "keys expire and are evicted also while a tool imports data"
+	return withRefusal(constant("import-mode", parameter.Bool, "no", reason), "`yes`",
+		reason+". Remove the line, and copy the data with REPLICAOF", nil)
+}
+
+func clusterDatabases() *parameter.Spec {
+	const reason = "cluster mode has only database 0"
+	return withRefusal(constant("cluster-databases", parameter.Int, "1", reason), "not `1`, with `cluster-enabled yes`",
+		reason+", so clients could not reach the keys of the others. Remove the line; clients at plain-port can use all databases",
+		func(_ string, s parameter.Settings) bool { return s.Get("cluster-enabled") == "yes" })
+}

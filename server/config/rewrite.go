@@ -22,7 +22,7 @@ func (c *Config) Rewrite(path string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	text, err := c.rewritten(old)
+	text, err := c.rewritten([]byte(command.PlainText(string(old))))
 	if err != nil {
 		return err
 	}

@@ -98,6 +98,21 @@ func (ch *Change) check() error {
 	return err
 }
 
+// CheckLevel returns an error if the cluster lacks the feature level for one of the changes. The machine decides whether it takes a value;
+// this explains its refusal.
+func (c *Config) CheckLevel(changes []Change) error {
+	if c.cluster == nil {
+		return nil
+	}
+	level, _ := c.cluster.FeatureLevels()
+	for _, ch := range changes {
+		if needed := ch.Parameter.LevelOf(ch.Value); ch.Replicated && needed > level {
+			return ch.failed(fmt.Errorf("this setting needs feature level %d, and the cluster has %d: upgrade all nodes first", needed, level))
+		}
+	}
+	return nil
+}
+
 func (ch *Change) failed(err error) error {
 	return fmt.Errorf("CONFIG SET failed (possibly related to argument '%s') - %w", ch.name, err)
 }

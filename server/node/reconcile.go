@@ -110,6 +110,12 @@ func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) {
 		if !c.Given(s.Name) || c.Get(s.Name) == s.Value || isPassword {
 			continue
 		}
+		p, _ := c.Lookup(s.Name)
+		if needed := p.LevelOf(c.Get(s.Name)); !m.HasLevel(needed) {
+			log.Warn("a parameter has no effect, because the cluster lacks its feature level; when all nodes are upgraded, CONFIG SET "+
+				s.Name+" changes it", "parameter", s.Name, "here", c.Get(s.Name), "cluster", s.Value, "needs_level", needed)
+			continue
+		}
 		log.Warn("a parameter has a different value in the cluster, which is in force; CONFIG SET "+s.Name+" changes it",
 			"parameter", s.Name, "here", c.Get(s.Name), "cluster", s.Value)
 	}

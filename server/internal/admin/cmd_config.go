@@ -83,6 +83,9 @@ func (cf *Config) configSet(caller session.Caller, args [][]byte, out reply.Sink
 		text = "ERR " + err.Error()
 	} else if settings := replicatedSettings(changes); len(settings) > 0 {
 		text = setReplicated(caller, settings...)
+		if err := cf.Node.Config.CheckLevel(changes); err != nil && strings.HasPrefix(text, "ERR CONFIG SET failed") {
+			text = "ERR " + err.Error()
+		}
 	}
 	if text != "" {
 		if err := cf.Node.Config.Revert(changes); err != nil {
@@ -95,11 +98,12 @@ func (cf *Config) configSet(caller session.Caller, args [][]byte, out reply.Sink
 	out.Status("OK")
 }
 
-// replicatedSettings returns the changes of replicated parameters.
+// replicatedSettings returns the changes of replicated parameters. It leaves out immutable ones: they were compared with the value on
+// this node, which may be behind.
 func replicatedSettings(changes []config.Change) []fsm.Setting {
 	var settings []fsm.Setting
 	for _, c := range changes {
-		if c.Replicated {
+		if c.Replicated && !c.Parameter.Is(parameter.Immutable) {
 			settings = append(settings, fsm.Setting{Name: c.Parameter.Name, Value: c.Value})
 		}
 	}
