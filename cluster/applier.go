@@ -39,6 +39,8 @@ type applier struct {
 	slow            slowEntry
 	membershipIndex atomic.Uint64 // of the newest change of the membership since the start
 	installed       atomic.Uint64 // the index of the last snapshot from a leader since the start
+
+	snapshotCancelled atomic.Pointer[atomic.Bool] // of the snapshot that is being taken, or nil; see Node.TakeSnapshotUnless
 }
 
 // replayCost is what was applied since the last snapshot: a node that starts has to apply it again.
@@ -242,7 +244,7 @@ func (a *applier) Snapshot() (_ raft.FSMSnapshot, err error) {
 	return &machineSnapshot{
 		write:         write,
 		release:       release,
-		paced:         a.paced,
+		paced:         a.pacedUntilCancelled,
 		report:        a.group.loads.writing,
 		fatal:         a.group.node.fatal,
 		sinceSnapshot: &a.sinceSnapshot,

@@ -139,16 +139,21 @@ func (s *snapshotter) due() bool {
 }
 
 // take takes a snapshot now, and records the attempt.
-func (s *snapshotter) take(ctx context.Context) error {
+func (s *snapshotter) take(ctx context.Context) error { return s.takeUnless(ctx, new(atomic.Bool)) }
+
+// takeUnless is take, but gives the snapshot up once cancelled is set. That does not count as a failure.
+func (s *snapshotter) takeUnless(ctx context.Context, cancelled *atomic.Bool) error {
 	began := time.Now()
 	s.updateHistory(func(h *snapshotHistory) {
 		if h.running++; h.running == 1 {
 			h.began = began
 		}
 	})
-	err := s.attempt(ctx)
+	err := s.attempt(ctx, cancelled)
 	s.updateHistory(func(h *snapshotHistory) {
-		h.running--
+		if h.running--; err != nil && cancelled.Load() {
+			return
+		}
 		h.tried, h.failed, h.took = true, err != nil, time.Since(began)
 		h.failures++
 		if err == nil {
@@ -167,15 +172,15 @@ func (s *snapshotter) updateHistory(change func(*snapshotHistory)) {
 
 // attempt takes a snapshot. The library refuses to if it has applied nothing since its start; then an empty entry is proposed
 // first.
-func (s *snapshotter) attempt(ctx context.Context) error {
-	err := s.takeDuringChanges(ctx)
+func (s *snapshotter) attempt(ctx context.Context, cancelled *atomic.Bool) error {
+	err := s.takeDuringChanges(ctx, cancelled)
 	if !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return err
 	}
 	if err := s.group.proposeEmpty(ctx); err != nil {
 		return fmt.Errorf("nothing was written since this node started, and no empty entry could be proposed: %w", err)
 	}
-	return s.takeDuringChanges(ctx)
+	return s.takeDuringChanges(ctx, cancelled)
 }
 
 // maxChanges is how many changes of the membership, one after the other, takeDuringChanges waits for.
@@ -184,12 +189,12 @@ const maxChanges = 5
 // takeDuringChanges takes a snapshot even while the membership changes. The library takes none from the commit of a change until
 // the Machine has seen it, and its error does not tell this reason from others. So after an error with entries that are committed
 // and not applied, it waits for the next one to be applied, and tries again.
-func (s *snapshotter) takeDuringChanges(ctx context.Context) error {
+func (s *snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.Bool) error {
 	g := s.group
 	for range maxChanges {
 		before := g.progress.index()
-		err := s.takeOnce()
-		if err == nil || g.raft.CommitIndex() <= before {
+		err := s.takeOnce(cancelled)
+		if err == nil || cancelled.Load() || g.raft.CommitIndex() <= before {
 			return err
 		}
 		soon, cancel := context.WithTimeout(ctx, time.Second)
@@ -199,13 +204,15 @@ func (s *snapshotter) takeDuringChanges(ctx context.Context) error {
 			return err // there was another reason, or the entry is a no-op
 		}
 	}
-	return s.takeOnce()
+	return s.takeOnce(cancelled)
 }
 
 // takeOnce asks the library for a snapshot, and compacts the log.
-func (s *snapshotter) takeOnce() error {
+func (s *snapshotter) takeOnce(cancelled *atomic.Bool) error {
 	s.inProgress.Lock()
 	defer s.inProgress.Unlock()
+	s.group.applier.snapshotCancelled.Store(cancelled)
+	defer s.group.applier.snapshotCancelled.Store(nil)
 	began := time.Now()
 	if err := s.group.raft.Snapshot().Error(); err != nil {
 		return err

@@ -31,6 +31,17 @@ func (m *Machine) KeysInSlot(slot uint16, limit int) (keys []string) {
 	return keys[:min(len(keys), limit)]
 }
 
+// BytesInSlot returns the memory of the keys of database 0 in a hash slot. Entries may be applied after every slotPage keys.
+func (m *Machine) BytesInSlot(slot uint16) (bytes int64) {
+	for from, more := uint32(0), true; more; {
+		locked(m.mu.RLocker(), func() {
+			db := m.state.Databases[0]
+			from, more = db.ScanSlot(slot, from, slotPage, func(ref keyspace.Ref) { bytes += db.Size(ref) })
+		})
+	}
+	return bytes
+}
+
 // UsesOtherDatabases reports whether a database other than 0 has keys.
 func (m *Machine) UsesOtherDatabases() bool {
 	m.mu.RLock()

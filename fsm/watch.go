@@ -35,6 +35,13 @@ func (m *Machine) Marked(w *watch.Watcher) bool {
 	return w.Marked()
 }
 
+// CountWatched returns how many keys w watches.
+func (m *Machine) CountWatched(w *watch.Watcher) int {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return w.Len()
+}
+
 // Vouch returns the keys that w watches, encoded for Transaction. same is false if one of them has changed or expired.
 func (m *Machine) Vouch(w *watch.Watcher) (watched []byte, same bool) {
 	m.mu.RLock()

@@ -18,6 +18,7 @@ type families struct {
 	cluster     admin.Cluster
 	config      admin.Config
 	debug       admin.Debug
+	hotKeys     admin.HotKeys
 	lolwut      admin.Lolwut
 	migrate     admin.Migrate
 	persistence admin.Persistence
@@ -41,6 +42,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		session.ClientCommands(),
 		session.MonitorCommands(),
 		f.slowlog.Commands(),
+		f.hotKeys.Commands(),
 		f.latency.Commands(),
 		f.lolwut.Commands(),
 		f.config.Commands(),
@@ -79,9 +81,10 @@ func (s *Server) wireFamilies() {
 	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Meet: o.Meet, Shutdown: o.Shutdown}
 	f.config = admin.Config{Node: node, ConfigFile: o.ConfigFile, Changed: s.configChanged, ResetStats: f.info.ResetStats}
 	f.debug = admin.Debug{Node: node, Groups: s.groups, Sessions: s.sessions}
+	f.hotKeys = admin.HotKeys{Node: node}
 	f.lolwut = admin.Lolwut{Node: node, Version: o.Version}
 	f.migrate = admin.Migrate{Node: node, Dialer: o.Network, ClusterTLS: s.ClusterTLS}
-	f.persistence = admin.Persistence{Node: node, Groups: s.groups, Shutdown: o.Shutdown}
+	f.persistence = admin.Persistence{Node: node, Groups: s.groups, Health: s.health, Shutdown: o.Shutdown}
 	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Backups: o.Backups}
 	f.replication = admin.Replication{Node: node, Groups: s.groups, Feed: s.feed.Hub, Migrator: s.migrator,
 		SourceSettings: s.sourceSettings, Dialer: o.Network, Join: o.Join}
@@ -93,5 +96,5 @@ func (s *Server) wireFamilies() {
 		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
 	}
 	f.latency = info.Latency{Node: node}
-	f.slowlog = info.Slowlog{Log: &node.Stats.Slowlog}
+	f.slowlog = info.Slowlog{Stats: &node.Stats}
 }

@@ -27,8 +27,13 @@ func (s *Server) registerParameters(c *config.Config) {
 	c.OnChange("read-consistency", s.node.Settings.ApplyReadLevel)
 	c.OnChange("replica-writes", s.node.Settings.ApplyReplicaWrites)
 
-	c.OnChange("slowlog-log-slower-than", s.node.Stats.ApplySlowlogThreshold)
-	c.OnChange("slowlog-max-len", s.node.Stats.ApplySlowlogMaxLen)
+	c.OnChange("slowlog-log-slower-than", applyInteger(s.node.Stats.Slowlog.SetThreshold))
+	c.OnChange("slowlog-max-len", applyInteger(s.node.Stats.Slowlog.SetMaxLen))
+	c.OnChange("commandlog-request-larger-than", applyInteger(s.node.Stats.LargeRequests.SetThreshold))
+	c.OnChange("commandlog-large-request-max-len", applyInteger(s.node.Stats.LargeRequests.SetMaxLen))
+	c.OnChange("commandlog-reply-larger-than", applyInteger(s.node.Stats.LargeReplies.SetThreshold))
+	c.OnChange("commandlog-large-reply-max-len", applyInteger(s.node.Stats.LargeReplies.SetMaxLen))
+	c.OnChange("cluster-slot-stats-enabled", s.node.Stats.ApplySlotStats)
 	c.OnChange("latency-monitor-threshold", s.node.Stats.ApplyLatencyThreshold)
 	c.OnChange("latency-tracking", s.node.Stats.ApplyLatencyTracking)
 	c.OnChange("latency-tracking-info-percentiles", s.node.Stats.ApplyPercentiles)
@@ -36,6 +41,15 @@ func (s *Server) registerParameters(c *config.Config) {
 	c.OnChange("cgroup-memory-percent", s.node.Memory.ApplyPercent)
 	c.OnChange("max-log-bytes", s.node.ApplyMaxLog)
 	c.OnChange("repl-backlog-size", s.node.ApplyBacklog)
+}
+
+// applyInteger returns a function that passes the value of a parameter to set.
+func applyInteger(set func(int64)) func(value string) error {
+	return func(value string) error {
+		n, err := strconv.ParseInt(value, 10, 64)
+		set(n)
+		return err
+	}
 }
 
 // applyLogLevel sets the level of the log, if Options.LogLevel was given.

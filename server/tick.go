@@ -77,6 +77,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.node.Stats.RaisePeak(s.groups.UsedMemory())
 		s.families.persistence.SaveIfDue(now)
 		s.noteSpread()
+		s.node.Stats.HotKeys.Active() // ends a measurement whose time is over
 		for _, g := range s.groups.HostedGroups() {
 			g.DropOrphanedWaiters()
 			g.WatchReplicas()

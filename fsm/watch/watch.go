@@ -60,6 +60,9 @@ type watching struct {
 // Marked reports whether a key has changed. A key that has expired, and is not deleted yet, does not count.
 func (w *Watcher) Marked() bool { return w.marked }
 
+// Len returns the number of keys.
+func (w *Watcher) Len() int { return len(w.keys) }
+
 // Unchanged reports whether all keys are as they were, as far as this node knows.
 func (w *Watcher) Unchanged(lookup Lookup) bool {
 	return !w.marked && !slices.ContainsFunc(w.keys, func(k *watching) bool { return k.hasExpired(lookup) })
@@ -87,6 +90,9 @@ type Watchers struct {
 	unmarked []*Watcher
 	byKey    map[Key]*watching // the first in the list of each key
 }
+
+// Keys returns how many different keys are watched, and have not changed since.
+func (l *Watchers) Keys() int { return len(l.byKey) }
 
 // Any reports whether there is an unmarked Watcher.
 func (l *Watchers) Any() bool { return len(l.unmarked) > 0 }

@@ -168,18 +168,19 @@ func consistencyParameters() []*parameter.Spec {
 }
 
 func monitoringParameters() []*parameter.Spec {
-	return []*parameter.Spec{
+	return append([]*parameter.Spec{
 		{Name: "slowlog-log-slower-than", Kind: parameter.Int, Default: "10000", Min: -1, Max: max64, Usage: "µs",
-			Help: "execution time from which on a command is in the slow log; 0 for every command, -1 for none"},
+			Aliases: []string{"commandlog-execution-slower-than"},
+			Help:    "execution time from which on a command is in the slow log; 0 for every command, -1 for none"},
 		{Name: "slowlog-max-len", Kind: parameter.Int, Default: "128", Max: max64, Usage: "entries",
-			Help: "length of the slow log"},
+			Aliases: []string{"commandlog-slow-execution-max-len"}, Help: "length of the slow log"},
 		{Name: "latency-monitor-threshold", Kind: parameter.Int, Default: "0", Max: max64, Usage: "ms",
 			Help: "duration from which on LATENCY records an event; 0 to record none"},
 		{Name: "latency-tracking", Kind: parameter.Bool, Default: "yes",
 			Help: "count the durations of commands for LATENCY HISTOGRAM and INFO latencystats"},
 		{Name: "latency-tracking-info-percentiles", Default: "50 99 99.9", Check: checkPercentiles, Usage: "percentile…",
 			Help: "percentiles of durations in INFO latencystats; empty for none"},
-	}
+	}, trafficParameters()...)
 }
 
 func persistenceParameters() []*parameter.Spec {

@@ -17,9 +17,9 @@ func (c *Conn) ReadPipeline() (full bool) {
 	if !c.authenticated.Load() {
 		return false
 	}
-	before, limit := c.received, c.options.Limits.Load().MaxQuery
+	before, limit := c.received.Load(), c.options.Limits.Load().MaxQuery
 	c.readUpTo(min(limit, int64(c.unread())+maxReadAhead))
-	if c.received/writeChunk > before/writeChunk && !c.overflowed {
+	if c.received.Load()/writeChunk > before/writeChunk && !c.overflowed {
 		c.restartTimeout()
 	}
 	return int64(c.unread()) >= limit

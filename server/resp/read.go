@@ -80,7 +80,8 @@ func (c *Conn) Backlog() int {
 // Offsets returns two offsets in the client's input. next lies within the first command that Commands has not returned, or at its
 // start. end is the number of bytes that have been read.
 func (c *Conn) Offsets() (next, end int64) {
-	return c.received - int64(c.unread()), c.received
+	received := c.received.Load()
+	return received - int64(c.unread()), received
 }
 
 // receive reads from the socket once. It returns the number of bytes, and whether they fill the buffer. If nothing has arrived, there is no
@@ -95,7 +96,8 @@ func (c *Conn) receive() (n int, full bool, err error) {
 	c.makeRoom(c.size)
 	space := c.buf[len(c.buf):min(cap(c.buf), len(c.buf)+maxRead)]
 	n, err = c.read(space)
-	c.buf, c.received = c.buf[:len(c.buf)+n], c.received+int64(n)
+	c.buf = c.buf[:len(c.buf)+n]
+	c.received.Add(int64(n))
 	if n > 0 {
 		if c.options.Received != nil {
 			c.options.Received.Add(int64(n))

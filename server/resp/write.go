@@ -23,10 +23,15 @@ type takenWriter struct{ conn *Conn }
 // Write implements io.Writer.
 func (w takenWriter) Write(p []byte) (int, error) {
 	n, err := w.conn.Conn.Write(p)
-	if sent := w.conn.options.Sent; sent != nil {
-		sent.Add(int64(n))
-	}
+	w.conn.countSent(n)
 	return n, err
+}
+
+func (c *Conn) countSent(n int) {
+	c.sent.Add(int64(n))
+	if c.options.Sent != nil {
+		c.options.Sent.Add(int64(n))
+	}
 }
 
 // Write implements net.Conn. The client must accept every writeChunk bytes within Limits.WriteTimeout: it may take its time for a
@@ -57,9 +62,7 @@ func (c *Conn) write(p []byte) (int, error) {
 	if c.direct != nil { // this nearly always writes everything; with a deadline it would take half as long again (BenchmarkConnWrite)
 		total = c.direct.WriteNow(p)
 	}
-	if c.options.Sent != nil {
-		c.options.Sent.Add(int64(total))
-	}
+	c.countSent(total)
 	for total < len(p) {
 		chunk := p[total:]
 		if timeout > 0 {
@@ -70,9 +73,7 @@ func (c *Conn) write(p []byte) (int, error) {
 		}
 		n, err := c.Conn.Write(chunk)
 		total += n
-		if c.options.Sent != nil {
-			c.options.Sent.Add(int64(n))
-		}
+		c.countSent(n)
 		if err != nil {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				_ = c.Close() // the caller learns it from the error

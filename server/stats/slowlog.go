@@ -15,6 +15,8 @@ const (
 )
 
 // Slowlog keeps the newest commands that took long. SetThreshold and SetMaxLen must be called first.
+//
+// It also serves as the log of large requests or of large replies. Then bytes take the place of µs.
 type Slowlog struct {
 	threshold atomic.Int64 // µs
 
@@ -39,6 +41,12 @@ func (l *Slowlog) SetThreshold(micros int64) { l.threshold.Store(micros) }
 
 // Threshold returns the value of SetThreshold. The caller compares it with the time of a command before it calls Add.
 func (l *Slowlog) Threshold() int64 { return l.threshold.Load() }
+
+// Wants reports whether a value reaches the threshold.
+func (l *Slowlog) Wants(value int64) bool {
+	threshold := l.Threshold()
+	return threshold >= 0 && value >= threshold
+}
 
 // SetMaxLen sets slowlog-max-len, the number of entries to keep.
 func (l *Slowlog) SetMaxLen(n int64) {

@@ -1,8 +1,15 @@
 package dialect
 
 // Server has the differences in the commands about connections and the node.
-type Server struct{}
+type Server struct {
+	ClientTotals   bool // CLIENT LIST has the fields watch, io-thread, tot-net-in, tot-net-out and tot-cmds
+	LaterInfo      bool // INFO has the fields and sections that came after Redis 7.0
+	LaterCatalog   bool // COMMAND DOCS has display_text, and COMMAND INFO has the tips of Redis 8.6
+	BareGetKeys    bool // COMMAND GETKEYS accepts a command without arguments
+	HidesUserNames bool // MONITOR and the slow log do not show the names in ACL GETUSER and ACL DELUSER
+	SlotToKeys     bool // MEMORY STATS has overhead.hashtable.slot-to-keys
+}
 
-var server70 = Server{}
+var server70 = Server{SlotToKeys: true}
 
-var server86 = Server{}
+var server86 = Server{ClientTotals: true, LaterInfo: true, LaterCatalog: true, BareGetKeys: true, HidesUserNames: true}

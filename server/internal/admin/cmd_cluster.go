@@ -105,6 +105,7 @@ func (cl *Cluster) Commands() []*command.Spec {
 				"3.0.0", "O(1)", change, nil, "Assign a slot to a node, or mark it as migrating", cl.clusterSetSlot),
 			sub("shards", "", "7.0.0", nodes, query, varies, "Return the slots and nodes of each shard", cl.clusterShards),
 			slavesSub,
+			cl.slotStatsCommand(),
 			slotsSub,
 			command.HelpSub("5.0.0", inClusterMode(session.Help)),
 		}}}

@@ -66,6 +66,7 @@ func (dbg *Debug) debugVerbs() []debugSubcommand {
 			"Set the size in bytes from which on an element of a list has a node of its own. " +
 				"It applies to all nodes of the cluster; 0 means the default."},
 		{"reload", "[NOFLUSH] [MERGE]", 0, any, dbg.debugReload, "Write a snapshot of this node's data to memory, and load it."},
+		{"reply-copy-avoidance", "0", 1, 1, debugCopyAvoidance, "Confirm that values are copied into reply buffers. This cannot be changed."},
 		{"replybuffer", "<PEAK-RESET-TIME <never|reset|ms> | RESIZING <0|1>>", 2, 2, dbg.debugReplyBuffer,
 			"Set how long a client must be idle before its reply buffer shrinks."},
 		{"set-active-expire", "<0|1>", 1, 1, debugActiveExpire,
@@ -142,6 +143,15 @@ func debugProtocol(caller session.Caller, args [][]byte, out reply.Sink) {
 	default:
 		fsm.DebugProtocol(kind, out)
 	}
+}
+
+// debugCopyAvoidance accepts only the setting that is in force.
+func debugCopyAvoidance(_ session.Caller, args [][]byte, out reply.Sink) {
+	if string(args[2]) != "0" {
+		out.Error("ERR replies always contain copies of values")
+		return
+	}
+	out.Status("OK")
 }
 
 // debugReplyBuffer sets when the reply buffers of idle clients are made small.

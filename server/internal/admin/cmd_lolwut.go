@@ -59,7 +59,7 @@ func (lw *Lolwut) lolwutCommand(_ session.Caller, args [][]byte, out reply.Sink)
 		logs = max(1, len(c.Members(core.RootGroup)))
 	}
 	sea := drawSea(int(size[0]), int(size[1]), logs, version, rand.Float64())
-	out.Verbatim("txt", sea+"\nredraft ver. "+lw.Version+", Redis ver. "+core.RedisVersion+"\n")
+	out.Verbatim("txt", sea+"\nredraft ver. "+lw.Version+", Redis ver. "+lw.Node.Machine.Dialect().Release+"\n")
 }
 
 // drawSea draws waves with a raft on them. at is the horizontal position of the raft, from 0 to 1. The height of the waves

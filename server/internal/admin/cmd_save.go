@@ -2,9 +2,11 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/health"
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
@@ -22,17 +25,23 @@ import (
 type Persistence struct {
 	Node     *core.Node
 	Groups   *groups.Set
+	Health   *health.Checker
 	Shutdown func(save, now bool) error // stops the process; see server.Options
 
 	saving atomic.Bool // see InProgress
+
+	mu        sync.Mutex
+	cancelled *atomic.Bool // of the snapshot in the background; nil if there is none
 }
 
 // Commands declares the commands about snapshots, and SHUTDOWN.
 func (ps *Persistence) Commands() []*command.Spec {
 	const admin = command.Admin | command.NoScript | command.NoAsyncLoading
 	return []*command.Spec{
-		{Name: "bgsave", Usage: "[SCHEDULE]", Summary: "Take a snapshot of the data set in the background", Since: "1.0.0", Group: "server",
-			Complexity: "O(1)", Flags: admin, Handler: session.Handler(ps.bgsaveCommand)},
+		{Name: "bgsave", Usage: "operation=[SCHEDULE | CANCEL]", Summary: "Take a snapshot of the data set in the background",
+			Since: "1.0.0", Group: "server",
+			Complexity: "O(1)", Flags: admin, Handler: session.Handler(ps.bgsaveCommand),
+			Differs: "CANCEL, from Valkey, does not end a snapshot that the node has begun in order to shorten its log."},
 		{Name: "bgrewriteaof", Summary: "Take a snapshot in the background, and shorten the log", Since: "1.0.0", Group: "server",
 			Complexity: "O(1)", Flags: admin, Handler: session.Handler(ps.bgrewriteaofCommand),
 			Differs: "It does the same as BGSAVE: a snapshot replaces the beginning of the log, which corresponds to the AOF of Redis."},
@@ -43,11 +52,13 @@ func (ps *Persistence) Commands() []*command.Spec {
 			Group: "server", Complexity: "O(1)", Flags: command.Loading | command.Stale | command.Fast,
 			Categories: command.CatAdmin | command.CatDangerous, Tips: []string{"nondeterministic_output"},
 			Handler: session.Handler(ps.lastsaveCommand), InScript: fsm.LastsaveInScript},
-		{Name: "shutdown", Usage: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", Summary: "Transfer leadership, and stop the server",
-			Since: "1.0.0", Group: "server",
+		{Name: "shutdown", Usage: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT] [SAFE] [FAILOVER]",
+			Summary: "Transfer leadership, and stop the server",
+			Since:   "1.0.0", Group: "server",
 			Complexity: "O(N) when saving, where N is the total number of keys in all databases when saving data, otherwise O(1)",
 			Flags:      command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy,
-			Handler:    session.Handler(ps.shutdownCommand)},
+			Handler:    session.Handler(ps.shutdownCommand),
+			Differs:    "SAFE, from Valkey, refuses if a group would lose its majority. FAILOVER works without cluster mode, and overrides NOW."},
 	}
 }
 
@@ -65,11 +76,32 @@ func (ps *Persistence) inBackground(out reply.Sink, started string) {
 }
 
 func (ps *Persistence) bgsaveCommand(_ session.Caller, args [][]byte, out reply.Sink) {
-	if len(args) > 2 || len(args) == 2 && !strings.EqualFold(string(args[1]), "schedule") {
+	switch {
+	case len(args) == 1 || len(args) == 2 && command.IsWord(args[1], "SCHEDULE"):
+		ps.inBackground(out, "Background saving started")
+	case len(args) > 2 || !command.IsWord(args[1], "CANCEL"):
 		out.Error(errs.Syntax)
-		return
+	case ps.cancelSave():
+		out.Status("Background saving cancelled")
+	default:
+		out.Error(errs.NoSave)
 	}
-	ps.inBackground(out, "Background saving started")
+}
+
+// cancelSave makes the snapshot of startSave end soon. It returns false if there is none, or the cluster cannot cancel snapshots.
+func (ps *Persistence) cancelSave() bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if _, can := ps.Node.Cluster().(snapshotCanceller); !can || ps.cancelled == nil {
+		return false
+	}
+	ps.cancelled.Store(true)
+	return true
+}
+
+// A snapshotCanceller is a core.Cluster that can give up a snapshot while it is being written.
+type snapshotCanceller interface {
+	TakeSnapshotUnless(ctx context.Context, group int, cancelled *atomic.Bool) error
 }
 
 func (ps *Persistence) bgrewriteaofCommand(_ session.Caller, _ [][]byte, out reply.Sink) {
@@ -85,7 +117,7 @@ func (ps *Persistence) Save(_ session.Caller, _ [][]byte, out reply.Sink) {
 	case !ps.saving.CompareAndSwap(false, true):
 		out.Error(errs.Snapshot)
 	default:
-		err := ps.saveGroups(c)
+		err := ps.saveGroups(c.TakeSnapshot)
 		ps.saving.Store(false)
 		if err != nil {
 			out.Error("ERR " + err.Error())
@@ -96,9 +128,9 @@ func (ps *Persistence) Save(_ session.Caller, _ [][]byte, out reply.Sink) {
 }
 
 // saveGroups takes a snapshot of each group of which this node has a copy. Group 0 comes last, so that LASTSAVE changes at the end.
-func (ps *Persistence) saveGroups(c core.Cluster) (err error) {
+func (ps *Persistence) saveGroups(take func(ctx context.Context, group int) error) (err error) {
 	for _, g := range slices.Backward(ps.Groups.HostedGroups()) {
-		if failure := c.TakeSnapshot(ps.Node.Ctx, g.Number); g.Number == core.RootGroup {
+		if failure := take(ps.Node.Ctx, g.Number); g.Number == core.RootGroup {
 			err = cmp.Or(err, failure)
 		} else if failure != nil && g.Ctx.Err() == nil { // otherwise the node has given up the copy meanwhile
 			err = fmt.Errorf("group %d: %w", g.Number, failure)
@@ -124,10 +156,10 @@ func (ps *Persistence) LastSave() time.Time {
 
 // shutdownCommand ends the process. Without a snapshot nothing is lost, because the log has every write.
 func (ps *Persistence) shutdownCommand(caller session.Caller, args [][]byte, out reply.Sink) {
-	var save, nosave, now, force, abort bool
+	var save, nosave, now, force, abort, safe, failover bool
 	for _, a := range args[1:] {
 		word, ok := map[string]*bool{"save": &save, "nosave": &nosave, "now": &now, "force": &force,
-			"abort": &abort}[strings.ToLower(string(a))]
+			"abort": &abort, "safe": &safe, "failover": &failover}[strings.ToLower(string(a))]
 		if !ok {
 			out.Error(errs.Syntax)
 			return
@@ -142,11 +174,27 @@ func (ps *Persistence) shutdownCommand(caller session.Caller, args [][]byte, out
 		out.Error("ERR No shutdown in progress.")
 		return
 	}
-	if err := ps.Shutdown(save, now); err != nil && !force {
+	var err error
+	if safe && !force {
+		err = ps.checkSafe(caller)
+	}
+	if err == nil {
+		err = ps.Shutdown(save, now && !failover)
+	}
+	if err != nil && !force {
 		out.Error("ERR Errors trying to SHUTDOWN: " + err.Error())
 		return
 	}
 	caller.CloseSilently()
+}
+
+// checkSafe returns why SHUTDOWN SAFE must not stop the node, or nil. As in Valkey, a single node outside of cluster mode may stop.
+func (ps *Persistence) checkSafe(caller session.Caller) error {
+	if c := ps.Node.Cluster(); c != nil && ps.Node.ClusterMode == nil && len(c.Members(core.RootGroup)) == 1 {
+		return nil
+	}
+	caller.HandOff()
+	return ps.Health.CheckSafeToStop()
 }
 
 // SaveIfDue starts a snapshot if a save point is due.
@@ -170,11 +218,26 @@ func (ps *Persistence) SaveIfDue(now time.Time) {
 
 // startSave starts a snapshot in the background. It returns false if one that this node was asked for is in progress.
 func (ps *Persistence) startSave(c core.Cluster) bool {
-	return ps.Node.StartTask(&ps.saving, func() {
-		if err := ps.saveGroups(c); err != nil {
+	take, cancelled := c.TakeSnapshot, new(atomic.Bool)
+	if c, can := c.(snapshotCanceller); can {
+		take = func(ctx context.Context, group int) error { return c.TakeSnapshotUnless(ctx, group, cancelled) }
+	}
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	started := ps.Node.StartTask(&ps.saving, func() {
+		if err := ps.saveGroups(take); err != nil && cancelled.Load() {
+			ps.Node.Log.Info("a client has cancelled the snapshot")
+		} else if err != nil {
 			ps.Node.Log.Error("snapshot failed", "error", err)
 		}
+		ps.mu.Lock()
+		defer ps.mu.Unlock()
+		ps.cancelled = nil
 	})
+	if started {
+		ps.cancelled = cancelled
+	}
+	return started
 }
 
 // InProgress reports whether a snapshot that a client or a save point has asked for is being taken.

@@ -47,17 +47,3 @@ func (c *Stats) ApplyPercentiles(value string) error {
 	c.Percentiles.Store(&list)
 	return err
 }
-
-// ApplySlowlogThreshold puts slowlog-log-slower-than into force.
-func (c *Stats) ApplySlowlogThreshold(value string) error {
-	micros, err := strconv.ParseInt(value, 10, 64)
-	c.Slowlog.SetThreshold(micros)
-	return err
-}
-
-// ApplySlowlogMaxLen puts slowlog-max-len into force.
-func (c *Stats) ApplySlowlogMaxLen(value string) error {
-	n, err := strconv.ParseInt(value, 10, 64)
-	c.Slowlog.SetMaxLen(n)
-	return err
-}

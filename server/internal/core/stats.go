@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/hotspots"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
@@ -35,6 +36,10 @@ type Stats struct {
 
 	ACLLog        stats.ACLLog
 	Slowlog       stats.Slowlog
+	LargeRequests stats.Slowlog
+	LargeReplies  stats.Slowlog
+	HotKeys       hotspots.Keys
+	Slots         hotspots.Slots
 	Latencies     stats.Latencies
 	TracksLatency atomic.Bool                         // latency-tracking
 	Percentiles   atomic.Pointer[[]config.Percentile] // latency-tracking-info-percentiles
@@ -74,6 +79,7 @@ func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
 	c.NetIn.Store(0)
 	c.NetOut.Store(0)
 	c.Errors.Reset()
+	c.Slots.Reset()
 	for _, e := range table {
 		e.Stats.Reset()
 	}

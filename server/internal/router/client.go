@@ -52,10 +52,11 @@ type Options struct {
 	NoTouch   bool              // CLIENT NO-TOUCH
 	Clustered bool              // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
 	ReadOnly  bool              // READONLY, in cluster mode
+	Redirects bool              // CLIENT CAPA redirect
 }
 
 // A Client is the state that the requests of one connection share. One goroutine at a time owns it. Others may only use Deadline.Cancel,
-// Outbox, Blocked and WatchedKeyChanged.
+// Outbox, Blocked, WatchedKeys and WatchedKeyChanged.
 type Client struct {
 	ID       uint64
 	Addr     string

@@ -172,7 +172,7 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 		return ""
 	}
 	check := func(_ *Client, _ *groups.Copy, call *Call, out *output.Buffer) {
-		call.Failure = root.RefusesWrite(e, args)
+		call.Failure = c.WriteRefusal(root, e, args)
 		if call.Failure == errs.NoLeader {
 			out.RefuseSlot()
 		} else if call.Failure != "" {
@@ -180,4 +180,16 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 		}
 	}
 	return output.ErrorText(c.do(rules{in: root}, Call{kind: taskKind, task: check}).Reply)
+}
+
+// WriteRefusal is groups.Copy.RefusesWrite, with the error in the form that the client has asked for. It does not wait.
+func (c *Client) WriteRefusal(g *groups.Copy, e *commands.Info, args [][]byte) string {
+	text := g.RefusesWrite(e, args)
+	if text == "" || !c.Options.Redirects || c.Options.Clustered {
+		return text
+	}
+	if addr := c.node.LeaderAddr(); addr != "" {
+		return errs.RedirectPrefix + addr
+	}
+	return errs.NoLeader
 }

@@ -20,7 +20,8 @@ type watchState struct {
 	group  int                         // that had the slot at WATCH
 	copy   atomic.Pointer[groups.Copy] // that watches the keys; nil if a member does
 	keys   watch.Watcher
-	missed bool // some keys are not watched, so EXEC answers null
+	named  atomic.Int64 // how many keys WATCH has named
+	missed bool         // some keys are not watched, so EXEC answers null
 }
 
 // commonSlot is command.CommonSlot of a slot and that of the watched keys.
@@ -40,6 +41,14 @@ func (c *Client) WatchedKeyChanged() bool {
 	return g != nil && g.Machine.Marked(&c.watch.keys)
 }
 
+// WatchedKeys returns how many keys the client watches. If another node watches them, a key that was named twice counts twice.
+func (c *Client) WatchedKeys() int64 {
+	if g := c.watch.copy.Load(); g != nil {
+		return int64(g.Machine.CountWatched(&c.watch.keys))
+	}
+	return c.watch.named.Load()
+}
+
 // Watch executes WATCH, which is e. It returns an error text, or "".
 func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	w, call := &c.watch, taskCall(e, db, unknownSlot, args, WatchKeys)
@@ -50,12 +59,16 @@ func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	}
 	if w.active { // more keys join the earlier ones
 		result := c.atWatcher(call)
+		w.named.Add(int64(len(args) - 1))
 		w.slot, w.missed = slot, w.missed || result.Refused
 		return output.ErrorText(result.Reply)
 	}
 	result := c.do(rules{}, call)
 	text := output.ErrorText(result.Reply)
 	w.active, w.slot, w.group = text == "", slot, result.group
+	if w.active {
+		w.named.Store(int64(len(args) - 1))
+	}
 	return text
 }
 
@@ -118,6 +131,7 @@ func (c *Client) Unwatch() {
 		return
 	}
 	w.active, w.missed = false, false
+	w.named.Store(0)
 	if g := w.copy.Swap(nil); g != nil {
 		g.Machine.Unwatch(&w.keys)
 	} else if c.relays.streams != nil {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -19,16 +20,22 @@ func ClientCommands() []*command.Spec {
 	const all = "O(N) where N is the number of client connections"
 	return []*command.Spec{{Name: "client", Summary: "A container for client connection commands", Since: "2.4.0",
 		Group: "connection", Complexity: "Depends on subcommand.", Sub: append(trackingCommands(), []*command.Spec{
+			{Name: "capa", Usage: "capability [capability ...]", Summary: "Announce what the client can handle", Since: "8.0.0",
+				Complexity: "O(1)", Flags: own | command.AllowBusy, Level: fsm.LevelRedis8, Handler: handler(clientCapa),
+				Differs: "From Valkey. With `redirect`, a follower answers REDIRECT only to the writes that `replica-writes` refuses."},
 			{Name: "getname", Summary: "Get the current connection name", Since: "2.6.9", Complexity: "O(1)", Flags: own,
 				Handler: handler(clientGetname)},
 			{Name: "id", Summary: "Return the ID of the current connection", Since: "5.0.0", Complexity: "O(1)", Flags: own,
 				Handler: handler(clientID)},
+			{Name: "import-source", Usage: "enabled=<ON | OFF>", Summary: "Choose whether the current connection imports data",
+				Since: "8.1.0", Complexity: "O(1)", Flags: own, Level: fsm.LevelRedis8, Handler: handler(clientImportSource),
+				Differs: "From Valkey. There is no import mode, so ON is refused. REPLICAOF keeps expired keys during a migration."},
 			{Name: "info", Summary: "Return the line of CLIENT LIST for the current connection", Since: "6.2.0", Complexity: "O(1)",
 				Flags: own, Tips: []string{"nondeterministic_output"}, Handler: handler(clientInfo)},
-			{Name: "kill", Usage: killUsage,
+			{Name: "kill", Usage: killUsage(),
 				Summary: "Close the connections that match the filters", Since: "2.4.0", Complexity: all, Flags: admin,
 				Handler: handler(clientKill)},
-			{Name: "list", Usage: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
+			{Name: "list", Usage: strings.Join(filterUsage("NORMAL | MASTER | REPLICA | PUBSUB"), " "),
 				Summary: "List the client connections", Since: "2.4.0", Complexity: all, Flags: admin,
 				Tips: []string{"nondeterministic_output"}, Handler: handler(clientList)},
 			{Name: "no-evict", Usage: "enabled=<ON | OFF>", Summary: "Choose whether the current connection is exempt from client eviction",
@@ -62,12 +69,21 @@ func clientHelp() *command.Spec {
 	return spec
 }
 
-// killUsage describes the filters of CLIENT KILL, which can be combined.
-const (
-	killFilters = "[ID client-id] | [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | " +
-		"[LADDR ip:port] | [SKIPME yes/no]"
-	killUsage = "filter=<ip:port | new-format=<" + killFilters + "> [" + killFilters + " ...]>"
-)
+// filterUsage describes each option of a clientFilter. types are the values of TYPE.
+func filterUsage(types string) []string {
+	options := []string{"TYPE <" + types + ">", "ID client-id [client-id ...]", "USER username", "ADDR ip:port", "LADDR ip:port",
+		"IP ip", "NAME name", "FLAGS flags", "LIB-NAME libname", "LIB-VER libver", "DB db:integer", "CAPA capa"}
+	var plain, negated []string
+	for _, o := range options {
+		plain, negated = append(plain, "["+o+"]"), append(negated, "[NOT-"+o+"]")
+	}
+	return slices.Concat(plain, []string{"[SKIPME <YES | NO>]", "[MAXAGE maxage:integer]", "[IDLE idle:integer]"}, negated)
+}
+
+func killUsage() string {
+	filters := strings.Join(filterUsage("NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB"), " | ")
+	return "filter=<ip:port | new-format=<" + filters + "> [" + filters + " ...]>"
+}
 
 func clientID(s *session, _ [][]byte, out reply.Sink) { out.Int(int64(s.id)) }
 
@@ -105,6 +121,22 @@ func clientSetinfo(s *session, args [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
+// clientCapa ignores capabilities that it does not know, so that clients can announce them to any server.
+func clientCapa(s *session, args [][]byte, out reply.Sink) {
+	if slices.ContainsFunc(args[2:], func(a []byte) bool { return command.IsWord(a, "REDIRECT") }) {
+		s.status.show(func(p *profile) { p.redirects = true })
+	}
+	out.Status("OK")
+}
+
+func clientImportSource(_ *session, args [][]byte, out reply.Sink) {
+	if command.IsWord(args[2], "OFF") {
+		out.Status("OK")
+	} else {
+		out.Error(errs.NoImportMode)
+	}
+}
+
 func clientNoEvict(s *session, args [][]byte, out reply.Sink) {
 	setOnOff(s, args[2], out, func(p *profile, on bool) { p.noEvict = on })
 }
@@ -136,21 +168,25 @@ func clientReply(s *session, args [][]byte, out reply.Sink) {
 }
 
 func clientInfo(s *session, args [][]byte, out reply.Sink) {
-	s.status.argBytes.Store(argBytes(args))
-	out.Verbatim("txt", string(append(s.appendLine(nil, time.Now()), '\n')))
-	s.status.argBytes.Store(0)
+	describeClients(s, args, []*session{s}, out)
 }
 
 func clientList(s *session, args [][]byte, out reply.Sink) {
-	f, text := parseClientList(args[2:])
-	if text != "" {
+	f := newClientFilter(s, false)
+	if text := f.parse(args[2:]); text != "" {
 		out.Error(text)
 		return
 	}
+	describeClients(s, args, f.sessions(), out)
+}
+
+// describeClients answers the command args of s with a line for each session in list.
+func describeClients(s *session, args [][]byte, list []*session, out reply.Sink) {
 	var b []byte
 	now := time.Now()
+	s.recorder.publish()
 	s.status.argBytes.Store(argBytes(args))
-	for _, other := range f.from(&s.host.sessions) {
+	for _, other := range list {
 		b = append(other.appendLine(b, now), '\n')
 	}
 	s.status.argBytes.Store(0)
@@ -161,14 +197,14 @@ func clientList(s *session, args [][]byte, out reply.Sink) {
 // different replies.
 func clientKill(s *session, args [][]byte, out reply.Sink) {
 	s.waiter.awaitState() // for the names of the users
-	f, text := parseClientKill(args[2:], s.node.Machine.Access().Users)
+	f, text := parseClientKill(s, args[2:])
 	if text != "" {
 		out.Error(text)
 		return
 	}
 	killed := 0
-	for _, other := range s.host.sessions.list() {
-		if f.skipMe && other == s || !f.selects(other) {
+	for _, other := range f.sessions() {
+		if other.life.killed.Load() || other == s && s.life.closing { // an ID may be repeated
 			continue
 		}
 		killed++

@@ -1,142 +1,112 @@
 package session
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/fsm/acl"
-	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// clientFilter selects sessions by the options of CLIENT LIST and CLIENT KILL. Fields that are
-// empty select all sessions.
+// A clientFilter selects sessions by the options of CLIENT LIST and CLIENT KILL. A session must meet the conditions of all options. If an
+// option is repeated, the last one counts, except that lists of IDs add up.
 type clientFilter struct {
-	id          uint64 // 0 for any
-	addr, bound string
-	user        string
-	typed       bool // only clients of a class
-	class       config.ClientClass
-	master      bool // only connections to a master; no session is one
-	skipMe      bool
+	caller     *session
+	kills      bool                 // it is for CLIENT KILL
+	conditions map[string]condition // by option
+	ids        []int64              // ID, in the order of the arguments; nil for any
+	notIDs     map[int64]bool       // NOT-ID
 }
 
-func (f *clientFilter) selects(s *session) bool {
-	switch {
-	case f.master, f.typed && f.class != s.limit.class(),
-		f.id != 0 && f.id != s.id,
-		f.addr != "" && f.addr != s.conn.Remote,
-		f.bound != "" && f.bound != s.conn.Bound,
-		f.user != "" && f.user != s.status.profile().user:
-		return false
+func newClientFilter(caller *session, kills bool) *clientFilter {
+	return &clientFilter{caller: caller, kills: kills, conditions: map[string]condition{}, notIDs: map[int64]bool{}}
+}
+
+// sessions returns the selected sessions: in the order of the option ID, or else the oldest first.
+func (f *clientFilter) sessions() (list []*session) {
+	all := &f.caller.host.sessions
+	if f.ids == nil {
+		list = all.list()
 	}
-	return true
-}
-
-// byType sets the class from the option TYPE, or returns an error text.
-func (f *clientFilter) byType(word []byte) string {
-	class, ok := config.ParseClientClass(string(word))
-	if f.master = strings.EqualFold(string(word), "master"); !ok && !f.master {
-		return "ERR Unknown client type '" + string(word) + "'"
-	}
-	f.typed, f.class = true, class
-	return ""
-}
-
-// clientChoice is what the arguments of CLIENT LIST select: the sessions that match the filter, or if there are ids, the
-// sessions with these ids, in their order.
-type clientChoice struct {
-	clientFilter
-	ids []int64
-}
-
-// from returns the selected sessions.
-func (l *clientChoice) from(all *registry) []*session {
-	var list []*session
-	if l.ids == nil {
-		for _, s := range all.list() {
-			if l.selects(s) {
-				list = append(list, s)
-			}
-		}
-	}
-	for _, id := range l.ids {
+	for _, id := range f.ids {
 		if s := all.get(uint64(id)); s != nil {
 			list = append(list, s)
 		}
 	}
-	return list
+	return slices.DeleteFunc(list, func(s *session) bool { return !f.selects(s) })
 }
 
-// parseClientList parses the arguments of CLIENT LIST.
-func parseClientList(args [][]byte) (l clientChoice, text string) {
-	if len(args) == 0 {
-		return l, ""
-	}
-	option := strings.ToLower(string(args[0]))
-	switch {
-	case option == "type" && len(args) == 2:
-		return l, l.byType(args[1])
-	case option == "id" && len(args) > 1:
-		for _, a := range args[1:] {
-			id, ok := fsm.ParseInt(a)
-			if !ok {
-				return l, "ERR Invalid client ID"
-			}
-			l.ids = append(l.ids, id)
+func (f *clientFilter) selects(s *session) bool {
+	for _, holds := range f.conditions {
+		if !holds(s) {
+			return false
 		}
-		return l, ""
 	}
-	return l, errs.Syntax
+	return !f.notIDs[int64(s.id)]
 }
 
-// parseClientKill parses the arguments of CLIENT KILL.
-func parseClientKill(args [][]byte, users *acl.Users) (f clientFilter, text string) {
-	if len(args) == 1 {
-		return clientFilter{addr: string(args[0])}, ""
-	}
-	f.skipMe = true
-	for ; len(args) > 0; args = args[2:] {
-		if len(args) == 1 {
-			return f, errs.Syntax
-		}
-		if text := f.killOption(strings.ToLower(string(args[0])), args[1], users); text != "" {
-			return f, text
-		}
-	}
-	return f, ""
-}
-
-func (f *clientFilter) killOption(option string, value []byte, users *acl.Users) string {
-	switch option {
-	case "id":
-		id, ok := fsm.ParseInt(value)
-		if !ok || id < 1 {
-			return "ERR client-id should be greater than 0"
-		}
-		f.id = uint64(id)
-	case "type":
-		return f.byType(value)
-	case "addr":
-		f.addr = string(value)
-	case "laddr":
-		f.bound = string(value)
-	case "user":
-		if users.Named(string(value)) == nil {
-			return "ERR No such user '" + string(value) + "'"
-		}
-		f.user = string(value)
-	case "skipme":
-		switch strings.ToLower(string(value)) {
-		case "yes":
-			f.skipMe = true
-		case "no":
-			f.skipMe = false
+// parse adds options to the filter. It returns an error text, or "".
+func (f *clientFilter) parse(args [][]byte) (text string) {
+	for len(args) > 0 && text == "" {
+		option := strings.ToLower(string(args[0]))
+		switch parse := conditionParser(option); {
+		case len(args) == 1 || !isFilterOption(option):
+			text = errs.Syntax
+		case parse == nil:
+			args, text = f.parseIDs(option == "not-id", args[1:])
 		default:
-			return errs.Syntax
+			f.conditions[option], text = parse(f.caller, option, string(args[1]))
+			args = args[2:]
 		}
-	default:
-		return errs.Syntax
 	}
-	return ""
+	return text
+}
+
+func isFilterOption(option string) bool {
+	return option == "id" || option == "not-id" || conditionParser(option) != nil
+}
+
+// parseIDs reads the numbers behind ID or NOT-ID, and returns the arguments that follow them.
+func (f *clientFilter) parseIDs(negated bool, args [][]byte) (rest [][]byte, text string) {
+	ids, rest := leadingIntegers(args)
+	switch {
+	case !negated && !f.kills: // Redis accepts any number here, and has another error
+		if len(ids) == 0 || len(rest) > 0 && !isFilterOption(strings.ToLower(string(rest[0]))) {
+			return nil, errs.ClientID
+		}
+		f.ids = append(f.ids, ids...)
+	case negated && len(ids) == 0:
+		return nil, errs.Syntax
+	case len(ids) == 0 || slices.Min(ids) < 1:
+		return nil, errs.ClientIDRange
+	case negated:
+		for _, id := range ids {
+			f.notIDs[id] = true
+		}
+	default: // Redis kills only by the last ID option
+		f.ids = ids
+	}
+	return rest, ""
+}
+
+// leadingIntegers splits args before the first one that is not an integer.
+func leadingIntegers(args [][]byte) (numbers []int64, rest [][]byte) {
+	for _, a := range args {
+		n, ok := fsm.ParseInt(a)
+		if !ok {
+			break
+		}
+		numbers = append(numbers, n)
+	}
+	return numbers, args[len(numbers):]
+}
+
+// parseClientKill parses the arguments of CLIENT KILL. Only the old form, which is an address, includes the caller by default.
+func parseClientKill(caller *session, args [][]byte) (f *clientFilter, text string) {
+	f = newClientFilter(caller, true)
+	if len(args) == 1 {
+		return f, f.parse([][]byte{[]byte("addr"), args[0]})
+	}
+	f.conditions["skipme"] = otherThan(caller)
+	return f, f.parse(args)
 }

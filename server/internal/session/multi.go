@@ -62,7 +62,7 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	switch {
 	case text != "":
 	case e.Writes() && t.broken: // the wait for a leader may have taken too long already
-		text = s.host.groups.Root.RefusesWrite(e, args)
+		text = s.client.WriteRefusal(s.host.groups.Root, e, args)
 	case e.Writes():
 		text = s.client.RefusesWrite(e, args)
 	}
@@ -174,6 +174,7 @@ func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byt
 			s.out.MoveRaw(replies[:n]) // it copies, because the header of the array is there
 			s.recorder.monitored(q.Info, q.db, q.args)
 			s.recorder.countCall(q.Info, q.args, calls[0].Took)
+			s.recorder.countTraffic(q.Info, q.args, calls[0].Took, n)
 			calls, replies = calls[1:], replies[n:]
 			unfreed = bigbuf.FreeBefore(unfreed, replies)
 		}

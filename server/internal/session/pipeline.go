@@ -98,10 +98,12 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 // runTimed calls the handler of a command, and counts the call.
 func (s *session) runTimed(e *commands.Info, args [][]byte) {
 	s.status.command.Store(e)
-	started, waited := time.Now(), s.client.Waited
+	started, waited, before := time.Now(), s.client.Waited, len(s.out.Buf)
 	s.host.rules[e.Index].run(s, args, s.out)
 	s.recorder.monitored(e, s.db, args)
-	s.recorder.countCall(e, args, int64(max(0, time.Since(started)-(s.client.Waited-waited))))
+	ns := int64(max(0, time.Since(started)-(s.client.Waited-waited)))
+	s.recorder.countCall(e, args, ns)
+	s.recorder.countTraffic(e, args, ns, max(0, len(s.out.Buf)-before)) // a handler that waits sends the earlier replies
 }
 
 // executeSilently runs the command whose reply CLIENT REPLY SKIP suppresses.

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/hotspots"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/resp"
@@ -26,7 +27,15 @@ type recorder struct {
 	out    *output.Buffer
 	status *status
 
-	executed int // number of commands of the present batch that have run
+	executed   int // number of commands that have run since publish
+	batchBytes int // size of the present batch
+}
+
+// publish adds the commands that have run to the totals of the node and of the client.
+func (r *recorder) publish() {
+	r.node.Stats.Commands.Add(uint64(r.executed))
+	r.status.executed.Add(int64(r.executed))
+	r.executed = 0
 }
 
 // countCall counts an executed command with its execution time in ns.
@@ -44,7 +53,7 @@ func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
 // command.
 func (r *recorder) countCalls(calls []router.Call) {
 	figures := &r.node.Stats
-	threshold, needsReplies := figures.SlowThreshold(), r.out.Errors > 0
+	threshold, needsReplies := figures.SlowThreshold(), r.out.Errors > 0 || figures.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
 	count, sum := 0, int64(0)
 	for i := range calls {
 		call := &calls[i]
@@ -73,22 +82,58 @@ func (r *recorder) countCalls(calls []router.Call) {
 	}
 }
 
-// countReplies counts the errors among the replies to calls, and the commands of the transactions that have run.
+// countReplies counts the errors and the traffic of calls, and the commands of the transactions that have run.
 func (r *recorder) countReplies(calls []router.Call, replies []byte) {
 	for i := range calls {
+		size := len(replies) // the last reply need not be parsed
+		if i+1 < len(calls) {
+			size = resp.ReplyLen(replies)
+		}
 		switch call := &calls[i]; {
+		case call.Info == nil:
 		case call.Rejected():
 			r.node.Stats.Errors.Add(output.ErrorText(replies))
 		case call.Queue != nil && output.IsArray(replies):
 			for j := range call.Queue {
 				r.countCall(call.Queue[j].Info, call.Queue[j].Args, call.Queue[j].Took)
 			}
-			r.countReplies(call.Queue, replies[output.ReplyHead(replies):])
+			r.countReplies(call.Queue, replies[output.ReplyHead(replies):size])
 		default:
 			r.countError(call.Info, replies)
+			r.countTraffic(call.Info, call.Args, call.Took, size)
 		}
-		replies = replies[resp.ReplyLen(replies):]
+		replies = replies[size:]
 	}
+}
+
+// countTraffic records a command with its execution time and the size of its reply, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS.
+func (r *recorder) countTraffic(e *commands.Info, args [][]byte, ns int64, replyBytes int) {
+	figures, cost := &r.node.Stats, hotspots.Cost{Nanos: ns, In: requestBytes(args), Out: int64(replyBytes)}
+	r.addToLog(&figures.LargeRequests, cost.In, e, args)
+	r.addToLog(&figures.LargeReplies, cost.Out, e, args)
+	if figures.HotKeys.On() {
+		keys, _ := e.Spec.AppendKeys(nil, args) // none after an error
+		figures.HotKeys.Add(keys, cost)
+	}
+	if figures.Slots.On() && r.status.profile().db == 0 {
+		figures.Slots.Add(e.Spec.SlotOf(args), cost)
+	}
+}
+
+// requestBytes returns the size of a command in RESP.
+func requestBytes(args [][]byte) int64 {
+	header := func(n int) int {
+		size := len("$0\r\n")
+		for ; n >= 10; n /= 10 {
+			size++
+		}
+		return size
+	}
+	size := header(len(args))
+	for _, a := range args {
+		size += header(len(a)) + len(a) + len("\r\n")
+	}
+	return int64(size)
 }
 
 // countError counts the reply to a command if it is an error.
@@ -131,9 +176,13 @@ func (r *recorder) recordSlow(e *commands.Info, args [][]byte, ns int64) {
 		event = stats.EventFast
 	}
 	r.node.Stats.Latencies.Add(event, time.Duration(ns))
-	l := &r.node.Stats.Slowlog
-	if threshold := l.Threshold(); threshold >= 0 && ns/1000 >= threshold && e.LogsSlow() {
-		l.Add(ns/1000, r.rules.redacted(e, args), r.conn.Remote, r.status.profile().name)
+	r.addToLog(&r.node.Stats.Slowlog, ns/1000, e, args)
+}
+
+// addToLog adds a command to one of the logs of COMMANDLOG, if its time or size reaches the log's threshold.
+func (r *recorder) addToLog(l *stats.Slowlog, value int64, e *commands.Info, args [][]byte) {
+	if l.Wants(value) && e.LogsSlow() {
+		l.Add(value, r.rules.redacted(e, args), r.conn.Remote, r.status.profile().name)
 	}
 }
 

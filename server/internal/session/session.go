@@ -88,11 +88,11 @@ func (s *session) reset() {
 	s.node.Hub.UnsubscribeAll(s.subs.subscriber)
 	s.caching.untrack()
 	s.life.setResource(nil)
-	s.db, s.client.Options = 0, router.Options{Clustered: s.client.Options.Clustered}
+	s.db, s.client.Options = 0, router.Options{Clustered: s.client.Options.Clustered, Redirects: library.redirects}
 	s.waiter.noteLeadership()
 	s.replyMode.silent, s.replyMode.skip = false, 0
 	s.setProtocol(2)
-	s.status.shown.Store(&profile{resp: 2, libName: library.libName, libVersion: library.libVersion})
+	s.status.shown.Store(&profile{resp: 2, libName: library.libName, libVersion: library.libVersion, redirects: library.redirects})
 	s.auth.forgetUser()
 }
 

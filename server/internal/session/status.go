@@ -17,11 +17,12 @@ import (
 
 // status is what other goroutines may read of a session, for CLIENT LIST, INFO and the limits on clients.
 type status struct {
-	created time.Time
-	active  atomic.Int64                  // when the last batch began or ended, in ms since the epoch
-	command atomic.Pointer[commands.Info] // the last command
-	shown   atomic.Pointer[profile]       // what CLIENT LIST shows
-	queued  atomic.Int32                  // number of commands in the transaction; -1 without one
+	created  time.Time
+	active   atomic.Int64                  // when the last batch began or ended, in ms since the epoch
+	command  atomic.Pointer[commands.Info] // the last command
+	shown    atomic.Pointer[profile]       // what CLIENT LIST shows
+	queued   atomic.Int32                  // number of commands in the transaction; -1 without one
+	executed atomic.Int64                  // number of commands; see recorder.publish
 
 	// Sizes in bytes, see clientFigures.
 	argBytes, multiBytes, replyRoom, replyPeak atomic.Int64
@@ -45,7 +46,22 @@ type profile struct {
 	noEvict                   bool
 	noTouch                   bool
 	monitor                   bool
+	redirects                 bool // CLIENT CAPA redirect
 }
+
+// capabilities returns a letter for each capability that CLIENT CAPA has announced.
+func (p *profile) capabilities() string {
+	if p.redirects {
+		return "r"
+	}
+	return ""
+}
+
+// age returns the seconds since the client has connected.
+func (c *status) age(now time.Time) int64 { return int64(now.Sub(c.created).Seconds()) }
+
+// idle returns the seconds since the client was last active.
+func (c *status) idle(now time.Time) int64 { return max(0, now.UnixMilli()-c.active.Load()) / 1000 }
 
 // profile returns what other goroutines may read of the session.
 func (c *status) profile() *profile {
@@ -60,7 +76,7 @@ func (c *status) show(change func(p *profile)) {
 	p := *c.profile()
 	change(&p)
 	c.shown.Store(&p)
-	c.options.NoTouch, c.options.ReadOnly = p.noTouch, p.readOnly
+	c.options.NoTouch, c.options.ReadOnly, c.options.Redirects = p.noTouch, p.readOnly, p.redirects
 }
 
 // clientFigures are the sizes of a session's buffers and state for CLIENT LIST and INFO, in bytes.
@@ -100,56 +116,80 @@ func (f *clientFigures) total() int64 {
 		f.queued + f.spare + f.args + f.multi + f.room + f.waiting + f.chosen
 }
 
+// clientLines are lines of CLIENT LIST. The methods add a field to the last one.
+type clientLines []byte
+
+func (l *clientLines) text(name, value string) {
+	b := *l
+	if len(b) > 0 && b[len(b)-1] != '\n' {
+		b = append(b, ' ')
+	}
+	*l = append(append(append(b, name...), '='), resp.OneLine(value)...)
+}
+
+func (l *clientLines) number(name string, n int64) { l.text(name, strconv.FormatInt(n, 10)) }
+
+// buffers adds the fields about memory and pending output.
+func (l *clientLines) buffers(f clientFigures) {
+	l.number("qbuf", f.queued)
+	l.number("qbuf-free", f.spare)
+	l.number("argv-mem", f.args)
+	l.number("multi-mem", f.multi)
+	l.number("rbs", f.room)
+	l.number("rbp", f.peak)
+	l.number("obl", 0) // replies go out at the end of a batch; what does not is omem
+	l.number("oll", f.pieces)
+	l.number("omem", f.waiting)
+	l.number("tot-mem", f.total())
+	if f.waiting > 0 {
+		l.text("events", "rw")
+	} else {
+		l.text("events", "r")
+	}
+}
+
 // appendLine appends the line of CLIENT LIST for the session.
 func (s *session) appendLine(b []byte, now time.Time) []byte {
-	p, f := s.status.profile(), s.figures()
+	l, p, totals := clientLines(b), s.status.profile(), s.node.Machine.Dialect().Server.ClientTotals
 	command := "NULL"
 	if e := s.status.command.Load(); e != nil {
 		command = e.Name
 	}
-	events := "r"
-	if f.waiting > 0 {
-		events = "rw"
-	}
-	text := func(name, value string) {
-		if len(b) > 0 && b[len(b)-1] != '\n' {
-			b = append(b, ' ')
-		}
-		b = append(append(append(b, name...), '='), resp.OneLine(value)...)
-	}
-	number := func(name string, n int64) { text(name, strconv.FormatInt(n, 10)) }
-	number("id", int64(s.id))
-	text("addr", s.conn.Remote)
-	text("laddr", s.conn.Bound)
-	number("fd", int64(s.conn.Descriptor))
-	text("name", p.name)
-	number("age", int64(now.Sub(s.status.created).Seconds()))
-	number("idle", max(0, now.UnixMilli()-s.status.active.Load())/1000)
+	l.number("id", int64(s.id))
+	l.text("addr", s.conn.Remote)
+	l.text("laddr", s.conn.Bound)
+	l.number("fd", int64(s.conn.Descriptor))
+	l.text("name", p.name)
+	l.number("age", s.status.age(now))
+	l.number("idle", s.status.idle(now))
 	tracking, redirect := s.node.Tracking.Describe(s.id)
-	text("flags", s.flags(p, tracking))
-	number("db", int64(p.db))
-	number("sub", int64(s.subs.subscriber.Len(pubsub.Channel)))
-	number("psub", int64(s.subs.subscriber.Len(pubsub.Pattern)))
-	number("ssub", int64(s.subs.subscriber.Len(pubsub.ShardChannel)))
-	number("multi", int64(s.status.queued.Load()))
-	number("qbuf", f.queued)
-	number("qbuf-free", f.spare)
-	number("argv-mem", f.args)
-	number("multi-mem", f.multi)
-	number("rbs", f.room)
-	number("rbp", f.peak)
-	number("obl", 0) // replies go out at the end of a batch; what does not is omem
-	number("oll", f.pieces)
-	number("omem", f.waiting)
-	number("tot-mem", f.total())
-	text("events", events)
-	text("cmd", command)
-	text("user", p.user)
-	number("redir", redirect)
-	number("resp", int64(p.resp))
-	text("lib-name", p.libName)
-	text("lib-ver", p.libVersion)
-	return b
+	l.text("flags", s.flags(p, tracking))
+	if letters := p.capabilities(); letters != "" { // Redis does not have the field
+		l.text("capa", letters)
+	}
+	l.number("db", int64(p.db))
+	l.number("sub", int64(s.subs.subscriber.Len(pubsub.Channel)))
+	l.number("psub", int64(s.subs.subscriber.Len(pubsub.Pattern)))
+	l.number("ssub", int64(s.subs.subscriber.Len(pubsub.ShardChannel)))
+	l.number("multi", int64(s.status.queued.Load()))
+	if totals {
+		l.number("watch", s.client.WatchedKeys())
+	}
+	l.buffers(s.figures())
+	l.text("cmd", command)
+	l.text("user", p.user)
+	l.number("redir", redirect)
+	l.number("resp", int64(p.resp))
+	l.text("lib-name", p.libName)
+	l.text("lib-ver", p.libVersion)
+	if totals {
+		received, sent := s.conn.RESP.Traffic()
+		l.number("io-thread", 0) // any thread serves any client
+		l.number("tot-net-in", received)
+		l.number("tot-net-out", sent)
+		l.number("tot-cmds", s.status.executed.Load())
+	}
+	return l
 }
 
 // flags returns the flags of CLIENT LIST. tracking has those of CLIENT TRACKING.

@@ -144,7 +144,7 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 	s := d.session
 	s.status.active.Store(s.host.now.Load())
 	s.outbox.Hold()
-	s.recorder.executed, d.commands, s.subs.published = 0, 0, false
+	s.recorder.batchBytes, d.commands, s.subs.published = len(batch), 0, false
 	s.redirector.destinations.forget()
 	s.waiter.noteLeadership()
 	for len(batch) > 0 && !s.life.closing && !s.life.ended.Load() {
@@ -212,7 +212,7 @@ func (d *driver) endBatch() {
 	s := d.session
 	d.carryOver()
 	s.node.Stats.Reads.Add(1)
-	s.node.Stats.Commands.Add(uint64(s.recorder.executed))
+	s.recorder.publish()
 	s.client.AppendPushes()
 	if s.life.closing { // after its last reply the client gets no more messages
 		if s.life.meets && !d.unparsed && s.conn.RESP.Release() {

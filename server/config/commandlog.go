@@ -1,0 +1,41 @@
+package config
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/parameter"
+)
+
+// trafficParameters returns the parameters of COMMANDLOG that SLOWLOG does not have, and that of CLUSTER SLOT-STATS.
+func trafficParameters() []*parameter.Spec {
+	return []*parameter.Spec{
+		{Name: "commandlog-request-larger-than", Kind: parameter.Int, Default: "1048576", Min: -1, Max: max64, Usage: "bytes",
+			Help: "size from which on a command is in the log of large requests; -1 for none"},
+		{Name: "commandlog-large-request-max-len", Kind: parameter.Int, Default: "128", Max: max64, Usage: "entries",
+			Help: "length of the log of large requests"},
+		{Name: "commandlog-reply-larger-than", Kind: parameter.Int, Default: "1048576", Min: -1, Max: max64, Usage: "bytes",
+			Help: "size of its reply from which on a command is in the log of large replies; -1 for none"},
+		{Name: "commandlog-large-reply-max-len", Kind: parameter.Int, Default: "128", Max: max64, Usage: "entries",
+			Help: "length of the log of large replies"},
+		{Name: "cluster-slot-stats-enabled", Default: "no", Check: checkSlotStats, Usage: "metric…",
+			Help: "what CLUSTER SLOT-STATS shows besides the number of keys: some of cpu, net and mem, yes for all, or no"},
+	}
+}
+
+// checkSlotStats returns the canonical form of cluster-slot-stats-enabled.
+func checkSlotStats(value string) (string, error) {
+	words, kinds := strings.Split(strings.ToLower(value), " "), []string{"cpu", "net", "mem"}
+	if slices.ContainsFunc(words, func(w string) bool { return w != "yes" && w != "no" && !slices.Contains(kinds, w) }) {
+		return "", errors.New("argument(s) must be one of the following: no, yes, cpu, net, mem")
+	}
+	switch named := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return !slices.Contains(words, k) }); {
+	case len(named) == len(kinds) || slices.Contains(words, "yes"):
+		return "yes", nil
+	case len(named) == 0:
+		return "no", nil
+	default:
+		return strings.Join(named, " "), nil
+	}
+}

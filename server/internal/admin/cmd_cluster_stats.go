@@ -1,0 +1,209 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/hotspots"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// slotStatsCommand declares CLUSTER SLOT-STATS.
+func (cl *Cluster) slotStatsCommand() *command.Spec {
+	return &command.Spec{Name: "slot-stats", Since: "8.2.0", Level: fsm.LevelRedis8,
+		Usage:   "filter=<SLOTSRANGE start-slot:integer end-slot:integer | ORDERBY metric [LIMIT limit:integer] order=[ASC | DESC]>",
+		Summary: "Return the keys, memory, execution time and traffic of slots", Complexity: "O(N) where N is the number of slots",
+		Flags: command.Loading | command.Stale, Tips: []string{"nondeterministic_output", "request_policy:all_shards"},
+		Handler: inClusterMode(func(caller session.Caller, args [][]byte, out reply.Sink) { slotStats(cl.Node, caller, args, out) }),
+		Hooks:   session.Hooks{InCopy: router.WithOwnership(slotSizesInCopy)},
+		Differs: "Time and traffic are those of this node's clients, without replication. For memory-bytes it visits all keys of the slots."}
+}
+
+// shardSlots returns the slots that a client sees at this node.
+func shardSlots(node *core.Node, caller session.Caller) slots.Set {
+	if m := node.ClusterMap(); m.IsSpread() {
+		return caller.Client().Scope(m)
+	}
+	return slots.All()
+}
+
+// A slotSize is the data of a slot. A list of them travels between nodes, in big-endian order.
+type slotSize struct{ Keys, Bytes int64 }
+
+// slotFigures are all that is known of a slot.
+type slotFigures struct {
+	slot int
+	size slotSize
+	cost hotspots.Cost
+}
+
+// A slotMetric is a field of the reply for a slot.
+type slotMetric struct {
+	name string
+	kind string // the word of cluster-slot-stats-enabled that enables it; empty if it needs none
+	of   func(f slotFigures) int64
+}
+
+// slotMetrics returns the metrics that are enabled.
+func slotMetrics(setting string) []slotMetric {
+	return slices.DeleteFunc([]slotMetric{
+		{"key-count", "", func(f slotFigures) int64 { return f.size.Keys }},
+		{"memory-bytes", "mem", func(f slotFigures) int64 { return f.size.Bytes }},
+		{"cpu-usec", "cpu", func(f slotFigures) int64 { return microsOf(f.cost.Nanos) }},
+		{"network-bytes-in", "net", func(f slotFigures) int64 { return f.cost.In }},
+		{"network-bytes-out", "net", func(f slotFigures) int64 { return f.cost.Out }},
+	}, func(m slotMetric) bool { return !core.HasSlotStats(setting, m.kind) })
+}
+
+// A slotQuery is what the arguments of CLUSTER SLOT-STATS ask for.
+type slotQuery struct {
+	first, last int
+	memory      bool                      // measure slotSize.Bytes
+	orderBy     func(f slotFigures) int64 // nil for the order of the slots
+	direction   int                       // 1 for ascending, -1 for descending; 0 if it was not given
+	limit       int64                     // 0 if it was not given
+}
+
+func slotStats(node *core.Node, caller session.Caller, args [][]byte, out reply.Sink) {
+	setting := node.Config.Get("cluster-slot-stats-enabled")
+	metrics, q := slotMetrics(setting), slotQuery{last: slots.Count - 1, memory: core.HasSlotStats(setting, "mem")}
+	text := errs.SubcommandArgs("CLUSTER", args[1])
+	if command.IsWord(args[2], "SLOTSRANGE") && len(args) == 5 {
+		text = q.parseRange(args[3], args[4])
+	} else if command.IsWord(args[2], "ORDERBY") {
+		text = q.parseOrder(metrics, args[3:])
+	}
+	var list []slotFigures
+	if text == "" {
+		list, text = q.run(node, caller)
+	}
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	out.Array(len(list))
+	for _, f := range list {
+		out.Array(2)
+		out.Int(int64(f.slot))
+		out.Map(len(metrics))
+		for _, m := range metrics {
+			out.Text(m.name)
+			out.Int(m.of(f))
+		}
+	}
+}
+
+func (q *slotQuery) parseRange(from, to []byte) (text string) {
+	first, firstText := integerIn(from, 0, slots.Count-1, errs.SlotRange)
+	last, lastText := integerIn(to, 0, slots.Count-1, errs.SlotRange)
+	if q.first, q.last = int(first), int(last); first > last {
+		text = fmt.Sprintf(errs.SlotStatsRange, first, last)
+	}
+	return cmp.Or(firstText, lastText, text)
+}
+
+// parseOrder parses the arguments behind ORDERBY.
+func (q *slotQuery) parseOrder(metrics []slotMetric, args [][]byte) (text string) {
+	i := slices.IndexFunc(metrics, func(m slotMetric) bool { return command.IsWord(args[0], strings.ToUpper(m.name)) })
+	if i < 0 {
+		return errs.SlotStatsMetric
+	}
+	q.orderBy = metrics[i].of
+	for args = args[1:]; len(args) > 0 && text == ""; args = args[1:] {
+		repeated := q.direction != 0
+		switch {
+		case command.IsWord(args[0], "ASC"):
+			q.direction = 1
+		case command.IsWord(args[0], "DESC"):
+			q.direction = -1
+		case command.IsWord(args[0], "LIMIT") && len(args) > 1:
+			repeated, args = q.limit != 0, args[1:]
+			q.limit, text = integerIn(args[0], 1, slots.Count, errs.SlotStatsLimit)
+		default:
+			text = errs.Syntax
+		}
+		if repeated {
+			text = cmp.Or(text, errs.SlotStatsRepeated)
+		}
+	}
+	return text
+}
+
+// run returns the slots of the reply, or an error text.
+func (q *slotQuery) run(node *core.Node, caller session.Caller) (list []slotFigures, text string) {
+	sizes, text := q.sizes(node, caller)
+	if text != "" {
+		return nil, text
+	}
+	for slot := range shardSlots(node, caller).Intersect(slots.Range(q.first, q.last)).Slots() {
+		list = append(list, slotFigures{slot, sizes[slot-q.first], node.Stats.Slots.Of(slot)})
+	}
+	if q.orderBy != nil {
+		slices.SortStableFunc(list, func(a, b slotFigures) int { return cmp.Or(q.direction, -1) * cmp.Compare(q.orderBy(a), q.orderBy(b)) })
+	}
+	return list[:min(len(list), int(cmp.Or(q.limit, slots.Count)))], ""
+}
+
+// sizes returns the size of each slot from first to last. In a spread cluster it asks the groups of the caller's shard.
+func (q *slotQuery) sizes(node *core.Node, caller session.Caller) (sum []slotSize, text string) {
+	caller.HandOff()
+	if !node.ClusterMap().IsSpread() {
+		caller.AwaitState()
+		return q.sizesIn(node.Machine), ""
+	}
+	if text := caller.AwaitCluster(); text != "" {
+		return nil, text
+	}
+	answers, text := caller.Client().Gather(caller.Command(), [][]byte{[]byte("cluster"), []byte("slot-stats"),
+		[]byte(strconv.Itoa(q.first)), []byte(strconv.Itoa(q.last)), strconv.AppendBool(nil, q.memory)})
+	sum, part := make([]slotSize, q.last-q.first+1), make([]slotSize, q.last-q.first+1)
+	for _, answer := range answers {
+		encoded, _ := output.BulkIn(answer)
+		if _, err := binary.Decode(encoded, binary.BigEndian, part); err != nil {
+			return nil, cmp.Or(text, errs.Uncertain)
+		}
+		for i, size := range part {
+			sum[i] = slotSize{sum[i].Keys + size.Keys, sum[i].Bytes + size.Bytes}
+		}
+	}
+	return sum, text
+}
+
+// slotSizesInCopy answers the request of slotQuery.sizes for one group.
+func slotSizesInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+	var q slotQuery
+	if len(call.Args) != 5 || q.parseRange(call.Args[2], call.Args[3]) != "" {
+		out.Error(errs.Syntax)
+		return
+	}
+	q.memory = command.IsWord(call.Args[4], "TRUE")
+	router.ReadSlot(c, g, c.ReadLevel(g.Leads()), command.NoSlot, out, func() {
+		encoded, _ := binary.Append(nil, binary.BigEndian, q.sizesIn(g.Machine)) // the type has a fixed size
+		out.Bulk(encoded)
+	})
+}
+
+// sizesIn returns the sizes in one machine. They are 0 for slots that it does not own.
+func (q *slotQuery) sizesIn(m *fsm.Machine) []slotSize {
+	sizes := make([]slotSize, q.last-q.first+1)
+	for slot := range m.Ownership().Owned.Intersect(slots.Range(q.first, q.last)).Slots() {
+		size := &sizes[slot-q.first]
+		if size.Keys = int64(m.CountKeysInSlot(uint16(slot))); q.memory && size.Keys > 0 {
+			size.Bytes = m.BytesInSlot(uint16(slot))
+		}
+	}
+	return sizes
+}

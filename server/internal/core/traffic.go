@@ -1,0 +1,19 @@
+package core
+
+import "strings"
+
+// WantsTraffic reports whether sessions must measure the request and the reply of each command, if none is larger than these sizes.
+func (c *Stats) WantsTraffic(request, reply int) bool {
+	return c.LargeRequests.Wants(int64(request)) || c.LargeReplies.Wants(int64(reply)) || c.HotKeys.On() || c.Slots.On()
+}
+
+// HasSlotStats reports whether a value of cluster-slot-stats-enabled includes "cpu", "net" or "mem". Every value includes "".
+func HasSlotStats(setting, kind string) bool {
+	return setting == "yes" || strings.Contains(setting, kind)
+}
+
+// ApplySlotStats puts cluster-slot-stats-enabled into force.
+func (c *Stats) ApplySlotStats(value string) error {
+	c.Slots.Switch(HasSlotStats(value, "cpu") || HasSlotStats(value, "net"))
+	return nil
+}
