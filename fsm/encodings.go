@@ -8,6 +8,8 @@ import (
 const (
 	paramListFill      = "list-max-listpack-size"
 	paramIntset        = "set-max-intset-entries"
+	paramSetEntries    = "set-max-listpack-entries"
+	paramSetValue      = "set-max-listpack-value"
 	paramHashEntries   = "hash-max-listpack-entries"
 	paramHashValue     = "hash-max-listpack-value"
 	paramHLLSparse     = "hll-sparse-max-bytes"
@@ -33,6 +35,10 @@ func encodingParameters() []*parameter.Spec {
 			Help: "bytes from which on an element of a list is a node of its own"},
 		{Name: paramIntset, Kind: parameter.Int, Default: "512", Max: most,
 			Help: "members up to which a set of integers is an intset"},
+		{Name: paramSetEntries, Kind: parameter.Int, Default: "128", Max: most, Level: call.LevelRedis8,
+			Help: "members up to which a set is a listpack, with redis-version 8.6"},
+		{Name: paramSetValue, Kind: parameter.Int, Default: "64", Max: most, Level: call.LevelRedis8,
+			Help: "bytes of a member up to which a set is a listpack, with redis-version 8.6"},
 		{Name: paramZSetEntries, Aliases: []string{"zset-max-ziplist-entries"}, Kind: parameter.Int, Default: "128", Max: most,
 			Help: "members up to which a sorted set is a listpack"},
 		{Name: paramZSetValue, Aliases: []string{"zset-max-ziplist-value"}, Kind: parameter.Memory, Default: "64", Max: most,
@@ -51,6 +57,10 @@ func deriveEncoding(data *call.Parameters, name string, n int64) {
 	switch name {
 	case paramIntset:
 		data.Limits.Intset = int(n)
+	case paramSetEntries:
+		data.Limits.Set.Entries = int(n)
+	case paramSetValue:
+		data.Limits.Set.Value = int(n)
 	case paramListFill:
 		data.Limits.List.Fill = int(n)
 	case ParamListPacked:

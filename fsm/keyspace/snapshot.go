@@ -59,6 +59,7 @@ type Limits struct {
 	List   value.ListLimits
 	Intset int // elements
 	ZSet   value.ZSetLimits
+	Set    value.SetLimits
 }
 
 // ReadOptions say how the values of a snapshot are encoded.

@@ -9,6 +9,12 @@ import (
 // maxIntset is the maximum length of an intset, whatever the configured limit is.
 const maxIntset = 1 << 30
 
+// SetLimits say up to which size a set is a listpack. All nodes of the cluster have the same.
+type SetLimits struct {
+	Entries int // set-max-listpack-entries
+	Value   int // set-max-listpack-value, in bytes
+}
+
 // Set is a set in either form, for command handlers. The small form is an Intset; the large form is a Dict whose
 // fields have no values. Add converts a set to the large form when it exceeds the limit or gets a member that is
 // not an integer. It never becomes small again.

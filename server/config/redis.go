@@ -117,7 +117,6 @@ func clusterConstants() []*parameter.Spec {
 // hiddenConstants lists the constants that CONFIG GET * of Redis 7.0 does not show: those for its tests, and those of Redis 7.2.
 func hiddenConstants() []*parameter.Spec {
 	const forTests = "it serves the tests of Redis"
-	const sets = "a set is an intset or a hash table, as in Redis 7.0"
 	list := []*parameter.Spec{
 		constant("key-load-delay", parameter.Int, "0", "loading is never slowed down"),
 		constant("rdb-key-save-delay", parameter.Int, "0", "snapshots are never slowed down"),
@@ -129,8 +128,6 @@ func hiddenConstants() []*parameter.Spec {
 		constant("client-default-resp", parameter.Int, "2", "a connection uses RESP2 until HELLO 3"),
 		constant("cluster-announce-human-nodename", parameter.String, "", "logs name nodes by their addresses"),
 		constant("locale-collate", parameter.String, "C", "strings are compared byte by byte"),
-		constant("set-max-listpack-entries", parameter.Int, "0", sets),
-		constant("set-max-listpack-value", parameter.Int, "0", sets),
 	}
 	for _, p := range list {
 		p.Flags |= parameter.Hidden

@@ -26,7 +26,7 @@ func (s *settings) ints() []*int {
 	all := []*int{&l.Hash.Entries, &l.Hash.Value, &l.List.Fill, &l.List.Packed, &l.Intset, &l.ZSet.Entries, &l.ZSet.Value,
 		&p.HLLSparse, &p.StreamNode.Bytes}
 	if s.level >= call.LevelRedis8 {
-		all = append(all, (*int)(&p.Version))
+		all = append(all, (*int)(&p.Version), &l.Set.Entries, &l.Set.Value)
 	}
 	return all
 }
