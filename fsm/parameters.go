@@ -235,7 +235,7 @@ func (p *parameters) derive() {
 		case ParamActiveExpire:
 			p.data.ActiveExpire = n == 1
 		case ParamRedisVersion:
-			p.data.Version = dialect.Version(slices.Index(d.Values, p.values[i]))
+			p.data.SetVersion(dialect.Version(slices.Index(d.Values, p.values[i])))
 		case ParamAllowScripts:
 			p.allowScripts = n == 1
 		case paramUpload:

@@ -10,6 +10,8 @@ type ListNode struct {
 	Bytes []byte
 	// Elements is the number of elements. It is at least 1.
 	Elements int
+	// Whole is set if the node is all of a list that has the encoding listpack; see Writer.WideLength.
+	Whole bool
 }
 
 // The kinds of nodes, with their numbers in the file.
@@ -41,7 +43,7 @@ func (w *Writer) ListNode(plain bool, b []byte) {
 // ones. If visit returns an error, reading stops, and the Reader keeps returning that error, wrapped. For an empty
 // list visit is not called. An error may follow valid nodes.
 func (r *Reader) ListNodes(visit func(n ListNode) error) error {
-	nodes, err := r.Length()
+	nodes, wide, err := r.wideLength()
 	if err != nil {
 		return err
 	}
@@ -53,7 +55,7 @@ func (r *Reader) ListNodes(visit func(n ListNode) error) error {
 		if kind != listNodePlain && kind != listNodePacked {
 			return r.corrupt("a list's node of kind %d", kind)
 		}
-		n := ListNode{Plain: kind == listNodePlain, Elements: 1}
+		n := ListNode{Plain: kind == listNodePlain, Elements: 1, Whole: wide && nodes == 1 && kind == listNodePacked}
 		if n.Bytes, _, err = r.AppendString(nil); err != nil {
 			return err
 		}

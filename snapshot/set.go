@@ -5,10 +5,17 @@ import "encoding/binary"
 // Set reads the value of a set of type TypeSet and calls visit for its members, in the order of the file. The rules for visit are
 // those of Hash. In particular, a file may contain a member more than once.
 func (r *Reader) Set(visit func(member []byte) error) error {
-	n, err := r.Length()
+	return r.CountedSet(func(uint64, bool) {}, visit)
+}
+
+// CountedSet is Set, but first calls begin with the number of members that the file announces. listpack says that Writer.WideLength has
+// written the number.
+func (r *Reader) CountedSet(begin func(members uint64, listpack bool), visit func(member []byte) error) error {
+	n, wide, err := r.wideLength()
 	if err != nil {
 		return err
 	}
+	begin(n, wide)
 	for range n {
 		member, _, err := r.scratch(&r.value)
 		if err != nil {
@@ -20,6 +27,9 @@ func (r *Reader) Set(visit func(member []byte) error) error {
 	}
 	return nil
 }
+
+// HasListpackSets reports whether the Writer's version has TypeSetListpack.
+func (w *Writer) HasListpackSets() bool { return w.version >= versionRedis72 }
 
 // ListpackSet is Set for a set of type TypeSetListpack.
 func (r *Reader) ListpackSet(visit func(member []byte) error) error {

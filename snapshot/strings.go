@@ -16,6 +16,14 @@ func (r *Reader) Length() (uint64, error) {
 	return r.number(r.limits.Elements)
 }
 
+// wideLength is Length, and also reports whether the number has the form of Writer.WideLength.
+func (r *Reader) wideLength() (n uint64, wide bool, err error) {
+	begin := r.offset()
+	n, err = r.Length()
+	size := r.offset() - begin
+	return n, n < 1<<6 && size == 2 || n < 1<<16 && size == 9, err
+}
+
 // number reads a length that is at most limit.
 func (r *Reader) number(limit uint64) (uint64, error) {
 	n, kind, err := r.length()

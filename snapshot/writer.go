@@ -164,6 +164,17 @@ func (w *Writer) Length(n uint64) {
 	}
 }
 
+// WideLength writes a count in a form that Length never gives it. Redis reads the same number. For redraft it marks a list or a set
+// that has the encoding listpack, for which version 10 has no type.
+func (w *Writer) WideLength(n uint16) {
+	if n < 1<<6 {
+		w.length14(uint64(n))
+		return
+	}
+	w.room(9)
+	w.buf = binary.BigEndian.AppendUint64(append(w.buf, length64Bit), uint64(n))
+}
+
 // String writes a string: its length in the shortest form, and the bytes without compression.
 func (w *Writer) String(b []byte) {
 	w.Length(uint64(len(b)))

@@ -54,6 +54,8 @@ const (
 	encodingEmbstr       = Encoding(TypeString<<4 | formEmbstr)
 	encodingRaw          = Encoding(TypeString<<4 | formRaw)
 	encodingList         = Encoding(TypeList<<4 | formQuicklist) // a listpack, or a value.Quicklist
+	encodingListPack     = Encoding(TypeList<<4 | formListpack)
+	encodingSetPack      = Encoding(TypeSet<<4 | formListpack)
 	encodingIntset       = Encoding(TypeSet<<4 | formIntset)
 	encodingSet          = Encoding(TypeSet<<4 | formHashtable)
 	encodingHashPack     = Encoding(TypeHash<<4 | formListpack)
@@ -83,6 +85,14 @@ func (e Encoding) String() string {
 		formListpackEx:        "listpackex",
 		formExpiringHashtable: "hashtable",
 	}[e&15]
+}
+
+// Name is String for a cluster with some limits. Without ListLimits.Listpack it calls every list a quicklist, as Redis 7.0 does.
+func (e Encoding) Name(limits Limits) string {
+	if e == encodingListPack && !limits.List.Listpack {
+		e = encodingList
+	}
+	return e.String()
 }
 
 // expiring reports whether a value is a hash with room for deadlines of fields.

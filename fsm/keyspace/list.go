@@ -17,16 +17,27 @@ func (db *Database) listOf(v content, limits value.ListLimits) value.List {
 	if v.large != nil {
 		return value.LargeList(&db.mem, v.large.(*value.Quicklist), limits)
 	}
+	if v.encoding == encodingListPack {
+		return value.ListpackList(&db.mem, v.bytes, limits)
+	}
 	return value.SmallList(&db.mem, listpack.Listpack(v.bytes), limits)
 }
 
 // PutList makes l the value of key. A list without elements deletes the key.
 func (db *Database) PutList(key []byte, l value.List, deadline int64) {
-	db.putAggregate(key, &l, encodingList, encodingList, deadline)
+	small := encodingList
+	if l.IsListpack() {
+		small = encodingListPack
+	}
+	db.putAggregate(key, &l, small, encodingList, deadline)
 }
 
 func readList(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
-	l, err := value.DecodeList(rd, e.Type, &db.mem, o.Limits.List)
+	decode := value.DecodeList
+	if o.Foreign {
+		decode = value.DecodeForeignList
+	}
+	l, err := decode(rd, e.Type, &db.mem, o.Limits.List)
 	if err == nil {
 		db.PutList(e.Key, l, e.ExpireMS)
 	}
@@ -42,6 +53,11 @@ func writeList(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 		return
 	}
 	out.Key(snapshot.TypeListQuicklist2, key)
+	if v.encoding == encodingListPack && out.IsSnapshot() {
+		out.WideLength(1)
+		out.ListNode(false, v.bytes)
+		return
+	}
 	value.EncodeSmallList(out, v.bytes)
 }
 

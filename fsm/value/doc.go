@@ -7,9 +7,9 @@
 //
 //	       small                                     large
 //	Hash   listpack: field, value, …                 Dict; ExpiringDict if fields have deadlines
-//	Set    Intset: sorted integers                   Dict without values
+//	Set    Intset: sorted integers; or a listpack    Dict without values
 //	ZSet   listpack: member, score, … in order       SortedDict: a Dict and an order-statistic tree
-//	List   listpack of up to 2 KiB                   Quicklist: a tree of listpacks
+//	List   listpack                                  Quicklist: a tree of listpacks
 //
 // Command handlers use Hash, Set, ZSet and List, which hide the difference. A change may turn a small value into a
 // large one, and leaves the result in memory that the next changes reuse. So the handler stores the value again

@@ -21,6 +21,21 @@ const intsetHeader = 8
 // NewIntset returns an empty Intset, built in dst[:0].
 func NewIntset(dst []byte) Intset { return append(dst[:0], 2, 0, 0, 0, 0, 0, 0, 0) }
 
+// intsetOf returns the Intset of distinct numbers, built in dst[:0]. It sorts them.
+func intsetOf(dst []byte, numbers []int64) Intset {
+	if len(numbers) == 0 {
+		return NewIntset(dst)
+	}
+	slices.Sort(numbers)
+	width := max(intWidth(numbers[0]), intWidth(numbers[len(numbers)-1]))
+	dst = binary.LittleEndian.AppendUint32(dst[:0], uint32(width))
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(numbers)))
+	for _, n := range numbers {
+		dst = appendInt(dst, n, width)
+	}
+	return dst
+}
+
 func (s Intset) width() int { return int(binary.LittleEndian.Uint32(s)) }
 
 // Len returns the number of integers.

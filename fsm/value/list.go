@@ -1,9 +1,6 @@
 package value
 
-import (
-	"github.com/redraftdb/redraft/fsm/value/listpack"
-	"github.com/redraftdb/redraft/snapshot"
-)
+import "github.com/redraftdb/redraft/fsm/value/listpack"
 
 // maxSmallList is the maximum size in bytes of a small list. Changing a longer one in place is cheaper than
 // rebuilding it.
@@ -13,15 +10,18 @@ const maxSmallList = 2 << 10
 // that is short; the large form is a Quicklist. The form follows from the nodes, so a list can become small again.
 // Clients cannot see it: both forms have the same encoding and the same bytes in a snapshot.
 //
+// That encoding is quicklist. A list with the encoding listpack has no nodes, and has the small form at any size (list_listpack.go).
+//
 // As with Hash, the caller must store Small or Large after a change.
 type List struct {
-	m      *Memory
-	limits ListLimits
-	pack   listpack.Listpack // nil in the large form
-	large  *Quicklist
+	m          *Memory
+	limits     ListLimits
+	pack       listpack.Listpack // nil in the large form
+	large      *Quicklist
+	isListpack bool
 }
 
-// NewList returns an empty list.
+// NewList returns an empty list with the encoding quicklist.
 func NewList(m *Memory, limits ListLimits) List {
 	l := List{m: m, limits: limits}
 	l.setPack(listpack.New(m.nextScratch(nil, 0)))
@@ -99,6 +99,10 @@ func (l *List) contains(v []byte, backwards bool) (found bool) {
 // Push adds an element at the front or at the back. It copies the bytes, which may be a view of the list as it was
 // before its first change.
 func (l *List) Push(v []byte, front bool) {
+	if l.Reserve(v); l.isListpack {
+		l.pushListpack(front, v)
+		return
+	}
 	p := listChild{bytes: l.pack, elements: -1}
 	if l.large == nil && len(l.pack)+listpack.Room(v) <= maxSmallList {
 		p.elements = l.pack.Count()
@@ -122,12 +126,23 @@ func (l *List) Push(v []byte, front bool) {
 
 // Insert inserts an element before or after element i.
 func (l *List) Insert(i int, after bool, v []byte) {
+	if l.Reserve(v); l.isListpack {
+		if after {
+			i++
+		}
+		l.setPack(l.pack.Insert(l.m.nextScratch(l.pack, len(l.pack)+len(v)), l.pack.OffsetOf(i), v))
+		return
+	}
 	l.writableQuicklist().Insert(l.m, i, after, v, l.limits)
 	l.convertIfSmall()
 }
 
 // Set replaces element i by v.
 func (l *List) Set(i int, v []byte) {
+	if l.Reserve(v); l.isListpack {
+		l.setPack(l.pack.Replace(l.m.nextScratch(l.pack, len(l.pack)+len(v)), l.pack.OffsetOf(i), v))
+		return
+	}
 	l.writableQuicklist().Set(l.m, i, v, l.limits)
 	l.convertIfSmall()
 }
@@ -151,6 +166,11 @@ func (l *List) Remove(v []byte, limit int, backwards bool) (removed int) {
 	if !l.contains(v, backwards) {
 		return 0 // without a new list that the caller would have to store
 	}
+	if l.isListpack {
+		gone := (&listChild{bytes: l.pack}).find(v, limit, backwards)
+		l.setPack(listpack.Listpack(append(l.m.nextScratch(l.pack, len(l.pack)), l.pack...)).RemoveInPlace(gone))
+		return len(gone)
+	}
 	removed = l.writableQuicklist().Remove(l.m, v, limit, backwards)
 	l.convertIfSmall()
 	return removed
@@ -172,7 +192,7 @@ func (l *List) writableQuicklist() *Quicklist {
 	if n := l.pack.Count(); n > 0 {
 		q.addNode(l.m, 0, listChild{elements: n, bytes: append([]byte(nil), l.pack...)})
 	}
-	l.large, l.pack = q, nil
+	l.large, l.pack, l.isListpack = q, nil, false
 	return q
 }
 
@@ -186,46 +206,6 @@ func (l *List) convertIfSmall() {
 			l.pack, l.large = p.pack(), nil
 		}
 	}
-}
-
-// EncodeSmallList writes a small list as the value of a key of type snapshot.TypeListQuicklist2.
-func EncodeSmallList(w *snapshot.Writer, pack listpack.Listpack) {
-	w.Length(1)
-	w.ListNode(false, pack)
-}
-
-// Encode writes the list as the value of a key of type snapshot.TypeListQuicklist2. It may be called on a view.
-func (q *Quicklist) Encode(w *snapshot.Writer) {
-	w.Length(uint64(q.Nodes()))
-	for k := range q.Nodes() {
-		p := q.root.at(k)
-		w.ListNode(p.plain, p.bytes)
-	}
-}
-
-// DecodeList reads the value of a key of one of the list types. It keeps the nodes of a
-// snapshot.TypeListQuicklist2; elements of the older types are added one by one. Errors are the reader's, or
-// ErrEmpty.
-func DecodeList(r *snapshot.Reader, t snapshot.Type, m *Memory, limits ListLimits) (List, error) {
-	q := NewQuicklist(m)
-	var err error
-	if t == snapshot.TypeListQuicklist2 {
-		err = r.ListNodes(func(n snapshot.ListNode) error {
-			q.addNode(m, q.Nodes(), listChild{elements: n.Elements, plain: n.Plain, bytes: n.Bytes})
-			return nil
-		})
-	} else {
-		err = r.List(t, func(element []byte) error {
-			q.Push(m, element, false, limits)
-			return nil
-		})
-	}
-	if err == nil && q.Nodes() == 0 {
-		err = ErrEmpty
-	}
-	l := LargeList(m, q, limits)
-	l.convertIfSmall()
-	return l, err
 }
 
 // BytesAround returns the size of the listpack or plain node that contains element i. Finding or changing the

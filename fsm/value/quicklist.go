@@ -27,6 +27,9 @@ type ListLimits struct {
 	Fill int
 	// Packed is the length in bytes from which on an element becomes a plain node.
 	Packed int
+	// Listpack selects the rules of Redis 8.6: a list that fits into one node has the encoding listpack, and an element that fits into
+	// none is a plain node.
+	Listpack bool
 }
 
 const (
@@ -35,21 +38,32 @@ const (
 	maxPackedElement = 32 << 20
 	maxNode          = 64 << 20
 
+	defaultPacked   = 1 << 30 // ListLimits.Packed, unless a test has set it
 	maxCountedNode  = 8 << 10 // maximum size in bytes if Fill limits the number of elements
 	maxFill         = 1<<15 - 1
 	elementOverhead = 8  // bytes that Redis adds to an element's length when it checks the limits
-	packOverhead    = 11 // bytes that Redis assumes to be saved when two listpacks are merged
+	packOverhead    = 11 // bytes that Redis 7.0 assumes to be saved when two listpacks are merged
 )
 
 // isPlain reports whether an element of n bytes becomes a plain node.
-func (l ListLimits) isPlain(n int) bool { return n >= l.Packed || n > maxPackedElement }
+func (l ListLimits) isPlain(n int) bool {
+	if l.Listpack && l.Packed == defaultPacked {
+		return n > l.nodeBytes()
+	}
+	return n >= l.Packed || n > maxPackedElement
+}
+
+// nodeBytes returns the size up to which a node may grow when elements are added.
+func (l ListLimits) nodeBytes() int {
+	if l.Fill < 0 {
+		return 2048 << min(-l.Fill, 5)
+	}
+	return maxCountedNode
+}
 
 // allow reports whether a node may have a size in bytes and a number of elements.
 func (l ListLimits) allow(bytes, elements int) bool {
-	if l.Fill < 0 {
-		return bytes <= 2048<<min(-l.Fill, 5)
-	}
-	return bytes <= maxCountedNode && elements <= min(l.Fill, maxFill)
+	return bytes <= l.nodeBytes() && (l.Fill < 0 || elements <= min(max(l.Fill, 1), maxFill))
 }
 
 // accepts reports whether another element of n bytes may be added to a node.
@@ -59,7 +73,11 @@ func (l ListLimits) accepts(p *listChild, n int) bool {
 
 // allowMerge reports whether two nodes may be merged.
 func (l ListLimits) allowMerge(a, b *listChild) bool {
-	return !a.plain && !b.plain && l.allow(len(a.bytes)+len(b.bytes)-packOverhead, a.elements+b.elements)
+	saved := packOverhead
+	if l.Listpack {
+		saved = listpack.HeaderSize + 1
+	}
+	return !a.plain && !b.plain && l.allow(len(a.bytes)+len(b.bytes)-saved, a.elements+b.elements)
 }
 
 // NewQuicklist returns an empty Quicklist.

@@ -126,6 +126,9 @@ func (q *Quicklist) Set(m *Memory, i int, v []byte, limits ListLimits) {
 		q.Insert(m, i, true, v, limits)
 		k, at = q.root.find(i)
 		q.deleteFromNode(m, k, at, 1)
+		if limits.Listpack && at > 0 {
+			q.mergeAround(m, k+1, limits)
+		}
 	default:
 		q.editNode(m, k, 0, func(lp listpack.Listpack) listpack.Listpack {
 			where := lp.OffsetOf(at)

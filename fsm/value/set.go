@@ -1,30 +1,27 @@
 package value
 
-import (
-	"fmt"
-
-	"github.com/redraftdb/redraft/snapshot"
-)
+import "github.com/redraftdb/redraft/fsm/value/listpack"
 
 // maxIntset is the maximum length of an intset, whatever the configured limit is.
 const maxIntset = 1 << 30
 
-// SetLimits say up to which size a set is a listpack. All nodes of the cluster have the same.
-type SetLimits struct {
-	Entries int // set-max-listpack-entries
-	Value   int // set-max-listpack-value, in bytes
-}
-
-// Set is a set in either form, for command handlers. The small form is an Intset; the large form is a Dict whose
-// fields have no values. Add converts a set to the large form when it exceeds the limit or gets a member that is
-// not an integer. It never becomes small again.
+// Set is a set in any form, for command handlers. The small forms are an Intset, and a listpack with the members in the order in which
+// they were added. The large form is a Dict whose fields have no values.
+//
+// An Intset that gets a member other than an integer becomes a listpack, if SetLimits allow that. Otherwise a small set that exceeds its
+// limits becomes large. Removing members never changes the form.
 //
 // As with Hash, the caller must store Small or Large after a change.
 type Set struct {
-	m     *Memory
-	limit int    // set-max-intset-entries: the maximum length of an intset
-	ints  Intset // nil in the large form
-	dict  *Dict
+	m          *Memory
+	limit      int // set-max-intset-entries: the maximum length of an intset
+	packLimits SetLimits
+
+	// Exactly one of these is not nil:
+
+	ints Intset
+	pack listpack.Listpack
+	dict *Dict
 }
 
 // NewSet returns an empty small set.
@@ -41,7 +38,12 @@ func SmallSet(m *Memory, ints Intset, limit int) Set { return Set{m: m, ints: in
 func LargeSet(m *Memory, d *Dict, limit int) Set { return Set{m: m, dict: d, limit: limit} }
 
 // Small returns the bytes of a small set; nil when the set is large.
-func (s *Set) Small() []byte { return s.ints }
+func (s *Set) Small() []byte {
+	if s.pack != nil {
+		return s.pack
+	}
+	return s.ints
+}
 
 // Large returns the structure of a large set; nil when the set is small.
 func (s *Set) Large() Large {
@@ -56,6 +58,9 @@ func (s *Set) Len() int {
 	if s.dict != nil {
 		return s.dict.Len()
 	}
+	if s.pack != nil {
+		return s.pack.Count()
+	}
 	return s.ints.Len()
 }
 
@@ -66,6 +71,10 @@ func (s *Set) Has(v Value) bool {
 		_, ok := s.dict.Get(s.m, v.Bytes(digits[:]))
 		return ok
 	}
+	if s.pack != nil {
+		_, ok := s.findPacked(v)
+		return ok
+	}
 	n, ok := v.ParseInt()
 	if ok {
 		_, ok = s.ints.Find(n)
@@ -73,11 +82,16 @@ func (s *Set) Has(v Value) bool {
 	return ok
 }
 
-// Each calls visit for the members until it returns false. Members of a small set come in increasing order, those
-// of a large one in the order of the Dict.
+// Each calls visit for the members until it returns false. They come in the order of the Intset, the listpack or the Dict.
 func (s *Set) Each(visit func(v Value) bool) {
 	if s.dict != nil {
 		s.dict.Each(s.m.Arena, func(member, _ []byte) bool { return visit(Text(member)) })
+		return
+	}
+	if s.pack != nil {
+		for e, ok := s.pack.First(); ok && visit(e.Value); {
+			e, ok = s.pack.Next(e)
+		}
 		return
 	}
 	for i := range s.ints.Len() {
@@ -92,6 +106,10 @@ func (s *Set) Nth(n int) Value {
 	if s.dict != nil {
 		member, _ := s.dict.Nth(s.m, n)
 		return Text(member)
+	}
+	if s.pack != nil {
+		e, _ := s.pack.Index(n)
+		return e.Value
 	}
 	return Number(s.ints.At(n))
 }
@@ -112,19 +130,31 @@ func (s *Set) Scan(cursor uint32, count int, visit func(v Value)) (next uint32) 
 // Add adds a member and reports whether it is new. It copies the bytes, which may be a view of the set as it was
 // before its first change.
 func (s *Set) Add(v Value) (added bool) {
-	if s.dict == nil {
-		n, ok := v.ParseInt()
-		if ok {
+	if s.ints == nil && s.Has(v) {
+		return false // without a clone that the caller would have to store
+	}
+	return s.addNew(v)
+}
+
+// addNew is Add without the search in a listpack, which must not have the member.
+func (s *Set) addNew(v Value) (added bool) {
+	if s.ints != nil {
+		if n, ok := v.ParseInt(); ok {
 			return s.addInt(n)
+		}
+		s.convertIntset()
+	}
+	var digits [20]byte
+	member := v.Bytes(digits[:])
+	if s.pack != nil {
+		if s.packLimits.allow(s.Len()+1, len(member)) && s.pack.Fits(listpack.Room(member)) {
+			s.appendPacked(member)
+			return true
 		}
 		s.convertToLarge()
 	}
-	if s.Has(v) {
-		return false // without a clone that the caller would have to store
-	}
-	var digits [20]byte
 	s.dict = s.dict.Writable(s.m)
-	return s.dict.Set(s.m, v.Bytes(digits[:]), nil)
+	return s.dict.Set(s.m, member, nil)
 }
 
 func (s *Set) addInt(n int64) bool {
@@ -149,6 +179,9 @@ func (s *Set) Remove(v Value) bool {
 		s.dict = s.dict.Writable(s.m)
 		return s.dict.Delete(s.m, v.Bytes(digits[:]))
 	}
+	if s.pack != nil {
+		return s.removePacked(v)
+	}
 	n, ok := v.ParseInt()
 	if !ok {
 		return false
@@ -163,7 +196,7 @@ func (s *Set) Remove(v Value) bool {
 // setInts makes an Intset that was built in Memory.nextScratch the contents of the set.
 func (s *Set) setInts(ints Intset) {
 	s.m.setScratch(ints)
-	s.ints = ints
+	s.ints, s.pack, s.dict = ints, nil, nil
 }
 
 // convertToLarge converts a small set to the large form.
@@ -174,43 +207,5 @@ func (s *Set) convertToLarge() {
 		d.Set(s.m, v.Bytes(digits[:]), nil)
 		return true
 	})
-	s.dict, s.ints = d, nil
-}
-
-// EncodeSet writes the fields as the value of a key of type snapshot.TypeSet: the number of members, then these in
-// order. It may be called on a view, with the view's cells.
-func (d *Dict) EncodeSet(w *snapshot.Writer, cells Cells) {
-	w.Length(uint64(d.Len()))
-	d.Each(cells, func(member, _ []byte) bool {
-		w.String(member)
-		return true
-	})
-}
-
-// DecodeSet reads the value of a key of one of the set types. The type determines the form: snapshot.TypeSetIntset
-// gives an Intset, which is valid until the reader is used again, and the others a Dict, whatever the members are.
-// Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate member.
-func DecodeSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int) (Set, error) {
-	if t == snapshot.TypeSetIntset {
-		ints, err := r.Intset()
-		return SmallSet(m, ints, limit), err
-	}
-	d := NewDict(m)
-	read := r.Set
-	if t == snapshot.TypeSetListpack {
-		read = r.ListpackSet
-	}
-	err := read(func(member []byte) error {
-		if !d.Set(m, member, nil) {
-			return fmt.Errorf("%w: a set with a duplicate member", snapshot.ErrFormat)
-		}
-		return nil
-	})
-	if err == nil && d.Len() == 0 {
-		err = ErrEmpty
-	}
-	if err != nil {
-		d.Free(m)
-	}
-	return LargeSet(m, d, limit), err
+	s.ints, s.pack, s.dict = nil, nil, d
 }

@@ -33,6 +33,7 @@ const (
 	errTimeout         = "ERR timeout is not a float or out of range"
 	ErrManyWait        = "ERR clients wait for too many keys already: for 500,000 of them, or with commands of 256 MB"
 	ErrTimeoutNegative = "ERR timeout is negative"
+	ErrTimeoutRange    = "ERR timeout is out of range"
 )
 
 // errManyWait returns ErrManyWait, from LevelSizes on with the size of the command.

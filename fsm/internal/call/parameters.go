@@ -22,6 +22,12 @@ type Parameters struct {
 	ReplicaVersion int  // of the replicas that are Redis servers, such as Redis70
 }
 
+// SetVersion sets Version, which must be known, and the limits that follow from it.
+func (p *Parameters) SetVersion(v dialect.Version) {
+	listpacks := v.Dialect().Collections.Listpacks
+	p.Version, p.Limits.List.Listpack, p.Limits.Set.Listpack = v, listpacks, listpacks
+}
+
 // Dialect returns the replies that depend on redis-version.
 func (ctx *Context) Dialect() *dialect.Dialect { return ctx.Parameters.Version.Dialect() }
 

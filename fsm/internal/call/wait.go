@@ -2,6 +2,7 @@ package call
 
 import (
 	"math"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -15,7 +16,7 @@ import (
 type Waiting struct {
 	Item   []byte          // the command's item
 	Origin *logitem.Origin // the client that may wait; nil if the command must not wait
-	Ready  []byte          // for a command that has waited: the only key to look at
+	Ready  []byte          // for a command that has waited: the key that is ready
 	Served bool            // the key had something for the command
 }
 
@@ -42,11 +43,10 @@ type Wait struct {
 }
 
 // Await answers a blocking command from the first key that has something for it. If there is none, the command waits. A command
-// that has waited is run again when one of its keys is ready; then Await looks only at this key (ctx.Waiting.Ready).
+// that has waited is run again when one of its keys is ready (ctx.Waiting.Ready).
 func (ctx *Context) Await(w Wait) {
 	if ctx.Waiting.Ready != nil {
-		ref, found := ctx.LookupWrite(ctx.Waiting.Ready)
-		ctx.Waiting.Served = found && ref.Type() == w.Type && w.Serve(ctx.Waiting.Ready)
+		ctx.Waiting.Served = ctx.serveReady(w)
 		return
 	}
 	for _, key := range w.Keys {
@@ -55,6 +55,17 @@ func (ctx *Context) Await(w Wait) {
 		}
 	}
 	ctx.Block(w)
+}
+
+// serveReady answers a command that has waited, and returns true, if the ready key has something for it.
+func (ctx *Context) serveReady(w Wait) bool {
+	if ref, found := ctx.LookupWrite(ctx.Waiting.Ready); !found || ref.Type() != w.Type {
+		return false
+	}
+	if ctx.Dialect().Collections.RerunsBlocked {
+		return slices.ContainsFunc(w.Keys, w.Serve)
+	}
+	return w.Serve(ctx.Waiting.Ready)
 }
 
 // Block lets a blocking command wait. If it must not wait, Block answers it.
@@ -86,15 +97,34 @@ func (ctx *Context) Block(w Wait) {
 
 // Timeout parses a timeout in seconds and returns it in ms. If that is not possible, it answers with an error.
 func (ctx *Context) Timeout(arg []byte) (ms int64, ok bool) {
+	if ctx.Waiting.Ready != nil {
+		return 0, true // the command has its deadline, and must not fail because the clock or redis-version has changed
+	}
+	ranged := ctx.Dialect().Collections.TimeoutRange
 	seconds, numeric := number.ParseFloat(arg)
+	if !numeric && ranged {
+		seconds, numeric = parseExtreme(arg)
+	}
 	ceiling := math.Ceil(seconds * 1000)
 	switch {
 	case !numeric:
 		ctx.Out.Error(errTimeout)
+	case ranged && ceiling >= float64(math.MaxInt64-ctx.Now):
+		ctx.Out.Error(ErrTimeoutRange)
 	case ceiling < 0 || ceiling >= 1<<63: // Redis has -2^63 where the conversion overflows
 		ctx.Out.Error(ErrTimeoutNegative)
 	default:
 		return int64(ceiling), true
 	}
 	return 0, false
+}
+
+// parseExtreme parses a number that fits into a long double, but not into a double. It returns an infinity, or the double of the same sign
+// that is nearest to zero.
+func parseExtreme(arg []byte) (f float64, ok bool) {
+	if _, ok := number.ParseLongDouble(arg); !ok {
+		return 0, false
+	}
+	f, _ = number.Strtod(arg)
+	return math.Copysign(max(math.Abs(f), math.SmallestNonzeroFloat64), f), true
 }

@@ -265,7 +265,7 @@ func moveCommand(ctx *call.Context) {
 
 func objectEncodingCommand(ctx *call.Context) {
 	if ref, found := ctx.Peek(ctx.DB, ctx.Args[2]); found {
-		ctx.Out.Text(ref.Encoding().String())
+		ctx.Out.Text(ref.Encoding().Name(ctx.Parameters.Limits))
 	} else {
 		ctx.Out.Null()
 	}

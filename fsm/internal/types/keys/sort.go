@@ -272,6 +272,7 @@ func storeSorted(ctx *call.Context, key []byte) {
 	for i := range ctx.Parts {
 		l.Push(ctx.Parts[i].Bytes(ctx.Digits[:]), false)
 	}
+	l.Compact()
 	ctx.DB.PutList(key, l, 0)
 	ctx.TouchedN(key, n)
 	ctx.Event(call.EventList, "sortstore", key)

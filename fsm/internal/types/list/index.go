@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
@@ -117,10 +118,12 @@ func lsetCommand(ctx *call.Context) {
 	switch {
 	case !ok:
 	case i < 0:
+		reserve(ctx, l, ref, ctx.Args[3])
 		ctx.Out.Error(errIndex)
 	default:
 		ctx.SpendBytes(2 * l.BytesAround(i))
 		l.Set(i, ctx.Args[3])
+		l.Shrink()
 		ctx.DB.PutList(key, l, ref.Deadline())
 		ctx.Touched(key)
 		ctx.Event(call.EventList, "lset", key)
@@ -145,6 +148,7 @@ func linsertCommand(ctx *call.Context) {
 	}
 	i := findElement(ctx, &l, ctx.Args[3])
 	if i < 0 {
+		reserve(ctx, l, ref, ctx.Args[4])
 		ctx.Out.Int(-1)
 		return
 	}
@@ -156,6 +160,15 @@ func linsertCommand(ctx *call.Context) {
 	ctx.Out.Int(int64(l.Len()))
 }
 
+// reserve converts the command's list for an element that has found no place in it. Redis converts before it looks for the place.
+func reserve(ctx *call.Context, l value.List, ref keyspace.Ref, v []byte) {
+	if l.Reserve(v) {
+		ctx.SpendBytes(l.BytesAround(0))
+		ctx.DB.PutList(ctx.Args[1], l, ref.Deadline())
+		ctx.ChangesInPlace(ctx.Args[1])
+	}
+}
+
 // findElement returns the index of the first element of a list that equals v, or -1.
 func findElement(ctx *call.Context, l *value.List, v []byte) int {
 	if found := (positions{rank: 1, count: 1}).find(&ctx.Meter, l, v); len(found) > 0 {
@@ -164,8 +177,18 @@ func findElement(ctx *call.Context, l *value.List, v []byte) int {
 	return -1
 }
 
+// parseDirected parses a number whose sign says from which end of a list it counts, or answers with an error.
+func parseDirected(ctx *call.Context, arg []byte) (int64, bool) {
+	n, ok := ctx.Integer(arg)
+	if ok && n == math.MinInt64 && ctx.Dialect().Collections.SymmetricCounts {
+		ctx.Out.Error(call.ErrBetween(-math.MaxInt64, math.MaxInt64))
+		return 0, false
+	}
+	return n, ok
+}
+
 func lremCommand(ctx *call.Context) {
-	count, ok := ctx.Integer(ctx.Args[2])
+	count, ok := parseDirected(ctx, ctx.Args[2])
 	if !ok {
 		return
 	}
@@ -188,6 +211,7 @@ func lremCommand(ctx *call.Context) {
 	removed := spendRemoval(ctx, &l, ctx.Args[3], int(count), backwards)
 	if removed > 0 {
 		l.Remove(ctx.Args[3], removed, backwards)
+		l.Shrink()
 		ctx.DB.PutList(key, l, ref.Deadline())
 		ctx.TouchedN(key, removed)
 		ctx.Event(call.EventList, "lrem", key)
@@ -236,7 +260,7 @@ func ltrimCommand(ctx *call.Context) {
 		if from > 0 {
 			l.Delete(0, from)
 		}
-		if count < before {
+		if l.Shrink() || count < before {
 			ctx.DB.PutList(key, l, ref.Deadline())
 		}
 		ctx.TouchedN(key, before-count)
@@ -262,7 +286,7 @@ func parsePositions(ctx *call.Context, args [][]byte) (p positions, ok bool) {
 		}
 		switch v := args[i+1]; {
 		case command.IsWord(args[i], "RANK"):
-			if p.rank, ok = ctx.Integer(v); ok && p.rank == 0 {
+			if p.rank, ok = parseDirected(ctx, v); ok && p.rank == 0 {
 				ctx.Out.Error(errRank)
 				return p, false
 			}

@@ -93,9 +93,7 @@ func push(ctx *call.Context, front, mustExist bool) {
 		return
 	}
 	ctx.SpendBytes(l.BytesAround(0) + l.BytesAround(l.Len()-1))
-	for _, v := range ctx.Args[2:] {
-		l.Push(v, front)
-	}
+	l.PushAll(ctx.Args[2:], front)
 	ctx.DB.PutList(key, l, ref.Deadline())
 	ctx.TouchedN(key, len(ctx.Args)-2)
 	ctx.Event(call.EventList, pushEvent(front), key)
@@ -235,6 +233,7 @@ func lookupList(ctx *call.Context, key []byte) (l value.List, ref keyspace.Ref, 
 		l = ctx.DB.ListAt(ref, limits)
 	case ctx.Writing:
 		l = value.NewList(ctx.DB.Memory(), limits)
+		l.Compact()
 	}
 	return l, ref, ok
 }
@@ -289,6 +288,7 @@ func dropEnd(ctx *call.Context, key []byte, l value.List, ref keyspace.Ref, fron
 	} else {
 		l.Delete(l.Len()-n, n)
 	}
+	l.Shrink()
 	ctx.DB.PutList(key, l, ref.Deadline())
 	if ctx.Result.Effects.Wanted {
 		ctx.Effect(popEvent(front), key, call.Decimal(n))
@@ -321,16 +321,16 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	if into.Found() && into.Same(ref) {
 		l.Delete(at, 1)
 		l.Push(ctx.Scratch, toFront)
-		ctx.DB.PutList(from, l, ref.Deadline())
 	} else {
 		target.Push(ctx.Scratch, toFront)
 		ctx.DB.PutList(to, target, into.Deadline())
 		l, ref, _ = lookupList(ctx, from)
 		l.Delete(at, 1)
-		ctx.DB.PutList(from, l, ref.Deadline())
 	}
+	l.Shrink()
+	ctx.DB.PutList(from, l, ref.Deadline())
 	if ctx.Result.Effects.Wanted {
-		moveEffects(ctx, from, to, fromFront, toFront)
+		moveEffects(ctx, &l, from, to, fromFront, toFront)
 	}
 	ctx.Touched(to)
 	ctx.Event(call.EventList, pushEvent(toFront), to)
@@ -341,10 +341,15 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 }
 
 // moveEffects states the effects of moveList, whose element is in ctx.Scratch. The events have the names of the commands.
-func moveEffects(ctx *call.Context, from, to []byte, fromFront, toFront bool) {
+func moveEffects(ctx *call.Context, source *value.List, from, to []byte, fromFront, toFront bool) {
 	ctx.Effect(popEvent(fromFront), from)
 	ctx.Effect(pushEvent(toFront), to, ctx.Scratch)
-	if ref, _ := ctx.DB.Find(to); string(from) == string(to) && ctx.DB.LargeLen(ref) <= 1 {
-		ctx.Result.Effects.Incomplete = true // the pop may delete the key, with its deadline
+	if string(from) != string(to) {
+		return
+	}
+	// On its own, the pop may delete the key with its deadline, or leave one node and convert it to a listpack.
+	q, large := source.Large().(*value.Quicklist)
+	if !large || q.Len() <= 1 || ctx.Parameters.Limits.List.Listpack && q.Nodes() <= 2 {
+		ctx.Result.Effects.Incomplete = true
 	}
 }

@@ -77,6 +77,7 @@ func intersect(ctx *call.Context, sets []*value.Set, visit func(v value.Value) b
 		find := ctx.WorkFinding(ctx.Visit(v))
 		for _, s := range sets[1:] {
 			ctx.Spend(find)
+			spendSearches(ctx, s, 1)
 			if !s.Has(v) {
 				return true
 			}
@@ -108,11 +109,7 @@ func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bo
 	}
 	others := slices.DeleteFunc(slices.Clone(sets[1:]), func(s *value.Set) bool { return s == nil })
 	slices.SortStableFunc(others, func(a, b *value.Set) int { return b.Len() - a.Len() })
-	members := first.Len()
-	for _, s := range others {
-		members += s.Len()
-	}
-	if first.Len()*(len(others)+1)/2 > members {
+	if othersAreCheaper(sets) {
 		subtractEach(ctx, first, others, visit)
 		return
 	}
@@ -120,6 +117,7 @@ func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bo
 		find := ctx.WorkFinding(ctx.Visit(v))
 		for _, s := range others {
 			ctx.Spend(find)
+			spendSearches(ctx, s, 1)
 			if s.Has(v) {
 				return true
 			}
@@ -128,11 +126,23 @@ func subtract(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bo
 	})
 }
 
+// othersAreCheaper reports whether a difference takes less work by going through the other sets than through the first, which must exist.
+func othersAreCheaper(sets []*value.Set) bool {
+	lookups, members := 0, 0
+	for _, s := range sets {
+		if s != nil {
+			lookups, members = lookups+sets[0].Len(), members+s.Len()
+		}
+	}
+	return lookups/2 > members
+}
+
 // subtractEach is subtract by looking up the members of the other sets in the first one.
 func subtractEach(ctx *call.Context, first *value.Set, others []*value.Set, visit func(v value.Value) bool) {
 	gone := map[string]bool{}
 	unite(ctx, others, func(v value.Value) bool {
 		ctx.Spend(ctx.WorkFinding(v.Len()))
+		spendSearches(ctx, first, 1)
 		if first.Has(v) {
 			gone[v.String()] = true
 		}
@@ -171,7 +181,9 @@ func showResult(ctx *call.Context, do operation, repeats bool) {
 		members = call.Append(members, v)
 		return true
 	})
-	sortIntegers(ctx, members)
+	if sets[0] == nil || !sets[0].IsListpack() { // an intersection has the order of its smallest set, which is the first by now
+		sortIntegers(ctx, members)
+	}
 	ctx.Out.Set(len(members))
 	for _, v := range members {
 		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
@@ -195,41 +207,6 @@ func sortIntegers(ctx *call.Context, members []value.Value) {
 		y, _ := b.Int()
 		return cmp.Compare(x, y)
 	})
-}
-
-func sinterstoreCommand(ctx *call.Context) { storeResult(ctx, intersect, "sinterstore") }
-func sunionstoreCommand(ctx *call.Context) { storeResult(ctx, unite, "sunionstore") }
-func sdiffstoreCommand(ctx *call.Context)  { storeResult(ctx, subtract, "sdiffstore") }
-
-// storeResult stores the result of an operation on the command's sets at the destination key.
-func storeResult(ctx *call.Context, do operation, event string) {
-	sets, ok := lookupOperands(ctx, ctx.Args[2:])
-	if !ok {
-		return
-	}
-	const memberOverhead = 24 // bytes, about
-	result := value.NewSet(ctx.DB.Memory(), ctx.Parameters.Limits.Intset)
-	defer func() { dropUnfinished(ctx, result.Large()) }()
-	do(ctx, sets, func(v value.Value) bool {
-		if result.Add(v) {
-			ctx.Spend(call.WorkStore)
-			ctx.NeedMemory(int64(memberOverhead + v.Len()))
-		} else {
-			ctx.Spend(call.WorkFind)
-		}
-		return true
-	})
-	key := ctx.Args[1]
-	_, found := ctx.LookupWrite(key)
-	ctx.DB.PutSet(key, result, 0)
-	if n := result.Len(); n > 0 {
-		ctx.Touched(key)
-		ctx.Event(call.EventSet, event, key)
-	} else if found {
-		ctx.Touched(key)
-		ctx.Event(call.EventGeneric, "del", key)
-	}
-	ctx.Out.Int(int64(result.Len()))
 }
 
 func sintercardCommand(ctx *call.Context) {
@@ -261,11 +238,4 @@ func sintercardCommand(ctx *call.Context) {
 		return count != limit
 	})
 	ctx.Out.Int(int64(count))
-}
-
-// dropUnfinished frees a value that a command was building when Spend stopped the command. It must be deferred.
-func dropUnfinished(ctx *call.Context, l value.Large) {
-	if ctx.Stopped != call.NotStopped && l != nil {
-		ctx.DB.FreeLater(l)
-	}
 }

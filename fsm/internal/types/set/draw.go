@@ -31,6 +31,7 @@ func popMember(ctx *call.Context) {
 		return
 	}
 	ctx.Spend(call.WorkNth(s.Len()))
+	spendSearches(ctx, &s, 2)
 	v := s.Nth(ctx.Random.IntN(s.Len()))
 	ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
 	sendRemoved(ctx, key, v)
@@ -68,7 +69,9 @@ func popMembers(ctx *call.Context) {
 	n := min(count, s.Len())
 	call.SpendSample(ctx, s.Len(), n)
 	ctx.SpendElements(ref, n, s.Len(), call.WorkStore)
-	if s.Large() != nil && (s.Len()-n)*spopRebuildRatio <= n {
+	spendSearches(ctx, &s, n)
+	renews := (s.Large() != nil || ctx.Parameters.Limits.Set.Listpack) && (s.Len()-n)*spopRebuildRatio <= n
+	if renews {
 		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // renewSet
 	}
 	picked := random.Sample(&ctx.Random, s.Len(), n, s.Nth, s.Each)
@@ -83,22 +86,17 @@ func popMembers(ctx *call.Context) {
 	sendRemoved(ctx, key, picked...)
 	at := ref.Deadline()
 	popped(ctx, key, s, ref, n)
-	if s.Large() != nil && s.Len() > 0 && s.Len()*spopRebuildRatio <= n {
+	if renews && s.Len() > 0 {
 		renewSet(ctx, key, at)
 		ctx.Result.Effects.Incomplete = true
 	}
 }
 
-// renewSet replaces a large set by a new one with the same members, which may be an intset.
+// renewSet replaces a set by a new one with the same members, which may have another encoding.
 func renewSet(ctx *call.Context, key []byte, deadline int64) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
 	s, _, _ := setAt(ctx, ref, found, ok)
-	anew := value.NewSet(ctx.DB.Memory(), ctx.Parameters.Limits.Intset)
-	s.Each(func(v value.Value) bool {
-		anew.Add(v)
-		return true
-	})
-	ctx.DB.PutSet(key, anew, deadline)
+	ctx.DB.PutSet(key, s.Rebuilt(), deadline)
 }
 
 func srandmemberCommand(ctx *call.Context) {
@@ -111,6 +109,7 @@ func srandmemberCommand(ctx *call.Context) {
 			ctx.Out.Null()
 		default:
 			ctx.Spend(call.WorkNth(s.Len()))
+			spendSearches(ctx, &s, 1)
 			ctx.Out.Bulk(ctx.Long(s.Nth(ctx.Random.IntN(s.Len())).Bytes(ctx.Digits[:])))
 		}
 	case 3:
@@ -145,6 +144,9 @@ func randomMembers(ctx *call.Context) {
 		n := int(min(count, int64(s.Len())))
 		call.SpendSample(ctx, s.Len(), n)
 		ctx.SpendElements(ref, n, s.Len(), call.WorkVisit)
+		if random.FindsEach(s.Len(), n) {
+			spendSearches(ctx, &s, n)
+		}
 		picked := random.Sample(&ctx.Random, s.Len(), n, s.Nth, s.Each)
 		ctx.Out.Array(len(picked))
 		for _, v := range picked {
@@ -156,7 +158,7 @@ func randomMembers(ctx *call.Context) {
 // drawMembers answers with count random members, which may repeat.
 func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 	nth, each := s.Nth, call.WorkNth(s.Len())
-	if call.DrawsFromList(ctx, s.Len(), count) {
+	if s.IsListpack() || call.DrawsFromList(ctx, s.Len(), count) {
 		ctx.Spend(int64(s.Len()) * call.WorkVisit)
 		all := make([]value.Value, 0, s.Len())
 		s.Each(func(v value.Value) bool {

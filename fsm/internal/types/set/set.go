@@ -57,8 +57,9 @@ func saddCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	added := 0
+	added, converted := 0, s.Reserve(ctx.Args[2:])
 	for _, member := range ctx.Args[2:] {
+		spendSearches(ctx, &s, 1)
 		if s.Add(value.Text(member)) {
 			added++
 		}
@@ -67,6 +68,9 @@ func saddCommand(ctx *call.Context) {
 		ctx.DB.PutSet(key, s, ref.Deadline())
 		ctx.TouchedN(key, added)
 		ctx.Event(call.EventSet, "sadd", key)
+	} else if converted {
+		ctx.DB.PutSet(key, s, ref.Deadline())
+		ctx.ChangesInPlace(key)
 	}
 	ctx.Out.Int(int64(added))
 }
@@ -80,6 +84,7 @@ func sremCommand(ctx *call.Context) {
 	removed := 0
 	if ref.Found() {
 		for _, member := range ctx.Args[2:] {
+			spendSearches(ctx, &s, 1)
 			if s.Remove(value.Text(member)) {
 				removed++
 			}
@@ -104,10 +109,13 @@ func smoveCommand(ctx *call.Context) {
 		ctx.Out.Int(0)
 		return
 	}
-	_, into, ok := lookupSet(ctx, to)
-	switch {
-	case !ok:
+	target, into, ok := lookupSet(ctx, to)
+	if !ok {
 		return
+	}
+	spendSearches(ctx, &source, 2)
+	spendSearches(ctx, &target, 1)
+	switch {
 	case !source.Has(member):
 		ctx.Out.Int(0)
 		return
@@ -120,17 +128,31 @@ func smoveCommand(ctx *call.Context) {
 	ctx.Touched(from)
 	ctx.Event(call.EventSet, "srem", from)
 	ctx.Emptied(from, source.Len())
-	ref, found, ok := ctx.LookupTyped(to, keyspace.TypeSet)
-	if target, into, _ := setAt(ctx, ref, found, ok); target.Add(member) {
-		ctx.DB.PutSet(to, target, into.Deadline())
-		ctx.Touched(to)
-		ctx.Event(call.EventSet, "sadd", to)
-	}
+	addMoved(ctx)
 	if ctx.Result.Effects.Wanted {
 		ctx.Effect("SREM", from, ctx.Args[3])
 		ctx.Effect("SADD", to, ctx.Args[3])
 	}
 	ctx.Out.Int(1)
+}
+
+// addMoved adds the member of SMOVE to the destination.
+func addMoved(ctx *call.Context) {
+	key := ctx.Args[2]
+	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
+	s, ref, _ := setAt(ctx, ref, found, ok)
+	if !found {
+		s.Reserve(ctx.Args[3:])
+	}
+	if !s.Add(value.Text(ctx.Args[3])) {
+		return
+	}
+	ctx.DB.PutSet(key, s, ref.Deadline())
+	ctx.Touched(key)
+	ctx.Event(call.EventSet, "sadd", key)
+	if s.IsListpack() && ctx.Parameters.Limits.Intset == 0 {
+		ctx.Result.Effects.Incomplete = true // with this limit, SADD converts an intset to a hash table instead
+	}
 }
 
 func scardCommand(ctx *call.Context) {
@@ -153,6 +175,7 @@ func areMembers(ctx *call.Context, announce func(n int)) {
 	if !ok {
 		return
 	}
+	spendSearches(ctx, &s, len(ctx.Args)-2)
 	announce(len(ctx.Args) - 2)
 	for _, member := range ctx.Args[2:] {
 		if ref.Found() && s.Has(value.Text(member)) {
@@ -198,7 +221,9 @@ func sscanCommand(ctx *call.Context) {
 func lookupSet(ctx *call.Context, key []byte) (s value.Set, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
 	s, ref, ok = setAt(ctx, ref, found, ok)
-	ctx.SpendLookups(s.Small())
+	if !s.IsListpack() { // see spendSearches
+		ctx.SpendLookups(s.Small())
+	}
 	return s, ref, ok
 }
 
@@ -217,5 +242,15 @@ func setAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (value.Set, keys
 	case ctx.Writing:
 		s = value.NewSet(ctx.DB.Memory(), limit)
 	}
+	s.UseLimits(ctx.Parameters.Limits.Set)
 	return s, ref, ok
+}
+
+// spendSearches counts the work of finding, adding or removing n members of a listpack, each of which reads all of it. It counts nothing
+// for the other forms. A command may call it between its changes: those of a listpack have no effect until the set is stored.
+func spendSearches(ctx *call.Context, s *value.Set, n int) {
+	const membersPerUnit = 3
+	if s.IsListpack() {
+		ctx.Spend(int64(n) * int64(s.Len()/membersPerUnit+len(s.Small())/call.BytesPerUnit))
+	}
 }

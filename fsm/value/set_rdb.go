@@ -1,0 +1,134 @@
+package value
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/value/listpack"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// EncodeSet writes the fields as the value of a key of type snapshot.TypeSet: the number of members, then these in
+// order. It may be called on a view, with the view's cells.
+func (d *Dict) EncodeSet(w *snapshot.Writer, cells Cells) {
+	w.Length(uint64(d.Len()))
+	d.Each(cells, func(member, _ []byte) bool {
+		w.String(member)
+		return true
+	})
+}
+
+// EncodeListpackSet writes a key whose value is a set in a listpack. A version without a type for that gets the members in their order,
+// after a snapshot.Writer.WideLength.
+func EncodeListpackSet(w *snapshot.Writer, key []byte, pack listpack.Listpack) {
+	if w.HasListpackSets() {
+		w.Key(snapshot.TypeSetListpack, key)
+		w.String(pack)
+		return
+	}
+	w.Key(snapshot.TypeSet, key)
+	w.WideLength(uint16(pack.Count()))
+	for e, ok := pack.First(); ok; e, ok = pack.Next(e) {
+		if n, isInt := e.Int(); isInt {
+			w.Int(n)
+		} else {
+			w.String(e.Bytes(nil))
+		}
+	}
+}
+
+// DecodeSet reads the value of a key of one of the set types. A set of one of Raft's snapshots gets the form and the order that it had.
+// These have no snapshot.TypeSetListpack, which gives a Dict. An Intset is valid until the reader is used again.
+// Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate member.
+func DecodeSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int) (Set, error) {
+	d := setDecoder{set: Set{m: m, limit: limit}}
+	d.set.UseLimits(SetLimits{Entries: maxListpackSet, Listpack: t == snapshot.TypeSet})
+	return d.decode(r, t)
+}
+
+// DecodeForeignSet is DecodeSet for a payload, or a file of another server. With limits.Listpack, the set gets the form that Redis 8.6
+// gives it. Otherwise all sets but an Intset are large.
+func DecodeForeignSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int, limits SetLimits) (Set, error) {
+	d := setDecoder{set: Set{m: m, limit: limit, packLimits: limits}, converts: limits.Listpack}
+	return d.decode(r, t)
+}
+
+// A setDecoder reads one set. It takes no quadratic time, however large the limits of the small forms are.
+type setDecoder struct {
+	set      Set  // has no form while the members are collected in numbers
+	converts bool // the limits decide the form, not only the file
+
+	collecting bool // all members so far are integers, and may become an Intset
+	numbers    []int64
+	seen       map[string]bool // the members, until the set is large
+}
+
+func (d *setDecoder) decode(r *snapshot.Reader, t snapshot.Type) (_ Set, err error) {
+	s := &d.set
+	switch t {
+	case snapshot.TypeSetIntset:
+		if s.ints, err = r.Intset(); err == nil && d.converts && s.Len() > s.limit {
+			s.convertToLarge()
+		}
+	case snapshot.TypeSetListpack:
+		d.begin(0, true)
+		err = r.ListpackSet(d.add)
+	default:
+		err = r.CountedSet(d.begin, d.add)
+	}
+	if d.endNumbers(); err == nil && s.Len() == 0 {
+		err = ErrEmpty
+	}
+	if err != nil && s.dict != nil {
+		s.dict.Free(s.m)
+	}
+	s.UseLimits(SetLimits{})
+	return *s, err
+}
+
+// begin chooses the first form.
+func (d *setDecoder) begin(members uint64, wasListpack bool) {
+	switch s := &d.set; {
+	case wasListpack && s.packLimits.Listpack:
+		s.packLimits.Value = math.MaxInt // Redis checks only the number of members
+		s.beginListpack()
+	case d.converts && members <= uint64(min(s.limit, maxIntset)):
+		d.collecting = true
+	default:
+		s.dict = NewDict(s.m)
+		return
+	}
+	d.seen = map[string]bool{}
+}
+
+func (d *setDecoder) add(member []byte) error {
+	if !d.addDistinct(member) {
+		return fmt.Errorf("%w: a set with a duplicate member", snapshot.ErrFormat)
+	}
+	return nil
+}
+
+func (d *setDecoder) addDistinct(member []byte) bool {
+	if d.set.dict == nil {
+		if d.seen[string(member)] {
+			return false
+		}
+		d.seen[string(member)] = true
+	}
+	if d.collecting {
+		if n, ok := Text(member).ParseInt(); ok {
+			d.numbers = append(d.numbers, n)
+			return true
+		}
+		d.endNumbers()
+	}
+	return d.set.addNew(Text(member))
+}
+
+// endNumbers makes the collected integers the contents of the set.
+func (d *setDecoder) endNumbers() {
+	if d.collecting {
+		d.collecting = false
+		d.set.setInts(intsetOf(d.set.m.nextScratch(nil, 0), d.numbers))
+	}
+}
