@@ -34,10 +34,12 @@ type LoadOptions struct {
 	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
 	Users *acl.Users
 	// Unsupported is called for each thing that cannot be loaded, but can be skipped: a key that has no place in
-	// redraft's data types, other data of a module, a library that cannot be loaded, or a command that is unknown or fails.
+	// redraft's data types, a library that cannot be loaded, or a command that is unknown or fails.
 	// If it returns nil, the thing is left out. Otherwise loading fails with its error. If Unsupported is nil, loading fails with the
 	// reason.
 	Unsupported func(reason error) error
+	// ModuleData, if set, is called for the data that a module keeps outside of keys, which are then left out. Otherwise they are unsupported.
+	ModuleData func(module string)
 }
 
 // LoadSummary says what a Loader has loaded.
@@ -92,6 +94,7 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 // cluster, such as its position in the log, its nodes, and the commands that were waiting.
 func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 	rd := snapshot.NewReader(r, snapshot.Limits{String: longestString})
+	rd.SkipModuleData(l.options.ModuleData)
 	var refused error
 	rd.SkipUnsupported(func(reason *snapshot.UnsupportedError) {
 		if refused == nil {

@@ -102,6 +102,8 @@ const (
 
 // Opcodes that Reader.Next deals with itself.
 const (
+	opRAMUse     Op = 107 // Redis Enterprise: when the next key was last used in memory, a length
+	opSlotNumber Op = 121 // Redis Enterprise: a hash slot, a length
 	opNoEvict    Op = 241 // Redis: the next key is not to be evicted
 	opTemplate   Op = 242 // Redis: the names of fields that several hashes share
 	opKeyMeta    Op = 243 // Redis: data that modules have attached to the next key

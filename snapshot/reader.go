@@ -70,6 +70,7 @@ type Reader struct {
 	compressed bool
 	skips      bool                    // see SkipUnsupported
 	onSkip     func(*UnsupportedError) // may be nil
+	onModule   func(module string)     // see SkipModuleData
 	skipped    Skipped
 }
 
@@ -146,6 +147,12 @@ func (r *Reader) entry(e *Entry) (wanted bool, err error) {
 			err = r.qualifier(op, e)
 		case r.isAttribute(op):
 			err = r.skipAttribute(op)
+		case op == opRAMUse:
+			err = r.skipLayout("l")
+		case op == opSlotNumber:
+			if err = r.skipLayout("l"); !qualified {
+				return false, err // no key has to follow
+			}
 		case qualified:
 			return false, r.corrupt("opcode %d between a key and what qualifies it", op)
 		default:

@@ -37,7 +37,7 @@ func (e *UnsupportedError) Unwrap() error { return ErrUnsupported }
 // Skipped counts what a Reader has passed over.
 type Skipped struct {
 	// Keys is the number of keys of unsupported types, and ModuleData that of entries with a module's data outside of keys. They
-	// are 0 unless SkipUnsupported was called.
+	// are 0 unless SkipUnsupported or SkipModuleData was called.
 	Keys, ModuleData int64
 	// Attributes is the number of properties that were dropped from keys which were read: a mark against eviction, data that
 	// modules have attached to the key, or the idempotent producers of a stream.
@@ -47,6 +47,10 @@ type Skipped struct {
 // SkipUnsupported makes Next pass over keys of unsupported types and over data of modules, instead of failing. Next calls report,
 // which may be nil, for each of them. It still fails for a type whose layout is unknown, because it cannot find the value's end.
 func (r *Reader) SkipUnsupported(report func(*UnsupportedError)) { r.skips, r.onSkip = true, report }
+
+// SkipModuleData makes Next pass over the data that modules keep outside of keys, and call report with the name of the module's type.
+// A server writes such data even if its modules are never used. Only keys of the module's types need them, and those stay unsupported.
+func (r *Reader) SkipModuleData(report func(module string)) { r.onModule = report }
 
 // Skipped returns what the Reader has passed over so far.
 func (r *Reader) Skipped() Skipped { return r.skipped }
@@ -94,6 +98,13 @@ func (r *Reader) moduleAux() error {
 	at := r.offset() - 1
 	name, err := r.moduleName()
 	if err != nil {
+		return err
+	}
+	if r.onModule != nil {
+		if err = r.skipModuleParts(); err == nil {
+			r.skipped.ModuleData++
+			r.onModule(name)
+		}
 		return err
 	}
 	what := fmt.Sprintf("data of the module type %s outside of keys (opcode %d)", name, OpModuleAux)

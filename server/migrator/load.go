@@ -50,6 +50,7 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	defer a.c.ShowLoad(l.meter)()
 	defer l.meter.Log(a.c.Log, "migration: loading the snapshot")()
 	l.rd = snapshot.NewReader(l.meter.Reader(l.from), snapshot.Limits{String: uint64(a.c.Machine.MaxUpload())})
+	l.rd.SkipModuleData(l.reportModuleData)
 	if a.settings.SkipUnsupported {
 		l.rd.SkipUnsupported(l.reportSkipped)
 	}
@@ -81,8 +82,14 @@ func (l *loader) clusterKeys() (keys int) {
 }
 
 func (l *loader) reportSkipped(what *snapshot.UnsupportedError) {
-	if s := l.rd.Skipped(); s.Keys+s.ModuleData <= skipsLogged {
+	if l.rd.Skipped().Keys <= skipsLogged {
 		l.c.Log.Warn("migration: left out because of migration-skip-unsupported", "what", what)
+	}
+}
+
+func (l *loader) reportModuleData(module string) {
+	if l.rd.Skipped().ModuleData <= skipsLogged {
+		l.c.Log.Warn("migration: left out a module's data outside of keys, such as definitions of indexes", "module", module)
 	}
 }
 

@@ -155,6 +155,15 @@ func TestUnsupportedKeysAreCounted(t *testing.T) {
 	}
 }
 
+func TestModuleDataAreLeftOut(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, Settings{})
+	s := r.accept("? -1")
+	s.say(fullResync(firstID, "REDIS0009\xf7\x01\x02\x02\x00"+"\x00\x01k\x01v"+"\xff\x00\x00\x00\x00\x00\x00\x00\x00"))
+	s.awaitAck(100)
+	r.expect(0, "DBSIZE", ":1")
+}
+
 // Some releases of Redis have left keys without elements behind. A replica passes over them.
 func TestEmptyValuesAreLeftOut(t *testing.T) {
 	t.Parallel()

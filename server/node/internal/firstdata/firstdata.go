@@ -218,7 +218,7 @@ func (f *Loader) loadFiles(ctx context.Context, files *datafile.Files, loader *f
 func (f *Loader) loadOptions() (o fsm.LoadOptions, err error) {
 	c := f.options.Config
 	o = fsm.LoadOptions{Now: f.options.WallClock().UnixMilli(), Seed: rand.Uint64(),
-		Settings: c.InitialSettings(), Unsupported: f.unsupported()}
+		Settings: c.InitialSettings(), Unsupported: f.unsupported(), ModuleData: f.moduleData()}
 	for _, s := range o.Settings {
 		if c.Given(s.Name) {
 			o.Fixed = append(o.Fixed, s.Name)
@@ -230,6 +230,16 @@ func (f *Loader) loadOptions() (o fsm.LoadOptions, err error) {
 
 // skipsLogged is how many of the things that are left out are named in the log.
 const skipsLogged = 20
+
+// moduleData returns the function for fsm.LoadOptions.ModuleData.
+func (f *Loader) moduleData() func(module string) {
+	skipped := 0
+	return func(module string) {
+		if skipped++; skipped <= skipsLogged {
+			f.log.Warn("left out a module's data outside of keys, such as definitions of indexes", "module", module)
+		}
+	}
+}
 
 // unsupported returns the function for fsm.LoadOptions.Unsupported.
 func (f *Loader) unsupported() func(reason error) error {

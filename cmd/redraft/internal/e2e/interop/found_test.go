@@ -48,6 +48,21 @@ func testRestoreSkips(t *harness.T) {
 	}
 }
 
+// TestRestorePassesOver: what no key needs does not stop the load. A key of a module still does.
+func TestRestorePassesOver(t *testing.T) { harness.Simulated(t, testRestorePassesOver) }
+
+func testRestorePassesOver(t *harness.T) {
+	const (
+		module     = "\x81\x00\x00\x00\x00\x00\x00\x00\x00" // its id
+		moduleData = "\xf7" + module + "\x02\x02\x05\x03abc\x00"
+		slot, use  = "\x79\x41\x00", "\x6b\x32" // of Redis Enterprise
+		key, end   = "\x00\x01k\x01v", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	)
+	p := t.NewNode("node1", "--restore", t.WriteFile("sound.rdb", "REDIS0009"+moduleData+slot+use+key+slot+end))
+	p.RefusedWith([]string{"--restore", t.WriteFile("needed.rdb", "REDIS0009"+moduleData+"\x07\x01m"+module+"\x00"+end)}, `key "m"`)
+	p.WantStart("v", "module=AAAAAAAAA")
+}
+
 func TestDumpInDirectory(t *testing.T) { harness.Simulated(t, testDumpInDirectory) }
 
 func testDumpInDirectory(t *harness.T) {
