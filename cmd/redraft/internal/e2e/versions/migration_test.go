@@ -1,0 +1,62 @@
+package versions
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
+)
+
+// TestRandomMigration sends random writes to each real server while a cluster follows it. After each round both must have the same data.
+// At the end a new node loads the server's AOF, which was rewritten as commands in the middle.
+func TestRandomMigration(t *testing.T) {
+	t.Parallel()
+	for _, server := range []redistest.Reference{redistest.Redis86, redistest.Valkey91} {
+		for _, version := range []string{"7.0", "8.6"} {
+			t.Run(fmt.Sprint(server, " to ", version), func(t *testing.T) {
+				harness.Processes(t, func(t *harness.T) { testRandomMigration(t, server, version) })
+			})
+		}
+	}
+}
+
+func testRandomMigration(t *harness.T, server redistest.Reference, version string) {
+	const round = 2500
+	old := t.StartReference(server, "--appendonly", "yes", "--aof-use-rdb-preamble", "no", "--hz", "100")
+	w := newRandomWriter(t, old)
+	w.write(round)
+	nodes := t.StartCluster(3, harness.AvoidElections("--redis-version", version)...)
+	nodes[0].Must("REPLICAOF", "127.0.0.1", old.Port())
+	rounds := harness.Size(4, 40)
+	for i := range rounds {
+		if i == rounds/2 {
+			old.Must("BGREWRITEAOF")
+		}
+		w.write(round)
+		time.Sleep(2 * shortDeadline)
+		awaitMigrated(t, old, nodes[0])
+		t.MustRun("compare", "--with", old.URL(), "--to", nodes[0].URL())
+	}
+	old.AwaitInfo("sync_full", "1")
+	harness.Agree(t, nodes)
+
+	old.AwaitInfo("aof_rewrite_in_progress", "0")
+	old.Must("WAITAOF", "1", "0", "0")
+	loaded := t.NewNode("loaded", "--redis-version", version, "--restore", filepath.Join(old.Dir(), "appendonlydir")).Start().Ready()
+	t.MustRun("compare", "--with", old.URL(), "--to", loaded.URL())
+}
+
+// awaitMigrated waits until a node has all writes of the old server.
+func awaitMigrated(t *harness.T, old, p *harness.Node) {
+	want := fmt.Sprint(old.Must("INCR", "round"))
+	redistest.Eventually(t, "the migration to catch up", func() bool {
+		if problem, _ := p.InfoField("migration_error"); problem != "" {
+			t.Fatalf("the migration has stopped: %s", problem)
+		}
+		got, _ := p.Ask("GET", "round")
+		return got == want
+	})
+}
