@@ -11,6 +11,10 @@ IMAGE   ?= redraft
 FUZZTIME ?= 60s
 FUZZFLAGS ?=
 DETERMINISM_COMMANDS ?= 200000
+DIFFERENTIAL_COMMANDS ?= 1000000
+
+REFERENCES ?= .cache/references
+SUITE      ?= redis-7.0 redis-8.6 valkey-9.1
 
 DIST       ?= dist
 DIST_ARCHS ?= amd64 arm64
@@ -201,41 +205,52 @@ fuzz-short: ## every fuzz target for a thousand inputs
 
 # Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
-nightly: ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, faults-bugs, and fuzzing
+nightly: references ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, faults-bugs, and fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
-	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' faults-bugs fuzz || \
+	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' 'faults-bugs differential' fuzz || \
 	  status=1; exit $$status
 
-ALL_TESTS := REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
+WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
+ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
 
 .PHONY: test-timed
-test-timed: ## the tests with limits on wall time, one at a time; needs an idle machine
+test-timed: references ## the tests with limits on wall time, one at a time; needs an idle machine
 	@.ci/timed-tests env $(ALL_TESTS) $(GO_TEST) -count 1 -parallel 1 -timeout 60m
 
 .PHONY: test-long
-test-long: ## all tests in their long forms, with nodes as processes, without limits on wall time
+test-long: references ## all tests in their long forms, with nodes as processes, without limits on wall time
 	$(ALL_TESTS) REDRAFT_TIMED=0 $(GO_SHARED) $(GOTEST) -tags operations -count 1 -p 2 -parallel 2 -timeout 120m $(SLOW_FIRST)
 
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers
 	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m $(E2E)/cluster
 
+.PHONY: references
+references: ## unpack Redis 8.6 and Valkey 9.1 from Debian's packages into REFERENCES (.cache/references)
+	./cmd/redraft/testdata/references.sh $(REFERENCES)
+
+.PHONY: differential
+differential: references ## DIFFERENTIAL_COMMANDS (1000000) random commands on a machine and on Redis 8.6, and as many on streams
+	$(WITH_REFERENCES) $(GO_TEST) -count 1 -run Differential86 -v -timeout 60m ./fsm -differential.commands $(DIFFERENTIAL_COMMANDS)
+
 .PHONY: conformance
-conformance: build ## Redis' own test suite; REDIS_SRC is its source, else apt-get source fetches it; UNITS="unit/sort …" NODES=3
-	./cmd/redraft/testdata/conformance.sh $(BIN)
+conformance: build $(if $(filter-out redis-7.0,$(SUITE)),references) ## the suites of Redis and Valkey; SUITE=redis-8.6 UNITS="unit/sort …" NODES=3 AT=follower
+	for suite in $(SUITE); do SUITE=$$suite $(WITH_REFERENCES) ./cmd/redraft/testdata/conformance.sh $(BIN) || exit; done
 
 .PHONY: conformance-cluster
 conformance-cluster: build ## Redis' own tests of Redis Cluster; REDIS_SRC is the source of 7.0.15, LATER_SRC of 7.4.1; FILES="cli 02 …"
 	./cmd/redraft/testdata/conformance-cluster.sh $(BIN)
 
+PEERS ?= $(REFERENCES)/redis-8.6/redis-server,$(REFERENCES)/valkey-9.1/valkey-server
+
 .PHONY: bench
-bench: build ## what docs/reference/performance.md reports, beside redis-server: about 25 minutes on an idle machine
-	$(GO) run ./cmd/bench throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
-	$(GO) run ./cmd/bench throughput redis-none,redraft R1 R2 M1
-	$(GO) run ./cmd/bench throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
-	$(GO) run ./cmd/bench -rtt 1ms throughput redis-wait,redraft A1 A2m A3x
-	$(GO) run ./cmd/bench -rtt 10ms throughput redis-wait,redraft W2
-	$(GO) run ./cmd/bench throughput redis-always,redraft-one W2 W4
+bench: build references ## what docs/reference/performance.md reports, beside Redis and Valkey: about 35 minutes on an idle machine
+	$(GO) run ./cmd/bench -peers '$(PEERS)' throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
+	$(GO) run ./cmd/bench -peers '$(PEERS)' throughput redis-none,redraft R1 R2 M1
+	$(GO) run ./cmd/bench -peers '$(PEERS)' throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
+	$(GO) run ./cmd/bench -peers '$(PEERS)' -rtt 1ms throughput redis-wait,redraft A1 A2m A3x
+	$(GO) run ./cmd/bench -peers '$(PEERS)' -rtt 10ms throughput redis-wait,redraft W2
+	$(GO) run ./cmd/bench -peers '$(PEERS)' throughput redis-always,redraft-one W2 W4
 	$(GO) run ./cmd/bench throughput redraft,redraft-3,redraft-6 W2 W4 W5
 	$(GO) run ./cmd/bench node-memory redraft,redraft-3,redraft-6
 	$(GO) run ./cmd/bench memory redis-none,redraft-one

@@ -21,6 +21,7 @@ import (
 // options are the flags.
 type options struct {
 	binary string // of redraft, unless a system names another
+	peers  string // other servers beside redis-server, separated by commas; see withPeers
 	dir    string // for the servers' data
 	rounds int
 	length time.Duration // of a run
@@ -39,6 +40,7 @@ func run(args []string) error {
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.StringVar(&o.binary, "redraft", "bin/redraft", "the program to measure")
+	flags.StringVar(&o.peers, "peers", "", "paths of other Redis or Valkey servers, separated by commas; throughput compares with the fastest")
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 10000000 for sizes, 1000000 otherwise")
@@ -46,7 +48,7 @@ func run(args []string) error {
 	flags.Usage = func() {
 		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
 		flags.PrintDefaults()
-		fmt.Fprintf(os.Stderr, "\nsystems, of which redraft's can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
+		fmt.Fprintf(os.Stderr, "\nsystems, which can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
 	}
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 		return nil

@@ -71,9 +71,10 @@ func newCluster(o *options, label string) (*cluster, error) {
 	switch {
 	case c.name == "":
 		return nil, fmt.Errorf("there is no system %q; bench -help lists them", name)
+	case other:
 	case c.redis != nil:
 		c.binary = "redis-server"
-	case !other:
+	default:
 		c.binary = o.binary
 	}
 	dir, err := os.MkdirTemp(o.dir, c.name)

@@ -92,6 +92,7 @@ func throughput(o *options, names, chosen []string) error {
 	if len(chosen) > 0 && len(list) != len(chosen) {
 		return fmt.Errorf("unknown workload among %s; bench -help lists them", strings.Join(chosen, " "))
 	}
+	names, peers := withPeers(o, names)
 	clusters, err := startAll(o, names)
 	defer stopAll(clusters)
 	if err != nil {
@@ -105,8 +106,11 @@ func throughput(o *options, names, chosen []string) error {
 		if err != nil {
 			return fmt.Errorf("%s on %w", w.name, err)
 		}
+		best := fastest(samples[:peers])
 		for i, c := range clusters {
-			printSamples(w.name, width, c.label, samples[i], samples[0])
+			if i == best || i >= peers {
+				printSamples(w.name, width, c.label, samples[i], samples[best])
+			}
 		}
 	}
 	return nil

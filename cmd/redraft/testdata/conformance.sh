@@ -3,10 +3,12 @@
 # started anew for every unit. What counts is the tests that redis-server passes when it is run like this: the
 # table says how many of them the node passes, and those that it does not pass are named below.
 #
+#   SUITE=        redis-8.6 or valkey-9.1: that server and its suite, from REDRAFT_REFERENCES, and nodes with redis-version 8.6.
+#                 redis-7.0, the default: the installed redis-server, and nodes without the parameter
 #   REDIS_SRC=    source of Redis, of redis-server's version; without it apt-get source fetches it, which takes a
 #                 deb-src line and dpkg-dev
 #   NODES=3       nodes of a cluster, which then has to agree on its data after every unit; the unit runs against the
-#                 leader
+#                 leader, or with AT=follower against a follower
 #   UNITS=        units, as in "unit/type/list unit/sort"; without it all that there are
 #   LIMIT=900     seconds that a unit may take
 #   KEEP=         directory in which to leave the suite's own output
@@ -37,15 +39,21 @@ source_tree() { # prints where the source of Redis is
     fail "no source of Redis: set REDIS_SRC"
   realpath .cache/redis/redis-*/
 }
-tree=$(source_tree)
+if [ "${SUITE:=redis-7.0}" = redis-7.0 ]; then
+  tree=$(source_tree) tools=$(dirname "$(command -v redis-server)") flags=()
+else
+  tools=$(realpath "${REDRAFT_REFERENCES:?run make conformance}/$SUITE")
+  tree=$tools/source flags=(--redis-version 8.6)
+fi
+family=${SUITE%-*}
 [ -f "$tree/tests/test_helper.tcl" ] || fail "$tree has no tests/test_helper.tcl"
-version=$(redis-server --version | sed -E 's/.* v=([^ ]+).*/\1/')
-grep -q "\"$version\"" "$tree/src/version.h" || fail "$tree is not the source of redis-server $version"
+version=$("$tools/$family-server" --version | sed -E 's/.* v=([^ ]+).*/\1/')
+grep -q "\"$version\"" "$tree/src/version.h" || fail "$tree is not the source of $family-server $version"
 
-# The suite runs in a directory of links, for it writes to tests/tmp and looks for tools in src.
+# The suite runs in a copy, for it writes to tests/tmp and looks for tools in src.
 mkdir -p "$dir/suite/tests/tmp" "$dir/suite/src"
-for e in "$tree"/tests/*; do [ "${e##*/}" = tmp ] || ln -s "$e" "$dir/suite/tests/"; done
-for tool in redis-server redis-cli redis-benchmark; do ln -s "$(command -v $tool)" "$dir/suite/src/"; done
+cp -r "$tree/tests" "$dir/suite/"
+for tool in server cli benchmark check-rdb check-aof; do ln -s "$tools/$family-$tool" "$dir/suite/src/"; done
 cd "$dir/suite"
 
 # free_port PORT: the first port from there on that nobody listens at, nor 10000 above, where nodes talk.
@@ -60,10 +68,10 @@ launch() { # SERVER ARGUMENTS: one process with no data; sets pid and port
   port=$(free_port "$next_port")
   next_port=$((port + 1))
   mkdir -p "$dir/data/$port"
-  local server=("$redraft") name=$1
-  [ "$1" = redraft ] || server=(redis-server --save '' --enable-protected-configs yes --enable-module-command yes)
+  local server=("$redraft" "${flags[@]}") name=$1
+  [ "$1" = redraft ] || server=("$tools/$family-server" --save '' --enable-protected-configs yes --enable-module-command yes)
   shift
-  "${server[@]}" --port "$port" --dir "$dir/data/$port" --enable-debug-command yes "$@" >"$dir/$name-$port.log" 2>&1 &
+  "${server[@]}" --bind 127.0.0.1 --port "$port" --dir "$dir/data/$port" --enable-debug-command yes "$@" >"$dir/$name-$port.log" 2>&1 &
   pid=$!
   pids+=("$pid") ports+=("$port")
 }
@@ -95,6 +103,7 @@ start() { # SERVER: with no data; sets pid and port to those of the server that 
   await 30 "there are no $nodes voters" voters "$first"
   leader=$(field "$first" leader_addr)
   port=${leader##*:}
+  [ "${AT:-leader}" = leader ] || port=$(printf '%s\n' "${ports[@]}" | grep -vx "$port" | tail -n 1)
   for i in "${!ports[@]}"; do [ "${ports[$i]}" != "$port" ] || pid=${pids[$i]}; done
 }
 
@@ -140,9 +149,12 @@ run() {
   sed -n -E 's/^.*\[ok\]: (.*) \([0-9]+ ms\)$/\1/p' "$log" | sed -E 's/0x[0-9a-f]{6,}/0x/g' | LC_ALL=C sort >"$dir/$1"
 }
 
+all_units() { tclsh tests/test_helper.tcl --list-tests | grep -vE '^unit/(cluster|moduleapi)/'; }
+
 total=0 passed=0 differ=
-printf '%-28s %7s %7s\n' unit passed of
-for unit in ${UNITS:-$(tclsh tests/test_helper.tcl --list-tests)}; do
+printf '%-28s %7s %7s\n' "$family $version" passed of
+for unit in ${UNITS:-$(all_units)}; do
+  [ -f "tests/$unit.tcl" ] || continue # a unit of another suite
   run redis "$unit"
   of=$(wc -l <"$dir/redis")
   [ "$of" -gt 0 ] || continue # a unit that does not run against a server that is there already

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"slices"
+	"strings"
+)
+
+// withPeers repeats the first system for each server in options.peers, if it is one of Redis and names no binary. n is the number of
+// systems that then stand for the first one.
+func withPeers(o *options, names []string) (all []string, n int) {
+	isRedis := slices.ContainsFunc(systems(), func(s system) bool { return s.name == names[0] && s.redis != nil })
+	if !isRedis || o.peers == "" {
+		return names, 1
+	}
+	all = []string{names[0]}
+	for binary := range strings.SplitSeq(o.peers, ",") {
+		all = append(all, names[0]+"="+binary)
+	}
+	return append(all, names[1:]...), len(all)
+}
+
+// fastest returns the index of the system with the highest median rate.
+func fastest(samples [][]sample) int {
+	var rates []float64
+	for _, rounds := range samples {
+		rates = append(rates, median(len(rounds), func(i int) float64 { return rounds[i].rate }))
+	}
+	return slices.Index(rates, slices.Max(rates))
+}
