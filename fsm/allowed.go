@@ -64,3 +64,9 @@ func (h *scripting) CheckPermission(args [][]byte, left int64) (known, permitted
 	}
 	return true, problem == "", work
 }
+
+// WrongArity reports whether args name a command with too many or too few arguments, for redis.acl_check_cmd.
+func (h *scripting) WrongArity(args [][]byte) bool {
+	_, problem := h.find(args)
+	return problem == errScriptArity
+}

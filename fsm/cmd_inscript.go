@@ -1,12 +1,14 @@
 package fsm
 
 import (
+	"math"
 	"strconv"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/lua"
+	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
 // The functions in this file are commands of the server as scripts run them (command.Spec.InScript). A script runs on all nodes,
@@ -56,6 +58,50 @@ func SelectInScript(h *scripting, ctx *commandContext) {
 	ctx.Out.Status("OK")
 }
 
+// WaitInScript is WAIT. It counts no replica, because the nodes do not know the same about them.
+func WaitInScript(_ *scripting, ctx *commandContext) {
+	if !ctx.Dialect().Scripts.CallsBlocking {
+		ctx.Out.Error(call.ErrScriptForbidden)
+	} else if _, ok := ctx.Integer(ctx.Args[1]); ok && checkWaitTimeout(ctx, ctx.Args[2]) {
+		ctx.Out.Int(0)
+	}
+}
+
+// WaitAOFInScript is WAITAOF. Like WaitInScript, it counts no node.
+func WaitAOFInScript(_ *scripting, ctx *commandContext) {
+	local, localOK := number.ParseInt(ctx.Args[1])
+	replicas, replicasOK := number.ParseInt(ctx.Args[2])
+	switch {
+	case !ctx.Dialect().Scripts.CallsBlocking:
+		ctx.Out.Error(call.ErrScriptForbidden)
+	case !localOK:
+		ctx.Out.Error(call.ErrNotInteger)
+	case local != 0 && local != 1:
+		ctx.Out.Error(errWaitLocal)
+	case !replicasOK || replicas < 0:
+		ctx.Out.Error(errWaitReplicas)
+	case checkWaitTimeout(ctx, ctx.Args[3]):
+		ctx.Out.Array(2)
+		ctx.Out.Int(0)
+		ctx.Out.Int(0)
+	}
+}
+
+// checkWaitTimeout reports whether arg is a valid timeout in ms. Otherwise it answers with an error.
+func checkWaitTimeout(ctx *commandContext, arg []byte) bool {
+	switch ms, ok := number.ParseInt(arg); {
+	case !ok:
+		ctx.Out.Error(errWaitTimeout)
+	case ms < 0:
+		ctx.Out.Error(call.ErrTimeoutNegative)
+	case ms > math.MaxInt64-ctx.Now:
+		ctx.Out.Error(errWaitRange)
+	default:
+		return true
+	}
+	return false
+}
+
 // InfoInScript is INFO with the sections that are the same on all nodes.
 func InfoInScript(_ *scripting, ctx *commandContext) {
 	wanted := func(section string) bool {
@@ -68,7 +114,7 @@ func InfoInScript(_ *scripting, ctx *commandContext) {
 	}
 	var parts []string
 	if wanted("server") {
-		parts = append(parts, "# Server\r\nredis_version:"+redisVersion+"\r\nredis_mode:standalone\r\narch_bits:64\r\n")
+		parts = append(parts, "# Server\r\nredis_version:"+ctx.Dialect().Release+"\r\nredis_mode:standalone\r\narch_bits:64\r\n")
 	}
 	if wanted("keyspace") {
 		text := "# Keyspace\r\n"

@@ -64,6 +64,9 @@ func scriptSubcommands() []*command.Spec {
 		{Name: "load", Usage: "script", Since: "2.6.0", Complexity: "O(N) for N bytes of the script",
 			Summary: "Add a script to the script cache", Flags: write | command.Stale, Check: checker(checkScriptLoad),
 			Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: handler(scriptLoadCommand)},
+		{Name: "show", Usage: "sha1", Since: "8.0.0", Complexity: "O(N) for N bytes of the script", Level: call.LevelRedis8,
+			Summary: "Return the source of a script in the script cache", Flags: flags | command.Stale, Handler: handler(scriptShowCommand),
+			Differs: "It is a command of Valkey."},
 		command.HelpSub("5.0.0", call.Handler(call.Help)),
 	}
 }
@@ -127,7 +130,7 @@ func scriptCommand(ctx *commandContext) {
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.user, ctx.partial = user, h.Partial
+	ctx.user, ctx.partial, ctx.tracked = user, h.Partial, h.Tracked
 	ctx.Spec, ctx.Args, ctx.DBNumber, ctx.DB = spec, args, h.DB, ctx.state.Databases[h.DB]
 	spec.Handler.(call.Handler)(&ctx.Context)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
@@ -151,8 +154,20 @@ func keepScriptCommand(ctx *commandContext) {
 		ctx.Out.Error("ERR " + err.Error())
 		return
 	}
-	ctx.state.scripts.AddEvaluated(s, ctx.CountsAll())
+	ctx.keepScript(s)
 	ctx.Out.Status("OK")
+}
+
+// keepScript adds a script of EVAL to the cache, and counts those that it evicts.
+func (ctx *commandContext) keepScript(s *lua.Script) {
+	cache := &ctx.state.scripts
+	if cache.Find([]byte(s.SHA)) != nil {
+		return
+	}
+	_, before := cache.Counts()
+	cache.AddEvaluated(s, ctx.CountsAll())
+	_, after := cache.Counts()
+	ctx.machine.evictedScripts += uint64(before + 1 - after)
 }
 
 // evalCommand runs a script and keeps its source in the cache.
@@ -170,7 +185,7 @@ func evalCommand(ctx *commandContext) {
 			return
 		}
 		if ctx.Writing {
-			ctx.state.scripts.AddEvaluated(s, ctx.CountsAll())
+			ctx.keepScript(s)
 		} else {
 			ctx.Result.Unfinished = true
 		}
@@ -236,6 +251,9 @@ func (ctx *commandContext) evaluate(s *lua.Script, numkeys int) {
 		ctx.Out.Error(errScriptWrites)
 		return
 	}
+	if ctx.Writing && ctx.Dialect().Scripts.KeepsUsed {
+		ctx.state.scripts.Touch(s)
+	}
 	ctx.runScript(s, readOnly, numkeys)
 }
 
@@ -248,6 +266,16 @@ func scriptExistsCommand(ctx *commandContext) {
 			ctx.Out.Int(0)
 		}
 	}
+}
+
+func scriptShowCommand(ctx *commandContext) {
+	s := ctx.state.scripts.Find(ctx.Args[2])
+	if s == nil {
+		ctx.Out.Error(errNoScript)
+		return
+	}
+	ctx.SpendBytes(len(s.Source))
+	ctx.Out.Text(s.Source)
 }
 
 func scriptFlushCommand(ctx *commandContext) {

@@ -21,6 +21,7 @@ type commandContext struct {
 	// For commands that run scripts.
 	user        string      // the ACL user
 	interrupted func() bool // reports whether to stop the script; nil for never
+	tracked     bool        // see logitem.Header.Tracked
 	abandoned   bool        // see Call.Abandoned
 	script      *scripting  // kept for the next script; nil before the first
 
@@ -64,7 +65,7 @@ func (ctx *commandContext) begin(st *state, c *Call, seed uint64) {
 	ctx.Random, ctx.Access.Random = random.Source(seed), random.Source(^seed)
 	ctx.Access.Time, ctx.Access.NoTouch = st.accessTime, false
 	ctx.Result.Changes, ctx.Result.Unfinished, ctx.Scripted = 0, false, false
-	ctx.user, ctx.interrupted, ctx.abandoned = c.User, c.Interrupted, false
+	ctx.user, ctx.interrupted, ctx.tracked, ctx.abandoned = c.User, c.Interrupted, false, false
 	ctx.reads, ctx.partial = c.Spec.IsRead(), c.Partial
 }
 

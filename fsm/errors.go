@@ -39,6 +39,14 @@ const (
 	errNodes          = "ERR this is for a node to answer"
 )
 
+// Errors of WAIT and WAITAOF in scripts.
+const (
+	errWaitLocal    = "ERR value is out of range, value must between 0 and 1"
+	errWaitReplicas = "ERR value is out of range, must be positive"
+	errWaitTimeout  = "ERR timeout is not an integer or out of range"
+	errWaitRange    = "ERR timeout is out of range"
+)
+
 // Errors of functions.
 const (
 	errNoFunction    = "ERR Function not found"

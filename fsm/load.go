@@ -179,7 +179,7 @@ func (l *Loader) readLibrary(source []byte) (err error) {
 	st := l.scratch.state
 	var with *scripts.Libraries
 	if st.format == 0 {
-		l.engine.SetLoadLimits(lua.Limits{CountAll: true, CountRest: true, Portable: true, Lenient: true, Large: true})
+		l.engine.SetLoadLimits(lua.Limits{CountAll: true, CountRest: true, Portable: true, Lenient: true, Large: true, Edition: st.edition()})
 		with, _, err = st.functions.Load(l.engine, source, false, true, nil)
 	} else {
 		with, err = st.functions.Reload(l.engine, source, st.librarySteps)

@@ -115,6 +115,8 @@ type Machine struct {
 	capped        atomic.Uint64 // entries that did not delete everything that had expired
 	expireNanos   atomic.Uint64
 	lazyFreed     uint64 // large values freed after they were deleted
+
+	evictedScripts uint64 // scripts of EVAL that have made room for others
 }
 
 // New returns an empty machine.

@@ -38,6 +38,9 @@ type Call struct {
 	// between the command and Then. It must not call the machine. For a command that runs on a view, Then is called when the view is taken,
 	// which is before the answer. It is called again if the command starts again.
 	Then func(c *Call)
+	// ScriptRead, if not nil, is called with redis-version 8.6 after each read of the command's script. Such reads do not set Reads. The
+	// lock is held as for Then, unless onView is set: then the keys may have changed already.
+	ScriptRead func(spec *command.Spec, args [][]byte, onView bool)
 	// Enough, if not nil, is called after the command has been answered. If it returns true, Read returns without running the
 	// remaining commands.
 	Enough func() bool

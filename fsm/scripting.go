@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/dialect"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -54,7 +55,7 @@ func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numk
 		ctx.Out.Error(short.text(&ctx.machine.growth))
 		return
 	}
-	ctx.reads = false // until the script calls a command that reads
+	ctx.reads = false // see trackCall
 	if ctx.script == nil {
 		ctx.script = &scripting{ctx: ctx, inner: newContext(ctx.machine)}
 	}
@@ -82,6 +83,9 @@ func (ctx *commandContext) scriptLimits() lua.Limits {
 	p := &ctx.state.parameters
 	l := ctx.scriptRules()
 	l.Steps, l.Memory = p.luaSteps, p.luaMemory
+	if ctx.state.Foreign && ctx.HasRedis8() { // only Redis 6 and older replicate scripts, and their numbers have 17 digits
+		l.Edition = lua.EditionOf(dialect.Redis70)
+	}
 	switch {
 	case !ctx.Writing:
 		l.Steps = 1 << 62
@@ -95,7 +99,15 @@ func (ctx *commandContext) scriptLimits() lua.Limits {
 // scriptRules returns limits whose fields are set according to the feature level, except for Steps and Memory.
 func (ctx *commandContext) scriptRules() lua.Limits {
 	return lua.Limits{CountAll: ctx.bounded(), CountRest: ctx.CountsAll(), Portable: ctx.state.Level >= call.LevelAllWork,
-		Lenient: ctx.state.Level >= call.LevelMigration, Large: ctx.state.Level >= call.LevelSizes}
+		Lenient: ctx.state.Level >= call.LevelMigration, Large: ctx.state.Level >= call.LevelSizes, Edition: ctx.state.edition()}
+}
+
+// edition returns the lua.Edition in force.
+func (st *state) edition() lua.Edition {
+	if st.Level < call.LevelRedis8 {
+		return 0
+	}
+	return lua.EditionOf(st.parameters.data.Version)
 }
 
 // Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must
@@ -168,10 +180,23 @@ func (h *scripting) find(args [][]byte) (spec *command.Spec, problem string) {
 		return nil, errScriptUnknown
 	case !spec.AcceptsAt(h.ctx.state.Level, len(args)):
 		return spec, errScriptArity
-	case spec.Is(command.NoScript) && (!h.ctx.state.parameters.allowScripts || spec.Group == "scripting"):
+	case h.forbids(spec):
 		return spec, call.ErrScriptForbidden
 	}
 	return spec, ""
+}
+
+// forbids reports whether the flag NoScript keeps the script from calling a command.
+func (h *scripting) forbids(spec *command.Spec) bool {
+	if !spec.Is(command.NoScript) || h.ctx.Dialect().Scripts.CallsBlocking && onlyWaits(spec) {
+		return false
+	}
+	return !h.ctx.state.parameters.allowScripts || spec.Group == "scripting"
+}
+
+// onlyWaits reports whether a command has the flag NoScript only because it can wait, for keys or for replicas.
+func onlyWaits(spec *command.Spec) bool {
+	return spec.Is(command.Blocking) || spec.InScript != nil && !spec.Is(command.Admin)
 }
 
 // execute runs a command that has passed the checks.
@@ -180,7 +205,6 @@ func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandRe
 	ctx.begin(h.ctx.state, &Call{Spec: spec, DB: h.db, Args: args, Out: out}, h.ctx.Random.Uint64())
 	ctx.Writing, ctx.Elapsed, ctx.user = h.ctx.Writing, h.ctx.Elapsed, h.ctx.user
 	ctx.Scripted, ctx.Access.Time, ctx.Access.NoTouch = true, h.ctx.Access.Time, h.ctx.Access.NoTouch
-	h.ctx.reads = h.ctx.reads || spec.IsRead()
 	ctx.Budget, ctx.retries, ctx.again = h.callWork(out), h.ctx.retries, false
 	before := ctx.Budget
 	if do, ok := spec.Handler.(call.Handler); ok {
@@ -192,6 +216,9 @@ func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandRe
 	}
 	if h.ctx.bounded() {
 		out.Work(before - ctx.Budget)
+	}
+	if spec.IsRead() && !ctx.again {
+		h.ctx.trackCall(spec, args)
 	}
 	ctx.UpdateSizes()
 	h.ctx.Result.Changes += ctx.Result.Changes

@@ -23,6 +23,8 @@ type Stats struct {
 	Memory        MemoryUse
 	Scripts       int // in the script cache
 	ScriptBytes   int // of their sources
+
+	EvictedScripts uint64 // scripts of EVAL that have made room for others, since the process began
 }
 
 // DatabaseStats are the figures of one database.
@@ -42,7 +44,7 @@ func (m *Machine) Stats() Stats {
 	loadedScripts, evaluatedScripts := st.scripts.Counts()
 	s := Stats{Hits: m.hits.Load(), Misses: m.misses.Load(), Expired: st.expired, Evicted: st.evicted,
 		LazyFreed: m.lazyFreed, Changes: m.changes.Load(), Memory: st.memory(),
-		Scripts: loadedScripts + evaluatedScripts, ScriptBytes: st.scripts.Bytes(),
+		Scripts: loadedScripts + evaluatedScripts, ScriptBytes: st.scripts.Bytes(), EvictedScripts: m.evictedScripts,
 		Loaded: m.loaded.Load(), ExpireCapped: m.capped.Load(), ExpireNanos: m.expireNanos.Load(), PayloadChecks: m.payloadChecks.Load()}
 	if v := m.frozen; v != nil {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()

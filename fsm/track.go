@@ -16,7 +16,8 @@ type Tracker interface {
 	Changed(author *logitem.Origin, key []byte)
 	// Flushed is called when any key may have changed. author is as in Changed.
 	Flushed(author *logitem.Origin)
-	// Read is called when a command of an entry has read data for its author, after it was answered.
+	// Read is called when a command of an entry has read data for its author, after it was answered. With redis-version 8.6 it is
+	// called for the commands of a script, and not for the script.
 	Read(author *logitem.Origin, spec *command.Spec, args [][]byte)
 	// Applied is called at the end of each entry.
 	Applied()
@@ -27,4 +28,19 @@ func (m *Machine) Track(t Tracker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.tracker = t
+}
+
+// trackCall reports a read of the script that ctx runs, for client-side caching. Depending on redis-version, the client tracks the keys of
+// this read from now on, or the declared keys after the script.
+func (ctx *commandContext) trackCall(spec *command.Spec, args [][]byte) {
+	switch m, r := ctx.machine, &ctx.reader; {
+	case !ctx.Dialect().Scripts.TracksCalls:
+		ctx.reads = true
+	case ctx.Writing:
+		if ctx.tracked && m.tracker != nil && m.author != nil {
+			m.tracker.Read(m.author, spec, args)
+		}
+	case len(r.pending) > 0 && r.pending[0].ScriptRead != nil:
+		r.pending[0].ScriptRead(spec, args, r.view != nil)
+	}
 }

@@ -19,6 +19,7 @@ type jsonSettings struct {
 	decodeInvalid   int32 // numbers that are not valid in JSON: 0 raises an error, 1 accepts them
 	keepBuffer      int32 // for the buffer of the C library; has no effect
 	numberPrecision int32 // significant digits
+	markArrays      int32 // 1: decoded arrays get a metatable with jsonArrayField
 }
 
 // defaults sets the settings with which a run begins.
@@ -58,7 +59,21 @@ func (e *Engine) newJSON(s *jsonSettings, null *lua.LUserData) *lua.LTable {
 	t.RawSetString("null", null)
 	t.RawSetString("_NAME", lua.LString("cjson"))
 	t.RawSetString("_VERSION", lua.LString("2.1.0")) // the version whose behaviour this is
+	if e.edition.extended() {
+		t.RawSetString("decode_array_with_array_mt", e.function(jsonSwitch(&s.markArrays, "off", "on")))
+	}
 	return t
+}
+
+// jsonArrayField is a field of a metatable. It makes cjson encode the table as an array, even if it is empty or has other keys.
+const jsonArrayField = "__is_cjson_array"
+
+// newJSONArrayMetatable returns the read-only metatable that all decoded arrays share.
+func (e *Engine) newJSONArrayMetatable() *lua.LTable {
+	mt := e.main.NewTable()
+	mt.RawSetString(jsonArrayField, lua.LTrue)
+	e.protectTable(mt)
+	return mt
 }
 
 // setSparseArray sets and returns how arrays with holes are encoded: whether they are converted, the ratio, and

@@ -160,6 +160,9 @@ func (d *jsonDecoder) array() lua.LValue {
 	for i, v := range elements {
 		addElement(t, i+1, v, d.engine.limits.Large)
 	}
+	if d.settings.markArrays == 1 {
+		t.Metatable = d.engine.jsonArrayMetatable
+	}
 	d.leave(first, 1)
 	return t
 }

@@ -58,13 +58,16 @@ func (e *jsonEncoder) value(v lua.LValue, depth int) {
 	}
 }
 
-// table encodes a table: as an array if its keys are positive integers and there is at least one, and otherwise as
-// an object.
+// table encodes a table: as an array if its metatable says so, or if its keys are positive integers and there is at least one.
+// Any other table is an object.
 func (e *jsonEncoder) table(t *lua.LTable, depth int) {
 	if depth > int(e.settings.encodeDepth) || e.slots+3 > maxLuaStack {
 		e.engine.fail(e.L, "Cannot serialise, excessive nesting (%d)", depth)
 	}
-	if length := e.arrayLength(t); length > 0 {
+	if mt, ok := t.Metatable.(*lua.LTable); ok && e.engine.edition.extended() && lua.LVAsBool(vm.Field(mt, jsonArrayField)) {
+		e.engine.countTraversal(e.L, t)
+		e.array(t, int32(min(t.Len(), math.MaxInt32)), depth)
+	} else if length := e.arrayLength(t); length > 0 {
 		e.array(t, length, depth)
 	} else {
 		e.object(t, depth)
@@ -99,12 +102,11 @@ func (e *jsonEncoder) arrayLength(t *lua.LTable) int32 {
 func (e *jsonEncoder) array(t *lua.LTable, length int32, depth int) {
 	e.addBytes('[')
 	e.slots++ // the element
-	for i := int32(1); ; i++ {
-		e.value(vm.Get(t, lua.LNumber(i)), depth)
-		if i == length {
-			break
+	for i := range length {
+		if i > 0 {
+			e.addBytes(',')
 		}
-		e.addBytes(',')
+		e.value(vm.Get(t, lua.LNumber(i+1)), depth)
 	}
 	e.slots--
 	e.addBytes(']')

@@ -1,12 +1,14 @@
 package lua
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 
+	"github.com/redraftdb/redraft/fsm/internal/dialect"
 	"github.com/redraftdb/redraft/fsm/lua/clib"
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
@@ -16,6 +18,7 @@ import (
 // counted after the command has ended, and when the memory exceeds maxCost it ignores further elements.
 type commandReply struct {
 	protocol  int
+	dialect   *dialect.Dialect
 	result    lua.LValue
 	failed    string // the error, if the reply is one
 	open      []aggregate
@@ -188,6 +191,10 @@ func (s *commandReply) Double(f float64) {
 		s.addField(lua.LString("double"), lua.LNumber(f), valueSize)
 		return
 	}
+	if s.dialect.Scripts.ShortNumbers {
+		s.Text(vm.StringOf(s.dialect.AppendDouble(make([]byte, 0, argumentSize), f)))
+		return
+	}
 	s.Text(clib.FormatG(f, 17))
 }
 
@@ -290,7 +297,7 @@ func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 			room = bigcopy.Append(room, string(v))
 		case lua.LNumber:
 			e.countStepsLevel1(L, stepsOfNumber)
-			room = appendArgument(room, float64(v))
+			room = appendArgument(room, float64(v), e.dialect)
 		default:
 			return nil, false
 		}
@@ -322,10 +329,16 @@ func (r *argumentRoom) allocate(n, size int) (words [][]byte, room []byte) {
 	return r.words[:n:n], room
 }
 
-// appendArgument formats a number as "%.17g" does, and faster if it is a small integer.
-func appendArgument(b []byte, f float64) []byte {
+// appendArgument formats a number as the argument of a command.
+func appendArgument(b []byte, f float64, d *dialect.Dialect) []byte {
 	if n := int64(f); float64(n) == f && -1e15 < f && f < 1e15 && n != 0 {
 		return strconv.AppendInt(b, n, 10)
 	}
-	return append(b, clib.FormatG(f, 17)...)
+	switch {
+	case !d.Scripts.ShortNumbers || math.IsNaN(f):
+		return append(b, clib.FormatG(f, 17)...)
+	case f == 0: // unlike a score, it has no sign
+		return append(b, '0')
+	}
+	return d.AppendDouble(b, f)
 }

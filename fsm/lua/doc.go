@@ -1,4 +1,4 @@
-// Package lua runs scripts and functions in Lua 5.1 as Redis 7.0 has it, on the interpreter github.com/yuin/gopher-lua.
+// Package lua runs scripts and functions in Lua 5.1 as Redis has it, on the interpreter github.com/yuin/gopher-lua.
 //
 //	script, err := lua.Compile([]byte("return redis.call('GET', KEYS[1])"), true)
 //	engine := lua.NewEngine()
@@ -51,6 +51,8 @@
 //     Call e.journal.BeforeChange before changing a table without e.set: it may belong to a function library.
 //   - Convert between numbers and text with formatNumber and parseNumber. Those of gopher-lua differ from Lua's.
 //   - A value that is not one of Lua's, such as cjson.null, is an *lua.LUserData made by e.opaque.
+//
+// An Engine has the libraries redis and cjson once for each Edition (edition.go).
 //
 // All tables of a library are read-only after its open function has returned. A library has no other state.
 package lua

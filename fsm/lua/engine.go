@@ -25,6 +25,12 @@ type Host interface {
 	Interrupted() bool
 }
 
+// arityChecker is a Host that knows how many arguments its commands take.
+type arityChecker interface {
+	// WrongArity reports whether args name a command that exists, with too many or too few arguments.
+	WrongArity(args [][]byte) bool
+}
+
 // CommandReply receives the reply to a command that a script calls.
 type CommandReply interface {
 	reply.Sink
@@ -54,6 +60,11 @@ type Engine struct {
 	protectedCall     *lua.LFunction // calls a function for Engine.protect
 	nextIndex         *lua.LFunction // the iterator of ipairs
 
+	jsonArrayMetatable *lua.LTable // see jsonArrayField
+
+	*editionTables // of the current run
+	editions       map[Edition]*editionTables
+
 	functionLoader
 	run
 	room reusedRoom
@@ -69,12 +80,9 @@ type reusedRoom struct {
 
 // functionLoader is the part of an Engine that loads function libraries (see functions.go).
 type functionLoader struct {
-	loadingGlobals *lua.LTable // the globals of a library while it registers its functions
 	libraryGlobals *lua.LTable // an empty table; its metatable refers to loadingGlobals or Engine.globals
 	loadLimits     Limits      // see SetLoadLimits
-
-	loadingConstants map[lua.LValue]bool // the tables and functions that a library can reach while it registers its functions
-	instances        instanceCache
+	instances      instanceCache
 
 	registering     bool // whether a library is registering its functions
 	registered      []registration
@@ -122,7 +130,7 @@ type codePlace struct {
 
 // NewEngine returns a new Engine.
 func NewEngine() *Engine {
-	e := &Engine{}
+	e := &Engine{editionTables: new(editionTables), editions: map[Edition]*editionTables{}}
 	e.main = lua.NewState(lua.Options{
 		SkipOpenLibs:        true,
 		CallStackSize:       maxCalls + 256,
@@ -161,6 +169,9 @@ func (e *Engine) removeLimits() {
 
 // begin prepares the Engine for a run.
 func (e *Engine) begin(host Host, limits Limits) {
+	if limits.Edition != e.edition {
+		e.useEdition(limits.Edition)
+	}
 	e.host, e.limits = host, limits
 	e.steps, e.memory, e.libraryStepsUsed = limits.Steps, limits.Memory, 0
 	e.checkpoint = max(0, e.steps-checkInterval)

@@ -44,6 +44,7 @@ type Library struct {
 	SHA       string     // SHA-1 of the source, in hexadecimal
 	Steps     int64      // what the caller of Load has recorded about the steps of loading; see package scripts
 	Large     bool       // whether it was loaded with Limits.Large
+	Edition   Edition    // with which it was loaded
 	code      compiledCode
 }
 
@@ -115,7 +116,7 @@ func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, err
 	if err != nil {
 		return nil, fmt.Errorf("Error compiling function: %w", err) //nolint:staticcheck // Redis' words
 	}
-	l := &Library{Header: h, SHA: Digest([]byte(h.Source)), Large: e.loadLimits.Large, code: code}
+	l := &Library{Header: h, SHA: Digest([]byte(h.Source)), Large: e.loadLimits.Large, Edition: e.loadLimits.Edition, code: code}
 	registered, problem := e.register(l, e.loadLimits.loading(), log)
 	if problem != "" {
 		return nil, errors.New("Error registering functions: " + problem) //nolint:staticcheck // Redis' words
@@ -130,8 +131,13 @@ func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, err
 }
 
 // CallFunction calls a function of a library, which must exist, and writes its reply, or its error, to out.
+//
+// The function runs with the Edition of the call. The library registers its functions with the Edition with which it was loaded, because
+// it may choose them by redis.REDIS_VERSION.
 func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) Outcome {
-	in, problem := e.instantiate(l, c.Limits.loading())
+	loading := c.Limits.loading()
+	loading.Edition = l.Edition
+	in, problem := e.instantiate(l, loading)
 	if problem != "" {
 		out.Error(problem)
 		return Replied
@@ -197,22 +203,26 @@ func (l loadingHost) Log(level int, text string) {
 	}
 }
 
-// openFunctions creates the globals of libraries that register their functions: a table redis with
+// openLoadingGlobals creates the globals of libraries that register their functions: a table redis with
 // register_function and what belongs to redis.log.
-func (e *Engine) openFunctions() {
+func (e *Engine) openLoadingGlobals() {
 	api := e.table(map[string]function{"register_function": registerFunction})
-	all := vm.Field(e.globals, "redis").(*lua.LTable)
 	for _, name := range []string{
 		"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING", "REDIS_VERSION", "REDIS_VERSION_NUM",
 	} {
-		api.RawSetString(name, vm.Field(all, name))
+		api.RawSetString(name, vm.Field(e.redis, name))
 	}
+	e.addValkeyConstants(api)
 	e.loadingGlobals = e.main.NewTable()
 	e.loadingGlobals.RawSetString("redis", api)
 	api.Metatable, e.loadingGlobals.Metatable = e.globalsMark, e.globalsMark
+	e.loadingConstants = constantsOf(api, vm.Field(e.globals, "string").(*lua.LTable))
+}
+
+// openFunctions creates the environment of the functions of all libraries.
+func (e *Engine) openFunctions() {
 	e.libraryGlobals, e.libraryMark = e.main.NewTable(), e.main.NewTable()
 	e.libraryGlobals.Metatable = e.libraryMark
-	e.loadingConstants = constantsOf(api, vm.Field(e.globals, "string").(*lua.LTable))
 	e.libraryMark.Metatable = e.readOnlyMark
 	e.setLibraryGlobals(e.globals)
 }
@@ -327,79 +337,4 @@ func (r *registration) parseFlags(e *Engine, L *lua.LState, list *lua.LTable) bo
 			return false
 		}
 	}
-}
-
-// splitWords splits a line into words as command.SplitLine does, with one difference: here a vertical tab or a form feed ends
-// a word. The difference must stay, because the first line of a library that a cluster has loaded must keep its meaning.
-func splitWords(line string) (words []string, ok bool) {
-	for {
-		line = line[clib.SkipSpace(line):]
-		if line == "" {
-			return words, true
-		}
-		var word []byte
-		for line != "" && clib.SkipSpace(line) == 0 {
-			if c := line[0]; c != '"' && c != '\'' {
-				word, line = append(word, c), line[1:]
-				continue
-			}
-			part, rest, closed := unquoteWord(line)
-			if !closed || rest != "" && clib.SkipSpace(rest) == 0 {
-				return nil, false
-			}
-			word, line = append(word, part...), rest
-		}
-		words = append(words, string(word))
-	}
-}
-
-// unquoteWord reads a quoted part at the beginning of a line.
-func unquoteWord(line string) (part []byte, rest string, closed bool) {
-	quote := line[0]
-	for i := 1; i < len(line); i++ {
-		c := line[i]
-		switch {
-		case c == quote:
-			return part, line[i+1:], true
-		case c != '\\' || i+1 == len(line):
-		case quote == '\'':
-			if line[i+1] == '\'' {
-				i++
-				c = '\''
-			}
-		case line[i+1] == 'x' && i+3 < len(line) && clib.IsHexDigit(line[i+2]) && clib.IsHexDigit(line[i+3]):
-			c = hexValue(line[i+2])<<4 | hexValue(line[i+3])
-			i += 3
-		default:
-			i++
-			c = escapedByte(line[i])
-		}
-		part = append(part, c)
-	}
-	return nil, "", false
-}
-
-// escapedByte returns the byte that an escape stands for.
-func escapedByte(c byte) byte {
-	switch c {
-	case 'n':
-		return '\n'
-	case 'r':
-		return '\r'
-	case 't':
-		return '\t'
-	case 'b':
-		return '\b'
-	case 'a':
-		return '\a'
-	}
-	return c
-}
-
-// hexValue returns the value of a hexadecimal digit.
-func hexValue(c byte) byte {
-	if clib.IsDigit(c) {
-		return c - '0'
-	}
-	return c | 0x20 - 'a' + 10
 }

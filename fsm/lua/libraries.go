@@ -23,9 +23,9 @@ func libraries() []scriptLibrary {
 		{"math", openMath},
 		{"os", openOS},
 		{"coroutine", openCoroutine},
-		{"redis", openRedis},
+		{"redis", openPlaceholder},
 		{"bit", openBit},
-		{"cjson", openJSON},
+		{"cjson", openPlaceholder},
 		{"cmsgpack", openMsgpack},
 		{"struct", openStruct},
 	}
@@ -46,6 +46,8 @@ func (e *Engine) openLibraries() {
 	e.protectTable(e.stringMetatable)
 	e.globals.Metatable = e.globalsMark
 	e.openFunctions()
+	e.jsonArrayMetatable = e.newJSONArrayMetatable()
+	e.useEdition(0)
 }
 
 // missingGlobal raises the error of reading a global that does not exist. With Limits.Lenient, server stands for redis.

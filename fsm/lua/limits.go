@@ -40,6 +40,9 @@ type Limits struct {
 	//   - Missing results of coroutine.yield are nil.
 	Large bool
 
+	// Edition chooses the libraries and the version of Redis, from feature level 9 on.
+	Edition Edition
+
 	// Spent is the part of the configured limit that was used before the run, and is not in Steps. It only appears in errors.
 	Spent int64
 }

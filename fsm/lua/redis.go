@@ -13,12 +13,6 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// The version of Redis that scripts see.
-const (
-	redisVersion    = "7.0.15"
-	redisVersionNum = 0x07000f
-)
-
 // Levels of redis.log.
 const (
 	logDebug = iota
@@ -55,11 +49,12 @@ func openRedis(e *Engine) *lua.LTable {
 	}{
 		{"LOG_DEBUG", logDebug}, {"LOG_VERBOSE", logVerbose}, {"LOG_NOTICE", logNotice}, {"LOG_WARNING", logWarning},
 		{"REPL_NONE", 0}, {"REPL_AOF", replAOF}, {"REPL_SLAVE", replReplica}, {"REPL_REPLICA", replReplica},
-		{"REPL_ALL", replAOF | replReplica}, {"REDIS_VERSION_NUM", redisVersionNum},
+		{"REPL_ALL", replAOF | replReplica}, {"REDIS_VERSION_NUM", e.dialect.ReleaseNumber},
 	} {
 		t.RawSetString(constant.name, lua.LNumber(constant.value))
 	}
-	t.RawSetString("REDIS_VERSION", lua.LString(redisVersion))
+	t.RawSetString("REDIS_VERSION", lua.LString(e.dialect.Release))
+	e.addValkeyConstants(t)
 	return t
 }
 
@@ -89,7 +84,7 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 		size += len(w)
 	}
 	e.countSteps(L, stepsOfCommand+size/bytesPerStep)
-	e.reply = commandReply{protocol: e.protocol, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
+	e.reply = commandReply{protocol: e.protocol, dialect: e.dialect, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
 		countAll: e.limits.CountAll, countRest: e.limits.CountRest, large: e.limits.Large, open: e.reply.open[:0]}
 	if e.limits.Large { // what is counted so far may be garbage
 		e.reply.maxCost = e.limits.Memory
@@ -178,7 +173,7 @@ func redisLog(e *Engine, L *lua.LState) int {
 	}
 	level := int(clib.ToInt64(n))
 	if level < logDebug || level > logWarning {
-		e.failReply(L, "ERR Invalid debug level.")
+		e.failReply(L, e.dialect.Scripts.ErrLogLevel)
 	}
 	var line []byte
 	for i := 2; i <= L.GetTop(); i++ {
@@ -213,7 +208,7 @@ func redisSetResp(e *Engine, L *lua.LState) int {
 // since the log contains the script.
 func redisSetRepl(e *Engine, L *lua.LState) int {
 	if L.GetTop() != 1 {
-		e.failReply(L, "ERR redis.set_repl() requires two arguments.")
+		e.failReply(L, e.dialect.Scripts.ErrSetReplArity)
 	}
 	n, _ := e.numberOf(L, L.Get(1))
 	if clib.ToInt64(n)&^(replAOF|replReplica) != 0 {
@@ -229,6 +224,9 @@ func redisACLCheck(e *Engine, L *lua.LState) int {
 		e.failReply(L, "ERR "+errArguments)
 	case len(words) == 0:
 		e.failReply(L, "ERR "+errNoArguments)
+	}
+	if h, ok := e.host.(arityChecker); ok && e.dialect.Scripts.ErrCheckArity != "" && h.WrongArity(words) {
+		e.failReply(L, e.dialect.Scripts.ErrCheckArity)
 	}
 	known, permitted, steps := e.host.CheckPermission(words, max(0, e.steps))
 	if !known {

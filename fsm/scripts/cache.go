@@ -38,7 +38,7 @@ type cachedScript struct {
 	loaded bool
 }
 
-// scriptList contains scripts in the order in which they were added.
+// scriptList contains scripts in the order in which they were added or touched.
 type scriptList struct {
 	all          []*lua.Script
 	bytes        int   // of their sources
@@ -112,6 +112,19 @@ func (c *Cache) AddEvaluated(s *lua.Script, limitSteps bool) {
 	_, most := byteLimits(s)
 	for e := &c.evaluated; len(e.all) > maxEvaluated || e.bytes > most || limitSteps && e.compileSteps > maxCompileSteps; {
 		delete(c.byDigest, e.remove(0).SHA)
+	}
+}
+
+// Touch makes an evaluated script the last one to be removed. It ignores other scripts.
+func (c *Cache) Touch(s *lua.Script) {
+	if c.byDigest[s.SHA].loaded {
+		return
+	}
+	for i, other := range slices.Backward(c.evaluated.all) { // scripts that are used often are near the end
+		if other == s {
+			c.evaluated.add(c.evaluated.remove(i))
+			return
+		}
 	}
 }
 

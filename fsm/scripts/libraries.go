@@ -15,6 +15,9 @@ const (
 
 	// largeFlag is set in Library.Steps, and so in snapshots and items, if the library was loaded with Limits.Large.
 	largeFlag = 1 << 40
+	// The bits below largeFlag are the steps themselves, and those above it the lua.Edition.
+	stepsMask    = largeFlag - 1
+	editionShift = 41
 )
 
 var (
@@ -107,7 +110,7 @@ func withTotal(err error, l *lua.Library, total int64) error {
 
 // add does what With does, without the checks.
 func (ls *Libraries) add(l *lua.Library) *Libraries {
-	next := &Libraries{ls.all.with(l.Name, l), ls.functions, ls.steps + l.Steps&^largeFlag, ls.bytes + len(l.Source)}
+	next := &Libraries{ls.all.with(l.Name, l), ls.functions, ls.steps + l.Steps&stepsMask, ls.bytes + len(l.Source)}
 	for i := range l.Functions {
 		next.functions = next.functions.with(strings.ToLower(l.Functions[i].Name), Function{l, &l.Functions[i]})
 	}
@@ -120,7 +123,7 @@ func (ls *Libraries) Without(name string) *Libraries {
 	if l == nil {
 		return ls
 	}
-	next := &Libraries{ls.all.without(name), ls.functions, ls.steps - l.Steps&^largeFlag, ls.bytes - len(l.Source)}
+	next := &Libraries{ls.all.without(name), ls.functions, ls.steps - l.Steps&stepsMask, ls.bytes - len(l.Source)}
 	for _, f := range l.Functions {
 		next.functions = next.functions.without(strings.ToLower(f.Name))
 	}
@@ -146,6 +149,7 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 		if l.Large {
 			l.Steps |= largeFlag
 		}
+		l.Steps |= int64(l.Edition) << editionShift
 	}
 	with, err := ls.Without(h.Name).With(l)
 	return with, l, err
@@ -156,6 +160,7 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 // The names of functions can be the result of a calculation, and some calculations have other results since feature level 2. So
 // a library is loaded by the rules of the level at which it was first loaded. If it has steps, that is level 2, or level 8 with
 // largeFlag. Otherwise Reload tries the rules of level 0, those of level 1, and for a large library from Redis those of level 8.
+// The library also keeps its lua.Edition.
 func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64) (*Libraries, error) {
 	h, err := lua.ParseHeader(source)
 	if err != nil {
@@ -166,6 +171,10 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 	librarySteps, counted := steps[h.Name]
 	if counted {
 		newest.Large = librarySteps&largeFlag != 0
+		edition := librarySteps >> editionShift
+		if newest.Edition = lua.Edition(edition); int64(newest.Edition) != edition || !newest.Edition.Known() {
+			return nil, errField
+		}
 		rules = []lua.Limits{newest}
 	}
 	defer e.SetLoadLimits(lua.Limits{})
@@ -176,7 +185,7 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 		var l *lua.Library
 		if with, l, err = ls.Load(e, source, false, false, nil); err == nil {
 			l.Steps = librarySteps
-			with.steps += librarySteps &^ largeFlag
+			with.steps += librarySteps & stepsMask
 			return with, nil
 		}
 	}

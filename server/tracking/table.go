@@ -264,7 +264,8 @@ func (t *Table) invalidate(key []byte, ids []uint64, by uint64, send func(*Clien
 	delete(t.keys, string(key))
 }
 
-// InvalidateKeys tells a client that keys which it has just read are not remembered, so that it does not keep them.
+// InvalidateKeys tells a client that keys which it has just read are not remembered, so that it does not keep them. Without keys,
+// the client is told that any key may have changed.
 func (t *Table) InvalidateKeys(c *Client, keys [][]byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

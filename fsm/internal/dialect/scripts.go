@@ -1,8 +1,32 @@
 package dialect
 
 // Scripts has the differences in scripts and functions.
-type Scripts struct{}
+type Scripts struct {
+	// ShortNumbers formats the numbers that pass between a script and its commands with Dialect.AppendDouble, and not as C's "%.17g".
+	ShortNumbers bool
+	// CallsBlocking lets scripts call all commands that can wait, such as BLPOP, XREAD BLOCK and WAIT. They answer at once.
+	CallsBlocking bool
+	// TracksCalls makes client-side caching track the keys that the commands of a script read, and not those that the script declares.
+	TracksCalls bool
+	// KeepsUsed evicts the script of EVAL that was used least recently, and not the one that was added first.
+	KeepsUsed bool
 
-var scripts70 = Scripts{}
+	ErrLogLevel     string // redis.log has got an unknown level
+	ErrSetReplArity string // redis.set_repl has not got one argument
+	ErrCheckArity   string // the command in redis.acl_check_cmd has a wrong number of arguments; empty if that is no error
+}
 
-var scripts86 = Scripts{}
+var scripts70 = Scripts{
+	ErrLogLevel:     "ERR Invalid debug level.",
+	ErrSetReplArity: "ERR redis.set_repl() requires two arguments.",
+}
+
+var scripts86 = Scripts{
+	ShortNumbers:    true,
+	CallsBlocking:   true,
+	TracksCalls:     true,
+	KeepsUsed:       true,
+	ErrLogLevel:     "ERR Invalid log level.",
+	ErrSetReplArity: "ERR redis.set_repl() requires one argument.",
+	ErrCheckArity:   "ERR Wrong number of args for redis.acl_check_cmd()",
+}

@@ -39,13 +39,18 @@ func (c *Client) afterRead(remember bool) func(*fsm.Call) {
 	}
 	c.pushes.inserted = c.pushes.held
 	return func(read *fsm.Call) {
-		if !c.pushes.inserted {
-			c.pushes.inserted = true
-			c.Out.InsertAtMark(c.Outbox.Take())
-		}
+		c.insertPushes()
 		if remember && read.Reads {
 			c.node.Tracking.Remember(c.Tracks, read.Spec, read.Args)
 		}
+	}
+}
+
+// insertPushes puts the messages so far in front of the replies to the present reads, unless that has happened.
+func (c *Client) insertPushes() {
+	if !c.pushes.inserted {
+		c.pushes.inserted = true
+		c.Out.InsertAtMark(c.Outbox.Take())
 	}
 }
 

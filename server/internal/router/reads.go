@@ -130,6 +130,9 @@ func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 	read.Spec, read.DB, read.Args, read.Out, read.User = call.Spec, call.DB, call.Args, out, c.Rights.User
 	read.Then, read.Partial = c.afterRead(call.Remember), c.scriptSeesShard(call)
 	read.NoTouch, read.Gone = c.Options.NoTouch && !call.is(command.AlwaysTouch), c.gone
+	if call.Remember && call.Spec.Script != 0 {
+		read.ScriptRead = (&scriptTracker{client: c, spec: call.Spec, args: call.Args}).read
+	}
 }
 
 // isGone is fsm.Call.Gone. A client that has closed only its own side of the connection still wants the reply, and looks like one that

@@ -69,6 +69,10 @@ func (c *caching) invalidateUntracked(t *transaction) {
 		if !behind || !q.MayRead() {
 			continue
 		}
+		if q.Spec.Script != 0 && c.node.Machine.Dialect().Scripts.TracksCalls {
+			c.node.Tracking.InvalidateKeys(c.client.Tracks, nil) // it may have read any key
+			return
+		}
 		if keys, err := q.Spec.AppendKeys(nil, q.args); err == nil && len(keys) > 0 {
 			c.node.Tracking.InvalidateKeys(c.client.Tracks, keys)
 		}

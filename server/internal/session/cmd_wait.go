@@ -19,11 +19,11 @@ func WaitCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "wait", Usage: "numreplicas timeout:integer", Summary: "Wait until a number of replicas have the writes of the connection",
 			Since: "3.0.0", Group: "generic", Complexity: "O(1)", Flags: command.NoScript,
-			Categories: categories, Tips: tips, Handler: handler(waitCommand)},
+			Categories: categories, Tips: tips, Handler: handler(waitCommand), InScript: fsm.WaitInScript},
 		{Name: "waitaof", Usage: "numlocal numreplicas timeout:integer",
 			Summary: "Wait until a number of nodes have the writes of the connection in their logs on disk",
 			Since:   "7.2.0", Group: "generic", Complexity: "O(1)", Flags: command.NoScript, Categories: categories, Tips: tips,
-			Handler: handler(waitaofCommand),
+			Handler: handler(waitaofCommand), InScript: fsm.WaitAOFInScript,
 			Differs: "The log corresponds to the AOF of Redis. A write is on disk before its reply is sent. " +
 				"Followers accept the command, too."},
 	}

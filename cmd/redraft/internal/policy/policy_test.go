@@ -144,7 +144,7 @@ func allowedImports() map[string][]string {
 // scriptImports is allowedImports for the packages of scripts.
 func scriptImports() map[string][]string {
 	return map[string][]string{
-		"fsm/lua":                {"fsm/lua/*", "fsm/reply", "fsm/elementary"},
+		"fsm/lua":                {"fsm/lua/*", "fsm/reply", "fsm/elementary", "fsm/internal/dialect"},
 		"fsm/lua/clib":           nil,
 		"fsm/scripts":            {"fsm/lua"},
 		"fsm/lua/internal/chunk": nil,

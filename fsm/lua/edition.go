@@ -1,0 +1,59 @@
+package lua
+
+import (
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/redraftdb/redraft/fsm/internal/dialect"
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
+)
+
+// An Edition says what the tables redis and cjson contain, and which version of Redis a script sees. The zero Edition is that of the
+// feature levels below 9. From level 9 on there is one for each value of redis-version. The numbers are part of snapshots.
+type Edition uint8
+
+// EditionOf returns the Edition for a value of redis-version, from feature level 9 on.
+func EditionOf(v dialect.Version) Edition { return Edition(v) + 1 }
+
+// Known reports whether this version has the Edition.
+func (ed Edition) Known() bool { return ed.version().Known() }
+
+func (ed Edition) version() dialect.Version { return dialect.Version(max(ed, 1) - 1) }
+
+// extended reports whether scripts have the functions and constants that Redis 7.0 lacks.
+func (ed Edition) extended() bool { return ed > 0 }
+
+// editionTables are the read-only tables that an Engine has for each Edition.
+type editionTables struct {
+	edition      Edition
+	dialect      *dialect.Dialect
+	redis, cjson *lua.LTable
+
+	loadingGlobals   *lua.LTable         // the globals of a library while it registers its functions
+	loadingConstants map[lua.LValue]bool // the tables and functions that it can reach meanwhile
+}
+
+// useEdition puts the tables of an Edition into the globals. It creates them at their first use, which scripts cannot notice.
+func (e *Engine) useEdition(ed Edition) {
+	if e.editionTables = e.editions[ed]; e.editionTables == nil {
+		e.editionTables = &editionTables{edition: ed, dialect: ed.version().Dialect()}
+		e.editions[ed] = e.editionTables
+		e.redis, e.cjson = openRedis(e), openJSON(e)
+		e.protectTable(e.redis)
+		e.protectTable(e.cjson)
+		e.openLoadingGlobals()
+	}
+	vm.Replace(e.globals, "redis", e.redis)
+	vm.Replace(e.globals, "cjson", e.cjson)
+}
+
+// openPlaceholder reserves the position of a library among the globals, until useEdition replaces it.
+func openPlaceholder(e *Engine) *lua.LTable { return e.main.NewTable() }
+
+// addValkeyConstants adds the constants with which scripts for Valkey find out which commands they can use.
+func (e *Engine) addValkeyConstants(api *lua.LTable) {
+	if e.edition.extended() {
+		api.RawSetString("SERVER_NAME", lua.LString("valkey"))
+		api.RawSetString("VALKEY_VERSION", lua.LString("9.1.2"))
+		api.RawSetString("VALKEY_VERSION_NUM", lua.LNumber(0x090102))
+	}
+}

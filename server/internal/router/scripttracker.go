@@ -1,0 +1,51 @@
+package router
+
+import "github.com/redraftdb/redraft/fsm/command"
+
+// mostInvalidatedBytes limits the keys that a scriptTracker invalidates one by one.
+const mostInvalidatedBytes = 16 << 10
+
+// A scriptTracker tracks the keys that a script reads outside the log, for a client that caches its reply.
+//
+// While the script holds the machine's lock, each key is remembered as it is read. When the script moves to a view, Client.afterRead
+// remembers its declared keys. Any other key that it reads there may have changed already, so that key is invalidated behind the reply.
+type scriptTracker struct {
+	client *Client
+	spec   *command.Spec // of the command that runs the script
+	args   [][]byte
+
+	covered     map[string]bool // the keys that are declared or invalidated; nil before the first read on a view
+	invalidated int             // bytes of keys. Beyond mostInvalidatedBytes the client was told that any key may have changed
+}
+
+// read is fsm.Call.ScriptRead.
+func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
+	c := t.client
+	if c.insertPushes(); !onView {
+		c.node.Tracking.Remember(c.Tracks, spec, args)
+		return
+	}
+	if t.covered == nil {
+		t.covered = map[string]bool{}
+		declared, _ := t.spec.AppendKeys(nil, t.args) // the script runs, so they are valid
+		for _, key := range declared {
+			t.covered[string(key)] = true
+		}
+	}
+	keys, _ := spec.AppendKeys(nil, args) // a command with invalid arguments has read nothing
+	for _, key := range keys {
+		t.invalidate(key)
+	}
+}
+
+// invalidate tells the client not to keep what depends on a key, unless that is covered.
+func (t *scriptTracker) invalidate(key []byte) {
+	if t.invalidated > mostInvalidatedBytes || t.covered[string(key)] {
+		return
+	}
+	var keys [][]byte // nil stands for all
+	if t.invalidated += len(key); t.invalidated <= mostInvalidatedBytes {
+		t.covered[string(key)], keys = true, [][]byte{key}
+	}
+	t.client.node.Tracking.InvalidateKeys(t.client.Tracks, keys)
+}
