@@ -334,7 +334,7 @@ func (m *Machine) deleteIfExpired(key blocked.Key) {
 		st.Level >= call.LevelMigration && !st.onlySourceMayWrite() {
 		m.keyChanged(key.DB, name, call.Expired)
 		db.Delete(ref)
-		st.Replication.EndItem()
+		st.endSentItem()
 	}
 }
 

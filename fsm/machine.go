@@ -237,7 +237,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		}
 		m.worked -= m.writer.Budget
 		m.pipeline.work += budget - m.writer.Budget
-		m.state.Replication.EndItem()
+		m.state.endSentItem()
 		m.timing.lap(out)
 		m.serveReady()
 	}
@@ -312,7 +312,7 @@ func (ctx *commandContext) applyInner(item []byte, seed uint64, out reply.Sink, 
 func (m *Machine) applyReady(item []byte, out reply.Sink, key []byte) bool {
 	m.inner.Waiting.Origin, m.inner.Waiting.Ready, m.inner.Waiting.Served = nil, key, false
 	ended := m.apply(m.inner, item, itemSeed(m.state.Seed, int(m.state.index)), out)
-	m.state.Replication.EndItem()
+	m.state.endSentItem()
 	return m.inner.Waiting.Served || !ended
 }
 

@@ -70,6 +70,15 @@ func (ctx *commandContext) handleAndReplicate(do call.Handler, size int) (ended 
 	return ended
 }
 
+// endSentItem ends a group of commands that replicas must execute together.
+func (st *state) endSentItem() {
+	if st.Replicating() && st.parameters.data.Version.Dialect().Scripts.SelectInMulti {
+		st.Replication.EndItemWithSelect()
+	} else {
+		st.Replication.EndItem()
+	}
+}
+
 // sendChanges sends the present state of everything that has changed and has not been sent.
 func (m *Machine) sendChanges() {
 	u := &m.unsent

@@ -49,10 +49,11 @@ type Stream struct {
 	at       Position // of the first byte of pending
 	selected int      // the database that the replicas have selected; AnyDB if they must be told
 
-	pending    []byte
-	itemStart  int  // where the first command of the present item begins in pending
-	effects    int  // commands of the present item
-	overflowed bool // the entry has exceeded MaxEntryBytes
+	pending     []byte
+	itemStart   int  // where the first command of the present item begins in pending
+	selectStart int  // where the SELECT in front of that command begins; itemStart if there is none
+	effects     int  // commands of the present item
+	overflowed  bool // the entry has exceeded MaxEntryBytes
 }
 
 // On reports whether the stream is switched on.
@@ -105,12 +106,13 @@ func (s *Stream) Begin(db int, name string, arguments int) {
 	if !s.Open() {
 		return
 	}
+	start := len(s.pending)
 	if db != AnyDB && db != s.selected {
 		s.selected = db
 		s.pending = appendBulk(appendBulk(appendHeader(s.pending, '*', 2), "SELECT"), strconv.Itoa(db))
 	}
 	if s.effects++; s.effects == 1 {
-		s.itemStart = len(s.pending)
+		s.selectStart, s.itemStart = start, len(s.pending)
 	}
 	s.pending = appendBulk(appendHeader(s.pending, '*', 1+arguments), name)
 }
@@ -139,6 +141,12 @@ func (s *Stream) EndItem() {
 		s.pending = append(s.pending, "*1\r\n$4\r\nEXEC\r\n"...)
 	}
 	s.effects = 0
+}
+
+// EndItemWithSelect is EndItem, but the SELECT of the first command belongs to the group, as since Redis 7.2.
+func (s *Stream) EndItemWithSelect() {
+	s.itemStart = s.selectStart
+	s.EndItem()
 }
 
 // Take ends an entry. It returns the entry's bytes, and the position of the first one. They are valid until the next command is added.

@@ -1,6 +1,6 @@
 package dialect
 
-// Scripts has the differences in scripts and functions.
+// Scripts has the differences in scripts, functions and transactions.
 type Scripts struct {
 	// ShortNumbers formats the numbers that pass between a script and its commands with Dialect.AppendDouble, and not as C's "%.17g".
 	ShortNumbers bool
@@ -10,6 +10,8 @@ type Scripts struct {
 	TracksCalls bool
 	// KeepsUsed evicts the script of EVAL that was used least recently, and not the one that was added first.
 	KeepsUsed bool
+	// SelectInMulti sends replicas the first SELECT of a transaction after MULTI, and not before it.
+	SelectInMulti bool
 
 	ErrLogLevel     string // redis.log has got an unknown level
 	ErrSetReplArity string // redis.set_repl has not got one argument
@@ -25,6 +27,7 @@ var scripts86 = Scripts{
 	ShortNumbers:    true,
 	CallsBlocking:   true,
 	TracksCalls:     true,
+	SelectInMulti:   true,
 	KeepsUsed:       true,
 	ErrLogLevel:     "ERR Invalid log level.",
 	ErrSetReplArity: "ERR redis.set_repl() requires one argument.",

@@ -310,7 +310,7 @@ func parseReaderOption(ctx *call.Context, q *streamReader, at int, group bool) (
 	arg, more := ctx.Args[at], len(ctx.Args)-at-1
 	switch {
 	case command.IsWord(arg, "BLOCK") && more > 0:
-		if ctx.Scripted {
+		if ctx.Scripted && !ctx.Dialect().Scripts.CallsBlocking {
 			ctx.Out.Error(errScriptBlock(ctx.Args[0]))
 			return at, false
 		}
