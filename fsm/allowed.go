@@ -13,33 +13,33 @@ import (
 //
 // Because a user may have many rules, the check counts as work. If work is greater than most, the check was stopped without a
 // decision.
-func (ctx *commandContext) allowed(spec *command.Spec, args [][]byte, most int64) (v acl.Decision, problem string, work int64) {
-	if ctx.state.Foreign {
+func (h *scripting) allowed(spec *command.Spec, args [][]byte, most int64) (v acl.Decision, problem string, work int64) {
+	if h.ctx.state.Foreign {
 		return v, "", 0
 	}
-	if !ctx.CountsAll() {
+	if !h.ctx.CountsAll() {
 		left := acl.Unlimited
-		v, problem = ctx.checkScript(spec, args, &left)
+		v, problem = h.checkScript(spec, args, &left)
 		return v, problem, 0
 	}
 	left := acl.Budget(most)
-	v, problem = ctx.checkScript(spec, args, &left)
+	v, problem = h.checkScript(spec, args, &left)
 	return v, problem, most - int64(left)
 }
 
 // checkScript compares a command of a script with its user's rules, as the feature level demands.
-func (ctx *commandContext) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) (v acl.Decision, problem string) {
-	if ctx.state.Level < call.LevelSafeguards {
-		return ctx.state.users.CheckScriptInexact(ctx.user, spec, args, left)
-	}
-	return ctx.state.users.CheckScript(ctx.user, spec, args, left)
+func (h *scripting) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) (v acl.Decision, problem string) {
+	st := h.ctx.state
+	script := acl.Script{User: h.ctx.user, Place: acl.Place{DB: h.db, Databases: st.parameters.databases},
+		Wording: acl.Wording{NamesUser: h.ctx.Dialect().ACL.DenialsNameUser}, Inexact: st.Level < call.LevelSafeguards}
+	return script.Check(st.users, spec, args, left)
 }
 
 // denied calls allowed for a command that the script is about to run, and returns the error if the user may not run it. It also
 // calls the hook ScriptHooks.Denied. If it sets h.inner.again, the script must run again.
 func (h *scripting) denied(spec *command.Spec, args [][]byte, out lua.CommandReply) string {
 	ctx, most := h.ctx, h.callWork(out)
-	v, problem, work := ctx.allowed(spec, args, most)
+	v, problem, work := h.allowed(spec, args, most)
 	out.Work(work)
 	if work > most {
 		h.inner.again = ctx.retries
@@ -58,7 +58,7 @@ func (h *scripting) CheckPermission(args [][]byte, left int64) (known, permitted
 		return false, false, 0
 	}
 	most := min(left, h.ctx.state.readWork())
-	_, problem, work := h.ctx.allowed(spec, args, most)
+	_, problem, work := h.allowed(spec, args, most)
 	if work > most {
 		work = left + 1 // this ends the script
 	}

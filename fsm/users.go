@@ -1,8 +1,10 @@
 package fsm
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -18,6 +20,9 @@ const (
 	nameDeleteUser = "redraft-deluser"
 	nameUsers      = "redraft-users"
 )
+
+// errUnknownRule is what versions below call.LevelRedis8 answer to a rule about databases.
+const errUnknownRule = "ERR Syntax error"
 
 func userCommands() []*command.Spec {
 	const flags = command.Write | command.Internal | command.AllGroups
@@ -41,7 +46,7 @@ func SetUser(name string, words []string) []byte {
 func DeleteUsers(names ...string) []byte { return item(append([]string{nameDeleteUser}, names...)...) }
 
 // ReplaceUsers returns the item of an ACL LOAD, which replaces all users. Except for the default user they count as new, even if
-// there were users with the same names. The item answers OK.
+// there were users with the same names, unless the dialect says otherwise. The item answers OK.
 func ReplaceUsers(users *acl.Users) []byte {
 	args := [][]byte{[]byte(nameUsers)}
 	for _, u := range users.All() {
@@ -54,6 +59,9 @@ func ReplaceUsers(users *acl.Users) []byte {
 func (ctx *commandContext) spendWords(b []byte) {
 	if ctx.CountsAll() {
 		ctx.Spend(int64(acl.CountWords(b))*call.WorkStore + int64(len(b)/call.BytesPerUnit))
+	}
+	if ctx.HasRedis8() { // one word can list many databases
+		ctx.Spend(int64(bytes.Count(b, []byte(","))) * call.WorkStore)
 	}
 }
 
@@ -95,6 +103,10 @@ func setUserCommand(ctx *commandContext) {
 	ctx.spendWords(ctx.Args[2])
 	ctx.spendUser(u)
 	words, _ := acl.ReadWords(ctx.Args[2])
+	if !ctx.HasRedis8() && slices.ContainsFunc(words, acl.IsDatabaseRule) {
+		ctx.Out.Error(errUnknownRule)
+		return
+	}
 	if u == nil {
 		u = acl.NewUser(name, ctx.Random.Uint64(), channels)
 	}
@@ -122,13 +134,14 @@ func deleteUserCommand(ctx *commandContext) {
 	ctx.Out.Int(int64(n))
 }
 
-// readUsers returns the users in the arguments of redraft-users. All but the default user get the given generation.
-func (ctx *commandContext) readUsers(generation uint64) (*acl.Users, error) {
+// readUsers returns the users in the arguments of redraft-users. Those that are in kept keep their generations, and the
+// others get the given one.
+func (ctx *commandContext) readUsers(kept *acl.Users, generation uint64) (*acl.Users, error) {
 	users := acl.New()
 	for i := 1; i+1 < len(ctx.Args); i += 2 {
 		name, its := string(ctx.Args[i]), generation
-		if name == acl.Default {
-			its = users.Named(name).Generation()
+		if earlier := kept.Named(name); earlier != nil {
+			its = earlier.Generation()
 		}
 		ctx.spendWords(ctx.Args[i+1])
 		u, err := acl.ReadUser(name, its, ctx.Args[i+1])
@@ -141,16 +154,24 @@ func (ctx *commandContext) readUsers(generation uint64) (*acl.Users, error) {
 }
 
 func checkUsers(ctx *commandContext) (problem string) {
-	if _, err := ctx.readUsers(0); err != nil {
+	if _, err := ctx.readUsers(acl.New(), 0); err != nil {
 		return "ERR " + err.Error()
 	}
 	return ""
 }
 
 func usersCommand(ctx *commandContext) {
-	users, err := ctx.readUsers(ctx.Random.Uint64())
+	kept := acl.New()
+	if ctx.Dialect().ACL.LoadKeepsClients {
+		kept = ctx.state.users
+	}
+	users, err := ctx.readUsers(kept, ctx.Random.Uint64())
 	if err != nil {
 		ctx.Out.Error("ERR " + err.Error())
+		return
+	}
+	if !ctx.HasRedis8() && slices.ContainsFunc(users.All(), (*acl.User).LimitsDatabases) {
+		ctx.Out.Error(errUnknownRule)
 		return
 	}
 	ctx.setUsers(users)

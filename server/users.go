@@ -77,7 +77,13 @@ func onlyDefaultUser(c *config.Config) *acl.Users {
 // false if the configuration has none.
 func (s *Server) UsersDiffer() bool {
 	users, err := s.ConfiguredUsers()
-	return err == nil && users != nil && users.Text(s.node.Commands.Specs) != s.node.Machine.Access().Users.Text(s.node.Commands.Specs)
+	return err == nil && users != nil && s.comparableText(users) != s.comparableText(s.node.Machine.Access().Users)
+}
+
+// comparableText describes users without the flag that ACL SAVE adds to all of them with redis-version 8.6.
+func (s *Server) comparableText(users *acl.Users) string {
+	level, _ := s.node.Machine.FeatureLevels()
+	return strings.ReplaceAll(acl.Notation{Table: s.node.Commands.Specs, Level: level}.Text(users), " sanitize-payload ", " ")
 }
 
 // HasNoPassword reports whether an ACL user exists, and accepts every password.

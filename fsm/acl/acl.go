@@ -1,11 +1,12 @@
 // Package acl implements access control lists: users, their rules, and the decision whether a user may run a command
-// with its keys and channels. Texts, formats and decisions are those of Redis 7.0.
+// with its keys and channels. Texts, formats and decisions are those of Redis 7.0. A [Notation] and a [Wording] can choose those of
+// Redis 8.6. The rules about databases are those of Valkey 9.1.
 //
 //	alice, words, err := acl.NewUser("alice", id, false).Set([]string{"on", ">secret", "~cached:*", "+@read"}, table, false)
 //	alice.Check(spec, args).Reason // acl.Allowed for GET cached:1
 //
-// A user has passwords, flags and selectors. A selector is a set of permissions that belong together: commands, keys and
-// channels. A command may run if at least one selector allows all of it. The first selector, the root, is written without
+// A user has passwords, flags and selectors. A selector is a set of permissions that belong together: commands, keys, channels
+// and databases. A command may run if at least one selector allows all of it. The first selector, the root, is written without
 // parentheses.
 //
 // # Rules about commands
@@ -14,7 +15,7 @@
 // overrides: "-@all", "+@read", "-get", "+config|get". The last rule that covers a command decides. So the stored rules do
 // not depend on the commands that this version has, and a node of an older version keeps rules about commands that it does
 // not know. The list of all commands (command.Table) is needed only to read rules from clients, which may not contain
-// unknown names, and to describe a user, because Redis shows a summary of the allowed commands instead of the rules.
+// unknown names, and to describe a user, because Redis 7.0 shows a summary of the allowed commands instead of the rules.
 //
 // # Formats
 //

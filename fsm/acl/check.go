@@ -12,18 +12,27 @@ import (
 type Reason byte
 
 // The reasons in increasing order of precedence: if several selectors deny a command, the greatest reason is
-// reported.
+// reported. DeniedDatabase is an exception: every other reason precedes it.
 const (
-	Allowed       Reason = iota
-	DeniedCommand        // the command
-	DeniedKey            // one of its keys
-	DeniedChannel        // one of its channels
+	Allowed        Reason = iota
+	DeniedCommand         // the command
+	DeniedKey             // one of its keys
+	DeniedChannel         // one of its channels
+	DeniedDatabase        // a database that it uses
 )
 
 // Decision says whether a user may run a command. The zero Decision means yes.
 type Decision struct {
 	Reason Reason
-	Index  int // of the argument with the denied key or channel
+	Index  int // of the argument with the denied key, channel or database; 0 if no argument names what was denied
+}
+
+// precedes reports whether the denial v is reported rather than another one.
+func (v Decision) precedes(other Decision) bool {
+	if v.Reason == other.Reason {
+		return v.Index > other.Index
+	}
+	return other.Reason == DeniedDatabase || v.Reason != DeniedDatabase && v.Reason > other.Reason
 }
 
 // Budget limits the work of a check, in units of about 20 ns. A check that exceeds it makes no more comparisons
@@ -43,22 +52,27 @@ func (e *Budget) match(pattern string, text []byte) bool {
 	return ok && *e >= 0
 }
 
-// Check decides whether the user may run a command. The number of arguments must match the command's arity.
+// Check decides whether the user may run a command in database 0. The number of arguments must match the command's arity.
 func (u *User) Check(spec *command.Spec, args [][]byte) Decision {
-	return u.check(&invocation{spec: spec, args: args, budget: Unlimited})
+	return u.CheckAt(firstDatabase(), spec, args)
+}
+
+// CheckAt is Check for a command in any database.
+func (u *User) CheckAt(place Place, spec *command.Spec, args [][]byte) Decision {
+	return u.check(&invocation{spec: spec, args: args, place: place, budget: Unlimited})
 }
 
 func (u *User) check(a *invocation) Decision {
 	if u.unrestricted {
 		return Decision{}
 	}
-	worst := Decision{Reason: DeniedCommand}
+	worst := Decision{Reason: DeniedDatabase}
 	for i := range u.selectors {
 		v := u.selectors[i].check(a)
 		if v.Reason == Allowed {
 			return v
 		}
-		if v.Reason > worst.Reason || v.Reason == worst.Reason && v.Index > worst.Index {
+		if v.precedes(worst) {
 			worst = v
 		}
 	}
@@ -69,6 +83,7 @@ func (u *User) check(a *invocation) Decision {
 type invocation struct {
 	spec   *command.Spec
 	args   [][]byte
+	place  Place
 	room   [8]command.KeyRef
 	keys   []command.KeyRef
 	found  bool
@@ -93,6 +108,11 @@ func (a *invocation) refs() []command.KeyRef {
 
 func (s *selector) check(a *invocation) Decision {
 	a.budget -= Budget(len(s.commands))
+	if s.databases.limited && a.budget >= 0 {
+		if v := s.databases.check(a); v.Reason != Allowed {
+			return v
+		}
+	}
 	if a.budget < 0 || !a.spec.Is(command.NoAuth) && !s.allows(a.spec, a.args) {
 		return Decision{Reason: DeniedCommand}
 	}
@@ -155,7 +175,12 @@ func (u *User) AllowsChannel(channel []byte, isPattern bool, left *Budget) bool 
 // CanReadAllKeys reports whether one selector allows a command and also reading every key. That is required for
 // invocations that read keys whose names are not among the arguments (command.Spec.DynamicKeysOption).
 func (u *User) CanReadAllKeys(spec *command.Spec, args [][]byte) bool {
-	return u.canReadAllKeys(&invocation{spec: spec, args: args, budget: Unlimited})
+	return u.CanReadAllKeysAt(firstDatabase(), spec, args)
+}
+
+// CanReadAllKeysAt is CanReadAllKeys, which is about database 0, for any database.
+func (u *User) CanReadAllKeysAt(place Place, spec *command.Spec, args [][]byte) bool {
+	return u.canReadAllKeys(&invocation{spec: spec, args: args, place: place, budget: Unlimited})
 }
 
 func (u *User) canReadAllKeys(a *invocation) bool {
@@ -196,32 +221,35 @@ func (u *User) KeepsChannels(earlier *User) bool {
 // or "" if the command may run. A user that no longer exists may run nothing. CheckScript subtracts the cost from
 // left; if that is negative afterwards, there is no decision.
 func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
-	return l.checkScript(user, spec, args, false, left)
+	return Script{User: user, Place: firstDatabase()}.Check(l, spec, args, left)
 }
 
 // CheckScriptInexact is CheckScript with the keys of command.Spec.AppendInexactKeyRefs, for entries below feature level 6.
 func (l *Users) CheckScriptInexact(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
-	return l.checkScript(user, spec, args, true, left)
+	return Script{User: user, Place: firstDatabase(), Inexact: true}.Check(l, spec, args, left)
 }
 
-func (l *Users) checkScript(user string, spec *command.Spec, args [][]byte, inexact bool, left *Budget) (v Decision, problem string) {
-	const prefix = "ERR The user executing the script "
-	u := l.Named(user)
+// Script describes a running script for the checks of its commands.
+type Script struct {
+	User    string
+	Place   Place
+	Wording Wording
+	Inexact bool // see Users.CheckScriptInexact
+}
+
+// Check is Users.CheckScript for any database and wording.
+func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
+	u := l.Named(s.User)
 	if u == nil {
-		u = NewUser(user, 0, false)
+		u = NewUser(s.User, 0, false)
 	}
 	if u.unrestricted && spec.DynamicKeysOption(args) == "" { // saves the allocation below
 		return v, ""
 	}
-	a := &invocation{spec: spec, args: args, inexact: inexact, budget: *left}
+	a := &invocation{spec: spec, args: args, place: s.Place, inexact: s.Inexact, budget: *left}
 	defer func() { *left = a.budget }()
-	switch v = u.check(a); v.Reason {
-	case DeniedCommand:
-		return v, prefix + "can't run this command or subcommand"
-	case DeniedKey:
-		return v, prefix + "can't access at least one of the keys mentioned in the command arguments"
-	case DeniedChannel:
-		return v, prefix + "can't publish to the channel mentioned in the command"
+	if v = u.check(a); v.Reason != Allowed {
+		return v, s.Wording.inScript(v.Reason, s.User, spec.FullName())
 	}
 	if option := a.spec.DynamicKeysOption(a.args); option != "" && !u.canReadAllKeys(a) {
 		return v, DynamicKeysError(option)

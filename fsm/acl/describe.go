@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -31,11 +32,22 @@ func (u *User) Passwords() []string { return u.passwords }
 type Selector struct{ Commands, Keys, Channels string }
 
 // Selectors returns the user's selectors as ACL GETUSER shows them, the root first.
-func (u *User) Selectors(table *command.Table) []Selector {
+func (u *User) Selectors(table *command.Table) []Selector { return summarized(table).Selectors(u) }
+
+// Databases returns the databases of each selector as ACL GETUSER shows them, the root first.
+func (u *User) Databases() (list []string) {
+	for i := range u.selectors {
+		list = append(list, u.selectors[i].databases.String())
+	}
+	return list
+}
+
+// Selectors returns a user's selectors as ACL GETUSER shows them, the root first.
+func (n Notation) Selectors(u *User) []Selector {
 	var list []Selector
 	for i := range u.selectors {
 		s := &u.selectors[i]
-		d := Selector{Commands: strings.Join(s.describeCommands(table), " "), Keys: "~*", Channels: "&*"}
+		d := Selector{Commands: strings.Join(n.commands(s), " "), Keys: "~*", Channels: "&*"}
 		if !s.allKeys {
 			d.Keys = strings.Join(s.keyWords(pattern.String), " ")
 		}
@@ -48,14 +60,17 @@ func (u *User) Selectors(table *command.Table) []Selector {
 }
 
 // Describe returns the user's rules as ACL LIST shows them, without the name.
-func (u *User) Describe(table *command.Table) string {
-	return u.describe(table, style{key: pattern.String, inner: func(word string) string { return word }})
+func (u *User) Describe(table *command.Table) string { return summarized(table).Describe(u) }
+
+// Describe returns a user's rules as ACL LIST shows them, without the name.
+func (n Notation) Describe(u *User) string {
+	return u.describe(n, style{key: pattern.String, inner: func(word string) string { return word }})
 }
 
 // line returns the user as a line of an ACL file. Unlike the output of ACL LIST it is unambiguous: quotes and
 // parentheses have a meaning in a selector, and the pattern "*" alone means something else.
-func (u *User) line(table *command.Table) string {
-	return "user " + u.name + " " + u.describe(table, style{key: pattern.word, inner: quoted})
+func (n Notation) line(u *User) string {
+	return "user " + u.name + " " + u.describe(n, style{key: pattern.word, inner: quoted})
 }
 
 // quoted returns a word in a form that command.SplitLine reads back.
@@ -85,14 +100,14 @@ type style struct {
 	inner func(word string) string // a word of a selector in parentheses
 }
 
-func (u *User) describe(table *command.Table, how style) string {
-	words := u.Flags()
+func (u *User) describe(n Notation, how style) string {
+	words := n.Flags(u)
 	for _, p := range u.passwords {
 		words = append(words, "#"+p)
 	}
-	words = append(words, u.selectors[0].describe(table, how)...)
+	words = append(words, u.selectors[0].describe(n, how)...)
 	for i := range u.selectors[1:] {
-		inner := u.selectors[i+1].describe(table, how)
+		inner := u.selectors[i+1].describe(n, how)
 		for i, w := range inner {
 			inner[i] = how.inner(w)
 		}
@@ -101,7 +116,7 @@ func (u *User) describe(table *command.Table, how style) string {
 	return strings.Join(words, " ")
 }
 
-func (s *selector) describe(table *command.Table, how style) []string {
+func (s *selector) describe(n Notation, how style) []string {
 	var words []string
 	if s.allKeys {
 		words = append(words, "~*")
@@ -113,7 +128,7 @@ func (s *selector) describe(table *command.Table, how style) []string {
 	} else {
 		words = append(append(words, "resetchannels"), s.channelWords()...)
 	}
-	return append(words, s.describeCommands(table)...)
+	return slices.Concat(words, s.databases.words(), n.commands(s))
 }
 
 func (s *selector) keyWords(word func(pattern) string) []string {
@@ -132,11 +147,11 @@ func (s *selector) channelWords() []string {
 	return words
 }
 
-// describeCommands summarizes which of the existing commands are allowed, as Redis does: it starts with all
+// summarize says which of the existing commands are allowed, as Redis 7.0 does: it starts with all
 // commands or none, adds the categories that fit best, and then single commands. The first word also applies to
 // commands that do not exist yet.
-func (s *selector) describeCommands(table *command.Table) []string {
-	sum := newSummary(table, s)
+func (n Notation) summarize(s *selector) []string {
+	sum := newSummary(n, s)
 	words := []string{"-@all"}
 	if sum.base {
 		words[0] = "+@all"
@@ -166,7 +181,8 @@ func sign(allow bool) string {
 
 // summary is the description of a selector while it is built.
 type summary struct {
-	base    bool // whether the description starts with all commands
+	base    bool   // whether the description starts with all commands
+	level   uint64 // see Notation.Level
 	specs   []commandSummary
 	applied command.Categories
 }
@@ -181,14 +197,14 @@ type commandSummary struct {
 	described  bool // what the words so far say about the command
 }
 
-func newSummary(table *command.Table, s *selector) *summary {
-	sum := &summary{base: s.commands[0].allow}
+func newSummary(n Notation, s *selector) *summary {
+	sum := &summary{level: n.Level, base: s.commands[0].allow}
 	add := func(spec *command.Spec) {
 		allowed := s.allows(spec, nil)
 		sum.specs = append(sum.specs, commandSummary{spec: spec, categories: spec.AllCategories(), subs: len(spec.Sub),
 			allowed: allowed, remaining: allowed, described: sum.base})
 	}
-	for _, spec := range table.Public() {
+	for _, spec := range n.Table.Public() {
 		add(spec)
 		for _, sub := range spec.Sub {
 			add(sub)
@@ -196,6 +212,10 @@ func newSummary(table *command.Table, s *selector) *summary {
 	}
 	return sum
 }
+
+// lastCountedLevel is the last feature level whose commands count in the choice of categories. So an upgrade does not change the categories
+// in the summary of a user.
+const lastCountedLevel = 8
 
 // bestCategory returns the category with more commands that need to be described than commands that do not. It
 // prefers the one with the fewest of the latter, and among equals the one with the most of the former.
@@ -208,7 +228,7 @@ func (sum *summary) bestCategory() (best command.Categories, ok bool) {
 		on, off := 0, 0
 		for i := range sum.specs {
 			switch e := &sum.specs[i]; {
-			case e.categories&c == 0:
+			case e.categories&c == 0, e.spec.Level > lastCountedLevel:
 			case e.remaining != sum.base:
 				on++
 			default:
@@ -238,6 +258,9 @@ func (sum *summary) describeCategory(c command.Categories) {
 // appendSingle appends what the words so far do not say about the i-th command and its subcommands.
 func (sum *summary) appendSingle(words []string, s *selector, i int) []string {
 	e := &sum.specs[i]
+	if e.spec.Level > sum.level {
+		return words
+	}
 	if e.described != e.allowed {
 		words = append(words, sign(e.allowed)+e.spec.FullName())
 		for j := i; j <= i+e.subs; j++ {
@@ -247,9 +270,14 @@ func (sum *summary) appendSingle(words []string, s *selector, i int) []string {
 	for j := i + 1; j <= i+e.subs; j++ {
 		words = sum.appendSingle(words, s, j)
 	}
-	if !e.allowed {
-		for _, arg := range s.firstArguments(e.spec) {
-			words = append(words, QuoteRule("+"+e.spec.FullName()+"|"+arg))
+	return s.appendFirstArguments(words, e.spec)
+}
+
+// appendFirstArguments appends the rules that allow a command only with certain first arguments.
+func (s *selector) appendFirstArguments(words []string, spec *command.Spec) []string {
+	if !s.allows(spec, nil) {
+		for _, arg := range s.firstArguments(spec) {
+			words = append(words, QuoteRule("+"+spec.FullName()+"|"+arg))
 		}
 	}
 	return words

@@ -16,12 +16,12 @@ func (u *User) Words() []string {
 	return append(words, u.rightsWords()...)
 }
 
-// SameRights reports whether two users have the same rules about commands, keys and channels. Passwords and flags may differ.
+// SameRights reports whether two users have the same rules about commands, keys, channels and databases. Passwords and flags may differ.
 func (u *User) SameRights(other *User) bool {
 	return slices.Equal(u.rightsWords(), other.rightsWords())
 }
 
-// rightsWords returns the user's rules about commands, keys and channels.
+// rightsWords returns the user's rules about commands, keys, channels and databases.
 func (u *User) rightsWords() []string {
 	words := u.selectors[0].words()
 	for i := range u.selectors[1:] {
@@ -41,6 +41,7 @@ func (s *selector) words() []string {
 	} else {
 		words = append(append(words, "resetchannels"), s.channelWords()...)
 	}
+	words = append(words, s.databases.words()...)
 	for _, r := range s.commands {
 		words = append(words, sign(r.allow)+r.name)
 	}

@@ -12,6 +12,8 @@ var (
 	errHash    = errors.New("The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters")
 	errNested  = errors.New("Allowing first-arg of a subcommand is not supported")
 
+	errDatabaseRange = errors.New("The provided database ID is out of range")
+
 	// These errors depend on the user's present rules.
 	errAfterAllKeys = errors.New("Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have " +
 		"any effect. Try 'resetkeys' to start with an empty list of patterns")

@@ -9,10 +9,13 @@ import (
 )
 
 // Text returns the users as an ACL file, with a line for each.
-func (l *Users) Text(table *command.Table) string {
+func (l *Users) Text(table *command.Table) string { return summarized(table).Text(l) }
+
+// Text returns users as an ACL file, with a line for each.
+func (n Notation) Text(l *Users) string {
 	var b strings.Builder
 	for _, u := range l.list {
-		b.WriteString(u.line(table))
+		b.WriteString(n.line(u))
 		b.WriteByte('\n')
 	}
 	return b.String()
@@ -74,7 +77,7 @@ func (l *fileParser) line(words []string) {
 // rules applies the rest of a line to its user. It reports all unknown commands and categories of a line, since
 // these cannot reveal a secret, but only the first of its other errors.
 func (l *fileParser) rules(u *User, args []string) {
-	modifiers, err := mergeSelectors(args)
+	modifiers, err := mergeSelectors(args, true)
 	if err != nil {
 		l.addError("%s:%d: Unmatched parenthesis in selector definition.", l.path, l.number)
 	}

@@ -10,7 +10,7 @@ import (
 // argument is invalid, it returns an error with the text of ACL SETUSER. table is used to look up commands.
 // channels is acl-pubsub-default.
 func (u *User) Set(args []string, table *command.Table, channels bool) (next *User, words []string, err error) {
-	modifiers, err := mergeSelectors(args)
+	modifiers, err := mergeSelectors(args, true)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -35,14 +35,15 @@ func (u *User) setOne(modifier string, table *command.Table, channels bool) ([]s
 	return words, err
 }
 
-// mergeSelectors joins the arguments of each selector in parentheses to one modifier.
-func mergeSelectors(args []string) ([]string, error) {
+// mergeSelectors joins the arguments of each selector in parentheses to one modifier. With reopens, a second opening parenthesis
+// discards the selector that is open, as in Redis 7.0.
+func mergeSelectors(args []string, reopens bool) ([]string, error) {
 	var merged []string
 	open, selector := false, []string(nil)
 	for _, a := range args {
 		ends := strings.HasSuffix(a, ")")
 		switch {
-		case strings.HasPrefix(a, "(") && !ends:
+		case strings.HasPrefix(a, "(") && !ends && (reopens || !open):
 			open, selector = true, []string{a}
 		case !open:
 			merged = append(merged, a)
@@ -139,7 +140,7 @@ func translateCommand(word string, table *command.Table) (string, error) {
 	switch {
 	case spec == nil:
 		return "", errUnknown
-	case spec.Parent() != nil:
+	case strings.Contains(spec.FullName(), "|"):
 		return "", errNested
 	case arg == "":
 		return "", errSyntax
@@ -152,10 +153,13 @@ func translateCommand(word string, table *command.Table) (string, error) {
 	return sign + spec.FullName(), nil
 }
 
-// publicCommand returns the command with a name unless it is internal.
+// publicCommand returns the command with a name unless it is internal. It also finds those that only Redis or Valkey have.
 func publicCommand(table *command.Table, name string) *command.Spec {
 	spec := table.Named(name)
-	if spec == nil || spec.Is(command.Internal) || strings.Count(name, "|") > 1 {
+	if spec == nil {
+		return command.Absent(name)
+	}
+	if spec.Is(command.Internal) || strings.Count(name, "|") > 1 {
 		return nil
 	}
 	return spec

@@ -12,8 +12,9 @@ type selector struct {
 	allKeys, allChannels bool
 	keys                 []pattern // empty if allKeys
 	channels             []string  // empty if allChannels
-	commands             []rule    // the first one is about all commands; the others are exceptions
-	index                *index    // nil unless the selector is being changed
+	databases            databases
+	commands             []rule // the first one is about all commands; the others are exceptions
+	index                *index // nil unless the selector is being changed
 }
 
 // pattern is a pattern of keys and the access to them.
@@ -55,6 +56,9 @@ func (s *selector) apply(word string) error {
 	case "nocommands":
 		s.addCommand(rule{name: all})
 	default:
+		if IsDatabaseRule(word) {
+			return s.databases.set(word)
+		}
 		switch word[0] {
 		case '~', '%':
 			return s.addKeys(word)

@@ -119,7 +119,7 @@ func (u *User) finishChanges() {
 	for i := range u.selectors {
 		s := &u.selectors[i]
 		s.finishChanges()
-		u.rules += 1 + len(s.keys) + len(s.channels) + len(s.commands)
+		u.rules += 1 + len(s.keys) + len(s.channels) + len(s.commands) + len(s.databases.numbers)
 		for _, k := range s.keys {
 			u.bytes += len(k.text)
 		}
@@ -131,7 +131,7 @@ func (u *User) finishChanges() {
 		}
 	}
 	root := &u.selectors[0]
-	u.unrestricted = root.allKeys && root.allChannels && len(root.commands) == 1 && root.commands[0].allow
+	u.unrestricted = root.allKeys && root.allChannels && !root.databases.limited && len(root.commands) == 1 && root.commands[0].allow
 }
 
 // Size returns the number of the user's rules, passwords included, and their total length in bytes. They determine

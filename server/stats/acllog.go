@@ -19,13 +19,14 @@ const (
 type ACLLog struct {
 	mu      sync.Mutex
 	entries []ACLLogEntry // newest first
+	nextID  int64
 }
 
 // Denial says what was denied to a user.
 type Denial struct {
-	Reason  string // "auth", "command", "key" or "channel"
+	Reason  string // "auth", "command", "key", "channel" or "database"
 	Context string // "toplevel", "multi" or "lua"
-	Object  string // the command, key or channel
+	Object  string // the command, key, channel or database
 	User    string
 }
 
@@ -35,6 +36,9 @@ type ACLLogEntry struct {
 	Count  int64
 	Time   time.Time // of the last one
 	Client string    // as CLIENT LIST showed it at that time
+
+	ID      int64     // entries are numbered from 0; Reset does not start again
+	Created time.Time // of the first denial
 }
 
 // Add adds a denial. If that needs a new entry, at most maxLen entries are kept.
@@ -49,7 +53,11 @@ func (l *ACLLog) Add(d Denial, client string, maxLen int) {
 	recent := l.entries[:min(len(l.entries), aclLogScan)]
 	if i := slices.IndexFunc(recent, func(o ACLLogEntry) bool { return o.Denial == d && e.Time.Sub(o.Time) <= aclLogWindow }); i >= 0 {
 		e.Count += l.entries[i].Count
+		e.ID, e.Created = l.entries[i].ID, l.entries[i].Created
 		l.entries = slices.Delete(l.entries, i, i+1)
+	} else {
+		e.ID, e.Created = l.nextID, e.Time
+		l.nextID++
 	}
 	l.entries = slices.Insert(l.entries, 0, e)
 	if e.Count == 1 {

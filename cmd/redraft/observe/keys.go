@@ -209,5 +209,5 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 
 // isKeyDenied reports whether the user may run a command, but not on this key.
 func isKeyDenied(err error) bool {
-	return Refused(err, "NOPERM") && strings.Contains(err.Error(), " keys ")
+	return Refused(err, "NOPERM") && (strings.Contains(err.Error(), " keys ") || strings.HasSuffix(err.Error(), " a key"))
 }

@@ -1,8 +1,23 @@
 package dialect
 
 // ACL has the differences in the commands about users.
-type ACL struct{}
+type ACL struct {
+	// RulesAsGiven makes ACL GETUSER, LIST and SAVE show the rules about commands instead of a summary (acl.Notation).
+	RulesAsGiven bool
+
+	// DenialsNameUser chooses the texts of NOPERM, of ACL DRYRUN and of denials in scripts (acl.Wording).
+	DenialsNameUser bool
+
+	// LogHasIDs adds entry-id and two timestamps to the entries of ACL LOG.
+	LogHasIDs bool
+
+	// LoadKeepsClients lets the clients of a user stay connected after ACL LOAD, if the file has that user.
+	LoadKeepsClients bool
+
+	// HidesUserNames keeps the arguments of ACL GETUSER and DELUSER out of the slow log.
+	HidesUserNames bool
+}
 
 var acl70 = ACL{}
 
-var acl86 = ACL{}
+var acl86 = ACL{RulesAsGiven: true, DenialsNameUser: true, LogHasIDs: true, LoadKeepsClients: true, HidesUserNames: true}

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
@@ -39,7 +39,7 @@ func (ac *ACL) Commands() []*command.Spec {
 		onAll     = "The change applies to all nodes."
 		onThis    = "Each node has its own list."
 		fromFile  = "Each node has its own file. " + onAll
-		summedUp  = "Rules are returned in their shortest form, which also depends on the commands that only redraft has."
+		summedUp  = "With `redis-version 7.0` rules are summarized, which also depends on the commands that Redis 7.0 lacks."
 		onlyNeeds = "O(N). Where N is the number of password, command and pattern rules that the user has."
 	)
 	return []*command.Spec{{Name: "acl", Summary: "A container for users and their permissions", Since: "6.0.0",
@@ -49,13 +49,14 @@ func (ac *ACL) Commands() []*command.Spec {
 				Complexity: "O(1) since the categories and commands are a fixed set.", Flags: own, Handler: session.Handler(ac.aclCat)},
 			{Name: "deluser", Usage: "username [username ...]", Summary: "Delete users and end their connections", Since: "6.0.0",
 				Complexity: "O(1) amortized time considering the typical user.", Flags: admin, Handler: session.Handler(aclDeluser),
-				Differs: onAll},
+				Differs: onAll, Hooks: session.Hooks{Secrets: ac.userNames}},
 			{Name: "dryrun", Usage: "username command [arg [arg ...]]",
 				Summary: "Check whether a user may run a command, without running it",
 				Since:   "7.0.0", Complexity: "O(1).", Flags: admin, Handler: session.Handler(ac.aclDryrun)},
 			{Name: "getuser", Usage: "username", Summary: "Return the flags, passwords and rules of a user", Since: "6.0.0",
 				Complexity: onlyNeeds,
-				Flags:      admin, Handler: session.Handler(ac.aclGetuser), Differs: summedUp},
+				Flags:      admin, Handler: session.Handler(ac.aclGetuser), Hooks: session.Hooks{Secrets: ac.userNames},
+				Differs: summedUp + " Only a user with rules about databases has Valkey's field `databases`."},
 			{Name: "genpass", Usage: "[bits]", Summary: "Generate a random password", Since: "6.0.0", Complexity: "O(1)",
 				Flags: own, Handler: session.Handler(aclGenpass)},
 			{Name: "list", Summary: "List the users in the format of ACL files", Since: "6.0.0", Complexity: perUser, Flags: admin,
@@ -77,6 +78,20 @@ func (ac *ACL) Commands() []*command.Spec {
 				Handler: session.Handler(aclWhoami)},
 			command.HelpSub("6.0.0", session.Handler(session.Help)),
 		}}}
+}
+
+// notation returns how rules are written with the present redis-version and feature level.
+func (ac *ACL) notation() acl.Notation {
+	level, _ := ac.Node.Machine.FeatureLevels()
+	return acl.Notation{Table: ac.Node.Commands.Specs, Level: level, AsGiven: ac.Node.Machine.Dialect().ACL.RulesAsGiven}
+}
+
+// userNames is session.Hooks.Secrets for subcommands whose arguments are names of users.
+func (ac *ACL) userNames(args [][]byte) []int {
+	if !ac.Node.Machine.Dialect().ACL.HidesUserNames {
+		return nil
+	}
+	return session.SecretsFrom(2)(args)
 }
 
 func aclWhoami(caller session.Caller, _ [][]byte, out reply.Sink) {
@@ -101,8 +116,8 @@ func (ac *ACL) aclUsers(caller session.Caller, _ [][]byte, out reply.Sink) {
 }
 
 func (ac *ACL) aclList(caller session.Caller, _ [][]byte, out reply.Sink) {
-	table := ac.Node.Commands.Specs
-	ac.listUsers(caller, out, func(u *acl.User) string { return "user " + u.Name() + " " + u.Describe(table) })
+	notation := ac.notation()
+	ac.listUsers(caller, out, func(u *acl.User) string { return "user " + u.Name() + " " + notation.Describe(u) })
 }
 
 func (ac *ACL) listUsers(caller session.Caller, out reply.Sink, line func(*acl.User) string) {
@@ -128,32 +143,7 @@ func (ac *ACL) aclGetuser(caller session.Caller, args [][]byte, out reply.Sink) 
 		out.Null()
 		return
 	}
-	selectors := u.Selectors(ac.Node.Commands.Specs)
-	out.Map(6)
-	out.Text("flags")
-	out.Set(len(u.Flags()))
-	for _, f := range u.Flags() {
-		out.Text(f)
-	}
-	out.Text("passwords")
-	out.Array(len(u.Passwords()))
-	for _, p := range u.Passwords() {
-		out.Text(p)
-	}
-	writeSelector(out, selectors[0])
-	out.Text("selectors")
-	out.Array(len(selectors) - 1)
-	for _, d := range selectors[1:] {
-		out.Map(3)
-		writeSelector(out, d)
-	}
-}
-
-// writeSelector writes the three fields of a selector.
-func writeSelector(out reply.Sink, d acl.Selector) {
-	for _, text := range []string{"commands", d.Commands, "keys", d.Keys, "channels", d.Channels} {
-		out.Text(text)
-	}
+	writeUser(out, ac.notation(), u)
 }
 
 func (ac *ACL) aclCat(_ session.Caller, args [][]byte, out reply.Sink) {
@@ -172,7 +162,7 @@ func (ac *ACL) aclCat(_ session.Caller, args [][]byte, out reply.Sink) {
 	}
 	var names []string
 	for _, e := range ac.Node.Commands.All {
-		if e.Spec.AllCategories()&c != 0 {
+		if e.Spec.AllCategories()&c != 0 && ac.Node.Machine.Introduced(e.Spec) {
 			names = append(names, e.Name)
 		}
 	}
@@ -222,20 +212,15 @@ func (ac *ACL) aclDryrun(caller session.Caller, args [][]byte, out reply.Sink) {
 	case found != command.Found && found != command.MissingSub:
 		out.Error("ERR Command '" + string(args[0]) + "' not found")
 		return
-	case !spec.Accepts(len(args)):
+	case !ac.Node.Machine.Accepts(spec, len(args)):
 		out.Error(errs.Arity(spec.FullName()))
 		return
 	}
-	switch v := u.Check(spec, args); v.Reason {
-	case acl.Allowed:
-		out.Status("OK")
-	case acl.DeniedCommand:
-		out.Text("This user has no permissions to run the '" + spec.FullName() + "' command")
-	case acl.DeniedKey:
-		out.Text("This user has no permissions to access the '" + string(args[v.Index]) + "' key")
-	default:
-		out.Text("This user has no permissions to access the '" + string(args[v.Index]) + "' channel")
+	if v := u.CheckAt(ac.Node.Place(caller.DB()), spec, args); v.Reason != acl.Allowed {
+		out.Text(ac.Node.Wording().DryRun(v, u.Name(), spec.FullName(), args))
+		return
 	}
+	out.Status("OK")
 }
 
 func (ac *ACL) aclLogCommand(_ session.Caller, args [][]byte, out reply.Sink) {
@@ -258,15 +243,7 @@ func (ac *ACL) aclLogCommand(_ session.Caller, args [][]byte, out reply.Sink) {
 	entries := ac.Node.Stats.ACLLog.Newest(int(max(0, min(count, 1<<30))))
 	out.Array(len(entries))
 	for _, e := range entries {
-		out.Map(7)
-		out.Text("count")
-		out.Int(e.Count)
-		for _, text := range []string{"reason", e.Reason, "context", e.Context, "object", e.Object, "username", e.User, "age-seconds"} {
-			out.Text(text)
-		}
-		out.Double(float64(time.Since(e.Time).Milliseconds()) / 1000)
-		out.Text("client-info")
-		out.Text(e.Client)
+		writeLogEntry(out, &e, ac.Node.Machine.Dialect().ACL.LogHasIDs)
 	}
 }
 
@@ -287,12 +264,27 @@ func (ac *ACL) aclSetuser(caller session.Caller, args [][]byte, out reply.Sink) 
 	if u == nil {
 		u = acl.NewUser(name, 0, channels)
 	}
-	_, words, err := u.Set(stringsOf(args[3:]), ac.Node.Commands.Specs, channels)
+	words, err := ac.notation().Words(u, stringsOf(args[3:]), channels)
 	if err != nil {
 		out.Error("ERR " + err.Error())
 		return
 	}
+	if slices.ContainsFunc(words, acl.IsDatabaseRule) && ac.refusesDatabaseRules(caller, out) {
+		return
+	}
 	caller.ChangeUsers(fsm.SetUser(name, words), out)
+}
+
+// refusesDatabaseRules writes an error and returns true if the cluster lacks the feature level for rules about databases.
+func (ac *ACL) refusesDatabaseRules(caller session.Caller, out reply.Sink) bool {
+	text := caller.AwaitReadIndex()
+	if text == "" && !ac.Node.Machine.HasLevel(fsm.LevelRedis8) {
+		text = errs.DatabaseRules
+	}
+	if text != "" {
+		out.Error(text)
+	}
+	return text != ""
 }
 
 func aclDeluser(caller session.Caller, args [][]byte, out reply.Sink) {
@@ -335,6 +327,9 @@ func (ac *ACL) aclLoad(caller session.Caller, _ [][]byte, out reply.Sink) {
 		out.Error("ERR " + err.Error())
 		return
 	}
+	if slices.ContainsFunc(users.All(), (*acl.User).LimitsDatabases) && ac.refusesDatabaseRules(caller, out) {
+		return
+	}
 	caller.ChangeUsers(fsm.ReplaceUsers(users), out)
 }
 
@@ -348,7 +343,7 @@ func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	if err := config.ReplaceFile(path, []byte(users.Text(ac.Node.Commands.Specs)), 0o600); err != nil {
+	if err := config.ReplaceFile(path, []byte(ac.notation().Text(users)), 0o600); err != nil {
 		ac.Node.Log.Warn("the ACL file cannot be written", "error", err)
 		out.Error("ERR There was an error trying to save the ACLs. Please check the server logs for more information")
 		return

@@ -22,17 +22,19 @@ func needsNoAuth(a *fsm.Access) bool { return a.Users.Named(acl.Default).NeedsNo
 
 // Denial describes a negative decision about a command.
 func Denial(name string, args [][]byte, v acl.Decision, context, user string) stats.Denial {
-	d := stats.Denial{Reason: "command", Context: context, Object: name, User: user}
-	switch v.Reason {
-	case acl.DeniedCommand:
-		return d
-	case acl.DeniedKey:
-		d.Reason = "key"
-	case acl.DeniedChannel:
-		d.Reason = "channel"
+	d := stats.Denial{Reason: v.Reason.Noun(), Context: context, Object: name, User: user}
+	if v.Index > 0 {
+		d.Object = string(args[v.Index])
 	}
-	d.Object = string(args[v.Index])
 	return d
+}
+
+// Place returns where a command in a database runs, for the check of its user.
+func (n *Node) Place(db int) acl.Place { return acl.Place{DB: db, Databases: n.Machine.Databases()} }
+
+// Wording returns the texts of denials that redis-version chooses.
+func (n *Node) Wording() acl.Wording {
+	return acl.Wording{NamesUser: n.Machine.Dialect().ACL.DenialsNameUser}
 }
 
 // DeniedScript adds the denial of a command in a script to ACL LOG. The log does not say which client ran the script.

@@ -233,16 +233,8 @@ func ExecRefused(text string) string {
 	return "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")
 }
 
-// DeniedCommand is the error for a command that the user may not run.
-func DeniedCommand(name string, r acl.Reason) string {
-	switch r {
-	case acl.DeniedKey:
-		return "NOPERM this user has no permissions to access one of the keys used as arguments"
-	case acl.DeniedChannel:
-		return "NOPERM this user has no permissions to access one of the channels used as arguments"
-	}
-	return "NOPERM this user has no permissions to run the '" + name + "' command"
-}
+// DatabaseRules is the error for ACL rules about databases in a cluster that has nodes of an earlier version.
+const DatabaseRules = "ERR ACL rules about databases need feature level 9: upgrade all nodes first"
 
 // DeniedQueued is the reply, within that of EXEC, to a command that the user may no longer run.
 func DeniedQueued(r acl.Reason) string {
@@ -252,6 +244,8 @@ func DeniedQueued(r acl.Reason) string {
 		why = "no permission to touch the specified keys"
 	case acl.DeniedChannel:
 		why = "no permission to access one of the channels used as arguments"
+	case acl.DeniedDatabase:
+		why = "no permission"
 	}
 	return "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
 		"This command is no longer allowed for the following reason: " + why

@@ -71,7 +71,7 @@ func (s *stream) addCommands(request *relay.Request) bool {
 }
 
 func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) {
-	e, text := s.check(args)
+	e, text := s.check(h.DB, args)
 	if e != nil && e.Spec.Is(command.RunQueue) && t.open {
 		s.addTransaction(t, e, args, text)
 		return
@@ -124,7 +124,7 @@ func (s *stream) addTransaction(t *transaction, e *commands.Info, args [][]byte,
 
 // check looks a command up, and returns an error text if it must not run. The origin has checked it, but may know older users, and does not
 // know whether a script keeps this node busy.
-func (s *stream) check(args [][]byte) (*commands.Info, string) {
+func (s *stream) check(db int, args [][]byte) (*commands.Info, string) {
 	spec, found := s.node.Commands.Specs.Lookup(args)
 	if found != command.Found || !s.node.Machine.Accepts(spec, len(args)) {
 		return nil, commandinfo.UnknownCommand(args)
@@ -134,9 +134,9 @@ func (s *stream) check(args [][]byte) (*commands.Info, string) {
 		return nil, errs.NotIntroduced(spec, args)
 	}
 	if u := s.client.Rights.Rules; !u.Unrestricted() {
-		if v := u.Check(spec, args); v.Reason != acl.Allowed {
+		if v := u.CheckAt(s.node.Place(db), spec, args); v.Reason != acl.Allowed {
 			s.Denied(e, args, v)
-			return e, errs.DeniedCommand(e.Name, v.Reason)
+			return e, s.node.Wording().Refusal(v.Reason, u.Name(), e.Name)
 		}
 	}
 	if script := s.node.Overdue(); script != nil && !spec.Is(command.AllowBusy) {

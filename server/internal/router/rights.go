@@ -84,10 +84,10 @@ func (t *copyTarget) allowedReads(calls []Call) []Call {
 	}
 	for i := range calls {
 		call := &calls[i]
-		if v := u.Check(call.Spec, call.Args); v.Reason != acl.Allowed {
+		if v := u.CheckAt(c.node.Place(call.DB), call.Spec, call.Args); v.Reason != acl.Allowed {
 			if i == 0 {
 				c.conn.Denied(call.Info, call.Args, v)
-				call.fail(errs.DeniedCommand(call.Name, v.Reason))
+				call.fail(c.node.Wording().Refusal(v.Reason, u.Name(), call.Name))
 			}
 			return calls[:i]
 		}

@@ -21,27 +21,31 @@ func authGate(s *session, e *commands.Info, _ [][]byte) string {
 	return errs.NoAuth
 }
 
-// aclGate refuses commands, keys and channels that the rules of the user do not allow.
+// aclGate refuses commands, keys, channels and databases that the rules of the user do not allow.
 func aclGate(s *session, e *commands.Info, args [][]byte) string {
 	u := s.auth.currentUser()
 	if u == nil || u.Unrestricted() {
 		return ""
 	}
-	v := u.Check(e.Spec, args)
+	place := s.node.Place(s.db)
+	if s.multi.open {
+		place.DB = s.multi.db
+	}
+	v := u.CheckAt(place, e.Spec, args)
 	if v.Reason != acl.Allowed && s.auth.awaitNewerAccess() {
 		if u = s.auth.currentUser(); u == nil { // the session ends
 			return errs.NoAuth
 		}
-		v = u.Check(e.Spec, args)
+		v = u.CheckAt(place, e.Spec, args)
 	}
 	if v.Reason == acl.Allowed {
-		if option := e.Spec.DynamicKeysOption(args); option != "" && !s.multi.open && !u.CanReadAllKeys(e.Spec, args) {
+		if option := e.Spec.DynamicKeysOption(args); option != "" && !s.multi.open && !u.CanReadAllKeysAt(place, e.Spec, args) {
 			return acl.DynamicKeysError(option)
 		}
 		return ""
 	}
 	s.deniedCommand(e, args, v, "")
-	return errs.DeniedCommand(e.Name, v.Reason)
+	return s.node.Wording().Refusal(v.Reason, u.Name(), e.Name)
 }
 
 // authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict, and
@@ -55,9 +59,10 @@ func (s *session) authorizeQueued(q *queued) {
 	if u == nil || u.Unrestricted() {
 		return
 	}
-	if q.verdict = u.Check(q.Spec, q.args); q.verdict.Reason != acl.Allowed {
+	place := s.node.Place(q.db)
+	if q.verdict = u.CheckAt(place, q.Spec, q.args); q.verdict.Reason != acl.Allowed {
 		q.refused = errs.DeniedQueued(q.verdict.Reason)
-	} else if option := q.Spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeys(q.Spec, q.args) {
+	} else if option := q.Spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeysAt(place, q.Spec, q.args) {
 		q.refused = acl.DynamicKeysError(option)
 	}
 }

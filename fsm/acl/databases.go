@@ -1,0 +1,132 @@
+package acl
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// The rules about databases. They are those of Valkey 9.1.
+const (
+	allDatabases  = "alldbs"
+	noDatabases   = "resetdbs"
+	someDatabases = "db=" // followed by numbers that commas separate
+)
+
+// maxDatabases limits the numbers in one rule. No cluster has more databases.
+const maxDatabases = 1 << 16
+
+// Place says where a command runs.
+type Place struct {
+	DB        int // the selected database
+	Databases int // how many there are
+}
+
+// firstDatabase is the Place for callers that name none.
+func firstDatabase() Place { return Place{Databases: maxDatabases} }
+
+// databases are the databases that a selector allows. The zero value allows all.
+type databases struct {
+	limited bool
+	numbers []int // sorted, and never changed; empty unless limited
+}
+
+// IsDatabaseRule reports whether a word is a rule about databases. Versions below feature level 9 do not know these.
+func IsDatabaseRule(word string) bool {
+	return word == allDatabases || word == noDatabases || strings.HasPrefix(word, someDatabases)
+}
+
+// LimitsDatabases reports whether a selector of the user does not allow all databases.
+func (u *User) LimitsDatabases() bool {
+	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.databases.limited })
+}
+
+// set applies a rule about databases. It replaces all earlier ones.
+func (d *databases) set(word string) error {
+	list, some := strings.CutPrefix(word, someDatabases)
+	if !some {
+		*d = databases{limited: word == noDatabases}
+		return nil
+	}
+	var numbers []int
+	for text := range strings.SplitSeq(list, ",") {
+		n, err := strconv.Atoi(text)
+		switch {
+		case errors.Is(err, strconv.ErrSyntax), len(numbers) == maxDatabases:
+			return errSyntax
+		case err != nil, n < 0, n > math.MaxInt32:
+			return errDatabaseRange
+		}
+		numbers = append(numbers, n)
+	}
+	slices.Sort(numbers)
+	*d = databases{limited: true, numbers: slices.Compact(numbers)}
+	return nil
+}
+
+// words returns the rule that gives d, or none if all databases are allowed.
+func (d *databases) words() []string {
+	switch {
+	case !d.limited:
+		return nil
+	case len(d.numbers) == 0:
+		return []string{noDatabases}
+	}
+	return []string{d.String()}
+}
+
+// String returns the databases as ACL GETUSER shows them.
+func (d *databases) String() string {
+	if !d.limited {
+		return allDatabases
+	}
+	var text []byte
+	separator := someDatabases
+	for _, n := range d.numbers {
+		text, separator = strconv.AppendInt(append(text, separator...), int64(n), 10), ","
+	}
+	return string(text)
+}
+
+func (d *databases) has(number int) bool {
+	_, found := slices.BinarySearch(d.numbers, number)
+	return found
+}
+
+// check decides about the databases of an invocation; d must be limited. An argument that names no existing database is left to the
+// command, which refuses it.
+func (d *databases) check(a *invocation) Decision {
+	if a.spec.Databases.First > 0 {
+		a.budget -= Budget(len(a.args))
+	}
+	for _, i := range a.spec.Databases.Indexes(a.args) {
+		if n, ok := a.databaseAt(i); ok && !d.has(n) {
+			return Decision{DeniedDatabase, i}
+		}
+	}
+	existing, _ := slices.BinarySearch(d.numbers, a.place.Databases)
+	if a.spec.Databases.All && existing < a.place.Databases || usesSelected(a.spec) && !d.has(a.place.DB) {
+		return Decision{Reason: DeniedDatabase}
+	}
+	return Decision{}
+}
+
+// databaseAt returns the existing database that an argument names.
+func (a *invocation) databaseAt(i int) (number int, ok bool) {
+	const maxDigits = 20
+	if len(a.args[i]) > maxDigits {
+		return 0, false
+	}
+	number, err := strconv.Atoi(string(a.args[i]))
+	return number, err == nil && 0 <= number && number < a.place.Databases
+}
+
+// usesSelected reports whether a command needs the right to the selected database. SELECT and SWAPDB need only those that they name.
+func usesSelected(spec *command.Spec) bool {
+	const onData = command.CatKeyspace | command.CatRead | command.CatWrite
+	return spec.HasKeys() || spec.Databases.First == 0 && spec.AllCategories()&onData != 0
+}

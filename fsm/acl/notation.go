@@ -1,0 +1,103 @@
+package acl
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// A Notation says how clients write and see the rules of users. It has no effect on what a user may do.
+type Notation struct {
+	Table *command.Table
+
+	// Level is the cluster's feature level. A summary names a command of a higher level only if a rule does, as nodes of the
+	// earlier version cannot read that name.
+	Level uint64
+
+	// AsGiven shows the rules about commands as they were given, like Redis 8.6. Otherwise they are summarized, like Redis 7.0.
+	AsGiven bool
+}
+
+// summarized returns the Notation of Redis 7.0, with all commands of a table.
+func summarized(table *command.Table) Notation { return Notation{Table: table, Level: math.MaxUint64} }
+
+// Words converts the arguments of ACL SETUSER for a user to words. Errors and channels are as in User.Set.
+func (n Notation) Words(u *User, args []string, channels bool) ([]string, error) {
+	modifiers, err := mergeSelectors(args, !n.AsGiven)
+	if err != nil {
+		return nil, err
+	}
+	_, words, err := u.Set(modifiers, n.Table, channels)
+	if err != nil || !n.AsGiven {
+		return words, err
+	}
+	return movedToEnd(words), nil
+}
+
+// movedToEnd puts the opposite in front of each rule about a command. A rule that a selector has already would keep its position;
+// this way it becomes the last one.
+func movedToEnd(words []string) (moved []string) {
+	for _, w := range words {
+		if (w[0] == '+' || w[0] == '-') && w[1] != '@' {
+			moved = append(moved, sign(w[0] == '-')+w[1:])
+		}
+		moved = append(moved, w)
+	}
+	return moved
+}
+
+// Flags returns a user's flags as ACL GETUSER shows them.
+func (n Notation) Flags(u *User) []string {
+	if n.AsGiven && u.sanitize == sanitizeUnsaid {
+		return append(u.Flags(), "sanitize-payload")
+	}
+	return u.Flags()
+}
+
+// commands returns a selector's rules about commands.
+func (n Notation) commands(s *selector) (words []string) {
+	if !n.AsGiven {
+		return slices.Concat(n.summarize(s), n.beyondSummary(s))
+	}
+	for _, r := range s.commands {
+		words = append(words, QuoteRule(sign(r.allow)+lowerASCII(r.name)))
+	}
+	return words
+}
+
+// beyondSummary returns the rules about commands that a summary leaves out, but that a selector names: those of command.Absent, and
+// those of a higher feature level.
+func (n Notation) beyondSummary(s *selector) (words []string) {
+	done := map[string]bool{}
+	for _, r := range s.commands {
+		spec := publicCommand(n.Table, r.name)
+		if name, _, ok := strings.Cut(r.name, "|"); spec == nil && ok {
+			spec = publicCommand(n.Table, name) // the rule has a first argument
+		}
+		if spec == nil || done[spec.FullName()] || spec.Level <= n.Level && n.Table.Named(spec.FullName()) != nil {
+			continue
+		}
+		done[spec.FullName()] = true
+		words = append(words, sign(s.allows(spec, nil))+spec.FullName())
+		for _, sub := range spec.Sub {
+			if done[sub.FullName()] = true; s.allows(sub, nil) != s.allows(spec, nil) {
+				words = append(words, sign(s.allows(sub, nil))+sub.FullName())
+			}
+		}
+		words = s.appendFirstArguments(words, spec)
+	}
+	return words
+}
+
+// lowerASCII is strings.ToLower for a text that need not be UTF-8.
+func lowerASCII(text string) string {
+	b := []byte(text)
+	for i, c := range b {
+		if 'A' <= c && c <= 'Z' {
+			b[i] += 'a' - 'A'
+		}
+	}
+	return string(b)
+}

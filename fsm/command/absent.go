@@ -1,0 +1,24 @@
+package command
+
+import "strings"
+
+// Absent returns a command of Redis or Valkey that no Table of a node lists, by its full name in any case, or nil. Files that were written
+// for those servers may name it, in ACL rules and in rename-command. The result has only Name, which is the full name, and categories.
+func Absent(name string) *Spec {
+	s := &Spec{Name: strings.ToLower(name)}
+	switch s.Name {
+	case "asking": // like FAILOVER, it exists in cluster mode
+		s.Categories = CatConnection | CatFast
+	case "failover", "cluster|migration", "cluster|syncslots":
+		s.Categories = CatAdmin | CatDangerous
+	case "trimslots":
+		s.Categories = CatKeyspace | CatWrite | CatDangerous
+	case "vadd", "vrem", "vsetattr":
+		s.Categories = CatWrite
+	case "vcard", "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vsim":
+		s.Categories = CatRead
+	default:
+		return nil
+	}
+	return s
+}
