@@ -53,6 +53,7 @@ func (h *scripting) denied(spec *command.Spec, args [][]byte, out lua.CommandRep
 
 // CheckPermission implements redis.acl_check_cmd.
 func (h *scripting) CheckPermission(args [][]byte, left int64) (known, permitted bool, steps int64) {
+	args = h.realNames(args)
 	spec, found := h.table.Lookup(args)
 	if found != command.Found || spec.Is(command.Internal) || !h.ctx.state.introduced(spec) {
 		return false, false, 0
@@ -67,6 +68,6 @@ func (h *scripting) CheckPermission(args [][]byte, left int64) (known, permitted
 
 // WrongArity reports whether args name a command with too many or too few arguments, for redis.acl_check_cmd.
 func (h *scripting) WrongArity(args [][]byte) bool {
-	_, problem := h.find(args)
+	_, problem := h.find(h.realNames(args))
 	return problem == errScriptArity
 }

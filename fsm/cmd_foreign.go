@@ -85,6 +85,10 @@ func (f *ForeignStream) selectDB(args [][]byte, databases int) error {
 // foreignItem returns the item for a command on the data. It is nil if the command changes nothing, or if there is an error.
 func (m *Machine) foreignItem(level uint64, db int, args [][]byte) ([]byte, error) {
 	spec, found := m.table.Lookup(args)
+	if real := m.Renames().Translate(args); found == command.Unknown && real != nil { // Redis passes a renamed command on by its new name
+		args = real
+		spec, found = m.table.Lookup(args)
+	}
 	switch {
 	case found == command.UnknownSub:
 		return nil, fmt.Errorf("unknown command %.64q %.64q", args[0], args[1])

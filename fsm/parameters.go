@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/dialect"
@@ -72,6 +73,7 @@ func Parameters() []*parameter.Spec {
 			Help: "password of the default user; empty for none"},
 		{Name: ParamChannels, Kind: parameter.Enum, Default: "resetchannels", Values: []string{"allchannels", "resetchannels"},
 			Help: "channels that a new user may use: all or none"},
+		renamesParameter(),
 		{Name: ParamProtoMaxBulk, Kind: parameter.Memory, Default: "536870912", Min: 1 << 20, Max: most,
 			Help: "longest string, in a request or as a value"},
 		{Name: ParamMaxMemory, Kind: parameter.Memory, Default: "0", Max: most,
@@ -134,6 +136,7 @@ type parameters struct {
 	data         call.Parameters // for the commands on data
 	databases    int
 	requirePass  string
+	renames      *command.Renames
 	allowScripts bool
 	commandWork  int64 // units; see work.go
 	maxUpload    int64 // bytes of all uploads
@@ -202,6 +205,8 @@ func (p *parameters) derive() {
 			p.data.ProtoMaxBulk = n
 		case ParamRequirePass:
 			p.requirePass = p.values[i]
+		case ParamRenames:
+			p.renames, _ = command.ParseRenames(p.values[i], nil) // the value was checked
 		case ParamChannels:
 			p.allChannels = p.values[i] == "allchannels"
 		case ParamMaxMemory:

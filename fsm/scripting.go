@@ -113,6 +113,7 @@ func (st *state) edition() lua.Edition {
 // Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must
 // stop and run again: as an item, because it writes, or with a larger budget.
 func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
+	args = h.realNames(args)
 	spec, text := h.find(args)
 	writes := text == "" && spec.Flags&(command.Write|command.MayReplicate) != 0
 	if text == "" {

@@ -58,11 +58,14 @@ func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error)
 	return users, nil
 }
 
-// CheckUsers returns the error with which New refuses the aclfile or the user lines of a configuration, or nil.
+// CheckUsers returns the error with which New refuses the aclfile, the user lines or the lines of rename-command of a configuration, or nil.
 func CheckUsers(c *config.Config) error {
 	table, _, err := new(families).table()
 	if err == nil {
 		_, err = configuredUsers(c, table.Specs)
+	}
+	if err == nil {
+		_, err = configuredRenames(c, table.Specs)
 	}
 	return err
 }
@@ -92,12 +95,15 @@ func (s *Server) HasNoPassword(user string) bool {
 	return u != nil && u.NoPass()
 }
 
-// loadConfiguredAccess sets ConfiguredAccess.
+// loadConfiguredAccess sets ConfiguredAccess and ConfiguredRenames.
 func (s *Server) loadConfiguredAccess() error {
 	users, err := s.ConfiguredUsers()
 	if users == nil {
 		users = onlyDefaultUser(s.node.Config)
 	}
 	s.node.Start.ConfiguredAccess = &fsm.Access{Users: users}
+	if err == nil {
+		s.node.Start.ConfiguredRenames, err = configuredRenames(s.node.Config, s.node.Commands.Specs)
+	}
 	return err
 }

@@ -115,11 +115,12 @@ func (d *databases) check(a *invocation) Decision {
 	return Decision{}
 }
 
-// databaseAt returns the existing database that an argument names.
+// databaseAt returns the existing database that an argument names. A long argument may be a number with leading zeros; it counts as
+// a database that no rule allows.
 func (a *invocation) databaseAt(i int) (number int, ok bool) {
 	const maxDigits = 20
 	if len(a.args[i]) > maxDigits {
-		return 0, false
+		return -1, true
 	}
 	number, err := strconv.Atoi(string(a.args[i]))
 	return number, err == nil && 0 <= number && number < a.place.Databases

@@ -37,7 +37,7 @@ func FuzzRules(f *testing.F) {
 		}
 		// As in Redis, a description can be misread if a selector contains quotes or
 		// parentheses, or if "*" is one of several patterns.
-		if text := u.Describe(table); text == strings.TrimPrefix(u.line(table), "user u ") {
+		if text := u.Describe(table); text == strings.TrimPrefix(summarized(table).line(u), "user u ") {
 			checkDescription(t, table, u)
 		}
 	})

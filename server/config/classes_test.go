@@ -51,7 +51,8 @@ func TestClasses(t *testing.T) {
 		`save ""; save 60 1; appendonly no`:                         {InForce, InForce, NoEffect},
 		`appendonly no; save ""; appendonly yes`:                    {Overridden, InForce, InForce},
 		`save ""`:                                                   {NoEffect},
-		`rename-command KEYS ""; rename-command CONFIG x`:           {Refused, Refused},
+		`rename-command KEYS ""; rename-command CONFIG x`:           {InForce, InForce},
+		`rename-command KEYS; rename-command KEYS a b`:              {Invalid, Invalid},
 		`loadmodule /a.so; sentinel monitor m 10.0.0.1 6379 2`:      {Refused, Refused},
 		`slave-priority 0; cluster-replica-no-failover yes`:         {Refused, Refused},
 		`slave-priority 0; replica yes`:                             {InForce, InForce},
@@ -106,14 +107,14 @@ func TestWithoutEffect(t *testing.T) {
 // TestProblems: all problems must be named with file, line and advice, and no password may be shown.
 func TestProblems(t *testing.T) {
 	t.Parallel()
-	path := writeIn(t, t.TempDir(), "redis.conf", "requirepass hush", "rename-command CONFIG hush", "", "requirepas hush", "port many",
+	path := writeIn(t, t.TempDir(), "redis.conf", "requirepass hush", "rename-command CONFIG hush hush", "", "requirepas hush", "port many",
 		"cluster-secret hush", "user a on >hush", `masterauth "hush`)
 	_, report := read(t, path, Flag{"nosuch", ""})
 	var problems Problems
 	if !errors.As(report.Err(), &problems) || len(problems) != 5 {
 		t.Fatalf("want five problems, got\n%v", report.Err())
 	}
-	for i, want := range []string{":2: rename-command …: commands keep", ":4: requirepas: Bad directive", ":5: port many: argument",
+	for i, want := range []string{":2: rename-command …: argument must be a command", ":4: requirepas: Bad directive", ":5: port many: argument",
 		":8: masterauth: Unbalanced", "command line: --nosuch: there is no such flag"} {
 		if !strings.Contains(problems[i].Error(), want) {
 			t.Errorf("got %q, want a text with %q", problems[i], want)

@@ -114,7 +114,7 @@ type Flag struct {
 }
 
 // Flags sets parameters from flags, which override the file. Repeated flags add up as repeated lines do. They do not add to the
-// lines of the file.
+// lines of the file, unless the parameter is parameter.Partial.
 func (r *Reader) Flags(flags []Flag) {
 	clear(r.seen)
 	for _, f := range flags {
@@ -124,11 +124,20 @@ func (r *Reader) Flags(flags []Flag) {
 		case d.Parameter == nil:
 			d.markInvalid(errUnknownFlag)
 		case d.Parameter.Line != nil:
-			r.set(d, strings.Fields(f.Value))
+			r.set(d, flagWords(f.Value))
 		default:
 			r.set(d, []string{f.Value})
 		}
 	}
+}
+
+// flagWords splits the value of a flag. If it is one word and a space, the second word is empty, as in --rename-command KEYS "".
+func flagWords(value string) []string {
+	words := strings.Fields(value)
+	if len(words) == 1 && strings.HasSuffix(value, " ") {
+		words = append(words, "")
+	}
+	return words
 }
 
 // set checks the value of a directive, and stores it unless the parameter is a constant. Classify deals with those.
@@ -142,7 +151,7 @@ func (r *Reader) set(d *Directive, words []string) {
 		return
 	case p.Line != nil:
 		value = p.Line(words)
-		if r.seen[p.Name] {
+		if r.seen[p.Name] && !p.Is(parameter.Partial) {
 			value = c.Get(p.Name) + "\n" + value
 		}
 		d.overrides = !r.seen[p.Name] && p.Accepted == nil // each line of a refused directive is reported

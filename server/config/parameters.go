@@ -117,6 +117,8 @@ func userParameters() []*parameter.Spec {
 			Help: "file with the users of a new cluster; ACL LOAD replaces all users by its users, and ACL SAVE writes it; empty for none"},
 		{Name: "user", Flags: parameter.Immutable | parameter.Secret, Line: userLine, Usage: "name rule…",
 			Help: "a user of a new cluster; may be repeated; excludes aclfile"},
+		{Name: "rename-command-override", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable | parameter.Secret,
+			Help: "at the start, replace the cluster's lines of rename-command by this node's, also if it has none"},
 		{Name: "acllog-max-len", Kind: parameter.Int, Default: "128", Max: max64, Usage: "number",
 			Help: "length of ACL LOG"},
 	}

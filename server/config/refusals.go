@@ -40,8 +40,6 @@ func unsupported() []*parameter.Spec {
 	}
 	const obsolete = "Redis 7 ignores it too"
 	return []*parameter.Spec{
-		always("rename-command", "commands keep their names, so every client could still call this one",
-			"Remove the line, and deny the command to the user, as in `user default on >PASSWORD ~* &* +@all -flushall`"),
 		always("loadmodule", "there are no modules, so their commands, keys and checks would be missing",
 			"Remove the line if nothing needs the module; --restore-skip-unsupported leaves its keys out of an old file"),
 		always("sentinel", "this is the file of a Sentinel, and a node would serve data at its port",

@@ -172,6 +172,9 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	if err := member.catchUp(ctx, in.log); err != nil {
 		return err
 	}
+	if err := (renaming{in.options.Config, in.machine, wasAlone}).check(); err != nil { // before the node asks for its vote
+		return err
+	}
 	if err := gates.checkPassword(in.machine, wasAlone); err != nil {
 		return err
 	}

@@ -160,6 +160,13 @@ func (in *instance) checkOwnPassword(peer *client.Conn) error {
 		return nil
 	}
 	answer, err := peer.Do("CONFIG", "GET", fsm.ParamRequirePass)
+	if err != nil && strings.HasPrefix(err.Error(), "ERR unknown command") { // rename-command has taken CONFIG away
+		if password := c.Get(fsm.ParamRequirePass); password != "" {
+			_, err = peer.Do("AUTH", password)
+			return err
+		}
+		return nil
+	}
 	if err == nil && client.Field(answer, fsm.ParamRequirePass) != c.Get(fsm.ParamRequirePass) {
 		return errors.New("the nodes have different values of requirepass")
 	}

@@ -23,6 +23,9 @@ func reconcile(ctx context.Context, o *setup.Options, srv *server.Server, machin
 	if err := comparePassword(o.Config, machine); err != nil {
 		return err
 	}
+	if err := (renaming{o.Config, machine, wasAlone}).reconcile(ctx, srv, log); err != nil {
+		return err
+	}
 	compareParameters(o.Config, machine, log)
 	compareUsers(srv, log)
 	warnOfProtectedMode(o, machine, log)
@@ -107,7 +110,7 @@ func passwordError(present string) error {
 func compareParameters(c *config.Config, m *fsm.Machine, log *slog.Logger) {
 	for _, s := range m.Settings() {
 		isPassword := s.Name == fsm.ParamRequirePass || s.Name == fsm.ParamSourcePassword // this node needs its own masterauth to join
-		if !c.Given(s.Name) || c.Get(s.Name) == s.Value || isPassword {
+		if !c.Given(s.Name) || c.Get(s.Name) == s.Value || isPassword || s.Name == fsm.ParamRenames {
 			continue
 		}
 		p, _ := c.Lookup(s.Name)

@@ -207,7 +207,7 @@ func (ac *ACL) aclDryrun(caller session.Caller, args [][]byte, out reply.Sink) {
 		return
 	}
 	args = args[3:]
-	spec, found := ac.Node.Commands.Specs.Lookup(args)
+	spec, found := ac.Node.Commands.Specs.Lookup(ac.Node.Renames().Translate(args))
 	switch {
 	case found != command.Found && found != command.MissingSub:
 		out.Error("ERR Command '" + string(args[0]) + "' not found")

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -54,9 +55,14 @@ func commandHelp() *command.Spec {
 	return spec
 }
 
+// enabled returns the commands that rename-command has not disabled. Renamed ones are described under their real names, as in Redis.
+func (ct *Catalog) enabled() []*command.Spec {
+	return slices.DeleteFunc(slices.Clone(ct.Node.Commands.Specs.Public()), ct.Node.Renames().Disables)
+}
+
 // commandCommand is COMMAND without a subcommand.
 func (ct *Catalog) commandCommand(_ session.Caller, _ [][]byte, out reply.Sink) {
-	all := ct.Node.Commands.Specs.Public()
+	all := ct.enabled()
 	out.Array(len(all))
 	for _, spec := range all {
 		commandinfo.WriteSpec(out, spec)
@@ -64,7 +70,7 @@ func (ct *Catalog) commandCommand(_ session.Caller, _ [][]byte, out reply.Sink) 
 }
 
 func (ct *Catalog) commandCount(_ session.Caller, _ [][]byte, out reply.Sink) {
-	out.Int(int64(ct.Node.Commands.Specs.Count()))
+	out.Int(int64(len(ct.enabled())))
 }
 
 func (ct *Catalog) writeCommandInfo(caller session.Caller, args [][]byte, out reply.Sink) {
@@ -74,7 +80,7 @@ func (ct *Catalog) writeCommandInfo(caller session.Caller, args [][]byte, out re
 	}
 	out.Array(len(args) - 2)
 	for _, name := range args[2:] {
-		if spec := ct.Node.Commands.Specs.Named(string(name)); spec != nil {
+		if spec := ct.Node.Renames().Named(ct.Node.Commands.Specs, string(name)); spec != nil {
 			commandinfo.WriteSpec(out, spec)
 		} else {
 			out.Null()
@@ -83,11 +89,11 @@ func (ct *Catalog) writeCommandInfo(caller session.Caller, args [][]byte, out re
 }
 
 func (ct *Catalog) commandDocs(_ session.Caller, args [][]byte, out reply.Sink) {
-	specs := ct.Node.Commands.Specs.Public()
+	specs := ct.enabled()
 	if len(args) > 2 {
 		specs = nil
 		for _, name := range args[2:] {
-			if spec := ct.Node.Commands.Specs.Named(string(name)); spec != nil {
+			if spec := ct.Node.Renames().Named(ct.Node.Commands.Specs, string(name)); spec != nil {
 				specs = append(specs, spec)
 			}
 		}
@@ -101,7 +107,7 @@ func (ct *Catalog) commandDocs(_ session.Caller, args [][]byte, out reply.Sink) 
 
 func (ct *Catalog) commandGetkeys(_ session.Caller, args [][]byte, out reply.Sink) {
 	withFlags := strings.EqualFold(string(args[1]), "getkeysandflags")
-	request := args[2:]
+	request := ct.Node.Renames().Translate(args[2:])
 	spec, found := ct.Node.Commands.Specs.Lookup(request)
 	if found != command.Found {
 		out.Error("ERR Invalid command specified")
@@ -156,7 +162,7 @@ func (ct *Catalog) commandList(_ session.Caller, args [][]byte, out reply.Sink) 
 	}
 	var names []string
 	for _, e := range ct.Node.Commands.All {
-		if keep(e.Spec) {
+		if keep(e.Spec) && !ct.Node.Renames().Disables(e.Spec) {
 			names = append(names, e.Name)
 		}
 	}

@@ -25,6 +25,9 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
+// RaftName is the name of the command RAFT, which rename-command must not change.
+const RaftName = "raft"
+
 // Raft implements RAFT, which administers members, groups and backups.
 type Raft struct {
 	Node    *core.Node
@@ -41,7 +44,7 @@ type Raft struct {
 func (rf *Raft) Commands(status, snapshot session.Handler) []*command.Spec {
 	const look = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin
-	return []*command.Spec{{Name: "raft", Summary: "A container for commands that administer the cluster",
+	return []*command.Spec{{Name: RaftName, Summary: "A container for commands that administer the cluster",
 		Group: "server", Complexity: "Depends on subcommand.", Flags: command.Own, Sub: slices.Concat([]*command.Spec{
 			{Name: "status", Summary: "Return the state of this node and its group", Complexity: "O(1)",
 				Flags: look, Tips: []string{"nondeterministic_output"}, Handler: status},

@@ -15,7 +15,7 @@ type Table struct {
 	All    []*Info // in the table's order, subcommands after their container
 	bySpec map[*command.Spec]*Info
 	// Unlisted has the commands that exist only in cluster mode, or is nil. They are not in Specs, because that must be the same on all
-	// nodes. So scripts, ACL rules and COMMAND do not know them.
+	// nodes. So scripts and COMMAND do not know them. ACL rules find them with command.Absent.
 	Unlisted *command.Table
 }
 

@@ -7,14 +7,16 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
 // Start holds what a node needs for the stages of its start.
 type Start struct {
-	ConfiguredAccess *fsm.Access   // the users of the configuration; see Node.Access
-	CaughtUp         chan struct{} // closed after Node.Ready is set
-	attached         atomic.Pointer[attachment]
+	ConfiguredAccess  *fsm.Access      // the users of the configuration; see Node.Access
+	ConfiguredRenames *command.Renames // its lines of rename-command; see Node.Renames
+	CaughtUp          chan struct{}    // closed after Node.Ready is set
+	attached          atomic.Pointer[attachment]
 }
 
 // attachment holds the Cluster, so that an atomic pointer can refer to it.

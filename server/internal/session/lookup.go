@@ -8,6 +8,20 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
+// admit is checkCommand for a command as the client has sent it. args has the real name, if rename-command has changed that.
+func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, text string) {
+	early := !s.node.Ready.Load()
+	renames := s.node.Renames()
+	if args = renames.Translate(sent); args == nil {
+		return nil, nil, commandinfo.UnknownCommand(sent)
+	}
+	e, text = s.checkCommand(args)
+	if early && text == "" && s.node.Renames() != renames { // a gate has waited until the node had caught up
+		return s.admit(sent)
+	}
+	return e, args, text
+}
+
 // A finder looks up the commands of one client.
 type finder struct {
 	node       *core.Node

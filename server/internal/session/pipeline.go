@@ -36,11 +36,11 @@ func (r *argRoom) clear() {
 }
 
 // execute adds a command to the request, or executes it after that.
-func (s *session) execute(args [][]byte) {
-	if len(args) == 0 {
+func (s *session) execute(sent [][]byte) {
+	if len(sent) == 0 {
 		return
 	}
-	e, text := s.checkCommand(args)
+	e, args, text := s.admit(sent)
 	if s.caching.next {
 		defer s.caching.endCommand(e)
 	}
@@ -52,7 +52,7 @@ func (s *session) execute(args [][]byte) {
 	}
 	if s.waitPause(e, args) {
 		if s.batch.arrived = s.host.groups.Now(); !s.life.closing {
-			s.execute(args)
+			s.execute(sent)
 		}
 		return
 	}

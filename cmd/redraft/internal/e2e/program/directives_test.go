@@ -78,10 +78,10 @@ func testStockFile(t *harness.T) {
 func TestAllProblemsAtOnce(t *testing.T) { harness.Loopback(t, testAllProblemsAtOnce) }
 
 func testAllProblemsAtOnce(t *harness.T) {
-	file := t.WriteFile("cache.conf", "save \"\"\nhz 50\nappendonly no\nrename-command KEYS \"\"\nnosuch 1\n")
+	file := t.WriteFile("cache.conf", "save \"\"\nhz 50\nappendonly no\nloadmodule a.so\nnosuch 1\n")
 	_, said, status := t.Execute(nil, t.Program(), file, "--what", "ever", "--port", "many")
 	lines := strings.Split(strings.TrimSpace(said), "\n")
-	want := []string{"cache.conf:1: save", "cache.conf:3: appendonly no", "cache.conf:4: rename-command", "cache.conf:5: nosuch", "--what",
+	want := []string{"cache.conf:1: save", "cache.conf:3: appendonly no", "cache.conf:4: loadmodule", "cache.conf:5: nosuch", "--what",
 		"--port many"}
 	if status != 1 || len(lines) != len(want) {
 		t.Fatalf("status %d, want 1 and %d lines:\n%s", status, len(want), said)

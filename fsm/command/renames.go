@@ -1,0 +1,148 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Renames is the effect of the directive rename-command: the commands that clients and scripts call by another name, or cannot call.
+// Only their requests are translated. Tables, ACL rules, the log and other nodes always have the real names.
+//
+// Renames is immutable. A nil *Renames changes no name.
+type Renames struct{ list []rename }
+
+// A rename has two names in upper case. given is empty if the command is disabled.
+type rename struct{ real, given string }
+
+// maxRenames limits the pairs of names. Each request is compared with all of them.
+const maxRenames = 1024
+
+var (
+	errRenameWords  = errors.New(`argument must be a command and its new name, or "" to disable it`)
+	errRenameTarget = errors.New("Target command name already exists")
+	errRenameCount  = fmt.Errorf("at most %d commands can be renamed", maxRenames)
+)
+
+// ParseRenames reads pairs of a present name and a new one, as words of SplitLine. They apply one after the other. If table is not nil,
+// the names are also checked against its commands. The result is nil if no name changes. Errors quote no new name, which may be a secret.
+func ParseRenames(text string, table *Table) (*Renames, error) {
+	words, ok := SplitLine([]byte(text))
+	switch {
+	case !ok || len(words)%2 != 0:
+		return nil, errRenameWords
+	case len(words) > 2*maxRenames:
+		return nil, errRenameCount
+	}
+	r := &Renames{}
+	for pair := range slices.Chunk(words, 2) {
+		if err := r.add(pair[0], pair[1], table); err != nil {
+			return nil, err
+		}
+	}
+	if len(r.list) == 0 {
+		return nil, nil
+	}
+	return r, nil
+}
+
+func (r *Renames) add(from, to []byte, table *Table) error {
+	exists := func(real string) bool {
+		return !strings.Contains(real, "|") && (table.Named(real) != nil || Absent(real) != nil)
+	}
+	next := rename{r.realName(from), upperASCII(to)}
+	if next.real == "" || table != nil && !exists(next.real) {
+		return fmt.Errorf("No such command in rename-command: %.64q", from)
+	}
+	if other := r.realName(to); other != "" && other != next.real && (other != next.given || table != nil && exists(other)) {
+		return errRenameTarget
+	}
+	r.list = slices.DeleteFunc(r.list, func(e rename) bool { return e.real == next.real })
+	if next.given != next.real {
+		r.list = append(r.list, next)
+	}
+	return nil
+}
+
+// find returns the real name for a name in a request, or "" if a command has lost that name. changed is false if no rename has the name.
+func (r *Renames) find(name []byte) (real string, changed bool) {
+	for _, e := range r.list {
+		if e.given != "" && IsWord(name, e.given) {
+			return e.real, true
+		}
+		changed = changed || IsWord(name, e.real)
+	}
+	return "", changed
+}
+
+// realName is find for any name.
+func (r *Renames) realName(name []byte) string {
+	if real, changed := r.find(name); changed {
+		return real
+	}
+	return upperASCII(name)
+}
+
+// Translate returns a request with the real name of its command. It returns nil, which no Table finds, if a command has lost the name.
+// It does not change args, and allocates only for a renamed command.
+func (r *Renames) Translate(args [][]byte) [][]byte {
+	if r == nil {
+		return args
+	}
+	return r.translate(args)
+}
+
+func (r *Renames) translate(args [][]byte) [][]byte {
+	if len(args) == 0 {
+		return args
+	}
+	switch real, changed := r.find(args[0]); {
+	case !changed:
+		return args
+	case real != "":
+		return append([][]byte{[]byte(real)}, args[1:]...)
+	}
+	return nil
+}
+
+// Named is Table.Named for a full name that a client has sent.
+func (r *Renames) Named(table *Table, full string) *Spec {
+	name, _, _ := strings.Cut(full, "|")
+	if real := r.Translate([][]byte{[]byte(name)}); real != nil {
+		return table.Named(string(real[0]) + full[len(name):])
+	}
+	return nil
+}
+
+// Disables reports whether a command, or its container, has no name any more.
+func (r *Renames) Disables(spec *Spec) bool {
+	name, _, _ := strings.Cut(spec.FullName(), "|")
+	return r != nil && slices.Contains(r.list, rename{real: strings.ToUpper(name)})
+}
+
+// Commands returns the real names of the commands that are renamed or disabled, in upper case.
+func (r *Renames) Commands() []string { return r.Beyond(nil) }
+
+// Beyond returns the real names of the commands that r restricts, and that other leaves a name which r does not give them.
+func (r *Renames) Beyond(other *Renames) (names []string) {
+	if r == nil {
+		return nil
+	}
+	for _, e := range r.list {
+		if other == nil || !slices.Contains(other.list, e) && !slices.Contains(other.list, rename{real: e.real}) {
+			names = append(names, e.real)
+		}
+	}
+	return names
+}
+
+func upperASCII(b []byte) string {
+	upper := slices.Clone(b)
+	for i, c := range upper {
+		if 'a' <= c && c <= 'z' {
+			upper[i] -= 'a' - 'A'
+		}
+	}
+	return string(upper)
+}

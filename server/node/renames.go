@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/config"
+)
+
+const overrideRenames = "rename-command-override"
+
+// A renaming compares a node's lines of rename-command with those of the cluster, after the node has caught up. No command changes the
+// cluster's: as with Redis, that takes access to a node's configuration, and a restart.
+type renaming struct {
+	config   *config.Config
+	machine  *fsm.Machine
+	wasAlone bool // the node was the only member at its start
+}
+
+// differences names the commands that only the configuration restricts in its way, and those that only the cluster does.
+func (r renaming) differences() (onlyHere, onlyCluster string) {
+	here, _ := command.ParseRenames(r.config.Get(fsm.ParamRenames), nil) // the parameter was checked
+	cluster := r.machine.Renames()
+	return strings.Join(here.Beyond(cluster), " "), strings.Join(cluster.Beyond(here), " ")
+}
+
+// replaces reports whether the node's lines differ from the cluster's, and are to replace them. A single node may add restrictions without
+// being told to.
+func (r renaming) replaces() bool {
+	onlyHere, onlyCluster := r.differences()
+	allowed := r.config.Bool(overrideRenames) || r.wasAlone && onlyCluster == ""
+	return onlyHere+onlyCluster != "" && allowed && r.machine.HasLevel(fsm.LevelRedis8)
+}
+
+// check returns an error if the cluster lacks a restriction of the configuration, and is not going to get it. Somebody may rely on it.
+func (r renaming) check() error {
+	onlyHere, _ := r.differences()
+	switch {
+	case onlyHere == "" || r.replaces():
+		return nil
+	case !r.machine.HasLevel(fsm.LevelRedis8):
+		return fmt.Errorf("%s needs feature level %d: upgrade all nodes without these lines. Then add them, and start one node with `%s yes`",
+			fsm.ParamRenames, fsm.LevelRedis8, overrideRenames)
+	}
+	return fmt.Errorf("%s differs from the cluster for %s, so clients could call what this configuration forbids: give this node the "+
+		"lines of the others, or start it once with `%s yes` to change the whole cluster", fsm.ParamRenames, onlyHere, overrideRenames)
+}
+
+// reconcile replaces the cluster's lines if the node is to, and reports the differences that remain.
+func (r renaming) reconcile(ctx context.Context, srv *server.Server, log *slog.Logger) error {
+	onlyHere, onlyCluster := r.differences()
+	if !r.replaces() {
+		if onlyHere == "" && onlyCluster != "" {
+			log.Warn("the cluster renames or disables commands that this node's configuration does not, and that stays in force; `"+
+				overrideRenames+" yes` changes the cluster", "commands", onlyCluster)
+		}
+		return r.check()
+	}
+	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
+	defer cancel()
+	for proposed := false; r.replaces(); time.Sleep(catchUpPause) {
+		if ctx.Err() != nil {
+			return fmt.Errorf("the cluster has not taken this node's lines of %s: %w", fsm.ParamRenames, ctx.Err())
+		}
+		proposed = proposed || srv.SetReplicated(fsm.Setting{Name: fsm.ParamRenames, Value: r.config.Get(fsm.ParamRenames)})
+	}
+	log.Warn("this node's lines of rename-command have replaced those of the cluster", "added", onlyHere, "removed", onlyCluster)
+	return nil
+}
