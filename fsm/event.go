@@ -18,6 +18,9 @@ const (
 	EventEvicted = call.EventEvicted // a key was evicted
 	EventNew     = call.EventNew     // a key was added
 	EventMiss    = call.EventMiss    // a read did not find a key
+
+	EventOverwritten = call.EventOverwritten // the whole value of a key was replaced
+	EventTypeChanged = call.EventTypeChanged // it was replaced by a value of another type
 )
 
 // Observer is called for each keyspace event when it happens, under the machine's lock. The key is valid during the call. Several
@@ -49,9 +52,10 @@ func (m *Machine) event(class EventClass, event string, db int, key []byte) {
 	}
 }
 
-// reportAdded makes the databases report keys that are added to them, if there is an observer. It must be called
-// before each item, and after databases were added, replaced or swapped.
+// reportAdded makes the databases report keys that are added to them, and commands those that they overwrite, if there is an observer.
+// It must be called before each item, and after databases were added, replaced or swapped.
 func (m *Machine) reportAdded() {
+	m.state.Observed = m.observer != nil
 	if m.observer == nil {
 		return
 	}

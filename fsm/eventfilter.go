@@ -7,8 +7,8 @@ import (
 
 // The letters of notify-keyspace-events.
 const (
-	eventLetters  = "g$lshzxetd" + "n"    // classes of events, in the order of CONFIG GET
-	allEvents     = len(eventLetters) - 1 // how many of them A stands for
+	eventLetters  = "g$lshzxetd" + "noc"  // classes of events, in the order of CONFIG GET
+	allEvents     = len(eventLetters) - 3 // how many of them A stands for
 	targetLetters = "KEm"                 // the channels, and key misses; CONFIG GET shows them after the classes
 )
 
@@ -72,4 +72,12 @@ func (f EventFilter) String() string {
 func checkEvents(value string) (string, error) {
 	f, err := ParseEvents(value)
 	return f.String(), err
+}
+
+// checkEarlierEvents is checkEvents below LevelRedis8.
+func checkEarlierEvents(value string) (string, error) {
+	if strings.ContainsAny(value, string(EventOverwritten)+string(EventTypeChanged)) {
+		return "", errEventLetter
+	}
+	return checkEvents(value)
 }

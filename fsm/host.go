@@ -58,5 +58,8 @@ func (h host) AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref,
 // ReportLeftOut implements call.Host.
 func (h host) ReportLeftOut(version int, what LeftOut) { h.ctx.machine.reportLeftOut(version, what) }
 
+// CountExpired implements call.Host.
+func (h host) CountExpired() { h.ctx.state.expired++ }
+
 // CountPayloadCheck implements call.Host.
 func (h host) CountPayloadCheck() { h.ctx.machine.payloadChecks.Add(1) }

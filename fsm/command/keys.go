@@ -114,9 +114,14 @@ func (s *Spec) EachKey(args [][]byte, visit func(key []byte, channel bool)) {
 // the data, such as BY or GET of SORT. AppendKeys cannot find those. The result is empty if there is no such
 // option.
 func (s *Spec) DynamicKeysOption(args [][]byte) (option string) {
+	return s.DeniedKeysOption(args, false)
+}
+
+// DeniedKeysOption is DynamicKeysOption. If ownSlotAllowed is set, it skips options whose keys are all in the slot of the first key.
+func (s *Spec) DeniedKeysOption(args [][]byte, ownSlotAllowed bool) (option string) {
 	for i := range s.Keys {
 		if reaches := s.Keys[i].dynamicOption; reaches != nil {
-			return reaches(args)
+			return reaches(args, ownSlotAllowed)
 		}
 	}
 	return ""

@@ -73,8 +73,8 @@ type KeySpec struct {
 	// exactBegin returns the index of the first key that the command uses, or 0. It is nil unless Begin may take the value of an option
 	// for its keyword.
 	exactBegin func(args [][]byte) int
-	// dynamicOption returns what DynamicKeysOption returns. It is nil if no option does that.
-	dynamicOption func(args [][]byte) (option string)
+	// dynamicOption returns what DeniedKeysOption returns. It is nil if no option does that.
+	dynamicOption func(args [][]byte, otherSlots bool) (option string)
 	// actualFlags returns the flags that apply to an invocation. It is nil if they are always Flags.
 	actualFlags func(args [][]byte) KeyFlags
 }

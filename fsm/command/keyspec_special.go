@@ -6,7 +6,7 @@ import "bytes"
 // an option, a keyword may also be the value of another option, or one key replaces another. The declarations in
 // this file add functions that find the exact keys and flags of an invocation (KeySpec.locate, KeySpec.actualFlags).
 
-// SetKey declares the key of SET. With GET the old value is read; otherwise it is only overwritten.
+// SetKey declares the key of SET. With GET the old value is returned, and with a condition it is compared.
 func SetKey() []KeySpec {
 	specs := OneKey(RW | Access | Update | VariableFlags)
 	specs[0].Notes = "Without GET the old value is not read"
@@ -14,9 +14,29 @@ func SetKey() []KeySpec {
 		if hasWord(args, 3, "GET") {
 			return RW | Access | Update
 		}
+		if hasCondition(args, 3) {
+			return RW | Update
+		}
 		return OW | Update
 	}
 	return specs
+}
+
+// DelexKey declares the key of DELEX, which looks at the value only for a condition.
+func DelexKey() []KeySpec {
+	specs := OneKey(RW | Delete | VariableFlags)
+	specs[0].actualFlags = func(args [][]byte) KeyFlags {
+		if hasCondition(args, 2) {
+			return RW | Delete
+		}
+		return RM | Delete
+	}
+	return specs
+}
+
+// hasCondition reports whether an argument from index from on is a condition of SET and DELEX.
+func hasCondition(args [][]byte, from int) bool {
+	return hasWord(args, from, "IFEQ") || hasWord(args, from, "IFNE") || hasWord(args, from, "IFDEQ") || hasWord(args, from, "IFDNE")
 }
 
 // BitfieldKey declares the key of BITFIELD, which changes it only with SET and INCRBY.
@@ -48,20 +68,24 @@ func SortROKeys() []KeySpec {
 }
 
 // sortDynamicOption returns the first option of SORT that reads keys made from elements. As in Redis that is any
-// GET, and BY with an asterisk.
-func sortDynamicOption(args [][]byte) (option string) {
+// GET, and BY with an asterisk. With otherSlots it skips the options whose keys are in the slot of the sorted key.
+func sortDynamicOption(args [][]byte, otherSlots bool) (option string) {
+	slot := NoSlot
+	if otherSlots {
+		slot = int(Slot(args[1]))
+	}
+	counts := func(pattern []byte) bool {
+		return !otherSlots || string(pattern) != "#" && PatternSlot(pattern) != slot
+	}
 	for i := 2; i+1 < len(args); i++ {
-		switch {
-		case IsWord(args[i], "LIMIT"):
+		switch word, pattern := args[i], args[i+1]; {
+		case IsWord(word, "LIMIT"):
 			i += 2
-		case IsWord(args[i], "GET"):
+		case IsWord(word, "GET") && counts(pattern):
 			return "GET"
-		case IsWord(args[i], "BY"):
-			if bytes.IndexByte(args[i+1], '*') >= 0 {
-				return "BY"
-			}
-			i++
-		case IsWord(args[i], "STORE"):
+		case IsWord(word, "BY") && bytes.IndexByte(pattern, '*') >= 0 && counts(pattern):
+			return "BY"
+		case IsWord(word, "GET"), IsWord(word, "BY"), IsWord(word, "STORE"):
 			i++
 		}
 	}

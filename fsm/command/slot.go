@@ -42,6 +42,19 @@ func (s *Spec) SlotOf(args [][]byte) int {
 	return slot
 }
 
+// PatternSlot returns the hash slot of all keys that match a glob pattern, or SeveralSlots. There is one slot if the pattern has no special
+// character, or a hash tag before the first one.
+func PatternSlot(pattern []byte) int {
+	special := bytes.IndexAny(pattern, `*?[\`)
+	if special < 0 {
+		return int(Slot(pattern))
+	}
+	if _, tag, _ := bytes.Cut(pattern[:special], []byte("{")); bytes.IndexByte(tag, '}') > 0 {
+		return int(Slot(pattern))
+	}
+	return SeveralSlots
+}
+
 // CommonSlot combines two results of SlotOf into the result for the keys of both.
 func CommonSlot(a, b int) int {
 	switch {

@@ -9,6 +9,18 @@ type Spread struct {
 	// CrossesDatabase0 reports whether the command, in the database db, brings keys into database 0 or out of it. A spread cluster
 	// refuses that. It is nil for most commands.
 	CrossesDatabase0 func(db int, args [][]byte) bool
+	// Divide is for a command with ScopeEachSlot that has other arguments than keys and their values. It is nil for most commands.
+	Divide func(args [][]byte) Division
+}
+
+// A Division says how to split an invocation into one for each slot.
+type Division struct {
+	// Keys are the keys, each with its values behind it. They are nil if the invocation cannot be split.
+	Keys [][]byte
+	// Part returns the invocation for one slot. It gets the name of the command, followed by some of Keys.
+	Part func(nameAndKeys [][]byte) [][]byte
+	// Problem is the error for an invalid invocation, or empty.
+	Problem string
 }
 
 // A Scope says which groups run a command.
@@ -17,7 +29,8 @@ type Scope uint8
 const (
 	// ScopeOneSlot is the group of the command's keys, which must all be in one slot.
 	ScopeOneSlot Scope = iota
-	// ScopeEachSlot splits the command into one for each slot. Its arguments must be keys, each with the same number of values behind it.
+	// ScopeEachSlot splits the command into one for each slot. Its arguments must be keys, each with the same number of values behind it,
+	// unless it has Spread.Divide.
 	ScopeEachSlot
 	// ScopeAllKeys is all groups that have keys of the selected database.
 	ScopeAllKeys
@@ -43,4 +56,6 @@ const (
 	JoinRandomKey
 	// JoinByCursor asks one group at a time. The first argument is a cursor that names a slot, and the reply has the next one.
 	JoinByCursor
+	// JoinSame answers with the reply of one part, because all parts that succeed have the same.
+	JoinSame
 )

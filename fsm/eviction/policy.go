@@ -19,12 +19,14 @@ const (
 	AllKeysLFU
 	AllKeysRandom
 	NoEviction
+	VolatileLRM
+	AllKeysLRM
 )
 
 // Policies returns the names of the policies, in the order of their numbers.
 func Policies() []string {
 	return []string{"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-		"allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction"}
+		"allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction", "volatile-lrm", "allkeys-lrm"}
 }
 
 // ParsePolicy returns the policy with a name, which must be one of Policies.
@@ -33,8 +35,11 @@ func ParsePolicy(name string) Policy { return Policy(slices.Index(Policies(), na
 // LFU reports whether the policy depends on how often a key is used, rather than on when it was used last.
 func (p Policy) LFU() bool { return p == VolatileLFU || p == AllKeysLFU }
 
+// LRM reports whether the policy evicts the least recently modified keys. It is LRU, but only a change counts as a use of a key.
+func (p Policy) LRM() bool { return p == VolatileLRM || p == AllKeysLRM }
+
 // Volatile reports whether the policy evicts only keys that have a deadline.
-func (p Policy) Volatile() bool { return p <= VolatileTTL }
+func (p Policy) Volatile() bool { return p <= VolatileTTL || p == VolatileLRM }
 
 // Random reports whether the policy chooses keys at random.
 func (p Policy) Random() bool { return p == VolatileRandom || p == AllKeysRandom }

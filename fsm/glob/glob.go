@@ -82,6 +82,20 @@ func match(pattern, s []byte, fold bool, limit int) (matches bool, tries int) {
 	return skipStars(pattern, p) == len(pattern), tries
 }
 
+// Depth returns the number of runs of stars that are followed by an atom. Redis recurses once for each, and limits that.
+func Depth(pattern []byte) (depth int) {
+	for p := 0; ; {
+		atom := skipStars(pattern, p)
+		if atom == len(pattern) {
+			return depth
+		}
+		if atom > p {
+			depth++
+		}
+		p, _ = matchAtom(pattern, atom, 0, false)
+	}
+}
+
 // skipStars returns the first position from p on that is not a star.
 func skipStars(pattern []byte, p int) int {
 	for p < len(pattern) && pattern[p] == '*' {

@@ -111,6 +111,10 @@ type Spec struct {
 	// Check, if set, checks a value beyond its Kind and returns its canonical form.
 	Check func(value string) (string, error)
 
+	// EarlierCheck replaces Check below the feature level CheckLevel, which has allowed more values; see At.
+	EarlierCheck func(value string) (string, error)
+	CheckLevel   uint64
+
 	// Line, if set, turns the words of one line of the file into a value. The lines of such a parameter are kept
 	// apart by newlines.
 	Line func(words []string) string
@@ -137,10 +141,13 @@ func (s *Spec) Named(name string) bool {
 	return slices.ContainsFunc(s.Names(), func(n string) bool { return strings.EqualFold(n, name) })
 }
 
-// At returns the parameter as the versions with a feature level know it: without the Values of higher levels.
+// At returns the parameter as the versions with a feature level know it: without the values of higher levels.
 func (s *Spec) At(level uint64) *Spec {
 	earlier := *s
 	earlier.Values = slices.DeleteFunc(slices.Clone(s.Values), func(v string) bool { return s.ValueLevels[v] > level })
+	if level < s.CheckLevel {
+		earlier.Check = s.EarlierCheck
+	}
 	return &earlier
 }
 

@@ -35,7 +35,14 @@ func (ctx *Context) TouchedNCompat(key []byte, n int) {
 }
 
 // TouchedIn is Touched for a key of any database. INFO does not count the change.
-func (ctx *Context) TouchedIn(number int, key []byte) { ctx.Host.KeyChanged(number, key, Written) }
+func (ctx *Context) TouchedIn(number int, key []byte) { ctx.changed(number, key, Written) }
+
+func (ctx *Context) changed(number int, key []byte, how Change) {
+	if ctx.Parameters.Eviction.Policy.LRM() {
+		ctx.touchModified(number, key)
+	}
+	ctx.Host.KeyChanged(number, key, how)
+}
 
 // ChangesInPlace notes that the command may change the value of a key without storing it again. That does not replace Touched, but it
 // is enough for changes that WATCH ignores, such as those of a stream's groups.
@@ -44,7 +51,7 @@ func (ctx *Context) ChangesInPlace(key []byte) { ctx.inPlace = append(ctx.inPlac
 // UpdateSizes announces the keys of ChangesInPlace, and counts their memory again. The machine calls it after the handler.
 func (ctx *Context) UpdateSizes() {
 	for i, key := range ctx.inPlace {
-		ctx.Host.KeyChanged(ctx.DBNumber, key, InPlace)
+		ctx.changed(ctx.DBNumber, key, InPlace)
 		if ref, found := ctx.DB.Find(key); found {
 			ctx.DB.Resized(ref)
 		}

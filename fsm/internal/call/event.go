@@ -1,5 +1,7 @@
 package call
 
+import "github.com/redraftdb/redraft/fsm/keyspace"
+
 // EventClass is a class of keyspace events. The letters are those of notify-keyspace-events.
 type EventClass byte
 
@@ -16,6 +18,9 @@ const (
 	EventEvicted EventClass = 'e' // a key was evicted
 	EventNew     EventClass = 'n' // a key was added
 	EventMiss    EventClass = 'm' // a read did not find a key
+
+	EventOverwritten EventClass = 'o' // the whole value of a key was replaced
+	EventTypeChanged EventClass = 'c' // it was replaced by a value of another type
 )
 
 // Event reports a keyspace event of the command's database to the observer. Handlers call it after Touched, once for each
@@ -33,5 +38,47 @@ func (ctx *Context) EventIn(number int, class EventClass, event string, key []by
 func (ctx *Context) Emptied(key []byte, length int) {
 	if length == 0 {
 		ctx.Event(EventGeneric, "del", key)
+	}
+}
+
+// An OldValue describes a value that a command is about to replace, for Overwritten. It is zero if there is none, or if nobody observes
+// events. So it differs between nodes, and nothing but events may depend on it.
+type OldValue struct {
+	exists bool
+	typ    keyspace.Type
+}
+
+// OldValueAt describes the result of a lookup. A handler calls it before it replaces the value.
+func (ctx *Context) OldValueAt(ref keyspace.Ref) OldValue {
+	if !ctx.State.Observed || !ref.Found() || ctx.HasExpired(ref) {
+		return OldValue{}
+	}
+	return OldValue{true, ref.Type()}
+}
+
+// OldValueOf is OldValueAt for a key that the handler does not look up.
+func (ctx *Context) OldValueOf(key []byte) OldValue {
+	if !ctx.State.Observed {
+		return OldValue{}
+	}
+	ref, _ := ctx.DB.Find(key)
+	return ctx.OldValueAt(ref)
+}
+
+// Overwritten publishes the events of a key whose old value the command has replaced as a whole. The key must exist.
+func (ctx *Context) Overwritten(key []byte, old OldValue) {
+	if old.exists {
+		ctx.OverwrittenIn(ctx.DBNumber, key, old)
+	}
+}
+
+// OverwrittenIn is Overwritten for a key of any database.
+func (ctx *Context) OverwrittenIn(number int, key []byte, old OldValue) {
+	if !old.exists {
+		return
+	}
+	ctx.EventIn(number, EventOverwritten, "overwritten", key)
+	if ref, _ := ctx.State.Databases[number].Find(key); ref.Type() != old.typ {
+		ctx.EventIn(number, EventTypeChanged, "type_changed", key)
 	}
 }

@@ -32,6 +32,8 @@ type Host interface {
 	ReportLeftOut(version int, what snapshot.LeftOut)
 	// CountPayloadCheck counts a payload that is validated, for INFO.
 	CountPayloadCheck()
+	// CountExpired counts a key that has expired before it was stored, for INFO.
+	CountExpired()
 }
 
 // A Limiter is a Host that limits the size of the data.

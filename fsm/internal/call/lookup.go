@@ -126,8 +126,15 @@ func (ctx *Context) touch(ref keyspace.Ref) {
 	if word.IsLFU() {
 		word = was.Hit(word, ctx.Parameters.Eviction.LFU, ctx.Access.Random.Uint64())
 	}
-	if word != was && !ctx.Access.NoTouch {
+	if word != was && !ctx.Access.NoTouch && !ctx.Parameters.Eviction.Policy.LRM() {
 		ref.SetAccess(word)
+	}
+}
+
+// touchModified updates the access word of a key that the command has changed. With an LRM policy, lookups do not do that.
+func (ctx *Context) touchModified(number int, key []byte) {
+	if ref, found := ctx.State.Databases[number].Find(key); found {
+		ref.SetAccess(ctx.Access.Time)
 	}
 }
 

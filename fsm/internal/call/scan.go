@@ -49,7 +49,12 @@ func ParseScan(ctx *Context, args [][]byte, withType bool) (o ScanOptions, ok bo
 
 // Matches reports whether a name matches a pattern. It counts the work, which can be the product of their lengths.
 func Matches(ctx *Context, pattern, name []byte) bool {
-	return ctx.SpendMatching(func(limit int) (bool, int) { return glob.MatchWithin(pattern, name, limit) })
+	matches := ctx.SpendMatching(func(limit int) (bool, int) { return glob.MatchWithin(pattern, name, limit) })
+	if deepest := ctx.Dialect().Keys.PatternDepth; matches && len(pattern) > deepest {
+		ctx.Spend(int64(len(pattern) / DigitsPerUnit))
+		return glob.Depth(pattern) <= deepest
+	}
+	return matches
 }
 
 // ParseCursor parses the cursor of a scan, or answers with an error.

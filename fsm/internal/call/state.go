@@ -17,6 +17,7 @@ type State struct {
 	Replication replication.Stream // for replicas that are Redis servers
 	Guarded     bool               // commands must be checked against the ownership of slots (fsm/guard.go)
 	Foreign     bool               // a command of another server is running (fsm/foreign.go); not replicated
+	Observed    bool               // this node wants the events of Context.Overwritten; not replicated
 }
 
 // HasExpired reports whether a key has expired.

@@ -1,8 +1,37 @@
 package dialect
 
+import "math"
+
 // Keys has the differences in the commands on strings, bitmaps and keys of any type.
-type Keys struct{}
+type Keys struct {
+	// BitRangeCheckedFirst makes BITCOUNT and BITPOS refuse an invalid range before they look at the key.
+	BitRangeCheckedFirst bool
+	// EmbstrWithKey is the most bytes that a key and its string have together if the encoding is called embstr.
+	EmbstrWithKey int
+	// ScanExpiresOnlyMatches makes SCAN leave an expired key that does not match the pattern.
+	ScanExpiresOnlyMatches bool
+	// PatternDepth is the greatest glob.Depth of a pattern of KEYS or a scan. A deeper pattern matches nothing.
+	PatternDepth int
+	// RestoreCountsExpired makes a RESTORE whose deadline has passed count for expired_keys of INFO.
+	RestoreCountsExpired bool
+	// SortsWithinSlot allows patterns of SORT that stay in the slot of its key, in cluster mode and in a spread cluster.
+	SortsWithinSlot bool
+	// SortDenied follows "BY" or "GET" in the error for a pattern that cluster mode refuses.
+	SortDenied string
+}
 
-var keys70 = Keys{}
+var keys70 = Keys{
+	EmbstrWithKey: math.MaxInt,
+	PatternDepth:  math.MaxInt,
+	SortDenied:    " option of SORT denied in Cluster mode.",
+}
 
-var keys86 = Keys{}
+var keys86 = Keys{
+	BitRangeCheckedFirst:   true,
+	EmbstrWithKey:          41,
+	ScanExpiresOnlyMatches: true,
+	PatternDepth:           1000,
+	RestoreCountsExpired:   true,
+	SortsWithinSlot:        true,
+	SortDenied:             " option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.",
+}

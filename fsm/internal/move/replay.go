@@ -73,5 +73,8 @@ func (silentHost) AppendPayload(dst []byte, _ *keyspace.Database, _ keyspace.Ref
 // ReportLeftOut implements call.Host.
 func (silentHost) ReportLeftOut(int, snapshot.LeftOut) {}
 
+// CountExpired implements call.Host.
+func (silentHost) CountExpired() {}
+
 // CountPayloadCheck implements call.Host.
 func (silentHost) CountPayloadCheck() {}

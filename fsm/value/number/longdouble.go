@@ -1,6 +1,7 @@
 package number
 
 import (
+	"math"
 	"math/big"
 	"slices"
 )
@@ -67,6 +68,23 @@ func (x *LongDouble) Add(y *LongDouble) (sum *LongDouble, ok bool) {
 	sum.f.Add(&x.f, &y.f)
 	return sum, !sum.overflows()
 }
+
+// MaxLongDouble returns the greatest finite LongDouble.
+func MaxLongDouble() *LongDouble {
+	x := newZero()
+	x.f.SetMantExp(x.f.SetUint64(math.MaxUint64), longMax-longPrecision)
+	return x
+}
+
+// Neg returns -x.
+func (x *LongDouble) Neg() *LongDouble {
+	negated := newZero()
+	negated.f.Neg(&x.f)
+	return negated
+}
+
+// Cmp returns -1, 0 or 1 if x is less than y, equal to it, or greater.
+func (x *LongDouble) Cmp(y *LongDouble) int { return x.f.Cmp(&y.f) }
 
 // IsInf reports whether x is infinite.
 func (x *LongDouble) IsInf() bool { return x.f.IsInf() }

@@ -1,8 +1,10 @@
 package router
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -13,15 +15,15 @@ import (
 // have the commands on all keys.
 
 // SpreadRefusal returns the error for a command in the database db that a spread cluster does not allow, or "". queued is set in a
-// transaction.
-func SpreadRefusal(spec *command.Spec, db int, args [][]byte, queued bool) string {
+// transaction. m is the machine of group 0.
+func SpreadRefusal(m *fsm.Machine, spec *command.Spec, db int, args [][]byte, queued bool) string {
 	switch crosses := spec.Spread.CrossesDatabase0; {
 	case queued && usesAllKeys(spec, db):
 		return errs.SpreadMulti
 	case crosses != nil && crosses(db, args):
 		return errs.SpreadDatabase
 	}
-	if option := spec.DynamicKeysOption(args); option != "" && db == 0 {
+	if option := spec.DeniedKeysOption(args, m.Dialect().Keys.SortsWithinSlot); option != "" && db == 0 {
 		return "ERR " + option + " option of SORT denied in database 0 of a spread cluster"
 	}
 	return ""
@@ -67,20 +69,10 @@ func (r *Request) split(call *Call) {
 
 // splitBySlot runs a command as one command for each slot of its keys. A part is repeated only if it was refused, so none is applied twice.
 func splitBySlot(c *Client, call *Call, out *output.Buffer) {
-	step := call.Spec.Step()
-	if (len(call.Args)-1)%step != 0 {
-		out.Error(errs.Arity(call.Name))
+	args, partOf, text := divide(call)
+	if text != "" {
+		out.Error(text)
 		return
-	}
-	var args [][][]byte
-	partOf, bySlot := make([]int, 0, len(call.Args)), map[uint16]int{}
-	for key := range slices.Chunk(call.Args[1:], step) {
-		slot := command.Slot(key[0])
-		i, found := bySlot[slot]
-		if !found {
-			i, bySlot[slot], args = len(args), len(args), append(args, call.Args[:1:1])
-		}
-		args[i], partOf = append(args[i], key...), append(partOf, i)
 	}
 	parts, text := c.RunParts(call.Info, 0, args, call.Remember)
 	switch {
@@ -94,9 +86,38 @@ func splitBySlot(c *Client, call *Call, out *output.Buffer) {
 			sum += output.IntegerIn(parts[i].Reply)
 		}
 		out.Int(sum)
+	case call.Spec.Spread.Join == command.JoinSame:
+		out.WriteRaw(parts[0].Reply)
 	default:
 		out.Status("OK")
 	}
+}
+
+// divide returns the arguments of one command for each slot, and the index of that command for each key. Otherwise it returns an error.
+func divide(call *Call) (args [][][]byte, partOf []int, text string) {
+	d, step := command.Division{Keys: call.Args[1:]}, call.Spec.Keys[0].Find.Step
+	if call.Spec.Spread.Divide != nil {
+		d = call.Spec.Spread.Divide(call.Args)
+	}
+	switch {
+	case d.Keys == nil:
+		return nil, nil, cmp.Or(d.Problem, errs.CrossSlot)
+	case len(d.Keys)%step != 0:
+		return nil, nil, errs.Arity(call.Name)
+	}
+	partOf, bySlot := make([]int, 0, len(d.Keys)), map[uint16]int{}
+	for key := range slices.Chunk(d.Keys, step) {
+		slot := command.Slot(key[0])
+		i, found := bySlot[slot]
+		if !found {
+			i, bySlot[slot], args = len(args), len(args), append(args, call.Args[:1:1])
+		}
+		args[i], partOf = append(args[i], key...), append(partOf, i)
+	}
+	for i := 0; d.Part != nil && i < len(args); i++ {
+		args[i] = d.Part(args[i])
+	}
+	return args, partOf, ""
 }
 
 // RunParts runs the command e once for each list of arguments, whose keys must be in one slot. It returns the calls with their replies, or

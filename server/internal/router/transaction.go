@@ -56,8 +56,8 @@ func (c *Client) Execute(transaction Call) *Call {
 // before this node knew that the cluster is spread.
 func (c *Client) transactionRefusal(call *Call) string {
 	for i := range call.Queue {
-		if q := &call.Queue[i]; SpreadRefusal(q.Spec, q.DB, q.Args, true) != "" {
-			return errs.ExecRefused(SpreadRefusal(q.Spec, q.DB, q.Args, true))
+		if q := &call.Queue[i]; SpreadRefusal(c.node.Machine, q.Spec, q.DB, q.Args, true) != "" {
+			return errs.ExecRefused(SpreadRefusal(c.node.Machine, q.Spec, q.DB, q.Args, true))
 		}
 	}
 	if c.slotOf(call) == command.SeveralSlots {

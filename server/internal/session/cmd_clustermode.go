@@ -19,9 +19,10 @@ func clusterRefusalOf(spec *command.Spec) func(m *fsm.Machine, args [][]byte) st
 	case "copy":
 		return refuseCopy
 	case "sort", "sort_ro":
-		return func(_ *fsm.Machine, args [][]byte) string {
-			if option := spec.DynamicKeysOption(args); option != "" {
-				return "ERR " + option + " option of SORT denied in Cluster mode."
+		return func(m *fsm.Machine, args [][]byte) string {
+			keys := &m.Dialect().Keys
+			if option := spec.DeniedKeysOption(args, keys.SortsWithinSlot); option != "" {
+				return "ERR " + option + keys.SortDenied
 			}
 			return ""
 		}

@@ -127,9 +127,9 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 	case !s.node.ClusterMap().IsSpread():
 		return ""
 	case s.multi.open:
-		return router.SpreadRefusal(e.Spec, s.multi.db, args, true)
+		return router.SpreadRefusal(s.node.Machine, e.Spec, s.multi.db, args, true)
 	}
-	return router.SpreadRefusal(e.Spec, s.db, args, false)
+	return router.SpreadRefusal(s.node.Machine, e.Spec, s.db, args, false)
 }
 
 // queueGate refuses to queue commands in a transaction while the leader is short of memory, disk space or replicas, as Redis does. Without

@@ -150,26 +150,30 @@ func restoreCommand(ctx *call.Context) {
 // restore makes the value at ref, in a scratch database, the value of key, which expires at a time in ms since the epoch, 0 for
 // never. If that time has passed, it deletes the key.
 func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref, at int64, o restoreOptions) {
-	old, found := ctx.DB.Find(key)
+	target, found := ctx.DB.Find(key)
+	old := ctx.OldValueAt(target)
 	if found {
-		ctx.DB.Delete(old)
+		ctx.DB.Delete(target)
 	}
-	event := "restore"
-	switch past := at != 0 && ctx.HasPassed(at); {
-	case past && !found:
-		return
-	case past:
-		event = "del"
-	default:
-		ctx.DB.PutCopy(key, scratch, ref)
-		if at != 0 {
-			ref, _ := ctx.DB.Find(key)
-			ctx.DB.SetDeadline(ref, at)
+	if at != 0 && ctx.HasPassed(at) {
+		if found {
+			ctx.Touched(key)
+			ctx.Event(call.EventGeneric, "del", key)
 		}
-		setAccessInfo(ctx, key, o)
+		if ctx.Dialect().Keys.RestoreCountsExpired {
+			ctx.Host.CountExpired()
+		}
+		return
+	}
+	ctx.DB.PutCopy(key, scratch, ref)
+	if at != 0 {
+		ref, _ := ctx.DB.Find(key)
+		ctx.DB.SetDeadline(ref, at)
 	}
 	ctx.Touched(key)
-	ctx.Event(call.EventGeneric, event, key)
+	setAccessInfo(ctx, key, o)
+	ctx.Event(call.EventGeneric, "restore", key)
+	ctx.Overwritten(key, old)
 }
 
 // setAccessInfo sets the access time or the LFU counter of a restored key according to the options IDLETIME and FREQ. An option

@@ -158,6 +158,7 @@ func rename(ctx *call.Context, replace bool) bool {
 	if same {
 		return true
 	}
+	old := ctx.OldValueOf(to)
 	ctx.DB.Rename(ref, to)
 	if ctx.TakesAllSizes() {
 		ctx.DB.Inline(to)
@@ -166,6 +167,7 @@ func rename(ctx *call.Context, replace bool) bool {
 	ctx.TouchedIn(ctx.DBNumber, to)
 	ctx.Event(call.EventGeneric, "rename_from", from)
 	ctx.Event(call.EventGeneric, "rename_to", to)
+	ctx.Overwritten(to, old)
 	return true
 }
 
@@ -197,17 +199,21 @@ func copyCommand(ctx *call.Context) {
 		return
 	}
 	spendCopy(ctx, ref)
-	if old, taken := ctx.LookupWriteIn(number, to); taken && !replace {
+	target, taken := ctx.LookupWriteIn(number, to)
+	if taken && !replace {
 		ctx.Out.Int(0)
 		return
-	} else if taken {
-		other.Delete(old) // the copy is a new key, which does not inherit the access time
+	}
+	old := ctx.OldValueAt(target)
+	if taken {
+		other.Delete(target) // the copy is a new key, which does not inherit the access time
 	}
 	ref, _ = ctx.DB.Find(from)
 	other.PutCopy(to, ctx.DB, ref)
 	ctx.Result.Changes++
 	ctx.TouchedIn(number, to)
 	ctx.EventIn(number, call.EventGeneric, "copy_to", to)
+	ctx.OverwrittenIn(number, to, old)
 	ctx.Out.Int(1)
 }
 

@@ -59,7 +59,9 @@ func scanCommand(ctx *call.Context) {
 		key := ctx.DB.Key(ref)
 		ctx.Spend(call.WorkKey)
 		if ctx.HasExpired(ref) {
-			due = append(due, key)
+			if !ctx.Dialect().Keys.ScanExpiresOnlyMatches || o.Pattern == nil || call.Matches(ctx, o.Pattern, key) {
+				due = append(due, key)
+			}
 			return
 		}
 		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) || o.Type != nil && !strings.EqualFold(typ, ref.Type().String()) {

@@ -273,8 +273,10 @@ func storeSorted(ctx *call.Context, key []byte) {
 		l.Push(ctx.Parts[i].Bytes(ctx.Digits[:]), false)
 	}
 	l.Compact()
+	old := ctx.OldValueOf(key)
 	ctx.DB.PutList(key, l, 0)
 	ctx.TouchedN(key, n)
+	ctx.Overwritten(key, old)
 	ctx.Event(call.EventList, "sortstore", key)
 }
 

@@ -23,17 +23,19 @@ func bitCommands() []*command.Spec {
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "getbit", Usage: "key offset", Group: "bitmap", Since: "2.2.0", Complexity: "O(1)",
 			Summary: "Return a bit of a string", Flags: r | command.Fast, Keys: read, Handler: call.Handler(getbitCommand)},
-		{Name: "bitcount", Usage: "key index=[start end [BYTE | BIT]]", Group: "bitmap", Since: "2.6.0", Complexity: "O(N) for N bytes",
-			Summary: "Count the bits that are 1 in a string, or in a part of it", Flags: r, Keys: read,
-			Handler: call.Handler(bitcountCommand)},
+		{Name: "bitcount", Usage: "key index=[start end_index=[end [BYTE | BIT]]]", Group: "bitmap", Since: "2.6.0",
+			Complexity: "O(N) for N bytes",
+			Summary:    "Count the bits that are 1 in a string, or in a part of it", Flags: r, Keys: read,
+			Handler: call.Handler(bitcountCommand), Differs: "The end may be left out, as in Valkey."},
 		{Name: "bitpos", Usage: "key bit index=[start end_index=[end [BYTE | BIT]]]", Group: "bitmap", Since: "2.8.7",
 			Complexity: "O(N) for N bytes", Summary: "Return the position of the first bit that is 1, or 0, in a string or a part of it",
 			Flags: r, Keys: read,
 			Handler: call.Handler(bitposCommand)},
-		{Name: "bitop", Usage: "operation destkey key [key ...]", Group: "bitmap", Since: "2.6.0", Complexity: "O(N) for N bytes",
-			Summary: "Combine strings bit by bit with AND, OR, XOR or NOT, and store the result", Flags: w | command.Amplifies,
+		{Name: "bitop", Usage: "operation=<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
+			Group: "bitmap", Since: "2.6.0", Complexity: "O(N) for N bytes",
+			Summary: "Combine strings bit by bit, and store the result", Flags: w | command.Amplifies,
 			Keys:    command.Keys(command.KeyAt(2, command.OW|command.Update), command.KeyRange(3, -1, 1, command.RO|command.Access)),
-			Handler: call.Handler(bitopCommand), Replicate: call.Replicator(call.AsIs)},
+			Handler: call.Handler(bitopCommand), Replicate: call.Replicator(asBitop)},
 	}
 }
 
@@ -115,144 +117,13 @@ func getbitCommand(ctx *call.Context) {
 	}
 }
 
-// unitOfRange parses the unit of a range, BYTE or BIT, or answers with an error. It returns the number of bits in a unit.
-func unitOfRange(ctx *call.Context, arg []byte) (bits int64, ok bool) {
-	switch {
-	case command.IsWord(arg, "BYTE"):
-		return 8, true
-	case command.IsWord(arg, "BIT"):
-		return 1, true
-	}
-	ctx.Out.Error(call.ErrSyntax)
-	return 0, false
-}
-
-// bitRange returns the bits of a string of size bytes that a range selects. start and end are both included and count units
-// of unit bits, from the end if they are negative. The result excludes to.
-func bitRange(size int, start, end, unit int64) (from, to uint64) {
-	total := int64(size) * 8 / unit
-	if start < 0 {
-		start = max(0, total+start)
-	}
-	if end < 0 {
-		end = max(0, total+end)
-	}
-	if end = min(end, total-1); start > end {
-		return 0, 0
-	}
-	return uint64(start * unit), uint64((end + 1) * unit)
-}
-
-func bitcountCommand(ctx *call.Context) {
-	ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString)
-	if !ok {
-		return
-	}
-	if !found {
-		ctx.Out.Int(0)
-		return
-	}
-	start, end, unit := int64(0), int64(-1), int64(8)
-	switch len(ctx.Args) {
-	case 2:
-	case 4, 5:
-		if start, ok = ctx.Integer(ctx.Args[2]); !ok {
-			return
-		}
-		if end, ok = ctx.Integer(ctx.Args[3]); !ok {
-			return
-		}
-		if start < 0 && end < 0 && start > end {
-			ctx.Out.Int(0)
-			return
-		}
-		if len(ctx.Args) == 5 {
-			if unit, ok = unitOfRange(ctx, ctx.Args[4]); !ok {
-				return
-			}
-		}
-	default:
-		ctx.Out.Error(call.ErrSyntax)
-		return
-	}
-	s := ctx.Text(ref)
-	from, to := bitRange(s.Len(), start, end, unit)
-	ctx.SpendBytes(int((to - from) / 8))
-	ctx.Out.Int(int64(s.CountBits(from, to)))
-}
-
-func bitposCommand(ctx *call.Context) {
-	bit, ok := ctx.Integer(ctx.Args[2])
-	if !ok {
-		return
-	}
-	if bit&^1 != 0 {
-		ctx.Out.Error(errBitArgument)
-		return
-	}
-	ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString)
-	if !ok {
-		return
-	}
-	if !found { // a string of infinitely many zeros
-		ctx.Out.Int(-bit)
-		return
-	}
-	s := ctx.Text(ref)
-	from, to, ok := bitposRange(ctx, s.Len())
-	if !ok {
-		return
-	}
-	ctx.SpendBytes(int((to - from) / 8))
-	at, ok := s.FindBit(byte(bit), from, to)
-	switch {
-	case ok:
-		ctx.Out.Int(int64(at))
-	case bit == 0 && from < to && len(ctx.Args) <= 4: // zeros follow the string
-		ctx.Out.Int(int64(to))
-	default:
-		ctx.Out.Int(-1)
-	}
-}
-
-// bitposRange parses which bits of a string of size bytes BITPOS looks at, or answers with an error.
-func bitposRange(ctx *call.Context, size int) (from, to uint64, ok bool) {
-	start, end, unit := int64(0), int64(-1), int64(8)
-	n := len(ctx.Args)
-	if n > 6 {
-		ctx.Out.Error(call.ErrSyntax)
-		return 0, 0, false
-	}
-	if n > 3 {
-		if start, ok = ctx.Integer(ctx.Args[3]); !ok {
-			return 0, 0, false
-		}
-	}
-	if n == 6 {
-		if unit, ok = unitOfRange(ctx, ctx.Args[5]); !ok {
-			return 0, 0, false
-		}
-	}
-	if n > 4 {
-		if end, ok = ctx.Integer(ctx.Args[4]); !ok {
-			return 0, 0, false
-		}
-	}
-	from, to = bitRange(size, start, end, unit)
-	return from, to, true
-}
-
 func bitopCommand(ctx *call.Context) {
-	op, ok := bitOp(ctx.Args[1])
-	if !ok {
-		ctx.Out.Error(call.ErrSyntax)
+	op, problem := parseBitOp(ctx)
+	if problem != "" {
+		ctx.Out.Error(problem)
 		return
 	}
 	names := ctx.Args[3:]
-	if op == value.BitNot && len(names) != 1 {
-		ctx.Out.Error(errBitopNot)
-		return
-	}
 	for _, key := range names {
 		if _, _, ok := ctx.LookupTypedForRead(key, keyspace.TypeString); !ok {
 			return
@@ -272,8 +143,10 @@ func bitopCommand(ctx *call.Context) {
 	ref, found := ctx.LookupWrite(to)
 	switch {
 	case len(result) > 0:
+		old := ctx.OldValueAt(ref)
 		ctx.DB.PutRawOwned(to, result, 0)
 		ctx.Touched(to)
+		ctx.Overwritten(to, old)
 		ctx.Event(call.EventString, "set", to)
 	case found:
 		ctx.DB.Delete(ref)
@@ -283,11 +156,30 @@ func bitopCommand(ctx *call.Context) {
 	ctx.Out.Int(int64(len(result)))
 }
 
-func bitOp(word []byte) (value.BitOp, bool) {
-	for i, name := range []string{"AND", "OR", "XOR", "NOT"} {
-		if command.IsWord(word, name) {
-			return value.BitOp(i), true
+// parseBitOp returns the operation of a BITOP. If it is unknown or does not suit the sources, problem is the error to answer with.
+func parseBitOp(ctx *call.Context) (op value.BitOp, problem string) {
+	single := len(ctx.Args) == 4
+	for i, name := range []string{"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"} {
+		switch op := value.BitOp(i); {
+		case !command.IsWord(ctx.Args[1], name) || isOfRedis8(op) && !ctx.HasRedis8():
+		case op == value.BitNot && !single:
+			return op, errBitopNot
+		case isOfRedis8(op) && op != value.BitOne && single:
+			return op, errBitopSources(name)
+		default:
+			return op, ""
 		}
 	}
-	return 0, false
+	return 0, call.ErrSyntax
+}
+
+func isOfRedis8(op value.BitOp) bool { return op >= value.BitDiff }
+
+// asBitop sends a BITOP, or its result if the replicas do not know the operation.
+func asBitop(ctx *call.Context) {
+	if op, _ := parseBitOp(ctx); isOfRedis8(op) && ctx.Parameters.ReplicaVersion < call.Redis86 {
+		ctx.SendOwnKey()
+	} else {
+		call.AsIs(ctx)
+	}
 }

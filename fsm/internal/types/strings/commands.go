@@ -11,8 +11,11 @@ import (
 func Commands() []*command.Spec {
 	return slices.Concat(
 		stringCommands(),
+		msetCommands(),
+		conditionCommands(),
 		lcsCommands(),
 		counterCommands(),
+		increxCommands(),
 		bitCommands(),
 		bitfieldCommands(),
 		hllCommands(),

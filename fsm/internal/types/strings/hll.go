@@ -28,7 +28,9 @@ func hllCommands() []*command.Spec {
 		{Name: "pfdebug", Usage: "subcommand key", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1)",
 			Summary: "Show the internals of a HyperLogLog, for tests", Flags: w | command.Admin | command.SysCmd,
 			Keys: command.KeyAt(2, command.RW|command.Access), Handler: call.Handler(pfdebugCommand),
-			Differs: "A sparse sketch that is longer than any with 16384 registers is `INVALIDOBJ` for all commands. Redis decodes it, and `PFADD` may change it."},
+			Differs: "A sparse sketch that is longer than any with 16384 registers is `INVALIDOBJ` for all commands. " +
+				"Redis decodes it, and `PFADD` may change it. " +
+				"SIMD always answers `disabled`."},
 	}
 }
 
@@ -244,7 +246,20 @@ func pfmergeCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
+// pfdebugSIMD answers whether vector instructions merge sketches. They never do, as in a Redis for a processor that has none.
+func pfdebugSIMD(ctx *call.Context) {
+	if command.IsWord(ctx.Args[2], "ON") || command.IsWord(ctx.Args[2], "OFF") {
+		ctx.Out.Status("disabled")
+	} else {
+		ctx.Out.Error(errOnOrOff)
+	}
+}
+
 func pfdebugCommand(ctx *call.Context) {
+	if command.IsWord(ctx.Args[1], "SIMD") && ctx.HasRedis8() {
+		pfdebugSIMD(ctx)
+		return
+	}
 	key := ctx.Args[2]
 	if _, found := ctx.LookupWrite(key); !found {
 		ctx.Out.Error(errNoKeyHere)

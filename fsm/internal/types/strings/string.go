@@ -21,7 +21,8 @@ func stringCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "set", Group: "string", Since: "1.0.0", Complexity: "O(1)", Flags: w, Handler: call.Handler(setCommand),
 			Replicate: call.Replicator(asSet),
-			Usage:     "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+			Usage:     "key value condition=[NX | XX | " + conditionUsage + "] [GET] [" + timeUsage + " | KEEPTTL]",
+			Differs:   "With GET, a digest of a wrong length gets only the error. Redis 8.6 sends two replies.",
 			Summary:   "Set the string value of a key",
 			Keys:      command.SetKey()},
 		{Name: "get", Usage: "key", Group: "string", Since: "1.0.0", Complexity: "O(1)",
@@ -35,7 +36,7 @@ func stringCommands() []*command.Spec {
 			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: call.Handler(getdelCommand),
 			Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "getex", Group: "string", Since: "6.2.0", Complexity: "O(1)",
-			Usage:   "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]",
+			Usage:   "key [" + timeUsage + " | PERSIST]",
 			Summary: "Return the string value of a key, and set or remove its expiration time", Flags: command.Write | command.Fast,
 			Keys: modify, Handler: call.Handler(getexCommand), Replicate: call.Replicator(call.AsDeadline)},
 		{Name: "setnx", Usage: "key value", Group: "string", Since: "1.0.0", Complexity: "O(1)",
@@ -53,17 +54,6 @@ func stringCommands() []*command.Spec {
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinInKeyOrder},
 			Summary: "Return the string values of several keys", Flags: r | command.Fast, Tips: []string{"request_policy:multi_shard"},
 			Keys: command.KeyRange(1, -1, 1, command.RO|command.Access), Handler: call.Handler(mgetCommand)},
-		{Name: "mset", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
-			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK},
-			Summary: "Set the string values of several keys", Flags: w,
-			Tips: []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
-			Keys: command.KeyRange(1, -1, 2, command.OW|command.Update), Handler: call.Handler(msetCommand),
-			Replicate: call.Replicator(call.AsIs)},
-		{Name: "msetnx", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
-			Summary: "Set the string values of several keys if none of them exists", Flags: w,
-			Tips: []string{"request_policy:multi_shard", "response_policy:agg_min"},
-			Keys: command.KeyRange(1, -1, 2, command.OW|command.Insert), Handler: call.Handler(msetnxCommand),
-			Replicate: call.Replicator(call.AsIs)},
 		{Name: "strlen", Usage: "key", Group: "string", Since: "2.2.0", Complexity: "O(1)",
 			Summary: "Return the length of a string in bytes", Flags: r | command.Fast,
 			Keys: command.OneKey(command.RO), Handler: call.Handler(strlenCommand)},
@@ -79,113 +69,6 @@ func stringCommands() []*command.Spec {
 			Summary: "Overwrite a part of a string", Flags: w | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(setrangeCommand),
 			Replicate: call.Replicator(call.AsIs)},
-	}
-}
-
-// setOptions are the options of SET and GETEX.
-type setOptions struct {
-	nx, xx, get, keepTTL, persist bool
-	unit                          string // EX, PX, EXAT or PXAT; empty for none
-	time                          []byte
-}
-
-// parse parses the options. GETEX has some of those of SET, and PERSIST.
-func (o *setOptions) parse(args [][]byte, getex bool) bool {
-	for i := 0; i < len(args); i++ {
-		switch word := args[i]; {
-		case command.IsWord(word, "NX") && !o.xx && !getex:
-			o.nx = true
-		case command.IsWord(word, "XX") && !o.nx && !getex:
-			o.xx = true
-		case command.IsWord(word, "GET") && !getex:
-			o.get = true
-		case command.IsWord(word, "KEEPTTL") && !getex && o.unit == "":
-			o.keepTTL = true
-		case command.IsWord(word, "PERSIST") && getex && o.unit == "":
-			o.persist = true
-		default:
-			unit := call.TimeUnit(word)
-			if unit == "" || o.unit != "" && o.unit != unit || o.keepTTL || o.persist || i+1 == len(args) {
-				return false
-			}
-			i++
-			o.unit, o.time = unit, args[i]
-		}
-	}
-	return true
-}
-
-// parseDeadline returns the deadline that EX, PX, EXAT or PXAT stands for, in ms since the epoch, 0 without one. If the time is
-// invalid, it answers with an error.
-func parseDeadline(ctx *call.Context, unit string, text []byte) (at int64, ok bool) {
-	if unit == "" {
-		return 0, true
-	}
-	n, ok := ctx.Integer(text)
-	if !ok {
-		return 0, false
-	}
-	if (unit == "EX" || unit == "EXAT") && n > 0 {
-		if n > math.MaxInt64/1000 {
-			n = 0
-		}
-		n *= 1000
-	}
-	if (unit == "EX" || unit == "PX") && n > 0 {
-		if n > math.MaxInt64-ctx.Now {
-			n = 0
-		} else {
-			n += ctx.Now
-		}
-	}
-	if n <= 0 {
-		ctx.Out.Error(call.ErrExpire(ctx.Name()))
-		return 0, false
-	}
-	return n, true
-}
-
-func setCommand(ctx *call.Context) {
-	var o setOptions
-	if len(ctx.Args) > 3 && !o.parse(ctx.Args[3:], false) {
-		ctx.Out.Error(call.ErrSyntax)
-		return
-	}
-	at, ok := parseDeadline(ctx, o.unit, o.time)
-	if !ok {
-		return
-	}
-	key, v := ctx.Args[1], ctx.Args[2]
-	ref, found := ctx.LookupWrite(key)
-	if o.get {
-		if found && ref.Type() != keyspace.TypeString {
-			ctx.Out.Error(call.ErrWrongType)
-			return
-		}
-		bulkOrNull(ctx, ref, found)
-	}
-	if o.nx && found || o.xx && !found {
-		if !o.get {
-			ctx.Out.Null()
-		}
-		return
-	}
-	if o.keepTTL && found {
-		at = ref.Deadline()
-	}
-	ctx.DB.PutString(key, v, at)
-	wasSet(ctx, key, o.unit != "")
-	if !o.get {
-		ctx.Out.Status("OK")
-	}
-}
-
-// wasSet counts and announces that a string was set, with a deadline or without.
-func wasSet(ctx *call.Context, key []byte, deadline bool) {
-	ctx.Touched(key)
-	ctx.Event(call.EventString, "set", key)
-	if deadline {
-		ctx.Event(call.EventGeneric, "expire", key)
 	}
 }
 
@@ -212,8 +95,8 @@ func getsetCommand(ctx *call.Context) {
 		return
 	}
 	bulkOrNull(ctx, ref, found)
-	ctx.DB.PutString(ctx.Args[1], ctx.Args[2], 0)
-	wasSet(ctx, ctx.Args[1], false)
+	store(ctx, ctx.Args[1], ctx.Args[2], 0, ctx.OldValueAt(ref))
+	announceSet(ctx, ctx.Args[1], false)
 }
 
 func getdelCommand(ctx *call.Context) {
@@ -223,15 +106,20 @@ func getdelCommand(ctx *call.Context) {
 	}
 	bulkOrNull(ctx, ref, found)
 	if found {
-		ctx.DB.Delete(ref)
-		ctx.Touched(ctx.Args[1])
-		ctx.Event(call.EventGeneric, "del", ctx.Args[1])
+		deleteKey(ctx, ref)
 	}
+}
+
+// deleteKey deletes the command's key, which is at ref.
+func deleteKey(ctx *call.Context, ref keyspace.Ref) {
+	ctx.DB.Delete(ref)
+	ctx.Touched(ctx.Args[1])
+	ctx.Event(call.EventGeneric, "del", ctx.Args[1])
 }
 
 func getexCommand(ctx *call.Context) {
 	var o setOptions
-	if !o.parse(ctx.Args[2:], true) {
+	if !o.parse(ctx.Args[2:], takesPersist) {
 		ctx.Out.Error(call.ErrSyntax)
 		return
 	}
@@ -265,31 +153,6 @@ func getexCommand(ctx *call.Context) {
 	ctx.Event(call.EventGeneric, event, ctx.Args[1])
 }
 
-func setnxCommand(ctx *call.Context) {
-	if _, found := ctx.LookupWrite(ctx.Args[1]); found {
-		ctx.Out.Int(0)
-		return
-	}
-	ctx.DB.PutString(ctx.Args[1], ctx.Args[2], 0)
-	wasSet(ctx, ctx.Args[1], false)
-	ctx.Out.Int(1)
-}
-
-func setexCommand(ctx *call.Context)  { setFor(ctx, "EX") }
-func psetexCommand(ctx *call.Context) { setFor(ctx, "PX") }
-
-// setFor executes SETEX and PSETEX.
-func setFor(ctx *call.Context, unit string) {
-	at, ok := parseDeadline(ctx, unit, ctx.Args[2])
-	if !ok {
-		return
-	}
-	touchReplaced(ctx, ctx.Args[1])
-	ctx.DB.PutString(ctx.Args[1], ctx.Args[3], at)
-	wasSet(ctx, ctx.Args[1], true)
-	ctx.Out.Status("OK")
-}
-
 // partAt returns the string at ref as a part of an answer. It copies nothing.
 func partAt(ctx *call.Context, ref keyspace.Ref) call.Part {
 	if !ref.IsRaw() {
@@ -309,38 +172,6 @@ func mgetCommand(ctx *call.Context) {
 		ctx.Parts = append(ctx.Parts, p)
 	}
 	ctx.AnswerParts()
-}
-
-func msetCommand(ctx *call.Context) {
-	if len(ctx.Args)%2 == 0 {
-		ctx.Out.Error(call.ErrArity("mset"))
-		return
-	}
-	setPairs(ctx)
-	ctx.Out.Status("OK")
-}
-
-func msetnxCommand(ctx *call.Context) {
-	if len(ctx.Args)%2 == 0 {
-		ctx.Out.Error(call.ErrArity("msetnx"))
-		return
-	}
-	for i := 1; i < len(ctx.Args); i += 2 {
-		if _, found := ctx.LookupWrite(ctx.Args[i]); found {
-			ctx.Out.Int(0)
-			return
-		}
-	}
-	setPairs(ctx)
-	ctx.Out.Int(1)
-}
-
-func setPairs(ctx *call.Context) {
-	for i := 1; i < len(ctx.Args); i += 2 {
-		touchReplaced(ctx, ctx.Args[i])
-		ctx.DB.PutString(ctx.Args[i], ctx.Args[i+1], 0)
-		wasSet(ctx, ctx.Args[i], false)
-	}
 }
 
 func strlenCommand(ctx *call.Context) {
@@ -454,25 +285,4 @@ func substring(n, start, end int64) (from, to int) {
 		return 0, 0
 	}
 	return int(start), int(end + 1)
-}
-
-// touchReplaced counts an access to a key that the command sets without having looked it up. Only LFU needs this. Otherwise the
-// new value has the present time anyway.
-func touchReplaced(ctx *call.Context, key []byte) {
-	if ctx.Access.Time.IsLFU() {
-		ctx.LookupWrite(key)
-	}
-}
-
-// asSet sends the string at the command's key, with its deadline as an absolute time.
-func asSet(ctx *call.Context) {
-	key := ctx.Args[1]
-	switch ref, found := ctx.DB.Find(key); {
-	case !found:
-		ctx.Send("DEL", key)
-	case ref.Deadline() == 0:
-		ctx.Send("SET", key, ctx.Text(ref).Bytes())
-	default:
-		ctx.Send("SET", key, ctx.Text(ref).Bytes(), []byte("PXAT"), call.Decimal(ref.Deadline()))
-	}
 }

@@ -1,0 +1,128 @@
+package strings
+
+import (
+	"cmp"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// A bitRange is the part of a string that BITCOUNT or BITPOS looks at.
+type bitRange struct {
+	start, end int64 // both included; negative ones count from the end
+	unit       int64 // bits that start and end count in: 8 or 1
+}
+
+// rangeProblems has the error for each invalid argument of a bitRange. The commands differ in which one they report first.
+type rangeProblems struct{ start, end, unit string }
+
+// parseBitRange parses "[start [end [BYTE | BIT]]]". Too many arguments are a problem of the start.
+func parseBitRange(args [][]byte) (r bitRange, p rangeProblems) {
+	if len(args) > 3 {
+		return r, rangeProblems{start: call.ErrSyntax}
+	}
+	r.start, p.start = integerAt(args, 0, 0)
+	r.end, p.end = integerAt(args, 1, -1)
+	switch r.unit = 8; {
+	case len(args) < 3 || command.IsWord(args[2], "BYTE"):
+	case command.IsWord(args[2], "BIT"):
+		r.unit = 1
+	default:
+		p.unit = call.ErrSyntax
+	}
+	return r, p
+}
+
+// integerAt parses args[i], or returns absent if there is no such argument.
+func integerAt(args [][]byte, i int, absent int64) (n int64, problem string) {
+	if i >= len(args) {
+		return absent, ""
+	}
+	if n, ok := number.ParseInt(args[i]); ok {
+		return n, ""
+	}
+	return 0, call.ErrNotInteger
+}
+
+// bits returns the bits that the range selects in a string of size bytes. The result excludes to.
+func (r bitRange) bits(size int) (from, to uint64) {
+	total := int64(size) * 8 / r.unit
+	if r.start < 0 {
+		r.start = max(0, total+r.start)
+	}
+	if r.end < 0 {
+		r.end = max(0, total+r.end)
+	}
+	if r.end = min(r.end, total-1); r.start > r.end {
+		return 0, 0
+	}
+	return uint64(r.start * r.unit), uint64((r.end + 1) * r.unit)
+}
+
+// lookupBitmap returns the string at the command's key. Otherwise it answers: with ifMissing, with the error for another type, or with
+// the problem of the range, in the order of the dialect.
+func lookupBitmap(ctx *call.Context, problem string, ifMissing int64) (s value.String, ok bool) {
+	if problem != "" && ctx.Dialect().Keys.BitRangeCheckedFirst {
+		ctx.Out.Error(problem)
+		return s, false
+	}
+	switch ref, found, ok := ctx.LookupTyped(ctx.Args[1], keyspace.TypeString); {
+	case !ok:
+	case !found:
+		ctx.Out.Int(ifMissing)
+	case problem != "":
+		ctx.Out.Error(problem)
+	default:
+		return ctx.Text(ref), true
+	}
+	return s, false
+}
+
+func bitcountCommand(ctx *call.Context) {
+	r, p := parseBitRange(ctx.Args[2:])
+	if len(ctx.Args) == 3 && (p.start != "" || !ctx.HasRedis8()) { // only Valkey takes a start alone, so the error is that of Redis
+		p.start = call.ErrSyntax
+	}
+	reversed := r.end < r.start && r.start < 0
+	if reversed && !ctx.Dialect().Keys.BitRangeCheckedFirst {
+		p.unit = ""
+	}
+	switch s, ok := lookupBitmap(ctx, cmp.Or(p.start, p.end, p.unit), 0); {
+	case !ok:
+	case reversed:
+		ctx.Out.Int(0)
+	default:
+		from, to := r.bits(s.Len())
+		ctx.SpendBytes(int((to - from) / 8))
+		ctx.Out.Int(int64(s.CountBits(from, to)))
+	}
+}
+
+func bitposCommand(ctx *call.Context) {
+	bit, ok := ctx.Integer(ctx.Args[2])
+	if !ok {
+		return
+	}
+	if bit&^1 != 0 {
+		ctx.Out.Error(errBitArgument)
+		return
+	}
+	r, p := parseBitRange(ctx.Args[3:])
+	s, ok := lookupBitmap(ctx, cmp.Or(p.start, p.unit, p.end), -bit) // a missing key is a string of infinitely many zeros
+	if !ok {
+		return
+	}
+	from, to := r.bits(s.Len())
+	ctx.SpendBytes(int((to - from) / 8))
+	switch at, ok := s.FindBit(byte(bit), from, to); {
+	case ok:
+		ctx.Out.Int(int64(at))
+	case bit == 0 && from < to && len(ctx.Args) <= 4: // zeros follow the string
+		ctx.Out.Int(int64(to))
+	default:
+		ctx.Out.Int(-1)
+	}
+}

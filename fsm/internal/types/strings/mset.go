@@ -1,0 +1,142 @@
+package strings
+
+import (
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+func msetCommands() []*command.Spec {
+	const w = command.Write | command.DenyOOM
+	countedPairs := command.KeyNum(1, command.OW|command.Update)
+	countedPairs[0].Find.Step = 2
+	return []*command.Spec{
+		{Name: "mset", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
+			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK},
+			Summary: "Set the string values of several keys", Flags: w,
+			Tips: []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
+			Keys: command.KeyRange(1, -1, 2, command.OW|command.Update), Handler: call.Handler(msetCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "msetnx", Usage: "key value [key value ...]", Group: "string", Since: "1.0.1", Complexity: "O(N) for N keys",
+			Summary: "Set the string values of several keys if none of them exists", Flags: w,
+			Tips: []string{"request_policy:multi_shard", "response_policy:agg_min"},
+			Keys: command.KeyRange(1, -1, 2, command.OW|command.Insert), Handler: call.Handler(msetnxCommand),
+			Replicate: call.Replicator(call.AsIs)},
+		{Name: "msetex", Usage: "numkeys key value [key value ...] [NX | XX] [" + timeUsage + " | KEEPTTL]",
+			Group: "string", Since: "8.4.0", Level: call.LevelRedis8, Complexity: "O(N) for N keys",
+			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinSame, Divide: divideMsetex},
+			Summary: "Set the string values of several keys, with one expiration time", Flags: w,
+			Tips: []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
+			Keys: countedPairs, Handler: call.Handler(msetexCommand), Replicate: call.Replicator(asSets)},
+	}
+}
+
+func msetCommand(ctx *call.Context) {
+	if len(ctx.Args)%2 == 0 {
+		ctx.Out.Error(call.ErrArity("mset"))
+		return
+	}
+	setPairs(ctx)
+	ctx.Out.Status("OK")
+}
+
+func msetnxCommand(ctx *call.Context) {
+	if len(ctx.Args)%2 == 0 {
+		ctx.Out.Error(call.ErrArity("msetnx"))
+		return
+	}
+	for i := 1; i < len(ctx.Args); i += 2 {
+		if _, found := ctx.LookupWrite(ctx.Args[i]); found {
+			ctx.Out.Int(0)
+			return
+		}
+	}
+	setPairs(ctx)
+	ctx.Out.Int(1)
+}
+
+func setPairs(ctx *call.Context) {
+	for i := 1; i < len(ctx.Args); i += 2 {
+		touchReplaced(ctx, ctx.Args[i])
+		store(ctx, ctx.Args[i], ctx.Args[i+1], 0, ctx.OldValueOf(ctx.Args[i]))
+		announceSet(ctx, ctx.Args[i], false)
+	}
+}
+
+// parseMsetex returns the keys and values of an MSETEX, and its options. If they are invalid, problem is the error to answer with.
+func parseMsetex(args [][]byte, g grammar) (pairs [][]byte, o setOptions, problem string) {
+	n, ok := number.ParseInt(args[1])
+	switch rest := args[2:]; {
+	case !ok || n < 1 || n > math.MaxInt32:
+		return nil, o, errNumKeys
+	case 2*n > int64(len(rest)):
+		return nil, o, errPairs
+	case !o.parse(rest[2*n:], g):
+		return nil, o, call.ErrSyntax
+	default:
+		return rest[:2*n], o, ""
+	}
+}
+
+func msetexCommand(ctx *call.Context) {
+	pairs, o, problem := parseMsetex(ctx.Args, ofMsetex.in(ctx))
+	if problem != "" {
+		ctx.Out.Error(problem)
+		return
+	}
+	at, ok := parseDeadline(ctx, o.unit, o.time)
+	if !ok {
+		return
+	}
+	for i := 0; i < len(pairs) && (o.nx || o.xx); i += 2 {
+		if _, found := ctx.LookupWrite(pairs[i]); !o.admits(found) {
+			ctx.Out.Int(0)
+			return
+		}
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		key := pairs[i]
+		ref, _ := ctx.LookupWrite(key)
+		if o.keepTTL {
+			at = ref.Deadline()
+		}
+		store(ctx, key, pairs[i+1], at, ctx.OldValueAt(ref))
+		if o.unit != "" { // before "set", unlike SET
+			ctx.Event(call.EventGeneric, "expire", key)
+		}
+		ctx.Event(call.EventString, "set", key)
+	}
+	ctx.Out.Int(1)
+}
+
+// asSets sends an MSETEX as one SET for each key, which replicas of all versions know.
+func asSets(ctx *call.Context) {
+	pairs, _, _ := parseMsetex(ctx.Args, ofMsetex.in(ctx))
+	for pair := range slices.Chunk(pairs, 2) {
+		ref, _ := ctx.DB.Find(pair[0])
+		sendSet(ctx, pair[0], pair[1], ref.Deadline())
+	}
+}
+
+// divideMsetex is command.Spread.Divide for MSETEX. NX and XX are about all keys at one moment, so they prevent a division.
+func divideMsetex(args [][]byte) command.Division {
+	pairs, o, problem := parseMsetex(args, ofMsetex)
+	var options [][]byte // each part gets them, so they must be short
+	switch {
+	case problem != "" || o.nx || o.xx:
+		return command.Division{Problem: problem}
+	case o.keepTTL:
+		options = [][]byte{[]byte("KEEPTTL")}
+	case o.unit != "":
+		if _, ok := number.ParseInt(o.time); !ok {
+			return command.Division{Problem: call.ErrNotInteger}
+		}
+		options = [][]byte{[]byte(o.unit), o.time}
+	}
+	return command.Division{Keys: pairs, Part: func(part [][]byte) [][]byte {
+		return slices.Concat([][]byte{part[0], call.Decimal(len(part) / 2)}, part[1:], options)
+	}}
+}

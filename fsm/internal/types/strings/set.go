@@ -1,0 +1,114 @@
+package strings
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+func setCommand(ctx *call.Context) {
+	var o setOptions
+	if len(ctx.Args) > 3 && !o.parse(ctx.Args[3:], ofSet.in(ctx)) {
+		ctx.Out.Error(call.ErrSyntax)
+		return
+	}
+	at, ok := parseDeadline(ctx, o.unit, o.time)
+	if !ok {
+		return
+	}
+	key := ctx.Args[1]
+	ref, found := ctx.LookupWrite(key)
+	writes := o.admits(found)
+	compares := o.condition.how != always && writes && !ctx.State.Foreign // another server sends only what it has written
+	if (o.get || compares) && found && ref.Type() != keyspace.TypeString {
+		ctx.Out.Error(call.ErrWrongType)
+		return
+	}
+	if compares {
+		if writes, ok = o.condition.holds(ctx, ref); !ok {
+			return
+		}
+	}
+	switch {
+	case o.get:
+		bulkOrNull(ctx, ref, found)
+	case writes:
+		ctx.Out.Status("OK")
+	default:
+		ctx.Out.Null()
+	}
+	if !writes {
+		return
+	}
+	if o.keepTTL && found {
+		at = ref.Deadline()
+	}
+	store(ctx, key, ctx.Args[2], at, ctx.OldValueAt(ref))
+	announceSet(ctx, key, o.unit != "")
+}
+
+// store replaces the old value of a key with a string. at is the deadline, or 0.
+func store(ctx *call.Context, key, v []byte, at int64, old call.OldValue) {
+	ctx.DB.PutString(key, v, at)
+	ctx.Touched(key)
+	ctx.Overwritten(key, old)
+}
+
+// announceSet publishes the events of a string that was set, with a deadline or without.
+func announceSet(ctx *call.Context, key []byte, deadline bool) {
+	ctx.Event(call.EventString, "set", key)
+	if deadline {
+		ctx.Event(call.EventGeneric, "expire", key)
+	}
+}
+
+func setnxCommand(ctx *call.Context) {
+	if _, found := ctx.LookupWrite(ctx.Args[1]); found {
+		ctx.Out.Int(0)
+		return
+	}
+	store(ctx, ctx.Args[1], ctx.Args[2], 0, call.OldValue{})
+	announceSet(ctx, ctx.Args[1], false)
+	ctx.Out.Int(1)
+}
+
+func setexCommand(ctx *call.Context)  { setFor(ctx, "EX") }
+func psetexCommand(ctx *call.Context) { setFor(ctx, "PX") }
+
+// setFor executes SETEX and PSETEX.
+func setFor(ctx *call.Context, unit string) {
+	at, ok := parseDeadline(ctx, unit, ctx.Args[2])
+	if !ok {
+		return
+	}
+	touchReplaced(ctx, ctx.Args[1])
+	store(ctx, ctx.Args[1], ctx.Args[3], at, ctx.OldValueOf(ctx.Args[1]))
+	announceSet(ctx, ctx.Args[1], true)
+	ctx.Out.Status("OK")
+}
+
+// touchReplaced counts an access to a key that the command sets without having looked it up. Only LFU needs this. Otherwise the
+// new value has the present time anyway.
+func touchReplaced(ctx *call.Context, key []byte) {
+	if ctx.Access.Time.IsLFU() {
+		ctx.LookupWrite(key)
+	}
+}
+
+// asSet sends the string at the command's key, with its deadline as an absolute time.
+func asSet(ctx *call.Context) {
+	key := ctx.Args[1]
+	if ref, found := ctx.DB.Find(key); found {
+		sendSet(ctx, key, ctx.Text(ref).Bytes(), ref.Deadline())
+	} else {
+		ctx.Send("DEL", key)
+	}
+}
+
+// sendSet sends a string to the replicas. at is its deadline, or 0.
+func sendSet(ctx *call.Context, key, v []byte, at int64) {
+	if at == 0 {
+		ctx.Send("SET", key, v)
+	} else {
+		ctx.Send("SET", key, v, []byte("PXAT"), call.Decimal(at))
+	}
+}
