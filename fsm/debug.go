@@ -69,7 +69,7 @@ func (m *Machine) DebugObject(db int, key []byte, elapsed int64) (text string, f
 			lru = uint64(word & (1<<24 - 1))
 		}
 		text = fmt.Sprintf("Value at:0x%x refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d",
-			ref.Address(), ref.Encoding().Name(m.state.parameters.data.Limits), size, lru, idle/1000)
+			ref.Address(), m.state.parameters.data.EncodingName(in, ref), size, lru, idle/1000)
 	})
 	return text, found
 }

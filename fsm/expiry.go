@@ -23,6 +23,7 @@ func (m *Machine) expire() {
 	for i, db := range m.state.Databases {
 		left -= db.Expire(now, left, func(key []byte) {
 			m.keyChanged(i, key, call.Expired)
+			m.activeExpired.Add(1)
 			m.state.Replication.EndItem()
 		})
 	}

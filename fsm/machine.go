@@ -112,6 +112,7 @@ type Machine struct {
 	loaded        atomic.Uint64 // keys of the snapshot restored last
 	keysSaved     atomic.Int64  // keys of the view in frozen that were written so far
 	payloadChecks atomic.Uint64 // payloads that RESTORE has validated
+	activeExpired atomic.Uint64 // keys that were deleted before a command met them
 	capped        atomic.Uint64 // entries that did not delete everything that had expired
 	expireNanos   atomic.Uint64
 	lazyFreed     uint64 // large values freed after they were deleted
@@ -127,6 +128,7 @@ func New() *Machine {
 	}
 	m := &Machine{table: table, capacity: databaseCapacity, state: newState()}
 	m.writer, m.inner, m.foreign = newContext(m), newContext(m), newContext(m)
+	m.inner.Nested = true
 	m.readers.New = func() any { return newContext(m) }
 	m.engines.New = func() any { return lua.NewEngine() }
 	m.callable = table

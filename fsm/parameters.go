@@ -37,6 +37,7 @@ const (
 	// ParamListPacked is what DEBUG QUICKLIST-PACKED-THRESHOLD sets.
 	ParamListPacked = "quicklist-packed-threshold"
 
+	paramScanExpire  = "lazyexpire-nested-arbitrary-keys"
 	paramSamples     = "maxmemory-samples"
 	paramTenacity    = "maxmemory-eviction-tenacity"
 	paramLFUFactor   = "lfu-log-factor"
@@ -89,6 +90,8 @@ func Parameters() []*parameter.Spec {
 			Help: "how slowly the access counter of a key grows"},
 		{Name: paramLFUDecay, Kind: parameter.Int, Default: "1", Max: most32,
 			Help: "minutes after which the access counter of a key goes down by one; 0 for never"},
+		{Name: paramScanExpire, Kind: parameter.Bool, Default: "yes", Level: call.LevelRedis8,
+			Help: "whether SCAN and RANDOMKEY may delete expired keys in a transaction or a script"},
 		{Name: ParamMinReplicas, Aliases: []string{"min-slaves-to-write"}, Kind: parameter.Int, Default: "0", Max: most32,
 			Help: "followers with data that the leader needs contact with, or it refuses writes; 0 for none. A majority of the voters has every write in any case"},
 		{Name: ParamMaxLag, Aliases: []string{"min-slaves-max-lag"}, Kind: parameter.Int, Default: "10", Max: most32,
@@ -239,6 +242,8 @@ func (p *parameters) derive() {
 			p.autoBalance = p.values[i] == "yes"
 		case paramMoveRate:
 			p.moveRate = n
+		case paramScanExpire:
+			p.data.NestedExpire = p.values[i] == "yes"
 		case ParamActiveExpire:
 			p.data.ActiveExpire = n == 1
 		case ParamRedisVersion:

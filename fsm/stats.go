@@ -7,6 +7,7 @@ type Stats struct {
 	Databases     []DatabaseStats // those that have keys
 	Hits, Misses  uint64          // lookups of reading commands, since the process began
 	Expired       uint64          // keys deleted because they had expired, since the cluster was created
+	ExpiredActive uint64          // expired keys that were deleted before a command met them, since the process began
 	Evicted       uint64          // keys evicted, since the cluster was created
 	LazyFreed     uint64          // deleted large values, and keys of flushed databases, whose memory was freed after the deletion
 	LazyPending   uint64          // deleted large values whose memory is not free yet
@@ -43,7 +44,7 @@ func (m *Machine) Stats() Stats {
 	st := m.state
 	loadedScripts, evaluatedScripts := st.scripts.Counts()
 	s := Stats{Hits: m.hits.Load(), Misses: m.misses.Load(), Expired: st.expired, Evicted: st.evicted,
-		LazyFreed: m.lazyFreed, Changes: m.changes.Load(), Memory: st.memory(),
+		LazyFreed: m.lazyFreed, Changes: m.changes.Load(), ExpiredActive: m.activeExpired.Load(), Memory: st.memory(),
 		Scripts: loadedScripts + evaluatedScripts, ScriptBytes: st.scripts.Bytes(), EvictedScripts: m.evictedScripts,
 		Loaded: m.loaded.Load(), ExpireCapped: m.capped.Load(), ExpireNanos: m.expireNanos.Load(), PayloadChecks: m.payloadChecks.Load()}
 	if v := m.frozen; v != nil {

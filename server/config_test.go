@@ -49,7 +49,7 @@ func TestConfigCommands(t *testing.T) {
 			{"config set maxmemory 100mb", "+OK"},
 			{"config get maxmemory", "[maxmemory 104857600]"},
 			{"config set maxmemory abc", failed("maxmemory", "argument must be a memory value")},
-			{"config set maxmemory-policy foo", failed("maxmemory-policy", "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction")},
+			{"config set maxmemory-policy foo", failed("maxmemory-policy", "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, volatile-lrm, allkeys-lrm")},
 			{"config set maxmemory 0 maxmemory 1", failed("maxmemory", "duplicate parameter")},
 			{"config set hash-max-listpack-entries 1 hash-max-ziplist-entries 2", "+OK"},
 			{"config get hash-max-listpack-entries", "[hash-max-listpack-entries 2]"},

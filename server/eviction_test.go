@@ -25,7 +25,8 @@ import (
 // must have the same keys.
 func TestEvictionBoundsMemory(t *testing.T) {
 	t.Parallel()
-	for _, policy := range []string{"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random"} {
+	for _, policy := range []string{"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random",
+		"volatile-lrm", "allkeys-lrm"} {
 		t.Run(policy, func(t *testing.T) {
 			const slack = (256 + 100) << 10
 			n := start(t)

@@ -31,8 +31,13 @@ func PayloadVersion(b []byte) int {
 // OpenPayload opens a payload of DUMP, from this server or from another. It returns the type of the value and a
 // Reader that is positioned at its parts. ok is false if the payload has an unknown version or was damaged. It does
 // not check the type and the parts: Reader.CheckType and reading them do.
-func OpenPayload(b []byte) (r *Reader, t Type, ok bool) {
-	if r, ok = openPayload(b); !ok {
+func OpenPayload(b []byte) (r *Reader, t Type, ok bool) { return openValue(b, false) }
+
+// OpenPayloadOptionalSum is OpenPayload, but takes a checksum of 0 to mean that there is none, as Redis 8.6 does.
+func OpenPayloadOptionalSum(b []byte) (r *Reader, t Type, ok bool) { return openValue(b, true) }
+
+func openValue(b []byte, optionalSum bool) (r *Reader, t Type, ok bool) {
+	if r, ok = openPayload(b, optionalSum); !ok {
 		return nil, 0, false
 	}
 	first, err := r.byte()
@@ -49,14 +54,14 @@ func OpenPayload(b []byte) (r *Reader, t Type, ok bool) {
 }
 
 // openPayload checks the end of a payload, and returns a Reader of what is before it.
-func openPayload(b []byte) (r *Reader, ok bool) {
+func openPayload(b []byte, optionalSum bool) (r *Reader, ok bool) {
 	version := PayloadVersion(b)
 	if len(b) < payloadTail || version != 0 && !readable(version) {
 		return nil, false
 	}
 	// Since it has templates, Redis sends payloads without a checksum to its replicas.
 	sum := binary.LittleEndian.Uint64(b[len(b)-8:])
-	omitted := sum == 0 && version >= versionTemplates && version < VersionValkey
+	omitted := sum == 0 && (optionalSum || version >= versionTemplates && version < VersionValkey)
 	if !omitted && sum != Checksum(0, b[:len(b)-8]) {
 		return nil, false
 	}
@@ -90,7 +95,7 @@ var (
 // is valid during the call. An error of use ends EachFunction and is returned. Other errors are ErrPayload, ErrNoFunction and
 // those of a Reader.
 func EachFunction(b []byte, use func(source []byte) error) error {
-	r, ok := openPayload(b)
+	r, ok := openPayload(b, false)
 	if !ok {
 		return ErrPayload
 	}

@@ -152,7 +152,14 @@ func (s *Spec) At(level uint64) *Spec {
 }
 
 // LevelOf returns the feature level from which the parameter can be set to a canonical value.
-func (s *Spec) LevelOf(value string) uint64 { return max(s.Level, s.ValueLevels[value]) }
+func (s *Spec) LevelOf(value string) uint64 {
+	if s.EarlierCheck != nil {
+		if _, err := s.EarlierCheck(value); err != nil {
+			return s.CheckLevel
+		}
+	}
+	return max(s.Level, s.ValueLevels[value])
+}
 
 // Normalize returns the canonical form of a value, or an error in the words of CONFIG SET.
 func (s *Spec) Normalize(value string) (string, error) { return s.Update(s.Default, value) }

@@ -93,7 +93,6 @@ func laterHiddenConstants() []*parameter.Spec {
 	const copies = "the node decides when it copies a reply"
 	return []*parameter.Spec{
 		constant("repl-rdb-channel", parameter.Bool, "no", oneChannel),
-		constant("lazyexpire-nested-arbitrary-keys", parameter.Bool, "yes", "keys expire in transactions and scripts as they do elsewhere"),
 		constant("lua-enable-deprecated-api", parameter.Bool, "no", "scripts have the same functions on all nodes", "lua-enable-insecure-api"),
 		constant("vset-force-single-threaded-execution", parameter.Bool, "no", "there are no vector sets"),
 		constant("cluster-slot-migration-max-archived-tasks", parameter.Int, "32", ownMoves),

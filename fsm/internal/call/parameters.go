@@ -16,6 +16,7 @@ type Parameters struct {
 	HLLSparse      int             // bytes up to which a HyperLogLog is sparse
 	ProtoMaxBulk   int64           // bytes of the longest string
 	ActiveExpire   bool            // entries delete the keys that have expired
+	NestedExpire   bool            // SCAN and RANDOMKEY may delete expired keys in transactions and scripts, too
 	Eviction       eviction.Config
 	RDBVersion     int
 	RDBVersionSet  bool // see DumpVersion
@@ -30,6 +31,15 @@ func (p *Parameters) SetVersion(v dialect.Version) {
 
 // Dialect returns the replies that depend on redis-version.
 func (ctx *Context) Dialect() *dialect.Dialect { return ctx.Parameters.Version.Dialect() }
+
+// EncodingName returns what OBJECT ENCODING answers for the value at ref.
+func (p *Parameters) EncodingName(db *keyspace.Database, ref keyspace.Ref) string {
+	isText := ref.Type() == keyspace.TypeString && !ref.IsInt()
+	if isText && len(db.Key(ref))+db.TextAt(ref, nil).Len() > p.Version.Dialect().Keys.EmbstrWithKey {
+		return "raw"
+	}
+	return ref.Encoding().Name(p.Limits)
+}
 
 // AccessedAt returns the access word of a key that is used at a time, in ms since the epoch. An access word contains the access
 // time or, with an LFU policy, the access counter.

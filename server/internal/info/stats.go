@@ -89,6 +89,7 @@ func statsFields() []field {
 		{"sync_partial_err", func(v *view) string { return decimalOf(v.replication.feed.PartialRefused) }},
 		{"sync_snapshots", func(v *view) string { return decimalOf(v.replication.feed.Exports) }},
 		{"expired_keys", func(v *view) string { return decimalOf(v.since.Expired) }},
+		{"expired_keys_active", func(v *view) string { return decimalOf(v.since.ExpiredActive) }},
 		{"expired_stale_perc", expiredStalePercent},
 		{"expired_time_cap_reached_count", func(v *view) string { return decimalOf(v.since.ExpireCapped) }},
 		{"expire_cycle_cpu_milliseconds", func(v *view) string { return decimalOf(v.since.ExpireNanos / 1e6) }},

@@ -147,6 +147,9 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 		call.takeTimes(output.Durations(nil).AppendReads(reads, time.Since(started)), true)
 		for i := range reads {
 			scriptCache{c, g}.replicate(&reads[i])
+			if read := &reads[i]; read.Unfinished && read.Spec.Script == 0 {
+				c.proposeUnfinished(g, logitem.Header{DB: read.DB, Author: c.Author(false)}.Append(nil, read.Args))
+			}
 		}
 	}
 }

@@ -201,7 +201,7 @@ const maxScratchDB = 1 << 20
 func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.Database, ref keyspace.Ref)) (problem string) {
 	const bytesSummed = 16 // bytes of the checksum in a unit of work
 	ctx.Spend(int64(len(payload) / bytesSummed))
-	in, t, ok := snapshot.OpenPayload(payload)
+	in, t, ok := openPayload(ctx, payload)
 	if !ok || !ctx.AcceptsVersion(payload) {
 		return errPayload
 	}
@@ -232,6 +232,14 @@ func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.D
 		ctx.ScratchDB = scratch
 	}
 	return ""
+}
+
+// openPayload checks the version and the checksum of a payload. A payload that another server has accepted needs no checksum.
+func openPayload(ctx *call.Context, payload []byte) (*snapshot.Reader, snapshot.Type, bool) {
+	if ctx.Dialect().Keys.OptionalChecksum || ctx.State.Foreign && ctx.HasRedis8() {
+		return snapshot.OpenPayloadOptionalSum(payload)
+	}
+	return snapshot.OpenPayload(payload)
 }
 
 // payloadProblem returns the error to answer with for a payload whose value cannot be read. For a damaged one it is Redis' text.

@@ -271,7 +271,7 @@ func moveCommand(ctx *call.Context) {
 
 func objectEncodingCommand(ctx *call.Context) {
 	if ref, found := ctx.Peek(ctx.DB, ctx.Args[2]); found {
-		ctx.Out.Text(ref.Encoding().Name(ctx.Parameters.Limits))
+		ctx.Out.Text(ctx.Parameters.EncodingName(ctx.DB, ref))
 	} else {
 		ctx.Out.Null()
 	}

@@ -75,8 +75,20 @@ func scanCommand(ctx *call.Context) {
 	bulks(ctx, keys)
 	for _, key := range due {
 		if ref, found := ctx.DB.Find(key); found {
-			ctx.DeleteExpired(ref)
+			expireUnnamed(ctx, ref)
 		}
+	}
+}
+
+// expireUnnamed deletes an expired key that the command has met but does not name, unless lazyexpire-nested-arbitrary-keys forbids that.
+func expireUnnamed(ctx *call.Context, ref keyspace.Ref) {
+	nested := ctx.Nested || ctx.Scripted
+	if nested && !ctx.Parameters.NestedExpire {
+		return
+	}
+	ctx.DeleteExpired(ref)
+	if ctx.Writing && !nested && ctx.Dialect().Keys.ExpiresUnnamedSingly {
+		ctx.State.Replication.EndItem()
 	}
 }
 
@@ -135,11 +147,16 @@ func randomkeyCommand(ctx *call.Context) {
 		if ctx.DB.Len() == 0 {
 			break
 		}
-		if ref := ctx.DB.Nth(ctx.Random.IntN(ctx.DB.Len())); !ctx.HasExpired(ref) {
+		ref := ctx.DB.Nth(ctx.Random.IntN(ctx.DB.Len()))
+		if !ctx.HasExpired(ref) {
 			key := ctx.DB.Key(ref)
 			spendKeys(ctx, key)
 			ctx.Out.Bulk(key)
 			return
+		}
+		if ctx.Dialect().Keys.RandomKeyExpires {
+			ctx.Spend(call.WorkKey)
+			expireUnnamed(ctx, ref)
 		}
 	}
 	ctx.Out.Null()

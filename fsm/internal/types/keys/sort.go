@@ -9,7 +9,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
-	"github.com/redraftdb/redraft/fsm/value/number"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
@@ -184,7 +183,7 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 			ctx.Spend(int64(len(text) / call.DigitsPerUnit)) // BY may lead from many elements to the same long text
 		}
 		var ok bool
-		it.score, ok = sortScore(text)
+		it.score, ok = sortScore(ctx, text)
 		numbers = numbers && ok
 	}
 	if !numbers {
@@ -391,38 +390,4 @@ func (o *sortOptions) textAt(ctx *call.Context, ref keyspace.Ref) []byte {
 		o.joined[ref.Address()] = s.Bytes()
 	}
 	return o.joined[ref.Address()]
-}
-
-// sortItem is an element with the value by which it is sorted.
-type sortItem struct {
-	element []byte
-	score   float64 // for a numeric sort; 0 if BY leads to no key
-	by      []byte  // for an alphabetic sort with BY
-	found   bool    // whether BY leads to a key
-}
-
-// sortScore parses a number like C's strtod. Nothing may follow the number. An empty string is 0.
-func sortScore(text []byte) (score float64, ok bool) {
-	if text, _, _ = bytes.Cut(text, []byte{0}); len(text) == 0 {
-		return 0, true
-	}
-	return number.ParseFloat(bytes.TrimLeft(text, " \t\n\v\f\r"))
-}
-
-// compareBy is the order of an alphabetic sort with BY. Elements for which BY leads to no key come first.
-func compareBy(a, b *sortItem) int {
-	if a.found && b.found {
-		return bytes.Compare(a.by, b.by)
-	}
-	return cmp.Compare(boolInt(a.found), boolInt(b.found))
-}
-
-// compareElements is the order of an alphabetic sort without BY, and of equal scores.
-func compareElements(a, b *sortItem) int { return bytes.Compare(a.element, b.element) }
-
-func boolInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }

@@ -68,9 +68,11 @@ func storeResult(ctx *call.Context, build builder, event string) {
 	build(ctx, sets, &result)
 	key := ctx.Args[1]
 	_, found := ctx.LookupWrite(key)
+	old := ctx.OldValueOf(key)
 	ctx.DB.PutSet(key, result, 0)
 	if n := result.Len(); n > 0 {
 		ctx.Touched(key)
+		ctx.Overwritten(key, old)
 		ctx.Event(call.EventSet, event, key)
 	} else if found {
 		ctx.Touched(key)
