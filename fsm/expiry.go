@@ -33,10 +33,14 @@ func (m *Machine) expire() {
 	m.expireFields(left)
 }
 
+// fieldCounts counts the expired fields of hashes by what has deleted them.
+type fieldCounts struct{ active, byCommands uint64 }
+
 // expireFields deletes fields of hashes that have expired, at most limit of them. The next entry continues.
 func (m *Machine) expireFields(limit int) {
 	for i, db := range m.state.Databases {
 		limit -= db.ExpireFields(m.state.Clock, limit, func(key []byte, fields [][]byte, deleted bool) {
+			m.expiredFields.active += uint64(len(fields))
 			m.fieldsExpired(i, key, fields)
 			m.event(EventHash, "hexpired", i, key)
 			if deleted {

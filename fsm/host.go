@@ -11,6 +11,19 @@ type host struct{ ctx *commandContext }
 // KeyChanged implements call.Host.
 func (h host) KeyChanged(db int, key []byte, how call.Change) { h.ctx.machine.keyChanged(db, key, how) }
 
+// FieldsExpired implements call.Host.
+func (h host) FieldsExpired(db int, key []byte, fields [][]byte) {
+	m := h.ctx.machine
+	m.expiredFields.byCommands += uint64(len(fields))
+	if m.keyChanged(db, key, call.Written); m.state.Replicating() {
+		m.state.Replication.Command(db, "HDEL", append([][]byte{key}, fields...)...)
+		m.unsent.clear()
+	}
+}
+
+// CountExpiredField implements call.Host.
+func (h host) CountExpiredField() { h.ctx.machine.expiredFields.byCommands++ }
+
 // RepeatChange implements call.Host.
 func (h host) RepeatChange(n int) { h.ctx.state.recent.Repeat(n) }
 

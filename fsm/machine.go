@@ -113,6 +113,7 @@ type Machine struct {
 	keysSaved     atomic.Int64  // keys of the view in frozen that were written so far
 	payloadChecks atomic.Uint64 // payloads that RESTORE has validated
 	activeExpired atomic.Uint64 // keys that were deleted before a command met them
+	expiredFields fieldCounts   // guarded by mu
 	capped        atomic.Uint64 // entries that did not delete everything that had expired
 	expireNanos   atomic.Uint64
 	lazyFreed     uint64 // large values freed after they were deleted

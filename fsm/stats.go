@@ -25,7 +25,9 @@ type Stats struct {
 	Scripts       int // in the script cache
 	ScriptBytes   int // of their sources
 
-	EvictedScripts uint64 // scripts of EVAL that have made room for others, since the process began
+	EvictedScripts      uint64 // scripts of EVAL that have made room for others, since the process began
+	ExpiredFields       uint64 // fields of hashes deleted because they had expired, since the process began
+	ExpiredFieldsActive uint64 // those of them that no command has deleted
 }
 
 // DatabaseStats are the figures of one database.
@@ -35,6 +37,8 @@ type DatabaseStats struct {
 	Expires    int   // keys with a deadline
 	AverageTTL int64 // ms, an estimate
 	Memory     MemoryUse
+
+	ExpiringHashes int // hashes in which a field has a deadline
 }
 
 // Stats returns the figures as they are now.
@@ -47,6 +51,7 @@ func (m *Machine) Stats() Stats {
 		LazyFreed: m.lazyFreed, Changes: m.changes.Load(), ExpiredActive: m.activeExpired.Load(), Memory: st.memory(),
 		Scripts: loadedScripts + evaluatedScripts, ScriptBytes: st.scripts.Bytes(), EvictedScripts: m.evictedScripts,
 		Loaded: m.loaded.Load(), ExpireCapped: m.capped.Load(), ExpireNanos: m.expireNanos.Load(), PayloadChecks: m.payloadChecks.Load()}
+	s.ExpiredFields, s.ExpiredFieldsActive = m.expiredFields.active+m.expiredFields.byCommands, m.expiredFields.active
 	if v := m.frozen; v != nil {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}
@@ -69,7 +74,7 @@ func (st *state) databaseStats() (list []DatabaseStats) {
 	}
 	for i, db := range st.Databases {
 		if db.Len() > 0 {
-			list = append(list, DatabaseStats{i, db.Len(), db.Expires(), db.AverageTTL(st.Clock), db.MemoryUse()})
+			list = append(list, DatabaseStats{i, db.Len(), db.Expires(), db.AverageTTL(st.Clock), db.MemoryUse(), db.ExpiringHashes()})
 		}
 	}
 	return list

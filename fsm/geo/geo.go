@@ -1,5 +1,5 @@
 // Package geo implements the geographic functions of Redis: points as numbers of 52 bits, the ranges of such numbers that
-// cover a circle or a box, and distances.
+// cover a circle, a box or a polygon, and distances.
 //
 //	bits := geo.Encode(geo.Point{Longitude: 13.361389, Latitude: 38.115556}) // the score in the sorted set
 //	ranges := shape.Ranges()                                                 // scores to search

@@ -109,8 +109,13 @@ func (s *Shape) Ranges() []Range {
 			center = cellAt(s.Center, MaxLatitude, center.step-1)
 		}
 	}
-	a := center.area()
-	all := center.step == 1 // of only four cells all are searched
+	return center.rangesAround(within)
+}
+
+// rangesAround returns the scores of the cell, and of those of its neighbours into which an area reaches.
+func (c cell) rangesAround(within area) []Range {
+	a := c.area()
+	all := c.step == 1 // of only four cells all are searched
 	reached := func(east, north int) bool {
 		return all || !(north < 0 && a.south < within.south || north > 0 && a.north > within.north ||
 			east < 0 && a.west < within.west || east > 0 && a.east > within.east)
@@ -119,7 +124,7 @@ func (s *Shape) Ranges() []Range {
 	last := 0 // index of the last neighbour; an equal one is omitted
 	var cells [9]cell
 	for i, side := range [9][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}} {
-		cells[i] = center.neighbour(side[0], side[1])
+		cells[i] = c.neighbour(side[0], side[1])
 		if !reached(side[0], side[1]) || last > 0 && cells[i] == cells[last] {
 			continue
 		}

@@ -19,6 +19,7 @@ type fieldIndex struct {
 	order  *btree.BTreeG[deadline]
 	at     map[arena.Ref]int64     // the time in order, by record; never iterated
 	parked *btree.BTreeG[deadline] // see partition; nil without one
+	bySlot *[slotCount]int32       // the number of hashes; nil without a partition
 }
 
 func newFieldIndex(db *Database) fieldIndex {
@@ -31,6 +32,7 @@ func (x *fieldIndex) set(p position, cell arena.Ref, at int64) {
 	if at != 0 {
 		x.order.Set(deadline{at, p, cell})
 		x.at[cell] = at
+		x.count(p.slot, 1)
 	}
 }
 
@@ -41,7 +43,26 @@ func (x *fieldIndex) drop(p position, cell arena.Ref) {
 			x.parked.Delete(deadline{at, p, cell})
 		}
 		delete(x.at, cell)
+		x.count(p.slot, -1)
 	}
+}
+
+// count counts a hash that is added, if n is 1, or removed, if n is -1.
+func (x *fieldIndex) count(slot uint16, n int32) {
+	if x.bySlot != nil {
+		x.bySlot[slot] += n
+	}
+}
+
+// ExpiringHashes returns the number of hashes in which a field has a deadline, without those of hidden slots.
+func (db *Database) ExpiringHashes() int {
+	n := len(db.fields.at)
+	if n > 0 && db.part != nil && db.part.hiddenKeys > 0 {
+		for slot := range db.part.hidden.Slots() {
+			n -= int(db.fields.bySlot[slot])
+		}
+	}
+	return n
 }
 
 // of returns the time of the record in cell, 0 if it has none.

@@ -57,7 +57,11 @@ func (db *Database) Partition() {
 		return
 	}
 	db.part = &partition{parked: db.newIndex()}
-	db.fields.parked = db.newIndex()
+	db.fields.parked, db.fields.bySlot = db.newIndex(), new([slotCount]int32)
+	db.fields.order.Scan(func(d deadline) bool {
+		db.fields.count(d.slot, 1)
+		return true
+	})
 	db.deadlines.Scan(func(d deadline) bool {
 		db.part.expires[d.slot]++
 		return true

@@ -36,6 +36,7 @@ type Hash struct {
 
 	expiring     *ExpiringDict // the large form with deadlines, of which dict is a part; or nil
 	expiringPack bool          // pack has a deadline after each value
+	sorts        bool          // see SortByDeadline
 	now          int64         // set by HideExpired if a field has expired; else 0
 }
 
@@ -101,7 +102,7 @@ func (h *Hash) Len() int {
 
 // Get returns the value of a field.
 func (h *Hash) Get(field []byte) (v Value, ok bool) {
-	if h.now != 0 && h.isExpired(h.deadlineOf(field)) {
+	if h.Hidden(field) {
 		return Value{}, false
 	}
 	if h.dict != nil {
@@ -122,11 +123,11 @@ func (h *Hash) Exists(field []byte) bool {
 }
 
 // Each calls visit for the fields until it returns false. Fields of a small hash come in the order in which they
-// were added, those of a large one in the order of the Dict.
+// were added (but see SortByDeadline), those of a large one in the order of the Dict.
 func (h *Hash) Each(visit func(field, v Value) bool) {
 	if h.dict != nil {
 		h.dict.Each(h.m.Arena, func(field, v []byte) bool {
-			return h.now != 0 && h.isExpired(h.deadlineOf(field)) || visit(Text(field), Text(v))
+			return h.Hidden(field) || visit(Text(field), Text(v))
 		})
 		return
 	}
@@ -164,7 +165,7 @@ func (h *Hash) Nth(n int) (field, v Value) {
 func (h *Hash) Scan(cursor uint32, count int, visit func(field, v Value)) (next uint32) {
 	if h.dict != nil {
 		return h.dict.Scan(h.m, cursor, count, func(field, v []byte) {
-			if h.now == 0 || !h.isExpired(h.deadlineOf(field)) {
+			if !h.Hidden(field) {
 				visit(Text(field), Text(v))
 			}
 		})
@@ -192,7 +193,7 @@ func (h *Hash) Set(field, v []byte, limits HashLimits) (added bool) {
 
 // Update does what Set does, but the field keeps its deadline unless it has expired.
 func (h *Hash) Update(field, v []byte, limits HashLimits) (added bool) {
-	if h.now != 0 && h.isExpired(h.deadlineOf(field)) {
+	if h.Hidden(field) {
 		return h.Set(field, v, limits)
 	}
 	return h.setKeepingDeadline(field, v, limits)
@@ -238,7 +239,7 @@ func (h *Hash) setKeepingDeadline(field, v []byte, limits HashLimits) (added boo
 
 // Delete removes a field and reports whether it existed. The caller deletes the key when no field is left.
 func (h *Hash) Delete(field []byte) bool {
-	if h.now != 0 && h.isExpired(h.deadlineOf(field)) {
+	if h.Hidden(field) {
 		return false
 	}
 	if h.dict != nil {
@@ -263,6 +264,13 @@ func (h *Hash) Delete(field []byte) bool {
 func (h *Hash) setPack(pack listpack.Listpack) {
 	h.m.setScratch(pack)
 	h.pack = pack
+}
+
+// MakeLarge converts a small hash to the large form. A large one stays as it is.
+func (h *Hash) MakeLarge() {
+	if h.dict == nil {
+		h.convertToLarge()
+	}
 }
 
 // convertToLarge converts a small hash to the large form.

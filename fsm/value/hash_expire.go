@@ -51,6 +51,19 @@ func (h *Hash) HideExpired(now int64) {
 	}
 }
 
+// ShowExpired undoes HideExpired.
+func (h *Hash) ShowExpired() { h.now = 0 }
+
+// Hides reports whether HideExpired has found a field to hide. It is false for the zero Hash.
+func (h *Hash) Hides() bool { return h.now != 0 }
+
+// Hidden reports whether the hash has a field that HideExpired hides.
+func (h *Hash) Hidden(field []byte) bool { return h.now != 0 && h.isExpired(h.deadlineOf(field)) }
+
+// SortByDeadline says whether a field of a small hash moves when its deadline changes: before the first one that does not expire earlier,
+// or without a deadline to the end. The choice is not stored with the value, so no method relies on the order.
+func (h *Hash) SortByDeadline(sorts bool) { h.sorts = sorts }
+
 // isExpired reports whether HideExpired hides a field with a deadline.
 func (h *Hash) isExpired(at int64) bool { return at != 0 && at <= h.now }
 
@@ -134,8 +147,31 @@ func (h *Hash) SetDeadline(field []byte, at int64) {
 	e, _ := h.pack.Find(field, tripleElements-1)
 	var digits [20]byte
 	text := strconv.AppendInt(digits[:0], at, 10)
+	if h.sorts {
+		var room [64]byte
+		v := h.pack.At(e.End).AppendValue(room[:0]) // the second change may overwrite the listpack
+		h.setPack(h.pack.Delete(h.m.nextScratch(h.pack, len(h.pack)), e.Offset, tripleElements))
+		h.setPack(h.pack.Insert(h.m.nextScratch(h.pack, len(h.pack)+len(field)+len(v)), h.offsetFor(at), field, v, text))
+		return
+	}
 	h.setPack(h.pack.Replace(h.m.nextScratch(h.pack, len(h.pack)+len(text)), h.deadlineElement(e).Offset, text))
 }
+
+// offsetFor returns the offset at which SortByDeadline inserts a field with a deadline.
+func (h *Hash) offsetFor(at int64) int {
+	offset := len(h.pack) - 1 // of the end mark
+	eachTriple(h.pack, func(field, _, d listpack.Element) bool {
+		if other := deadlineIn(d); at != 0 && (other == 0 || other >= at) {
+			offset = field.Offset
+			return false
+		}
+		return at != 0
+	})
+	return offset
+}
+
+// MakeExpiring converts the hash to the form with room for deadlines. The caller stores it afterwards.
+func (h *Hash) MakeExpiring() { h.makeExpiring(nil) }
 
 // makeExpiring converts the hash to the form with room for deadlines. A small hash gets those in all, which are in
 // the order of its fields.

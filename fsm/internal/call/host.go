@@ -9,6 +9,10 @@ import (
 type Host interface {
 	// KeyChanged informs everything that depends on a key. Handlers usually call it through Context.Touched.
 	KeyChanged(db int, key []byte, how Change)
+	// FieldsExpired announces and counts expired fields that the command has deleted before any change of its own. Replicas get HDEL.
+	FieldsExpired(db int, key []byte, fields [][]byte)
+	// CountExpiredField counts a field that is deleted because its new deadline has passed, for INFO.
+	CountExpiredField()
 	// RepeatChange remembers the last change n more times; see Context.TouchedNCompat.
 	RepeatChange(n int)
 	// Event publishes a keyspace event.

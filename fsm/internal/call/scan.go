@@ -15,13 +15,32 @@ type ScanOptions struct {
 	Count   int
 	Pattern []byte // nil for all
 	Type    []byte // nil for all; an option of SCAN only
+
+	namesOnly bool // NoValues or NoScores was given
 }
+
+// The options with which HSCAN and ZSCAN return only names.
+const (
+	NoValues = "NOVALUES"
+	NoScores = "NOSCORES"
+)
 
 // ParseScan parses the options, or answers with an error.
 func ParseScan(ctx *Context, args [][]byte, withType bool) (o ScanOptions, ok bool) {
+	return parseScan(ctx, args, withType, "")
+}
+
+// parseScan is ParseScan for a command that also has the option namesOnly, unless that is empty.
+func parseScan(ctx *Context, args [][]byte, withType bool, namesOnly string) (o ScanOptions, ok bool) {
 	o.Count = 10
 	for i := 0; i < len(args); i += 2 {
 		switch {
+		case namesOnly != "" && ctx.HasRedis8() && command.IsWord(args[i], namesOnly):
+			o.namesOnly = true
+			i-- // it has no argument
+		case command.IsWord(args[i], NoValues):
+			ctx.Out.Error(ctx.Dialect().Hashes.ErrNoValues)
+			return o, false
 		case i+1 == len(args):
 			ctx.Out.Error(ErrSyntax)
 			return o, false
@@ -80,6 +99,11 @@ type Scanner func(cursor uint32, count int, show func(name value.Value, rest ...
 
 // ScanValue executes a scan of a value's elements. open looks up the value; its results are like those of Context.LookupTyped.
 func ScanValue(ctx *Context, open func(key []byte) (scan Scanner, found, ok bool)) {
+	ScanPairs(ctx, "", open)
+}
+
+// ScanPairs is ScanValue for a command with the option namesOnly, which is NoValues or NoScores.
+func ScanPairs(ctx *Context, namesOnly string, open func(key []byte) (scan Scanner, found, ok bool)) {
 	cursor, ok := ParseCursor(ctx, ctx.Args[2])
 	if !ok {
 		return
@@ -90,7 +114,7 @@ func ScanValue(ctx *Context, open func(key []byte) (scan Scanner, found, ok bool
 	}
 	var o ScanOptions
 	if there { // as in Redis, options are not checked for a key that does not exist
-		if o, ok = ParseScan(ctx, ctx.Args[3:], false); !ok {
+		if o, ok = parseScan(ctx, ctx.Args[3:], false, namesOnly); !ok {
 			return
 		}
 	}
@@ -98,7 +122,9 @@ func ScanValue(ctx *Context, open func(key []byte) (scan Scanner, found, ok bool
 	next := uint32(0)
 	if there && cursor <= math.MaxUint32 {
 		next = scan(uint32(cursor), o.Count, func(name value.Value, rest ...value.Value) {
-			ctx.Visit(name)
+			if ctx.Visit(name); o.namesOnly {
+				rest = nil
+			}
 			if o.Pattern == nil || Matches(ctx, o.Pattern, name.Bytes(ctx.Digits[:])) {
 				found = append(append(found, name), rest...)
 			}

@@ -1,8 +1,25 @@
 package dialect
 
-// Hashes has the differences in the commands on hashes.
-type Hashes struct{}
+// Hashes has the differences in the commands on hashes. Redis 7.0 has no deadlines of fields; its dialect has those of Redis 7.4 and 8.0.
+type Hashes struct {
+	// AnyOrderErrors gives HEXPIRE, HGETEX and HSETEX the errors of a server that takes their options in any order.
+	AnyOrderErrors bool
+	// ConvertsAhead changes the encoding by what a command asks for, whatever it then changes: to a hashtable for more fields than
+	// a listpack may have, and to listpackex for any deadline.
+	ConvertsAhead bool
+	// SortsByDeadline moves a field of a listpack when its deadline changes: the earliest come first, and those without one last.
+	SortsByDeadline bool
+	// LazyExpiry lets a command delete the expired fields whose values it asks for. HDEL deletes and counts expired fields, too.
+	LazyExpiry bool
+	// CountsInKeyspace adds the number of hashes with deadlines of fields to each line of INFO keyspace.
+	CountsInKeyspace bool
+	// ErrNoValues is the error for NOVALUES in another scan than HSCAN.
+	ErrNoValues string
+}
 
-var hashes70 = Hashes{}
+var hashes70 = Hashes{ErrNoValues: "ERR syntax error"}
 
-var hashes86 = Hashes{}
+var hashes86 = Hashes{
+	AnyOrderErrors: true, ConvertsAhead: true, SortsByDeadline: true, LazyExpiry: true, CountsInKeyspace: true,
+	ErrNoValues: "ERR NOVALUES option can only be used in HSCAN",
+}

@@ -44,6 +44,12 @@ type silentHost struct{}
 // KeyChanged implements call.Host.
 func (silentHost) KeyChanged(int, []byte, call.Change) {}
 
+// FieldsExpired implements call.Host.
+func (silentHost) FieldsExpired(int, []byte, [][]byte) {}
+
+// CountExpiredField implements call.Host.
+func (silentHost) CountExpiredField() {}
+
 // RepeatChange implements call.Host.
 func (silentHost) RepeatChange(int) {}
 

@@ -86,13 +86,13 @@ func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
 }
 
 // MachineCounters has the values of CountersOf.
-type MachineCounters [10]uint64
+type MachineCounters [12]uint64
 
 // CountersOf returns the fields of s that only grow.
 func CountersOf(s *fsm.Stats) [len(MachineCounters{})]*uint64 {
 	return [...]*uint64{&s.Hits, &s.Misses, &s.Expired, &s.ExpiredActive,
 		&s.ExpireCapped, &s.ExpireNanos, &s.PayloadChecks, &s.Evicted, &s.LazyFreed,
-		&s.EvictedScripts}
+		&s.EvictedScripts, &s.ExpiredFields, &s.ExpiredFieldsActive}
 }
 
 // Fraction returns a / b, or 0 if b is 0.

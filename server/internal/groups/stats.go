@@ -107,6 +107,7 @@ func AddDatabase(list []fsm.DatabaseStats, part fsm.DatabaseStats) []fsm.Databas
 	db := &list[0]
 	db.Keys += part.Keys
 	db.Expires += part.Expires
+	db.ExpiringHashes += part.ExpiringHashes
 	db.AverageTTL += int64(float64(part.AverageTTL-db.AverageTTL) * core.Fraction(int64(part.Expires), int64(db.Expires)))
 	db.Memory.Add(part.Memory)
 	return list

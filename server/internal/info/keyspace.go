@@ -22,9 +22,17 @@ import (
 
 func keyspaceLines(v *view, line func(name, value string)) {
 	for _, db := range v.keyspace {
-		if db.Keys > 0 {
-			line(fmt.Sprintf("db%d", db.Number), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", db.Keys, db.Expires, db.AverageTTL))
+		if db.Keys == 0 {
+			continue
 		}
+		text := fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", db.Keys, db.Expires, db.AverageTTL)
+		if v.reporter.Node.Machine.Dialect().Hashes.CountsInKeyspace {
+			text += fmt.Sprintf(",subexpiry=%d", db.ExpiringHashes)
+			if db.ExpiringHashes > 0 { // Valkey's name; not always, because some versions of redis_exporter ignore a line of five parts
+				text += fmt.Sprintf(",keys_with_volatile_items=%d", db.ExpiringHashes)
+			}
+		}
+		line(fmt.Sprintf("db%d", db.Number), text)
 	}
 }
 
@@ -96,7 +104,8 @@ func (rep *Reporter) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
 		var db fsm.DatabaseStats
 		answer, err := rep.Node.Cluster().Ask(ctx, core.RootGroup, g.Status.Leader, strconv.AppendInt([]byte{AskKeys}, int64(g.Number), 10))
 		if err == nil {
-			_, err = fmt.Sscan(string(answer), &db.Keys, &db.Expires, &db.AverageTTL)
+			// Earlier versions send only three numbers.
+			_, err = fmt.Sscan(string(answer)+" 0", &db.Keys, &db.Expires, &db.AverageTTL, &db.ExpiringHashes)
 		}
 		if count.silent.Store(err != nil); err == nil {
 			count.last.Store(&db)
@@ -124,5 +133,5 @@ func (rep *Reporter) AnswerKeys(group string) ([]byte, error) {
 		return nil, groups.ErrNoCopy
 	}
 	db := groups.FirstDatabase(g.Machine.Stats().Databases)
-	return fmt.Append(nil, db.Keys, db.Expires, db.AverageTTL), nil
+	return fmt.Append(nil, db.Keys, db.Expires, db.AverageTTL, db.ExpiringHashes), nil
 }

@@ -88,6 +88,9 @@ func statsFields() []field {
 		{"sync_partial_ok", func(v *view) string { return decimalOf(v.replication.feed.Partial) }},
 		{"sync_partial_err", func(v *view) string { return decimalOf(v.replication.feed.PartialRefused) }},
 		{"sync_snapshots", func(v *view) string { return decimalOf(v.replication.feed.Exports) }},
+		{"expired_subkeys", func(v *view) string { return decimalOf(v.since.ExpiredFields) }},
+		{"expired_subkeys_active", func(v *view) string { return decimalOf(v.since.ExpiredFieldsActive) }},
+		{"expired_fields", func(v *view) string { return decimalOf(v.since.ExpiredFields) }}, // Valkey's name
 		{"expired_keys", func(v *view) string { return decimalOf(v.since.Expired) }},
 		{"expired_keys_active", func(v *view) string { return decimalOf(v.since.ExpiredActive) }},
 		{"expired_stale_perc", expiredStalePercent},

@@ -1,5 +1,11 @@
 package hash
 
+import (
+	"bytes"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
 // Errors of commands on hashes.
 const (
 	errHashInteger = "ERR hash value is not an integer"
@@ -18,3 +24,26 @@ const (
 	errOneCondition    = "ERR Only one of FXX or FNX arguments can be specified"
 	errOneExpiration   = "ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified"
 )
+
+// Errors of commands that take their options in any order.
+const (
+	errOneChange    = "ERR Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified"
+	errConditions   = "ERR Multiple condition flags specified"
+	errNoFields     = "ERR missing FIELDS argument"
+	errFieldsTwice  = "ERR FIELDS keyword specified multiple times"
+	errFieldsShort  = "ERR FIELDS requires at least numfields and one field argument"
+	errTooFewFields = "ERR wrong number of arguments"
+	errNoTime       = "ERR missing expire time"
+	errUnknown      = "ERR unknown argument"
+)
+
+// errUnknownArgument is the error for an argument that is no option.
+func errUnknownArgument(arg []byte) string {
+	return bigcopy.Concat(errUnknown+": ", bigcopy.String(arg))
+}
+
+// errUnknownWord is errUnknownArgument as Redis quotes: up to a zero byte, and without line ends at the end.
+func errUnknownWord(arg []byte) string {
+	arg, _, _ = bytes.Cut(arg, []byte{0})
+	return errUnknownArgument(bytes.TrimRight(arg, "\r\n"))
+}

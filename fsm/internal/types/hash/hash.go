@@ -61,7 +61,7 @@ func hashCommands() []*command.Spec {
 		{Name: "hincrbyfloat", Usage: "key field increment:double", Group: "hash", Since: "2.6.0", Complexity: "O(1)",
 			Summary: "Add to the floating-point number in a field; a missing field counts as 0", Flags: w, Keys: modify,
 			Handler: call.Handler(hincrbyfloatCommand), Replicate: call.Replicator(asField)},
-		{Name: "hscan", Usage: "key cursor [MATCH pattern] [COUNT count]", Group: "hash", Since: "2.8.0",
+		{Name: "hscan", Usage: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]", Group: "hash", Since: "2.8.0",
 			Complexity: "O(1) for a call, O(N) for all N fields", Flags: r, Keys: read, Tips: []string{"nondeterministic_output"},
 			Summary: "Iterate over the fields of a hash",
 			Handler: call.Handler(hscanCommand),
@@ -96,6 +96,7 @@ func setFields(ctx *call.Context) (added int, ok bool) {
 	if !ok {
 		return 0, false
 	}
+	prepareForFields(ctx, &h, len(ctx.Args)/2-1)
 	limits := ctx.Parameters.Limits.Hash
 	for i := 2; i < len(ctx.Args); i += 2 {
 		if h.Set(ctx.Args[i], ctx.Args[i+1], limits) {
@@ -110,7 +111,7 @@ func setFields(ctx *call.Context) (added int, ok bool) {
 
 func hsetnxCommand(ctx *call.Context) {
 	key, field := ctx.Args[1], ctx.Args[2]
-	h, ref, ok := lookupHash(ctx, key)
+	h, ref, ok := lookupValues(ctx, ctx.Args[2:3])
 	switch {
 	case !ok:
 		return
@@ -143,13 +144,13 @@ func valueOrNull(ctx *call.Context, h *value.Hash, ref keyspace.Ref, field []byt
 }
 
 func hgetCommand(ctx *call.Context) {
-	if h, ref, ok := lookupHash(ctx, ctx.Args[1]); ok {
+	if h, ref, ok := lookupValues(ctx, ctx.Args[2:3]); ok {
 		valueOrNull(ctx, &h, ref, ctx.Args[2])
 	}
 }
 
 func hmgetCommand(ctx *call.Context) {
-	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	h, ref, ok := lookupValues(ctx, ctx.Args[2:])
 	if !ok {
 		return
 	}
@@ -211,6 +212,9 @@ func hdelCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
+	if ctx.Dialect().Hashes.LazyExpiry {
+		h.ShowExpired()
+	}
 	n := 0
 	if ref.Found() {
 		for _, field := range ctx.Args[2:] {
@@ -241,7 +245,7 @@ func hlenCommand(ctx *call.Context) {
 
 // lookupField returns the value of a field of the command's hash. If ok is false, it has answered.
 func lookupField(ctx *call.Context) (v value.Value, found, ok bool) {
-	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	h, ref, ok := lookupValues(ctx, ctx.Args[2:3])
 	if ok && ref.Found() {
 		v, found = h.Get(ctx.Args[2])
 	}
@@ -276,7 +280,7 @@ func hincrbyCommand(ctx *call.Context) {
 		return
 	}
 	key, field := ctx.Args[1], ctx.Args[2]
-	h, ref, ok := lookupHash(ctx, key)
+	h, ref, ok := lookupValues(ctx, ctx.Args[2:3])
 	if !ok {
 		return
 	}
@@ -305,7 +309,7 @@ func hincrbyfloatCommand(ctx *call.Context) {
 		ctx.Out.Error(errInfinite)
 		return
 	}
-	h, ref, ok := lookupHash(ctx, key)
+	h, ref, ok := lookupValues(ctx, ctx.Args[2:3])
 	if !ok {
 		return
 	}
@@ -325,27 +329,10 @@ func hincrbyfloatCommand(ctx *call.Context) {
 }
 
 func hscanCommand(ctx *call.Context) {
-	call.ScanValue(ctx, func(key []byte) (call.Scanner, bool, bool) {
+	call.ScanPairs(ctx, call.NoValues, func(key []byte) (call.Scanner, bool, bool) {
 		h, ref, ok := lookupHash(ctx, key)
 		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
 			return h.Scan(cursor, count, func(field, v value.Value) { show(field, v) })
 		}, ref.Found(), ok
 	})
-}
-
-// lookupHash looks up a hash, for reading or writing as the command does. For a key that does not exist it returns a new hash to
-// a command that writes. Fields that have expired are absent. If the key has another type, lookupHash answers with an error
-// and ok is false.
-func lookupHash(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, ok bool) {
-	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeHash)
-	switch {
-	case !ok:
-	case found:
-		h = ctx.DB.HashAt(ref)
-		ctx.SpendLookups(h.Small())
-		h.HideExpired(ctx.FieldExpiryTime())
-	case ctx.Writing:
-		h = value.NewHash(ctx.DB.Memory())
-	}
-	return h, ref, ok
 }

@@ -5,7 +5,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
-	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
 // hexpireCommands returns the commands for the deadlines of fields, which Redis has from 7.4 on.
@@ -63,56 +62,17 @@ const (
 	fieldDeleted = 2 // the time has passed
 )
 
-// fieldList parses the arguments from an index on: FIELDS, a number, and as many fields. If they are invalid, it answers
-// with an error: with wrong if the number is not positive.
-func fieldList(ctx *call.Context, from int, wrong string) (list [][]byte, ok bool) {
-	switch {
-	case !command.IsWord(ctx.Args[from], "FIELDS"):
-		ctx.Out.Error(errFields)
-		return nil, false
-	case from+1 == len(ctx.Args):
-		ctx.Out.Error(call.ErrArity(ctx.Name()))
-		return nil, false
-	}
-	n, ok := number.ParseInt(ctx.Args[from+1])
-	list = ctx.Args[from+2:]
-	switch {
-	case !ok || n < 1:
-		ctx.Out.Error(wrong)
-		return nil, false
-	case n != int64(len(list)):
-		ctx.Out.Error(errNumFieldsMatch)
-		return nil, false
-	}
-	return list, true
-}
-
 // fieldsOf parses the arguments of a command on a hash and named fields of it, and begins an answer of one part for each
 // field. If the arguments are invalid, it answers with an error.
 func fieldsOf(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, list [][]byte, ok bool) {
 	if h, ref, ok = lookupHash(ctx, key); !ok {
 		return h, ref, nil, false
 	}
-	if list, ok = fieldList(ctx, 2, errNumFields); ok {
+	list, problem := fieldList(ctx, ctx.Args[2:], errNumFields)
+	if ok = accepted(ctx, problem); ok {
 		ctx.Out.Array(len(list))
 	}
 	return h, ref, list, ok
-}
-
-// fieldDeadline parses a time in units of unit ms that counts from base, or answers with an error.
-func fieldDeadline(ctx *call.Context, text []byte, unit, base int64) (at int64, ok bool) {
-	n, ok := ctx.Integer(text)
-	switch {
-	case !ok:
-		return 0, false
-	case n < 0:
-		ctx.Out.Error(errFieldTime)
-		return 0, false
-	case n > value.MaxDeadline/unit || n*unit > value.MaxDeadline-base:
-		ctx.Out.Error(call.ErrExpire(ctx.Name()))
-		return 0, false
-	}
-	return n*unit + base, true
 }
 
 func hexpireCommand(ctx *call.Context)    { expireFields(ctx, 1000, ctx.Now) }
@@ -127,23 +87,19 @@ func expireFields(ctx *call.Context, unit, base int64) {
 	if !ok {
 		return
 	}
-	at, ok := fieldDeadline(ctx, ctx.Args[2], unit, base)
+	at, problem := fieldDeadline(ctx, ctx.Args[2], unit, base)
+	if !accepted(ctx, problem) {
+		return
+	}
+	r, ok := parseRequest(ctx, ofHexpire, ctx.Args[3:])
 	if !ok {
 		return
 	}
-	var o call.ExpireOptions
-	from := 3
-	if o.Parse(ctx.Args[from:from+1]) == "" {
-		from++
-	}
-	list, ok := fieldList(ctx, from, errNumFieldsExpire)
-	if !ok {
-		return
-	}
-	ctx.Out.Array(len(list))
+	converted := ref.Found() && prepareForDeadlines(ctx, &h)
+	ctx.Out.Array(len(r.fields))
 	n := 0
-	for _, field := range list {
-		result := expireField(ctx, &h, field, at, o)
+	for _, field := range r.fields {
+		result := expireField(ctx, &h, field, at, r.when)
 		if result > fieldRefused {
 			n++
 		}
@@ -151,6 +107,8 @@ func expireFields(ctx *call.Context, unit, base int64) {
 	}
 	if n > 0 {
 		changedFields(ctx, key, h, ref, n, expireEvent(ctx, at))
+	} else if converted {
+		storeConverted(ctx, h, ref)
 	}
 }
 
@@ -165,6 +123,7 @@ func expireField(ctx *call.Context, h *value.Hash, field []byte, at int64, o cal
 		return fieldRefused
 	case ctx.HasPassed(at):
 		h.Delete(field)
+		ctx.Host.CountExpiredField()
 		return fieldDeleted
 	}
 	h.SetDeadline(field, at)

@@ -11,7 +11,7 @@ func hrandfieldCommand(ctx *call.Context) {
 		randomFields(ctx)
 		return
 	}
-	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	h, ref, ok := lookupAll(ctx)
 	switch {
 	case !ok:
 	case !ref.Found():
@@ -62,7 +62,7 @@ func randomFields(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	h, ref, ok := lookupHash(ctx, ctx.Args[1])
+	h, ref, ok := lookupAll(ctx)
 	if !ok {
 		return
 	}

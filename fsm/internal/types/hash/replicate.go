@@ -4,6 +4,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -22,7 +23,7 @@ func asDeletedFields(ctx *call.Context) {
 
 // asFieldDeadlines sends the deadlines of the fields that the command names after FIELDS, or that the fields were deleted.
 func asFieldDeadlines(ctx *call.Context) {
-	h, fields := storedHash(ctx), afterFieldCount(ctx)
+	h, fields := storedHash(ctx), afterFieldCount(ctx, 1)
 	sendFieldDeadlines(ctx, &h, fields, true)
 	sendMissingFields(ctx, &h, fields)
 }
@@ -30,11 +31,7 @@ func asFieldDeadlines(ctx *call.Context) {
 // asFields sends the fields of HSETEX. It sends HSET before HDEL. Otherwise the hash could become empty on the replica, which would delete
 // the key and lose its deadline.
 func asFields(ctx *call.Context) {
-	h, pairs := storedHash(ctx), afterFieldCount(ctx)
-	fields := make([][]byte, len(pairs)/2)
-	for i := range fields {
-		fields[i] = pairs[2*i]
-	}
+	h, fields := storedHash(ctx), namesOf(afterFieldCount(ctx, 2))
 	sendFieldValues(ctx, &h, fields)
 	sendFieldDeadlines(ctx, &h, fields, false)
 	sendMissingFields(ctx, &h, fields)
@@ -48,13 +45,14 @@ func storedHash(ctx *call.Context) value.Hash {
 	return value.NewHash(ctx.DB.Memory())
 }
 
-// afterFieldCount returns the arguments after FIELDS and its number. The handler has checked that they are there.
-func afterFieldCount(ctx *call.Context) [][]byte {
+// afterFieldCount returns the arguments that the number after FIELDS counts, so many words for each. The handler has checked them.
+func afterFieldCount(ctx *call.Context, words int64) [][]byte {
 	at := 2
 	for !command.IsWord(ctx.Args[at], "FIELDS") {
 		at++
 	}
-	return ctx.Args[at+2:]
+	n, _ := number.ParseInt(ctx.Args[at+1])
+	return ctx.Args[at+2:][:n*words]
 }
 
 // sendFieldValues sends HSET for those of the fields that exist. That removes their deadlines.

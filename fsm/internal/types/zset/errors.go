@@ -24,6 +24,9 @@ const (
 	errGeoMember  = "ERR could not decode requested zset member"
 	errGeoCount   = "ERR COUNT must be > 0"
 	errGeoAny     = "ERR the ANY argument requires COUNT argument"
+
+	errVertexCount = "ERR invalid number of vertices"
+	errFewVertices = "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"
 )
 
 // errInputKeys is the error for a combination without input keys.

@@ -26,8 +26,10 @@ func geoCommands() []*command.Spec {
 		old   = "6.2.0"
 		unit  = "radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"
 		store = unit + " [STORE key] [STOREDIST key]"
-		shape = "<FROMMEMBER member | FROMLONLAT longitude latitude>" +
-			" by=<BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]]"
+		shape = "area=<<FROMMEMBER member | FROMLONLAT longitude latitude>" +
+			" by=<BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> |" +
+			" BYPOLYGON num-vertices:integer longitude latitude longitude latitude longitude latitude [longitude latitude ...]>" +
+			" [ASC | DESC] [COUNT count [ANY]]"
 	)
 	read := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
@@ -44,10 +46,10 @@ func geoCommands() []*command.Spec {
 			Differs: "In RESP3, numbers have as many digits as they need to be exact, not up to 17 decimal places.",
 			Handler: call.Handler(geoposCommand)},
 		{Name: "geosearch", Usage: "key " + shape + " [WITHCOORD] [WITHDIST] [WITHHASH]", Group: g, Since: "6.2.0",
-			Complexity: near, Summary: "Return the members within a circle or a rectangle", Flags: r, Keys: read,
+			Complexity: near, Summary: "Return the members within a circle, a rectangle or a polygon", Flags: r, Keys: read,
 			Handler: call.Handler(geosearchCommand)},
 		{Name: "geosearchstore", Usage: "destination source " + shape + " [STOREDIST]", Group: g, Since: "6.2.0", Complexity: near,
-			Summary: "Store the members within a circle or a rectangle", Flags: w | command.Amplifies, Differs: storedDistance,
+			Summary: "Store the members within a circle, a rectangle or a polygon", Flags: w | command.Amplifies, Differs: storedDistance,
 			Handler: call.Handler(geosearchstoreCommand),
 			Keys:    command.Keys(command.OneKey(command.OW|command.Update), command.KeyAt(2, command.RO|command.Access))},
 		{Name: "georadius", Usage: "key longitude latitude " + store, Group: g, Since: since, Complexity: near, Deprecated: old,

@@ -14,6 +14,9 @@ import (
 // geosearch is a query of GEOSEARCH or one of the older commands.
 type geosearch struct {
 	geo.Shape
+	polygon  *geo.Polygon // with BYPOLYGON; then only the unit of Shape counts
+	edgeWork int64        // of comparing a point with all edges of the polygon
+
 	source []byte
 	zset   value.ZSet
 	found  bool // the source exists
@@ -154,9 +157,9 @@ func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
 	switch {
 	case q.store != nil && (q.withDist || q.withHash || q.withCoord):
 		ctx.Out.Error("ERR " + name + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
-	case q.modern && !q.fromMember && !q.fromPlace:
+	case q.modern && q.polygon == nil && !q.fromMember && !q.fromPlace:
 		ctx.Out.Error("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + string(ctx.Args[0]))
-	case q.modern && !q.byRadius && !q.byBox:
+	case q.modern && q.polygon == nil && !q.byRadius && !q.byBox:
 		ctx.Out.Error("ERR exactly one of BYRADIUS and BYBOX can be specified for " + string(ctx.Args[0]))
 	case q.any && q.count == 0:
 		ctx.Out.Error(errGeoAny)
@@ -202,6 +205,10 @@ func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bo
 		}
 		return 2, ok
 	case !q.modern:
+	case command.IsWord(word, "BYPOLYGON") && len(args) > 2 && ctx.HasRedis8() && !(q.fromMember || q.fromPlace || q.byRadius || q.byBox):
+		words, ok = geoPolygon(ctx, q, args[1:])
+		return 1 + words, ok
+	case q.polygon != nil: // it takes neither a center nor another shape
 	case command.IsWord(word, "FROMMEMBER") && len(args) > 1 && !q.fromPlace:
 		q.fromMember = true
 		return 2, !q.found || geoMember(ctx, q, args[1])
@@ -283,16 +290,16 @@ const (
 // points returns the places in the shape, in the order of the cells of the geohash that contain them.
 func (q *geosearch) points(m *call.Meter) (found []geoPoint) {
 	enough := func() bool { return q.any && int64(len(found)) >= q.count }
-	for _, scores := range q.Ranges() {
+	for _, scores := range q.ranges() {
 		if enough() {
 			break
 		}
 		from, to := q.zset.Find(value.ScoreInterval{Min: float64(scores.Low), Max: float64(scores.High), MaxExclusive: true})
 		q.zset.Range(from, to, false, func(member value.Value, score float64) bool {
 			m.Visit(member)
-			m.Spend(geoVisit)
+			m.Spend(geoVisit + q.edgeWork)
 			p := geo.Decode(geo.BitsOfScore(score))
-			if d, ok := q.Contains(p); ok {
+			if d, ok := q.contains(p); ok {
 				found = append(found, geoPoint{p, member.Bytes(nil), score, d})
 			}
 			return !enough()

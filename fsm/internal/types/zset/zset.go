@@ -42,7 +42,7 @@ func zsetCommands() []*command.Spec {
 		{Name: "zrevrank", Usage: "key member [WITHSCORE]", Group: "sorted-set", Since: "2.0.0", Complexity: "O(log N) for N members",
 			Summary: "Return the rank of a member, in order of descending scores", Flags: f, Keys: read,
 			Handler: call.Handler(zrevrankCommand), Earlier: withoutScore},
-		{Name: "zscan", Usage: "key cursor [MATCH pattern] [COUNT count]", Group: "sorted-set", Since: "2.8.0",
+		{Name: "zscan", Usage: "key cursor [MATCH pattern] [COUNT count] [NOSCORES]", Group: "sorted-set", Since: "2.8.0",
 			Complexity: "O(1) for a call, O(N) for all N members", Flags: command.ReadOnly, Keys: read,
 			Summary: "Iterate over the members of a sorted set with their scores",
 			Tips:    []string{"nondeterministic_output"}, Handler: call.Handler(zscanCommand),
@@ -317,7 +317,7 @@ func zrank(ctx *call.Context, reverse bool) {
 }
 
 func zscanCommand(ctx *call.Context) {
-	call.ScanValue(ctx, func(key []byte) (call.Scanner, bool, bool) {
+	call.ScanPairs(ctx, call.NoScores, func(key []byte) (call.Scanner, bool, bool) {
 		z, ref, ok := lookupZSet(ctx, key)
 		return func(cursor uint32, count int, show func(value.Value, ...value.Value)) uint32 {
 			return z.Scan(cursor, count, func(member, score value.Value) { show(member, score) })

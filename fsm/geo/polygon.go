@@ -1,0 +1,86 @@
+package geo
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/elementary"
+)
+
+// A Polygon is the area of a search. Its edges are straight on a map of longitudes and latitudes, and do not cross longitude 180.
+// They may cross each other.
+type Polygon struct {
+	vertices []Point
+	center   Point
+	bounds   area
+}
+
+// NewPolygon returns the polygon with at least three valid vertices. It keeps the slice.
+func NewPolygon(vertices []Point) *Polygon {
+	b := area{west: math.Inf(1), east: math.Inf(-1), south: math.Inf(1), north: math.Inf(-1)}
+	for _, v := range vertices {
+		b = area{min(b.west, v.Longitude), max(b.east, v.Longitude), min(b.south, v.Latitude), max(b.north, v.Latitude)}
+	}
+	return &Polygon{vertices: vertices, center: meanDirection(vertices), bounds: b}
+}
+
+// meanDirection returns the point above the center of mass of some points. It may be nearer to a pole than MaxLatitude.
+func meanDirection(points []Point) Point {
+	var x, y, z float64
+	for _, p := range points {
+		around, up := radians(p.Longitude), radians(p.Latitude)
+		fromAxis := elementary.Cos(up)
+		x, y, z = x+float64(fromAxis*elementary.Cos(around)), y+float64(fromAxis*elementary.Sin(around)), z+elementary.Sin(up)
+	}
+	return Point{degrees(elementary.Atan2(y, x)), degrees(elementary.Atan2(z, math.Sqrt(float64(x*x)+float64(y*y))))}
+}
+
+// Contains reports whether a point is in the polygon, and returns its distance in meters from the center of the vertices.
+// A point is inside if an odd number of edges pass east of it. The time grows with the number of vertices.
+func (g *Polygon) Contains(p Point) (distance float64, ok bool) {
+	edges, previous := 0, g.vertices[len(g.vertices)-1]
+	for _, v := range g.vertices {
+		if passesEast(v, previous, p) {
+			edges++
+		}
+		previous = v
+	}
+	if edges%2 == 0 {
+		return 0, false
+	}
+	return Distance(g.center, p), true
+}
+
+// passesEast reports whether the edge from a to b meets the latitude of p east of p. The northern end is not part of the edge.
+func passesEast(a, b, p Point) bool {
+	if p.Latitude < min(a.Latitude, b.Latitude) || p.Latitude >= max(a.Latitude, b.Latitude) {
+		return false
+	}
+	return a.Longitude+(b.Longitude-a.Longitude)*(p.Latitude-a.Latitude)/(b.Latitude-a.Latitude) > p.Longitude
+}
+
+// Ranges returns the scores of the cells that may contain points of the polygon, in the order in which Valkey searches them.
+// Where Valkey's nine cells do not cover the polygon, it takes larger ones.
+func (g *Polygon) Ranges() []Range {
+	b := g.bounds
+	circle := Shape{Center: g.center, Unit: 1}
+	for _, corner := range [...]Point{{b.west, b.south}, {b.west, b.north}, {b.east, b.south}, {b.east, b.north}} {
+		circle.Radius = max(circle.Radius, Distance(g.center, corner))
+	}
+	const margin = 1e-9 // a point at an upper limit is outside the grid
+	middle := Point{clamp(g.center.Longitude, MaxLongitude-margin), clamp(g.center.Latitude, MaxLatitude-margin)}
+	c := cellAt(middle, MaxLatitude, circle.step())
+	for small := c.coversTooLittle(b); c.step > 1 && (small || !c.area().tripled().covers(b)); small = false {
+		c = cellAt(middle, MaxLatitude, c.step-1)
+	}
+	return c.rangesAround(b)
+}
+
+// tripled returns the area with eight equal ones around it. It may reach beyond the limits of points.
+func (a area) tripled() area {
+	width, height := a.east-a.west, a.north-a.south
+	return area{a.west - width, a.east + width, a.south - height, a.north + height}
+}
+
+func (a area) covers(b area) bool {
+	return a.west <= b.west && a.east >= b.east && a.south <= b.south && a.north >= b.north
+}

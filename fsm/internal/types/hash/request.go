@@ -1,0 +1,260 @@
+package hash
+
+import (
+	"math"
+	"math/bits"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// A request has the arguments of HEXPIRE and its kin, of HGETEX, or of HSETEX. Its methods parse them. They return the error to answer
+// with, or an empty string.
+type request struct {
+	given  option
+	when   call.ExpireOptions // the conditions of HEXPIRE
+	at     int64              // the deadline, in ms since the epoch
+	fields [][]byte           // for HSETEX, each is followed by its value
+}
+
+// An option is a set of the words that a request may have.
+type option uint16
+
+const (
+	optNX option = 1 << iota
+	optXX
+	optGT
+	optLT
+	optFNX
+	optFXX
+	optKeepTTL
+	optPersist
+	optFields
+	optTime // EX, PX, EXAT or PXAT
+)
+
+// optionOf returns the option that a word names, or 0.
+func optionOf(word []byte) option {
+	for i, name := range [...]string{"NX", "XX", "GT", "LT", "FNX", "FXX", "KEEPTTL", "PERSIST", "FIELDS"} { // as the constants
+		if command.IsWord(word, name) {
+			return 1 << i
+		}
+	}
+	if call.TimeUnit(word) != "" {
+		return optTime
+	}
+	return 0
+}
+
+// has reports whether any of the options was given.
+func (r *request) has(o option) bool { return r.given&o != 0 }
+
+// A syntax is the kind of command that a request is for.
+type syntax uint8
+
+const (
+	ofHexpire syntax = iota
+	ofHgetex
+	ofHsetex
+)
+
+// parseRequest parses options and fields, or answers with an error. From call.LevelRedis8 on, options may follow the fields. The errors
+// are then those of the dialect, unless the command has an option that the fixed order lacks.
+func parseRequest(ctx *call.Context, s syntax, args [][]byte) (r request, ok bool) {
+	if ctx.HasRedis8() {
+		problem := r.parseAnyOrder(ctx, s, args)
+		if problem == "" || ctx.Dialect().Hashes.AnyOrderErrors || s == ofHsetex && r.has(optNX|optXX) {
+			return r, accepted(ctx, problem)
+		}
+	}
+	r = request{}
+	problem := r.parseFixedOrder(ctx, s, args)
+	return r, accepted(ctx, problem)
+}
+
+// accepted answers with a problem unless that is empty, and reports whether it is.
+func accepted(ctx *call.Context, problem string) bool {
+	if problem != "" {
+		ctx.Out.Error(problem)
+	}
+	return problem == ""
+}
+
+// lenient reports whether the command may be one that Valkey has accepted, and that Redis would refuse. Valkey takes an option twice,
+// XX together with GT or LT, and deadlines after value.MaxDeadline.
+func lenient(ctx *call.Context) bool { return ctx.State.Foreign && ctx.HasRedis8() }
+
+// parseAnyOrder parses the arguments as Redis 8.6 does.
+func (r *request) parseAnyOrder(ctx *call.Context, s syntax, args [][]byte) (problem string) {
+	for len(args) > 0 && problem == "" {
+		switch o := optionOf(args[0]); {
+		case o == optFields:
+			args, problem = r.parseCounted(ctx, s, args[1:])
+		case o&s.known() == 0:
+			problem = errUnknownWord(args[0])
+		default:
+			args, problem = r.parseOption(ctx, s, o, args)
+		}
+	}
+	switch {
+	case problem != "":
+		return problem
+	case r.fields == nil:
+		return errNoFields
+	case s == ofHexpire && bits.OnesCount16(uint16(r.given)) > 1 && !lenient(ctx):
+		return errConditions
+	case s == ofHgetex && r.has(optKeepTTL|optFNX|optFXX), s == ofHsetex && r.has(optPersist):
+		return errUnknown
+	}
+	return ""
+}
+
+// known returns the options that parseAnyOrder reads. HGETEX and HSETEX refuse each other's only after all other errors.
+func (s syntax) known() option {
+	const shared = optTime | optKeepTTL | optPersist | optFNX | optFXX
+	return [...]option{ofHexpire: optNX | optXX | optGT | optLT, ofHgetex: shared, ofHsetex: shared | optNX | optXX}[s]
+}
+
+// parseOption parses the option o at the front of args, and returns what follows it.
+func (r *request) parseOption(ctx *call.Context, s syntax, o option, args [][]byte) (rest [][]byte, problem string) {
+	if problem = r.conflict(s, o); problem != "" && !lenient(ctx) {
+		return nil, problem
+	}
+	r.given |= o
+	switch {
+	case s == ofHexpire:
+		r.when.Parse(args[:1]) // its errors are those of EXPIRE
+	case o == optTime && len(args) == 1:
+		return nil, errNoTime
+	case o == optTime:
+		r.at, problem = optionDeadline(ctx, call.TimeUnit(args[0]), args[1])
+		return args[2:], problem
+	}
+	return args[1:], ""
+}
+
+// conflict returns an error if an option must not follow those that were given.
+func (r *request) conflict(s syntax, o option) string {
+	switch {
+	case o == optTime && r.has(optKeepTTL|optPersist), o&(optTime|optKeepTTL|optPersist) != 0 && r.has(optTime|o):
+		if s == ofHgetex {
+			return errOneChange
+		}
+		return errOneExpiration
+	case o&(optFNX|optFXX) != 0 && r.has(optFNX|optFXX):
+		return errOneCondition
+	case s == ofHsetex && (r.given|o)&(optNX|optXX) == optNX|optXX:
+		return call.ErrSyntax
+	}
+	return ""
+}
+
+// parseCounted parses a number and as many fields at the front of args, and returns what follows them.
+func (r *request) parseCounted(ctx *call.Context, s syntax, args [][]byte) (rest [][]byte, problem string) {
+	switch {
+	case r.fields != nil:
+		return nil, errFieldsTwice
+	case s == ofHexpire && len(args) < 2:
+		return nil, errFieldsShort
+	case len(args) == 0:
+		return nil, call.ErrArity(ctx.Name())
+	}
+	n, ok := number.ParseInt(args[0])
+	switch ok = ok && n >= 1 && n <= math.MaxInt32; {
+	case !ok && s == ofHexpire:
+		return nil, errNumFieldsExpire
+	case !ok:
+		return nil, errNumPairs
+	case s == ofHsetex:
+		n *= 2
+	}
+	if n >= int64(len(args)) {
+		return nil, errTooFewFields
+	}
+	r.fields = args[1 : 1+n]
+	return args[1+n:], ""
+}
+
+// parseFixedOrder parses options, and then fields up to the end. The arity of each command is so high that its options cannot use up args.
+func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (problem string) {
+	allowed, badCount := optTime|optPersist, errNumFields
+	switch s {
+	case ofHsetex:
+		return r.parseFixedPairs(ctx, args)
+	case ofHexpire:
+		allowed, badCount = s.known(), errNumFieldsExpire
+	}
+	if o := optionOf(args[0]); o&allowed != 0 {
+		if args, problem = r.parseOption(ctx, s, o, args); problem != "" {
+			return problem
+		}
+	}
+	r.fields, problem = fieldList(ctx, args, badCount)
+	return problem
+}
+
+// parseFixedPairs is parseFixedOrder for HSETEX.
+func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem string) {
+	for len(args) > 0 && !command.IsWord(args[0], "FIELDS") {
+		o := optionOf(args[0])
+		if o&(optTime|optKeepTTL|optFNX|optFXX) == 0 {
+			return errUnknownArgument(args[0])
+		}
+		if args, problem = r.parseOption(ctx, ofHsetex, o, args); problem != "" {
+			return problem
+		}
+	}
+	if len(args) < 4 {
+		return call.ErrArity(ctx.Name())
+	}
+	if args, problem = r.parseCounted(ctx, ofHsetex, args[1:]); len(args) > 0 || problem == errTooFewFields {
+		return call.ErrArity(ctx.Name())
+	}
+	return problem
+}
+
+// fieldList parses FIELDS, a number, and as many fields, which must end args. badCount is the error for a number that is not positive.
+func fieldList(ctx *call.Context, args [][]byte, badCount string) (list [][]byte, problem string) {
+	switch {
+	case !command.IsWord(args[0], "FIELDS"):
+		return nil, errFields
+	case len(args) == 1:
+		return nil, call.ErrArity(ctx.Name())
+	}
+	switch n, ok := number.ParseInt(args[1]); {
+	case !ok || n < 1:
+		return nil, badCount
+	case n != int64(len(args)-2):
+		return nil, errNumFieldsMatch
+	}
+	return args[2:], ""
+}
+
+// optionDeadline parses the time of EX, PX, EXAT or PXAT.
+func optionDeadline(ctx *call.Context, unit string, text []byte) (at int64, problem string) {
+	ms, base := int64(1), int64(0)
+	if unit == "EX" || unit == "EXAT" {
+		ms = 1000
+	}
+	if unit == "EX" || unit == "PX" {
+		base = ctx.Now
+	}
+	return fieldDeadline(ctx, text, ms, base)
+}
+
+// fieldDeadline parses a time in units of unit ms that counts from base.
+func fieldDeadline(ctx *call.Context, text []byte, unit, base int64) (at int64, problem string) {
+	switch n, ok := number.ParseInt(text); {
+	case !ok:
+		return 0, call.ErrNotInteger
+	case n < 0:
+		return 0, errFieldTime
+	case n <= value.MaxDeadline/unit && n*unit <= value.MaxDeadline-base:
+		return n*unit + base, ""
+	case lenient(ctx):
+		return value.MaxDeadline, ""
+	}
+	return 0, call.ErrExpire(ctx.Name())
+}

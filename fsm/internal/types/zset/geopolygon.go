@@ -1,0 +1,50 @@
+package zset
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/geo"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// edgesPerUnit is how many edges of a polygon are compared with a point for a unit of work.
+const edgesPerUnit = 4
+
+// geoPolygon parses the number of vertices and their coordinates, and returns how many words these are.
+func geoPolygon(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bool) {
+	n, ok := number.ParseInt(args[0])
+	switch {
+	case !ok || n < math.MinInt32 || n > math.MaxInt32:
+		ctx.Out.Error(errVertexCount)
+		return 0, false
+	case n < 3 || 2*n >= int64(len(args)):
+		ctx.Out.Error(errFewVertices)
+		return 0, false
+	}
+	ctx.Spend(n * geoVisit)
+	vertices := make([]geo.Point, n)
+	for i := range vertices {
+		if vertices[i], ok = parsePoint(ctx, args[1+2*i:]); !ok {
+			return 0, false
+		}
+	}
+	q.polygon, q.edgeWork, q.Unit = geo.NewPolygon(vertices), n/edgesPerUnit, 1
+	return 1 + 2*len(vertices), true
+}
+
+// ranges returns the scores to search.
+func (q *geosearch) ranges() []geo.Range {
+	if q.polygon != nil {
+		return q.polygon.Ranges()
+	}
+	return q.Ranges()
+}
+
+// contains reports whether a point is a result, and returns its distance in meters.
+func (q *geosearch) contains(p geo.Point) (distance float64, ok bool) {
+	if q.polygon != nil {
+		return q.polygon.Contains(p)
+	}
+	return q.Contains(p)
+}
