@@ -61,6 +61,34 @@ func TestLazyFieldExpiry(t *testing.T) {
 	}
 }
 
+func TestFNXOverExpiredFieldKeepsKey(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.apply(nil, SetParameters(Setting{"redis-version", "8.6"}, Setting{ParamActiveExpire, "0"}))
+	l.says(":1", "HSETEX h PX 5 FIELDS 1 f v")
+	l.says(":1", "PEXPIRE h 1000")
+	l.line("wait")
+	events := l.record(0)
+	l.says(":1", "HSETEX h FNX FIELDS 1 f w")
+	l.says(":900", "PTTL h")
+	if got := strings.Join(*events, ","); got != "hexpired h,hset h" {
+		t.Errorf("got the events %s", got)
+	}
+}
+
+func TestAccessExpired(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.apply(nil, SetParameters(Setting{ParamAccessExpired, "1"}, Setting{ParamActiveExpire, "0"}))
+	l.says(":1", "HSETEX h PX 5 FIELDS 1 f 1")
+	l.says(":1", "PEXPIRE h 5")
+	l.line("wait")
+	l.restart()
+	l.says(":2", "HINCRBY h f 1")
+	l.config(ParamAccessExpired, "0")
+	l.says(":0", "EXISTS h")
+}
+
 // TestLazyFieldExpiryMoves: the target of a move follows commands that delete expired fields, or change only an encoding.
 func TestLazyFieldExpiryMoves(t *testing.T) {
 	t.Parallel()

@@ -31,6 +31,9 @@ const (
 	// ParamActiveExpire is what DEBUG SET-ACTIVE-EXPIRE sets.
 	ParamActiveExpire = "active-expire"
 
+	// ParamAccessExpired is what DEBUG SET-ALLOW-ACCESS-EXPIRED sets.
+	ParamAccessExpired = "access-expired"
+
 	// ParamAllowScripts is what DEBUG SET-DISABLE-DENY-SCRIPTS sets.
 	ParamAllowScripts = "allow-scripts"
 
@@ -128,6 +131,8 @@ func Parameters() []*parameter.Spec {
 			Help: "whether scripts may call commands that are denied to them otherwise"},
 		{Name: ParamActiveExpire, Kind: parameter.Int, Default: "1", Max: 1, Flags: parameter.Internal,
 			Help: "whether entries remove expired keys; with 0, only a command that meets one does"},
+		{Name: ParamAccessExpired, Kind: parameter.Int, Default: "0", Max: 1, Flags: parameter.Internal, Level: call.LevelRedis8,
+			Help: "whether commands find expired keys and fields that are not removed yet"},
 	}, sourceParameters())
 }
 
@@ -244,6 +249,8 @@ func (p *parameters) derive() {
 			p.moveRate = n
 		case paramScanExpire:
 			p.data.NestedExpire = p.values[i] == "yes"
+		case ParamAccessExpired:
+			p.data.AccessExpired = n == 1
 		case ParamActiveExpire:
 			p.data.ActiveExpire = n == 1
 		case ParamRedisVersion:

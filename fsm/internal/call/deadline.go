@@ -7,7 +7,9 @@ import (
 )
 
 // HasExpired reports whether a key has expired. Commands treat it as absent.
-func (ctx *Context) HasExpired(ref keyspace.Ref) bool { return ctx.State.HasExpired(ref) }
+func (ctx *Context) HasExpired(ref keyspace.Ref) bool {
+	return ctx.State.HasExpired(ref) && !ctx.Parameters.AccessExpired
+}
 
 // HasPassed reports whether a deadline that a command sets has passed, so that the key or the field is deleted instead. A deadline
 // before 1970 cannot be stored.
@@ -15,10 +17,10 @@ func (ctx *Context) HasPassed(at int64) bool {
 	return at <= ctx.Now && !(ctx.State.Foreign && at > 0)
 }
 
-// FieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 for a foreign command, so that no field has
-// expired; see value.Hash.HideExpired.
+// FieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 for a foreign command and with
+// Parameters.AccessExpired, so that no field has expired; see value.Hash.HideExpired.
 func (ctx *Context) FieldExpiryTime() int64 {
-	if ctx.State.Foreign {
+	if ctx.State.Foreign || ctx.Parameters.AccessExpired {
 		return 0
 	}
 	return ctx.Now

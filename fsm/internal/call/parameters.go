@@ -16,6 +16,7 @@ type Parameters struct {
 	HLLSparse      int             // bytes up to which a HyperLogLog is sparse
 	ProtoMaxBulk   int64           // bytes of the longest string
 	ActiveExpire   bool            // entries delete the keys that have expired
+	AccessExpired  bool            // commands find expired keys and fields that are not deleted yet
 	NestedExpire   bool            // SCAN and RANDOMKEY may delete expired keys in transactions and scripts, too
 	Eviction       eviction.Config
 	RDBVersion     int

@@ -71,6 +71,8 @@ func (dbg *Debug) debugVerbs() []debugSubcommand {
 			"Set how long a client must be idle before its reply buffer shrinks."},
 		{"set-active-expire", "<0|1>", 1, 1, debugActiveExpire,
 			"Choose whether expired keys are deleted by themselves, or only when a command accesses them. It applies to all nodes."},
+		{"set-allow-access-expired", "<0|1>", 1, 1, debugAccessExpired,
+			"Choose whether commands find expired keys and fields that are not deleted yet. It applies to all nodes."},
 		{"set-disable-deny-scripts", "<0|1>", 1, 1, debugDenyScripts,
 			"Choose whether scripts may call commands that are denied to scripts, for tests. It applies to all nodes."},
 		{"sleep", "<seconds>", 1, 1, dbg.debugSleep, "Suspend the clients of this node for some seconds."},

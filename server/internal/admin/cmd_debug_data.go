@@ -156,6 +156,10 @@ func reload(caller session.Caller, m *fsm.Machine, keepExisting bool) error {
 	}
 }
 
+func debugAccessExpired(caller session.Caller, args [][]byte, out reply.Sink) {
+	debugSwitch(caller, fsm.ParamAccessExpired, args[2], out)
+}
+
 func debugActiveExpire(caller session.Caller, args [][]byte, out reply.Sink) {
 	debugSwitch(caller, fsm.ParamActiveExpire, args[2], out)
 }

@@ -123,15 +123,18 @@ func hsetexCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	if r.has(optFNX|optFXX) && h.Hides() {
-		ref = expireNamed(ctx, &h, ref, namesOf(r.fields))
-	}
 	if !conditionsHold(&r, &h, ref.Found()) {
+		if h.Hides() {
+			expireNamed(ctx, &h, ref, namesOf(r.fields))
+		}
 		ctx.Out.Int(0)
 		return
 	}
-	setPairs(ctx, &r, &h)
-	events := []string{"hset"}
+	events := make([]string, 0, 3)
+	if setPairs(ctx, &r, &h) {
+		events = append(events, "hexpired")
+	}
+	events = append(events, "hset")
 	if r.has(optTime) {
 		events = append(events, expireEvent(ctx, r.at))
 	}
@@ -149,14 +152,19 @@ func conditionsHold(r *request, h *value.Hash, keyExists bool) bool {
 	return !r.has(optNX|optXX) || keyExists == r.has(optXX)
 }
 
-// setPairs sets the fields of HSETEX, and their deadlines.
-func setPairs(ctx *call.Context, r *request, h *value.Hash) {
+// setPairs sets the fields of HSETEX, and their deadlines. It reports whether FNX has met expired fields that must be announced. They are
+// overwritten and not deleted first, so that the key stays with its own deadline.
+func setPairs(ctx *call.Context, r *request, h *value.Hash) (expired bool) {
 	if prepareForFields(ctx, h, len(r.fields)/2); r.has(optTime) {
 		prepareForDeadlines(ctx, h)
 	}
 	limits := ctx.Parameters.Limits.Hash
 	for i := 0; i < len(r.fields); i += 2 {
 		field, v := r.fields[i], r.fields[i+1]
+		if r.has(optFNX) && h.Hidden(field) && ctx.Dialect().Hashes.LazyExpiry {
+			ctx.Host.CountExpiredField()
+			expired = true
+		}
 		switch {
 		case r.has(optTime):
 			h.Update(field, v, limits) // expireField replaces the deadline
@@ -167,6 +175,7 @@ func setPairs(ctx *call.Context, r *request, h *value.Hash) {
 			h.Set(field, v, limits)
 		}
 	}
+	return expired
 }
 
 // namesOf returns the fields of a list of fields and values.
