@@ -32,8 +32,10 @@ func TestEvents(t *testing.T) {
 			}
 			c.ask("FLUSHALL")
 			l, ours := newLog(t), ""
-			l.m.Observe(always(func(_ EventClass, event string, db int, key []byte) {
-				ours += fmt.Sprintf("__keyevent@%d__:%s %s\n", db, event, key)
+			l.m.Observe(always(func(class EventClass, event string, db int, key []byte) {
+				if class != EventOverwritten && class != EventTypeChanged { // Redis 7.0 lacks them
+					ours += fmt.Sprintf("__keyevent@%d__:%s %s\n", db, event, key)
+				}
 			}))
 			for _, s := range steps {
 				if s.Advance > 0 { // on both sides, or it depends on the speed of the test whether a key has expired in Redis

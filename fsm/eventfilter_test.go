@@ -6,7 +6,7 @@ func TestEventFilter(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ value, want string }{
 		{"", ""}, {"KEA", "AKE"}, {"gKE", "gKE"}, {"$lshzxeKE", "$lshzxeKE"}, {"mEKdtexzhsl$g", "AKEm"}, {"An", "An"}, {"KEAnm", "AKEmn"}, {"nnK", "nK"},
-		{"AKEmn", "AKEmn"},
+		{"AKEmn", "AKEmn"}, {"cEo", "ocE"}, {"coAK", "AKoc"},
 	} {
 		if got, err := checkEvents(c.value); err != nil || got != c.want {
 			t.Errorf("checkEvents(%q) = %q, %v, want %q", c.value, got, err, c.want)
