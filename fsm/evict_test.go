@@ -63,8 +63,7 @@ func TestEvictionPolicies(t *testing.T) {
 			seed := rand.Uint64()
 			t.Logf("seed %d", seed)
 			rnd := rand.New(rand.NewPCG(seed, 1))
-			l := newLog(t)
-			l.config(ParamPolicy, name)
+			l := logAtLevel(t, NewestLevel, Setting{ParamPolicy, name})
 			p := eviction.ParsePolicy(name)
 			key := func(i int) string { return fmt.Sprintf("key:%d", i) }
 			hot := func(i int) bool { return i%4 < 2 && i%8 < 4 } // with a deadline and without
@@ -119,6 +118,9 @@ func TestEvictionPolicies(t *testing.T) {
 			if (p.LFU() || p == eviction.VolatileLRU || p == eviction.AllKeysLRU) && hotLeft < keys*dbs/4*95/100 {
 				t.Errorf("got %d of %d frequently read keys, want at least 95 %%", hotLeft, keys*dbs/4)
 			}
+			if p.LRM() && hotLeft > keys*dbs/4*90/100 {
+				t.Errorf("got %d of %d frequently read keys, although reads must not protect them", hotLeft, keys*dbs/4)
+			}
 			if p == eviction.VolatileTTL {
 				l.checkEarliestEvicted(keys, dbs, key)
 			}
@@ -147,8 +149,7 @@ func (l *testLog) checkEarliestEvicted(keys, dbs int, key func(int) string) {
 func TestEvictionTakesAll(t *testing.T) {
 	t.Parallel()
 	for _, name := range eviction.Policies() {
-		l := newLog(t)
-		l.config(ParamPolicy, name)
+		l := logAtLevel(t, NewestLevel, Setting{ParamPolicy, name})
 		for i := range 300 {
 			l.db = i % 3
 			l.ask("SET", strconv.Itoa(i), "v")

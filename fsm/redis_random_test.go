@@ -121,6 +121,8 @@ func differentialArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument)
 		return fmt.Appendf(nil, "%c%d", "iu"[rnd.IntN(2)], 1+rnd.IntN(64))
 	case name == "offset":
 		return fmt.Appendf(nil, "%d", rnd.IntN(100))
+	case strings.HasSuffix(name, "-digest") && rnd.IntN(4) > 0:
+		return fmt.Appendf(nil, "%016x", rnd.Uint64())
 	case name == "cursor":
 		return []byte("0")
 	case a.Type == usage.Integer:
@@ -236,4 +238,14 @@ func randomBytes(rnd *rand.Rand, n int) []byte {
 		}
 	}
 	return b
+}
+
+// answersTwice reports whether Redis 8.6 may send two replies to a command: a SET with GET, and a digest of a wrong length.
+func answersTwice(spec *command.Spec, words []string) bool {
+	var get, wrong bool
+	for i := 3; i < len(words) && spec.Name == "set"; i++ {
+		get = get || strings.EqualFold(words[i], "GET")
+		wrong = wrong || strings.HasPrefix(strings.ToUpper(words[i-1]), "IFD") && len(words[i]) != 16
+	}
+	return get && wrong
 }
