@@ -342,8 +342,11 @@ func (m *Machine) deleteIfExpired(key blocked.Key) {
 func (m *Machine) serve(c *blocked.Command, key blocked.Key) {
 	m.author = &c.Origin
 	defer func() { m.author = nil }()
+	m.inner.Waiting.Retry = 0
 	if m.applyReady(c.Item, m.waiters.sink(c.Origin), []byte(key.Name)) {
 		m.state.Blocked.Remove(c)
 		m.waiters.answered(c.Origin)
+	} else {
+		m.state.Blocked.RetryBy(c, m.inner.Waiting.Retry)
 	}
 }

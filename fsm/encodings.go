@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/idempotence"
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
@@ -17,6 +18,8 @@ const (
 	paramZSetValue     = "zset-max-listpack-value"
 	paramStreamBytes   = "stream-node-max-bytes"
 	paramStreamEntries = "stream-node-max-entries"
+	paramIdmpSeconds   = "stream-idmp-duration"
+	paramIdmpRecords   = "stream-idmp-maxsize"
 )
 
 // encodingParameters returns the replicated parameters that decide how values are stored.
@@ -49,6 +52,10 @@ func encodingParameters() []*parameter.Spec {
 			Help: "bytes of a stream's listpack; 0 for no limit"},
 		{Name: paramStreamEntries, Kind: parameter.Int, Default: "100", Max: most,
 			Help: "entries of a stream's listpack; 0 for no limit"},
+		{Name: paramIdmpSeconds, Kind: parameter.Int, Default: "100", Min: 1, Max: idempotence.MaxSeconds, Level: call.LevelRedis8,
+			Help: "seconds for which a new stream recognises a message of an idempotent producer (XADD IDMP)"},
+		{Name: paramIdmpRecords, Kind: parameter.Int, Default: "100", Min: 1, Max: idempotence.MaxRecords, Level: call.LevelRedis8,
+			Help: "messages of each idempotent producer that a new stream recognises"},
 	}
 }
 
@@ -79,5 +86,9 @@ func deriveEncoding(data *call.Parameters, name string, n int64) {
 		data.StreamNode.Bytes = int(n)
 	case paramStreamEntries:
 		data.StreamNode.Entries = n
+	case paramIdmpSeconds:
+		data.Limits.Producers.Seconds = int(n)
+	case paramIdmpRecords:
+		data.Limits.Producers.Records = int(n)
 	}
 }

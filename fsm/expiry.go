@@ -1,12 +1,17 @@
 package fsm
 
-import "github.com/redraftdb/redraft/fsm/internal/call"
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/move"
+	"github.com/redraftdb/redraft/fsm/internal/types/streams"
+	"github.com/redraftdb/redraft/fsm/value/stream"
+)
 
 // expirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
 const expirePerEntry = 1000
 
 // expire drops abandoned uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
-// have expired.
+// have expired. It also lets blocking commands try again whose time has come, and expires the records of idempotent producers.
 func (m *Machine) expire() {
 	now := m.state.Clock
 	m.state.uploads.Expire(now)
@@ -16,6 +21,8 @@ func (m *Machine) expire() {
 		}
 		m.timeOut(c)
 	}
+	m.state.Blocked.RetryDue(now)
+	m.expireProducers(expirePerEntry)
 	if !m.state.expiresActively() {
 		return
 	}
@@ -46,6 +53,19 @@ func (m *Machine) expireFields(limit int) {
 			if deleted {
 				m.event(EventGeneric, "del", i, key)
 			}
+		})
+	}
+}
+
+// expireProducers removes about limit records of idempotent producers that have expired. The next entry continues. Each Redis server does
+// that by its own clock, even a replica. So it goes on during a migration, and replicas are sent nothing.
+func (m *Machine) expireProducers(limit int) {
+	now := m.state.Clock
+	for i, db := range m.state.Databases {
+		limit -= db.ExpireProducers(now, limit, func(key []byte, s *stream.Stream, records int) {
+			m.beginEffects()
+			m.keyChanged(i, key, call.InPlace)
+			m.endEffects(move.Cause{Clock: now, Command: streams.ExpiryEffect(key, s), Work: call.WorkStore * int64(records)})
 		})
 	}
 }

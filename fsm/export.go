@@ -88,6 +88,10 @@ func (m *Machine) appendPayload(dst []byte, db *keyspace.Database, ref keyspace.
 	if version < snapshot.VersionFieldDeadlines {
 		m.reportLeftOut(version, LeftOut{FieldDeadlines: int64(db.FieldDeadlines(ref))})
 	}
+	if ref.Type() == keyspace.TypeStream && !snapshot.HasProducers(version) {
+		producers, _ := db.StreamAt(ref).Producers.Len()
+		m.reportLeftOut(version, LeftOut{Producers: int64(producers)})
+	}
 	return db.AppendPayload(dst, ref, version)
 }
 

@@ -24,7 +24,7 @@ type fileKeys struct {
 }
 
 func foreignOptions() keyspace.ReadOptions {
-	return keyspace.ReadOptions{Limits: defaultParameters().data.Limits, Foreign: true}
+	return keyspace.ReadOptions{Limits: defaultParameters().data.Limits, Foreign: true, StreamExtras: true}
 }
 
 // readKeys reads a file into a new database. skip says whether unsupported content is skipped.

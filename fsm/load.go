@@ -194,12 +194,12 @@ func (l *Loader) readLibrary(source []byte) (err error) {
 func (l *Loader) readAux(name string, value []byte) error {
 	st := l.scratch.state
 	switch parameter, isParameter := strings.CutPrefix(name, auxParameter); {
-	case name == keyspace.AuxFields:
+	case keyspace.IsKeyAux(name):
 		db, err := l.database()
 		if err != nil {
 			return err
 		}
-		return db.ReadFieldDeadlines(l.last, value)
+		return db.ReadKeyAux(l.last, name, value)
 	case name == auxSource:
 		err := st.readSource(string(value))
 		if err == nil && st.source.Stage == SourceLoading {

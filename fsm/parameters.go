@@ -113,11 +113,13 @@ func Parameters() []*parameter.Spec {
 		{Name: ParamEvents, Check: checkEvents, Flags: parameter.OwnFirst, Level: call.LevelFailover, Usage: "letters",
 			EarlierCheck: checkEarlierEvents, CheckLevel: call.LevelRedis8,
 			Help: "keyspace events that are published to subscribers, in Redis' letters: K and E for the channels, and classes such as A for nearly all; empty for none"},
-		{Name: ParamRDBVersion, Kind: parameter.Enum, Default: "10", Values: []string{"9", "10", "11", "12", "80"},
-			Level: call.LevelMigration, Flags: parameter.Explicit,
+		{Name: ParamRDBVersion, Kind: parameter.Enum, Default: "10", Values: []string{"9", "10", "11", "12", "13", "80"},
+			ValueLevels: map[string]uint64{"13": call.LevelRedis8},
+			Level:       call.LevelMigration, Flags: parameter.Explicit,
 			Help: "version of RDB for DUMP, MIGRATE, exports and replicas: 9 for Redis 5 and 6, 10 for 7.0, 11 for 7.2 and Valkey 8, " +
-				"12 for Redis 7.4, 80 for Valkey 9. Only 12 and 80 keep the deadlines of hash fields. " +
-				"While this was never set, DUMP and MIGRATE use 12 for a hash that has some"},
+				"12 for Redis 7.4, 13 for 8.6, 80 for Valkey 9. Only 12 and higher keep the deadlines of hash fields, " +
+				"and only 13 the idempotent producers of streams. " +
+				"While this was never set, DUMP and MIGRATE use a higher one for a value that needs it"},
 	}, encodingParameters(), []*parameter.Spec{
 		{Name: paramWork, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60, Level: call.LevelBoundedWork,
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},

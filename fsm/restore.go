@@ -99,8 +99,8 @@ func readState(in io.Reader) (*state, error) {
 		case snapshot.OpEOF:
 			return st, readRest(in)
 		case snapshot.OpAux:
-			if string(e.Key) == keyspace.AuxFields {
-				err = st.Databases[db].ReadFieldDeadlines(last, e.Value)
+			if keyspace.IsKeyAux(string(e.Key)) {
+				err = st.Databases[db].ReadKeyAux(last, string(e.Key), e.Value)
 			} else {
 				err = st.readAux(string(e.Key), string(e.Value))
 			}
@@ -239,5 +239,5 @@ func (st *state) readNamed(name, text string) error {
 
 // readOptions returns the options for reading the values of the snapshot.
 func (st *state) readOptions() keyspace.ReadOptions {
-	return keyspace.ReadOptions{Limits: st.parameters.data.Limits, Foreign: st.format == 0}
+	return keyspace.ReadOptions{Limits: st.parameters.data.Limits, Foreign: st.format == 0, StreamExtras: st.Level >= LevelRedis8}
 }

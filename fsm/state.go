@@ -101,7 +101,7 @@ func (st *state) reseed(seed uint64) {
 	}
 }
 
-// nextDue returns the earliest deadline of a key, a field, a blocking command or an upload, in ms since the epoch; 0 if there is none.
+// nextDue returns the earliest deadline of anything that Machine.expire deals with, in ms since the epoch; 0 if there is none.
 // If active expiry is off, it ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once.
 func (st *state) nextDue() int64 {
 	if st.sweeping {
@@ -116,8 +116,11 @@ func (st *state) nextDue() int64 {
 		if d := db.NextDeadline(from); d != 0 && (at == 0 || d < at) {
 			at = d
 		}
+		if d := db.NextProducerDeadline(); d != 0 && (at == 0 || d < at) {
+			at = d
+		}
 	}
-	for _, d := range [...]int64{st.Blocked.NextDeadline(), st.uploads.NextDeadline()} {
+	for _, d := range [...]int64{st.Blocked.NextDeadline(), st.Blocked.NextRetry(), st.uploads.NextDeadline()} {
 		if d != 0 && (at == 0 || d < at) {
 			at = d
 		}

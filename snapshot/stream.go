@@ -77,8 +77,8 @@ type StreamParts interface {
 //   - the ids of entries that are not deleted are in ascending order, from the id of their node up to that of the next node
 //   - the length and the last id of the totals agree with the nodes
 //
-// It does not check whether the parts of a group agree. It leaves out what streams of Redis 7.0 do not have: the time at which a
-// consumer last got an entry, and what the stream remembers of idempotent producers.
+// It does not check whether the parts of a group agree. Unless to is a LaterStreamParts, it leaves out what streams of Redis 7.0 do not
+// have: the time at which a consumer last got an entry, and what the stream remembers of idempotent producers.
 func (r *Reader) Stream(t Type, to StreamParts) error {
 	if t.Kind() != KindStream {
 		return r.corrupt("a %s where a stream is wanted", t)
@@ -91,10 +91,13 @@ func (r *Reader) Stream(t Type, to StreamParts) error {
 	for ; err == nil && groups > 0; groups-- {
 		err = r.streamGroup(t, to)
 	}
-	if err == nil && t >= TypeStreamListpacks4 {
-		err = r.skipProducers()
+	if err != nil || t < TypeStreamListpacks4 {
+		return err
 	}
-	return err
+	if later, ok := to.(LaterStreamParts); ok {
+		return r.streamProducers(later)
+	}
+	return r.skipProducers()
 }
 
 // skipProducers skips what a stream remembers of idempotent producers:
@@ -150,6 +153,9 @@ func (r *Reader) streamNodes(totals *StreamTotals, to StreamParts) error {
 	}
 	if err := r.streamTotals(totals); err != nil {
 		return err
+	}
+	if _, later := to.(LaterStreamParts); later && nodes > 0 {
+		totals.Length = min(totals.Length, check.live)
 	}
 	if totals.Length != check.live || check.live > 0 && totals.Last.Compare(check.last) < 0 {
 		return r.corrupt("a stream whose totals are not those of its entries")
@@ -254,14 +260,18 @@ func (r *Reader) streamConsumer(t Type, to StreamParts) error {
 		return err
 	}
 	seen, err := r.time()
+	active := seen
 	if err == nil && t >= TypeStreamListpacks3 {
-		_, err = r.time() // the active time
+		active, err = r.time()
 	}
 	if err != nil {
 		return err
 	}
 	if err := to.Consumer(name, seen); err != nil {
 		return r.badValue(err)
+	}
+	if later, ok := to.(LaterStreamParts); ok {
+		later.Active(active)
 	}
 	return r.ids(to.Owned)
 }

@@ -10,8 +10,12 @@ import (
 const (
 	// Version is the version of Raft's snapshots, and that of Redis 7.0.
 	Version = 10
+	// VersionActiveTimes is the first version with the active times of a stream's consumers. All higher ones have them.
+	VersionActiveTimes = versionRedis72
 	// VersionFieldDeadlines is the first version with deadlines of hash fields, that of Redis 7.4. All higher ones have them.
 	VersionFieldDeadlines = 12
+	// VersionProducers is the first version with the idempotent producers of streams; see HasProducers.
+	VersionProducers = versionRedis86
 	// VersionValkey is the first version that only Valkey has, that of Valkey 9.0.
 	VersionValkey = 80
 
@@ -30,7 +34,7 @@ func readable(version int) bool {
 
 // writable reports whether a Writer can write a version.
 func writable(version int) bool {
-	return oldestWritten <= version && version <= VersionFieldDeadlines || version == VersionValkey
+	return oldestWritten <= version && version <= VersionProducers || version == VersionValkey
 }
 
 // parseHeader returns the version in the first headerLen bytes of a file. It fails for versions that cannot be read.

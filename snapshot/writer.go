@@ -39,6 +39,7 @@ type Writer struct {
 type LeftOut struct {
 	FieldDeadlines int64 // deadlines of hash fields; the fields themselves are written
 	Functions      int64 // libraries of functions
+	Producers      int64 // idempotent producers of streams; their entries are written
 }
 
 // NewWriter returns a Writer that writes one of Raft's snapshots to w. It buffers what it writes.
@@ -48,7 +49,7 @@ func NewWriter(w io.Writer) *Writer {
 	return out
 }
 
-// NewWriterFor returns a Writer that writes a file for other servers to w. It buffers what it writes. The version must be 9 to 12, or
+// NewWriterFor returns a Writer that writes a file for other servers to w. It buffers what it writes. The version must be 9 to 13, or
 // 80; with any other one, Flush and Close fail with ErrVersion.
 func NewWriterFor(w io.Writer, version int) *Writer {
 	out := &Writer{w: w, buf: make([]byte, 0, chunk), version: version}

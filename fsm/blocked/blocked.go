@@ -26,7 +26,7 @@ type Key struct {
 	Name string
 }
 
-// A Command is a blocking command that waits until one of its keys has something for it. The fields do not change after it
+// A Command is a blocking command that waits until one of its keys has something for it. Only Retry changes after it
 // was added.
 type Command struct {
 	Origin   logitem.Origin
@@ -36,6 +36,9 @@ type Command struct {
 	// NeedsKey is set if the keys have values that the command waits at, as XREADGROUP does at a stream. It is served when one
 	// of them is deleted, too, and answers that.
 	NeedsKey bool
+	// Retry is not 0 if time alone can give the keys something for the command, as for XREADGROUP CLAIM. It says when they become ready,
+	// in ms since the epoch, or is NoRetry.
+	Retry int64
 
 	arrival uint64   // commands are served, and time out, in the order of arrival
 	process *process // of the client's node
@@ -51,6 +54,7 @@ type Commands struct {
 	byOrigin   map[logitem.Origin]*Command
 	byDeadline *btree.BTreeG[*Command]
 	byKey      *btree.BTreeG[wait]
+	retries    retries
 	needed     map[Key]int // commands with NeedsKey, by key
 	processes  []*process  // of the commands' clients
 	bytes      int         // of all items
@@ -69,6 +73,7 @@ func New() *Commands {
 	o := btree.Options{NoLocks: true}
 	return &Commands{
 		byOrigin: map[logitem.Origin]*Command{},
+		retries:  newRetries(),
 		needed:   map[Key]int{},
 		all:      btree.NewBTreeGOptions(func(a, b *Command) bool { return a.arrival < b.arrival }, o),
 		byDeadline: btree.NewBTreeGOptions(func(a, b *Command) bool {
@@ -91,6 +96,7 @@ func (l *Commands) Add(c *Command) {
 	c.arrival = l.arrivals
 	l.join(c)
 	l.all.Set(c)
+	l.retries.add(c)
 	l.bytes += len(c.Item)
 	l.byOrigin[c.Origin] = c
 	if c.Deadline != 0 {
@@ -106,6 +112,7 @@ func (l *Commands) Add(c *Command) {
 // Remove removes a command.
 func (l *Commands) Remove(c *Command) {
 	l.all.Delete(c)
+	l.retries.remove(c)
 	l.leave(c)
 	l.bytes -= len(c.Item)
 	delete(l.byOrigin, c.Origin)

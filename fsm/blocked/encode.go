@@ -15,13 +15,15 @@ var ErrFormat = errors.New("it is no waiting command in the form that this versi
 const (
 	flagNeedsKey = 1
 	flagAway     = 2
+	flagRetry    = 4
 )
 
 // Append appends the command in the form that snapshots have, with the numbers and byte strings of package wire:
 //
 //	origin        as in items
 //	number        the deadline
-//	number        1 for NeedsKey, plus 2 if the client's process is away
+//	number        1 for NeedsKey, plus 2 if the client's process is away, plus 4 if Retry is not 0
+//	number        only with 4: Retry
 //	number        only if it is away: since when, in ms since the epoch; 0 if no entry has come since
 //	number        of keys; for each its database, a number, and its name, a byte string
 //	item          up to the end
@@ -35,7 +37,13 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.process != nil && c.process.away {
 		flags |= flagAway
 	}
+	if c.Retry != 0 {
+		flags |= flagRetry
+	}
 	dst = binary.AppendUvarint(dst, flags)
+	if c.Retry != 0 {
+		dst = binary.AppendUvarint(dst, uint64(c.Retry))
+	}
 	if flags&flagAway != 0 {
 		dst = binary.AppendUvarint(dst, uint64(c.process.since))
 	}
@@ -53,11 +61,14 @@ func Read(b []byte, databases int) (*Command, error) {
 	c := &Command{Origin: logitem.ReadOrigin(&r), Deadline: int64(r.Uvarint())}
 	flags := r.Uvarint()
 	c.NeedsKey = flags&flagNeedsKey != 0
+	if flags&flagRetry != 0 {
+		c.Retry = int64(r.Uvarint())
+	}
 	if flags&flagAway != 0 {
 		c.process = &process{node: c.Origin.Node, incarnation: c.Origin.Incarnation, away: true, since: int64(r.Uvarint())}
 	}
 	keys := r.Uvarint()
-	if flags > flagNeedsKey|flagAway || keys > uint64(r.Len()) {
+	if flags > flagNeedsKey|flagAway|flagRetry || flags&flagRetry != 0 && c.Retry <= 0 || keys > uint64(r.Len()) {
 		return nil, ErrFormat
 	}
 	for range keys {

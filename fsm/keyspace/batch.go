@@ -57,8 +57,8 @@ func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Li
 		case err != nil:
 		case e.Op == snapshot.OpEOF:
 			return keys, nil
-		case e.Op == snapshot.OpAux && string(e.Key) == AuxFields && stored:
-			err = db.ReadFieldDeadlines(last, e.Value)
+		case e.Op == snapshot.OpAux && IsKeyAux(string(e.Key)) && stored:
+			err = db.ReadKeyAux(last, string(e.Key), e.Value)
 		case e.Op == snapshot.OpAux && string(e.Key) == auxDeleted:
 			err = db.deleteIn(allowed, e.Value)
 		case e.Op == snapshot.OpKey && len(access) >= 4:

@@ -60,7 +60,28 @@ func (db *Database) Check() error {
 	if live := len(db.objects.items) - len(db.objects.free) - db.objects.retired; live != objects {
 		report("%d objects for %d records", live, objects)
 	}
-	return errors.Join(append(errs, db.checkVisible())...)
+	return errors.Join(append(errs, db.checkVisible(), db.checkProducers())...)
+}
+
+// checkProducers compares the index of idempotent producers with the streams.
+func (db *Database) checkProducers() (err error) {
+	streams := 0
+	db.eachStored(func(ref Ref) {
+		var at int64
+		if ref.Type() == TypeStream {
+			at = db.StreamAt(ref).Producers.NextDeadline()
+		}
+		if at != 0 {
+			streams++
+		}
+		if indexed := db.producers.of(ref.cell); indexed != at {
+			err = fmt.Errorf("a record of a producer of %q expires at %d, and the index has %d", db.Key(ref), at, indexed)
+		}
+	})
+	if err == nil && (streams != db.producers.len() || streams != len(db.producers.at)) {
+		err = fmt.Errorf("%d streams with producers counted as %d and %d", streams, db.producers.len(), len(db.producers.at))
+	}
+	return err
 }
 
 // checkVisible compares the counts of visible keys with the keys.

@@ -33,6 +33,7 @@ type Database struct {
 	objects   objects
 	deadlines *btree.BTreeG[deadline] // of keys
 	fields    fieldIndex              // deadlines of fields of hashes
+	producers fieldIndex              // of streams: when the next record of an idempotent producer expires
 	lazyFree  lazyFree
 	defrag    defragCursor
 	now       Access    // the access word of keys that are added or replaced
@@ -63,7 +64,7 @@ func New(seed uint64) *Database {
 	db := new(Database)
 	db.mem = value.NewMemory(arena.New(), seed)
 	db.deadlines = db.newIndex()
-	db.fields = newFieldIndex(db)
+	db.fields, db.producers = newFieldIndex(db), newFieldIndex(db)
 	return db
 }
 

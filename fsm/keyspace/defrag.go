@@ -132,6 +132,7 @@ func (db *Database) move(ref Ref) Ref {
 		db.addDeadline(deadline{at, ref.position, cell})
 	}
 	db.fields.move(ref.position, ref.cell, cell)
+	db.producers.move(ref.position, ref.cell, cell)
 	db.mem.Free(ref.cell, ref.born())
 	return moved
 }

@@ -90,10 +90,11 @@ func (db *Database) LargeLen(ref Ref) int {
 	return 0
 }
 
-// Resized updates the memory count after the value at ref was changed in place, through a pointer to it.
+// Resized updates the memory count and the indexes after the value at ref was changed in place, through a pointer to it.
 func (db *Database) Resized(ref Ref) {
 	if ref.has(flagObject) {
 		db.objects.resized(ref.object())
+		db.indexProducers(ref)
 	}
 }
 

@@ -48,6 +48,7 @@ func (db *Database) Restrict(visible, active slots.Set) {
 	if !resumed.IsEmpty() {
 		unpark(p.parked, db.deadlines, &resumed)
 		unpark(db.fields.parked, db.fields.order, &resumed)
+		unpark(db.producers.parked, db.producers.order, &resumed)
 	}
 }
 
@@ -62,6 +63,7 @@ func (db *Database) Partition() {
 		db.fields.count(d.slot, 1)
 		return true
 	})
+	db.producers.parked = db.newIndex()
 	db.deadlines.Scan(func(d deadline) bool {
 		db.part.expires[d.slot]++
 		return true

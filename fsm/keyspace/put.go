@@ -43,6 +43,7 @@ func (db *Database) putAt(ref Ref, found bool, key []byte, k Encoding, o object,
 	cell := db.mem.Arena.Alloc(recordSize(keyLen, 4, deadline != 0))
 	putUint32(db.recordAt(cell).writeHeader(db.mem.Epoch, k, flagObject, key, 4, deadline), n)
 	db.link(ref, found, key, cell)
+	db.indexProducers(Ref{ref.position, cell, db.recordAt(cell)})
 }
 
 // An aggregate is a value of elements that a command has made or changed: a value.Hash, List, Set or ZSet. One of Small
@@ -122,6 +123,7 @@ func (db *Database) dispose(ref Ref) {
 		db.removeDeadline(deadline{at, ref.position, ref.cell})
 	}
 	db.fields.drop(ref.position, ref.cell)
+	db.producers.drop(ref.position, ref.cell)
 	if ref.has(flagObject) {
 		n := ref.object()
 		if l, ok := db.objects.items[n].value.(value.Large); ok && ref.Type() != TypeString {

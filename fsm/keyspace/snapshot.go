@@ -3,6 +3,7 @@ package keyspace
 import (
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/internal/idempotence"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -60,6 +61,9 @@ type Limits struct {
 	Intset int // elements
 	ZSet   value.ZSetLimits
 	Set    value.SetLimits
+
+	// Producers is what a new stream remembers of idempotent producers; zero for the default.
+	Producers idempotence.Retention
 }
 
 // ReadOptions say how the values of a snapshot are encoded.
@@ -68,6 +72,8 @@ type ReadOptions struct {
 	// Foreign is set for a snapshot of another server: values get the encodings that Redis gives them. Those of our own
 	// snapshots keep theirs.
 	Foreign bool
+	// StreamExtras lets the streams of another server be read with stream.DecodeAll. It needs feature level 9.
+	StreamExtras bool
 }
 
 // ErrEmpty is the error of ReadKey for a value without elements. The key is not added, and the file can be read on.
@@ -92,6 +98,17 @@ func (db *Database) ReadKey(rd *snapshot.Reader, e snapshot.Entry, o ReadOptions
 		return fmt.Errorf("key %.64q, a %v at byte %d: %w", e.Key, e.Type, at, err)
 	}
 	return nil
+}
+
+// IsKeyAux reports whether an auxiliary field of a snapshot belongs to the key before it.
+func IsKeyAux(name string) bool { return name == AuxFields || name == AuxStream }
+
+// ReadKeyAux reads an auxiliary field for which IsKeyAux is true. key is the key that was read before it.
+func (db *Database) ReadKeyAux(key []byte, name string, b []byte) error {
+	if name == AuxStream {
+		return db.readStreamExtras(key, b)
+	}
+	return db.ReadFieldDeadlines(key, b)
 }
 
 // AppendPayload appends the payload of DUMP for the value at ref, in a version that snapshot.NewWriterFor takes. Below

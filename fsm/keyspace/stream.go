@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"errors"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/value"
@@ -19,17 +20,55 @@ func (db *Database) PutStream(key []byte, s *stream.Stream, deadline int64) {
 	db.putObject(key, encodingStream, s, deadline)
 }
 
-func readStream(db *Database, rd *snapshot.Reader, e snapshot.Entry, _ ReadOptions) error {
-	s, err := stream.Decode(rd, e.Type, &db.mem)
+// changeStream calls change with the stream at ref in a writable state, and returns that. It does not count as a use of the key.
+func (db *Database) changeStream(key []byte, ref Ref, change func(*stream.Stream)) *stream.Stream {
+	old, used := db.StreamAt(ref), ref.Access()
+	s := old.Writable(&db.mem)
+	if change(s); s == old {
+		db.Resized(ref)
+		return s
+	}
+	db.PutStream(key, s, ref.Deadline())
+	ref, _ = db.Find(key)
+	ref.SetAccess(used)
+	return s
+}
+
+func readStream(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) (err error) {
+	var s *stream.Stream
+	if o.Foreign && o.StreamExtras {
+		s, err = stream.DecodeAll(rd, e.Type, &db.mem, o.Limits.Producers)
+	} else {
+		s, err = stream.Decode(rd, e.Type, &db.mem)
+	}
 	if err == nil {
 		db.PutStream(e.Key, s, e.ExpireMS)
 	}
 	return err
 }
 
+// AuxStream is the name of the auxiliary field of a snapshot that has a piece of the stream.Extras of the stream before it.
+const AuxStream = "redraft-stream"
+
 func writeStream(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
-	out.Key(snapshot.TypeStreamListpacks2, key)
-	streamOf(v).Encode(out)
+	if streamOf(v).EncodeKey(out, key); !out.IsSnapshot() {
+		return
+	}
+	var piece []byte
+	for extras := streamOf(v).Extras(); extras.More(); {
+		piece = extras.Append(piece[:0], fieldsChunk)
+		out.Aux(AuxStream, piece)
+	}
+}
+
+// readStreamExtras reads an auxiliary field with the name AuxStream. key is the key that was read before it.
+func (db *Database) readStreamExtras(key, piece []byte) (err error) {
+	ref, found := db.Find(key)
+	if !found || ref.Type() != TypeStream {
+		return errors.New("it is not behind a stream")
+	}
+	db.changeStream(key, ref, func(s *stream.Stream) { err = s.ReadExtras(&db.mem, piece) })
+	return err
 }
 
 func digestStream(_ *Database, v content, into *Digest) {

@@ -173,7 +173,7 @@ func (l *loader) checkDB(n int64) error {
 }
 
 // readKey reads a key into the scratch database, which validates it. Then it adds the key to the batch, as a payload of an RDB version
-// that keeps the deadlines of fields.
+// that keeps the deadlines of fields and the producers of streams.
 func (l *loader) readKey(e snapshot.Entry) error {
 	if err := l.checkDB(int64(l.commands.DB)); err != nil {
 		return err
@@ -185,7 +185,11 @@ func (l *loader) readKey(e snapshot.Entry) error {
 	if !found { // its value is empty, and Redis leaves it out too
 		return nil
 	}
-	l.payload = l.scratch.AppendPayload(l.payload[:0], ref, snapshot.VersionFieldDeadlines)
+	version := snapshot.VersionFieldDeadlines
+	if ref.Type() == keyspace.TypeStream {
+		version = snapshot.VersionProducers
+	}
+	l.payload = l.scratch.AppendPayload(l.payload[:0], ref, version)
 	l.add(fsm.LoadedKey(l.commands.DB, e.Key, l.payload, e.ExpireMS, e.Idle, e.Freq))
 	l.keys++
 	l.scratch.Delete(ref)

@@ -56,6 +56,8 @@ func (p *Parameters) StreamRDBVersion() int {
 		return ofRedis62
 	case p.ReplicaVersion < Redis74:
 		return min(p.RDBVersion, ofRedis70)
+	case p.ReplicaVersion < Redis86 && p.RDBVersion == snapshot.VersionProducers:
+		return snapshot.VersionFieldDeadlines
 	}
 	return p.RDBVersion
 }
@@ -71,6 +73,19 @@ const (
 func (p *Parameters) DumpVersion(level uint64, deadlines int) int {
 	if deadlines > 0 && level >= LevelSafeguards && !p.RDBVersionSet {
 		return snapshot.VersionFieldDeadlines
+	}
+	return p.RDBVersion
+}
+
+// DumpVersionOfStream returns the version of the payload of DUMP for a stream. While rdb-version was never set, it is the lowest one that
+// keeps all that commands can see.
+func (p *Parameters) DumpVersionOfStream(s *stream.Stream) int {
+	switch {
+	case p.RDBVersionSet:
+	case !s.Producers.IsZero():
+		return snapshot.VersionProducers
+	case p.Version.Dialect().Streams.ActiveTimes && s.HasActiveTimes():
+		return snapshot.VersionActiveTimes
 	}
 	return p.RDBVersion
 }

@@ -18,6 +18,7 @@ type Waiting struct {
 	Origin *logitem.Origin // the client that may wait; nil if the command must not wait
 	Ready  []byte          // for a command that has waited: the key that is ready
 	Served bool            // the key had something for the command
+	Retry  int64           // if it had not: when time alone changes that, in ms since the epoch; 0 for never
 }
 
 // A Reader is a command that waits and changes no data, such as XREAD BLOCK. Only the client's node knows of it; see Host.Follow.
@@ -39,6 +40,7 @@ type Wait struct {
 	Timeout  int64                 // ms; 0 for none
 	Serve    func(key []byte) bool // answers the command and returns true, or returns false if the key has nothing for it
 	NeedsKey bool                  // see blocked.Command
+	Retry    int64                 // see blocked.Command
 	Empty    func(out reply.Sink)  // answers a command that must not wait; nil for NullArray
 }
 
@@ -85,7 +87,7 @@ func (ctx *Context) Block(w Wait) {
 		}
 		ctx.Spend(WorkStore * int64(len(w.Keys)))
 	}
-	c := &blocked.Command{Origin: *ctx.Waiting.Origin, Item: bigcopy.Clone(ctx.Waiting.Item), NeedsKey: w.NeedsKey}
+	c := &blocked.Command{Origin: *ctx.Waiting.Origin, Item: bigcopy.Clone(ctx.Waiting.Item), NeedsKey: w.NeedsKey, Retry: w.Retry}
 	for _, key := range w.Keys {
 		c.Keys = append(c.Keys, blocked.Key{DB: ctx.DBNumber, Name: bigcopy.String(key)})
 	}

@@ -1,8 +1,49 @@
 package dialect
 
 // Streams has the differences in the commands on streams.
-type Streams struct{}
+type Streams struct {
+	// ActiveTimes lets every attempt to read or to claim create the consumer, and set the time at which it was seen. The time of its last
+	// success is kept apart, and XINFO shows both. Otherwise only a success has an effect.
+	ActiveTimes bool
+	// ShowsProducers adds the fields about idempotent producers to XINFO STREAM.
+	ShowsProducers bool
+	// LagOverGaps corrects a group's lag and its number of entries read for entries that were removed before it could read them.
+	LagOverGaps bool
+	// LimitsEntriesRead reduces ENTRIESREAD to the number of entries that were ever added.
+	LimitsEntriesRead bool
+	// CountsRereads counts it as a change in INFO that a consumer reads its pending entries again.
+	CountsRereads bool
+	// RerunsBlocked lets a read that has waited answer as if it had just come: from all its streams, and with the same errors.
+	RerunsBlocked bool
 
-var streams70 = Streams{}
+	ErrSequenceUsedUp      string // XADD with "ms-*" finds no sequence number
+	ErrSetIDBelowDeleted   string // XSETID goes back before a deleted entry; empty if that is no error
+	ErrReadUnbalanced      string // XREAD has not got an ID for each key
+	ErrReadGroupUnbalanced string // the same for XREADGROUP
+	ErrReadGroupNewest     string // XREADGROUP has got the ID "+"
+	ErrReadClaim           string // XREAD has got the option CLAIM
+}
 
-var streams86 = Streams{}
+const errReadUnbalanced70 = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+
+var streams70 = Streams{
+	CountsRereads: true,
+
+	ErrSequenceUsedUp:      "ERR Elements are too large to be stored",
+	ErrReadUnbalanced:      errReadUnbalanced70,
+	ErrReadGroupUnbalanced: errReadUnbalanced70,
+	ErrReadGroupNewest:     "ERR Invalid stream ID specified as stream command argument",
+	ErrReadClaim:           "ERR syntax error",
+}
+
+var streams86 = Streams{
+	ActiveTimes: true, ShowsProducers: true, LagOverGaps: true, LimitsEntriesRead: true, RerunsBlocked: true,
+
+	ErrSequenceUsedUp:      "ERR The ID specified in XADD is equal or smaller than the target stream top item",
+	ErrSetIDBelowDeleted:   "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
+	ErrReadUnbalanced:      "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified.",
+	ErrReadGroupUnbalanced: "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
+	ErrReadGroupNewest: "ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer " +
+		"by specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.",
+	ErrReadClaim: "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.",
+}

@@ -27,6 +27,7 @@ func (s *settings) ints() []*int {
 		&p.HLLSparse, &p.StreamNode.Bytes}
 	if s.level >= call.LevelRedis8 {
 		all = append(all, (*int)(&p.Version), &l.Set.Entries, &l.Set.Value)
+		all = append(all, &l.Producers.Seconds, &l.Producers.Records)
 	}
 	return all
 }

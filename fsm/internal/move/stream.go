@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// A stream is cut into its nodes and then, for each group, into the consumers and the pending entries.
+// A stream is cut into its nodes and then, for each group, into the consumers and the pending entries. Its stream.Extras come last.
 
 // successor returns the smallest name that is greater than name.
 func successor(name string) string { return name + "\x00" }
@@ -57,10 +57,10 @@ func (r *record) changeStream(change func(*stream.Stream) bool) bool {
 	return ok
 }
 
-// cutGroup returns the cutter for a group and those after it, or nil if g is nil.
+// cutGroup returns the cutter for a group and all that follows it. g is nil after the last group.
 func cutGroup(s *stream.Stream, g *stream.Group) *cutter {
 	if g == nil {
-		return nil
+		return cutExtras(s)
 	}
 	c := g.NextConsumer("")
 	return &cutter{kind: kindGroup, then: func() *cutter { return cutPending(s, g) }, add: func(p *Page) bool {
@@ -126,4 +126,26 @@ func loadPending(r *record) bool {
 			return true
 		})
 	})
+}
+
+// workOfExtras is the work of loading a byte of stream.Extras.
+const workOfExtras = 3
+
+// cutExtras returns the cutter for the extras of a stream, or nil if it has none.
+func cutExtras(s *stream.Stream) *cutter {
+	extras := s.Extras()
+	if !extras.More() {
+		return nil
+	}
+	return &cutter{kind: kindStreamExtras, add: func(p *Page) bool {
+		before := len(p.records)
+		p.records = extras.Append(p.records, int(p.room()/(1+workOfExtras)))
+		p.used += workOfExtras*int64(len(p.records)-before) + int64(s.Groups())
+		return extras.More()
+	}}
+}
+
+func loadExtras(r *record) bool {
+	r.work += workOfExtras * int64(r.Len())
+	return r.changeStream(func(s *stream.Stream) bool { return s.ReadExtras(r.db.Memory(), r.Rest()) == nil })
 }

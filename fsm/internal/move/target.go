@@ -89,6 +89,8 @@ func loaderOf(k kind) (keyspace.Type, func(*record) bool) {
 		return keyspace.TypeStream, loadGroup
 	case kindPending:
 		return keyspace.TypeStream, loadPending
+	case kindStreamExtras:
+		return keyspace.TypeStream, loadExtras
 	}
 	return 0, nil
 }

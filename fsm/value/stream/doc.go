@@ -2,6 +2,7 @@
 //
 //	Stream
 //	├── nodes, by ID                 listpacks of up to some hundred entries
+//	├── idempotent producers         the messages that XADD recognises when they come again
 //	└── groups, by name              what a group has read, and
 //	    ├── pending entries, by ID   delivered but not acknowledged, each with its consumer
 //	    └── consumers, by name       each with the IDs of its pending entries

@@ -13,6 +13,7 @@ import (
 type Group struct {
 	name      string
 	pending   index[Pending]
+	byTime    deliveries
 	consumers *btree.BTreeG[*Consumer] // by name
 	nameBytes int64                    // total length of the consumers' names
 	born      uint32
@@ -31,6 +32,7 @@ const ReadUnknown = -1
 type Consumer struct {
 	name    *string // shared with Pending.owner, so that owners are compared by pointer
 	pending index[ID]
+	active  activeTime
 	born    uint32
 
 	// SeenTime is the time of its last command, in ms since the epoch.
@@ -84,7 +86,7 @@ func (s *Stream) WritableGroup(m *value.Memory, name []byte) *Group {
 		return g
 	}
 	c := *g
-	c.pending, c.consumers, c.born = g.pending.fork(), g.consumers.Copy(), m.Epoch
+	c.pending, c.byTime, c.consumers, c.born = g.pending.fork(), g.byTime.fork(), g.consumers.Copy(), m.Epoch
 	s.groups.Set(&c)
 	return &c
 }
@@ -109,7 +111,9 @@ func (g *Group) copyTo(m *value.Memory) *Group {
 	c := newGroup(m, nil, g.LastID, g.EntriesRead)
 	c.name, c.nameBytes, c.pending = g.name, g.nameBytes, g.pending.copyTo(m)
 	g.consumers.Scan(func(member *Consumer) bool {
-		c.consumers.Load(&Consumer{name: member.name, pending: member.pending.copyTo(m), born: m.Epoch, SeenTime: member.SeenTime})
+		copied := *member
+		copied.pending, copied.born = member.pending.copyTo(m), m.Epoch
+		c.consumers.Load(&copied)
 		return true
 	})
 	return c
@@ -199,6 +203,7 @@ func (g *Group) EnsureConsumer(m *value.Memory, name []byte, now int64) (c *Cons
 		g.nameBytes += int64(len(text))
 	}
 	c.SeenTime = now
+	c.SetActiveTime(c.ActiveTime()) // the two may be equal now
 	return c, created
 }
 
@@ -207,7 +212,7 @@ func (g *Group) writableConsumer(m *value.Memory, c *Consumer) *Consumer {
 	if m.Private(c.born) {
 		return c
 	}
-	c = &Consumer{name: c.name, pending: c.pending.fork(), born: m.Epoch, SeenTime: c.SeenTime}
+	c = &Consumer{name: c.name, pending: c.pending.fork(), active: c.active, born: m.Epoch, SeenTime: c.SeenTime}
 	g.consumers.Set(c)
 	return c
 }
@@ -217,6 +222,10 @@ func (g *Group) writableConsumer(m *value.Memory, c *Consumer) *Consumer {
 func (g *Group) Assign(m *value.Memory, c *Consumer, p Pending) {
 	p.owner = c.name
 	old, found := g.pending.set(m, p)
+	if found {
+		g.byTime.remove(&old)
+	}
+	g.byTime.add(&p)
 	switch {
 	case found && old.owner == p.owner:
 		return
@@ -237,6 +246,7 @@ func (g *Group) Ack(m *value.Memory, id ID) bool {
 	p, ok := g.pending.delete(m, Pending{ID: id})
 	if ok {
 		g.removeFromOwner(m, &p)
+		g.byTime.remove(&p)
 	}
 	return ok
 }
@@ -249,7 +259,8 @@ func (g *Group) DeleteConsumer(m *value.Memory, name []byte) (pending int, ok bo
 		return 0, false
 	}
 	c.pending.ascend(ID{}, func(id ID) bool {
-		g.pending.delete(m, Pending{ID: id})
+		p, _ := g.pending.delete(m, Pending{ID: id})
+		g.byTime.remove(&p)
 		return true
 	})
 	g.consumers.Delete(c)

@@ -56,6 +56,47 @@ func (s *Stream) Lag(g *Group) (lag int64, ok bool) {
 	return int64(s.EntriesAdded) - read, read != ReadUnknown
 }
 
+// AdvanceOverGaps is like Advance, but also takes into account the entries that were trimmed or deleted before the group could read them.
+func (s *Stream) AdvanceOverGaps(g *Group, id ID) {
+	if id.Compare(g.LastID) <= 0 {
+		return
+	}
+	if g.LastID.Compare(s.FirstID) >= 0 && s.countsOn(g) {
+		g.EntriesRead++
+	} else if s.EntriesAdded > 0 {
+		g.EntriesRead = s.positionAfterGaps(id)
+	}
+	g.LastID = id
+}
+
+// LagOverGaps is like Lag, but does not count the entries that were trimmed before the group could read them.
+func (s *Stream) LagOverGaps(g *Group) (lag int64, ok bool) {
+	if s.EntriesAdded == 0 {
+		return 0, true
+	}
+	if s.length == 0 || g.LastID.Compare(s.FirstID) < 0 && s.MaxDeletedID.Compare(s.FirstID) < 0 {
+		return int64(s.length), true
+	}
+	read := g.EntriesRead
+	if !s.countsOn(g) {
+		read = s.positionAfterGaps(g.LastID)
+	}
+	return int64(s.EntriesAdded) - read, read != ReadUnknown
+}
+
+// countsOn reports whether the group knows how many entries it has read, and has passed all deleted ones.
+func (s *Stream) countsOn(g *Group) bool {
+	return g.EntriesRead != ReadUnknown && (s.MaxDeletedID == ID{} || s.MaxDeletedID.Compare(g.LastID) < 0)
+}
+
+// positionAfterGaps is Position for a stream with entries, but gives up for every ID before a deleted entry.
+func (s *Stream) positionAfterGaps(id ID) int64 {
+	if id != (ID{}) && id.Compare(s.MaxDeletedID) < 0 {
+		return ReadUnknown
+	}
+	return s.Position(id)
+}
+
 // RadixNodes returns what XINFO STREAM reports as radix-tree-nodes: the number of nodes that a radix tree like the
 // one in Redis has for the IDs of this stream's nodes.
 func (s *Stream) RadixNodes() int {

@@ -11,7 +11,10 @@ import (
 
 // Encode writes the stream as the value of a key of type snapshot.TypeStreamListpacks2. It may be called on a
 // view. Version 9 has no place for the numbers of entries added and read, and for the first and the newest deleted id.
-func (s *Stream) Encode(w *snapshot.Writer) {
+func (s *Stream) Encode(w *snapshot.Writer) { s.encode(w, snapshot.TypeStreamListpacks2) }
+
+// encode writes the stream up to the end of its groups, for a key of type t.
+func (s *Stream) encode(w *snapshot.Writer, t snapshot.Type) {
 	w.Length(uint64(s.nodes.Len()))
 	s.nodes.Scan(func(n *node) bool {
 		w.StreamNode(n.id, n.pack)
@@ -25,10 +28,10 @@ func (s *Stream) Encode(w *snapshot.Writer) {
 		w.Length(s.EntriesAdded)
 	}
 	w.Length(uint64(s.groups.Len()))
-	s.EachGroup(func(g *Group) { g.encode(w) })
+	s.EachGroup(func(g *Group) { g.encode(w, t) })
 }
 
-func (g *Group) encode(w *snapshot.Writer) {
+func (g *Group) encode(w *snapshot.Writer, t snapshot.Type) {
 	w.Text(g.name)
 	w.StreamID(g.LastID)
 	if w.Version() >= snapshot.Version {
@@ -45,6 +48,9 @@ func (g *Group) encode(w *snapshot.Writer) {
 	g.EachConsumer(func(c *Consumer) {
 		w.Text(*c.name)
 		w.Time(c.SeenTime)
+		if t >= snapshot.TypeStreamListpacks3 {
+			w.Time(c.ActiveTime())
+		}
 		w.Length(uint64(c.pending.len))
 		c.pending.ascend(ID{}, func(id ID) bool {
 			w.PendingID(id)
@@ -53,7 +59,7 @@ func (g *Group) encode(w *snapshot.Writer) {
 	})
 }
 
-// Decode reads the value of a key of one of the stream types. Errors are the reader's; they wrap
+// Decode reads the value of a key of one of the stream types, without its Extras. Errors are the reader's; they wrap
 // snapshot.ErrFormat if the parts of the stream contradict each other.
 func Decode(r *snapshot.Reader, t snapshot.Type, m *value.Memory) (*Stream, error) {
 	b := builder{m: m, s: New(m)}

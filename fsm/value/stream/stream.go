@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/redraftdb/redraft/fsm/internal/idempotence"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
@@ -38,6 +39,8 @@ type Stream struct {
 	MaxDeletedID ID
 	// EntriesAdded is the number of entries that were ever added.
 	EntriesAdded uint64
+	// Producers are the messages that XADD recognises when they come again.
+	Producers idempotence.Table
 }
 
 var _ value.Large = (*Stream)(nil)
@@ -61,7 +64,7 @@ func (s *Stream) Nodes() int { return s.nodes.Len() }
 // Bytes estimates the memory that the stream takes. The result depends on its contents alone.
 func (s *Stream) Bytes() int64 {
 	const itself, node = 320, 96
-	n := itself + s.packedBytes + node*int64(s.nodes.Len())
+	n := itself + s.packedBytes + node*int64(s.nodes.Len()) + s.Producers.Bytes()
 	s.groups.Scan(func(g *Group) bool {
 		n += g.bytes()
 		return true
@@ -90,6 +93,7 @@ func (s *Stream) Fork(m *value.Memory) value.Large { return s.fork(m) }
 func (s *Stream) fork(m *value.Memory) *Stream {
 	c := *s
 	c.nodes, c.groups, c.born = s.nodes.Copy(), s.groups.Copy(), m.Epoch
+	c.Producers = s.Producers.Fork()
 	return &c
 }
 
@@ -98,6 +102,7 @@ func (s *Stream) CopyTo(to *value.Memory, _ value.Cells) value.Large {
 	c := *s
 	empty := New(to)
 	c.nodes, c.groups, c.born = empty.nodes, empty.groups, empty.born
+	c.Producers = s.Producers.Clone()
 	s.nodes.Scan(func(n *node) bool {
 		c.nodes.Load(n.clone(to.Epoch))
 		return true

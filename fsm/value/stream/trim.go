@@ -30,7 +30,7 @@ func (s *Stream) Trim(m *value.Memory, t TrimOptions) int64 {
 			continue
 		}
 		if !t.Approx {
-			removed += s.trimInside(m, n, &t)
+			removed += s.trimInside(m, n, &t, nil)
 		}
 		break
 	}
@@ -40,7 +40,43 @@ func (s *Stream) Trim(m *value.Memory, t TrimOptions) int64 {
 	return removed
 }
 
-// trimsWhole reports whether all entries of the oldest node are to be removed. By ID, deleted entries count as
+// TrimEach is like Trim, but asks remove about each entry, and keeps those for which it returns false. remove may change the groups.
+// TrimEach looks at no node that begins after last. As in Redis, it ignores t.Approx, and ends with the first node that t does not
+// cover as a whole, even if the stream is still too long.
+func (s *Stream) TrimEach(m *value.Memory, t TrimOptions, last ID, remove func(ID) bool) (removed int64) {
+	n, _ := s.nodes.Min()
+	for ; n != nil && n.id.Compare(last) <= 0 && (t.ByID || s.length > uint64(t.Max)); n = s.nodeAfter(n) {
+		h := n.counts()
+		if t.Limit != 0 && removed+h.live > t.Limit {
+			break
+		}
+		whole := s.trimsWhole(&h, &t)
+		n = s.writableNode(m, n)
+		if removed += s.trimInside(m, n, &t, remove); !whole {
+			break
+		}
+		if n.counts().live == 0 {
+			s.dropNode(n)
+		}
+	}
+	if removed > 0 {
+		s.findFirst()
+	}
+	return removed
+}
+
+// nodeAfter returns the first node that begins after n, or nil.
+func (s *Stream) nodeAfter(n *node) (next *node) {
+	s.nodes.Ascend(n, func(found *node) bool {
+		if found.id != n.id {
+			next = found
+		}
+		return next == nil
+	})
+	return next
+}
+
+// trimsWhole reports whether all entries of a node are to be removed. By ID, deleted entries count as
 // well.
 func (s *Stream) trimsWhole(h *nodeHead, t *TrimOptions) bool {
 	if !t.ByID {
@@ -51,14 +87,14 @@ func (s *Stream) trimsWhole(h *nodeHead, t *TrimOptions) bool {
 	return e.ID.Compare(t.Min) < 0
 }
 
-// trimInside deletes single entries of the oldest node.
-func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions) (removed int64) {
+// trimInside deletes single entries of a node: those that remove agrees to, or all if it is nil.
+func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions, remove func(ID) bool) (removed int64) {
 	h := s.writableNode(m, n).head()
 	h.each(false, func(e *Entry) bool {
 		if t.ByID && e.ID.Compare(t.Min) >= 0 || !t.ByID && s.length <= uint64(t.Max) {
 			return false
 		}
-		if !e.deleted() {
+		if !e.deleted() && (remove == nil || remove(e.ID)) {
 			h.delete(e)
 			s.length--
 			removed++

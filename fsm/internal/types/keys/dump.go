@@ -25,7 +25,7 @@ func dumpCommands() []*command.Spec {
 			Handler: call.Handler(dumpCommand),
 			Differs: "Strings are not compressed. The parameter `rdb-version` chooses the version of the payload. " +
 				"While it was [never set](rdb-versions.md#what-a-version-leaves-out), that is 12 for a hash whose fields have deadlines, " +
-				"and otherwise 10."},
+				"11 or 13 for a stream that needs it, and otherwise 10."},
 		{Name: "restore", Usage: usage, Group: "generic", Since: "2.6.0", Complexity: cost,
 			Summary: "Create a key from a serialized value that DUMP returned, here or in Redis", Flags: flags,
 			Categories: command.CatDangerous,
@@ -50,6 +50,9 @@ func dumpCommand(ctx *call.Context) {
 	ctx.Spend(factor * ctx.DB.Size(ref) / call.BytesPerUnit)
 	deadlines := ctx.DB.FieldDeadlines(ref)
 	version := ctx.Parameters.DumpVersion(ctx.State.Level, deadlines)
+	if ref.Type() == keyspace.TypeStream {
+		version = ctx.Parameters.DumpVersionOfStream(ctx.DB.StreamAt(ref))
+	}
 	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && deadlines > 0 {
 		const bytesConverted = 8 // bytes in a unit of work, if each element gets another form
 		ctx.Spend(ctx.DB.Size(ref) / bytesConverted)
@@ -216,7 +219,8 @@ func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.D
 	scratch := ctx.ScratchDB
 	ctx.ScratchDB = nil // a database with a partly read value is not used again
 	e := snapshot.Entry{Op: snapshot.OpKey, Type: t}
-	if err := scratch.ReadKey(in, e, keyspace.ReadOptions{Limits: ctx.Parameters.Limits, Foreign: true}); err != nil {
+	options := keyspace.ReadOptions{Limits: ctx.Parameters.Limits, Foreign: true, StreamExtras: ctx.HasRedis8()}
+	if err := scratch.ReadKey(in, e, options); err != nil {
 		return payloadProblem(ctx, err)
 	}
 	ref, ok := scratch.Find(e.Key)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/idempotence"
 	"github.com/redraftdb/redraft/fsm/value/stream"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
@@ -18,6 +19,8 @@ type addOptions struct {
 	trims    bool
 	trim     stream.TrimOptions
 	limited  bool // LIMIT was given
+	policy   refPolicy
+	message  message
 }
 
 func xaddCommand(ctx *call.Context) {
@@ -43,6 +46,14 @@ func xaddCommand(ctx *call.Context) {
 		ctx.Out.Null()
 		return
 	}
+	if o.message.producer != "" {
+		if o.message.name == "" {
+			o.message.name = idempotence.NameOf(pairs)
+		}
+		if old != nil && answerDuplicate(ctx, old, &o) {
+			return
+		}
+	}
 	addEntry(ctx, key, old, &o, pairs)
 }
 
@@ -50,30 +61,25 @@ func xaddCommand(ctx *call.Context) {
 func addEntry(ctx *call.Context, key []byte, old *stream.Stream, o *addOptions, pairs [][]byte) {
 	s := old
 	if s == nil {
-		s = stream.New(ctx.DB.Memory())
+		s = newStream(ctx)
 	}
 	if s.LastID == stream.MaxID() {
 		ctx.Out.Error(errAddExhausted)
 		return
 	}
+	var t trim
 	if o.trims {
-		spendTrim(ctx, s, &o.trim)
+		t = planTrim(ctx, s, o)
 	}
-	id, ok := o.id, true
-	switch {
-	case !o.given:
-		id, ok = s.NextID(ctx.Now)
-	case o.auto:
-		id, ok = s.NextIDIn(o.id.MS)
+	id, ok := o.nextID(s, ctx.Now)
+	if !ok {
+		ctx.Out.Error(ctx.Dialect().Streams.ErrSequenceUsedUp)
+		return
 	}
-	err := stream.ErrTooLarge
-	if ok {
-		if old != nil {
-			s = writableStream(ctx, key, s)
-		}
-		err = s.Add(ctx.DB.Memory(), id, pairs, ctx.Parameters.StreamNode)
+	if old != nil {
+		s = writableStream(ctx, key, s)
 	}
-	switch {
+	switch err := s.Add(ctx.DB.Memory(), id, pairs, ctx.Parameters.StreamNode); {
 	case errors.Is(err, stream.ErrIDTooSmall):
 		ctx.Out.Error(errAddSmaller)
 		return
@@ -86,74 +92,92 @@ func addEntry(ctx *call.Context, key []byte, old *stream.Stream, o *addOptions, 
 	}
 	ctx.Touched(key)
 	ctx.Event(call.EventStream, "xadd", key)
-	trimmed := o.trims && s.Trim(ctx.DB.Memory(), o.trim) > 0
-	if trimmed {
-		ctx.Event(call.EventStream, "xtrim", key)
-	}
-	sendAdded(ctx, key, s, pairs, trimmed)
+	finishAdd(ctx, s, o, &t, pairs, old == nil)
 	streamID(ctx, id)
 }
 
-func xtrimCommand(ctx *call.Context) {
-	o, _, ok := parseAdd(ctx, false)
-	if !ok {
-		return
+// nextID returns the ID of the new entry. ok is false if the sequence numbers are used up.
+func (o *addOptions) nextID(s *stream.Stream, now int64) (id stream.ID, ok bool) {
+	switch {
+	case !o.given:
+		return s.NextID(now)
+	case o.auto:
+		return s.NextIDIn(o.id.MS)
 	}
+	return o.id, true
+}
+
+// finishAdd remembers the message of the new entry, trims the stream, and tells the replicas. They get one command if that can say it all.
+func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pairs [][]byte, created bool) {
 	key := ctx.Args[1]
-	s, ok := lookupStream(ctx, key)
-	if !ok {
-		return
+	inSteps := o.policy.looksAtGroups() || o.message.producer != "" || created && !s.Producers.IsZero()
+	if inSteps {
+		if sendAdded(ctx, key, s, pairs, false); created {
+			sendRetention(ctx, key, s.Producers.Retention())
+		}
 	}
-	if s == nil {
-		ctx.Out.Int(0)
-		return
+	if o.message.producer != "" {
+		o.message.remember(ctx, s, s.LastID)
 	}
-	spendTrim(ctx, s, &o.trim)
-	n := writableStream(ctx, key, s).Trim(ctx.DB.Memory(), o.trim)
-	if n > 0 {
-		ctx.Touched(key)
-		ctx.Result.Changes += uint64(n) - 1
+	trimmed := o.trims && t.run(ctx, s) > 0
+	if trimmed {
 		ctx.Event(call.EventStream, "xtrim", key)
 	}
-	ctx.Out.Int(n)
+	if !inSteps {
+		sendAdded(ctx, key, s, pairs, trimmed)
+	} else if trimmed {
+		sendTrim(ctx, s, t.removed)
+	}
 }
 
 // parseAdd parses the options of XADD up to the id, whose index it returns, or those of XTRIM. If they are invalid, it
 // answers with an error.
 func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
-	for at = 2; at < len(ctx.Args); at++ {
-		arg, more := ctx.Args[at], at+1 < len(ctx.Args)
-		switch {
+	for at, ok = 2, true; ok && at < len(ctx.Args); at++ {
+		switch arg, rest := ctx.Args[at], ctx.Args[at+1:]; {
 		case add && string(arg) == "*":
 			return o, at, finishTrim(ctx, &o, add)
-		case more && (command.IsWord(arg, "MAXLEN") || command.IsWord(arg, "MINID")):
-			if at, ok = parseThreshold(ctx, &o, at); !ok {
-				return o, at, false
-			}
-		case more && command.IsWord(arg, "LIMIT"):
-			at++
-			if o.trim.Limit, ok = ctx.Integer(ctx.Args[at]); !ok {
-				return o, at, false
-			}
-			if o.trim.Limit < 0 {
-				ctx.Out.Error(errTrimLimit)
-				return o, at, false
-			}
-			o.limited = true
-		case add && command.IsWord(arg, "NOMKSTREAM"):
-			o.existing = true
-		case add:
-			o.given = true
-			if o.id, ok = parseIDOr(ctx, arg, 0, &o.auto); !ok {
-				return o, at, false
-			}
-			return o, at, finishTrim(ctx, &o, add)
-		default:
+		case len(rest) > 0 && (command.IsWord(arg, "MAXLEN") || command.IsWord(arg, "MINID")):
+			at, ok = parseThreshold(ctx, &o, at)
+		case len(rest) > 0 && command.IsWord(arg, "LIMIT"):
+			at, ok = at+1, parseLimit(ctx, &o, rest[0])
+		case ctx.HasRedis8() && o.policy.parse(arg):
+		case !add:
 			ctx.Out.Error(call.ErrSyntax)
 			return o, at, false
+		case command.IsWord(arg, "NOMKSTREAM"):
+			o.existing = true
+		case ctx.HasRedis8() && len(rest) > 0 && command.IsWord(arg, "IDMPAUTO"):
+			at, ok = at+1, o.message.parse(ctx, "IDMPAUTO", rest[:1])
+		case ctx.HasRedis8() && len(rest) > 1 && command.IsWord(arg, "IDMP"):
+			at, ok = at+2, o.message.parse(ctx, "IDMP", rest[:2])
+		default:
+			ok = parseGivenID(ctx, &o, arg) && finishTrim(ctx, &o, add)
+			return o, at, ok
 		}
 	}
-	return o, at, finishTrim(ctx, &o, add)
+	ok = ok && finishTrim(ctx, &o, add)
+	return o, at, ok
+}
+
+// parseGivenID parses an id of XADD other than "*".
+func parseGivenID(ctx *call.Context, o *addOptions, arg []byte) (ok bool) {
+	o.given = true
+	if o.id, ok = parseIDOr(ctx, arg, 0, &o.auto); ok && o.message.producer != "" && !ctx.State.Foreign {
+		ctx.Out.Error(errProducerID)
+		return false
+	}
+	return ok
+}
+
+// parseLimit parses the argument of LIMIT.
+func parseLimit(ctx *call.Context, o *addOptions, arg []byte) (ok bool) {
+	o.limited = true
+	if o.trim.Limit, ok = ctx.Integer(arg); ok && o.trim.Limit < 0 {
+		ctx.Out.Error(errTrimLimit)
+		return false
+	}
+	return ok
 }
 
 // parseThreshold parses MAXLEN or MINID and its threshold. at is the index of the first argument; the result is that of the

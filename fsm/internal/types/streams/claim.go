@@ -68,8 +68,7 @@ func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	e, there := c.stream.Entry(id)
 	switch {
 	case !there && pending:
-		c.group.Ack(ctx.DB.Memory(), id)
-		ctx.Send("XACK", c.key, ctx.Args[2], stream.AppendID(ctx.Digits[:0], id))
+		acknowledge(ctx, c.group, ctx.Args[2], id)
 		countChange(ctx)
 		return true
 	case !there || !pending && !c.force:
@@ -81,6 +80,7 @@ func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	}
 	if c.member == nil {
 		_, c.member = groupConsumer(ctx, c.key, c.stream, ctx.Args[2], c.name)
+		markActive(ctx, c.key, c.member)
 	}
 	p.DeliveryTime = c.delivered
 	switch {
@@ -146,6 +146,7 @@ func xclaimCommand(ctx *call.Context) {
 		return
 	}
 	spendEntries(ctx, c.stream, ids, workDeliver)
+	noteAttempt(ctx, c.key, c.stream, ctx.Args[2], c.name)
 	moved, before := last.Compare(c.group.LastID) > 0, ctx.Result.Changes
 	if moved {
 		c.group.LastID = last
@@ -215,6 +216,7 @@ func xautoclaimCommand(ctx *call.Context) {
 	const tries = 10 // pending entries to look at for each that may be returned
 	attempts := count * tries
 	spendAutoclaim(ctx, &c, from, attempts, count)
+	noteAttempt(ctx, c.key, c.stream, ctx.Args[2], c.name)
 	var missing []stream.ID
 	p, more := c.group.NextPending(from)
 	for ; more && attempts > 0 && count > 0; attempts-- {

@@ -14,6 +14,8 @@ func Commands() []*command.Spec {
 		streamReadCommands(),
 		streamGroupCommands(),
 		streamClaimCommands(),
+		streamDeleteCommands(),
+		streamProducerCommands(),
 		streamInfoCommands(),
 	)
 }

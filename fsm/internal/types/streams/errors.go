@@ -1,11 +1,13 @@
 package streams
 
 import (
+	"fmt"
+
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Errors of an XREADGROUP that has waited.
+// Errors of an XREADGROUP that has waited; see dialect.Streams.RerunsBlocked.
 const (
 	errStreamGone = "UNBLOCKED the stream key no longer exists"
 	errGroupGone  = "NOGROUP the consumer group this client was blocked on no longer exists"
@@ -31,12 +33,24 @@ const (
 	errEntriesAdded   = "ERR entries_added must be positive"
 	errMaxDeleted     = "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id"
 
-	errReadUnbalanced = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
-	errReadNoGroup    = "ERR Missing GROUP option for XREADGROUP"
-	errReadLast       = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer " +
+	errReadNoGroup = "ERR Missing GROUP option for XREADGROUP"
+	errReadLast    = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer " +
 		"by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."
-	errReadNew        = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
-	errTimeoutInteger = "ERR timeout is not an integer or out of range"
+	errReadNew         = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
+	errTimeoutInteger  = "ERR timeout is not an integer or out of range"
+	errMinIdleInteger  = "ERR min-idle-time is not an integer or out of range"
+	errMinIdleNegative = "ERR min-idle-time must be a positive integer"
+
+	errIDCount    = "ERR Number of IDs must be a positive integer"
+	errIDsMissing = "ERR The `numids` parameter must match the number of arguments"
+
+	errProducerTwice = "ERR syntax error, IDMP/IDMPAUTO specified multiple times"
+	errProducerID    = "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"
+	errEmptyProducer = "ERR producer ID must be non-empty"
+	errEmptyMessage  = "ERR idempotent ID must be non-empty"
+	errNoMessage     = "ERR No such message in stream"
+	errOtherMessage  = "ERR IID already exists for this producer with a different stream ID"
+	errNoSetting     = "ERR At least one parameter must be specified"
 
 	errEntriesRead = "ERR value for ENTRIESREAD must be positive or -1"
 	errBusyGroup   = "BUSYGROUP Consumer Group name already exists"
@@ -50,6 +64,19 @@ const (
 	errAutoclaimIdle    = "ERR Invalid min-idle-time argument for XAUTOCLAIM"
 	errAutoclaimCount   = "ERR COUNT must be > 0"
 )
+
+// errEmptyOption is the error for an empty argument of IDMP or IDMPAUTO.
+func errEmptyOption(option, what string) string {
+	return "ERR syntax error, " + option + " requires a non-empty " + what + " ID"
+}
+
+// errSettingTwice is the error for an option that XCFGSET has got twice.
+func errSettingTwice(option string) string { return "ERR " + option + " specified multiple times" }
+
+// errSettingRange is the error for an option of XCFGSET that is out of range.
+func errSettingRange(option string, most int64, unit string) string {
+	return fmt.Sprintf("ERR %s must be between 1 and %d %s", option, most, unit)
+}
 
 // errReadOption is the error for an XREAD with an option that only XREADGROUP has.
 func errReadOption(option string) string {

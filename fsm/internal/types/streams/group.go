@@ -31,7 +31,7 @@ func xgroupCommands() []*command.Spec {
 		{Name: "create", Usage: "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries_read]", Since: "5.0.0", Complexity: "O(1)",
 			Summary: "Create a consumer group that begins after an ID",
 			Flags:   w | command.DenyOOM, Keys: insert, Handler: call.Handler(xgroupCreateCommand),
-			Replicate: call.Replicator(asIsSince70)},
+			Replicate: call.Replicator(asGroupChange)},
 		{Name: "createconsumer", Usage: "key groupname consumername", Since: "6.2.0", Complexity: "O(1)",
 			Summary: "Create a consumer of a group", Flags: w | command.DenyOOM, Keys: insert,
 			Handler:   call.Handler(xgroupCreateconsumerCommand),
@@ -45,7 +45,7 @@ func xgroupCommands() []*command.Spec {
 		{Name: "setid", Usage: "key groupname <id | $> [ENTRIESREAD entries_read]", Since: "5.0.0", Complexity: "O(1)",
 			Summary: "Set the ID after which a consumer group continues", Flags: w,
 			Keys: command.KeyAt(2, command.RW|command.Update), Handler: call.Handler(xgroupSetidCommand),
-			Replicate: call.Replicator(asIsSince70)},
+			Replicate: call.Replicator(asGroupChange)},
 		command.HelpSub("5.0.0", call.Handler(call.Help)),
 	}
 }
@@ -54,6 +54,14 @@ func xgroupCommands() []*command.Spec {
 type groupOptions struct {
 	make bool  // MKSTREAM
 	read int64 // ENTRIESREAD
+}
+
+// entriesRead returns the number of entries read that a group of s gets.
+func (o *groupOptions) entriesRead(ctx *call.Context, s *stream.Stream) int64 {
+	if ctx.Dialect().Streams.LimitsEntriesRead && o.read != stream.ReadUnknown {
+		return int64(min(uint64(o.read), s.EntriesAdded))
+	}
+	return o.read
 }
 
 // parseGroupOptions parses the options behind the id, or answers with an error.
@@ -131,12 +139,12 @@ func xgroupCreateCommand(ctx *call.Context) {
 	}
 	made := s == nil
 	if made {
-		s = stream.New(ctx.DB.Memory())
+		s = newStream(ctx)
 		putStream(ctx, key, s)
 	} else {
 		s = writableStream(ctx, key, s)
 	}
-	if !s.CreateGroup(ctx.DB.Memory(), name, id, o.read) {
+	if !s.CreateGroup(ctx.DB.Memory(), name, id, o.entriesRead(ctx, s)) {
 		ctx.Out.Error(errBusyGroup)
 		return
 	}
@@ -168,7 +176,7 @@ func xgroupSetidCommand(ctx *call.Context) {
 			return
 		}
 	}
-	g.LastID, g.EntriesRead = id, o.read
+	g.LastID, g.EntriesRead = id, o.entriesRead(ctx, s)
 	countChange(ctx)
 	ctx.Event(call.EventStream, "xgroup-setid", ctx.Args[2])
 	ctx.Out.Status("OK")
@@ -199,7 +207,7 @@ func xgroupCreateconsumerCommand(ctx *call.Context) {
 		ctx.Out.Int(0)
 		return
 	}
-	g.EnsureConsumer(ctx.DB.Memory(), ctx.Args[4], ctx.Now)
+	seeConsumer(ctx, g, ctx.Args[4])
 	countChange(ctx)
 	ctx.Event(call.EventStream, "xgroup-createconsumer", ctx.Args[2])
 	ctx.Out.Int(1)

@@ -24,17 +24,8 @@ func streamInfoCommands() []*command.Spec {
 	}
 }
 
-// infoStream looks up the stream of XINFO, or answers with an error.
-func infoStream(ctx *call.Context) (s *stream.Stream, ok bool) {
-	s, ok = lookupStream(ctx, ctx.Args[2])
-	if ok && s == nil {
-		ctx.Out.Error(call.ErrNoSuchKey)
-	}
-	return s, ok && s != nil
-}
-
 func xinfoConsumersCommand(ctx *call.Context) {
-	s, ok := infoStream(ctx)
+	s, ok := existingStream(ctx, ctx.Args[2])
 	if !ok {
 		return
 	}
@@ -46,23 +37,44 @@ func xinfoConsumersCommand(ctx *call.Context) {
 	ctx.Spend(int64(g.Consumers()) * workEntry)
 	ctx.Out.Array(g.Consumers())
 	g.EachConsumer(func(c *stream.Consumer) {
-		ctx.Out.Map(3)
+		withActive := beginConsumer(ctx, 3)
 		ctx.Out.Text("name")
 		ctx.Out.Text(c.Name())
 		answerCount(ctx, "pending", c.PendingCount())
 		ctx.Out.Text("idle")
 		ctx.Out.Int(max(0, idleSince(ctx, c.SeenTime)))
+		if withActive {
+			ctx.Out.Text("inactive")
+			ctx.Out.Int(inactiveFor(ctx, c))
+		}
 	})
 }
 
+// beginConsumer begins the map for a consumer. It has one more pair than given if withActive is set.
+func beginConsumer(ctx *call.Context, pairs int) (withActive bool) {
+	if withActive = ctx.Dialect().Streams.ActiveTimes; withActive {
+		pairs++
+	}
+	ctx.Out.Map(pairs)
+	return withActive
+}
+
+// inactiveFor returns how many ms ago a consumer last got an entry, or stream.NeverActive.
+func inactiveFor(ctx *call.Context, c *stream.Consumer) int64 {
+	if c.ActiveTime() == stream.NeverActive {
+		return stream.NeverActive
+	}
+	return max(0, idleSince(ctx, c.ActiveTime()))
+}
+
 // answerCount answers with a name and a number.
-func answerCount(ctx *call.Context, what string, n int) {
+func answerCount[T int | uint64](ctx *call.Context, what string, n T) {
 	ctx.Out.Text(what)
 	ctx.Out.Int(int64(n))
 }
 
 func xinfoGroupsCommand(ctx *call.Context) {
-	s, ok := infoStream(ctx)
+	s, ok := existingStream(ctx, ctx.Args[2])
 	if !ok {
 		return
 	}
@@ -86,6 +98,9 @@ func groupProgress(ctx *call.Context, s *stream.Stream, g *stream.Group) {
 	intOrNull(ctx, g.EntriesRead, g.EntriesRead != stream.ReadUnknown)
 	ctx.Out.Text("lag")
 	lag, known := s.Lag(g)
+	if ctx.Dialect().Streams.LagOverGaps {
+		lag, known = s.LagOverGaps(g)
+	}
 	intOrNull(ctx, lag, known)
 }
 
@@ -98,7 +113,7 @@ func intOrNull(ctx *call.Context, n int64, ok bool) {
 }
 
 func xinfoStreamCommand(ctx *call.Context) {
-	s, ok := infoStream(ctx)
+	s, ok := existingStream(ctx, ctx.Args[2])
 	if !ok {
 		return
 	}
@@ -107,8 +122,7 @@ func xinfoStreamCommand(ctx *call.Context) {
 	if len(options) == 0 {
 		spendEnd(ctx, s, false)
 		spendEnd(ctx, s, true)
-		ctx.Out.Map(10)
-		streamTotals(ctx, s)
+		beginStream(ctx, s, 3)
 		answerCount(ctx, "groups", s.Groups())
 		ctx.Out.Text("first-entry")
 		endOfStream(ctx, s, false)
@@ -132,8 +146,7 @@ func xinfoStreamCommand(ctx *call.Context) {
 		}
 	}
 	spendFull(ctx, s, count)
-	ctx.Out.Map(9)
-	streamTotals(ctx, s)
+	beginStream(ctx, s, 2)
 	ctx.Out.Text("entries")
 	streamRange(ctx, s, stream.ID{}, stream.MaxID(), count, false)
 	ctx.Out.Text("groups")
@@ -154,6 +167,25 @@ func spendFull(ctx *call.Context, s *stream.Stream, count int64) {
 		ctx.Spend((2 + shown(g.PendingCount())) * workEntry)
 		g.EachConsumer(func(c *stream.Consumer) { ctx.Spend((1 + shown(c.PendingCount())) * workEntry) })
 	})
+}
+
+// beginStream begins the map of XINFO STREAM with the pairs that both of its forms have. The caller adds more pairs.
+func beginStream(ctx *call.Context, s *stream.Stream, more int) {
+	const totals, ofProducers = 7, 6
+	if !ctx.Dialect().Streams.ShowsProducers {
+		ctx.Out.Map(totals + more)
+		streamTotals(ctx, s)
+		return
+	}
+	ctx.Out.Map(totals + ofProducers + more)
+	streamTotals(ctx, s)
+	producers, records := s.Producers.Len()
+	answerCount(ctx, "idmp-duration", s.Producers.Retention().Seconds)
+	answerCount(ctx, "idmp-maxsize", s.Producers.Retention().Records)
+	answerCount(ctx, "pids-tracked", producers)
+	answerCount(ctx, "iids-tracked", records)
+	answerCount(ctx, "iids-added", s.Producers.Added)
+	answerCount(ctx, "iids-duplicates", s.Producers.Duplicates)
 }
 
 // streamTotals answers with the seven pairs that describe the stream as a whole.
@@ -197,11 +229,15 @@ func fullGroup(ctx *call.Context, s *stream.Stream, g *stream.Group, count int64
 	ctx.Out.Text("consumers")
 	ctx.Out.Array(g.Consumers())
 	g.EachConsumer(func(c *stream.Consumer) {
-		ctx.Out.Map(4)
+		withActive := beginConsumer(ctx, 4)
 		ctx.Out.Text("name")
 		ctx.Out.Text(c.Name())
 		ctx.Out.Text("seen-time")
 		ctx.Out.Int(c.SeenTime)
+		if withActive {
+			ctx.Out.Text("active-time")
+			ctx.Out.Int(c.ActiveTime())
+		}
 		answerCount(ctx, "pel-count", c.PendingCount())
 		ctx.Out.Text("pending")
 		fullPending(ctx, g, c, c.PendingCount(), count)

@@ -6,8 +6,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/keyspace"
-	"github.com/redraftdb/redraft/fsm/value/number"
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
@@ -19,10 +17,11 @@ func streamReadCommands() []*command.Spec {
 			Keys:    command.StreamKeys(1, command.RO|command.Access),
 			Handler: call.Handler(xreadCommand)},
 		{Name: "xreadgroup", Group: "stream", Since: "5.0.0", Complexity: "O(log(N) + M) for M entries returned of N",
-			Usage: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
+			Usage: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 			Flags: command.Write | command.Blocking, Keys: command.StreamKeys(4, command.RO|command.Access),
 			Summary: "Return entries of streams to a consumer of a group: new ones, or those that are pending for it",
-			Handler: call.Handler(xreadgroupCommand), Replicate: call.Replicator(call.ByHandler)},
+			Handler: call.Handler(xreadgroupCommand), Replicate: call.Replicator(call.ByHandler),
+			Differs: "CLAIM takes entries that were last delivered in the same millisecond by ID, and not in the order of those deliveries."},
 	}
 }
 
@@ -34,6 +33,11 @@ type streamReader struct {
 	noack           bool
 	count           int64 // of each stream; 0 for all
 	block           int64 // how long to wait for entries, in ms; 0 means no limit, -1 does not wait
+	newest          []int // the indexes of the keys with the ID "+"
+
+	minIdle  int64 // of CLAIM, in ms; -1 without it
+	claiming int   // CLAIM applies to so many keys: as in Redis, to those before the first whose pending entries are read again
+	retry    int64 // see blocked.Command
 }
 
 // Keys implements call.Reader.
@@ -42,8 +46,17 @@ func (q *streamReader) Keys() [][]byte { return q.keys }
 // Timeout implements call.Reader.
 func (q *streamReader) Timeout() int64 { return q.block }
 
-// Serve answers with the new entries of the i-th stream, and reports whether there are any.
+// Serve answers a command that has waited and returns true, if the i-th stream has entries for it.
 func (q *streamReader) Serve(ctx *call.Context, i int) bool {
+	if ctx.Dialect().Streams.RerunsBlocked && len(q.keys) > 1 {
+		return q.hasEntries(ctx, i) && q.serveAll(ctx)
+	}
+	return q.serveOne(ctx, i)
+}
+
+// serveOne answers with the entries of the i-th stream, and reports whether there are any.
+func (q *streamReader) serveOne(ctx *call.Context, i int) bool {
+	q.findNewest(ctx)
 	spendServe(ctx, q, i, 0)
 	a, ok := serve(ctx, q, i)
 	if ok {
@@ -52,11 +65,54 @@ func (q *streamReader) Serve(ctx *call.Context, i int) bool {
 	return ok
 }
 
+// serveAll answers with the entries of all streams, and reports whether there are any.
+func (q *streamReader) serveAll(ctx *call.Context) bool {
+	q.findNewest(ctx)
+	spendReader(ctx, q)
+	var all []streamResult
+	for i := range q.keys {
+		if a, ok := serve(ctx, q, i); ok {
+			all = append(all, a)
+		}
+	}
+	if len(all) > 0 {
+		answerReader(ctx, q, all)
+	}
+	return len(all) > 0
+}
+
+// hasEntries reports whether the i-th stream has entries for a command that has waited. If the reader has a group, that exists.
+func (q *streamReader) hasEntries(ctx *call.Context, i int) bool {
+	s := streamOfKey(ctx, q.keys[i])
+	if s == nil {
+		return false
+	}
+	if spendEnd(ctx, s, true); q.group == nil {
+		return s.HasAfter(q.after[i])
+	}
+	return s.HasAfter(s.Group(q.group).LastID) || q.claims(i) && len(q.claimable(ctx, q.keys[i], s, 1, ctx.Spend)) > 0
+}
+
+// findNewest resolves each "+" to the ID before that of its stream's last entry. It stays 0-0 while there is none.
+func (q *streamReader) findNewest(ctx *call.Context) {
+	for _, i := range q.newest {
+		if s := streamOfKey(ctx, q.keys[i]); s != nil && s.Len() > 0 {
+			spendEnd(ctx, s, true)
+			last, _ := s.LastEntryID()
+			q.after[i], _ = stream.PrevID(last)
+		}
+	}
+}
+
 // Resume returns the arguments with the IDs that "$" stood for.
 func (q *streamReader) Resume(args [][]byte) [][]byte {
 	args = slices.Clone(args)
+	ids := args[len(args)-len(q.after):]
 	for i, id := range q.after {
-		args[len(args)-len(q.after)+i] = stream.AppendID(nil, id)
+		ids[i] = stream.AppendID(nil, id)
+	}
+	for _, i := range q.newest {
+		ids[i] = []byte("+")
 	}
 	return args
 }
@@ -72,49 +128,39 @@ func readStreams(ctx *call.Context, group bool) {
 		readReady(ctx)
 		return
 	}
-	q, ok := parseReader(ctx, group)
-	if !ok {
-		return
-	}
-	spendReader(ctx, q)
-	var all []streamResult
-	for i := range q.keys {
-		if a, ok := serve(ctx, q, i); ok {
-			all = append(all, a)
-		}
-	}
-	switch {
-	case len(all) > 0:
-		answerReader(ctx, q, all)
+	switch q, ok := parseReader(ctx, group); {
+	case !ok || q.serveAll(ctx):
 	case q.block < 0:
 		ctx.Out.NullArray()
 	case group:
-		ctx.Block(call.Wait{Keys: q.keys, Timeout: q.block, NeedsKey: true})
+		ctx.Block(call.Wait{Keys: q.keys, Timeout: q.block, NeedsKey: true, Retry: q.retry})
 	case !ctx.Host.Follow(q):
 		ctx.Out.NullArray()
 	}
 }
 
-// readReady executes an XREADGROUP that has waited, for the one stream that has changed.
+// readReady executes an XREADGROUP that has waited, because one of its streams has changed or its time to claim has come.
 func readReady(ctx *call.Context) {
 	q, ok := parseReaderArgs(ctx, true)
 	if !ok {
 		return // cannot happen: the same arguments were valid before
 	}
 	i := slices.IndexFunc(q.keys, func(key []byte) bool { return bytes.Equal(key, ctx.Waiting.Ready) })
-	ref, found := ctx.DB.Find(ctx.Waiting.Ready)
-	switch {
-	case !found || ctx.HasExpired(ref) || ref.Type() != keyspace.TypeStream:
+	s := streamOfKey(ctx, ctx.Waiting.Ready)
+	gone := s == nil || s.Group(q.group) == nil
+	switch ctx.Waiting.Served = true; {
+	case ctx.Dialect().Streams.RerunsBlocked && (gone || len(q.keys) > 1 && q.hasEntries(ctx, i)):
+		q, ok = parseReader(ctx, true)
+		ctx.Waiting.Served = !ok || q.serveAll(ctx)
+	case s == nil:
 		ctx.Out.Error(errStreamGone)
-		ctx.Waiting.Served = true
-		return
-	case ctx.DB.StreamAt(ref).Group(q.group) == nil:
+	case gone:
 		ctx.Out.Error(errGroupGone)
-		ctx.Waiting.Served = true
-		return
+	default:
+		q.after[i] = newEntries()
+		ctx.Waiting.Served = q.serveOne(ctx, i)
+		ctx.Waiting.Retry = q.retry
 	}
-	q.after[i] = newEntries()
-	ctx.Waiting.Served = q.Serve(ctx, i)
 }
 
 // streamResult holds the entries of one stream for a reader.
@@ -123,103 +169,118 @@ type streamResult struct {
 	stream *stream.Stream
 	from   stream.ID
 	items  []delivery // with a group
+	claims bool       // the items have the form of CLAIM
 }
 
 // delivery is an entry that a consumer gets. The entry may have been deleted since it was delivered first.
 type delivery struct {
 	stream.Entry
-	gone bool
+	gone    bool
+	idle    int64  // ms since the delivery before this one, with CLAIM
+	earlier uint64 // deliveries before this one, with CLAIM
 }
 
 // serve reads the i-th stream of the reader. With a group, the entries are pending for the consumer from then on, and the
-// next call reads those behind them. If ok is false, there are none, and nothing has changed.
+// next call reads those behind them. If ok is false, there are none.
 //
 // It also serves commands that wait: they are ready as soon as ok is true, and answerReader answers them.
 func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) {
 	key, after := q.keys[i], q.after[i]
-	ref, found := ctx.DB.Find(key)
-	if !found || ctx.HasExpired(ref) || ref.Type() != keyspace.TypeStream {
+	s := streamOfKey(ctx, key)
+	switch {
+	case s == nil:
 		return a, false
-	}
-	s := ctx.DB.StreamAt(ref)
-	if q.group == nil {
+	case q.group == nil:
 		from, _ := stream.NextID(after)
 		return streamResult{key: key, stream: s, from: from}, s.HasAfter(after)
 	}
 	g := s.Group(q.group)
-	switch {
-	case g == nil:
-		return a, false
-	case after != newEntries():
-		a.items = deliverAgain(ctx, q, key, s, after)
-	case s.HasAfter(g.LastID):
-		a.items = deliver(ctx, q, key, s, g.LastID)
-	default:
+	if g == nil {
 		return a, false
 	}
-	a.key = key
-	countChange(ctx)
+	again := after != newEntries()
+	unread := !again && s.HasAfter(g.LastID)
+	if !again && !unread && !q.claims(i) && !ctx.Dialect().Streams.ActiveTimes {
+		return a, false
+	}
 	if ctx.Result.Effects.Wanted {
 		q.stateEffect(ctx, i)
 	}
+	s, a = writableStream(ctx, key, s), streamResult{key: key, claims: q.claims(i)}
+	if again {
+		a.items = deliverAgain(ctx, q, key, s, after)
+		return a, true
+	}
+	if a.claims {
+		a.items = claimIdle(ctx, q, key, s)
+	}
+	if unread && q.wantsMore(len(a.items)) {
+		a.items = deliver(ctx, q, key, s, a.items)
+	}
+	if len(a.items) == 0 {
+		noteAttempt(ctx, key, s, q.group, q.consumer)
+		return a, false
+	}
+	countChange(ctx)
 	return a, true
 }
+
+// wantsMore reports whether the reader takes more than n entries of a stream.
+func (q *streamReader) wantsMore(n int) bool { return q.count == 0 || int64(n) < q.count }
 
 // stateEffect states XREADGROUP for the i-th stream alone. The ID newEntries has the same meaning as ">".
 func (q *streamReader) stateEffect(ctx *call.Context, i int) {
 	args := [][]byte{[]byte("GROUP"), q.group, q.consumer, []byte("COUNT"), call.Decimal(q.count)}
+	if q.claims(i) {
+		args = append(args, []byte("CLAIM"), call.Decimal(q.minIdle))
+	}
 	if q.noack {
 		args = append(args, []byte("NOACK"))
 	}
 	ctx.Effect("XREADGROUP", append(args, []byte("STREAMS"), q.keys[i], stream.AppendID(nil, q.after[i]))...)
 }
 
-// groupConsumer returns the reader's group of a stream, in a form that may be changed, and its consumer. It creates the consumer
-// if it does not exist.
-func groupConsumer(ctx *call.Context, key []byte, s *stream.Stream, group, consumer []byte) (*stream.Group, *stream.Consumer) {
-	g := s.WritableGroup(ctx.DB.Memory(), group)
-	c, created := g.EnsureConsumer(ctx.DB.Memory(), consumer, ctx.Now)
-	if created {
-		countChange(ctx)
-		ctx.Send("XGROUP", []byte("CREATECONSUMER"), key, group, consumer)
-		ctx.Event(call.EventStream, "xgroup-createconsumer", key)
-	}
-	return g, c
-}
-
-// deliver gives new entries, those behind an id, to the reader's consumer.
-func deliver(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, after stream.ID) (items []delivery) {
-	s = writableStream(ctx, key, s)
+// deliver gives new entries of a writable stream to the reader's consumer, and appends them to items.
+func deliver(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, items []delivery) []delivery {
 	g, c := groupConsumer(ctx, key, s, q.group, q.consumer)
-	from, _ := stream.NextID(after)
+	if !q.noack {
+		markActive(ctx, key, c)
+	}
+	advance := s.Advance
+	if ctx.Dialect().Streams.LagOverGaps {
+		advance = s.AdvanceOverGaps
+	}
+	from, _ := stream.NextID(g.LastID)
 	s.Range(from, stream.MaxID(), false, func(e *stream.Entry) bool {
-		s.Advance(g, e.ID)
+		advance(g, e.ID)
 		if !q.noack {
 			p := stream.Pending{ID: e.ID, DeliveryTime: ctx.Now, DeliveryCount: 1}
 			g.Assign(ctx.DB.Memory(), c, p)
 			sendPending(ctx, key, q.group, q.consumer, p)
 		}
 		items = append(items, delivery{Entry: *e})
-		return q.count == 0 || int64(len(items)) < q.count
+		return q.wantsMore(len(items))
 	})
 	sendGroupPosition(ctx, key, q.group, g)
 	return items
 }
 
-// deliverAgain returns the entries behind an id that are pending for the reader's consumer.
+// deliverAgain returns the entries of a writable stream behind an id that are pending for the reader's consumer.
 func deliverAgain(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, after stream.ID) (items []delivery) {
-	s = writableStream(ctx, key, s)
+	if ctx.Dialect().Streams.CountsRereads {
+		countChange(ctx)
+	}
 	g, c := groupConsumer(ctx, key, s, q.group, q.consumer)
 	from, _ := stream.NextID(after)
 	var pending []stream.Pending
 	g.EachPending(c, from, func(p stream.Pending) bool {
 		pending = append(pending, p)
-		return q.count == 0 || int64(len(pending)) < q.count
+		return q.wantsMore(len(pending))
 	})
 	for _, p := range pending {
 		e, there := s.Entry(p.ID)
 		e.ID = p.ID
-		items = append(items, delivery{e, !there})
+		items = append(items, delivery{Entry: e, gone: !there})
 		if there {
 			p.DeliveryTime = ctx.Now
 			p.DeliveryCount++
@@ -248,140 +309,23 @@ func answerReader(ctx *call.Context, q *streamReader, all []streamResult) {
 		}
 		ctx.Out.Array(len(a.items))
 		for i := range a.items {
-			delivered(ctx, &a.items[i])
+			delivered(ctx, &a.items[i], a.claims)
 		}
 	}
 }
 
-func delivered(ctx *call.Context, d *delivery) {
-	if !d.gone {
+func delivered(ctx *call.Context, d *delivery, claims bool) {
+	switch {
+	case claims:
+		ctx.Out.Array(4)
+		idAndFields(ctx, &d.Entry)
+		ctx.Out.Int(d.idle)
+		ctx.Out.Int(int64(d.earlier))
+	case d.gone:
+		ctx.Out.Array(2)
+		streamID(ctx, d.ID)
+		ctx.Out.NullArray()
+	default:
 		streamEntry(ctx, &d.Entry)
-		return
 	}
-	ctx.Out.Array(2)
-	streamID(ctx, d.ID)
-	ctx.Out.NullArray()
-}
-
-// parseReader parses the arguments of XREAD or XREADGROUP and resolves the ids, or answers with an error.
-func parseReader(ctx *call.Context, group bool) (q *streamReader, ok bool) {
-	if q, ok = parseReaderArgs(ctx, group); !ok {
-		return nil, false
-	}
-	ids := ctx.Args[len(ctx.Args)-len(q.keys):]
-	for i := range q.keys {
-		if !readAfter(ctx, q, i, ids[i]) {
-			return nil, false
-		}
-	}
-	return q, true
-}
-
-// parseReaderArgs is parseReader without the ids.
-func parseReaderArgs(ctx *call.Context, group bool) (q *streamReader, ok bool) {
-	q = &streamReader{block: -1}
-	at := 1
-	for ; at < len(ctx.Args); at++ {
-		if command.IsWord(ctx.Args[at], "STREAMS") && at+1 < len(ctx.Args) {
-			break
-		}
-		if at, ok = parseReaderOption(ctx, q, at, group); !ok {
-			return nil, false
-		}
-	}
-	words := ctx.Args[min(at+1, len(ctx.Args)):]
-	switch {
-	case len(words)%2 != 0:
-		ctx.Out.Error(errReadUnbalanced)
-		return nil, false
-	case len(words) == 0:
-		ctx.Out.Error(call.ErrSyntax)
-		return nil, false
-	case group && q.group == nil:
-		ctx.Out.Error(errReadNoGroup)
-		return nil, false
-	}
-	q.keys, q.after = words[:len(words)/2], make([]stream.ID, len(words)/2)
-	return q, true
-}
-
-// parseReaderOption parses the option at an index and returns the index of its last argument.
-func parseReaderOption(ctx *call.Context, q *streamReader, at int, group bool) (last int, ok bool) {
-	arg, more := ctx.Args[at], len(ctx.Args)-at-1
-	switch {
-	case command.IsWord(arg, "BLOCK") && more > 0:
-		if ctx.Scripted && !ctx.Dialect().Scripts.CallsBlocking {
-			ctx.Out.Error(errScriptBlock(ctx.Args[0]))
-			return at, false
-		}
-		at++
-		q.block, ok = parseMilliseconds(ctx, ctx.Args[at])
-		return at, ok
-	case command.IsWord(arg, "COUNT") && more > 0:
-		at++
-		q.count, ok = ctx.Integer(ctx.Args[at])
-		q.count = max(q.count, 0)
-		return at, ok
-	case command.IsWord(arg, "GROUP") && more > 1:
-		if !group {
-			ctx.Out.Error(errReadOption("GROUP"))
-			return at, false
-		}
-		q.group, q.consumer = ctx.Args[at+1], ctx.Args[at+2]
-		return at + 2, true
-	case command.IsWord(arg, "NOACK"):
-		if !group {
-			ctx.Out.Error(errReadOption("NOACK"))
-			return at, false
-		}
-		q.noack = true
-		return at, true
-	}
-	ctx.Out.Error(call.ErrSyntax)
-	return at, false
-}
-
-// parseMilliseconds parses a timeout, or answers with an error.
-func parseMilliseconds(ctx *call.Context, arg []byte) (int64, bool) {
-	n, ok := number.ParseInt(arg)
-	switch {
-	case !ok:
-		ctx.Out.Error(errTimeoutInteger)
-	case n < 0:
-		ctx.Out.Error(call.ErrTimeoutNegative)
-	}
-	return n, ok && n >= 0
-}
-
-// readAfter resolves the id behind which the reader's i-th stream is read. If the key has another type, or the group does
-// not exist, it answers with an error.
-func readAfter(ctx *call.Context, q *streamReader, i int, arg []byte) (ok bool) {
-	s, ok := sourceStream(ctx, q.keys[i])
-	if !ok {
-		return false
-	}
-	if q.group != nil && (s == nil || s.Group(q.group) == nil) {
-		ctx.Out.Error(errNoGroupToRead(q.keys[i], q.group))
-		return false
-	}
-	switch string(arg) {
-	case "$":
-		if q.group != nil {
-			ctx.Out.Error(errReadLast)
-			return false
-		}
-		if s != nil {
-			q.after[i] = s.LastID
-		}
-		return true
-	case ">":
-		if q.group == nil {
-			ctx.Out.Error(errReadNew)
-			return false
-		}
-		q.after[i] = newEntries()
-		return true
-	}
-	q.after[i], ok = parseID(ctx, arg)
-	return ok
 }

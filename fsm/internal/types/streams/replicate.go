@@ -1,8 +1,12 @@
 package streams
 
 import (
+	"slices"
+
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/idempotence"
 	"github.com/redraftdb/redraft/fsm/value/stream"
+	"github.com/redraftdb/redraft/snapshot"
 )
 
 // asIsSince70 is call.AsIs for a command with options that Redis 6.2 does not know. For that version, the value of its key is sent instead.
@@ -27,10 +31,69 @@ func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, 
 	ctx.Send("XADD", append(append(args, stream.AppendID(nil, s.LastID)), pairs...)...)
 }
 
-// asTrim sends XTRIM with the number of entries that are left.
-func asTrim(ctx *call.Context) {
-	ref, _ := ctx.DB.Find(ctx.Args[1])
-	ctx.Send("XTRIM", ctx.Args[1], []byte("MAXLEN"), call.Decimal(ctx.DB.StreamAt(ref).Len()))
+// sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED has removed. If it has kept one before
+// them, a length does not describe the result.
+func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
+	if !ctx.State.Replicating() {
+		return
+	}
+	if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
+		ctx.Send("XTRIM", ctx.Args[1], []byte("MAXLEN"), call.Decimal(s.Len()))
+	} else if end, ok := stream.NextID(acked[len(acked)-1]); ok && ctx.Parameters.ReplicaVersion >= call.Redis86 {
+		ctx.Send("XTRIM", ctx.Args[1], []byte("MINID"), stream.AppendID(nil, end), []byte("ACKED"))
+	} else {
+		sendDeleted(ctx, acked)
+	}
+}
+
+// sendDeleted sends XDEL for entries of the command's key.
+func sendDeleted(ctx *call.Context, ids []stream.ID) {
+	if !ctx.State.Replicating() {
+		return
+	}
+	const most = 1000 // in a command; Redis 6.2 limits the number of arguments
+	for part := range slices.Chunk(ids, most) {
+		args := [][]byte{ctx.Args[1]}
+		for _, id := range part {
+			args = append(args, stream.AppendID(nil, id))
+		}
+		ctx.Send("XDEL", args...)
+	}
+}
+
+// sendMessage sends that a message of an idempotent producer has become an entry. XADD with IDMP would not do: a replica that still has an
+// expired record for the message would drop the entry.
+func sendMessage(ctx *call.Context, m *message, id stream.ID) {
+	switch {
+	case !ctx.State.Replicating():
+	case ctx.Parameters.ReplicaVersion >= call.Redis86:
+		ctx.Send("XIDMPRECORD", ctx.Args[1], []byte(m.producer), []byte(m.name), stream.AppendID(nil, id))
+	default:
+		ctx.Host.ReportLeftOut(ctx.Parameters.StreamRDBVersion(), snapshot.LeftOut{Producers: 1})
+	}
+}
+
+// sendRetention sends XCFGSET to replicas that know it.
+func sendRetention(ctx *call.Context, key []byte, r idempotence.Retention) {
+	if ctx.State.Replicating() && ctx.Parameters.ReplicaVersion >= call.Redis86 {
+		ctx.Send("XCFGSET", key, []byte(optionSeconds), call.Decimal(r.Seconds), []byte(optionRecords), call.Decimal(r.Records))
+	}
+}
+
+// asGroupChange sends XGROUP CREATE or SETID, and then what a replica would not derive from its options.
+func asGroupChange(ctx *call.Context) {
+	const withoutOptions = 5
+	if asIsSince70(ctx); len(ctx.Args) == withoutOptions {
+		return
+	}
+	key, name := ctx.Args[2], ctx.Args[3]
+	s := streamOfKey(ctx, key)
+	if g := s.Group(name); ctx.Dialect().Streams.LimitsEntriesRead && g.EntriesRead == int64(s.EntriesAdded) {
+		sendGroupPosition(ctx, key, name, g)
+	}
+	if r := s.Producers.Retention(); s.EntriesAdded == 0 && !r.IsDefault() { // MKSTREAM may have made it
+		sendRetention(ctx, key, r)
+	}
 }
 
 // sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps what is left of its

@@ -21,8 +21,8 @@ func streamCommands() []*command.Spec {
 	remove := command.OneKey(command.RW | command.Delete)
 	return []*command.Spec{
 		{Name: "xadd", Group: "stream", Since: "5.0.0", Complexity: "O(1), O(N) for N entries that are trimmed",
-			Usage: "key [NOMKSTREAM] trim=[<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> " +
-				"field value [field value ...]",
+			Usage: "key [NOMKSTREAM] condition=[KEEPREF | DELREF | ACKED] idmp=[IDMPAUTO pid:string | IDMP pid:string iid] " +
+				"trim=[<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
 			Summary: "Add an entry to a stream", Flags: w | command.DenyOOM | f, Keys: update,
 			Tips: []string{"nondeterministic_output"}, Handler: call.Handler(xaddCommand), Replicate: call.Replicator(call.ByHandler)},
 		{Name: "xdel", Usage: "key id [id ...]", Group: "stream", Since: "5.0.0", Complexity: "O(1) for each entry",
@@ -42,10 +42,11 @@ func streamCommands() []*command.Spec {
 			Flags: w | command.DenyOOM | f, Keys: update, Handler: call.Handler(xsetidCommand), Replicate: call.Replicator(call.ByHandler),
 			Differs: "Of a stream without entries it drops what is left of trimmed ones behind the id. Redis keeps that: " +
 				"what is added next may come out of order there, and some of it to no reader of a group."},
-		{Name: "xtrim", Usage: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", Group: "stream", Since: "5.0.0",
+		{Name: "xtrim", Usage: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] condition=[KEEPREF | DELREF | ACKED]",
+			Group: "stream", Since: "5.0.0",
 			Complexity: "O(N) for N entries that are removed", Summary: "Remove entries from the beginning of a stream",
 			Flags: w, Keys: remove, Tips: []string{"nondeterministic_output"}, Handler: call.Handler(xtrimCommand),
-			Replicate: call.Replicator(asTrim)},
+			Replicate: call.Replicator(call.ByHandler)},
 	}
 }
 
@@ -130,12 +131,13 @@ func xsetidCommand(ctx *call.Context) {
 		return
 	}
 	key := ctx.Args[1]
-	s, ok := lookupStream(ctx, key)
+	s, ok := existingStream(ctx, key)
 	if !ok {
 		return
 	}
-	if s == nil {
-		ctx.Out.Error(call.ErrNoSuchKey)
+	belowDeleted := o.id.Compare(s.MaxDeletedID) < 0
+	if problem := ctx.Dialect().Streams.ErrSetIDBelowDeleted; belowDeleted && problem != "" && !ctx.State.Foreign {
+		ctx.Out.Error(problem)
 		return
 	}
 	spendEnd(ctx, s, true)
@@ -150,7 +152,6 @@ func xsetidCommand(ctx *call.Context) {
 		}
 	}
 	s = writableStream(ctx, key, s)
-	belowDeleted := o.id.Compare(s.MaxDeletedID) < 0
 	s.SetLastID(o.id)
 	if o.added != -1 {
 		s.EntriesAdded = uint64(o.added)
@@ -208,6 +209,24 @@ func lookupStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	return streamAt(ctx, ref, found, ok)
 }
 
+// existingStream is lookupStream, but also answers with an error if the key does not exist.
+func existingStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
+	s, ok = lookupStream(ctx, key)
+	if ok && s == nil {
+		ctx.Out.Error(call.ErrNoSuchKey)
+	}
+	return s, ok && s != nil
+}
+
+// streamOfKey returns the stream at a key, or nil. Unlike a lookup, it neither answers nor changes anything.
+func streamOfKey(ctx *call.Context, key []byte) *stream.Stream {
+	ref, found := ctx.DB.Find(key)
+	if !found || ctx.HasExpired(ref) || ref.Type() != keyspace.TypeStream {
+		return nil
+	}
+	return ctx.DB.StreamAt(ref)
+}
+
 // sourceStream is lookupStream for a command that reads the key before it changes anything.
 func sourceStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeStream)
@@ -236,6 +255,13 @@ func writableStream(ctx *call.Context, key []byte, s *stream.Stream) *stream.Str
 	return w
 }
 
+// newStream returns an empty stream, with the present values of the parameters for idempotent producers.
+func newStream(ctx *call.Context) *stream.Stream {
+	s := stream.New(ctx.DB.Memory())
+	s.Producers.SetRetention(ctx.Parameters.Limits.Producers)
+	return s
+}
+
 // putStream makes a new stream, which the command may still change, the value of a key that does not exist.
 func putStream(ctx *call.Context, key []byte, s *stream.Stream) {
 	ctx.ChangesInPlace(key)
@@ -257,6 +283,11 @@ func streamID(ctx *call.Context, id stream.ID) {
 // streamEntry answers with an entry.
 func streamEntry(ctx *call.Context, e *stream.Entry) {
 	ctx.Out.Array(2)
+	idAndFields(ctx, e)
+}
+
+// idAndFields answers with the two parts of an entry.
+func idAndFields(ctx *call.Context, e *stream.Entry) {
 	streamID(ctx, e.ID)
 	ctx.Out.Array(2 * e.Len())
 	e.Each(func(field, v value.Value) {

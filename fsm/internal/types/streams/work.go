@@ -117,6 +117,9 @@ func spendServe(ctx *call.Context, q *streamReader, i int, before int64) {
 	if g == nil {
 		return
 	}
+	if q.claims(i) {
+		q.claimable(ctx, q.keys[i], s, (before+1)*min(q.count, int64(g.PendingCount())), ctx.Spend)
+	}
 	if q.after[i] == newEntries() {
 		before++
 	} else {

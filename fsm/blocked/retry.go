@@ -1,0 +1,87 @@
+package blocked
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/tidwall/btree"
+)
+
+// NoRetry is the Retry of a command that time alone can serve, while there is no such time in sight.
+const NoRetry = math.MaxInt64
+
+// retries is the index of the commands whose Retry is not 0.
+type retries struct {
+	byTime *btree.BTreeG[*Command]
+	byKey  map[Key]int // their number
+}
+
+func newRetries() retries {
+	earlier := func(a, b *Command) bool {
+		return cmp.Or(cmp.Compare(a.Retry, b.Retry), cmp.Compare(a.arrival, b.arrival)) < 0
+	}
+	return retries{btree.NewBTreeGOptions(earlier, btree.Options{NoLocks: true}), map[Key]int{}}
+}
+
+func (r retries) add(c *Command) {
+	if c.Retry == 0 {
+		return
+	}
+	r.byTime.Set(c)
+	for _, k := range c.Keys {
+		r.byKey[k]++
+	}
+}
+
+func (r retries) remove(c *Command) {
+	if _, there := r.byTime.Delete(c); !there {
+		return
+	}
+	for _, k := range c.Keys {
+		if r.byKey[k]--; r.byKey[k] == 0 {
+			delete(r.byKey, k)
+		}
+	}
+}
+
+func (r retries) move(c *Command, to int64) {
+	r.byTime.Delete(c)
+	c.Retry = to
+	r.byTime.Set(c)
+}
+
+// RetryBy brings the Retry of a waiting command forward to a time. It does nothing if the time is later, or if either is 0.
+func (l *Commands) RetryBy(c *Command, at int64) {
+	if 0 < at && at < c.Retry {
+		l.retries.move(c, at)
+	}
+}
+
+// NextRetry returns the earliest Retry of a command, 0 if there is none.
+func (l *Commands) NextRetry() int64 {
+	if c, ok := l.retries.byTime.Min(); ok && c.Retry != NoRetry {
+		return c.Retry
+	}
+	return 0
+}
+
+// RetryDue makes the keys of the commands ready whose Retry is not later than now, and sets it to NoRetry.
+func (l *Commands) RetryDue(now int64) {
+	for at := l.NextRetry(); at != 0 && at <= now; at = l.NextRetry() {
+		c, _ := l.retries.byTime.Min()
+		l.retries.move(c, NoRetry)
+		for _, k := range c.Keys {
+			l.Ready.Add(k)
+		}
+	}
+}
+
+// RetryKey makes a key ready if commands with a Retry wait for it. It is for a change that may bring their time forward.
+func (l *Commands) RetryKey(db int, name []byte) {
+	if len(l.retries.byKey) == 0 {
+		return
+	}
+	if key := (Key{db, string(name)}); l.retries.byKey[key] > 0 {
+		l.Ready.Add(key)
+	}
+}

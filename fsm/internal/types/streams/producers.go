@@ -1,0 +1,180 @@
+package streams
+
+import (
+	"cmp"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/idempotence"
+	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/fsm/value/stream"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+func streamProducerCommands() []*command.Spec {
+	const flags = command.Write | command.Fast
+	key := command.OneKey(command.RW | command.Update)
+	return []*command.Spec{
+		{Name: "xcfgset", Usage: "key [IDMP-DURATION duration:integer] [IDMP-MAXSIZE maxsize:integer]", Group: "stream", Since: "8.6.0",
+			Level: call.LevelRedis8, Complexity: "O(1)", Flags: flags, Keys: key,
+			Summary: "Set for how long a stream recognises messages of idempotent producers, and how many",
+			Handler: call.Handler(xcfgsetCommand), Replicate: call.Replicator(call.ByHandler)},
+		{Name: "xidmprecord", Usage: "key pid:string iid stream-id", Group: "stream", Since: "8.6.2",
+			Level: call.LevelRedis8, Complexity: "O(log(N)) for N messages that are remembered", Flags: flags | command.DenyOOM, Keys: key,
+			Summary: "Remember an entry as a message of an idempotent producer",
+			Handler: call.Handler(xidmprecordCommand), Replicate: call.Replicator(call.ByHandler)},
+	}
+}
+
+// A message is what an idempotent producer sends. Both names are empty for an XADD without IDMP and IDMPAUTO.
+type message struct {
+	producer string
+	name     string // with IDMPAUTO it is empty until the fields are known
+}
+
+// parse takes the arguments of IDMP, or the one of IDMPAUTO. If they are invalid, it answers with an error.
+func (m *message) parse(ctx *call.Context, option string, args [][]byte) bool {
+	switch {
+	case m.producer != "":
+		ctx.Out.Error(errProducerTwice)
+	case len(args[0]) == 0:
+		ctx.Out.Error(errEmptyOption(option, "producer"))
+	case len(args) > 1 && len(args[1]) == 0:
+		ctx.Out.Error(errEmptyOption(option, "idempotent"))
+	default:
+		if m.producer = bigcopy.String(args[0]); len(args) > 1 {
+			m.name = bigcopy.String(args[1])
+		}
+		return true
+	}
+	return false
+}
+
+// find returns the ID of the entry that the message has become. It also counts the work of remember.
+func (m *message) find(ctx *call.Context, s *stream.Stream) (id stream.ID, found bool) {
+	const trees, comparisons = 4, 16
+	ctx.Spend(trees*call.WorkStore + comparisons*int64((len(m.producer)+len(m.name))/call.BytesPerUnit))
+	return s.Producers.Find(m.producer, m.name)
+}
+
+// remember records in a writable stream that the message has become an entry.
+func (m *message) remember(ctx *call.Context, s *stream.Stream, id stream.ID) {
+	s.Producers.Append(m.producer, idempotence.Record{Message: m.name, ID: id})
+	s.Producers.Added++
+	sendMessage(ctx, m, id)
+}
+
+// answerDuplicate answers an XADD and returns true if the stream has got its message before.
+//
+// Another server has decided that by its own records, which expire at other moments than ours. It sends a new message with the ID of the
+// entry, and a duplicate with "*".
+func answerDuplicate(ctx *call.Context, s *stream.Stream, o *addOptions) bool {
+	id, duplicate := o.message.find(ctx, s)
+	if ctx.State.Foreign {
+		duplicate = !o.given
+	}
+	if duplicate {
+		writableStream(ctx, ctx.Args[1], s).Producers.Duplicates++
+		countChange(ctx)
+		streamID(ctx, id)
+	}
+	return duplicate
+}
+
+func xidmprecordCommand(ctx *call.Context) {
+	m := message{bigcopy.String(ctx.Args[2]), bigcopy.String(ctx.Args[3])}
+	switch id, ok := parseID(ctx, ctx.Args[4]); {
+	case !ok:
+	case m.producer == "":
+		ctx.Out.Error(errEmptyProducer)
+	case m.name == "":
+		ctx.Out.Error(errEmptyMessage)
+	default:
+		if s, ok := existingStream(ctx, ctx.Args[1]); ok {
+			recordMessage(ctx, s, &m, id)
+		}
+	}
+}
+
+func recordMessage(ctx *call.Context, s *stream.Stream, m *message, id stream.ID) {
+	ctx.Spend(nodeWork(s.NodeAt(id)))
+	known, found := m.find(ctx, s)
+	switch _, exists := s.Entry(id); {
+	case !exists:
+		ctx.Out.Error(errNoMessage)
+		return
+	case found && known == id:
+	case found && !ctx.State.Foreign: // at another server the old record has expired
+		ctx.Out.Error(errOtherMessage)
+		return
+	default:
+		m.remember(ctx, writableStream(ctx, ctx.Args[1], s), id)
+		countChange(ctx)
+	}
+	ctx.Out.Status("OK")
+}
+
+// The options of XCFGSET.
+const (
+	optionSeconds = "IDMP-DURATION"
+	optionRecords = "IDMP-MAXSIZE"
+)
+
+func xcfgsetCommand(ctx *call.Context) {
+	s, ok := existingStream(ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	r, problem := parseRetention(ctx.Args[2:])
+	if problem != "" {
+		ctx.Out.Error(problem)
+		return
+	}
+	s = writableStream(ctx, ctx.Args[1], s)
+	old := s.Producers.Retention()
+	r.Seconds, r.Records = cmp.Or(r.Seconds, old.Seconds), cmp.Or(r.Records, old.Records)
+	if s.Producers.SetRetention(r) {
+		countChange(ctx)
+		sendRetention(ctx, ctx.Args[1], r)
+	}
+	ctx.Overspend(call.WorkStore * int64(s.Producers.Expire(ctx.Now))) // see ExpiryEffect
+	ctx.Out.Status("OK")
+}
+
+// ExpiryEffect returns the effect (call.Effects) of one call of idempotence.Table.Expire for the stream at a key. It is an XCFGSET that
+// changes no setting, because that command makes one such call.
+func ExpiryEffect(key []byte, s *stream.Stream) [][]byte {
+	return [][]byte{[]byte("XCFGSET"), key, []byte(optionSeconds), call.Decimal(s.Producers.Retention().Seconds)}
+}
+
+// parseRetention parses the options of XCFGSET. The field for one that is not given is 0.
+func parseRetention(args [][]byte) (r idempotence.Retention, problem string) {
+	if len(args) == 0 {
+		return r, errNoSetting
+	}
+	for ; len(args) > 0 && problem == ""; args = args[2:] {
+		switch {
+		case len(args) > 1 && command.IsWord(args[0], optionSeconds):
+			problem = parseSetting(&r.Seconds, args[1], optionSeconds, idempotence.MaxSeconds, "seconds")
+		case len(args) > 1 && command.IsWord(args[0], optionRecords):
+			problem = parseSetting(&r.Records, args[1], optionRecords, idempotence.MaxRecords, "entries")
+		default:
+			return r, call.ErrSyntax
+		}
+	}
+	return r, problem
+}
+
+func parseSetting(into *int, arg []byte, option string, most int64, unit string) (problem string) {
+	switch n, ok := number.ParseInt(arg); {
+	case *into != 0:
+		return errSettingTwice(option)
+	case !ok:
+		return call.ErrNotInteger
+	case n < 1 || n > most:
+		return errSettingRange(option, most, unit)
+	default:
+		*into = int(n)
+		return ""
+	}
+}

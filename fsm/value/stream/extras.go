@@ -1,0 +1,138 @@
+package stream
+
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/fsm/internal/idempotence"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+// Extras encodes, a piece at a time, what version 10 of RDB has no place for: the idempotent producers of a stream, and the active times of
+// its consumers. Snapshots and slots that move carry the pieces behind the stream. The stream must not change meanwhile.
+//
+// A piece is a sequence of sections, each with a kind, a name and a body. docs/internals/formats/snapshot.md describes them.
+type Extras struct {
+	s        *Stream
+	totals   bool // sectionTotals is still to come
+	producer string
+	records  []idempotence.Record // of the producer, that are still to come
+	group    *Group
+	consumer *Consumer // the next one with an active time of its own; nil if there is none
+}
+
+// The kinds of sections. The numbers are a format.
+const (
+	sectionTotals = iota + 1
+	sectionRecords
+	sectionActiveTimes
+)
+
+// successor returns the smallest name that is greater than name.
+func successor(name string) string { return bigcopy.Concat(name, "\x00") }
+
+// Extras returns the encoder of the stream's extras. It may be called on a view.
+func (s *Stream) Extras() *Extras {
+	x := &Extras{s: s, totals: !s.Producers.IsZero()}
+	x.producer, x.records = s.Producers.Next("")
+	x.group, x.consumer = s.nextWithActiveTime("")
+	return x
+}
+
+// More reports whether there is another piece.
+func (x *Extras) More() bool { return x.totals || len(x.records) > 0 || x.consumer != nil }
+
+// Append appends the next piece to dst. It has about size bytes, but at least one element.
+func (x *Extras) Append(dst []byte, size int) []byte {
+	for end := len(dst) + max(size, 1); x.More() && len(dst) < end; {
+		switch t := &x.s.Producers; {
+		case x.totals:
+			body := appendNumbers(nil, uint64(t.Retention().Seconds), uint64(t.Retention().Records), t.Added, t.Duplicates)
+			dst, x.totals = appendSection(dst, sectionTotals, "", body), false
+		case len(x.records) > 0:
+			dst = x.appendRecords(dst, end-len(dst))
+		default:
+			dst = x.appendActiveTimes(dst, end-len(dst))
+		}
+	}
+	return dst
+}
+
+func appendSection(dst []byte, kind byte, name string, body []byte) []byte {
+	return wire.AppendBytes(wire.AppendBytes(append(dst, kind), name), body)
+}
+
+func appendNumbers(dst []byte, all ...uint64) []byte {
+	for _, n := range all {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
+}
+
+// appendRecords appends a section. A long name gets an equally long body, so that repeating it at most doubles the size.
+func (x *Extras) appendRecords(dst []byte, size int) []byte {
+	var body []byte
+	for ; len(x.records) > 0 && len(body) < max(size, len(x.producer)); x.records = x.records[1:] {
+		r := x.records[0]
+		body = appendNumbers(wire.AppendBytes(body, r.Message), r.ID.MS, r.ID.Seq)
+	}
+	if dst = appendSection(dst, sectionRecords, x.producer, body); len(x.records) == 0 {
+		x.producer, x.records = x.s.Producers.Next(successor(x.producer))
+	}
+	return dst
+}
+
+// appendActiveTimes appends a section, with the same rule for long names as appendRecords.
+func (x *Extras) appendActiveTimes(dst []byte, size int) []byte {
+	var body []byte
+	for x.consumer != nil && len(body) < max(size, len(x.group.name)) {
+		body = appendNumbers(wire.AppendBytes(body, x.consumer.Name()), uint64(x.consumer.ActiveTime()))
+		x.consumer = x.group.nextWithActiveTime(successor(x.consumer.Name()))
+	}
+	if dst = appendSection(dst, sectionActiveTimes, x.group.name, body); x.consumer == nil {
+		x.group, x.consumer = x.s.nextWithActiveTime(successor(x.group.name))
+	}
+	return dst
+}
+
+// ReadExtras adds a piece that Extras has encoded. After an error the stream is valid, but may have a part of the piece.
+func (s *Stream) ReadExtras(m *value.Memory, piece []byte) error {
+	for r := wire.NewReader(piece); r.Len() > 0; {
+		kind, name, body := r.Byte(), r.Bytes(), wire.NewReader(r.Bytes())
+		if r.Failed() || !s.readSection(m, kind, name, &body) || !body.Done() {
+			return formatError("damaged producers or active times")
+		}
+	}
+	return nil
+}
+
+func (s *Stream) readSection(m *value.Memory, kind byte, name []byte, body *wire.Reader) bool {
+	switch kind {
+	case sectionTotals:
+		retention, ok := idempotence.NewRetention(body.Uvarint(), body.Uvarint())
+		if ok {
+			s.Producers.SetRetention(retention)
+			s.Producers.Added, s.Producers.Duplicates = body.Uvarint(), body.Uvarint()
+		}
+		return ok
+	case sectionRecords:
+		var records []idempotence.Record
+		for body.Len() > 0 {
+			records = append(records, idempotence.Record{Message: bigcopy.String(body.Bytes()), ID: ID{MS: body.Uvarint(), Seq: body.Uvarint()}})
+		}
+		s.Producers.Append(bigcopy.String(name), records...)
+		return true
+	case sectionActiveTimes:
+		g := s.WritableGroup(m, name)
+		for g != nil && body.Len() > 0 {
+			c := g.Consumer(body.Bytes())
+			if c == nil {
+				return false
+			}
+			g.writableConsumer(m, c).SetActiveTime(int64(body.Uvarint()))
+		}
+		return g != nil
+	}
+	return false
+}

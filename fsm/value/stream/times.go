@@ -1,0 +1,94 @@
+package stream
+
+import "github.com/tidwall/btree"
+
+// NeverActive is the active time of a consumer that has not got an entry yet.
+const NeverActive = -1
+
+// activeTime is when a consumer last got an entry. The zero value follows the consumer's SeenTime, because Redis 7.0 has one time for both.
+type activeTime struct {
+	own bool // at is valid, and differs from SeenTime
+	at  int64
+}
+
+// ActiveTime returns when the consumer last got an entry, in ms since the epoch, or NeverActive. It is SeenTime unless SetActiveTime has
+// set another time.
+func (c *Consumer) ActiveTime() int64 {
+	if c.active.own {
+		return c.active.at
+	}
+	return c.SeenTime
+}
+
+// SetActiveTime sets the active time of a consumer that EnsureConsumer has returned.
+func (c *Consumer) SetActiveTime(at int64) { c.active = activeTime{at != c.SeenTime, at} }
+
+// HasActiveTimes reports whether the ActiveTime of any consumer differs from its SeenTime. It may visit all consumers.
+func (s *Stream) HasActiveTimes() bool {
+	_, c := s.nextWithActiveTime("")
+	return c != nil
+}
+
+// nextWithActiveTime returns the first consumer with an active time of its own, in the groups from a name on. c is nil if there is none.
+func (s *Stream) nextWithActiveTime(from string) (g *Group, c *Consumer) {
+	s.groups.Ascend(&Group{name: from}, func(next *Group) bool {
+		g, c = next, next.nextWithActiveTime("")
+		return c == nil
+	})
+	return g, c
+}
+
+// nextWithActiveTime returns the first consumer from a name on that has an active time of its own, or nil.
+func (g *Group) nextWithActiveTime(from string) (next *Consumer) {
+	g.consumers.Ascend(&Consumer{name: &from}, func(c *Consumer) bool {
+		if c.active.own {
+			next = c
+		}
+		return next == nil
+	})
+	return next
+}
+
+// deliveries orders the pending entries of a group by the times of their last deliveries, and then by ID. Few groups need that, so it is
+// built at its first use. It is a cache: a node that has loaded a snapshot lacks it, so it counts neither as memory nor as work.
+type deliveries struct {
+	tree *btree.BTreeG[delivery] // nil until it is built
+}
+
+type delivery struct {
+	at int64
+	id ID
+}
+
+func (d deliveries) fork() deliveries {
+	if d.tree == nil {
+		return d
+	}
+	return deliveries{d.tree.Copy()}
+}
+
+func (d deliveries) add(p *Pending) {
+	if d.tree != nil {
+		d.tree.Load(delivery{p.DeliveryTime, p.ID})
+	}
+}
+
+func (d deliveries) remove(p *Pending) {
+	if d.tree != nil {
+		d.tree.Delete(delivery{p.DeliveryTime, p.ID})
+	}
+}
+
+// EachIdle calls visit for the pending entries until it returns false, beginning with the one whose last delivery is longest ago. The group
+// must be writable, but visit must not change it.
+func (g *Group) EachIdle(visit func(id ID, delivered int64) bool) {
+	if g.byTime.tree == nil {
+		earlier := func(a, b delivery) bool { return a.at < b.at || a.at == b.at && a.id.Compare(b.id) < 0 }
+		g.byTime.tree = btree.NewBTreeGOptions(earlier, btree.Options{NoLocks: true})
+		g.pending.ascend(Pending{}, func(p Pending) bool {
+			g.byTime.add(&p)
+			return true
+		})
+	}
+	g.byTime.tree.Scan(func(d delivery) bool { return visit(d.id, d.at) })
+}

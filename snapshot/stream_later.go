@@ -1,0 +1,82 @@
+package snapshot
+
+// This file reads and writes the parts that streams got after version 10.
+
+// LaterStreamParts is a StreamParts that also takes what streams of Redis 7.0 do not have. Active follows Consumer. The other parts follow
+// the last group:
+//
+//	Retention, for each producer: Producer, Message …, then EndProducers
+//
+// It also takes a stream whose stored length is too high, which a bug of early versions of Redis has left in some files. Totals then gets
+// the number of the entries that exist.
+type LaterStreamParts interface {
+	StreamParts
+	// Active is called with the time at which the consumer last got an entry, in ms since the epoch, or with -1 if it never has.
+	Active(at int64)
+	// Retention says for how many seconds the stream remembers messages of idempotent producers, and how many of each producer.
+	Retention(seconds, messages uint64) error
+	// Producer begins an idempotent producer.
+	Producer(name []byte)
+	// Message is called with the producer's name for a message, and the id of its entry. The oldest message comes first.
+	Message(name []byte, id StreamID)
+	// EndProducers is called with the numbers of messages that were ever remembered, and that came again.
+	EndProducers(added, duplicates uint64)
+}
+
+// streamProducers reads what skipProducers skips.
+func (r *Reader) streamProducers(to LaterStreamParts) error {
+	var seconds, messages, added, duplicates uint64
+	err := r.numbers(&seconds, &messages)
+	if err == nil {
+		err = r.visited(to.Retention(seconds, messages))
+	}
+	if err == nil {
+		err = r.repeat(func() error { return r.streamProducer(to) })
+	}
+	if err == nil {
+		err = r.numbers(&added, &duplicates)
+	}
+	if err == nil {
+		to.EndProducers(added, duplicates)
+	}
+	return err
+}
+
+func (r *Reader) streamProducer(to LaterStreamParts) error {
+	name, _, err := r.scratch(&r.value)
+	if err != nil {
+		return err
+	}
+	to.Producer(name)
+	return r.repeat(func() error {
+		var id StreamID
+		message, _, err := r.scratch(&r.value)
+		if err == nil {
+			err = r.numbers(&id.MS, &id.Seq)
+		}
+		if err == nil {
+			to.Message(message, id)
+		}
+		return err
+	})
+}
+
+// HasProducers reports whether a version has a place for the idempotent producers of streams.
+func HasProducers(version int) bool { return VersionProducers <= version && version < VersionValkey }
+
+// StreamKey writes the key of a stream, and returns the type whose parts have to follow. activeTimes says whether a consumer was last active
+// at another time than it was seen. If the type has no place for the stream's idempotent producers, they are counted as left out.
+func (w *Writer) StreamKey(key []byte, activeTimes bool, producers int) Type {
+	t := TypeStreamListpacks2
+	switch {
+	case HasProducers(w.version):
+		t, producers = TypeStreamListpacks4, 0
+	case activeTimes && w.version >= VersionActiveTimes:
+		t = TypeStreamListpacks3
+	}
+	if !w.snapshot {
+		w.leftOut.Producers += int64(producers)
+	}
+	w.Key(t, key)
+	return t
+}
