@@ -99,6 +99,7 @@ func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 		if found, _, err = c.differences(ctx, p, keys); err != nil {
 			return err
 		}
+		found = slices.DeleteFunc(found, func(d difference) bool { return d.unreplicated })
 		keys = keysOf(found)
 	}
 	c.mu.Lock()
@@ -115,8 +116,9 @@ func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 
 // A difference says how a key differs between the sides.
 type difference struct {
-	key, what   string
-	unsupported bool // the key has a type that redraft does not have
+	key, what    string
+	unsupported  bool // the key has a type that redraft does not have
+	unreplicated bool // an import repairs it, but a correct live migration may leave it; see content
 }
 
 func keysOf(differences []difference) (keys []string) {
@@ -159,7 +161,7 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 		}
 		switch what := compareKeyInfo(from[i], to[i], p.from.hasExpireTime, time.Now().UnixMilli()); {
 		case from[i].typ != "" && contentReader(from[i].typ) == nil:
-			found = append(found, difference{key, "redraft does not have the type " + strconv.Quote(from[i].typ), true})
+			found = append(found, difference{key: key, what: "redraft does not have the type " + strconv.Quote(from[i].typ), unsupported: true})
 		case what != "":
 			found = append(found, difference{key: key, what: what})
 		case from[i].typ != "" && to[i].typ != "":
@@ -228,6 +230,8 @@ func (p pair) compareContents(ctx context.Context, keys []string, types map[stri
 			found = append(found, difference{key: key, what: "the deadlines of fields differ"})
 		case a.groups != b.groups:
 			found = append(found, difference{key: key, what: "the consumer groups differ"})
+		case a.unreplicated != b.unreplicated:
+			found = append(found, difference{key: key, unreplicated: true})
 		}
 	}
 	return found, nil

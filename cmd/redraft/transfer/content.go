@@ -21,6 +21,9 @@ type content struct {
 	value          uint64
 	fieldDeadlines uint64
 	groups         uint64 // of a stream
+	// unreplicated is what a server does not tell its replicas about the groups: that a consumer has read its pending entries again, or
+	// has been created by a read that found nothing.
+	unreplicated uint64
 }
 
 // contentReader returns the function that reads values of a type, or nil if redraft does not have the type.
@@ -169,11 +172,12 @@ func readStream(r *reader) content {
 		name := asText(mapValue(group, "name"))
 		c.groups += digestOf("group", name, asText(mapValue(group, "last-delivered-id")))
 		for _, consumer := range asList(r.ask("XINFO", "CONSUMERS", r.key, name)) {
-			c.groups += digestOf("consumer", name, asText(mapValue(consumer, "name")))
+			c.unreplicated += digestOf("consumer", name, asText(mapValue(consumer, "name")))
 		}
 		eachByID(func(from string) any { return r.ask("XPENDING", r.key, name, from, "+", pageElements) },
 			func(p any) { // id, consumer, idle time, deliveries
-				c.groups += digestOf("pending", name, asText(element(p, 0)), asText(element(p, 1)), asText(element(p, 3)))
+				c.groups += digestOf("pending", name, asText(element(p, 0)), asText(element(p, 1)))
+				c.unreplicated += digestOf("deliveries", name, asText(element(p, 0)), asText(element(p, 3)))
 			})
 	}
 	return c
