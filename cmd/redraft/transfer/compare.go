@@ -228,9 +228,9 @@ func (p pair) compareContents(ctx context.Context, keys []string, types map[stri
 			found = append(found, difference{key: key, what: "the value differs"})
 		case a.fieldDeadlines != b.fieldDeadlines:
 			found = append(found, difference{key: key, what: "the deadlines of fields differ"})
-		case a.groups != b.groups:
+		case a.groups != b.groups || !a.consumers.includes(b.consumers):
 			found = append(found, difference{key: key, what: "the consumer groups differ"})
-		case a.unreplicated != b.unreplicated:
+		case a.deliveries != b.deliveries || len(a.consumers) != len(b.consumers):
 			found = append(found, difference{key: key, unreplicated: true})
 		}
 	}

@@ -21,9 +21,11 @@ type content struct {
 	value          uint64
 	fieldDeadlines uint64
 	groups         uint64 // of a stream
-	// unreplicated is what a server does not tell its replicas about the groups: that a consumer has read its pending entries again, or
-	// has been created by a read that found nothing.
-	unreplicated uint64
+
+	// A server does not tell its replicas that a consumer has read its pending entries again, or was created by a read that found
+	// nothing. So these parts of the groups are kept apart.
+	deliveries uint64
+	consumers  digestSet
 }
 
 // contentReader returns the function that reads values of a type, or nil if redraft does not have the type.
@@ -63,6 +65,15 @@ func digestOf(texts ...string) uint64 {
 type digestSet []uint64
 
 func (s *digestSet) add(texts ...string) { *s = append(*s, digestOf(texts...)) }
+
+// includes reports whether s has all elements of other.
+func (s *digestSet) includes(other digestSet) bool {
+	slices.Sort(*s)
+	return !slices.ContainsFunc(other, func(d uint64) bool {
+		_, found := slices.BinarySearch(*s, d)
+		return !found
+	})
+}
 
 func (s *digestSet) sum() (sum uint64) {
 	slices.Sort(*s)
@@ -172,12 +183,12 @@ func readStream(r *reader) content {
 		name := asText(mapValue(group, "name"))
 		c.groups += digestOf("group", name, asText(mapValue(group, "last-delivered-id")))
 		for _, consumer := range asList(r.ask("XINFO", "CONSUMERS", r.key, name)) {
-			c.unreplicated += digestOf("consumer", name, asText(mapValue(consumer, "name")))
+			c.consumers.add(name, asText(mapValue(consumer, "name")))
 		}
 		eachByID(func(from string) any { return r.ask("XPENDING", r.key, name, from, "+", pageElements) },
 			func(p any) { // id, consumer, idle time, deliveries
 				c.groups += digestOf("pending", name, asText(element(p, 0)), asText(element(p, 1)))
-				c.unreplicated += digestOf("deliveries", name, asText(element(p, 0)), asText(element(p, 3)))
+				c.deliveries += digestOf(name, asText(element(p, 0)), asText(element(p, 3)))
 			})
 	}
 	return c

@@ -229,7 +229,9 @@ func testInteropCompare(t *harness.T) {
 		"HSET smallhash a 1 b 2", "ZADD smallzset 0.1 a -0 b inf c", "SADD smallset 1 2", "PFADD hll a b", "RPUSH order a b")
 	t.ExpectRun(0, "import --from "+redis.URL()+" --to "+node.URL())
 	compare := "compare --with " + redis.URL() + " --to " + node.URL()
-	redis.MustAll("PFCOUNT hll")
+	// A replica learns nothing of such reads, and its answers may have other digits and fields.
+	redis.MustAll("PFCOUNT hll", "XREADGROUP GROUP g c STREAMS owner 0", "XREADGROUP GROUP g idle STREAMS owner 0")
+	node.MustAll("CONFIG SET redis-version 8.6")
 	t.ExpectRun(0, compare, "equal: 21 keys and 1 function libraries")
 
 	const value, groups = "the value differs", "the consumer groups differ"
