@@ -231,6 +231,7 @@ func TestLargeKeysMoveUnderRandomCommands(t *testing.T) {
 			if seed%2 == 1 {
 				v.from.apply(nil, StartReplication())
 			}
+			v.from.config(ParamRedisVersion, []string{"7.0", "8.6"}[seed/2%2])
 			v.from.config(ParamPolicy, "allkeys-lfu")
 			v.to.copyFrom(v.from)
 			var sent [][]byte

@@ -51,7 +51,7 @@ func TestRedisAsReplica(t *testing.T) {
 		for done := 0; done < commands; {
 			var items [][]byte
 			for range 1 + rnd.IntN(20) {
-				items = append(items, logitem.Append(nil, rnd.IntN(2), replicatedCommand(rnd, specs)))
+				items = append(items, logitem.Append(nil, rnd.IntN(2), withoutGaps(replicatedCommand(rnd, specs))))
 				done++
 			}
 			l.stamp += int64(rnd.IntN(3000))
@@ -66,6 +66,17 @@ func TestRedisAsReplica(t *testing.T) {
 		entries(round)
 		r.compare()
 	}
+}
+
+// withoutGaps replaces ACKED in a trim. Redis 7.0 gets the gaps that it leaves as XDEL, and so has another max-deleted-entry-id.
+// TestStreamOptionsForReplicas covers that.
+func withoutGaps(args [][]byte) [][]byte {
+	for i, arg := range args {
+		if command.IsWord(arg, "ACKED") && isOneOf(args[0], "XADD", "XTRIM") {
+			args[i] = []byte("DELREF")
+		}
+	}
+	return args
 }
 
 // replicatedCommands returns the commands of writes, and the subcommands of XGROUP.

@@ -61,13 +61,17 @@ func streamArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byt
 		return fmt.Appendf(nil, "f%d", rnd.IntN(4)/3)
 	case "min-idle-time":
 		return one("0", "0", "1000000", "1000000000000")
+	case "pid", "iid":
+		return one("a", "b", "c", "d", "")
+	case "duration", "maxsize":
+		return one("0", "1", "2", "100", "10001")
 	case "ms":
 		return one("0", "5000000")
 	case "count":
 		return one("1", "2", "5", "10", "1000", "0", "-1")
 	case "entries_read", "entries_added":
 		return fmt.Appendf(nil, "%d", rnd.IntN(300)-1)
-	case "max_deleted_entry_id", "last-id", "id":
+	case "max_deleted_entry_id", "last-id", "id", "stream-id":
 		return streamID(rnd, spec)
 	case "threshold":
 		if rnd.IntN(2) == 0 {
@@ -115,6 +119,10 @@ func isComparable(spec *command.Spec, words []string) bool {
 			return false
 		case spec.Name == "xautoclaim" && i > 0 && strings.EqualFold(words[i-1], "COUNT") && len(w) > 7:
 			return false
+		case spec.Name == "xreadgroup" && i > 0 && strings.EqualFold(words[i-1], "CLAIM") && strings.Trim(w, "0123456789") == "":
+			return false // the order depends on which deliveries share a millisecond
+		case spec.Name == "xidmprecord" && i == 4 && words[2] != "" && words[3] != "":
+			return false // the record of an old entry lasts until the server's next round of expiry
 		}
 	}
 	return true

@@ -273,7 +273,7 @@ func (w *workload) streamArgument(spec *command.Spec, a *usage.Argument, one fun
 		return one("g0")
 	case "consumer", "consumername":
 		return one("c0")
-	case "start", "end", "id", "threshold", "last-id":
+	case "start", "end", "id", "threshold", "last-id", "stream-id":
 		switch {
 		case spec.Name == "xadd":
 			return one("2-*")

@@ -128,7 +128,7 @@ func (g *generator) valueFor(a *Argument) []byte {
 	if a.Name == "numkeys" {
 		return []byte{'0' + byte(g.keys)}
 	}
-	if a.Name == "numfields" {
+	if a.Name == "numfields" || a.Name == "numids" {
 		g.count = 1 + g.pick(3)
 		return []byte{'0' + byte(g.count)}
 	}

@@ -100,14 +100,14 @@ func (x *Extras) appendActiveTimes(dst []byte, size int) []byte {
 func (s *Stream) ReadExtras(m *value.Memory, piece []byte) error {
 	for r := wire.NewReader(piece); r.Len() > 0; {
 		kind, name, body := r.Byte(), r.Bytes(), wire.NewReader(r.Bytes())
-		if r.Failed() || !s.readSection(m, kind, name, &body) || !body.Done() {
+		if r.Failed() || !readSection(s, m, kind, name, &body) || !body.Done() {
 			return formatError("damaged producers or active times")
 		}
 	}
 	return nil
 }
 
-func (s *Stream) readSection(m *value.Memory, kind byte, name []byte, body *wire.Reader) bool {
+func readSection(s *Stream, m *value.Memory, kind byte, name []byte, body *wire.Reader) bool {
 	switch kind {
 	case sectionTotals:
 		retention, ok := idempotence.NewRetention(body.Uvarint(), body.Uvarint())

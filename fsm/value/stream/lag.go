@@ -56,12 +56,12 @@ func (s *Stream) Lag(g *Group) (lag int64, ok bool) {
 	return int64(s.EntriesAdded) - read, read != ReadUnknown
 }
 
-// AdvanceOverGaps is like Advance, but also takes into account the entries that were trimmed or deleted before the group could read them.
-func (s *Stream) AdvanceOverGaps(g *Group, id ID) {
+// AdvanceOverGaps is like Stream.Advance, but also allows for the entries that were trimmed or deleted before the group could read them.
+func (g *Group) AdvanceOverGaps(s *Stream, id ID) {
 	if id.Compare(g.LastID) <= 0 {
 		return
 	}
-	if g.LastID.Compare(s.FirstID) >= 0 && s.countsOn(g) {
+	if g.LastID.Compare(s.FirstID) >= 0 && g.countsOn(s) {
 		g.EntriesRead++
 	} else if s.EntriesAdded > 0 {
 		g.EntriesRead = s.positionAfterGaps(id)
@@ -69,8 +69,8 @@ func (s *Stream) AdvanceOverGaps(g *Group, id ID) {
 	g.LastID = id
 }
 
-// LagOverGaps is like Lag, but does not count the entries that were trimmed before the group could read them.
-func (s *Stream) LagOverGaps(g *Group) (lag int64, ok bool) {
+// LagOverGaps is like Stream.Lag, but does not count the entries that were trimmed before the group could read them.
+func (g *Group) LagOverGaps(s *Stream) (lag int64, ok bool) {
 	if s.EntriesAdded == 0 {
 		return 0, true
 	}
@@ -78,14 +78,14 @@ func (s *Stream) LagOverGaps(g *Group) (lag int64, ok bool) {
 		return int64(s.length), true
 	}
 	read := g.EntriesRead
-	if !s.countsOn(g) {
+	if !g.countsOn(s) {
 		read = s.positionAfterGaps(g.LastID)
 	}
 	return int64(s.EntriesAdded) - read, read != ReadUnknown
 }
 
 // countsOn reports whether the group knows how many entries it has read, and has passed all deleted ones.
-func (s *Stream) countsOn(g *Group) bool {
+func (g *Group) countsOn(s *Stream) bool {
 	return g.EntriesRead != ReadUnknown && (s.MaxDeletedID == ID{} || s.MaxDeletedID.Compare(g.LastID) < 0)
 }
 

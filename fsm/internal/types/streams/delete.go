@@ -9,7 +9,7 @@ import (
 
 func streamDeleteCommands() []*command.Spec {
 	const (
-		options = "condition=[KEEPREF | DELREF | ACKED] IDS numids:integer id [id ...]"
+		options = "condition=[KEEPREF | DELREF | ACKED] ids=IDS numids:integer id [id ...]"
 		cost    = "O(1) for each id; O(G) for G groups with DELREF or ACKED"
 		flags   = command.Write | command.Fast
 	)

@@ -99,7 +99,7 @@ func groupProgress(ctx *call.Context, s *stream.Stream, g *stream.Group) {
 	ctx.Out.Text("lag")
 	lag, known := s.Lag(g)
 	if ctx.Dialect().Streams.LagOverGaps {
-		lag, known = s.LagOverGaps(g)
+		lag, known = g.LagOverGaps(s)
 	}
 	intOrNull(ctx, lag, known)
 }

@@ -246,13 +246,14 @@ func deliver(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, i
 	if !q.noack {
 		markActive(ctx, key, c)
 	}
-	advance := s.Advance
-	if ctx.Dialect().Streams.LagOverGaps {
-		advance = s.AdvanceOverGaps
-	}
+	overGaps := ctx.Dialect().Streams.LagOverGaps
 	from, _ := stream.NextID(g.LastID)
 	s.Range(from, stream.MaxID(), false, func(e *stream.Entry) bool {
-		advance(g, e.ID)
+		if overGaps {
+			g.AdvanceOverGaps(s, e.ID)
+		} else {
+			s.Advance(g, e.ID)
+		}
 		if !q.noack {
 			p := stream.Pending{ID: e.ID, DeliveryTime: ctx.Now, DeliveryCount: 1}
 			g.Assign(ctx.DB.Memory(), c, p)
