@@ -16,7 +16,7 @@ import (
 
 // This file has the exported names that the packages below internal implement.
 
-// RedisVersion is the version of Redis that the server is compatible with, and reports to clients.
+// RedisVersion is the version of Redis that the server reports to clients, unless redis-version chooses another.
 const RedisVersion = core.RedisVersion
 
 type (

@@ -41,6 +41,9 @@ func (l *clientLimits) connClosed(c *resp.Conn, e *resp.CloseError) {
 		level = slog.LevelInfo - 1
 		l.node.Stats.Errors.Add("ERR")
 	}
+	if e.Reason == resp.CloseQueryBuffer {
+		l.node.Stats.Refusals.QueryBuffer.Add(1)
+	}
 	l.node.Log.Log(l.node.Ctx, level, "client disconnected: "+e.Text, "addr", c.RemoteAddr().String(),
 		"query", strconv.Quote(string(e.Query)))
 }

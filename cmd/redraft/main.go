@@ -24,6 +24,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/daemon"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/node"
 )
@@ -61,7 +62,7 @@ func serve(args []string) error {
 		fmt.Print(helpText())
 		return nil
 	case line.Version:
-		fmt.Printf("redraft %s (compatible with Redis %s)\n", version, server.RedisVersion)
+		fmt.Printf("redraft %s (compatible with Redis %s and %s)\n", version, server.RedisVersion, fsm.NewestDialect().Release)
 		return nil
 	case line.Check:
 		return checkConfig(line.Node)

@@ -8,12 +8,29 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
+// A Style says how commands are described. The zero value is the way of Redis 7.0.
+type Style struct {
+	DisplayText bool // arguments without parts have the field display_text
+	// Words, if not nil, returns the flags and the tips to show in place of the declared ones.
+	Words func(spec *command.Spec) (flags, tips []string)
+}
+
+// WriteSpec writes the reply of Redis 7.0 to COMMAND INFO for one command.
+func WriteSpec(out reply.Sink, spec *command.Spec) { Style{}.WriteSpec(out, spec) }
+
+// WriteDocs writes the reply of Redis 7.0 to COMMAND DOCS for one command.
+func WriteDocs(out reply.Sink, spec *command.Spec) { Style{}.WriteDocs(out, spec) }
+
 // WriteSpec writes the reply to COMMAND INFO for one command.
-func WriteSpec(out reply.Sink, spec *command.Spec) {
+func (s Style) WriteSpec(out reply.Sink, spec *command.Spec) {
+	flags, tips := spec.FlagWords(), spec.Tips
+	if s.Words != nil {
+		flags, tips = s.Words(spec)
+	}
 	out.Array(10)
 	out.Text(spec.FullName())
 	out.Int(int64(spec.Arity()))
-	WriteWords(out, spec.FlagWords())
+	WriteWords(out, flags)
 	out.Int(int64(spec.FirstKey()))
 	out.Int(int64(spec.LastKey()))
 	out.Int(int64(spec.Step()))
@@ -22,8 +39,8 @@ func WriteSpec(out reply.Sink, spec *command.Spec) {
 	for _, c := range categories {
 		out.Status("@" + c)
 	}
-	out.Set(len(spec.Tips))
-	for _, tip := range spec.Tips {
+	out.Set(len(tips))
+	for _, tip := range tips {
 		out.Text(tip)
 	}
 	out.Set(len(spec.Keys))
@@ -36,7 +53,7 @@ func WriteSpec(out reply.Sink, spec *command.Spec) {
 	}
 	out.Array(len(spec.Sub))
 	for _, sub := range spec.Sub {
-		WriteSpec(out, sub)
+		s.WriteSpec(out, sub)
 	}
 }
 
@@ -134,7 +151,7 @@ func textField(fields []docsField, out reply.Sink, name, text string) []docsFiel
 }
 
 // WriteDocs writes the reply to COMMAND DOCS for one command.
-func WriteDocs(out reply.Sink, spec *command.Spec) {
+func (s Style) WriteDocs(out reply.Sink, spec *command.Spec) {
 	var fields []docsField
 	fields = textField(fields, out, "summary", spec.Summary)
 	fields = textField(fields, out, "since", spec.DocSince())
@@ -146,30 +163,33 @@ func WriteDocs(out reply.Sink, spec *command.Spec) {
 	fields = textField(fields, out, "deprecated_since", spec.Deprecated)
 	fields = textField(fields, out, "replaced_by", spec.ReplacedBy)
 	if args := spec.Arguments(); len(args) > 0 {
-		fields = append(fields, docsField{"arguments", func() { writeArguments(out, args) }})
+		fields = append(fields, docsField{"arguments", func() { s.writeArguments(out, args) }})
 	}
 	if spec.Container() {
 		fields = append(fields, docsField{"subcommands", func() {
 			out.Map(len(spec.Sub))
 			for _, sub := range spec.Sub {
 				out.Text(sub.FullName())
-				WriteDocs(out, sub)
+				s.WriteDocs(out, sub)
 			}
 		}})
 	}
 	writeFields(out, fields)
 }
 
-func writeArguments(out reply.Sink, args []*usage.Argument) {
+func (s Style) writeArguments(out reply.Sink, args []*usage.Argument) {
 	out.Array(len(args))
 	for _, a := range args {
-		writeArgument(out, a)
+		s.writeArgument(out, a)
 	}
 }
 
-func writeArgument(out reply.Sink, a *usage.Argument) {
+func (s Style) writeArgument(out reply.Sink, a *usage.Argument) {
 	fields := textField(nil, out, "name", a.Name)
 	fields = textField(fields, out, "type", string(a.Type))
+	if s.DisplayText && len(a.Args) == 0 {
+		fields = textField(fields, out, "display_text", a.Name)
+	}
 	if a.KeySpec >= 0 {
 		fields = append(fields, docsField{"key_spec_index", func() { out.Int(int64(a.KeySpec)) }})
 	}
@@ -180,7 +200,7 @@ func writeArgument(out reply.Sink, a *usage.Argument) {
 		fields = append(fields, docsField{"flags", func() { WriteWords(out, words) }})
 	}
 	if len(a.Args) > 0 {
-		fields = append(fields, docsField{"arguments", func() { writeArguments(out, a.Args) }})
+		fields = append(fields, docsField{"arguments", func() { s.writeArguments(out, a.Args) }})
 	}
 	writeFields(out, fields)
 }

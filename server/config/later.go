@@ -29,7 +29,6 @@ func laterProcessConstants() []*parameter.Spec {
 		enumConstant("log-format", oneFormat, "logfmt", "legacy", "json"),
 		enumConstant("log-timestamp-format", oneFormat, "iso8601", "legacy", "milliseconds"),
 		constant("extended-redis-compatibility", parameter.Bool, "yes", "replies always call the server Redis"),
-		constant("availability-zone", parameter.String, "", "nodes tell clients no zone"),
 		constant("lookahead", parameter.Int, "16", noPrefetch),
 		constant("prefetch-batch-max-size", parameter.Int, "16", noPrefetch),
 		constant("active-defrag-cycle-us", parameter.Int, "500", noDefrag),

@@ -51,8 +51,10 @@ func networkParameters() []*parameter.Spec {
 			Help: "TCP port for clients; 0 for none"},
 		{Name: "tls-port", Kind: parameter.Int, Default: "0", Max: 65535, Usage: "port",
 			Help: "TCP port for clients that use TLS; 0 for none"},
-		{Name: "bind", Default: "127.0.0.1 -::1", Flags: parameter.Immutable | parameter.MultiArg | parameter.LastWins, Usage: "address…",
-			Help: "addresses to listen on for clients; one with a leading - may be missing on this machine"},
+		{Name: "bind", Default: "127.0.0.1 -::1", Flags: parameter.MultiArg | parameter.LastWins, Usage: "address…",
+			Help: "addresses to listen on for clients; one with a leading - may be missing on this machine. " +
+				"CONFIG SET cannot change the first, nor any while http-port or sentinel-port is set"},
+		{Name: "availability-zone", Usage: "name", Help: "zone that HELLO and INFO show, for clients that prefer to read from nearby nodes"},
 		{Name: "unixsocket", Flags: parameter.Immutable, Usage: "path",
 			Help: "Unix socket for clients; empty for none"},
 		{Name: "unixsocketperm", Kind: parameter.Octal, Default: "0", Flags: parameter.Immutable, Usage: "mode",

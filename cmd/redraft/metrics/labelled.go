@@ -15,7 +15,7 @@ import (
 
 // This file has the parts of the table that need more than one line: metrics with labels, and values that are calculated.
 
-func buildInfo(s *sample, out series) { out.add(1, s.version, runtime.Version(), server.RedisVersion) }
+func buildInfo(s *sample, out series) { out.add(1, s.version, runtime.Version(), s.RedisVersion) }
 
 // perFollower declares a gauge with a value for each other member. value returns false if it is unknown.
 func perFollower(name, help string, value func(cluster.Peer) (float64, bool)) metric {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/glob"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -23,6 +24,7 @@ type Catalog struct {
 func (ct *Catalog) Commands() []*command.Spec {
 	const flags = command.Loading | command.Stale
 	const each = "O(N) where N is the number of commands to look up"
+	withArgument := command.EarlierArity{Below: fsm.LevelRedis8, Arity: -4}
 	unordered := []string{"nondeterministic_output_order"}
 	return []*command.Spec{{Name: "command", Summary: "Describe all commands", Since: "2.8.13", Group: "server",
 		Complexity: "O(N) where N is the total number of Redis commands", Flags: flags, Categories: command.CatConnection,
@@ -32,13 +34,13 @@ func (ct *Catalog) Commands() []*command.Spec {
 			{Name: "docs", Usage: "[command-name [command-name ...]]", Summary: "Get the documentation of commands", Since: "7.0.0",
 				Complexity: each, Flags: flags, Categories: command.CatConnection, Tips: unordered,
 				Handler: session.Handler(ct.commandDocs)},
-			{Name: "getkeys", Usage: "command arg [arg ...]", Summary: "Return the keys of a full command", Since: "2.8.13",
+			{Name: "getkeys", Usage: "command [arg [arg ...]]", Summary: "Return the keys of a full command", Since: "2.8.13",
 				Complexity: "O(N) where N is the number of arguments to the command", Flags: flags,
-				Categories: command.CatConnection, Handler: session.Handler(ct.commandGetkeys)},
-			{Name: "getkeysandflags", Usage: "command arg [arg ...]",
+				Categories: command.CatConnection, Handler: session.Handler(ct.commandGetkeys), Earlier: withArgument},
+			{Name: "getkeysandflags", Usage: "command [arg [arg ...]]",
 				Summary: "Return the keys of a full command, with what the command does to each",
 				Since:   "7.0.0", Complexity: "O(N) where N is the number of arguments to the command", Flags: flags,
-				Categories: command.CatConnection, Handler: session.Handler(ct.commandGetkeys)},
+				Categories: command.CatConnection, Handler: session.Handler(ct.commandGetkeys), Earlier: withArgument},
 			{Name: "info", Usage: "[command-name [command-name ...]]", Summary: "Describe some commands, or all", Since: "2.8.13",
 				Complexity: each, Flags: flags, Categories: command.CatConnection, Tips: unordered,
 				Handler: session.Handler(ct.writeCommandInfo)},
@@ -65,7 +67,7 @@ func (ct *Catalog) commandCommand(_ session.Caller, _ [][]byte, out reply.Sink) 
 	all := ct.enabled()
 	out.Array(len(all))
 	for _, spec := range all {
-		commandinfo.WriteSpec(out, spec)
+		ct.style().WriteSpec(out, spec)
 	}
 }
 
@@ -81,7 +83,7 @@ func (ct *Catalog) writeCommandInfo(caller session.Caller, args [][]byte, out re
 	out.Array(len(args) - 2)
 	for _, name := range args[2:] {
 		if spec := ct.Node.Renames().Named(ct.Node.Commands.Specs, string(name)); spec != nil {
-			commandinfo.WriteSpec(out, spec)
+			ct.style().WriteSpec(out, spec)
 		} else {
 			out.Null()
 		}
@@ -101,11 +103,15 @@ func (ct *Catalog) commandDocs(_ session.Caller, args [][]byte, out reply.Sink) 
 	out.Map(len(specs))
 	for _, spec := range specs {
 		out.Text(spec.FullName())
-		commandinfo.WriteDocs(out, spec)
+		ct.style().WriteDocs(out, spec)
 	}
 }
 
-func (ct *Catalog) commandGetkeys(_ session.Caller, args [][]byte, out reply.Sink) {
+func (ct *Catalog) commandGetkeys(caller session.Caller, args [][]byte, out reply.Sink) {
+	if len(args) == 3 && !ct.Node.Machine.Dialect().Server.BareGetKeys {
+		out.Error(errs.Arity(caller.Command().Name))
+		return
+	}
 	withFlags := strings.EqualFold(string(args[1]), "getkeysandflags")
 	request := ct.Node.Renames().Translate(args[2:])
 	spec, found := ct.Node.Commands.Specs.Lookup(request)

@@ -47,8 +47,9 @@ func (cf *Config) Commands() []*command.Spec {
 
 // configSecrets returns the indexes of the values of sensitive parameters.
 func (cf *Config) configSecrets(args [][]byte) (secrets []int) {
+	hidesUser := cf.Node.Machine.Dialect().Server.HidesSourceUser
 	for i := 2; i+1 < len(args); i += 2 {
-		if p, ok := cf.Node.Config.Lookup(string(args[i])); ok && p.Is(parameter.Sensitive) {
+		if p, ok := cf.Node.Config.Lookup(string(args[i])); ok && (p.Is(parameter.Sensitive) || hidesUser && p.Name == fsm.ParamSourceUser) {
 			secrets = append(secrets, i+1)
 		}
 	}

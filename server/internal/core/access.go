@@ -44,5 +44,6 @@ func (n *Node) DeniedScript(user string, v acl.Decision, spec *command.Spec, arg
 
 // LogDenial adds a denial to ACL LOG. client describes the client.
 func (n *Node) LogDenial(d stats.Denial, client string) {
+	n.Stats.Refusals.countDenial(d.Reason)
 	n.Stats.ACLLog.Add(d, client, int(n.Config.Int("acllog-max-len")))
 }

@@ -59,5 +59,5 @@ type ClusterMode struct {
 	PlainPort bool // some clients may not be in cluster mode
 }
 
-// RedisVersion is the version of Redis that the server is compatible with, and reports to clients.
+// RedisVersion is the version of Redis that the server reports to clients, unless redis-version chooses another.
 const RedisVersion = "7.0.15"

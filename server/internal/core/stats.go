@@ -23,7 +23,9 @@ type Stats struct {
 	Reads       atomic.Uint64 // batches of commands
 	Writes      atomic.Uint64 // of replies to sockets
 	Errors      stats.Errors
+	Refusals    Refusals
 	PeakMemory  atomic.Int64
+	PeakTime    atomic.Int64 // when PeakMemory was reached, in seconds since the epoch
 	Throughput  stats.Throughput
 	Buffers     stats.Buffers
 	Shrunk      atomic.Uint64             // reply buffers made smaller
@@ -53,8 +55,10 @@ func (c *Stats) CountRejected(text string) {
 
 // RaisePeak records an amount of used memory, of which PeakMemory is the highest.
 func (c *Stats) RaisePeak(used int64) {
-	for old := c.PeakMemory.Load(); used > old && !c.PeakMemory.CompareAndSwap(old, used); {
-		old = c.PeakMemory.Load()
+	for old := c.PeakMemory.Load(); used > old; old = c.PeakMemory.Load() {
+		if c.PeakMemory.CompareAndSwap(old, used) {
+			c.PeakTime.Store(time.Now().Unix())
+		}
 	}
 }
 
@@ -80,6 +84,7 @@ func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
 	c.NetOut.Store(0)
 	c.Errors.Reset()
 	c.Slots.Reset()
+	c.Refusals.reset()
 	for _, e := range table {
 		e.Stats.Reset()
 	}

@@ -59,3 +59,6 @@ const (
 	SlotStatsLimit    = "ERR Limit has to lie in between 1 and 16384 (maximum number of slots)."
 	SlotStatsRepeated = "ERR Multiple filters of the same type are disallowed."
 )
+
+// UnknownArgs is the end of the error for an unknown command without arguments, in Redis 7.0.
+const UnknownArgs = ", with args beginning with: "

@@ -33,6 +33,9 @@ type section struct {
 	fields []field
 	lines  func(v *view, line func(name, value string))
 	extra  bool // shown by "all" and "everything" only
+	costly bool // shown only if the client names it
+	// later, if not nil, adds the lines that Redis 7.0 lacks, if redis-version asks for them.
+	later func(v *view, line func(name, value string))
 	// prepare, if not nil, adds to the view what only this section needs. present, if not nil, reports whether there is such a section.
 	prepare func(caller session.Caller, v *view)
 	present func(v *view) bool
@@ -41,13 +44,14 @@ type section struct {
 // sections lists the sections in the order of the answer.
 func (rep *Reporter) sections() []section {
 	return []section{
-		{title: "Server", fields: serverFields()},
-		{title: "Clients", fields: clientFields()},
-		{title: "Memory", fields: memoryFields()},
-		{title: "Persistence", fields: persistenceFields(), lines: loadingLines},
-		{title: "Stats", fields: statsFields()},
+		{title: "Server", fields: serverFields(), lines: zoneLines, later: listenerLines},
+		{title: "Clients", fields: clientFields(), later: laterClientLines},
+		{title: "Memory", fields: memoryFields(), later: laterMemoryLines},
+		{title: "Persistence", fields: persistenceFields(), lines: loadingLines, later: laterPersistenceLines},
+		{title: "Stats", fields: statsFields(), later: laterStatsLines},
 		{title: "Replication", lines: replicationLines},
-		{title: "CPU", fields: cpuFields()},
+		{title: "CPU", fields: cpuFields(), later: laterCPULines},
+		{title: "Hotkeys", lines: hotkeysLines, present: hasHotkeys},
 		{title: "Modules"},
 		{title: "Commandstats", lines: commandstatsLines, extra: true},
 		{title: "Errorstats", lines: errorstatsLines},
@@ -55,6 +59,7 @@ func (rep *Reporter) sections() []section {
 		{title: "Cluster", fields: []field{{"cluster_enabled",
 			func(v *view) string { return yesNo(v.caller.Client().Options.Clustered) }}}},
 		{title: "Keyspace", lines: keyspaceLines, prepare: rep.countKeys},
+		{title: "Keysizes", lines: keysizesLines, costly: true},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields(), lines: digestLines},
 		{title: "Groups", lines: groupLines, present: func(v *view) bool { return v.spread != nil }},
@@ -87,7 +92,8 @@ func (rep *Reporter) infoCommand(caller session.Caller, args [][]byte, out reply
 	v := rep.viewFor(caller)
 	var b strings.Builder
 	for _, section := range rep.sections() {
-		if !(all || usual && !section.extra || slices.Contains(names, strings.ToLower(section.title))) {
+		implied := !section.costly && (all || usual && !section.extra)
+		if !implied && !slices.Contains(names, strings.ToLower(section.title)) {
 			continue
 		}
 		if section.present != nil && !section.present(v) {
@@ -112,5 +118,8 @@ func (section *section) write(b *strings.Builder, v *view) {
 	}
 	if section.lines != nil {
 		section.lines(v, line)
+	}
+	if section.later != nil && v.hasLater() {
+		section.later(v, line)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"runtime/metrics"
 	"strings"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -64,11 +65,7 @@ func (rep *Reporter) memoryStats(caller session.Caller, _ [][]byte, out reply.Si
 	ints("lua.caches", 0)
 	ints("functions.caches", 0)
 	for _, db := range v.machine.Databases {
-		out.Text(fmt.Sprintf("db.%d", db.Number))
-		out.Map(3)
-		ints("overhead.hashtable.main", db.Memory.Tables)
-		ints("overhead.hashtable.expires", db.Memory.Expires)
-		ints("overhead.hashtable.slot-to-keys", 0)
+		writeDatabaseOverhead(out, db, rep.Node.Machine.Dialect().Server.SlotToKeys)
 	}
 	ints("overhead.total", m.overhead())
 	ints("keys.count", keys)
@@ -164,4 +161,18 @@ func (rep *Reporter) memoryDoctor(caller session.Caller, _ [][]byte, out reply.S
 		text = "Of this node's memory this is striking:\n\n" + strings.Join(found, "\n\n") + "\n"
 	}
 	out.Verbatim("txt", text)
+}
+
+// writeDatabaseOverhead writes the field of MEMORY STATS for a database.
+func writeDatabaseOverhead(out reply.Sink, db fsm.DatabaseStats, slotToKeys bool) {
+	names, sizes := []string{"main", "expires"}, []int64{db.Memory.Tables, db.Memory.Expires}
+	if slotToKeys {
+		names, sizes = append(names, "slot-to-keys"), append(sizes, 0)
+	}
+	out.Text(fmt.Sprintf("db.%d", db.Number))
+	out.Map(len(names))
+	for i, name := range names {
+		out.Text("overhead.hashtable." + name)
+		out.Int(sizes[i])
+	}
 }

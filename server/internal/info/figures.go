@@ -30,6 +30,7 @@ type Figures struct {
 	UsedMemory, DataMemory         int64  // bytes: used_memory and used_memory_dataset
 	MaxMemory, SystemMemory        int64  // bytes: maxmemory and total_system_memory
 	Capacity                       CapacityFigures
+	RedisVersion                   string // redis_version
 	FeatureLevel                   uint64
 
 	Clients, BlockedClients, MaxClients int64  // Clients includes Redis servers that are replicas
@@ -73,6 +74,7 @@ func (rep *Reporter) Figures(machine MachineFigures) Figures {
 		Commands: rep.commandFigures(), Errors: maps.Collect(rep.Node.Stats.Errors.ByKind()),
 		Backups: rep.backupStatus(), BackupsOn: rep.backupsOn(), ArchiveOn: rep.Node.Config.Get("archive-dir") != "",
 	}
+	f.RedisVersion = rep.Node.Machine.Dialect().Release
 	f.FeatureLevel, _ = rep.Node.Machine.FeatureLevels()
 	if c := rep.Node.Cluster(); c != nil {
 		f.Storage, f.Spread = rep.Groups.Storage(c, c.Status(core.RootGroup)), rep.spreadFigures(machine.keys)

@@ -120,7 +120,12 @@ func greet(s *session, out reply.Sink) {
 	if s.host.leaders.IsMaster(s.client.Options.Clustered) {
 		role = "master"
 	}
-	out.Map(7)
+	zone := s.node.Config.Get("availability-zone")
+	if zone == "" {
+		out.Map(7)
+	} else {
+		out.Map(8)
+	}
 	out.Text("server")
 	out.Text("redis")
 	out.Text("version")
@@ -135,6 +140,10 @@ func greet(s *session, out reply.Sink) {
 	out.Text(role)
 	out.Text("modules")
 	out.Array(0)
+	if zone != "" {
+		out.Text("availability_zone")
+		out.Text(zone)
+	}
 }
 
 // validName reports whether a name has only characters that cannot break the format of CLIENT LIST.

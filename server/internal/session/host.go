@@ -131,3 +131,16 @@ func (h *Host) Deadlines() int {
 	}
 	return n
 }
+
+// CountListening returns how many sessions have subscriptions, and how many watch keys.
+func (h *Host) CountListening() (subscribers, watchers int) {
+	for _, ss := range h.sessions.all() {
+		if ss.subs.subscriber.Subscribed() {
+			subscribers++
+		}
+		if ss.client.WatchedKeys() > 0 {
+			watchers++
+		}
+	}
+	return subscribers, watchers
+}

@@ -136,6 +136,17 @@ func parseTimeout(arg []byte) (ms int64, text string) {
 	return ms, ""
 }
 
+// Paused returns which commands CLIENT PAUSE suspends, "all", "write" or "none", and for how much longer.
+func (h *Host) Paused() (actions string, remains time.Duration) {
+	if _, remains = h.paused.remaining(pauseAll); remains > 0 {
+		return "all", remains
+	}
+	if _, remains = h.paused.remaining(pauseWrites); remains > 0 {
+		return "write", remains
+	}
+	return "none", 0
+}
+
 // Unpause ends CLIENT PAUSE before its time.
 func (h *Host) Unpause() { h.paused.end() }
 

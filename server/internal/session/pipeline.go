@@ -123,6 +123,8 @@ func (s *session) executeSilently(e *commands.Info, args [][]byte) {
 func (s *session) refuse(e *commands.Info, text string) {
 	if s.client.NoteError(text); e != nil {
 		e.Stats.Rejected.Add(1)
+	} else if s.node.Machine.Dialect().Server.ShortUnknown {
+		text = strings.TrimSuffix(text, errs.UnknownArgs)
 	}
 	switch {
 	case e != nil && e.Spec.Is(command.RunQueue):

@@ -1,0 +1,56 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// The methods in this file count for INFO what the machine does not keep count of, so that writes do not pay for it.
+
+// ScanLengths visits about a thousand keys of a database, from a cursor as for SCAN, and returns the next cursor. visit gets the name of
+// the type and the bytes of a string, or the elements of another value. It runs under the machine's lock. Streams are left out.
+func (m *Machine) ScanLengths(number int, cursor uint64, visit func(typ string, length int)) uint64 {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if number >= len(m.state.Databases) {
+		return 0
+	}
+	db, digits := m.state.Databases[number], make([]byte, 0, len("-9223372036854775808"))
+	return db.Scan(cursor, slotPage, func(ref keyspace.Ref) {
+		switch typ := ref.Type(); typ {
+		case keyspace.TypeString:
+			visit(typ.String(), db.TextAt(ref, digits).Len())
+		case keyspace.TypeList:
+			visit(typ.String(), new(db.ListAt(ref, value.ListLimits{})).Len())
+		case keyspace.TypeSet:
+			visit(typ.String(), new(db.SetAt(ref, 0)).Len())
+		case keyspace.TypeZSet:
+			visit(typ.String(), new(db.ZSetAt(ref)).Len())
+		case keyspace.TypeHash:
+			visit(typ.String(), new(db.HashAt(ref)).Len())
+		}
+	})
+}
+
+// AwaitedKeys returns how many different keys are watched in this machine, and for how many the blocking writes of a node's clients wait.
+// needed counts those of the latter whose deletion ends a wait.
+func (m *Machine) AwaitedKeys(node string) (watched, awaited, needed int) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	isNeeded := map[blocked.Key]bool{}
+	m.state.Blocked.Each(func(c *blocked.Command) bool {
+		if c.Origin.Node != node {
+			return true
+		}
+		for _, key := range c.Keys {
+			if !isNeeded[key] {
+				if isNeeded[key] = c.NeedsKey; c.NeedsKey {
+					needed++
+				}
+			}
+		}
+		return true
+	})
+	return m.watchers.Keys(), len(isNeeded), needed
+}

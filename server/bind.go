@@ -1,0 +1,25 @@
+package server
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// withBindCheck returns a function that calls update, unless bind has changed in a way that only a restart can put into force. Only the
+// ports for clients follow a change. The cluster port and the node's address in the cluster come from the first address.
+func withBindCheck(c *config.Config, update func() error) func() error {
+	initial := strings.Fields(c.Get("bind"))
+	return func() error {
+		switch now := strings.Fields(c.Get("bind")); {
+		case slices.Equal(now, initial):
+		case len(now) == 0 || len(initial) == 0 || now[0] != initial[0]:
+			return errors.New("the first address changes only with a restart, because other nodes connect to it")
+		case c.Int("http-port") != 0 || c.Int("sentinel-port") != 0:
+			return errors.New("with http-port or sentinel-port, the addresses change only with a restart")
+		}
+		return update()
+	}
+}
