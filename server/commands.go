@@ -59,6 +59,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		f.debug.Commands(),
 		f.selfTest.Commands(),
 		f.cluster.Commands(),
+		f.raft.FailoverCommands(),
 		f.raft.Commands(f.info.RaftStatus, f.persistence.Save),
 	), f.scripts.Handlers())
 }

@@ -335,8 +335,6 @@ func ClusterOnlyCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "asking", Summary: "Allow the next command on a slot that is being imported", Since: "3.0.0", Group: "cluster",
 			Complexity: "O(1)", Flags: command.Fast, Categories: command.CatConnection, Handler: session.Handler(askingCommand)},
-		{Name: "failover", Usage: "[arg [arg ...]]", Summary: "Refused in favour of CLUSTER FAILOVER", Since: "6.2.0", Group: "server",
-			Complexity: "O(1)", Flags: command.Admin | command.NoScript | command.Stale, Handler: refuseWith(errs.ClusterFailover)},
 	}
 }
 

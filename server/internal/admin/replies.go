@@ -3,7 +3,6 @@ package admin
 import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/internal/core"
-	"github.com/redraftdb/redraft/server/internal/session"
 )
 
 // okOrError replies with an error text, or with OK if that is empty.
@@ -13,11 +12,6 @@ func okOrError(out reply.Sink, text string) {
 		return
 	}
 	out.Status("OK")
-}
-
-// refuseWith returns a handler that replies with an error.
-func refuseWith(text string) session.Handler {
-	return func(_ session.Caller, _ [][]byte, out reply.Sink) { out.Error(text) }
 }
 
 func writeTexts(out reply.Sink, texts []string) {

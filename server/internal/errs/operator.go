@@ -62,3 +62,15 @@ const (
 
 // UnknownArgs is the end of the error for an unknown command without arguments, in Redis 7.0.
 const UnknownArgs = ", with args beginning with: "
+
+// The errors of FAILOVER.
+const (
+	NoFailover        = "ERR No failover in progress."
+	FailoverTimeout   = "ERR FAILOVER timeout must be greater than 0"
+	FailoverAtReplica = "ERR FAILOVER is not valid when server is a replica."
+	FailoverAlone     = "ERR FAILOVER requires connected replicas."
+	FailoverForce     = "ERR FAILOVER with force option requires both a timeout and target HOST and IP."
+	FailoverTarget    = "ERR FAILOVER target HOST and PORT is not a replica."
+	FailoverOffline   = "ERR FAILOVER target replica is not online."
+	FailoverSpread    = "ERR FAILOVER is not valid in a spread cluster, which has several leaders."
+)

@@ -103,7 +103,8 @@ func resetCommand(s *session, _ [][]byte, out reply.Sink) {
 // setReadOnly returns the handler of READONLY or READWRITE. Outside cluster mode every node accepts reads at all times.
 func setReadOnly(on bool) handler {
 	return func(s *session, _ [][]byte, out reply.Sink) {
-		s.status.show(func(p *profile) { p.readOnly = on && s.client.Options.Clustered })
+		kept := s.client.Options.Clustered || s.node.Machine.Dialect().Server.ShowsReadOnly
+		s.status.show(func(p *profile) { p.readOnly = on && kept })
 		out.Status("OK")
 	}
 }

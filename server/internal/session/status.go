@@ -42,7 +42,7 @@ type profile struct {
 	configuredUser            bool   // the user is that of the configuration, so changes of the cluster's users do not end the session
 	db                        int
 	resp                      int
-	readOnly                  bool // READONLY was called in cluster mode
+	readOnly                  bool // READONLY was called; it has an effect only in cluster mode
 	noEvict                   bool
 	noTouch                   bool
 	monitor                   bool

@@ -87,6 +87,27 @@ func TestCapaRedirect(t *testing.T) {
 	})
 }
 
+func TestFailoverCommand(t *testing.T) {
+	harness.AlwaysSimulated(t, func(t *harness.T) {
+		nodes := t.StartCluster(3)
+		first := harness.Leader(t, nodes)
+		next := (first + 1) % 3
+		to := func(i int) string { return "FAILOVER TO " + strings.Replace(nodes[i].Addr, ":", " ", 1) }
+		nodes[next].ExpectError("when server is a replica", "FAILOVER")
+		say := nodes[first].Talk()
+		say(to(first), "is not a replica")
+		say(to(next)+" FORCE", "requires both a timeout")
+		say(to(next)+" TIMEOUT 5000", "OK")
+		if got := harness.Leader(t, nodes); got != next {
+			t.Fatalf("node %d leads, want %d", got, next)
+		}
+		nodes[next].MustAll("SET key 1", "FAILOVER")
+		if harness.Leader(t, nodes) == next {
+			t.Error("the leader has stayed")
+		}
+	})
+}
+
 // TestShutdownSafe: one of three nodes may stop, and a second one only with FORCE.
 func TestShutdownSafe(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
