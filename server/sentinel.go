@@ -37,12 +37,14 @@ func (s *Server) prepareSentinel() (err error) {
 		MasterName:   s.node.Config.Get("sentinel-master-name"),
 		DownAfter:    ms("heartbeat-timeout"),
 		ElectionTime: ms("heartbeat-timeout") + 3*ms("election-timeout"), // enough for a second round of votes
-		RedisVersion: core.RedisVersion,
 		Version:      s.options.Version,
 		RunID:        s.options.RunID,
 		Port:         int(s.node.Config.Int("sentinel-port")),
 		Log:          s.node.Log,
 		Fatal:        s.node.Fatal,
+		Login:        p.login,
+
+		CurrentRedisVersion: func() string { return s.node.Machine.Dialect().Release },
 	})
 	return err
 }
@@ -156,6 +158,5 @@ func (p *sentinelPort) Access(remote net.Addr) sentinel.Access {
 		return sentinel.Access{Password: password, MayFailOver: true}
 	}
 	user := s.node.Access().Users.Named(acl.Default)
-	verdict := user.Check(s.node.Commands.Specs.Named("raft|transfer"), [][]byte{[]byte("raft"), []byte("transfer")})
-	return sentinel.Access{Refusal: s.sessions.ProtectedMode(remote), MayFailOver: user.NeedsNoAuth() && verdict.Reason == acl.Allowed}
+	return sentinel.Access{Refusal: s.sessions.ProtectedMode(remote), MayFailOver: user.NeedsNoAuth() && mayTransfer(s.node, user)}
 }

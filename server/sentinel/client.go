@@ -26,6 +26,7 @@ type client struct {
 	out           resp.Writer
 	authenticated bool
 	sentPassword  bool // unlike authenticated, it is false for a client that connected while there was no password
+	user          User // nil for the default user
 	name          string
 	library       library
 	firstRole     firstRole
@@ -128,12 +129,29 @@ func (c *client) execute(args [][]byte) {
 		c.out.Error(errArity(spec.FullName()))
 	case !spec.Is(command.NoAuth) && c.needsPassword():
 		c.out.Error(errNoAuth)
+	case !spec.Is(command.NoAuth) && !c.authorize(spec, args):
 	case !spec.Is(command.AllowSubscriber) && c.inSubscriberMode():
 		c.out.Error(errSubscriber(spec.FullName()))
 	default:
 		c.srv.executed.Add(1)
 		spec.Handler.(handler)(c, args)
 	}
+}
+
+// authorize reports whether the client's user may run a command. If not, it writes the error, or ends the connection.
+func (c *client) authorize(spec *command.Spec, args [][]byte) bool {
+	if c.user == nil {
+		return true
+	}
+	if !c.user.Valid() {
+		c.quit = true
+		return false
+	}
+	text := c.user.Refusal(spec, args)
+	if text != "" {
+		c.out.Error(text)
+	}
+	return text == ""
 }
 
 // needsPassword reports whether the client has to authenticate first.

@@ -12,7 +12,7 @@ type library struct{ name, version string }
 
 func clientCommands() []*command.Spec {
 	return inGroup("connection", "2.4.0", []*command.Spec{{Name: "client", Summary: "A container for commands about this connection",
-		Sub: []*command.Spec{
+		Sub: append(handshakeCommands(), []*command.Spec{
 			{Name: "getname", Summary: "Get the name of this connection", Since: "2.6.9", Handler: handler(clientGetname)},
 			{Name: "id", Summary: "Get the ID of this connection", Since: "5.0.0", Handler: handler(clientID)},
 			{Name: "info", Summary: "Describe this connection", Since: "6.2.0", Handler: handler(clientInfo)},
@@ -21,7 +21,7 @@ func clientCommands() []*command.Spec {
 			{Name: "setname", Usage: "connection-name", Summary: "Set the name of this connection", Since: "2.6.9",
 				Handler: handler(clientSetname)},
 			command.HelpSub("5.0.0", handler(helpCommand)),
-		}}})
+		}...)}})
 }
 
 func clientGetname(c *client, _ [][]byte) {
@@ -34,10 +34,13 @@ func clientGetname(c *client, _ [][]byte) {
 
 func clientID(c *client, _ [][]byte) { c.out.Int(c.id) }
 
-func clientInfo(c *client, _ [][]byte) {
-	c.out.Verbatim("txt", fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=0 sub=%d psub=%d user=%s resp=%d lib-name=%s lib-ver=%s\n",
+func clientInfo(c *client, _ [][]byte) { c.out.Verbatim("txt", c.describe()+"\n") }
+
+// describe returns the line of CLIENT INFO, without its end.
+func (c *client) describe() string {
+	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=0 sub=%d psub=%d user=%s resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, len(c.subscriptions.channels), len(c.subscriptions.patterns),
-		defaultUser, c.protocol(), c.library.name, c.library.version))
+		c.userName(), c.protocol(), c.library.name, c.library.version)
 }
 
 func clientSetinfo(c *client, args [][]byte) {

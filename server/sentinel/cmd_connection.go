@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// defaultUser is the only user of the Sentinel port.
+// defaultUser is the user of Access.Password. It has no rules.
 const defaultUser = "default"
 
 func connectionCommands() []*command.Spec {
@@ -17,12 +17,17 @@ func connectionCommands() []*command.Spec {
 	return inGroup("connection", "1.0.0", []*command.Spec{
 		{Name: "ping", Usage: "[message]", Summary: "Ping the server", Flags: command.Fast | command.AllowSubscriber,
 			Handler: handler(pingCommand)},
-		{Name: "auth", Usage: "[username] password", Summary: "Authenticate with sentinel-password", Flags: command.Fast | command.NoAuth,
+		{Name: "auth", Usage: "[username] password", Summary: "Authenticate the connection", Flags: command.Fast | command.NoAuth,
 			Handler: handler(authCommand)},
 		{Name: "hello", Usage: "arguments=[protover [AUTH username password] [SETNAME clientname]]", Summary: "Choose the protocol",
 			Since: "6.0.0", Flags: command.Fast | command.NoAuth, Handler: handler(helloCommand)},
 		{Name: "quit", Usage: "[arg [arg ...]]", Summary: "Close the connection", Flags: always, Handler: handler(quitCommand)},
 		{Name: "reset", Summary: "Reset the connection", Since: "6.2.0", Flags: always, Handler: handler(resetCommand)},
+		{Name: "acl", Summary: "A container for commands about users", Since: "6.0.0", Sub: []*command.Spec{
+			{Name: "whoami", Summary: "Return the user of this connection",
+				Handler: handler(func(c *client, _ [][]byte) { c.out.Text(c.userName()) })},
+			command.HelpSub("6.0.0", handler(helpCommand)),
+		}},
 	})
 }
 
@@ -56,14 +61,38 @@ func authCommand(c *client, args [][]byte) {
 
 // login authenticates the client if the password is right, and reports whether it is. The comparison takes constant time.
 func (c *client) login(user string, password []byte) bool {
+	if user != defaultUser {
+		return c.loginNamed(user, password)
+	}
 	wanted := c.access().Password
 	got, want := sha256.Sum256(password), sha256.Sum256([]byte(wanted))
-	if user != defaultUser || wanted != "" && subtle.ConstantTimeCompare(got[:], want[:]) != 1 {
+	if wanted != "" && subtle.ConstantTimeCompare(got[:], want[:]) != 1 {
 		return false
 	}
 	c.setAuthenticated(true)
-	c.sentPassword = wanted != ""
+	c.user, c.sentPassword = nil, wanted != ""
 	return true
+}
+
+// loginNamed is login for the users of Options.Login.
+func (c *client) loginNamed(name string, password []byte) bool {
+	if c.srv.options.Login == nil {
+		return false
+	}
+	user := c.srv.options.Login(name, password, c.describe())
+	if user == nil {
+		return false
+	}
+	c.setAuthenticated(true)
+	c.user, c.sentPassword = user, true
+	return true
+}
+
+func (c *client) userName() string {
+	if c.user == nil {
+		return defaultUser
+	}
+	return c.user.Name()
 }
 
 func helloCommand(c *client, args [][]byte) {
@@ -88,7 +117,7 @@ func helloCommand(c *client, args [][]byte) {
 	c.out.Text("server")
 	c.out.Text("redis")
 	c.out.Text("version")
-	c.out.Text(c.srv.options.RedisVersion)
+	c.out.Text(c.srv.redisVersion())
 	c.out.Text("proto")
 	c.out.Int(int64(protocol))
 	c.out.Text("id")
@@ -137,7 +166,7 @@ func quitCommand(c *client, _ [][]byte) {
 func resetCommand(c *client, _ [][]byte) {
 	c.unsubscribeAll()
 	c.out.SetProtocol(2)
-	c.name, c.sentPassword = "", false
+	c.name, c.user, c.sentPassword = "", nil, false
 	c.setAuthenticated(c.access().Password == "")
 	c.out.Status("RESET")
 }

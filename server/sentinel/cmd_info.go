@@ -54,7 +54,7 @@ func infoCommand(c *client, args [][]byte) {
 
 func serverInfo(s *Server, f *fields) {
 	uptime := time.Since(s.started)
-	f.text("redis_version", s.options.RedisVersion)
+	f.text("redis_version", s.redisVersion())
 	f.text("redraft_version", s.options.Version)
 	f.text("redis_mode", "sentinel")
 	f.number("arch_bits", strconv.IntSize)

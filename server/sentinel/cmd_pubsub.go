@@ -12,9 +12,11 @@ func pubsubCommands() []*command.Spec {
 	const flags = command.PubSub | command.AllowSubscriber
 	return inGroup("pubsub", "2.0.0", []*command.Spec{
 		{Name: "subscribe", Usage: "channel [channel ...]", Summary: "Listen for events with these names", Flags: flags,
-			Handler: handler(func(c *client, args [][]byte) { c.subscribe("subscribe", &c.subscriptions.channels, args[1:]) })},
+			Channels: command.ChannelSpec{Flags: command.ChannelSubscribe, First: 1, Last: -1},
+			Handler:  handler(func(c *client, args [][]byte) { c.subscribe("subscribe", &c.subscriptions.channels, args[1:]) })},
 		{Name: "psubscribe", Usage: "pattern [pattern ...]", Summary: "Listen for events whose names match", Flags: flags,
-			Handler: handler(func(c *client, args [][]byte) { c.subscribe("psubscribe", &c.subscriptions.patterns, args[1:]) })},
+			Channels: command.ChannelSpec{Flags: command.ChannelSubscribe | command.ChannelPattern, First: 1, Last: -1},
+			Handler:  handler(func(c *client, args [][]byte) { c.subscribe("psubscribe", &c.subscriptions.patterns, args[1:]) })},
 		{Name: "unsubscribe", Usage: "[channel [channel ...]]", Summary: "Stop listening for events", Flags: flags,
 			Handler: handler(func(c *client, args [][]byte) { c.unsubscribe("unsubscribe", &c.subscriptions.channels, args[1:]) })},
 		{Name: "punsubscribe", Usage: "[pattern [pattern ...]]", Summary: "Stop listening for patterns", Flags: flags,
@@ -106,7 +108,9 @@ func (c *client) confirm(word, name string) {
 func (c *client) deliver(f *feed) {
 	for events := range f.events {
 		c.mu.Lock()
-		if c.subscriptions.feed == f {
+		if !c.mayListen() {
+			c.disconnect()
+		} else if c.subscriptions.feed == f {
 			for _, e := range events {
 				c.writeEvent(e)
 				c.flush()
@@ -114,6 +118,14 @@ func (c *client) deliver(f *feed) {
 		}
 		c.mu.Unlock()
 	}
+}
+
+// mayListen reports whether the client's user still allows all its subscriptions.
+func (c *client) mayListen() bool {
+	allows := func(names []string, arePatterns bool) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return !c.user.MayListen(name, arePatterns) })
+	}
+	return c.user == nil || c.user.Valid() && allows(c.subscriptions.channels, false) && allows(c.subscriptions.patterns, true)
 }
 
 // writeEvent writes a message for each subscription that matches an event.

@@ -22,11 +22,15 @@ func sentinelCommands() []*command.Spec {
 		{Name: "ckquorum", Usage: name, Summary: "Check that enough voters answer to elect a leader", Handler: withMaster(checkQuorum)},
 		{Name: "failover", Usage: name, Summary: "Transfer the leadership to another voter", Handler: withMaster(failOver)},
 		{Name: "get-master-addr-by-name", Usage: name, Summary: "Return the host and the port of the leader", Handler: handler(masterAddr)},
+		{Name: "get-primary-addr-by-name", Usage: name, Summary: "Valkey's name for GET-MASTER-ADDR-BY-NAME", Since: "8.0.0",
+			Handler: handler(masterAddr)},
 		{Name: "master", Usage: name, Summary: "Describe the leader", Handler: withMaster(describeMaster)},
 		{Name: "masters", Summary: "Describe the leader, in a list", Handler: handler(listMasters)},
 		{Name: "myid", Summary: "Return the ID of this node", Since: "6.2.0", Handler: handler(myID)},
 		{Name: "pending-scripts", Summary: "Return an empty list: the node runs no notification scripts",
 			Handler: handler(func(c *client, _ [][]byte) { c.out.Array(0) })},
+		{Name: "primaries", Summary: "Valkey's name for MASTERS", Since: "8.0.0", Handler: handler(listMasters)},
+		{Name: "primary", Usage: name, Summary: "Valkey's name for MASTER", Since: "8.0.0", Handler: withMaster(describeMaster)},
 		{Name: "replicas", Usage: name, Summary: "Describe the members that do not lead", Since: "5.0.0", Handler: withMaster(listReplicas)},
 		{Name: "sentinels", Usage: name, Summary: "Describe the other members that have a Sentinel port", Handler: withMaster(listSentinels)},
 		{Name: "slaves", Usage: name, Summary: "Describe the members that do not lead", Deprecated: "5.0.0",
@@ -137,7 +141,10 @@ func failOver(c *client, st *state) {
 	case access.Password != "" && !c.sentPassword:
 		c.out.Error(errNoAuth)
 		return
-	case !access.MayFailOver:
+	case c.user != nil && !c.user.MayFailOver():
+		c.out.Error(errFailoverUser)
+		return
+	case c.user == nil && !access.MayFailOver:
 		c.out.Error(errFailoverDenied)
 		return
 	case st.leader != leaderKnown:

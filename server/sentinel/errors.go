@@ -3,6 +3,7 @@ package sentinel
 // Errors with the texts of Redis Sentinel 7.0.
 const (
 	errSyntax     = "ERR syntax error"
+	errNotInteger = "ERR value is not an integer or out of range"
 	errNoAuth     = "NOAUTH Authentication required."
 	errWrongPass  = "WRONGPASS invalid username-password pair or user is disabled."
 	errNoPassword = "ERR AUTH <password> called without any password configured for the default user. " +
@@ -24,6 +25,7 @@ const (
 	errNoLeader       = "MASTERDOWN this node knows no leader: it is starting, cut off or removed, or there is no majority; ask another Sentinel"
 	errFailoverDenied = "NOPERM SENTINEL FAILOVER needs sentinel-password, because the port for clients is protected; " +
 		"set one, or send RAFT TRANSFER to the leader"
+	errFailoverUser   = "NOPERM SENTINEL FAILOVER needs a user that may also run RAFT TRANSFER"
 	errFailoverFailed = "ERR the transfer of the leadership has failed: " // followed by the reason
 	errNameLength     = "ERR the name is too long for the Sentinel port"
 	errSubscriptions  = "ERR this connection has too many subscriptions for the Sentinel port; use PSUBSCRIBE *"

@@ -89,6 +89,9 @@ func TestRepliesOfRedisSentinel(t *testing.T) {
 			"sentinel masters a", "sentinel nothing", "get a", "select 0", "hello 4", "hello x", "hello 2 x", "hello 2 auth a",
 			"hello 2 auth a b", "auth x", "auth default x", "auth a b", "auth a b c", "client getname", "client setname 'a b'",
 			"client setname me", "client getname", "client setname ''", "client nothing", "command info nothing",
+			"client tracking on optin", "client tracking off", "client tracking on bcast prefix a noloop", "client tracking off",
+			"client tracking", "client tracking maybe", "client tracking on prefix", "client tracking on redirect x",
+			"client no-evict on", "client no-evict maybe", "client no-evict on off", "acl whoami",
 			"unsubscribe", "subscribe", "subscribe a", "subscribe a", "psubscribe *", "ping", "ping a", "role", "unsubscribe b",
 			"punsubscribe", "punsubscribe", "unsubscribe", "ping")
 	}

@@ -56,6 +56,20 @@ type Access struct {
 	MayFailOver bool   // the client may send SENTINEL FAILOVER
 }
 
+// A User has the rights of one client that has logged in with a name. They may change at any time. One goroutine at a time uses it.
+type User interface {
+	// Name returns the name of the user.
+	Name() string
+	// Valid reports whether the login still holds. If not, the client is disconnected.
+	Valid() bool
+	// Refusal returns the error for a command that the user may not run, or an empty string.
+	Refusal(spec *command.Spec, args [][]byte) string
+	// MayListen reports whether the user may get the messages of a subscription.
+	MayListen(name string, isPattern bool) bool
+	// MayFailOver reports whether the user may change the leader.
+	MayFailOver() bool
+}
+
 // Options are the settings of a Server.
 type Options struct {
 	// MasterName is the name under which clients ask for the leader.
@@ -67,6 +81,11 @@ type Options struct {
 	// RedisVersion, Version (of redraft), RunID and Port are shown by INFO.
 	RedisVersion, Version, RunID string
 	Port                         int
+	// CurrentRedisVersion, if not nil, is asked each time in place of RedisVersion.
+	CurrentRedisVersion func() string
+	// Login checks the password of a user other than the default one. It returns nil if that is wrong. client describes the connection,
+	// as CLIENT INFO does. If Login is nil, there are no such users.
+	Login func(name string, password []byte, client string) User
 	// Log is required.
 	Log *slog.Logger
 	// Fatal gets a panic of a goroutine that the Server has started; nil means that the panic goes on.
@@ -126,6 +145,14 @@ func (s *Server) Serve(conn net.Conn) {
 		defer s.clients.Add(-1)
 		c.run()
 	}))
+}
+
+// redisVersion returns the version that HELLO and INFO report.
+func (s *Server) redisVersion() string {
+	if current := s.options.CurrentRedisVersion; current != nil {
+		return current()
+	}
+	return s.options.RedisVersion
 }
 
 // Clients returns the number of open connections.
