@@ -16,6 +16,8 @@ import (
 type peers struct {
 	group *group
 
+	polling sync.Map // has the IDs of the members to which askForEntry has a request on its way
+
 	mu       sync.Mutex
 	statuses map[string]peerStatus
 	pending  map[string]bool  // requestAll has a request on its way
@@ -109,6 +111,27 @@ func (p *peers) ask(ctx context.Context) {
 		requests.Go(panics.Guard(p.group.node.fatal, func() { _, _ = p.request(ctx, peer) })) // without an answer, the last one stays
 	}
 	requests.Wait()
+}
+
+// askForEntry requests the status of the members that have not reported the entry at index yet. It does not wait for the answers. A member
+// that has not answered the last request is left to requestAll and ask.
+func (p *peers) askForEntry(index uint64) {
+	g := p.group
+	for _, peer := range g.members.all() {
+		id := string(peer.ID)
+		if last, _ := p.last(id); peer.ID == g.node.raftID() || last.lastIndex >= index || p.failure(id) != nil {
+			continue
+		}
+		if _, busy := p.polling.LoadOrStore(id, true); busy {
+			continue
+		}
+		g.spawn(func() {
+			defer p.polling.Delete(id)
+			ctx, cancel := context.WithTimeout(g.ctx, statusInterval)
+			defer cancel()
+			_, _ = p.request(ctx, peer) // records the answer, or the error
+		})
+	}
 }
 
 // record keeps a status, unless a newer one is known.

@@ -145,6 +145,14 @@ func (n *Node) AskMembers(ctx context.Context, number int) {
 	}
 }
 
+// AskForEntry updates Status.Peers for the members that are not known to have the entry at index. It does not wait for their answers,
+// and may be called often: at most one such request to each member is on its way.
+func (n *Node) AskForEntry(number int, index uint64) {
+	if g, err := n.group(number); err == nil {
+		g.peers.askForEntry(index)
+	}
+}
+
 // fillSnapshotStatus sets the fields about snapshots.
 func (g *group) fillSnapshotStatus(s *Status) {
 	last := g.snapshots.Newest()

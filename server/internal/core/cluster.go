@@ -177,6 +177,12 @@ type Member struct {
 	Down bool
 }
 
+// An EntryAsker is a Cluster that can find out sooner than once a second which members have an entry.
+type EntryAsker interface {
+	// AskForEntry updates Member.Last of the members that are not known to have the entry at index. It does not wait.
+	AskForEntry(group int, index uint64)
+}
+
 // A Poller is a Cluster that can ask the members of any group about their state, also if this node has no copy of the group. ids are the
 // nodes to ask, beginning with the likely leader.
 type Poller interface {

@@ -3,6 +3,8 @@ package groups
 import (
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // This file counts the nodes that have the entries of a group, for WAIT, WAITAOF and min-replicas-to-write. It also checks for full disks.
@@ -93,6 +95,13 @@ func (g *Copy) LocalCopies(index uint64) int64 {
 		return 1
 	}
 	return 0
+}
+
+// AskReplicas asks the other nodes whether they have the entry at index, for a later ReplicasWith. It does not wait.
+func (g *Copy) AskReplicas(index uint64) {
+	if c, ok := g.node.Cluster().(core.EntryAsker); ok {
+		c.AskForEntry(g.Number, index)
+	}
 }
 
 // ReplicasWith returns how many other nodes are certain to have the entry at index, which must be committed.

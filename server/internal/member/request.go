@@ -175,6 +175,7 @@ func (s *stream) completeResult(h *relay.Header) {
 	r.Applied, _ = g.Machine.Applied()
 	if h.Copies {
 		s.host.cfg.Leaders.AskMembers()
+		g.AskReplicas(h.WroteAt)
 		r.Local, r.Replicas = g.LocalCopies(h.WroteAt), g.ReplicasWith(h.WroteAt)
 	}
 }

@@ -182,6 +182,16 @@ func (c *Client) Copies() (local, replicas int64) {
 	return local, replicas
 }
 
+// AskForCopies asks the other nodes whether they have the client's writes, for a later call of Copies. It does not wait.
+func (c *Client) AskForCopies() {
+	c.router.leaders.AskMembers()
+	for _, w := range c.written {
+		if g := c.router.groups.Serving(w.group); g != nil {
+			g.AskReplicas(w.index)
+		}
+	}
+}
+
 // copiesOf is Copies for one write. If no member answers, it counts what every committed entry has.
 func (c *Client) copiesOf(w ownWrite) (local, replicas int64) {
 	if g := c.router.groups.Serving(w.group); g != nil {

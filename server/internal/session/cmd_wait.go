@@ -99,8 +99,9 @@ func awaitReplicas(s *session, limit time.Duration, enough func() bool) groups.E
 	if enough() || s.batch.inExec {
 		return groups.EndDone
 	}
+	s.client.AskForCopies()
 	return s.client.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
-		s.host.leaders.AskMembers()
+		s.client.AskForCopies()
 		return enough()
 	})
 }
