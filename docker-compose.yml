@@ -18,6 +18,8 @@ x-node: &node
     - --bootstrap-expect=3
     - --join=redraft:6379
     - --replace-timeout=${REDRAFT_REPLACE_TIMEOUT:-30000}
+    - --redis-version=8.6
+    - --replica-role=master
     - --bind=0.0.0.0
     - --protected-mode=no
     - --requirepass=${REDRAFT_PASSWORD:-}

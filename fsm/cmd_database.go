@@ -87,11 +87,11 @@ func areFlushOptions(args [][]byte) bool {
 const flushSlotsKeys = 20_000
 
 // flushSlots empties wanted slots of database 0 key by key, and returns those that it has emptied. It is for a group that must keep the
-// keys of other slots, which happens only during a move.
+// keys of other slots: during a move, and for CLUSTER FLUSHSLOT.
 func (ctx *commandContext) flushSlots(wanted slots.Set) (done slots.Set) {
 	db, deleted := ctx.state.Databases[0], 0
 	for slot := range wanted.Intersect(ctx.state.ownership.Writable()).Slots() {
-		if deleted >= flushSlotsKeys {
+		if deleted >= flushSlotsKeys && !ctx.State.Foreign { // nobody would repeat a command of another server for the rest
 			break
 		}
 		keys := db.StoredIn(slot)

@@ -84,6 +84,9 @@ func (f *ForeignStream) selectDB(args [][]byte, databases int) error {
 
 // foreignItem returns the item for a command on the data. It is nil if the command changes nothing, or if there is an error.
 func (m *Machine) foreignItem(level uint64, db int, args [][]byte) ([]byte, error) {
+	if ranges := deletedSlotRanges(args); ranges != nil {
+		return deleteSlotsItem(level, ranges)
+	}
 	spec, found := m.table.Lookup(args)
 	if real := m.Renames().Translate(args); found == command.Unknown && real != nil { // Redis passes a renamed command on by its new name
 		args = real

@@ -55,7 +55,14 @@ func (m *Machine) Export() (*Export, error) {
 
 // Write writes an RDB file. It may run in any goroutine, in parallel with Apply, and several times, but not after Release. What the
 // version has no place for is left out, and reported to the function of Machine.OnLeftOut.
-func (e *Export) Write(w io.Writer, o ExportOptions) error {
+func (e *Export) Write(w io.Writer, o ExportOptions) error { return e.write(w, o, nil) }
+
+// WriteShard is Write for one master of a spread cluster. The file has the functions of e, and database 0 of each of groups.
+func (e *Export) WriteShard(w io.Writer, groups []*Export) error {
+	return e.write(w, ExportOptions{NoKeys: true}, groups)
+}
+
+func (e *Export) write(w io.Writer, o ExportOptions, groups []*Export) error {
 	out := snapshot.NewWriterFor(w, e.Version)
 	out.Header()
 	out.Aux("redis-ver", []byte(redisVersion))
@@ -72,6 +79,12 @@ func (e *Export) Write(w io.Writer, o ExportOptions) error {
 	}
 	if !o.NoKeys {
 		e.view.writeKeys(out)
+	}
+	for _, g := range groups {
+		if all := g.view.databases; len(all) > 0 && all[0].number == 0 {
+			out.SelectDB(0)
+			all[0].Write(out)
+		}
 	}
 	e.machine.reportLeftOut(e.Version, out.LeftOut())
 	return out.Close()

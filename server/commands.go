@@ -16,6 +16,7 @@ type families struct {
 	acl         admin.ACL
 	catalog     admin.Catalog
 	cluster     admin.Cluster
+	slotKeys    admin.SlotKeys
 	config      admin.Config
 	debug       admin.Debug
 	hotKeys     admin.HotKeys
@@ -60,6 +61,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		f.selfTest.Commands(),
 		f.cluster.Commands(),
 		f.raft.FailoverCommands(),
+		f.slotKeys.Commands(),
 		f.raft.Commands(f.info.RaftStatus, f.persistence.Save),
 	), f.scripts.Handlers())
 }
@@ -80,6 +82,7 @@ func (s *Server) wireFamilies() {
 	f.acl = admin.ACL{Node: node, Groups: s.groups}
 	f.catalog = admin.Catalog{Node: node}
 	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Meet: o.Meet, Shutdown: o.Shutdown}
+	f.slotKeys = admin.SlotKeys{Node: node}
 	f.config = admin.Config{Node: node, ConfigFile: o.ConfigFile, Changed: s.configChanged, ResetStats: f.info.ResetStats}
 	f.debug = admin.Debug{Node: node, Groups: s.groups, Sessions: s.sessions}
 	f.hotKeys = admin.HotKeys{Node: node}
@@ -87,7 +90,7 @@ func (s *Server) wireFamilies() {
 	f.migrate = admin.Migrate{Node: node, Dialer: o.Network, ClusterTLS: s.ClusterTLS}
 	f.persistence = admin.Persistence{Node: node, Groups: s.groups, Health: s.health, Shutdown: o.Shutdown}
 	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Backups: o.Backups}
-	f.replication = admin.Replication{Node: node, Groups: s.groups, Feed: s.feed.Hub, Migrator: s.migrator,
+	f.replication = admin.Replication{Node: node, Groups: s.groups, Leaders: s.leaders, Feed: s.feed.Hub, Migrator: s.migrator,
 		SourceSettings: s.sourceSettings, Dialer: o.Network, Join: o.Join}
 	f.scripts = admin.Scripts{Node: node}
 	f.selfTest = admin.SelfTest{Node: node}

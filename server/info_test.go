@@ -110,7 +110,7 @@ func TestInfoOfReplication(t *testing.T) {
 		t.Errorf("INFO replication of a leader: %v", f)
 	}
 	n.cluster.set(func(f *fakeCluster) { f.status.FirstIndex = 4 })
-	if f := c.info("replication"); !strings.Contains(f["slave0"], "state=send_bulk") {
+	if f := c.info("replication"); !strings.Contains(f["slave0"], "state=send_bulk") || f["connected_slaves"] != "0" {
 		t.Errorf("a replica that needs a snapshot: %v", f)
 	}
 	c.expect("role", "[master :2 [[10.0.0.2 7002 2]]]")

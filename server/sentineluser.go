@@ -6,7 +6,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
-	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/sentinel"
 	"github.com/redraftdb/redraft/server/stats"
 )
@@ -55,7 +54,7 @@ func (u *sentinelUser) Refusal(spec *command.Spec, args [][]byte) string {
 		return ""
 	}
 	u.node.LogDenial(core.Denial(spec.FullName(), args, v, "toplevel", u.Name()), u.client)
-	return errs.DeniedCommand(spec.FullName(), v.Reason)
+	return u.node.Wording().Refusal(v.Reason, u.Name(), spec.FullName())
 }
 
 // MayListen implements sentinel.User.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -132,7 +133,10 @@ func New(o Options) (*Server, error) {
 	}
 	s.wireFamilies()
 	s.node.Machine.ObserveAccess(s.sessions.AccessChanged)
-	s.node.Machine.OnClusterMap(s.groups.MapApplied)
+	s.node.Machine.OnClusterMap(func(m *clustermap.Map) {
+		s.families.cluster.Jobs.Update(m)
+		s.groups.MapApplied(m)
+	})
 	s.node.Machine.OnShared(s.groups.WakeController)
 	s.groups.AddGroup(s.groups.Root)
 	s.node.Go(s.tick)
@@ -177,7 +181,7 @@ func (s *Server) applyConfig() error {
 // prepareClients makes the parts that talk to clients, Redis servers and other nodes.
 func (s *Server) prepareClients(rules session.Rules) (err error) {
 	patience := core.Milliseconds(s.node.Config.Int("heartbeat-timeout"))
-	s.feed = feed.New(s.node, s.groups.Root)
+	s.feed = feed.New(s.node, s.groups)
 	s.router = router.New(s.node, s.groups, s.leaders, rules.Tasks(s.node.Commands), patience)
 	if !s.options.SharedProcess {
 		s.node.Stats.MemoryAtStart = heapBytes()

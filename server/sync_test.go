@@ -159,7 +159,8 @@ func TestInfoOfRedisReplicas(t *testing.T) {
 		return strings.HasPrefix(c.info("replication")["slave1"], "ip=replica.example,port=7777,state=online,offset=23,lag=")
 	})
 	f := c.info("all")
-	for name, want := range map[string]string{"connected_slaves": "2", "connected_clients": "1", "master_replid": id,
+	for name, want := range map[string]string{"connected_slaves": "1", "connected_redis_replicas": "1", "connected_clients": "1",
+		"master_replid":      id,
 		"master_repl_offset": end, "repl_backlog_first_byte_offset": "1", "repl_backlog_histlen": end, "mem_replication_backlog": end,
 		"slave0": "ip=?,port=0,state=online,offset=" + end + ",lag=0", "sync_snapshots": "1"} {
 		if f[name] != want {
@@ -178,7 +179,7 @@ func TestInfoOfRedisReplicas(t *testing.T) {
 	c.expect("client kill type normal", ":0")
 	c.expect("client kill type replica", ":1")
 	r.expectClosed()
-	redistest.Eventually(t, "the replica to be gone", func() bool { return c.info("replication")["connected_slaves"] == "1" })
+	redistest.Eventually(t, "the replica to be gone", func() bool { return c.info("replication")["connected_redis_replicas"] == "0" })
 }
 
 // TestSnapshotOnly: a backup must not switch the stream on, and must contain only what was asked for.

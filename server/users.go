@@ -89,6 +89,14 @@ func (s *Server) comparableText(users *acl.Users) string {
 	return strings.ReplaceAll(acl.Notation{Table: s.node.Commands.Specs, Level: level}.Text(users), " sanitize-payload ", " ")
 }
 
+// ListUsers returns the users in the node's machine, as ACL LIST shows them.
+func (s *Server) ListUsers() (lines []string) {
+	for _, u := range s.node.Machine.Access().Users.All() {
+		lines = append(lines, s.families.acl.Line(u))
+	}
+	return lines
+}
+
 // HasNoPassword reports whether an ACL user exists, and accepts every password.
 func (s *Server) HasNoPassword(user string) bool {
 	u := s.node.Access().Users.Named(user)

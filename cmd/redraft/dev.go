@@ -121,7 +121,8 @@ func devSpread(ctx context.Context, port, nodes int, out *prefixed) {
 
 // devFlags returns the flags of node number i, which starts at 0.
 func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []string {
-	words := []string{"--port", strconv.Itoa(port + i), "--dir", filepath.Join(dir, "node"+strconv.Itoa(i+1))}
+	own := filepath.Join(dir, "node"+strconv.Itoa(i+1))
+	words := []string{"--port", strconv.Itoa(port + i), "--dir", own}
 	if tlsPort != 0 {
 		words = append(words, "--tls-port", strconv.Itoa(tlsPort+i))
 	}
@@ -130,6 +131,8 @@ func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []s
 	}
 	if i > 0 {
 		words = append(words, "--join", "127.0.0.1:"+strconv.Itoa(port))
+	} else if files, _ := os.ReadDir(own); len(files) == 0 { // an existing cluster keeps its version, and the node would warn
+		words = append(words, "--redis-version", "8.6")
 	}
 	return append(words, more...)
 }

@@ -113,6 +113,10 @@ spec:
             - --http-port=9121
             # About 70 % of the memory limit below. Once the cluster exists, change it with CONFIG SET.
             - --maxmemory=700mb
+            # The replies of Redis 8.6. This too counts only when the cluster is created.
+            - --redis-version=8.6
+            # The service leads to any node, and some libraries never write to one that calls itself a replica.
+            - --replica-role=master
           env:
             - name: POD_NAME
               valueFrom:

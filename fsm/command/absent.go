@@ -9,16 +9,17 @@ func Absent(name string) *Spec {
 	switch s.Name {
 	case "asking": // like FAILOVER, it exists in cluster mode
 		s.Categories = CatConnection | CatFast
-	case "failover", "cluster|migration", "cluster|syncslots":
+	case "failover", "cluster|syncslots":
 		s.Categories = CatAdmin | CatDangerous
-	case "trimslots":
-		s.Categories = CatKeyspace | CatWrite | CatDangerous
 	case "vadd", "vrem", "vsetattr":
 		s.Categories = CatWrite
 	case "vcard", "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vsim":
 		s.Categories = CatRead
 	default:
-		return nil
+		if container, _, _ := strings.Cut(s.Name, "|"); container != "sentinel" { // the users also log in at the Sentinel port
+			return nil
+		}
+		s.Categories = CatAdmin | CatDangerous
 	}
 	return s
 }

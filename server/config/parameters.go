@@ -168,6 +168,8 @@ func consistencyParameters() []*parameter.Spec {
 			Help: "consistency of reads on a follower: stale, bounded:MS, session, linearizable, linearizable-strict"},
 		{Name: "replica-writes", Kind: parameter.Enum, Default: "forward", Values: []string{"forward", "moved", "readonly"},
 			Help: "what a follower does with a write: forward it to the leader, answer -MOVED, or answer -READONLY"},
+		{Name: "replica-role", Kind: parameter.Enum, Default: "slave", Values: []string{"slave", "master"},
+			Help: "what a follower that forwards writes calls itself in ROLE, INFO and HELLO, outside of cluster mode"},
 	}
 }
 

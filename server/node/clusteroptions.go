@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
@@ -79,6 +80,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	o, given := in.options, in.owner.options
 	c := clusterOptions(o, in.machine, in.server, in.log)
 	c.Join = reportFailures(in.findMember(joining.NewFunc(o, in.server.JoinTLS, giveUp)), given.Process.OnWaiting)
+	c.Contents = func() string { return strings.Join(in.lostBy(in.meeting), ", ") }
 	c.Discovery = joining.NewDiscovery(o)
 	c.ChooseFirstData = firstdata.NewLoader(o, in.machine, in.server, in.log).Choose
 	c.MayRemove, c.IsStandby = in.server.CheckRemove, in.server.IsStandby

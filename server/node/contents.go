@@ -9,11 +9,14 @@ import (
 )
 
 // contents says what the machine holds, as cluster.Options.Contents. Parameters and the default user do not count.
-func contents(m *fsm.Machine) string { return strings.Join(contentsOf(m), ", ") }
+func contents(m *fsm.Machine) string { return strings.Join(contentsOf(m, true), ", ") }
 
 // contentsOf is contents with a text for each kind of data. A data group counts even if it is empty: its keys are not in this machine.
-func contentsOf(m *fsm.Machine) []string {
-	keys := 0
+func contentsOf(m *fsm.Machine, withUsers bool) []string {
+	keys, users := 0, 0
+	if withUsers {
+		users = len(m.Access().Users.All()) - 1
+	}
 	for _, db := range m.Stats().Databases {
 		keys += int(db.Keys)
 	}
@@ -22,7 +25,7 @@ func contentsOf(m *fsm.Machine) []string {
 	for _, p := range []struct {
 		n    int
 		what string
-	}{{keys, "keys"}, {len(m.Access().Users.All()) - 1, "users"}, {libraries, "function libraries"},
+	}{{keys, "keys"}, {users, "users"}, {libraries, "function libraries"},
 		{len(m.ClusterMap().Groups) - 1, "data groups"}} {
 		if p.n > 0 {
 			parts = append(parts, fmt.Sprintf("%s (%d)", p.what, p.n))

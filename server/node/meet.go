@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/internal/credentials"
 	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 	"github.com/redraftdb/redraft/server/resp/client"
@@ -27,8 +29,9 @@ const handoverTimeout = 30 * time.Second
 
 // A meeting is the error with which a node ends to join another cluster in the same process, and what the next start needs for that.
 type meeting struct {
-	addr, clusterAddr string // of a member: for clients, and for nodes
-	failed            bool   // the node has not given up its cluster after all, and starts without joining
+	addr, clusterAddr string   // of a member: for clients, and for nodes
+	failed            bool     // the node has not given up its cluster after all, and starts without joining
+	users             []string // of this node, as in ACL LIST, if the other cluster has the same
 
 	mu       sync.Mutex
 	handover *server.Handover // nil after take
@@ -103,7 +106,7 @@ func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave f
 		return nil, err
 	}
 	defer func() { _ = peer.Close() }()
-	status, err := peer.Do("RAFT", "STATUS")
+	status, err := in.askStatus(ctx, peer)
 	if err != nil {
 		return nil, err
 	}
@@ -111,19 +114,58 @@ func (in *instance) meet(ctx context.Context, addr, clusterAddr string) (leave f
 	if other == in.node.ClusterID() {
 		return nil, nil
 	}
-	if isAlone(in.node) && !in.machine.Source().Following() {
-		if err := in.dropCopiedFunctions(ctx, peer); err != nil {
-			return nil, err
-		}
-		if contents(in.machine) == "" {
-			m := &meeting{addr: addr, clusterAddr: clusterAddr}
-			return func() { in.end(&shutdownRequest{why: "a client sent CLUSTER MEET", now: true, meeting: m}) }, in.checkOwnPassword(peer)
-		}
+	if !isAlone(in.node) || in.machine.Source().Following() {
+		return nil, in.invite(peer, other)
 	}
-	return nil, in.invite(peer, other)
+	m := &meeting{addr: addr, clusterAddr: clusterAddr, users: in.sharedUsers(peer)}
+	if err := in.dropCopiedFunctions(ctx, peer, m); err != nil {
+		return nil, err
+	}
+	lost := in.lostBy(m)
+	if len(lost) == 0 {
+		return func() { in.end(&shutdownRequest{why: "a client sent CLUSTER MEET", now: true, meeting: m}) }, in.checkOwnPassword(peer)
+	}
+	err = in.invite(peer, other)
+	if errors.Is(err, errNeitherEmpty) && len(contentsOf(in.machine, false)) == 0 {
+		return nil, fmt.Errorf("the nodes have different users, so %w", err)
+	}
+	return nil, err
 }
 
-// dialPeer connects to another node as a client. It sends a password only after that node has proved that it knows the cluster secret.
+// askStatus authenticates at peer, and returns its reply to RAFT STATUS. If the password of this node is not enough, it uses the login of
+// the client that has sent MEET: with an aclfile, a node may know no password.
+func (in *instance) askStatus(ctx context.Context, peer *client.Conn) (status any, err error) {
+	own, _ := in.machine.Setting(fsm.ParamRequirePass)
+	if err = peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), own)); err == nil {
+		status, err = peer.Do("RAFT", "STATUS")
+	}
+	login := credentials.FromContext(ctx)
+	if login.User == "" || !errors.As(err, new(client.Error)) {
+		return status, err
+	}
+	if _, err := peer.Do("AUTH", login.User, login.Password); err != nil {
+		return nil, err
+	}
+	return peer.Do("RAFT", "STATUS")
+}
+
+// sharedUsers returns the users of this node if peer shows that it has the same, and otherwise nil.
+func (in *instance) sharedUsers(peer *client.Conn) []string {
+	own := in.server.ListUsers()
+	answer, err := peer.Do("ACL", "LIST")
+	theirs, _ := answer.([]any)
+	if err != nil || !slices.EqualFunc(own, theirs, func(a string, b any) bool { return a == b }) {
+		return nil
+	}
+	return own
+}
+
+// lostBy returns what the node would lose by giving up its cluster, as contentsOf does. m is nil unless that happens for CLUSTER MEET.
+func (in *instance) lostBy(m *meeting) []string {
+	return contentsOf(in.machine, m == nil || !slices.Equal(m.users, in.server.ListUsers()))
+}
+
+// dialPeer connects to another node as a client. That node first has to prove that it knows the cluster secret, since it gets passwords.
 func (in *instance) dialPeer(ctx context.Context, addr, clusterAddr string) (*client.Conn, error) {
 	probe, cancel := context.WithTimeout(ctx, joining.Timeout)
 	defer cancel()
@@ -144,11 +186,6 @@ func (in *instance) dialPeer(ctx context.Context, addr, clusterAddr string) (*cl
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = peer.Close() })
-	own, _ := in.machine.Setting(fsm.ParamRequirePass)
-	if err := peer.Auth(cmp.Or(in.options.Config.Get("masterauth"), own)); err != nil {
-		_ = peer.Close()
-		return nil, err
-	}
 	return peer, nil
 }
 
@@ -175,8 +212,8 @@ func (in *instance) checkOwnPassword(peer *client.Conn) error {
 
 // dropCopiedFunctions deletes the function libraries of this node, if peer has the same and there are no other data. redis-cli copies
 // them to a new node before it sends MEET.
-func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client.Conn) error {
-	if libraries, _ := in.machine.FunctionCounts(); libraries == 0 || len(contentsOf(in.machine)) > 1 {
+func (in *instance) dropCopiedFunctions(ctx context.Context, peer *client.Conn, m *meeting) error {
+	if libraries, _ := in.machine.FunctionCounts(); libraries == 0 || len(in.lostBy(m)) > 1 {
 		return nil
 	}
 	theirs, err := peer.Do("FUNCTION", "DUMP")

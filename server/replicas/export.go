@@ -28,6 +28,9 @@ const (
 	Nothing
 )
 
+// OwnShard is the Content for a master of a spread cluster: the functions, and the keys of its slots. No stream follows it.
+const OwnShard = Nothing + 1
+
 // Node is what a Hub needs from its node: the data, and the ids that replicas see.
 type Node interface {
 	// Export waits until the data can be frozen, or ctx ends. Then it calls before, freezes the data, calls use, and releases them.

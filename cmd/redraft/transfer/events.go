@@ -195,7 +195,7 @@ func (w *watcher) readFingerprint(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if replication["role"] == "slave" {
+	if replication["role"] == "slave" || replication["forwards_writes"] == "1" { // the latter is a follower with replica-role master
 		return "", fmt.Errorf("%s is a replica, so a full resynchronization would go unnoticed", w.master.addr)
 	}
 	fingerprint := replication["master_replid"]

@@ -1,8 +1,18 @@
 package dialect
 
 // Cluster has the differences in cluster mode.
-type Cluster struct{}
+type Cluster struct {
+	// InvalidPort is the error of CLUSTER MEET, with verbs for "base" or "bus", and for the argument.
+	InvalidPort string
+	// MigrationInfo adds the fields cluster_slot_migration_* to CLUSTER INFO.
+	MigrationInfo bool
+}
 
-var cluster70 = Cluster{}
+var cluster70 = Cluster{
+	InvalidPort: "ERR Invalid TCP %s port specified: %s",
+}
 
-var cluster86 = Cluster{}
+var cluster86 = Cluster{
+	InvalidPort:   "ERR Invalid %s port specified: %s",
+	MigrationInfo: true,
+}

@@ -116,8 +116,12 @@ func (ac *ACL) aclUsers(caller session.Caller, _ [][]byte, out reply.Sink) {
 }
 
 func (ac *ACL) aclList(caller session.Caller, _ [][]byte, out reply.Sink) {
-	notation := ac.notation()
-	ac.listUsers(caller, out, func(u *acl.User) string { return "user " + u.Name() + " " + notation.Describe(u) })
+	ac.listUsers(caller, out, ac.Line)
+}
+
+// Line returns the line of a user in ACL LIST.
+func (ac *ACL) Line(u *acl.User) string {
+	return "user " + u.Name() + " " + ac.notation().Describe(u)
 }
 
 func (ac *ACL) listUsers(caller session.Caller, out reply.Sink, line func(*acl.User) string) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -16,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/internal/slotjobs"
 	"github.com/redraftdb/redraft/server/rediscluster"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -28,6 +30,8 @@ type Cluster struct {
 	Shutdown func(save, now bool) error // stops the process; see server.Options
 	// Meet joins this node and another one; see server.Options. It may be nil.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
+	// Jobs are the moves of slots that clients have asked this node for. The server passes it each new cluster map.
+	Jobs slotjobs.List
 
 	tools toolState
 }
@@ -51,22 +55,21 @@ func (cl *Cluster) Commands() []*command.Spec {
 	slavesSub.Deprecated, slavesSub.ReplacedBy = "5.0.0", "`CLUSTER REPLICAS`"
 	slotsSub := sub("slots", "", "3.0.0", nodes, query, varies, "Return the nodes that serve each range of slots", cl.clusterSlots)
 	slotsSub.Deprecated, slotsSub.ReplacedBy = "7.0.0", "`CLUSTER SHARDS`"
-	own := func(name, usage, summary string, run session.Handler) *command.Spec {
-		spec := sub(name, usage, "", slots, change|command.Own, nil, summary, run)
-		spec.Level = fsm.LevelGroups
-		return spec
-	}
+	shardID := sub("myshardid", "", "7.2.0", nodes, query, varies, "Return the ID of the node's shard", cl.clusterMyShardID)
+	shardID.Level = fsm.LevelRedis8
+	replicate := sub("replicate", "master=<node-id:string | NO ONE>", "3.0.0", "O(1)", change, nil,
+		"Make a node the replica of a master, or an empty master", cl.clusterReplicate)
+	replicate.Earlier = command.EarlierArity{Below: fsm.LevelRedis8, Arity: 3}
 	return []*command.Spec{{Name: "cluster", Group: "cluster", Since: "3.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about Redis Cluster",
 		Differs: "It needs [cluster mode](cluster-mode.md). Slots move as a whole, and always have an owner. " +
 			"MEET needs one empty node, and FORGET removes a node from the whole cluster.",
-		Sub: []*command.Spec{
+		Sub: append(jobCommands{cl}.subcommands(),
 			sub("addslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
 				"Assign slots to a node", withSlots(false, cl.addSlots)),
 			sub("addslotsrange", "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]", "7.0.0", slots, change,
 				nil, "Assign ranges of slots to a node", withSlots(true, cl.addSlots)),
 			sub("bumpepoch", "", "3.0.0", "O(1)", change, varies, "Advance the configuration epoch", cl.clusterBumpEpoch),
-			own("cancelslotmigrations", "", "Cancel the moves of this node's slots", cl.clusterCancelMigrations),
 			sub("count-failure-reports", "node-id:string", "3.0.0", "O(N) where N is the number of reports", admin, varies,
 				"Count the failure reports about a node", cl.clusterFailureReports),
 			inSlot(countKeysIn, sub("countkeysinslot", "slot:integer", "3.0.0", "O(1)", query, nil, "Count the keys of a slot",
@@ -87,28 +90,25 @@ func (cl *Cluster) Commands() []*command.Spec {
 			sub("links", "", "7.0.0", nodes, query, varies, "List the connections between nodes", clusterLinks),
 			sub("meet", "ip:string port:integer [cluster_bus_port:integer]", "3.0.0", "O(1)", change, nil,
 				"Connect to another node", cl.clusterMeet),
-			own("migrateslots", "SLOTSRANGE start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...] "+
-				"NODE node-id:string",
-				"Move ranges of slots to another node", cl.clusterMigrateSlots),
 			sub("myid", "", "3.0.0", "O(1)", query, nil, "Return the ID of the node", cl.clusterMyID),
+			shardID,
 			sub("nodes", "", "3.0.0", nodes, query, varies, "List the nodes in the format of the node's configuration file",
 				cl.clusterNodes),
 			sub("replicas", "node-id:string", "5.0.0", "O(1)", admin, varies, "List the replicas of a master", cl.clusterReplicas),
-			sub("replicate", "node-id:string", "3.0.0", "O(1)", change, nil,
-				"Make a node the replica of a master", cl.clusterReplicate),
+			replicate,
 			sub("reset", "hard_soft=[HARD | SOFT]", "3.0.0", nodes, admin|command.NoScript, nil,
 				"Reset a node", cl.clusterReset),
 			sub("saveconfig", "", "3.0.0", "O(1)", change, nil, "Write the configuration file of the node", clusterSaveConfig),
 			sub("set-config-epoch", "config-epoch:integer", "3.0.0", "O(1)", change, nil,
 				"Set the configuration epoch of a new node", cl.clusterSetEpoch),
-			sub("setslot", "slot:integer subcommand=<IMPORTING node-id:string | MIGRATING node-id:string | NODE node-id:string | STABLE>",
-				"3.0.0", "O(1)", change, nil, "Assign a slot to a node, or mark it as migrating", cl.clusterSetSlot),
+			sub("setslot", "slot:integer subcommand=<IMPORTING node-id:string | MIGRATING node-id:string | NODE node-id:string | STABLE> "+
+				"[TIMEOUT milliseconds:integer]", "3.0.0", "O(1)", change, nil, "Assign a slot to a node, or mark it as migrating", cl.clusterSetSlot),
 			sub("shards", "", "7.0.0", nodes, query, varies, "Return the slots and nodes of each shard", cl.clusterShards),
 			slavesSub,
 			cl.slotStatsCommand(),
 			slotsSub,
 			command.HelpSub("5.0.0", inClusterMode(session.Help)),
-		}}}
+		)}}
 }
 
 // inClusterMode returns a handler that calls run in cluster mode, and replies with an error otherwise.
@@ -178,11 +178,20 @@ func (cl *Cluster) clusterNodes(caller session.Caller, _ [][]byte, out reply.Sin
 
 func (cl *Cluster) clusterInfo(_ session.Caller, _ [][]byte, out reply.Sink) {
 	m := cl.Leaders.Topology()
-	out.Verbatim("txt", rediscluster.Info(m, cl.Leaders.ClusterStateOK(m)))
+	text := rediscluster.Info(m, cl.Leaders.ClusterStateOK(m))
+	if cl.Node.Machine.Dialect().Cluster.MigrationInfo {
+		text += cl.Jobs.Info()
+	}
+	out.Verbatim("txt", text)
 }
 
 func (cl *Cluster) clusterMyID(_ session.Caller, _ [][]byte, out reply.Sink) {
 	out.Text(topology.Node{ID: cl.Node.ID}.Name())
+}
+
+// clusterMyShardID derives the ID from the Raft group behind the shard, so it stays the same when a replica takes its master's place.
+func (cl *Cluster) clusterMyShardID(_ session.Caller, _ [][]byte, out reply.Sink) {
+	out.Text(topology.Node{ID: cl.Node.ClusterID() + "/" + strconv.Itoa(cl.Leaders.OwnShardGroup())}.Name())
 }
 
 func clusterKeyslot(_ session.Caller, args [][]byte, out reply.Sink) {

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -16,7 +14,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
-	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/session"
@@ -24,63 +21,38 @@ import (
 	"github.com/redraftdb/redraft/server/rediscluster"
 )
 
-// This file has the subcommands of CLUSTER that add and remove nodes, and change their roles.
+// This file has the subcommands of CLUSTER that remove nodes, and change their roles.
 
-// busPortOffset is what Redis Cluster adds to a port for clients to get that for nodes.
-const busPortOffset = 10000
-
-// clusterMeet makes this node and another one members of the same cluster; see Cluster.Meet. Unlike Redis, it replies when they are.
-func (cl *Cluster) clusterMeet(caller session.Caller, args [][]byte, out reply.Sink) {
-	addr, clusterAddr, text := parseMeet(args)
-	if text == "" && cl.Meet == nil {
-		text = errs.ChangeJoin
-	}
-	var leave func()
-	if text == "" {
-		text = await(caller, 2*changeTimeout, func(ctx context.Context) (err error) {
-			if leave, err = cl.Meet(ctx, addr, clusterAddr); err != nil {
-				return errors.New("ERR cannot meet " + addr + ": " + errs.OneLine(err.Error()))
-			}
-			return nil
-		})
-	}
-	if text == "" && leave != nil {
-		caller.HandOver()
-		leave()
-	}
-	okOrError(out, text)
-}
-
-// parseMeet returns the addresses of the other node, for clients and for nodes, or an error text.
-func parseMeet(args [][]byte) (addr, clusterAddr, text string) {
-	if len(args) > 5 {
-		return "", "", errs.SubcommandArgs("CLUSTER", args[1])
-	}
-	quote := func(word []byte) string { return commandinfo.CText(word, commandinfo.QuotedBytes) }
-	port, ok := fsm.ParseInt(args[3])
-	if !ok {
-		return "", "", "ERR Invalid TCP base port specified: " + quote(args[3])
-	}
-	bus := port + busPortOffset
-	if len(args) == 5 {
-		if bus, ok = fsm.ParseInt(args[4]); !ok {
-			return "", "", "ERR Invalid TCP bus port specified: " + quote(args[4])
-		}
-	}
-	host := string(args[2])
-	isName := host != "" && len(host) <= 255 && !strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' })
-	if !isName || min(port, bus) <= 0 || max(port, bus) > 65535 {
-		return "", "", "ERR Invalid node address specified: " + quote(args[2]) + ":" + quote(args[3])
-	}
-	return net.JoinHostPort(host, strconv.FormatInt(port, 10)), net.JoinHostPort(host, strconv.FormatInt(bus, 10)), ""
-}
-
-// clusterReplicate makes this node a member of a master's group, instead of having a group of its own. It replies when the node has a vote
-// there, or has waited for that long enough: a group has three members at most, and a copy takes its time.
 func (cl *Cluster) clusterReplicate(caller session.Caller, args [][]byte, out reply.Sink) {
+	switch {
+	case len(args) == 3:
+		cl.replicateMaster(caller, args[2], out)
+	case len(args) == 4 && command.IsWord(args[2], "NO") && command.IsWord(args[3], "ONE"):
+		okOrError(out, cl.awaitGoal(caller, changeTimeout, cl.becomeEmptyMaster))
+	default:
+		out.Error(errs.Arity(caller.Command().Name))
+	}
+}
+
+// becomeEmptyMaster is the goal of REPLICATE NO ONE. A node that is no replica of a group adds a home group by itself.
+func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, error) {
+	switch role, home := m.Role(cl.Node.ID), m.HomeGroup(cl.Node.ID); {
+	case cl.Leaders.IsMaster(true):
+		return nil, nil
+	case m.Mode != clustermap.Spread || role.Draining || cl.Node.Config.Bool("replica") || home != nil && !home.Slots.IsEmpty():
+		return nil, errors.New(errs.NoFixedReplica)
+	case role.ReplicaOf != 0:
+		return []clustermap.Step{{SetRole: &clustermap.Role{Node: cl.Node.ID}}}, nil
+	}
+	return nil, errPending
+}
+
+// replicateMaster makes this node a member of a master's group, instead of having a group of its own. It replies when the node has a vote
+// there, or has waited for that long enough: a group has three members at most, and a copy takes its time.
+func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply.Sink) {
 	recorded := false
 	text := cl.awaitGoal(caller, replicateWait, func(m *clustermap.Map) ([]clustermap.Step, error) {
-		g, err := cl.groupOfMaster(m, args[2])
+		g, err := cl.groupOfMaster(m, name)
 		if g == nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -13,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/session"
 	"github.com/redraftdb/redraft/server/rediscluster"
@@ -206,7 +208,8 @@ func (cl *Cluster) nodeNamed(name []byte) (topology.Node, bool) {
 // the last two they would migrate the keys that GETKEYSINSLOT names. Here the cluster moves the slot, and GETKEYSINSLOT names none.
 func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out reply.Sink) {
 	set, text := parseSlotArgs(args[2:3], false)
-	if text != "" {
+	args, limit, limitText := cutTimeout(args)
+	if text = cmp.Or(text, limitText); text != "" {
 		out.Error(text)
 		return
 	}
@@ -224,7 +227,28 @@ func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out repl
 		out.Error(errs.SetSlot)
 		return
 	}
-	okOrError(out, cl.awaitGoal(caller, moveTimeout, g))
+	okOrError(out, cl.awaitGoal(caller, limit, g))
+}
+
+// cutTimeout removes Valkey's option TIMEOUT from the arguments of SETSLOT. It returns how long the command may wait, or an error text.
+func cutTimeout(args [][]byte) (rest [][]byte, limit time.Duration, text string) {
+	at := 5
+	if command.IsWord(args[3], "STABLE") {
+		at = 4
+	}
+	if len(args) <= at || len(args) > at+2 || !command.IsWord(args[at], "TIMEOUT") {
+		return args, moveTimeout, ""
+	}
+	switch ms, ok := fsm.ParseInt(args[len(args)-1]); {
+	case len(args) == at+1:
+		return nil, 0, errs.MissingTimeout
+	case !ok:
+		return nil, 0, errs.Timeout
+	case ms < 0:
+		return nil, 0, errs.TimeoutNegative
+	default:
+		return args[:at], cmp.Or(min(core.Milliseconds(ms), moveTimeout), moveTimeout), ""
+	}
 }
 
 func errDontKnowNode(name []byte) error {
@@ -317,46 +341,6 @@ func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
 		plannedAt = cmp.Or(plannedAt, m.Epoch)
 		return steps, err
 	}
-}
-
-// clusterMigrateSlots implements MIGRATESLOTS of Valkey: SLOTSRANGE first last … NODE name, once or several times. It replies when the
-// moves are planned. Either all are, or none.
-func (cl *Cluster) clusterMigrateSlots(caller session.Caller, args [][]byte, out reply.Sink) {
-	var goals []goal
-	var all slots.Set
-	for rest := args[2:]; len(rest) > 0; {
-		end := slices.IndexFunc(rest, func(word []byte) bool { return command.IsWord(word, "NODE") })
-		if !command.IsWord(rest[0], "SLOTSRANGE") || end < 3 || end%2 == 0 || end+1 == len(rest) {
-			out.Error(errs.Syntax)
-			return
-		}
-		set, text := parseSlotArgs(rest[1:end], true)
-		if err := slotError(errs.SlotRepeated, set.Intersect(all)); text == "" && err != nil {
-			text = err.Error()
-		}
-		if text != "" {
-			out.Error(text)
-			return
-		}
-		goals, all, rest = append(goals, cl.migrateSlots(set, rest[end+1])), all.Union(set), rest[end+2:]
-	}
-	okOrError(out, cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
-		for _, g := range goals {
-			more, err := g(m)
-			if err != nil {
-				return nil, err
-			}
-			steps = append(steps, more...)
-		}
-		return steps, nil
-	}))
-}
-
-// clusterCancelMigrations cancels the moves of this node's slots.
-func (cl *Cluster) clusterCancelMigrations(caller session.Caller, _ [][]byte, out reply.Sink) {
-	okOrError(out, cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
-		return cancelMoves(cl.slotsOf(cl.Node.ID))(m)
-	}))
 }
 
 // isMoving reports whether a slot is moving, or is planned to move. Tools must not get its keys: they would migrate them.

@@ -16,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/dial"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/leaders"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/session"
 	"github.com/redraftdb/redraft/server/migrator"
@@ -27,6 +28,7 @@ import (
 type Replication struct {
 	Node           *core.Node
 	Groups         *groups.Set
+	Leaders        *leaders.View
 	Feed           *replicas.Hub
 	Migrator       *migrator.Migrator
 	SourceSettings func() migrator.Settings // returns the present parameters for a connection to a source

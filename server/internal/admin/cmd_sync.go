@@ -47,8 +47,14 @@ func syncRefusal(text string) string {
 	return text
 }
 
+// syncCommand implements SYNC. A master of a spread cluster has no stream, but gives a tool a snapshot of its slots, for redis-cli --cluster
+// backup. A Redis server, which has named its port, is refused: it would replace its data with that snapshot again and again.
 func (rp *Replication) syncCommand(caller session.Caller, _ [][]byte, out reply.Sink) {
-	rp.synchronize(caller, *caller.Handshake(), out)
+	q, shard := *caller.Handshake(), rp.Leaders.OwnShard(caller.Client().Options.Clustered)
+	if shard != nil && shard.Leader == rp.Node.ID && q.Port == "" && q.Content == replicas.Everything {
+		q.Content, q.OnlySnapshot = replicas.OwnShard, true
+	}
+	rp.synchronize(caller, q, out)
 }
 
 func (rp *Replication) psyncCommand(caller session.Caller, args [][]byte, out reply.Sink) {

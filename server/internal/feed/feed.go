@@ -22,15 +22,15 @@ type Feed struct {
 	Hub *replicas.Hub
 
 	node     *core.Node
-	root     *groups.Copy
+	groups   *groups.Set
 	pinging  atomic.Bool  // pingReplicas is proposing an item
 	checking atomic.Bool  // checkContact waits for the cluster
 	pinged   atomic.Int64 // Unix time of the last item of pingReplicas that was applied, or of the start
 }
 
 // New returns a Feed that keeps the replication stream in its backlog, including that of the entries which the node applies at its start.
-func New(node *core.Node, root *groups.Copy) *Feed {
-	f := &Feed{node: node, root: root}
+func New(node *core.Node, set *groups.Set) *Feed {
+	f := &Feed{node: node, groups: set}
 	f.Hub = replicas.NewHub(f, node.Config.Get("dir"), node.Log)
 	f.Hub.Fatal = node.Fatal
 	f.Configure()
@@ -69,6 +69,11 @@ func (f *Feed) Export(ctx context.Context, content replicas.Content, before func
 			return err
 		}
 		defer e.Release()
+		if content == replicas.OwnShard {
+			return f.exportShard(ctx, e, func(write func(io.Writer) error) error {
+				return use(replicas.Snapshot{Write: func(w io.Writer) error { return write(paced(w)) }})
+			})
+		}
 		if content == replicas.Everything && e.Partial {
 			return errSpreadNow
 		}
@@ -115,7 +120,7 @@ func (f *Feed) pingReplicas(now int64) {
 		return
 	}
 	f.node.StartTask(&f.pinging, func() {
-		if f.root.TryItem(fsm.PingReplicas()) {
+		if f.groups.Root.TryItem(fsm.PingReplicas()) {
 			f.pinged.Store(now)
 		}
 	})

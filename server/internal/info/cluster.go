@@ -17,15 +17,19 @@ import (
 // cluster yet appears as a slave without a link to its master.
 func replicationLines(v *view, line func(name, value string)) {
 	r := &v.replication
-	if r.leads {
+	switch {
+	case r.leads:
 		line("role", "master")
-	} else {
+	case v.reporter.Leaders.AlwaysSaysMaster(v.caller.Client().Options.Clustered):
+		line("role", "master")
+		line("forwards_writes", "1")
+	default:
 		followerLines(v, line)
 		line("slave_priority", v.reporter.Node.Config.Get("replica-priority"))
 		line("slave_read_only", yesNo(v.reporter.Node.Config.Bool("replica-read-only")))
 		line("replica_announced", "1")
 	}
-	line("connected_slaves", decimalOf(len(r.members)+len(r.feed.Replicas)))
+	line("connected_slaves", decimalOf(r.waitable))
 	if least, seconds := v.reporter.Node.Machine.MinReplicas(); least > 0 && r.leads {
 		line("min_slaves_good_slaves", decimalOf(v.reporter.Groups.Root.GoodReplicas(seconds)))
 	}
@@ -33,6 +37,7 @@ func replicationLines(v *view, line func(name, value string)) {
 		line(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%s,state=%s,offset=%d,lag=%d",
 			p.Host, p.Port, p.State, p.Offset, p.Lag/time.Second))
 	}
+	line("connected_redis_replicas", decimalOf(len(r.feed.Replicas)))
 	line("master_failover_state", "no-failover")
 	backlogLines(v, line)
 }

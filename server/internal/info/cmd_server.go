@@ -35,8 +35,9 @@ func timeCommand(_ session.Caller, _ [][]byte, out reply.Sink) {
 }
 
 func (rep *Reporter) roleCommand(caller session.Caller, _ [][]byte, out reply.Sink) {
-	r := rep.replication(rep.Leaders.OwnShard(caller.Client().Options.Clustered))
-	if r.leads {
+	clustered := caller.Client().Options.Clustered
+	r := rep.replication(rep.Leaders.OwnShard(clustered))
+	if r.leads || rep.Leaders.AlwaysSaysMaster(clustered) {
 		out.Array(3)
 		out.Text("master")
 		out.Int(r.offset)
@@ -76,6 +77,7 @@ type replication struct {
 	leaderHost, leaderPort string
 	offset                 int64           // of this node
 	members                []replicas.Info // the other nodes that are connected; only the leader knows them
+	waitable               int             // how many replicas WAIT can count for any write; see waitable.go
 	feed                   replicas.Status // the stream, and the Redis servers that replicate this node
 }
 
@@ -89,7 +91,7 @@ const replicaTimeout = 3 * time.Second
 func (rep *Reporter) describeMember(m core.Member, r *replication) replicas.Info {
 	p := replicas.Info{State: replicas.Online, Offset: int64(m.Applied), Lag: m.Contact}
 	p.Host, p.Port = core.SplitAddr(rep.Node.ClientAddr(m.ID))
-	if m.Last+1 < r.status.FirstIndex { // it gets a snapshot
+	if needsSnapshot(m, &r.status) {
 		p.State = replicas.Fetching
 	}
 	if r.streaming() {
@@ -119,13 +121,15 @@ func (rep *Reporter) replication(shard *topology.Group) replication {
 	if !r.leads {
 		return r
 	}
-	for _, m := range c.Members(core.RootGroup) {
+	members := c.Members(core.RootGroup)
+	r.waitable = waitableReplicas(rep.Node.ClusterMap(), shard, &r.status, members)
+	for _, m := range members {
 		if shard != nil {
 			if _, ok := shard.Node(m.ID); !ok {
 				continue
 			}
 		}
-		if m.ID != r.status.NodeID && m.Known && m.Contact <= replicaTimeout {
+		if m.ID != r.status.NodeID && isConnected(m) {
 			r.members = append(r.members, rep.describeMember(m, &r))
 		}
 	}

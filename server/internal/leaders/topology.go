@@ -76,7 +76,32 @@ func (v *View) OwnShard(clustered bool) *topology.Group {
 	return t.ShardOf(t.Self)
 }
 
-// IsMaster reports whether this node calls itself a master. clustered says whether the client that asks is in cluster mode.
+// OwnShardGroup returns the number of a Raft group that stands for this node's shard, and for no other. If the master leads several
+// groups, that is its home group.
+func (v *View) OwnShardGroup() int {
+	shard, m := v.OwnShard(true), v.node.ClusterMap()
+	if shard == nil {
+		return core.RootGroup
+	}
+	if home := m.HomeGroup(shard.Leader); home != nil {
+		if leader, _ := v.LeaderID(home); leader == shard.Leader || home.Slots.IsEmpty() {
+			return home.Number
+		}
+	}
+	if len(shard.Slots) == 0 { // the map has changed meanwhile
+		return core.RootGroup
+	}
+	return m.Owner(shard.Slots[0].First).Number
+}
+
+// AlwaysSaysMaster reports whether replica-role makes this node call itself a master even if it is none. That is for clients that refuse
+// to write to a replica, so it holds only where the node takes their writes.
+func (v *View) AlwaysSaysMaster(clustered bool) bool {
+	return !clustered && v.node.Config.Get("replica-role") == "master" && v.node.ReplicaWrites() == core.WritesForward &&
+		!v.node.Removed.Load()
+}
+
+// IsMaster reports whether this node is a master. clustered says whether the client that asks is in cluster mode.
 func (v *View) IsMaster(clustered bool) bool {
 	if shard := v.OwnShard(clustered); shard != nil {
 		return shard.Leader == v.node.ID

@@ -255,6 +255,32 @@ func scan(c *Client, call *Call, out *output.Buffer) {
 	out.WriteRaw(elements[1])
 }
 
+// A Cursor is a cursor of SCAN, in its two parts. The zero value is the beginning of a scan, and also its end.
+type Cursor struct {
+	Slot     int
+	Position uint32 // within the slot
+}
+
+// ScanFrom runs e, which is SCAN, with options at the owner of the cursor's slot, whatever the client's scope is. It returns the next
+// cursor and the keys, or an error text.
+func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, text string) {
+	cursor := strconv.AppendUint(nil, uint64(from.Slot)<<cursorSlotShift|uint64(from.Position), 10)
+	page := c.NewCall(e, 0, append([][]byte{[]byte(e.Name), cursor}, options...), false)
+	page.slot = from.Slot
+	reply := c.do(rules{whole: true}, page).Reply
+	elements := output.ElementsOf(reply)
+	if len(elements) != 2 {
+		return next, nil, cmp.Or(output.ErrorText(reply), errs.Uncertain)
+	}
+	for element := range output.Elements(elements[1]) {
+		key, _ := output.BulkIn(element)
+		keys = append(keys, key)
+	}
+	cursor, _ = output.BulkIn(elements[0])
+	n, _ := strconv.ParseUint(string(cursor), 10, 64)
+	return Cursor{int(n >> cursorSlotShift), uint32(n)}, keys, ""
+}
+
 // cursorIn returns the first cursor in a scope from a cursor on. If there is none, it is one behind all slots.
 func cursorIn(scope *slots.Set, text []byte) (cursor []byte, slot int) {
 	n, err := strconv.ParseUint(string(text), 10, 64)

@@ -6,10 +6,18 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
 )
+
+// FlushSlots runs e, which is FLUSHDB, for those of some slots that are in the client's scope. It returns the reply.
+func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
+	call := c.NewCall(e, 0, [][]byte{[]byte(e.Name)}, false)
+	call.gathering = &gathering{left: set}
+	return c.do(rules{}, call).Reply
+}
 
 // flush is one round of FLUSHDB in database 0, or of FLUSHALL. It flushes the slots of the client's scope.
 //

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/credentials"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/router"
 )
@@ -24,6 +25,8 @@ type authentication struct {
 	authenticated bool
 	provisional   bool // authenticated was determined before Ready, so it is checked again; password is the one given, if any
 	password      []byte
+	// forMeet is the last login, if the node was in cluster mode and alone then. Only such a node joins another cluster by CLUSTER MEET.
+	forMeet credentials.Login
 	// changesUsers is set while the session changes ACL users. If it deletes its own user, it still gets the reply.
 	changesUsers atomic.Bool
 }
@@ -39,7 +42,7 @@ func (a *authentication) forgetUser() {
 
 // setUser sets the user of the session.
 func (a *authentication) setUser(u *acl.User, authenticated bool) {
-	a.authenticated, a.provisional, a.password = authenticated, false, nil
+	a.authenticated, a.provisional, a.password, a.forMeet = authenticated, false, nil, credentials.Login{}
 	a.client.Rights = router.Rights{User: u.Name(), Generation: u.Generation()}
 	a.status.show(func(p *profile) { p.user, p.userGeneration, p.configuredUser = u.Name(), u.Generation(), false })
 	a.conn.RESP.SetAuthenticated(authenticated)
@@ -60,6 +63,9 @@ func (a *authentication) login(user, password []byte) bool {
 		return false
 	}
 	a.setUser(u, true)
+	if c := a.node.Cluster(); a.node.ClusterMode != nil && (c == nil || len(c.Members(core.RootGroup)) <= 1) {
+		a.forMeet = credentials.Login{User: u.Name(), Password: string(password)}
+	}
 	if early {
 		a.provisional, a.password = true, slices.Clone(password)
 		a.status.show(func(p *profile) {

@@ -117,7 +117,7 @@ func helloCommand(s *session, args [][]byte, out reply.Sink) {
 // greet writes the reply to HELLO.
 func greet(s *session, out reply.Sink) {
 	role := "replica"
-	if s.host.leaders.IsMaster(s.client.Options.Clustered) {
+	if clustered := s.client.Options.Clustered; s.host.leaders.IsMaster(clustered) || s.host.leaders.AlwaysSaysMaster(clustered) {
 		role = "master"
 	}
 	zone := s.node.Config.Get("availability-zone")

@@ -16,8 +16,9 @@ func PubSubCommands() []*command.Spec {
 		own    = flags | command.NoScript | command.AllowSubscriber
 		joins  = "O(N) where N is the number of channels to subscribe to."
 		leaves = "O(N) where N is the number of channels to unsubscribe."
-		all    = "The subscribers of all nodes count. Those of a node that is down count for up to five seconds."
-		late   = "A follower first waits, for at most a second, until it has applied all messages that were published before. " +
+		all    = "The subscribers of all nodes count. Those of a node that is down count for up to five seconds. " +
+			"In cluster mode only those of this node count, as in Redis Cluster."
+		late = "A follower first waits, for at most a second, until it has applied all messages that were published before. " +
 			"The command is refused while the node loads its data."
 	)
 	channels := func(f command.ChannelFlags) command.ChannelSpec {
@@ -136,8 +137,13 @@ func confirm(s *session, word string, name []byte, kind pubsub.Kind) {
 }
 
 // subscribedNames returns the names of a kind that have subscribers at any node. A name may be there several times.
-func (h *Host) subscribedNames(kind pubsub.Kind) []string {
-	return h.node.Peers.AppendNames(h.node.Hub.Names(kind), kind)
+// A client in cluster mode adds up the answers of all nodes, so it gets only the names of this one.
+func subscribedNames(s *session, kind pubsub.Kind) []string {
+	names := s.node.Hub.Names(kind)
+	if s.client.Options.Clustered {
+		return names
+	}
+	return s.node.Peers.AppendNames(names, kind)
 }
 
 // listChannels returns the handler of PUBSUB CHANNELS and SHARDCHANNELS.
@@ -152,7 +158,7 @@ func listChannels(kind pubsub.Kind) handler {
 			out.Error(errs.SubcommandArgs("PUBSUB", args[1]))
 			return
 		}
-		all := s.host.subscribedNames(kind)
+		all := subscribedNames(s, kind)
 		names, ok := pubsub.Matching(all, pattern)
 		if !ok {
 			out.Error(errs.PatternTooSlow(len(pattern), len(all)))
@@ -171,12 +177,16 @@ func countSubscribers(kind pubsub.Kind) handler {
 		out.Array(2 * len(args[2:]))
 		for _, name := range args[2:] {
 			out.Bulk(name)
-			out.Int(int64(s.node.Hub.Subscribers(kind, name) + s.node.Peers.Subscribers(kind, name)))
+			count := s.node.Hub.Subscribers(kind, name)
+			if !s.client.Options.Clustered { // see subscribedNames
+				count += s.node.Peers.Subscribers(kind, name)
+			}
+			out.Int(int64(count))
 		}
 	}
 }
 
 func pubsubNumpat(s *session, _ [][]byte, out reply.Sink) {
-	patterns, _ := pubsub.Matching(s.host.subscribedNames(pubsub.Pattern), nil)
+	patterns, _ := pubsub.Matching(subscribedNames(s, pubsub.Pattern), nil)
 	out.Int(int64(len(patterns)))
 }

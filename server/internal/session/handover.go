@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/clientconn"
+	"github.com/redraftdb/redraft/server/internal/credentials"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -21,9 +22,13 @@ type KeptConn struct {
 	conn     net.Conn
 	plain    bool
 	profile  profile
-	password []byte // that the client was entitled to know; nil for none
-	replies  []byte // not sent yet. Only the session that has sent MEET has any
+	login    credentials.Login // with which the client has authenticated, if that is known
+	password []byte            // that the client was entitled to know; nil for none
+	replies  []byte            // not sent yet. Only the session that has sent MEET has any
 }
+
+// Login returns what the caller has authenticated with. It is known only if the node was in cluster mode and alone then.
+func (c Caller) Login() credentials.Login { return c.s.auth.forMeet }
 
 // SentMeet reports whether the client waits for the reply to CLUSTER MEET.
 func (k *KeptConn) SentMeet() bool { return k.replies != nil }
@@ -70,7 +75,7 @@ func (s *session) keep() bool {
 	if used > 0 || s.replica.unsent() > 0 || s.life.killed.Load() || s.hasState() {
 		return false
 	}
-	c := KeptConn{conn: s.conn.RESP.Conn, plain: s.conn.Plain, profile: *s.status.profile()}
+	c := KeptConn{conn: s.conn.RESP.Conn, plain: s.conn.Plain, profile: *s.status.profile(), login: s.auth.forMeet}
 	if len(s.out.Buf) > 0 {
 		c.replies = slices.Clone(s.out.Buf)
 	}
@@ -125,6 +130,7 @@ func (s *session) resume() bool {
 	if u := s.node.Access().Users.Named(acl.Default); len(k.password) > 0 && u.CheckPassword(k.password) {
 		s.auth.setUser(u, true)
 	}
+	keepsUser := k.login.User != "" && s.auth.login([]byte(k.login.User), []byte(k.login.Password)) || k.profile.user == acl.Default
 	_, err := s.conn.Write(k.replies)
-	return err == nil
+	return err == nil && keepsUser
 }

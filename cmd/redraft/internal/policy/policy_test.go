@@ -188,7 +188,7 @@ func serverImports() map[string][]string {
 		"server/mover":              {"fsm", "fsm/clustermap", "fsm/command", "fsm/ownership", "fsm/slots", "snapshot/meter"},
 		"server/migrator":           {"fsm", "fsm/keyspace", "fsm/reply", "snapshot", "snapshot/meter", "server/internal/dial"},
 		"server/running":            {"server/stats"},
-		"server":                    {"fsm", "fsm/acl", "fsm/command", "fsm/parameter", "fsm/reply", "fsm/slots", "server/*", "snapshot/meter"},
+		"server":                    {"fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/parameter", "fsm/reply", "fsm/slots", "server/*", "snapshot/meter"},
 	}
 }
 
@@ -219,14 +219,18 @@ func serverLayerImports() map[string][]string {
 			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/groups",
 			"server/internal/leaders", "server/internal/output", "server/internal/router", "server/push", "server/relay", "server/resp",
 			"server/tracking", "server/internal/bigbuf"},
-		"server/internal/feed": {"fsm", "server/config", "server/internal/core", "server/internal/groups", "server/replicas"},
+		"server/internal/feed": {"fsm", "fsm/clustermap", "server/config", "server/internal/core", "server/internal/groups", "server/replicas"},
 		"server/internal/health": {"cluster/panics", "cluster/waitlock", "fsm/clustermap", "server/internal/core",
 			"server/internal/groups", "server/internal/leaders"},
-		"server/internal/clientconn": {"server/internal/pump", "server/resp"},
-		"server/internal/session": {"server/internal/hotspots", "cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
+		"server/internal/credentials": nil,
+		"server/internal/slotjobs":    {"fsm/clustermap", "fsm/reply", "fsm/slots"},
+		"server/internal/hashtag":     {"fsm/command"},
+		"server/internal/clientconn":  {"server/internal/pump", "server/resp"},
+		"server/internal/session": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
 			"fsm/logitem", "fsm/reply", "server/commandinfo", "server/config", "server/consistency", "server/eventloop",
 			"server/internal/bigbuf", "server/internal/clientconn", "server/internal/commands", "server/internal/core", "server/internal/errs",
 			"server/internal/groups", "server/internal/leaders", "server/internal/output", "server/internal/router", "server/pubsub",
+			"server/internal/credentials", "server/internal/hotspots",
 			"server/push", "server/rediscluster", "server/replicas", "server/resp", "server/stats", "server/topology", "server/tracking"},
 		"server/internal/info": {"cluster/panics", "fsm", "fsm/clustermap", "fsm/command", "fsm/reply", "server/commandinfo",
 			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/groups",
@@ -239,6 +243,7 @@ func serverLayerImports() map[string][]string {
 			"server/consistency", "server/controller", "server/deadline", "server/forward", "server/internal/core",
 			"server/internal/dial", "server/internal/errs", "server/internal/groups", "server/internal/health", "server/internal/leaders",
 			"server/internal/output", "server/internal/router", "server/internal/session", "server/migrator", "server/mover",
+			"server/internal/credentials", "server/internal/hashtag", "server/internal/slotjobs",
 			"server/placement", "server/rediscluster", "server/replicas", "server/resp", "server/topology"},
 	}
 }
@@ -248,7 +253,7 @@ func nodeImports() map[string][]string {
 	const setup = "server/node/internal/setup"
 	return map[string][]string{
 		"server/node": {"cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
-			"server/*", "server/internal/core", "snapshot"},
+			"server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
 		setup: {"server/config"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},
@@ -326,6 +331,7 @@ func libraryUsers() map[string][]string {
 		"github.com/spf13/pflag":              {"cmd/redraft", "cmd/redraft/internal/cmdline"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
+		"github.com/redis/rueidis":            nil, // only for tests
 		"k8s.io/api":                          nil, // only for tests
 		"sigs.k8s.io/yaml":                    nil,
 		"github.com/yuin/gopher-lua":          {"fsm/lua", "fsm/lua/internal/*"},

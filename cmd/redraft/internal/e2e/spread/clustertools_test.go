@@ -3,6 +3,7 @@ package spread
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,17 +14,22 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// clusterTool runs redis-cli --cluster once, and fails the test unless it succeeds without a warning or an error.
-func clusterTool(t *harness.T, args ...string) string {
+// A clusterCLI is the path of redis-cli or valkey-cli.
+type clusterCLI string
+
+const stockCLI clusterCLI = "redis-cli"
+
+// run runs redis-cli --cluster once, and fails the test unless it succeeds without a warning or an error.
+func (cli clusterCLI) run(t *harness.T, args ...string) string {
 	t.Helper()
 	began := time.Now()
-	stdout, stderr, status := t.Execute(nil, "redis-cli", strings.Fields("--cluster "+strings.Join(args, " ")+" --cluster-yes")...)
+	stdout, stderr, status := t.Execute(nil, string(cli), strings.Fields("--cluster "+strings.Join(args, " ")+" --cluster-yes")...)
 	all := stdout + stderr
 	if status != 0 || strings.Contains(all, "[ERR]") || strings.Contains(all, "WARNING: ") {
 		t.Fatalf("redis-cli --cluster %s: status %d:\n%s", args, status, all)
 	}
 	t.Logf("redis-cli --cluster %s: status %d after %v", strings.Join(args, " "), status, time.Since(began).Round(time.Millisecond))
-	return stdout
+	return strings.ReplaceAll(stdout, "primaries", "masters")
 }
 
 func clusterName(p *harness.Node) string { return p.Must("CLUSTER", "MYID").(string) }
@@ -78,29 +84,35 @@ func awaitLayout(t *harness.T, nodes []*harness.Node, want string) {
 const createdLayout = "[0-5460], [5461-10922], [10923-16383], of 0, of 1, of 2"
 
 // TestClusterTools takes a cluster of six processes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
-func TestClusterTools(t *testing.T) { harness.Loopback(t, testClusterTools) }
+func TestClusterTools(t *testing.T) { harness.Loopback(t, stockCLI.testClusterTools) }
 
-func testClusterTools(t *harness.T) {
+func TestClusterToolsReference(t *testing.T) {
+	for _, r := range []redistest.Reference{redistest.Redis86, redistest.Valkey91} {
+		t.Run(string(r), func(t *testing.T) { harness.Loopback(t, clusterCLI(r.Program(t, "cli")).testClusterTools) })
+	}
+}
+
+func (cli clusterCLI) testClusterTools(t *harness.T) {
 	harness.SkipIfShort(t)
 	harness.RequirePrograms(t, "redis-cli", "redis-server")
-	nodes := createWithReplicas(t, t.StartAlone(6))
+	nodes := cli.createWithReplicas(t, t.StartAlone(6))
 	seed := nodes[0].Addr
-	clusterTool(t, "check", nodes[5].Addr)
+	cli.run(t, "check", nodes[5].Addr)
 
 	source := t.StartRedis()
 	const keys = 30
 	for i := range keys {
 		source.Must("SET", fmt.Sprint([]string{"{k596}", "", ""}[i%3], i), "v")
 	}
-	clusterTool(t, "import", seed, "--cluster-from", source.Addr)
+	cli.run(t, "import", seed, "--cluster-from", source.Addr)
 	nodes[0].Must("FUNCTION", "LOAD",
 		"#!lua name=l\nredis.register_function{function_name='f', callback=function() return 7 end, flags={'no-writes'}}")
 
-	addAnew(t, nodes[3], seed)
+	cli.addAnew(t, nodes[3], seed)
 	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
-	addAnew(t, nodes[4], seed, "--cluster-slave --cluster-master-id", clusterName(nodes[1]))
+	cli.addAnew(t, nodes[4], seed, "--cluster-slave --cluster-master-id", clusterName(nodes[1]))
 	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
-	testReshardAndRebalance(t, nodes)
+	cli.testReshardAndRebalance(t, nodes)
 
 	nodes[4].Must("CLUSTER", "FAILOVER")
 	awaitLayout(t, nodes, "[0-5460], of 4, [10923-16383], [], [5461-10922], of 2")
@@ -108,25 +120,26 @@ func testClusterTools(t *harness.T) {
 	awaitLayout(t, nodes, "[100-5460], of 4, [0-99 10923-16383], [], [5461-10922], of 2")
 	for tool, want := range map[string]string{"check": "All 16384 slots covered", "fix": "All 16384 slots covered",
 		"info": fmt.Sprint(keys, " keys in 4 masters")} {
-		if out := clusterTool(t, tool, seed); !strings.Contains(out, want) {
+		if out := cli.run(t, tool, seed); !strings.Contains(out, want) {
 			t.Errorf("%s does not say %q:\n%s", tool, want, out)
 		}
 	}
-	if out := clusterTool(t, "call", seed, "fcall f 0"); strings.Count(out, ": 7") != len(nodes) {
+	if out := cli.run(t, "call", seed, "fcall f 0"); strings.Count(out, ": 7") != len(nodes) {
 		t.Errorf("call says:\n%s", out)
 	}
-	deleteNode(t, nodes[3], seed)
+	cli.testBackup(t, nodes[0], nodes[2], nodes[3], nodes[4])
+	cli.deleteNode(t, nodes[3], seed)
 	testLostMasters(t, nodes)
 }
 
 // createWithReplicas creates a cluster of six nodes, and compares it with what the tool has announced. It returns the three masters,
 // and then their replicas in the same order.
-func createWithReplicas(t *harness.T, nodes []*harness.Node) []*harness.Node {
+func (cli clusterCLI) createWithReplicas(t *harness.T, nodes []*harness.Node) []*harness.Node {
 	var addrs []string
 	for _, p := range nodes {
 		addrs = append(addrs, p.Addr)
 	}
-	out := clusterTool(t, "create", strings.Join(addrs, " "), "--cluster-replicas 1")
+	out := cli.run(t, "create", strings.Join(addrs, " "), "--cluster-replicas 1")
 	plan, _, _ := strings.Cut(out, ">>> Nodes configuration updated")
 	sorted := slices.Clone(nodes[:3])
 	for _, master := range nodes[:3] {
@@ -145,36 +158,36 @@ func createWithReplicas(t *harness.T, nodes []*harness.Node) []*harness.Node {
 }
 
 // deleteNode runs del-node, and waits until the node has exited.
-func deleteNode(t *harness.T, p *harness.Node, seed string) {
+func (cli clusterCLI) deleteNode(t *harness.T, p *harness.Node, seed string) {
 	t.Helper()
-	clusterTool(t, "del-node", seed, clusterName(p))
+	cli.run(t, "del-node", seed, clusterName(p))
 	if status := p.Wait(); status != 0 {
 		t.Fatalf("%s has exited with status %d", p.Name, status)
 	}
 }
 
 // addAnew deletes a node, starts it with an empty directory, and runs add-node with some options.
-func addAnew(t *harness.T, p *harness.Node, seed string, options ...string) {
+func (cli clusterCLI) addAnew(t *harness.T, p *harness.Node, seed string, options ...string) {
 	t.Helper()
-	deleteNode(t, p, seed)
+	cli.deleteNode(t, p, seed)
 	if err := os.RemoveAll(p.Dir()); err != nil {
 		t.Fatal(err)
 	}
 	p.Start().Ready()
-	clusterTool(t, append([]string{"add-node", p.Addr, seed}, options...)...)
+	cli.run(t, append([]string{"add-node", p.Addr, seed}, options...)...)
 }
 
 // testReshardAndRebalance moves three slots to the empty master nodes[3], and back.
-func testReshardAndRebalance(t *harness.T, nodes []*harness.Node) {
+func (cli clusterCLI) testReshardAndRebalance(t *harness.T, nodes []*harness.Node) {
 	seed := nodes[0].Addr
-	clusterTool(t, "reshard", seed, "--cluster-from", clusterName(nodes[0]), "--cluster-to", clusterName(nodes[3]), "--cluster-slots 3")
+	cli.run(t, "reshard", seed, "--cluster-from", clusterName(nodes[0]), "--cluster-to", clusterName(nodes[3]), "--cluster-slots 3")
 	awaitLayout(t, nodes, "[3-5460], [5461-10922], [10923-16383], [0-2], of 1, of 2")
 	nodes[3].Talk()("EXISTS {k596}0 {k596}27", "2 <nil>")
 	args := []string{"rebalance", seed, "--cluster-use-empty-masters --cluster-threshold 0.001 --cluster-weight"}
 	for i, weight := range []string{"5461", "5462", "5461", "0"} {
 		args = append(args, clusterName(nodes[i])+"="+weight)
 	}
-	clusterTool(t, args...)
+	cli.run(t, args...)
 	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], of 1, of 2")
 }
 
@@ -225,4 +238,59 @@ func testLostMasters(t *harness.T, nodes []*harness.Node) {
 	})
 	nodes[4].Start().Ready()
 	awaitLayout(t, nodes, "[100-5460], [5461-10922], gone, gone, of 1, [0-99 10923-16383]")
+}
+
+// testBackup lets Redis load the file that backup has fetched from each master.
+func (cli clusterCLI) testBackup(t *harness.T, masters ...*harness.Node) {
+	dir := t.TempDir()
+	cli.run(t, "backup", masters[0].Addr, dir)
+	replica := masters[0].Talk()
+	replica("REPLCONF listening-port 1", "OK")
+	replica("SYNC", "no replication stream")
+	for _, p := range masters {
+		files, _ := filepath.Glob(filepath.Join(dir, "*"+clusterName(p)+".rdb"))
+		if len(files) != 1 {
+			t.Fatalf("the files of %s are %q", p.Name, files)
+		}
+		redis := t.StartRedis("--dir", dir, "--dbfilename", filepath.Base(files[0]))
+		redis.Talk()("FCALL f 0", "7")
+		if got, want := harness.SortedTexts(redis.Must("KEYS", "*")), harness.SortedTexts(p.Must("KEYS", "*")); !slices.Equal(got, want) {
+			t.Errorf("the file of %s has the keys %q, want %q", p.Name, got, want)
+		}
+	}
+}
+
+// TestCreateWithUsers: the nodes share an aclfile that switches the default user off, so only the tool knows a password.
+func TestCreateWithUsers(t *testing.T) { harness.Loopback(t, testCreateWithUsers) }
+
+func testCreateWithUsers(t *harness.T) {
+	harness.RequirePrograms(t, "redis-cli")
+	const users = "user default off\nuser admin on >pw ~* &* +@all\n"
+	nodes := t.StartAlone(3, "--aclfile", t.WriteFile("users.acl", users))
+	out := stockCLI.run(t, "create", nodes[0].Addr, nodes[1].Addr, nodes[2].Addr, "--user admin --pass pw")
+	if !strings.Contains(out, "All 16384") {
+		t.Errorf("create says:\n%s", out)
+	}
+	nodes[1].ExpectError("NOAUTH", "DBSIZE")
+
+	say := t.StartAlone(1, "--aclfile", t.WriteFile("more.acl", users+"user app on >pw\n"))[0].Talk()
+	say("AUTH admin pw", "OK")
+	say("CLUSTER MEET 127.0.0.1 "+nodes[0].Port()+" "+nodes[0].Args[slices.Index(nodes[0].Args, "--raft-port")+1], "different users")
+	say("ACL USERS", "app")
+}
+
+// TestAtomicMigrationReference: with this option valkey-cli sends MIGRATESLOTS, and polls GETSLOTMIGRATIONS.
+func TestAtomicMigrationReference(t *testing.T) { harness.Loopback(t, testAtomicMigration) }
+
+func testAtomicMigration(t *harness.T) {
+	const atomic = "--cluster-use-atomic-slot-migration"
+	cli, nodes := clusterCLI(redistest.Valkey91.Program(t, "cli")), t.StartAlone(3, "--redis-version", "8.6")
+	seed := nodes[0].Addr
+	cli.run(t, "create", seed, nodes[1].Addr, nodes[2].Addr)
+	nodes[0].Must("SET", "k596", "v")
+	cli.run(t, "reshard", seed, "--cluster-from all --cluster-to", clusterName(nodes[2]), "--cluster-slots 1000", atomic)
+	nodes[2].Talk()("DBSIZE", "1")
+	cli.run(t, "rebalance", seed, atomic, "--cluster-weight", clusterName(nodes[1])+"=0", clusterName(nodes[2])+"=0")
+	awaitLayout(t, nodes, "[0-16383], [], []")
+	nodes[0].Talk()("GET k596", "v")
 }

@@ -1,0 +1,211 @@
+package admin
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/internal/slotjobs"
+	"github.com/redraftdb/redraft/server/topology"
+)
+
+// jobCommands implements the subcommands of CLUSTER that move many slots in the background. Those of Valkey go to the source, and those of
+// Redis to the target. Both reply when the move is planned, and leave a job by which the client follows it.
+type jobCommands struct{ *Cluster }
+
+func (jc jobCommands) subcommands() []*command.Spec {
+	const ranges = "start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]"
+	specs := []*command.Spec{
+		{Name: "cancelslotmigrations", Summary: "Cancel the moves of this node's slots", Level: fsm.LevelGroups, Flags: command.Own,
+			Handler: inClusterMode(jc.cancelExports)},
+		{Name: "getslotmigrations", Summary: "List the moves of slots that this node was asked for", Level: fsm.LevelRedis8,
+			Flags: command.Own, Handler: inClusterMode(jc.listJobs)},
+		{Name: "migrateslots", Usage: "SLOTSRANGE " + ranges + " NODE node-id:string", Summary: "Move ranges of slots to another node",
+			Level: fsm.LevelGroups, Flags: command.Own, Handler: inClusterMode(jc.exportSlots)},
+		{Name: "migration", Usage: "subcommand=<IMPORT " + ranges + " | CANCEL <ID task-id:string | ALL> | STATUS <ID task-id:string | ALL>>",
+			Summary: "Move ranges of slots to this node, and list or cancel such moves", Since: "8.4.0", Level: fsm.LevelRedis8,
+			Handler: inClusterMode(jc.migration), Differs: "Only the node that has started a task knows it. Several tasks may run at once."},
+	}
+	for _, spec := range specs {
+		spec.Flags |= command.Admin | command.Stale | command.NoAsyncLoading
+		spec.Complexity = "O(N) where N is the number of slots that are named"
+	}
+	return specs
+}
+
+// parseExports reads SLOTSRANGE first last … NODE name, once or several times. It returns the jobs, or an error text.
+func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, text string) {
+	var all slots.Set
+	for len(rest) > 0 {
+		end := slices.IndexFunc(rest, func(word []byte) bool { return command.IsWord(word, "NODE") })
+		keyword := bytes.TrimSuffix(rest[0], []byte{0}) // valkey-cli 9.1 sends the end of its C string too
+		if !command.IsWord(keyword, "SLOTSRANGE") || end < 3 || end%2 == 0 || end+1 == len(rest) {
+			return nil, errs.Syntax
+		}
+		set, text := parseSlotArgs(rest[1:end], true)
+		if text != "" {
+			return nil, text
+		}
+		if err := slotError(errs.SlotRepeated, set.Intersect(all)); err != nil {
+			return nil, err.Error()
+		}
+		var ranges []string
+		for pair := range slices.Chunk(rest[1:end], 2) {
+			ranges = append(ranges, fmt.Sprintf("%s-%s", pair[0], pair[1]))
+		}
+		jobs = append(jobs, slotjobs.Job{Slots: set, Ranges: strings.Join(ranges, " "), Source: source, Target: string(rest[end+1])})
+		all, rest = all.Union(set), rest[end+2:]
+	}
+	return jobs, ""
+}
+
+// exportSlots implements MIGRATESLOTS. Either all its moves are planned, or none.
+func (jc jobCommands) exportSlots(caller session.Caller, args [][]byte, out reply.Sink) {
+	jobs, text := parseExports(args[2:], topology.Node{ID: jc.Node.ID}.Name())
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	var goals []goal
+	for i := range jobs {
+		goals = append(goals, jc.migrateSlots(jobs[i].Slots, []byte(jobs[i].Target)))
+	}
+	okOrError(out, jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
+		for _, g := range goals {
+			more, err := g(m)
+			if err != nil {
+				return nil, err
+			}
+			steps = append(steps, more...)
+		}
+		for i := 0; len(steps) == 0 && i < len(jobs); i++ {
+			jc.record(m, &jobs[i])
+		}
+		return steps, nil
+	}))
+}
+
+// record adds a job that m has planned to the list, and sets its ID.
+func (jc jobCommands) record(m *clustermap.Map, job *slotjobs.Job) {
+	target, _ := jc.nodeNamed([]byte(job.Target))
+	if home := m.HomeGroup(target.ID); home != nil {
+		job.Group, job.Epoch = home.Number, m.Epoch
+		job.ID = jc.Jobs.Add(*job)
+		jc.Jobs.Update(jc.Node.ClusterMap()) // the slots may have arrived already
+	}
+}
+
+// cancelExports cancels the moves of this node's slots, whoever has asked for them.
+func (jc jobCommands) cancelExports(caller session.Caller, _ [][]byte, out reply.Sink) {
+	okOrError(out, jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		return cancelMoves(jc.slotsOf(jc.Node.ID))(m)
+	}))
+}
+
+func (jc jobCommands) listJobs(_ session.Caller, _ [][]byte, out reply.Sink) {
+	jc.writeJobs(out, nil, (*slotjobs.Job).WriteValkey)
+}
+
+func (jc jobCommands) writeJobs(out reply.Sink, match func(*slotjobs.Job) bool, write func(*slotjobs.Job, reply.Sink)) {
+	jobs := jc.Jobs.Jobs(match)
+	out.Array(len(jobs))
+	for i := range jobs {
+		write(&jobs[i], out)
+	}
+}
+
+func (jc jobCommands) migration(caller session.Caller, args [][]byte, out reply.Sink) {
+	imports, cancels := command.IsWord(args[2], "IMPORT"), command.IsWord(args[2], "CANCEL")
+	byID, all := command.IsWord(args[3], "ID"), command.IsWord(args[3], "ALL")
+	match := func(j *slotjobs.Job) bool { return all || j.ID == string(args[4]) }
+	switch {
+	case imports && len(args)%2 == 1:
+		jc.importSlots(caller, args[3:], out)
+	case !imports && !cancels && !command.IsWord(args[2], "STATUS"):
+		out.Error(errs.UnknownArgument)
+	case imports, len(args) > 5, byID && len(args) != 5, all && len(args) != 4:
+		out.Error(errs.Arity(caller.Command().Name))
+	case !byID && !all:
+		out.Error(errs.UnknownArgument)
+	case cancels:
+		jc.cancelJobs(caller, jc.Jobs.Jobs(func(j *slotjobs.Job) bool { return j.Running() && match(j) }), out)
+	default:
+		jc.writeJobs(out, match, (*slotjobs.Job).WriteRedis)
+	}
+}
+
+// importSlots implements MIGRATION IMPORT.
+func (jc jobCommands) importSlots(caller session.Caller, ranges [][]byte, out reply.Sink) {
+	set, text := parseSlotArgs(ranges, true)
+	var job *slotjobs.Job
+	if text == "" {
+		text = jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
+			if job == nil {
+				if job, err = newImport(jc.Leaders.Topology(), set, m.Moving()); err != nil {
+					return nil, err
+				}
+			}
+			if steps, err = planSteps(m, set, jc.Node.ID); len(steps) == 0 && err == nil {
+				jc.record(m, job)
+			}
+			return steps, err
+		})
+	}
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	out.Text(job.ID)
+}
+
+// newImport returns the job that brings slots to this node. They must belong to one other master, and none may be moving.
+func newImport(t topology.Map, set, moving slots.Set) (*slotjobs.Job, error) {
+	if own := t.ShardOf(t.Self); own == nil || own.Leader != t.Self {
+		return nil, errors.New(errs.ImportReplica)
+	}
+	var ranges []string
+	for first, last := range set.Ranges() {
+		if slot, found := moving.Next(first); found && slot <= last {
+			return nil, fmt.Errorf(errs.ImportOverlap, first, last)
+		}
+		ranges = append(ranges, fmt.Sprint(first, "-", last))
+	}
+	source := -1
+	for slot := range set.Slots() {
+		shard := t.GroupOf(slot)
+		if shard < 0 || source >= 0 && shard != source {
+			return nil, errors.New(errs.ImportSources)
+		}
+		source = shard
+	}
+	if t.Groups[source].Leader == t.Self {
+		return nil, errors.New(errs.ImportOwner)
+	}
+	return &slotjobs.Job{Slots: set, Ranges: strings.Join(ranges, " "), Import: true,
+		Source: topology.Node{ID: t.Groups[source].Leader}.Name(), Target: topology.Node{ID: t.Self}.Name()}, nil
+}
+
+// cancelJobs implements MIGRATION CANCEL. Slots that have arrived stay where they are.
+func (jc jobCommands) cancelJobs(caller session.Caller, jobs []slotjobs.Job, out reply.Sink) {
+	text := jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
+		var pending slots.Set
+		for i := range jobs {
+			pending = pending.Union(jobs[i].Pending(m))
+		}
+		return cancelMoves(pending)(m)
+	})
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	out.Int(int64(len(jobs)))
+}

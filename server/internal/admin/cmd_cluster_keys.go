@@ -1,0 +1,189 @@
+package admin
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/hashtag"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// SlotKeys implements the commands that list or delete keys by their slots. They are made of SCAN and FLUSHDB.
+type SlotKeys struct {
+	Node *core.Node
+
+	tags hashtag.Tags
+}
+
+// Commands declares CLUSTERSCAN, TRIMSLOTS and CLUSTER FLUSHSLOT. In the table they must follow Cluster.Commands.
+func (k *SlotKeys) Commands() []*command.Spec {
+	const mode = "It needs [cluster mode](cluster-mode.md), and scripts cannot call it. "
+	return []*command.Spec{
+		{Name: "cluster", Sub: []*command.Spec{k.flushSlotCommand()}},
+		{Name: "clusterscan", Usage: "cursor:string [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot:integer]", Group: "cluster",
+			Level: fsm.LevelRedis8, Complexity: "O(1) for a call, O(N) for all N keys", Summary: "Iterate over the keys of all shards",
+			Flags: command.ReadOnly | command.NoScript | command.Own, Categories: command.CatKeyspace, Keys: command.OneKey(command.NotKey),
+			Tips:    []string{"nondeterministic_output", "request_policy:special", "response_policy:special"},
+			Handler: inClusterMode(k.clusterScan), Differs: mode + "A cursor keeps its place when its slot gets another master."},
+		{Name: "trimslots", Usage: "RANGES numranges:integer start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]",
+			Group: "server", Since: "8.4.0", Level: fsm.LevelRedis8, Complexity: "O(N) where N is the number of slots that are named",
+			Summary: "Delete the keys of slots that this node does not serve", Flags: command.Write | command.NoScript,
+			Categories: command.CatKeyspace | command.CatDangerous, Handler: inClusterMode(k.trimSlots),
+			Differs: mode + "It only checks its arguments: a group deletes the keys of slots that have left by itself."},
+	}
+}
+
+// flushSlotCommand declares CLUSTER FLUSHSLOT.
+func (k *SlotKeys) flushSlotCommand() *command.Spec {
+	return &command.Spec{Name: "flushslot", Usage: "slot:integer [ASYNC | SYNC]", Level: fsm.LevelRedis8,
+		Complexity: "O(N) where N is the number of keys in the slot", Summary: "Delete all keys of a slot",
+		Flags: command.Write | command.Admin | command.NoScript | command.NoMulti | command.Own, Categories: command.CatKeyspace,
+		Handler: inClusterMode(k.flushSlot), Differs: "It is refused in transactions and scripts, and publishes no keyspace events."}
+}
+
+func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sink) {
+	switch set, text := parseSlotArgs(args[2:3], false); {
+	case len(args) > 4:
+		out.Error(errs.SubcommandArgs("CLUSTER", args[1]))
+	case text != "":
+		out.Error(text)
+	case len(args) == 4 && !command.IsWord(args[3], "ASYNC") && !command.IsWord(args[3], "SYNC"):
+		out.Error(errs.Syntax)
+	case !k.Node.Machine.HasLevel(fsm.LevelGroups):
+		out.Error(errs.ToolsLevel)
+	default:
+		table := k.Node.Commands
+		caller.Out().WriteReply(caller.Client().FlushSlots(table.Of(table.Specs.Named("flushdb")), set))
+	}
+}
+
+// trimSlots has nothing to delete: it refuses slots that the node serves, and the node shows no keys of the others.
+func (k *SlotKeys) trimSlots(caller session.Caller, args [][]byte, out reply.Sink) {
+	switch n, ok := fsm.ParseInt(args[2]); {
+	case !command.IsWord(args[1], "RANGES"):
+		out.Error(errs.TrimNoRanges)
+	case !ok:
+		out.Error(errs.NotInteger)
+	case n < 1 || n > command.Slots || int64(len(args)) != 3+2*n:
+		out.Error(errs.TrimCount)
+	default:
+		set, text := parseSlotArgs(args[3:], true)
+		if err := slotError(errs.TrimServed, set.Intersect(caller.Client().Scope(k.Node.ClusterMap()))); text == "" && err != nil {
+			text = err.Error()
+		}
+		okOrError(out, text)
+	}
+}
+
+// scanOptions are the options of CLUSTERSCAN.
+type scanOptions struct {
+	forScan   [][]byte // all but SLOT
+	slot      int      // of SLOT, or command.NoSlot
+	matchSlot int      // of all keys that MATCH allows, or command.NoSlot
+}
+
+// parseScanOptions returns the options, or an error text. It leaves the value of TYPE to SCAN.
+func parseScanOptions(args [][]byte) (o scanOptions, text string) {
+	o.slot, o.matchSlot = command.NoSlot, command.NoSlot
+	for pair := range slices.Chunk(args, 2) {
+		switch n, isNumber := fsm.ParseInt(pair[len(pair)-1]); {
+		case len(pair) < 2:
+			return o, errs.Syntax
+		case command.IsWord(pair[0], "SLOT"):
+			if o.slot != command.NoSlot {
+				return o, errs.ScanSlotTwice
+			}
+			if !isNumber || n < 0 || n >= command.Slots {
+				return o, errs.SlotRange
+			}
+			o.slot = int(n)
+			continue
+		case command.IsWord(pair[0], "MATCH"):
+			o.matchSlot = max(command.PatternSlot(pair[1]), command.NoSlot)
+		case command.IsWord(pair[0], "COUNT") && !isNumber:
+			return o, errs.NotInteger
+		case command.IsWord(pair[0], "COUNT") && n > 0, command.IsWord(pair[0], "TYPE"):
+		default:
+			return o, errs.Syntax
+		}
+		o.forScan = append(o.forScan, pair...)
+	}
+	return o, ""
+}
+
+// A cursor of CLUSTERSCAN is "0" at the beginning and the end, and otherwise ORDER-{TAG}-POSITION. Clients route it like a key, so the hash
+// tag leads them to the master of the slot. ORDER names the order of the keys in a slot, which is the same on all nodes.
+const (
+	edgeCursor = "0"
+	keyOrder   = "0"
+)
+
+func (k *SlotKeys) formatCursor(c router.Cursor) string {
+	return keyOrder + "-" + k.tags.Of(c.Slot) + "-" + strconv.FormatUint(uint64(c.Position), 10)
+}
+
+// parseCursor reads the result of formatCursor. With the cursor of another server, the slot begins again.
+func parseCursor(text []byte) (c router.Cursor, ok bool) {
+	parts := bytes.SplitN(text, []byte("-"), 3)
+	if len(parts) < 3 {
+		return c, false
+	}
+	c.Slot = int(command.Slot(parts[1]))
+	position, err := strconv.ParseUint(string(parts[2]), 10, 64)
+	if string(parts[0]) == keyOrder && position>>32 == 0 {
+		c.Position = uint32(position)
+	}
+	return c, err == nil
+}
+
+func (k *SlotKeys) clusterScan(caller session.Caller, args [][]byte, out reply.Sink) {
+	o, text := parseScanOptions(args[2:])
+	from, valid := parseCursor(args[1])
+	begins, only := string(args[1]) == edgeCursor, command.CommonSlot(o.slot, o.matchSlot)
+	next, keys := edgeCursor, [][]byte(nil)
+	switch {
+	case text != "":
+	case !begins && !valid:
+		text = errs.ScanCursor
+	case !begins && o.slot != command.NoSlot && from.Slot != o.slot:
+		text = errs.ScanSlotMismatch
+	case only == command.SeveralSlots: // no key can match
+	case begins || from.Slot < only:
+		next = k.formatCursor(router.Cursor{Slot: max(0, only)})
+	case only == command.NoSlot || from.Slot == only:
+		next, keys, text = k.scanPage(caller, from, o.forScan, only != command.NoSlot)
+	}
+	if text != "" {
+		out.Error(text)
+		return
+	}
+	out.Array(2)
+	out.Text(next)
+	out.Array(len(keys))
+	for _, key := range keys {
+		out.Bulk(key)
+	}
+}
+
+// scanPage returns the next cursor and some keys, or an error text. With oneSlot the scan ends with the slot of from.
+func (k *SlotKeys) scanPage(caller session.Caller, from router.Cursor, options [][]byte, oneSlot bool) (string, [][]byte, string) {
+	if text := caller.Client().Untimed(caller.AwaitCluster); text != "" {
+		return "", nil, text
+	}
+	table := k.Node.Commands
+	next, keys, text := caller.Client().ScanFrom(table.Of(table.Specs.Named("scan")), from, options)
+	if oneSlot {
+		keys = slices.DeleteFunc(keys, func(key []byte) bool { return int(command.Slot(key)) != from.Slot })
+	}
+	if next == (router.Cursor{}) || oneSlot && next.Slot != from.Slot {
+		return edgeCursor, keys, text
+	}
+	return k.formatCursor(next), keys, text
+}

@@ -1,0 +1,66 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+var errShardChanges = errors.New("slots are moving, or have got another master; try again, or use `redraft backup`")
+
+// exportShard freezes the data groups of which this node is the master, and calls use with a function that writes their keys. root is the
+// export of group 0. redis-cli --cluster backup fetches such a file from each master.
+//
+// It fails while slots are moving: they could be in two of the files, or in none.
+func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, use func(write func(io.Writer) error) error) error {
+	m := f.node.ClusterMap()
+	var led []*clustermap.Group
+	for i := range m.Groups {
+		if g := &m.Groups[i]; !g.Slots.IsEmpty() && (g.Status.Leader == f.node.ID || f.node.Cluster().Leads(g.Number)) {
+			led = append(led, g)
+		}
+	}
+	home := m.HomeGroup(f.node.ID)
+	if isMaster := len(led) > 0 || home != nil && home.Slots.IsEmpty(); !isMaster || !m.Moving().IsEmpty() {
+		return errShardChanges
+	}
+	var frozen []*fsm.Export
+	if len(led) > 0 && led[0].Number == core.RootGroup {
+		frozen, led = append(frozen, root), led[1:]
+	}
+	return f.freeze(ctx, led, frozen, func(all []*fsm.Export) error {
+		return use(func(w io.Writer) error { return root.WriteShard(w, all) })
+	})
+}
+
+// freeze adds an export of each data group in rest to frozen, calls use with the result, and releases them. Each export has all writes
+// that were acknowledged before.
+func (f *Feed) freeze(ctx context.Context, rest []*clustermap.Group, frozen []*fsm.Export, use func([]*fsm.Export) error) error {
+	if len(rest) == 0 {
+		return use(frozen)
+	}
+	c, g := f.node.Cluster(), f.groups.Hosted(rest[0].Number)
+	if g == nil {
+		return errShardChanges
+	}
+	read, cancel := context.WithTimeout(ctx, f.node.Settings.RequestTimeout())
+	defer cancel()
+	if err := c.WaitLinearizable(read, g.Number, false); err != nil {
+		return err
+	}
+	return c.BetweenSnapshots(ctx, g.Number, func(func(io.Writer) io.Writer) error {
+		e, err := g.Machine.Export()
+		if err != nil {
+			return err
+		}
+		defer e.Release()
+		if g.Machine.Ownership().Owned != rest[0].Slots {
+			return errShardChanges
+		}
+		return f.freeze(ctx, rest[1:], append(frozen, e), use)
+	})
+}

@@ -1,0 +1,78 @@
+package slotjobs
+
+import (
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// fields writes the pairs of a map.
+type fields struct{ reply.Sink }
+
+func (f fields) text(name, value string) {
+	f.Text(name)
+	f.Text(value)
+}
+
+func (f fields) number(name string, value int64) {
+	f.Text(name)
+	f.Int(value)
+}
+
+// WriteRedis writes the job as an element of CLUSTER MIGRATION STATUS. Retries and pauses are not counted for each job.
+func (j *Job) WriteRedis(out reply.Sink) {
+	operation, busy, ended := "migrate", "send-bulk-and-stream", int64(-1)
+	if j.Import {
+		operation, busy = "import", "accumulate-buffer"
+	}
+	if !j.Running() {
+		ended = j.ended.UnixMilli()
+	}
+	f := fields{out}
+	f.Map(12)
+	f.text("id", j.ID)
+	f.text("slots", j.Ranges)
+	f.text("source", j.Source)
+	f.text("dest", j.Target)
+	f.text("operation", operation)
+	f.text("state", [...]string{running: busy, succeeded: "completed", cancelled: "canceled", failed: "failed"}[j.state])
+	f.text("last_error", j.reason)
+	f.number("retries", 0)
+	f.number("create_time", j.created.UnixMilli())
+	f.number("start_time", j.created.UnixMilli())
+	f.number("end_time", ended)
+	f.number("write_pause_ms", 0)
+}
+
+// WriteValkey writes the job as an element of CLUSTER GETSLOTMIGRATIONS. A move has neither a child process nor an output buffer.
+func (j *Job) WriteValkey(out reply.Sink) {
+	operation, busy, updated := "EXPORT", "replicating", max(j.created.Unix(), j.ended.Unix())
+	if j.Import {
+		operation, busy = "IMPORT", "receiving-snapshot"
+	}
+	f := fields{out}
+	f.Map(12)
+	f.text("name", j.ID)
+	f.text("operation", operation)
+	f.text("slot_ranges", j.Ranges)
+	f.text("target_node", j.Target)
+	f.text("source_node", j.Source)
+	f.number("create_time", j.created.Unix())
+	f.number("last_update_time", updated)
+	f.number("last_ack_time", updated)
+	f.text("state", [...]string{running: busy, succeeded: "success", cancelled: "cancelled", failed: "failed"}[j.state])
+	f.text("message", j.reason)
+	f.number("cow_size", 0)
+	f.number("remaining_repl_size", 0)
+}
+
+// Info returns the lines of CLUSTER INFO about jobs. Those about trimming are 0: the keys of a slot that has left are hidden at once.
+func (l *List) Info() string {
+	const prefix = "cluster_slot_migration_"
+	text := prefix + "active_tasks:" + strconv.Itoa(len(l.Jobs((*Job).Running))) + "\r\n"
+	for _, name := range []string{"active_trim_running", "active_trim_current_job_keys", "active_trim_current_job_trimmed",
+		"stats_active_trim_started", "stats_active_trim_completed", "stats_active_trim_cancelled"} {
+		text += prefix + name + ":0\r\n"
+	}
+	return text
+}

@@ -1,0 +1,123 @@
+// Package slotjobs remembers the moves of slots that clients have asked a node for, and reports them as Redis 8 and Valkey 9 do.
+//
+// A job does no work. The cluster map has the plan, and the controllers carry it out. A job only compares later maps with what was asked
+// for, and keeps the outcome. Jobs are in the memory of one node; the move goes on if that restarts.
+package slotjobs
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// maxJobs is how many jobs a List keeps.
+const maxJobs = 1000
+
+type state int
+
+const (
+	running state = iota
+	succeeded
+	cancelled
+	failed
+)
+
+// A Job is a request to move slots to one node.
+type Job struct {
+	ID             string // set by List.Add
+	Slots          slots.Set
+	Ranges         string // Slots for clients, such as "0-9 20-20". valkey-cli finds its job by this text
+	Source, Target string // names of nodes, as in CLUSTER NODES
+	Import         bool   // the target has got the request, and not the source
+	Group          int    // that is to get the slots
+	Epoch          uint64 // of a map that has the plan
+
+	state          state
+	reason         string // why it has failed
+	created, ended time.Time
+}
+
+// Pending returns the slots of the job that are still to move in m.
+func (j *Job) Pending(m *clustermap.Map) (set slots.Set) {
+	if g := m.Group(j.Group); g != nil && j.Running() {
+		set = g.Incoming.Intersect(j.Slots)
+	}
+	return set
+}
+
+// Running reports whether the job has no outcome yet.
+func (j *Job) Running() bool { return j.state == running }
+
+// update gives the job its outcome, if m has one.
+func (j *Job) update(m *clustermap.Map, now time.Time) {
+	if !j.Running() || m.Epoch < j.Epoch {
+		return
+	}
+	if f := &m.Failure; f.Epoch >= j.Epoch && !f.Slots.Intersect(j.Slots).IsEmpty() {
+		j.reason = f.Reason
+	}
+	switch g := m.Group(j.Group); {
+	case !j.Pending(m).IsEmpty():
+		return
+	case g != nil && j.Slots.Minus(g.Slots).IsEmpty():
+		j.state, j.reason = succeeded, ""
+	case j.reason != "":
+		j.state = failed
+	default:
+		j.state = cancelled
+	}
+	j.ended = now
+}
+
+// A List has the latest jobs of a node. The zero value is empty. Its methods may be called from any goroutine.
+type List struct {
+	mu   sync.Mutex
+	jobs []*Job // the newest first
+}
+
+// Add adds a job, and returns its new ID. If the list is full, it drops the oldest job, if possible one that has ended.
+func (l *List) Add(j Job) string {
+	var id [20]byte
+	_, _ = rand.Read(id[:]) // never fails
+	j.ID, j.created = hex.EncodeToString(id[:]), time.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.jobs) == maxJobs {
+		drop := maxJobs - 1
+		for i, old := range l.jobs {
+			if !old.Running() {
+				drop = i
+			}
+		}
+		l.jobs = slices.Delete(l.jobs, drop, drop+1)
+	}
+	l.jobs = slices.Insert(l.jobs, 0, &j)
+	return j.ID
+}
+
+// Update compares the jobs with a map. It has to see each new map, because slots that have arrived may move on.
+func (l *List) Update(m *clustermap.Map) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	for _, j := range l.jobs {
+		j.update(m, now)
+	}
+}
+
+// Jobs returns copies of the jobs that match, the newest first. match may be nil for all.
+func (l *List) Jobs(match func(*Job) bool) (jobs []Job) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, j := range l.jobs {
+		if match == nil || match(j) {
+			jobs = append(jobs, *j)
+		}
+	}
+	return jobs
+}
