@@ -17,7 +17,7 @@ func expectRenamed(p *harness.Node, key string) {
 	talk := p.Talk()
 	for _, step := range [][2]string{
 		{"flushall", "unknown command 'flushall'"}, {"INCR @", "unknown command 'INCR'"}, {"CONFIG GET port", "unknown command"},
-		{"Hush @", "1 <nil>"}, {"hush", "arguments for 'incr'"}, {"setup GET databases", "16"}, {"setup HELP", "CONFIG <subcommand>"},
+		{"Hush @", "1 <nil>"}, {"hush", "arguments for 'incr'"}, {"setup GET databases", "16"}, {"setup HELP", "RESETSTAT"},
 		{"setup GET rename*", "[] <nil>"},
 		{"MULTI", "OK"}, {"hush @", "QUEUED"}, {"EXEC", "[2]"},
 		{"MULTI", "OK"}, {"INCR @", "unknown command"}, {"EXEC", "EXECABORT"},
