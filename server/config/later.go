@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
 
-// laterConstants lists the constants that Redis 7.4 to 8.6 and Valkey 8.0 to 9.1 have added.
+// laterConstants lists the constants that Redis 7.2 to 8.6 and Valkey 8.0 to 9.1 have added.
 func laterConstants() []*parameter.Spec {
 	hidden := laterHiddenConstants()
 	for _, p := range hidden {
@@ -64,12 +64,15 @@ func laterDataConstants() []*parameter.Spec {
 		constant("replica-full-sync-buffer-limit", parameter.Memory, "0", "a node reads the stream of a Redis server after its snapshot"),
 		constant("hash-seed", parameter.String, "", "the cluster chooses one seed for all nodes"),
 		constant("key-memory-histograms", parameter.Bool, "no", "there are no histograms of the memory of keys"),
+		constant("locale-collate", parameter.String, "C", "strings are compared byte by byte"),
+		constant("vset-force-single-threaded-execution", parameter.Bool, "no", "there are no vector sets"),
 		importMode(),
 	}
 }
 
 func laterClusterConstants() []*parameter.Spec {
 	return []*parameter.Spec{
+		constant("cluster-announce-human-nodename", parameter.String, "", "logs name nodes by their addresses"),
 		clusterDatabases(),
 		constant("cluster-announce-client-ipv4", parameter.String, "", announcesHost),
 		constant("cluster-announce-client-ipv6", parameter.String, "", announcesHost),
@@ -93,7 +96,6 @@ func laterHiddenConstants() []*parameter.Spec {
 	return []*parameter.Spec{
 		constant("repl-rdb-channel", parameter.Bool, "no", oneChannel),
 		constant("lua-enable-deprecated-api", parameter.Bool, "no", "scripts have the same functions on all nodes", "lua-enable-insecure-api"),
-		constant("vset-force-single-threaded-execution", parameter.Bool, "no", "there are no vector sets"),
 		constant("cluster-slot-migration-max-archived-tasks", parameter.Int, "32", ownMoves),
 		constant("cluster-slot-migration-sync-buffer-drain-timeout", parameter.Int, "60000", ownMoves),
 		constant("cluster-message-gossip-perc", parameter.Int, "10", noGossip),

@@ -114,7 +114,7 @@ func clusterConstants() []*parameter.Spec {
 	}
 }
 
-// hiddenConstants lists the constants that CONFIG GET * of Redis 7.0 does not show: those for its tests, and those of Redis 7.2.
+// hiddenConstants lists the constants that CONFIG GET * of Redis does not show: those for its tests.
 func hiddenConstants() []*parameter.Spec {
 	const forTests = "it serves the tests of Redis"
 	list := []*parameter.Spec{
@@ -126,8 +126,6 @@ func hiddenConstants() []*parameter.Spec {
 		constant("cluster-ping-interval", parameter.Int, "0", "heartbeat-timeout says how often the leader sends heartbeats"),
 		constant("req-res-logfile", parameter.String, "", forTests),
 		constant("client-default-resp", parameter.Int, "2", "a connection uses RESP2 until HELLO 3"),
-		constant("cluster-announce-human-nodename", parameter.String, "", "logs name nodes by their addresses"),
-		constant("locale-collate", parameter.String, "C", "strings are compared byte by byte"),
 	}
 	for _, p := range list {
 		p.Flags |= parameter.Hidden

@@ -138,6 +138,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	}
 	u := s.node.Machine.Access().Users.Named(s.client.Rights.User)
 	s.life.closing = s.life.closing || u == nil || u.Generation() != s.client.Rights.Generation
+	s.reviewSubscriptions() // AccessChanged has left this session out
 	if text != "" {
 		out.Error(text)
 		return

@@ -55,3 +55,13 @@ func TestLoadKeepsClients(t *testing.T) {
 		}
 	})
 }
+
+// TestSubscriberRevokesItself: a subscriber that takes its channel from its own user gets the reply, and is disconnected.
+func TestSubscriberRevokesItself(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		p := t.NewNode("node").Start().Ready()
+		c := harness.NewPipeline(t, p, "tag")
+		c.Run("MULTI", "OK", "SUBSCRIBE c", "QUEUED", "ACL SETUSER default resetchannels", "QUEUED", "EXEC", "[[subscribe c 1] OK]")
+		c.Expect("closed")
+	})
+}
